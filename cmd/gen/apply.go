@@ -16,12 +16,12 @@ import (
 )
 
 type applyCommand struct {
-	applying
+	applyFlags
 	oldSecrets, maxUnavailable string
 }
 
 func newApplyCommand(s *services) *cobra.Command {
-	cmd := &applyCommand{applying: applying{services: s}}
+	cmd := &applyCommand{applyFlags: applyFlags{services: s}}
 	c := &cobra.Command{
 		Use:   "apply -spec cluster.yaml [-dry-run] [NODE|POOL|NODE=POOL ...]",
 		Short: "Update a running cluster to match its spec",
@@ -119,7 +119,7 @@ func (cmd *applyCommand) applySpec(ctx context.Context) error {
 		}
 		cmd.ui.done("done in %s", place)
 	}
-	if len(plan.NotApplied) > 0 || (cmd.Common.DryRun && !plan.Agrees) {
+	if len(plan.NotApplied) > 0 || (cmd.Common.DryRun && !plan.InSync) {
 		return errProblems
 	}
 	return nil

@@ -79,7 +79,7 @@ func TestReleasedBackupIsGoodRestoredAndReplaced(t *testing.T) {
 	d.must(err)
 	key, err := backup.FileKey(strings.NewReader(file), identity)
 	d.must(err)
-	mark := backup.Mark{SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(file))), Size: int64(len(file))}
+	mark := backup.RestoreMarker{SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(file))), Size: int64(len(file))}
 	blank := planetest.New(t, d.authority, "cp1")
 	blank.Joined.Store(false)
 	blank.WriteJSON(backup.MarkPath, mark)
@@ -143,7 +143,7 @@ func (d *desk) restoreFrom(name string) {
 	d.must(err)
 	key, err := backup.FileKey(strings.NewReader(file), identity)
 	d.must(err)
-	mark := backup.Mark{SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(file))), Size: int64(len(file)), Began: time.Now().Unix()}
+	mark := backup.RestoreMarker{SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(file))), Size: int64(len(file)), Began: time.Now().Unix()}
 	blank := planetest.New(d.t, d.authority, "cp1")
 	blank.Joined.Store(false)
 	blank.WriteJSON(backup.MarkPath, mark)

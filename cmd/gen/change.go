@@ -26,8 +26,8 @@ import (
 	"muster/internal/spec"
 )
 
-// applying is what gen apply and gen remove share: their common flags, and the setup of a run.
-type applying struct {
+// applyFlags is what gen apply and gen remove share: their common flags, and the setup of a run.
+type applyFlags struct {
 	*services
 	apply.Config
 	yes, noBackup              bool
@@ -38,7 +38,7 @@ type applying struct {
 }
 
 // sharedFlags gets the help of -timeout.
-func (a *applying) sharedFlags(flags *pflag.FlagSet, timeout string) {
+func (a *applyFlags) sharedFlags(flags *pflag.FlagSet, timeout string) {
 	flags.BoolVar(&a.Common.DryRun, "dry-run", false, "only show the plan")
 	flags.BoolVar(&a.yes, "yes", false, "do not ask")
 	flags.StringArrayVar(&a.Evict, "evict", nil, "let a drain evict this pod without a controller, as NAMESPACE/NAME; can be repeated")
@@ -57,7 +57,7 @@ func checkNames() string {
 	return strings.Join(names, ", ")
 }
 
-func (a *applying) check(args []string) (err error) {
+func (a *applyFlags) check(args []string) (err error) {
 	a.Assigned = map[string]string{}
 	for _, arg := range args {
 		if node, pool, assigns := strings.Cut(arg, "="); assigns {
@@ -97,7 +97,7 @@ func (a *applying) check(args []string) (err error) {
 }
 
 // prepareRun also says which cluster the run is about, and returns these words.
-func (a *applying) prepareRun(ctx context.Context, r *operate.Cluster) (config apply.Config, place string, err error) {
+func (a *applyFlags) prepareRun(ctx context.Context, r *operate.Cluster) (config apply.Config, place string, err error) {
 	if err := a.renderForApply(ctx, r); err != nil {
 		return config, "", err
 	}
@@ -113,14 +113,14 @@ func (a *applying) prepareRun(ctx context.Context, r *operate.Cluster) (config a
 }
 
 // withoutPlan ends the rights of a run that could not reach the API to end them itself.
-func (a *applying) withoutPlan(ctx context.Context, r *operate.Cluster, config apply.Config, err error) error {
+func (a *applyFlags) withoutPlan(ctx context.Context, r *operate.Cluster, config apply.Config, err error) error {
 	if errors.Is(err, session.ErrNoAPI) && a.kubeconfig == "" {
 		return errors.Join(err, r.RevokeAccess(context.WithoutCancel(ctx), config.Common.User))
 	}
 	return err
 }
 
-func (a *applying) renderForApply(ctx context.Context, r *operate.Cluster) (err error) {
+func (a *applyFlags) renderForApply(ctx context.Context, r *operate.Cluster) (err error) {
 	a.files.reportedOnce = true
 	if a.running, err = a.cluster.running(r); err != nil {
 		return err
@@ -130,14 +130,14 @@ func (a *applying) renderForApply(ctx context.Context, r *operate.Cluster) (err 
 }
 
 // backupFolder keeps a rehearsal's backup from becoming the newest one among those of the real cluster.
-func (a *applying) backupFolder() string {
+func (a *applyFlags) backupFolder() string {
 	if a.running.Machines != nil && !a.folderNamed {
 		return a.running.Machines.Backups()
 	}
 	return a.proc.path(a.folder)
 }
 
-func (a *applying) applyConfig(r *operate.Cluster) (apply.Config, error) {
+func (a *applyFlags) applyConfig(r *operate.Cluster) (apply.Config, error) {
 	for node, pool := range a.Assigned {
 		if !slices.ContainsFunc(r.Spec.Pools.Items, func(p spec.Pool) bool { return p.Name.V == pool }) {
 			return a.Config, wrongUsage("%s=%s: the spec has no such pool", node, pool)
@@ -182,7 +182,7 @@ func (a *applying) applyConfig(r *operate.Cluster) (apply.Config, error) {
 
 // describeBackup does not warn that the default directory also has the secrets, because gen has chosen that directory.
 // The default stays the working directory: in a container or a CI job, no other directory outlives the run.
-func (a *applying) describeBackup(ctx context.Context, r *operate.Cluster, b operate.Backup) {
+func (a *applyFlags) describeBackup(ctx context.Context, r *operate.Cluster, b operate.Backup) {
 	if a.folderNamed || r.IsLocal() {
 		a.cluster.describeFetched(ctx, r, &b)
 		return
@@ -193,7 +193,7 @@ func (a *applying) describeBackup(ctx context.Context, r *operate.Cluster, b ope
 }
 
 // login uses the secrets if kubeconfig is empty.
-func (a *applying) login(ctx context.Context, r *operate.Cluster, kubeconfig string) (access kubeapi.Access, err error) {
+func (a *applyFlags) login(ctx context.Context, r *operate.Cluster, kubeconfig string) (access kubeapi.Access, err error) {
 	if kubeconfig != "" {
 		access, err = kubeapi.FromKubeconfig(a.proc.path(kubeconfig), r.APIAddresses())
 		access.UserAgent = r.UserAgent()
@@ -209,7 +209,7 @@ func (a *applying) login(ctx context.Context, r *operate.Cluster, kubeconfig str
 }
 
 // askToGoOn does not wait for ever, because the plan gets old, and the run holds up renewals of certificates.
-func (a *applying) askToGoOn(ctx context.Context) error {
+func (a *applyFlags) askToGoOn(ctx context.Context) error {
 	fmt.Fprint(a.ui.stderr, "Continue? [y/N] ")
 	answers := make(chan string, 1)
 	go func() {

@@ -110,7 +110,7 @@ func inputWord(file string) string {
 	return shell.Word(file)
 }
 
-func isPipe(file string) bool { return file == standardInput || project.IsOpenFile(file) }
+func isPipe(file string) bool { return file == standardInput || project.IsFileDescriptorPath(file) }
 
 // targetFlag returns the flag with which another command means the same cluster as this run, or "" if it needs none.
 func (h *hinter) targetFlag(words []string) string {

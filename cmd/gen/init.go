@@ -131,7 +131,7 @@ func (cmd *initCommand) complete(c *starter.Choices) (err error) {
 		return wrongUsage("-arch must be amd64 or arm64, not %q", c.Architecture)
 	case platform != "" && !slices.Contains(platforms, platform):
 		return wrongUsage("-platform must be one of %s, not %q", strings.Join(platforms, ", "), c.Platform)
-	case c.Cluster != "" && spec.Forms["dnsLabel"].Mistake(c.Cluster) != "":
+	case c.Cluster != "" && spec.Patterns["dnsLabel"].Mistake(c.Cluster) != "":
 		return wrongUsage("-name %q is not a DNS label: use up to 63 lowercase letters, digits and inner hyphens", c.Cluster)
 	case profiles.IsPath(c.Name):
 		return wrongUsage("%s is a file: pass the built-in profile that it extends, and then set profile: %[1]s in the spec", c.Name)

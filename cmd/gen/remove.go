@@ -16,12 +16,12 @@ import (
 )
 
 type removeCommand struct {
-	applying
+	applyFlags
 	asked remove.Removal
 }
 
 func newRemoveCommand(s *services) *cobra.Command {
-	cmd := &removeCommand{applying: applying{services: s}}
+	cmd := &removeCommand{applyFlags: applyFlags{services: s}}
 	c := &cobra.Command{
 		Use:   "remove -spec cluster.yaml [-off] NODE",
 		Short: "Remove a running or dead node from the cluster",

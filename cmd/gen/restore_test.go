@@ -27,7 +27,7 @@ func (d *desk) addToSpec(text string) {
 	d.must(os.WriteFile(d.path("cluster.yaml"), []byte(d.read("cluster.yaml")+text), 0o644))
 }
 
-func (d *desk) mark() backup.Mark {
+func (d *desk) mark() backup.RestoreMarker {
 	mark, err := (&project.Project{Out: d.path("out")}).Mark()
 	if err != nil {
 		d.t.Fatal(err)

@@ -286,7 +286,7 @@ func TestRestore(t *testing.T) {
 		`blank: \S+ reopen NAME.*w9 is in the backup.*kubectl delete node w9.*`+
 		`revoke again the rights and tokens.*check w9: NotReady.*"todo": \[`,
 		"restore", "file", "-json")
-	if d.mark() != (backup.Mark{}) {
+	if d.mark() != (backup.RestoreMarker{}) {
 		t.Error("the documents still wait for a backup")
 	}
 	d.gen(3, `cp1 answers`, "restore", "file")

@@ -20,7 +20,7 @@ func (ws *workspace) commitFingerprint() string {
 }
 
 // tellSecrets says what a command that renders has done about the secrets, if anything.
-func (ws *workspace) tellSecrets(k project.Kept) {
+func (ws *workspace) tellSecrets(k project.SecretsInfo) {
 	if k.Fingerprint == "" {
 		return
 	}
@@ -33,7 +33,7 @@ func (ws *workspace) tellSecrets(k project.Kept) {
 }
 
 // leadToFingerprint prints what has happened to the secrets, and returns the sentence that the fingerprint follows.
-func (ws *workspace) leadToFingerprint(k project.Kept) (lead string, isDone bool) {
+func (ws *workspace) leadToFingerprint(k project.SecretsInfo) (lead string, isDone bool) {
 	if k.New {
 		ws.tellNewSecrets(k)
 	}
@@ -53,7 +53,7 @@ func (ws *workspace) leadToFingerprint(k project.Kept) (lead string, isDone bool
 	return ws.commitFingerprint(), false
 }
 
-func (ws *workspace) tellNewSecrets(k project.Kept) {
+func (ws *workspace) tellNewSecrets(k project.SecretsInfo) {
 	ws.ui.done("created %s for a NEW cluster. An existing cluster needs its own secrets", ws.secretsFile())
 	if len(k.Similar) > 0 {
 		ws.ui.warn("these secrets are for a NEW cluster: did you mean %s?", terminal.Escaped(strings.Join(k.Similar, " or ")))
@@ -80,4 +80,4 @@ func (ui *printer) tellUnignored(lines map[string][]string) {
 	}
 }
 
-func fingerprintLine(k project.Kept) string { return "  secretsFingerprint: " + k.Fingerprint }
+func fingerprintLine(k project.SecretsInfo) string { return "  secretsFingerprint: " + k.Fingerprint }

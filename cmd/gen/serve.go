@@ -106,7 +106,7 @@ func (cmd *serveCommand) install(ctx context.Context, run *serve.Command, from s
 	return cmd.tellEndOfServe(err)
 }
 
-func (cmd *serveCommand) writeToServe(ctx context.Context, restore backup.Mark) (*generate.Result, error) {
+func (cmd *serveCommand) writeToServe(ctx context.Context, restore backup.RestoreMarker) (*generate.Result, error) {
 	if restore.SHA256 != "" {
 		cmd.ui.sayf("%s has the boot configs of a restore that is not finished, so control planes wait for its backup: "+
 			"keep gen restore running. To give the restore up, stop gen serve and run %s", cmd.files.out, cmd.hints.command("render"))

@@ -180,7 +180,7 @@ func (cmd *upCommand) upConfig(config local.Config, timeoutNamed bool) local.Con
 		cmd.files.reportedOnce = true
 		return result, err
 	}
-	config.NewSecrets = func(kept project.Kept) {
+	config.NewSecrets = func(kept project.SecretsInfo) {
 		cmd.files.tellSecrets(kept)
 		cmd.ui.tellUnignored(kept.Unignored)
 	}

@@ -284,7 +284,7 @@ func TestUpRestoresRealBackupWithNewKeys(t *testing.T) {
 	if strings.Contains(said, "started w1") {
 		t.Error("w1 boots while the backup's Node has its name")
 	}
-	var mark backup.Mark
+	var mark backup.RestoreMarker
 	d.must(durable.ReadJSON(stateFile("boot-configs/nodes/cp1/files"+backup.MarkPath), &mark))
 	d.plane.WriteJSON(backup.MarkPath, mark)
 	d.boot(d.plane)
@@ -346,7 +346,7 @@ func TestUpKeepsOtherContextsOfItsKubeconfig(t *testing.T) {
 func TestRehearsalKeepsItsBackupsApart(t *testing.T) {
 	t.Parallel()
 	machines := &vm.Cluster{Folder: "/state/k8s"}
-	for want, a := range map[string]applying{
+	for want, a := range map[string]applyFlags{
 		".":                  {folder: "."},
 		"/state/k8s/backups": {folder: ".", running: local.Running{Machines: machines}},
 		"mine":               {folder: "mine", folderNamed: true, running: local.Running{Machines: machines}},

@@ -115,7 +115,8 @@ func (wr *writer) tellOfFolder(w project.Written) {
 }
 
 // writeRestore writes the boot configs that begin a restore, or without a mark those that end it.
-func (wr *writer) writeRestore(ctx context.Context, mark *backup.Mark, check func(*generate.Result) error) (*generate.Result, error) {
+func (wr *writer) writeRestore(ctx context.Context, mark *backup.RestoreMarker, check func(*generate.Result) error) (*generate.Result,
+	error) {
 	result, err := wr.files.reported(func(problems *problem.List) (*generate.Result, error) {
 		w, err := wr.files.project().WriteRestore(ctx, mark, check, problems)
 		return wr.files.finished(w.Rendered), err

@@ -43,7 +43,7 @@ func TestRestoreBeginsWithItsOwnControlPlanes(t *testing.T) {
 	if refusedAt(t, cfg).Has("cp7") {
 		t.Error("cp7 is refused without a restore")
 	}
-	if err := durable.WriteJSON(cfg.Beside(backup.MarkPath), backup.Mark{SHA256: "digest"}); err != nil {
+	if err := durable.WriteJSON(cfg.Beside(backup.MarkPath), backup.RestoreMarker{SHA256: "digest"}); err != nil {
 		t.Fatal(err)
 	}
 	if r := refusedAt(t, cfg); !r.Has("cp7") || !r.Unadmitted("cp7") || r.Has("cp2") {

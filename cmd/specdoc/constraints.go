@@ -51,7 +51,7 @@ func constraintOf(tag reflect.StructTag) (c constraint, err error) {
 
 // expression is the regular expression of a form of the spec or of profiles; there is none for no name.
 func expression(name string) (string, error) {
-	form, known := spec.Forms[name]
+	form, known := spec.Patterns[name]
 	if !known && profiles.Forms[name] == "" && name != "" {
 		return "", fmt.Errorf("its tag names the form %s, which there is not", name)
 	}

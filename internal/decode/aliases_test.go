@@ -39,7 +39,7 @@ func TestAliasesAreBoundedInEveryInput(t *testing.T) {
 		_, manifestMistake, _ := ManifestMistake(text)
 		_, whole := WholeObjects(text)
 		for input, isRefused := range map[string]bool{
-			"snippet":  Foreign(text, Advice{}, &problem.List{}) == nil,
+			"snippet":  ParseExternal(text, Advice{}, &problem.List{}) == nil,
 			"values":   valuesMistake != nil,
 			"manifest": manifestMistake != "",
 			"objects":  !whole,
@@ -54,10 +54,10 @@ func TestAliasesAreBoundedInEveryInput(t *testing.T) {
 func TestCommentIsNoINIFile(t *testing.T) {
 	for _, comment := range []string{"# make cluster env=prod\n", "# see [section]\n"} {
 		var problems problem.List
-		if Foreign([]byte(comment+"a: b\n"), Advice{}, &problems) == nil {
+		if ParseExternal([]byte(comment+"a: b\n"), Advice{}, &problems) == nil {
 			t.Error(problems.Sorted())
 		}
-		Foreign([]byte(comment+"a: [b\n"), Advice{}, &problems)
+		ParseExternal([]byte(comment+"a: [b\n"), Advice{}, &problems)
 		if p := problems.Sorted()[0]; strings.Contains(p.Message, "INI") {
 			t.Error(p)
 		}

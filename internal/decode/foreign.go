@@ -9,9 +9,9 @@ import (
 	"muster/internal/base/problem"
 )
 
-// Foreign reads a document in another program's format. The tree has no comments, aliases or merge keys, and each key
+// ParseExternal reads a document in another program's format. The tree has no comments, aliases or merge keys, and each key
 // once. Scalars keep their style, because that program decides what yes and 0644 mean. The result is nil after an error.
-func Foreign(data []byte, advice Advice, problems *problem.List) *yaml.Node {
+func ParseExternal(data []byte, advice Advice, problems *problem.List) *yaml.Node {
 	d := &decoder{problems: problems, advice: advice}
 	root := d.parse(data)
 	if root == nil {

@@ -44,7 +44,7 @@ type Options struct {
 	// depend on it.
 	Now time.Time
 	// Restore is set for the documents of gen restore, with which control planes wait for a backup.
-	Restore *backup.Mark
+	Restore *backup.RestoreMarker
 	// Edit may be nil. It changes a spec that the rules have accepted, before any machine is planned.
 	Edit func(*spec.Cluster, *problem.List)
 	// Emulated may be nil. It says whether the machines of that spec run on emulated CPUs.

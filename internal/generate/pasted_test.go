@@ -27,7 +27,7 @@ func onePlaneSpec(t *testing.T, profile, kubernetes string) string {
 }
 
 // planned returns the configurations of programs on a single control plane.
-func planned(t *testing.T, profile, kubernetes string) []plan.Document {
+func planned(t *testing.T, profile, kubernetes string) []plan.ComponentConfig {
 	t.Helper()
 	var problems problem.List
 	result, err := generate.FromFile(onePlaneSpec(t, profile, kubernetes), generate.ForTests(), &problems)

@@ -12,5 +12,5 @@ func Served(m plan.Machine, base string, problems *problem.List) (netboot.Served
 	if err != nil {
 		return netboot.Served{}, err
 	}
-	return netboot.Alone(m, doc, base, encodeAs, problems)
+	return netboot.ForMachine(m, doc, base, encodeAs, problems)
 }

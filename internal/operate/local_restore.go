@@ -22,10 +22,10 @@ func (b Backup) Digest() string { return b.sha256 }
 
 // BeginRestore does the first steps of Restore: it checks the spec against the backup, and calls Write. It opens no
 // connection, so it works before the virtual machines exist. Restore goes on from the mark that it returns.
-func (c *Cluster) BeginRestore(ctx context.Context, with Restoring) (backup.Mark, error) {
+func (c *Cluster) BeginRestore(ctx context.Context, with Restoring) (backup.RestoreMarker, error) {
 	r, err := c.newRestoration(with)
 	if err != nil {
-		return backup.Mark{}, err
+		return backup.RestoreMarker{}, err
 	}
 	_, err = r.Write(ctx, &r.mark, r.checkEncryption)
 	return r.mark, err

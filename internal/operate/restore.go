@@ -30,9 +30,9 @@ type Restoring struct {
 	Waiting
 	Backup Backup
 	// Begun is the mark in the output folder. If it is that of this backup, the restore goes on.
-	Begun backup.Mark
+	Begun backup.RestoreMarker
 	// Write writes the output folder as project.Project.WriteRestore does.
-	Write func(ctx context.Context, mark *backup.Mark, check func(*generate.Result) error) (*generate.Result, error)
+	Write func(ctx context.Context, mark *backup.RestoreMarker, check func(*generate.Result) error) (*generate.Result, error)
 	// Boot is called when the control planes can be booted with what was written.
 	Boot func(*generate.Result)
 	// RevokeOld revokes the credentials of a backup that has earlier secrets. It is nil for any other backup.
@@ -45,7 +45,7 @@ type Restoring struct {
 type restoration struct {
 	*Cluster
 	Restoring
-	mark backup.Mark
+	mark backup.RestoreMarker
 	// sent is true when a machine has the backup. From then on the cluster that answers is the restored one.
 	sent bool
 	said map[string]bool
@@ -109,7 +109,7 @@ func (c *Cluster) newRestoration(with Restoring) (*restoration, error) {
 	if err := r.checkSpec(); err != nil {
 		return nil, err
 	}
-	r.mark = backup.Mark{SHA256: r.Backup.sha256, Size: r.Backup.size, Began: c.options.Now().Unix()}
+	r.mark = backup.RestoreMarker{SHA256: r.Backup.sha256, Size: r.Backup.size, Began: c.options.Now().Unix()}
 	if r.Begun.SHA256 == r.mark.SHA256 {
 		r.mark = r.Begun
 	}
@@ -176,7 +176,7 @@ func (r *restoration) checkEncryption(result *generate.Result) error {
 		if e.Flag == "" || !m.Target.IsControlPlane() {
 			continue
 		}
-		var own backup.Mark
+		var own backup.RestoreMarker
 		if err := json.Unmarshal(contentsOf(m, backup.MarkPath), &own); err != nil {
 			return fmt.Errorf("the mark of %s: %w", m.Config.Name, err)
 		}

@@ -6,9 +6,9 @@ import (
 	"muster/internal/spec"
 )
 
-// Document is the configuration of a program as values, with everything that the spec and the profile merge into it.
+// ComponentConfig is the configuration of a program as values, with everything that the spec and the profile merge into it.
 // Package advice checks it.
-type Document struct {
+type ComponentConfig struct {
 	// Program is the program that reads it: containerd, dockerd, crio, kubeadm, kubelet or kube-proxy.
 	Program string
 	// Path is the path of the file on the machine.
@@ -36,7 +36,7 @@ func (m *machine) noteDocument(program, path string, value any, parts ...spec.Fr
 		}
 		return parts[0].Place(keys...)
 	}
-	m.documents = append(m.documents, Document{Program: program, Path: path, Value: value, Where: where})
+	m.documents = append(m.documents, ComponentConfig{Program: program, Path: path, Value: value, Where: where})
 }
 
 // patchRuntime returns the configuration of the container runtime with the spec's patch, and keeps both for package advice.
@@ -45,6 +45,6 @@ func (m *machine) patchRuntime(program string, own map[string]any, patch spec.Fr
 	if patch.Set {
 		value = decode.Patch(own, patch.V)
 	}
-	m.documents = append(m.documents, Document{Program: program, Path: m.runtime.Config, Value: value, Own: own, Where: patch.Place})
+	m.documents = append(m.documents, ComponentConfig{Program: program, Path: m.runtime.Config, Value: value, Own: own, Where: patch.Place})
 	return value
 }

@@ -278,7 +278,7 @@ var sharedKeys = map[string]string{
 }
 
 // HarmOfOtherKey says what happens if two control planes have different files at the path, or "" if it has no keys.
-func (n Need) HarmOfOtherKey() string { return sharedKeys[n.Flag] }
+func (n RequiredPath) HarmOfOtherKey() string { return sharedKeys[n.Flag] }
 
 // FixedParts returns the parts of a machine's record that have fixed settings.
 func FixedParts() (parts []string) {

@@ -21,7 +21,7 @@ type Immutable struct {
 	Version kube.Version
 	// Needs are the files and folders that the control plane's components read on each control plane. One that joins takes
 	// these paths from the cluster, and the contents from its own boot config.
-	Needs []Need
+	Needs []RequiredPath
 	// CNI names the CNI plugin by the DaemonSets and Deployments in its manifests, or by its chart. It is empty if the spec
 	// installs none.
 	CNI []string
@@ -36,8 +36,8 @@ type Immutable struct {
 	ValuesFile string
 }
 
-// Need is a path on control planes that ClusterConfiguration names.
-type Need struct {
+// RequiredPath is a path on control planes that ClusterConfiguration names.
+type RequiredPath struct {
 	// Component is its block in ClusterConfiguration, such as apiServer.
 	Component string
 	// Flag names the file. It is empty for a volume.
@@ -125,7 +125,7 @@ func (l *Immutable) addConfiguration(c decode.Free) {
 	l.PodSubnet = c.Text("networking", "podSubnet")
 	for _, key := range []string{"caFile", "certFile", "keyFile"} {
 		if file := c.Text("etcd", "external", key); file != "" {
-			l.Needs = append(l.Needs, Need{"etcd.external", key, file})
+			l.Needs = append(l.Needs, RequiredPath{"etcd.external", key, file})
 		}
 	}
 	for _, component := range []string{"apiServer", "controllerManager", "scheduler"} {
@@ -140,13 +140,13 @@ func (l *Immutable) addComponent(component string, block decode.Free) {
 		files, _, _ := strings.Cut(flag.value, ":") // as in CERTIFICATE,KEY:NAMES
 		for file := range strings.SplitSeq(files, ",") {
 			if path.IsAbs(file) {
-				l.Needs = append(l.Needs, Need{component, flag.name, onHost(path.Clean(file), volumes)})
+				l.Needs = append(l.Needs, RequiredPath{component, flag.name, onHost(path.Clean(file), volumes)})
 			}
 		}
 	}
 	for _, volume := range volumes {
 		if kind := volume.Text("pathType"); kind == "File" || kind == "Directory" {
-			l.Needs = append(l.Needs, Need{component, "", path.Clean(volume.Text("hostPath"))})
+			l.Needs = append(l.Needs, RequiredPath{component, "", path.Clean(volume.Text("hostPath"))})
 		}
 	}
 }

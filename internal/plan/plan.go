@@ -41,7 +41,7 @@ type Input struct {
 	// Rendezvous has what machines need to join.
 	Rendezvous Rendezvous
 	// Restore is set if the control planes are to wait for a backup, and bring its cluster back.
-	Restore *backup.Mark
+	Restore *backup.RestoreMarker
 	// Emulated is true if the machines run on emulated CPUs.
 	Emulated bool
 	// HideValues is true if the spec has a private file. Descriptions of a change then omit the old and new values.
@@ -58,7 +58,7 @@ type Machine struct {
 	// Addons are the manifests and charts that a control plane installs, with those of the pod network.
 	Addons []Addon
 	// Documents are the configurations of programs on the machine.
-	Documents []Document
+	Documents []ComponentConfig
 	Runtime   Runtime
 	Version   kube.Version
 	// NeededModules are the kernel modules that Muster loads, and those that kube-proxy and the CNI plugin use.
@@ -155,7 +155,7 @@ type machine struct {
 	config    node.Config
 	conf      conf
 	addons    []Addon
-	documents []Document
+	documents []ComponentConfig
 	// enabledLater and disabledLater are units that the first boot enables and disables after the packages are
 	// installed.
 	enabledLater, disabledLater []string
@@ -246,7 +246,7 @@ func (m *machine) build() node.Config {
 	m.enableDefaultInstances()
 	m.planOpenFiles()
 	m.planLaterUnits()
-	m.planReaders()
+	m.planServiceRestarts()
 	m.planCommands()
 	m.planVolumes()
 	m.planSnippets()

@@ -8,9 +8,9 @@ import (
 	"muster/internal/spec"
 )
 
-// planReaders notes the spec's settings that cloud-init writes while the image's services run. The machine finds out
+// planServiceRestarts notes the spec's settings that cloud-init writes while the image's services run. The machine finds out
 // which services these are. Ignition writes them before any service starts.
-func (m *machine) planReaders() {
+func (m *machine) planServiceRestarts() {
 	if m.profile.Format.V != "cloud-init" {
 		return
 	}

@@ -178,7 +178,7 @@ func digestOfValues(block any) string {
 }
 
 // NeedsOf returns the paths on control planes that a ClusterConfiguration names.
-func NeedsOf(configuration map[string]any) []Need {
+func NeedsOf(configuration map[string]any) []RequiredPath {
 	var l Immutable
 	l.addConfiguration(decode.Free{V: configuration})
 	return l.Needs

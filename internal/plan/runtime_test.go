@@ -112,7 +112,7 @@ func TestDocuments(t *testing.T) {
 		if len(problems) > 0 {
 			t.Fatalf("%s: %v", c.program, problems)
 		}
-		i := slices.IndexFunc(machines[0].Documents, func(d Document) bool { return d.Program == c.program })
+		i := slices.IndexFunc(machines[0].Documents, func(d ComponentConfig) bool { return d.Program == c.program })
 		if i < 0 {
 			t.Fatalf("there is no document of %s", c.program)
 		}

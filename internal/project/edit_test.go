@@ -59,7 +59,7 @@ spec:
 	for i, folder := range want {
 		runs.Go(func() { must(open(names[i%3]).ListRevoked(old, []string{"nodes/reopened", folder}, nil)) })
 		runs.Go(func() {
-			var k Kept
+			var k SecretsInfo
 			if !open(names[i%3]).fillIn(old, &k) {
 				t.Errorf("a run would record the digest of the old spec: %+v", k)
 			}

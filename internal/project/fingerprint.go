@@ -13,7 +13,7 @@ import (
 // init do, and notes the outcome in k. Scripts use one spec with several secrets, so only those next to the spec are
 // filled in. New ones elsewhere get a comment, which keeps a later run without -secrets from filling in others. It
 // reports whether the spec may have got either since it was read, also from a parallel run.
-func (p *Project) fillIn(cluster *spec.Cluster, k *Kept) (edited bool) {
+func (p *Project) fillIn(cluster *spec.Cluster, k *SecretsInfo) (edited bool) {
 	usual := filepath.Clean(p.SecretsFile()) == filepath.Clean(p.usualSecrets())
 	if cluster.Spec.SecretsFingerprint.Set || (!usual && !k.New) {
 		return false

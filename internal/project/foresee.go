@@ -12,7 +12,7 @@ import (
 )
 
 func (p *Project) foresee(before, now []diff.Member, result *generate.Result) change.Forecast {
-	return change.Foresee(before, now, result.Machines, result.Input, p.Hints)
+	return change.PredictUnapplied(before, now, result.Machines, result.Input, p.Hints)
 }
 
 func (p *Project) noteCluster(result *generate.Result) {

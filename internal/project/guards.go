@@ -19,9 +19,9 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-// lookBack compares the new documents with those in the output folder. If the new ones threaten the cluster of the
+// warnOfBreakingChanges compares the new documents with those in the output folder. If the new ones threaten the cluster of the
 // old ones, it warns. It is not an error, because the old ones may never have booted.
-func (p *Project) lookBack(result *generate.Result, manifest outdir.Manifest, problems *problem.List) {
+func (p *Project) warnOfBreakingChanges(result *generate.Result, manifest outdir.Manifest, problems *problem.List) {
 	p.noteCluster(result)
 	if mark, err := p.Mark(); err != nil {
 		problems.Warnf(problem.At{}, "", "%v", err)
@@ -110,9 +110,9 @@ func (p *Project) holdsSpec() error {
 }
 
 // Mark returns the mark of the unfinished restore whose boot configs are in the output folder or its twin, or the zero value.
-func (p *Project) Mark() (backup.Mark, error) {
-	if p.Twin != "" && !hasMark(p.Out) {
-		return markIn(p.Twin)
+func (p *Project) Mark() (backup.RestoreMarker, error) {
+	if p.OtherOut != "" && !hasMark(p.Out) {
+		return markIn(p.OtherOut)
 	}
 	return markIn(p.Out)
 }
@@ -123,14 +123,14 @@ func hasMark(folder string) bool {
 	return err != nil || mark.SHA256 != ""
 }
 
-func markIn(folder string) (mark backup.Mark, err error) {
+func markIn(folder string) (mark backup.RestoreMarker, err error) {
 	pattern := filepath.Join(globEscaper.Replace(folder), layout.Machine(false, "*"), layout.Embedded(backup.MarkPath))
 	files, _ := filepath.Glob(pattern) // the pattern is well formed
 	if len(files) == 0 {
 		return mark, nil
 	}
 	if err := durable.ReadJSON(files[0], &mark); err != nil {
-		return backup.Mark{}, fmt.Errorf("a restore is not finished, and %w; remove that file, and repeat the restore unless the "+
+		return backup.RestoreMarker{}, fmt.Errorf("a restore is not finished, and %w; remove that file, and repeat the restore unless the "+
 			"cluster is back", err)
 	}
 	return mark, nil

@@ -28,7 +28,7 @@ func (p *Project) portablePath(f generate.MergedFile) string {
 	switch {
 	case isPiped(f.Name):
 		return ""
-	case isRelative && IsOpenFile(p.Spec):
+	case isRelative && IsFileDescriptorPath(p.Spec):
 		return filepath.Clean(f.Name)
 	case isRelative && filepath.IsLocal(p.Spec):
 		return f.Relative

@@ -23,7 +23,7 @@ type Local struct {
 	// Secrets gets the project's secrets, and returns those of the virtual machines. It is called after Edit.
 	Secrets func(*secrets.Bundle) (*secrets.Bundle, error)
 	// Restore is set if the control planes wait for a backup.
-	Restore *backup.Mark
+	Restore *backup.RestoreMarker
 	// NewCluster allows to make the project's secrets if there are none.
 	NewCluster bool
 	// PlanOnly is that of generate.Options.
@@ -32,7 +32,7 @@ type Local struct {
 
 // RenderLocal renders the boot configs of gen up in memory. It never changes the output folder. Kept is set if it has
 // made the project's secrets, or the spec asks for their fingerprint.
-func (p *Project) RenderLocal(ctx context.Context, local Local, problems *problem.List) (*generate.Result, Kept, error) {
+func (p *Project) RenderLocal(ctx context.Context, local Local, problems *problem.List) (*generate.Result, SecretsInfo, error) {
 	var fresh *secrets.Bundle
 	bundle := func(ctx context.Context) (*secrets.Bundle, error) {
 		load := p.bundle
@@ -55,13 +55,13 @@ func (p *Project) RenderLocal(ctx context.Context, local Local, problems *proble
 	p.hideValues(result)
 	err = p.verdict(problems, err)
 	if err != nil || !local.NewCluster {
-		return result, Kept{}, err
+		return result, SecretsInfo{}, err
 	}
-	var kept Kept
+	var kept SecretsInfo
 	if fresh != nil {
 		kept, err = p.keep(fresh, result.Cluster)
 		if err != nil {
-			return result, Kept{}, err
+			return result, SecretsInfo{}, err
 		}
 		kept.Unignored = unignored(ctx, true, append([]exposable{{path: p.SecretsFile()}}, p.secretFiles(ctx, result)...)...)
 	}

@@ -18,8 +18,8 @@ import (
 	"muster/internal/spec"
 )
 
-// Kept describes the secrets of a project, and has nothing secret.
-type Kept struct {
+// SecretsInfo describes the secrets of a project, and has nothing secret.
+type SecretsInfo struct {
 	Fingerprint string
 	// InSpec is true if the spec has the fingerprint.
 	InSpec bool
@@ -39,7 +39,7 @@ type Kept struct {
 // EnsureSecrets makes the secrets if there are none, and fills in their fingerprint if the spec asks for it. Spec may
 // be empty if the secrets are named. Errors in the spec's fields count only if secrets would be made, because they may
 // hide a fingerprint. The problems are to be shown only with ErrProblems.
-func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k Kept, read *generate.Result, err error) {
+func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k SecretsInfo, read *generate.Result, err error) {
 	if err := p.checkNames(); err != nil {
 		return k, nil, err
 	}
@@ -61,7 +61,7 @@ func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k 
 		if err := p.match(cluster); err != nil {
 			return k, read, err
 		}
-		k = Kept{Fingerprint: bundle.Fingerprint(), InSpec: cluster.Spec.SecretsFingerprint.Set}
+		k = SecretsInfo{Fingerprint: bundle.Fingerprint(), InSpec: cluster.Spec.SecretsFingerprint.Set}
 		if !problems.Failed() {
 			p.fillIn(cluster, &k)
 		}
@@ -88,7 +88,7 @@ func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k 
 // newSecrets returns a bundle that is in no file yet. It refuses if the output folder would be refused later, would
 // hold the bundle, or has boot configs that were made with another bundle.
 func (p *Project) newSecrets() (*secrets.Bundle, error) {
-	if p.namedBy() == "" && IsOpenFile(p.Spec) {
+	if p.namedBy() == "" && IsFileDescriptorPath(p.Spec) {
 		return nil, fmt.Errorf("the secrets file cannot be kept next to %s: name a file with -secrets", p.Spec)
 	}
 	if p.Out == "" {
@@ -112,23 +112,23 @@ func (p *Project) newSecrets() (*secrets.Bundle, error) {
 
 // keep stores a new bundle, unless the spec names other secrets. It never replaces a file: new credentials would give
 // the boot configs to another cluster, and no running machine would talk to it.
-func (p *Project) keep(bundle *secrets.Bundle, cluster *spec.Cluster) (Kept, error) {
-	if err := p.demand(cluster); err != nil {
-		return Kept{}, err
+func (p *Project) keep(bundle *secrets.Bundle, cluster *spec.Cluster) (SecretsInfo, error) {
+	if err := p.requireSecrets(cluster); err != nil {
+		return SecretsInfo{}, err
 	}
 	if err := p.refuseSecondSecrets(cluster); err != nil {
-		return Kept{}, err
+		return SecretsInfo{}, err
 	}
 	similar := p.similar()
 	err := bundle.Create(p.SecretsFile())
 	if errors.Is(err, fs.ErrExist) {
-		return Kept{}, fmt.Errorf("another run has just created %s: run this command again", p.SecretsFile())
+		return SecretsInfo{}, fmt.Errorf("another run has just created %s: run this command again", p.SecretsFile())
 	}
 	if err != nil {
-		return Kept{}, err
+		return SecretsInfo{}, err
 	}
 	p.loaded = &loaded{bundle: bundle}
-	return Kept{Fingerprint: bundle.Fingerprint(), New: true, Similar: similar}, nil
+	return SecretsInfo{Fingerprint: bundle.Fingerprint(), New: true, Similar: similar}, nil
 }
 
 // refuseSecondSecrets is for a last file that changes a cluster which has secrets, and keeps its name. With new secrets no

@@ -42,11 +42,11 @@ func (p *Project) ChooseOut() (folder, twin string) {
 
 // LastOut returns the folder that has the cluster's last boot configs: Out, or Twin while Out has none.
 func (p *Project) LastOut() string {
-	if p.Twin == "" {
+	if p.OtherOut == "" {
 		return p.Out
 	}
 	if _, err := outdir.Read(p.Out); errors.Is(err, fs.ErrNotExist) {
-		return p.Twin
+		return p.OtherOut
 	}
 	return p.Out
 }

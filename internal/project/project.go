@@ -50,8 +50,8 @@ type Project struct {
 	Secrets, SecretsOfVariable string
 	// Out is the output folder.
 	Out string
-	// Twin is a second folder with boot configs of this cluster, or "". It is only read.
-	Twin string
+	// OtherOut is a second folder with boot configs of this cluster, or "". It is only read.
+	OtherOut string
 	// Strict makes warnings count as errors.
 	Strict bool
 	// PublicSpec lets golden files show the files of the spec that are private.
@@ -110,7 +110,7 @@ func (p *Project) Check(ctx context.Context, problems *problem.List) (r Rendered
 	options := generate.Options{Program: p.programToLookAt, SecretFilesOptional: true, KeptOut: privacy.knownPrivate}
 	r.Result, err = p.render(ctx, p.secretsToCheck, options, problems)
 	privacy.explain(problems)
-	return p.looked(r, problems, err)
+	return p.finishReadOnly(r, problems, err)
 }
 
 // Preview renders what Write would write, for a look at the output folder.
@@ -119,14 +119,14 @@ func (p *Project) Preview(ctx context.Context, problems *problem.List) (r Render
 		return r, err
 	}
 	r.Result, err = p.render(ctx, p.secretsOfFolder, generate.Options{Program: p.programToLookAt}, problems)
-	return p.looked(r, problems, err)
+	return p.finishReadOnly(r, problems, err)
 }
 
-// looked ends a run that writes nothing.
-func (p *Project) looked(r Rendered, problems *problem.List, err error) (Rendered, error) {
+// finishReadOnly ends a run that writes nothing.
+func (p *Project) finishReadOnly(r Rendered, problems *problem.List, err error) (Rendered, error) {
 	r.WithoutSecrets = p.lacksSecrets()
 	if err == nil && r.WithoutSecrets && p.namedBy() != "" {
-		err = p.demand(r.Cluster)
+		err = p.requireSecrets(r.Cluster)
 	}
 	return r, p.verdict(problems, err)
 }
@@ -135,7 +135,7 @@ func (p *Project) looked(r Rendered, problems *problem.List, err error) (Rendere
 // another cluster, and a spec whose secrets are missing.
 func (p *Project) Compare(ctx context.Context, result *generate.Result) (*diff.Report, error) {
 	if p.lacksSecrets() {
-		if err := p.demand(result.Cluster); err != nil {
+		if err := p.requireSecrets(result.Cluster); err != nil {
 			return nil, err
 		}
 	}

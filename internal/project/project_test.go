@@ -79,7 +79,7 @@ func TestRestoreFromPipe(t *testing.T) {
 
 	_, err = p.Bundle(w.Cluster)
 	must(t, err)
-	mark := backup.Mark{SHA256: fmt.Sprintf("%064d", 1), Size: 1, Began: 1}
+	mark := backup.RestoreMarker{SHA256: fmt.Sprintf("%064d", 1), Size: 1, Began: 1}
 	_, err = p.WriteRestore(t.Context(), &mark, nil, &problem.List{})
 	must(t, err)
 	if got, err := p.Mark(); err != nil || got.SHA256 != mark.SHA256 {

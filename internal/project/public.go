@@ -142,7 +142,7 @@ func (p *Project) newPrivacy(ctx context.Context, goldenFolder string) *privacy 
 	if len(withNodes) == 0 {
 		withNodes = specFiles
 	}
-	folders := sync.OnceValue(func() []string { return recordFolders(withNodes, goldenFolder, p.Out, p.Twin) })
+	folders := sync.OnceValue(func() []string { return recordFolders(withNodes, goldenFolder, p.Out, p.OtherOut) })
 	cluster := p.Layers().Name()
 	goldenRecords := sync.OnceValue(func() []record { return readRecords(folders(), cluster, readGoldenRecord) })
 
@@ -194,7 +194,7 @@ func (p *Project) hasPrivateSpec() bool { return slices.ContainsFunc(p.SpecFiles
 
 // isPiped reports whether a name stands for what another program or the shell hands over.
 func isPiped(name string) bool {
-	if name == StandardInput || IsOpenFile(name) {
+	if name == StandardInput || IsFileDescriptorPath(name) {
 		return true
 	}
 	info, err := os.Stat(name)

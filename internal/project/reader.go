@@ -34,32 +34,32 @@ func (p *Project) CheckReader(reader *secrets.Reader, cluster *spec.Cluster) err
 }
 
 // CreateReader writes the cluster's read-only credential to a new file.
-func (p *Project) CreateReader(ctx context.Context, cluster *spec.Cluster, path string) (Kept, error) {
+func (p *Project) CreateReader(ctx context.Context, cluster *spec.Cluster, path string) (SecretsInfo, error) {
 	bundle, err := p.Bundle(cluster)
 	if err != nil {
-		return Kept{}, err
+		return SecretsInfo{}, err
 	}
 	authority, err := bundle.Authority(cluster.Metadata.Name.V)
 	if err != nil {
-		return Kept{}, err
+		return SecretsInfo{}, err
 	}
 	reader, err := authority.Reader()
 	if err != nil {
-		return Kept{}, err
+		return SecretsInfo{}, err
 	}
 	return createCredential(ctx, path, reader.Fingerprint, reader.Create)
 }
 
-func createCredential(ctx context.Context, path, fingerprint string, create func(path string) error) (Kept, error) {
+func createCredential(ctx context.Context, path, fingerprint string, create func(path string) error) (SecretsInfo, error) {
 	if path == "" || path == StandardInput {
-		return Kept{}, UsageError("gen does not print credentials: pass the name of a new file")
+		return SecretsInfo{}, UsageError("gen does not print credentials: pass the name of a new file")
 	}
 	err := create(path)
 	if errors.Is(err, fs.ErrExist) {
-		return Kept{}, fmt.Errorf("%s already exists, and gen secrets never replaces a file: choose another name", path)
+		return SecretsInfo{}, fmt.Errorf("%s already exists, and gen secrets never replaces a file: choose another name", path)
 	}
 	if err != nil {
-		return Kept{}, err
+		return SecretsInfo{}, err
 	}
-	return Kept{Fingerprint: fingerprint, New: true, Unignored: unignored(ctx, true, exposable{path: path})}, nil
+	return SecretsInfo{Fingerprint: fingerprint, New: true, Unignored: unignored(ctx, true, exposable{path: path})}, nil
 }

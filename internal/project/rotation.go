@@ -12,7 +12,7 @@ import (
 )
 
 // CreateNext writes the secrets that a rotation moves the cluster to. The present ones may be lost.
-func (p *Project) CreateNext(ctx context.Context, cluster *spec.Cluster, path string) (k Kept, isLost bool, err error) {
+func (p *Project) CreateNext(ctx context.Context, cluster *spec.Cluster, path string) (k SecretsInfo, isLost bool, err error) {
 	next, err := secrets.New(rand.Reader, p.Now())
 	if err != nil {
 		return k, false, err

@@ -58,9 +58,9 @@ func isStandardInput(name string) bool {
 	return name == StandardInput || name == "/dev/stdin" || name == "/dev/fd/0" || name == "/proc/self/fd/0"
 }
 
-// IsOpenFile reports whether a name is a file that this process has open, such as a shell's <(…). Nothing can be
+// IsFileDescriptorPath reports whether a name is a file that this process has open, such as a shell's <(…). Nothing can be
 // written next to it, and the name means nothing to another process.
-func IsOpenFile(name string) bool {
+func IsFileDescriptorPath(name string) bool {
 	return name == "/dev/stdin" || strings.HasPrefix(name, "/dev/fd/") || strings.HasPrefix(name, "/proc/")
 }
 
@@ -123,7 +123,7 @@ func readSecrets(file string, stdin *os.File) (*secrets.Bundle, error) {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return bundle, err
 	}
-	if IsOpenFile(file) {
+	if IsFileDescriptorPath(file) {
 		return nil, fmt.Errorf("%s is not open; sudo, for one, closes such files: pipe the secrets into -secrets - instead", file)
 	}
 	if _, err := os.Readlink(file); err == nil { // for example to a disk that is not mounted
@@ -188,8 +188,8 @@ func (p *Project) match(cluster *spec.Cluster) error {
 		p.fingerprintAt(cluster), want.V, advice)
 }
 
-// demand is for secrets that could not be read. It returns an error if the spec says that they exist.
-func (p *Project) demand(cluster *spec.Cluster) error {
+// requireSecrets is for secrets that could not be read. It returns an error if the spec says that they exist.
+func (p *Project) requireSecrets(cluster *spec.Cluster) error {
 	if !cluster.Spec.SecretsFingerprint.Set {
 		return nil
 	}

@@ -35,7 +35,8 @@ func TestUnreadableOutputIsNamed(t *testing.T) {
 		}
 		usual := write()
 		if c.file == backup.MarkPath {
-			_, err := p.WriteRestore(t.Context(), &backup.Mark{SHA256: strings.Repeat("1", 64), Size: 1, Began: 1}, nil, &problem.List{})
+			_, err := p.WriteRestore(t.Context(), &backup.RestoreMarker{SHA256: strings.Repeat("1", 64), Size: 1, Began: 1}, nil,
+				&problem.List{})
 			must(t, err)
 		}
 		must(t, os.WriteFile(filepath.Join(p.Out, "nodes/cp/files", c.file), []byte(c.text), 0o600))

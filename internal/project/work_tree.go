@@ -57,7 +57,7 @@ func projectTree(withNodes, others []string, hasGolden func(workTree) bool) *wor
 // locations returns sorted absolute paths of spec files, without symlinks in their directories. A pipe is in the current directory.
 func locations(specFiles []string) (all []string) {
 	for _, file := range specFiles {
-		if IsOpenFile(file) {
+		if IsFileDescriptorPath(file) {
 			file = StandardInput
 		}
 		all = append(all, filepath.Join(realPath(filepath.Dir(file)), filepath.Base(file)))

@@ -24,7 +24,7 @@ type Written struct {
 	Files outdir.Result
 	// Secrets is set if the secrets are new, or the spec asks for their fingerprint. Its Unignored is always set, and has
 	// the output folder too.
-	Secrets Kept
+	Secrets SecretsInfo
 	// First is true if the folder had no boot configs.
 	First bool
 	// Left are the nodes and pools whose boot configs Write has removed. Their credentials stay valid.
@@ -50,7 +50,7 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (Written, e
 		}
 		return bundle, err
 	}, nil, problems, func(result *generate.Result, manifest outdir.Manifest) error {
-		p.lookBack(result, manifest, problems)
+		p.warnOfBreakingChanges(result, manifest, problems)
 		left = diff.Left(p.Out, manifest, result.Machines, p.Hints)
 		return nil
 	})
@@ -87,7 +87,7 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (Written, e
 // WriteRestore is Write for a restore, and never makes secrets. With a mark, control planes wait for that backup.
 // Without one it writes the ordinary boot configs, which ends the restore. check may be nil. Otherwise it can refuse
 // the result.
-func (p *Project) WriteRestore(ctx context.Context, mark *backup.Mark, check func(*generate.Result) error,
+func (p *Project) WriteRestore(ctx context.Context, mark *backup.RestoreMarker, check func(*generate.Result) error,
 	problems *problem.List) (Written, error) {
 	w, err := p.prepare(ctx, p.bundle, mark, problems, func(result *generate.Result, _ outdir.Manifest) error {
 		if check == nil {
@@ -103,7 +103,7 @@ func (p *Project) WriteRestore(ctx context.Context, mark *backup.Mark, check fun
 }
 
 // prepare renders, and applies the guards of every write. look then sees the result and the manifest of the folder.
-func (p *Project) prepare(ctx context.Context, bundle func(context.Context) (*secrets.Bundle, error), mark *backup.Mark,
+func (p *Project) prepare(ctx context.Context, bundle func(context.Context) (*secrets.Bundle, error), mark *backup.RestoreMarker,
 	problems *problem.List, look func(*generate.Result, outdir.Manifest) error) (w Written, err error) {
 	if p.Out == "" {
 		return w, UsageError("-out is empty: specify a directory")

@@ -162,7 +162,7 @@ func TestSurveyTakesEveryForm(t *testing.T) {
 		for _, format := range formats {
 			doc := bootConfig(t, format, cfg)
 			for _, doc := range [][]byte{doc, []byte(base64.StdEncoding.EncodeToString(doc) + "\n")} {
-				parts, err := render.Survey(doc)
+				parts, err := render.Unpack(doc)
 				check(t, err)
 				for _, w := range want {
 					same := func(f node.File) bool {
@@ -173,7 +173,7 @@ func TestSurveyTakesEveryForm(t *testing.T) {
 					}
 				}
 			}
-			if _, err := render.Survey(doc[:len(doc)-40]); err == nil && !bytes.HasPrefix(doc, []byte("#cloud-config")) {
+			if _, err := render.Unpack(doc[:len(doc)-40]); err == nil && !bytes.HasPrefix(doc, []byte("#cloud-config")) {
 				t.Errorf("%s, %s: no error although its end is missing", format, name)
 			}
 		}

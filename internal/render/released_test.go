@@ -36,7 +36,7 @@ func TestReleasedDocumentsAreRead(t *testing.T) {
 			files = append(files, u.Files()...)
 		}
 		checkFiles(t, filepath.Join(folder, "files"), files)
-		parts, err := render.Survey(doc.Files[0].Data)
+		parts, err := render.Unpack(doc.Files[0].Data)
 		check(t, err)
 		for _, f := range files {
 			if !slices.ContainsFunc(parts, func(p node.File) bool { return p.Path == f.Path && string(p.Contents) == string(f.Contents) }) {

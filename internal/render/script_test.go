@@ -57,7 +57,7 @@ func TestWhichScriptGetsABoothook(t *testing.T) {
 			isScript := func(f node.File) bool {
 				return f.Path == script.Path && f.Mode == script.Mode && bytes.Equal(f.Contents, script.Contents)
 			}
-			if files, err := render.Survey(userData); !slices.ContainsFunc(files, isScript) {
+			if files, err := render.Unpack(userData); !slices.ContainsFunc(files, isScript) {
 				t.Errorf("gen show would lack the script: %v", err)
 			}
 			if _, files, err := render.Open(render.CloudInit, userData); !slices.ContainsFunc(files, isScript) {

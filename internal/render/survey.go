@@ -11,12 +11,12 @@ import (
 	"muster/internal/render/installsh"
 )
 
-// Survey takes user-data or an Ignition config apart, in any form, and also in the base64 in which platforms return it. Unlike
+// Unpack takes user-data or an Ignition config apart, in any form, and also in the base64 in which platforms return it. Unlike
 // ReadBack and Open it does not demand today's bytes, so it takes boot configs that were edited or are of another release.
 //
 // Parts with an absolute path are files of the machine. The others are settings and scripts, and their path is a name such as
 // cloud-config. Nothing in them is packed or hidden. An error shows no contents.
-func Survey(bootConfig []byte) (parts []node.File, err error) {
+func Unpack(bootConfig []byte) (parts []node.File, err error) {
 	if decoded, err := base64.StdEncoding.AppendDecode(nil, bytes.TrimSpace(bootConfig)); err == nil {
 		bootConfig = decoded
 	}

@@ -40,7 +40,7 @@ type HealthAnswer struct {
 
 // RestoreHealth says how far a machine is with a restore.
 type RestoreHealth struct {
-	// Began is that of backup.Mark.
+	// Began is that of backup.RestoreMarker.
 	Began int64 `json:"began"`
 	// Waits is true until the machine has the backup.
 	Waits bool `json:"waits"`

@@ -11,8 +11,8 @@ type Revocations struct {
 	Pools []string `json:"pools,omitempty"`
 }
 
-// Standing says whose credentials count.
-type Standing struct {
+// CredentialStatus says whose credentials count.
+type CredentialStatus struct {
 	Revocations
 	Admitted Admitted `json:"admitted,omitempty"`
 }
@@ -38,7 +38,7 @@ type admittedRecord struct {
 }
 
 // Standing reads the store. The answer may be stale.
-func (s *Service) Standing(ctx context.Context) (standing Standing, err error) {
+func (s *Service) Standing(ctx context.Context) (standing CredentialStatus, err error) {
 	if err := s.Whole(ctx); err != nil {
 		return standing, err
 	}

@@ -50,7 +50,7 @@ func TestRevocationsCountInARestore(t *testing.T) {
 	nothing("before the commit", rendezvous.CodeWaiting)
 	s.finishRestore()
 	nothing("after the commit", rendezvous.CodeRevoked)
-	want := rendezvous.Standing{Revocations: revoked, Admitted: rendezvous.Admitted{"cp0", "cp1", "cp2"}}
+	want := rendezvous.CredentialStatus{Revocations: revoked, Admitted: rendezvous.Admitted{"cp0", "cp1", "cp2"}}
 	if got, err := s.Standing(ctx); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("the next backup would have %+v, %v", got, err)
 	}

@@ -14,8 +14,8 @@ const ipv4Expression = `([0-9]{1,3}\.){3}[0-9]{1,3}`
 
 // pair returns the form of a value of IPv4 that one of IPv6 may follow. four and six check the parts. example is a second part,
 // and {ipv6} in the advice of six stands for it.
-func pair(expression string, four, six func(string) (what, instead string), example string) Form {
-	return Form{`^` + expression + `(,[0-9A-Fa-f:.]+(/[0-9]{1,3})?)?$`, func(text string) (what, instead string) {
+func pair(expression string, four, six func(string) (what, instead string), example string) Pattern {
+	return Pattern{`^` + expression + `(,[0-9A-Fa-f:.]+(/[0-9]{1,3})?)?$`, func(text string) (what, instead string) {
 		first, second, both := strings.Cut(text, ",")
 		switch like := `use a value such as "{example},` + example + `"`; {
 		case !both && strings.Count(first, ":") > 1:

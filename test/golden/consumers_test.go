@@ -42,7 +42,7 @@ func TestConsumers(t *testing.T) {
 func TestConsumersOfRestore(t *testing.T) {
 	for _, name := range []string{"tutorial-centos7-docker", "kubeadm-v1beta3", "no-kube-proxy", "tutorial-flatcar-containerd"} {
 		options := generate.ForTests()
-		options.Restore = &backup.Mark{SHA256: "digest", Size: 1, Began: 1}
+		options.Restore = &backup.RestoreMarker{SHA256: "digest", Size: 1, Began: 1}
 		var problems problem.List
 		result, err := generate.FromFile(filepath.Join(name, "cluster.yaml"), options, &problems)
 		if err != nil || problems.Failed() {

@@ -38,7 +38,7 @@ func Snippet(contents []byte) []byte {
 	if err != nil {
 		return []byte(WholeSnippet)
 	}
-	root := decode.Foreign(readable, decode.Advice{}, &problem.List{})
+	root := decode.ParseExternal(readable, decode.Advice{}, &problem.List{})
 	if root == nil || root.Kind != yaml.MappingNode {
 		return []byte(WholeSnippet)
 	}

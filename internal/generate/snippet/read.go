@@ -70,7 +70,7 @@ func (s *snippet) parse(text []byte) *yaml.Node {
 		}
 	}
 	var found problem.List
-	root := decode.Foreign(text, advice, &found)
+	root := decode.ParseExternal(text, advice, &found)
 	for _, p := range found.Sorted() {
 		s.add(&yaml.Node{Line: p.Line, Column: p.Column}, p, p.Severity != problem.Error)
 	}

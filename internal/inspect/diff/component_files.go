@@ -25,7 +25,7 @@ func (c change) componentFiles() (all []string) {
 		if slices.ContainsFunc(told, func(file string) bool { return isAtOrBelow(file, need.Path) }) {
 			continue
 		}
-		stillNeeded := slices.ContainsFunc(is.Needs, func(n plan.Need) bool { return n.Path == need.Path })
+		stillNeeded := slices.ContainsFunc(is.Needs, func(n plan.RequiredPath) bool { return n.Path == need.Path })
 		if need.Flag == "encryption-provider-config" && !stillNeeded { // cannotTake has that
 			told = append(told, need.Path)
 			continue
@@ -43,7 +43,7 @@ func (c change) componentFiles() (all []string) {
 }
 
 // lostFile warns of a file that leaves the boot configs. applies is true if gen apply takes its setting out of the cluster.
-func (c change) lostFile(before, now []plane, need plan.Need, applies bool) string {
+func (c change) lostFile(before, now []plane, need plan.RequiredPath, applies bool) string {
 	lacks := func(m plane) bool { return !m.brings(need.Path) }
 	if slices.ContainsFunc(before, lacks) { // it comes from kubeadm, the image or a command
 		return ""
@@ -65,7 +65,7 @@ func (c change) lostFile(before, now []plane, need plan.Need, applies bool) stri
 		"plane that joins does not come up; %s", need.Path, now[i].Name, use, need.Component, advice)
 }
 
-func changedKey(before, now []plane, need plan.Need) string {
+func changedKey(before, now []plane, need plan.RequiredPath) string {
 	harm := need.HarmOfOtherKey()
 	if harm == "" {
 		return ""

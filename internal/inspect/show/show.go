@@ -98,7 +98,7 @@ func (b BootConfig) of(name string, data []byte) ([]Part, error) {
 	case name == render.MetaData, name == render.NetworkConfig:
 		return []Part{b.partOf(node.File{Path: name, Contents: data})}, nil
 	}
-	files, err := render.Survey(data)
+	files, err := render.Unpack(data)
 	if err != nil {
 		return nil, err
 	}

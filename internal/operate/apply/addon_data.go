@@ -100,7 +100,7 @@ func (p *clusterPlanner) plannedObjects(a addon) []drift.Object {
 }
 
 // namespaceUser returns an add-on that the deletion of a Namespace would damage, or "".
-func (s *survey) namespaceUser(h drift.Holder, objectsOf func(addon) []drift.Object) string {
+func (s *clusterState) namespaceUser(h drift.Holder, objectsOf func(addon) []drift.Object) string {
 	if h.Kind != "Namespace" {
 		return ""
 	}
@@ -146,10 +146,10 @@ func (c *addonChanger) unprotectData(ctx context.Context, releases map[string]dr
 		r := releases[a.name]
 		for _, h := range r.Holders {
 			if !h.IsIn(r.Deployed) && !c.mayDelete(h) && !h.IsKeptOnPurpose() {
-				c.Say("  warning: %s has left the add-on %s, and was kept", h.Ref(), a.name)
+				c.Progressf("  warning: %s has left the add-on %s, and was kept", h.Ref(), a.name)
 			}
 			if err := h.Unprotect(ctx, c.API, r.Deployed); err != nil {
-				c.Say("  warning: %s still has the annotation helm.sh/resource-policy: %v", h.Ref(), err)
+				c.Progressf("  warning: %s still has the annotation helm.sh/resource-policy: %v", h.Ref(), err)
 			}
 		}
 	}
@@ -169,21 +169,21 @@ func (c *addonChanger) deleteLeftovers(ctx context.Context) error {
 	deployed := func(a addon) []drift.Object { return releases[a.name].Deployed }
 	for _, d := range c.deletions {
 		if r := releases[d.from.name]; !r.Exists || r.Declares(d.Holder) {
-			c.Say("  warning: %s was not deleted, because it has not left the add-on %s", d.Ref(), d.from.name)
+			c.Progressf("  warning: %s was not deleted, because it has not left the add-on %s", d.Ref(), d.from.name)
 			continue
 		}
 		if user := c.namespaceUser(d.Holder, deployed); user != "" {
-			c.Say("  warning: %s was not deleted, because the add-on %s uses it", d.Ref(), user)
+			c.Progressf("  warning: %s was not deleted, because the add-on %s uses it", d.Ref(), user)
 			continue
 		}
 		if unnamed := c.unnamedClaims(d.Holder, holders); len(unnamed) > 0 {
-			c.Say("  warning: %s was not deleted, because it now holds %s", d.Ref(), strings.Join(unnamed, ", "))
+			c.Progressf("  warning: %s was not deleted, because it now holds %s", d.Ref(), strings.Join(unnamed, ", "))
 			continue
 		}
 		if err := d.Delete(ctx, c.API); err != nil {
 			return fmt.Errorf("cannot delete %s: %w", d.Ref(), err)
 		}
-		c.Say("  deleted %s", d.Ref())
+		c.Progressf("  deleted %s", d.Ref())
 	}
 	return nil
 }

@@ -56,7 +56,7 @@ func (i inspection) followsOtherFailure() bool {
 // addonInspector compares add-ons with the cluster. It changes nothing.
 type addonInspector struct {
 	*session.Session
-	*survey
+	*clusterState
 }
 
 // inspectAll looks at each release, and at the objects of the add-ons that the run would install.
@@ -114,7 +114,7 @@ func (in *addonInspector) inspectChart(ctx context.Context, a addon) (found insp
 		return found, nil
 	}
 	if len(found.revisions) > 0 {
-		in.Say("  comparing the add-on %s with the cluster", a.name)
+		in.Progressf("  comparing the add-on %s with the cluster", a.name)
 		comparer := drift.Comparer{API: in.API, Manager: drift.Helm}
 		if found.Comparison, err = comparer.Compare(ctx, drift.Parse([]byte(found.revisions[0].Manifest), a.namespace)); err != nil {
 			return found, err
@@ -243,7 +243,7 @@ func (in *addonInspector) inputsOf(ctx context.Context, a addon) drift.Inputs {
 	return drift.NewInputs(cmp.Or(version, a.version), values)
 }
 
-func (s *survey) trusts(a addon, r drift.Revision) bool {
+func (s *clusterState) trusts(a addon, r drift.Revision) bool {
 	return slices.Contains(s.record.AddonStates[a.name].Revisions, s.revisionDigest(r))
 }
 

@@ -47,7 +47,7 @@ func (in *addonInspector) forecastChart(ctx context.Context, a addon) chartForec
 }
 
 // packChart returns a tar archive with the spec's node.conf, values and registry settings, and the chart if gen has it.
-func (s *survey) packChart(a addon) ([]byte, error) {
+func (s *clusterState) packChart(a addon) ([]byte, error) {
 	founder := s.founder()
 	files := map[string][]byte{plan.ConfFile: founder.ConfText()}
 	addonFiles := slices.Concat(founder.Conf.List("ADDON_FILES"), founder.Conf.List("MANIFESTS"))

@@ -22,7 +22,7 @@ func (c *changer) claimObjects(ctx context.Context) {
 	for _, a := range c.wantedAddons {
 		for _, claim := range c.inspections[a.digest].Claims {
 			if err := claim.Take(ctx, c.API); err != nil { // a webhook that is down must not block its own fix
-				c.Say("  warning: a later change of the add-on %s may be reported as drift: %v", a.name, err)
+				c.Progressf("  warning: a later change of the add-on %s may be reported as drift: %v", a.name, err)
 			}
 		}
 	}
@@ -100,7 +100,7 @@ func (c *addonChanger) finishUpgrades(ctx context.Context) error {
 
 // inspectAgain is needed because the machines may have taken hours since the plan.
 func (c *addonChanger) inspectAgain(ctx context.Context) error {
-	inspector := &addonInspector{c.Session, c.survey}
+	inspector := &addonInspector{c.Session, c.clusterState}
 	c.shared = nil
 	for _, a := range c.addons {
 		if !a.isChart {
@@ -157,7 +157,7 @@ func (c *addonChanger) noteOutcome(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		wanted := (&addonInspector{c.Session, c.survey}).inputsOf(ctx, a)
+		wanted := (&addonInspector{c.Session, c.clusterState}).inputsOf(ctx, a)
 		c.trustRevisions(a, slices.DeleteFunc(revisions, func(r drift.Revision) bool { return r.Inputs() != wanted && !c.trusts(a, r) }))
 	}
 	if err := c.record.Save(ctx, c.API); err != nil {
@@ -167,8 +167,8 @@ func (c *addonChanger) noteOutcome(ctx context.Context) error {
 	for _, line := range slices.Compact(slices.Sorted(strings.Lines(seen["kept_crds"]))) {
 		name, rest, _ := strings.Cut(terminal.Masked(strings.TrimSpace(line)), " ")
 		crd, why, _ := strings.Cut(rest, " ")
-		c.Say("  warning: the CRD %s differs from the chart's and was kept, because %s", crd, why)
-		c.Say("    to replace it, add: -overwrite %s -overwrite %s", name, crd)
+		c.Progressf("  warning: the CRD %s differs from the chart's and was kept, because %s", crd, why)
+		c.Progressf("    to replace it, add: -overwrite %s -overwrite %s", name, crd)
 	}
 	return err
 }

@@ -46,13 +46,13 @@ func (p *clusterPlanner) decideAddons(wanted []addon) {
 }
 
 // isDue reports whether the run would install an add-on if nobody else had changed it.
-func (s *survey) isDue(a addon) bool {
+func (s *clusterState) isDue(a addon) bool {
 	return !slices.Contains(s.Keep, a.name) && (s.record.Addons[a.digest] == "" || s.overwrites(a))
 }
 
 func (r *request) overwrites(a addon) bool { return slices.Contains(r.Overwrite, a.name) }
 
-func (s *survey) awaitsConsent(a addon) bool {
+func (s *clusterState) awaitsConsent(a addon) bool {
 	return s.inspections[a.digest].drift != "" && !s.overwrites(a)
 }
 
@@ -103,7 +103,7 @@ func driftAdvice(a addon, found inspection) string {
 }
 
 // trustRevisions lets later runs replace these revisions, when the files that prove them to be Muster's are gone.
-func (s *survey) trustRevisions(a addon, revisions []drift.Revision) {
+func (s *clusterState) trustRevisions(a addon, revisions []drift.Revision) {
 	state := s.record.AddonStates[a.name]
 	state.Revisions = nil
 	for _, r := range revisions {

@@ -17,7 +17,7 @@ import (
 func reportsAddonFailure(m *machine) bool { return m.Observed.ReportsAddonFailure() }
 
 // hasUnfinishedAddons is true from the start of an installation until it has passed its checks, or is accepted.
-func (s *survey) hasUnfinishedAddons() bool {
+func (s *clusterState) hasUnfinishedAddons() bool {
 	for _, state := range s.record.AddonStates {
 		if state.Unfinished {
 			return true
@@ -44,7 +44,7 @@ func (c *addonChanger) withReport(install func(context.Context) error) func(cont
 		}
 		text := []byte(summarizeFailure(failure))
 		if _, err := c.Call(ctx, c.founder().Node, c.Timeout, fmt.Sprint("report_addon_failure ", len(text)), text); err != nil {
-			c.Say("  warning: gen status will not show this failure: %v", err)
+			c.Progressf("  warning: gen status will not show this failure: %v", err)
 		}
 		return failure
 	}
@@ -64,7 +64,7 @@ func summarizeFailure(err error) string {
 }
 
 // failedIn returns the add-ons that a job's log reports as failed.
-func (s *survey) failedIn(err error) []addon {
+func (s *clusterState) failedIn(err error) []addon {
 	job, is := errors.AsType[*session.JobFailure](err)
 	if !is {
 		return nil
@@ -77,7 +77,7 @@ func (c *addonChanger) clearReport(ctx context.Context, m *machine) error {
 		return nil
 	}
 	if _, err := c.Call(ctx, m.Node, c.Timeout, "clear_addon_failure", nil); err != nil {
-		c.Say("  warning: gen status shows the old add-on failure until a later run reaches the rendezvous on %s: %v", m.Name, err)
+		c.Progressf("  warning: gen status shows the old add-on failure until a later run reaches the rendezvous on %s: %v", m.Name, err)
 	}
 	return context.Cause(ctx)
 }

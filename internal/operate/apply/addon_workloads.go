@@ -61,7 +61,7 @@ func listWorkloads(ctx context.Context, api *kubeapi.Client, kinds ...string) (a
 }
 
 // workloadsOf returns the workloads that an add-on declares, and those that operators have created for its objects.
-func (s *survey) workloadsOf(a addon, all []workload) []workload {
+func (s *clusterState) workloadsOf(a addon, all []workload) []workload {
 	declared := s.inspections[a.digest].declared()
 	return pick.Where(all, func(w workload) bool { return w.IsIn(declared) || (w.Release() == a.name && !w.WasCreatedBy(a.name)) })
 }
@@ -75,7 +75,8 @@ func (c *addonChanger) skipLeftovers(a addon, all []workload) {
 		}
 		delete(c.record.Rollouts, w.Metadata.UID)
 		if !slices.ContainsFunc(found.Holders, func(h drift.Holder) bool { return h.Ref() == w.Ref() }) {
-			c.Say("  warning: the %s is no longer part of the add-on %s; to delete it, run:\n    kubectl delete %s %s -n %s", w, a.name,
+			c.Progressf("  warning: the %s is no longer part of the add-on %s; to delete it, run:\n    kubectl delete %s %s -n %s", w,
+				a.name,
 				strings.ToLower(w.Kind), w.Metadata.Name, w.Metadata.Namespace)
 		}
 	}
@@ -131,7 +132,7 @@ func (c *addonChanger) awaitWorkloads(ctx context.Context) error {
 				"  to accept the add-on as it is, add: -keep %s", a.name, err, c.Hints.Command("apply"), shell.Word(a.name)), a)
 		}
 		for _, w := range open {
-			c.Say("  warning: the %s still has only %d of %d pods Ready", w, w.Status.AvailableReplicas, w.Spec.Replicas)
+			c.Progressf("  warning: the %s still has only %d of %d pods Ready", w, w.Status.AvailableReplicas, w.Spec.Replicas)
 		}
 	}
 	return nil

@@ -73,7 +73,7 @@ func (r *request) addonsIn(conf change.Conf, files change.Record) (all []addon) 
 }
 
 // listAddons returns the spec's add-ons. Its first call also completes the record with what the founder knows.
-func (s *survey) listAddons() []addon {
+func (s *clusterState) listAddons() []addon {
 	if s.addonFiles != nil {
 		return s.wantedAddons
 	}

@@ -10,7 +10,7 @@ import (
 
 // toAdmit returns the new control planes that a restored cluster would refuse. One that has a Node is left to gen reopen,
 // because its admission deletes that.
-func (s *survey) toAdmit() []string {
+func (s *clusterState) toAdmit() []string {
 	return pick.Where(s.Unadmitted, func(name string) bool {
 		return !s.all.Has(name) && (len(s.Names) == 0 || slices.Contains(s.Names, name))
 	})
@@ -22,7 +22,7 @@ func (c *planeChanger) admit(ctx context.Context) error {
 		if err := c.Admit(ctx, name); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		c.Say("  %s: done", name)
+		c.Progressf("  %s: done", name)
 	}
 	return nil
 }

@@ -92,13 +92,14 @@ func look(ctx context.Context, s *session.Session, asked *request) (*schedule, e
 	}
 	guard := rolling.NewGuard(drainer, gate)
 	d := newDraft(found)
-	if err := (&inquirer{s, d, plane, drainer, guard}).check(ctx); err != nil {
+	if err := (&preflight{s, d, plane, drainer, guard}).check(ctx); err != nil {
 		return nil, err
 	}
-	d.plan.Agrees = len(d.plan.Changes)+len(d.plan.NotApplied)+len(d.plan.Refusals) == 0
+	d.plan.InSync = len(d.plan.Changes)+len(d.plan.NotApplied)+len(d.plan.Refusals) == 0
 	batcher := rolling.NewBatcher(guard, asked.MaxUnavailable, asked.Between, isDrained)
 	batcher.Lasting = (*machine).lastingChanges
-	shared := &changer{Session: s, survey: d.survey, store: &store{Session: s, survey: d.survey}, plane: plane, gate: gate}
+	shared := &changer{Session: s, clusterState: d.clusterState, store: &store{Session: s, clusterState: d.clusterState}, plane: plane,
+		gate: gate}
 	return &schedule{shared, d.plan, drainer, guard, batcher}, nil
 }
 

@@ -12,7 +12,7 @@ import (
 // changer is what the phases share. It sends jobs, and keeps the records.
 type changer struct {
 	*session.Session
-	*survey
+	*clusterState
 	store *store
 	plane *rolling.ControlPlane
 	gate  *rolling.Gate

@@ -118,7 +118,7 @@ func (c *checker) checkKubelet(m *machine) {
 
 // checkThresholds names new thresholds of eviction. A newer gen may add one although the spec is the same.
 func (c *checker) checkThresholds(m *machine, has decode.Free) {
-	for _, d := range pick.Where(m.Plan.Documents, func(d plan.Document) bool { return d.Path == change.KubeletFile }) {
+	for _, d := range pick.Where(m.Plan.Documents, func(d plan.ComponentConfig) bool { return d.Path == change.KubeletFile }) {
 		thresholds, _ := decode.Inside(d.Value, "evictionHard").(object)
 		for _, signal := range slices.Sorted(maps.Keys(thresholds)) {
 			if has.Text("evictionHard", signal) != thresholds[signal] {

@@ -172,10 +172,10 @@ func (p *clusterPlanner) transitions(keys []string, from, to object) string {
 }
 
 // workFor returns what nodes have to do for the changes of a configuration.
-func (s *survey) workFor(c *configuration) map[string][]string {
+func (s *clusterState) workFor(c *configuration) map[string][]string {
 	var names []string
 	for _, m := range s.all {
-		if m.IsPlane || c != &s.kubeadm {
+		if m.IsControlPlane || c != &s.kubeadm {
 			names = append(names, m.Name)
 		}
 	}

@@ -38,7 +38,7 @@ var errCalicoPending = errors.New("the Calico operator has not finished")
 // awaitCalico waits as long as calico-node makes progress. Helm only changes the operator and its Installation, so a test
 // right after Helm would test the old network.
 func (c *addonChanger) awaitCalico(ctx context.Context) error {
-	c.Say("  waiting for the Calico operator")
+	c.Progressf("  waiting for the Calico operator")
 	updates, last := 0, 0
 	err := c.AwaitProgress(ctx, func() time.Duration { return c.Timeout }, func() (int, error) {
 		operator := c.checkCalicoOperator(ctx) // first, because it writes the DaemonSet before its own status
@@ -54,14 +54,14 @@ func (c *addonChanger) awaitCalico(ctx context.Context) error {
 		case agents.IsRolledOut(), operator != nil && !errors.Is(operator, errCalicoPending):
 			return updates, operator
 		case agents.Spec.UpdateStrategy.Type == "OnDelete":
-			return updates, session.Final(fmt.Errorf("%w: calico-node has the update strategy OnDelete", errCalicoPending))
+			return updates, session.Permanent(fmt.Errorf("%w: calico-node has the update strategy OnDelete", errCalicoPending))
 		case slices.ContainsFunc(c.Nodes(), (*session.Node).KubeletIsSilent):
 			return updates, fmt.Errorf("%w: calico-node is not rolled out, and a node is off", errCalicoPending)
 		}
 		return updates, errors.New("the new pods of the DaemonSet calico-system/calico-node are not Ready")
 	})
 	if errors.Is(err, errCalicoPending) {
-		c.Say("  warning: %v, so the test may not cover the change", err)
+		c.Progressf("  warning: %v, so the test may not cover the change", err)
 		return nil
 	}
 	return err
@@ -73,7 +73,7 @@ func (c *addonChanger) checkCalicoOperator(ctx context.Context) error {
 	var installation, status calicoObject
 	err := c.API.Get(ctx, calicoInstallation, &installation)
 	if kubeapi.Is(err, http.StatusNotFound) {
-		return session.Final(fmt.Errorf("%w: the cluster has no Installation", errCalicoPending))
+		return session.Permanent(fmt.Errorf("%w: the cluster has no Installation", errCalicoPending))
 	}
 	if err != nil {
 		return err

@@ -18,10 +18,10 @@ import (
 
 func isOfCNI(a addon) bool { return a.isCNI }
 
-func (s *survey) changesCNI() bool { return slices.ContainsFunc(s.addons, isOfCNI) }
+func (s *clusterState) changesCNI() bool { return slices.ContainsFunc(s.addons, isOfCNI) }
 
 // testsNetwork is also true after a change that has not passed its test, so that repeating the command does not accept it.
-func (s *survey) testsNetwork() bool {
+func (s *clusterState) testsNetwork() bool {
 	return s.changesCNI() || (s.record.NetworkTest != nil && s.hasAllPlanes())
 }
 
@@ -87,7 +87,7 @@ func (c *addonChanger) testNetworkBefore(ctx context.Context) error {
 	if err := c.plane.AwaitReconnects(ctx); err != nil {
 		return err
 	}
-	c.Say("  testing the pod network before the change")
+	c.Progressf("  testing the pod network before the change")
 	result, err := c.sendTraffic(ctx)
 	if err != nil {
 		return err
@@ -98,7 +98,7 @@ func (c *addonChanger) testNetworkBefore(ctx context.Context) error {
 }
 
 // requireNetworkTest makes runs test the pod network until the checks that passed before a CNI change pass again.
-func (s *survey) requireNetworkTest(before probe.Result) {
+func (s *clusterState) requireNetworkTest(before probe.Result) {
 	if s.record.NetworkTest != nil || !s.changesCNI() {
 		return
 	}
@@ -134,7 +134,7 @@ func (c *addonChanger) rollOutCNI(ctx context.Context) error {
 		return !isUnchanged && d.Spec.UpdateStrategy.Type != "OnDelete" && (!isCilium || d.Metadata.Name == "cilium")
 	}
 	if c.changesCNI() && !slices.ContainsFunc(after, hasRestarted) {
-		c.Say("  warning: the CNI plugin's pods did not restart, so settings that they read only at startup are not tested\n"+
+		c.Progressf("  warning: the CNI plugin's pods did not restart, so settings that they read only at startup are not tested\n"+
 			"restart its DaemonSet with kubectl rollout restart, then run:\n  %s", c.Hints.Command("status", "-check", "-pods"))
 	}
 	return nil
@@ -142,7 +142,7 @@ func (c *addonChanger) rollOutCNI(ctx context.Context) error {
 
 // testNetworkAfter repeats the test until the timeout, because routes take a while to reach all nodes.
 func (c *addonChanger) testNetworkAfter(ctx context.Context) error {
-	c.Say("  testing the pod network after the change")
+	c.Progressf("  testing the pod network after the change")
 	var result probe.Result
 	err := c.Await(ctx, c.Timeout, func() (err error) {
 		result, err = c.sendTraffic(ctx)
@@ -160,7 +160,7 @@ func (c *addonChanger) testNetworkAfter(ctx context.Context) error {
 			continue
 		}
 		passed := pick.Where(c.Nodes(), func(n *session.Node) bool { return slices.Contains(result.Passed[n.Name], check) })
-		c.Say("  %s: passed on %d of %d nodes", check, len(passed), len(c.Nodes()))
+		c.Progressf("  %s: passed on %d of %d nodes", check, len(passed), len(c.Nodes()))
 	}
 	return nil
 }
@@ -181,7 +181,7 @@ func regressions(result probe.Result, excused map[string][]string) error {
 
 func (c *addonChanger) warnOfFindings(result probe.Result) {
 	for _, f := range result.Findings {
-		c.Say("  warning: %s", f)
+		c.Progressf("  warning: %s", f)
 	}
 }
 

@@ -74,7 +74,7 @@ func TestOnlyAFailureOfTheCNIPluginAdvisesItsRollback(t *testing.T) {
 	c.On("addons", func() { c.Objects[fake.DeploymentPath(shop)].(object)["status"] = object{} })
 	says(t, c.to(Config{}, nextFlannel, withClaim), "Deployment default/shop are not Ready", "the next run tests it", "!previous cni")
 
-	s := &survey{cluster: &cluster{}}
+	s := &clusterState{cluster: &cluster{}}
 	s.addons = []addon{{name: "flannel.yaml", isCNI: true}, {name: shop}}
 	for name, isCNI := range map[string]bool{"flannel.yaml": true, shop: false} {
 		failure := &session.JobFailure{Log: "the add-on " + name + " failed: bad port\n"}

@@ -45,7 +45,7 @@ func lookForCNIRepair(ctx context.Context, s *session.Session, asked *request) (
 	if err != nil {
 		return nil, err
 	}
-	c := &addonChanger{&changer{Session: s, survey: found, plane: plane, gate: gate}}
+	c := &addonChanger{&changer{Session: s, clusterState: found, plane: plane, gate: gate}}
 	return &session.Work{Plan: d.plan, Phases: c.cniRepairPhases}, nil
 }
 
@@ -69,7 +69,7 @@ func lacksCNI(ctx context.Context, s *session.Session) (bool, error) {
 	return false, nil
 }
 
-func newCNIDraft(found *survey) *draft {
+func newCNIDraft(found *clusterState) *draft {
 	d := &draft{found, session.NewPlan(found.Spec.Cluster.Metadata.Name.V, found.version)}
 	d.onlyCNI = true
 	d.machines = d.comparedPlanes()

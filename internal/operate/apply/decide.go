@@ -50,13 +50,13 @@ type work struct {
 var components = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"}
 
 func (r *request) isBehind(m *machine) bool {
-	return m.IsPlane &&
+	return m.IsControlPlane &&
 		slices.ContainsFunc(components, func(name string) bool { return session.VersionIn(m.Observed["image:"+name]) != r.version })
 }
 
-func (s *survey) takesBackup() bool {
+func (s *clusterState) takesBackup() bool {
 	risksEtcd := func(m *machine) bool {
-		return m.runsKubeadm || (m.IsPlane && (m.patches || m.reboots || m.endsContainers()))
+		return m.runsKubeadm || (m.IsControlPlane && (m.patches || m.reboots || m.endsContainers()))
 	}
 	return s.Backup != nil && (len(s.addons) > 0 || slices.ContainsFunc(s.machines, risksEtcd))
 }
@@ -92,7 +92,7 @@ func (m *machine) getsEvictingTaint() bool {
 
 // decide finds a machine's work, and writes it into the plan.
 func (p *machinePlanner) decide(m *machine) {
-	if m.IsPlane {
+	if m.IsControlPlane {
 		p.plan.NotApplied.Add(code.ChangePostponed, m.Name, m.HoldBack(plan.NeedsOf(p.kubeadm.next.Value))...)
 		p.decideControlPlane(m)
 	}

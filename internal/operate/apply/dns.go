@@ -14,13 +14,13 @@ import (
 )
 
 // maySpreadDNS reports whether the cluster has a second node and kubeadm's CoreDNS, and the run may touch that.
-func (s *survey) maySpreadDNS() bool {
+func (s *clusterState) maySpreadDNS() bool {
 	isDNS := func(a kubeadmAddon) bool { return a.name == "coredns" && a.isKubeadms() }
 	return len(s.all) > 1 && slices.ContainsFunc(s.kubeadmAddons, isDNS) && !slices.Contains(s.Keep, "coredns")
 }
 
 // checkDNS leaves CoreDNS alone in a run for some machines.
-func (in *inquirer) checkDNS(ctx context.Context) error {
+func (in *preflight) checkDNS(ctx context.Context) error {
 	if !in.maySpreadDNS() || len(in.Names) > 0 {
 		return nil
 	}
@@ -33,7 +33,7 @@ func (in *inquirer) checkDNS(ctx context.Context) error {
 }
 
 // spreadsDNS is also true if the run itself may gather the pods on one node, or open a second node to them.
-func (s *survey) spreadsDNS() bool {
+func (s *clusterState) spreadsDNS() bool {
 	shifts := func(m *machine) bool { return m.drains || rolling.IsCordoned(m.Node) || hasStage(change.OnNode)(m) }
 	return s.maySpreadDNS() && (s.movesDNS || s.writesKubeadmAddons() || slices.ContainsFunc(s.machines, shifts))
 }
@@ -66,17 +66,17 @@ func (c *addonChanger) spreadDNS(ctx context.Context) error {
 	}
 	evicted := kubeapi.Pod{Metadata: kubeapi.Metadata{Namespace: "kube-system", Name: pod.Metadata.Name, UID: pod.Metadata.UID}}
 	if err := c.API.Evict(ctx, evicted, false); err != nil {
-		c.Say("  warning: the pod %s cannot be evicted: %v; %s", evicted, err, keepDNS)
+		c.Progressf("  warning: the pod %s cannot be evicted: %v; %s", evicted, err, keepDNS)
 		return context.Cause(ctx)
 	}
-	c.Say("  the pod %s leaves %s", evicted, pod.Spec.NodeName)
+	c.Progressf("  the pod %s leaves %s", evicted, pod.Spec.NodeName)
 	return c.AwaitOrWarn(ctx, c.Timeout, func() error {
 		placement, err := coredns.Look(ctx, c.API.Get)
 		switch {
 		case err != nil:
 			return err
 		case placement.Movable != nil:
-			return session.Final(fmt.Errorf("the new pod is on %s again: free up resources on another node; %s", pod.Spec.NodeName,
+			return session.Permanent(fmt.Errorf("the new pod is on %s again: free up resources on another node; %s", pod.Spec.NodeName,
 				keepDNS))
 		case !placement.Ready:
 			return errors.New("CoreDNS is not Ready on two nodes: see kubectl -n kube-system describe pods -l k8s-app=kube-dns")

@@ -12,7 +12,7 @@ import (
 
 // draft is a plan that is being written. It has no way into the cluster.
 type draft struct {
-	*survey
+	*clusterState
 	plan *session.Plan
 }
 
@@ -23,7 +23,7 @@ type clusterPlanner struct{ *draft }
 type machinePlanner struct{ *draft }
 
 // newDraft returns the changes that take a cluster to its spec.
-func newDraft(found *survey) *draft {
+func newDraft(found *clusterState) *draft {
 	d := &draft{found, session.NewPlan(found.Spec.Cluster.Metadata.Name.V, found.version)}
 	d.choose()
 	unfinished := pick.Where(d.machines, func(m *machine) bool { return rolling.IsUnfinished(m.Node) || m.updates.interrupted })
@@ -43,7 +43,7 @@ func (d *draft) choose() {
 	for _, n := range d.readings {
 		rolling.WarnIfBroken(d.plan, n.Node)
 		switch m := n.machine; {
-		case n.trouble != nil && n.IsPlane && !n.isDeadPlane():
+		case n.trouble != nil && n.IsControlPlane && !n.isDeadPlane():
 			d.plan.Refusals.Addf(code.NeedsAllControlPlanes, n.Name, "all control planes have to take part: %v", n.trouble)
 		case !d.names(n):
 		case n.trouble != nil && rolling.IsUnfinished(n.Node) && !d.onlyUsers:
@@ -55,7 +55,7 @@ func (d *draft) choose() {
 			d.plan.NotApplied.Addf(code.MachineUnavailable, n.Name, "the whole spec, because %v", n.trouble)
 		case m.Plan.Target.Packages.Preinstalled.V && (m.lacks("kubelet", d.version) || m.lacks("kubeadm", d.version)):
 			advice := "replace the machine, or install kubeadm and the kubelet manually"
-			if m.IsPlane { // kubeadm join would start a kubelet that is newer than its API server
+			if m.IsControlPlane { // kubeadm join would start a kubelet that is newer than its API server
 				advice = `upgrade it manually (docs/by-hand.md), because a new control plane keeps the cluster's version`
 			}
 			d.plan.NotApplied.Addf(code.ImagePreinstalled, m.Name,

@@ -35,7 +35,7 @@ const anotherMachine = "another machine"
 // compare makes the plan for a spec without the API, and without the checks of health.
 func (c *fakeCluster) compare(to *generate.Result) *session.Plan {
 	r, found := requestFor(c.T, Config{Spec: to}), newCluster()
-	var readings []*reading
+	var readings []*nodeState
 	for _, one := range found.configurations() {
 		one.live = change.Document([]byte(decode.Free{V: c.Objects[kubeapi.System+"/configmaps/"+one.name]}.Text("data", one.key)),
 			one.kind)
@@ -49,8 +49,8 @@ func (c *fakeCluster) compare(to *generate.Result) *session.Plan {
 		compared, err := change.Compare(w, m.Look(), info.Architecture, change.Choices{})
 		must(c.T, err)
 		n := session.NewNode(m.Node)
-		n.IsPlane = m.Answers["image:kube-apiserver"] != ""
-		readings = append(readings, &reading{Node: n, machine: &machine{Node: n, Machine: compared}})
+		n.IsControlPlane = m.Answers["image:kube-apiserver"] != ""
+		readings = append(readings, &nodeState{Node: n, machine: &machine{Node: n, Machine: compared}})
 	}
 	d := newDraft(newSurvey(r, found, readings))
 	(&checker{d}).checkVersions()

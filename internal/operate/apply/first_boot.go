@@ -31,7 +31,7 @@ func firstBootError(hints hint.Formatter) error {
 
 // readFirstBoot fails if the first boot is at any other step.
 func (r *reader) readFirstBoot(ctx context.Context, n *session.Node) (*firstBoot, error) {
-	if !n.IsPlane {
+	if !n.IsControlPlane {
 		return nil, firstBootError(r.Hints)
 	}
 	seen, err := r.Call(ctx, n, r.Timeout, "first_boot", nil)
@@ -46,7 +46,7 @@ func (r *reader) readFirstBoot(ctx context.Context, n *session.Node) (*firstBoot
 
 func isInFirstBoot(m *machine) bool { return m.firstBoot != nil }
 
-func (s *survey) resumesFirstBoot(m *machine) bool { return isInFirstBoot(m) && s.hasAllPlanes() }
+func (s *clusterState) resumesFirstBoot(m *machine) bool { return isInFirstBoot(m) && s.hasAllPlanes() }
 
 func (p *clusterPlanner) planFirstBoots() {
 	for _, m := range p.machines {

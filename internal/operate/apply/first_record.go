@@ -41,7 +41,7 @@ func (m *machine) isRestored() bool {
 }
 
 // startAddonRecord lists the add-ons that the founder's first boot has installed.
-func (s *survey) startAddonRecord(founder *machine) {
+func (s *clusterState) startAddonRecord(founder *machine) {
 	s.record.Addons = map[string]string{}
 	s.lacksAddonRecord = !founder.Observed.Founded() || founder.isRestored()
 	if !s.lacksAddonRecord {

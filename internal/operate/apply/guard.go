@@ -24,7 +24,7 @@ func (b *jobBuilder) onlyChangesUsers(m *machine) bool {
 
 // hasEarlierRecords reports whether an earlier run has stopped before the pods that it ended were replaced. A node that
 // is still cordoned gets that check in its own turn.
-func (s *survey) hasEarlierRecords() bool {
+func (s *clusterState) hasEarlierRecords() bool {
 	return slices.ContainsFunc(s.all, func(n *session.Node) bool { return rolling.HasRecord(n) && !rolling.IsCordoned(n) })
 }
 

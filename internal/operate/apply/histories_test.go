@@ -262,7 +262,7 @@ func (l *life) restoreBackup() {
 	var data etcd
 	must(l.T, json.Unmarshal(l.backup, &data))
 	options := generate.ForTests()
-	options.Restore = &backup.Mark{SHA256: "0", Size: 1}
+	options.Restore = &backup.RestoreMarker{SHA256: "0", Size: 1}
 	restoring := l.planWith(options, then)
 	for _, name := range then.Planes {
 		l.bootBlank(name, restoring)

@@ -78,7 +78,7 @@ func TestRemovalDoesNotHideThatARevocationIsTakenBack(t *testing.T) {
 
 func TestRecordKeepsTheLastRuns(t *testing.T) {
 	t.Parallel()
-	r := &historian{&draft{survey: newSurvey(&request{}, newCluster(), nil)}}
+	r := &historian{&draft{clusterState: newSurvey(&request{}, newCluster(), nil)}}
 	for i := range mostRuns + 5 {
 		r.remember([]edit{{part: "a", was: strings.Repeat("x", i), is: "new"}})
 	}

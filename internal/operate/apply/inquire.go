@@ -13,8 +13,8 @@ import (
 	"muster/internal/operate/session"
 )
 
-// inquirer asks the cluster and its machines what speaks against a plan.
-type inquirer struct {
+// preflight asks the cluster and its machines what speaks against a plan.
+type preflight struct {
 	*session.Session
 	*draft
 	plane   *rolling.ControlPlane
@@ -23,7 +23,7 @@ type inquirer struct {
 }
 
 // check adds to the plan all that speaks against it.
-func (in *inquirer) check(ctx context.Context) error {
+func (in *preflight) check(ctx context.Context) error {
 	known := &checker{in.draft}
 	known.checkVersions()
 	known.checkGen()
@@ -63,7 +63,7 @@ func (in *inquirer) check(ctx context.Context) error {
 }
 
 // checkDrains says what the drains will cost, and what may hold them up.
-func (in *inquirer) checkDrains(ctx context.Context) error {
+func (in *preflight) checkDrains(ctx context.Context) error {
 	if in.hasEarlierRecords() {
 		in.plan.Changes.Add("", "check that the pods which an earlier run stopped have Ready replacements")
 	}
@@ -80,7 +80,7 @@ var removedAPI = regexp.MustCompile(
 	`(?m)^apiserver_requested_deprecated_apis\{group="(.*?)",removed_release="1\.(\d+)",resource="(.*?)",.*version="(.*?)"`)
 
 // checkRemovedAPIs knows only the calls that one API server has had since its start.
-func (in *inquirer) checkRemovedAPIs(ctx context.Context) error {
+func (in *preflight) checkRemovedAPIs(ctx context.Context) error {
 	if session.VersionIn(in.plan.Runs).Minor >= in.version.Minor {
 		return nil
 	}

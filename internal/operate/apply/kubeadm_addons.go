@@ -104,7 +104,7 @@ func tagOf(image string) string {
 }
 
 // lag says that an add-on is older than the one that kubeadm installs. It is empty otherwise.
-func (s *survey) lag(a kubeadmAddon) string {
+func (s *clusterState) lag(a kubeadmAddon) string {
 	if !a.isKubeadms() || s.patchesImage(a) {
 		return ""
 	}
@@ -155,19 +155,19 @@ func (p *clusterPlanner) compareAddonVersions() {
 }
 
 // writesKubeadmAddons reports whether kubeadm writes CoreDNS and kube-proxy anew in this run.
-func (s *survey) writesKubeadmAddons() bool {
+func (s *clusterState) writesKubeadmAddons() bool {
 	return slices.ContainsFunc(s.machines, func(m *machine) bool {
 		return m.wholeUpgrade || (m.runsKubeadm && !s.version.HasAddonPhase())
 	})
 }
 
 // upgrades reports whether any part of Kubernetes gets another version or image. An earlier run may have begun that.
-func (s *survey) upgrades() bool {
+func (s *clusterState) upgrades() bool {
 	return slices.ContainsFunc(s.machines, func(m *machine) bool { return m.newKubelet || s.isBehind(m) || s.awaits(change.NewImages, m) })
 }
 
 // checkKubeadmAddons names the edits that kubeadm will replace. The API server knows who has written each field.
-func (in *inquirer) checkKubeadmAddons(ctx context.Context) error {
+func (in *preflight) checkKubeadmAddons(ctx context.Context) error {
 	if !in.writesKubeadmAddons() {
 		return nil
 	}
@@ -206,7 +206,7 @@ func (c *addonChanger) awaitKubeadmAddons(ctx context.Context) error {
 			return fmt.Errorf("%w; to continue without that, add -keep %s", err, a.name)
 		}
 		if err != nil {
-			c.Say("  warning: %v", err)
+			c.Progressf("  warning: %v", err)
 		}
 	}
 	return nil

@@ -73,7 +73,7 @@ func fileIn(address string) string {
 }
 
 // checkMissingDownloads lets one machine ask for all that need the same. The download later runs on each of them.
-func (in *inquirer) checkMissingDownloads(ctx context.Context) error {
+func (in *preflight) checkMissingDownloads(ctx context.Context) error {
 	var askers []*machine
 	inquiries := map[*machine]*inquiry{}
 	asked := map[string]bool{}
@@ -86,12 +86,12 @@ func (in *inquirer) checkMissingDownloads(ctx context.Context) error {
 		}
 	}
 	err := session.AtOnce(func(ctx context.Context, m *machine) error {
-		in.Say("  %s: asking its mirrors", m.Name)
+		in.Progressf("  %s: asking its mirrors", m.Name)
 		seen, err := in.Call(ctx, m.Node, 0, m.floorOfCalls()+inquiries[m].script+"missing_downloads", nil)
 		inquiries[m].answer = seen["missing_downloads"]
 		if err != nil {
 			inquiries[m].answer = "failed"
-			in.Say("  %s: %v", m.Name, err)
+			in.Progressf("  %s: %v", m.Name, err)
 		}
 		return context.Cause(ctx)
 	})(ctx, askers)

@@ -31,7 +31,7 @@ type mountDecision struct {
 // checkFormatFlag catches a misspelt path, which would otherwise do nothing.
 func (r *request) checkFormatFlag() error {
 	for _, path := range r.Format {
-		if !slices.ContainsFunc(r.wanted, func(w *change.Wanted) bool { return w.HasMount(path) }) {
+		if !slices.ContainsFunc(r.wanted, func(w *change.DesiredState) bool { return w.HasMount(path) }) {
 			return fmt.Errorf("-format-disk %s: system.mounts has no such path; pass the mount point, not the device", path)
 		}
 	}
@@ -53,7 +53,7 @@ func (r *reader) examineDisks(ctx context.Context, m *machine) error {
 	if len(m.MountsToSetUp()) == 0 {
 		return nil
 	}
-	r.Say("  %s: examining its disks", m.Name)
+	r.Progressf("  %s: examining its disks", m.Name)
 	answers, err := r.Call(ctx, m.Node, r.Timeout, m.mountsCall(), nil)
 	maps.Copy(m.Observed, answers)
 	return err

@@ -12,7 +12,7 @@ import (
 
 // checkMovedFiles refuses a new URL or version with the digest of the old one. Machines know their files by digest, so
 // they would keep the old file, and a new machine would fail. The first machine with such a URL downloads it.
-func (in *inquirer) checkMovedFiles(ctx context.Context) error {
+func (in *preflight) checkMovedFiles(ctx context.Context) error {
 	var asked []plan.Moved
 	for _, m := range in.machines {
 		for _, why := range plan.StaleChartDigests(m.LiveConf.List, m.Conf.List, in.Hints) {
@@ -28,10 +28,10 @@ func (in *inquirer) checkMovedFiles(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-func (in *inquirer) checkMovedFile(ctx context.Context, m *machine, file plan.Moved) {
+func (in *preflight) checkMovedFile(ctx context.Context, m *machine, file plan.Moved) {
 	instead := "remove its digest from the spec, and run " + in.Hints.Command("pin", "-write")
 	name := fileIn(file.Source)
-	in.Say("  %s: comparing %s with its digest", m.Name, name)
+	in.Progressf("  %s: comparing %s with its digest", m.Name, name)
 	seen, err := in.Call(ctx, m.Node, 0, session.Assignments(map[string][]string{"urls": {file.Source}})+"digest_at_url", nil)
 	switch digest := strings.TrimSpace(seen["digest_at_url"]); {
 	case err != nil || digest == "":

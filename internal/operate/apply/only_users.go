@@ -13,7 +13,7 @@ import (
 
 // keepToUsers replaces a plan that cannot run by one that only changes users, so that no leaked key has to wait. A control
 // plane is healthy only while etcd has its quorum, so one is enough.
-func (in *inquirer) keepToUsers(ctx context.Context, unhealthyPlanes session.Nodes) error {
+func (in *preflight) keepToUsers(ctx context.Context, unhealthyPlanes session.Nodes) error {
 	isUsable := func(m *machine) bool { return !slices.Contains(unhealthyPlanes, m.Node) }
 	getsUsers := func(m *machine) bool { return isUsable(m) && m.Needs(change.Users) }
 	if !slices.ContainsFunc(in.comparedPlanes(), isUsable) || !slices.ContainsFunc(in.machines, getsUsers) {
@@ -46,12 +46,12 @@ func (in *inquirer) keepToUsers(ctx context.Context, unhealthyPlanes session.Nod
 }
 
 // obstacleToRun says what may stop the run before all machines have their users. It is empty if nothing does.
-func (in *inquirer) obstacleToRun(ctx context.Context, unhealthyPlanes session.Nodes) string {
+func (in *preflight) obstacleToRun(ctx context.Context, unhealthyPlanes session.Nodes) string {
 	const runAgain = ": run the same command again for the rest"
 	if len(unhealthyPlanes) > 0 {
 		return "the control plane is not healthy on " + session.NamesOf(unhealthyPlanes) + ": see " + in.Hints.Command("status", "-check")
 	}
-	broken := pick.Where(in.readings, func(n *reading) bool {
+	broken := pick.Where(in.readings, func(n *nodeState) bool {
 		return in.names(n) && (rolling.WhyBroken(n.Node) != "" || (n.trouble != nil && rolling.IsUnfinished(n.Node)))
 	})
 	if len(broken) > 0 {

@@ -27,7 +27,7 @@ type keyInquiry struct {
 
 // checkKeys plans the renewal of package keys. A key expires while the spec stays the same, so no difference shows it.
 // Only a copy that exists is a change, or else the cluster would not agree with its spec until the publisher has one.
-func (in *inquirer) checkKeys(ctx context.Context) error {
+func (in *preflight) checkKeys(ctx context.Context) error {
 	var askers []*machine
 	inquiries := map[*machine]*keyInquiry{}
 	for _, m := range pick.Where(in.machines, func(m *machine) bool { return m.Observed["expiring"] != "" }) {
@@ -47,7 +47,7 @@ func (in *inquirer) checkKeys(ctx context.Context) error {
 		q.machines = append(q.machines, m)
 	}
 	err := session.AtOnce(func(ctx context.Context, m *machine) error {
-		in.Say("  %s: asking for extended package keys", m.Name)
+		in.Progressf("  %s: asking for extended package keys", m.Name)
 		seen, err := in.Call(ctx, m.Node, 0, inquiries[m].script+"offers", nil)
 		inquiries[m].answer = seen["offers"]
 		inquiries[m].err = err
@@ -74,7 +74,7 @@ func keyInquiryFor(m *machine) (*keyInquiry, error) {
 	return q, nil
 }
 
-func (in *inquirer) decideKeys(m *machine, q *keyInquiry) {
+func (in *preflight) decideKeys(m *machine, q *keyInquiry) {
 	if q.err != nil {
 		in.plan.Warnings.Addf(code.PackageKeyExpiring, m.Name,
 			"a package key has expired or does so soon, and the question for an extended copy failed: %v", q.err)

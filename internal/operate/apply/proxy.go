@@ -56,7 +56,7 @@ func withoutOld(has, next object, isGates bool) object {
 	return both
 }
 
-func (s *survey) proxyForBothVersions() change.Merged {
+func (s *clusterState) proxyForBothVersions() change.Merged {
 	c := &s.proxy
 	return change.Merge(c.proven, c.proven, withoutOld(c.proven, c.next.Value, false), false)
 }

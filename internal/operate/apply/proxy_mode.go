@@ -69,16 +69,16 @@ func (c *proxyMover) move(ctx context.Context, m *machine) error {
 	case c.proxy.awaitedBefore != nil: // it was the trial
 		return c.moveBack(ctx, m, err)
 	}
-	return c.gate.At(m).Hold(ctx, fmt.Errorf("%w\n  the ConfigMap keeps %s mode: to move all nodes back, apply the old proxy.mode",
+	return c.gate.At(m).MarkBroken(ctx, fmt.Errorf("%w\n  the ConfigMap keeps %s mode: to move all nodes back, apply the old proxy.mode",
 		err, c.proxyMode()))
 }
 
 func (c *proxyMover) moveBack(ctx context.Context, m *machine, failure error) error {
 	if err := c.restartWith(ctx, m, c.proxy.proven); err != nil {
-		return errors.Join(failure, c.gate.At(m).Hold(ctx, err))
+		return errors.Join(failure, c.gate.At(m).MarkBroken(ctx, err))
 	}
 	failure = fmt.Errorf("%w\n  it works in %s mode again", failure, c.provenProxyMode())
-	return errors.Join(failure, c.store.noteDone(ctx, change.LeaveMode(c.proxyMode()), m), c.gate.At(m).ReleaseIfSound(ctx, false))
+	return errors.Join(failure, c.store.noteDone(ctx, change.LeaveMode(c.proxyMode()), m), c.gate.At(m).UncordonIfHealthy(ctx, false))
 }
 
 // restartWith gets the configuration that the ConfigMap has. It returns a JobFailure if the machine does not work with it.
@@ -106,7 +106,7 @@ func (c *proxyMover) runsWith(ctx context.Context, m *machine, configuration obj
 		return err
 	}
 	if i := slices.IndexFunc(pods, keepsCrashing); i >= 0 {
-		return session.Final(fmt.Errorf("kube-proxy does not keep running: %s", c.lastWords(ctx, pods[i])))
+		return session.Permanent(fmt.Errorf("kube-proxy does not keep running: %s", c.lastWords(ctx, pods[i])))
 	}
 	url := proxyModeURL(configuration)
 	seen, err := c.Call(ctx, m.Node, c.Timeout, "proxy_mode "+shell.Quote(url), nil)

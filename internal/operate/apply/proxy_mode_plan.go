@@ -48,7 +48,7 @@ func (p *machinePlanner) decideProxy(m *machine) {
 }
 
 // checkProxyMode looks at the DaemonSets, because people may have installed the CNI plugin themselves.
-func (in *inquirer) checkProxyMode(ctx context.Context) error {
+func (in *preflight) checkProxyMode(ctx context.Context) error {
 	known := &checker{in.draft}
 	known.checkUnfinishedMove()
 	if !plan.ProxyCleansUp(in.provenProxyMode(), in.proxyMode()) {
@@ -83,7 +83,8 @@ func (c *checker) checkUnfinishedMove() {
 	beginsUpgrade := len(pick.Where(planes, c.isBehind)) == len(planes)
 	for _, mode := range pick.Without(change.ProxyModes, []string{c.proxyMode(), c.provenProxyMode()}) {
 		for _, name := range c.awaited[change.LeaveMode(mode)] {
-			runs := slices.ContainsFunc(c.readings, func(n *reading) bool { return n.Name == name && n.trouble == nil && n.Object.Ready() })
+			runs := slices.ContainsFunc(c.readings,
+				func(n *nodeState) bool { return n.Name == name && n.trouble == nil && n.Object.Ready() })
 			switch {
 			case c.proxyMode() != c.provenProxyMode() && !plan.ProxyCleansUp(mode, c.proxyMode()):
 				c.plan.Refusals.Addf(code.ProxyModeUnsupported, name,

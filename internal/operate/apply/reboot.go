@@ -51,7 +51,7 @@ func (c *machineChanger) rebootIfDue(ctx context.Context, m *machine) error {
 	if !m.patches {
 		return nil
 	}
-	seen, err := c.Call(ctx, m.Node, c.Patience(), "after_change", nil)
+	seen, err := c.Call(ctx, m.Node, c.UnreachableTimeout(), "after_change", nil)
 	due := strings.Join(dueIn(change.Observed(seen)), ", ")
 	switch {
 	case err != nil || due == "":
@@ -69,7 +69,7 @@ func (c *machineChanger) rebootIfDue(ctx context.Context, m *machine) error {
 func (c *machineChanger) reboot(ctx context.Context, m *machine) error {
 	if m.hasJob() { // the job may have taken minutes
 		if err := c.guard.Check(ctx); err != nil {
-			return errors.Join(fmt.Errorf("it is not rebooted: %w", err), c.gate.At(m).ReleaseIfSound(ctx, true))
+			return errors.Join(fmt.Errorf("it is not rebooted: %w", err), c.gate.At(m).UncordonIfHealthy(ctx, true))
 		}
 	}
 	seen, err := c.gate.At(m).Reboot(ctx, m.Observed.Word("boot"))
@@ -77,7 +77,7 @@ func (c *machineChanger) reboot(ctx context.Context, m *machine) error {
 		return err
 	}
 	if newest := seen.Word("unbooted"); newest != "" {
-		c.Say("  %s: warning: its boot loader has not chosen the newest kernel, %s", m.Name, newest)
+		c.Progressf("  %s: warning: its boot loader has not chosen the newest kernel, %s", m.Name, newest)
 	}
 	if !m.Needs(change.Arguments) {
 		return nil

@@ -14,7 +14,7 @@ import (
 type request struct {
 	Config
 	version  kube.Version
-	wanted   []*change.Wanted
+	wanted   []*change.DesiredState
 	jobMaker session.JobMaker
 	// stored is read before anything else. rotation is nil in an ordinary run.
 	stored   secretsRecord
@@ -42,7 +42,7 @@ func newRequest(config Config) (*request, error) {
 }
 
 // wantedFor returns the plan of a node or of a pool, or nil.
-func (r *request) wantedFor(name string, pool bool) *change.Wanted {
+func (r *request) wantedFor(name string, pool bool) *change.DesiredState {
 	for _, w := range r.wanted {
 		if w.Plan.Config.Name == name && w.Plan.Config.Pool == pool {
 			return w
@@ -52,7 +52,7 @@ func (r *request) wantedFor(name string, pool bool) *change.Wanted {
 }
 
 // names reports whether the command line means a machine. One whose pool is unknown may be in any pool that it names.
-func (r *request) names(m *reading) bool {
+func (r *request) names(m *nodeState) bool {
 	if len(r.Names) == 0 || slices.Contains(r.Names, m.Name) {
 		return true
 	}

@@ -31,7 +31,7 @@ spec:
 			t.Parallel()
 			text := []byte(head + patches + "}\n")
 			options := generate.ForTests()
-			options.Restore = &backup.Mark{SHA256: "0", Size: 1}
+			options.Restore = &backup.RestoreMarker{SHA256: "0", Size: 1}
 			restoring, err := generate.From(generate.Source{Name: "cluster.yaml", Text: text}, options, new(problem.List))
 			must(t, err)
 			w, err := change.Want(restoring.Machines[0], restoring.Input)

@@ -36,7 +36,7 @@ type Verifier interface {
 
 // replaces reports whether a control plane has the old secrets. If they are lost, the cluster's name has to be enough
 // here, and the plan compares the IP address.
-func (r *Rotation) replaces(w *change.Wanted, seen change.Observed) bool {
+func (r *Rotation) replaces(w *change.DesiredState, seen change.Observed) bool {
 	if r.OldCA != nil {
 		return seen[plan.CAFile] == string(r.OldCA)
 	}
@@ -45,7 +45,7 @@ func (r *Rotation) replaces(w *change.Wanted, seen change.Observed) bool {
 }
 
 // owns reports whether a machine belongs to the spec's cluster.
-func (r *request) owns(w *change.Wanted, seen change.Observed) bool {
+func (r *request) owns(w *change.DesiredState, seen change.Observed) bool {
 	return w.Owns(seen) || (r.rotation != nil && r.rotation.replaces(w, seen))
 }
 
@@ -140,7 +140,7 @@ func (r *rotator) verify(ctx context.Context) error {
 		if err := r.Await(ctx, r.Timeout, func() error { return r.rotation.CheckRotated(ctx, m.Name) }); err != nil {
 			return fmt.Errorf("%s: %w", m.Name, err)
 		}
-		r.Say("  %s accepts only the new secrets", m.Name)
+		r.Progressf("  %s accepts only the new secrets", m.Name)
 	}
 	var failures []error
 	for _, n := range r.down {
@@ -150,7 +150,7 @@ func (r *rotator) verify(ctx context.Context) error {
 	return errors.Join(append(failures, r.joiningPlanes(ctx, r.rotation.Reachable(ctx)).AsError())...)
 }
 
-func (r *rotator) revoker() revoker { return revoker{r.API, r.Common.User, r.Say} }
+func (r *rotator) revoker() revoker { return revoker{r.API, r.Common.User, r.Progressf} }
 
 func (r *rotator) revoke(ctx context.Context) error {
 	if err := r.CheckLease(ctx); err != nil {

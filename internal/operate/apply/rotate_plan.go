@@ -36,9 +36,9 @@ func (r *rotator) writePlan(ctx context.Context) error {
 	if err := r.readSecretsRecord(ctx, r.API); err != nil {
 		return err
 	}
-	var readings []*reading
+	var readings []*nodeState
 	for _, n := range r.Nodes().Planes() {
-		readings = append(readings, &reading{Node: n})
+		readings = append(readings, &nodeState{Node: n})
 	}
 	err := r.Verify(func() error { return (&reader{r.Session, r.request}).readPlanes(ctx, readings) })
 	isCurrent := func(m *machine) bool { return m.Owns(m.Observed) }
@@ -89,7 +89,7 @@ func (r *rotator) writePlan(ctx context.Context) error {
 
 // admitPlane decides whether a control plane can take part. One that is down does not stop a rotation that has begun:
 // the others need the same secrets to regain the store's quorum, without which gen remove cannot remove it.
-func (r *rotator) admitPlane(n *reading) {
+func (r *rotator) admitPlane(n *nodeState) {
 	switch m := n.machine; {
 	case n.isDeadPlane() && r.stored.isRotating():
 		r.down = append(r.down, n.Node)

@@ -146,7 +146,7 @@ func (m *realMachine) compare(choices change.Choices, patches ...string) (*jobBu
 	m.t.Helper()
 	r := builderFor(m.t, Config{Common: session.Config{Timeout: 2 * time.Second, Pause: time.Second / 10}, Spec: specWith(m.t, patches...)})
 	w := r.wantedFor("w1", false)
-	compared, err := change.Compare(w, m.call(lookCall([]*change.Wanted{w}), nil), "amd64", choices)
+	compared, err := change.Compare(w, m.call(lookCall([]*change.DesiredState{w}), nil), "amd64", choices)
 	must(m.t, err)
 	return r, &machine{Node: &session.Node{Name: "w1"}, Machine: compared}
 }
@@ -265,7 +265,7 @@ func TestLookNoticesAJobThatRanMeanwhile(t *testing.T) {
 		m.write("/var/lib/muster/apply/state", test.state+"\n", 0o600)
 		m.write("/var/lib/muster/apply/id", "first\n", 0o600)
 		m.write("/usr/local/sbin/kubelet", "#!/bin/sh\ncd /var/lib/muster/apply && "+test.meanwhile, 0o755)
-		seen := m.call(lookCall([]*change.Wanted{r.wantedFor("w1", false)}), nil)
+		seen := m.call(lookCall([]*change.DesiredState{r.wantedFor("w1", false)}), nil)
 		if got := seen.Word("unsettled"); got != test.want {
 			t.Errorf("%s: unsettled is %q, want %q", name, got, test.want)
 		}

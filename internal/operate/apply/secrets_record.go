@@ -74,7 +74,7 @@ var errRetired = errors.New("this secrets file is retired, because a rotation ha
 
 // ca returns the rendezvous CA of the spec's secrets.
 func (r *request) ca() []byte {
-	i := slices.IndexFunc(r.wanted, func(w *change.Wanted) bool { return w.Plan.Target.IsControlPlane() })
+	i := slices.IndexFunc(r.wanted, func(w *change.DesiredState) bool { return w.Plan.Target.IsControlPlane() })
 	return r.wanted[i].Files[plan.CAFile].Contents
 }
 
@@ -145,7 +145,7 @@ func (r *request) withSecretsRecord(operation session.Operation) session.Operati
 			return work, err
 		}
 		work.Plan.NotApplied.Add(code.RotationUnfinished, "", unfinished)
-		work.Plan.Agrees = false
+		work.Plan.InSync = false
 		return work, nil
 	}
 }

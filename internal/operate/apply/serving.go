@@ -15,7 +15,7 @@ const authorityFlag = "kubelet-certificate-authority"
 
 // beginsToCheckKubelets reports whether the API servers get authorityFlag, or another value of it. Machines then change
 // first.
-func (s *survey) beginsToCheckKubelets() bool {
+func (s *clusterState) beginsToCheckKubelets() bool {
 	if slices.Contains(s.kubeadm.next.Changed, "apiServer.extraArgs."+authorityFlag) {
 		return strings.Contains(fmt.Sprint(s.kubeadm.next.Value), authorityFlag)
 	}
@@ -26,7 +26,7 @@ func (s *survey) beginsToCheckKubelets() bool {
 }
 
 // kubeletsGoFirst is false in an upgrade, because no kubelet may be newer than an API server.
-func (s *survey) kubeletsGoFirst() bool {
+func (s *clusterState) kubeletsGoFirst() bool {
 	return s.beginsToCheckKubelets() && !slices.ContainsFunc(s.machines, func(m *machine) bool {
 		return s.isBehind(m) || (m.runsKubeadm && m.newKubeadm)
 	})

@@ -19,7 +19,7 @@ import (
 // store changes kubeadm's ConfigMaps, and keeps the cluster's record in step with them.
 type store struct {
 	*session.Session
-	*survey
+	*clusterState
 	// recording guards the cluster's record while the machines of a batch work.
 	recording sync.Mutex
 }
@@ -112,7 +112,7 @@ func (s *store) takeBack(ctx context.Context, c *configuration, m *machine) erro
 	if err := s.rewrite(ctx, c, c.next.Value, c.proven); err != nil {
 		return fmt.Errorf("the ConfigMap %s still has the change, which the next gen apply rolls back: %w", c.name, err)
 	}
-	s.Say("  the ConfigMap %s is as it was", c.name)
+	s.Progressf("  the ConfigMap %s is as it was", c.name)
 	s.record.Awaited = c.awaitedBefore
 	if c == &s.proxy && m.movesProxy { // no job undoes that if gen is killed now
 		work := change.LeaveMode(s.proxyMode())

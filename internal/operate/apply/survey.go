@@ -11,13 +11,13 @@ import (
 	"muster/internal/operate/session"
 )
 
-// survey is what a run has found in the cluster.
-type survey struct {
+// clusterState is what a run has found in the cluster.
+type clusterState struct {
 	*request
 	*cluster
 	// all are the cluster's Nodes, and readings has one entry for each of them.
 	all      session.Nodes
-	readings []*reading
+	readings []*nodeState
 	// machines are those that this run may change.
 	machines []*machine
 	jobs     *jobBuilder
@@ -25,12 +25,13 @@ type survey struct {
 	onlyUsers bool
 }
 
-func newSurvey(asked *request, found *cluster, readings []*reading) *survey {
-	return &survey{request: asked, cluster: found, all: session.NodesOf(readings), readings: readings, jobs: &jobBuilder{asked, found}}
+func newSurvey(asked *request, found *cluster, readings []*nodeState) *clusterState {
+	return &clusterState{request: asked, cluster: found, all: session.NodesOf(readings), readings: readings,
+		jobs: &jobBuilder{asked, found}}
 }
 
-// reading is the result of a look at a Node.
-type reading struct {
+// nodeState is the result of a look at a Node.
+type nodeState struct {
 	*session.Node
 	// machine is nil if it was not compared. If the run was to change it, trouble says why.
 	machine *machine
@@ -49,7 +50,7 @@ type machine struct {
 	work
 }
 
-func machinesOf(readings []*reading) (compared []*machine) {
+func machinesOf(readings []*nodeState) (compared []*machine) {
 	for _, n := range readings {
 		if n.machine != nil {
 			compared = append(compared, n.machine)
@@ -58,12 +59,12 @@ func machinesOf(readings []*reading) (compared []*machine) {
 	return compared
 }
 
-func (s *survey) comparedPlanes() []*machine {
-	return pick.Where(machinesOf(s.readings), func(m *machine) bool { return m.IsPlane })
+func (s *clusterState) comparedPlanes() []*machine {
+	return pick.Where(machinesOf(s.readings), func(m *machine) bool { return m.IsControlPlane })
 }
 
 // founder returns the control plane whose first boot is nearest to that of the cluster.
-func (s *survey) founder() *machine {
+func (s *clusterState) founder() *machine {
 	planes := s.comparedPlanes()
 	if i := slices.IndexFunc(planes, func(m *machine) bool { return m.Observed.Founded() }); i >= 0 {
 		return planes[i]
@@ -74,9 +75,9 @@ func (s *survey) founder() *machine {
 }
 
 // hasAllPlanes reports whether the run may change what all machines share.
-func (s *survey) hasAllPlanes() bool {
-	return !slices.ContainsFunc(s.readings, func(n *reading) bool {
-		return n.IsPlane && n.trouble == nil && !slices.Contains(s.machines, n.machine)
+func (s *clusterState) hasAllPlanes() bool {
+	return !slices.ContainsFunc(s.readings, func(n *nodeState) bool {
+		return n.IsControlPlane && n.trouble == nil && !slices.Contains(s.machines, n.machine)
 	})
 }
 

@@ -67,11 +67,11 @@ func (m *machine) manager() string { return m.Plan.Profile.Packages.Manager.V }
 const listLimit = 5 * time.Minute
 
 // readUpdates asks each machine, because no two need have the same packages.
-func (r *reader) readUpdates(ctx context.Context, all []*reading, jobs *jobBuilder) error {
+func (r *reader) readUpdates(ctx context.Context, all []*nodeState, jobs *jobBuilder) error {
 	if !r.Patch {
 		return nil
 	}
-	named := machinesOf(pick.Where(all, func(m *reading) bool { return m.trouble == nil && r.names(m) }))
+	named := machinesOf(pick.Where(all, func(m *nodeState) bool { return m.trouble == nil && r.names(m) }))
 	asked := pick.Where(named, func(m *machine) bool { return m.manager() != "" })
 	return session.Counted(r.Pacer, func(ctx context.Context, m *machine) error {
 		r.SayStep(m.Node, "asking for updates")

@@ -93,7 +93,7 @@ func TestShortTimeoutDoesNotHurryKubeadm(t *testing.T) {
 	wanted, err := change.Want(spec.Machines[0], spec.Input)
 	must(t, err)
 	r := builderFor(t, Config{Common: session.Config{Timeout: 30 * time.Second}, Spec: spec})
-	j := r.newJob(&machine{Node: &session.Node{Name: "w1"}, Machine: &change.Machine{Wanted: wanted}})
+	j := r.newJob(&machine{Node: &session.Node{Name: "w1"}, Machine: &change.Machine{DesiredState: wanted}})
 	must(t, r.addUpgrade(j, "node"))
 	says(t, string(j.Contents["upgrade.yaml"]), "upgradeManifests: .?5m0s")
 }

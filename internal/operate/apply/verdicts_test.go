@@ -44,7 +44,7 @@ func sameLeftovers(t *testing.T, what string, before, after *generate.Result, p 
 			want = append(want, l.Text)
 		}
 	}
-	forecast := change.Foresee(diff.Planned(before.Machines), diff.Planned(after.Machines), after.Machines, after.Input, nil)
+	forecast := change.PredictUnapplied(diff.Planned(before.Machines), diff.Planned(after.Machines), after.Machines, after.Input, nil)
 	for _, line := range slices.Concat(forecast.Breaking, forecast.Others) {
 		_, text, _ := strings.Cut(line, ": ")
 		got = append(got, text)

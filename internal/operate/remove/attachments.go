@@ -158,7 +158,7 @@ func (r *removal) awaitDrainedVolumes(ctx context.Context) error {
 
 // awaitDetached only warns, because the CSI driver may be broken for good. It does not wait for volumes that are in use.
 func (r *removal) awaitDetached(ctx context.Context, inUse []string) error {
-	r.Say("  %s: waiting until its volumes are detached", r.Node)
+	r.Progressf("  %s: waiting until its volumes are detached", r.Node)
 	return r.AwaitOrWarn(ctx, r.Timeout, func() error {
 		if err := r.Refresh(ctx, r.leaving); err != nil {
 			return err
@@ -171,7 +171,7 @@ func (r *removal) awaitDetached(ctx context.Context, inUse []string) error {
 		case err != nil || len(names) == 0:
 			return err
 		case len(pick.Without(names, inUse)) == 0:
-			return session.Final(stillAttached(names))
+			return session.Permanent(stillAttached(names))
 		}
 		return stillAttached(names)
 	})

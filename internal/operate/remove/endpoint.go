@@ -50,7 +50,7 @@ func (p *planner) checkEndpoint(ctx context.Context) []string {
 	return []string{(&session.UnknownError{Check: session.CheckEndpoint, Cause: cause}).Error()}
 }
 
-var errIsEndpoint = session.Final(errors.New("the endpoint has only this machine's addresses"))
+var errIsEndpoint = session.Permanent(errors.New("the endpoint has only this machine's addresses"))
 
 // proveEndpoint returns nil if the endpoint leads to a control plane that stays, or is a VIP that one of them takes over.
 // The certificate identifies the API server that answers. Each staying control plane tries, because some load balancers

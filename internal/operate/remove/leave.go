@@ -27,7 +27,7 @@ func (r *removal) drainLeaving(ctx context.Context) error {
 	err := r.drainer.LastDrain(ctx, n)
 	if r.Force && ctx.Err() == nil {
 		if err != nil {
-			r.Say("  warning: continuing because of -force: %s", session.WithoutAdvice(err))
+			r.Progressf("  warning: continuing because of -force: %s", session.WithoutAdvice(err))
 		}
 		r.guard.AcceptAllLosses()
 		return nil
@@ -83,7 +83,7 @@ func (r *removal) checkAndDrop(ctx context.Context) error {
 }
 
 func (r *removal) checkBeforeLeaving(ctx context.Context) error {
-	if r.leaving.IsPlane {
+	if r.leaving.IsControlPlane {
 		err := r.Await(ctx, min(60*r.Pause, r.Timeout), func() error { // the VIP may be moving
 			if refusals := r.checkQuorums(ctx); len(refusals) > 0 {
 				return fmt.Errorf("%s stays: %s", r.Node, refusals[0])
@@ -110,10 +110,10 @@ func (r *removal) sendLeaveJob(ctx context.Context) error {
 	j.Until = templates.StepLeave
 	j.Add("node_uid", n.Object.Metadata.UID)
 	j.Add("retired_units", "kubelet.service")
-	if n.IsPlane {
+	if n.IsControlPlane {
 		j.Add("retired_units", "muster-rendezvous.service", "muster-backup.timer", "muster-renew-certificates.timer")
 	}
-	if n.IsPlane && r.Spec.Cluster.Spec.Kubernetes.VirtualIP.Set {
+	if n.IsControlPlane && r.Spec.Cluster.Spec.Kubernetes.VirtualIP.Set {
 		j.Add("retired_units", "keepalived.service")
 	}
 	for _, p := range r.Spec.Machines {
@@ -133,7 +133,7 @@ func (r *removal) callBack(ctx context.Context) error {
 	if err := r.AwaitOrphan(ctx, n); !session.IsUndone(err) {
 		return err
 	}
-	r.Say("  %s: it works as before", n.Name)
+	r.Progressf("  %s: it works as before", n.Name)
 	return r.drainer.Uncordon(ctx, n)
 }
 
@@ -170,9 +170,9 @@ func (r *removal) drop(ctx context.Context) error {
 		return err
 	}
 	r.leaving.Forget()
-	r.Say("  %s: its Node is deleted", r.Node)
+	r.Progressf("  %s: its Node is deleted", r.Node)
 	r.deletePods(ctx, pods)
-	if r.fate != Revoked || !r.leaving.IsPlane {
+	if r.fate != Revoked || !r.leaving.IsControlPlane {
 		return nil
 	}
 	return r.tellRendezvous(ctx, r.Revoke)
@@ -199,7 +199,7 @@ func (r *removal) tellRendezvous(ctx context.Context, tell func(context.Context)
 	return r.Await(ctx, min(60*r.Pause, r.Timeout), func() error {
 		err := tell(ctx)
 		if err != nil && !errors.Is(err, ErrBusy) {
-			return session.Final(err)
+			return session.Permanent(err)
 		}
 		return err
 	})

@@ -102,7 +102,7 @@ func (r *removal) deletePods(ctx context.Context, pods []kubeapi.Pod) {
 		options := object{"gracePeriodSeconds": 0, "preconditions": object{"uid": pod.Metadata.UID}}
 		err := r.API.Do(ctx, http.MethodDelete, pod.Path(), options, nil)
 		if err != nil && !kubeapi.Is(err, http.StatusNotFound) && !kubeapi.Is(err, http.StatusConflict) {
-			r.Say("  warning: its pods stay until Kubernetes deletes them, in about a minute: %v", err)
+			r.Progressf("  warning: its pods stay until Kubernetes deletes them, in about a minute: %v", err)
 			return
 		}
 	}

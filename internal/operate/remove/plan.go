@@ -29,7 +29,7 @@ func (p *planner) look(ctx context.Context) error {
 			return err
 		}
 	}
-	if p.leaving.IsPlane {
+	if p.leaving.IsControlPlane {
 		p.plan.Refusals.AddMessages(p.Node, p.checkQuorums(ctx)...)
 		p.refuse(code.EndpointAtRisk, p.checkEndpoint(ctx)...)
 	}
@@ -68,13 +68,13 @@ func findLeaving(all session.Nodes, config Config, asked Removal) (*session.Node
 		names = append(names, n.Name)
 	}
 	if i := slices.Index(names, asked.Node); i >= 0 {
-		all[i].IsPlane = all[i].IsPlane || asked.IsControlPlane // its label may be gone
+		all[i].IsControlPlane = all[i].IsControlPlane || asked.IsControlPlane // its label may be gone
 		return all[i], nil
 	}
 	hints := config.Common.Hints
 	switch near := problem.Nearest(asked.Node, names); {
 	case asked.Known:
-		return &session.Node{Name: asked.Node, IsPlane: asked.IsControlPlane}, nil
+		return &session.Node{Name: asked.Node, IsControlPlane: asked.IsControlPlane}, nil
 	case config.isInSpec(asked.Node, false):
 		return nil, fmt.Errorf("%s has never joined, so there is nothing to remove; %s revokes its boot config",
 			asked.Node, hints.Command("revoke", asked.Node))
@@ -111,7 +111,7 @@ func (p *planner) readLeaving(ctx context.Context) error {
 func (p *planner) awaitSilence(ctx context.Context) error {
 	n, reports := p.leaving, errors.New("Kubernetes has not noticed yet that it is off")
 	if !n.KubeletIsSilent() {
-		p.Say("  %s: waiting until Kubernetes notices that it is off", n.Name)
+		p.Progressf("  %s: waiting until Kubernetes notices that it is off", n.Name)
 	}
 	err := p.Await(ctx, 70*p.Pause, func() error {
 		if err := p.Refresh(ctx, n); err != nil || n.KubeletIsSilent() {
@@ -136,7 +136,7 @@ func (p *planner) readRunning(ctx context.Context) error {
 	case seen["conf"] == "":
 		return errors.New("Muster has not set it up")
 	case strings.HasPrefix(seen["state"], "running") && !p.DryRun:
-		p.Say("  %s: waiting for the job of an earlier run", n.Name)
+		p.Progressf("  %s: waiting for the job of an earlier run", n.Name)
 		if err := p.AwaitOrphan(ctx, n); err != nil && !errors.As(err, new(*session.JobFailure)) {
 			return err
 		}
@@ -154,12 +154,12 @@ func (p *planner) describe() {
 			p.plan.Changes.Add(n.Name, text)
 		}
 	}
-	if n.IsPlane && p.Backup != nil {
+	if n.IsControlPlane && p.Backup != nil {
 		p.plan.Changes.Add("", "backup")
 	}
 	note(p.conf != "", "drain")
 	note(p.conf != "", "Kubernetes stops on it permanently; its disk is not erased")
-	note(n.IsPlane, "it leaves etcd and the rendezvous' store")
+	note(n.IsControlPlane, "it leaves etcd and the rendezvous' store")
 	note(p.hasNode(), "its Node is deleted")
 	p.fate = Revoked
 	switch {
@@ -183,10 +183,10 @@ func (p *planner) describe() {
 	if p.Off {
 		p.describeOff()
 	}
-	if n.IsPlane {
+	if n.IsControlPlane {
 		p.plan.Warnings.Add(code.WipeRequired, n.Name, "its disk keeps the cluster's keys and Secrets, so wipe it")
 	}
-	if n.IsPlane && len(p.staying) == 2 && p.fate == Revoked {
+	if n.IsControlPlane && len(p.staying) == 2 && p.fate == Revoked {
 		p.plan.Warnings.Add(code.TwoControlPlanes, "", "two control planes stay, and the cluster stops if either of them does")
 	}
 }

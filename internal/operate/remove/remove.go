@@ -127,7 +127,7 @@ func Run(ctx context.Context, config Config, asked Removal) (shown *session.Plan
 func (r *removal) hasNode() bool { return r.leaving.Object.Metadata.UID != "" }
 
 func (r *removal) phases() []session.Phase {
-	runs, isPlane := r.conf != "", r.leaving.IsPlane
+	runs, isPlane := r.conf != "", r.leaving.IsControlPlane
 	return []session.Phase{
 		session.NewPhase("backup", isPlane && r.Backup != nil, r.Backup),
 		session.NewPhase("drain", runs, r.drainLeaving),

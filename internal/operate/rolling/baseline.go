@@ -60,7 +60,7 @@ func baselineOf(n *session.Node) (before baseline, err error) {
 	return before, nil
 }
 
-func (v *Visit) takeBaseline(ctx context.Context, batch session.Nodes, mayCutPods bool) error {
+func (v *NodeUpdate) takeBaseline(ctx context.Context, batch session.Nodes, mayCutPods bool) error {
 	if err := v.Await(ctx, v.Timeout, func() error { return v.noteDaemons(ctx) }); err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (v *Visit) takeBaseline(ctx context.Context, batch session.Nodes, mayCutPod
 			return err
 		}
 	}
-	if v.node.IsPlane {
+	if v.node.IsControlPlane {
 		v.before.Servers = v.API.Reachable(ctx)
 	}
 	if mayCutPods || v.before.PodNetwork {
@@ -81,7 +81,7 @@ func (v *Visit) takeBaseline(ctx context.Context, batch session.Nodes, mayCutPod
 	return v.saveBaseline(ctx)
 }
 
-func (v *Visit) noteDaemons(ctx context.Context) error {
+func (v *NodeUpdate) noteDaemons(ctx context.Context) error {
 	ready, sets, err := daemonsOn(ctx, v.Session, v.node)
 	if err != nil {
 		return err
@@ -99,9 +99,9 @@ func (v *Visit) noteDaemons(ctx context.Context) error {
 	return nil
 }
 
-func (v *Visit) knowsProblems() bool { return v.before.HasProblemList || v.before.PodNetwork }
+func (v *NodeUpdate) knowsProblems() bool { return v.before.HasProblemList || v.before.PodNetwork }
 
-func (v *Visit) noteProblems(ctx context.Context) error {
+func (v *NodeUpdate) noteProblems(ctx context.Context) error {
 	problems, err := v.Problems(ctx)
 	if err != nil {
 		return err
@@ -113,7 +113,7 @@ func (v *Visit) noteProblems(ctx context.Context) error {
 	return nil
 }
 
-func (v *Visit) saveBaseline(ctx context.Context) error {
+func (v *NodeUpdate) saveBaseline(ctx context.Context) error {
 	text, err := json.Marshal(v.before)
 	if err != nil {
 		return err
@@ -122,19 +122,19 @@ func (v *Visit) saveBaseline(ctx context.Context) error {
 }
 
 // markNode removes the mark if the value is nil.
-func (v *Visit) markNode(ctx context.Context, value any) error {
+func (v *NodeUpdate) markNode(ctx context.Context, value any) error {
 	return v.API.Patch(ctx, v.node.Path(), object{"metadata": object{"annotations": object{BaselineMark: value}}})
 }
 
 // needsDaemon reports whether a DaemonSet had a Ready pod on the machine. A rollout that somebody has started since
 // explains the loss of that pod, unless the machine had lost it before.
-func (v *Visit) needsDaemon(set kubeapi.DaemonSet) bool {
+func (v *NodeUpdate) needsDaemon(set kubeapi.DaemonSet) bool {
 	generation, isKnown := v.before.Generations[daemonName(set)]
 	isEdited := isKnown && generation != set.Metadata.Generation && v.before.Broken == ""
 	return slices.Contains(v.before.Daemons, daemonName(set)) && !isEdited
 }
 
-func (v *Visit) hasItsDaemons(ctx context.Context) error {
+func (v *NodeUpdate) hasItsDaemons(ctx context.Context) error {
 	ready, sets, err := daemonsOn(ctx, v.Session, v.node)
 	if err != nil {
 		return err
@@ -152,7 +152,7 @@ func (v *Visit) hasItsDaemons(ctx context.Context) error {
 	return nil
 }
 
-func (v *Visit) hasNoNewProblem(ctx context.Context) error {
+func (v *NodeUpdate) hasNoNewProblem(ctx context.Context) error {
 	if !v.knowsProblems() {
 		return nil
 	}
@@ -160,7 +160,7 @@ func (v *Visit) hasNoNewProblem(ctx context.Context) error {
 	return cmp.Or(v.newProblemIn(problems[v.node.Name]), unknown)
 }
 
-func (v *Visit) newProblemIn(problems []health.Finding) error {
+func (v *NodeUpdate) newProblemIn(problems []health.Finding) error {
 	for _, f := range problems {
 		if v.knowsProblems() && !slices.Contains(v.before.Problems, f.About) {
 			return v.lost(f.Text)
@@ -170,11 +170,11 @@ func (v *Visit) newProblemIn(problems []health.Finding) error {
 }
 
 // lost says that a part of the baseline no longer works.
-func (v *Visit) lost(what string) error {
+func (v *NodeUpdate) lost(what string) error {
 	return fmt.Errorf("%s\n  to accept the node as it is, run:\n    kubectl annotate node %s %s-", what, v.node.Name, BaselineMark)
 }
 
-func (v *Visit) hasItsBaseline(ctx context.Context) error {
+func (v *NodeUpdate) hasItsBaseline(ctx context.Context) error {
 	if err := v.hasItsMounts(ctx); err != nil {
 		return err
 	}
@@ -185,7 +185,7 @@ func (v *Visit) hasItsBaseline(ctx context.Context) error {
 }
 
 // Check lets a machine keep its change if all of its baseline still works.
-func (v *Visit) Check(ctx context.Context) error {
+func (v *NodeUpdate) Check(ctx context.Context) error {
 	if err := v.CheckReach(ctx); err != nil {
 		return err
 	}
@@ -193,7 +193,7 @@ func (v *Visit) Check(ctx context.Context) error {
 }
 
 // CheckReach is the part of Check that a broken machine has to pass too.
-func (v *Visit) CheckReach(ctx context.Context) error {
+func (v *NodeUpdate) CheckReach(ctx context.Context) error {
 	if len(v.before.Servers) > 0 { // another API server would still reach its kubelet
 		if lost := pick.Without(v.before.Servers, v.API.Reachable(ctx)); len(lost) > 0 {
 			return fmt.Errorf("this computer no longer reaches %s", strings.Join(lost, ", "))

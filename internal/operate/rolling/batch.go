@@ -119,7 +119,7 @@ func (r Batcher[M]) Divide(machines []M, disturbs func(M) bool, workersFirst boo
 
 func batchOf[M session.Machine](n M, disturbs bool) Batch[M] {
 	b := Batch[M]{Machines: []M{n}, kind: quietWorker, disturbs: disturbs, resumes: IsUnfinished(n.AsNode())}
-	if n.AsNode().IsPlane {
+	if n.AsNode().IsControlPlane {
 		b.kind = controlPlane
 	} else if disturbs {
 		b.kind = disturbedWorker
@@ -164,7 +164,7 @@ func (r Batcher[M]) InBatches(all []Batch[M], do func(context.Context, []M) erro
 			}
 			done += len(b.Machines)
 			if len(all) > 2 && done < total {
-				r.Say("  %d of %d machines%s", done, total, session.TimeLeft(begin, i+1, len(all)))
+				r.Progressf("  %d of %d machines%s", done, total, session.TimeLeft(begin, i+1, len(all)))
 			}
 		}
 		if !slices.ContainsFunc(all, r.isGuarded) {

@@ -26,9 +26,9 @@ func (b between) await(ctx context.Context, next []*session.Node) error {
 	if b.command == "" {
 		return nil
 	}
-	b.Say("  waiting for -between, before %s", session.NamesOf(next))
+	b.Progressf("  waiting for -between, before %s", session.NamesOf(next))
 	begin := time.Now()
-	defer session.Every(ctx, 60*b.Pause, func() { b.Say("  still waiting for -between (%.0f s)", time.Since(begin).Seconds()) })()
+	defer session.Every(ctx, 60*b.Pause, func() { b.Progressf("  still waiting for -between (%.0f s)", time.Since(begin).Seconds()) })()
 	var said time.Time
 	for {
 		err := b.run(ctx, next)
@@ -37,7 +37,7 @@ func (b between) await(ctx context.Context, next []*session.Node) error {
 		}
 		if ctx.Err() == nil && time.Since(said) >= 60*b.Pause {
 			said = time.Now()
-			b.Say("  -between: %v", err)
+			b.Progressf("  -between: %v", err)
 		}
 		if err := kubeapi.Sleep(ctx, 5*b.Pause); err != nil {
 			return err
@@ -67,7 +67,7 @@ func (b between) run(ctx context.Context, next []*session.Node) error {
 	}
 	const notExecutable, notFound = 126, 127
 	if code := command.ProcessState.ExitCode(); command.ProcessState == nil || code == notExecutable || code == notFound {
-		return session.Final(fmt.Errorf("the command of -between cannot be run: %w", err))
+		return session.Permanent(fmt.Errorf("the command of -between cannot be run: %w", err))
 	}
 	return err
 }

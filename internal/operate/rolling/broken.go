@@ -22,10 +22,10 @@ func WarnIfBroken(plan *session.Plan, n *session.Node) {
 	}
 }
 
-// Hold is for a machine that its change has broken. It notes the cause for later runs and for gen status. A machine
+// MarkBroken is for a machine that its change has broken. It notes the cause for later runs and for gen status. A machine
 // that was not drained is cordoned too, unless no other one could take its pods. A check without a result
 // marks nothing as broken: the baseline stays, so the next run checks the machine again.
-func (v *Visit) Hold(ctx context.Context, cause error) error {
+func (v *NodeUpdate) MarkBroken(ctx context.Context, cause error) error {
 	if ctx.Err() != nil || errors.Is(cause, session.ErrGone) || session.IsUnknown(cause) {
 		return cause
 	}
@@ -44,7 +44,7 @@ func (v *Visit) Hold(ctx context.Context, cause error) error {
 }
 
 // Recheck fails while a machine at which an earlier run has stopped does not work.
-func (v *Visit) Recheck(ctx context.Context) error {
+func (v *NodeUpdate) Recheck(ctx context.Context) error {
 	v.inherited = true
 	v.peers = v.peersOutside(session.Nodes{v.node})
 	if err := v.awaitReturn(ctx); err != nil {

@@ -36,7 +36,7 @@ func (c *ControlPlane) Excuse(planes session.Nodes) { c.excused = append(c.excus
 
 // recall needs no lock, because a control plane is alone in its batch.
 func (c *ControlPlane) recall(n *session.Node) {
-	if n.IsPlane {
+	if n.IsControlPlane {
 		c.excused = pick.Without(c.excused, session.Nodes{n})
 	}
 }

@@ -13,26 +13,26 @@ import (
 )
 
 // Gate has a Visit for each Node of a session.
-type Gate struct{ visits map[*session.Node]*Visit }
+type Gate struct{ visits map[*session.Node]*NodeUpdate }
 
 // NewGate reads the baselines that earlier runs have left.
 func NewGate(drainer *Drainer) (*Gate, error) {
-	g := &Gate{map[*session.Node]*Visit{}}
+	g := &Gate{map[*session.Node]*NodeUpdate{}}
 	for _, n := range drainer.Nodes() {
 		before, err := baselineOf(n)
 		if err != nil {
 			return nil, err
 		}
-		g.visits[n] = &Visit{Session: drainer.Session, plane: drainer.plane, drainer: drainer, node: n, before: before}
+		g.visits[n] = &NodeUpdate{Session: drainer.Session, plane: drainer.plane, drainer: drainer, node: n, before: before}
 	}
 	return g, nil
 }
 
 // At returns the visit of a machine.
-func (g *Gate) At(n session.Machine) *Visit { return g.visits[n.AsNode()] }
+func (g *Gate) At(n session.Machine) *NodeUpdate { return g.visits[n.AsNode()] }
 
-// Visit is one machine's way through a change: Begin, and then End, GiveUp, ReleaseIfSound or Hold.
-type Visit struct {
+// NodeUpdate is one machine's way through a change: Begin, and then End, GiveUp, UncordonIfHealthy or Hold.
+type NodeUpdate struct {
 	*session.Session
 	plane   *ControlPlane
 	drainer *Drainer
@@ -50,7 +50,7 @@ type Visit struct {
 }
 
 // Around changes a machine while the control plane is healthy, and waits until all that worked before works again.
-func (v *Visit) Around(ctx context.Context, mayCutPods bool, do func() error) error {
+func (v *NodeUpdate) Around(ctx context.Context, mayCutPods bool, do func() error) error {
 	if err := v.Begin(ctx, session.Nodes{v.node}, mayCutPods); err != nil {
 		return err
 	}
@@ -68,11 +68,11 @@ func (v *Visit) Around(ctx context.Context, mayCutPods bool, do func() error) er
 }
 
 // Begin notes what works on the machine. batch has all that change with it.
-func (v *Visit) Begin(ctx context.Context, batch session.Nodes, mayCutPods bool) error {
+func (v *NodeUpdate) Begin(ctx context.Context, batch session.Nodes, mayCutPods bool) error {
 	if err := v.Refresh(ctx, v.node); err != nil {
 		return err
 	}
-	if v.node.IsPlane { // another one may have failed since the last gate
+	if v.node.IsControlPlane { // another one may have failed since the last gate
 		if err := v.plane.AwaitHealth(ctx); err != nil {
 			return fmt.Errorf("it is not changed, because the control plane is not healthy: %w", err)
 		}
@@ -84,13 +84,13 @@ func (v *Visit) Begin(ctx context.Context, batch session.Nodes, mayCutPods bool)
 }
 
 // End waits until the machine and the control plane are as healthy as before.
-func (v *Visit) End(ctx context.Context) error {
+func (v *NodeUpdate) End(ctx context.Context) error {
 	if err := v.awaitReturn(ctx); err != nil {
-		return fmt.Errorf("it has the change, but the run stops here: %w", v.Hold(ctx, err))
+		return fmt.Errorf("it has the change, but the run stops here: %w", v.MarkBroken(ctx, err))
 	}
 	if err := v.plane.AwaitHealth(ctx); err != nil {
-		if v.node.IsPlane && v.plane.hasOwnProblem(ctx, v.node) {
-			err = v.Hold(ctx, err)
+		if v.node.IsControlPlane && v.plane.hasOwnProblem(ctx, v.node) {
+			err = v.MarkBroken(ctx, err)
 		}
 		return fmt.Errorf("it has the change, but the run stops here: %w", err)
 	}
@@ -102,12 +102,12 @@ func (v *Visit) End(ctx context.Context) error {
 	return v.markNode(ctx, nil)
 }
 
-func (v *Visit) awaitReturn(ctx context.Context) error {
+func (v *NodeUpdate) awaitReturn(ctx context.Context) error {
 	v.plane.recall(v.node)
 	return v.Await(ctx, v.Timeout, func() error { return v.isBack(ctx) })
 }
 
-func (v *Visit) isBack(ctx context.Context) error {
+func (v *NodeUpdate) isBack(ctx context.Context) error {
 	if err := v.Refresh(ctx, v.node); err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ func (v *Visit) isBack(ctx context.Context) error {
 
 // unlessPodsWait postpones the failure of a DaemonSet while gen's cordon keeps pods off the node. The DaemonSet may be
 // waiting for one of them, as an agent waits for its server with a local volume.
-func (v *Visit) unlessPodsWait(ctx context.Context, failure error) error {
+func (v *NodeUpdate) unlessPodsWait(ctx context.Context, failure error) error {
 	if failure == nil || session.IsUnknown(failure) || v.Refresh(ctx, v.node) != nil || !IsCordoned(v.node) {
 		return failure
 	}
@@ -141,7 +141,7 @@ func (v *Visit) unlessPodsWait(ctx context.Context, failure error) error {
 }
 
 // awaitDaemonsUncordoned makes up for the checks that unlessPodsWait has postponed.
-func (v *Visit) awaitDaemonsUncordoned(ctx context.Context) error {
+func (v *NodeUpdate) awaitDaemonsUncordoned(ctx context.Context) error {
 	if !v.needsUncordon {
 		return nil
 	}
@@ -152,24 +152,24 @@ func (v *Visit) awaitDaemonsUncordoned(ctx context.Context) error {
 	err := v.Await(ctx, v.Timeout, func() error { return cmp.Or(v.hasItsDaemons(ctx), v.hasNoNewProblem(ctx)) })
 	if err != nil {
 		v.cordonsIfBroken = true
-		return v.Hold(ctx, err)
+		return v.MarkBroken(ctx, err)
 	}
 	return nil
 }
 
 // GiveUp is for a machine that is as this run has found it.
-func (v *Visit) GiveUp(ctx context.Context) error {
+func (v *NodeUpdate) GiveUp(ctx context.Context) error {
 	if v.leftCordoned {
-		return v.ReleaseIfSound(ctx, false)
+		return v.UncordonIfHealthy(ctx, false)
 	}
 	return errors.Join(v.dropBaseline(ctx), v.drainer.Uncordon(ctx, v.node))
 }
 
-// ReleaseIfSound is for a machine that may have a part of a change, which no undo rules out. If it is known to have one,
+// UncordonIfHealthy is for a machine that may have a part of a change, which no undo rules out. If it is known to have one,
 // the next run begins with it in any case.
-func (v *Visit) ReleaseIfSound(ctx context.Context, hasPart bool) error {
+func (v *NodeUpdate) UncordonIfHealthy(ctx context.Context, hasPart bool) error {
 	if err := v.Await(ctx, v.Timeout, func() error { return v.hasItsBaseline(ctx) }); err != nil {
-		return fmt.Errorf("it is not uncordoned, because gen has not seen it work as before: %w", v.Hold(ctx, err))
+		return fmt.Errorf("it is not uncordoned, because gen has not seen it work as before: %w", v.MarkBroken(ctx, err))
 	}
 	if err := v.awaitDaemonsUncordoned(ctx); err != nil {
 		return err
@@ -184,7 +184,7 @@ func (v *Visit) ReleaseIfSound(ctx context.Context, hasPart bool) error {
 }
 
 // dropBaseline is for a machine that has not changed. The baseline of an earlier run stays.
-func (v *Visit) dropBaseline(ctx context.Context) error {
+func (v *NodeUpdate) dropBaseline(ctx context.Context) error {
 	if v.inherited {
 		return nil
 	}

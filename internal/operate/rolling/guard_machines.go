@@ -181,7 +181,7 @@ func (g *Guard) holdMachine(ctx context.Context, lost lostMachine) error {
 	case errors.Is(err, errVanished):
 		err = errors.Join(fmt.Errorf("%w\n  %s", err, acceptVanished), g.workloads.rememberVanished(ctx, lost.node))
 	case slices.Contains(g.changed, lost.node):
-		err = g.gate.At(lost.node).Hold(ctx, err)
+		err = g.gate.At(lost.node).MarkBroken(ctx, err)
 	default:
 		err = fmt.Errorf("%w, although the run has not changed it\n  see %s", err, g.Hints.Command("status", "-check"))
 	}

@@ -9,11 +9,11 @@ import (
 )
 
 // ExpectMounts adds mount points to the baseline. A node is Ready without its data disks, so nothing else notices their loss.
-func (v *Visit) ExpectMounts(paths ...string) {
+func (v *NodeUpdate) ExpectMounts(paths ...string) {
 	v.before.Mounts = append(pick.Without(v.before.Mounts, paths), paths...)
 }
 
-func (v *Visit) hasItsMounts(ctx context.Context) error {
+func (v *NodeUpdate) hasItsMounts(ctx context.Context) error {
 	if len(v.before.Mounts) == 0 {
 		return nil
 	}

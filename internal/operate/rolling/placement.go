@@ -56,7 +56,7 @@ func Alternatives(all session.Nodes, n *session.Node, pods []kubeapi.Pod) sessio
 	pods = pick.Where(pods, func(p kubeapi.Pod) bool { return p.Metadata.Namespace != "kube-system" })
 	return pick.Where(all, func(other *session.Node) bool {
 		fitting := len(pick.Where(pods, func(p kubeapi.Pod) bool { return p.Fits(other.Object) }))
-		suits := fitting > 0 && (!other.IsPlane || fitting == len(pods))
+		suits := fitting > 0 && (!other.IsControlPlane || fitting == len(pods))
 		return other != n && (suits || hasOnlyTaintsOf(other, n))
 	})
 }

@@ -15,7 +15,7 @@ import (
 
 // peersOutside returns other nodes to try the pod network with. Each machine of a batch begins with its own, if there
 // are enough.
-func (v *Visit) peersOutside(batch session.Nodes) (peers []string) {
+func (v *NodeUpdate) peersOutside(batch session.Nodes) (peers []string) {
 	for _, other := range pick.Without(v.Nodes(), batch) {
 		if other.Object.Ready() && WhyBroken(other) == "" {
 			peers = append(peers, other.Name)
@@ -27,7 +27,7 @@ func (v *Visit) peersOutside(batch session.Nodes) (peers []string) {
 
 // notePodNetwork adds to the baseline what a new pod on the machine can do now, unless it has that already. A node
 // without room for the pod is tested in CompleteBaseline, because a drain makes room.
-func (v *Visit) notePodNetwork(ctx context.Context) error {
+func (v *NodeUpdate) notePodNetwork(ctx context.Context) error {
 	if v.before.PodNetwork {
 		return nil
 	}
@@ -39,7 +39,7 @@ func (v *Visit) notePodNetwork(ctx context.Context) error {
 		case errors.Is(err, session.ErrFull) && !v.wasFull:
 			v.wasFull = true
 		case errors.Is(err, session.ErrPodDoesNotStart): // the change may be the fix
-			v.Say("  %s: its pod network does not work before the change: %v", v.node.Name, err)
+			v.Progressf("  %s: its pod network does not work before the change: %v", v.node.Name, err)
 		case err != nil:
 			return v.Unknown(session.CheckPodNetwork, err)
 		default:
@@ -49,7 +49,7 @@ func (v *Visit) notePodNetwork(ctx context.Context) error {
 	})
 }
 
-func (v *Visit) noteTraffic(seen traffic) error {
+func (v *NodeUpdate) noteTraffic(seen traffic) error {
 	if seen.untested != nil {
 		if err := v.Unknown(session.CheckPodNetwork, seen.untested); err != nil {
 			return err
@@ -60,16 +60,16 @@ func (v *Visit) noteTraffic(seen traffic) error {
 	v.before.NoDNS = seen.noDNS
 	v.before.Peer = seen.reached
 	if !v.before.Service {
-		v.Say("  %s: traffic to Services is not checked, because a new pod does not reach the Service kubernetes now", v.node.Name)
+		v.Progressf("  %s: traffic to Services is not checked, because a new pod does not reach the Service kubernetes now", v.node.Name)
 	}
 	if v.before.Peer == "" && len(v.peers) > 0 {
-		v.Say("  %s: traffic to other nodes is not checked, because a new pod already cannot reach pods on other nodes", v.node.Name)
+		v.Progressf("  %s: traffic to other nodes is not checked, because a new pod already cannot reach pods on other nodes", v.node.Name)
 	}
 	return nil
 }
 
 // CompleteBaseline comes after the drain, if there is one, and before the change.
-func (v *Visit) CompleteBaseline(ctx context.Context) error {
+func (v *NodeUpdate) CompleteBaseline(ctx context.Context) error {
 	if !v.wasFull {
 		return nil
 	}
@@ -80,7 +80,7 @@ func (v *Visit) CompleteBaseline(ctx context.Context) error {
 }
 
 // hasItsPodNetwork demands that a new pod can do what it could before the change.
-func (v *Visit) hasItsPodNetwork(ctx context.Context) error {
+func (v *NodeUpdate) hasItsPodNetwork(ctx context.Context) error {
 	if !v.before.PodNetwork {
 		return nil
 	}
@@ -114,7 +114,7 @@ type traffic struct {
 }
 
 // peersToTry begins with the baseline's peer. The others stand in if that one is full, unhealthy or gone.
-func (v *Visit) peersToTry() []string {
+func (v *NodeUpdate) peersToTry() []string {
 	const most = 3
 	if v.before.PodNetwork && v.before.Peer == "" {
 		return nil
@@ -124,7 +124,7 @@ func (v *Visit) peersToTry() []string {
 }
 
 // testPodNetwork starts a pod with an IP address of its own, which calls the Service kubernetes and a pod on a peer.
-func (v *Visit) testPodNetwork(ctx context.Context) (seen traffic, err error) {
+func (v *NodeUpdate) testPodNetwork(ctx context.Context) (seen traffic, err error) {
 	pod, err := v.StartPod(ctx, v.node, true)
 	if err != nil {
 		return seen, err
@@ -134,7 +134,7 @@ func (v *Visit) testPodNetwork(ctx context.Context) (seen traffic, err error) {
 	for _, peer := range v.peersToTry() {
 		other, err := startPeer(ctx, v.Session, peer)
 		if errors.Is(err, session.ErrPodDoesNotStart) {
-			v.Say("  %s: %v", peer, err)
+			v.Progressf("  %s: %v", peer, err)
 			continue
 		}
 		if err != nil {
@@ -153,7 +153,7 @@ func (v *Visit) testPodNetwork(ctx context.Context) (seen traffic, err error) {
 	return traffic{service: answers.Word("service") == "reached", untested: untested}, err
 }
 
-func (v *Visit) callPeer(ctx context.Context, pod, other string, seen *traffic) error {
+func (v *NodeUpdate) callPeer(ctx context.Context, pod, other string, seen *traffic) error {
 	var target kubeapi.Pod
 	if err := v.API.Get(ctx, other, &target); err != nil {
 		return err

@@ -10,8 +10,8 @@ import (
 )
 
 // Reboot ends the boot with an ID, and returns what the machine says when it is back.
-func (v *Visit) Reboot(ctx context.Context, boot string) (session.Answers, error) {
-	if v.node.IsPlane { // the drain may have taken minutes
+func (v *NodeUpdate) Reboot(ctx context.Context, boot string) (session.Answers, error) {
+	if v.node.IsControlPlane { // the drain may have taken minutes
 		if err := v.plane.AwaitHealth(ctx); err != nil {
 			return nil, err
 		}
@@ -21,25 +21,25 @@ func (v *Visit) Reboot(ctx context.Context, boot string) (session.Answers, error
 	}
 	v.SayStep(v.node, "reboot")
 	v.rebooted = true
-	if _, err := v.Call(ctx, v.node, v.Patience(), "restart_machine "+shell.Quote(boot), nil); err != nil {
+	if _, err := v.Call(ctx, v.node, v.UnreachableTimeout(), "restart_machine "+shell.Quote(boot), nil); err != nil {
 		return nil, err
 	}
 	restarts := fmt.Errorf("%s has not reported to the API since its reboot", v.node.Name)
-	err := v.Await(ctx, v.Patience(), func() error {
+	err := v.Await(ctx, v.UnreachableTimeout(), func() error {
 		if err := v.Refresh(ctx, v.node); err != nil || v.node.Object.Status.NodeInfo.BootID != boot {
 			return err
 		}
 		return restarts
 	})
 	if errors.Is(err, restarts) {
-		return nil, v.Hold(ctx, fmt.Errorf("%w\n  see its console, or run:\n    %s", restarts, v.Hints.Command("status", "-check")))
+		return nil, v.MarkBroken(ctx, fmt.Errorf("%w\n  see its console, or run:\n    %s", restarts, v.Hints.Command("status", "-check")))
 	}
 	if err != nil {
 		return nil, err
 	}
 	seen, err := v.Call(ctx, v.node, v.Timeout, "after_change", nil) // until pods start, their status is that of the last boot
 	if err != nil {
-		return nil, v.Hold(ctx, err)
+		return nil, v.MarkBroken(ctx, err)
 	}
 	return seen, nil
 }

@@ -60,6 +60,6 @@ func (c *ControlPlane) WaitOutReconnects(ctx context.Context, secondsAgo int, ca
 	if left <= 0 || ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	c.Say("  waiting %d s for the nodes to reconnect to the API, because %s", left, cause)
+	c.Progressf("  waiting %d s for the nodes to reconnect to the API, because %s", left, cause)
 	return kubeapi.Sleep(ctx, time.Duration(left)*c.Pause)
 }

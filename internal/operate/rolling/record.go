@@ -158,11 +158,11 @@ func (l *ledger) checkRecords(ctx context.Context, limit time.Duration, repaired
 func (l *ledger) checkRecord(ctx context.Context, n *session.Node, repaired session.Nodes) (short []shortfall, isExempt bool, err error) {
 	before, err := l.recordOf(n)
 	if err != nil {
-		return nil, false, session.Final(err)
+		return nil, false, session.Permanent(err)
 	}
 	for w := range before {
 		if w.Kind == vanishedKind {
-			return nil, false, session.Final(fmt.Errorf("%w\n%s: %w\n  %s", ErrWorse, w.Name, errVanished, acceptVanished))
+			return nil, false, session.Permanent(fmt.Errorf("%w\n%s: %w\n  %s", ErrWorse, w.Name, errVanished, acceptVanished))
 		}
 	}
 	compared, err := l.census.compare(ctx, before)

@@ -89,7 +89,7 @@ func (s *Session) Call(ctx context.Context, n *Node, limit time.Duration, line s
 			failures++
 		}
 		if failures == 3 {
-			return Final(err)
+			return Permanent(err)
 		}
 		var pod kubeapi.Pod
 		if kubeapi.Is(s.API.Get(ctx, n.pod, &pod), http.StatusNotFound) || pod.Ended() {

@@ -30,7 +30,7 @@ func randomName() string { return strings.ToLower(rand.Text()[:8]) }
 func (s *Session) cleanUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 	defer cancel()
-	s.Say("==> clean up")
+	s.Progressf("==> clean up")
 	sweeps := s.CheckLease(ctx) == nil && s.verified
 	selector := runLabel + "%3D" + s.user
 	var failures []error
@@ -57,7 +57,7 @@ func (s *Session) sweepMachines(ctx context.Context) bool {
 	var busy atomic.Bool
 	_ = AtOnce(func(ctx context.Context, n *Node) error { // only root can read what stays, and the next run tries again
 		seen, err := s.Exec(ctx, n.pod, "clean_up", nil)
-		if n.IsPlane && (err != nil || strings.HasPrefix(seen["state"], "running")) {
+		if n.IsControlPlane && (err != nil || strings.HasPrefix(seen["state"], "running")) {
 			busy.Store(true)
 		}
 		return err

@@ -29,7 +29,7 @@ func (s *Session) follow(ctx context.Context, n *Node, own *Job) error {
 	n.works = true
 	var objection error
 	for {
-		seen, err := s.Call(ctx, n, s.Patience(), "job_state "+shell.Quote(state)+" "+whose, nil)
+		seen, err := s.Call(ctx, n, s.UnreachableTimeout(), "job_state "+shell.Quote(state)+" "+whose, nil)
 		if err != nil {
 			return fmt.Errorf("%w\n%s", err, howToResume)
 		}
@@ -54,7 +54,7 @@ func (s *Session) follow(ctx context.Context, n *Node, own *Job) error {
 			continue
 		}
 		if objection = s.confirm(ctx, own); objection != nil {
-			s.Say("  %s: not confirmed yet: %s", n.Name, WithoutAdvice(objection))
+			s.Progressf("  %s: not confirmed yet: %s", n.Name, WithoutAdvice(objection))
 		}
 	}
 }
@@ -95,7 +95,7 @@ func (p *progress) showLock(holder string) {
 	defer p.mu.Unlock()
 	if holder != "" && holder != p.lock {
 		p.lock = holder
-		p.pacer.Say("  %s: waiting for %s, which holds the package manager's lock", p.machine.Name, terminal.Masked(holder))
+		p.pacer.Progressf("  %s: waiting for %s, which holds the package manager's lock", p.machine.Name, terminal.Masked(holder))
 	}
 }
 

@@ -145,7 +145,7 @@ func (s *Session) warnAfterUpdate(ctx context.Context) {
 	}
 	if found, err := s.health.read(ctx); err == nil {
 		for _, f := range pick.Where(found, isBroken) {
-			s.Say("  warning: %s", f)
+			s.Progressf("  warning: %s", f)
 		}
 	}
 }
@@ -170,7 +170,7 @@ func (s *Session) checkAtEnd(ctx context.Context, work Work) error {
 			return unknown
 		})
 		if err != nil {
-			return Final(err)
+			return Permanent(err)
 		}
 		if len(starting) > 0 {
 			return s.Unknown(CheckHealth, starting.AsError())

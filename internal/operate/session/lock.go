@@ -80,7 +80,7 @@ func (k *lock) take(ctx context.Context, lost context.CancelCauseFunc) error {
 			continue
 		}
 		if holder != last.Spec.HolderIdentity {
-			k.Say("  waiting for %s, which holds the Lease %s; if it was killed, that takes %d s", holder, leaseName,
+			k.Progressf("  waiting for %s, which holds the Lease %s; if it was killed, that takes %d s", holder, leaseName,
 				l.Spec.LeaseDurationSeconds)
 		}
 		last = l
@@ -130,7 +130,7 @@ func (k *lock) unlock(ctx context.Context, busy bool) error {
 	}
 	k.stopRenewing()
 	if busy {
-		k.Say("  the Lease %s stays until it expires, because a control plane may still work on its job", leaseName)
+		k.Progressf("  the Lease %s stays until it expires, because a control plane may still work on its job", leaseName)
 		return nil
 	}
 	_, err := k.holds(ctx)

@@ -21,8 +21,8 @@ type Node struct {
 	// Object is what the API has said last.
 	Object kubeapi.Node
 	// Kubelet is the version that it has to run: at first the one that it has.
-	Kubelet kube.Version
-	IsPlane bool
+	Kubelet        kube.Version
+	IsControlPlane bool
 	// inSpec is false for a machine that may leave during the run, as that of a pool.
 	inSpec bool
 	// pod is the path of its pod in the API, or empty.
@@ -39,7 +39,8 @@ type Node struct {
 // NewNode returns the machine of an object.
 func NewNode(found kubeapi.Node) *Node {
 	_, labelled := found.Metadata.Labels[kubeapi.ControlPlaneLabel]
-	return &Node{Name: found.Metadata.Name, Object: found, Kubelet: VersionIn(found.Status.NodeInfo.KubeletVersion), IsPlane: labelled}
+	return &Node{Name: found.Metadata.Name, Object: found, Kubelet: VersionIn(found.Status.NodeInfo.KubeletVersion),
+		IsControlPlane: labelled}
 }
 
 // Path returns the Node's place in the API.
@@ -79,7 +80,9 @@ func (n *Node) Forget() { n.gone.Store(true) }
 type Nodes []*Node
 
 // Planes returns the control planes.
-func (all Nodes) Planes() Nodes { return pick.Where(all, func(n *Node) bool { return n.IsPlane }) }
+func (all Nodes) Planes() Nodes {
+	return pick.Where(all, func(n *Node) bool { return n.IsControlPlane })
+}
 
 // Has reports whether one of them has a name.
 func (all Nodes) Has(name string) bool {
@@ -105,8 +108,8 @@ func readNodes(ctx context.Context, api *kubeapi.Client, cluster *spec.Cluster) 
 	for _, found := range objects {
 		n := NewNode(found)
 		_, n.inSpec = isPlane[n.Name]
-		n.IsPlane = n.IsPlane || isPlane[n.Name]
-		if n.IsPlane {
+		n.IsControlPlane = n.IsControlPlane || isPlane[n.Name]
+		if n.IsControlPlane {
 			planes = append(planes, n)
 		} else {
 			workers = append(workers, n)
@@ -119,7 +122,7 @@ func readNodes(ctx context.Context, api *kubeapi.Client, cluster *spec.Cluster) 
 }
 
 // ErrGone says that a machine of a pool has left the cluster, which is no failure.
-var ErrGone = Final(errors.New("its Node is gone"))
+var ErrGone = Permanent(errors.New("its Node is gone"))
 
 // Refresh reads the machine's Node again.
 func (s *Session) Refresh(ctx context.Context, n *Node) error {
@@ -140,10 +143,10 @@ func (s *Session) Update(n *Node, node kubeapi.Node) error {
 		}
 	}
 	if n.inSpec {
-		return Final(errors.New("its Node was deleted during the run"))
+		return Permanent(errors.New("its Node was deleted during the run"))
 	}
 	if !n.gone.Swap(true) {
-		s.Say("  %s: has left the cluster", n.Name)
+		s.Progressf("  %s: has left the cluster", n.Name)
 	}
 	return ErrGone
 }

@@ -19,8 +19,8 @@ type Plan struct {
 	// Runs is the version of the oldest API server, and Wants that of the spec.
 	Runs  string `json:"runs"`
 	Wants string `json:"wants"`
-	// Agrees is true if there is nothing but warnings.
-	Agrees     bool    `json:"agrees"`
+	// InSync is true if there is nothing but warnings.
+	InSync     bool    `json:"agrees"`
 	Changes    Changes `json:"changes"`
 	NotApplied Lines   `json:"notApplied"`
 	Refusals   Lines   `json:"refusals"`

@@ -24,7 +24,7 @@ const (
 func IsOfARun(pod kubeapi.Pod) bool { return pod.Metadata.Labels[nameLabel] == PodName }
 
 // ErrFull says that there is no room for a pod that tries the pod network. No other pod is evicted for it.
-var ErrFull = Final(errors.New("the node has maxPods pods"))
+var ErrFull = Permanent(errors.New("the node has maxPods pods"))
 
 // ErrPodDoesNotStart says that a node has accepted a pod, and does not run it.
 var ErrPodDoesNotStart = errors.New("the pod " + PodName + " does not start")
@@ -109,7 +109,7 @@ func (s *Session) StartPod(ctx context.Context, n *Node, podNetwork bool) (strin
 	}
 	if err != nil && !kubeapi.Is(err, http.StatusConflict) {
 		// Without the pod's random name, the message is the same for all nodes.
-		return "", Final(fmt.Errorf("%w: %s", ErrPodRefused, strings.ReplaceAll(err.Error(), name, PodName)))
+		return "", Permanent(fmt.Errorf("%w: %s", ErrPodRefused, strings.ReplaceAll(err.Error(), name, PodName)))
 	}
 	err = s.Await(ctx, min(s.Stretched(60*s.Pause), s.Timeout), func() error {
 		var pod kubeapi.Pod
@@ -126,7 +126,7 @@ func (s *Session) StartPod(ctx context.Context, n *Node, podNetwork bool) (strin
 		why = cmp.Or(s.API.LastWarning(ctx, "kube-system", name), why) // the status may only say ContainerCreating
 		err := fmt.Errorf("%w on %s: %s", ErrPodDoesNotStart, n.Name, why)
 		if podNetwork && pod.Ended() { // the kubelet has turned it away
-			return Final(err)
+			return Permanent(err)
 		}
 		return err
 	})

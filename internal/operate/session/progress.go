@@ -16,8 +16,8 @@ import (
 // mostShown is the number of machines up to which each one's steps are shown while they work together.
 const mostShown = 8
 
-// Say writes a line of progress.
-func (p *Pacer) Say(format string, args ...any) {
+// Progressf writes a line of progress.
+func (p *Pacer) Progressf(format string, args ...any) {
 	p.printing.Lock()
 	defer p.printing.Unlock()
 	lines := strings.Split(fmt.Sprintf(format, args...), "\n")
@@ -36,7 +36,7 @@ func WithoutAdvice(err error) string {
 // SayStep says what a machine does, unless it is one of many.
 func (p *Pacer) SayStep(n *Node, format string, args ...any) {
 	if !n.hushed {
-		p.Say("  %s: %s", n.Name, fmt.Sprintf(format, args...))
+		p.Progressf("  %s: %s", n.Name, fmt.Sprintf(format, args...))
 	}
 }
 
@@ -56,10 +56,10 @@ func (p *Pacer) Summarize(ctx context.Context, nodes []*Node) (end func()) {
 	if len(nodes) <= mostShown {
 		return func() {}
 	}
-	p.Say("  %s", NamesOf(nodes))
+	p.Progressf("  %s", NamesOf(nodes))
 	show, begin := hush(nodes), time.Now()
 	stop := Every(ctx, 30*p.Pause, func() {
-		p.Say("  still at these %d machines (%.0f s)", len(nodes), time.Since(begin).Seconds())
+		p.Progressf("  still at these %d machines (%.0f s)", len(nodes), time.Since(begin).Seconds())
 	})
 	return func() {
 		stop()
@@ -94,7 +94,7 @@ func Counted[M Machine](p *Pacer, do func(context.Context, M) error) func(contex
 		begin := time.Now()
 		defer Every(ctx, 15*p.Pause, func() {
 			now := int(done.Load())
-			p.Say("  %d of %d machines%s", now, len(machines), TimeLeft(begin, now, len(machines)))
+			p.Progressf("  %d of %d machines%s", now, len(machines), TimeLeft(begin, now, len(machines)))
 		})()
 		return AtOnce(func(ctx context.Context, n M) error {
 			defer done.Add(1)

@@ -34,7 +34,7 @@ func TestProgressHasEachStep(t *testing.T) {
 func TestProgressKeepsTheLinesOfAnError(t *testing.T) {
 	var said strings.Builder
 	r := &Pacer{progress: &said}
-	r.Say("  warning: %v", errors.Join(errors.New("one"), errors.New("two\x1b")))
+	r.Progressf("  warning: %v", errors.Join(errors.New("one"), errors.New("two\x1b")))
 	says(t, said.String(), "^  warning: one\n    two", "!\x1b")
 }
 

@@ -147,7 +147,7 @@ func connect(ctx context.Context, config Config) (*Session, error) {
 		return nil, fmt.Errorf("%w: %w", err, ErrNoAPI)
 	}
 	pacer := &Pacer{Timeout: config.Timeout, Pause: config.Pause, Hints: config.Hints, progress: config.Progress}
-	api.Patience = pacer.Patience()
+	api.Patience = pacer.UnreachableTimeout()
 	return &Session{Pacer: pacer, API: api, DryRun: config.DryRun, user: config.User, health: healthReports{find: config.Findings},
 		overview: config.Overview, acceptUnknown: config.AcceptUnknown, lock: &lock{Pacer: pacer, api: api, user: config.User}}, nil
 }
@@ -182,7 +182,7 @@ func (s *Session) through(ctx context.Context, phases []Phase) error {
 		if !p.needed {
 			continue
 		}
-		s.Say("==> %s", p.title)
+		s.Progressf("==> %s", p.title)
 		err := p.do(ctx)
 		if ctx.Err() != nil {
 			return fmt.Errorf("%w\n%s", context.Cause(ctx), howToResume)

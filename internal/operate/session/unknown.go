@@ -45,7 +45,7 @@ func (s *Session) Unknown(check Check, cause error) error {
 		return &UnknownError{check, cause}
 	}
 	if _, warned := s.warnedUnknown.LoadOrStore(check, true); !warned {
-		s.Say("  warning: continuing without the %s check: %s", check, WithoutAdvice(cause))
+		s.Progressf("  warning: continuing without the %s check: %s", check, WithoutAdvice(cause))
 	}
 	return nil
 }

@@ -21,8 +21,8 @@ type Pacer struct {
 	progress       io.Writer
 }
 
-// Patience is how long a machine or the API may be out of reach: until a step has failed, and the machine has undone it.
-func (p *Pacer) Patience() time.Duration { return 3*p.Timeout + 300*p.Pause }
+// UnreachableTimeout is how long a machine or the API may be out of reach: until a step has failed, and the machine has undone it.
+func (p *Pacer) UnreachableTimeout() time.Duration { return 3*p.Timeout + 300*p.Pause }
 
 // Stretched lets a longer timeout give slow machines more time for a short task too.
 func (p *Pacer) Stretched(limit time.Duration) time.Duration {
@@ -39,7 +39,7 @@ func (p *Pacer) Await(ctx context.Context, limit time.Duration, check func() err
 		}
 		if time.Since(said) > 30*time.Second {
 			said = time.Now()
-			p.Say("  waiting: %s", WithoutAdvice(err))
+			p.Progressf("  waiting: %s", WithoutAdvice(err))
 		}
 		if err := kubeapi.Sleep(ctx, p.Pause); err != nil {
 			return err
@@ -57,7 +57,7 @@ func (p *Pacer) AwaitProgress(ctx context.Context, limit func() time.Duration, c
 			since = time.Now()
 		}
 		if err != nil && time.Since(since) >= limit() {
-			return Final(err)
+			return Permanent(err)
 		}
 		return err
 	})
@@ -66,7 +66,7 @@ func (p *Pacer) AwaitProgress(ctx context.Context, limit func() time.Duration, c
 // AwaitOrWarn fails only if the run is stopped.
 func (p *Pacer) AwaitOrWarn(ctx context.Context, limit time.Duration, check func() error) error {
 	if err := p.Await(ctx, limit, check); err != nil && ctx.Err() == nil {
-		p.Say("  warning: %v", err)
+		p.Progressf("  warning: %v", err)
 	}
 	return context.Cause(ctx)
 }
@@ -75,8 +75,8 @@ type final struct{ error }
 
 func (f final) Unwrap() error { return f.error }
 
-// Final marks an error that waiting does not mend.
-func Final(err error) error { return final{err} }
+// Permanent marks an error that waiting does not mend.
+func Permanent(err error) error { return final{err} }
 
 // IsFinal reports whether an error has that mark.
 func IsFinal(err error) bool { return errors.As(err, new(final)) }

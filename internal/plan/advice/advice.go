@@ -96,10 +96,10 @@ func contentsAt(m plan.Machine, file string) (text string) {
 }
 
 // document returns the configuration of a program, or an empty one if the machine has none.
-func document(m plan.Machine, program string) plan.Document {
-	i := slices.IndexFunc(m.Documents, func(d plan.Document) bool { return d.Program == program })
+func document(m plan.Machine, program string) plan.ComponentConfig {
+	i := slices.IndexFunc(m.Documents, func(d plan.ComponentConfig) bool { return d.Program == program })
 	if i < 0 {
-		return plan.Document{}
+		return plan.ComponentConfig{}
 	}
 	return m.Documents[i]
 }

@@ -20,7 +20,7 @@ var containerdRules = []func(*checker, plan.Machine){ruleContainerdKey, ruleCont
 	rulePluginOfVersion, ruleRegistryTLS, ruleRuntimes}
 
 // criPlugin returns the plugin that has the runtimes.
-func criPlugin(config plan.Document) string {
+func criPlugin(config plan.ComponentConfig) string {
 	if fmt.Sprint(decode.Inside(config.Own, "version")) == "3" {
 		return plan.CRIRuntime
 	}

@@ -94,7 +94,7 @@ func (f dockerForm) misfit(value any) (text string, found bool) {
 
 // checkDockerItems refuses values of another type in a mapping of daemon.json. instead is the advice, for a key and its
 // value.
-func (c *checker) checkDockerItems(daemon plan.Document, mapping, right, instead string) {
+func (c *checker) checkDockerItems(daemon plan.ComponentConfig, mapping, right, instead string) {
 	for key, item := range spec.InOrder(daemon.Value, mapping) {
 		if typeName(item) != right {
 			c.refuse(daemon.Where(mapping, key), fmt.Sprintf(instead, key, item),

@@ -18,8 +18,8 @@ import (
 var kernelRules = []func(*checker, plan.Machine){ruleForwardingStays, ruleModulesLoad, ruleRulesetStays, ruleCgroupVersion,
 	ruleNamingScheme, ruleAnnouncedAddress}
 
-// saying is a text of the spec or a snippet that does something on the machine.
-type saying struct {
+// userCommand is a text of the spec or a snippet that does something on the machine.
+type userCommand struct {
 	at   problem.At
 	text string
 	// file is the path on the machine, if it is a file. early is true for a command that runs before kubeadm.
@@ -30,8 +30,8 @@ type saying struct {
 }
 
 // sayings returns the contents of the machine's files and units, and its commands.
-func sayings(m plan.Machine) []saying {
-	var all []saying
+func sayings(m plan.Machine) []userCommand {
+	var all []userCommand
 	for _, f := range m.Target.AllFiles() {
 		if !spec.InSnippet(f.At) && !slices.ContainsFunc(m.Config.Files, func(planned node.File) bool { return planned.Path == f.Path.V }) {
 			continue
@@ -41,19 +41,19 @@ func sayings(m plan.Machine) []saying {
 			text = contentsAt(m, f.Path.V)
 		}
 		isScript := strings.HasPrefix(text, "#!") || path.Ext(f.Path.V) == ".sh"
-		all = append(all, saying{at: f.Contents.At.Or(f.Source.At), text: text, file: f.Path.V, isScript: isScript})
+		all = append(all, userCommand{at: f.Contents.At.Or(f.Source.At), text: text, file: f.Path.V, isScript: isScript})
 	}
 	for _, u := range m.Target.AllUnits() {
-		all = append(all, saying{at: u.Contents.At, text: u.Contents.V})
+		all = append(all, userCommand{at: u.Contents.At, text: u.Contents.V})
 		for _, d := range u.DropIns.Items {
-			all = append(all, saying{at: d.Contents.At, text: d.Contents.V})
+			all = append(all, userCommand{at: d.Contents.At, text: d.Contents.V})
 		}
 	}
 	for _, c := range m.Target.CommandsBeforeKubeadm() {
-		all = append(all, saying{at: c.At, text: c.V, early: true, isScript: true})
+		all = append(all, userCommand{at: c.At, text: c.V, early: true, isScript: true})
 	}
 	for _, c := range m.Target.Commands.After.Items {
-		all = append(all, saying{at: c.At, text: c.V, isScript: true})
+		all = append(all, userCommand{at: c.At, text: c.V, isScript: true})
 	}
 	for i := range all {
 		all[i].text = comments.ReplaceAllString(all[i].text, "")
@@ -94,7 +94,7 @@ var (
 // them (a warning). Before kubeadm runs there are none.
 func ruleRulesetStays(c *checker, m plan.Machine) {
 	all := sayings(m)
-	loaded := slices.ContainsFunc(all, func(s saying) bool { return s.file == "" && loadsRules.MatchString(s.text) }) ||
+	loaded := slices.ContainsFunc(all, func(s userCommand) bool { return s.file == "" && loadsRules.MatchString(s.text) }) ||
 		m.Target.System.Firewall.V == "keep" || slices.ContainsFunc(m.Target.AllUnits(), func(u spec.Unit) bool {
 		return u.Name.V == "nftables.service" && !u.Mask.V && (!u.Enabled.Set || u.Enabled.V)
 	})

@@ -18,10 +18,10 @@ var keyBlocks = [][]string{nil, {"plugins", plan.CRIWhole}, {"plugins", plan.CRI
 
 // changed returns the configuration of a container runtime, or an empty one if the machine has another runtime or the spec does not
 // change it. What muster writes alone needs no check on every machine.
-func changed(m plan.Machine, runtime string) plan.Document {
-	i := slices.IndexFunc(m.Documents, func(d plan.Document) bool { return d.Own != nil && d.Where().Known() })
+func changed(m plan.Machine, runtime string) plan.ComponentConfig {
+	i := slices.IndexFunc(m.Documents, func(d plan.ComponentConfig) bool { return d.Own != nil && d.Where().Known() })
 	if i < 0 || m.Runtime.Name != runtime {
-		return plan.Document{}
+		return plan.ComponentConfig{}
 	}
 	return m.Documents[i]
 }

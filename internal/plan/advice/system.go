@@ -197,7 +197,7 @@ func filesIn(pattern *regexp.Regexp, command string) (files []string) {
 }
 
 // changesConfig reports whether a text seems to change the container runtime's configuration file.
-func changesConfig(s saying, config string) bool {
+func changesConfig(s userCommand, config string) bool {
 	for _, line := range spec.JoinedLines(s.text, "#") {
 		for _, found := range absolutePath.FindAllStringIndex(line, -1) {
 			if line[found[0]:found[1]] == config && beforeTarget.MatchString(line[:found[0]]) {

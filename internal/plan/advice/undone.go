@@ -17,17 +17,17 @@ import (
 var undoneRules = []func(*checker, plan.Machine){ruleFirewallUndone, ruleUnitUndone, ruleSettingUndone, ruleSysctlUndone}
 
 // snippetTexts returns the commands, files and units of a machine's snippets.
-func snippetTexts(m plan.Machine) []saying {
+func snippetTexts(m plan.Machine) []userCommand {
 	if len(m.Target.CloudConfig.Items)+len(m.Target.Butane.Items) == 0 {
 		return nil
 	}
-	return slices.DeleteFunc(sayings(m), func(s saying) bool { return !spec.InSnippet(s.at) })
+	return slices.DeleteFunc(sayings(m), func(s userCommand) bool { return !spec.InSnippet(s.at) })
 }
 
 var execSetting = regexp.MustCompile(`(?m)^\s*ExecStart\w*=[-+!:@]*(.*)`)
 
 // calls returns the arguments with which a command, a script or a unit runs a program.
-func (s saying) calls(program string) (calls [][]string) {
+func (s userCommand) calls(program string) (calls [][]string) {
 	if !strings.Contains(s.text, program) {
 		return nil
 	}
@@ -41,12 +41,12 @@ func (s saying) calls(program string) (calls [][]string) {
 }
 
 // runs reports whether a program is called with one of some first arguments.
-func (s saying) runs(program string, verbs ...string) bool {
+func (s userCommand) runs(program string, verbs ...string) bool {
 	return slices.ContainsFunc(s.calls(program), func(words []string) bool { return len(words) > 0 && slices.Contains(verbs, words[0]) })
 }
 
 // starts reports whether a text starts or enables a unit.
-func (s saying) starts(unit string) bool {
+func (s userCommand) starts(unit string) bool {
 	isUnit := func(word string) bool { return word == unit || word+".service" == unit }
 	isVerb := func(word string) bool { return slices.Contains([]string{"enable", "start", "restart"}, word) }
 	return slices.ContainsFunc(slices.Concat(s.calls("systemctl"), s.calls("service")), func(words []string) bool {
@@ -57,7 +57,7 @@ func (s saying) starts(unit string) bool {
 var ufwEnabled = regexp.MustCompile(`(?m)^ENABLED=["']?yes`)
 
 // firewallSetup returns the place where snippets enable a firewall service, or else where they configure it.
-func firewallSetup(m plan.Machine, texts []saying, service string) spec.At {
+func firewallSetup(m plan.Machine, texts []userCommand, service string) spec.At {
 	for _, unit := range m.Target.FromSnippets.Units {
 		if unit.Name.V == service && unit.Enabled.V {
 			return unit.Name.At
@@ -100,7 +100,7 @@ func ruleFirewallUndone(c *checker, m plan.Machine) {
 			}
 		}
 	}
-	saves := slices.ContainsFunc(texts, func(s saying) bool { return savesRules.MatchString(s.text) })
+	saves := slices.ContainsFunc(texts, func(s userCommand) bool { return savesRules.MatchString(s.text) })
 	for _, s := range texts {
 		isSaved := strings.Contains(s.text, "*filter") || (s.isScript && saves)
 		if isSaved && m.RemovesRulesIn(s.text) {

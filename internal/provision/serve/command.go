@@ -27,7 +27,7 @@ type Command struct {
 	Port      uint16
 
 	// Render writes the output folder. If the mark is not zero, control planes wait for the backup of that restore.
-	Render  func(context.Context, backup.Mark) (*generate.Result, error)
+	Render  func(context.Context, backup.RestoreMarker) (*generate.Result, error)
 	Connect func(*generate.Result) (*operate.Cluster, error)
 	// Report runs a check of the spec, shows its problems, and fails if there are errors.
 	Report func(check func(*problem.List) (*generate.Result, error)) (*generate.Result, error)

@@ -40,8 +40,8 @@ type Options struct {
 	Link       Link
 	Cluster    Cluster
 	// Restore is the unfinished restore that Result was rendered for, or zero. Mark reads the one that Out has now.
-	Restore backup.Mark
-	Mark    func() (backup.Mark, error)
+	Restore backup.RestoreMarker
+	Mark    func() (backup.RestoreMarker, error)
 	// Hints formats the commands that messages suggest.
 	Hints hint.Formatter
 	// Reinstall are the nodes whose disks may be erased.

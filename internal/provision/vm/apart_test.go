@@ -95,7 +95,7 @@ func TestStorageServersAreReachedOnlyOnRequest(t *testing.T) {
 }
 
 // network returns what the next gen up would tell the gateway.
-func (d *desk) network(w *Wish) vmnet.Config {
+func (d *desk) network(w *Request) vmnet.Config {
 	s := &starting{Cluster: d.find("k8s"), Start: d.start, wish: w, emulators: map[string]emulator{}}
 	config, err := s.check(d.t.Context())
 	must(d.t, err)

@@ -43,7 +43,7 @@ func parse(words []string, form *regexp.Regexp, example string) (Sizes, error) {
 }
 
 // check refuses a name that means no machine.
-func (s Sizes) check(w *Wish) error {
+func (s Sizes) check(w *Request) error {
 	for name := range s {
 		if !slices.Contains([]string{"", spec.ControlPlane, "worker"}, name) && w.node(name) == nil {
 			return fmt.Errorf("%q in -memory, -cpus or -disk is neither a node of the spec nor control-plane or worker", name)
@@ -52,7 +52,7 @@ func (s Sizes) check(w *Wish) error {
 	return nil
 }
 
-func (w *Wish) node(name string) *wished {
+func (w *Request) node(name string) *wished {
 	if i := slices.IndexFunc(w.nodes, func(n wished) bool { return n.Name == name }); i >= 0 {
 		return &w.nodes[i]
 	}

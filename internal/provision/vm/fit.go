@@ -20,8 +20,8 @@ import (
 	"muster/internal/spec"
 )
 
-// Wish is a rendered spec as virtual machines.
-type Wish struct {
+// Request is a rendered spec as virtual machines.
+type Request struct {
 	cluster *spec.Cluster
 	nodes   []wished
 	// subnet and gateway are not valid if the spec leaves them to DHCP.
@@ -55,8 +55,8 @@ func digestOfConfig(bootConfig []byte) string {
 }
 
 // Fit turns the nodes of a spec into virtual machines, and adds to problems what keeps them from running here.
-func Fit(r *generate.Result, problems *problem.List) *Wish {
-	w := &Wish{cluster: r.Cluster}
+func Fit(r *generate.Result, problems *problem.List) *Request {
+	w := &Request{cluster: r.Cluster}
 	if dry := r.Cluster.Spec.Kubernetes.DryRun; dry.V {
 		problems.Errorf(dry.At, "remove it", "with dryRun the machines of gen up would never be Ready")
 	}
@@ -132,7 +132,7 @@ func (n *wished) fitNIC(problems *problem.List) {
 }
 
 // fitSubnet takes the subnet and the gateway from the first nodes that have them.
-func (w *Wish) fitSubnet(t spec.Target, problems *problem.List) {
+func (w *Request) fitSubnet(t spec.Target, problems *problem.List) {
 	own, static := t.StaticAddress()
 	if !static {
 		return
@@ -146,7 +146,7 @@ func (w *Wish) fitSubnet(t spec.Target, problems *problem.List) {
 }
 
 // addresses returns those that the spec gives to nodes and to the VIP.
-func (w *Wish) addresses() (all []netip.Addr) {
+func (w *Request) addresses() (all []netip.Addr) {
 	for _, n := range w.nodes {
 		all = append(append(all, n.Address), hostsOf(decode.Parsed(n.plan.Target.Network.Addresses))...)
 	}

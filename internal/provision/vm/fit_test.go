@@ -48,7 +48,7 @@ kubernetes: {networking: {podSubnet: "10.244.0.0/16,fd00:1::/56", serviceSubnet:
 	says(t, said, "^error: under gen up no router gives w1 an IPv6 address[^\n]*\n$")
 }
 
-func configOf(t *testing.T, w *Wish) (*desk, vmnet.Config) {
+func configOf(t *testing.T, w *Request) (*desk, vmnet.Config) {
 	t.Helper()
 	d := newDesk(t)
 	s := &starting{Cluster: d.Cluster, Start: d.start, wish: w, emulators: map[string]emulator{"amd64": {}}}

@@ -37,7 +37,7 @@ func withGuests(t *testing.T) *desk {
 	return d
 }
 
-func (d *desk) boot(w *Wish, changes ...func(*Start)) {
+func (d *desk) boot(w *Request, changes ...func(*Start)) {
 	d.t.Helper()
 	d.mustUp(w, changes...)
 	for _, n := range w.nodes {

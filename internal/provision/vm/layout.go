@@ -29,7 +29,7 @@ const (
 
 // chooseNetwork sets the subnet and the gateway, which never change under machines, and gives an address to each
 // machine that has none.
-func (c *Cluster) chooseNetwork(w *Wish, machines []*Machine) error {
+func (c *Cluster) chooseNetwork(w *Request, machines []*Machine) error {
 	s, used := &c.state, w.addresses()
 	for _, m := range machines {
 		used = append(used, m.Address)
@@ -76,7 +76,7 @@ func (c *Cluster) chooseNetwork(w *Wish, machines []*Machine) error {
 }
 
 // subnetForDHCP returns the smallest subnet, from /24 on, that has all addresses of the spec.
-func (w *Wish) subnetForDHCP() netip.Prefix {
+func (w *Request) subnetForDHCP() netip.Prefix {
 	all := w.addresses()
 	for bits := 24; ; bits-- {
 		subnet, _ := all[0].Prefix(bits) // a control plane has an address, and /0 has all
@@ -100,7 +100,7 @@ func freeAddress(subnet netip.Prefix, used []netip.Addr) netip.Addr {
 
 // choosePorts gives a port of 127.0.0.1 to each purpose. A port stays the same from one start to the next, so that
 // kubeconfigs keep working. open are those that the cluster's network has now.
-func (c *Cluster) choosePorts(w *Wish, open []uint16) error {
+func (c *Cluster) choosePorts(w *Request, open []uint16) error {
 	usable := func(port uint16) error {
 		if slices.Contains(open, port) {
 			return nil
@@ -184,7 +184,7 @@ func (c *Cluster) portsOfOthers() (all []uint16) {
 }
 
 // remember adds today's addresses to all that the cluster ever had.
-func (s *state) remember(w *Wish, machines []*Machine, others []netip.Addr) {
+func (s *state) remember(w *Request, machines []*Machine, others []netip.Addr) {
 	k := w.cluster.Spec.Kubernetes
 	for _, subnet := range []netip.Prefix{k.Networking.PodSubnet.V.Parsed, k.Networking.ServiceSubnet.V.Parsed} {
 		if !slices.Contains(s.Inside, subnet) {
@@ -213,7 +213,7 @@ func (s *state) keepInside(address netip.Addr) bool {
 }
 
 // config tells the network about all machines that exist or are about to.
-func (c *Cluster) config(w *Wish, machines []*Machine) (vmnet.Config, error) {
+func (c *Cluster) config(w *Request, machines []*Machine) (vmnet.Config, error) {
 	k := w.cluster.Spec.Kubernetes
 	config := vmnet.Config{Subnet: c.state.Subnet, Gateway: c.state.Gateway, Leases: map[string]netip.Addr{}, Files: map[string]string{},
 		Forwards: map[netip.AddrPort][]netip.AddrPort{}, Names: map[string]netip.Addr{}, Inside: c.state.Inside,
@@ -267,7 +267,7 @@ func (c *Cluster) config(w *Wish, machines []*Machine) (vmnet.Config, error) {
 
 // standInForEndpoint lets the gateway be the DNS record and the load balancer of a controlPlaneEndpoint. The real ones
 // lead to real machines.
-func (w *Wish) standInForEndpoint(config *vmnet.Config, endpoint string, api []netip.AddrPort) {
+func (w *Request) standInForEndpoint(config *vmnet.Config, endpoint string, api []netip.AddrPort) {
 	k := w.cluster.Spec.Kubernetes
 	host, portText, _ := net.SplitHostPort(endpoint) // defaulted and validated
 	port, _ := strconv.ParseUint(portText, 10, 16)
@@ -292,7 +292,7 @@ func (w *Wish) standInForEndpoint(config *vmnet.Config, endpoint string, api []n
 }
 
 // sshAddresses returns where a machine's SSH server may listen: at port 22, or at a port of the spec.
-func (w *Wish) sshAddresses(m *Machine) (addresses []netip.AddrPort) {
+func (w *Request) sshAddresses(m *Machine) (addresses []netip.AddrPort) {
 	for _, n := range w.nodes {
 		if n.Name != m.Name {
 			continue

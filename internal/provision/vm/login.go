@@ -55,7 +55,7 @@ func (c *Cluster) sshArguments(login string, more []string) ([]string, error) {
 }
 
 // Kubectl returns a control plane on which the user of SSH can run kubectl, and the command. Both may be empty.
-func (w *Wish) Kubectl() (node, command string) {
+func (w *Request) Kubectl() (node, command string) {
 	for _, n := range w.nodes {
 		command = "kubectl"
 		if folder := n.plan.Profile.Paths.Bin.V; strings.HasPrefix(folder, "/opt/") { // which only a login shell searches

@@ -83,7 +83,7 @@ func HostProxy(cluster *spec.Cluster, realAddresses ...netip.Addr) Proxy {
 		}
 	}
 	for _, entry := range append(direct, leasedNetworks(cluster)...) {
-		if spec.Forms["pastProxy"].Mistake(entry) != "" {
+		if spec.Patterns["pastProxy"].Mistake(entry) != "" {
 			p.warnings = append(p.warnings, fmt.Sprintf("%q of NO_PROXY, which is no name, IP address or network", entry))
 			continue
 		}
@@ -101,7 +101,7 @@ func (p *Proxy) take(variable string, to *string) {
 		text = "http://" + text
 	}
 	u, err := url.Parse(text)
-	if err != nil || spec.Forms["proxyURL"].Mistake(text) != "" {
+	if err != nil || spec.Patterns["proxyURL"].Mistake(text) != "" {
 		p.warnings = append(p.warnings, variable+": use a URL such as http://proxy.example.com:3128, or https or socks5")
 		return
 	}
@@ -137,7 +137,7 @@ func leasedNetworks(cluster *spec.Cluster) []string {
 	if !slices.ContainsFunc(cluster.Spec.Nodes.Items, func(n spec.Node) bool { return !n.Address.Set }) {
 		return nil
 	}
-	w := Wish{cluster: cluster}
+	w := Request{cluster: cluster}
 	for _, t := range cluster.Targets()[:len(cluster.Spec.Nodes.Items)] {
 		if own, static := t.StaticAddress(); static {
 			return []string{own.Masked().String()}

@@ -118,7 +118,7 @@ type state struct {
 type Restore struct {
 	// Source is the digest of the user's file, and Mark describes its copy in the cluster's folder.
 	Source string
-	Mark   backup.Mark
+	Mark   backup.RestoreMarker
 }
 
 // Cluster is the virtual machines of one cluster. There may be none.
@@ -342,7 +342,7 @@ func (c *Cluster) Machines() (all []Machine, err error) {
 }
 
 // NoteApplied keeps Up from saying that the boot configs of these machines have changed.
-func (c *Cluster) NoteApplied(ctx context.Context, w *Wish, agrees func(Machine) bool) (err error) {
+func (c *Cluster) NoteApplied(ctx context.Context, w *Request, agrees func(Machine) bool) (err error) {
 	unlock, err := c.lock(ctx)
 	if err != nil {
 		return err

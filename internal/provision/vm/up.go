@@ -71,7 +71,7 @@ type Start struct {
 type starting struct {
 	*Cluster
 	Start
-	wish *Wish
+	wish *Request
 	// machines are all that exist or are about to. fresh are to be made, and off are to be started, the fresh ones
 	// too.
 	machines, fresh, off []*Machine
@@ -82,7 +82,7 @@ type starting struct {
 
 // Up makes and starts what is missing of a cluster, and does not wait for it. It checks everything before it fetches,
 // makes or starts anything. emulated is true if machines have no accelerator.
-func (c *Cluster) Up(ctx context.Context, w *Wish, start Start) (emulated bool, err error) {
+func (c *Cluster) Up(ctx context.Context, w *Request, start Start) (emulated bool, err error) {
 	unlock, err := c.lock(ctx)
 	if err != nil {
 		return false, err

@@ -116,7 +116,7 @@ func TestRefusesBeforeAnythingStarts(t *testing.T) {
 	}
 	for _, c := range []struct {
 		want    string
-		w       *Wish
+		w       *Request
 		prepare func(*desk)
 	}{
 		{"qemu-system-x86_64 is not in PATH: run sudo apt-get install qemu-system-x86", plain, remove("qemu-system-x86_64")},

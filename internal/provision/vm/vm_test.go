@@ -47,7 +47,7 @@ const (
 )
 
 // fit renders a spec with these further lines, and returns what only Fit says about it.
-func fit(t *testing.T, lines string, nodes ...string) (*Wish, string) {
+func fit(t *testing.T, lines string, nodes ...string) (*Request, string) {
 	t.Helper()
 	if !strings.Contains(lines, "profile:") {
 		lines += "\nprofile: debian13-containerd"
@@ -68,7 +68,7 @@ func fit(t *testing.T, lines string, nodes ...string) (*Wish, string) {
 	return w, said
 }
 
-func wish(t *testing.T, lines string, nodes ...string) *Wish {
+func wish(t *testing.T, lines string, nodes ...string) *Request {
 	t.Helper()
 	w, said := fit(t, lines, nodes...)
 	if said != "" {
@@ -136,7 +136,7 @@ func (d *desk) find(name string) *Cluster {
 }
 
 // up returns what was said, with the error at its end.
-func (d *desk) up(w *Wish, changes ...func(*Start)) string {
+func (d *desk) up(w *Request, changes ...func(*Start)) string {
 	start := d.start
 	for _, change := range changes {
 		change(&start)
@@ -146,7 +146,7 @@ func (d *desk) up(w *Wish, changes ...func(*Start)) string {
 	return fmt.Sprintf("%serror: %v", d.said, err)
 }
 
-func (d *desk) mustUp(w *Wish, changes ...func(*Start)) string {
+func (d *desk) mustUp(w *Request, changes ...func(*Start)) string {
 	d.t.Helper()
 	said := d.up(w, changes...)
 	if !strings.HasSuffix(said, "error: <nil>") {

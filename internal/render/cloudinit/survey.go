@@ -39,7 +39,7 @@ func IsUserData(data []byte) bool {
 	return bytes.HasPrefix(data, []byte(gzipMagic)) || messageStart.Match(data) || configStart.Match(data)
 }
 
-// Survey returns the parts of user-data: see render.Survey.
+// Survey returns the parts of user-data: see render.Unpack.
 func Survey(userData []byte) ([]node.File, error) { return survey(userData, 0) }
 
 func survey(data []byte, depth int) ([]node.File, error) {

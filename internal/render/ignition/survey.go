@@ -13,7 +13,7 @@ import (
 	"muster/internal/render/payload"
 )
 
-// Survey returns the parts of a config: see render.Survey.
+// Survey returns the parts of a config: see render.Unpack.
 func Survey(document []byte) ([]node.File, error) {
 	parsed, err := parseAny(document)
 	if err != nil {

@@ -39,8 +39,8 @@ func (s Settings) CommandFor(path string) string {
 	})
 }
 
-// Mark makes a blank control plane wait for one backup. Such a machine never makes an empty cluster.
-type Mark struct {
+// RestoreMarker makes a blank control plane wait for one backup. Such a machine never makes an empty cluster.
+type RestoreMarker struct {
 	// SHA256 and Size are those of the backup's file.
 	SHA256 string `json:"sha256"`
 	Size   int64  `json:"size"`
@@ -55,4 +55,4 @@ type Mark struct {
 }
 
 // Time returns Began as a time.
-func (m Mark) Time() time.Time { return time.Unix(m.Began, 0) }
+func (m RestoreMarker) Time() time.Time { return time.Unix(m.Began, 0) }

@@ -35,9 +35,9 @@ type Revocations struct {
 	failing bool     // the file could not be written
 	known   map[string]revocation
 	// standing is what the store said last, or nil. It has a file of its own, because earlier releases read the other.
-	standing *rendezvous.Standing
-	noted    *rendezvous.Standing // what that file has
-	unnoted  bool                 // that file could not be written
+	standing *rendezvous.CredentialStatus
+	noted    *rendezvous.CredentialStatus // what that file has
+	unnoted  bool                         // that file could not be written
 	admitted rendezvous.Admitted
 }
 
@@ -121,7 +121,7 @@ func (r *Revocations) Watch(ctx context.Context, service *rendezvous.Service, re
 }
 
 // keep takes over the Standing, and writes it down for backups and for the next start.
-func (r *Revocations) keep(standing rendezvous.Standing) {
+func (r *Revocations) keep(standing rendezvous.CredentialStatus) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.standing, r.admitted = &standing, standing.Admitted

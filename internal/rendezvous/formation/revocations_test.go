@@ -187,7 +187,7 @@ func TestRevokedAndGone(t *testing.T) {
 func TestAdmittedStayAfterARestart(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "data.revoked")
 	r := loadRevocations(t, file)
-	r.keep(rendezvous.Standing{Admitted: rendezvous.Admitted{"cp1", "cp4"}})
+	r.keep(rendezvous.CredentialStatus{Admitted: rendezvous.Admitted{"cp1", "cp4"}})
 	r.revoke("cp7")
 	r = loadRevocations(t, file)
 	r.AdmitOnly([]string{"cp1"})

@@ -58,7 +58,7 @@ func (p *Plane) Check(ctx context.Context, wanted health.Wanted) (health.Report,
 
 // ready says which nodes are Ready. For a minute after a restore Kubernetes says what the backup says, also of machines
 // that are lost. So in a restored cluster a kubelet must have been heard of since.
-func (p *Plane) ready(ctx context.Context, mark backup.Mark) (map[string]bool, error) {
+func (p *Plane) ready(ctx context.Context, mark backup.RestoreMarker) (map[string]bool, error) {
 	ready, err := p.Cluster.Ready(ctx)
 	if err != nil || mark.SHA256 == "" {
 		return ready, err
@@ -77,7 +77,7 @@ func (p *Plane) ready(ctx context.Context, mark backup.Mark) (map[string]bool, e
 
 // began returns when the restore began. The mark's time is from the operator's clock. If that is ahead, the first boot
 // of this machine counts, which wrote the mark's file.
-func (p *Plane) began(mark backup.Mark) time.Time {
+func (p *Plane) began(mark backup.RestoreMarker) time.Time {
 	if info, err := os.Stat(p.Config.Beside(backup.MarkPath)); err == nil && mark.Time().After(p.Now()) {
 		return info.ModTime()
 	}

@@ -36,8 +36,8 @@ type Plane struct {
 }
 
 // Mark returns the mark of a restore in this machine's document, or the zero value.
-func (p *Plane) Mark() (backup.Mark, error) {
-	var mark backup.Mark
+func (p *Plane) Mark() (backup.RestoreMarker, error) {
+	var mark backup.RestoreMarker
 	err := durable.ReadJSON(p.Config.Beside(backup.MarkPath), &mark)
 	return mark, err
 }

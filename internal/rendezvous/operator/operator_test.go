@@ -41,7 +41,7 @@ func newPlane(t *testing.T, name string) (*planetest.Plane, *age.X25519Identity)
 	return planetest.New(t, authority, name), identity
 }
 
-func fetch(t *testing.T, p *planetest.Plane, identity *age.X25519Identity) (file []byte, key credential.Secret, mark backup.Mark) {
+func fetch(t *testing.T, p *planetest.Plane, identity *age.X25519Identity) (file []byte, key credential.Secret, mark backup.RestoreMarker) {
 	t.Helper()
 	var b bytes.Buffer
 	must(t, p.Backup(t.Context(), rendezvous.BackupRequest{Recipient: identity.Recipient().String()}, &b))
@@ -49,11 +49,11 @@ func fetch(t *testing.T, p *planetest.Plane, identity *age.X25519Identity) (file
 	return b.Bytes(), key, mark
 }
 
-func keyAndMark(t *testing.T, file []byte, identity *age.X25519Identity) (credential.Secret, backup.Mark) {
+func keyAndMark(t *testing.T, file []byte, identity *age.X25519Identity) (credential.Secret, backup.RestoreMarker) {
 	t.Helper()
 	key, err := backup.FileKey(bytes.NewReader(file), identity)
 	must(t, err)
-	return key, backup.Mark{SHA256: fmt.Sprintf("%x", sha256.Sum256(file)), Size: int64(len(file)), Began: time.Now().Unix()}
+	return key, backup.RestoreMarker{SHA256: fmt.Sprintf("%x", sha256.Sum256(file)), Size: int64(len(file)), Began: time.Now().Unix()}
 }
 
 func TestOnlyTheBackupOfTheMarkIsTaken(t *testing.T) {
@@ -102,7 +102,7 @@ func TestLostNodeIsNotReadyAfterRestore(t *testing.T) {
 	p, _ := newPlane(t, "cp1")
 	p.SetReady("lost", true)
 	p.SetReady("alive", true)
-	p.WriteJSON(backup.MarkPath, backup.Mark{SHA256: "digest", Began: time.Now().Unix()})
+	p.WriteJSON(backup.MarkPath, backup.RestoreMarker{SHA256: "digest", Began: time.Now().Unix()})
 	if ready := p.Health(t.Context()).Ready; ready["lost"] || !ready["alive"] {
 		t.Errorf("Ready are %v", ready)
 	}

@@ -128,7 +128,7 @@ var staleWithNewCAs = regexp.MustCompile(`/(configmaps/[^/]+/kube-root-ca\.crt|c
 	`leases/kube-system/kube-(controller-manager|scheduler))$`)
 
 // BeforeInit puts the backup where kubeadm init finds it: the shared certificates, and etcd's data.
-func (p *Plane) BeforeInit(mark backup.Mark, etcdFolder string) error {
+func (p *Plane) BeforeInit(mark backup.RestoreMarker, etcdFolder string) error {
 	var c backup.Contents
 	if err := etcddata.Restore(etcdFolder, p.Config.Node, mark.PeerURL, mark.Time(), func(w io.Writer) (err error) {
 		c, err = p.open(w)

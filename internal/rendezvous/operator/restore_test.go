@@ -15,7 +15,7 @@ import (
 )
 
 // sent returns a blank machine that is sent a backup of old, with its mark and its answer.
-func sent(t *testing.T, old *planetest.Plane) (*planetest.Plane, backup.Mark, error) {
+func sent(t *testing.T, old *planetest.Plane) (*planetest.Plane, backup.RestoreMarker, error) {
 	blank, identity := newPlane(t, "cp1")
 	file, key, mark := fetch(t, old, identity)
 	blank.Joined.Store(false)
@@ -60,7 +60,7 @@ func TestOperatorsClockMayBeAhead(t *testing.T) {
 	p, _ := newPlane(t, "cp1")
 	p.SetReady("lost", true)
 	p.SetReady("renewing", true)
-	p.WriteJSON(backup.MarkPath, backup.Mark{SHA256: "digest", Began: time.Now().Add(5 * time.Hour).Unix()})
+	p.WriteJSON(backup.MarkPath, backup.RestoreMarker{SHA256: "digest", Began: time.Now().Add(5 * time.Hour).Unix()})
 	if ready := p.Health(t.Context()).Ready; ready["lost"] || !ready["renewing"] {
 		t.Errorf("Ready are %v", ready)
 	}

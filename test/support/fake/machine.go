@@ -191,7 +191,7 @@ func boot(t testing.TB, spec *generate.Result, p plan.Machine) *Machine {
 }
 
 // register gives the Node the labels and taints of the first boot.
-func (m *Machine) register(t testing.TB, w *change.Wanted) {
+func (m *Machine) register(t testing.TB, w *change.DesiredState) {
 	compared, err := change.Compare(w, m.Look(), w.Plan.Target.Architecture.V, change.Choices{})
 	Must(t, err)
 	m.Node.Metadata.Annotations = map[string]string{rendezvous.BootAnnotation: rendezvous.BootApplied}

@@ -161,7 +161,7 @@ func (m *Machine) KeysOf(part string) []Key {
 }
 
 // PlannedKey returns the spec's line for a part of the kind key.
-func (w *Wanted) PlannedKey(part string) Key {
+func (w *DesiredState) PlannedKey(part string) Key {
 	for _, u := range w.Plan.Config.Users {
 		for _, line := range slices.Backward(u.SSHAuthorizedKeys) {
 			if plan.KeyFact(u.Name, line) == part {

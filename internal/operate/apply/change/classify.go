@@ -130,16 +130,16 @@ func (m *Machine) isUsers(file string) bool {
 func (m *Machine) isKey(file string) bool {
 	name := strings.TrimPrefix(strings.TrimSuffix(file, path.Ext(file)), m.CertificatesDir()+"/")
 	return slices.Contains([]string{"ca", "sa", "front-proxy-ca", "etcd/ca"}, name) ||
-		slices.ContainsFunc(m.Immutable.Needs, func(n plan.Need) bool { return n.Path == file && n.HarmOfOtherKey() != "" })
+		slices.ContainsFunc(m.Immutable.Needs, func(n plan.RequiredPath) bool { return n.Path == file && n.HarmOfOtherKey() != "" })
 }
 
 // CertificatesDir returns kubeadm's folder of certificates.
-func (w *Wanted) CertificatesDir() string {
+func (w *DesiredState) CertificatesDir() string {
 	return path.Clean(cmp.Or(w.Conf.Text("CERTIFICATES_DIR"), "/etc/kubernetes/pki"))
 }
 
 // Readers returns the static pods that read a file when they start.
-func (w *Wanted) Readers(file string) (pods []string) {
+func (w *DesiredState) Readers(file string) (pods []string) {
 	of := map[string]string{"apiServer": "kube-apiserver", "etcd.external": "kube-apiserver",
 		"controllerManager": "kube-controller-manager", "scheduler": "kube-scheduler"}
 	for _, n := range w.Immutable.Needs {

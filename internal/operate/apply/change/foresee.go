@@ -25,10 +25,10 @@ type Forecast struct {
 	Breaking, Others []string
 }
 
-// Foresee returns what gen apply would report as not applied, if the machines were made with the boot configs of before.
+// PredictUnapplied returns what gen apply would report as not applied, if the machines were made with the boot configs of before.
 // It is for the commands that reach no cluster. now describes the planned machines in the same way as before, so that
 // what golden files redact is no difference.
-func Foresee(before, now []diff.Member, machines []plan.Machine, in plan.Input, hints hint.Formatter) (forecast Forecast) {
+func PredictUnapplied(before, now []diff.Member, machines []plan.Machine, in plan.Input, hints hint.Formatter) (forecast Forecast) {
 	was, is := membersByName(before), membersByName(now)
 	var texts, breaking, unread []string
 	var firstErr error
@@ -105,7 +105,7 @@ func foresee(before, now diff.Member, p plan.Machine, in plan.Input) (Forecast, 
 	}
 
 	m := old
-	if m.Wanted, err = Want(p, withoutProgram(in)); err != nil {
+	if m.DesiredState, err = Want(p, withoutProgram(in)); err != nil {
 		return Forecast{}, err
 	}
 	m.Desired = maps.Clone(m.parts)

@@ -9,7 +9,7 @@ import (
 
 // inFormOf returns the plan with each script in the form that a machine has, with comments or without. The form is no
 // reason for a change, and the machine's record has to keep the digest of the file that stays.
-func (w *Wanted) inFormOf(seen Observed) *Wanted {
+func (w *DesiredState) inFormOf(seen Observed) *DesiredState {
 	onDisk, recorded := ParseRecord(seen["files"]), ParseRecord(seen[RecordFile])
 	for _, other := range w.Plan.WithComments(!w.Plan.HasComments()).Config.Files {
 		has := Describe(onDisk[other.Path]).Digest
@@ -24,7 +24,7 @@ func (w *Wanted) inFormOf(seen Observed) *Wanted {
 }
 
 // with returns a copy that has another file, because the machines of a pool share their plan.
-func (w *Wanted) with(f node.File) *Wanted {
+func (w *DesiredState) with(f node.File) *DesiredState {
 	changed := *w
 	changed.Files = maps.Clone(w.Files)
 	changed.Files[f.Path] = f

@@ -11,9 +11,9 @@ import (
 
 // HoldBack keeps the files that the cluster's configuration needs after the run. That may differ from the spec's: people
 // edit it, and a run with some control planes leaves it as it is.
-func (m *Machine) HoldBack(needs []plan.Need) (notApplied []string) {
+func (m *Machine) HoldBack(needs []plan.RequiredPath) (notApplied []string) {
 	m.Differences = slices.DeleteFunc(m.Differences, func(d Difference) bool {
-		held := slices.ContainsFunc(needs, func(n plan.Need) bool {
+		held := slices.ContainsFunc(needs, func(n plan.RequiredPath) bool {
 			return (n.Path == d.Key && (d.Is == "" || n.Flag == "encryption-provider-config")) ||
 				(d.Is == "" && strings.HasPrefix(d.Key, n.Path+"/") && !slices.Contains(m.Immutable.Needs, n))
 		})

@@ -34,7 +34,7 @@ func (m *Machine) formerLinkAbove(file string) string {
 }
 
 // LinkTarget returns what a planned link points to, or "" if the plan has no link there.
-func (w *Wanted) LinkTarget(file string) string {
+func (w *DesiredState) LinkTarget(file string) string {
 	for _, l := range w.Plan.Config.Symlinks {
 		if l.Path == file {
 			return l.Target

@@ -36,7 +36,7 @@ type Difference struct {
 
 // Machine is the comparison of one machine.
 type Machine struct {
-	*Wanted
+	*DesiredState
 	Findings
 	Observed Observed
 	// LiveConf is the machine's node.conf, and OnDisk has its files.
@@ -63,9 +63,9 @@ type Machine struct {
 }
 
 // Compare finds the differences between a machine and its plan. architecture is the one of its Node.
-func Compare(w *Wanted, seen Observed, architecture string, choices Choices) (_ *Machine, err error) {
+func Compare(w *DesiredState, seen Observed, architecture string, choices Choices) (_ *Machine, err error) {
 	w = w.inFormOf(seen)
-	m := &Machine{Wanted: w, Observed: seen, OnDisk: ParseRecord(seen["files"]), Desired: maps.Clone(w.parts), choices: choices,
+	m := &Machine{DesiredState: w, Observed: seen, OnDisk: ParseRecord(seen["files"]), Desired: maps.Clone(w.parts), choices: choices,
 		readAtStart: map[string][]string{}}
 	if m.LiveConf, err = ParseConf(seen[plan.ConfFile]); err != nil {
 		return nil, err

@@ -48,7 +48,7 @@ func mountAt(mounts []Mount, path string) (_ Mount, found bool) {
 }
 
 // HasMount reports whether the plan mounts something at a path.
-func (w *Wanted) HasMount(path string) bool {
+func (w *DesiredState) HasMount(path string) bool {
 	_, found := mountAt(mountsIn(w.parts), path)
 	return found
 }

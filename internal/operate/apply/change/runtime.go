@@ -55,7 +55,7 @@ func (m *Machine) effectOnRuntime(key string) *Effect {
 }
 
 // CRIDockerd returns the service of cri-dockerd, or "".
-func (w *Wanted) CRIDockerd() string {
+func (w *DesiredState) CRIDockerd() string {
 	for _, unit := range w.Plan.Runtime.Needs {
 		if fits("cri-docker*.service", unit) {
 			return unit

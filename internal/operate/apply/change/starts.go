@@ -26,7 +26,7 @@ var (
 )
 
 // services returns the units whose files decide whether the machine can run pods.
-func (w *Wanted) services() []string {
+func (w *DesiredState) services() []string {
 	return pick.Without([]string{kubeletService, w.Plan.Runtime.Service, w.CRIDockerd()}, []string{""})
 }
 

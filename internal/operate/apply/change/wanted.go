@@ -29,8 +29,8 @@ const (
 	TimeServersFile = "/var/lib/muster/time.servers"
 )
 
-// Wanted is the plan of a node or a pool.
-type Wanted struct {
+// DesiredState is the plan of a node or a pool.
+type DesiredState struct {
 	Plan plan.Machine
 	Conf Conf
 	// Files has the planned files with those of units and the rendezvous, but without node.conf.
@@ -45,8 +45,8 @@ type Wanted struct {
 }
 
 // Want indexes a plan's files and variables for comparison.
-func Want(p plan.Machine, in plan.Input) (_ *Wanted, err error) {
-	w := &Wanted{Plan: p, Files: map[string]node.File{}, parts: p.Facts(in.Cluster), hideValues: in.HideValues}
+func Want(p plan.Machine, in plan.Input) (_ *DesiredState, err error) {
+	w := &DesiredState{Plan: p, Files: map[string]node.File{}, parts: p.Facts(in.Cluster), hideValues: in.HideValues}
 	files := slices.Clone(p.Config.Files)
 	for _, u := range p.Config.Units {
 		files = append(files, u.Files()...)
@@ -77,10 +77,10 @@ func Want(p plan.Machine, in plan.Input) (_ *Wanted, err error) {
 }
 
 // ConfText returns the planned node.conf.
-func (w *Wanted) ConfText() []byte { return w.confText }
+func (w *DesiredState) ConfText() []byte { return w.confText }
 
 // addProgram makes the rendezvous a file, however the first boot gets it.
-func (w *Wanted) addProgram(in plan.Input) error {
+func (w *DesiredState) addProgram(in plan.Input) error {
 	w.program = w.Conf.Text("RENDEZVOUS_PROGRAM")
 	for _, p := range w.Plan.Config.Programs {
 		w.program = p.Path
@@ -103,7 +103,7 @@ func (w *Wanted) addProgram(in plan.Input) error {
 
 // Questions returns the variables of the call look, which say what it has to read for this plan: the digests of paths,
 // the texts of others, the states of units, and the units of services.
-func (w *Wanted) Questions() map[string][]string {
+func (w *DesiredState) Questions() map[string][]string {
 	var unitNames []string
 	texts := []string{RecordFile, founderFile, doneFile, templates.SetUp, flagsFile, KubeletFile, plan.ConfFile, plan.InitFile, joinFile,
 		w.Plan.Runtime.Config, APIServerFile, TimeServersFile, revokedFile, plan.SnippetsFile, crypttab, addonsFailed}
@@ -131,7 +131,7 @@ func (w *Wanted) Questions() map[string][]string {
 }
 
 // TimeConfigs returns the files of the time services that an image may have, by the planned files with their texts.
-func (w *Wanted) TimeConfigs() map[string]string {
+func (w *DesiredState) TimeConfigs() map[string]string {
 	configs := map[string]string{}
 	for _, other := range w.Conf.List("TIME_OTHERS") {
 		if words := strings.Fields(other); len(words) == 4 {
@@ -173,7 +173,7 @@ func (s Observed) Read(file string) ([]byte, error) {
 // Owns reports whether a machine belongs to the cluster of this plan. A control plane shows that by its secrets, although
 // people may have removed the rendezvous' files. A worker has shown it by being a Node of these control planes: its own
 // files are those of its first boot, also after the cluster has got new secrets.
-func (w *Wanted) Owns(s Observed) bool {
+func (w *DesiredState) Owns(s Observed) bool {
 	has, err := ParseConf(s[plan.ConfFile])
 	isNamed := err == nil && has.Text("CLUSTER") == w.Conf.Text("CLUSTER")
 	if !w.Plan.Target.IsControlPlane() && isNamed {

@@ -21,7 +21,7 @@ func (r *run) restoreIfAsked(ctx context.Context) error {
 	restore, unfinished := r.machines.Restore()
 	if r.Backup == "" && !unfinished {
 		mark, err := r.Project.Mark() // one that cannot be read is of a restore too
-		if !r.machines.Exists() && (err != nil || mark != (backup.Mark{})) {
+		if !r.machines.Exists() && (err != nil || mark != (backup.RestoreMarker{})) {
 			r.machines.Say(fmt.Sprintf("%s has a restore of the real cluster, and these machines create an empty one; %s rehearses a "+
 				"restore", r.Project.Out, r.machines.Command("up", "-restore", "FILE")))
 		}
@@ -98,7 +98,7 @@ func (r *run) adoptBackup(ctx context.Context, begun string) (digest string, err
 
 // restoring returns a restore that renders into made, and writes nothing.
 func (r *run) restoring(b operate.Backup, made *rendering) operate.Restoring {
-	write := func(ctx context.Context, mark *backup.Mark, check func(*generate.Result) error) (_ *generate.Result, err error) {
+	write := func(ctx context.Context, mark *backup.RestoreMarker, check func(*generate.Result) error) (_ *generate.Result, err error) {
 		if made.result != nil {
 			return made.result, nil
 		}

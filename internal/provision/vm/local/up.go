@@ -37,7 +37,7 @@ type Config struct {
 	Report func(render func(*problem.List) (*generate.Result, error)) (*generate.Result, error)
 	// NewSecrets is called if the spec had no secrets yet or asked for their fingerprint, and Stored when boot configs
 	// were written into a folder.
-	NewSecrets func(project.Kept)
+	NewSecrets func(project.SecretsInfo)
 	Stored     func(result *generate.Result, folder string)
 	// Ask is called before new machines are made, if it is set. Its error ends Up.
 	Ask func(context.Context, Fresh) error
@@ -70,7 +70,7 @@ type run struct {
 // rendering is the spec as virtual machines.
 type rendering struct {
 	result *generate.Result
-	wish   *vm.Wish
+	wish   *vm.Request
 	// file is the name of the spec in problems.
 	file string
 }
@@ -120,9 +120,9 @@ func Up(ctx context.Context, config Config) (Ready, error) {
 }
 
 // render makes the boot configs in memory. With a mark the control planes wait for that backup.
-func (r *run) render(ctx context.Context, mark *backup.Mark) (made rendering, err error) {
+func (r *run) render(ctx context.Context, mark *backup.RestoreMarker) (made rendering, err error) {
 	local := project.Local{Edit: r.edit, Emulated: r.emulated, Secrets: r.secrets, Restore: mark, NewCluster: r.Backup == ""}
-	var kept project.Kept
+	var kept project.SecretsInfo
 	made.result, err = r.Report(func(problems *problem.List) (result *generate.Result, err error) {
 		result, kept, err = r.Project.RenderLocal(ctx, local, problems)
 		made.file = problems.File

@@ -25,9 +25,9 @@ type Served struct {
 	Source string
 }
 
-// Alone returns the files of one machine, which has a base URL of its own. A node is always installed. A script runs
+// ForMachine returns the files of one machine, which has a base URL of its own. A node is always installed. A script runs
 // before and after the profile's installer: it lets the server choose the disk, and says how far the machine is.
-func Alone(m plan.Machine, doc render.Document, base string, encode Encode, problems *problem.List) (Served, error) {
+func ForMachine(m plan.Machine, doc render.Document, base string, encode Encode, problems *problem.List) (Served, error) {
 	way, key := m.Profile.PXE.Boot, "pxe.boot"
 	if !m.Config.Pool {
 		way, key = m.Profile.PXE.Install, "pxe.install"

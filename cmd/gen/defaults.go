@@ -36,18 +36,18 @@ func (ws *workspace) findSpec(c *cobra.Command) error {
 
 // findOut replaces the default of -out with the cluster's own folder.
 func (ws *workspace) findOut(p *project.Project) {
-	p.Out, p.Twin = p.ChooseOut()
+	p.Out, p.OtherOut = p.ChooseOut()
 	switch {
-	case p.Twin == "":
+	case p.OtherOut == "":
 	case p.LastOut() == p.Out:
 		ws.ui.warn("both %s and %s contain boot configs of this cluster, and this run uses %[1]s: delete the outdated "+
-			"directory", p.Out, p.Twin)
+			"directory", p.Out, p.OtherOut)
 	case ws.outOnlyRead:
-		p.Out = p.Twin
-		p.Twin = ""
+		p.Out = p.OtherOut
+		p.OtherOut = ""
 	default:
 		ws.ui.warn("this run uses %s, and leaves this cluster's boot configs in %s as they are: add -out %[2]s to "+
-			"update those", p.Out, p.Twin)
+			"update those", p.Out, p.OtherOut)
 	}
 	ws.out = p.Out
 }

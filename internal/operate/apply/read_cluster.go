@@ -21,10 +21,10 @@ type reader struct {
 	*request
 }
 
-func (r *reader) read(ctx context.Context) (*survey, error) {
-	var all []*reading
+func (r *reader) read(ctx context.Context) (*clusterState, error) {
+	var all []*nodeState
 	for _, n := range r.Nodes() {
-		all = append(all, &reading{Node: n})
+		all = append(all, &nodeState{Node: n})
 	}
 	planes := all[:len(r.Nodes().Planes())]
 	if err := r.Verify(func() error { return r.readPlanes(ctx, planes) }); err != nil {
@@ -61,7 +61,7 @@ func (r *reader) readPods(ctx context.Context, machines []*machine) (err error) 
 }
 
 // readPlanes fails unless the cluster has the named nodes, and a control plane that was made from the spec's secrets.
-func (r *reader) readPlanes(ctx context.Context, planes []*reading) error {
+func (r *reader) readPlanes(ctx context.Context, planes []*nodeState) error {
 	for _, name := range slices.AppendSeq(slices.Clone(r.Names), maps.Keys(r.Assigned)) {
 		if r.wantedFor(name, true) == nil && !r.Nodes().Has(name) {
 			return fmt.Errorf("%s is neither a node of the cluster nor a pool of the spec", name)
@@ -82,23 +82,23 @@ var (
 )
 
 // readMachine fails only if the run must not even show a plan.
-func (r *reader) readMachine(ctx context.Context, m *reading) error {
+func (r *reader) readMachine(ctx context.Context, m *nodeState) error {
 	isKnown := r.wantedFor(m.Name, false) != nil || r.Pools[m.Name] != ""
-	if !m.IsPlane && isKnown && !r.names(m) {
+	if !m.IsControlPlane && isKnown && !r.names(m) {
 		return nil
 	}
 	m.trouble = r.compare(ctx, m)
-	if m.IsPlane && errors.Is(m.trouble, errForeign) {
+	if m.IsControlPlane && errors.Is(m.trouble, errForeign) {
 		return m.trouble
 	}
 	return nil
 }
 
-func (r *reader) compare(ctx context.Context, m *reading) error {
-	candidates := pick.Where(r.wanted, func(w *change.Wanted) bool { return w.Plan.Config.Pool && !m.IsPlane })
+func (r *reader) compare(ctx context.Context, m *nodeState) error {
+	candidates := pick.Where(r.wanted, func(w *change.DesiredState) bool { return w.Plan.Config.Pool && !m.IsControlPlane })
 	w := r.wantedFor(m.Name, false)
 	if w != nil {
-		candidates = []*change.Wanted{w}
+		candidates = []*change.DesiredState{w}
 	}
 	if len(candidates) == 0 {
 		return fmt.Errorf("%w: add it, or remove it from the cluster with %s", errNotInSpec, r.Hints.Command("remove", m.Name))
@@ -145,7 +145,7 @@ func (r *reader) compare(ctx context.Context, m *reading) error {
 
 // checkReady lets people name a machine that is not Ready while its kubelet runs, because a job can still mend that one.
 // Unnamed it would end every run whose spec does not mend it.
-func (r *reader) checkReady(m *reading) error {
+func (r *reader) checkReady(m *nodeState) error {
 	kubeletRuns := !m.KubeletIsSilent()
 	switch {
 	case m.Object.Ready(), kubeletRuns && slices.Contains(r.Names, m.Name):
@@ -159,7 +159,7 @@ func (r *reader) checkReady(m *reading) error {
 }
 
 // lookCall returns the call that reads a machine with one of these plans.
-func lookCall(candidates []*change.Wanted) string {
+func lookCall(candidates []*change.DesiredState) string {
 	variables := map[string][]string{}
 	for _, w := range candidates {
 		for name, items := range w.Questions() {
@@ -171,7 +171,7 @@ func lookCall(candidates []*change.Wanted) string {
 
 // readSettled reads a machine of this cluster on which no job runs. It waits for the job of a run that was stopped, but
 // never confirms it, because nobody has said yes to this run yet.
-func (r *reader) readSettled(ctx context.Context, m *reading, candidates []*change.Wanted) (change.Observed, error) {
+func (r *reader) readSettled(ctx context.Context, m *nodeState, candidates []*change.DesiredState) (change.Observed, error) {
 	answers, err := r.Call(ctx, m.Node, min(r.Stretched(120*r.Pause), r.Timeout), lookCall(candidates), nil)
 	switch seen := change.Observed(answers); {
 	case err != nil:
@@ -185,10 +185,10 @@ func (r *reader) readSettled(ctx context.Context, m *reading, candidates []*chan
 	case r.DryRun:
 		return nil, errors.New("another gen apply is running a job on it")
 	}
-	r.Say("  %s: waiting for the job of an earlier run, which this run does not confirm", m.Name)
+	r.Progressf("  %s: waiting for the job of an earlier run, which this run does not confirm", m.Name)
 	var failure *session.JobFailure
 	if err := r.AwaitOrphan(ctx, m.Node); errors.As(err, &failure) {
-		r.Say("  %s: %s", m.Name, failure.Verdict())
+		r.Progressf("  %s: %s", m.Name, failure.Verdict())
 	} else if err != nil {
 		return nil, err
 	}

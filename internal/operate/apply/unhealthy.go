@@ -13,7 +13,9 @@ import (
 )
 
 // isDeadPlane reports whether a control plane was not read, because it is not Ready.
-func (n *reading) isDeadPlane() bool { return n.IsPlane && n.trouble != nil && !n.Object.Ready() }
+func (n *nodeState) isDeadPlane() bool {
+	return n.IsControlPlane && n.trouble != nil && !n.Object.Ready()
+}
 
 // mayBeMended reports whether a broken machine gets something that it cannot be judged by until its visit ends.
 func (m *machine) mayBeMended() bool {
@@ -25,8 +27,8 @@ func (m *machine) skipsHealth() bool { return m.mayBeMended() || m.staysUnfinish
 
 // checkPlanes refuses the run for control planes that are dead or unhealthy, and returns these. A dead one does not
 // stop harmless changes, and a broken one not its own mending.
-func (in *inquirer) checkPlanes(ctx context.Context) (unwell session.Nodes, err error) {
-	dead := pick.Where(in.readings, (*reading).isDeadPlane)
+func (in *preflight) checkPlanes(ctx context.Context) (unwell session.Nodes, err error) {
+	dead := pick.Where(in.readings, (*nodeState).isDeadPlane)
 	in.plane.Excuse(session.NodesOf(dead))
 	if len(dead) > 0 && !in.isHarmless() {
 		for _, n := range dead {
@@ -36,7 +38,7 @@ func (in *inquirer) checkPlanes(ctx context.Context) (unwell session.Nodes, err 
 		}
 	}
 	// It goes before the other control planes only if no other one is unfinished.
-	unfinished := pick.Where(in.machines, func(m *machine) bool { return m.IsPlane && rolling.IsUnfinished(m.Node) })
+	unfinished := pick.Where(in.machines, func(m *machine) bool { return m.IsControlPlane && rolling.IsUnfinished(m.Node) })
 	if len(unfinished) == 1 && unfinished[0].mayBeMended() {
 		in.plane.Excuse(session.NodesOf(unfinished))
 	}
@@ -51,24 +53,24 @@ func (in *inquirer) checkPlanes(ctx context.Context) (unwell session.Nodes, err 
 		return nil, err
 	}
 	in.plan.Refusals = append(in.plan.Refusals, unhealthy...)
-	return session.NodesOf(pick.Where(in.readings, func(n *reading) bool {
+	return session.NodesOf(pick.Where(in.readings, func(n *nodeState) bool {
 		return n.isDeadPlane() || slices.ContainsFunc(unhealthy, func(l session.Line) bool { return l.Machine == n.Name })
 	})), nil
 }
 
 // isHarmless reports whether the run restarts nothing, and cannot cut a control plane off.
-func (s *survey) isHarmless() bool {
+func (s *clusterState) isHarmless() bool {
 	changesShared := slices.ContainsFunc(s.configurations(), func(c *configuration) bool { return len(c.next.Changed) > 0 })
 	return !changesShared && len(s.addons) == 0 && !slices.ContainsFunc(s.machines, func(m *machine) bool {
 		return m.runsKubeadm || hasStage(change.OnRendezvous)(m) || m.getsEvictingTaint() || s.jobs.isDisturbed(m) ||
 			m.movesProxy || s.awaits(s.proxy.kind, m) || s.awaits(change.NewEndpoint, m) ||
-			(m.IsPlane && slices.Contains(s.jobs.machineJob(m).Steps, templates.StepConfirm))
+			(m.IsControlPlane && slices.Contains(s.jobs.machineJob(m).Steps, templates.StepConfirm))
 	})
 }
 
 // holdsUpPlanes reports whether a machine that an earlier run has broken has to be judged before its own turn,
 // because other machines change earlier.
-func (s *survey) holdsUpPlanes(m *machine) bool {
+func (s *clusterState) holdsUpPlanes(m *machine) bool {
 	if rolling.WhyBroken(m.Node) == "" || m.runsKubeadm { // then it is the first of them
 		return false
 	}

@@ -124,7 +124,7 @@ func (m *machine) kubeletPairs(config decode.Free, key, flag string) map[string]
 
 // checkFit drains a machine that becomes too small for its pods. A kubelet that starts admits them anew, and ends those
 // that do not fit, whatever their disruption budgets say.
-func (in *inquirer) checkFit(ctx context.Context, m *machine) error {
+func (in *preflight) checkFit(ctx context.Context, m *machine) error {
 	if m.drains || (!m.kubeletConfig && !m.Needs(change.Kubelet) && !m.RecountsHugePages()) {
 		return nil
 	}
