@@ -47,9 +47,9 @@ applied; 2 wrong usage; 3 a change is refused, a machine failed, or any other er
 		ValidArgsFunction: cmd.files.completeMachines,
 		RunE:              cmd.run,
 	}
-	cmd.cluster.clusterFlags(c)
+	cmd.cluster.addClusterFlags(c)
 	flags := c.Flags()
-	cmd.sharedFlags(flags, "how long a drain may be blocked, or a machine be unhealthy before it rolls back")
+	cmd.addSharedFlags(flags, "how long a drain may be blocked, or a machine be unhealthy before it rolls back")
 	flags.BoolVar(&cmd.Patch, "patch", false, "also install OS updates, after a drain")
 	flags.BoolVar(&cmd.Reboot, "reboot", false, "drain and reboot the machines that need a reboot for a change or an update")
 	flags.StringVar(&cmd.maxUnavailable, "max-unavailable", "1", "how many workers are drained or restart at a time, such as 3 or 10%")
@@ -74,11 +74,11 @@ func (cmd *applyCommand) run(c *cobra.Command, args []string) error {
 	if c.Flags().Changed("between") && strings.TrimSpace(cmd.Between) == "" {
 		return wrongUsage("-between needs a command")
 	}
-	if err := cmd.check(args); err != nil {
+	if err := cmd.validateFlags(args); err != nil {
 		return err
 	}
-	cmd.folderNamed = c.Flags().Changed("backup")
-	ctx, stop := untilSignal(c.Context())
+	cmd.backupFlagSet = c.Flags().Changed("backup")
+	ctx, stop := cancelOnSignal(c.Context())
 	defer stop()
 	if c.Flags().Changed("old-secrets") {
 		return cmd.rotateSecrets(ctx, c)
@@ -97,27 +97,27 @@ func (cmd *applyCommand) applySpec(ctx context.Context) error {
 		return err
 	}
 	if cmd.kubeconfig == "" || len(r.Spec.Pools.Items) > 0 {
-		cmd.addEnrolled(ctx, r, &config)
+		cmd.addEnrollments(ctx, r, &config)
 	}
 	plan, err := apply.Run(ctx, config)
 	if plan == nil {
-		return cmd.withoutPlan(ctx, r, config, err)
+		return cmd.revokeAccessIfAPIDown(ctx, r, config, err)
 	}
 	if err := errors.Join(err, cmd.ui.printResult(plan)); err != nil {
 		return fmt.Errorf("%w\ngen: stopped in %s", err, place)
 	}
 	if err := cmd.running.NoteApplied(ctx, config, plan); err != nil {
-		cmd.ui.sayf("warning: gen up will keep reporting that the boot configs have changed: %v", err)
+		cmd.ui.infof("warning: gen up will keep reporting that the boot configs have changed: %v", err)
 	}
 	if !cmd.Common.DryRun && len(plan.Changes) > 0 {
 		if !r.IsLocal() {
-			cmd.ui.say("machines that boot later need boot configs of this spec, which " + cmd.hints.command("render") + " writes")
+			cmd.ui.info("machines that boot later need boot configs of this spec, which " + cmd.hints.command("render") + " writes")
 		}
 		fmt.Fprint(cmd.ui.details, plan.Leftovers())
 		if len(plan.RebootsDue) > 0 {
-			cmd.ui.warn("a reboot is due on %s: run %s", problem.Names(plan.RebootsDue), cmd.hints.command("apply", "-reboot"))
+			cmd.ui.warnf("a reboot is due on %s: run %s", problem.Names(plan.RebootsDue), cmd.hints.command("apply", "-reboot"))
 		}
-		cmd.ui.done("done in %s", place)
+		cmd.ui.successf("done in %s", place)
 	}
 	if len(plan.NotApplied) > 0 || (cmd.Common.DryRun && !plan.InSync) {
 		return errProblems
@@ -125,11 +125,11 @@ func (cmd *applyCommand) applySpec(ctx context.Context) error {
 	return nil
 }
 
-// addEnrolled goes on without an answer, because gen apply also works without the rendezvous.
-func (cmd *applyCommand) addEnrolled(ctx context.Context, r *operate.Cluster, config *apply.Config) {
+// addEnrollments goes on without an answer, because gen apply also works without the rendezvous.
+func (cmd *applyCommand) addEnrollments(ctx context.Context, r *operate.Cluster, config *apply.Config) {
 	enrolled, err := r.Enrolled(ctx)
 	if err != nil && len(r.Spec.Pools.Items) > 0 {
-		cmd.ui.say("the rendezvous does not report the machines' pools, so gen uses the records on the machines")
+		cmd.ui.info("the rendezvous does not report the machines' pools, so gen uses the records on the machines")
 	}
 	config.Pools = enrolled.Pools
 	config.Revoked = enrolled.Revoked

@@ -15,7 +15,7 @@ func TestApplyGoesOnOnlyAfterYes(t *testing.T) {
 		var shown strings.Builder
 		p := printingTo(io.Discard, &shown)
 		p.stdin = pipeWith(t, answer)
-		err := (&applyFlags{services: newServices(p)}).askToGoOn(t.Context())
+		err := (&applyFlags{services: newServices(p)}).confirmPlan(t.Context())
 		if (err == nil) != goesOn || shown.String() != "Continue? [y/N] " {
 			t.Errorf("%q to %q: %v", answer, shown.String(), err)
 		}

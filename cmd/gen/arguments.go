@@ -10,13 +10,13 @@ import (
 	"muster/internal/base/problem"
 )
 
-// noArguments refuses words that a command does not take. They may be a spec without its flag, or a command by another name.
-func noArguments(c *cobra.Command, args []string) error {
+// rejectArguments refuses words that a command does not take. They may be a spec without its flag, or a command by another name.
+func rejectArguments(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
 	}
 	word := args[0]
-	if isSpec(word) && c.Flags().Lookup("spec") != nil {
+	if hasYAMLExtension(word) && c.Flags().Lookup("spec") != nil {
 		return wrongUsage("put -spec before %s", word)
 	}
 	if !c.HasSubCommands() {
@@ -27,10 +27,10 @@ func noArguments(c *cobra.Command, args []string) error {
 		names = append(names, sub.Name())
 	}
 	slices.Sort(names)
-	if way := notOfGen[strings.ToLower(word)]; way != "" && !c.HasParent() {
+	if way := unknownCommandAdvice[strings.ToLower(word)]; way != "" && !c.HasParent() {
 		return wrongUsage("there is no command %q: %s", word, way)
 	}
-	switch near := cmp.Or(otherCommands[word], problem.Nearest(word, names)); {
+	switch near := cmp.Or(commandSynonyms[word], problem.Nearest(word, names)); {
 	case slices.Contains(names, near):
 		return wrongUsage("%q is not a command, did you mean %q?", word, near)
 	case c.HasParent():
@@ -40,8 +40,8 @@ func noArguments(c *cobra.Command, args []string) error {
 	}
 }
 
-// otherCommands are what people type for a command that has another name here.
-var otherCommands = map[string]string{
+// commandSynonyms are what people type for a command that has another name here.
+var commandSynonyms = map[string]string{
 	"generate": "render", "build": "render", "create": "render", "make": "render", "template": "render", "gen": "render",
 	"validate": "check", "verify": "check", "lint": "check", "new": "init", "example": "init", "plan": "diff",
 	"images": "list", "packages": "list", "urls": "list", "man": "help", "snapshot": "backup", "recover": "restore",
@@ -50,44 +50,44 @@ var otherCommands = map[string]string{
 
 // What people expect of gen because another tool has a command for it.
 const (
-	atFirstBoot = "machines read their user-data at their first boot. Boot each machine with its own boot config, which " +
+	adviceFirstBoot = "machines read their user-data at their first boot. Boot each machine with its own boot config, which " +
 		"gen -spec cluster.yaml -out out/ renders"
-	byApply      = "edit the spec, and run gen apply to update the running cluster; to update gen, see docs/install.md"
-	byKubeconfig = "gen kubeconfig writes the configuration for kubectl"
-	bySpec       = "add the machine to the spec, run gen render, and boot it with its user-data: it joins automatically"
-	byRemove     = "gen remove removes a machine from the cluster. gen down -delete deletes the virtual machines of gen up"
-	byPatch      = "gen apply -patch -reboot installs OS updates, and reboots the machines that need it"
-	byHand       = "gen status shows when the certificates expire; to renew them, see docs/certificates.md"
-	byPage       = "gen status shows what a machine is waiting for; for fixes, see docs/troubleshooting.md"
+	adviceApply           = "edit the spec, and run gen apply to update the running cluster; to update gen, see docs/install.md"
+	adviceKubeconfig      = "gen kubeconfig writes the configuration for kubectl"
+	adviceAddMachine      = "add the machine to the spec, run gen render, and boot it with its user-data: it joins automatically"
+	adviceRemove          = "gen remove removes a machine from the cluster. gen down -delete deletes the virtual machines of gen up"
+	advicePatch           = "gen apply -patch -reboot installs OS updates, and reboots the machines that need it"
+	adviceCertificates    = "gen status shows when the certificates expire; to renew them, see docs/certificates.md"
+	adviceTroubleshooting = "gen status shows what a machine is waiting for; for fixes, see docs/troubleshooting.md"
 )
 
-// notOfGen answers words for what gen does not do, with the way to do it.
-var notOfGen = map[string]string{
-	"deploy": atFirstBoot, "install": atFirstBoot,
-	"provision": atFirstBoot, "bootstrap": atFirstBoot,
-	"upgrade": byApply, "update": byApply, "sync": byApply,
-	"kubectl": byKubeconfig, "config": byKubeconfig,
-	"join": bySpec, "add": bySpec, "scale": bySpec, "token": bySpec,
-	"delete": byRemove, "destroy": byRemove, "reset": byRemove, "drain": byRemove,
-	"patch": byPatch, "reboot": byPatch,
-	"certs": byHand, "certificates": byHand, "renew": byHand,
-	"logs": byPage, "debug": byPage, "repair": byPage,
+// unknownCommandAdvice answers words for what gen does not do, with the way to do it.
+var unknownCommandAdvice = map[string]string{
+	"deploy": adviceFirstBoot, "install": adviceFirstBoot,
+	"provision": adviceFirstBoot, "bootstrap": adviceFirstBoot,
+	"upgrade": adviceApply, "update": adviceApply, "sync": adviceApply,
+	"kubectl": adviceKubeconfig, "config": adviceKubeconfig,
+	"join": adviceAddMachine, "add": adviceAddMachine, "scale": adviceAddMachine, "token": adviceAddMachine,
+	"delete": adviceRemove, "destroy": adviceRemove, "reset": adviceRemove, "drain": adviceRemove,
+	"patch": advicePatch, "reboot": advicePatch,
+	"certs": adviceCertificates, "certificates": adviceCertificates, "renew": adviceCertificates,
+	"logs": adviceTroubleshooting, "debug": adviceTroubleshooting, "repair": adviceTroubleshooting,
 }
 
-// isSpec tells by its name that a file may be a spec.
-func isSpec(name string) bool {
+// hasYAMLExtension tells by its name that a file may be a spec.
+func hasYAMLExtension(name string) bool {
 	return strings.HasSuffix(name, ".yaml") || strings.HasSuffix(name, ".yml")
 }
 
-// arguments accepts from least to most arguments. what describes them in the error.
-func arguments(least, most int, what string) cobra.PositionalArgs {
+// requireArgumentCount accepts from least to most arguments. what describes them in the error.
+func requireArgumentCount(least, most int, what string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
 		switch {
 		case len(args) >= least && len(args) <= most:
 			return nil
 		case len(args) == 0:
 			return wrongUsage("%s needs %s", c.Name(), what)
-		case len(args) > most && isSpec(args[0]) && c.Flags().Lookup("spec") != nil:
+		case len(args) > most && hasYAMLExtension(args[0]) && c.Flags().Lookup("spec") != nil:
 			return wrongUsage("put -spec before %s", args[0])
 		default:
 			return wrongUsage("%s takes %s, not %d", c.Name(), what, len(args))

@@ -14,8 +14,8 @@ func TestNotOfGen(t *testing.T) {
 		commands[c.Name()] = true
 	}
 	page, named := regexp.MustCompile(`docs/([a-z-]+\.md)`), 0
-	for word, way := range notOfGen {
-		if commands[word] || otherCommands[word] != "" {
+	for word, way := range unknownCommandAdvice {
+		if commands[word] || commandSynonyms[word] != "" {
 			t.Errorf("%s has two meanings", word)
 		}
 		for _, match := range page.FindAllStringSubmatch(way, -1) {

@@ -45,12 +45,12 @@ etcd's alarm CORRUPT, or any other failure.`,
 		Args: cmd.checkArguments,
 		RunE: cmd.run,
 	}
-	cmd.cluster.clusterFlags(c)
+	cmd.cluster.addClusterFlags(c)
 	c.Flags().BoolVar(&cmd.check, "check", false, "check FILE, and fetch nothing")
 	c.Flags().BoolVar(&cmd.key, "key", false, "print the key that decrypts the cluster's backups")
 	c.Flags().BoolVar(&cmd.replace, "replace", false, "replace FILE although it may still be needed")
-	signerFlag(c, &cmd.signer)
-	oldSecretsFlag(c, &cmd.oldSecrets)
+	addSignerFlag(c, &cmd.signer)
+	addOldSecretsFlag(c, &cmd.oldSecrets)
 	return c
 }
 
@@ -67,7 +67,7 @@ func (cmd *backupCommand) checkArguments(c *cobra.Command, args []string) error 
 	case cmd.key:
 		return nil
 	}
-	return arguments(1, 1, "one file")(c, args)
+	return requireArgumentCount(1, 1, "one file")(c, args)
 }
 
 func (cmd *backupCommand) run(c *cobra.Command, args []string) error {
@@ -80,14 +80,14 @@ func (cmd *backupCommand) run(c *cobra.Command, args []string) error {
 	}
 	defer r.Close()
 	if cmd.oldSecrets != "" {
-		if r, err = cmd.cluster.connectOld(r, cmd.oldSecrets); err != nil {
+		if r, err = cmd.cluster.connectWithOldSecrets(r, cmd.oldSecrets); err != nil {
 			return err
 		}
 		defer r.Close()
 	}
 	switch {
 	case cmd.key && cmd.ui.resultAsJSON && c.Flags().Changed("json"): // scripts with -format json hand the text to age
-		return cmd.ui.encode(object{"key": string(r.BackupKey().Reveal())})
+		return cmd.ui.printJSON(jsonObject{"key": string(r.BackupKey().Reveal())})
 	case cmd.key:
 		_, err = fmt.Fprintf(cmd.ui.stdout, "%s\n", r.BackupKey().Reveal())
 		return err
@@ -96,7 +96,7 @@ func (cmd *backupCommand) run(c *cobra.Command, args []string) error {
 		if err != nil {
 			return err
 		}
-		return errors.Join(cmd.ui.printResult(backupResult(b)), b.CheckAlarms(), b.Close())
+		return errors.Join(cmd.ui.printResult(backupToJSON(b)), b.CheckAlarms(), b.Close())
 	}
 	return cmd.fetchBackup(c.Context(), r, cmd.proc.path(args[0]), cmd.replace)
 }
@@ -104,12 +104,12 @@ func (cmd *backupCommand) run(c *cobra.Command, args []string) error {
 // connectForBackup means the real cluster unless -local is given, so that a nightly job outlasts somebody's gen up.
 func (cmd *backupCommand) connectForBackup(fetches bool) (*operate.Cluster, error) {
 	if fetches {
-		return cmd.cluster.connectToChange(local.Real)
+		return cmd.cluster.connectForChange(local.Real)
 	}
-	return cmd.openKeys()
+	return cmd.connectOffline()
 }
 
-func signerFlag(c *cobra.Command, name *string) {
+func addSignerFlag(c *cobra.Command, name *string) {
 	c.Flags().StringVar(name, "signer", "", "trust a backup that this control plane has signed, although it is not in the spec")
 }
 
@@ -121,47 +121,47 @@ func (cmd *backupCommand) fetchBackup(ctx context.Context, r *operate.Cluster, p
 	if err != nil {
 		return err
 	}
-	cmd.cluster.describeFetched(ctx, r, &b)
-	return cmd.ui.printResult(backupResult(b))
+	cmd.cluster.reportFetchedBackup(ctx, r, &b)
+	return cmd.ui.printResult(backupToJSON(b))
 }
 
-// describeFetched adds warnings about where a backup of the real cluster is stored.
-func (cn *connector) describeFetched(ctx context.Context, r *operate.Cluster, b *operate.Backup) {
+// reportFetchedBackup adds warnings about where a backup of the real cluster is stored.
+func (cn *clusterConnector) reportFetchedBackup(ctx context.Context, r *operate.Cluster, b *operate.Backup) {
 	if !r.IsLocal() {
 		b.Warnings = append(b.Warnings, cn.files.project().BackupWarnings(ctx, b.Path)...)
 	}
-	cn.ui.describe("wrote "+b.Path, *b)
+	cn.ui.printBackupSummary("wrote "+b.Path, *b)
 }
 
-func backupResult(b operate.Backup) object {
-	return object{"file": b.Path, "cluster": b.Cluster, "kubernetes": b.Kubernetes, "node": b.Node, "time": b.Time,
-		"revision": b.Revision, "alarms": orEmpty(b.Alarms), "warnings": orEmpty(b.Warnings)}
+func backupToJSON(b operate.Backup) jsonObject {
+	return jsonObject{"file": b.Path, "cluster": b.Cluster, "kubernetes": b.Kubernetes, "node": b.Node, "time": b.Time,
+		"revision": b.Revision, "alarms": emptyIfNil(b.Alarms), "warnings": emptyIfNil(b.Warnings)}
 }
 
 // openBackup checks a backup, and says what it is. The caller has to close it.
-func (cn *connector) openBackup(r *operate.Cluster, path, signer string) (operate.Backup, error) {
+func (cn *clusterConnector) openBackup(r *operate.Cluster, path, signer string) (operate.Backup, error) {
 	b, err := r.OpenBackup(path, signer)
 	switch {
 	case err != nil:
-		return b, cn.withOwner(r, path, err)
+		return b, cn.explainBackupOwner(r, path, err)
 	case b.Suspect():
-		cn.ui.describe(path+" is whole, but its data may be damaged", b)
+		cn.ui.printBackupSummary(path+" is whole, but its data may be damaged", b)
 	default:
-		cn.ui.describe(path+" is good", b)
+		cn.ui.printBackupSummary(path+" is good", b)
 	}
 	return b, nil
 }
 
-func (ui *printer) describe(verdict string, b operate.Backup) {
-	ui.done("%s: %s", verdict, b)
+func (ui *printer) printBackupSummary(verdict string, b operate.Backup) {
+	ui.successf("%s: %s", verdict, b)
 	for _, warning := range b.Warnings {
-		ui.sayf("warning: %s", warning)
+		ui.infof("warning: %s", warning)
 	}
 }
 
-// openKeys returns a cluster that is only good for opening its backups, so its machines need not exist.
-func (cmd *backupCommand) openKeys() (*operate.Cluster, error) {
-	result, machines, err := cmd.cluster.choose(local.Real)
+// connectOffline returns a cluster that is only good for opening its backups, so its machines need not exist.
+func (cmd *backupCommand) connectOffline() (*operate.Cluster, error) {
+	result, machines, err := cmd.cluster.chooseCluster(local.Real)
 	if err != nil {
 		return nil, err
 	}
@@ -172,5 +172,5 @@ func (cmd *backupCommand) openKeys() (*operate.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	return operate.Connect(result.Cluster, local.Secrets(machines, bundle), cmd.cluster.operating())
+	return operate.Connect(result.Cluster, local.Secrets(machines, bundle), cmd.cluster.operateOptions())
 }

@@ -36,19 +36,19 @@ downloads. A missing item is an error, an unreachable server is a warning, and n
 To fail on warnings too:
 
   gen check -online -strict`,
-		Args:              arguments(0, 1, "one spec"),
-		PersistentPreRunE: cmd.prepare,
+		Args:              requireArgumentCount(0, 1, "one spec"),
+		PersistentPreRunE: cmd.resolveSpecArgument,
 		RunE:              cmd.run,
 	}
-	cmd.files.specFlags(c)
+	cmd.files.addSpecCommandFlags(c)
 	c.Flags().StringVar(&cmd.profile, "profile", "", "check this profile instead: a file, a built-in one's name, or - for standard input")
 	c.Flags().BoolVar(&cmd.online, "online", false, "also verify that the machines' downloads are available")
 	c.Flags().BoolVar(&cmd.files.reveal, "reveal", false, "let messages quote private files")
 	return c
 }
 
-// prepare treats FILE as the value of -spec.
-func (cmd *checkCommand) prepare(c *cobra.Command, args []string) error {
+// resolveSpecArgument treats FILE as the value of -spec.
+func (cmd *checkCommand) resolveSpecArgument(c *cobra.Command, args []string) error {
 	if len(args) > 0 && c.Flags().Changed("spec") {
 		return wrongUsage("put -spec before %s too, to merge it with the other file", args[0])
 	}
@@ -61,20 +61,20 @@ func (cmd *checkCommand) prepare(c *cobra.Command, args []string) error {
 }
 
 func (cmd *checkCommand) run(c *cobra.Command, _ []string) error {
-	cmd.ui.holdWarnings()
+	cmd.ui.deferWarnings()
 	cmd.ui.resultAsJSON = false // the problems are the result
 	if c.Flags().Changed("profile") && cmd.online {
-		return wrongUsage("-online needs a spec, which %s init -profile NAME writes", self())
+		return wrongUsage("-online needs a spec, which %s init -profile NAME writes", executableName())
 	}
 	if c.Flags().Changed("profile") {
 		return cmd.checkOneProfile()
 	}
 	warned, unchecked := false, false
 	found := ""
-	result, err := cmd.files.reported(func(problems *problem.List) (*generate.Result, error) {
+	result, err := cmd.files.readSpecAndReport(func(problems *problem.List) (*generate.Result, error) {
 		r, err := cmd.files.project().Check(c.Context(), problems)
 		if cmd.online && (err == nil || errors.Is(err, errProblems)) && !problems.Failed() {
-			found = foundOnline(cmd.checkOnline(c.Context(), r.Result, problems))
+			found = formatOnlineSummary(cmd.checkOnline(c.Context(), r.Result, problems))
 		}
 		warned, unchecked = problems.Count(problem.Warning) > 0, r.WithoutSecrets
 		return r.Result, err
@@ -82,26 +82,26 @@ func (cmd *checkCommand) run(c *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	cmd.ui.tellExposure(cmd.files.project().Exposure(c.Context(), result))
+	cmd.ui.warnExposedCredentials(cmd.files.project().FindExposedCredentials(c.Context(), result))
 	if unchecked && result.Cluster.Spec.SecretsFingerprint.Set && cmd.ui.format == "text" {
-		cmd.ui.sayf("%s is not available, so secretsFingerprint was not verified", cmd.files.secretsFile())
+		cmd.ui.infof("%s is not available, so secretsFingerprint was not verified", cmd.files.secretsDisplayName())
 	}
 	if !warned {
-		cmd.good(cmd.files.spec, ": "+count(result)+found)
+		cmd.reportValid(cmd.files.spec, ": "+summarizeNodesAndPools(result)+found)
 	}
-	if !cmd.files.readsPipe() {
-		cmd.ui.suggest("to generate the boot configs, run", cmd.hints.command("render"))
+	if !cmd.files.hasPipedInput() {
+		cmd.ui.suggestOnTerminal("to generate the boot configs, run", cmd.hints.command("render"))
 	}
 	return nil
 }
 
-// good says that a check found nothing. Whoever reads JSON sees an empty list.
-func (cmd *checkCommand) good(file, contents string) {
+// reportValid says that a check found nothing. Whoever reads JSON sees an empty list.
+func (cmd *checkCommand) reportValid(file, contents string) {
 	if file == standardInput {
 		file = "standard input"
 	}
 	if cmd.ui.format == "text" {
-		cmd.ui.done("%s is good%s", file, contents)
+		cmd.ui.successf("%s is good%s", file, contents)
 	}
 }
 func (cmd *checkCommand) checkOneProfile() error {
@@ -118,7 +118,7 @@ func (cmd *checkCommand) checkOneProfile() error {
 	}
 	warned, err := cmd.files.checkProfile(name)
 	if err == nil && !warned {
-		cmd.good(name, "")
+		cmd.reportValid(name, "")
 	}
 	return err
 }

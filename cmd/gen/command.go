@@ -35,21 +35,21 @@ func wrongUsage(format string, args ...any) error { return usageError{fmt.Errorf
 
 // services are the parts that all commands are built from. Each run has its own, and each command's type embeds them.
 type services struct {
-	proc    *process
+	proc    *processEnv
 	ui      *printer
-	hints   *hinter
+	hints   *hintFormatter
 	files   *workspace
-	writer  *writer
-	cluster *connector
+	writer  *outputWriter
+	cluster *clusterConnector
 }
 
-func newServices(proc *process) *services {
-	selected := &selection{out: usualOut}
+func newServices(proc *processEnv) *services {
+	selected := &clusterSelection{out: defaultOutDir}
 	ui := newPrinter(proc.stdout, proc.stderr)
-	hints := newHinter(selected, proc)
-	files := &workspace{selection: selected, proc: proc, ui: ui, hints: hints}
-	return &services{proc: proc, ui: ui, hints: hints, files: files, writer: &writer{ui: ui, hints: hints, files: files},
-		cluster: &connector{proc: proc, ui: ui, hints: hints, files: files}}
+	hints := newHintFormatter(selected, proc)
+	files := &workspace{clusterSelection: selected, proc: proc, ui: ui, hints: hints}
+	return &services{proc: proc, ui: ui, hints: hints, files: files, writer: &outputWriter{ui: ui, hints: hints, files: files},
+		cluster: &clusterConnector{proc: proc, ui: ui, hints: hints, files: files}}
 }
 
 // run returns the exit code.
@@ -62,7 +62,7 @@ func run(ctx context.Context, s *services, args []string) int {
 		code = exitGood
 	case errors.Is(err, errProblems):
 		code = exitProblems
-	case errors.Is(err, errOutdated):
+	case errors.Is(err, errGoldenOutdated):
 		code = exitOutdated
 	case errors.Is(err, errHelp):
 		code = exitUsage
@@ -72,7 +72,7 @@ func run(ctx context.Context, s *services, args []string) int {
 	default:
 		text = err.Error()
 	}
-	s.ui.finish(text)
+	s.ui.flush(text)
 	return code
 }
 
@@ -85,8 +85,8 @@ func execute(ctx context.Context, s *services, args []string) error {
 		return answerCompletion(ctx, root, args, s.ui.stdout)
 	}
 	if len(args) == 0 {
-		if _, err := os.Stat(s.proc.path(s.proc.unnamedSpec())); err == nil {
-			return wrongUsage("run %s render to render %s; %[1]s -help lists all commands", self(), s.proc.unnamedSpec())
+		if _, err := os.Stat(s.proc.path(s.proc.defaultSpecList())); err == nil {
+			return wrongUsage("run %s render to render %s; %[1]s -help lists all commands", executableName(), s.proc.defaultSpecList())
 		}
 		root.SetOut(s.ui.stderr)
 		return errors.Join(root.Help(), errHelp)
@@ -98,7 +98,7 @@ func execute(ctx context.Context, s *services, args []string) error {
 	}
 	if errors.As(err, new(usageError)) || errors.As(err, new(project.UsageError)) {
 		usage, path := strings.TrimPrefix(command.UseLine(), "gen"), strings.TrimPrefix(command.CommandPath(), "gen")
-		err = usageError{fmt.Errorf("%w\nusage: %s%s\nfor details, run %s%s -help", err, self(), usage, self(), path)}
+		err = usageError{fmt.Errorf("%w\nusage: %s%s\nfor details, run %s%s -help", err, executableName(), usage, executableName(), path)}
 	}
 	return err
 }
@@ -118,7 +118,7 @@ With flags but no command, gen runs gen render.
 The manual is in docs/ in the source tree, and in /usr/share/doc/muster or PREFIX/share/doc/muster after installation.
 
 Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 any other failure.`,
-		Args:          noArguments,
+		Args:          rejectArguments,
 		Version:       s.proc.release.String(),
 		SilenceErrors: true, SilenceUsage: true, DisableFlagsInUseLine: true,
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return s.files.findSpec(c) },
@@ -132,7 +132,7 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 any other failure.`,
 	root.PersistentFlags().BoolP("help", "h", false, "show help")
 	root.SetHelpFunc(printHelp)
 	render.addFlags(root)
-	s.ui.offerJSON(root)
+	s.ui.addJSONFlag(root)
 	addCommands(s, root)
 	s.files.offerCompletions(root)
 	return root
@@ -146,13 +146,13 @@ func addCobrasCommands(s *services, root *cobra.Command) {
 	for _, c := range root.Commands() {
 		switch c.Name() {
 		case "completion":
-			c.Args = noArguments
+			c.Args = rejectArguments
 			c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
 			for _, shell := range c.Commands() {
-				shell.Args = noArguments
+				shell.Args = rejectArguments
 			}
 		case "help":
-			offerHelp(s, c)
+			configureHelpCommand(s, c)
 		}
 	}
 }

@@ -21,7 +21,7 @@ func TestSourceLinesHideSecrets(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer terminal.Close()
-	shown := newPrinter(terminal, terminal).style(map[string][]byte{"c.yaml": []byte("users: [{name: a, passwordHash: " +
+	shown := newPrinter(terminal, terminal).problemStyle(map[string][]byte{"c.yaml": []byte("users: [{name: a, passwordHash: " +
 		"hunter2}]\n")}).Source["c.yaml"]
 	if bytes.Contains(shown, []byte("hunter2")) || !bytes.Contains(shown, []byte("name: a, passwordHash: *******}]")) {
 		t.Errorf("shows %s", shown)
@@ -31,9 +31,9 @@ func TestSourceLinesHideSecrets(t *testing.T) {
 // TestAdviceNamesTheSpec: commands that the rendezvous advises name the user's spec.
 func TestAdviceNamesTheSpec(t *testing.T) {
 	t.Parallel()
-	o := servicesFor(selection{spec: "prod (new).yaml", specNamed: true, secrets: "prod.secrets"}, io.Discard).hints
+	o := servicesFor(clusterSelection{spec: "prod (new).yaml", specFlagSet: true, secrets: "prod.secrets"}, io.Discard).hints
 	const advice = "w1 has joined; `gen reopen w1` opens it again"
-	want := "w1 has joined; `" + self() + " reopen w1 -spec 'prod (new).yaml' -secrets prod.secrets` opens it again"
+	want := "w1 has joined; `" + executableName() + " reopen w1 -spec 'prod (new).yaml' -secrets prod.secrets` opens it again"
 	if got := hint.Formatter(o.format).Relayed(advice); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}

@@ -16,8 +16,8 @@ import (
 
 // Where a command finds its spec if no flag names one.
 const (
-	specVariable  = "MUSTER_SPEC"
-	usualSpec     = project.UsualSpec
+	specEnvVar    = "MUSTER_SPEC"
+	defaultSpec   = project.DefaultSpec
 	standardInput = project.StandardInput
 )
 
@@ -29,33 +29,33 @@ func (ws *workspace) findSpec(c *cobra.Command) error {
 		return err
 	}
 	out := c.Flags().Lookup("out")
-	ws.outUnnamed = out != nil && out.DefValue == usualOut && !out.Changed
-	ws.outOnlyRead = slices.Contains([]string{"diff", "explain", "up"}, c.Name())
+	ws.outIsDefault = out != nil && out.DefValue == defaultOutDir && !out.Changed
+	ws.outIsReadOnly = slices.Contains([]string{"diff", "explain", "up"}, c.Name())
 	return nil
 }
 
-// findOut replaces the default of -out with the cluster's own folder.
-func (ws *workspace) findOut(p *project.Project) {
-	p.Out, p.OtherOut = p.ChooseOut()
+// chooseDefaultOutDir replaces the default of -out with the cluster's own folder.
+func (ws *workspace) chooseDefaultOutDir(p *project.Project) {
+	p.Out, p.OtherOut = p.ChooseOutDir()
 	switch {
 	case p.OtherOut == "":
-	case p.LastOut() == p.Out:
-		ws.ui.warn("both %s and %s contain boot configs of this cluster, and this run uses %[1]s: delete the outdated "+
+	case p.LatestOutDir() == p.Out:
+		ws.ui.warnf("both %s and %s contain boot configs of this cluster, and this run uses %[1]s: delete the outdated "+
 			"directory", p.Out, p.OtherOut)
-	case ws.outOnlyRead:
+	case ws.outIsReadOnly:
 		p.Out = p.OtherOut
 		p.OtherOut = ""
 	default:
-		ws.ui.warn("this run uses %s, and leaves this cluster's boot configs in %s as they are: add -out %[2]s to "+
+		ws.ui.warnf("this run uses %s, and leaves this cluster's boot configs in %s as they are: add -out %[2]s to "+
 			"update those", p.Out, p.OtherOut)
 	}
 	ws.out = p.Out
 }
 
-// renderedOut is the folder that gen render writes without -out, for the hints of commands that have no such folder.
-func (ws *workspace) renderedOut() string {
-	folder, _ := ws.project().ChooseOut()
-	return folder
+// defaultRenderDir is the folder that gen render writes without -out, for the hints of commands that have no such folder.
+func (ws *workspace) defaultRenderDir() string {
+	dir, _ := ws.project().ChooseOutDir()
+	return dir
 }
 
 func (ws *workspace) findSpecFiles(c *cobra.Command) error {
@@ -63,29 +63,29 @@ func (ws *workspace) findSpecFiles(c *cobra.Command) error {
 	if flag == nil {
 		return nil
 	}
-	ws.specNamed = flag.Changed
-	if ws.specNamed {
-		ws.setSpec(ws.specFlagValues)
+	ws.specFlagSet = flag.Changed
+	if ws.specFlagSet {
+		ws.setSpecFiles(ws.specFlagValues)
 	}
 	switch ofProfile := c.Flags().Changed("profile"); {
-	case ws.specNamed && ofProfile:
+	case ws.specFlagSet && ofProfile:
 		return wrongUsage("name a spec or a profile, not both")
-	case ws.specNamed || ofProfile:
+	case ws.specFlagSet || ofProfile:
 		return nil
 	}
-	ws.setSpec(ws.proc.splitSpecs(ws.proc.unnamedSpec()))
-	if _, err := os.Stat(ws.spec); ws.proc.getenv(specVariable) == "" && errors.Is(err, fs.ErrNotExist) {
-		if other := otherEnding(ws.spec); other != "" {
+	ws.setSpecFiles(ws.proc.splitSpecList(ws.proc.defaultSpecList()))
+	if _, err := os.Stat(ws.spec); ws.proc.getenv(specEnvVar) == "" && errors.Is(err, fs.ErrNotExist) {
+		if other := findWithOtherYAMLExtension(ws.spec); other != "" {
 			return wrongUsage("no spec is named, and this directory has %s but no %s: pass -spec %[1]s", other, ws.spec)
 		}
 		return wrongUsage("no spec is named, and this directory has no %s: pass -spec FILE, or create a spec with %s init %s",
-			usualSpec, self(), usualSpec)
+			defaultSpec, executableName(), defaultSpec)
 	}
 	return nil
 }
 
-// otherEnding returns the file that has a missing spec's name with the other ending of YAML files, or "" if there is none.
-func otherEnding(missing string) string {
+// findWithOtherYAMLExtension returns the file that has a missing spec's name with the other ending of YAML files, or "" if there is none.
+func findWithOtherYAMLExtension(missing string) string {
 	for _, endings := range [][2]string{{".yaml", ".yml"}, {".yml", ".yaml"}} {
 		if name, has := strings.CutSuffix(missing, endings[0]); has {
 			if _, err := os.Stat(name + endings[1]); err == nil {
@@ -96,13 +96,13 @@ func otherEnding(missing string) string {
 	return ""
 }
 
-// unnamedSpec is the spec if no flag names one.
-func (p *process) unnamedSpec() string { return cmp.Or(p.getenv(specVariable), usualSpec) }
+// defaultSpecList is the spec if no flag names one.
+func (p *processEnv) defaultSpecList() string { return cmp.Or(p.getenv(specEnvVar), defaultSpec) }
 
 // specFiles are the files of the spec.
-func (s *selection) specFiles() []string { return append(slices.Clone(s.bases), s.spec) }
+func (s *clusterSelection) specFiles() []string { return append(slices.Clone(s.bases), s.spec) }
 
-func (ws *workspace) setSpec(files []string) {
+func (ws *workspace) setSpecFiles(files []string) {
 	last := len(files) - 1
 	ws.bases = nil
 	for _, file := range files[:last] {
@@ -111,16 +111,16 @@ func (ws *workspace) setSpec(files []string) {
 	ws.spec = ws.proc.path(files[last])
 }
 
-// splitSpecs returns the files of a list like PATH, unless a file has that whole name.
-func (p *process) splitSpecs(list string) []string {
+// splitSpecList returns the files of a list like PATH, unless a file has that whole name.
+func (p *processEnv) splitSpecList(list string) []string {
 	if _, err := os.Stat(p.path(list)); err == nil {
 		return []string{list}
 	}
 	return strings.Split(list, string(filepath.ListSeparator))
 }
 
-// specList names the spec for a later run in any folder, in the form of splitSpecs.
-func (s *selection) specList() string {
+// absoluteSpecList names the spec for a later run in any folder, in the form of splitSpecList.
+func (s *clusterSelection) absoluteSpecList() string {
 	files := s.specFiles()
 	for i, file := range files {
 		if full, err := filepath.Abs(file); err == nil && !isPipe(file) {

@@ -15,22 +15,22 @@ import (
 	"muster/internal/spec"
 )
 
-// delivery is the file that a machine boots with.
-type delivery struct {
+// bootFileDelivery is the file that a machine boots with.
+type bootFileDelivery struct {
 	name, role, file string
-	// how says how the machine gets the file, such as "as user-data".
-	how string
+	// method says how the machine gets the file, such as "as user-data".
+	method string
 }
 
-const asScript = "as a script to run as root, as docs/installed.md shows"
+const deliveryAsScript = "as a script to run as root, as docs/installed.md shows"
 
-func deliveryOf(r *generate.Result, m plan.Machine, out string) delivery {
-	file, how := layout.Seed, "as an extra disk or CD"
+func chooseDelivery(r *generate.Result, m plan.Machine, out string) bootFileDelivery {
+	file, how := layout.SeedISO, "as an extra disk or CD"
 	switch {
 	case m.Installation != nil:
-		file, how = layout.InstallScript, asScript
+		file, how = layout.InstallScript, deliveryAsScript
 	case m.Profile.Format.V == render.Ignition:
-		file, how = render.IgnitionConfig, ignitionWay(m.Target.Platform.V)
+		file, how = render.IgnitionConfig, ignitionDeliveryMethod(m.Target.Platform.V)
 	case m.Config.Pool:
 		file, how = render.UserData, "as user-data"
 	case m.Config.UserDataLimit == 0, m.Target.Platform.V == "proxmox": // whose limit is that of a snippet
@@ -47,11 +47,11 @@ func deliveryOf(r *generate.Result, m plan.Machine, out string) delivery {
 	if m.Config.Pool {
 		role += " pool"
 	}
-	return delivery{name: m.Config.Name, role: role, file: filepath.Join(out, m.Folder(), file), how: how}
+	return bootFileDelivery{name: m.Config.Name, role: role, file: filepath.Join(out, m.Folder(), file), method: how}
 }
 
-// ignitionWay says how a machine on a platform gets its Ignition config.
-func ignitionWay(platform string) string {
+// ignitionDeliveryMethod says how a machine on a platform gets its Ignition config.
+func ignitionDeliveryMethod(platform string) string {
 	switch platform {
 	case "vsphere":
 		return "as guestinfo.ignition.config.data, with the image for VMware, as docs/hypervisors.md shows"
@@ -61,36 +61,36 @@ func ignitionWay(platform string) string {
 	return "as the Ignition config"
 }
 
-// listDeliveries prints one table for each way in which machines get their files.
-func listDeliveries(ui *printer, r *generate.Result, out string) {
+// printDeliveries prints one table for each way in which machines get their files.
+func printDeliveries(ui *printer, r *generate.Result, out string) {
 	var ways []string
-	byWay := map[string][]delivery{}
+	byWay := map[string][]bootFileDelivery{}
 	for _, m := range r.Machines {
-		d := deliveryOf(r, m, out)
-		if byWay[d.how] == nil {
-			ways = append(ways, d.how)
+		d := chooseDelivery(r, m, out)
+		if byWay[d.method] == nil {
+			ways = append(ways, d.method)
 		}
-		byWay[d.how] = append(byWay[d.how], d)
+		byWay[d.method] = append(byWay[d.method], d)
 	}
 	for _, how := range ways {
 		heading := "boot each machine, in any order, with its file " + how
-		if how == asScript {
+		if how == deliveryAsScript {
 			heading = "copy each node's script to its machine, and run it there as root"
 		}
-		ui.sayf("%s:\n%s", heading, deliveryTable(byWay[how]))
+		ui.infof("%s:\n%s", heading, formatDeliveryTable(byWay[how]))
 	}
-	if slices.ContainsFunc(r.Tree, func(f outdir.File) bool { return strings.HasPrefix(f.Path, layout.PXE+"/") }) {
-		ui.sayf("to boot them over the network instead, serve %s: see README.txt in that directory", filepath.Join(out, layout.PXE))
+	if slices.ContainsFunc(r.Tree, func(f outdir.File) bool { return strings.HasPrefix(f.Path, layout.PXEDir+"/") }) {
+		ui.infof("to boot them over the network instead, serve %s: see README.txt in that directory", filepath.Join(out, layout.PXEDir))
 	}
 }
 
-// A table with more than mostRows lists only mostOfRole machines of each role.
+// A table with more than maxDeliveryRows lists only maxRowsPerRole machines of each role.
 const (
-	mostRows   = 12
-	mostOfRole = 3
+	maxDeliveryRows = 12
+	maxRowsPerRole  = 3
 )
 
-func deliveryTable(all []delivery) string {
+func formatDeliveryTable(all []bootFileDelivery) string {
 	var text strings.Builder
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "  NAME\tROLE\tFILE")
@@ -98,7 +98,7 @@ func deliveryTable(all []delivery) string {
 	omitted := 0
 	for _, d := range all {
 		ofRole[d.role]++
-		if len(all) > mostRows && ofRole[d.role] > mostOfRole {
+		if len(all) > maxDeliveryRows && ofRole[d.role] > maxRowsPerRole {
 			omitted++
 			continue
 		}

@@ -37,11 +37,11 @@ Text from private files, and values that look like secrets, are REDACTED unless 
 Password hashes and files that are not world-readable are never printed. See docs/redaction.md.
 
 Exit codes: 0 no changes, 1 changes or an invalid spec, 2 wrong usage, 3 any other error.`,
-		Args:              arguments(0, 1, "one node or pool"),
+		Args:              requireArgumentCount(0, 1, "one node or pool"),
 		ValidArgsFunction: cmd.files.completeMachines,
 		RunE:              func(c *cobra.Command, args []string) error { return cmd.showDiff(c.Context(), cmd.full, args) },
 	}
-	cmd.files.specFlags(c)
+	cmd.files.addSpecCommandFlags(c)
 	c.Flags().StringVar(&cmd.files.out, "out", "out", "directory to compare with")
 	c.Flags().BoolVar(&cmd.full, "full", false, "print every changed file, with its changed lines")
 	c.Flags().BoolVar(&cmd.files.reveal, "reveal", false, "print lines from private files")
@@ -50,8 +50,8 @@ Exit codes: 0 no changes, 1 changes or an invalid spec, 2 wrong usage, 3 any oth
 
 // showDiff shows the differences of all machines, or of the one that is named.
 func (cmd *diffCommand) showDiff(ctx context.Context, full bool, machine []string) error {
-	cmd.ui.holdWarnings()
-	result, err := cmd.files.preview()
+	cmd.ui.deferWarnings()
+	result, err := cmd.files.renderPreview()
 	if err != nil {
 		return err
 	}
@@ -61,13 +61,13 @@ func (cmd *diffCommand) showDiff(ctx context.Context, full bool, machine []strin
 		return err
 	}
 	if len(machine) > 0 && !report.Only(machine[0]) {
-		if isSpec(machine[0]) {
+		if hasYAMLExtension(machine[0]) {
 			return wrongUsage("put -spec before %s", machine[0])
 		}
 		return wrongUsage("neither the spec nor %s has a node or pool %q", cmd.files.out, machine[0])
 	}
 	if cmd.ui.format == "json" {
-		err = cmd.ui.encode(report)
+		err = cmd.ui.printJSON(report)
 	} else if full || len(machine) > 0 {
 		err = diff.Print(cmd.ui.stdout, report, terminal.Colors(cmd.ui.stdout))
 	} else {
@@ -77,40 +77,41 @@ func (cmd *diffCommand) showDiff(ctx context.Context, full bool, machine []strin
 		return err
 	}
 	if (full || len(machine) > 0) && !cmd.files.reveal && report.Masked() {
-		cmd.files.tellWhyPrivate(result)
-		cmd.ui.say("text that may be private is hidden. Add -reveal to print it")
+		cmd.files.reportPrivacyReasons(result)
+		cmd.ui.info("text that may be private is hidden. Add -reveal to print it")
 		if report.OldUnknown {
-			cmd.ui.sayf("%s does not record which of its lines were private, so all removed lines are hidden until "+
+			cmd.ui.infof("%s does not record which of its lines were private, so all removed lines are hidden until "+
 				"the "+
 				"next gen render", cmd.files.out)
 		}
 	}
 	for _, w := range report.Warnings {
-		cmd.ui.sayf("warning: %s", terminal.Escaped(w))
+		cmd.ui.infof("warning: %s", terminal.Escaped(w))
 	}
 	for _, line := range pick.Without(report.NotApplied, report.Warnings) {
-		cmd.ui.say(terminal.Escaped(line))
+		cmd.ui.info(terminal.Escaped(line))
 	}
 	if names := report.Rerendered(); len(names) > 0 {
-		cmd.ui.warn("the boot config of %s changes: do not let Terraform or another tool replace running machines "+
+		cmd.ui.warnf("the boot config of %s changes: do not let Terraform or another tool replace running machines "+
 			"for that; see docs/terraform.md, \"Keep running machines\"", problem.Names(names))
 	}
 	if report.Cause == nil && report.Differs() {
-		cmd.ui.warn("%s has no boot configs, so every machine is listed as new, and breaking changes are not "+
+		cmd.ui.warnf("%s has no boot configs, so every machine is listed as new, and breaking changes are not "+
 			"detected. Render the previous version of the spec into that directory first", cmd.files.out)
 	}
 	if report.Open {
-		cmd.ui.warn("other users can read the boot configs in %s, which contain secrets. To fix the permissions, "+
+		cmd.ui.warnf("other users can read the boot configs in %s, which contain secrets. To fix the permissions, "+
 			"run:\n"+
-			"  chmod -R u=rwX,go= %s", cmd.files.out, shell.Word(cmd.files.out))
+			"  chmod -R u=rwX,go= %s", cmd.files.out, shell.QuoteIfNeeded(cmd.files.out))
 	}
 	if report.Differs() {
 		if !full && len(machine) == 0 && cmd.ui.format == "text" {
-			cmd.ui.say("to see the changed lines, add -full or the name of a machine")
-			cmd.ui.next("gen render does not change running machines. To preview their update, run", cmd.hints.command("apply", "-dry-run"))
+			cmd.ui.info("to see the changed lines, add -full or the name of a machine")
+			cmd.ui.suggestNext("gen render does not change running machines. To preview their update, run",
+				cmd.hints.command("apply", "-dry-run"))
 		}
 		return errDiffers
 	}
-	cmd.ui.done("%s is up to date: %s", cmd.files.out, count(result))
+	cmd.ui.successf("%s is up to date: %s", cmd.files.out, summarizeNodesAndPools(result))
 	return nil
 }

@@ -28,18 +28,18 @@ With -delete it powers them off and deletes their disks. The spec, the secrets, 
 
 If the spec is invalid, or the spec or secrets file is missing, select the cluster with -cluster.`,
 		ValidArgsFunction: cmd.files.completeMachines,
-		PersistentPreRunE: cmd.prepare,
+		PersistentPreRunE: cmd.validateClusterFlags,
 		RunE:              cmd.run,
 	}
-	cmd.files.fileFlags(c)
-	cmd.ui.formatFlag(c)
+	cmd.files.addSpecAndSecretsFlags(c)
+	cmd.ui.addFormatFlag(c)
 	c.Flags().BoolVar(&cmd.stop.Delete, "delete", false, "delete the machines with their disks")
 	c.Flags().StringVar(&cmd.name, "cluster", "", "the cluster's metadata.name, in place of a spec")
 	c.Flags().DurationVar(&cmd.stop.Patience, "timeout", vm.UsualPatience, "cut the power of machines that still run after this time")
 	return c
 }
 
-func (cmd *downCommand) prepare(c *cobra.Command, _ []string) error {
+func (cmd *downCommand) validateClusterFlags(c *cobra.Command, _ []string) error {
 	if c.Flags().Changed("cluster") && cmd.name == "" { // as from a variable that is not set
 		return wrongUsage("-cluster names no cluster")
 	}
@@ -70,32 +70,33 @@ func (cmd *downCommand) run(c *cobra.Command, nodes []string) error {
 	which := fmt.Sprintf("%s among the virtual machines of %s", problem.Names(nodes), machines.Name)
 	switch {
 	case len(nodes) == 0:
-		cmd.ui.say(machines.Name + " has no virtual machines on this computer")
+		cmd.ui.info(machines.Name + " has no virtual machines on this computer")
 	case !cmd.stop.Delete:
-		cmd.ui.done("powered off %s; %s starts them", which, cmd.hints.command("up"))
+		cmd.ui.successf("powered off %s; %s starts them", which, cmd.hints.command("up"))
 	case left:
-		cmd.ui.done("deleted %s. If one had joined, %s lets it join again, while a control plane runs", which,
+		cmd.ui.successf("deleted %s. If one had joined, %s lets it join again, while a control plane runs", which,
 			cmd.hints.command("reopen", "NODE"))
 	default:
-		cmd.ui.done("deleted %s", which)
+		cmd.ui.successf("deleted %s", which)
 	}
-	return cmd.ui.printResult(object{"cluster": machines.Name, "machines": orEmpty(nodes), "deleted": cmd.stop.Delete})
+	return cmd.ui.printResult(jsonObject{"cluster": machines.Name, "machines": emptyIfNil(nodes), "deleted": cmd.stop.Delete})
 }
 
 // machinesToStop returns the machines of the cluster with a name, or else those of the spec.
 func (cmd *downCommand) machinesToStop(name string) (machines *vm.Cluster, secrets string, err error) {
 	if name == "" {
-		machines, secrets, err = cmd.cluster.ownMachines()
+		machines, secrets, err = cmd.cluster.loadVMCluster()
 		if err != nil && machines == nil {
-			cmd.ui.say("without a spec and its secrets, " + self() + " down -cluster NAME stops the machines")
+			cmd.ui.info("without a spec and its secrets, " + executableName() + " down -cluster NAME stops the machines")
 		}
 		return machines, secrets, err
 	}
-	machines, err = cmd.cluster.machinesNamed(name)
+	machines, err = cmd.cluster.findVMCluster(name)
 	if err != nil {
 		return nil, "", err
 	}
-	cmd.files.setSpec(cmd.proc.splitSpecs(cmp.Or(machines.Spec(), "FILE"))) // for hints: the spec in this folder may be another cluster's
-	cmd.files.specNamed = true
+	// For hints: the spec in this folder may be another cluster's.
+	cmd.files.setSpecFiles(cmd.proc.splitSpecList(cmp.Or(machines.Spec(), "FILE")))
+	cmd.files.specFlagSet = true
 	return machines, "", nil
 }

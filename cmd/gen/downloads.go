@@ -5,11 +5,11 @@ import (
 	"muster/internal/download"
 )
 
-// downloads is the user's cache, with a progress bar.
-func downloads(s *services) (*download.Cache, error) {
-	folder, err := download.UsualFolder()
-	return &download.Cache{Folder: folder, Progress: s.ui.bar.bytes, Notice: func(text string) {
+// newDownloadCache is the user's cache, with a progress bar.
+func newDownloadCache(s *services) (*download.Cache, error) {
+	dir, err := download.UsualFolder()
+	return &download.Cache{Folder: dir, Progress: s.ui.bar.bytes, Notice: func(text string) {
 		s.ui.bar.clear()
-		s.ui.say(terminal.Masked(text))
+		s.ui.info(terminal.Masked(text))
 	}}, err
 }

@@ -234,7 +234,7 @@ func (r trial) gen(args ...string) (code int, said string) {
 	var stdout, stderr strings.Builder
 	o := released("")
 	o.now = func() time.Time { return time.Date(2027, 1, 2, 0, 0, 0, 0, time.UTC) } // the exit codes of releases are of that time
-	o.program = generate.ForTests().Program                                         // whose digest a golden case has
+	o.rendezvousBinary = generate.ForTests().Program                                // whose digest a golden case has
 	o.stdout = &stdout
 	o.stderr = &stderr
 	code = o.run(r.t.Context(), args)

@@ -40,11 +40,11 @@ With a FIELD, explain describes that field of the spec, as gen help does. This n
   gen explain kubernetes.virtualIP
 
 Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 any other failure.`,
-		Args:              arguments(1, 1, "one FILE or FILE:LINE, or a FIELD"),
+		Args:              requireArgumentCount(1, 1, "one FILE or FILE:LINE, or a FIELD"),
 		PersistentPreRunE: func(*cobra.Command, []string) error { return nil }, // only a file needs a spec
 		RunE:              func(c *cobra.Command, args []string) error { return cmd.explainFieldOrFile(c, args[0]) },
 	}
-	cmd.files.specFlags(c)
+	cmd.files.addSpecCommandFlags(c)
 	c.Flags().StringVar(&cmd.files.out, "out", "out", "directory that contains FILE")
 	c.Flags().BoolVar(&cmd.files.reveal, "reveal", false, "print lines and values from private files")
 	return c
@@ -81,13 +81,14 @@ func (cmd *explainCommand) showExplanation(ctx context.Context, argument string)
 			return wrongUsage("lines count from 1: %s", argument)
 		}
 	}
-	result, err := cmd.files.preview()
+	result, err := cmd.files.renderPreview()
 	if err != nil {
 		return err
 	}
 	name := cmd.inTree(file)
 	e, err := explain.Of(explain.Input{Spec: cmd.files.spec, Sources: result.Sources, Profiles: result.Profiles, Machines: result.Machines,
-		Tree: result.Tree, Replan: result.Replan, ReadFile: result.Input.ReadFile, Policy: cmd.files.project().Policy(ctx, result)},
+		Tree: result.Tree, Replan: result.Replan, ReadFile: result.Input.ReadFile,
+		Policy: cmd.files.project().RedactionPolicy(ctx, result)},
 		name, line)
 	cmd.ui.bar.clear()
 	if err != nil {
@@ -96,7 +97,7 @@ func (cmd *explainCommand) showExplanation(ctx context.Context, argument string)
 	e.PlaceInFiles(cmd.files.spec, cmd.files.project().Layers().Origin)
 	cmd.warnIfStale(result.Tree, name)
 	if cmd.ui.format == "json" {
-		return cmd.ui.encode(e)
+		return cmd.ui.printJSON(e)
 	}
 	return explain.Print(cmd.ui.listing, e, cmd.files.out)
 }
@@ -118,7 +119,7 @@ func (cmd *explainCommand) warnIfStale(tree []outdir.File, name string) {
 	}
 	i := slices.IndexFunc(tree, func(f outdir.File) bool { return f.Path == name })
 	if i >= 0 && !bytes.Equal(tree[i].Bytes(), onDisk) {
-		cmd.ui.warn("%s is older than %s or was edited: this explains what gen would write now. "+
+		cmd.ui.warnf("%s is older than %s or was edited: this explains what gen would write now. "+
 			"See the difference with\n  %s",
 			filepath.Join(cmd.files.out, name), cmd.files.spec, cmd.hints.command("diff", "-out", cmd.files.out))
 	}

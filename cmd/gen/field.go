@@ -17,7 +17,7 @@ import (
 // printFields describes one field of the spec, or lists those that a name can mean.
 func (ui *printer) printFields(found []field.Field) error {
 	if ui.resultAsJSON {
-		return ui.encode(object{"fields": found})
+		return ui.printJSON(jsonObject{"fields": found})
 	}
 	var text strings.Builder
 	if len(found) == 1 {
@@ -43,17 +43,17 @@ func describeField(w io.Writer, f field.Field) {
 		facts = append(facts, fmt.Sprint("default: ", f.Default))
 	}
 	fmt.Fprintf(w, "%s\n\n", reflow.Fit(f.Path+" ("+strings.Join(facts, "; ")+")", helpWidth))
-	fmt.Fprintln(w, reflow.Hang("  ", f.Description, helpWidth))
-	fmt.Fprintf(w, "\nExample:\n%s\n", exampleOf(f))
+	fmt.Fprintln(w, reflow.WrapHanging("  ", f.Description, helpWidth))
+	fmt.Fprintf(w, "\nExample:\n%s\n", formatFieldExample(f))
 	if len(f.Keys) > 0 {
 		fmt.Fprint(w, "\nKeys:\n")
 		writeKeys(w, f.Keys)
 	}
 }
 
-// exampleOf writes an example that is too long for one line in block style.
-func exampleOf(f field.Field) string {
-	line := "  " + f.Name() + ": " + flowYAML(f.Example)
+// formatFieldExample writes an example that is too long for one line in block style.
+func formatFieldExample(f field.Field) string {
+	line := "  " + f.Name() + ": " + formatFlowYAML(f.Example)
 	if len(line) <= helpWidth {
 		return line
 	}
@@ -70,25 +70,25 @@ func writeKeys(w io.Writer, keys []field.Key) {
 		width = max(width, len(key.Name))
 	}
 	for _, key := range keys {
-		writeRow(w, key.Name, width, key.Summary)
+		writeHelpRow(w, key.Name, width, key.Summary)
 	}
 }
 
-// jsonToken matches a string of JSON, and what follows it if it is a key, or else a comma.
-var jsonToken = regexp.MustCompile(`"(?:[^"\\]|\\.)*":?|,`)
+// jsonTokenPattern matches a string of JSON, and what follows it if it is a key, or else a comma.
+var jsonTokenPattern = regexp.MustCompile(`"(?:[^"\\]|\\.)*":?|,`)
 
-var plainKey = regexp.MustCompile(`^"([A-Za-z][\w./-]+)":$`)
+var plainKeyPattern = regexp.MustCompile(`^"([A-Za-z][\w./-]+)":$`)
 
-// flowYAML writes a value that came from JSON on one line, as people write it in a spec.
-func flowYAML(value any) string {
+// formatFlowYAML writes a value that came from JSON on one line, as people write it in a spec.
+func formatFlowYAML(value any) string {
 	var text strings.Builder
 	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false)
 	_ = encoder.Encode(value) // it was JSON before
-	return jsonToken.ReplaceAllStringFunc(strings.TrimSpace(text.String()), func(token string) string {
+	return jsonTokenPattern.ReplaceAllStringFunc(strings.TrimSpace(text.String()), func(token string) string {
 		if strings.HasSuffix(token, `"`) {
 			return token
 		}
-		return plainKey.ReplaceAllString(token, "$1:") + " "
+		return plainKeyPattern.ReplaceAllString(token, "$1:") + " "
 	})
 }

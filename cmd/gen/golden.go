@@ -17,12 +17,12 @@ import (
 	"muster/internal/project"
 )
 
-// errOutdated ends a run of gen golden -check that has shown differences.
-var errOutdated = errors.New("the golden files differ")
+// errGoldenOutdated ends a run of gen golden -check that has shown differences.
+var errGoldenOutdated = errors.New("the golden files differ")
 
 type goldenFlags struct {
-	folder, against string
-	check           bool
+	dir, against string
+	check        bool
 }
 
 type goldenCommand struct {
@@ -52,12 +52,12 @@ Credentials, passwords, files that are not world-readable, and private inputs (d
 Other secrets are recognised only by their name or format, so read the files before you first commit them. See docs/review.md.
 
 Exit codes: 0 success, 1 an invalid spec, 2 wrong usage, 3 any other error, 4 -check found differences.`,
-		Args: noArguments,
+		Args: rejectArguments,
 		RunE: cmd.run,
 	}
-	cmd.files.specFlag(c)
-	cmd.ui.formatFlag(c)
-	c.Flags().StringVar(&cmd.flags.folder, "out", project.UsualGolden, "directory of the golden files")
+	cmd.files.addSpecFlag(c)
+	cmd.ui.addFormatFlag(c)
+	c.Flags().StringVar(&cmd.flags.dir, "out", project.DefaultGoldenDir, "directory of the golden files")
 	c.Flags().BoolVar(&cmd.flags.check, "check", false, "compare, and write nothing")
 	c.Flags().StringVar(&cmd.flags.against, "against", "", "git commit whose golden files describe the running cluster")
 	c.Flags().BoolVar(&cmd.files.publicSpec, "public-spec", false, "show the texts of every -spec, also of a private one")
@@ -73,62 +73,62 @@ func (cmd *goldenCommand) run(c *cobra.Command, _ []string) error {
 }
 
 func (cmd *goldenCommand) writeGolden(ctx context.Context, flags goldenFlags) error {
-	folder := cmd.proc.path(flags.folder)
-	if folder == "" {
+	dir := cmd.proc.path(flags.dir)
+	if dir == "" {
 		return wrongUsage("-out is empty: specify a directory")
 	}
-	cmd.ui.holdWarnings()
-	var g project.Golden
-	result, err := cmd.files.reported(func(problems *problem.List) (_ *generate.Result, err error) {
+	cmd.ui.deferWarnings()
+	var g project.GoldenComparison
+	result, err := cmd.files.readSpecAndReport(func(problems *problem.List) (_ *generate.Result, err error) {
 		p := cmd.files.project()
 		p.Against = flags.against
-		g, err = p.Golden(ctx, folder, problems)
+		g, err = p.CompareGolden(ctx, dir, problems)
 		return g.Result, err
 	})
-	again := cmd.goldenCommand(folder)
+	again := cmd.updateCommandLine(dir)
 	if errors.Is(err, errProblems) && g.Dangerous {
-		cmd.ui.warn("-strict fails on a breaking change. If it is intended, update the golden files, and commit them "+
-			"with the line %q in the message:\n  %s", project.MeantLine, again)
+		cmd.ui.warnf("-strict fails on a breaking change. If it is intended, update the golden files, and commit them "+
+			"with the line %q in the message:\n  %s", project.IntendedChangeTrailer, again)
 	}
 	if err != nil {
 		return err
 	}
-	cmd.ui.tellExposure(g.Exposure)
+	cmd.ui.warnExposedCredentials(g.Exposure)
 	if len(g.Changes) == 0 && !flags.check {
-		if err := g.WriteRecord(folder); err != nil {
+		if err := g.WriteRecord(dir); err != nil {
 			return err
 		}
 	}
 	switch {
 	case len(g.Changes) == 0:
-		cmd.ui.done("%s is up to date: %s", folder, count(result))
-		return cmd.printGoldenResult(folder, nil, false)
+		cmd.ui.successf("%s is up to date: %s", dir, summarizeNodesAndPools(result))
+		return cmd.printGoldenResult(dir, nil, false)
 	case flags.check && cmd.ui.resultAsJSON:
-		return cmp.Or(cmd.printGoldenResult(folder, g.Changes, false), errOutdated)
+		return cmp.Or(cmd.printGoldenResult(dir, g.Changes, false), errGoldenOutdated)
 	case flags.check:
-		return cmd.showGolden(g, folder, again)
+		return cmd.printGoldenDiff(g, dir, again)
 	}
-	changes, err := g.Files.Write(folder)
+	changes, err := g.Files.Write(dir)
 	if err != nil {
 		return err
 	}
-	if err := g.WriteRecord(folder); err != nil {
+	if err := g.WriteRecord(dir); err != nil {
 		return err
 	}
 	if len(result.FilesRead) > 0 {
-		cmd.ui.warn("the golden files include the contents of %s",
+		cmd.ui.warnf("the golden files include the contents of %s",
 			terminal.Escaped(strings.Join(result.FilesRead, ", ")))
 	}
-	cmd.ui.done("wrote %s: %s; %s changed", folder, count(result), number(len(changes), "file"))
-	cmd.ui.suggest("review the files, and then add them to your commit", "git add "+shell.Word(folder))
-	return cmd.printGoldenResult(folder, changes, true)
+	cmd.ui.successf("wrote %s: %s; %s changed", dir, summarizeNodesAndPools(result), pluralize(len(changes), "file"))
+	cmd.ui.suggestOnTerminal("review the files, and then add them to your commit", "git add "+shell.QuoteIfNeeded(dir))
+	return cmd.printGoldenResult(dir, changes, true)
 }
 
-// goldenCommand is what to type to write the golden files.
-func (cmd *goldenCommand) goldenCommand(folder string) string {
+// updateCommandLine is what to type to write the golden files.
+func (cmd *goldenCommand) updateCommandLine(dir string) string {
 	words := []string{"golden"}
-	if folder != cmd.proc.path(project.UsualGolden) {
-		words = append(words, "-out", folder)
+	if dir != cmd.proc.path(project.DefaultGoldenDir) {
+		words = append(words, "-out", dir)
 	}
 	if cmd.files.publicSpec {
 		words = append(words, "-public-spec")
@@ -136,33 +136,33 @@ func (cmd *goldenCommand) goldenCommand(folder string) string {
 	return cmd.hints.command(words...)
 }
 
-func (cmd *goldenCommand) printGoldenResult(folder string, changes []golden.Change, written bool) error {
+func (cmd *goldenCommand) printGoldenResult(dir string, changes []golden.Change, written bool) error {
 	if !cmd.ui.resultAsJSON {
 		return nil
 	}
-	files := []object{}
+	files := []jsonObject{}
 	for _, c := range changes {
-		files = append(files, object{"file": c.Name, "diff": c.Diff(folder)})
+		files = append(files, jsonObject{"file": c.Name, "diff": c.Diff(dir)})
 	}
-	return cmd.ui.encode(object{"out": folder, "written": written, "changes": files})
+	return cmd.ui.printJSON(jsonObject{"out": dir, "written": written, "changes": files})
 }
 
-// showGolden prints how the golden files differ.
-func (cmd *goldenCommand) showGolden(g project.Golden, folder, again string) error {
+// printGoldenDiff prints how the golden files differ.
+func (cmd *goldenCommand) printGoldenDiff(g project.GoldenComparison, dir, again string) error {
 	changes := g.Changes
 	if g.Files.IsFirst(changes) {
-		cmd.ui.warn("%s has no golden files", folder)
-		cmd.ui.next("create them, and then commit them", again)
-		return errOutdated
+		cmd.ui.warnf("%s has no golden files", dir)
+		cmd.ui.suggestNext("create them, and then commit them", again)
+		return errGoldenOutdated
 	}
 	var text strings.Builder
 	for _, c := range changes {
-		text.WriteString(c.Diff(folder))
+		text.WriteString(c.Diff(dir))
 	}
 	if err := diff.PrintUnified(cmd.ui.stdout, text.String(), terminal.Colors(cmd.ui.stdout)); err != nil {
 		return err
 	}
-	cmd.ui.warn("%s differs in %s", folder, number(len(changes), "file"))
-	cmd.ui.next("if the change is intended, update and commit the golden files", again)
-	return errOutdated
+	cmd.ui.warnf("%s differs in %s", dir, pluralize(len(changes), "file"))
+	cmd.ui.suggestNext("if the change is intended, update and commit the golden files", again)
+	return errGoldenOutdated
 }

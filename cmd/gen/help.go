@@ -24,7 +24,7 @@ func addCommands(s *services, root *cobra.Command) {
 		for _, c := range commands {
 			c.GroupID = title
 			c.DisableFlagsInUseLine = true
-			s.ui.offerJSON(c)
+			s.ui.addJSONFlag(c)
 			root.AddCommand(c)
 		}
 	}
@@ -46,15 +46,15 @@ func addCommands(s *services, root *cobra.Command) {
 	root.SetHelpCommandGroupID(about)
 	root.SetCompletionCommandGroupID(about)
 
-	group(rarelyNeeded, newSchemaCommand(s), newPruneCommand(s), newRendezvousCommand(s), newLicensesCommand(s))
+	group(rarelyNeededGroup, newSchemaCommand(s), newPruneCommand(s), newRendezvousCommand(s), newLicensesCommand(s))
 }
 
-// rarelyNeeded is the group that only gen help all lists. Its commands are not hidden, so they keep their man pages and
+// rarelyNeededGroup is the group that only gen help all lists. Its commands are not hidden, so they keep their man pages and
 // their completion.
-const rarelyNeeded = "Rarely needed"
+const rarelyNeededGroup = "Rarely needed"
 
-// offerHelp makes cobra's command help know the fields of the spec, and refuse what it does not know.
-func offerHelp(s *services, help *cobra.Command) {
+// configureHelpCommand makes cobra's command help know the fields of the spec, and refuse what it does not know.
+func configureHelpCommand(s *services, help *cobra.Command) {
 	help.Use = "help [COMMAND | FIELD | all]"
 	help.Short = "Describe a command, or a field of the spec"
 	help.Long = `help describes a command, or a field of the spec with its type, default, example and keys.
@@ -93,13 +93,13 @@ func (cmd *helpCommand) run(c *cobra.Command, args []string) error {
 
 // printHelp replaces cobra's help, which writes flags with two dashes and does not wrap.
 func printHelp(c *cobra.Command, _ []string) {
-	fmt.Fprintf(c.OutOrStdout(), "%s\n\n", description(c))
+	fmt.Fprintf(c.OutOrStdout(), "%s\n\n", wrappedDescription(c))
 	_ = writeUsage(c.OutOrStdout(), c, false) // cobra takes no error
 }
 
-// description is the text of a command's help, wrapped at helpWidth.
-func description(c *cobra.Command) string {
-	return reflow.Paragraphs(strings.TrimSpace(cmp.Or(c.Long, c.Short)), helpWidth)
+// wrappedDescription is the text of a command's help, wrapped at helpWidth.
+func wrappedDescription(c *cobra.Command) string {
+	return reflow.WrapParagraphs(strings.TrimSpace(cmp.Or(c.Long, c.Short)), helpWidth)
 }
 
 func writeUsage(w io.Writer, c *cobra.Command, withRare bool) error {
@@ -113,16 +113,16 @@ func writeUsage(w io.Writer, c *cobra.Command, withRare bool) error {
 		}
 	}
 	for _, group := range groups {
-		if group.ID == rarelyNeeded && !withRare {
+		if group.ID == rarelyNeededGroup && !withRare {
 			text.WriteString("\ngen help all also lists the commands that are rarely needed.\n")
 			continue
 		}
 		fmt.Fprintf(&text, "\n%s:\n", group.Title)
-		for _, sub := range commandsOf(c, group) {
-			writeRow(&text, sub.Name(), sub.NamePadding(), sub.Short)
+		for _, sub := range commandsInGroup(c, group) {
+			writeHelpRow(&text, sub.Name(), sub.NamePadding(), sub.Short)
 		}
 	}
-	flags := shownFlags(c)
+	flags := visibleFlags(c)
 	if len(flags) > 0 {
 		text.WriteString("\nFlags:\n")
 	}
@@ -131,17 +131,17 @@ func writeUsage(w io.Writer, c *cobra.Command, withRare bool) error {
 		width = max(width, len(flagSyntax(f)))
 	}
 	for _, f := range flags {
-		writeRow(&text, flagSyntax(f), width, flagMeaning(f))
+		writeHelpRow(&text, flagSyntax(f), width, flagDescription(f))
 	}
 	_, err := io.WriteString(w, text.String())
 	return err
 }
 
-func commandsOf(c *cobra.Command, group *cobra.Group) []*cobra.Command {
+func commandsInGroup(c *cobra.Command, group *cobra.Group) []*cobra.Command {
 	return slices.DeleteFunc(slices.Clone(c.Commands()), func(sub *cobra.Command) bool { return sub.Hidden || sub.GroupID != group.ID })
 }
 
-func shownFlags(c *cobra.Command) (flags []*pflag.Flag) {
+func visibleFlags(c *cobra.Command) (flags []*pflag.Flag) {
 	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		if !f.Hidden && f.Name != "help" {
 			flags = append(flags, f)
@@ -152,21 +152,21 @@ func shownFlags(c *cobra.Command) (flags []*pflag.Flag) {
 
 const helpWidth = 80
 
-// widestName is the longest name whose description starts in the same line.
-const widestName = 26
+// maxNameColumnWidth is the longest name whose description starts in the same line.
+const maxNameColumnWidth = 26
 
-// writeRow writes a name and its description, whose further lines begin below its first one.
-func writeRow(w io.Writer, name string, width int, description string) {
-	width = min(width, widestName)
+// writeHelpRow writes a name and its description, whose further lines begin below its first one.
+func writeHelpRow(w io.Writer, name string, width int, description string) {
+	width = min(width, maxNameColumnWidth)
 	if len(name) > width {
 		fmt.Fprintln(w, "  "+name)
 		name = ""
 	}
-	fmt.Fprintln(w, reflow.Hang(fmt.Sprintf("  %-*s  ", width, name), description, helpWidth))
+	fmt.Fprintln(w, reflow.WrapHanging(fmt.Sprintf("  %-*s  ", width, name), description, helpWidth))
 }
 
-// valueNames are what the help calls the value of a flag, by the flag's name or else its type.
-var valueNames = map[string]string{
+// flagValuePlaceholders are what the help calls the value of a flag, by the flag's name or else its type.
+var flagValuePlaceholders = map[string]string{
 	"spec": "FILE", "secrets": "FILE", "image": "FILE", "keyring": "FILE", "restore": "FILE", "out": "DIR", "from": "DIR",
 	"mirror": "URL", "server": "HOST:PORT", "via": "HOSTS", "reinstall": "NODES", "pool": "NAME=PREFIX",
 	"memory": "SIZE", "disk": "SIZE", "cpus": "NUMBER", "forward": "PORTS",
@@ -180,10 +180,10 @@ func flagSyntax(f *pflag.Flag) string {
 	if f.NoOptDefVal != "" {
 		return "-" + f.Name
 	}
-	return "-" + f.Name + " " + cmp.Or(valueNames[f.Name], valueNames[f.Value.Type()], "VALUE")
+	return "-" + f.Name + " " + cmp.Or(flagValuePlaceholders[f.Name], flagValuePlaceholders[f.Value.Type()], "VALUE")
 }
 
-func flagMeaning(f *pflag.Flag) string {
+func flagDescription(f *pflag.Flag) string {
 	if slices.Contains([]string{"", "false", "[]", "0", "0s"}, f.DefValue) {
 		return f.Usage
 	}

@@ -46,7 +46,7 @@ func TestHelp(t *testing.T) {
 		if strings.Contains(help, "-format ") {
 			t.Errorf("the help of %s has -format, which repeats -json", c.Name())
 		}
-		for _, f := range shownFlags(c) {
+		for _, f := range visibleFlags(c) {
 			if !regexp.MustCompile(`(?m)^  -` + f.Name + ` `).MatchString(help) {
 				t.Errorf("the help of %s lacks -%s:\n%s", c.Name(), f.Name, help)
 			}
@@ -88,7 +88,7 @@ func TestCommandsPage(t *testing.T) {
 	root := allCommands()
 	for _, group := range root.Groups() {
 		var names []string
-		for _, c := range commandsOf(root, group) {
+		for _, c := range commandsInGroup(root, group) {
 			names = append(names, "`"+c.Name()+"`")
 		}
 		fmt.Fprintf(&index, "| %s | %s |\n", group.Title, strings.Join(names, ", "))
@@ -107,7 +107,7 @@ func TestCommandsPage(t *testing.T) {
 func TestHelpNamesTheValueOfEachFlag(t *testing.T) {
 	t.Parallel()
 	for _, c := range allCommands().Commands() {
-		for _, f := range shownFlags(c) {
+		for _, f := range visibleFlags(c) {
 			syntax := flagSyntax(f)
 			takesFile := regexp.MustCompile(`\b(this|the)( new| secrets)? file\b`).MatchString(f.Usage)
 			if strings.HasSuffix(syntax, " VALUE") || (takesFile && strings.HasSuffix(syntax, " NAME")) {

@@ -14,15 +14,15 @@ import (
 	"muster/internal/provision/vm/local"
 )
 
-// hinter is the one place that formats the commands that messages suggest.
-type hinter struct {
-	*selection
-	proc *process
-	// flagsOf returns the flags of each command, by its name.
-	flagsOf func() map[string]*pflag.FlagSet
+// hintFormatter is the one place that formats the commands that messages suggest.
+type hintFormatter struct {
+	*clusterSelection
+	proc *processEnv
+	// flagsByCommand returns the flags of each command, by its name.
+	flagsByCommand func() map[string]*pflag.FlagSet
 }
 
-func newHinter(selected *selection, proc *process) *hinter {
+func newHintFormatter(selected *clusterSelection, proc *processEnv) *hintFormatter {
 	flagsOf := sync.OnceValue(func() map[string]*pflag.FlagSet {
 		flags := map[string]*pflag.FlagSet{}
 		for _, c := range newRoot(newServices(proc)).Commands() {
@@ -30,52 +30,54 @@ func newHinter(selected *selection, proc *process) *hinter {
 		}
 		return flags
 	})
-	return &hinter{selected, proc, flagsOf}
+	return &hintFormatter{selected, proc, flagsOf}
 }
 
 // format is the hint.Formatter for the packages in internal.
-func (h *hinter) format(words ...string) string {
+func (h *hintFormatter) format(words ...string) string {
 	if words[0] == "serve" {
 		return h.commandAsRoot(words...)
 	}
 	return h.command(words...)
 }
 
-// self is what to type to run this program again.
-func self() string {
+// executableName is what to type to run this program again.
+func executableName() string {
 	if called := os.Args[0]; strings.ContainsRune(called, filepath.Separator) {
-		return shell.Word(called)
+		return shell.QuoteIfNeeded(called)
 	}
 	return "gen"
 }
 
 // command is what to type for another command about the same cluster. The first word is the command's name.
-func (h *hinter) command(words ...string) string { return self() + h.argumentsOf(words) }
-
-// commandAsRoot is command behind sudo, which knows neither the user's PATH nor their variables.
-func (h *hinter) commandAsRoot(words ...string) string {
-	named := *h.selection
-	named.specNamed = h.specNamed || h.proc.getenv(specVariable) != ""
-	if h.secrets == "" {
-		named.secrets = h.proc.getenv(project.SecretsVariable)
-	}
-	program := self()
-	if path, err := os.Executable(); err == nil && program == "gen" && filepath.Dir(path) != "/usr/bin" {
-		program = shell.Word(path)
-	}
-	return "sudo " + program + (&hinter{&named, h.proc, h.flagsOf}).argumentsOf(words)
+func (h *hintFormatter) command(words ...string) string {
+	return executableName() + h.formatArguments(words)
 }
 
-// argumentsOf quotes the words of a command, and adds those flags of this run that name the cluster and that it has too.
-func (h *hinter) argumentsOf(words []string) string {
+// commandAsRoot is command behind sudo, which knows neither the user's PATH nor their variables.
+func (h *hintFormatter) commandAsRoot(words ...string) string {
+	named := *h.clusterSelection
+	named.specFlagSet = h.specFlagSet || h.proc.getenv(specEnvVar) != ""
+	if h.secrets == "" {
+		named.secrets = h.proc.getenv(project.SecretsEnvVar)
+	}
+	program := executableName()
+	if path, err := os.Executable(); err == nil && program == "gen" && filepath.Dir(path) != "/usr/bin" {
+		program = shell.QuoteIfNeeded(path)
+	}
+	return "sudo " + program + (&hintFormatter{&named, h.proc, h.flagsByCommand}).formatArguments(words)
+}
+
+// formatArguments quotes the words of a command, and adds those flags of this run that name the cluster and that it has too.
+func (h *hintFormatter) formatArguments(words []string) string {
 	var line strings.Builder
 	for _, word := range words {
-		line.WriteString(" " + shell.Word(word))
+		line.WriteString(" " + shell.QuoteIfNeeded(word))
 	}
 	if flag := h.targetFlag(words); flag != "" {
 		line.WriteString(" " + flag)
 	}
-	flags := h.flagsOf()[words[0]]
+	flags := h.flagsByCommand()[words[0]]
 	if flags == nil || slices.Contains(words, "-cluster") { // gen down takes either -cluster or a spec
 		return line.String()
 	}
@@ -84,39 +86,39 @@ func (h *hinter) argumentsOf(words []string) string {
 			line.WriteString(" -" + flag + " " + value)
 		}
 	}
-	if h.specNamed {
+	if h.specFlagSet {
 		for _, file := range h.specFiles() {
-			add("spec", inputWord(file))
+			add("spec", formatInputArgument(file))
 		}
 	}
 	if h.secrets != "" && !h.target.readOnly {
-		add("secrets", inputWord(h.secrets))
+		add("secrets", formatInputArgument(h.secrets))
 	}
 	out := flags.Lookup("out") // golden and image have other directories
-	if out != nil && out.DefValue == usualOut && h.out != "" && filepath.Clean(h.out) != h.proc.path(usualOut) {
-		add("out", shell.Word(h.out))
+	if out != nil && out.DefValue == defaultOutDir && h.out != "" && filepath.Clean(h.out) != h.proc.path(defaultOutDir) {
+		add("out", shell.QuoteIfNeeded(h.out))
 	}
 	if len(h.via) > 0 {
-		add("via", shell.Word(strings.Join(h.via, ",")))
+		add("via", shell.QuoteIfNeeded(strings.Join(h.via, ",")))
 	}
 	return line.String()
 }
 
-// inputWord names an input for another command. Only the user knows what has filled a pipe.
-func inputWord(file string) string {
+// formatInputArgument names an input for another command. Only the user knows what has filled a pipe.
+func formatInputArgument(file string) string {
 	if isPipe(file) {
 		return "<(COMMAND)"
 	}
-	return shell.Word(file)
+	return shell.QuoteIfNeeded(file)
 }
 
 func isPipe(file string) bool { return file == standardInput || project.IsFileDescriptorPath(file) }
 
 // targetFlag returns the flag with which another command means the same cluster as this run, or "" if it needs none.
-func (h *hinter) targetFlag(words []string) string {
+func (h *hintFormatter) targetFlag(words []string) string {
 	t := h.target
 	switch {
-	case len(words) == 0 || !slices.Contains(connecting, words[0]) || slices.Contains(words, "-real") || len(h.via) > 0:
+	case len(words) == 0 || !slices.Contains(commandsWithTargetFlags, words[0]) || slices.Contains(words, "-real") || len(h.via) > 0:
 		return ""
 	case t.chosen == local.Virtual:
 		return "-local"

@@ -106,7 +106,8 @@ func hintIn(n ast.Node) (words []string) {
 // TestHintsCanBePasted: gen accepts each hint that the code makes, and it means the cluster of the run that has printed it.
 func TestHintsCanBePasted(t *testing.T) {
 	t.Parallel()
-	from := servicesFor(selection{bases: []string{"my base.yaml"}, spec: "prod (new).yaml", specNamed: true, secrets: "$a,b", out: "out;2",
+	from := servicesFor(clusterSelection{bases: []string{"my base.yaml"}, spec: "prod (new).yaml", specFlagSet: true, secrets: "$a,b",
+		out: "out;2",
 		via: []string{"[::1]:7443", "127.0.0.1"}}, io.Discard).hints
 	found := 0
 	inspectSources(t, func(place token.Position, n ast.Node) {
@@ -157,12 +158,12 @@ func TestCommandsInTexts(t *testing.T) {
 
 func TestHintsForPipesAndSudo(t *testing.T) {
 	t.Parallel()
-	piped := servicesFor(selection{spec: standardInput, specNamed: true, secrets: "/dev/fd/63"}, io.Discard).hints
+	piped := servicesFor(clusterSelection{spec: standardInput, specFlagSet: true, secrets: "/dev/fd/63"}, io.Discard).hints
 	if got := piped.command("status"); !strings.HasSuffix(got, " status -spec <(COMMAND) -secrets <(COMMAND)") {
 		t.Error(got)
 	}
-	s := servicesFor(selection{spec: "prod.yaml"}, io.Discard)
-	s.proc.getenv = environment{specVariable: "prod.yaml", project.SecretsVariable: "vault/prod"}.get
+	s := servicesFor(clusterSelection{spec: "prod.yaml"}, io.Discard)
+	s.proc.getenv = environment{specEnvVar: "prod.yaml", project.SecretsEnvVar: "vault/prod"}.get
 	if got := s.hints.commandAsRoot("serve"); !strings.HasSuffix(got, " serve -spec prod.yaml -secrets vault/prod") {
 		t.Error(got)
 	}
@@ -171,7 +172,7 @@ func TestHintsForPipesAndSudo(t *testing.T) {
 // Without -spec, a pasted hint would erase the node of that name in cluster.yaml.
 func TestReinstallHintsNameTheSpec(t *testing.T) {
 	t.Parallel()
-	hints := servicesFor(selection{spec: "staging.yaml", specNamed: true}, io.Discard).hints
+	hints := servicesFor(clusterSelection{spec: "staging.yaml", specFlagSet: true}, io.Discard).hints
 	want := regexp.MustCompile(`^sudo \S+ serve -reinstall n1.lan -spec staging.yaml$`)
 	if got := hints.format("serve", "-reinstall", "n1.lan"); !want.MatchString(got) {
 		t.Error(got)

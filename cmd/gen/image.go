@@ -16,7 +16,7 @@ import (
 
 type imageCommand struct {
 	*services
-	folder string
+	outDir string
 }
 
 func newImageCommand(s *services) *cobra.Command {
@@ -33,31 +33,31 @@ The scripts contain no secrets, and this command does not need the secrets file.
 		ValidArgsFunction: cmd.files.completeMachines,
 		RunE:              cmd.run,
 	}
-	cmd.files.specFlags(c)
-	c.Flags().StringVar(&cmd.folder, "out", "image", "output directory")
+	cmd.files.addSpecCommandFlags(c)
+	c.Flags().StringVar(&cmd.outDir, "out", "image", "output directory")
 	return c
 }
 
 func (cmd *imageCommand) run(c *cobra.Command, args []string) error {
-	if cmd.folder == "" {
+	if cmd.outDir == "" {
 		return wrongUsage("-out is empty: specify a directory")
 	}
-	result, err := cmd.files.reported(func(problems *problem.List) (*generate.Result, error) {
+	result, err := cmd.files.readSpecAndReport(func(problems *problem.List) (*generate.Result, error) {
 		r, err := cmd.files.project().Check(c.Context(), problems)
 		return r.Result, err
 	})
 	if err != nil {
 		return err
 	}
-	return cmd.writeImageScripts(cmd.proc.path(cmd.folder), result, args)
+	return cmd.writeImageScripts(cmd.proc.path(cmd.outDir), result, args)
 }
 
-func (cmd *imageCommand) writeImageScripts(folder string, result *generate.Result, names []string) error {
-	say := cmd.files.hinter(result)
+func (cmd *imageCommand) writeImageScripts(dir string, result *generate.Result, names []string) error {
+	infof := cmd.files.newRedactingPrintf(result)
 	if ca := result.MissingCA(); ca != "" {
 		return fmt.Errorf("the scripts need the registry's CA %s, which is missing: copy it here, or commit it, because it is public", ca)
 	}
-	machines, err := named(result.Machines, names)
+	machines, err := selectMachines(result.Machines, names)
 	if err != nil {
 		return err
 	}
@@ -70,32 +70,32 @@ func (cmd *imageCommand) writeImageScripts(folder string, result *generate.Resul
 	if len(scripts) == 0 {
 		return ignition
 	}
-	if err := bake.Write(folder, scripts); err != nil {
+	if err := bake.Write(dir, scripts); err != nil {
 		return err
 	}
-	var written []object
+	var written []jsonObject
 	for _, s := range scripts {
-		written = append(written, object{"file": filepath.Join(folder, s.Name), "machines": slices.Clone(s.Machines),
-			"notes": orEmpty(s.Notes)})
+		written = append(written, jsonObject{"file": filepath.Join(dir, s.Name), "machines": slices.Clone(s.Machines),
+			"notes": emptyIfNil(s.Notes)})
 		const most = 5
 		if more := len(s.Machines) - most; more > 1 {
 			s.Machines = append(s.Machines[:most], fmt.Sprintf("and %d more", more))
 		}
-		say("wrote %s, for %s", filepath.Join(folder, s.Name), strings.Join(s.Machines, ", "))
+		infof("wrote %s, for %s", filepath.Join(dir, s.Name), strings.Join(s.Machines, ", "))
 		for _, note := range s.Notes {
-			say("  %s", note)
+			infof("  %s", note)
 		}
 	}
 	if len(without) > 0 {
-		say("%v", ignition)
+		infof("%v", ignition)
 	}
 	found := mirror.Of(machines[0].Version, machines, result.Machines)
 	for _, chart := range found.Charts {
-		say("to bake the images of the chart %s too, run the script with their names in MUSTER_PULL. When gen has written %s, this "+
-			"shows them:\n  %s", chart.Name, cmd.files.renderedOut(), cmd.files.template(chart, result.Machines))
+		infof("to bake the images of the chart %s too, run the script with their names in MUSTER_PULL. When gen has written %s, this "+
+			"shows them:\n  %s", chart.Name, cmd.files.defaultRenderDir(), cmd.files.helmTemplateCommand(chart, result.Machines))
 	}
 	if len(found.Manifests) > 0 {
-		say("to bake the images of manifests with a URL too, run the script with their names in MUSTER_PULL")
+		infof("to bake the images of manifests with a URL too, run the script with their names in MUSTER_PULL")
 	}
 	return cmd.ui.printResult(written)
 }

@@ -46,10 +46,10 @@ On a terminal, init prompts for the profile, and for an SSH key if you have none
 init does not create the secrets file. The first gen render, gen up or gen secrets creates it next to the spec, and
 fills in secretsFingerprint. init adds the secrets file and out/ to the .gitignore next to FILE. It also writes
 cluster.schema.json there, with which editors complete and validate the spec.`,
-		Args: arguments(0, 1, "one file"),
+		Args: requireArgumentCount(0, 1, "one file"),
 		RunE: cmd.run,
 	}
-	cmd.ui.formatFlag(c)
+	cmd.ui.addFormatFlag(c)
 	c.Flags().BoolVar(&cmd.choices.Single, "single", false, "create a single-node cluster, for example for gen up")
 	c.Flags().StringVar(&cmd.choices.Cluster, "name", "", "the cluster's name, which cannot be changed later (default: k8s)")
 	c.Flags().StringVar(&cmd.choices.Name, "profile", "", "the built-in profile for the machines' OS; "+profiles.Recommended+
@@ -70,7 +70,7 @@ func (cmd *initCommand) run(_ *cobra.Command, args []string) error {
 	if len(args) == 0 || args[0] == standardInput {
 		text := starter.Spec(cmd.choices)
 		if cmd.ui.resultAsJSON {
-			return cmd.ui.encode(object{"spec": text})
+			return cmd.ui.printJSON(jsonObject{"spec": text})
 		}
 		_, err := fmt.Fprint(cmd.ui.stdout, text)
 		return err
@@ -81,17 +81,17 @@ func (cmd *initCommand) run(_ *cobra.Command, args []string) error {
 	if err := writeNew(file, []byte(text)); err != nil {
 		return err
 	}
-	cmd.ui.done("wrote %s", args[0])
+	cmd.ui.successf("wrote %s", args[0])
 	cmd.writeSchema(filepath.Join(filepath.Dir(file), schemaFile))
 	cmd.ignoreCredentials(file)
 	cmd.files.spec = file
-	cmd.files.specNamed = args[0] != cmd.proc.unnamedSpec()
+	cmd.files.specFlagSet = args[0] != cmd.proc.defaultSpecList()
 	if cmd.choices.Single && cmd.choices.Platform == "" {
-		cmd.ui.next("to start the cluster on this computer, run", cmd.hints.command("up"))
+		cmd.ui.suggestNext("to start the cluster on this computer, run", cmd.hints.command("up"))
 	} else {
-		cmd.ui.next("fill in your machines, and then run", cmd.hints.command("check"))
+		cmd.ui.suggestNext("fill in your machines, and then run", cmd.hints.command("check"))
 	}
-	return cmd.ui.printResult(object{"file": args[0], "spec": text})
+	return cmd.ui.printResult(jsonObject{"file": args[0], "spec": text})
 }
 
 const schemaFile = "cluster.schema.json"
@@ -102,7 +102,7 @@ func (cmd *initCommand) writeSchema(file string) {
 		return
 	}
 	if err := writeNew(file, spec.JSONSchema); err != nil {
-		cmd.ui.say("warning: editors cannot validate the spec, because its schema was not written: " + err.Error())
+		cmd.ui.info("warning: editors cannot validate the spec, because its schema was not written: " + err.Error())
 	}
 }
 
@@ -111,10 +111,10 @@ func (cmd *initCommand) ignoreCredentials(specFile string) {
 	file, lines, err := project.IgnoreCredentials(specFile)
 	switch {
 	case err != nil:
-		cmd.ui.warn("%v. To keep the cluster's credentials out of git, add these lines to %s:\n  %s", err, file,
+		cmd.ui.warnf("%v. To keep the cluster's credentials out of git, add these lines to %s:\n  %s", err, file,
 			strings.Join(lines, "\n  "))
 	case len(lines) > 0:
-		cmd.ui.done("added %s to %s, to keep the cluster's credentials out of git", problem.Names(lines), file)
+		cmd.ui.successf("added %s to %s, to keep the cluster's credentials out of git", problem.Names(lines), file)
 	}
 }
 
@@ -155,9 +155,9 @@ func (cmd *initCommand) complete(c *starter.Choices) (err error) {
 	}
 	cmd.sayHowToUpgrade(*c)
 	var unread []error
-	c.Keys, unread = starter.OwnKeys(cmd.proc.home())
+	c.Keys, unread = starter.OwnKeys(cmd.proc.homeDir())
 	for _, err := range unread {
-		cmd.ui.warn("one of your SSH keys may be missing from the spec: %v", err)
+		cmd.ui.warnf("one of your SSH keys may be missing from the spec: %v", err)
 	}
 	if asks && len(c.Keys) == 0 {
 		c.Keys = cmd.askForKey(in)
@@ -172,10 +172,10 @@ func (cmd *initCommand) sayHowToUpgrade(c starter.Choices) {
 		return
 	}
 	if newer := c.Profile.Containerd.NewerProfile.V; newer != "" {
-		cmd.ui.warn("%s. Before that upgrade, you can move the cluster to the profile %s", why, newer)
+		cmd.ui.warnf("%s. Before that upgrade, you can move the cluster to the profile %s", why, newer)
 		return
 	}
-	cmd.ui.warn("%s does not support the next upgrade: %s. Choose %s for a long-lived cluster", c.Name, why,
+	cmd.ui.warnf("%s does not support the next upgrade: %s. Choose %s for a long-lived cluster", c.Name, why,
 		profiles.Recommended)
 }
 
@@ -271,9 +271,9 @@ func (cmd *initCommand) fitToHost(c *starter.Choices) {
 		return
 	}
 	if !c.Single {
-		cmd.ui.say("the spec is for amd64; for gen up on this computer, set architecture: arm64")
+		cmd.ui.info("the spec is for amd64; for gen up on this computer, set architecture: arm64")
 		return
 	}
 	*c = native
-	cmd.ui.say("the spec is for arm64, as this computer is; gen init -arch amd64 writes one for other machines")
+	cmd.ui.info("the spec is for arm64, as this computer is; gen init -arch amd64 writes one for other machines")
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // result runs a command with -json, and demands that its standard output is one object.
-func (d *desk) result(args ...string) (result object) {
+func (d *desk) result(args ...string) (result jsonObject) {
 	d.t.Helper()
 	var stdout, stderr bytes.Buffer
 	o := d.options(&stderr)
@@ -46,7 +46,7 @@ func TestJSONOfStoppedServe(t *testing.T) {
 	var stdout strings.Builder
 	cmd := serveCommand{services: newServices(printingTo(&stdout, io.Discard))}
 	cmd.ui.resultAsJSON = true
-	err := cmd.tellEndOfServe(serve.Stopped{Pending: []string{"w1"}})
+	err := cmd.reportServeResult(serve.Stopped{Pending: []string{"w1"}})
 	if err == nil || !strings.Contains(stdout.String(), `"w1"`) || !strings.Contains(stdout.String(), `"stopped": true`) {
 		t.Error(stdout.String(), err)
 	}
@@ -61,7 +61,7 @@ func TestMachinesOfMergedSpec(t *testing.T) {
 	d.must(os.Rename("cluster.yaml", "base.yaml"))
 	d.must(os.WriteFile("cluster.yaml", []byte("metadata: {name: k8s}"), 0o600))
 	d.must(os.WriteFile("other.yaml", []byte("metadata: {name: k8s}"), 0o600))
-	d.env[specVariable] = "base.yaml:cluster.yaml"
+	d.env[specEnvVar] = "base.yaml:cluster.yaml"
 	gen(3, `started w1`, startOnly...)
 	gen(0, `created other.secrets`, "secrets", "-spec", "base.yaml", "-spec", "other.yaml")
 	gen(3, `with other secrets`, "down", "-delete", "-spec", "base.yaml", "-spec", "other.yaml")

@@ -86,7 +86,7 @@ func (p *place) args(spec string) []string {
 // run runs gen in this process, and returns its exit code and output.
 func (p *place) run(args ...string) (int, string) {
 	var out bytes.Buffer
-	gen := thisProcess()
+	gen := currentProcessEnv()
 	gen.stdout = &out
 	gen.stderr = &out
 	code := gen.run(context.Background(), args)

@@ -19,15 +19,15 @@ import (
 	"muster/internal/spec"
 )
 
-// access are the flags and the argument of gen kubeconfig.
-type access struct {
+// kubeconfigFlags are the flags and the argument of gen kubeconfig.
+type kubeconfigFlags struct {
 	user, server, file, revoke string
 	merge                      bool
 }
 
 type kubeconfigCommand struct {
 	*services
-	access access
+	flags kubeconfigFlags
 }
 
 func newKubeconfigCommand(s *services) *cobra.Command {
@@ -53,12 +53,12 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the cluster refused or
 		Args: cmd.checkArguments,
 		RunE: cmd.run,
 	}
-	cmd.cluster.clusterFlags(c)
-	c.Flags().StringVar(&cmd.access.user, "user", "", "the user name (default: your login name)")
-	c.Flags().BoolVar(&cmd.access.merge, "merge", false, "add a context to a kubeconfig with other clusters")
-	c.Flags().StringVar(&cmd.access.server, "server", "",
+	cmd.cluster.addClusterFlags(c)
+	c.Flags().StringVar(&cmd.flags.user, "user", "", "the user name (default: your login name)")
+	c.Flags().BoolVar(&cmd.flags.merge, "merge", false, "add a context to a kubeconfig with other clusters")
+	c.Flags().StringVar(&cmd.flags.server, "server", "",
 		"the address at which kubectl reaches the API (default: the endpoint, or a control plane)")
-	c.Flags().StringVar(&cmd.access.revoke, "revoke", "", "delete the ClusterRoleBinding of the user with this name")
+	c.Flags().StringVar(&cmd.flags.revoke, "revoke", "", "delete the ClusterRoleBinding of the user with this name")
 	return c
 }
 
@@ -70,14 +70,14 @@ func (cmd *kubeconfigCommand) checkArguments(c *cobra.Command, args []string) er
 }
 
 func (cmd *kubeconfigCommand) run(c *cobra.Command, args []string) error {
-	cmd.access.file = cmd.proc.path(strings.Join(args, ""))
+	cmd.flags.file = cmd.proc.path(strings.Join(args, ""))
 	if c.Flags().Changed("revoke") {
-		return cmd.revokeAccess(c.Context(), cmd.access)
+		return cmd.revokeAccess(c.Context(), cmd.flags)
 	}
-	return cmd.giveAccess(c.Context(), cmd.access)
+	return cmd.issueKubeconfig(c.Context(), cmd.flags)
 }
 
-func checkUser(name string) (string, error) {
+func normalizeUserName(name string) (string, error) {
 	name = strings.TrimPrefix(strings.ToLower(name), rendezvous.AccessPrefix)
 	var refusal *rendezvous.Error
 	if errors.As(rendezvous.CheckUser(name), &refusal) {
@@ -86,15 +86,15 @@ func checkUser(name string) (string, error) {
 	return name, nil
 }
 
-func (cmd *kubeconfigCommand) revokeAccess(ctx context.Context, a access) error {
-	if a != (access{revoke: a.revoke}) {
+func (cmd *kubeconfigCommand) revokeAccess(ctx context.Context, a kubeconfigFlags) error {
+	if a != (kubeconfigFlags{revoke: a.revoke}) {
 		return wrongUsage("-revoke takes only a name: remove the other arguments")
 	}
-	name, err := checkUser(a.revoke)
+	name, err := normalizeUserName(a.revoke)
 	if err != nil {
 		return err
 	}
-	r, err := cmd.cluster.connectToChange(local.Unnamed)
+	r, err := cmd.cluster.connectForChange(local.Unnamed)
 	if err != nil {
 		return err
 	}
@@ -102,14 +102,14 @@ func (cmd *kubeconfigCommand) revokeAccess(ctx context.Context, a access) error 
 	if err := r.RevokeAccess(ctx, name); err != nil {
 		return err
 	}
-	cmd.ui.done("%[1]s has no rights any more through the ClusterRoleBinding muster:%[1]s.\n"+
+	cmd.ui.successf("%[1]s has no rights any more through the ClusterRoleBinding muster:%[1]s.\n"+
 		"For 30 days at most their certificates still log in as the user muster:%[1]s, so bind nothing to it.\n"+
 		"This does not revoke accounts and bindings that they created, or a copy of admin.conf.\n"+
 		"If they have the secrets file, they can restore their access: see docs/security.md, \"When a colleague leaves\"", name)
-	return cmd.cluster.printChange(r, object{"revoked": name})
+	return cmd.cluster.printChange(r, jsonObject{"revoked": name})
 }
 
-func (cmd *kubeconfigCommand) giveAccess(ctx context.Context, a access) (err error) {
+func (cmd *kubeconfigCommand) issueKubeconfig(ctx context.Context, a kubeconfigFlags) (err error) {
 	if a.user == "" {
 		login, err := user.Current()
 		if err != nil {
@@ -117,7 +117,7 @@ func (cmd *kubeconfigCommand) giveAccess(ctx context.Context, a access) (err err
 		}
 		a.user = login.Username[strings.LastIndex(login.Username, `\`)+1:]
 	}
-	if a.user, err = checkUser(a.user); err != nil {
+	if a.user, err = normalizeUserName(a.user); err != nil {
 		return err
 	}
 	if a.server != "" {
@@ -125,7 +125,7 @@ func (cmd *kubeconfigCommand) giveAccess(ctx context.Context, a access) (err err
 			return wrongUsage("-server: %v", err)
 		}
 	}
-	r, err := cmd.cluster.connectToChange(local.Virtual)
+	r, err := cmd.cluster.connectForChange(local.Virtual)
 	if err != nil {
 		return err
 	}
@@ -135,7 +135,7 @@ func (cmd *kubeconfigCommand) giveAccess(ctx context.Context, a access) (err err
 		suffix = ".local"
 	}
 	if a.file == "" {
-		a.file, err = cmd.proc.usualKubeconfig(r.Metadata.Name.V+suffix, a.merge)
+		a.file, err = cmd.proc.defaultKubeconfigPath(r.Metadata.Name.V+suffix, a.merge)
 		if err != nil {
 			return err
 		}
@@ -150,7 +150,7 @@ func (cmd *kubeconfigCommand) giveAccess(ctx context.Context, a access) (err err
 		return err
 	}
 	for _, failure := range passedOver {
-		cmd.ui.warn("passed over %s", failure)
+		cmd.ui.warnf("passed over %s", failure)
 	}
 	entry.Name += suffix
 	saved, err := kubeconfig.Save(a.file, entry, a.merge)
@@ -158,22 +158,22 @@ func (cmd *kubeconfigCommand) giveAccess(ctx context.Context, a access) (err err
 		return err
 	}
 	if saved.Former != "" {
-		cmd.ui.warn("%s was for a cluster with another CA. The old file is now %s", a.file, saved.Former)
+		cmd.ui.warnf("%s was for a cluster with another CA. The old file is now %s", a.file, saved.Former)
 	}
 	pair, err := entry.Credential.TLS()
 	if err != nil {
 		return err
 	}
-	cmd.ui.done("wrote %s: %s administers %s at %s until %s", a.file, a.user,
+	cmd.ui.successf("wrote %s: %s administers %s at %s until %s", a.file, a.user,
 		r.Metadata.Name.V,
 		entry.Server.Address, pair.Leaf.NotAfter.Local().Format(time.DateOnly))
-	cmd.ui.next("to try it, run", cmd.proc.kubectlFor(a.file, saved)+" get nodes")
-	return cmd.cluster.printChange(r, object{"user": a.user, "file": a.file, "context": saved.Context, "server": entry.Server.Address,
+	cmd.ui.suggestNext("to try it, run", cmd.proc.kubectlCommandLine(a.file, saved)+" get nodes")
+	return cmd.cluster.printChange(r, jsonObject{"user": a.user, "file": a.file, "context": saved.Context, "server": entry.Server.Address,
 		"expires": pair.Leaf.NotAfter.UTC()})
 }
 
-func (p *process) usualKubeconfig(cluster string, merge bool) (string, error) {
-	home := p.home()
+func (p *processEnv) defaultKubeconfigPath(cluster string, merge bool) (string, error) {
+	home := p.homeDir()
 	if home == "" {
 		return "", wrongUsage("you have no home directory: specify a file")
 	}
@@ -183,14 +183,14 @@ func (p *process) usualKubeconfig(cluster string, merge bool) (string, error) {
 	return filepath.Join(home, ".kube", cluster+".kubeconfig"), nil
 }
 
-// kubectlFor returns kubectl with the flags that it needs to use the new context.
-func (p *process) kubectlFor(file string, saved kubeconfig.Saved) string {
+// kubectlCommandLine returns kubectl with the flags that it needs to use the new context.
+func (p *processEnv) kubectlCommandLine(file string, saved kubeconfig.Saved) string {
 	command := "kubectl"
-	if usual, _ := p.usualKubeconfig("", true); file != usual || p.getenv("KUBECONFIG") != "" {
-		command += " --kubeconfig " + shell.Word(file)
+	if usual, _ := p.defaultKubeconfigPath("", true); file != usual || p.getenv("KUBECONFIG") != "" {
+		command += " --kubeconfig " + shell.QuoteIfNeeded(file)
 	}
 	if !saved.Current {
-		command += " --context " + shell.Word(saved.Context)
+		command += " --context " + shell.QuoteIfNeeded(saved.Context)
 	}
 	return command
 }

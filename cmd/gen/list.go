@@ -14,8 +14,8 @@ import (
 	"muster/internal/plan/mirror"
 )
 
-// lists are what gen list prints.
-var lists = []cobra.Completion{
+// listKindCompletions are what gen list prints.
+var listKindCompletions = []cobra.Completion{
 	cobra.CompletionWithDesc("images", "container images"),
 	cobra.CompletionWithDesc("packages", "packages, with their versions"),
 	cobra.CompletionWithDesc("urls", "keys, binaries, charts, manifests and other files"),
@@ -51,13 +51,13 @@ For items that gen cannot determine, such as the images in a chart, it prints a 
 		Args: cmd.checkArguments,
 		ValidArgsFunction: func(c *cobra.Command, args []string, word string) ([]cobra.Completion, cobra.ShellCompDirective) {
 			if len(args) == 0 {
-				return lists, cobra.ShellCompDirectiveNoFileComp
+				return listKindCompletions, cobra.ShellCompDirectiveNoFileComp
 			}
 			return cmd.files.completeMachines(c, nil, word)
 		},
 		RunE: cmd.run,
 	}
-	cmd.files.specFlags(c)
+	cmd.files.addSpecCommandFlags(c)
 	c.Flags().BoolVar(&cmd.withMirror, "mirror", false, "print each item's upstream source and its destination on the mirror")
 	return c
 }
@@ -73,14 +73,14 @@ func (cmd *listCommand) checkArguments(_ *cobra.Command, args []string) error {
 }
 
 func (cmd *listCommand) run(c *cobra.Command, args []string) error {
-	result, err := cmd.files.reported(func(problems *problem.List) (*generate.Result, error) {
+	result, err := cmd.files.readSpecAndReport(func(problems *problem.List) (*generate.Result, error) {
 		r, err := cmd.files.project().Check(c.Context(), problems)
 		return r.Result, err
 	})
 	if err != nil {
 		return err
 	}
-	machines, err := named(result.Machines, args[1:])
+	machines, err := selectMachines(result.Machines, args[1:])
 	if err != nil {
 		return err
 	}
@@ -90,8 +90,8 @@ func (cmd *listCommand) run(c *cobra.Command, args []string) error {
 	}
 	found := mirror.Of(version, machines, result.Machines)
 	if cmd.withMirror {
-		cmd.tellUnknown(args[0], found, result, version)
-		return cmd.printCopies(args[0], result, machines)
+		cmd.reportUnlistedDownloads(args[0], found, result, version)
+		return cmd.printMirrorCopies(args[0], result, machines)
 	}
 	var lines []string
 	switch args[0] {
@@ -104,9 +104,9 @@ func (cmd *listCommand) run(c *cobra.Command, args []string) error {
 	case "urls":
 		lines = slices.Sorted(slices.Values(slices.Concat(found.URLs, found.KeyCopies)))
 	}
-	cmd.tellUnknown(args[0], found, result, version)
+	cmd.reportUnlistedDownloads(args[0], found, result, version)
 	if cmd.ui.format == "json" {
-		return cmd.ui.encode(append([]string{}, lines...))
+		return cmd.ui.printJSON(append([]string{}, lines...))
 	}
 	for _, line := range lines {
 		if _, err := fmt.Fprintln(cmd.ui.stdout, line); err != nil {
@@ -116,8 +116,8 @@ func (cmd *listCommand) run(c *cobra.Command, args []string) error {
 	return nil
 }
 
-// named returns the machines with some names, or all if there is no name.
-func named(all []plan.Machine, names []string) ([]plan.Machine, error) {
+// selectMachines returns the machines with some names, or all if there is no name.
+func selectMachines(all []plan.Machine, names []string) ([]plan.Machine, error) {
 	if len(names) == 0 {
 		return all, nil
 	}
@@ -140,44 +140,45 @@ func named(all []plan.Machine, names []string) ([]plan.Machine, error) {
 	return out, nil
 }
 
-// tellUnknown says what a mirror needs in addition to a list.
-func (cmd *listCommand) tellUnknown(what string, found mirror.List, r *generate.Result, version kube.Version) {
-	say := cmd.files.hinter(r)
+// reportUnlistedDownloads says what a mirror needs in addition to a list.
+func (cmd *listCommand) reportUnlistedDownloads(what string, found mirror.List, r *generate.Result, version kube.Version) {
+	infof := cmd.files.newRedactingPrintf(r)
 	switch what {
 	case "packages":
 		if len(found.Packages) == 0 {
-			say("the machines install no packages")
+			infof("the machines install no packages")
 			return
 		}
-		say("each package also needs those that it depends on. They come from %s", packageOrigins(found))
+		infof("each package also needs those that it depends on. They come from %s", describePackageSources(found))
 	case "urls":
 		if len(found.NamedCharts) > 0 {
-			say("gen list charts prints the charts from registries and Helm repositories")
+			infof("gen list charts prints the charts from registries and Helm repositories")
 		}
 		if len(found.KeyCopies) > 0 {
-			say("a package key is listed for several minor versions, because only some have its extended copy. Skip the URLs that do not " +
+			infof("a package key is listed for several minor versions, because only some have its extended copy. Skip the URLs that do not " +
 				"exist: see \"Package keys\" in docs/air-gapped.md")
 		}
 	case "images":
 		if known := kube.NewestWithImages(version.Minor); version.Compare(known) > 0 {
-			say("this gen knows Kubernetes up to %s. Of %s compare the tags of etcd and CoreDNS with: kubeadm config images list",
+			infof("this gen knows Kubernetes up to %s. Of %s compare the tags of etcd and CoreDNS with: kubeadm config images list",
 				known, version)
 		}
 		if own, usual := r.Cluster.Spec.Kubernetes.ImageRepository, version.DefaultImageRepository(); own.Set && own.V != usual {
-			say("the images in %s are Kubernetes' own: copy them from %s, which has CoreDNS' as coredns/coredns", own.V, usual)
+			infof("the images in %s are Kubernetes' own: copy them from %s, which has CoreDNS' as coredns/coredns", own.V, usual)
 		}
 		for _, chart := range found.Charts {
-			say("the images of the chart %s are not in this list. When gen has written %s, this shows them:\n  %s", chart.Name,
-				cmd.files.renderedOut(), cmd.files.template(chart, r.Machines))
+			infof("the images of the chart %s are not in this list. When gen has written %s, this shows them:\n  %s", chart.Name,
+				cmd.files.defaultRenderDir(), cmd.files.helmTemplateCommand(chart, r.Machines))
 			if chart.Name == "calico" {
-				say("Calico's operator pulls further images. Its own image, started with --print-images=list, shows them")
+				infof("Calico's operator pulls further images. Its own image, started with --print-images=list, shows them")
 			}
 		}
 		for _, manifest := range found.Manifests {
-			say("the images of a manifest are not in this list. This shows them:\n  curl -fsSL %s | grep image:", shell.Word(manifest))
+			infof("the images of a manifest are not in this list. This shows them:\n  curl -fsSL %s | grep image:",
+				shell.QuoteIfNeeded(manifest))
 		}
 	}
 }
 
-// usualOut is the output folder if no flag names one.
-const usualOut = "out"
+// defaultOutDir is the output folder if no flag names one.
+const defaultOutDir = "out"

@@ -11,8 +11,8 @@ import (
 	"muster/internal/spec"
 )
 
-// printCopies prints a list with -mirror. Standard output has only what can be copied as it is printed.
-func (cmd *listCommand) printCopies(what string, r *generate.Result, machines []plan.Machine) error {
+// printMirrorCopies prints a list with -mirror. Standard output has only what can be copied as it is printed.
+func (cmd *listCommand) printMirrorCopies(what string, r *generate.Result, machines []plan.Machine) error {
 	var copies []mirror.Copy
 	switch what {
 	case "images":
@@ -24,7 +24,7 @@ func (cmd *listCommand) printCopies(what string, r *generate.Result, machines []
 	case "urls":
 		copies = mirror.FileCopies(r.Cluster, machines)
 	}
-	objects := []object{}
+	objects := []jsonObject{}
 	var lines, others []string
 	for _, c := range copies {
 		to := urltext.HideLogins(c.To)
@@ -32,7 +32,7 @@ func (cmd *listCommand) printCopies(what string, r *generate.Result, machines []
 			others = append(others, strings.TrimSpace(to+" "+c.Suite))
 			continue
 		}
-		entry := object{"source": c.From, "destination": to}
+		entry := jsonObject{"source": c.From, "destination": to}
 		if c.Suite != "" {
 			words := strings.Fields(c.Suite)
 			entry["suite"] = words[0]
@@ -50,12 +50,12 @@ func (cmd *listCommand) printCopies(what string, r *generate.Result, machines []
 		lines = append(lines, strings.TrimSpace(c.From+" "+to+" "+further))
 	}
 	if len(others) > 0 {
-		cmd.ui.sayf("these are not listed, because the spec has no mirror for them, or gen does not know their "+
+		cmd.ui.infof("these are not listed, because the spec has no mirror for them, or gen does not know their "+
 			"upstream. "+
 			"Machines download them from:\n  %s", strings.Join(others, "\n  "))
 	}
 	if cmd.ui.format == "json" {
-		return cmd.ui.encode(objects)
+		return cmd.ui.printJSON(objects)
 	}
 	for _, line := range lines {
 		if _, err := fmt.Fprintln(cmd.ui.stdout, line); err != nil {
@@ -65,8 +65,8 @@ func (cmd *listCommand) printCopies(what string, r *generate.Result, machines []
 	return nil
 }
 
-// packageOrigins says where the packages of a list come from.
-func packageOrigins(found mirror.List) string {
+// describePackageSources says where the packages of a list come from.
+func describePackageSources(found mirror.List) string {
 	origins := found.Sources
 	if found.UsesImageSources {
 		origins = append([]string{"the sources of the machines' image"}, origins...)

@@ -14,13 +14,13 @@ import (
 func main() {
 	vm.ServeIfAsked()
 	askForLargePages()
-	collectEarly()
-	runAndExit(newServices(thisProcess()))
+	lowerGCPercent()
+	runAndExit(newServices(currentProcessEnv()))
 }
 
 // runAndExit runs the command of this process, and exits with its code.
 func runAndExit(s *services) {
-	panics.Handle(func(what string) {
+	panics.SetHandler(func(what string) {
 		s.ui.bar.clear()
 		fmt.Fprintf(s.ui.stderr, "gen: internal error: this is a bug in gen. Please report it with your command and the next line:\ngen: "+
 			"%s, in gen %s\n", what, s.proc.release)

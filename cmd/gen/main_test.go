@@ -37,14 +37,14 @@ func TestMain(m *testing.M) {
 		// Only goroutines that make boot configs report to the progress bar.
 		"gen-with-panic-in-goroutine": func() {
 			s := newServices(released(""))
-			s.files.opened = &project.Project{Spec: "cluster.yaml", Out: "out", Now: s.proc.now, Program: s.proc.program,
+			s.files.cachedProject = &project.Project{Spec: "cluster.yaml", Out: "out", Now: s.proc.now, Program: s.proc.rendezvousBinary,
 				Progress: func(_ string, done, _ int) { _ = []int{}[done] }}
 			runAndExit(s)
 		},
 		// gen as go build makes it in a clone in which make has not run.
 		"incomplete-gen": func() {
 			p := released("")
-			p.program = func(architecture string) ([]byte, error) {
+			p.rendezvousBinary = func(architecture string) ([]byte, error) {
 				return nil, fmt.Errorf("%w (%s)", binaries.ErrNotBuilt, architecture)
 			}
 			runAndExit(newServices(p))

@@ -32,7 +32,7 @@ func TestManPages(t *testing.T) {
 	for commands := []*cobra.Command{allCommands()}; len(commands) > 0; commands = commands[1:] {
 		c := commands[0]
 		page := manPage(c, date.UTC())
-		if strings.Count(page, ".TP\n\\fB\\-") != len(shownFlags(c)) || rawDefault.MatchString(page) {
+		if strings.Count(page, ".TP\n\\fB\\-") != len(visibleFlags(c)) || rawDefault.MatchString(page) {
 			t.Errorf("the page of %s does not write flags as the help does:\n%s", c.CommandPath(), page)
 		}
 		if err := os.WriteFile(filepath.Join(folder, manName(c)+".1"), []byte(page), 0o644); err != nil {
@@ -63,7 +63,7 @@ func manPage(c *cobra.Command, date time.Time) string {
 	fmt.Fprintf(&page, ".TH %s 1 %s Muster Muster\n.nh\n.ad l\n", strings.ToUpper(manName(c)), date.Format(time.DateOnly))
 	fmt.Fprintf(&page, ".SH NAME\n%s \\- %s\n", manName(c), roffEscapes.Replace(c.Short))
 	fmt.Fprintf(&page, ".SH SYNOPSIS\n%s\n.SH DESCRIPTION\n", roff(c.UseLine()))
-	for i, paragraph := range strings.Split(description(c), "\n\n") {
+	for i, paragraph := range strings.Split(wrappedDescription(c), "\n\n") {
 		if i > 0 {
 			page.WriteString(".PP\n")
 		}
@@ -78,15 +78,15 @@ func manPage(c *cobra.Command, date time.Time) string {
 			page.WriteString(".fi\n")
 		}
 	}
-	if len(shownFlags(c)) > 0 {
+	if len(visibleFlags(c)) > 0 {
 		page.WriteString(".SH OPTIONS\n")
 	}
-	for _, f := range shownFlags(c) {
+	for _, f := range visibleFlags(c) {
 		name, value, takesValue := strings.Cut(roffEscapes.Replace(flagSyntax(f)), " ")
 		if takesValue {
 			value = ` \fI` + value + `\fR`
 		}
-		fmt.Fprintf(&page, ".TP\n\\fB%s\\fR%s\n%s\n", name, value, roff(flagMeaning(f)))
+		fmt.Fprintf(&page, ".TP\n\\fB%s\\fR%s\n%s\n", name, value, roff(flagDescription(f)))
 	}
 	if c.HasSubCommands() {
 		page.WriteString(".SH COMMANDS\n")

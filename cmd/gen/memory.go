@@ -5,9 +5,9 @@ import (
 	"runtime/debug"
 )
 
-// collectEarly lets the heap grow by half between two collections, where Go lets it double. That costs little time,
+// lowerGCPercent lets the heap grow by half between two collections, where Go lets it double. That costs little time,
 // because much of the heap is boot configs, which have no pointers to follow.
-func collectEarly() {
+func lowerGCPercent() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(50)
 	}

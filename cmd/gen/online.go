@@ -17,32 +17,32 @@ import (
 func (cmd *checkCommand) checkOnline(ctx context.Context, result *generate.Result, problems *problem.List) online.Summary {
 	// check.accept is for the spec's own problems. An entry for these would look unused to every other command.
 	problems.Accepted = nil
-	checker := onlineChecker(cmd.services, online.Thorough)
+	checker := newOnlineChecker(cmd.services, online.Thorough)
 	checker.Proxy = http.ProxyFromEnvironment
 	return checker.Spec(ctx, result, problems)
 }
 
-// foundOnline is the end of the line for a spec without gaps.
-func foundOnline(s online.Summary) string {
-	text := fmt.Sprintf("; the servers have %s, %s, %s, %s and %s", number(s.Keys, "key"), number(s.Sources, "package source"),
-		number(s.Packages, "package"), number(s.Images, "container image"), number(s.Files, "file"))
+// formatOnlineSummary is the end of the line for a spec without gaps.
+func formatOnlineSummary(s online.Summary) string {
+	text := fmt.Sprintf("; the servers have %s, %s, %s, %s and %s", pluralize(s.Keys, "key"), pluralize(s.Sources, "package source"),
+		pluralize(s.Packages, "package"), pluralize(s.Images, "container image"), pluralize(s.Files, "file"))
 	if s.Unchecked > 0 {
 		text += ". The notices list what was not checked"
 	}
 	return text
 }
 
-func onlineChecker(s *services, limits online.Limits) online.Checker {
+func newOnlineChecker(s *services, limits online.Limits) online.Checker {
 	return online.Checker{Limits: limits, Network: online.Network{Dial: s.proc.dial}, Now: s.proc.now(),
 		Progress: s.ui.bar.of("asking servers")}
 }
 
-// checkBeforeBoot asks the servers for the downloads of new machines.
-func (cmd *upCommand) checkBeforeBoot(ctx context.Context, fresh local.Fresh) error {
+// checkDownloadsBeforeBoot asks the servers for the downloads of new machines.
+func (cmd *upCommand) checkDownloadsBeforeBoot(ctx context.Context, fresh local.Fresh) error {
 	if cmd.noOnlineCheck {
 		return nil
 	}
-	checker := onlineChecker(cmd.services, online.Quick)
+	checker := newOnlineChecker(cmd.services, online.Quick)
 	checker.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 		relay, _ := netip.ParseAddrPort(address) // a name is no relay
 		if server, is := fresh.Relays[relay]; is {
@@ -56,15 +56,15 @@ func (cmd *upCommand) checkBeforeBoot(ctx context.Context, fresh local.Fresh) er
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	reportedOnce := cmd.files.reportedOnce
-	cmd.files.reportedOnce = false // the servers' answers are new
-	err := cmd.files.print(&problems, fresh.Result, false)
-	cmd.files.reportedOnce = reportedOnce
+	reportedOnce := cmd.files.warningsReported
+	cmd.files.warningsReported = false // the servers' answers are new
+	err := cmd.files.printProblems(&problems, fresh.Result, false)
+	cmd.files.warningsReported = reportedOnce
 	if err != nil {
 		return err
 	}
 	if problems.Failed() {
-		cmd.ui.say("no machine was created, because it would not become Ready; " + cmd.hints.command("up",
+		cmd.ui.info("no machine was created, because it would not become Ready; " + cmd.hints.command("up",
 			"-no-online-check") + " skips this check")
 		return errProblems
 	}

@@ -32,7 +32,7 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the rendezvous refused
 		ValidArgsFunction: cmd.files.completeMachines,
 		RunE:              cmd.run,
 	}
-	cmd.cluster.clusterFlags(c)
+	cmd.cluster.addClusterFlags(c)
 	c.Flags().BoolVar(&cmd.force, "force", false, "remove a node from the cluster even if its kubelet reports")
 	return c
 }
@@ -43,13 +43,13 @@ func (cmd *reopenCommand) run(c *cobra.Command, args []string) error {
 		if err != nil {
 			return err
 		}
-		cmd.ui.done("%s is reopened", meant)
+		cmd.ui.successf("%s is reopened", meant)
 		if !r.IsLocal() {
-			cmd.ui.say("boot it with a new boot config from " + cmd.hints.command("render") +
+			cmd.ui.info("boot it with a new boot config from " + cmd.hints.command("render") +
 				": an old one restores settings that the spec no longer has")
 		}
 		cmd.cluster.listRevoked(r, nil, []string{meant.Folder()})
-		return cmd.cluster.printChange(r, object{"reopened": meant.Name})
+		return cmd.cluster.printChange(r, jsonObject{"reopened": meant.Name})
 	})
 }
 
@@ -58,7 +58,7 @@ func (cmd *reopenCommand) reopenNode(ctx context.Context, r *operate.Cluster, na
 		return r.Reopen(ctx, name, true)
 	}
 	return r.ReopenWhenSilent(ctx, name, func(limit time.Duration) {
-		cmd.ui.sayf("waiting up to %s for the kubelet of %s to stop reporting; its machine has to be off", limit, name)
+		cmd.ui.infof("waiting up to %s for the kubelet of %s to stop reporting; its machine has to be off", limit, name)
 	})
 }
 
@@ -83,7 +83,7 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the rendezvous refused
 		ValidArgsFunction: cmd.files.completeMachines,
 		RunE:              cmd.run,
 	}
-	cmd.cluster.clusterFlags(c)
+	cmd.cluster.addClusterFlags(c)
 	return c
 }
 
@@ -93,38 +93,38 @@ func (cmd *revokeCommand) run(c *cobra.Command, args []string) error {
 		if err != nil {
 			return err
 		}
-		cmd.ui.done("%s is revoked", meant)
+		cmd.ui.successf("%s is revoked", meant)
 		cmd.cluster.listRevoked(r, all, nil)
 		if meant.IsControlPlane(r.Cluster) {
-			cmd.ui.warn("remove %s from the spec and run %s before more machines boot: anyone with its key can "+
+			cmd.ui.warnf("remove %s from the spec and run %s before more machines boot: anyone with its key can "+
 				"still impersonate it at its IP address", meant.Name, cmd.hints.command("render"))
 		}
-		return cmd.cluster.printChange(r, object{"revoked": meant.Name})
+		return cmd.cluster.printChange(r, jsonObject{"revoked": meant.Name})
 	})
 }
 
 // listRevoked keeps the spec's list in step with the real cluster. The cluster is changed already, so a failure is a warning.
-func (cn *connector) listRevoked(r *operate.Cluster, add, remove []string) {
+func (cn *clusterConnector) listRevoked(r *operate.Cluster, add, remove []string) {
 	if r.IsLocal() {
 		return
 	}
-	file, err := cn.files.project().ListRevoked(r.Cluster, add, remove)
+	file, err := cn.files.project().UpdateRevokedList(r.Cluster, add, remove)
 	if err != nil {
-		cn.ui.sayf("warning: %v, because a restore uses that list", err)
+		cn.ui.infof("warning: %v, because a restore uses that list", err)
 	} else if file != "" {
-		cn.ui.warn("%s has a new list under revoked: commit it, because a restore uses that list", file)
+		cn.ui.warnf("%s has a new list under revoked: commit it, because a restore uses that list", file)
 	}
 }
 
 // about connects for a command about one node or one pool.
-func (cn *connector) about(args []string, usual local.Target, do func(*operate.Cluster) error) error {
+func (cn *clusterConnector) about(args []string, usual local.Target, do func(*operate.Cluster) error) error {
 	if len(args) == 0 {
 		return wrongUsage("name a node or pool")
 	}
 	if len(args) > 1 {
 		return wrongUsage("name one node or pool, not %d", len(args))
 	}
-	r, err := cn.connectToChange(usual)
+	r, err := cn.connectForChange(usual)
 	if err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ func (cn *connector) about(args []string, usual local.Target, do func(*operate.C
 }
 
 // printChange prints the result of a command that has changed a cluster, and says in it which cluster that is.
-func (cn *connector) printChange(r *operate.Cluster, result object) error {
+func (cn *clusterConnector) printChange(r *operate.Cluster, result jsonObject) error {
 	result["cluster"] = r.Metadata.Name.V
 	result["local"] = r.IsLocal()
 	return cn.ui.printResult(result)

@@ -15,8 +15,8 @@ import (
 	"muster/internal/inspect/pin"
 )
 
-// pinned is a digest for a spec, as -format json prints it.
-type pinned struct {
+// pinResult is a digest for a spec, as -format json prints it.
+type pinResult struct {
 	File   string `json:"file"`
 	Line   int    `json:"line"`
 	Column int    `json:"column"`
@@ -51,22 +51,22 @@ pin follows no redirect from https to http.
 
 With -write it adds each checksum to the file that has the URL or version, and keeps your comments and layout.
 In the last file of the spec, a new version's entry in kubernetes.digests replaces that of the old version.`,
-		Args: noArguments,
+		Args: rejectArguments,
 		RunE: cmd.run,
 	}
-	cmd.files.specFlags(c)
+	cmd.files.addSpecCommandFlags(c)
 	c.Flags().BoolVar(&cmd.write, "write", false, "write the checksums into the spec")
 	return c
 }
 
 func (cmd *pinCommand) run(c *cobra.Command, _ []string) error {
-	ctx, stop := untilSignal(c.Context())
+	ctx, stop := cancelOnSignal(c.Context())
 	defer stop()
-	return cmd.printPins(ctx, cmd.write)
+	return cmd.pinMissingDigests(ctx, cmd.write)
 }
 
-// findDigests returns the answers by the URLs of missing.
-func (cmd *pinCommand) findDigests(ctx context.Context, read *generate.Result, missing []pin.Missing) map[string]pin.Found {
+// fetchDigests returns the answers by the URLs of missing.
+func (cmd *pinCommand) fetchDigests(ctx context.Context, read *generate.Result, missing []pin.Missing) map[string]pin.Found {
 	var urls []string
 	var charts []pin.Missing
 	for _, m := range missing {
@@ -88,27 +88,27 @@ func (cmd *pinCommand) findDigests(ctx context.Context, read *generate.Result, m
 		bar.clear()
 		found[m.URL] = pin.Found{Digest: digest, Err: err}
 		if mirror != "" {
-			cmd.ui.sayf("the digest of %s is from %s, because upstream publishes none",
+			cmd.ui.infof("the digest of %s is from %s, because upstream publishes none",
 				urltext.Hide(m.URL), urltext.Hide(mirror))
 		}
 	}
 	return found
 }
 
-func (cmd *pinCommand) printPins(ctx context.Context, write bool) error {
-	read, missing, err := cmd.missingDigests()
+func (cmd *pinCommand) pinMissingDigests(ctx context.Context, write bool) error {
+	read, missing, err := cmd.findMissingDigests()
 	if err != nil {
 		return err
 	}
-	found := cmd.findDigests(ctx, read, missing)
+	found := cmd.fetchDigests(ctx, read, missing)
 	if ctx.Err() != nil {
 		return fmt.Errorf("interrupted: %w", ctx.Err())
 	}
-	all, failed := []pinned{}, 0
+	all, failed := []pinResult{}, 0
 	var unwritten error
 	for _, m := range missing {
 		in := cmd.files.project().Layers().OriginNextTo(m.At)
-		p := pinned{File: in.File, Line: in.At.Line, Column: in.At.Column, Path: in.At.Path, URL: urltext.HideLogins(m.URL)}
+		p := pinResult{File: in.File, Line: in.At.Line, Column: in.At.Column, Path: in.At.Path, URL: urltext.HideLogins(m.URL)}
 		if answer := found[m.URL]; answer.Err != nil {
 			p.Error = answer.Err.Error()
 			failed++
@@ -116,7 +116,7 @@ func (cmd *pinCommand) printPins(ctx context.Context, write bool) error {
 			p.SHA256, p.Write = answer.Digest, m.Line(answer.Digest)
 		}
 		if write && p.Error == "" {
-			err := cmd.files.project().Pin(m, p.SHA256)
+			err := cmd.files.project().PinDigest(m, p.SHA256)
 			p.Written = err == nil
 			unwritten = cmp.Or(unwritten, err)
 		}
@@ -129,21 +129,21 @@ func (cmd *pinCommand) printPins(ctx context.Context, write bool) error {
 	case unwritten != nil:
 		return fmt.Errorf("a digest is not written (%w): add the lines that say \"write\" yourself", unwritten)
 	case failed > 0:
-		return fmt.Errorf("%d of %s could not be fetched", failed, number(len(all), "digest"))
+		return fmt.Errorf("%d of %s could not be fetched", failed, pluralize(len(all), "digest"))
 	case len(all) == 0 && cmd.ui.format == "text":
-		cmd.ui.done("everything that %s names by URL has its digest", cmd.files.spec)
+		cmd.ui.successf("everything that %s names by URL has its digest", cmd.files.spec)
 	}
 	return nil
 }
 
-func (cmd *pinCommand) printDigests(all []pinned) error {
+func (cmd *pinCommand) printDigests(all []pinResult) error {
 	if cmd.ui.format == "json" {
-		return cmd.ui.encode(all)
+		return cmd.ui.printJSON(all)
 	}
 	for _, p := range all {
 		place := fmt.Sprintf("%s:%d:%d: %s", p.File, p.Line, p.Column, p.Path)
 		if p.Error != "" {
-			cmd.ui.warn("%s: %s: %s", place, p.URL, p.Error)
+			cmd.ui.warnf("%s: %s: %s", place, p.URL, p.Error)
 			continue
 		}
 		verb := "write"
@@ -157,11 +157,11 @@ func (cmd *pinCommand) printDigests(all []pinned) error {
 	return nil
 }
 
-// missingDigests reads the spec, and passes over its errors, because a missing digest is one. If none is missing, the errors may be the
+// findMissingDigests reads the spec, and passes over its errors, because a missing digest is one. If none is missing, the errors may be the
 // reason, and are printed.
-func (cmd *pinCommand) missingDigests() (read *generate.Result, missing []pin.Missing, err error) {
+func (cmd *pinCommand) findMissingDigests() (read *generate.Result, missing []pin.Missing, err error) {
 	var passed problem.List
-	read, err = cmd.files.reported(func(problems *problem.List) (*generate.Result, error) {
+	read, err = cmd.files.readSpecAndReport(func(problems *problem.List) (*generate.Result, error) {
 		read, err := cmd.files.project().Layers().Read(&passed)
 		if err != nil {
 			return nil, err

@@ -44,7 +44,7 @@ func TestPin(t *testing.T) {
 	if code != exitGood || !found || errs != "" {
 		t.Fatalf("gen pin ended with %d, %q, %q", code, out, errs)
 	}
-	if code, _, errs := call("check"); code != exitProblems || !strings.Contains(errs, self()+" pin") {
+	if code, _, errs := call("check"); code != exitProblems || !strings.Contains(errs, executableName()+" pin") {
 		t.Errorf("without the digest, gen check ends with %d and does not name gen pin: %s", code, errs)
 	}
 	write(tool + "      " + line)
@@ -62,7 +62,7 @@ func TestPin(t *testing.T) {
 		t.Errorf("with a missing file, gen pin ended with %d, %q, %q", code, out, errs)
 	}
 	code, out, _ = call("pin", "-format", "json")
-	var all []pinned
+	var all []pinResult
 	if err := json.Unmarshal([]byte(out), &all); err != nil || code != exitOther || len(all) != 2 ||
 		all[0].Write != strings.TrimSpace(line) || all[1].Error != "the server answers 404 Not Found" {
 		t.Errorf("as JSON, gen pin ended with %d, %v: %s", code, err, out)

@@ -28,28 +28,28 @@ type printer struct {
 	color bool
 
 	mu sync.Mutex
-	// last is the kind of the latest output on the terminal.
-	last          kind
-	holdsWarnings bool
-	held          []string
-	nextStep      string
+	// lastKind is the kind of the latest output on the terminal.
+	lastKind       messageKind
+	defersWarnings bool
+	heldWarnings   []string
+	nextStep       string
 }
 
-// kind is what a message is for.
-type kind int
+// messageKind is what a message is for.
+type messageKind int
 
 const (
-	nothing kind = iota
-	detail
-	success
-	warning
-	failure
-	nextStep
+	kindNone messageKind = iota
+	kindDetail
+	kindSuccess
+	kindWarning
+	kindFailure
+	kindNextStep
 )
 
-var marks = map[kind]struct{ text, color string }{
-	success: {"✓ ", terminal.Green}, warning: {"! ", terminal.BoldYellow}, failure: {"✗ ", terminal.BoldRed},
-	nextStep: {"→ ", terminal.BoldCyan},
+var messageMarkers = map[messageKind]struct{ text, color string }{
+	kindSuccess: {"✓ ", terminal.Green}, kindWarning: {"! ", terminal.BoldYellow}, kindFailure: {"✗ ", terminal.BoldRed},
+	kindNextStep: {"→ ", terminal.BoldCyan},
 }
 
 const logPrefix = "gen: "
@@ -58,125 +58,131 @@ func newPrinter(stdout, stderr io.Writer) *printer {
 	ui := &printer{stdout: stdout, stderr: stderr, listing: stdout, details: stderr, bar: newProgress(stderr), format: "text",
 		size: terminal.Size(stderr), color: terminal.Colors(stderr)}
 	if size := terminal.Size(stdout); size != nil {
-		ui.listing = fittingWriter{ui, stdout, size}
+		ui.listing = wrappingWriter{ui, stdout, size}
 	}
 	if ui.size != nil {
-		ui.details = fittingWriter{ui, stderr, ui.size}
+		ui.details = wrappingWriter{ui, stderr, ui.size}
 	}
 	return ui
 }
 
-// say reports progress or a fact. Packages below this one start their warnings with "warning: ".
-func (ui *printer) say(text string) {
+// info reports progress or a fact. Packages below this one start their warnings with "warning: ".
+func (ui *printer) info(text string) {
 	if strings.HasPrefix(text, "warning: ") {
-		ui.print(warning, text)
+		ui.print(kindWarning, text)
 		return
 	}
-	ui.print(detail, text)
+	ui.print(kindDetail, text)
 }
 
-func (ui *printer) sayf(format string, args ...any) { ui.say(fmt.Sprintf(format, args...)) }
+func (ui *printer) infof(format string, args ...any) { ui.info(fmt.Sprintf(format, args...)) }
 
-// done reports a result.
-func (ui *printer) done(format string, args ...any) { ui.print(success, fmt.Sprintf(format, args...)) }
+// successf reports a result.
+func (ui *printer) successf(format string, args ...any) {
+	ui.print(kindSuccess, fmt.Sprintf(format, args...))
+}
 
-// warn reports something that the user has to know or decide. It does not affect -strict.
-func (ui *printer) warn(format string, args ...any) { ui.print(warning, fmt.Sprintf(format, args...)) }
+// warnf reports something that the user has to know or decide. It does not affect -strict.
+func (ui *printer) warnf(format string, args ...any) {
+	ui.print(kindWarning, fmt.Sprintf(format, args...))
+}
 
-// next suggests the command to run after this one. A terminal shows it last, and shows only the latest.
-func (ui *printer) next(purpose, command string) { ui.print(nextStep, purpose+":\n  "+command) }
+// suggestNext suggests the command to run after this one. A terminal shows it last, and shows only the latest.
+func (ui *printer) suggestNext(purpose, command string) {
+	ui.print(kindNextStep, purpose+":\n  "+command)
+}
 
-// suggest is next for a step that would be noise in a log.
-func (ui *printer) suggest(purpose, command string) {
+// suggestOnTerminal is next for a step that would be noise in a log.
+func (ui *printer) suggestOnTerminal(purpose, command string) {
 	if ui.size != nil {
-		ui.next(purpose, command)
+		ui.suggestNext(purpose, command)
 	}
 }
 
-// holdWarnings makes a terminal show the warnings after the result. It is for commands that end within seconds.
-func (ui *printer) holdWarnings() { ui.holdsWarnings = true }
+// deferWarnings makes a terminal show the warnings after the result. It is for commands that end within seconds.
+func (ui *printer) deferWarnings() { ui.defersWarnings = true }
 
-// finish prints what is held back, and the command's error if it has one.
-func (ui *printer) finish(errorText string) {
+// flush prints what is held back, and the command's error if it has one.
+func (ui *printer) flush(errorText string) {
 	ui.mu.Lock()
 	defer ui.mu.Unlock()
-	for _, text := range ui.held {
-		ui.write(warning, text)
+	for _, text := range ui.heldWarnings {
+		ui.write(kindWarning, text)
 	}
 	if errorText != "" {
-		ui.write(failure, errorText)
+		ui.write(kindFailure, errorText)
 	}
 	if ui.nextStep != "" {
-		ui.write(nextStep, ui.nextStep)
+		ui.write(kindNextStep, ui.nextStep)
 	}
 }
 
-func (ui *printer) print(k kind, text string) {
+func (ui *printer) print(k messageKind, text string) {
 	ui.mu.Lock()
 	defer ui.mu.Unlock()
 	switch {
-	case ui.size != nil && k == nextStep:
+	case ui.size != nil && k == kindNextStep:
 		ui.nextStep = text
-	case ui.size != nil && k == warning && ui.holdsWarnings:
-		ui.held = append(ui.held, text)
+	case ui.size != nil && k == kindWarning && ui.defersWarnings:
+		ui.heldWarnings = append(ui.heldWarnings, text)
 	default:
 		ui.write(k, text)
 	}
 }
 
-func (ui *printer) write(k kind, text string) {
+func (ui *printer) write(k messageKind, text string) {
 	ui.bar.clear()
 	if ui.size == nil {
 		fmt.Fprintln(ui.stderr, logPrefix+text)
 		return
 	}
 	columns, _ := ui.size()
-	text = withoutLogPrefix(strings.TrimPrefix(text, "warning: "))
-	mark, isMarked := marks[k]
+	text = trimLogPrefixes(strings.TrimPrefix(text, "warning: "))
+	mark, isMarked := messageMarkers[k]
 	if isMarked {
 		first, rest, _ := strings.Cut(text, "\n")
 		if ui.color {
 			mark.text = mark.color + mark.text + terminal.Reset
 		}
-		text = reflow.Hang(mark.text, first, columns)
+		text = reflow.WrapHanging(mark.text, first, columns)
 		for line := range strings.Lines(rest) {
 			text += "\n  " + strings.TrimSuffix(line, "\n")
 		}
 	}
-	ui.separate(k, ui.stderr)
+	ui.separateBlocks(k, ui.stderr)
 	fmt.Fprintln(ui.stderr, reflow.Fit(text, columns))
 }
 
-// separate prints an empty line between blocks of different kinds.
-func (ui *printer) separate(k kind, out io.Writer) {
-	if ui.last != nothing && ui.last != k {
+// separateBlocks prints an empty line between blocks of different kinds.
+func (ui *printer) separateBlocks(k messageKind, out io.Writer) {
+	if ui.lastKind != kindNone && ui.lastKind != k {
 		fmt.Fprintln(out)
 	}
-	ui.last = k
+	ui.lastKind = k
 }
 
-// withoutLogPrefix removes the prefix from the lines that other packages have formatted for a log.
-func withoutLogPrefix(text string) string {
+// trimLogPrefixes removes the prefix from the lines that other packages have formatted for a log.
+func trimLogPrefixes(text string) string {
 	return strings.TrimPrefix(strings.ReplaceAll(text, "\n"+logPrefix, "\n"), logPrefix)
 }
 
-// fittingWriter wraps text for a terminal. Each write must have whole lines and whole tables.
-type fittingWriter struct {
+// wrappingWriter wraps text for a terminal. Each write must have whole lines and whole tables.
+type wrappingWriter struct {
 	ui   *printer
 	out  io.Writer
 	size func() (columns, lines int)
 }
 
-func (w fittingWriter) Write(text []byte) (int, error) {
+func (w wrappingWriter) Write(text []byte) (int, error) {
 	if len(text) == 0 {
 		return 0, nil
 	}
 	w.ui.mu.Lock()
 	defer w.ui.mu.Unlock()
 	w.ui.bar.clear()
-	w.ui.separate(detail, w.out)
+	w.ui.separateBlocks(kindDetail, w.out)
 	columns, _ := w.size()
-	if _, err := io.WriteString(w.out, reflow.Fit(withoutLogPrefix(string(text)), columns)); err != nil {
+	if _, err := io.WriteString(w.out, reflow.Fit(trimLogPrefixes(string(text)), columns)); err != nil {
 		return 0, err
 	}
 	return len(text), nil

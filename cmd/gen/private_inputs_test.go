@@ -76,7 +76,7 @@ type privateRepository struct{ *testing.T }
 
 func newPrivateRepository(t *testing.T) privateRepository {
 	t.Chdir(t.TempDir())
-	t.Setenv(specVariable, "public.yaml:private.yaml:cluster.yaml")
+	t.Setenv(specEnvVar, "public.yaml:private.yaml:cluster.yaml")
 	if out, err := exec.Command("git", "init", "-q").CombinedOutput(); err != nil {
 		t.Fatal(err, string(out))
 	}
@@ -191,7 +191,7 @@ func TestPrivateInputsAreNotInDiffs(t *testing.T) {
 	r.diffHides("removed nodes/cp1/files/etc/agent.conf")
 	r.write("private.yaml", "{}")
 	r.diffHides()
-	t.Setenv(specVariable, "cluster.yaml")
+	t.Setenv(specEnvVar, "cluster.yaml")
 	r.diffHides("+welcome 7")
 }
 
@@ -232,13 +232,13 @@ func TestPrivateInputsAreNotQuotedOrPlanned(t *testing.T) {
 		return
 	}
 	newPrivateRepository(t).gen(0, "secrets")
-	p := servicesFor(selection{bases: []string{"private.yaml"}, spec: "cluster.yaml"}, io.Discard).files.project()
+	p := servicesFor(clusterSelection{bases: []string{"private.yaml"}, spec: "cluster.yaml"}, io.Discard).files.project()
 	p.Progress = nil
-	result, err := p.RenderRunning(t.Context(), &problem.List{})
+	result, err := p.RenderForRunningCluster(t.Context(), &problem.List{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if sources := p.Quotable(result); sources["private.yaml"] != nil || string(sources["cluster.yaml"]) != committedSpec {
+	if sources := p.QuotableSources(result); sources["private.yaml"] != nil || string(sources["cluster.yaml"]) != committedSpec {
 		t.Errorf("a terminal would show lines of %q", slices.Sorted(maps.Keys(sources)))
 	}
 	if !result.Input.HideValues {

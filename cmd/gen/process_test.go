@@ -41,9 +41,9 @@ func (m isolatedTests) Run() int {
 
 // released returns gen as a release, or as it was built for the tests. Its clock does not move, because versions of
 // Kubernetes get old. It reaches no publisher, also not through a proxy of the environment.
-func released(name string) *process {
-	p := thisProcess()
-	p.program = program
+func released(name string) *processEnv {
+	p := currentProcessEnv()
+	p.rendezvousBinary = program
 	p.now = func() time.Time { return time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC) }
 	p.dial = func(context.Context, string, string) (net.Conn, error) {
 		return nil, errors.New("tests have no network")
@@ -55,7 +55,7 @@ func released(name string) *process {
 }
 
 // printingTo returns the gen of the tests with other output streams.
-func printingTo(stdout, stderr io.Writer) *process {
+func printingTo(stdout, stderr io.Writer) *processEnv {
 	p := released("")
 	p.stdout = stdout
 	p.stderr = stderr
@@ -63,7 +63,7 @@ func printingTo(stdout, stderr io.Writer) *process {
 }
 
 // run runs a command in the process of the test. Paths below p.dir are printed as gen prints them in that directory.
-func (p *process) run(ctx context.Context, args []string) int {
+func (p *processEnv) run(ctx context.Context, args []string) int {
 	inDir := *p
 	if _, isFile := p.stdout.(*os.File); p.dir != "" && !isFile {
 		inDir.stdout = relativePaths{p.stdout, p.dir}
@@ -88,9 +88,9 @@ type environment map[string]string
 func (e environment) get(name string) string { return e[name] }
 
 // servicesFor returns the parts of a run whose flags have selected a cluster.
-func servicesFor(selected selection, out io.Writer) *services {
+func servicesFor(selected clusterSelection, out io.Writer) *services {
 	s := newServices(printingTo(out, out))
-	*s.files.selection = selected
+	*s.files.clusterSelection = selected
 	return s
 }
 

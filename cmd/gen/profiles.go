@@ -39,7 +39,7 @@ A pipe and -json get more columns. IF UNSET is the version of a spec without kub
 		ValidArgsFunction: completeProfiles,
 		RunE:              cmd.run,
 	}
-	cmd.ui.formatFlag(c)
+	cmd.ui.addFormatFlag(c)
 	return c
 }
 
@@ -62,22 +62,22 @@ func (cmd *profilesCommand) run(_ *cobra.Command, args []string) error {
 }
 
 func (cmd *profilesCommand) encodeProfiles() error {
-	var all []object
+	var all []jsonObject
 	for _, name := range profiles.AllNames() {
 		p, _, err := builtinProfile(name)
 		if err != nil {
 			return err
 		}
-		versions := object{"min": p.Kubernetes.Min.V, "max": p.Kubernetes.Max.V, "default": p.Kubernetes.Default.V,
+		versions := jsonObject{"min": p.Kubernetes.Min.V, "max": p.Kubernetes.Max.V, "default": p.Kubernetes.Default.V,
 			"newest": p.Newest().String(), "supportedUntil": p.Newest().SupportEnds(), "init": p.Suggested().String()}
-		one := object{"name": name, "format": p.Format.V, "runtime": p.Runtime.Name.V, "kubernetes": versions,
+		one := jsonObject{"name": name, "format": p.Format.V, "runtime": p.Runtime.Name.V, "kubernetes": versions,
 			"description": p.Description.V}
 		if name != p.Name.V {
 			one["aliasOf"] = p.Name.V
 		}
 		all = append(all, one)
 	}
-	return cmd.ui.encode(all)
+	return cmd.ui.printJSON(all)
 }
 
 func (cmd *profilesCommand) listProfiles() error {
@@ -125,7 +125,7 @@ func (cmd *profilesCommand) listBriefly() error {
 	_ = table.Flush() // a Buffer never fails
 	fmt.Fprintf(&text, "\nAliases: %s\n", strings.Join(aliases, ", "))
 	_, err := text.WriteTo(cmd.ui.listing)
-	cmd.ui.suggest("to print a profile with its OS and runtime, run", self()+" profiles NAME")
+	cmd.ui.suggestOnTerminal("to print a profile with its OS and runtime, run", executableName()+" profiles NAME")
 	return err
 }
 
@@ -200,7 +200,7 @@ func (cmd *profilesCommand) showProfile(name, text string) error {
 	if cmd.ui.resultAsJSON {
 		var profile decode.Free
 		decode.Some(&profile, data)
-		return cmd.ui.encode(profile.V)
+		return cmd.ui.printJSON(profile.V)
 	}
 	_, err = cmd.ui.stdout.Write(data)
 	return err

@@ -31,12 +31,12 @@ An image that is marked unsure is deleted only if you pass its ID. An image that
 		RunE:              cmd.run,
 	}
 	c.Flags().BoolVar(&cmd.delete, "delete", false, "delete the unused images, or those that you name")
-	cmd.ui.formatFlag(c)
+	cmd.ui.addFormatFlag(c)
 	return c
 }
 
 func (cmd *pruneCommand) run(_ *cobra.Command, ids []string) error {
-	cache, err := downloads(cmd.services)
+	cache, err := newDownloadCache(cmd.services)
 	if err != nil {
 		return err
 	}
@@ -49,14 +49,14 @@ func (cmd *pruneCommand) run(_ *cobra.Command, ids []string) error {
 		return err
 	}
 	if cmd.ui.resultAsJSON {
-		return cmd.ui.encode(object{"folder": cache.Folder, "images": images})
+		return cmd.ui.printJSON(jsonObject{"folder": cache.Folder, "images": images})
 	}
-	return cmd.showImages(cache.Folder, images, ids)
+	return cmd.printImages(cache.Folder, images, ids)
 }
 
-func (cmd *pruneCommand) showImages(folder string, images []vm.CachedImage, ids []string) error {
+func (cmd *pruneCommand) printImages(dir string, images []vm.CachedImage, ids []string) error {
 	if len(images) == 0 {
-		cmd.ui.say(folder + " has no images")
+		cmd.ui.info(dir + " has no images")
 		return nil
 	}
 	sizes := map[string]int64{}
@@ -73,15 +73,15 @@ func (cmd *pruneCommand) showImages(folder string, images []vm.CachedImage, ids 
 		return err
 	}
 	if _, some := sizes[vm.Unsure]; some {
-		cmd.ui.say(self() + " prune -delete ID deletes an image that is marked unsure")
+		cmd.ui.info(executableName() + " prune -delete ID deletes an image that is marked unsure")
 	}
 	if size, some := sizes[vm.Unused]; some {
-		cmd.ui.sayf("%s frees %s", cmd.hints.command(append([]string{"prune", "-delete"}, ids...)...), vm.Bytes(size))
+		cmd.ui.infof("%s frees %s", cmd.hints.command(append([]string{"prune", "-delete"}, ids...)...), vm.Bytes(size))
 	}
 	if size, some := sizes[vm.Deleted]; some {
-		cmd.ui.sayf("freed %s in %s", vm.Bytes(size), folder)
+		cmd.ui.infof("freed %s in %s", vm.Bytes(size), dir)
 		return nil
 	}
-	cmd.ui.say("nothing was deleted in " + folder)
+	cmd.ui.info("nothing was deleted in " + dir)
 	return nil
 }

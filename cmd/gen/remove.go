@@ -17,7 +17,7 @@ import (
 
 type removeCommand struct {
 	applyFlags
-	asked remove.Removal
+	request remove.Removal
 }
 
 func newRemoveCommand(s *services) *cobra.Command {
@@ -41,11 +41,11 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the plan was refused, 
 		ValidArgsFunction: cmd.files.completeMachines,
 		RunE:              cmd.run,
 	}
-	cmd.cluster.clusterFlags(c)
-	cmd.sharedFlags(c.Flags(), "how long the drain may be blocked, and volumes may take to detach")
-	c.Flags().BoolVar(&cmd.asked.Off, "off", false, "the machine is dead or powered off")
-	c.Flags().BoolVar(&cmd.asked.LoseVolumes, "lose-volumes", false, "give up the machine's local volumes; disruption budgets still hold")
-	c.Flags().BoolVar(&cmd.asked.Force, "force", false, "end the pods that cannot be evicted, and give up the machine's local volumes")
+	cmd.cluster.addClusterFlags(c)
+	cmd.addSharedFlags(c.Flags(), "how long the drain may be blocked, and volumes may take to detach")
+	c.Flags().BoolVar(&cmd.request.Off, "off", false, "the machine is dead or powered off")
+	c.Flags().BoolVar(&cmd.request.LoseVolumes, "lose-volumes", false, "give up the machine's local volumes; disruption budgets still hold")
+	c.Flags().BoolVar(&cmd.request.Force, "force", false, "end the pods that cannot be evicted, and give up the machine's local volumes")
 	return c
 }
 
@@ -53,25 +53,25 @@ func (cmd *removeCommand) run(c *cobra.Command, args []string) error {
 	if len(args) != 1 {
 		return wrongUsage("name one node")
 	}
-	if err := cmd.check(nil); err != nil {
+	if err := cmd.validateFlags(nil); err != nil {
 		return err
 	}
-	cmd.folderNamed = c.Flags().Changed("backup")
-	ctx, stop := untilSignal(c.Context())
+	cmd.backupFlagSet = c.Flags().Changed("backup")
+	ctx, stop := cancelOnSignal(c.Context())
 	defer stop()
-	cmd.asked.Node = withoutKind(args[0])
-	return cmd.removeNode(ctx, cmd.asked)
+	cmd.request.Node = trimNodePrefix(args[0])
+	return cmd.removeNode(ctx, cmd.request)
 }
 
-// withoutKind takes nodes/ or node/ off a name. pools/ stays, or a pool would stand for a node with the same name.
-func withoutKind(name string) string {
-	for _, kind := range []string{layout.Machine(false, ""), "node/"} {
+// trimNodePrefix takes nodes/ or node/ off a name. pools/ stays, or a pool would stand for a node with the same name.
+func trimNodePrefix(name string) string {
+	for _, kind := range []string{layout.MachineDir(false, ""), "node/"} {
 		name = strings.TrimPrefix(name, kind)
 	}
 	return name
 }
 
-func (cmd *removeCommand) removeNode(ctx context.Context, asked remove.Removal) error {
+func (cmd *removeCommand) removeNode(ctx context.Context, request remove.Removal) error {
 	r, err := cmd.cluster.connect(local.Unnamed)
 	if err != nil {
 		return err
@@ -81,17 +81,17 @@ func (cmd *removeCommand) removeNode(ctx context.Context, asked remove.Removal) 
 	if err != nil {
 		return err
 	}
-	removal, revoked, err := r.Removal(ctx, asked.Node)
+	removal, revoked, err := r.Removal(ctx, request.Node)
 	if err != nil {
 		return err
 	}
-	removal.Off = asked.Off
-	removal.LoseVolumes = asked.LoseVolumes
-	removal.Force = asked.Force
+	removal.Off = request.Off
+	removal.LoseVolumes = request.LoseVolumes
+	removal.Force = request.Force
 	run := remove.Config{Common: config.Common, Spec: config.Spec, Evict: config.Evict, Backup: config.Backup}
 	plan, outcome, err := remove.Run(ctx, run, removal)
 	if plan == nil {
-		return cmd.withoutPlan(ctx, r, config, err)
+		return cmd.revokeAccessIfAPIDown(ctx, r, config, err)
 	}
 	err = errors.Join(err, cmd.ui.printResult(plan))
 	if err != nil && !errors.Is(err, session.ErrAfterAllSteps) { // with that, the node is out
@@ -101,19 +101,19 @@ func (cmd *removeCommand) removeNode(ctx context.Context, asked remove.Removal) 
 		return nil
 	}
 	if outcome.Fate == remove.Revoked {
-		cmd.cluster.listRevoked(r, append(revoked, layout.Machine(false, asked.Node)), nil)
+		cmd.cluster.listRevoked(r, append(revoked, layout.MachineDir(false, request.Node)), nil)
 	}
-	cmd.ui.done("%s is removed from %s%s", asked.Node, place, cmd.afterRemoval(r, outcome.Fate, asked.Off))
+	cmd.ui.successf("%s is removed from %s%s", request.Node, place, cmd.nextStepsAfterRemoval(r, outcome.Fate, request.Off))
 	for _, claim := range outcome.LostClaims {
 		namespace, name, _ := strings.Cut(claim, "/")
-		cmd.ui.warn("the claim %s is still Bound, so its pod stays Pending or starts without its data. For a new volume, run "+
+		cmd.ui.warnf("the claim %s is still Bound, so its pod stays Pending or starts without its data. For a new volume, run "+
 			"kubectl -n %s delete pvc %s --wait=false, and delete the pod", claim, namespace, name)
 	}
 	return err
 }
 
-// afterRemoval says what is left to do.
-func (cmd *removeCommand) afterRemoval(r *operate.Cluster, fate remove.Fate, isOff bool) string {
+// nextStepsAfterRemoval says what is left to do.
+func (cmd *removeCommand) nextStepsAfterRemoval(r *operate.Cluster, fate remove.Fate, isOff bool) string {
 	blank := "boot a blank machine with a new boot config from " + cmd.hints.command("render")
 	switch {
 	case fate == remove.Freed && r.IsLocal():

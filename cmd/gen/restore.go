@@ -41,15 +41,15 @@ It restores the real cluster. gen up -restore FILE rehearses it with virtual mac
 
 Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the restore was refused, there was no progress for -timeout,
 or any other failure.`,
-		Args: arguments(1, 1, "one backup"),
+		Args: requireArgumentCount(1, 1, "one backup"),
 		RunE: cmd.run,
 	}
-	cmd.cluster.clusterFlags(c)
-	cmd.cluster.timeoutFlag(c)
-	signerFlag(c, &cmd.signer)
-	oldSecretsFlag(c, &cmd.oldSecrets)
+	cmd.cluster.addClusterFlags(c)
+	cmd.cluster.addTimeoutFlag(c)
+	addSignerFlag(c, &cmd.signer)
+	addOldSecretsFlag(c, &cmd.oldSecrets)
 	c.Flags().BoolVar(&cmd.newCAs, "new-cas", false, "issue new Kubernetes CAs and a new key for service accounts")
-	c.Flags().StringVar(&cmd.files.out, "out", usualOut, "output directory")
+	c.Flags().StringVar(&cmd.files.out, "out", defaultOutDir, "output directory")
 	return c
 }
 
@@ -62,10 +62,10 @@ func (cmd *restoreCommand) run(c *cobra.Command, args []string) error {
 		return err
 	}
 	defer r.Close()
-	cmd.files.reportedOnce = true
+	cmd.files.warningsReported = true
 	owner := r
 	if cmd.oldSecrets != "" {
-		if owner, err = cmd.cluster.connectOld(r, cmd.oldSecrets); err != nil {
+		if owner, err = cmd.cluster.connectWithOldSecrets(r, cmd.oldSecrets); err != nil {
 			return err
 		}
 		defer owner.Close()
@@ -77,25 +77,26 @@ func (cmd *restoreCommand) run(c *cobra.Command, args []string) error {
 	defer b.Close()
 	if owner.Bundle().Created().After(r.Bundle().Created()) {
 		return wrongUsage("%s is older than -old-secrets, so the restore would return to a retired file: restore with the "+
-			"current file, or create new secrets:\n  %s", cmd.files.secretsFile(), cmd.hints.command("secrets", "-next", "new.secrets"))
+			"current file, or create new secrets:\n  %s", cmd.files.secretsDisplayName(),
+			cmd.hints.command("secrets", "-next", "new.secrets"))
 	}
 	if owner != r || cmd.newCAs {
-		return cmd.restoreCopy(c.Context(), r, owner, b, cmd.newCAs)
+		return cmd.restoreReencryptedCopy(c.Context(), r, owner, b, cmd.newCAs)
 	}
 	return cmd.restoreFrom(c.Context(), r, r, b, b)
 }
 
 // restoreFrom sends b, and reports the backup that the user has named. owner has the secrets of that backup.
 func (cmd *restoreCommand) restoreFrom(ctx context.Context, r, owner *operate.Cluster, b, named operate.Backup) error {
-	begun, err := cmd.files.project().Mark()
+	begun, err := cmd.files.project().ReadRestoreMarker()
 	if err != nil {
 		return err
 	}
-	waiting := cmd.cluster.waiting()
+	waiting := cmd.cluster.waitOptions()
 	with := operate.Restoring{Waiting: waiting, Backup: b, Begun: begun, Write: cmd.writer.writeRestore,
-		Boot: cmd.askForBoot, Say: func(line string) { waiting.Watch.Say(cmd.ui.stderr, "gen: "+line) }}
+		Boot: cmd.printMachinesToBoot, Say: func(line string) { waiting.Watch.Say(cmd.ui.stderr, "gen: "+line) }}
 	if owner != r {
-		with.RevokeOld = func(ctx context.Context) error { return cmd.revokeRestored(ctx, r, owner) }
+		with.RevokeOld = func(ctx context.Context) error { return cmd.revokeOldCredentials(ctx, r, owner) }
 	}
 	left, failure := r.Restore(ctx, with)
 	if left == nil {
@@ -106,33 +107,33 @@ func (cmd *restoreCommand) restoreFrom(ctx context.Context, r, owner *operate.Cl
 			left = append(left, "check "+line)
 		}
 	}
-	cmd.ui.done("%s is restored, and %s has the normal boot configs again. Remaining steps:", r.Metadata.Name.V,
+	cmd.ui.successf("%s is restored, and %s has the normal boot configs again. Remaining steps:", r.Metadata.Name.V,
 		cmd.files.out)
 	for _, line := range left {
 		fmt.Fprintf(cmd.ui.details, "  - %s\n", line)
 	}
-	result := object{"cluster": r.Metadata.Name.V, "out": cmd.files.out, "backup": backupResult(named), "todo": orEmpty(left)}
+	result := jsonObject{"cluster": r.Metadata.Name.V, "out": cmd.files.out, "backup": backupToJSON(named), "todo": emptyIfNil(left)}
 	return errors.Join(failure, cmd.ui.printResult(result))
 }
 
-func (cmd *restoreCommand) askForBoot(result *generate.Result) {
+func (cmd *restoreCommand) printMachinesToBoot(result *generate.Result) {
 	text := fmt.Sprintf("wrote %s. Do not start the old control planes again, but keep their disks until the restore is complete. "+
 		"Boot these machines with blank disks, in any order:", cmd.files.out)
 	for _, m := range result.Machines {
 		if m.Target.IsControlPlane() {
-			d := deliveryOf(result, m, cmd.files.out)
-			text += fmt.Sprintf("\n  %s (%s) gets %s %s", d.name, m.Target.Node.Address.V, d.file, d.how)
+			d := chooseDelivery(result, m, cmd.files.out)
+			text += fmt.Sprintf("\n  %s (%s) gets %s %s", d.name, m.Target.Node.Address.V, d.file, d.method)
 		}
 	}
-	cmd.ui.say(text)
+	cmd.ui.info(text)
 }
 
 // connectToRestore returns the real cluster. The virtual machines are restored by gen up, which makes them.
 func (cmd *restoreCommand) connectToRestore(file, signer string) (*operate.Cluster, error) {
-	result, machines, err := cmd.cluster.choose(local.Unnamed)
+	result, machines, err := cmd.cluster.chooseCluster(local.Unnamed)
 	if errors.Is(err, local.ErrUnnamed) || machines != nil {
 		words := []string{file}
-		if cmd.files.out != cmd.proc.path(usualOut) {
+		if cmd.files.out != cmd.proc.path(defaultOutDir) {
 			words = append(words, "-out", cmd.files.out)
 		}
 		if signer != "" {
@@ -147,7 +148,7 @@ func (cmd *restoreCommand) connectToRestore(file, signer string) (*operate.Clust
 	}
 	r, err := cmd.cluster.connectTo(result, nil)
 	if err == nil {
-		cmd.files.target.changed = "done in " + r.Place()
+		cmd.files.target.doneMessage = "done in " + r.Place()
 	}
 	return r, err
 }

@@ -15,32 +15,32 @@ import (
 	"muster/internal/operate/session"
 )
 
-func oldSecretsFlag(c *cobra.Command, file *string) {
+func addOldSecretsFlag(c *cobra.Command, file *string) {
 	c.Flags().StringVar(file, "old-secrets", "", "the secrets file that decrypts a backup from before a rotation")
 }
 
-// restoreCopy restores a copy of a backup that is encrypted for r's secrets. The copy stays next to the output directory
+// restoreReencryptedCopy restores a copy of a backup that is encrypted for r's secrets. The copy stays next to the output directory
 // for as long as the boot configs there wait for it.
-func (cmd *restoreCommand) restoreCopy(ctx context.Context, r, owner *operate.Cluster, b operate.Backup, newCAs bool) error {
+func (cmd *restoreCommand) restoreReencryptedCopy(ctx context.Context, r, owner *operate.Cluster, b operate.Backup, newCAs bool) error {
 	out, err := filepath.Abs(cmd.files.out)
 	if err != nil {
 		return err
 	}
-	cmd.ui.say("preparing a copy of the backup for the new control planes")
+	cmd.ui.info("preparing a copy of the backup for the new control planes")
 	copied, err := r.Reissue(owner, b, out+"-restore", newCAs)
 	if err != nil {
 		return err
 	}
 	failure := errors.Join(cmd.restoreFrom(ctx, r, owner, copied, b), copied.Close())
-	if mark, err := cmd.files.project().Mark(); err != nil || mark.SHA256 == copied.Digest() {
-		cmd.ui.say("keep " + copied.Path + " until the restore has finished")
+	if mark, err := cmd.files.project().ReadRestoreMarker(); err != nil || mark.SHA256 == copied.Digest() {
+		cmd.ui.info("keep " + copied.Path + " until the restore has finished")
 		return failure
 	}
 	return errors.Join(failure, os.Remove(copied.Path))
 }
 
-// revokeRestored repeats the revocation of a rotation in a cluster that was restored from a backup of old.
-func (cmd *restoreCommand) revokeRestored(ctx context.Context, r, old *operate.Cluster) error {
+// revokeOldCredentials repeats the revocation of a rotation in a cluster that was restored from a backup of old.
+func (cmd *restoreCommand) revokeOldCredentials(ctx context.Context, r, old *operate.Cluster) error {
 	const patience = 15 * time.Second // the control planes are Ready
 	user := session.NewUser()
 	login := func(ctx context.Context) (kubeapi.Access, error) {
@@ -51,10 +51,10 @@ func (cmd *restoreCommand) revokeRestored(ctx context.Context, r, old *operate.C
 		return err
 	}
 	restored := apply.Restored{API: api, User: user, Fingerprint: r.Bundle().Fingerprint(), CA: r.CA(), OldCA: old.CA(),
-		OldSalt: old.Salt(), Say: func(format string, args ...any) { cmd.ui.sayf(format, args...) }}
+		OldSalt: old.Salt(), Say: func(format string, args ...any) { cmd.ui.infof(format, args...) }}
 	failure := restored.FinishRotation(ctx)
 	if err := r.RevokeAccess(context.WithoutCancel(ctx), user); err != nil {
-		cmd.ui.sayf("warning: the next gen apply deletes this run's ClusterRoleBinding: %v", err)
+		cmd.ui.infof("warning: the next gen apply deletes this run's ClusterRoleBinding: %v", err)
 	}
 	return failure
 }

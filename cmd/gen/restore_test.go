@@ -28,7 +28,7 @@ func (d *desk) addToSpec(text string) {
 }
 
 func (d *desk) mark() backup.RestoreMarker {
-	mark, err := (&project.Project{Out: d.path("out")}).Mark()
+	mark, err := (&project.Project{Out: d.path("out")}).ReadRestoreMarker()
 	if err != nil {
 		d.t.Fatal(err)
 	}

@@ -15,11 +15,11 @@ import (
 	"muster/internal/provision/vm/local"
 )
 
-// lostSecrets is the value of -old-secrets if nobody has the old file.
-const lostSecrets = "lost"
+// oldSecretsLost is the value of -old-secrets if nobody has the old file.
+const oldSecretsLost = "lost"
 
-// checkRotation refuses what a rotation would otherwise ignore.
-func (cmd *applyCommand) checkRotation(c *cobra.Command) error {
+// validateRotationFlags refuses what a rotation would otherwise ignore.
+func (cmd *applyCommand) validateRotationFlags(c *cobra.Command) error {
 	for _, flag := range []string{"patch", "reboot", "overwrite", "keep", "format-disk"} {
 		if c.Flags().Changed(flag) {
 			return wrongUsage("-old-secrets only rotates the secrets: use -%s in a separate run", flag)
@@ -27,12 +27,12 @@ func (cmd *applyCommand) checkRotation(c *cobra.Command) error {
 	}
 	switch {
 	case cmd.oldSecrets == "":
-		return wrongUsage("-old-secrets needs a file, or the word %s", lostSecrets)
+		return wrongUsage("-old-secrets needs a file, or the word %s", oldSecretsLost)
 	case len(cmd.Names)+len(cmd.Assigned) > 0:
 		return wrongUsage("-old-secrets changes all control planes: remove the names of nodes and pools")
 	case cmd.files.target.local:
 		return errLocalRotation
-	case cmd.oldSecrets == lostSecrets && cmd.kubeconfig == "":
+	case cmd.oldSecrets == oldSecretsLost && cmd.kubeconfig == "":
 		return wrongUsage("without the old secrets gen cannot log in: add -kubeconfig with a copy of a control plane's " +
 			"/etc/kubernetes/admin.conf")
 	}
@@ -43,14 +43,14 @@ var errLocalRotation = wrongUsage("the virtual machines of gen up cannot change 
 
 // rotateSecrets is gen apply -old-secrets.
 func (cmd *applyCommand) rotateSecrets(ctx context.Context, c *cobra.Command) error {
-	if err := cmd.checkRotation(c); err != nil {
+	if err := cmd.validateRotationFlags(c); err != nil {
 		return err
 	}
-	result, err := cmd.files.reported(cmd.files.project().Read)
+	result, err := cmd.files.readSpecAndReport(cmd.files.project().Read)
 	if err != nil {
 		return err
 	}
-	cmd.files.reportedOnce = true
+	cmd.files.warningsReported = true
 	if err := cmd.files.project().CheckNewSecrets(ctx, result.Cluster); err != nil {
 		return err
 	}
@@ -62,8 +62,8 @@ func (cmd *applyCommand) rotateSecrets(ctx context.Context, c *cobra.Command) er
 	if both.New.IsLocal() {
 		return errLocalRotation
 	}
-	if cmd.oldSecrets != lostSecrets {
-		if both.Old, err = cmd.cluster.connectOld(both.New, cmd.oldSecrets); err != nil {
+	if cmd.oldSecrets != oldSecretsLost {
+		if both.Old, err = cmd.cluster.connectWithOldSecrets(both.New, cmd.oldSecrets); err != nil {
 			return err
 		}
 		defer both.Old.Close()
@@ -77,7 +77,7 @@ func (cmd *applyCommand) rotate(ctx context.Context, both operate.Rotation) erro
 		return err
 	}
 	config.Common.Findings = both.Findings
-	config.Common.Login = func(ctx context.Context) (kubeapi.Access, error) { return cmd.loginToRotate(ctx, both) }
+	config.Common.Login = func(ctx context.Context) (kubeapi.Access, error) { return cmd.loginForRotation(ctx, both) }
 	rotation := apply.Rotation{Verifier: both}
 	if both.Old != nil {
 		rotation.OldSalt = both.Old.Salt()
@@ -86,7 +86,7 @@ func (cmd *applyCommand) rotate(ctx context.Context, both operate.Rotation) erro
 	}
 	plan, err := apply.Rotate(ctx, config, rotation)
 	if errors.Is(err, session.ErrNoAPI) && both.New.RevokeAccess(ctx, cmd.Common.User) != nil && both.Old != nil {
-		return cmd.withoutPlan(ctx, both.Old, config, err)
+		return cmd.revokeAccessIfAPIDown(ctx, both.Old, config, err)
 	}
 	if plan == nil {
 		return err
@@ -97,18 +97,18 @@ func (cmd *applyCommand) rotate(ctx context.Context, both operate.Rotation) erro
 	if cmd.Common.DryRun {
 		return errProblems
 	}
-	cmd.ui.done(`every control plane rejects the old secrets. Next steps (docs/rotate-secrets.md):
+	cmd.ui.successf(`every control plane rejects the old secrets. Next steps (docs/rotate-secrets.md):
   - use %s everywhere, and commit the spec; an old file is needed only to restore older backups
   - delete the old output directory, and render new boot configs: %s
   - issue new kubeconfigs and read-only credentials
   - apply the rest of the spec, which this run has skipped: %s`,
-		shell.Word(cmd.files.secretsFile()), cmd.hints.command("render"), cmd.hints.command("apply"))
-	cmd.ui.done("done in %s", place)
+		shell.QuoteIfNeeded(cmd.files.secretsDisplayName()), cmd.hints.command("render"), cmd.hints.command("apply"))
+	cmd.ui.successf("done in %s", place)
 	return nil
 }
 
-// loginToRotate prefers the new secrets even to -kubeconfig, because the rotation revokes the files of gen kubeconfig.
-func (cmd *applyCommand) loginToRotate(ctx context.Context, both operate.Rotation) (kubeapi.Access, error) {
+// loginForRotation prefers the new secrets even to -kubeconfig, because the rotation revokes the files of gen kubeconfig.
+func (cmd *applyCommand) loginForRotation(ctx context.Context, both operate.Rotation) (kubeapi.Access, error) {
 	access, errNew := cmd.login(ctx, both.New, "")
 	if cmd.kubeconfig != "" {
 		given, err := cmd.login(ctx, both.New, cmd.kubeconfig)

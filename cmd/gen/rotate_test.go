@@ -64,12 +64,12 @@ func TestRotationIsVerified(t *testing.T) {
 	d := newDesk(t)
 	d.switchSecrets()
 	s := newServices(d.options(io.Discard))
-	s.files.setSpec([]string{"cluster.yaml"})
+	s.files.setSpecFiles([]string{"cluster.yaml"})
 	s.files.via = []string{d.address}
 	next, err := s.cluster.connect(local.Real)
 	d.must(err)
 	defer next.Close()
-	old, err := s.cluster.connectOld(next, "old")
+	old, err := s.cluster.connectWithOldSecrets(next, "old")
 	d.must(err)
 	r := operate.Rotation{New: next, Old: old}
 	if !slices.Equal(r.Reachable(t.Context()), []string{"cp1"}) || r.CheckRotated(t.Context(), "cp1") == nil {

@@ -24,7 +24,7 @@ documentation and validation. With yaml-language-server, reference it in the fir
   # yaml-language-server: $schema=cluster.schema.json
 
 The schema covers only the structure of a file. gen check also validates its meaning.`,
-		Args: noArguments,
+		Args: rejectArguments,
 		RunE: cmd.run,
 	}
 	c.Flags().BoolVar(&cmd.ofProfile, "profile", false, "print the schema of a profile")

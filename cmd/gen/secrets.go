@@ -12,7 +12,7 @@ import (
 	"muster/internal/project"
 )
 
-const secretsUsage = "the secrets: a file, a pipe, or - for standard input (default: $" + project.SecretsVariable +
+const secretsUsage = "the secrets: a file, a pipe, or - for standard input (default: $" + project.SecretsEnvVar +
 	", else the spec's name with .secrets in place of .yaml)"
 
 type secretsCommand struct {
@@ -40,13 +40,13 @@ file is next to the spec. With -secrets or MUSTER_SECRETS, this command needs no
 To keep the decrypted secrets off the disk, pass them through a pipe:
 
   sops -d cluster.secrets.sops | gen render -secrets - -out out/`,
-		Args: noArguments,
+		Args: rejectArguments,
 		// Secrets that are named need no spec.
 		PersistentPreRunE: cmd.prepare,
 		RunE:              cmd.run,
 	}
-	cmd.files.fileFlags(c)
-	cmd.ui.formatFlag(c)
+	cmd.files.addSpecAndSecretsFlags(c)
+	cmd.ui.addFormatFlag(c)
 	c.Flags().StringVar(&cmd.reader, "reader", "", "write a read-only credential for gen status to this new file")
 	c.Flags().StringVar(&cmd.next, "next", "", "write the secrets for a rotation to this new file")
 	return c
@@ -54,7 +54,7 @@ To keep the decrypted secrets off the disk, pass them through a pipe:
 
 func (cmd *secretsCommand) prepare(c *cobra.Command, _ []string) error {
 	err := cmd.files.findSpec(c)
-	if err != nil && (cmd.files.secrets != "" || cmd.proc.getenv(project.SecretsVariable) != "") {
+	if err != nil && (cmd.files.secrets != "" || cmd.proc.getenv(project.SecretsEnvVar) != "") {
 		cmd.files.spec, err = "", nil
 	}
 	return err
@@ -73,29 +73,29 @@ func (cmd *secretsCommand) run(c *cobra.Command, _ []string) error {
 	var problems problem.List
 	k, read, err := cmd.files.project().EnsureSecrets(c.Context(), &problems)
 	if errors.Is(err, errProblems) {
-		err = errors.Join(cmd.files.print(&problems, read, false), err)
+		err = errors.Join(cmd.files.printProblems(&problems, read, false), err)
 	}
 	if err != nil {
 		return err
 	}
 	switch {
 	case k.New || k.FilledIn || k.NotFilledIn != nil || k.Earlier != "":
-		lead, _ := cmd.files.leadToFingerprint(k)
-		cmd.ui.say(lead)
+		lead, _ := cmd.files.reportSecretsChanges(k)
+		cmd.ui.info(lead)
 	case k.InSpec:
-		cmd.ui.done("%s has the secrets that the spec names:", cmd.files.secretsFile())
+		cmd.ui.successf("%s has the secrets that the spec names:", cmd.files.secretsDisplayName())
 	default:
-		cmd.ui.done("%s has secrets already, and nothing was written. %s", cmd.files.secretsFile(),
-			cmd.files.commitFingerprint())
+		cmd.ui.successf("%s has secrets already, and nothing was written. %s", cmd.files.secretsDisplayName(),
+			cmd.files.commitFingerprintAdvice())
 	}
 	lineTo := cmd.ui.stdout
 	if cmd.ui.resultAsJSON || ((k.InSpec || k.FilledIn) && cmd.printsIntoSpec()) {
 		lineTo = cmd.ui.stderr
 	}
 	_, err = fmt.Fprintln(lineTo, fingerprintLine(k))
-	err = errors.Join(err, cmd.ui.printResult(object{"file": cmd.files.project().SecretsFile(), "fingerprint": k.Fingerprint,
+	err = errors.Join(err, cmd.ui.printResult(jsonObject{"file": cmd.files.project().SecretsFile(), "fingerprint": k.Fingerprint,
 		"created": k.New}))
-	cmd.ui.tellUnignored(k.Unignored)
+	cmd.ui.warnUnignoredCredentials(k.Unignored)
 	return err
 }
 
@@ -112,40 +112,41 @@ func (cmd *secretsCommand) printsIntoSpec() bool {
 
 // createNext is gen secrets -next.
 func (cmd *secretsCommand) createNext(ctx context.Context, path string) error {
-	result, err := cmd.files.reported(cmd.files.project().Read)
+	result, err := cmd.files.readSpecAndReport(cmd.files.project().Read)
 	if err != nil {
 		return err
 	}
-	k, isLost, err := cmd.files.project().CreateNext(ctx, result.Cluster, path)
+	k, isLost, err := cmd.files.project().CreateNextSecrets(ctx, result.Cluster, path)
 	if err != nil {
 		return err
 	}
-	old := inputWord(cmd.files.project().SecretsFile())
+	old := formatInputArgument(cmd.files.project().SecretsFile())
 	if isLost {
-		cmd.ui.say(cmd.files.secretsFile() + " does not exist. Unless it is lost, delete " + path + ", and run this again with -secrets " +
+		cmd.ui.info(cmd.files.secretsDisplayName() + " does not exist. Unless it is lost, delete " + path +
+			", and run this again with -secrets " +
 			"FILE")
-		old = lostSecrets + " -kubeconfig admin.conf"
+		old = oldSecretsLost + " -kubeconfig admin.conf"
 	}
-	cmd.ui.done("created %s. Store a copy in a safe place, and set this line in the spec:\n%s\nThen rotate the "+
+	cmd.ui.successf("created %s. Store a copy in a safe place, and set this line in the spec:\n%s\nThen rotate the "+
 		"secrets:\n"+
 		"  %s -old-secrets %s", path, fingerprintLine(k), cmd.hints.command("apply", "-secrets", path), old)
-	cmd.ui.tellUnignored(k.Unignored)
-	return cmd.ui.printResult(object{"file": path, "fingerprint": k.Fingerprint, "created": true})
+	cmd.ui.warnUnignoredCredentials(k.Unignored)
+	return cmd.ui.printResult(jsonObject{"file": path, "fingerprint": k.Fingerprint, "created": true})
 }
 
 // createReader is gen secrets -reader.
 func (cmd *secretsCommand) createReader(ctx context.Context, path string) error {
-	result, err := cmd.files.reported(cmd.files.project().Read)
+	result, err := cmd.files.readSpecAndReport(cmd.files.project().Read)
 	if err != nil {
 		return err
 	}
-	k, err := cmd.files.project().CreateReader(ctx, result.Cluster, path)
+	k, err := cmd.files.project().CreateReadOnlyCredential(ctx, result.Cluster, path)
 	if err != nil {
 		return err
 	}
-	cmd.ui.done("created %s, a read-only credential for %s. It is valid until you rotate the secrets. To use it:\n  "+
+	cmd.ui.successf("created %s, a read-only credential for %s. It is valid until you rotate the secrets. To use it:\n  "+
 		"%s",
 		path, result.Cluster.Metadata.Name.V, cmd.hints.command("status", "-check", "-secrets", path))
-	cmd.ui.tellUnignored(k.Unignored)
-	return cmd.ui.printResult(object{"file": path, "fingerprint": k.Fingerprint, "created": true})
+	cmd.ui.warnUnignoredCredentials(k.Unignored)
+	return cmd.ui.printResult(jsonObject{"file": path, "fingerprint": k.Fingerprint, "created": true})
 }

@@ -40,12 +40,12 @@ Run it with sudo, on Linux. It needs root only to open UDP ports 67 and 69, and 
 Use sudo -E to preserve variables such as MUSTER_SECRETS and HTTPS_PROXY.
 
 Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 stopped before the cluster was Ready, or any other failure.`,
-		Args: noArguments,
+		Args: rejectArguments,
 		RunE: cmd.run,
 	}
-	cmd.cluster.clusterFlags(c)
+	cmd.cluster.addClusterFlags(c)
 	f := c.Flags()
-	f.StringVar(&cmd.files.out, "out", usualOut, "output directory")
+	f.StringVar(&cmd.files.out, "out", defaultOutDir, "output directory")
 	f.StringVar(&cmd.server.Interface, "interface", "", "answer on this interface (default: the one in the network of the nodes)")
 	f.Uint16Var(&cmd.server.Port, "port", 7480, "TCP port for the machines, and of the page on 127.0.0.1")
 	f.StringSliceVar(&cmd.server.Reinstall, "reinstall", nil,
@@ -72,9 +72,9 @@ func (cmd *serveCommand) run(c *cobra.Command, _ []string) error {
 }
 
 func (cmd *serveCommand) install(ctx context.Context, run *serve.Command, from string) (err error) {
-	ctx, stop := untilSignal(ctx)
+	ctx, stop := cancelOnSignal(ctx)
 	defer stop()
-	run.Archive.Cache, err = downloads(cmd.services)
+	run.Archive.Cache, err = newDownloadCache(cmd.services)
 	if err != nil {
 		return err
 	}
@@ -86,29 +86,29 @@ func (cmd *serveCommand) install(ctx context.Context, run *serve.Command, from s
 	run.Out = cmd.files.out
 	run.Now = cmd.proc.now
 	run.Hints = cmd.hints.format
-	run.Render = cmd.writeToServe
+	run.Render = cmd.writeOutputForServe
 	run.Connect = func(result *generate.Result) (*operate.Cluster, error) { return cmd.cluster.connectTo(result, nil) }
 	run.Report = func(read func(*problem.List) (*generate.Result, error)) (*generate.Result, error) {
-		return cmd.files.report(read, false) // the render has already printed the problems as JSON
+		return cmd.files.readAndReport(read, false) // the render has already printed the problems as JSON
 	}
 	run.Answering = func(link serve.Link, page string) {
 		cmd.ui.bar.clear()
-		cmd.ui.sayf("answering on %s. Let the machines boot from the network, and watch them at %s", link, page)
+		cmd.ui.infof("answering on %s. Let the machines boot from the network, and watch them at %s", link, page)
 	}
 	table := cmd.ui.stdout
 	if cmd.ui.resultAsJSON {
 		table = cmd.ui.stderr
 	}
-	screen := &serve.Screen{Live: terminal.Live{Out: table, Size: terminal.Size(table)}, Now: cmd.proc.now}
+	screen := &serve.Screen{LiveText: terminal.LiveText{Out: table, Size: terminal.Size(table)}, Now: cmd.proc.now}
 	run.Show = screen.Show
 	err = run.Run(ctx)
 	cmd.ui.bar.clear()
-	return cmd.tellEndOfServe(err)
+	return cmd.reportServeResult(err)
 }
 
-func (cmd *serveCommand) writeToServe(ctx context.Context, restore backup.RestoreMarker) (*generate.Result, error) {
+func (cmd *serveCommand) writeOutputForServe(ctx context.Context, restore backup.RestoreMarker) (*generate.Result, error) {
 	if restore.SHA256 != "" {
-		cmd.ui.sayf("%s has the boot configs of a restore that is not finished, so control planes wait for its backup: "+
+		cmd.ui.infof("%s has the boot configs of a restore that is not finished, so control planes wait for its backup: "+
 			"keep gen restore running. To give the restore up, stop gen serve and run %s", cmd.files.out, cmd.hints.command("render"))
 		return cmd.writer.writeRestore(ctx, &restore, nil)
 	}
@@ -117,29 +117,29 @@ func (cmd *serveCommand) writeToServe(ctx context.Context, restore backup.Restor
 		return nil, err
 	}
 	if len(result.Uploads()) > 0 {
-		cmd.ui.say("gen serve does not serve these URLs; machines do not need them if you remove delivery: url and platform from the spec")
+		cmd.ui.info("gen serve does not serve these URLs; machines do not need them if you remove delivery: url and platform from the spec")
 	}
 	return result, nil
 }
 
-func (cmd *serveCommand) tellEndOfServe(err error) error {
+func (cmd *serveCommand) reportServeResult(err error) error {
 	var stopped serve.Stopped
 	switch {
 	case err == nil:
-		cmd.ui.done("every node is Ready")
-		cmd.ui.next("to get a kubeconfig, run", cmd.hints.command("kubeconfig"))
-		cmd.ui.done("done in the real cluster %s", cmd.files.target.cluster)
-		return cmd.ui.printResult(object{"cluster": cmd.files.target.cluster, "stopped": false, "pending": []string{}})
+		cmd.ui.successf("every node is Ready")
+		cmd.ui.suggestNext("to get a kubeconfig, run", cmd.hints.command("kubeconfig"))
+		cmd.ui.successf("done in the real cluster %s", cmd.files.target.cluster)
+		return cmd.ui.printResult(jsonObject{"cluster": cmd.files.target.cluster, "stopped": false, "pending": []string{}})
 	case errors.Is(err, serve.ErrNotRoot):
-		return fmt.Errorf("%w; run the command as root:\n  sudo %s", err, again())
+		return fmt.Errorf("%w; run the command as root:\n  sudo %s", err, currentCommandLine())
 	case !errors.As(err, &stopped):
 		return err
 	}
 	if stopped.Pending != nil {
-		cmd.ui.say("not reinstalled yet: " + strings.Join(stopped.Pending, ", ") + ". The same command erases no finished node again")
+		cmd.ui.info("not reinstalled yet: " + strings.Join(stopped.Pending, ", ") + ". The same command erases no finished node again")
 	}
-	if err := cmd.ui.printResult(object{"cluster": cmd.files.target.cluster, "stopped": true,
-		"pending": orEmpty(stopped.Pending)}); err != nil {
+	if err := cmd.ui.printResult(jsonObject{"cluster": cmd.files.target.cluster, "stopped": true,
+		"pending": emptyIfNil(stopped.Pending)}); err != nil {
 		return err
 	}
 	if stopped.Keep {
@@ -148,12 +148,12 @@ func (cmd *serveCommand) tellEndOfServe(err error) error {
 	return fmt.Errorf("%w; run the same command to resume", err)
 }
 
-// again is this command, with the path of gen, which sudo does not look for in the user's PATH.
-func again() string {
+// currentCommandLine is this command, with the path of gen, which sudo does not look for in the user's PATH.
+func currentCommandLine() string {
 	line, _ := os.Executable() // on Linux it is known
-	line = shell.Word(line)
+	line = shell.QuoteIfNeeded(line)
 	for _, argument := range os.Args[1:] {
-		line += " " + shell.Word(argument)
+		line += " " + shell.QuoteIfNeeded(argument)
 	}
 	return line
 }

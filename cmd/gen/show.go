@@ -38,7 +38,7 @@ and values that look like a password or token. See docs/redaction.md.
 Private texts stay visible in a FILE that the spec no longer renders, if that file was copied out of its output directory.
 
 Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the file is not a boot config, or any other failure.`,
-		Args: arguments(1, 1, "one node, pool or file"),
+		Args: requireArgumentCount(1, 1, "one node, pool or file"),
 		ValidArgsFunction: func(c *cobra.Command, args []string, word string) ([]cobra.Completion, cobra.ShellCompDirective) {
 			names, _ := cmd.files.completeMachines(c, args, word)
 			return names, cobra.ShellCompDirectiveDefault
@@ -46,26 +46,26 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the file is not a boot
 		PersistentPreRunE: func(*cobra.Command, []string) error { return nil }, // only a name needs the spec
 		RunE:              func(c *cobra.Command, args []string) error { return cmd.showBootConfig(c, args[0]) },
 	}
-	cmd.files.specFlags(c)
+	cmd.files.addSpecCommandFlags(c)
 	c.Flags().BoolVar(&cmd.files.reveal, "reveal", false, "print the secrets too")
 	c.Flags().BoolVar(&cmd.files.publicSpec, "public-spec", false, "show the texts of every -spec, also of a private one")
 	return c
 }
 
 func (cmd *showCommand) showBootConfig(c *cobra.Command, argument string) error {
-	files, err := cmd.bootFilesOf(argument)
+	files, err := cmd.readBootFiles(argument)
 	if err != nil {
 		return err
 	}
 	if files == nil {
 		return cmd.showMachine(c, argument)
 	}
-	if result := cmd.specOfFile(c, cmd.proc.path(argument)); result != nil {
+	if result := cmd.renderSpecForFile(c, cmd.proc.path(argument)); result != nil {
 		if choice, found := show.Find(result, files); found {
 			return cmd.showRendered(c, result, choice)
 		}
 	}
-	if public, hadPrivate := project.PublicFilesOf(files[0].Name); hadPrivate {
+	if public, hadPrivate := project.ListPublicFiles(files[0].Name); hadPrivate {
 		return cmd.printBootConfig(show.Stored(files).Only(public), "no spec at hand renders this boot config, and it may have "+
 			"private text, so only its public files are shown: a node's name as the argument prints the spec's version, and -reveal "+
 			"prints all")
@@ -74,16 +74,16 @@ func (cmd *showCommand) showBootConfig(c *cobra.Command, argument string) error 
 		"hidden, and texts of private files may be shown: a node's name as the argument hides those too, and -reveal prints all")
 }
 
-// specOfFile renders the spec that a file may come from. A file needs no spec, so it returns nil if none renders.
-func (cmd *showCommand) specOfFile(c *cobra.Command, file string) *generate.Result {
+// renderSpecForFile renders the spec that a file may come from. A file needs no spec, so it returns nil if none renders.
+func (cmd *showCommand) renderSpecForFile(c *cobra.Command, file string) *generate.Result {
 	cmd.files.out = "" // the file may be in any folder
 	err := cmd.files.findSpec(c)
-	if listed := project.ListedSpec(file); listed != nil && !cmd.files.specNamed {
-		cmd.files.setSpec(listed)
+	if listed := project.SpecFilesFromManifest(file); listed != nil && !cmd.files.specFlagSet {
+		cmd.files.setSpecFiles(listed)
 	} else if err != nil {
 		return nil
 	}
-	if !cmd.files.specNamed && cmd.files.readsPipe() { // nobody may be writing to it
+	if !cmd.files.specFlagSet && cmd.files.hasPipedInput() { // nobody may be writing to it
 		return nil
 	}
 	preview, err := cmd.files.project().Preview(c.Context(), &problem.List{})
@@ -98,7 +98,7 @@ func (cmd *showCommand) showRendered(c *cobra.Command, result *generate.Result, 
 	if cmd.files.reveal {
 		return cmd.printBootConfig(choice.In(result))
 	}
-	redacted, notes, err := cmd.files.project().Redacted(c.Context(), result, choice.Machine)
+	redacted, notes, err := cmd.files.project().RenderRedacted(c.Context(), result, choice.Machine)
 	cmd.ui.bar.clear()
 	if err != nil {
 		return err
@@ -119,7 +119,7 @@ func (cmd *showCommand) printBootConfig(config show.BootConfig, notes ...string)
 		return err
 	}
 	if cmd.ui.format == "json" {
-		err = cmd.ui.encode(object{"parts": parts})
+		err = cmd.ui.printJSON(jsonObject{"parts": parts})
 	} else {
 		err = show.Print(cmd.ui.stdout, parts)
 	}
@@ -127,13 +127,13 @@ func (cmd *showCommand) printBootConfig(config show.BootConfig, notes ...string)
 		return err
 	}
 	for _, note := range notes {
-		cmd.ui.say(terminal.Escaped(note))
+		cmd.ui.info(terminal.Escaped(note))
 	}
 	return nil
 }
 
-// bootFilesOf reads a file or a machine's folder. It returns nothing for any other word.
-func (cmd *showCommand) bootFilesOf(argument string) ([]render.File, error) {
+// readBootFiles reads a file or a machine's folder. It returns nothing for any other word.
+func (cmd *showCommand) readBootFiles(argument string) ([]render.File, error) {
 	if argument == standardInput {
 		data, err := decode.ReadOpen(cmd.proc.stdin, show.LargestFile)
 		return []render.File{{Name: "standard input", Data: data}}, err
@@ -162,7 +162,7 @@ func (cmd *showCommand) showMachine(c *cobra.Command, name string) error {
 	if err := cmd.files.findSpec(c); err != nil {
 		return fmt.Errorf("there is no file %s, and the name of a node needs a spec: %w", name, err)
 	}
-	result, err := cmd.files.preview()
+	result, err := cmd.files.renderPreview()
 	if err != nil {
 		return err
 	}

@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// untilSignal lets a command clean up after Ctrl+C, or when its terminal closes. A second Ctrl+C ends the cleanup too.
-func untilSignal(parent context.Context) (context.Context, context.CancelFunc) {
+// cancelOnSignal lets a command clean up after Ctrl+C, or when its terminal closes. A second Ctrl+C ends the cleanup too.
+func cancelOnSignal(parent context.Context) (context.Context, context.CancelFunc) {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) { // as it is under nohup
 		signals = append(signals, syscall.SIGHUP)

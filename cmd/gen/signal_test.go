@@ -16,7 +16,7 @@ import (
 func TestClosedTerminalLeavesTimeToCleanUp(t *testing.T) {
 	const variable = "MUSTER_TEST_HANGUP"
 	if os.Getenv(variable) != "" {
-		ctx, stop := untilSignal(t.Context())
+		ctx, stop := cancelOnSignal(t.Context())
 		defer stop()
 		fmt.Println("runs")
 		<-ctx.Done()

@@ -21,8 +21,8 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// usualTimeout is longer than the ten minutes after which a lease passes on.
-const usualTimeout = 15 * time.Minute
+// defaultWaitTimeout is longer than the ten minutes after which a lease passes on.
+const defaultWaitTimeout = 15 * time.Minute
 
 type statusCommand struct {
 	*services
@@ -47,11 +47,11 @@ and elsewhere it prints a line for each change.
 
 Exit codes: 0 success; 1 the spec has problems, or -check found one in the cluster; 2 wrong usage; 3 no control plane
 answered, there was no progress for -timeout, or any other error.`,
-		Args: noArguments,
+		Args: rejectArguments,
 		RunE: cmd.run,
 	}
-	cmd.cluster.clusterFlags(c)
-	cmd.cluster.timeoutFlag(c)
+	cmd.cluster.addClusterFlags(c)
+	cmd.cluster.addTimeoutFlag(c)
 	c.Flags().BoolVar(&cmd.wait, "wait", false, "follow the machines until all are Ready")
 	c.Flags().BoolVar(&cmd.check, "check", false, "print only the cluster's problems, and exit with 1 if it has any")
 	c.Flags().BoolVar(&cmd.pods, "pods", false, "with -check, also test the pod network and DNS with short-lived pods")
@@ -68,13 +68,13 @@ func (cmd *statusCommand) run(c *cobra.Command, _ []string) error {
 	if cmd.wait && cmd.check {
 		return wrongUsage("-wait and -check cannot be combined: remove one of them")
 	}
-	r, err := cmd.connectToRead(cmd.pods)
+	r, err := cmd.connectForStatus(cmd.pods)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
 	if cmd.wait {
-		return cmd.waitForAll(c.Context(), r)
+		return cmd.waitUntilAllReady(c.Context(), r)
 	}
 	if cmd.check {
 		return cmd.checkStatus(c.Context(), r, cmd.pods)
@@ -90,9 +90,9 @@ func (cmd *statusCommand) showStatus(ctx context.Context, r *operate.Cluster) er
 	if view.Failure != nil && cmd.ui.format == "json" {
 		return view.Failure
 	}
-	expected := cmd.expected(ctx, r, &view)
+	expected := cmd.loadExpectedState(ctx, r, &view)
 	if cmd.ui.format == "json" {
-		return cmd.encodeStatus(r, view, expected)
+		return cmd.printStatusJSON(r, view, expected)
 	}
 	var table bytes.Buffer
 	if view.Failure == nil {
@@ -113,9 +113,9 @@ func (cmd *statusCommand) checkStatus(ctx context.Context, r *operate.Cluster, w
 	if view.Failure != nil && len(view.ControlPlanes)+len(view.Earlier) == 0 {
 		return fmt.Errorf("no control plane answers:\n%s", strings.TrimSpace(cmp.Or(view.Health(), view.Summary())))
 	}
-	expected := cmd.expected(ctx, r, &view)
+	expected := cmd.loadExpectedState(ctx, r, &view)
 	if withPods && view.Checks.AllowTrial() {
-		found, err := cmd.tryPods(ctx, r)
+		found, err := cmd.runTestPods(ctx, r)
 		if err != nil {
 			return err
 		}
@@ -123,7 +123,7 @@ func (cmd *statusCommand) checkStatus(ctx context.Context, r *operate.Cluster, w
 		view.Checks.Tried = true
 	}
 	lines := status.Lines(view.Problems(expected))
-	if err := cmd.printVerdict(r, view, expected, lines); err != nil {
+	if err := cmd.printCheckResult(r, view, expected, lines); err != nil {
 		return err
 	}
 	if len(lines) > 0 {
@@ -132,9 +132,9 @@ func (cmd *statusCommand) checkStatus(ctx context.Context, r *operate.Cluster, w
 	return nil
 }
 
-func (cmd *statusCommand) printVerdict(r *operate.Cluster, view status.View, expected status.Expected, lines []string) error {
+func (cmd *statusCommand) printCheckResult(r *operate.Cluster, view status.View, expected status.Expected, lines []string) error {
 	if cmd.ui.format == "json" {
-		return cmd.encodeStatus(r, view, expected)
+		return cmd.printStatusJSON(r, view, expected)
 	}
 	count := fmt.Sprint(len(lines), " problems")
 	if len(lines) == 1 {
@@ -148,14 +148,14 @@ func (cmd *statusCommand) printVerdict(r *operate.Cluster, view status.View, exp
 	return err
 }
 
-// expected adds the marks of the Nodes to the view, and returns what the spec expects. It plans the spec only if a Node
+// loadExpectedState adds the marks of the Nodes to the view, and returns what the spec expects. It plans the spec only if a Node
 // names its boot config. The rest of the status is worth showing without either.
-func (cmd *statusCommand) expected(ctx context.Context, r *operate.Cluster, view *status.View) status.Expected {
+func (cmd *statusCommand) loadExpectedState(ctx context.Context, r *operate.Cluster, view *status.View) status.Expected {
 	expected := r.Expected()
 	err := r.AddMarks(ctx, view)
 	hasDigest := func(m rendezvous.Marks) bool { return m.BootConfig != "" && m.BootConfig != rendezvous.BootApplied }
 	if r.IsReadOnly() {
-		cmd.ui.say("note: a read-only credential cannot check for outdated boot configs")
+		cmd.ui.info("note: a read-only credential cannot check for outdated boot configs")
 	} else if slices.ContainsFunc(slices.Collect(maps.Values(view.Marks)), hasDigest) {
 		expected.BootDigests, err = cmd.bootDigests(ctx, r)
 	}
@@ -163,22 +163,22 @@ func (cmd *statusCommand) expected(ctx context.Context, r *operate.Cluster, view
 		err = fmt.Errorf("the spec has problems, which %s shows", cmd.hints.command("check"))
 	}
 	if err != nil {
-		cmd.ui.sayf("warning: outdated boot configs are not looked for: %v", err)
+		cmd.ui.infof("warning: outdated boot configs are not looked for: %v", err)
 	}
 	return expected
 }
 
 func (cmd *statusCommand) bootDigests(ctx context.Context, r *operate.Cluster) (map[string]string, error) {
-	running, err := cmd.cluster.running(r)
+	running, err := cmd.cluster.renderInputs(r)
 	if err != nil {
 		return nil, err
 	}
 	return running.BootDigests(ctx)
 }
 
-// encodeStatus marks the cluster of gen up, because a program does not read the line on standard error.
-func (cmd *statusCommand) encodeStatus(r *operate.Cluster, view status.View, expected status.Expected) error {
-	return cmd.ui.encode(struct {
+// printStatusJSON marks the cluster of gen up, because a program does not read the line on standard error.
+func (cmd *statusCommand) printStatusJSON(r *operate.Cluster, view status.View, expected status.Expected) error {
+	return cmd.ui.printJSON(struct {
 		status.View
 		Problems []status.Problem `json:"problems"`
 		Notes    []status.Problem `json:"notes"`
@@ -186,27 +186,27 @@ func (cmd *statusCommand) encodeStatus(r *operate.Cluster, view status.View, exp
 	}{view.Present(expected), view.Problems(expected), view.Notes(expected), r.IsLocal()})
 }
 
-func (cmd *statusCommand) waitForAll(ctx context.Context, r *operate.Cluster) error {
-	view, err := r.WaitReady(ctx, cmd.cluster.waiting())
+func (cmd *statusCommand) waitUntilAllReady(ctx context.Context, r *operate.Cluster) error {
+	view, err := r.WaitReady(ctx, cmd.cluster.waitOptions())
 	if err != nil {
 		return err
 	}
 	if cmd.ui.format == "json" {
 		view = r.Checked(ctx, func(context.Context) status.View { return view })
-		expected := cmd.expected(ctx, r, &view)
-		return cmd.encodeStatus(r, view, expected)
+		expected := cmd.loadExpectedState(ctx, r, &view)
+		return cmd.printStatusJSON(r, view, expected)
 	}
-	cmd.ui.done("every machine is Ready")
-	if cmd.files.readsPipe() || r.IsReadOnly() {
+	cmd.ui.successf("every machine is Ready")
+	if cmd.files.hasPipedInput() || r.IsReadOnly() {
 		return nil
 	}
-	cmd.ui.next("to get a kubeconfig, run", cmd.hints.command("kubeconfig"))
+	cmd.ui.suggestNext("to get a kubeconfig, run", cmd.hints.command("kubeconfig"))
 	return nil
 }
 
-// connectToRead is connect for gen status, which also accepts a read-only credential.
-func (cmd *statusCommand) connectToRead(startsPods bool) (*operate.Cluster, error) {
-	reader := cmd.files.project().Reader()
+// connectForStatus is connect for gen status, which also accepts a read-only credential.
+func (cmd *statusCommand) connectForStatus(startsPods bool) (*operate.Cluster, error) {
+	reader := cmd.files.project().ReadOnlyCredential()
 	switch {
 	case reader == nil:
 		return cmd.cluster.connect(local.Virtual)
@@ -216,14 +216,14 @@ func (cmd *statusCommand) connectToRead(startsPods bool) (*operate.Cluster, erro
 		return nil, wrongUsage("a read-only credential is for the real cluster: remove -local, or pass the secrets file with -secrets")
 	}
 	cmd.files.target.readOnly = true
-	result, err := cmd.files.reported(cmd.files.project().Read)
+	result, err := cmd.files.readSpecAndReport(cmd.files.project().Read)
 	if err != nil {
 		return nil, err
 	}
-	if err := cmd.files.project().CheckReader(reader, result.Cluster); err != nil {
+	if err := cmd.files.project().CheckReadOnlyCredential(reader, result.Cluster); err != nil {
 		return nil, err
 	}
-	r, err := operate.ConnectReader(result.Cluster, reader, cmd.cluster.operating())
+	r, err := operate.ConnectReader(result.Cluster, reader, cmd.cluster.operateOptions())
 	if errors.Is(err, operate.ErrAddress) {
 		return nil, wrongUsage("-via: %v", err)
 	}

@@ -15,9 +15,9 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-// tryPods is the part of gen status -check -pods that logs in.
-func (cmd *statusCommand) tryPods(ctx context.Context, r *operate.Cluster) ([]health.Finding, error) {
-	ctx, stop := untilSignal(ctx)
+// runTestPods is the part of gen status -check -pods that logs in.
+func (cmd *statusCommand) runTestPods(ctx context.Context, r *operate.Cluster) ([]health.Finding, error) {
+	ctx, stop := cancelOnSignal(ctx)
 	defer stop()
 	config := session.Config{User: session.NewUser(), Timeout: 2 * session.UsualTimeout, Pause: time.Second, Progress: io.Discard,
 		Hints: cmd.hints.format}
@@ -27,7 +27,7 @@ func (cmd *statusCommand) tryPods(ctx context.Context, r *operate.Cluster) ([]he
 		hasLoggedIn = hasLoggedIn || err == nil
 		return access, err
 	}
-	cmd.ui.say("starting test pods in " + r.Place())
+	cmd.ui.info("starting test pods in " + r.Place())
 	findings, err := probe.Run(ctx, config, r.Cluster)
 	if !hasLoggedIn || errors.Is(err, session.ErrNoAPI) {
 		_ = r.RevokeAccess(context.WithoutCancel(ctx), config.User) // there may be no rights, and the next gen apply removes any

@@ -123,10 +123,11 @@ func TestRunningClusterOnTerminal(t *testing.T) {
 
 func TestRenderAbbreviatesLongLists(t *testing.T) {
 	t.Parallel()
-	all := []delivery{{name: "cp1", role: "control-plane"}}
+	all := []bootFileDelivery{{name: "cp1", role: "control-plane"}}
 	for i := range 1000 {
-		all = append(all, delivery{name: fmt.Sprint("w", i), role: "worker"})
+		all = append(all, bootFileDelivery{name: fmt.Sprint("w", i), role: "worker"})
 	}
-	fake.Says(t, deliveryTable(all[:mostRows]), "w10", "!more")
-	fake.Says(t, deliveryTable(append(all, delivery{name: "gpu", role: "worker pool"})), "(?s)cp1.*w2 .*gpu.*and 997 more", "!w3")
+	fake.Says(t, formatDeliveryTable(all[:maxDeliveryRows]), "w10", "!more")
+	fake.Says(t, formatDeliveryTable(append(all, bootFileDelivery{name: "gpu", role: "worker pool"})), "(?s)cp1.*w2 .*gpu.*and 997 more",
+		"!w3")
 }

@@ -61,9 +61,9 @@ func TestUnreadableFileOfTheSpecStopsEveryCommand(t *testing.T) {
 					continue
 				}
 				args := strings.Fields(command)
-				env[specVariable] = strings.Join(files, string(os.PathListSeparator))
+				env[specEnvVar] = strings.Join(files, string(os.PathListSeparator))
 				if (n/4+at)%2 == 0 {
-					env[specVariable] = ""
+					env[specEnvVar] = ""
 					args = slices.Concat(args, []string{"-spec", files[0], "-spec", files[1], "-spec", files[2]})
 				}
 				if code, said := gen(args...); code == exitGood || !strings.Contains(said, cause) || strings.Contains(said, "127.0.0.1") {

@@ -76,14 +76,14 @@ Before it creates a machine, up runs the checks of gen check -online, and stops 
 Disks and boot configs are stored in $MUSTER_STATE, by default ~/.local/state/muster. gen clusters shows their size.
 
 Exit codes: 0 success, 1 the spec is invalid or cannot run here, 2 invalid usage, 3 any other failure.`,
-		Args:              noArguments,
-		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return cmd.offerSpec(c) },
+		Args:              rejectArguments,
+		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return cmd.findOrCreateSpec(c) },
 		RunE:              cmd.run,
 	}
-	cmd.files.specFlags(c)
-	cmd.cluster.timeoutFlag(c)
+	cmd.files.addSpecCommandFlags(c)
+	cmd.cluster.addTimeoutFlag(c)
 	c.Flags().Lookup("timeout").Usage += "; three times as long under emulation"
-	c.Flags().StringVar(&cmd.files.out, "out", usualOut, "the real cluster's output directory, which is only read")
+	c.Flags().StringVar(&cmd.files.out, "out", defaultOutDir, "the real cluster's output directory, which is only read")
 	c.Flags().StringVar(&cmd.flags.Start.OwnImage, "image", "",
 		"a qcow2 or raw cloud image for new machines (default: the profile's official one)")
 	c.Flags().StringSliceVar(&cmd.flags.memory, "memory", nil, "memory of each machine (default: control-plane=3G,worker=2G)")
@@ -96,7 +96,7 @@ Exit codes: 0 success, 1 the spec is invalid or cannot run here, 2 invalid usage
 	c.Flags().StringVar(&cmd.flags.Backup, "restore", "", "create the cluster from this backup, with new CAs")
 	c.Flags().BoolVar(&cmd.flags.NoHostProxy, "no-host-proxy", false, "do not pass HTTP_PROXY, HTTPS_PROXY and NO_PROXY on to new machines")
 	c.Flags().BoolVar(&cmd.noOnlineCheck, "no-online-check", false, "create machines without checking their downloads first")
-	signerFlag(c, &cmd.flags.Signer)
+	addSignerFlag(c, &cmd.flags.Signer)
 	return c
 }
 
@@ -104,10 +104,10 @@ func (cmd *upCommand) run(c *cobra.Command, _ []string) error {
 	if err := cmd.flags.parse(); err != nil {
 		return err
 	}
-	ctx, stop := untilSignal(c.Context())
+	ctx, stop := cancelOnSignal(c.Context())
 	defer stop()
 	cmd.files.target.chosen = local.Virtual
-	cache, errCache := downloads(cmd.services) // machines that exist need none
+	cache, errCache := newDownloadCache(cmd.services) // machines that exist need none
 	if errCache == nil {
 		defer cache.Close()
 	}
@@ -117,7 +117,7 @@ func (cmd *upCommand) run(c *cobra.Command, _ []string) error {
 		}
 		return osimage.Get(ctx, cache, p, architecture, own)
 	}
-	ready, err := local.Up(ctx, cmd.upConfig(cmd.flags.Config, c.Flags().Changed("timeout")))
+	ready, err := local.Up(ctx, cmd.buildUpConfig(cmd.flags.Config, c.Flags().Changed("timeout")))
 	cmd.ui.bar.clear()
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("interrupted. Started machines keep running: %s resumes, and %s stops them", cmd.hints.command("up"),
@@ -126,26 +126,27 @@ func (cmd *upCommand) run(c *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	cmd.tellReady(ready)
-	return cmd.ui.printResult(object{"cluster": ready.Name, "nodes": ready.Nodes, "kubeconfig": ready.Kubeconfig,
+	cmd.reportReady(ready)
+	return cmd.ui.printResult(jsonObject{"cluster": ready.Name, "nodes": ready.Nodes, "kubeconfig": ready.Kubeconfig,
 		"context": ready.Saved.Context})
 }
 
-func (cmd *upCommand) tellReady(ready local.Ready) {
-	cmd.ui.done("%s is Ready: %s", ready.Name, number(ready.Nodes, "node"))
-	local := cmd.proc.kubectlFor(ready.Kubeconfig, ready.Saved) + " get nodes"
+func (cmd *upCommand) reportReady(ready local.Ready) {
+	cmd.ui.successf("%s is Ready: %s", ready.Name, pluralize(ready.Nodes, "node"))
+	local := cmd.proc.kubectlCommandLine(ready.Kubeconfig, ready.Saved) + " get nodes"
 	if ready.KubectlNode == "" {
-		cmd.ui.next("to try it, run", local)
+		cmd.ui.suggestNext("to try it, run", local)
 		return
 	}
-	cmd.ui.sayf("on this computer, use a kubectl for %s:\n  %s", ready.Version, local)
-	cmd.ui.next("to try it, run", cmd.hints.command("ssh", ready.KubectlNode)+" -- "+ready.Kubectl+" get nodes")
+	cmd.ui.infof("on this computer, use a kubectl for %s:\n  %s", ready.Version, local)
+	cmd.ui.suggestNext("to try it, run", cmd.hints.command("ssh", ready.KubectlNode)+" -- "+ready.Kubectl+" get nodes")
 }
 
-// offerSpec finds the spec. If there is none, it offers on a terminal to write one.
-func (cmd *upCommand) offerSpec(c *cobra.Command) error {
+// findOrCreateSpec finds the spec. If there is none, it offers on a terminal to write one.
+func (cmd *upCommand) findOrCreateSpec(c *cobra.Command) error {
 	missing := cmd.files.findSpec(c)
-	if missing == nil || otherEnding(cmd.files.spec) != "" || !terminal.Shows(cmd.proc.stdin) || !terminal.Shows(cmd.ui.stderr) {
+	if missing == nil || findWithOtherYAMLExtension(cmd.files.spec) != "" || !terminal.Shows(cmd.proc.stdin) ||
+		!terminal.Shows(cmd.ui.stderr) {
 		return missing
 	}
 	fmt.Fprintf(cmd.ui.details, "There is no %s here. Write one for a cluster of one machine? [Y/n] ", cmd.files.spec)
@@ -161,35 +162,35 @@ func (cmd *upCommand) offerSpec(c *cobra.Command) error {
 	if err := writeNew(cmd.files.spec, []byte(starter.Spec(choices))); err != nil {
 		return err
 	}
-	cmd.ui.say("wrote " + cmd.files.spec)
+	cmd.ui.info("wrote " + cmd.files.spec)
 	return nil
 }
 
-// upConfig adds this computer and the messages to the flags.
-func (cmd *upCommand) upConfig(config local.Config, timeoutNamed bool) local.Config {
+// buildUpConfig adds this computer and the messages to the flags.
+func (cmd *upCommand) buildUpConfig(config local.Config, timeoutNamed bool) local.Config {
 	config.Project = cmd.files.project()
-	config.Options = cmd.cluster.operating()
-	config.Ask = cmd.checkBeforeBoot
+	config.Options = cmd.cluster.operateOptions()
+	config.Ask = cmd.checkDownloadsBeforeBoot
 	config.Backup = cmd.proc.path(config.Backup)
 	config.Start.OwnImage = cmd.proc.path(config.Start.OwnImage)
-	config.Find = cmd.cluster.machinesNamed
+	config.Find = cmd.cluster.findVMCluster
 	config.Start.Host = cmd.proc.host
-	config.Start.Spec = cmd.files.specList() // it is only for messages
+	config.Start.Spec = cmd.files.absoluteSpecList() // it is only for messages
 	config.Report = func(render func(*problem.List) (*generate.Result, error)) (*generate.Result, error) {
-		result, err := cmd.files.reported(render)
-		cmd.files.reportedOnce = true
+		result, err := cmd.files.readSpecAndReport(render)
+		cmd.files.warningsReported = true
 		return result, err
 	}
 	config.NewSecrets = func(kept project.SecretsInfo) {
-		cmd.files.tellSecrets(kept)
-		cmd.ui.tellUnignored(kept.Unignored)
+		cmd.files.reportSecrets(kept)
+		cmd.ui.warnUnignoredCredentials(kept.Unignored)
 	}
-	config.Stored = func(result *generate.Result, folder string) {
+	config.Stored = func(result *generate.Result, dir string) {
 		cmd.ui.bar.clear()
-		cmd.writer.tellUploads(result, folder)
+		cmd.writer.reportUploads(result, dir)
 	}
 	config.Waiting = func(emulated bool) operate.Waiting {
-		waiting := cmd.cluster.waiting()
+		waiting := cmd.cluster.waitOptions()
 		waiting.Emulated = emulated
 		if emulated && !timeoutNamed {
 			waiting.Timeout *= 3

@@ -155,9 +155,9 @@ func TestEveryCommandAsksForTheCluster(t *testing.T) {
 		"revoke w1": "", "kubeconfig -revoke bob": "", "apply -yes": ""} {
 		var said bytes.Buffer
 		code := d.options(&said).run(t.Context(), strings.Fields(command))
-		want := nameACluster + "\nusage"
+		want := adviceChooseCluster + "\nusage"
 		if goesOn != "" {
-			want = nameACluster + ". Without either, this is about the " + goesOn + "\n"
+			want = adviceChooseCluster + ". Without either, this is about the " + goesOn + "\n"
 		}
 		if !strings.Contains(said.String(), want) || (code == exitUsage) != (goesOn == "") {
 			t.Errorf("gen %s ends with %d, and does not say %q", command, code, want)
@@ -347,12 +347,12 @@ func TestRehearsalKeepsItsBackupsApart(t *testing.T) {
 	t.Parallel()
 	machines := &vm.Cluster{Folder: "/state/k8s"}
 	for want, a := range map[string]applyFlags{
-		".":                  {folder: "."},
-		"/state/k8s/backups": {folder: ".", running: local.Running{Machines: machines}},
-		"mine":               {folder: "mine", folderNamed: true, running: local.Running{Machines: machines}},
+		".":                  {backupFlag: "."},
+		"/state/k8s/backups": {backupFlag: ".", running: local.Running{Machines: machines}},
+		"mine":               {backupFlag: "mine", backupFlagSet: true, running: local.Running{Machines: machines}},
 	} {
 		a.services = newServices(released(""))
-		if got := a.backupFolder(); got != want {
+		if got := a.backupDir(); got != want {
 			t.Errorf("the backup goes to %s, want %s", got, want)
 		}
 	}

@@ -23,10 +23,10 @@ func newClustersCommand(s *services) *cobra.Command {
 
 CPUS and MEMORY count only running machines. DISK does not include the downloaded images; gen prune lists those.
 gen down -cluster NAME stops a cluster, and deletes it with -delete.`,
-		Args: noArguments,
+		Args: rejectArguments,
 		RunE: cmd.run,
 	}
-	cmd.ui.formatFlag(c)
+	cmd.ui.addFormatFlag(c)
 	return c
 }
 
@@ -36,22 +36,23 @@ func (cmd *clustersCommand) run(*cobra.Command, []string) error {
 		return err
 	}
 	if cmd.ui.resultAsJSON {
-		return cmd.ui.encode(object{"clusters": all})
+		return cmd.ui.printJSON(jsonObject{"clusters": all})
 	}
-	return cmd.showClusters(all)
+	return cmd.printClusters(all)
 }
 
-func (cmd *clustersCommand) showClusters(all []vm.Usage) error {
+func (cmd *clustersCommand) printClusters(all []vm.Usage) error {
 	if len(all) == 0 {
-		folder, _ := vm.StateFolder() // it was just read
-		cmd.ui.sayf("%s has no clusters: %s up creates one", folder, self())
+		dir, _ := vm.StateFolder() // it was just read
+		cmd.ui.infof("%s has no clusters: %s up creates one", dir, executableName())
 		return nil
 	}
 	var text bytes.Buffer
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "CLUSTER\tMACHINES\tCPUS\tMEMORY\tDISK\tSPEC")
 	for _, c := range all {
-		fmt.Fprintf(table, "%s\t%s\t%d\t%s\t%s\t%s\n", terminal.Masked(c.Name), countStates(c.Machines), c.CPUs, vm.Bytes(c.MemoryBytes),
+		fmt.Fprintf(table, "%s\t%s\t%d\t%s\t%s\t%s\n", terminal.Masked(c.Name), summarizeVMStates(c.Machines), c.CPUs,
+			vm.Bytes(c.MemoryBytes),
 			vm.Bytes(c.DiskBytes), terminal.Masked(c.Spec))
 	}
 	_ = table.Flush() // a Buffer never fails
@@ -59,7 +60,7 @@ func (cmd *clustersCommand) showClusters(all []vm.Usage) error {
 	return err
 }
 
-func countStates(machines []vm.MachineUsage) string {
+func summarizeVMStates(machines []vm.MachineUsage) string {
 	counts := map[string]int{}
 	for _, m := range machines {
 		counts[m.State]++

@@ -129,16 +129,17 @@ func TestUpEndsWhenMachineGoesOff(t *testing.T) {
 	gen(3, `nothing has changed`, "up", "-image", "image.raw", "-timeout", "1ms")
 	s := newServices(d.options(io.Discard))
 	s.files.spec = "cluster.yaml"
-	machines, _, err := s.cluster.ownMachines()
+	machines, _, err := s.cluster.loadVMCluster()
 	d.must(err)
-	result, err := s.files.reported(s.files.project().Read)
+	result, err := s.files.readSpecAndReport(s.files.project().Read)
 	d.must(err)
 	r, err := s.cluster.connectTo(result, machines)
 	d.must(err)
 	defer r.Close()
 	gen(0, `powered off w1`, "down", "w1")
 	s.cluster.timeout = time.Second
-	if _, err := r.WaitUsable(t.Context(), s.cluster.waiting(), "alice"); err == nil || !strings.Contains(err.Error(), "w1 has gone off") {
+	if _, err := r.WaitUsable(t.Context(), s.cluster.waitOptions(), "alice"); err == nil ||
+		!strings.Contains(err.Error(), "w1 has gone off") {
 		t.Error(err)
 	}
 }

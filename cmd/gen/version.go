@@ -15,16 +15,16 @@ func newVersionCommand(s *services) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "version",
 		Short: "Print the version of gen, its commit and the commit's date",
-		Args:  noArguments,
+		Args:  rejectArguments,
 		RunE:  cmd.run,
 	}
-	cmd.ui.formatFlag(c)
+	cmd.ui.addFormatFlag(c)
 	return c
 }
 
 func (cmd *versionCommand) run(c *cobra.Command, _ []string) error {
 	if cmd.ui.resultAsJSON {
-		return cmd.ui.encode(cmd.proc.release)
+		return cmd.ui.printJSON(cmd.proc.release)
 	}
 	_, err := fmt.Fprintf(cmd.ui.stdout, "gen %s\n", c.Root().Version)
 	return err
@@ -37,7 +37,7 @@ func newLicensesCommand(s *services) *cobra.Command {
 	return &cobra.Command{
 		Use:   "licenses",
 		Short: "Print the licences of everything that gen contains",
-		Args:  noArguments,
+		Args:  rejectArguments,
 		RunE:  cmd.run,
 	}
 }

@@ -17,112 +17,112 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-// writer writes the output directory, for gen render, gen serve and gen restore, and reports what it wrote.
-type writer struct {
+// outputWriter writes the output directory, for gen render, gen serve and gen restore, and reports what it wrote.
+type outputWriter struct {
 	ui    *printer
-	hints *hinter
+	hints *hintFormatter
 	files *workspace
 }
 
 // write renders into the output folder, and says what it did.
-func (wr *writer) write(ctx context.Context) (result *generate.Result, w project.Written, err error) {
-	result, err = wr.files.reported(func(problems *problem.List) (_ *generate.Result, err error) {
+func (wr *outputWriter) write(ctx context.Context) (result *generate.Result, w project.WriteResult, err error) {
+	result, err = wr.files.readSpecAndReport(func(problems *problem.List) (_ *generate.Result, err error) {
 		w, err = wr.files.project().Write(ctx, problems)
-		return wr.files.finished(w.Rendered), err
+		return wr.files.reportRecoveredWrite(w.RenderResult), err
 	})
-	wr.files.tellSecrets(w.Secrets)
+	wr.files.reportSecrets(w.Secrets)
 	if errors.Is(err, context.Canceled) {
 		err = fmt.Errorf("interrupted, %s is as it was: %w", wr.files.out, err)
 	}
 	if err != nil {
 		return nil, w, err
 	}
-	if w.First && wr.files.project().FromVariable() {
-		wr.ui.sayf("the credentials in %s come from %s, which %s names", wr.files.out, wr.files.secretsFile(),
-			project.SecretsVariable)
+	if w.First && wr.files.project().UsesSecretsEnvVar() {
+		wr.ui.infof("the credentials in %s come from %s, which %s names", wr.files.out, wr.files.secretsDisplayName(),
+			project.SecretsEnvVar)
 	}
-	wr.tellOfFolder(w)
+	wr.reportOutputDirWarnings(w)
 	written := w.Files
 	if len(written.Added)+len(written.Changed)+len(written.Removed)+len(written.Modes) == 0 {
-		wr.ui.done("%s is up to date: %s", wr.files.out, count(result))
-		wr.tellUploads(result, wr.files.out)
+		wr.ui.successf("%s is up to date: %s", wr.files.out, summarizeNodesAndPools(result))
+		wr.reportUploads(result, wr.files.out)
 		return result, w, nil
 	}
 	modes := ""
 	if n := len(written.Modes); n > 0 {
 		modes = fmt.Sprintf(", %d with other permissions", n)
 	}
-	wr.ui.done("wrote %s: %s; %s added, %d changed, %d removed%s", wr.files.out, count(result),
-		number(len(written.Added), "file"), len(written.Changed), len(written.Removed), modes)
+	wr.ui.successf("wrote %s: %s; %s added, %d changed, %d removed%s", wr.files.out, summarizeNodesAndPools(result),
+		pluralize(len(written.Added), "file"), len(written.Changed), len(written.Removed), modes)
 	for _, m := range w.Left {
-		wr.ui.warn("%s is %s", terminal.Escaped(m.Folder), terminal.Escaped(m.Meaning))
+		wr.ui.warnf("%s is %s", terminal.Escaped(m.Folder), terminal.Escaped(m.Meaning))
 	}
-	wr.tellUploads(result, wr.files.out)
+	wr.reportUploads(result, wr.files.out)
 	return result, w, nil
 }
 
-// tellUploads names the files that machines fetch from the user's server. gen cannot know what is there, so each run does.
-func (wr *writer) tellUploads(r *generate.Result, folder string) {
+// reportUploads names the files that machines fetch from the user's server. gen cannot know what is there, so each run does.
+func (wr *outputWriter) reportUploads(r *generate.Result, dir string) {
 	var files []string
 	for _, u := range r.Uploads() {
-		if layout.IsFetched(u.Path) {
-			files = append(files, filepath.Join(folder, u.Path)+" to "+u.URL)
+		if layout.IsFetchedByDigest(u.Path) {
+			files = append(files, filepath.Join(dir, u.Path)+" to "+u.URL)
 			continue
 		}
 		// The binary of another release would block real control planes.
-		if wr.files.target.chosen == local.Virtual && !layout.HasDigest(u.Path) {
-			wr.ui.warn("the virtual control planes download the rendezvous binary from %s, like the real ones. If "+
+		if wr.files.target.chosen == local.Virtual && !layout.HasDigestInName(u.Path) {
+			wr.ui.warnf("the virtual control planes download the rendezvous binary from %s, like the real ones. If "+
 				"that "+
 				"binary is from another release of gen, do not replace it: use a copy of the spec without delivery: url and platform",
 				u.URL)
 			continue
 		}
-		wr.ui.warn("control planes fetch the rendezvous binary from %s: upload it from %s", u.URL,
-			filepath.Join(folder, layout.Served))
+		wr.ui.warnf("control planes fetch the rendezvous binary from %s: upload it from %s", u.URL,
+			filepath.Join(dir, layout.ServedDir))
 	}
 	if len(files) > 0 {
-		wr.ui.warn("%s. Before machines boot, copy these files to your server. Keep the old files there, because "+
+		wr.ui.warnf("%s. Before machines boot, copy these files to your server. Keep the old files there, because "+
 			"older boot configs need them:\n  %s", r.Fetching(), strings.Join(files, "\n  "))
 	}
 }
 
-// tellOfFolder says what a write has met in the output folder and around it.
-func (wr *writer) tellOfFolder(w project.Written) {
+// reportOutputDirWarnings says what a write has met in the output folder and around it.
+func (wr *outputWriter) reportOutputDirWarnings(w project.WriteResult) {
 	for _, name := range w.Files.EditedByHand {
-		if layout.IsPackaging(name) { // a git repository may leave it out, and the folder then has that of another branch
+		if layout.IsSeedOrInstallScript(name) { // a git repository may leave it out, and the folder then has that of another branch
 			continue
 		}
 		became := "replaced; make the change in the spec instead (files, units, patches)"
 		if slices.Contains(w.Files.Removed, name) {
 			became = "removed, because the spec no longer generates it"
 		}
-		wr.ui.warn("%s had been edited manually and was %s", filepath.Join(wr.files.out, name), became)
+		wr.ui.warnf("%s had been edited manually and was %s", filepath.Join(wr.files.out, name), became)
 	}
 	for _, name := range w.Strangers {
-		wr.ui.warn("the spec has no machine for %s, which may contain credentials: delete it, unless you keep your "+
+		wr.ui.warnf("the spec has no machine for %s, which may contain credentials: delete it, unless you keep your "+
 			"own "+
 			"files there", name)
 	}
 	if left := w.Leftovers; len(left) > 0 {
-		wr.ui.warn("an earlier version of gen was killed while it wrote %s, and left %s, where credentials can be: "+
+		wr.ui.warnf("an earlier version of gen was killed while it wrote %s, and left %s, where credentials can be: "+
 			"remove that, after a look for files that you saved in %s at the time", wr.files.out, strings.Join(left, ", "), wr.files.out)
 	}
 	if w.Files.Open {
-		wr.ui.warn("other users could read the boot configs in %s, which hold secrets: now only you can",
+		wr.ui.warnf("other users could read the boot configs in %s, which hold secrets: now only you can",
 			wr.files.out)
 	}
-	wr.ui.tellUnignored(w.Secrets.Unignored)
+	wr.ui.warnUnignoredCredentials(w.Secrets.Unignored)
 }
 
 // writeRestore writes the boot configs that begin a restore, or without a mark those that end it.
-func (wr *writer) writeRestore(ctx context.Context, mark *backup.RestoreMarker, check func(*generate.Result) error) (*generate.Result,
+func (wr *outputWriter) writeRestore(ctx context.Context, mark *backup.RestoreMarker, check func(*generate.Result) error) (*generate.Result,
 	error) {
-	result, err := wr.files.reported(func(problems *problem.List) (*generate.Result, error) {
+	result, err := wr.files.readSpecAndReport(func(problems *problem.List) (*generate.Result, error) {
 		w, err := wr.files.project().WriteRestore(ctx, mark, check, problems)
-		return wr.files.finished(w.Rendered), err
+		return wr.files.reportRecoveredWrite(w.RenderResult), err
 	})
 	if err == nil { // control planes that restore have another script
-		wr.tellUploads(result, wr.files.out)
+		wr.reportUploads(result, wr.files.out)
 	}
 	return result, err
 }

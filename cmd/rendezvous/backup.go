@@ -12,11 +12,12 @@ import (
 	"muster/internal/rendezvous/operator"
 )
 
-// newPlane returns what this control plane does without the store.
-func newPlane(cfg config.Config, creds credentials, out io.Writer) *operator.Plane {
+// newControlPlaneOperator returns what this control plane does without the store.
+func newControlPlaneOperator(cfg config.Config, creds credentials, out io.Writer) *operator.Plane {
 	log := slog.New(slog.NewTextHandler(out, nil))
-	return &operator.Plane{Config: cfg, Cluster: clusterOf(cfg, newMachine(cfg, nil, out).joined), CA: creds.ca, Credential: creds.pair,
-		Log: log, Now: time.Now, Revocations: func(context.Context) *rendezvous.Revocations {
+	return &operator.Plane{Config: cfg, Cluster: newKubernetesCluster(cfg, newMachine(cfg, nil, out).joined), CA: creds.ca,
+		Credential: creds.pair,
+		Log:        log, Now: time.Now, Revocations: func(context.Context) *rendezvous.Revocations {
 			revoked, err := loadRevocations(cfg, log)
 			if err != nil {
 				log.Warn("the backup has no list of what is revoked", "error", err)
@@ -26,21 +27,21 @@ func newPlane(cfg config.Config, creds credentials, out io.Writer) *operator.Pla
 		}}
 }
 
-func clusterOf(cfg config.Config, joined func() bool) *kubernetes.Cluster {
+func newKubernetesCluster(cfg config.Config, joined func() bool) *kubernetes.Cluster {
 	return &kubernetes.Cluster{AdminConf: cfg.AdminConf, PKI: cfg.PKI, Etcd: cfg.Etcd, Joined: joined}
 }
 
-// commandPatience limits the command that copies a backup. The next backup waits for it.
-const commandPatience = 3 * time.Hour
+// backupCommandTimeout limits the command that copies a backup. The next backup waits for it.
+const backupCommandTimeout = 3 * time.Hour
 
-// keepBackup makes a backup on this machine. It needs no running service.
-func keepBackup(ctx context.Context, cfg config.Config, onlyDue bool, out io.Writer) error {
+// createLocalBackup makes a backup on this machine. It needs no running service.
+func createLocalBackup(ctx context.Context, cfg config.Config, onlyDue bool, out io.Writer) error {
 	creds, err := load(cfg)
 	if err != nil {
 		return err
 	}
-	return newPlane(cfg, creds, out).KeepBackup(ctx, onlyDue, func(ctx context.Context, command string) error {
-		ctx, cancel := context.WithTimeout(ctx, commandPatience)
+	return newControlPlaneOperator(cfg, creds, out).KeepBackup(ctx, onlyDue, func(ctx context.Context, command string) error {
+		ctx, cancel := context.WithTimeout(ctx, backupCommandTimeout)
 		defer cancel()
 		return newMachine(cfg, nil, out).run(ctx, []string{"/bin/bash", "-ec", "set -o pipefail\n" + command})
 	})

@@ -204,7 +204,7 @@ func newAgent(cfg config.Config, api agent.API, clock clock, m *machine) (*agent
 }
 
 func runInit(ctx context.Context, cfg config.Config, clock clock, kubeadm []string, out io.Writer) error {
-	return withAgent(ctx, cfg, clock, kubeadm, false, out, func(a *agent.Agent) error {
+	return runWithAgent(ctx, cfg, clock, kubeadm, false, out, func(a *agent.Agent) error {
 		outcome, err := a.Init(ctx)
 		if err == nil && outcome == agent.Join {
 			err = errJoin
@@ -214,7 +214,7 @@ func runInit(ctx context.Context, cfg config.Config, clock clock, kubeadm []stri
 }
 
 func runJoin(ctx context.Context, cfg config.Config, clock clock, kubeadm []string, out io.Writer) error {
-	return withAgent(ctx, cfg, clock, kubeadm, true, out, func(a *agent.Agent) error { return a.Join(ctx) })
+	return runWithAgent(ctx, cfg, clock, kubeadm, true, out, func(a *agent.Agent) error { return a.Join(ctx) })
 }
 
 func progress(ctx context.Context, cfg config.Config, args []string) error {

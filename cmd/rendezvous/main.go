@@ -118,7 +118,7 @@ func command(ctx context.Context, args []string, clock clock, stdout, stderr io.
 		"join":     {1, 1 << 10, func(cfg config.Config) error { return runJoin(ctx, cfg, clock, rest, stdout) }},
 		"progress": {1, 2, func(cfg config.Config) error { return progress(ctx, cfg, rest) }},
 		"status":   {0, 0, func(cfg config.Config) error { return status(ctx, cfg, asJSON, stdout) }},
-		"backup":   {0, 0, func(cfg config.Config) error { return keepBackup(ctx, cfg, onlyDue, stdout) }},
+		"backup":   {0, 0, func(cfg config.Config) error { return createLocalBackup(ctx, cfg, onlyDue, stdout) }},
 	}
 	c, ok := commands[args[0]]
 	if !ok || len(rest) < c.least || len(rest) > c.most {

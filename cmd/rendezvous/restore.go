@@ -13,12 +13,12 @@ import (
 	"muster/internal/rendezvous/operator"
 )
 
-// etcdFolder is where kubeadm's etcd has its data. The spec cannot change it.
-const etcdFolder = "/var/lib/etcd"
+// etcdDataDir is where kubeadm's etcd has its data. The spec cannot change it.
+const etcdDataDir = "/var/lib/etcd"
 
-// withAgent lets the agent run kubeadm init or join. A machine with a document of gen restore first waits for the
+// runWithAgent lets the agent run kubeadm init or join. A machine with a document of gen restore first waits for the
 // backup, and takes from it what kubeadm needs before each try.
-func withAgent(ctx context.Context, cfg config.Config, clock clock, kubeadm []string, joins bool, out io.Writer,
+func runWithAgent(ctx context.Context, cfg config.Config, clock clock, kubeadm []string, joins bool, out io.Writer,
 	do func(*agent.Agent) error) error {
 	creds, err := load(cfg)
 	if err != nil {
@@ -34,8 +34,8 @@ func withAgent(ctx context.Context, cfg config.Config, clock clock, kubeadm []st
 	if err != nil {
 		return err
 	}
-	plane := newPlane(cfg, creds, out)
-	mark, err := plane.Mark()
+	controlPlane := newControlPlaneOperator(cfg, creds, out)
+	mark, err := controlPlane.Mark()
 	if err != nil {
 		return err
 	}
@@ -43,27 +43,27 @@ func withAgent(ctx context.Context, cfg config.Config, clock clock, kubeadm []st
 		a.CheckJoin = func(ctx context.Context) error { return m.checkEncryption(ctx, api.Encryption) }
 		return do(a)
 	}
-	if plane.Waits() {
+	if controlPlane.Waits() {
 		m.Say("waiting for gen restore to send the backup; if the cluster runs again, boot this machine blank with its ordinary document")
 	}
-	for plane.Waits() {
+	for controlPlane.Waits() {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(time.Second):
 		}
 	}
-	m.prepare = plane.BeforeJoin
+	m.prepare = controlPlane.BeforeJoin
 	if !joins {
 		m.prepare = func() error {
 			m.Say("restoring the backup")
-			return plane.BeforeInit(mark, etcdFolder)
+			return controlPlane.BeforeInit(mark, etcdDataDir)
 		}
 	}
 	if err := do(a); err != nil {
 		return err
 	}
-	return plane.Forget()
+	return controlPlane.Forget()
 }
 
 // loadRevocations returns whom this machine refuses. From its first second on, a machine of a restore talks only to the
@@ -84,10 +84,10 @@ func loadRevocations(cfg config.Config, log *slog.Logger) (*formation.Revocation
 	return revoked, err
 }
 
-// restoredNodes returns rendezvous.Service.RestoredNodes. Only the machine that ran kubeadm init can ask its cluster
+// newRestoredNodesLister returns rendezvous.Service.RestoredNodes. Only the machine that ran kubeadm init can ask its cluster
 // before that init is committed.
-func restoredNodes(cfg config.Config) func(context.Context, string) (map[string]rendezvous.Role, error) {
+func newRestoredNodesLister(cfg config.Config) func(context.Context, string) (map[string]rendezvous.Role, error) {
 	return func(ctx context.Context, restorer string) (map[string]rendezvous.Role, error) {
-		return clusterOf(cfg, func() bool { return restorer == cfg.Node }).Nodes(ctx)
+		return newKubernetesCluster(cfg, func() bool { return restorer == cfg.Node }).Nodes(ctx)
 	}
 }

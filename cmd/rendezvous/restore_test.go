@@ -61,7 +61,7 @@ func TestBackupsKnowWhatIsRevoked(t *testing.T) {
 	operator := rendezvous.Identity{Role: "operator"}
 	n := &node{revoked: refusedAt(t, cfg), service: &rendezvous.Service{Store: rendezvous.NewMemoryStore(), Members: noMembers{},
 		Cluster: clustertest.Certain(clustertest.New("")), Log: slog.New(slog.DiscardHandler)}}
-	timer := newPlane(cfg, credentials{}, io.Discard)
+	timer := newControlPlaneOperator(cfg, credentials{}, io.Discard)
 	if n.revocations(ctx) != nil || timer.Revocations(ctx) != nil {
 		t.Error("without a store nothing is said to be revoked")
 	}

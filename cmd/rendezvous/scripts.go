@@ -7,12 +7,12 @@ import (
 	"muster/internal/rendezvous/config"
 )
 
-// keepScripts adds the scripts of this binary to those that the control plane serves. Few workers need them, so a failure
+// storeScripts adds the scripts of this binary to those that the control plane serves. Few workers need them, so a failure
 // does not stop the service.
-func keepScripts(cfg config.Config, log *slog.Logger) bundle.Folder {
-	folder := bundle.Folder(cfg.DataDir + ".scripts")
-	if err := folder.Keep("/proc/self/exe"); err != nil {
+func storeScripts(cfg config.Config, log *slog.Logger) bundle.Folder {
+	dir := bundle.Folder(cfg.DataDir + ".scripts")
+	if err := dir.Keep("/proc/self/exe"); err != nil {
 		log.Warn("workers cannot fetch the scripts of this version here", "error", err)
 	}
-	return folder
+	return dir
 }

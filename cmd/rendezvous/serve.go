@@ -80,7 +80,7 @@ func assemble(cfg config.Config, clock clock, stderr io.Writer) (*node, error) {
 		}
 		return creds.peer(cfg, config.ControlPlane{Name: p.Name, Address: host}) // its ports are those of the cluster
 	}
-	plane := newPlane(cfg, creds, stderr)
+	plane := newControlPlaneOperator(cfg, creds, stderr)
 	mark, err := plane.Mark()
 	if err != nil {
 		return nil, err
@@ -92,7 +92,7 @@ func assemble(cfg config.Config, clock clock, stderr io.Writer) (*node, error) {
 		Cluster: plane.Cluster, Joined: n.dns.Joined,
 	}
 	if mark.SHA256 != "" {
-		n.service.RestoredNodes, n.service.RestoredRevocations = restoredNodes(cfg), plane.RestoredRevocations
+		n.service.RestoredNodes, n.service.RestoredRevocations = newRestoredNodesLister(cfg), plane.RestoredRevocations
 	}
 	n.service.Remembered = n.revoked.Last
 	if err := durable.ReadJSON(cfg.Beside(config.RevokedPath), &n.service.Listed); err != nil {
@@ -124,7 +124,7 @@ func assemble(cfg config.Config, clock clock, stderr io.Writer) (*node, error) {
 	}
 	n.server = server.New(server.Config{
 		Cluster: cfg.Cluster, Service: n.service, Formation: n.formation, Revoked: n.revoked.Has, Unadmitted: n.revoked.Unadmitted,
-		Certificate: creds.pair, CA: creds.ca, Plane: plane, Log: n.log, Scripts: keepScripts(cfg, n.log), Flannel: config.FlannelPath,
+		Certificate: creds.pair, CA: creds.ca, Plane: plane, Log: n.log, Scripts: storeScripts(cfg, n.log), Flannel: config.FlannelPath,
 		CNIImages: config.CNIImagesPath,
 	})
 	return n, nil

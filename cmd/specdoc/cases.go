@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	resultsFolder = "test/e2e/results" // what `make test-long` keeps of its cases
-	casesFolder   = "test/e2e"
+	resultsDir = "test/e2e/results" // what `make test-long` keeps of its cases
+	casesDir   = "test/e2e"
 )
 
 const casesIntro = `<!-- Made by make docs from the comments in test/e2e and the results in this folder. -->
@@ -34,8 +34,8 @@ They are no benchmarks: most were measured next to other work.
 |---|---|---|---|---|---|---|
 `
 
-// result is what a case of test/e2e keeps of its last run.
-type result struct {
+// caseResult is what a case of test/e2e keeps of its last run.
+type caseResult struct {
 	Profiles   []string `json:"profiles"`
 	Kubernetes string   `json:"kubernetes"`
 	Seconds    []int    `json:"seconds"`
@@ -46,33 +46,33 @@ type result struct {
 }
 
 // readResults reads the results by the names of their cases.
-func readResults(project fs.FS) (map[string]result, error) {
-	files, err := fs.Glob(project, resultsFolder+"/*.json")
+func readResults(project fs.FS) (map[string]caseResult, error) {
+	files, err := fs.Glob(project, resultsDir+"/*.json")
 	if err != nil {
 		return nil, err
 	}
-	results := map[string]result{}
+	results := map[string]caseResult{}
 	for _, file := range files {
 		data, err := fs.ReadFile(project, file)
 		if err != nil {
 			return nil, err
 		}
-		var r result
+		var r caseResult
 		if err := json.Unmarshal(data, &r); err != nil {
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
-		results[strings.TrimSuffix(file[len(resultsFolder)+1:], ".json")] = r
+		results[strings.TrimSuffix(file[len(resultsDir)+1:], ".json")] = r
 	}
 	return results, nil
 }
 
-// casesPage lists the tests of test/e2e that have a result, each with its comment.
-func casesPage(project fs.FS) ([]byte, error) {
+// renderCasesPage lists the tests of test/e2e that have a result, each with its comment.
+func renderCasesPage(project fs.FS) ([]byte, error) {
 	results, err := readResults(project)
 	if err != nil {
 		return nil, err
 	}
-	files, err := fs.Glob(project, casesFolder+"/*_test.go")
+	files, err := fs.Glob(project, casesDir+"/*_test.go")
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +100,7 @@ func casesPage(project fs.FS) ([]byte, error) {
 			if what == "" {
 				return nil, fmt.Errorf("%s: %s has no comment that says what happens in it", file, test.Name.Name)
 			}
-			digest, err := casedigest.Of(data, name)
+			digest, err := casedigest.FromSource(data, name)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", file, err)
 			}
@@ -113,14 +113,14 @@ func casesPage(project fs.FS) ([]byte, error) {
 		}
 	}
 	for name := range left {
-		return nil, fmt.Errorf("%s/%s.json is the result of no case: remove it", resultsFolder, name)
+		return nil, fmt.Errorf("%s/%s.json is the result of no case: remove it", resultsDir, name)
 	}
 	slices.Sort(rows)
 	return []byte(casesIntro + strings.Join(rows, "")), nil
 }
 
 // String is the result's part of a row.
-func (r result) String() string {
+func (r caseResult) String() string {
 	after := "passed"
 	if n := len(r.Seconds); n > 0 {
 		after = fmt.Sprintf("%d s", r.Seconds[0])

@@ -21,9 +21,9 @@ func check(step string) { fmt.Println(step, "helper") }
 		t.Fatal(err)
 	}
 	for edited, want := range map[string]bool{"first step": true, "helper": true, "another case": false, "boots": false, "fmt": false} {
-		page, err := casesPage(fstest.MapFS{
-			casesFolder + "/a_test.go":  {Data: []byte(strings.Replace(source, edited, "edited", 1))},
-			resultsFolder + "/A_B.json": {Data: []byte(`{"test": "` + passed + `"}`)},
+		page, err := renderCasesPage(fstest.MapFS{
+			casesDir + "/a_test.go":  {Data: []byte(strings.Replace(source, edited, "edited", 1))},
+			resultsDir + "/A_B.json": {Data: []byte(`{"test": "` + passed + `"}`)},
 		})
 		if err != nil {
 			t.Fatal(err)

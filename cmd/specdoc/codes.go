@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-const codesDirectory = "internal/base/code"
+const codesDir = "internal/base/code"
 
 const codesIntro = `<!-- Made by make docs from internal/base/code. Change the comments there, not this file. -->
 
@@ -31,13 +31,13 @@ For example, ~local-data-lost~ is a refusal of ~gen remove~, and a warning if yo
 A plan can contain status codes, and ~gen status -check -pods~ can report ~mount-failed~ and ~firewall-rules-missing~.
 `
 
-// codesPage lists the codes in the order of their source.
-func codesPage(project fs.FS) ([]byte, error) {
+// renderCodesPage lists the codes in the order of their source.
+func renderCodesPage(project fs.FS) ([]byte, error) {
 	var page strings.Builder
 	page.WriteString(strings.ReplaceAll(codesIntro, "~", "`"))
 	seen := map[string]bool{}
 	for _, part := range []struct{ file, title string }{{"status.go", "Status codes"}, {"plan.go", "Plan codes"}} {
-		text, err := fs.ReadFile(project, codesDirectory+"/"+part.file)
+		text, err := fs.ReadFile(project, codesDir+"/"+part.file)
 		if err != nil {
 			return nil, err
 		}
@@ -47,16 +47,16 @@ func codesPage(project fs.FS) ([]byte, error) {
 		}
 		fmt.Fprintf(&page, "\n## %s\n", part.title)
 		for _, declaration := range file.Decls {
-			if err := writeCodes(&page, declaration, seen); err != nil {
-				return nil, fmt.Errorf("%s/%s: %w", codesDirectory, part.file, err)
+			if err := writeCodeTable(&page, declaration, seen); err != nil {
+				return nil, fmt.Errorf("%s/%s: %w", codesDir, part.file, err)
 			}
 		}
 	}
 	return []byte(page.String()), nil
 }
 
-// writeCodes writes one var block as a table. seen has the names of the earlier codes.
-func writeCodes(page *strings.Builder, declaration ast.Decl, seen map[string]bool) error {
+// writeCodeTable writes one var block as a table. seen has the names of the earlier codes.
+func writeCodeTable(page *strings.Builder, declaration ast.Decl, seen map[string]bool) error {
 	block, ok := declaration.(*ast.GenDecl)
 	if !ok || block.Tok != token.VAR || block.Doc == nil {
 		return errors.New("only var blocks with a heading as their comment belong here")

@@ -19,24 +19,24 @@ func generate(project fs.FS) (map[string][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	ofProfiles, err := readProfiles(project)
+	ofProfiles, err := readProfileModel(project)
 	if err != nil {
 		return nil, err
 	}
-	profileSchema, err := ofProfiles.profileSchema()
+	profileSchema, err := ofProfiles.renderProfileSchema()
 	if err != nil {
 		return nil, err
 	}
-	cases, err := casesPage(project)
+	cases, err := renderCasesPage(project)
 	if err != nil {
 		return nil, err
 	}
-	codes, err := codesPage(project)
+	codes, err := renderCodesPage(project)
 	if err != nil {
 		return nil, err
 	}
 	return map[string][]byte{
-		schemaFile: schema, docFile: m.specPage(), rulesFile: rulesPage(m, ofProfiles), casesFile: cases,
-		profileSchemaFile: profileSchema, profileFile: ofProfiles.profilePage(m), codesFile: codes,
+		schemaFile: schema, docFile: m.renderSpecPage(), rulesFile: rulesPage(m, ofProfiles), casesFile: cases,
+		profileSchemaFile: profileSchema, profileFile: ofProfiles.renderProfilePage(m), codesFile: codes,
 	}, nil
 }

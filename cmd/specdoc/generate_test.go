@@ -130,7 +130,7 @@ func TestStaleTagsAreRefused(t *testing.T) {
 // TestPageIsWhole: every block and field of the source is on the page of the spec, and every rule on its own.
 func TestPageIsWhole(t *testing.T) {
 	m := testModel(t)
-	page := string(m.specPage())
+	page := string(m.renderSpecPage())
 	fields := 0
 	for _, b := range m.blocks {
 		unwrapped := strings.ReplaceAll(page, ".\n  ", ". ")
@@ -149,7 +149,7 @@ func TestPageIsWhole(t *testing.T) {
 				_, section, _ = strings.Cut(page, "\n## "+unlistedTitle+"\n")
 				key = code(joinPath(paths(b)[0], f.key))
 			}
-			if !strings.Contains(section, key) || (f.shape.leaf().kind != blockOf && !strings.Contains(unwrapped, escape(f.doc))) {
+			if !strings.Contains(section, key) || (f.shape.elementShape().kind != blockOf && !strings.Contains(unwrapped, escape(f.doc))) {
 				t.Errorf("%s is not on the page", f.owner)
 			}
 		}
@@ -173,7 +173,7 @@ var pageLink = regexp.MustCompile(`\]\(#([^)]+)\)`)
 
 // TestLinksLead: every link of the page leads to a heading of it, and no two headings share an anchor.
 func TestLinksLead(t *testing.T) {
-	page := string(testModel(t).specPage())
+	page := string(testModel(t).renderSpecPage())
 	anchors := map[string]bool{}
 	for line := range strings.Lines(page) {
 		heading, ok := strings.CutPrefix(strings.TrimRight(line, "\n"), "## ")

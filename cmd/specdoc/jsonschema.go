@@ -145,7 +145,7 @@ func (m *model) fieldSchema(b *block, f field) (*schema, error) {
 	if s.Ref != "" { // in draft 7 nothing beside a $ref counts
 		s = &schema{AllOf: []*schema{s}}
 	}
-	s.Description = f.described()
+	s.Description = f.fullDescription()
 	if f.unlisted != "" {
 		s.Comment = spec.Unlisted
 	}

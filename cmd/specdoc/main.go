@@ -21,7 +21,7 @@ const (
 	codesFile   = "docs/codes.md"
 
 	profileSchemaFile = "profiles/schema.json"
-	casesFile         = resultsFolder + "/README.md"
+	casesFile         = resultsDir + "/README.md"
 )
 
 func main() {

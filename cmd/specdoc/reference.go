@@ -8,33 +8,33 @@ import (
 	"strings"
 )
 
-// intro is the text of the spec's page before its keys.
+// specIntro is the text of the spec's page before its keys.
 //
 //go:embed intro.md
-var intro string
+var specIntro string
 
-// kubeadmFlags is the last section of the spec's page.
+// kubeadmFlagsSection is the last section of the spec's page.
 //
 //go:embed kubeadm.md
-var kubeadmFlags string
+var kubeadmFlagsSection string
 
-// specPage is the page about the spec, for people.
-func (m *model) specPage() []byte {
-	return []byte(intro + m.reference(map[meaning]string{}) + kubeadmFlags)
+// renderSpecPage is the page about the spec, for people.
+func (m *model) renderSpecPage() []byte {
+	return []byte(specIntro + m.renderReference(map[keyIdentity]string{}) + kubeadmFlagsSection)
 }
 
-// meaning is what makes a key of one block the same as a key of another.
-type meaning struct {
+// keyIdentity is what makes a key of one block the same as a key of another.
+type keyIdentity struct {
 	key, doc string
 	required bool
 }
 
-// shortDoc is the length up to which a description is repeated, because a link to it would be no shorter.
-const shortDoc = 60
+// maxRepeatedDocLength is the length up to which a description is repeated, because a link to it would be no shorter.
+const maxRepeatedDocLength = 60
 
-// reference has a section for each block, and says each thing once. known has a link for each key that is described
+// renderReference has a section for each block, and says each thing once. known has a link for each key that is described
 // already, and gets those of this page.
-func (m *model) reference(known map[meaning]string) string {
+func (m *model) renderReference(known map[keyIdentity]string) string {
 	var out strings.Builder
 	for _, b := range m.blocks {
 		if m.isUnlisted(b) {
@@ -42,23 +42,23 @@ func (m *model) reference(known map[meaning]string) string {
 		}
 		var blocks, lines, links []string
 		same := map[string][]string{} // keys by the link to their description
-		usual := m.usualWhere(b)
+		commonScopes := m.mostCommonScopesText(b)
 		for _, f := range b.fields {
-			said := meaning{f.key, f.doc, f.required}
-			switch inner, link := m.blockOf(f), known[said]; {
+			identity := keyIdentity{f.key, f.doc, f.required}
+			switch inner, link := m.nestedBlock(f), known[identity]; {
 			case f.unlisted != "":
-			case inner != nil && len(m.fieldsWith(inner)) == 1:
-				blocks = append(blocks, fmt.Sprintf("[%s](#%s)", code(f.key), anchor(m.title(inner)))+inBrackets(requiredText(f)))
-			case link != "" && len(f.doc) > shortDoc:
+			case inner != nil && len(m.fieldsContaining(inner)) == 1:
+				blocks = append(blocks, fmt.Sprintf("[%s](#%s)", code(f.key), anchor(m.title(inner)))+parenthesize(requiredText(f)))
+			case link != "" && len(f.doc) > maxRepeatedDocLength:
 				if same[link] == nil {
 					links = append(links, link)
 				}
 				same[link] = append(same[link], f.key)
 			default:
 				if link == "" {
-					known[said] = m.link(b)
+					known[identity] = m.link(b)
 				}
-				lines = append(lines, m.line(b, f, usual))
+				lines = append(lines, m.renderKeyLine(b, f, commonScopes))
 			}
 		}
 		for _, link := range links {
@@ -73,37 +73,37 @@ func (m *model) reference(known map[meaning]string) string {
 		if len(b.refused) > 0 {
 			lines = append(lines, "Refused: `"+strings.Join(slices.Sorted(maps.Keys(b.refused)), "`, `")+"`.")
 		}
-		about := joined("\n", sentenceLines(m.about(b), ""), choiceText(b.listedChoice()), whereNote(usual))
+		about := joinNonEmpty("\n", sentenceLines(m.describeBlock(b), ""), choiceText(b.listedChoice()), formatScopesNote(commonScopes))
 		fmt.Fprintf(&out, "\n## %s\n\n%s\n", escape(m.title(b)), about)
 		if len(lines) > 0 {
 			out.WriteString("\n- " + strings.Join(lines, "\n- ") + "\n")
 		}
 	}
-	return out.String() + m.unlistedSection()
+	return out.String() + m.renderUnlistedSection()
 }
 
-// line describes one key. usual is where the block's keys may be written.
-func (m *model) line(b *block, f field, usual string) string {
+// renderKeyLine describes one key. usual is where the block's keys may be written.
+func (m *model) renderKeyLine(b *block, f field, commonScopes string) string {
 	note := ""
-	if own := m.whereOf(b, f); own != usual {
+	if own := m.allowedScopesText(b, f); own != commonScopes {
 		note = "*Where: " + own + ".*"
 	}
-	return joined(" ", code(f.key)+m.facts(b, f)+":", sentenceLines(f.doc, "  "), note)
+	return joinNonEmpty(" ", code(f.key)+m.formatTypeAndDefault(b, f)+":", sentenceLines(f.doc, "  "), note)
 }
 
-// facts are the type and the default of a key, in brackets.
-func (m *model) facts(b *block, f field) string {
+// formatTypeAndDefault are the type and the default of a key, in brackets.
+func (m *model) formatTypeAndDefault(b *block, f field) string {
 	value := ""
 	if given, ok := m.defaultOf(b, f); ok && !given.computed && !f.required {
 		value = "default " + code(fmt.Sprint(given.value))
 	}
-	return inBrackets(m.typeText(f, f.shape), requiredText(f), value)
+	return parenthesize(m.typeText(f, f.shape), requiredText(f), value)
 }
 
-// about describes a block. If only one key leads to it, that key has no line of its own, so its description is here.
+// describeBlock describes a block. If only one key leads to it, that key has no line of its own, so its description is here.
 // The first sentences of both say the same, and the longer text keeps its own.
-func (m *model) about(b *block) string {
-	keys := m.fieldsWith(b)
+func (m *model) describeBlock(b *block) string {
+	keys := m.fieldsContaining(b)
 	if len(keys) != 1 {
 		return b.doc
 	}
@@ -117,27 +117,27 @@ func (m *model) about(b *block) string {
 	return longer
 }
 
-// blockOf returns the block that a key has, alone or as its items. It returns nil for other keys.
-func (m *model) blockOf(f field) *block {
-	if leaf := f.shape.leaf(); leaf.kind == blockOf {
+// nestedBlock returns the block that a key has, alone or as its items. It returns nil for other keys.
+func (m *model) nestedBlock(f field) *block {
+	if leaf := f.shape.elementShape(); leaf.kind == blockOf {
 		return m.block(leaf.structure)
 	}
 	return nil
 }
 
-// leaf is the shape below all lists and maps.
-func (s shape) leaf() shape {
+// elementShape is the shape below all lists and maps.
+func (s shape) elementShape() shape {
 	for s.item != nil {
 		s = *s.item
 	}
 	return s
 }
 
-// fieldsWith returns the keys that lead to a block.
-func (m *model) fieldsWith(inner *block) (keys []field) {
+// fieldsContaining returns the keys that lead to a block.
+func (m *model) fieldsContaining(inner *block) (keys []field) {
 	for _, b := range m.blocks {
 		for _, f := range b.fields {
-			if m.blockOf(f) == inner {
+			if m.nestedBlock(f) == inner {
 				keys = append(keys, f)
 			}
 		}
@@ -145,28 +145,28 @@ func (m *model) fieldsWith(inner *block) (keys []field) {
 	return keys
 }
 
-// whereOf names the scopes of a key. It is empty in a file without scopes, such as a profile.
-func (m *model) whereOf(b *block, f field) string {
+// allowedScopesText names the scopes of a key. It is empty in a file without scopes, such as a profile.
+func (m *model) allowedScopesText(b *block, f field) string {
 	if text := m.whereText(b, f); text != string(ofFile) {
 		return text
 	}
 	return ""
 }
 
-// usualWhere is where most keys of a block may be written.
-func (m *model) usualWhere(b *block) (usual string) {
+// mostCommonScopesText is where most keys of a block may be written.
+func (m *model) mostCommonScopesText(b *block) (commonScopes string) {
 	count := map[string]int{}
 	for _, f := range b.fields {
-		text := m.whereOf(b, f)
+		text := m.allowedScopesText(b, f)
 		count[text]++
-		if count[text] > count[usual] {
-			usual = text
+		if count[text] > count[commonScopes] {
+			commonScopes = text
 		}
 	}
-	return usual
+	return commonScopes
 }
 
-func whereNote(where string) string {
+func formatScopesNote(where string) string {
 	if where == "" || where == everywhere {
 		return ""
 	}
@@ -184,9 +184,9 @@ func requiredText(f field) string {
 func (m *model) typeText(f field, s shape) string {
 	switch s.kind {
 	case list:
-		return joined(" of ", "list", m.typeText(f, *s.item))
+		return joinNonEmpty(" of ", "list", m.typeText(f, *s.item))
 	case table:
-		return joined(" of ", "map", m.typeText(f, *s.item))
+		return joinNonEmpty(" of ", "map", m.typeText(f, *s.item))
 	case number:
 		if f.constraint.max > 0 {
 			return fmt.Sprintf("%d–%d", f.constraint.min, f.constraint.max)
@@ -205,13 +205,13 @@ func (m *model) typeText(f field, s shape) string {
 	return ""
 }
 
-// joined joins the parts that are not empty.
-func joined(between string, parts ...string) string {
+// joinNonEmpty joins the parts that are not empty.
+func joinNonEmpty(between string, parts ...string) string {
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), between)
 }
 
-func inBrackets(parts ...string) string {
-	if text := joined("; ", parts...); text != "" {
+func parenthesize(parts ...string) string {
+	if text := joinNonEmpty("; ", parts...); text != "" {
 		return " (" + text + ")"
 	}
 	return ""

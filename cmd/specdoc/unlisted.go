@@ -9,12 +9,12 @@ import (
 // unlistedTitle is the heading of the last section, which has the keys with the tag unlisted.
 const unlistedTitle = "Older and rarely needed keys"
 
-// described is the description of a key, and for an unlisted one also why it is that.
-func (f field) described() string { return joined(" ", f.doc, f.unlisted) }
+// fullDescription is the description of a key, and for an unlisted one also why it is that.
+func (f field) fullDescription() string { return joinNonEmpty(" ", f.doc, f.unlisted) }
 
 // isUnlisted reports whether only unlisted keys lead to a block.
 func (m *model) isUnlisted(b *block) bool {
-	keys := m.fieldsWith(b)
+	keys := m.fieldsContaining(b)
 	return len(keys) > 0 && !slices.ContainsFunc(keys, func(f field) bool { return f.unlisted == "" })
 }
 
@@ -30,8 +30,8 @@ func (b *block) listedChoice() choice {
 	return c
 }
 
-// unlistedSection describes each unlisted key once, with all its paths. It is empty if there is none.
-func (m *model) unlistedSection() string {
+// renderUnlistedSection describes each unlisted key once, with all its paths. It is empty if there is none.
+func (m *model) renderUnlistedSection() string {
 	var keys []field
 	at := map[string][]string{} // by the owner of the key
 	facts := map[string]string{}
@@ -42,7 +42,7 @@ func (m *model) unlistedSection() string {
 			}
 			if at[f.owner] == nil {
 				keys = append(keys, f)
-				facts[f.owner] = m.unlistedFacts(b, f)
+				facts[f.owner] = m.formatUnlistedTypeAndDefault(b, f)
 			}
 			for _, path := range paths(b) {
 				if path = joinPath(path, f.key); !slices.Contains(at[f.owner], path) {
@@ -57,14 +57,14 @@ func (m *model) unlistedSection() string {
 	var out strings.Builder
 	fmt.Fprintf(&out, "\n## %s\n\nThese keys keep working, but a new spec hardly needs them.\n\n", unlistedTitle)
 	for _, f := range keys {
-		fmt.Fprintf(&out, "- %s%s: %s\n", codes(at[f.owner], "and"), facts[f.owner], sentenceLines(f.described(), "  "))
+		fmt.Fprintf(&out, "- %s%s: %s\n", codes(at[f.owner], "and"), facts[f.owner], sentenceLines(f.fullDescription(), "  "))
 	}
 	return out.String()
 }
 
-func (m *model) unlistedFacts(b *block, f field) string {
-	if m.blockOf(f) != nil { // it has no section to link to
+func (m *model) formatUnlistedTypeAndDefault(b *block, f field) string {
+	if m.nestedBlock(f) != nil { // it has no section to link to
 		return ""
 	}
-	return m.facts(b, f)
+	return m.formatTypeAndDefault(b, f)
 }

@@ -112,7 +112,7 @@ func (d *decoder) parse(data []byte) *yaml.Node {
 		return nil
 	}
 	data = UTF8(data)
-	if format, encrypted := encryption.Of(data); encrypted {
+	if format, encrypted := encryption.Detect(data); encrypted {
 		d.problems.Add(encryptedFile(format, d.advice.PipeFlag))
 		return nil
 	}

@@ -19,7 +19,7 @@ import (
 // last of two equal keys counts. Source: LoadValues in Helm 4.2. The problem is nil for a good file.
 func HelmValues(data []byte) (map[string]any, *problem.Problem) {
 	data = bytes.TrimPrefix(UTF8(data), []byte(byteOrderMark))
-	if format, encrypted := encryption.Of(data); encrypted {
+	if format, encrypted := encryption.Detect(data); encrypted {
 		return nil, new(encryptedFile(format, ""))
 	}
 	values := map[string]any{}

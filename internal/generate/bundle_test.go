@@ -69,7 +69,7 @@ spec:
 		}
 	}
 	for name := range tree {
-		if layout.IsFetched(name) {
+		if layout.IsFetchedByDigest(name) {
 			t.Errorf("%s has to be uploaded", name)
 		}
 	}

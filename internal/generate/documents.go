@@ -57,7 +57,7 @@ func (g *generator) documents() error {
 		return fmt.Errorf("the files of the network boot: %w", err)
 	}
 	for _, f := range served {
-		g.add(path.Join(layout.PXE, f.Name), f.Data)
+		g.add(path.Join(layout.PXEDir, f.Name), f.Data)
 	}
 	return nil
 }
@@ -131,7 +131,7 @@ func (g *generator) filesOf(m plan.Machine, doc render.Document) ([]outdir.File,
 		if err != nil {
 			return nil, fmt.Errorf("the seed: %w", err)
 		}
-		add(layout.Seed, doc.Shared(seed...)...)
+		add(layout.SeedISO, doc.Shared(seed...)...)
 	}
 	if m.Installation != nil {
 		script, err := installScript(m)

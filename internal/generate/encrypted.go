@@ -13,7 +13,7 @@ import (
 // machine or in the cluster might decrypt it.
 func (g *generator) reportEncrypted(name string) {
 	data := decode.UTF8(g.named(name).data)
-	format, encrypted := encryption.Of(data)
+	format, encrypted := encryption.Detect(data)
 	if !encrypted {
 		return
 	}

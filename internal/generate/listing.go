@@ -15,7 +15,7 @@ import (
 func (r *Result) Listing() outdir.Listing {
 	files := map[string]outdir.File{}
 	for _, f := range r.Tree {
-		if _, embedded := layout.OnMachine(f.Path); !embedded {
+		if _, embedded := layout.PathOnMachine(f.Path); !embedded {
 			files[f.Path] = f
 		}
 	}
@@ -42,7 +42,7 @@ func listed(m plan.Machine, files map[string]outdir.File) outdir.Machine {
 	l := outdir.Machine{
 		Role: t.Role.V, Architecture: t.Architecture.V, Profile: t.Profile.V, Platform: t.Platform.V, Format: m.Profile.Format.V,
 		Encoding: "text", BootConfig: m.Folder() + "/" + render.UserData,
-		MetaData: pathOf(render.MetaData), NetworkConfig: pathOf(render.NetworkConfig), SeedISO: pathOf(layout.Seed),
+		MetaData: pathOf(render.MetaData), NetworkConfig: pathOf(render.NetworkConfig), SeedISO: pathOf(layout.SeedISO),
 	}
 	if l.Format == render.Ignition {
 		l.BootConfig = m.Folder() + "/" + render.IgnitionConfig

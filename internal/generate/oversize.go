@@ -85,7 +85,7 @@ func (o *oversize) String() string {
 func (o *oversize) smaller(r spec.Rendezvous) string {
 	if slices.ContainsFunc(o.machines, func(m plan.Machine) bool { return len(m.Config.Programs) > 0 }) {
 		return `let control planes fetch the rendezvous (rendezvous: {delivery: url, filesURL: "https://files.example.com/muster"}, ` +
-			"where you serve " + layout.Served + "/ of the output directory)"
+			"where you serve " + layout.ServedDir + "/ of the output directory)"
 	}
 	var ways []string
 	if o.lacksFolder {
@@ -95,7 +95,7 @@ func (o *oversize) smaller(r spec.Rendezvous) string {
 		} else {
 			line = "rendezvous: {" + line + "}"
 		}
-		ways = append(ways, "let the machines fetch Muster's scripts: set "+line+", and serve "+layout.Served+
+		ways = append(ways, "let the machines fetch Muster's scripts: set "+line+", and serve "+layout.ServedDir+
 			"/ of the output directory there")
 	}
 	// A machine that would fit if it had a folder to fetch from is still the complete one.

@@ -24,9 +24,9 @@ func (r *Result) Uploads() []Upload {
 	rendezvous := r.Cluster.Spec.Rendezvous
 	for _, f := range r.Tree {
 		url := rendezvous.URL.V
-		if layout.HasDigest(f.Path) {
-			url = rendezvous.Folder() + strings.TrimPrefix(f.Path, layout.Served)
-		} else if _, isProgram := layout.Architecture(f.Path); !isProgram {
+		if layout.HasDigestInName(f.Path) {
+			url = rendezvous.Folder() + strings.TrimPrefix(f.Path, layout.ServedDir)
+		} else if _, isProgram := layout.BinaryArchitecture(f.Path); !isProgram {
 			continue
 		}
 		all = append(all, Upload{f.Path, urltext.Hide(url)})
@@ -60,7 +60,7 @@ func (g *generator) addFetched() {
 			continue
 		}
 		for _, f := range m.Fetched() {
-			if name := layout.Fetched(plan.Digest(f)); !added[name] {
+			if name := layout.FetchedFilePath(plan.Digest(f)); !added[name] {
 				added[name] = true
 				g.add(name, f.Contents)
 			}

@@ -99,10 +99,10 @@ func (b Backup) revoked() string {
 	}
 	var names []string
 	for _, name := range b.Revoked.Nodes {
-		names = append(names, layout.Machine(false, name))
+		names = append(names, layout.MachineDir(false, name))
 	}
 	for _, name := range b.Revoked.Pools {
-		names = append(names, layout.Machine(true, name))
+		names = append(names, layout.MachineDir(true, name))
 	}
 	if len(names) == 0 {
 		return "nothing"

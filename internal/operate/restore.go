@@ -171,7 +171,7 @@ func (r *restoration) warn(result *generate.Result) {
 func (r *restoration) checkEncryption(result *generate.Result) error {
 	e := r.Backup.Encryption
 	// With -k, tar leaves a file of that name, which may be the user's only copy of another key.
-	extract := fmt.Sprintf("%s | age -d -i - %s | tar -xzk encryption.yaml", r.keyCommand(), shell.Word(r.original().Path))
+	extract := fmt.Sprintf("%s | age -d -i - %s | tar -xzk encryption.yaml", r.keyCommand(), shell.QuoteIfNeeded(r.original().Path))
 	for _, m := range result.Machines {
 		if e.Flag == "" || !m.Target.IsControlPlane() {
 			continue

@@ -45,12 +45,12 @@ func (c *Cluster) Revoke(ctx context.Context, name string) (meant Subject, all [
 func revokedIn(report rendezvous.StatusReport) (folders []string) {
 	for _, n := range report.Nodes {
 		if n.Revoked && credential.CheckName(n.Name) == nil { // the names go into the spec
-			folders = append(folders, layout.Machine(false, n.Name))
+			folders = append(folders, layout.MachineDir(false, n.Name))
 		}
 	}
 	for _, p := range report.Pools {
 		if p.Revoked && credential.CheckName(p.Name) == nil {
-			folders = append(folders, layout.Machine(true, p.Name))
+			folders = append(folders, layout.MachineDir(true, p.Name))
 		}
 	}
 	return folders
@@ -79,7 +79,7 @@ func (s Subject) String() string {
 }
 
 // Folder is the subject's name in the output and in spec.revoked.
-func (s Subject) Folder() string { return layout.Machine(s.Pool, s.Name) }
+func (s Subject) Folder() string { return layout.MachineDir(s.Pool, s.Name) }
 
 // IsControlPlane reports whether the subject is a control plane of the spec.
 func (s Subject) IsControlPlane(cluster *spec.Cluster) bool {
@@ -90,7 +90,7 @@ func (s Subject) IsControlPlane(cluster *spec.Cluster) bool {
 // the rendezvous knows. The rendezvous would accept any other name too, and nothing would happen.
 func subjectOf(argument string, cluster *spec.Cluster, report rendezvous.StatusReport) (Subject, error) {
 	for _, pool := range []bool{false, true} {
-		if name, isFolder := strings.CutPrefix(argument, layout.Machine(pool, "")); isFolder {
+		if name, isFolder := strings.CutPrefix(argument, layout.MachineDir(pool, "")); isFolder {
 			return Subject{name, pool}, nil
 		}
 	}
@@ -108,7 +108,7 @@ func subjectOf(argument string, cluster *spec.Cluster, report rendezvous.StatusR
 	switch {
 	case known[node] && known[pool]:
 		return Subject{}, fmt.Errorf("%s is the name of a node and of a pool: use %s or %s", argument,
-			layout.Machine(false, argument), layout.Machine(true, argument))
+			layout.MachineDir(false, argument), layout.MachineDir(true, argument))
 	case known[node]:
 		return node, nil
 	case known[pool]:
@@ -124,5 +124,5 @@ func subjectOf(argument string, cluster *spec.Cluster, report rendezvous.StatusR
 		meant = fmt.Sprintf(", did you mean %s?", near)
 	}
 	return Subject{}, fmt.Errorf("neither the spec nor the rendezvous knows a node or pool %s%s (if it was removed from the spec before a "+
-		"machine booted with it, use %s or %s)", argument, meant, layout.Machine(false, argument), layout.Machine(true, argument))
+		"machine booted with it, use %s or %s)", argument, meant, layout.MachineDir(false, argument), layout.MachineDir(true, argument))
 }

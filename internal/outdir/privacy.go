@@ -27,8 +27,8 @@ type PrivateFile struct {
 	Lines []int `json:"lines,omitempty"`
 }
 
-// Peek is Read for a directory that may be anybody's. It changes nothing, and does not finish a run that was killed.
-func Peek(dir string) (Manifest, error) {
+// PeekManifest is Read for a directory that may be anybody's. It changes nothing, and does not finish a run that was killed.
+func PeekManifest(dir string) (Manifest, error) {
 	m, _, err := (&folder{path: dir, name: dir}).loadManifest()
 	return m, err
 }

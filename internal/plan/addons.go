@@ -32,7 +32,7 @@ type Addon struct {
 func (a Addon) ForHelm() string {
 	words := append([]string{a.Chart.Chart}, a.Chart.Flags()...)
 	for i, word := range words {
-		words[i] = shell.Word(word)
+		words[i] = shell.QuoteIfNeeded(word)
 	}
 	return strings.Join(words, " ")
 }

@@ -57,7 +57,7 @@ func nameBackup(command string) string {
 // commandPrelude gives the spec's command for backups the programs and the proxy that its other commands have.
 func (m *machine) commandPrelude() (lines string) {
 	if bin := m.profile.Paths.Bin; bin.Set {
-		lines += "PATH=" + shell.Word(bin.V) + ":$PATH\n"
+		lines += "PATH=" + shell.QuoteIfNeeded(bin.V) + ":$PATH\n"
 	}
 	if p := m.System.Proxy; p.HTTP.Set || p.HTTPS.Set {
 		lines += ". " + ConfFile + "\n" +

@@ -70,11 +70,11 @@ func (s *shared) deriveCalicoDataplane() {
 	case proxy.V != "nftables":
 	case calico.Before(29):
 		s.problems.Warnf(or(calico.Chart, calico.Version).At,
-			problem.OrForNewCluster("use Calico 3.29 or later", useIPTables),
+			problem.AddNewClusterAlternative("use Calico 3.29 or later", useIPTables),
 			"this release of Calico does not work with kube-proxy's mode nftables")
 	default:
 		if v.has(dataplane...) && v.get(dataplane...) == "Iptables" {
-			s.problems.Warnf(v.own.Place(dataplane...), problem.OrForNewCluster("remove it", useIPTables),
+			s.problems.Warnf(v.own.Place(dataplane...), problem.AddNewClusterAlternative("remove it", useIPTables),
 				"Calico's rules and those of kube-proxy have to be of one kind, and kube-proxy uses nftables")
 		}
 		v.set("Nftables", dataplane...)

@@ -64,7 +64,7 @@ func (m *machine) planCNI() {
 // backend. An image may have another kernel.
 func (m *machine) checkBackend() {
 	if backend := m.Cluster.Spec.CNI.Flannel.Backend; slices.Contains(decode.Strings(m.profile.LacksModules), backend.V) {
-		m.problems.Warnf(backend.At, problem.OrForNewCluster("use an image with another kernel", "use vxlan"),
+		m.problems.Warnf(backend.At, problem.AddNewClusterAlternative("use an image with another kernel", "use vxlan"),
 			"the kernel of profile %s has no %s",
 			m.profile.Name.V, backend.V)
 	}

@@ -15,7 +15,7 @@ type Variables map[string][]string
 
 // VariablesIn reads a ConfFile of any release. Its error quotes nothing, because the text may have a password.
 func VariablesIn(conf []byte) (Variables, error) {
-	assignments, _, err := shell.Assignments(string(conf))
+	assignments, _, err := shell.ParseAssignments(string(conf))
 	if err != nil {
 		return nil, errors.New("bash cannot read " + ConfFile)
 	}
@@ -55,7 +55,7 @@ func (c *conf) set(name, value string) {
 	if value == "" {
 		return
 	}
-	c.lines = append(c.lines, name+"="+shell.Word(value))
+	c.lines = append(c.lines, name+"="+shell.QuoteIfNeeded(value))
 }
 
 // setBool assigns true or false.
@@ -74,7 +74,7 @@ func (c *conf) setList(name string, values []string) {
 	}
 	quoted := make([]string, len(values))
 	for i, v := range values {
-		quoted[i] = shell.Word(v)
+		quoted[i] = shell.QuoteIfNeeded(v)
 	}
 	c.lines = append(c.lines, name+"=("+strings.Join(quoted, " ")+")")
 }

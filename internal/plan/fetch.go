@@ -55,7 +55,8 @@ func (m Machine) FetchingFromFolder(c *spec.Cluster, more ...string) Machine {
 	})
 	for i, f := range m.Config.Files {
 		if f.Path == ConfFile {
-			m.Config.Files[i].Contents = fmt.Appendf(slices.Clip(f.Contents), "FILES_URL=%s\n", shell.Word(c.Spec.Rendezvous.Folder()))
+			m.Config.Files[i].Contents = fmt.Appendf(slices.Clip(f.Contents), "FILES_URL=%s\n",
+				shell.QuoteIfNeeded(c.Spec.Rendezvous.Folder()))
 		}
 	}
 	return m

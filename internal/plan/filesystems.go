@@ -101,7 +101,7 @@ func (m *machine) requireMounts(command string) (lines string) {
 	for _, f := range m.mountedAtBoot() {
 		if regexp.MustCompile(`(^|[\s"'=>])` + regexp.QuoteMeta(f.Path.V) + `($|[\s"'/;&|)])`).MatchString(command) {
 			lines += fmt.Sprintf("mountpoint -q %[1]s || { mount %[1]s && mountpoint -q %[1]s; } ||\n"+
-				"  { echo %[1]s is not mounted >&2; exit 1; }\n", shell.Word(f.Path.V))
+				"  { echo %[1]s is not mounted >&2; exit 1; }\n", shell.QuoteIfNeeded(f.Path.V))
 		}
 	}
 	return lines

@@ -136,7 +136,7 @@ func (m *machine) sysctl() map[string]string {
 	}
 	if off := m.System.KernelArgument("ipv6.disable"); off.Set && off.V != "0" {
 		if m.Cluster.DualStack() {
-			m.problems.Errorf(off.At, problem.OrForNewCluster("remove it", "remove IPv6 from podSubnet"),
+			m.problems.Errorf(off.At, problem.AddNewClusterAlternative("remove it", "remove IPv6 from podSubnet"),
 				"podSubnet has IPv6, and this kernel has none")
 		}
 		// Such a kernel does not have these settings.

@@ -53,7 +53,7 @@ func (m *machine) planMountedFolders() {
 		for _, mount := range mounts[block] {
 			if mount.Missing {
 				m.commandsBefore = append(m.commandsBefore,
-					fmt.Sprintf("test -d %[1]s || install -d -m 0700 %[1]s", shell.Word(mount.Path)))
+					fmt.Sprintf("test -d %[1]s || install -d -m 0700 %[1]s", shell.QuoteIfNeeded(mount.Path)))
 			}
 		}
 	}

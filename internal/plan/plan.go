@@ -80,7 +80,7 @@ type Machine struct {
 }
 
 // Folder returns the folder of the output with the machine's document and files.
-func (m Machine) Folder() string { return layout.Machine(m.Config.Pool, m.Config.Name) }
+func (m Machine) Folder() string { return layout.MachineDir(m.Config.Pool, m.Config.Name) }
 
 // Build plans every node and pool, in the order of the spec. Some problems show only here, such as a file next to the
 // spec that is missing. They are reported at the line that names it.

@@ -45,7 +45,7 @@ const oldestForCharts = 21
 // checkChartVersion refuses a version of Kubernetes that a pod network does not work with, unless the user chose its chart.
 func (s *shared) checkChartVersion(network string, at problem.At, chart spec.Value[string]) {
 	if s.version.Between(0, oldestForCharts-1) && !chart.Set {
-		s.problems.Errorf(at, problem.OrForNewCluster("use a newer version of Kubernetes", "set cni: {flannel: {}}"),
+		s.problems.Errorf(at, problem.AddNewClusterAlternative("use a newer version of Kubernetes", "set cni: {flannel: {}}"),
 			"%s needs Kubernetes 1.%d", network, oldestForCharts)
 	}
 }
@@ -54,7 +54,7 @@ func (s *shared) checkChartVersion(network string, at problem.At, chart spec.Val
 func (s *shared) checkBPF(at problem.At, instead string) {
 	for _, t := range s.targets {
 		if p := s.Profiles[t.Profile.V]; p.LacksBPF.V {
-			s.problems.Warnf(at, problem.OrForNewCluster("use an image with Linux 5.10 or later", instead),
+			s.problems.Warnf(at, problem.AddNewClusterAlternative("use an image with Linux 5.10 or later", instead),
 				"the kernel of profile %s is too old for this CNI plugin", p.Name.V)
 		}
 	}
@@ -71,7 +71,7 @@ func (v *chartValues) set(value any, keys ...string) {
 // mustWithoutProxy sets a value, and refuses another one of the user's: nobody would do the work of kube-proxy then.
 func (v *chartValues) mustWithoutProxy(problems *problem.List, value any, keys ...string) {
 	if reached, own := decode.Follow(v.own.V, keys); len(reached) == len(keys) && fmt.Sprint(own) != fmt.Sprint(value) {
-		problems.Errorf(v.own.Place(keys...), problem.OrForNewCluster("remove it", "change kubernetes.proxy.mode"),
+		problems.Errorf(v.own.Place(keys...), problem.AddNewClusterAlternative("remove it", "change kubernetes.proxy.mode"),
 			"there is no kube-proxy, so that nothing could reach a service: this has to be %v", value)
 	}
 	v.set(value, keys...)

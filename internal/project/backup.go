@@ -10,8 +10,8 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-// backupPattern matches the backups that gen names, in a .gitignore.
-const backupPattern = "*.tar.gz.age"
+// backupIgnorePattern matches the backups that gen names, in a .gitignore.
+const backupIgnorePattern = "*.tar.gz.age"
 
 // BackupWarnings reports whether a new backup is stored with the file that decrypts it, or where git would add it.
 func (p *Project) BackupWarnings(ctx context.Context, path string) (warnings []string) {
@@ -19,15 +19,15 @@ func (p *Project) BackupWarnings(ctx context.Context, path string) (warnings []s
 		warnings = append(warnings, fmt.Sprintf("%s is stored with %s, which decrypts it. Together they reveal the CA keys and all "+
 			"Secrets: move the backup off this computer", path, p.SecretsFile()))
 	}
-	return append(warnings, UnignoredBackup(ctx, path)...)
+	return append(warnings, UnignoredBackupWarnings(ctx, path)...)
 }
 
-// UnignoredBackup returns a warning if git would add a backup to a repository.
-func UnignoredBackup(ctx context.Context, path string) (warnings []string) {
-	for file, lines := range unignored(ctx, true, exposable{path: path}) {
+// UnignoredBackupWarnings returns a warning if git would add a backup to a repository.
+func UnignoredBackupWarnings(ctx context.Context, path string) (warnings []string) {
+	for file, lines := range missingIgnoreLines(ctx, true, credentialPath{path: path}) {
 		line := lines[0]
 		if backup.IsName(filepath.Base(path)) { // the next one has another timestamp
-			line = backupPattern
+			line = backupIgnorePattern
 		}
 		warnings = append(warnings, fmt.Sprintf("git does not ignore the backup. Add this line to %s:\n  %s", file, line))
 	}

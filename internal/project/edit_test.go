@@ -40,7 +40,7 @@ spec:
 	before, err := os.Stat(names[0])
 	must(nil, err)
 	open := func(name string) *Project {
-		return &Project{Spec: name, Now: time.Now, loaded: &loaded{bundle: secrets.Test()}}
+		return &Project{Spec: name, Now: time.Now, loaded: &loadedSecrets{bundle: secrets.Test()}}
 	}
 	read := func() *spec.Cluster {
 		r, err := open(names[0]).Read(&problem.List{})
@@ -50,17 +50,17 @@ spec:
 		return r.Cluster
 	}
 	old := read()
-	must(open(names[0]).ListRevoked(old, nil, []string{"nodes/reopened", "nodes/again"}))
+	must(open(names[0]).UpdateRevokedList(old, nil, []string{"nodes/reopened", "nodes/again"}))
 	want := []string{"nodes/again"}
 	for i := range 9 {
 		want = append(want, fmt.Sprint("nodes/w", i))
 	}
 	var runs sync.WaitGroup
 	for i, folder := range want {
-		runs.Go(func() { must(open(names[i%3]).ListRevoked(old, []string{"nodes/reopened", folder}, nil)) })
+		runs.Go(func() { must(open(names[i%3]).UpdateRevokedList(old, []string{"nodes/reopened", folder}, nil)) })
 		runs.Go(func() {
 			var k SecretsInfo
-			if !open(names[i%3]).fillIn(old, &k) {
+			if !open(names[i%3]).writeFingerprintToSpec(old, &k) {
 				t.Errorf("a run would record the digest of the old spec: %+v", k)
 			}
 		})

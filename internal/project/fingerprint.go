@@ -9,12 +9,12 @@ import (
 	"muster/internal/spec/starter"
 )
 
-// fillIn writes the fingerprint of the secrets that were read or made into a spec that asks for it, as those of gen
+// writeFingerprintToSpec writes the fingerprint of the secrets that were read or made into a spec that asks for it, as those of gen
 // init do, and notes the outcome in k. Scripts use one spec with several secrets, so only those next to the spec are
 // filled in. New ones elsewhere get a comment, which keeps a later run without -secrets from filling in others. It
 // reports whether the spec may have got either since it was read, also from a parallel run.
-func (p *Project) fillIn(cluster *spec.Cluster, k *SecretsInfo) (edited bool) {
-	usual := filepath.Clean(p.SecretsFile()) == filepath.Clean(p.usualSecrets())
+func (p *Project) writeFingerprintToSpec(cluster *spec.Cluster, k *SecretsInfo) (edited bool) {
+	usual := filepath.Clean(p.SecretsFile()) == filepath.Clean(p.defaultSecretsFile())
 	if cluster.Spec.SecretsFingerprint.Set || (!usual && !k.New) {
 		return false
 	}

@@ -14,12 +14,13 @@ import (
 // It returns that file and the new lines, also after an error. A name that the file already mentions stays as it is.
 func IgnoreCredentials(specFile string) (file string, added []string, err error) {
 	file = filepath.Join(filepath.Dir(specFile), ".gitignore")
-	name := filepath.Base(secretsNextTo(specFile))
-	added = []string{"/" + gitSpecial.Replace(name), "/" + UsualOut + "/"}
-	if own := (&Project{Spec: filepath.Base(specFile)}).ownOut(); own != UsualOut { // it is used if another cluster has UsualOut
-		added = append(added, "/"+gitSpecial.Replace(own)+"/")
+	name := filepath.Base(secretsFileForSpec(specFile))
+	added = []string{"/" + gitignoreEscaper.Replace(name), "/" + DefaultOutDir + "/"}
+	// It is used if another cluster has DefaultOutDir.
+	if own := (&Project{Spec: filepath.Base(specFile)}).clusterSpecificOutDir(); own != DefaultOutDir {
+		added = append(added, "/"+gitignoreEscaper.Replace(own)+"/")
 	}
-	added = append(added, backupPattern)
+	added = append(added, backupIgnorePattern)
 	old, err := os.ReadFile(file)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return file, added, err
@@ -43,27 +44,27 @@ func IgnoreCredentials(specFile string) (file string, added []string, err error)
 	return file, added, errors.Join(err, f.Close())
 }
 
-// credentialLine matches the lines of IgnoreCredentials that have no special characters.
-var credentialLine = regexp.MustCompile(`^/([\w.-]+\.secrets|out(-[\w.-]+)?/)$`)
+// credentialLinePattern matches the lines of IgnoreCredentials that have no special characters.
+var credentialLinePattern = regexp.MustCompile(`^/([\w.-]+\.secrets|out(-[\w.-]+)?/)$`)
 
 // ignoresOnlyCredentials reports whether a file is in a directory whose .gitignore is from gen init, and is not listed in
 // it. Such a project does not need git. top is the outermost directory with a .gitignore.
 func ignoresOnlyCredentials(top, file string) bool {
-	for folder := filepath.Dir(file); isBelow(folder, filepath.Dir(top)); folder = filepath.Dir(folder) {
-		if _, err := os.Lstat(filepath.Join(folder, ".gitattributes")); err == nil {
+	for dir := filepath.Dir(file); isInsideDir(dir, filepath.Dir(top)); dir = filepath.Dir(dir) {
+		if _, err := os.Lstat(filepath.Join(dir, ".gitattributes")); err == nil {
 			return false
 		}
-		text, err := os.ReadFile(filepath.Join(folder, ".gitignore"))
+		text, err := os.ReadFile(filepath.Join(dir, ".gitignore"))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return false
 		}
 		for line := range strings.Lines(string(text)) {
 			line = strings.TrimSpace(line)
-			if line == backupPattern && !strings.HasSuffix(file, backupPattern[1:]) {
+			if line == backupIgnorePattern && !strings.HasSuffix(file, backupIgnorePattern[1:]) {
 				continue
 			}
-			listed := filepath.Join(folder, line)
-			if !credentialLine.MatchString(line) || file == listed || isBelow(file, listed) {
+			listed := filepath.Join(dir, line)
+			if !credentialLinePattern.MatchString(line) || file == listed || isInsideDir(file, listed) {
 				return false
 			}
 		}

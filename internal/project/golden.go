@@ -11,69 +11,69 @@ import (
 	"muster/internal/inspect/golden"
 )
 
-// Golden is the golden files of a spec, compared with those in a folder.
-type Golden struct {
+// GoldenComparison is the golden files of a spec, compared with those in a folder.
+type GoldenComparison struct {
 	*generate.Result
 	Files   golden.Files
 	Changes []golden.Change
 	// Dangerous is true if a cluster that runs cannot take one of the changes. The problems say which.
 	Dangerous bool
-	Exposure  Exposure
+	Exposure  ExposedCredentials
 
-	record *record
+	record *inputRecord
 }
 
-// Golden compares the golden files of the spec with a folder, and warns of changes that a running cluster cannot take. It
+// CompareGolden compares the golden files of the spec with a folder, and warns of changes that a running cluster cannot take. It
 // writes nothing, and reads neither the secrets, the boot configs, nor a private file that the spec names.
-func (p *Project) Golden(ctx context.Context, folder string, problems *problem.List) (g Golden, err error) {
-	privacy := p.newPrivacy(ctx, folder)
-	p.knownPrivacy = privacy
-	program := sync.OnceValues(standIn)
+func (p *Project) CompareGolden(ctx context.Context, dir string, problems *problem.List) (g GoldenComparison, err error) {
+	privacy := p.newPrivacyClassifier(ctx, dir)
+	p.cachedPrivacy = privacy
+	program := sync.OnceValues(placeholderBinary)
 	options := golden.Options(func(string) ([]byte, error) { return program() })
 	options.Context = ctx
 	options.Now = p.Now()
-	options.Progress = p.stage("boot configs")
-	options.KeptOut = privacy.knownPrivate
-	private := p.privateSpec(ctx, folder)
-	if len(private.why) > 0 {
+	options.Progress = p.progressFunc("boot configs")
+	options.KeptOut = privacy.reasonIfKnownPrivate
+	private := p.findPrivateSpecFiles(ctx, dir)
+	if len(private.reasons) > 0 {
 		options.Private = p.Layers().PrivateIn(private.has)
 	}
 	g.Result, err = p.Layers().Render(options, problems)
 	if err != nil {
-		return g, private.explainLack(err)
+		return g, private.explainMissingFile(err)
 	}
 	if !problems.Failed() {
-		private.report(p.Layers(), g.Result, problems)
-		p.noteUndecided(ctx, g.Result, problems)
+		private.reportRedactions(p.Layers(), g.Result, problems)
+		p.reportUntrackedSpecFiles(ctx, g.Result, problems)
 	}
-	privacy.explain(problems)
+	privacy.reportFirstError(problems)
 	if problems.Failed() {
 		return g, ErrProblems
 	}
-	p.noteCluster(g.Result)
+	p.notifySpecRendered(g.Result)
 	if g.Files, err = golden.Of(g.Result); err != nil {
 		return g, err
 	}
-	changes, err := g.Files.Compare(folder)
+	changes, err := g.Files.Compare(dir)
 	if err != nil {
 		return g, err
 	}
 	privacy.acceptWithoutRecord(g.Files, changes)
-	g.record = p.goldenRecord(g.Result, folder)     // it asks about every input again
-	if privacy.unknown != nil && len(changes) > 0 { // golden files that stay as they are give nothing away
-		return g, fmt.Errorf("%s differs, and is neither written nor shown, because %w", folder, privacy.unknown)
+	g.record = p.newGoldenRecord(g.Result, dir)      // it asks about every input again
+	if privacy.firstErr != nil && len(changes) > 0 { // golden files that stay as they are give nothing away
+		return g, fmt.Errorf("%s differs, and is neither written nor shown, because %w", dir, privacy.firstErr)
 	}
 	g.Changes = changes
-	privacy.noteUnshared(problems)
-	before := baseline{folder, changes}
+	privacy.reportLocallyIgnored(problems)
+	before := goldenBaseline{dir, changes}
 	if p.Against != "" {
-		before, err = committedBaseline(ctx, g.Files, folder, p.Against, problems)
+		before, err = loadCommittedBaseline(ctx, g.Files, dir, p.Against, problems)
 		if err != nil {
 			return g, err
 		}
 	}
 	was, is := g.Files.Members(before.changes)
-	forecast := p.foresee(was, is, g.Result)
+	forecast := p.predictUnapplied(was, is, g.Result)
 	dangers := append(g.Files.Dangers(before.changes, p.Hints), forecast.Breaking...)
 	if len(dangers) > 0 && options.Private != nil && p.isHarmlessUnredacted(options, g.Files, before.changes) {
 		dangers = nil
@@ -82,12 +82,12 @@ func (p *Project) Golden(ctx context.Context, folder string, problems *problem.L
 		g.Dangerous = true
 		problems.Warnf(problem.At{}, "", "breaking change compared with %s: %s", before.name, danger)
 	}
-	p.noteFollowUps(was, is, forecast, problems)
+	p.addFollowUpNotices(was, is, forecast, problems)
 	for _, message := range diff.LikelyMistakes(was, is, p.Hints) {
 		problems.Noticef(problem.At{}, "%s", message)
 	}
-	g.Exposure = p.Exposure(ctx, g.Result)
-	return g, p.verdict(problems, nil)
+	g.Exposure = p.FindExposedCredentials(ctx, g.Result)
+	return g, p.errorOrProblems(problems, nil)
 }
 
 // isHarmlessUnredacted is for old golden files that show a file of the spec which is private now. Its placeholders would look like
@@ -105,5 +105,5 @@ func (p *Project) isHarmlessUnredacted(options generate.Options, redacted golden
 	}
 	changes = shown.InPlaceOf(redacted, changes)
 	was, is := shown.Members(changes)
-	return len(shown.Dangers(changes, p.Hints)) == 0 && len(p.foresee(was, is, result).Breaking) == 0
+	return len(shown.Dangers(changes, p.Hints)) == 0 && len(p.predictUnapplied(was, is, result).Breaking) == 0
 }

@@ -22,35 +22,35 @@ import (
 // warnOfBreakingChanges compares the new documents with those in the output folder. If the new ones threaten the cluster of the
 // old ones, it warns. It is not an error, because the old ones may never have booted.
 func (p *Project) warnOfBreakingChanges(result *generate.Result, manifest outdir.Manifest, problems *problem.List) {
-	p.noteCluster(result)
-	if mark, err := p.Mark(); err != nil {
+	p.notifySpecRendered(result)
+	if mark, err := p.ReadRestoreMarker(); err != nil {
 		problems.Warnf(problem.At{}, "", "%v", err)
 	} else if mark.SHA256 != "" {
 		problems.Warnf(problem.At{}, "run "+p.Hints.Command("restore", "FILE")+" again, unless the cluster is back",
 			"%s held the boot configs of an unfinished "+
 				"restore: blank control planes that boot the new ones create an empty cluster", p.Out)
 	}
-	folder := p.LastOut()
-	if folder != p.Out {
-		manifest, _ = outdir.Read(folder) // ChooseOut has read it
+	dir := p.LatestOutDir()
+	if dir != p.Out {
+		manifest, _ = outdir.Read(dir) // ChooseOutDir has read it
 	}
-	if made := manifest.Origin; made != nil && p.Release.OlderThan(made.Gen) {
+	if made := manifest.Origin; made != nil && p.Release.IsOlderThan(made.Gen) {
 		problems.Warnf(problem.At{}, "use the newer one", "%s was written by gen %s, and this is the older gen %s: it reverts what later "+
-			"releases changed in boot configs", folder, made.Gen.Version, p.Release.Version)
+			"releases changed in boot configs", dir, made.Gen.Version, p.Release.Version)
 	}
-	p.oldWords = p.hideOldValues(result, folder, manifest)
-	was, is := diff.Written(folder, manifest), diff.Planned(result.Machines)
-	forecast := p.foresee(was, is, result)
-	for _, warning := range append(diff.Warnings(folder, manifest, result.Machines, p.Hints), forecast.Breaking...) {
-		problems.Warnf(problem.At{}, "", "breaking change compared with %s: %s", folder, warning)
+	p.oldPrivateWords = p.hideOldPrivateValues(result, dir, manifest)
+	was, is := diff.Written(dir, manifest), diff.Planned(result.Machines)
+	forecast := p.predictUnapplied(was, is, result)
+	for _, warning := range append(diff.Warnings(dir, manifest, result.Machines, p.Hints), forecast.Breaking...) {
+		problems.Warnf(problem.At{}, "", "breaking change compared with %s: %s", dir, warning)
 	}
-	p.noteFollowUps(was, is, forecast, problems)
+	p.addFollowUpNotices(was, is, forecast, problems)
 }
 
-// sameCluster refuses to replace the documents of another cluster. Credentials and instance-ids hold the cluster's
+// checkSameCluster refuses to replace the documents of another cluster. Credentials and instance-ids hold the cluster's
 // name, and machines trust the CA of one secrets bundle only, so running machines would not accept the new documents.
 // It returns the manifest of the folder.
-func (p *Project) sameCluster(result *generate.Result) (outdir.Manifest, error) {
+func (p *Project) checkSameCluster(result *generate.Result) (outdir.Manifest, error) {
 	manifest, err := outdir.Read(p.Out)
 	if errors.Is(err, fs.ErrNotExist) {
 		return manifest, nil // there are none
@@ -59,7 +59,7 @@ func (p *Project) sameCluster(result *generate.Result) (outdir.Manifest, error) 
 		return manifest, err
 	}
 	is := result.Cluster.Metadata.Name.V
-	if was := clusterIn(p.Out, manifest); was != "" && was != is {
+	if was := readClusterName(p.Out, manifest); was != "" && was != is {
 		return manifest, fmt.Errorf("%s holds the boot configs of the cluster %s, but metadata.name is now %s, and no running machine "+
 			"belongs to that cluster: restore metadata: {name: %s}; for a new cluster choose another -out, or move %s elsewhere",
 			p.Out, was, is, was, p.Out)
@@ -68,7 +68,7 @@ func (p *Project) sameCluster(result *generate.Result) (outdir.Manifest, error) 
 	if err != nil {
 		return manifest, err
 	}
-	if ca := authorityIn(manifest); ca != "" && ca != fmt.Sprintf("%x", sha256.Sum256(authority.Certificate())) {
+	if ca := findCADigest(manifest); ca != "" && ca != fmt.Sprintf("%x", sha256.Sum256(authority.Certificate())) {
 		return manifest, fmt.Errorf("%s holds the boot configs of another cluster, rendered with other secrets than %s: choose this "+
 			"cluster's own -out; if it is this one, pass its secrets file with -secrets. After a rotation, check that your secrets "+
 			"file is not the retired one, and delete %[1]s",
@@ -77,14 +77,14 @@ func (p *Project) sameCluster(result *generate.Result) (outdir.Manifest, error) 
 	return manifest, nil
 }
 
-// clusterIn returns the name of the cluster whose documents are in a folder, or "" if no document tells it. It passes
-// over files that cannot be read, because authorityIn tells clusters apart without them.
-func clusterIn(folder string, manifest outdir.Manifest) string {
+// readClusterName returns the name of the cluster whose documents are in a folder, or "" if no document tells it. It passes
+// over files that cannot be read, because findCADigest tells clusters apart without them.
+func readClusterName(dir string, manifest outdir.Manifest) string {
 	for _, entry := range manifest.Files {
-		if on, embedded := layout.OnMachine(entry.Path); !embedded || on != plan.ConfFile {
+		if on, embedded := layout.PathOnMachine(entry.Path); !embedded || on != plan.ConfFile {
 			continue
 		}
-		text, err := os.ReadFile(filepath.Join(folder, filepath.FromSlash(entry.Path)))
+		text, err := os.ReadFile(filepath.Join(dir, filepath.FromSlash(entry.Path)))
 		if err != nil {
 			continue
 		}
@@ -95,36 +95,36 @@ func clusterIn(folder string, manifest outdir.Manifest) string {
 	return ""
 }
 
-// authorityIn returns the digest of the CA that the documents were made with, or "" if no document tells it.
-func authorityIn(manifest outdir.Manifest) string {
+// findCADigest returns the digest of the CA that the documents were made with, or "" if no document tells it.
+func findCADigest(manifest outdir.Manifest) string {
 	for _, entry := range manifest.Files {
-		if on, embedded := layout.OnMachine(entry.Path); embedded && on == plan.CAFile {
+		if on, embedded := layout.PathOnMachine(entry.Path); embedded && on == plan.CAFile {
 			return entry.SHA256
 		}
 	}
 	return ""
 }
 
-func (p *Project) holdsSpec() error {
+func (p *Project) specInOutputError() error {
 	return fmt.Errorf("-out %s contains the spec itself: choose a separate directory", p.Out)
 }
 
-// Mark returns the mark of the unfinished restore whose boot configs are in the output folder or its twin, or the zero value.
-func (p *Project) Mark() (backup.RestoreMarker, error) {
-	if p.OtherOut != "" && !hasMark(p.Out) {
-		return markIn(p.OtherOut)
+// ReadRestoreMarker returns the mark of the unfinished restore whose boot configs are in the output folder or its twin, or the zero value.
+func (p *Project) ReadRestoreMarker() (backup.RestoreMarker, error) {
+	if p.OtherOut != "" && !hasRestoreMarker(p.Out) {
+		return readRestoreMarkerIn(p.OtherOut)
 	}
-	return markIn(p.Out)
+	return readRestoreMarkerIn(p.Out)
 }
 
-// hasMark also counts a mark that cannot be read.
-func hasMark(folder string) bool {
-	mark, err := markIn(folder)
+// hasRestoreMarker also counts a mark that cannot be read.
+func hasRestoreMarker(dir string) bool {
+	mark, err := readRestoreMarkerIn(dir)
 	return err != nil || mark.SHA256 != ""
 }
 
-func markIn(folder string) (mark backup.RestoreMarker, err error) {
-	pattern := filepath.Join(globEscaper.Replace(folder), layout.Machine(false, "*"), layout.Embedded(backup.MarkPath))
+func readRestoreMarkerIn(dir string) (mark backup.RestoreMarker, err error) {
+	pattern := filepath.Join(globEscaper.Replace(dir), layout.MachineDir(false, "*"), layout.Embedded(backup.MarkPath))
 	files, _ := filepath.Glob(pattern) // the pattern is well formed
 	if len(files) == 0 {
 		return mark, nil

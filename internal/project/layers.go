@@ -18,8 +18,8 @@ func (p *Project) Layers() *generate.Layers {
 	return p.layers
 }
 
-// specInOut reports whether a file of the spec is in the output folder.
-func (p *Project) specInOut() bool {
+// isSpecInOutputDir reports whether a file of the spec is in the output folder.
+func (p *Project) isSpecInOutputDir() bool {
 	return slices.ContainsFunc(p.SpecFiles(), func(file string) bool {
 		_, inside := generate.InFolder(file, p.Out)
 		return inside

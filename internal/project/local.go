@@ -14,8 +14,8 @@ import (
 	"muster/internal/spec"
 )
 
-// Local says how the boot configs of gen up differ from those of the real machines.
-type Local struct {
+// LocalOptions says how the boot configs of gen up differ from those of the real machines.
+type LocalOptions struct {
 	// Edit changes the validated spec.
 	Edit func(*spec.Cluster, *problem.List)
 	// Emulated says whether the machines get the settings for emulated CPUs. It is called after Edit.
@@ -32,12 +32,12 @@ type Local struct {
 
 // RenderLocal renders the boot configs of gen up in memory. It never changes the output folder. Kept is set if it has
 // made the project's secrets, or the spec asks for their fingerprint.
-func (p *Project) RenderLocal(ctx context.Context, local Local, problems *problem.List) (*generate.Result, SecretsInfo, error) {
+func (p *Project) RenderLocal(ctx context.Context, local LocalOptions, problems *problem.List) (*generate.Result, SecretsInfo, error) {
 	var fresh *secrets.Bundle
 	bundle := func(ctx context.Context) (*secrets.Bundle, error) {
-		load := p.bundle
+		load := p.loadExistingSecrets
 		if local.NewCluster {
-			load = p.loadNamed
+			load = p.loadOptionalSecrets
 		}
 		own, err := load(ctx)
 		if local.NewCluster && errors.Is(err, fs.ErrNotExist) {
@@ -52,36 +52,37 @@ func (p *Project) RenderLocal(ctx context.Context, local Local, problems *proble
 	options := generate.Options{Program: p.Program, Restore: local.Restore, Edit: local.Edit, Emulated: local.Emulated,
 		PlanOnly: local.PlanOnly}
 	result, err := p.render(ctx, bundle, options, problems)
-	p.hideValues(result)
-	err = p.verdict(problems, err)
+	p.hidePrivateValues(result)
+	err = p.errorOrProblems(problems, err)
 	if err != nil || !local.NewCluster {
 		return result, SecretsInfo{}, err
 	}
-	var kept SecretsInfo
+	var info SecretsInfo
 	if fresh != nil {
-		kept, err = p.keep(fresh, result.Cluster)
+		info, err = p.storeNewSecrets(fresh, result.Cluster)
 		if err != nil {
 			return result, SecretsInfo{}, err
 		}
-		kept.Unignored = unignored(ctx, true, append([]exposable{{path: p.SecretsFile()}}, p.secretFiles(ctx, result)...)...)
+		info.Unignored = missingIgnoreLines(ctx, true,
+			append([]credentialPath{{path: p.SecretsFile()}}, p.findSecretInputFiles(ctx, result)...)...)
 	}
-	p.fillIn(result.Cluster, &kept)
-	return result, kept, nil
+	p.writeFingerprintToSpec(result.Cluster, &info)
+	return result, info, nil
 }
 
 // StoreLocal writes the result of RenderLocal into a folder that belongs to gen up.
-func (p *Project) StoreLocal(ctx context.Context, result *generate.Result, folder string) error {
-	if _, err := outdir.Finish(folder); err != nil {
+func (p *Project) StoreLocal(ctx context.Context, result *generate.Result, dir string) error {
+	if _, err := outdir.Finish(dir); err != nil {
 		return err
 	}
-	options := outdir.Options{Context: ctx, Origin: p.origin(result), Listing: result.Listing(), Progress: p.stage("files")}
-	_, err := outdir.Write(folder, result.Tree, options)
+	options := outdir.Options{Context: ctx, Origin: p.manifestOrigin(result), Listing: result.Listing(), Progress: p.progressFunc("files")}
+	_, err := outdir.Write(dir, result.Tree, options)
 	return err
 }
 
-// RealAddresses returns the IP addresses that the output folder gives to the machines of a cluster. A smaller copy of
+// RealClusterAddresses returns the IP addresses that the output folder gives to the machines of a cluster. A smaller copy of
 // the spec does not have them all.
-func (p *Project) RealAddresses(cluster string) (all []netip.Addr, err error) {
+func (p *Project) RealClusterAddresses(cluster string) (all []netip.Addr, err error) {
 	manifest, err := outdir.Read(p.Out)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // gen up needs no output folder
 		return nil, err

@@ -12,36 +12,36 @@ import (
 	"muster/internal/outdir"
 )
 
-// UsualOut is the output folder of the first cluster.
-const UsualOut = "out"
+// DefaultOutDir is the output folder of the first cluster.
+const DefaultOutDir = "out"
 
-// ChooseOut returns the output folder if people name none. That is UsualOut unless another cluster has it, because scripts
-// deliver UsualOut. twin is a second folder with boot configs of this cluster.
-func (p *Project) ChooseOut() (folder, twin string) {
-	out := filepath.Join(p.Dir, UsualOut)
-	own := filepath.Join(p.Dir, p.ownOut())
-	if own == out || p.checkNames() != nil {
+// ChooseOutDir returns the output folder if people name none. That is DefaultOutDir unless another cluster has it, because scripts
+// deliver DefaultOutDir. twin is a second folder with boot configs of this cluster.
+func (p *Project) ChooseOutDir() (dir, otherDir string) {
+	out := filepath.Join(p.Dir, DefaultOutDir)
+	own := filepath.Join(p.Dir, p.clusterSpecificOutDir())
+	if own == out || p.checkInputNames() != nil {
 		return out, ""
 	}
-	usual := p.holderOf(out)
-	inOwn := p.holderOf(own)
+	usual := p.findOutputOwner(out)
+	inOwn := p.findOutputOwner(own)
 	switch {
-	case usual == anotherCluster:
+	case usual == ownerOtherCluster:
 		return own, ""
-	case usual == nobody && inOwn == sameName && p.lacksSecrets(): // whose guards refuse new secrets
+	case usual == ownerNone && inOwn == ownerSameName && p.lacksSecrets(): // whose guards refuse new secrets
 		return own, ""
-	case inOwn != thisCluster:
+	case inOwn != ownerThisCluster:
 		return out, ""
-	case usual != nobody && usual != thisCluster:
+	case usual != ownerNone && usual != ownerThisCluster:
 		return own, ""
-	case hasMark(own) && !hasMark(out): // other boot configs would make an empty cluster
+	case hasRestoreMarker(own) && !hasRestoreMarker(out): // other boot configs would make an empty cluster
 		return own, ""
 	}
 	return out, own
 }
 
-// LastOut returns the folder that has the cluster's last boot configs: Out, or Twin while Out has none.
-func (p *Project) LastOut() string {
+// LatestOutDir returns the folder that has the cluster's last boot configs: Out, or Twin while Out has none.
+func (p *Project) LatestOutDir() string {
 	if p.OtherOut == "" {
 		return p.Out
 	}
@@ -51,58 +51,58 @@ func (p *Project) LastOut() string {
 	return p.Out
 }
 
-// ownOut is named after the last file, as the secrets are, so a cluster that is renamed meets its old boot configs.
-func (p *Project) ownOut() string {
+// clusterSpecificOutDir is named after the last file, as the secrets are, so a cluster that is renamed meets its old boot configs.
+func (p *Project) clusterSpecificOutDir() string {
 	if isPiped(p.Spec) {
-		return UsualOut
+		return DefaultOutDir
 	}
-	name := strings.TrimSuffix(filepath.Base(p.usualSecrets()), ".secrets")
+	name := strings.TrimSuffix(filepath.Base(p.defaultSecretsFile()), ".secrets")
 	if name != "cluster" {
-		return UsualOut + "-" + name
+		return DefaultOutDir + "-" + name
 	}
-	folder, err := filepath.Abs(filepath.Dir(p.Spec))
+	dir, err := filepath.Abs(filepath.Dir(p.Spec))
 	here, errHere := filepath.Abs(p.Dir)
-	if err != nil || errHere != nil || folder == here {
-		return UsualOut
+	if err != nil || errHere != nil || dir == here {
+		return DefaultOutDir
 	}
-	return UsualOut + "-" + filepath.Base(folder)
+	return DefaultOutDir + "-" + filepath.Base(dir)
 }
 
-// holder says whose boot configs a folder has.
-type holder int
+// outputOwner says whose boot configs a folder has.
+type outputOwner int
 
 const (
-	nobody holder = iota
-	// thisCluster has the same secrets, under whatever name.
-	thisCluster
-	// anotherCluster has other secrets and another name.
-	anotherCluster
-	// sameName has other secrets, or the secrets are not at hand.
-	sameName
-	// unclear is left to the guards of the folder, for example because its manifest is damaged.
-	unclear
+	ownerNone outputOwner = iota
+	// ownerThisCluster has the same secrets, under whatever name.
+	ownerThisCluster
+	// ownerOtherCluster has other secrets and another name.
+	ownerOtherCluster
+	// ownerSameName has other secrets, or the secrets are not at hand.
+	ownerSameName
+	// ownerUnknown is left to the guards of the folder, for example because its manifest is damaged.
+	ownerUnknown
 )
 
-func (p *Project) holderOf(folder string) holder {
-	manifest, err := outdir.Read(folder)
+func (p *Project) findOutputOwner(dir string) outputOwner {
+	manifest, err := outdir.Read(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nobody
+		return ownerNone
 	}
-	name, ca := clusterIn(folder, manifest), authorityIn(manifest)
+	name, ca := readClusterName(dir, manifest), findCADigest(manifest)
 	if err != nil || name == "" || ca == "" {
-		return unclear
+		return ownerUnknown
 	}
-	if bundle, err := p.load(context.Background()); err == nil {
+	if bundle, err := p.loadSecrets(context.Background()); err == nil {
 		authority, err := bundle.Authority(name)
 		if err == nil && ca == fmt.Sprintf("%x", sha256.Sum256(authority.Certificate())) {
-			return thisCluster
+			return ownerThisCluster
 		}
 	}
 	switch p.Layers().Name() {
 	case "":
-		return unclear
+		return ownerUnknown
 	case name:
-		return sameName
+		return ownerSameName
 	}
-	return anotherCluster
+	return ownerOtherCluster
 }

@@ -2,8 +2,8 @@ package project
 
 import "muster/internal/inspect/pin"
 
-// Pin writes a digest into the file of the spec that has its URL or version.
-func (p *Project) Pin(m pin.Missing, digest string) error {
+// PinDigest writes a digest into the file of the spec that has its URL or version.
+func (p *Project) PinDigest(m pin.Missing, digest string) error {
 	in := p.Layers().OriginNextTo(m.At)
 	m.At = in.At
 	if in.File != p.Spec { // other clusters that share the file may be at those versions

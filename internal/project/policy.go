@@ -14,25 +14,25 @@ import (
 	"muster/internal/spec"
 )
 
-// Printable returns the problems of a result without private texts, and reports whether it has hidden any. The result is
+// PrintableProblems returns the problems of a result without private texts, and reports whether it has hidden any. The result is
 // nil if the spec could not be read.
-func (p *Project) Printable(problems *problem.List, r *generate.Result) (found []problem.Problem, hidden bool) {
+func (p *Project) PrintableProblems(problems *problem.List, r *generate.Result) (found []problem.Problem, hidden bool) {
 	found = p.Layers().Placed(problems)
 	if r == nil || p.Reveal || p.Spec == "" || len(found) == 0 {
 		return found, false
 	}
 	for i, message := range found {
 		if !message.Known() { // others are about the present spec
-			found[i].Message = p.oldWords.Hide(message.Message)
+			found[i].Message = p.oldPrivateWords.Hide(message.Message)
 		}
 	}
 	complete := slices.Clone(found)
-	p.Layers().HidePrivate(found, r, p.privacy().maybePrivate)
+	p.Layers().HidePrivate(found, r, p.privacyClassifier().reasonIfMaybePrivate)
 	return found, !slices.Equal(found, complete)
 }
 
-// Quotable returns the sources of a result whose lines may be printed below a problem.
-func (p *Project) Quotable(r *generate.Result) map[string][]byte {
+// QuotableSources returns the sources of a result whose lines may be printed below a problem.
+func (p *Project) QuotableSources(r *generate.Result) map[string][]byte {
 	if r == nil {
 		return nil
 	}
@@ -45,17 +45,17 @@ func (p *Project) Quotable(r *generate.Result) map[string][]byte {
 	return sources
 }
 
-// Policy says what may be printed of a Preview. It renders the spec again when that is first needed. If the
+// RedactionPolicy says what may be printed of a Preview. It renders the spec again when that is first needed. If the
 // spec does not render with placeholders, nothing is public.
-func (p *Project) Policy(ctx context.Context, preview *generate.Result) redact.Policy {
+func (p *Project) RedactionPolicy(ctx context.Context, preview *generate.Result) redact.Policy {
 	if p.Reveal {
 		return redact.Policy{Reveal: true}
 	}
 	for _, name := range preview.FilesRead {
-		p.privacy().expect(spec.Beside(p.Spec, name))
+		p.privacyClassifier().prefetch(spec.Beside(p.Spec, name))
 	}
 	tree := sync.OnceValues(func() (map[string]outdir.File, error) {
-		redacted, _, err := p.Redacted(ctx, preview, preview.Machines...)
+		redacted, _, err := p.RenderRedacted(ctx, preview, preview.Machines...)
 		if err != nil {
 			return nil, err
 		}
@@ -79,22 +79,22 @@ func (p *Project) Policy(ctx context.Context, preview *generate.Result) redact.P
 	return redact.Policy{Redacted: read, Values: p.Layers().PrivateValues(preview)}
 }
 
-// WhyPrivate returns a sentence for each private input of a result.
-func (p *Project) WhyPrivate(r *generate.Result) (reasons []string) {
+// PrivacyReasons returns a sentence for each private input of a result.
+func (p *Project) PrivacyReasons(r *generate.Result) (reasons []string) {
 	for _, file := range p.SpecFiles() {
-		if why := p.whyPrivateSpec(file); why != "" {
+		if why := p.specPrivacyReason(file); why != "" {
 			reasons = append(reasons, file+" is private, because "+why)
 		}
 	}
-	return append(reasons, p.whyNamedFilesArePrivate(r)...)
+	return append(reasons, p.referencedFilePrivacyReasons(r)...)
 }
 
-// whyNamedFilesArePrivate skips the files whose names are private too.
-func (p *Project) whyNamedFilesArePrivate(r *generate.Result) (reasons []string) {
+// referencedFilePrivacyReasons skips the files whose names are private too.
+func (p *Project) referencedFilePrivacyReasons(r *generate.Result) (reasons []string) {
 	values := p.Layers().PrivateValues(r)
-	for _, file := range p.namedFiles(r) {
+	for _, file := range p.referencedFiles(r) {
 		isNameOfFile := func(value string) bool { return filepath.Base(value) == filepath.Base(file) }
-		if why := p.privacy().maybePrivate(file); why != "" && !slices.ContainsFunc(values, isNameOfFile) {
+		if why := p.privacyClassifier().reasonIfMaybePrivate(file); why != "" && !slices.ContainsFunc(values, isNameOfFile) {
 			reasons = append(reasons, file+" is private, because "+why)
 		}
 	}

@@ -21,7 +21,7 @@ import (
 // Names that have a meaning where a file is expected.
 const (
 	StandardInput = "-"
-	UsualSpec     = "cluster.yaml"
+	DefaultSpec   = "cluster.yaml"
 )
 
 // ErrProblems means that the list of problems has an error, or with Strict a warning. Nothing was written.
@@ -46,7 +46,7 @@ type Project struct {
 	// Bases are the files that Spec is merged into, the widest first. The usual secrets are those of Spec alone.
 	Bases []string
 	// Secrets is the file of the secrets, a pipe or StandardInput. If it is empty, SecretsOfVariable counts, which is
-	// the value of SecretsVariable. Without both the secrets are next to the spec.
+	// the value of SecretsEnvVar. Without both the secrets are next to the spec.
 	Secrets, SecretsOfVariable string
 	// Out is the output folder.
 	Out string
@@ -73,16 +73,16 @@ type Project struct {
 	// Progress may be nil. Several goroutines call it with what is counted, how many are done, and how many there are.
 	Progress func(stage string, done, all int)
 
-	loaded *loaded
+	loaded *loadedSecrets
 	layers *generate.Layers
-	// knownPrivacy caches git's answers.
-	knownPrivacy *privacy
-	// oldWords were private in the output folder that Write has compared with.
-	oldWords redact.Words
+	// cachedPrivacy caches git's answers.
+	cachedPrivacy *privacyClassifier
+	// oldPrivateWords were private in the output folder that Write has compared with.
+	oldPrivateWords redact.Words
 }
 
-// Rendered is a spec with its boot configs, which are only in memory.
-type Rendered struct {
+// RenderResult is a spec with its boot configs, which are only in memory.
+type RenderResult struct {
 	*generate.Result
 	// Finished is true if an earlier run was killed while it wrote the output folder, and this one completed that.
 	Finished bool
@@ -92,43 +92,43 @@ type Rendered struct {
 
 // Read returns the validated spec with its defaults, and renders nothing.
 func (p *Project) Read(problems *problem.List) (*generate.Result, error) {
-	if err := p.checkNames(); err != nil {
+	if err := p.checkInputNames(); err != nil {
 		return nil, err
 	}
 	result, err := p.Layers().Read(problems)
-	return result, p.verdict(problems, err)
+	return result, p.errorOrProblems(problems, err)
 }
 
 // Check renders to find all problems. It works without the secrets and the spec's secret files, as in a fresh
 // clone, so its boot configs must not be written. If the spec has a fingerprint, secrets that are there must have
 // it, and those that are named must be there.
-func (p *Project) Check(ctx context.Context, problems *problem.List) (r Rendered, err error) {
-	if err := p.checkNames(); err != nil {
+func (p *Project) Check(ctx context.Context, problems *problem.List) (r RenderResult, err error) {
+	if err := p.checkInputNames(); err != nil {
 		return r, err
 	}
-	privacy := p.privacy()
-	options := generate.Options{Program: p.programToLookAt, SecretFilesOptional: true, KeptOut: privacy.knownPrivate}
-	r.Result, err = p.render(ctx, p.secretsToCheck, options, problems)
-	privacy.explain(problems)
+	privacy := p.privacyClassifier()
+	options := generate.Options{Program: p.binaryForPreview, SecretFilesOptional: true, KeptOut: privacy.reasonIfKnownPrivate}
+	r.Result, err = p.render(ctx, p.secretsForCheck, options, problems)
+	privacy.reportFirstError(problems)
 	return p.finishReadOnly(r, problems, err)
 }
 
 // Preview renders what Write would write, for a look at the output folder.
-func (p *Project) Preview(ctx context.Context, problems *problem.List) (r Rendered, err error) {
-	if r.Finished, err = p.finish(); err != nil {
+func (p *Project) Preview(ctx context.Context, problems *problem.List) (r RenderResult, err error) {
+	if r.Finished, err = p.finishInterruptedWrite(); err != nil {
 		return r, err
 	}
-	r.Result, err = p.render(ctx, p.secretsOfFolder, generate.Options{Program: p.programToLookAt}, problems)
+	r.Result, err = p.render(ctx, p.secretsForPreview, generate.Options{Program: p.binaryForPreview}, problems)
 	return p.finishReadOnly(r, problems, err)
 }
 
 // finishReadOnly ends a run that writes nothing.
-func (p *Project) finishReadOnly(r Rendered, problems *problem.List, err error) (Rendered, error) {
+func (p *Project) finishReadOnly(r RenderResult, problems *problem.List, err error) (RenderResult, error) {
 	r.WithoutSecrets = p.lacksSecrets()
-	if err == nil && r.WithoutSecrets && p.namedBy() != "" {
+	if err == nil && r.WithoutSecrets && p.secretsSource() != "" {
 		err = p.requireSecrets(r.Cluster)
 	}
-	return r, p.verdict(problems, err)
+	return r, p.errorOrProblems(problems, err)
 }
 
 // Compare says what writing the result of Preview would change. It refuses what Write would refuse: the folder of
@@ -139,39 +139,39 @@ func (p *Project) Compare(ctx context.Context, result *generate.Result) (*diff.R
 			return nil, err
 		}
 	}
-	if _, err := p.sameCluster(result); err != nil {
+	if _, err := p.checkSameCluster(result); err != nil {
 		return nil, err
 	}
-	return p.compare(ctx, result)
+	return p.diffWithOutput(ctx, result)
 }
 
 // render runs all stages with the secrets that bundle returns, and refuses others than the spec names.
 func (p *Project) render(ctx context.Context, bundle func(context.Context) (*secrets.Bundle, error), options generate.Options,
 	problems *problem.List) (*generate.Result, error) {
-	if err := p.checkNames(); err != nil {
+	if err := p.checkInputNames(); err != nil {
 		return nil, err
 	}
 	options.Secrets = func() (*secrets.Bundle, error) { return bundle(ctx) }
 	options.Context = ctx
 	options.Now = p.Now()
-	options.ProgramUnknown = p.lacksProgram()
-	options.Progress = p.stage("boot configs")
+	options.ProgramUnknown = p.lacksRendezvousBinary()
+	options.Progress = p.progressFunc("boot configs")
 	result, err := p.Layers().Render(options, problems)
 	if err != nil {
 		return result, err
 	}
-	return result, p.match(result.Cluster)
+	return result, p.checkFingerprint(result.Cluster)
 }
 
-// verdict returns err, or else ErrProblems if the problems end the run.
-func (p *Project) verdict(problems *problem.List, err error) error {
+// errorOrProblems returns err, or else ErrProblems if the problems end the run.
+func (p *Project) errorOrProblems(problems *problem.List, err error) error {
 	if err == nil && (problems.Failed() || (p.Strict && problems.Count(problem.Warning) > 0)) {
 		return ErrProblems
 	}
 	return err
 }
 
-func (p *Project) stage(name string) func(done, all int) {
+func (p *Project) progressFunc(name string) func(done, all int) {
 	return func(done, all int) {
 		if p.Progress != nil {
 			p.Progress(name, done, all)
@@ -179,8 +179,8 @@ func (p *Project) stage(name string) func(done, all int) {
 	}
 }
 
-// finish puts the remaining files in place if an earlier run was killed while it did that. It needs no spec.
-func (p *Project) finish() (bool, error) {
+// finishInterruptedWrite puts the remaining files in place if an earlier run was killed while it did that. It needs no spec.
+func (p *Project) finishInterruptedWrite() (bool, error) {
 	if p.Out == "" {
 		return false, nil
 	}
@@ -188,7 +188,7 @@ func (p *Project) finish() (bool, error) {
 	return finished && err == nil, err
 }
 
-// origin is what the boot configs are made from.
-func (p *Project) origin(r *generate.Result) *outdir.Origin {
-	return &outdir.Origin{Gen: p.Release, SpecSHA256: r.SpecSHA256, SpecFileSHA256: r.SpecFileSHA256, SpecFiles: p.listedFiles()}
+// manifestOrigin is what the boot configs are made from.
+func (p *Project) manifestOrigin(r *generate.Result) *outdir.Origin {
+	return &outdir.Origin{Gen: p.Release, SpecSHA256: r.SpecSHA256, SpecFileSHA256: r.SpecFileSHA256, SpecFiles: p.specFilesForManifest()}
 }

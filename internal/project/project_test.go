@@ -82,12 +82,12 @@ func TestRestoreFromPipe(t *testing.T) {
 	mark := backup.RestoreMarker{SHA256: fmt.Sprintf("%064d", 1), Size: 1, Began: 1}
 	_, err = p.WriteRestore(t.Context(), &mark, nil, &problem.List{})
 	must(t, err)
-	if got, err := p.Mark(); err != nil || got.SHA256 != mark.SHA256 {
+	if got, err := p.ReadRestoreMarker(); err != nil || got.SHA256 != mark.SHA256 {
 		t.Errorf("the folder has the mark %v", got)
 	}
 	_, err = p.WriteRestore(t.Context(), nil, nil, &problem.List{})
 	must(t, err)
-	if got, err := p.Mark(); err != nil || got.SHA256 != "" {
+	if got, err := p.ReadRestoreMarker(); err != nil || got.SHA256 != "" {
 		t.Errorf("the folder still has the mark %v", got)
 	}
 }

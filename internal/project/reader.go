@@ -10,31 +10,31 @@ import (
 	"muster/internal/spec"
 )
 
-// Reader returns the read-only credential that was passed instead of the secrets, or nil. Bundle reports why a file
+// ReadOnlyCredential returns the read-only credential that was passed instead of the secrets, or nil. Bundle reports why a file
 // cannot be read.
-func (p *Project) Reader() *secrets.Reader {
+func (p *Project) ReadOnlyCredential() *secrets.Reader {
 	var readOnly secrets.ReadOnlyError
-	if _, err := p.bundle(context.Background()); errors.As(err, &readOnly) {
+	if _, err := p.loadExistingSecrets(context.Background()); errors.As(err, &readOnly) {
 		return readOnly.Reader
 	}
 	return nil
 }
 
-// CheckReader refuses a read-only credential of another cluster than the spec's.
-func (p *Project) CheckReader(reader *secrets.Reader, cluster *spec.Cluster) error {
+// CheckReadOnlyCredential refuses a read-only credential of another cluster than the spec's.
+func (p *Project) CheckReadOnlyCredential(reader *secrets.Reader, cluster *spec.Cluster) error {
 	fix := "create a new one with " + p.Hints.Command("secrets", "-reader", "FILE")
 	if name := cluster.Metadata.Name.V; reader.Cluster != name {
-		return fmt.Errorf("%s has a credential for the cluster %q, not for %s: %s", p.SecretsName(), reader.Cluster, name, fix)
+		return fmt.Errorf("%s has a credential for the cluster %q, not for %s: %s", p.SecretsDisplayName(), reader.Cluster, name, fix)
 	}
 	if want := cluster.Spec.SecretsFingerprint; want.Set && want.V != reader.Fingerprint {
-		return fmt.Errorf("%s has a credential of the secrets %q, but %s is %s, as after a rotation: %s", p.SecretsName(),
-			reader.Fingerprint, p.fingerprintAt(cluster), want.V, fix)
+		return fmt.Errorf("%s has a credential of the secrets %q, but %s is %s, as after a rotation: %s", p.SecretsDisplayName(),
+			reader.Fingerprint, p.fingerprintPosition(cluster), want.V, fix)
 	}
 	return nil
 }
 
-// CreateReader writes the cluster's read-only credential to a new file.
-func (p *Project) CreateReader(ctx context.Context, cluster *spec.Cluster, path string) (SecretsInfo, error) {
+// CreateReadOnlyCredential writes the cluster's read-only credential to a new file.
+func (p *Project) CreateReadOnlyCredential(ctx context.Context, cluster *spec.Cluster, path string) (SecretsInfo, error) {
 	bundle, err := p.Bundle(cluster)
 	if err != nil {
 		return SecretsInfo{}, err
@@ -61,5 +61,5 @@ func createCredential(ctx context.Context, path, fingerprint string, create func
 	if err != nil {
 		return SecretsInfo{}, err
 	}
-	return SecretsInfo{Fingerprint: fingerprint, New: true, Unignored: unignored(ctx, true, exposable{path: path})}, nil
+	return SecretsInfo{Fingerprint: fingerprint, New: true, Unignored: missingIgnoreLines(ctx, true, credentialPath{path: path})}, nil
 }

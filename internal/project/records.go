@@ -16,11 +16,11 @@ import (
 	"muster/internal/spec"
 )
 
-// recordName is the record in a directory of golden files.
-const recordName = ".muster-inputs.json"
+// inputRecordFile is the record in a directory of golden files.
+const inputRecordFile = ".muster-inputs.json"
 
-// record says which inputs were public when golden files or an output directory were written. It never names a private file.
-type record struct {
+// inputRecord says which inputs were public when golden files or an output directory were written. It never names a private file.
+type inputRecord struct {
 	Cluster string `json:"cluster"`
 	// Git is true if the golden files were ever written in a git repository.
 	Git bool `json:"git"`
@@ -31,75 +31,75 @@ type record struct {
 	missing bool
 }
 
-func (r record) hadPrivate() bool { return r.PrivateSpec || r.PrivateFiles }
+func (r inputRecord) hadPrivateInputs() bool { return r.PrivateSpec || r.PrivateFiles }
 
-// recordFolders returns where records may be: in the named directories, in the subdirectories of each directory between a spec
+// inputRecordDirs returns where records may be: in the named directories, in the subdirectories of each directory between a spec
 // file and the root of its tree, and one level deeper in golden*/.
-func recordFolders(specFiles []string, named ...string) (folders []string) {
+func inputRecordDirs(specFiles []string, named ...string) (folders []string) {
 	for _, file := range specFiles {
-		root := treeAround(file).root
-		for below := file; isBelow(below, root); below = filepath.Dir(below) {
-			for _, folder := range subdirectories(filepath.Dir(below)) {
-				folders = append(folders, folder)
-				if strings.HasPrefix(filepath.Base(folder), UsualGolden) {
-					folders = append(folders, subdirectories(folder)...)
+		root := enclosingWorkTree(file).root
+		for below := file; isInsideDir(below, root); below = filepath.Dir(below) {
+			for _, dir := range subdirectories(filepath.Dir(below)) {
+				folders = append(folders, dir)
+				if strings.HasPrefix(filepath.Base(dir), DefaultGoldenDir) {
+					folders = append(folders, subdirectories(dir)...)
 				}
 			}
 		}
 	}
-	return append(slices.DeleteFunc(named, func(folder string) bool { return folder == "" }), folders...)
+	return append(slices.DeleteFunc(named, func(dir string) bool { return dir == "" }), folders...)
 }
 
-func subdirectories(folder string) (all []string) {
-	entries, _ := os.ReadDir(folder) // a directory that cannot be read has no record for us
+func subdirectories(dir string) (all []string) {
+	entries, _ := os.ReadDir(dir) // a directory that cannot be read has no record for us
 	for _, e := range entries {
 		if e.IsDir() || e.Type()&os.ModeSymlink != 0 {
-			all = append(all, filepath.Join(folder, e.Name()))
+			all = append(all, filepath.Join(dir, e.Name()))
 		}
 	}
 	return all
 }
 
-// readRecords returns the records of a cluster. If the spec gives no name, it returns those of all clusters.
-func readRecords(folders []string, cluster string, read func(folder string) (record, bool)) (all []record) {
+// readInputRecords returns the records of a cluster. If the spec gives no name, it returns those of all clusters.
+func readInputRecords(folders []string, cluster string, read func(dir string) (inputRecord, bool)) (all []inputRecord) {
 	seen := map[string]bool{}
-	for _, folder := range folders {
-		real := realPath(folder)
+	for _, dir := range folders {
+		real := realPath(dir)
 		if seen[real] {
 			continue
 		}
 		seen[real] = true
-		if r, found := read(folder); found && (cluster == "" || r.Cluster == cluster) {
+		if r, found := read(dir); found && (cluster == "" || r.Cluster == cluster) {
 			all = append(all, r)
 		}
 	}
 	return all
 }
 
-func readGoldenRecord(folder string) (record, bool) {
-	r := record{file: filepath.Join(folder, recordName)}
-	cluster, found := golden.ClusterIn(folder)
+func readGoldenRecord(dir string) (inputRecord, bool) {
+	r := inputRecord{file: filepath.Join(dir, inputRecordFile)}
+	cluster, found := golden.ClusterIn(dir)
 	if !found {
-		return record{}, false
+		return inputRecord{}, false
 	}
 	data, err := decode.ReadFile(r.file, decode.MaxSourceSize)
 	if err != nil || json.Unmarshal(decode.UTF8(data), &r) != nil {
-		return record{Cluster: cluster.Name, file: r.file, missing: true}, true
+		return inputRecord{Cluster: cluster.Name, file: r.file, missing: true}, true
 	}
 	return r, true
 }
 
-func readOutRecord(folder string) (record, bool) {
-	manifest, err := outdir.Peek(folder)
+func readOutputDirRecord(dir string) (inputRecord, bool) {
+	manifest, err := outdir.PeekManifest(dir)
 	if err != nil || manifest.Cluster == nil || manifest.Origin == nil || manifest.Origin.Privacy == nil {
-		return record{}, false
+		return inputRecord{}, false
 	}
-	file := filepath.Join(folder, outdir.ManifestName)
-	return record{Cluster: manifest.Cluster.Name, Inputs: manifest.Origin.Privacy.Inputs, file: file}, true
+	file := filepath.Join(dir, outdir.ManifestName)
+	return inputRecord{Cluster: manifest.Cluster.Name, Inputs: manifest.Origin.Privacy.Inputs, file: file}, true
 }
 
-// recordedName is the same in every clone, and from every directory.
-func (pr *privacy) recordedName(file string) string {
+// pathForRecord is the same in every clone, and from every directory.
+func (pr *privacyClassifier) pathForRecord(file string) string {
 	name, err := filepath.Rel(pr.base, realPath(file))
 	if err != nil { // on another drive
 		return realPath(file)
@@ -107,13 +107,13 @@ func (pr *privacy) recordedName(file string) string {
 	return filepath.ToSlash(name)
 }
 
-// inputsOf sorts the inputs of a result into public and private ones.
-func (p *Project) inputsOf(r *generate.Result) (inputs outdir.Inputs) {
-	pr := p.privacy()
+// classifyInputs sorts the inputs of a result into public and private ones.
+func (p *Project) classifyInputs(r *generate.Result) (inputs outdir.Inputs) {
+	pr := p.privacyClassifier()
 	isPublic := func(file string) bool {
-		public := pr.maybePrivate(file) == ""
+		public := pr.reasonIfMaybePrivate(file) == ""
 		if public {
-			inputs.PublicInputs = append(inputs.PublicInputs, pr.recordedName(file))
+			inputs.PublicInputs = append(inputs.PublicInputs, pr.pathForRecord(file))
 		}
 		return public
 	}
@@ -121,11 +121,11 @@ func (p *Project) inputsOf(r *generate.Result) (inputs outdir.Inputs) {
 		switch {
 		case !p.PublicSpec:
 			inputs.PrivateSpec = !isPublic(f.Name) || inputs.PrivateSpec
-		case !isPiped(f.Name) && pr.project != nil && pr.project.has(realPath(f.Name)):
-			inputs.PublicInputs = append(inputs.PublicInputs, pr.recordedName(f.Name))
+		case !isPiped(f.Name) && pr.project != nil && pr.project.contains(realPath(f.Name)):
+			inputs.PublicInputs = append(inputs.PublicInputs, pr.pathForRecord(f.Name))
 		}
 	}
-	for _, file := range p.namedFiles(r) {
+	for _, file := range p.referencedFiles(r) {
 		if !isPublic(file) {
 			inputs.PrivateFiles = true
 		}
@@ -138,32 +138,32 @@ func (p *Project) inputsOf(r *generate.Result) (inputs outdir.Inputs) {
 	return inputs
 }
 
-// namedFiles returns the files that the spec names, except for those that are secret by their field or mode.
-func (p *Project) namedFiles(r *generate.Result) (files []string) {
+// referencedFiles returns the files that the spec names, except for those that are secret by their field or mode.
+func (p *Project) referencedFiles(r *generate.Result) (files []string) {
 	secret := r.SecretFiles(p.Spec)
 	for _, name := range slices.Concat(r.FilesRead, r.FilesWithheld) {
 		if file := spec.Beside(p.Spec, name); !slices.Contains(secret, file) {
 			files = append(files, file)
 		}
 	}
-	p.privacy().expect(files...)
+	p.privacyClassifier().prefetch(files...)
 	return files
 }
 
-// goldenRecord returns the record for golden files, or nil if gen cannot tell what is public.
-func (p *Project) goldenRecord(r *generate.Result, folder string) *record {
-	pr := p.privacy()
-	next := &record{Cluster: r.Cluster.Metadata.Name.V, Inputs: p.inputsOf(r)}
-	if pr.unknown != nil {
+// newGoldenRecord returns the record for golden files, or nil if gen cannot tell what is public.
+func (p *Project) newGoldenRecord(r *generate.Result, dir string) *inputRecord {
+	pr := p.privacyClassifier()
+	next := &inputRecord{Cluster: r.Cluster.Metadata.Name.V, Inputs: p.classifyInputs(r)}
+	if pr.firstErr != nil {
 		return nil
 	}
-	previous, _ := readGoldenRecord(folder)
+	previous, _ := readGoldenRecord(dir)
 	next.Git = previous.Git || (pr.project != nil && pr.project.hasGit)
 	return next
 }
 
 // WriteRecord stores which inputs were public next to the golden files, which must be up to date.
-func (g Golden) WriteRecord(folder string) error {
+func (g GoldenComparison) WriteRecord(dir string) error {
 	if g.record == nil {
 		return nil
 	}
@@ -172,7 +172,7 @@ func (g Golden) WriteRecord(folder string) error {
 		return err
 	}
 	data = append(data, '\n')
-	file := filepath.Join(folder, recordName)
+	file := filepath.Join(dir, inputRecordFile)
 	old, _ := os.ReadFile(file) // it is replaced if it cannot be read
 	if bytes.Equal(bytes.ReplaceAll(old, []byte("\r\n"), []byte("\n")), data) {
 		return nil

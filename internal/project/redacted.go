@@ -14,35 +14,36 @@ import (
 	"muster/profiles"
 )
 
-// UsualGolden is the folder of the golden files if nobody names one.
-const UsualGolden = "golden"
+// DefaultGoldenDir is the folder of the golden files if nobody names one.
+const DefaultGoldenDir = "golden"
 
-// Redacted renders machines of a Preview again, without all that golden files hide of the spec. The notes say what
+// RenderRedacted renders machines of a Preview again, without all that golden files hide of the spec. The notes say what
 // has become of its private files.
-func (p *Project) Redacted(ctx context.Context, preview *generate.Result, machines ...plan.Machine) (*generate.Result, []string, error) {
+func (p *Project) RenderRedacted(ctx context.Context, preview *generate.Result, machines ...plan.Machine) (*generate.Result, []string,
+	error) {
 	var notes []string
 	for _, file := range slices.Sorted(maps.Keys(preview.Profiles)) {
 		if !profiles.IsPath(file) {
 			continue
 		}
-		if why := p.privacy().maybePrivate(spec.Beside(p.Spec, file)); why != "" {
+		if why := p.privacyClassifier().reasonIfMaybePrivate(spec.Beside(p.Spec, file)); why != "" {
 			notes = append(notes, fmt.Sprintf("the profile %s cannot be redacted, so it is shown, although %s", file, why))
 		}
 	}
 	keptOut := map[string]string{} // without the profiles, which would be refused
 	for _, name := range preview.FilesRead {
 		file := spec.Beside(p.Spec, name)
-		keptOut[file] = p.privacy().maybePrivate(file)
+		keptOut[file] = p.privacyClassifier().reasonIfMaybePrivate(file)
 	}
-	options := generate.Options{Program: p.programToLookAt, Redacted: true, Only: machines}
+	options := generate.Options{Program: p.binaryForPreview, Redacted: true, Only: machines}
 	options.KeptOut = func(file string) string { return keptOut[file] }
 	if p.hasPrivateSpec() {
 		options.Private = p.Layers().PrivateIn(p.isPrivateSpec)
 		notes = append(notes, p.privateSpecNotes()...)
 	}
-	notes = append(notes, p.whyNamedFilesArePrivate(preview)...)
+	notes = append(notes, p.referencedFilePrivacyReasons(preview)...)
 	var problems problem.List // the preview has reported those of the spec
-	result, err := p.render(ctx, p.secretsOfFolder, options, &problems)
+	result, err := p.render(ctx, p.secretsForPreview, options, &problems)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -63,7 +64,7 @@ func (p *Project) Redacted(ctx context.Context, preview *generate.Result, machin
 
 func (p *Project) privateSpecNotes() (notes []string) {
 	for _, file := range p.SpecFiles() {
-		if why := p.whyPrivateSpec(file); why != "" {
+		if why := p.specPrivacyReason(file); why != "" {
 			notes = append(notes, fmt.Sprintf("the texts of %s are %s unless you add -public-spec, because %s", file, redact.Mark, why))
 		}
 	}

@@ -12,42 +12,42 @@ import (
 	"muster/internal/generate"
 )
 
-// repository asks git about many files at once.
-type repository struct {
+// gitRepository asks git about many files at once.
+type gitRepository struct {
 	ctx     context.Context
 	top     string
 	options []string
 }
 
-// answer says why a file is kept out of git. unshared is true if that applies to this clone only.
-type answer struct {
-	why      string
-	unshared bool
-	tracked  bool
+// gitFileStatus says why a file is kept out of git. unshared is true if that applies to this clone only.
+type gitFileStatus struct {
+	excludeReason string
+	localOnly     bool
+	tracked       bool
 }
 
-// query is about one file, by its path in the repository.
-type query struct {
+// gitFileQuery is about one file, by its path in the repository.
+type gitFileQuery struct {
 	name string
-	answer
+	gitFileStatus
 }
 
-// ask returns an answer for each absolute path. The first reason that applies to a file counts.
-func (r repository) ask(files []string) (map[string]answer, error) {
-	var all []*query
+// fileStatuses returns an answer for each absolute path. The first reason that applies to a file counts.
+func (r gitRepository) fileStatuses(files []string) (map[string]gitFileStatus, error) {
+	var all []*gitFileQuery
 	for _, file := range files {
 		below, err := filepath.Rel(r.top, file)
 		if err != nil {
 			return nil, err
 		}
-		q := &query{name: filepath.ToSlash(below)}
+		q := &gitFileQuery{name: filepath.ToSlash(below)}
 		if strings.HasPrefix(q.name, ".git/") {
-			q.why = "it is in the .git directory"
+			q.excludeReason = "it is in the .git directory"
 		}
 		all = append(all, q)
 	}
-	for _, step := range []func([]*query) error{r.askIndex, r.askIgnored, r.askFilters, r.askEncrypted} {
-		open := slices.DeleteFunc(slices.Clone(all), func(q *query) bool { return q.why != "" })
+	for _, step := range []func([]*gitFileQuery) error{r.checkIndex, r.checkIgnored, r.checkFilters, r.checkEncrypted} {
+		open := slices.DeleteFunc(slices.Clone(all), func(q *gitFileQuery) bool { return q.excludeReason != "" })
 		if len(open) == 0 {
 			break
 		}
@@ -55,33 +55,33 @@ func (r repository) ask(files []string) (map[string]answer, error) {
 			return nil, err
 		}
 	}
-	answers := map[string]answer{}
+	answers := map[string]gitFileStatus{}
 	for i, file := range files {
-		answers[file] = all[i].answer
+		answers[file] = all[i].gitFileStatus
 	}
 	return answers, nil
 }
 
-func (r repository) git(input string, args ...string) ([]string, error) {
-	return git(r.ctx, r.top, input, slices.Concat(r.options, args)...)
+func (r gitRepository) run(input string, args ...string) ([]string, error) {
+	return runGit(r.ctx, r.top, input, slices.Concat(r.options, args)...)
 }
 
-// pathList is the input for --stdin. A colon at the start of a path would have a meaning.
-func pathList(queries []*query) (list string) {
+// formatStdinPaths is the input for --stdin. A colon at the start of a path would have a meaning.
+func formatStdinPaths(queries []*gitFileQuery) (list string) {
 	for _, q := range queries {
 		list += "./" + q.name + "\x00"
 	}
 	return list
 }
 
-// askIndex lists whole directories, because only the index knows a submodule that was not cloned.
-func (r repository) askIndex(queries []*query) error {
+// checkIndex lists whole directories, because only the index knows a submodule that was not cloned.
+func (r gitRepository) checkIndex(queries []*gitFileQuery) error {
 	args := []string{"--literal-pathspecs", "ls-files", "-v", "--stage", "-z", "--"}
 	for _, q := range queries {
 		first, _, _ := strings.Cut(q.name, "/")
 		args = append(args, first)
 	}
-	entries, err := r.git("", args...)
+	entries, err := r.run("", args...)
 	if err != nil {
 		return err
 	}
@@ -92,10 +92,10 @@ func (r repository) askIndex(queries []*query) error {
 		for _, q := range queries {
 			switch {
 			case strings.HasPrefix(mode, submoduleMode) && strings.HasPrefix(q.name, name+"/"):
-				q.why = generate.InSubmodule
+				q.excludeReason = generate.InSubmodule
 			case name != q.name:
 			case strings.ContainsAny(tag, "Ssh"): // skip-worktree or assume-unchanged: people fill a secret into a template
-				q.answer = answer{why: "git ignores its changes", unshared: true}
+				q.gitFileStatus = gitFileStatus{excludeReason: "git ignores its changes", localOnly: true}
 			default:
 				q.tracked = true
 			}
@@ -104,43 +104,44 @@ func (r repository) askIndex(queries []*query) error {
 	return nil
 }
 
-func (r repository) askIgnored(queries []*query) error {
-	queries = slices.DeleteFunc(queries, func(q *query) bool { return q.tracked })
+func (r gitRepository) checkIgnored(queries []*gitFileQuery) error {
+	queries = slices.DeleteFunc(queries, func(q *gitFileQuery) bool { return q.tracked })
 	if len(queries) == 0 {
 		return nil
 	}
-	fields, err := r.git(pathList(queries), "check-ignore", "--verbose", "--non-matching", "-z", "--stdin")
+	fields, err := r.run(formatStdinPaths(queries), "check-ignore", "--verbose", "--non-matching", "-z", "--stdin")
 	if err != nil {
 		return err
 	}
 	for i := range len(fields) / 4 { // the rule's file, line and pattern, and the path
 		source, pattern := fields[4*i], fields[4*i+2]
 		if pattern != "" && !strings.HasPrefix(pattern, "!") {
-			queries[i].answer = answer{why: "git ignores it", unshared: filepath.IsAbs(source) || filepath.Base(source) != ".gitignore"}
+			queries[i].gitFileStatus = gitFileStatus{excludeReason: "git ignores it", localOnly: filepath.IsAbs(source) ||
+				filepath.Base(source) != ".gitignore"}
 		}
 	}
 	return nil
 }
 
-// askFilters finds git-crypt, transcrypt and similar tools, which encrypt what git stores.
-func (r repository) askFilters(queries []*query) error {
-	fields, err := r.git(pathList(queries), "check-attr", "-z", "--stdin", "filter")
+// checkFilters finds git-crypt, transcrypt and similar tools, which encrypt what git stores.
+func (r gitRepository) checkFilters(queries []*gitFileQuery) error {
+	fields, err := r.run(formatStdinPaths(queries), "check-attr", "-z", "--stdin", "filter")
 	if err != nil {
 		return err
 	}
 	for i := range len(fields) / 3 { // the path, the attribute and its value
 		if filter := fields[3*i+2]; !slices.Contains([]string{"unspecified", "unset", "set", "lfs"}, filter) {
-			queries[i].why = "git stores it through the filter " + filter
+			queries[i].excludeReason = "git stores it through the filter " + filter
 		}
 	}
 	return nil
 }
 
-// askEncrypted finds files that were decrypted in place, as by sops -d -i. It reads the last commit too, because the plain
+// checkEncrypted finds files that were decrypted in place, as by sops -d -i. It reads the last commit too, because the plain
 // text may already be staged, or the file removed from the index.
-func (r repository) askEncrypted(queries []*query) error {
+func (r gitRepository) checkEncrypted(queries []*gitFileQuery) error {
 	var objects string
-	var owners []*query
+	var owners []*gitFileQuery
 	for _, q := range queries {
 		if !strings.Contains(q.name, "\n") { // git reads one name per line
 			objects += ":0:" + q.name + "\nHEAD:" + q.name + "\n"
@@ -150,7 +151,7 @@ func (r repository) askEncrypted(queries []*query) error {
 	if len(owners) == 0 {
 		return nil
 	}
-	fields, err := r.git(objects, "cat-file", "--batch=%(objectsize)")
+	fields, err := r.run(objects, "cat-file", "--batch=%(objectsize)")
 	if err != nil {
 		return err
 	}
@@ -162,8 +163,8 @@ func (r repository) askEncrypted(queries []*query) error {
 		if err != nil { // git reports this version as missing
 			continue
 		}
-		if format, encrypted := encryption.Of(decode.UTF8([]byte(rest[:size]))); encrypted {
-			q.why = "git stores it encrypted with " + format.Tool
+		if format, encrypted := encryption.Detect(decode.UTF8([]byte(rest[:size]))); encrypted {
+			q.excludeReason = "git stores it encrypted with " + format.Tool
 		}
 		rest = rest[size+1:]
 	}

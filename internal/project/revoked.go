@@ -12,16 +12,16 @@ import (
 	"muster/internal/spec"
 )
 
-// ListRevoked adds folders of nodes and pools to spec.revoked, and removes others. The last of add is the one that
+// UpdateRevokedList adds folders of nodes and pools to spec.revoked, and removes others. The last of add is the one that
 // this run has revoked. It returns the file that it has changed, or "" if the list is right already. An error says
 // what to write by hand.
-func (p *Project) ListRevoked(cluster *spec.Cluster, add, remove []string) (file string, err error) {
+func (p *Project) UpdateRevokedList(cluster *spec.Cluster, add, remove []string) (file string, err error) {
 	read := decode.Strings(cluster.Spec.Revoked)
 	// One of the others that has left the spec since it was read has been reopened.
-	news := slices.DeleteFunc(slices.Clone(add), func(folder string) bool {
-		return slices.Contains(read, folder) && folder != add[len(add)-1]
+	news := slices.DeleteFunc(slices.Clone(add), func(dir string) bool {
+		return slices.Contains(read, dir) && dir != add[len(add)-1]
 	})
-	file = p.fileOfRevoked(cluster)
+	file = p.fileForRevokedList(cluster)
 	var inherited []string
 	if p.Layers().Origin(cluster.Spec.Revoked.At).File != file {
 		inherited = read
@@ -34,17 +34,17 @@ func (p *Project) ListRevoked(cluster *spec.Cluster, add, remove []string) (file
 			return nil, fmt.Errorf("%s has errors by now", file)
 		}
 		was = now.Spec.Revoked
-		list := updated(was, news, remove)
+		list := addAndRemove(was, news, remove)
 		if slices.Equal(list, was) {
 			return text, nil
 		}
-		edited, ok := withRevoked(string(text), list, len(p.Bases) > 0)
+		edited, ok := replaceRevokedList(string(text), list, len(p.Bases) > 0)
 		if !ok {
 			return nil, fmt.Errorf("gen finds no safe place for the list in %s", file)
 		}
 		return []byte(edited), nil
 	})
-	if list := updated(was, news, remove); err != nil && !slices.Equal(list, was) {
+	if list := addAndRemove(was, news, remove); err != nil && !slices.Equal(list, was) {
 		return "", fmt.Errorf("the spec is not changed (%w): add revoked: [%s] under spec manually", err, strings.Join(list, ", "))
 	}
 	if !changed {
@@ -53,19 +53,19 @@ func (p *Project) ListRevoked(cluster *spec.Cluster, add, remove []string) (file
 	return file, nil
 }
 
-func updated(list, add, remove []string) []string {
-	list = slices.DeleteFunc(slices.Clone(list), func(folder string) bool { return slices.Contains(remove, folder) })
-	for _, folder := range add {
-		if !slices.Contains(list, folder) {
-			list = append(list, folder)
+func addAndRemove(list, add, remove []string) []string {
+	list = slices.DeleteFunc(slices.Clone(list), func(dir string) bool { return slices.Contains(remove, dir) })
+	for _, dir := range add {
+		if !slices.Contains(list, dir) {
+			list = append(list, dir)
 		}
 	}
 	return list
 }
 
-// fileOfRevoked returns the file that names the cluster, because earlier ones may be shared with other clusters. A later
+// fileForRevokedList returns the file that names the cluster, because earlier ones may be shared with other clusters. A later
 // file that has the list would replace the one there.
-func (p *Project) fileOfRevoked(cluster *spec.Cluster) string {
+func (p *Project) fileForRevokedList(cluster *spec.Cluster) string {
 	files := p.SpecFiles()
 	at := slices.Index(files, p.Layers().Origin(cluster.Metadata.Name.At).File)
 	if cluster.Spec.Revoked.Set {
@@ -77,14 +77,14 @@ func (p *Project) fileOfRevoked(cluster *spec.Cluster) string {
 	return files[at]
 }
 
-// withRevoked returns a spec with another list, and keeps all other lines, and the comments of the items that stay.
+// replaceRevokedList returns a spec with another list, and keeps all other lines, and the comments of the items that stay.
 // keepEmpty writes an empty list, which replaces that of an earlier file.
-func withRevoked(text string, list []string, keepEmpty bool) (edited string, ok bool) {
+func replaceRevokedList(text string, list []string, keepEmpty bool) (edited string, ok bool) {
 	var root yaml.Node
 	if yaml.Unmarshal([]byte(text), &root) != nil || len(root.Content) == 0 {
 		return "", false
 	}
-	specKey, block := entry(root.Content[0], "spec")
+	specKey, block := findMappingEntry(root.Content[0], "spec")
 	if block == nil || len(block.Content) == 0 || block.Style == yaml.FlowStyle {
 		return "", false
 	}
@@ -98,7 +98,7 @@ func withRevoked(text string, list []string, keepEmpty bool) (edited string, ok 
 	dash := indent + "  - "
 	missing := slices.Clone(list)
 	from, to := specKey.Line, specKey.Line // the lines that are replaced
-	switch key, items := entry(block, "revoked"); {
+	switch key, items := findMappingEntry(block, "revoked"); {
 	case key == nil:
 	case items.Style == yaml.FlowStyle || len(items.Content) == 0:
 		from, to = key.Line-1, key.Line
@@ -113,11 +113,11 @@ func withRevoked(text string, list []string, keepEmpty bool) (edited string, ok 
 			if !slices.Contains(list, item.Value) {
 				own[item.Line-1-from] = ""
 			}
-			missing = slices.DeleteFunc(missing, func(folder string) bool { return folder == item.Value })
+			missing = slices.DeleteFunc(missing, func(dir string) bool { return dir == item.Value })
 		}
 	}
-	for _, folder := range missing {
-		own = append(own, dash+folder+end)
+	for _, dir := range missing {
+		own = append(own, dash+dir+end)
 	}
 	if len(list) == 0 && keepEmpty {
 		own = []string{indent + "revoked: []" + end}
@@ -125,11 +125,11 @@ func withRevoked(text string, list []string, keepEmpty bool) (edited string, ok 
 		own = nil
 	}
 	edited = strings.Join(slices.Replace(lines, from, to, own...), "")
-	return edited, differsOnlyIn(text, edited, list)
+	return edited, onlyRevokedListDiffers(text, edited, list)
 }
 
-// entry returns the key and the value of a mapping's entry, or nil.
-func entry(mapping *yaml.Node, name string) (key, value *yaml.Node) {
+// findMappingEntry returns the key and the value of a mapping's entry, or nil.
+func findMappingEntry(mapping *yaml.Node, name string) (key, value *yaml.Node) {
 	for i := 0; mapping.Kind == yaml.MappingNode && i+1 < len(mapping.Content); i += 2 {
 		if mapping.Content[i].Value == name {
 			return mapping.Content[i], mapping.Content[i+1]
@@ -138,8 +138,8 @@ func entry(mapping *yaml.Node, name string) (key, value *yaml.Node) {
 	return nil, nil
 }
 
-// differsOnlyIn reports whether the edited spec has the list, and says all else as before.
-func differsOnlyIn(text, edited string, list []string) bool {
+// onlyRevokedListDiffers reports whether the edited spec has the list, and says all else as before.
+func onlyRevokedListDiffers(text, edited string, list []string) bool {
 	var was, is struct {
 		Spec struct {
 			Revoked []string

@@ -27,7 +27,7 @@ func TestOnlyTheListOfRevokedChanges(t *testing.T) {
 		"no block":           {"metadata: {name: a}\n", "nodes/a", ""},
 		"a text would alter": {"spec:\n  a: |\n    no line feed", "nodes/a", ""},
 	} {
-		got, ok := withRevoked(c.text, strings.Fields(c.list), false)
+		got, ok := replaceRevokedList(c.text, strings.Fields(c.list), false)
 		if ok != (c.want != "") || (ok && got != c.want) {
 			t.Errorf("%s: %v\n%s", name, ok, got)
 		}
@@ -56,7 +56,7 @@ func TestRevokedGoesIntoTheFileThatNamesTheCluster(t *testing.T) {
 		if err != nil || problems.Failed() {
 			t.Fatal(err, problems.Sorted())
 		}
-		file, err := p.ListRevoked(read.Cluster, strings.Fields(step.add), strings.Fields(step.remove))
+		file, err := p.UpdateRevokedList(read.Cluster, strings.Fields(step.add), strings.Fields(step.remove))
 		text, _ := os.ReadFile("real.yaml")
 		if err != nil || filepath.Base(file) != "own.yaml" || !strings.Contains(string(text), step.want) {
 			t.Errorf("%s, %v:\n%s", file, err, text)

@@ -11,8 +11,8 @@ import (
 	"muster/internal/spec"
 )
 
-// CreateNext writes the secrets that a rotation moves the cluster to. The present ones may be lost.
-func (p *Project) CreateNext(ctx context.Context, cluster *spec.Cluster, path string) (k SecretsInfo, isLost bool, err error) {
+// CreateNextSecrets writes the secrets that a rotation moves the cluster to. The present ones may be lost.
+func (p *Project) CreateNextSecrets(ctx context.Context, cluster *spec.Cluster, path string) (k SecretsInfo, isLost bool, err error) {
 	next, err := secrets.New(rand.Reader, p.Now())
 	if err != nil {
 		return k, false, err
@@ -32,19 +32,19 @@ func (p *Project) CreateNext(ctx context.Context, cluster *spec.Cluster, path st
 
 // CheckNewSecrets explains a forgotten fingerprint. Bundle would advise going back to the old file.
 func (p *Project) CheckNewSecrets(ctx context.Context, cluster *spec.Cluster) error {
-	bundle, err := p.bundle(ctx)
+	bundle, err := p.loadExistingSecrets(ctx)
 	if err != nil {
 		return err
 	}
 	if want := cluster.Spec.SecretsFingerprint; want.Set && want.V != bundle.Fingerprint() {
 		return fmt.Errorf("%s does not match %s. Check that -secrets is the new file and -old-secrets the current one. "+
-			"If so, set:\n  secretsFingerprint: %s", p.SecretsName(), p.fingerprintAt(cluster), bundle.Fingerprint())
+			"If so, set:\n  secretsFingerprint: %s", p.SecretsDisplayName(), p.fingerprintPosition(cluster), bundle.Fingerprint())
 	}
 	return nil
 }
 
-// OldSecrets reads the secrets that the cluster had before a rotation, from a file, a pipe or standard input.
-func (p *Project) OldSecrets(file string) (*secrets.Bundle, error) {
+// LoadOldSecrets reads the secrets that the cluster had before a rotation, from a file, a pipe or standard input.
+func (p *Project) LoadOldSecrets(file string) (*secrets.Bundle, error) {
 	switch {
 	case secrets.IsBundle(file):
 		return nil, UsageError("-old-secrets takes a file name, not the secrets themselves: use -old-secrets <(printenv VARIABLE)")

@@ -18,25 +18,25 @@ import (
 	"muster/internal/spec"
 )
 
-// SecretsVariable is the environment variable that names the file of the secrets.
-const SecretsVariable = "MUSTER_SECRETS"
+// SecretsEnvVar is the environment variable that names the file of the secrets.
+const SecretsEnvVar = "MUSTER_SECRETS"
 
 // SecretsFile returns where the secrets are read: a file, a pipe or StandardInput.
 func (p *Project) SecretsFile() string {
-	return cmp.Or(p.Secrets, p.SecretsOfVariable, p.usualSecrets())
+	return cmp.Or(p.Secrets, p.SecretsOfVariable, p.defaultSecretsFile())
 }
 
-func (p *Project) usualSecrets() string {
+func (p *Project) defaultSecretsFile() string {
 	if p.Spec == StandardInput {
-		return filepath.Join(p.Dir, secretsNextTo(p.Spec))
+		return filepath.Join(p.Dir, secretsFileForSpec(p.Spec))
 	}
-	return secretsNextTo(p.Spec)
+	return secretsFileForSpec(p.Spec)
 }
 
-// secretsNextTo names the usual secrets of a spec's file. For standard input they are next to where cluster.yaml would be.
-func secretsNextTo(file string) string {
+// secretsFileForSpec names the usual secrets of a spec's file. For standard input they are next to where cluster.yaml would be.
+func secretsFileForSpec(file string) string {
 	if file == StandardInput {
-		file = UsualSpec
+		file = DefaultSpec
 	}
 	for _, suffix := range []string{".yaml", ".yml"} {
 		if name, found := strings.CutSuffix(file, suffix); found {
@@ -46,8 +46,8 @@ func secretsNextTo(file string) string {
 	return file + ".secrets"
 }
 
-// SecretsName is what messages call the secrets.
-func (p *Project) SecretsName() string {
+// SecretsDisplayName is what messages call the secrets.
+func (p *Project) SecretsDisplayName() string {
 	if isStandardInput(p.SecretsFile()) {
 		return "standard input"
 	}
@@ -64,60 +64,60 @@ func IsFileDescriptorPath(name string) bool {
 	return name == "/dev/stdin" || strings.HasPrefix(name, "/dev/fd/") || strings.HasPrefix(name, "/proc/")
 }
 
-// checkNames refuses names of spec and secrets that cannot work. It comes before any message has these names.
-func (p *Project) checkNames() error {
+// checkInputNames refuses names of spec and secrets that cannot work. It comes before any message has these names.
+func (p *Project) checkInputNames() error {
 	switch {
 	case secrets.IsBundle(p.SecretsFile()):
 		return UsageError(fmt.Sprintf(`%s takes the name of a file, and got the secrets themselves: pipe them in, as in `+
-			`printenv VARIABLE | gen -secrets -`, p.namedBy()))
+			`printenv VARIABLE | gen -secrets -`, p.secretsSource()))
 	case slices.ContainsFunc(p.SpecFiles(), isStandardInput) && isStandardInput(p.SecretsFile()):
 		return UsageError("the spec and the secrets cannot both come from standard input: use a file for one, or -secrets <(COMMAND)")
 	}
 	return nil
 }
 
-// namedBy returns what has named the secrets, or "" if they are the usual ones.
-func (p *Project) namedBy() string {
+// secretsSource returns what has named the secrets, or "" if they are the usual ones.
+func (p *Project) secretsSource() string {
 	switch {
 	case p.Secrets != "":
 		return "-secrets"
 	case p.SecretsOfVariable != "":
-		return SecretsVariable
+		return SecretsEnvVar
 	}
 	return ""
 }
 
-// loaded is the outcome of reading the secrets.
-type loaded struct {
+// loadedSecrets is the outcome of reading the secrets.
+type loadedSecrets struct {
 	bundle *secrets.Bundle
 	err    error
 }
 
-// load reads the secrets once, because a pipe gives them only once. The error wraps fs.ErrNotExist only if nothing has
+// loadSecrets reads the secrets once, because a pipe gives them only once. The error wraps fs.ErrNotExist only if nothing has
 // their name. A pipe may keep it waiting until ctx ends.
-func (p *Project) load(ctx context.Context) (*secrets.Bundle, error) {
+func (p *Project) loadSecrets(ctx context.Context) (*secrets.Bundle, error) {
 	if p.loaded == nil {
-		file, done := p.SecretsFile(), make(chan loaded, 1)
+		file, done := p.SecretsFile(), make(chan loadedSecrets, 1)
 		go func() {
 			defer panics.Catch()
 			bundle, err := readSecrets(file, p.Stdin)
-			done <- loaded{bundle, err}
+			done <- loadedSecrets{bundle, err}
 		}()
 		select {
 		case outcome := <-done:
 			p.loaded = &outcome
 		case <-ctx.Done():
-			p.loaded = &loaded{err: ctx.Err()}
+			p.loaded = &loadedSecrets{err: ctx.Err()}
 		}
 	}
 	return p.loaded.bundle, p.loaded.err
 }
 
-var errDangling = errors.New("is a broken symlink: restore its target; for a new cluster, pass the file itself with -secrets")
+var errBrokenSymlink = errors.New("is a broken symlink: restore its target; for a new cluster, pass the file itself with -secrets")
 
 func readSecrets(file string, stdin *os.File) (*secrets.Bundle, error) {
 	if isStandardInput(file) {
-		return readStandardInput(stdin)
+		return readSecretsFromStdin(stdin)
 	}
 	bundle, err := secrets.Load(file)
 	if !errors.Is(err, fs.ErrNotExist) {
@@ -127,13 +127,13 @@ func readSecrets(file string, stdin *os.File) (*secrets.Bundle, error) {
 		return nil, fmt.Errorf("%s is not open; sudo, for one, closes such files: pipe the secrets into -secrets - instead", file)
 	}
 	if _, err := os.Readlink(file); err == nil { // for example to a disk that is not mounted
-		return nil, fmt.Errorf("%s %w", file, errDangling)
+		return nil, fmt.Errorf("%s %w", file, errBrokenSymlink)
 	}
 	return nil, err
 }
 
-// readStandardInput asks for no owner and mode: whoever redirects a file has chosen to trust it.
-func readStandardInput(stdin *os.File) (bundle *secrets.Bundle, err error) {
+// readSecretsFromStdin asks for no owner and mode: whoever redirects a file has chosen to trust it.
+func readSecretsFromStdin(stdin *os.File) (bundle *secrets.Bundle, err error) {
 	if terminal.Is(stdin) {
 		err = errors.New("it is neither a pipe nor a file: use COMMAND | gen -secrets -, or gen -secrets - <FILE")
 	} else if bundle, err = secrets.Read(stdin); err == nil {
@@ -147,30 +147,30 @@ func readStandardInput(stdin *os.File) (bundle *secrets.Bundle, err error) {
 
 // Bundle returns the secrets of a cluster that exists. It never makes any, and refuses others than the spec names.
 func (p *Project) Bundle(cluster *spec.Cluster) (*secrets.Bundle, error) {
-	bundle, err := p.bundle(context.Background())
+	bundle, err := p.loadExistingSecrets(context.Background())
 	if err != nil {
 		return nil, err
 	}
-	if err := p.match(cluster); err != nil {
+	if err := p.checkFingerprint(cluster); err != nil {
 		return nil, err
 	}
 	return bundle, nil
 }
 
-func (p *Project) bundle(ctx context.Context) (*secrets.Bundle, error) {
-	if err := p.checkNames(); err != nil {
+func (p *Project) loadExistingSecrets(ctx context.Context) (*secrets.Bundle, error) {
+	if err := p.checkInputNames(); err != nil {
 		return nil, err
 	}
-	bundle, err := p.load(ctx)
+	bundle, err := p.loadSecrets(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("the secrets file that the cluster was created with is needed: %w", err)
 	}
 	return bundle, nil
 }
 
-// match refuses secrets that were read and are not those that the spec names.
-func (p *Project) match(cluster *spec.Cluster) error {
-	if err := p.refuseTwoClusters(cluster); err != nil {
+// checkFingerprint refuses secrets that were read and are not those that the spec names.
+func (p *Project) checkFingerprint(cluster *spec.Cluster) error {
+	if err := p.checkUnambiguousSecrets(cluster); err != nil {
 		return err
 	}
 	want := cluster.Spec.SecretsFingerprint
@@ -179,13 +179,14 @@ func (p *Project) match(cluster *spec.Cluster) error {
 	}
 	have := p.loaded.bundle.Fingerprint()
 	advice := fmt.Sprintf("Name this cluster's own with -secrets or %s; only for a new cluster remove that line.\n"+
-		"If the secrets were rotated, this file is retired or the spec is outdated: get the current secrets file and spec", SecretsVariable)
-	if usual := p.usualSecrets(); fingerprintOf(usual) == want.V { // a run without -secrets may have made them, and filled the line in
+		"If the secrets were rotated, this file is retired or the spec is outdated: get the current secrets file and spec", SecretsEnvVar)
+	// A run without -secrets may have made them, and filled the line in.
+	if usual := p.defaultSecretsFile(); readFingerprint(usual) == want.V {
 		advice = fmt.Sprintf("That is the fingerprint of %s: use that file. Only if it was created by mistake, and the machines booted "+
-			"with %s, put %s in that line, and move %[1]s and its boot configs away", usual, p.SecretsName(), have)
+			"with %s, put %s in that line, and move %[1]s and its boot configs away", usual, p.SecretsDisplayName(), have)
 	}
-	return fmt.Errorf("%s has the secrets of another cluster: their fingerprint is %s, and %s names %s. %s", p.SecretsName(), have,
-		p.fingerprintAt(cluster), want.V, advice)
+	return fmt.Errorf("%s has the secrets of another cluster: their fingerprint is %s, and %s names %s. %s", p.SecretsDisplayName(), have,
+		p.fingerprintPosition(cluster), want.V, advice)
 }
 
 // requireSecrets is for secrets that could not be read. It returns an error if the spec says that they exist.
@@ -197,44 +198,44 @@ func (p *Project) requireSecrets(cluster *spec.Cluster) error {
 		return p.loaded.err
 	}
 	return fmt.Errorf("%s is missing, and %s shows that this cluster has secrets: restore them, or pass them with -secrets or %s; remove "+
-		"that line only for a new cluster", p.SecretsFile(), p.fingerprintAt(cluster), SecretsVariable)
+		"that line only for a new cluster", p.SecretsFile(), p.fingerprintPosition(cluster), SecretsEnvVar)
 }
 
-func (p *Project) fingerprintAt(cluster *spec.Cluster) string {
+func (p *Project) fingerprintPosition(cluster *spec.Cluster) string {
 	origin := p.Layers().Origin(cluster.Spec.SecretsFingerprint.At)
 	return fmt.Sprintf("spec.secretsFingerprint (%s:%d)", origin.File, origin.At.Line)
 }
 
-// loadNamed is load for a run that may do without the secrets, or make them. The environment names only those that
+// loadOptionalSecrets is load for a run that may do without the secrets, or make them. The environment names only those that
 // exist.
-func (p *Project) loadNamed(ctx context.Context) (*secrets.Bundle, error) {
-	bundle, err := p.load(ctx)
-	if errors.Is(err, fs.ErrNotExist) && p.namedBy() == SecretsVariable {
+func (p *Project) loadOptionalSecrets(ctx context.Context) (*secrets.Bundle, error) {
+	bundle, err := p.loadSecrets(ctx)
+	if errors.Is(err, fs.ErrNotExist) && p.secretsSource() == SecretsEnvVar {
 		return nil, fmt.Errorf("%s points to %s, which does not exist: correct the path, or create the secrets of a new cluster with %s",
-			SecretsVariable, p.SecretsFile(), p.Hints.Command("secrets"))
+			SecretsEnvVar, p.SecretsFile(), p.Hints.Command("secrets"))
 	}
 	return bundle, err
 }
 
-// secretsToCheck returns the public bundle if this user can read no other. It is enough to check the form of boot
+// secretsForCheck returns the public bundle if this user can read no other. It is enough to check the form of boot
 // configs.
-func (p *Project) secretsToCheck(ctx context.Context) (*secrets.Bundle, error) {
-	bundle, err := p.loadNamed(ctx)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, errDangling) {
+func (p *Project) secretsForCheck(ctx context.Context) (*secrets.Bundle, error) {
+	bundle, err := p.loadOptionalSecrets(ctx)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, errBrokenSymlink) {
 		return secrets.Test(), nil
 	}
 	return bundle, err
 }
 
-// secretsOfFolder is for a look at the output folder. With a bundle other than that of its boot configs, every
+// secretsForPreview is for a look at the output folder. With a bundle other than that of its boot configs, every
 // credential would seem to change.
-func (p *Project) secretsOfFolder(ctx context.Context) (*secrets.Bundle, error) {
-	bundle, err := p.loadNamed(ctx)
+func (p *Project) secretsForPreview(ctx context.Context) (*secrets.Bundle, error) {
+	bundle, err := p.loadOptionalSecrets(ctx)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return bundle, err
 	}
 	if _, err := outdir.Read(p.Out); err == nil { // the comparison reports a manifest that cannot be read
-		return nil, p.bundleGone()
+		return nil, p.missingSecretsError()
 	}
 	return secrets.Test(), nil
 }
@@ -242,8 +243,8 @@ func (p *Project) secretsOfFolder(ctx context.Context) (*secrets.Bundle, error) 
 // lacksSecrets reports whether a run has done without the stored secrets.
 func (p *Project) lacksSecrets() bool { return p.loaded != nil && p.loaded.bundle == nil }
 
-// bundleGone is the error if boot configs exist and their bundle does not.
-func (p *Project) bundleGone() error {
+// missingSecretsError is the error if boot configs exist and their bundle does not.
+func (p *Project) missingSecretsError() error {
 	return fmt.Errorf("%s is missing, and the boot configs in %s were rendered with a secrets file: restore it, or pass it with -secrets; "+
 		"for a new cluster choose another -out, or move %s elsewhere", p.SecretsFile(), p.Out, p.Out)
 }

@@ -51,11 +51,11 @@ func TestUnreadableOutputIsNamed(t *testing.T) {
 
 func TestUnreadableManifestHidesNoRealAddresses(t *testing.T) {
 	p := fresh(t)
-	_, err := p.RealAddresses("k8s")
+	_, err := p.RealClusterAddresses("k8s")
 	must(t, err)
 	must(t, os.Mkdir(p.Out, 0o700))
 	must(t, os.WriteFile(filepath.Join(p.Out, outdir.ManifestName), []byte("{"), 0o600))
-	if addresses, err := p.RealAddresses("k8s"); err == nil {
+	if addresses, err := p.RealClusterAddresses("k8s"); err == nil {
 		t.Errorf("got %v, and no error", addresses)
 	}
 }

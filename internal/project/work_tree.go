@@ -15,35 +15,35 @@ type workTree struct {
 	hasGit bool
 }
 
-// treeAround takes an absolute path without symlinks.
-func treeAround(file string) workTree {
-	if top := repositoryAround(file); top != "" {
+// enclosingWorkTree takes an absolute path without symlinks.
+func enclosingWorkTree(file string) workTree {
+	if top := findRepositoryRoot(file); top != "" {
 		return workTree{root: top, hasGit: true}
 	}
-	return workTree{root: cmp.Or(outermostGitignore(file), filepath.Dir(file))}
+	return workTree{root: cmp.Or(outermostGitignoreDir(file), filepath.Dir(file))}
 }
 
-// has reports whether a file is in the tree, and not in another repository inside it.
-func (t workTree) has(file string) bool {
-	top := repositoryAround(file)
-	return isBelow(file, t.root) && (top == "" || top == t.root)
+// contains reports whether a file is in the tree, and not in another repository inside it.
+func (t workTree) contains(file string) bool {
+	top := findRepositoryRoot(file)
+	return isInsideDir(file, t.root) && (top == "" || top == t.root)
 }
 
 // isExport reports whether the tree may be a copy of a repository without .git.
 func (t workTree) isExport() bool { return !t.hasGit && hasGitignore(t.root) }
 
-// projectTree returns the tree of the spec file with the nodes, which golden files cannot redact. If one of the other files is in
+// chooseProjectTree returns the tree of the spec file with the nodes, which golden files cannot redact. If one of the other files is in
 // a different repository, either one may be the repository of secrets, so the tree must also have the golden files. The result
 // is nil unless exactly one tree qualifies.
-func projectTree(withNodes, others []string, hasGolden func(workTree) bool) *workTree {
+func chooseProjectTree(withNodes, others []string, hasGolden func(workTree) bool) *workTree {
 	var trees []workTree
 	for _, file := range withNodes {
-		if tree := treeAround(file); !slices.Contains(trees, tree) {
+		if tree := enclosingWorkTree(file); !slices.Contains(trees, tree) {
 			trees = append(trees, tree)
 		}
 	}
 	inOtherRepository := func(file string) bool {
-		return repositoryAround(file) != "" && (!trees[0].hasGit || !isBelow(file, trees[0].root))
+		return findRepositoryRoot(file) != "" && (!trees[0].hasGit || !isInsideDir(file, trees[0].root))
 	}
 	if len(trees) > 1 || slices.ContainsFunc(others, inOtherRepository) {
 		trees = slices.DeleteFunc(trees, func(tree workTree) bool { return !hasGolden(tree) })
@@ -54,8 +54,8 @@ func projectTree(withNodes, others []string, hasGolden func(workTree) bool) *wor
 	return &trees[0]
 }
 
-// locations returns sorted absolute paths of spec files, without symlinks in their directories. A pipe is in the current directory.
-func locations(specFiles []string) (all []string) {
+// resolveSpecPaths returns sorted absolute paths of spec files, without symlinks in their directories. A pipe is in the current directory.
+func resolveSpecPaths(specFiles []string) (all []string) {
 	for _, file := range specFiles {
 		if IsFileDescriptorPath(file) {
 			file = StandardInput
@@ -66,34 +66,34 @@ func locations(specFiles []string) (all []string) {
 	return all
 }
 
-// outermostGitignore returns the highest directory above a file that has a .gitignore, or "".
-func outermostGitignore(file string) (top string) {
+// outermostGitignoreDir returns the highest directory above a file that has a .gitignore, or "".
+func outermostGitignoreDir(file string) (top string) {
 	home, _ := os.UserHomeDir() // its .gitignore is no project's
-	for folder := filepath.Dir(file); folder != filepath.Dir(folder) && folder != home; folder = filepath.Dir(folder) {
-		if hasGitignore(folder) {
-			top = folder
+	for dir := filepath.Dir(file); dir != filepath.Dir(dir) && dir != home; dir = filepath.Dir(dir) {
+		if hasGitignore(dir) {
+			top = dir
 		}
 	}
 	return top
 }
 
-func hasGitignore(folder string) bool {
-	_, err := os.Stat(filepath.Join(folder, ".gitignore"))
+func hasGitignore(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, ".gitignore"))
 	return err == nil
 }
 
 // realPath returns an absolute path without symlinks. The file need not exist.
 func realPath(file string) string {
-	ways := waysTo(file)
-	return ways[len(ways)-1]
+	chain := symlinkChain(file)
+	return chain[len(chain)-1]
 }
 
-// maxLinks is the most symlinks that Linux follows in one path.
-const maxLinks = 40
+// maxSymlinks is the most symlinks that Linux follows in one path.
+const maxSymlinks = 40
 
-// waysTo returns each symlink on the way to a file, and last the file itself, as absolute paths without other symlinks.
+// symlinkChain returns each symlink on the way to a file, and last the file itself, as absolute paths without other symlinks.
 // The file need not be there.
-func waysTo(file string) (ways []string) {
+func symlinkChain(file string) (chain []string) {
 	if !filepath.IsAbs(file) {
 		here, _ := os.Getwd() // without it the file cannot be read either
 		if physical, err := filepath.EvalSymlinks(here); err == nil {
@@ -101,31 +101,31 @@ func waysTo(file string) (ways []string) {
 		}
 		file = here + string(filepath.Separator) + file
 	}
-	at, rest := fromRoot(file)
+	at, rest := splitAbsolutePath(file)
 	for len(rest) > 0 {
 		next := filepath.Join(at, rest[0])
 		rest = rest[1:]
 		target, err := os.Readlink(next)
-		if err != nil || len(ways) == maxLinks {
+		if err != nil || len(chain) == maxSymlinks {
 			at = next
 			continue
 		}
-		ways = append(ways, next)
+		chain = append(chain, next)
 		steps := strings.Split(filepath.ToSlash(target), "/")
 		if filepath.IsAbs(target) {
-			at, steps = fromRoot(target)
+			at, steps = splitAbsolutePath(target)
 		}
 		rest = append(steps, rest...)
 	}
-	return append(ways, at)
+	return append(chain, at)
 }
 
-func fromRoot(absolute string) (root string, steps []string) {
+func splitAbsolutePath(absolute string) (root string, steps []string) {
 	volume := filepath.VolumeName(absolute)
 	return volume + string(filepath.Separator), strings.Split(filepath.ToSlash(absolute[len(volume):]), "/")
 }
 
-func isBelow(file, folder string) bool {
-	below, err := filepath.Rel(folder, file)
+func isInsideDir(file, dir string) bool {
+	below, err := filepath.Rel(dir, file)
 	return err == nil && below != "." && filepath.IsLocal(below)
 }

@@ -18,9 +18,9 @@ import (
 	"muster/internal/secrets"
 )
 
-// Written is what a write did. Finished and Secrets are also set if it failed later.
-type Written struct {
-	Rendered
+// WriteResult is what a write did. Finished and Secrets are also set if it failed later.
+type WriteResult struct {
+	RenderResult
 	Files outdir.Result
 	// Secrets is set if the secrets are new, or the spec asks for their fingerprint. Its Unignored is always set, and has
 	// the output folder too.
@@ -39,11 +39,11 @@ type Written struct {
 // Write renders the spec into the output folder, and makes the secrets of a new cluster. It refuses a folder that holds
 // the spec, or the boot configs of another cluster or of other secrets. It warns if the new boot configs threaten the
 // cluster of the old ones. If it refuses, or ctx ends, the folder stays as it was.
-func (p *Project) Write(ctx context.Context, problems *problem.List) (Written, error) {
+func (p *Project) Write(ctx context.Context, problems *problem.List) (WriteResult, error) {
 	var fresh *secrets.Bundle
 	var left []diff.Machine
-	w, err := p.prepare(ctx, func(ctx context.Context) (*secrets.Bundle, error) {
-		bundle, err := p.loadNamed(ctx)
+	w, err := p.prepareWrite(ctx, func(ctx context.Context) (*secrets.Bundle, error) {
+		bundle, err := p.loadOptionalSecrets(ctx)
 		if errors.Is(err, fs.ErrNotExist) {
 			fresh, err = p.newSecrets() // stored only if the boot configs have no errors
 			return fresh, err
@@ -59,13 +59,14 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (Written, e
 		return w, err
 	}
 	if fresh != nil {
-		if w.Secrets, err = p.keep(fresh, w.Cluster); err != nil {
+		if w.Secrets, err = p.storeNewSecrets(fresh, w.Cluster); err != nil {
 			return w, err
 		}
 	}
-	edited := p.fillIn(w.Cluster, &w.Secrets)
+	edited := p.writeFingerprintToSpec(w.Cluster, &w.Secrets)
 	if edited { // the manifest has digests of the spec, which Terraform and gen diff compare with the file
-		again, err := p.prepare(ctx, p.bundle, nil, &problem.List{}, func(*generate.Result, outdir.Manifest) error { return nil })
+		again, err := p.prepareWrite(ctx, p.loadExistingSecrets, nil, &problem.List{},
+			func(*generate.Result, outdir.Manifest) error { return nil })
 		if errors.Is(err, ErrProblems) {
 			return w, fmt.Errorf("%s was changed meanwhile: run this command again", p.Spec)
 		}
@@ -74,12 +75,12 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (Written, e
 		}
 		w.Result = again.Result
 	}
-	if err := p.store(ctx, &w); err != nil {
+	if err := p.writeOutput(ctx, &w); err != nil {
 		return w, err
 	}
 	if len(w.Tree) > 0 {
-		all := []exposable{{path: p.SecretsFile()}, {p.Out, w.Tree[0].Path}}
-		w.Secrets.Unignored = unignored(ctx, w.First, append(all, p.secretFiles(ctx, w.Result)...)...)
+		all := []credentialPath{{path: p.SecretsFile()}, {p.Out, w.Tree[0].Path}}
+		w.Secrets.Unignored = missingIgnoreLines(ctx, w.First, append(all, p.findSecretInputFiles(ctx, w.Result)...)...)
 	}
 	return w, nil
 }
@@ -88,8 +89,8 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (Written, e
 // Without one it writes the ordinary boot configs, which ends the restore. check may be nil. Otherwise it can refuse
 // the result.
 func (p *Project) WriteRestore(ctx context.Context, mark *backup.RestoreMarker, check func(*generate.Result) error,
-	problems *problem.List) (Written, error) {
-	w, err := p.prepare(ctx, p.bundle, mark, problems, func(result *generate.Result, _ outdir.Manifest) error {
+	problems *problem.List) (WriteResult, error) {
+	w, err := p.prepareWrite(ctx, p.loadExistingSecrets, mark, problems, func(result *generate.Result, _ outdir.Manifest) error {
 		if check == nil {
 			return nil
 		}
@@ -98,54 +99,54 @@ func (p *Project) WriteRestore(ctx context.Context, mark *backup.RestoreMarker, 
 	if err != nil {
 		return w, err
 	}
-	err = p.store(ctx, &w)
+	err = p.writeOutput(ctx, &w)
 	return w, err
 }
 
-// prepare renders, and applies the guards of every write. look then sees the result and the manifest of the folder.
-func (p *Project) prepare(ctx context.Context, bundle func(context.Context) (*secrets.Bundle, error), mark *backup.RestoreMarker,
-	problems *problem.List, look func(*generate.Result, outdir.Manifest) error) (w Written, err error) {
+// prepareWrite renders, and applies the guards of every write. look then sees the result and the manifest of the folder.
+func (p *Project) prepareWrite(ctx context.Context, bundle func(context.Context) (*secrets.Bundle, error), mark *backup.RestoreMarker,
+	problems *problem.List, inspect func(*generate.Result, outdir.Manifest) error) (w WriteResult, err error) {
 	if p.Out == "" {
 		return w, UsageError("-out is empty: specify a directory")
 	}
-	if w.Finished, err = p.finish(); err != nil {
+	if w.Finished, err = p.finishInterruptedWrite(); err != nil {
 		return w, err
 	}
 	options := generate.Options{Program: p.Program, Restore: mark}
 	if w.Result, err = p.render(ctx, bundle, options, problems); err != nil || problems.Failed() {
-		return w, p.verdict(problems, err)
+		return w, p.errorOrProblems(problems, err)
 	}
-	if w.SpecIn(p.Out) || p.specInOut() {
-		return w, p.holdsSpec()
+	if w.SpecIn(p.Out) || p.isSpecInOutputDir() {
+		return w, p.specInOutputError()
 	}
-	manifest, err := p.sameCluster(w.Result)
+	manifest, err := p.checkSameCluster(w.Result)
 	if err != nil {
 		return w, err
 	}
-	return w, p.verdict(problems, look(w.Result, manifest))
+	return w, p.errorOrProblems(problems, inspect(w.Result, manifest))
 }
 
-// store writes what prepare has accepted.
-func (p *Project) store(ctx context.Context, w *Written) (err error) {
-	options := outdir.Options{Context: ctx, Origin: p.origin(w.Result), Listing: w.Listing(), Progress: p.stage("files")}
-	options.Origin.Privacy = p.privacyOfOutput(ctx, w.Result)
+// writeOutput writes what prepare has accepted.
+func (p *Project) writeOutput(ctx context.Context, w *WriteResult) (err error) {
+	options := outdir.Options{Context: ctx, Origin: p.manifestOrigin(w.Result), Listing: w.Listing(), Progress: p.progressFunc("files")}
+	options.Origin.Privacy = p.privacyForManifest(ctx, w.Result)
 	w.Files, err = outdir.Write(p.Out, w.Tree, options)
 	if err != nil {
 		return err
 	}
 	w.First = len(w.Files.Added) == len(w.Tree)
-	w.Strangers = p.strangers(w.Result)
+	w.Strangers = p.findUnknownMachineDirs(w.Result)
 	w.Leftovers = outdir.Leftovers(p.Out)
 	return nil
 }
 
-func (p *Project) strangers(r *generate.Result) (names []string) {
+func (p *Project) findUnknownMachineDirs(r *generate.Result) (names []string) {
 	known := map[string]bool{}
 	for _, m := range r.Machines {
 		known[m.Folder()] = true
 	}
 	for _, pool := range []bool{false, true} {
-		parent := path.Dir(layout.Machine(pool, "any"))
+		parent := path.Dir(layout.MachineDir(pool, "any"))
 		entries, _ := os.ReadDir(filepath.Join(p.Out, parent)) // it need not be there
 		for _, e := range entries {
 			if name := parent + "/" + e.Name(); e.IsDir() && !known[name] {

@@ -19,7 +19,7 @@ func checkAccess(path string, info fs.FileInfo) error {
 	if !ok {
 		return errors.New("the owner cannot be determined")
 	}
-	otherwise := "; if you cannot, as on a read-only mount, use -secrets - <" + shell.Word(path)
+	otherwise := "; if you cannot, as on a read-only mount, use -secrets - <" + shell.QuoteIfNeeded(path)
 	if user := os.Geteuid(); int(stat.Uid) != user && !(isPipe(info) && stat.Uid == 0) {
 		return fmt.Errorf("belongs to user %d and gen runs as user %d: run gen as the owner, or chown the file if you trust "+
 			"what is in it%s", stat.Uid, user, otherwise)

@@ -118,7 +118,7 @@ func TestIsBundle(t *testing.T) {
 func TestEncryptedFilesAreRecognised(t *testing.T) {
 	for _, file := range []string{"sops.binary", "sops.json", "sops.yaml", "sops.env", "age.binary", "age.armored"} {
 		text, err := os.ReadFile(filepath.Join("testdata", file))
-		if _, is := encryption.Of(text); err != nil || !is {
+		if _, is := encryption.Detect(text); err != nil || !is {
 			t.Errorf("%s is not recognised: %v", file, err)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // Withheld is the only key and value of a file of values that is not read.
-const Withheld = urltext.Mark
+const Withheld = urltext.Placeholder
 
 // MergeValuesFiles gives each chart the values of its valuesFiles, below those that the spec has for it. Call it once,
 // before the defaults, of which some follow from the CNI plugin's values.

@@ -107,7 +107,7 @@ func ruleCalicoCRDs(v *validator) {
 func ruleProxyNone(v *validator) {
 	mode := v.Spec.Kubernetes.Proxy.Mode
 	if mode.V == "none" && v.Spec.CNI.UsesFlannel() {
-		v.warnf(mode.At, problem.ForNewCluster("choose cilium or calico under cni, or remove the mode"),
+		v.warnf(mode.At, problem.MarkNewClusterOnly("choose cilium or calico under cni, or remove the mode"),
 			"flannel does not do the work of kube-proxy, so nothing could reach a service")
 	}
 }

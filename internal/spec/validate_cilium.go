@@ -51,7 +51,7 @@ func (v *validator) checkCiliumPools(family string, subnet netip.Prefix, nodeBit
 	services := v.Spec.Kubernetes.Networking.ServiceSubnet.V
 	const forNewCluster = "remove it, because Muster sets it to podSubnet, or change kubernetes.networking.podSubnet"
 	fix := func(forRunning string) string {
-		return problem.OrForNewCluster("keep existing pools, and "+forRunning, forNewCluster)
+		return problem.AddNewClusterAlternative("keep existing pools, and "+forRunning, forNewCluster)
 	}
 	const accept = "accept this message with check.accept"
 	const outside = "Cilium's pool %s is not inside podSubnet, which is %s"

@@ -12,7 +12,7 @@ var commandScopeRules = []func(*validator, Scope){ruleCommandKubeadm}
 // Rule: No command runs kubeadm init, join or reset, because muster does (a warning).
 func ruleCommandKubeadm(v *validator, s Scope) {
 	for _, command := range s.Commands.All() {
-		for _, words := range shell.Calls(command.V, "kubeadm") {
+		for _, words := range shell.FindCalls(command.V, "kubeadm") {
 			if len(words) > 0 && slices.Contains([]string{"init", "join", "reset"}, words[0]) && !slices.Contains(words, "phase") {
 				report := v.warnf
 				if words[0] == "reset" { // when a snippet runs, there is nothing to reset yet

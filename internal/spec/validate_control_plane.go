@@ -25,7 +25,7 @@ func (v *validator) namesEndpoint(h Host) bool {
 // withoutEndpoint returns the advice for control planes that cannot reach the balancer in front of them.
 func (v *validator) withoutEndpoint() string {
 	host, _, _ := splitEndpoint(v.Spec.Kubernetes.ControlPlaneEndpoint.V)
-	return problem.OrForNewCluster("give this name the IP address of a load balancer",
+	return problem.AddNewClusterAlternative("give this name the IP address of a load balancer",
 		"remove this entry and controlPlaneEndpoint, and set apiServer: {certSANs: ["+host+
 			"]} under spec.kubernetes: machines then find all control planes automatically, and you connect through the load balancer")
 }
@@ -45,7 +45,7 @@ func ruleEndpointItself(v *validator, t Target) {
 	}
 	host, port, _ := splitEndpoint(endpoint.V)
 	if (decode.Parse[netip.Addr](host).Parsed.IsLoopback() || meansItself(host)) && port == t.Kubernetes.APIServer.BindPort.V {
-		v.errorf(endpoint.At, problem.OrForNewCluster("keep a single control plane",
+		v.errorf(endpoint.At, problem.AddNewClusterAlternative("keep a single control plane",
 			"remove it: machines then find all control planes automatically"),
 			"%s would look for the cluster on itself and never join", t.Name.V)
 	}
@@ -71,7 +71,7 @@ func ruleEndpointFound(v *validator) {
 	if len(without) > 0 && (unserved || len(without) < len(v.targets)) {
 		fix := "set spec.system.hosts: [{address: ADDRESS, names: [" + host + "]}] with your load balancer's address, " +
 			"unless your DNS server resolves the name"
-		v.warnf(endpoint.At, problem.OrForNewCluster(fix, "remove it"), "%s may not find %s", problem.Names(without), host)
+		v.warnf(endpoint.At, problem.AddNewClusterAlternative(fix, "remove it"), "%s may not find %s", problem.Names(without), host)
 	}
 }
 
@@ -89,7 +89,7 @@ func ruleStaticPodAdmin(v *validator, t Target) {
 		if !v.Spec.Kubernetes.ControlPlaneEndpoint.Known() || t.mayWrite(file.Path.V) {
 			report = v.lenient(v.warnf)
 		}
-		report(file.Path.At, problem.OrForNewCluster("accept this message if the cluster already runs",
+		report(file.Path.At, problem.AddNewClusterAlternative("accept this message if the cluster already runs",
 			"set kubernetes: {virtualIP: ADDRESS} and remove this pod"),
 			"kubeadm init waits forever if this pod provides the endpoint: from Kubernetes 1.29 on the pod's admin.conf has no "+
 				"rights until kubeadm init has finished")
@@ -139,7 +139,7 @@ func ruleWaitEnds(v *validator) {
 	}
 	waiting := v.Spec.Manifests.At.Or(v.Spec.Charts.At).Or(v.Spec.Check.Nginx.At)
 	if waiting.Known() && v.Spec.CNI.None.Known() && !slices.ContainsFunc(v.targets, mayInstall) {
-		v.warnf(waiting, problem.OrForNewCluster("accept this message if the cluster already has a CNI plugin",
+		v.warnf(waiting, problem.AddNewClusterAlternative("accept this message if the cluster already has a CNI plugin",
 			"add the CNI plugin under cni, as a chart (cilium: {chart: ...}) or as manifests: [...]"),
 			"this waits for a ready node, and no node is ready before somebody installs a CNI plugin")
 	}
@@ -170,7 +170,7 @@ func rulePodRoom(v *validator, t Target) {
 			v.mostNodes() > 1<<max(wider-subnet.Bits(), 0) {
 			instead += ", and a larger podSubnet"
 		}
-		v.warnf(setting.At, problem.OrForNewCluster(fmt.Sprintf("allow at most %d pods", room), instead),
+		v.warnf(setting.At, problem.AddNewClusterAlternative(fmt.Sprintf("allow at most %d pods", room), instead),
 			"%s may run %d pods and has addresses for %d: its part of podSubnet is a /%d", t.Name.V, pods, room, length)
 	}
 }

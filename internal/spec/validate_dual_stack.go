@@ -42,7 +42,7 @@ func ruleBothFamilies(v *validator) {
 	}
 	if len(places) > 0 { // it is one mistake
 		dualStack := fmt.Sprintf(`set podSubnet: "%s,fd00:10:244::/56" and an IPv6 network in serviceSubnet`, pods.V)
-		v.errorf(places[0], problem.OrForNewCluster("remove IPv6", dualStack),
+		v.errorf(places[0], problem.AddNewClusterAlternative("remove IPv6", dualStack),
 			"this is for IPv6, and kubernetes.networking.podSubnet has none")
 	}
 }
@@ -55,7 +55,7 @@ func ruleDualStackVersions(v *validator) {
 	}
 	pods, flannel := v.Spec.Kubernetes.Networking.PodSubnet, v.Spec.CNI.Flannel.Version
 	if v.versionKnown && v.version.Between(0, 22) {
-		v.programErrorf(pods.At, problem.OrForNewCluster("use a newer version", "remove IPv6"),
+		v.programErrorf(pods.At, problem.AddNewClusterAlternative("use a newer version", "remove IPv6"),
 			"dual-stack needs Kubernetes 1.23, and this is %s",
 			v.version)
 	}
@@ -65,11 +65,11 @@ func ruleDualStackVersions(v *validator) {
 	}
 	for _, t := range v.targets {
 		if v.profile(t).OldKernel() {
-			v.programErrorf(pods.At, problem.OrForNewCluster("use the profile of a current OS", "remove IPv6"),
+			v.programErrorf(pods.At, problem.AddNewClusterAlternative("use the profile of a current OS", "remove IPv6"),
 				"Muster does not support IPv6 with profile %s", t.Profile.V)
 		}
 		if t.HasCloudProvider() && t.Node != nil && t.Node.Address.Set && v.versionKnown && v.version.Between(0, 28) {
-			v.programErrorf(pods.At, problem.OrForNewCluster("use a newer version", "remove IPv6"),
+			v.programErrorf(pods.At, problem.AddNewClusterAlternative("use a newer version", "remove IPv6"),
 				"with an external cloud provider the kubelet accepts two addresses only since Kubernetes 1.29, and this is %s", v.version)
 		}
 	}
@@ -83,7 +83,7 @@ func ruleIPv6OnOtherNIC(v *validator, t Target) {
 		return
 	}
 	const says = "the NIC of the private network has no IPv6 on %s, and %s looks for the IPv6 address of %s there"
-	instead := problem.OrForNewCluster("use the public IPv4 address",
+	instead := problem.AddNewClusterAlternative("use the public IPv4 address",
 		"remove IPv6, or set both addresses for each node and use cni: {cilium: {}}")
 	if v.Spec.CNI.Flannel.Version.Set {
 		v.warnf(t.Node.Address.At, instead, says, t.Platform.V, "flannel", t.Name.V)

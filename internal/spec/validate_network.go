@@ -275,7 +275,7 @@ func ruleNameserverAnswers(v *validator, s Scope) {
 			v.warnf(server.At, instead, "with %s a machine asks itself, and no DNS server runs there", address)
 		case n.ServiceSubnet.V.Parsed.Contains(address), n.PodSubnet.V.Parsed.Contains(address),
 			n.ServiceSubnet.V.IPv6.Contains(address), n.PodSubnet.V.IPv6.Contains(address):
-			v.warnf(server.At, problem.OrForNewCluster(instead, "set other networks under kubernetes.networking"),
+			v.warnf(server.At, problem.AddNewClusterAlternative(instead, "set other networks under kubernetes.networking"),
 				"%s is in the cluster's own networks, where only the cluster answers", address)
 		}
 	}
@@ -376,13 +376,13 @@ func ruleNetworksApart(v *validator) {
 // reportOverlap reports two networks that overlap. If one of them is a default, it reports the other one.
 func (v *validator) reportOverlap(inner, other block) {
 	if !inner.Known() && other.Known() {
-		v.errorf(other.At, problem.OrForNewCluster("use another network here", "set "+inner.Path),
+		v.errorf(other.At, problem.AddNewClusterAlternative("use another network here", "set "+inner.Path),
 			"%s %s overlaps with the default %s %s", other.name, other.prefix, inner.name, inner.prefix)
 		return
 	}
-	fix := problem.ForNewCluster("use a private network that is not in use")
+	fix := problem.MarkNewClusterOnly("use a private network that is not in use")
 	if other.name != "podSubnet" {
-		fix = problem.OrForNewCluster("give the machines other IP addresses", "use a private network that is not in use")
+		fix = problem.AddNewClusterAlternative("give the machines other IP addresses", "use a private network that is not in use")
 	}
 	v.errorf(inner.At, fix, "%s overlaps with %s %s", inner.prefix, other.name, other.prefix)
 }
@@ -453,7 +453,7 @@ func (v *validator) checkParts(network netip.Prefix, length int, flag string) {
 	case span < needed:
 		larger := fmt.Sprintf("use a network of at least a /%d, or smaller node subnets with %s in controllerManager.extraArgs",
 			length-needed, flag)
-		v.errorf(at, problem.OrForNewCluster("use fewer nodes or a lower maxNodes", larger),
+		v.errorf(at, problem.AddNewClusterAlternative("use fewer nodes or a lower maxNodes", larger),
 			"each node needs a /%d: %s is too small, because the cluster may have %d nodes", length, network, nodes)
 	}
 }

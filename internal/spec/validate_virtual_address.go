@@ -51,7 +51,7 @@ func ruleVirtualIPFree(v *validator) {
 		switch further := func(p Value[Prefix]) bool { return p.V.Parsed.IsValid() && p.V.Parsed.Addr() == ip }; {
 		case t.Node != nil && t.Node.Address.V.Parsed == ip, slices.ContainsFunc(furtherAddresses(t.Network), further),
 			t.Kubernetes.APIServer.AdvertiseAddress.V.Parsed == ip:
-			v.errorf(address.At, problem.OrForNewCluster("give the node another IP address", instead),
+			v.errorf(address.At, problem.AddNewClusterAlternative("give the node another IP address", instead),
 				"%s has the address %s itself", t.Name.V, ip)
 		case t.Network.Gateway.V.Parsed == ip:
 			v.errorf(address.At, instead, "%s is the gateway of %s", ip, t.Name.V)
@@ -77,7 +77,7 @@ func ruleVirtualIPNetwork(v *validator) {
 		inside := func(p netip.Prefix) bool { return p.Contains(ip) }
 		switch {
 		case !slices.ContainsFunc(t.networksOn(t.Network.Interface.V), inside):
-			fix := problem.OrForNewCluster("put the node into its network", "use a free IP address in "+own.Masked().String())
+			fix := problem.AddNewClusterAlternative("put the node into its network", "use a free IP address in "+own.Masked().String())
 			v.errorf(address.At, fix, "%s is outside the network %s of %s", ip, own.Masked(), t.Name.V)
 		case isEdge(own, ip):
 			v.errorf(address.At, "use an IP address inside the network", "%s is the network or broadcast address of %s", ip, own.Masked())

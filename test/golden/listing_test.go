@@ -39,7 +39,7 @@ func TestListingIsTheSpec(t *testing.T) {
 			if !slices.Equal(got, want) || m.Architecture == "" || m.Platform == "" {
 				t.Errorf("%s: %s is listed as %v, want %v", name, target.Name.V, got, want)
 			}
-			checkListedFiles(t, m, layout.Machine(target.Pool != nil, target.Name.V), result.Tree)
+			checkListedFiles(t, m, layout.MachineDir(target.Pool != nil, target.Name.V), result.Tree)
 			seen[m.Kind] = true
 			seen[m.Format] = true
 			seen[m.Encoding] = true

@@ -107,7 +107,7 @@ func testPair(t *testing.T, dir string, was, is *generate.Result, random *rand.R
 		}
 	}
 	line := 0 // the whole file
-	if path.Base(file.Path) != layout.Seed {
+	if path.Base(file.Path) != layout.SeedISO {
 		line = random.IntN(min(strings.Count(string(file.Bytes()), "\n"), 20) + 1)
 	}
 	input := explain.Input{

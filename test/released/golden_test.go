@@ -27,7 +27,7 @@ func TestGoldenFilesAreTakenOver(t *testing.T) {
 
 			p := project.Project{Spec: filepath.Join(work, "cluster.yaml"), Now: time.Now}
 			var problems problem.List
-			g, err := p.Golden(t.Context(), folder, &problems)
+			g, err := p.CompareGolden(t.Context(), folder, &problems)
 			must(t, err)
 			if g.Dangerous {
 				t.Errorf("the same spec gets warnings: %v", problems.Sorted())

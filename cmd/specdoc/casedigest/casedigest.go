@@ -13,9 +13,9 @@ import (
 	"strings"
 )
 
-// Of returns a digest of the function Test<name> and the helpers in its file. It ignores comments, white space,
+// FromSource returns a digest of the function Test<name> and the helpers in its file. It ignores comments, white space,
 // imports and other tests.
-func Of(source []byte, name string) (string, error) {
+func FromSource(source []byte, name string) (string, error) {
 	positions := token.NewFileSet()
 	file, err := parser.ParseFile(positions, "", source, parser.SkipObjectResolution)
 	if err != nil {
@@ -23,7 +23,7 @@ func Of(source []byte, name string) (string, error) {
 	}
 	var code bytes.Buffer
 	for _, declaration := range file.Decls {
-		if !affects(declaration, name) {
+		if !isPartOfCase(declaration, name) {
 			continue
 		}
 		if err := printer.Fprint(&code, positions, declaration); err != nil {
@@ -34,7 +34,7 @@ func Of(source []byte, name string) (string, error) {
 	return fmt.Sprintf("%x", sum[:6]), nil
 }
 
-func affects(declaration ast.Decl, name string) bool {
+func isPartOfCase(declaration ast.Decl, name string) bool {
 	switch d := declaration.(type) {
 	case *ast.GenDecl:
 		return d.Tok != token.IMPORT
@@ -56,7 +56,7 @@ func Find(directory fs.FS, name string) (string, error) {
 			return "", err
 		}
 		if bytes.Contains(source, []byte("\nfunc Test"+name+"(")) {
-			return Of(source, name)
+			return FromSource(source, name)
 		}
 	}
 	return "", fmt.Errorf("no file has the test of the case %s", name)

@@ -11,13 +11,13 @@ import (
 // Both ways to make a file give it a name only if the name is free. Linux takes the second on file systems without
 // O_TMPFILE.
 func TestLinkReplacesNothing(t *testing.T) {
-	for name, open := range map[string]func(string) (*os.File, func(string) error, error){"usual": create, "named": createNamed} {
+	for name, open := range map[string]func(string) (*os.File, func(string) error, error){"usual": createTemp, "named": createNamedTemp} {
 		path := filepath.Join(t.TempDir(), "file")
 		for _, try := range []struct {
 			text string
 			want error
 		}{{"first", nil}, {"second", fs.ErrExist}} {
-			file, link, err := open(hiddenName(path))
+			file, link, err := open(hiddenTempPath(path))
 			if err != nil {
 				t.Fatal(err)
 			}

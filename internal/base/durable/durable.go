@@ -26,25 +26,25 @@ func Replace(path string, data []byte) error {
 // of it. Elsewhere, and on file systems that cannot do that, it is a hidden file next to path meanwhile.
 func Write(path string, fill func(*os.File) error) error {
 	folder := filepath.Dir(path)
-	if err := makeFolder(folder); err != nil {
+	if err := mkdirAllSynced(folder); err != nil {
 		return err
 	}
-	hidden := hiddenName(path)
+	hidden := hiddenTempPath(path)
 	defer func() { _ = os.Remove(hidden) }() // fails after the rename, because the name is gone
-	if err := writeAs(hidden, hidden, fill); err != nil {
+	if err := writeAndLink(hidden, hidden, fill); err != nil {
 		return err
 	}
 	if err := os.Rename(hidden, path); err != nil {
 		return err
 	}
-	return syncFolder(folder)
+	return syncDir(folder)
 }
 
 // Create writes a new file with mode 0600 into a folder that exists. The file appears whole and on the disk, or not at
 // all. It replaces nothing and follows no symlink: if the name is taken, the error wraps fs.ErrExist.
 func Create(path string, data []byte) error {
-	hidden := hiddenName(path)
-	err := writeAs(path, hidden, func(file *os.File) error {
+	hidden := hiddenTempPath(path)
+	err := writeAndLink(path, hidden, func(file *os.File) error {
 		_, err := file.Write(data)
 		return errors.Join(err, file.Chmod(0o600)) // a umask may take rights from the owner too
 	})
@@ -52,17 +52,17 @@ func Create(path string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	return syncFolder(filepath.Dir(path))
+	return syncDir(filepath.Dir(path))
 }
 
-func hiddenName(path string) string {
+func hiddenTempPath(path string) string {
 	return filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+"."+rand.Text()[:10])
 }
 
-// writeAs fills a new file, and links it to path when it is on the disk. If the file needs a name before that, it gets the
+// writeAndLink fills a new file, and links it to path when it is on the disk. If the file needs a name before that, it gets the
 // name hidden, which the caller removes.
-func writeAs(path, hidden string, fill func(*os.File) error) (err error) {
-	file, link, err := create(hidden)
+func writeAndLink(path, hidden string, fill func(*os.File) error) (err error) {
+	file, link, err := createTemp(hidden)
 	if err != nil {
 		return err
 	}
@@ -76,8 +76,8 @@ func writeAs(path, hidden string, fill func(*os.File) error) (err error) {
 	return link(path)
 }
 
-// createNamed is create for a file that has the name hidden from the start.
-func createNamed(hidden string) (*os.File, func(path string) error, error) {
+// createNamedTemp is create for a file that has the name hidden from the start.
+func createNamedTemp(hidden string) (*os.File, func(path string) error, error) {
 	file, err := os.OpenFile(hidden, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	return file, func(path string) error {
 		if path == hidden {
@@ -87,24 +87,24 @@ func createNamed(hidden string) (*os.File, func(path string) error, error) {
 	}, err
 }
 
-// makeFolder makes a folder and its parents so that they survive a power cut.
-func makeFolder(folder string) error {
+// mkdirAllSynced makes a folder and its parents so that they survive a power cut.
+func mkdirAllSynced(folder string) error {
 	if info, err := os.Stat(folder); err == nil && info.IsDir() {
 		return nil
 	}
-	above := filepath.Dir(folder)
-	if above != folder {
-		if err := makeFolder(above); err != nil {
+	parent := filepath.Dir(folder)
+	if parent != folder {
+		if err := mkdirAllSynced(parent); err != nil {
 			return err
 		}
 	}
 	if err := os.Mkdir(folder, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return syncFolder(above)
+	return syncDir(parent)
 }
 
-func syncFolder(folder string) error {
+func syncDir(folder string) error {
 	if runtime.GOOS == "windows" { // it cannot sync folders
 		return nil
 	}

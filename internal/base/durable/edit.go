@@ -10,21 +10,21 @@ import (
 	"time"
 )
 
-// editPatience is how long Edit waits for the lock.
-const editPatience = 30 * time.Second
+// editLockTimeout is how long Edit waits for the lock.
+const editLockTimeout = 30 * time.Second
 
 // Edit changes a user's text file in place, so it keeps its owner, mode, links and all other attributes. change gets
 // the text as it is under a lock, so parallel edits lose nothing. A full disk leaves the old text. Unlike Replace,
 // Edit is not atomic.
 func Edit(path string, change func(text []byte) ([]byte, error)) (changed bool, err error) {
-	deadline := time.Now().Add(editPatience)
-	f, err := openAlone(path)
+	deadline := time.Now().Add(editLockTimeout)
+	f, err := openExclusive(path)
 	for errors.Is(err, ErrLocked) {
 		if time.Now().After(deadline) {
 			return false, fmt.Errorf("another program keeps %s locked", path)
 		}
 		time.Sleep(10 * time.Millisecond)
-		f, err = openAlone(path)
+		f, err = openExclusive(path)
 	}
 	if err != nil {
 		return false, err
@@ -38,14 +38,14 @@ func Edit(path string, change func(text []byte) ([]byte, error)) (changed bool, 
 	if err != nil || bytes.Equal(text, old) {
 		return false, err
 	}
-	if err := overwrite(f, len(old), text); err != nil {
+	if err := overwriteInPlace(f, len(old), text); err != nil {
 		return false, err
 	}
 	return true, nil
 }
 
-// overwrite takes the room first. Between its steps the file has the old or the new text, with empty lines behind it.
-func overwrite(f *os.File, size int, text []byte) error {
+// overwriteInPlace takes the room first. Between its steps the file has the old or the new text, with empty lines behind it.
+func overwriteInPlace(f *os.File, size int, text []byte) error {
 	_, err := f.WriteAt(emptyLines(len(text)-size), int64(size))
 	if err := errors.Join(err, f.Sync()); err != nil {
 		return errors.Join(err, f.Truncate(int64(size)))

@@ -16,8 +16,8 @@ var ErrLocked error = unix.EWOULDBLOCK
 // folder counts on this machine only.
 func Lock(path string) (*os.File, error) { return openLocked(path, os.O_RDONLY) }
 
-// openAlone opens a file for Edit, or returns ErrLocked.
-func openAlone(path string) (*os.File, error) { return openLocked(path, os.O_RDWR) }
+// openExclusive opens a file for Edit, or returns ErrLocked.
+func openExclusive(path string) (*os.File, error) { return openLocked(path, os.O_RDWR) }
 
 func openLocked(path string, flag int) (*os.File, error) {
 	f, err := os.OpenFile(path, flag, 0)

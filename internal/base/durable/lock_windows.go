@@ -26,8 +26,8 @@ func Lock(path string) (*os.File, error) {
 	return os.NewFile(uintptr(handle), lock), nil
 }
 
-// openAlone opens a file for Edit, or returns ErrLocked. Others can still read it.
-func openAlone(path string) (*os.File, error) {
+// openExclusive opens a file for Edit, or returns ErrLocked. Others can still read it.
+func openExclusive(path string) (*os.File, error) {
 	name, err := windows.UTF16PtrFromString(path)
 	if err != nil {
 		return nil, err

@@ -30,18 +30,18 @@ var Formats = []Format{
 	{"Ansible Vault", "$ANSIBLE_VAULT;", "ansible-vault view FILE"},
 }
 
-// sopsMetadata matches the start of the block that SOPS adds to YAML, dotenv, INI and JSON. Binary files become JSON.
-var sopsMetadata = regexp.MustCompile(`(?m)^(sops:|sops_mac=|\[sops\])|\A\s*\{(?s:.*)"sops":\s*\{`)
+// sopsMetadataPattern matches the start of the block that SOPS adds to YAML, dotenv, INI and JSON. Binary files become JSON.
+var sopsMetadataPattern = regexp.MustCompile(`(?m)^(sops:|sops_mac=|\[sops\])|\A\s*\{(?s:.*)"sops":\s*\{`)
 
-// Of returns the format of an encrypted file. A file that only quotes encrypted text is not encrypted.
-func Of(data []byte) (_ Format, encrypted bool) {
+// Detect returns the format of an encrypted file. A file that only quotes encrypted text is not encrypted.
+func Detect(data []byte) (_ Format, encrypted bool) {
 	data = bytes.TrimLeft(data, "\ufeff \t\r\n")
 	for _, f := range Formats {
 		if bytes.HasPrefix(data, []byte(f.Mark)) {
 			return f, true
 		}
 	}
-	if bytes.Contains(data, []byte(SOPS.Mark)) && sopsMetadata.Match(data) {
+	if bytes.Contains(data, []byte(SOPS.Mark)) && sopsMetadataPattern.Match(data) {
 		return SOPS, true
 	}
 	return Format{}, false

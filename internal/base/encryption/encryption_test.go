@@ -16,7 +16,7 @@ func TestOf(t *testing.T) {
 		{"sops:\n  enabled: true\n", ""},
 		{"grep -- '-----BEGIN PGP MESSAGE-----' mail\n", ""},
 	} {
-		if got, encrypted := Of([]byte(c.text)); got.Tool != c.tool || encrypted != (c.tool != "") {
+		if got, encrypted := Detect([]byte(c.text)); got.Tool != c.tool || encrypted != (c.tool != "") {
 			t.Errorf("%q: got %q, want %q", c.text, got.Tool, c.tool)
 		}
 	}

@@ -21,7 +21,7 @@ func (f Formatter) Command(words ...string) string {
 	}
 	line := "gen"
 	for _, word := range words {
-		line += " " + shell.Word(word)
+		line += " " + shell.QuoteIfNeeded(word)
 	}
 	return line
 }
@@ -29,17 +29,17 @@ func (f Formatter) Command(words ...string) string {
 // Quoted returns the Command in backticks.
 func (f Formatter) Quoted(words ...string) string { return "`" + f.Command(words...) + "`" }
 
-// relayedCommand matches the commands that any release of the rendezvous or of the machines' scripts suggests. The first
+// relayedCommandPattern matches the commands that any release of the rendezvous or of the machines' scripts suggests. The first
 // group is the text before the command, and the second has the command's words.
-var relayedCommand = regexp.MustCompile("(`|\\b(?:run|see) )gen (" +
+var relayedCommandPattern = regexp.MustCompile("(`|\\b(?:run|see) )gen (" +
 	`apply -patch -reboot [\w./-]*\w|(?:reopen|revoke|remove)(?: -off)? \w(?:[\w./-]*\w)?|` +
 	`(?:apply -dry-run|apply|pin -write|status -check -pods|status)\b)( -[a-z])?`)
 
 // Relayed formats the commands in a text from the rendezvous or from a machine, which do not know the name of the spec.
 // Do not use it for gen's own messages.
 func (f Formatter) Relayed(text string) string {
-	return relayedCommand.ReplaceAllStringFunc(text, func(found string) string {
-		groups := relayedCommand.FindStringSubmatch(found)
+	return relayedCommandPattern.ReplaceAllStringFunc(text, func(found string) string {
+		groups := relayedCommandPattern.FindStringSubmatch(found)
 		words := strings.Fields(groups[2])
 		hasFlags := groups[3] != "" // as in a message of gen that the cluster has stored
 		if hasFlags || slices.Equal(words, []string{"remove", "again"}) {

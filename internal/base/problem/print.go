@@ -39,7 +39,7 @@ func (s Severity) color() string {
 // characters of a message or of a source line never reach the terminal. The error is that of w.
 func Print(w io.Writer, problems []Problem, style Style) error {
 	var out bytes.Buffer
-	problems = fold(problems)
+	problems = collapseRepeated(problems)
 	for _, p := range problems {
 		line := terminal.Masked(p.String())
 		if style.Color {

@@ -6,32 +6,32 @@ import (
 	"strings"
 )
 
-// program matches the programs whose command lines messages suggest.
-var program = regexp.MustCompile(`^\(?(?:'?(?:\S*[/\\])?gen(?:\.exe)?'?|sudo|kubectl|git|helm|curl|chmod|ssh|scp)$`)
+// programNamePattern matches the programs whose command lines messages suggest.
+var programNamePattern = regexp.MustCompile(`^\(?(?:'?(?:\S*[/\\])?gen(?:\.exe)?'?|sudo|kubectl|git|helm|curl|chmod|ssh|scp)$`)
 
 // isCode reports whether a line is an indented command, or an excerpt of a file with its line number.
 func isCode(line string) bool {
 	fields := strings.Fields(line)
-	return strings.HasPrefix(line, " ") && len(fields) > 0 && (program.MatchString(fields[0]) || slices.Contains(fields, "|"))
+	return strings.HasPrefix(line, " ") && len(fields) > 0 && (programNamePattern.MatchString(fields[0]) || slices.Contains(fields, "|"))
 }
 
-// token matches a word. Text in backticks or in single quotes is one word, with its spaces.
-var token = regexp.MustCompile("[^\\s`]*`[^`]+`\\S*|'[^']+'(?:[,.;:)]|\\B)\\S*|\\S+")
+// tokenPattern matches a word. Text in backticks or in single quotes is one word, with its spaces.
+var tokenPattern = regexp.MustCompile("[^\\s`]*`[^`]+`\\S*|'[^']+'(?:[,.;:)]|\\B)\\S*|\\S+")
 
-// words splits a text where a line may break.
-func words(text string) (all []string) {
-	for tokens := token.FindAllString(text, -1); len(tokens) > 0; {
-		n := commandLength(tokens)
+// splitUnbreakableWords splits a text where a line may break.
+func splitUnbreakableWords(text string) (all []string) {
+	for tokens := tokenPattern.FindAllString(text, -1); len(tokens) > 0; {
+		n := countCommandTokens(tokens)
 		all = append(all, strings.Join(tokens[:n], " "))
 		tokens = tokens[n:]
 	}
 	return all
 }
 
-// commandLength returns the number of tokens from a program's name to its last flag and the word after that, or else 1.
-func commandLength(tokens []string) int {
+// countCommandTokens returns the number of tokens from a program's name to its last flag and the word after that, or else 1.
+func countCommandTokens(tokens []string) int {
 	const mostArguments = 3 // between two flags
-	if !program.MatchString(tokens[0]) {
+	if !programNamePattern.MatchString(tokens[0]) {
 		return 1
 	}
 	n := 1

@@ -8,14 +8,14 @@ import (
 	"unicode/utf8"
 )
 
-// minText is the narrowest column that running text is wrapped into.
-const minText = 30
+// minTextWidth is the narrowest column that running text is wrapped into.
+const minTextWidth = 30
 
-var colorCode = regexp.MustCompile("\x1b\\[[0-9;]*m")
+var colorCodePattern = regexp.MustCompile("\x1b\\[[0-9;]*m")
 
-func length(text string) int {
+func visibleLength(text string) int {
 	if strings.Contains(text, "\x1b") {
-		text = colorCode.ReplaceAllString(text, "")
+		text = colorCodePattern.ReplaceAllString(text, "")
 	}
 	return utf8.RuneCountInString(text)
 }
@@ -25,7 +25,7 @@ func length(text string) int {
 func Fit(text string, width int) string {
 	var fitted []string
 	for lines := strings.Split(text, "\n"); len(lines) > 0; {
-		if t, isTable := tableAt(lines); isTable {
+		if t, isTable := parseTable(lines); isTable {
 			fitted = append(fitted, t.fit(width)...)
 			lines = lines[len(t.lines):]
 			continue
@@ -36,36 +36,36 @@ func Fit(text string, width int) string {
 	return strings.Join(fitted, "\n")
 }
 
-// label matches the start of a line that its continuation lines are indented past: a name that is followed by two spaces,
+// labelPattern matches the start of a line that its continuation lines are indented past: a name that is followed by two spaces,
 // the mark of a list item, or only indentation.
-var label = regexp.MustCompile(`^ *\S(?:\S| \S)*  +|^ *(?:- |==> )?`)
+var labelPattern = regexp.MustCompile(`^ *\S(?:\S| \S)*  +|^ *(?:- |==> )?`)
 
 func fitLine(line string, width int) []string {
-	if length(line) <= width || isCode(line) {
+	if visibleLength(line) <= width || isCode(line) {
 		return []string{line}
 	}
-	prefix := label.FindString(line)
+	prefix := labelPattern.FindString(line)
 	text := line[len(prefix):]
-	if width-length(prefix) < minText { // the label is long, such as a list of machines
+	if width-visibleLength(prefix) < minTextWidth { // the label is long, such as a list of machines
 		indent := line[:len(line)-len(strings.TrimLeft(line, " "))]
-		return append(hang(indent, indent, prefix, width), hang(indent+"    ", indent+"    ", text, width)...)
+		return append(wrapLines(indent, indent, prefix, width), wrapLines(indent+"    ", indent+"    ", text, width)...)
 	}
-	return hang(prefix, strings.Repeat(" ", max(length(prefix), 2)), text, width)
+	return wrapLines(prefix, strings.Repeat(" ", max(visibleLength(prefix), 2)), text, width)
 }
 
-// Hang wraps one paragraph after a prefix, and aligns the further lines with the first word.
-func Hang(prefix, text string, width int) string {
-	return strings.Join(hang(prefix, strings.Repeat(" ", length(prefix)), text, width), "\n")
+// WrapHanging wraps one paragraph after a prefix, and aligns the further lines with the first word.
+func WrapHanging(prefix, text string, width int) string {
+	return strings.Join(wrapLines(prefix, strings.Repeat(" ", visibleLength(prefix)), text, width), "\n")
 }
 
-func hang(first, indent, text string, width int) []string {
+func wrapLines(first, indent, text string, width int) []string {
 	var lines []string
 	line, isEmpty := first, true
-	for _, word := range words(text) {
+	for _, word := range splitUnbreakableWords(text) {
 		switch {
 		case isEmpty:
 			line += word
-		case length(line)+1+length(word) > width:
+		case visibleLength(line)+1+visibleLength(word) > width:
 			lines = append(lines, line)
 			line = indent + word
 		default:
@@ -79,12 +79,12 @@ func hang(first, indent, text string, width int) []string {
 	return append(lines, line)
 }
 
-// Paragraphs wraps a text whose paragraphs already have line breaks, such as help. Indented lines stay as they are.
-func Paragraphs(text string, width int) string {
+// WrapParagraphs wraps a text whose paragraphs already have line breaks, such as help. Indented lines stay as they are.
+func WrapParagraphs(text string, width int) string {
 	var out, paragraph []string
 	flush := func() {
 		if len(paragraph) > 0 {
-			out = append(out, Hang("", strings.Join(paragraph, " "), width))
+			out = append(out, WrapHanging("", strings.Join(paragraph, " "), width))
 		}
 		paragraph = nil
 	}

@@ -46,7 +46,7 @@ func TestCommandsStayOnOneLine(t *testing.T) {
 }
 
 func TestParagraphs(t *testing.T) {
-	got := Paragraphs("one two three\nfour five\n\n  an example that is long\nsix", 10)
+	got := WrapParagraphs("one two three\nfour five\n\n  an example that is long\nsix", 10)
 	if want := "one two\nthree four\nfive\n\n  an example that is long\nsix"; got != want {
 		t.Errorf("got\n%s", got)
 	}
@@ -56,7 +56,7 @@ func FuzzFit(f *testing.F) {
 	f.Add("NAME  NOTE\ncp1   run `gen apply -yes` or 'a b' 東京\n  - it's  long", 12)
 	f.Fuzz(func(t *testing.T, text string, width int) {
 		got := Fit(text, width%200)
-		if header.MatchString(text) || strings.Contains(text, "\n") { // tables move their words
+		if headerLinePattern.MatchString(text) || strings.Contains(text, "\n") { // tables move their words
 			return
 		}
 		if strings.Join(strings.Fields(got), "") != strings.Join(strings.Fields(text), "") {

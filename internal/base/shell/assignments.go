@@ -13,15 +13,15 @@ type Assignment struct {
 	IsArray bool
 }
 
-// Assignments returns the statements of a text that assign one variable and expand nothing, and the text of the others.
+// ParseAssignments returns the statements of a text that assign one variable and expand nothing, and the text of the others.
 // The error may quote the text.
-func Assignments(text string) (assignments []Assignment, others []string, err error) {
+func ParseAssignments(text string) (assignments []Assignment, others []string, err error) {
 	file, err := syntax.NewParser().Parse(strings.NewReader(text), "")
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, statement := range file.Stmts {
-		if a, values := plainAssignment(statement); a != nil {
+		if a, values := parseLiteralAssignment(statement); a != nil {
 			assignments = append(assignments, Assignment{Name: a.Name.Value, Values: values, IsArray: a.Array != nil})
 		} else {
 			others = append(others, text[statement.Pos().Offset():statement.End().Offset()])
@@ -30,8 +30,8 @@ func Assignments(text string) (assignments []Assignment, others []string, err er
 	return assignments, others, nil
 }
 
-// plainAssignment returns nil unless the statement assigns one variable, and expands nothing.
-func plainAssignment(statement *syntax.Stmt) (a *syntax.Assign, values []string) {
+// parseLiteralAssignment returns nil unless the statement assigns one variable, and expands nothing.
+func parseLiteralAssignment(statement *syntax.Stmt) (a *syntax.Assign, values []string) {
 	call, ok := statement.Cmd.(*syntax.CallExpr)
 	if !ok || len(call.Args) > 0 || len(call.Assigns) != 1 || call.Assigns[0].Append || call.Assigns[0].Index != nil {
 		return nil, nil
@@ -47,7 +47,7 @@ func plainAssignment(statement *syntax.Stmt) (a *syntax.Assign, values []string)
 		if word == nil {
 			continue
 		}
-		value, isPlain := plainText(word.Parts)
+		value, isPlain := joinLiteralParts(word.Parts)
 		if !isPlain {
 			return nil, nil
 		}
@@ -56,7 +56,7 @@ func plainAssignment(statement *syntax.Stmt) (a *syntax.Assign, values []string)
 	return a, values
 }
 
-func plainText(parts []syntax.WordPart) (text string, isPlain bool) {
+func joinLiteralParts(parts []syntax.WordPart) (text string, isPlain bool) {
 	for _, part := range parts {
 		switch p := part.(type) {
 		case *syntax.Lit:
@@ -64,7 +64,7 @@ func plainText(parts []syntax.WordPart) (text string, isPlain bool) {
 		case *syntax.SglQuoted:
 			text += p.Value
 		case *syntax.DblQuoted:
-			inner, isPlain := plainText(p.Parts)
+			inner, isPlain := joinLiteralParts(p.Parts)
 			if !isPlain {
 				return "", false
 			}

@@ -6,12 +6,12 @@ import "strings"
 // into a command for people to copy, passes through here.
 func Quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
-// plain are the characters that a shell reads as they are, in an argument and in every place of an assignment.
-const plain = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_@%+=:,./-"
+// safeCharacters are the characters that a shell reads as they are, in an argument and in every place of an assignment.
+const safeCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_@%+=:,./-"
 
-// Word is Quote without the quotes where the text needs none.
-func Word(text string) string {
-	if text != "" && strings.TrimLeft(text, plain) == "" {
+// QuoteIfNeeded is Quote without the quotes where the text needs none.
+func QuoteIfNeeded(text string) string {
+	if text != "" && strings.TrimLeft(text, safeCharacters) == "" {
 		return text
 	}
 	return Quote(text)

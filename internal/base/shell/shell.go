@@ -9,9 +9,9 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// Calls returns the arguments of each call of a program in a text, without options. What bash puts in at run time, such as a variable,
+// FindCalls returns the arguments of each call of a program in a text, without options. What bash puts in at run time, such as a variable,
 // is left out. A text that bash cannot read runs nothing.
-func Calls(text, program string) (calls [][]string) {
+func FindCalls(text, program string) (calls [][]string) {
 	file, err := syntax.NewParser(syntax.Variant(syntax.LangBash)).Parse(strings.NewReader(text), "")
 	if err != nil {
 		return nil
@@ -23,16 +23,16 @@ func Calls(text, program string) (calls [][]string) {
 		}
 		var words []string
 		for _, arg := range command.Args {
-			if word := literal(arg); !strings.HasPrefix(word, "-") {
+			if word := unquoteWord(arg); !strings.HasPrefix(word, "-") {
 				words = append(words, word)
 			}
 		}
 		for i, word := range words {
-			if i > 0 && !slices.Contains(starters, path.Base(words[0])) {
+			if i > 0 && !slices.Contains(wrapperCommands, path.Base(words[0])) {
 				break
 			}
 			if i > 0 && strings.Contains(word, " ") { // as in sh -c "..."
-				calls = append(calls, Calls(word, program)...)
+				calls = append(calls, FindCalls(word, program)...)
 			} else if path.Base(word) == program {
 				calls = append(calls, words[i+1:])
 			}
@@ -42,11 +42,11 @@ func Calls(text, program string) (calls [][]string) {
 	return calls
 }
 
-// starters run a program or a script in their arguments.
-var starters = strings.Fields("sudo doas su env nohup setsid exec time timeout nice systemd-run flock eval sh bash dash")
+// wrapperCommands run a program or a script in their arguments.
+var wrapperCommands = strings.Fields("sudo doas su env nohup setsid exec time timeout nice systemd-run flock eval sh bash dash")
 
-// literal returns the text of a word without its quotes.
-func literal(word *syntax.Word) string {
+// unquoteWord returns the text of a word without its quotes.
+func unquoteWord(word *syntax.Word) string {
 	var text strings.Builder
 	syntax.Walk(word, func(node syntax.Node) bool {
 		switch part := node.(type) {

@@ -22,7 +22,7 @@ func TestCalls(t *testing.T) {
 		`sh -c "a\ b" && sh -c '"a b"'`:                        "[]",
 		`a\ b`:                                                 "[]",
 	} {
-		if got := fmt.Sprint(Calls(text, "systemctl")); got != want {
+		if got := fmt.Sprint(FindCalls(text, "systemctl")); got != want {
 			t.Errorf("%s\n got %s\nwant %s", text, got, want)
 		}
 	}

@@ -9,18 +9,18 @@ import (
 	"muster/internal/base/reflow"
 )
 
-// Live is a text at the end of a terminal that is replaced again and again.
-type Live struct {
+// LiveText is a text at the end of a terminal that is replaced again and again.
+type LiveText struct {
 	Out io.Writer
 	// Size is the result of the function Size for Out, and must not be nil when Draw is called.
 	Size func() (columns, lines int)
 
-	drawn int // lines on the terminal
+	drawnLines int // lines on the terminal
 }
 
 // Draw replaces the text, wraps it, and masks what the terminal would obey. It leaves out the lines for which there is
 // no room, because what has scrolled away cannot be replaced.
-func (l *Live) Draw(text string) {
+func (l *LiveText) Draw(text string) {
 	columns, room := l.Size()
 	var screen strings.Builder
 	height := 0
@@ -35,13 +35,13 @@ func (l *Live) Draw(text string) {
 	}
 	l.Erase()
 	fmt.Fprint(l.Out, screen.String())
-	l.drawn = height
+	l.drawnLines = height
 }
 
 // Erase takes the text away. Call it before anything else is written.
-func (l *Live) Erase() {
-	if l.drawn > 0 {
-		fmt.Fprintf(l.Out, "\x1b[%dA\r\x1b[J", l.drawn)
+func (l *LiveText) Erase() {
+	if l.drawnLines > 0 {
+		fmt.Fprintf(l.Out, "\x1b[%dA\r\x1b[J", l.drawnLines)
 	}
-	l.drawn = 0
+	l.drawnLines = 0
 }

@@ -16,11 +16,11 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// archived is a line that git archive fills in: the commit, its date, and the tag that git describe finds. In a clone
+// gitArchiveLine is a line that git archive fills in: the commit, its date, and the tag that git describe finds. In a clone
 // it still holds git's placeholders.
 //
 //go:embed archived.txt
-var archived string
+var gitArchiveLine string
 
 // stamped is the same line for a program that make builds (mk/version.sh). Go itself knows no commit in a git
 // worktree, and refuses to look for one in a clone of another user.
@@ -38,19 +38,19 @@ type Release struct {
 
 // Current is the release that the running program was built from.
 func Current() Release {
-	for _, line := range []string{stamped, archived} {
-		if r, ok := parse(line); ok {
+	for _, line := range []string{stamped, gitArchiveLine} {
+		if r, ok := parseVersionLine(line); ok {
 			return r
 		}
 	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
-		return Release{Version: unknown}
+		return Release{Version: unknownVersion}
 	}
-	return ofBuild(info)
+	return releaseFromBuildInfo(info)
 }
 
-const unknown = "(unknown)"
+const unknownVersion = "(unknown)"
 
 func (r Release) String() string {
 	if r.Commit == "" {
@@ -59,18 +59,18 @@ func (r Release) String() string {
 	return r.Version + ", commit " + r.Commit + " of " + r.Date
 }
 
-// OlderThan reports whether r is known to be an older release than the other one.
-func (r Release) OlderThan(other Release) bool {
+// IsOlderThan reports whether r is known to be an older release than the other one.
+func (r Release) IsOlderThan(other Release) bool {
 	return semver.IsValid(r.Version) && semver.IsValid(other.Version) && semver.Compare(r.Version, other.Version) < 0
 }
 
-// behindTag is what git describe adds to the tag for a later commit.
-var behindTag = regexp.MustCompile(`-[0-9]+-g[0-9a-f]+$`)
+// describeSuffixPattern is what git describe adds to the tag for a later commit.
+var describeSuffixPattern = regexp.MustCompile(`-[0-9]+-g[0-9a-f]+$`)
 
-const dirty = "+dirty"
+const dirtySuffix = "+dirty"
 
-// parse reads a line of a commit, its date, the tag if there is one, and +dirty if files were changed.
-func parse(line string) (Release, bool) {
+// parseVersionLine reads a line of a commit, its date, the tag if there is one, and +dirty if files were changed.
+func parseVersionLine(line string) (Release, bool) {
 	words := strings.Fields(line)
 	if len(words) < 2 || len(words[0]) != 40 {
 		return Release{}, false
@@ -82,23 +82,23 @@ func parse(line string) (Release, bool) {
 	date = date.UTC()
 	r := Release{Commit: words[0], Date: date.Format(time.RFC3339)}
 	words, changed := words[2:], ""
-	if n := len(words); n > 0 && words[n-1] == dirty {
-		words, changed = words[:n-1], dirty
+	if n := len(words); n > 0 && words[n-1] == dirtySuffix {
+		words, changed = words[:n-1], dirtySuffix
 	}
 	tag := strings.Join(words, "")
 	r.Version = tag
-	if !semver.IsValid(tag) || behindTag.MatchString(tag) {
-		r.Version = module.PseudoVersion("", behindTag.ReplaceAllString(tag, ""), date, r.Commit[:12])
+	if !semver.IsValid(tag) || describeSuffixPattern.MatchString(tag) {
+		r.Version = module.PseudoVersion("", describeSuffixPattern.ReplaceAllString(tag, ""), date, r.Commit[:12])
 	}
 	r.Version += changed
 	return r, true
 }
 
-// ofBuild takes what Go wrote into the program.
-func ofBuild(info *debug.BuildInfo) Release {
+// releaseFromBuildInfo takes what Go wrote into the program.
+func releaseFromBuildInfo(info *debug.BuildInfo) Release {
 	r := Release{Version: info.Main.Version}
 	if r.Version == "" || r.Version == "(devel)" {
-		r.Version = unknown
+		r.Version = unknownVersion
 	}
 	for _, s := range info.Settings {
 		switch s.Key {

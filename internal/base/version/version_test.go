@@ -19,13 +19,13 @@ func TestParse(t *testing.T) {
 		{" v1.3.0-rc.1", "v1.3.0-rc.1"},
 		{" +dirty", "v0.0.0-20261221010203-0123456789ab+dirty"},
 	} {
-		r, ok := parse(commit + " 2026-12-21T03:02:03+02:00" + c.rest)
+		r, ok := parseVersionLine(commit + " 2026-12-21T03:02:03+02:00" + c.rest)
 		if want := (Release{c.want, commit, "2026-12-21T01:02:03Z"}); !ok || r != want {
 			t.Errorf("%q: %v, want %v", c.rest, r, want)
 		}
 	}
-	for _, line := range []string{"", archived, commit, "v1.2.3 of today"} {
-		if r, ok := parse(line); ok {
+	for _, line := range []string{"", gitArchiveLine, commit, "v1.2.3 of today"} {
+		if r, ok := parseVersionLine(line); ok {
 			t.Errorf("%q is read as %v", line, r)
 		}
 	}
@@ -33,7 +33,7 @@ func TestParse(t *testing.T) {
 
 // The placeholders of archived.txt are those that git knows: it fills in the same line as mk/version.sh prints.
 func TestArchivedByGit(t *testing.T) {
-	format, _ := strings.CutPrefix(strings.TrimSuffix(strings.TrimSpace(archived), "$"), "$Format:")
+	format, _ := strings.CutPrefix(strings.TrimSuffix(strings.TrimSpace(gitArchiveLine), "$"), "$Format:")
 	clone := t.TempDir() // the source may be an archive
 	script, err := filepath.Abs("../../../mk/version.sh")
 	if err != nil {
@@ -52,8 +52,8 @@ func TestArchivedByGit(t *testing.T) {
 	run("git", "init", "-q")
 	run("git", "-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "-q", "--allow-empty", "-m", "first")
 	stamp, filled := run(script), run("git", "log", "-1", "--format="+format)
-	is, ok := parse(string(filled))
-	want, wantOK := parse(strings.Replace(string(stamp), dirty, "", 1))
+	is, ok := parseVersionLine(string(filled))
+	want, wantOK := parseVersionLine(strings.Replace(string(stamp), dirtySuffix, "", 1))
 	if !ok || !wantOK || is != want {
 		t.Errorf("git fills in %q, make stamps %q", filled, stamp)
 	}
@@ -62,10 +62,10 @@ func TestArchivedByGit(t *testing.T) {
 func TestOfBuild(t *testing.T) {
 	info := &debug.BuildInfo{Main: debug.Module{Version: "v1.2.3"}, Settings: []debug.BuildSetting{
 		{Key: "vcs.revision", Value: commit}, {Key: "vcs.time", Value: "2026-12-21T01:02:03Z"}}}
-	if r := ofBuild(info); r != (Release{"v1.2.3", commit, "2026-12-21T01:02:03Z"}) {
+	if r := releaseFromBuildInfo(info); r != (Release{"v1.2.3", commit, "2026-12-21T01:02:03Z"}) {
 		t.Errorf("%v", r)
 	}
-	if r := ofBuild(&debug.BuildInfo{Main: debug.Module{Version: "(devel)"}}); r != (Release{Version: unknown}) {
+	if r := releaseFromBuildInfo(&debug.BuildInfo{Main: debug.Module{Version: "(devel)"}}); r != (Release{Version: unknownVersion}) {
 		t.Errorf("%v", r)
 	}
 }
@@ -79,10 +79,10 @@ func TestOlderThan(t *testing.T) {
 		{"v1.10.0", "v1.2.3", false},
 		{"v1.2.3", "v1.2.3+dirty", false},
 		{"v0.0.0-20261221010203-0123456789ab", "v0.0.0-20261221010204-0123456789ab", true},
-		{unknown, "v1.2.3", false},
-		{"v1.2.3", unknown, false},
+		{unknownVersion, "v1.2.3", false},
+		{"v1.2.3", unknownVersion, false},
 	} {
-		if is := (Release{Version: c.a}).OlderThan(Release{Version: c.b}); is != c.want {
+		if is := (Release{Version: c.a}).IsOlderThan(Release{Version: c.b}); is != c.want {
 			t.Errorf("%s older than %s: %t", c.a, c.b, is)
 		}
 	}

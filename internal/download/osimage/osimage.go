@@ -53,7 +53,7 @@ func Get(ctx context.Context, cache *download.Cache, p *profiles.Profile, archit
 	if err != nil {
 		return Image{}, fmt.Errorf("%s: %w", shown, err)
 	}
-	if err := image.inspect("qemu-img convert -O qcow2 " + shell.Word(shown) + " whole.qcow2"); err != nil {
+	if err := image.inspect("qemu-img convert -O qcow2 " + shell.QuoteIfNeeded(shown) + " whole.qcow2"); err != nil {
 		return Image{}, fmt.Errorf("%s: %w", shown, err)
 	}
 	return image, nil

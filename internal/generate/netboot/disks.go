@@ -23,14 +23,15 @@ func checked(m plan.Machine, install profiles.NetBoot) profiles.NetBoot {
 	if m.Profile.Format.V == render.CloudInit {
 		labels = append(labels, "cidata", "CIDATA")
 	}
-	settings := fmt.Sprintf("wanted=%s\nmounts=(%s)\nlabels=(%s)\n", shell.Word(m.Target.Node.Disk.V), quoted(mounts), quoted(labels))
+	settings := fmt.Sprintf("wanted=%s\nmounts=(%s)\nlabels=(%s)\n", shell.QuoteIfNeeded(m.Target.Node.Disk.V), quoted(mounts),
+		quoted(labels))
 	return withScript(install, "check-disk", checkScript, settings, "[Service]\nExecStartPre=/bin/bash /etc/muster/check-disk.sh\n")
 }
 
 func quoted(texts []string) string {
 	var all []string
 	for _, text := range texts {
-		all = append(all, shell.Word(text))
+		all = append(all, shell.QuoteIfNeeded(text))
 	}
 	return strings.Join(all, " ")
 }

@@ -88,7 +88,7 @@ var reboot = regexp.MustCompile(`(?m)^ExecStart=\S*systemctl .*reboot\n`)
 // guarded returns a copy of a node whose profile's installer has the guard around it.
 func guarded(m plan.Machine, base string) plan.Machine {
 	node, profile := *m.Target.Node, *m.Profile
-	settings := fmt.Sprintf("server=%s\naside=%t\n", shell.Word(base), profile.PXE.Install.TableFirst.V)
+	settings := fmt.Sprintf("server=%s\naside=%t\n", shell.QuoteIfNeeded(base), profile.PXE.Install.TableFirst.V)
 	profile.PXE.Install = withScript(profile.PXE.Install, "guard", Guard(), settings, guardUnit)
 	if units := profile.PXE.Install.Units.Items; len(units) > 0 {
 		units[0].Contents.V = reboot.ReplaceAllString(units[0].Contents.V, "")

@@ -179,8 +179,8 @@ func seemsToReboot(line string) bool {
 		return false
 	}
 	isReboot := func(words []string) bool { return slices.Contains(words, "reboot") }
-	calls := slices.Concat(shell.Calls(line, "reboot"), shell.Calls(line, "shutdown"))
-	return len(calls) > 0 || slices.ContainsFunc(shell.Calls(line, "systemctl"), isReboot)
+	calls := slices.Concat(shell.FindCalls(line, "reboot"), shell.FindCalls(line, "shutdown"))
+	return len(calls) > 0 || slices.ContainsFunc(shell.FindCalls(line, "systemctl"), isReboot)
 }
 
 // checkCommand refuses what cloud-init's shellify does. It then runs no command of the list, and so none of Muster's.

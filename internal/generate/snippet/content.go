@@ -191,7 +191,7 @@ func shellLine(command *yaml.Node) string {
 	}
 	var words []string
 	for _, word := range command.Content {
-		words = append(words, shell.Word(word.Value))
+		words = append(words, shell.QuoteIfNeeded(word.Value))
 	}
 	return strings.Join(words, " ")
 }

@@ -29,10 +29,12 @@ func (c *comparison) commands() []string {
 		if !c.changed(m.Folder(), a.File) && !c.changed(m.Folder(), a.Values) && bytes.Contains(before, []byte(a.SHA256)) {
 			continue
 		}
-		local := func(file string) string { return shell.Word(path.Join(c.dir, m.Folder(), layout.Embedded(file))) }
+		local := func(file string) string {
+			return shell.QuoteIfNeeded(path.Join(c.dir, m.Folder(), layout.Embedded(file)))
+		}
 		source := local(a.File)
 		if a.URL != "" {
-			source = shell.Word(urltext.Hide(a.URL))
+			source = shell.QuoteIfNeeded(urltext.Hide(a.URL))
 		} else if a.Chart.Known() {
 			source = a.ForHelm()
 		}

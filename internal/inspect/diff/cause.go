@@ -47,7 +47,7 @@ func causeOf(before *outdir.Origin, now outdir.Origin, hints hint.Formatter) *Ca
 	default:
 		c.Meaning = "neither the spec nor gen changed, but the output directory was modified"
 	}
-	if now.Gen.OlderThan(before.Gen) {
+	if now.Gen.IsOlderThan(before.Gen) {
 		c.Meaning += "; this gen is the older one: use the newer"
 	}
 	return c

@@ -150,7 +150,7 @@ func (c *comparison) files(result outdir.Comparison) error {
 	byMachine := map[string][]File{}
 	for change, paths := range map[Change][]string{Added: result.Added, Changed: result.Changed, Removed: result.Removed} {
 		for _, p := range paths {
-			machine, _ := layout.Split(strings.TrimPrefix(p, layout.PXE+"/"))
+			machine, _ := layout.SplitMachineDir(strings.TrimPrefix(p, layout.PXEDir+"/"))
 			f := File{Path: p, Change: change, Old: versionOf(result.Old[p]), New: versionOf(result.New[p])}
 			byMachine[machine] = append(byMachine[machine], f)
 		}
@@ -186,8 +186,8 @@ func (c *comparison) files(result outdir.Comparison) error {
 
 // rank sorts files by path, with a machine's documents before the files that they embed.
 func rank(name string) string {
-	if path, embedded := layout.OnMachine(name); embedded {
-		machine, _ := layout.Split(name)
+	if path, embedded := layout.PathOnMachine(name); embedded {
+		machine, _ := layout.SplitMachineDir(name)
 		return machine + "/\xff" + path
 	}
 	return name
@@ -237,7 +237,7 @@ func newComparison(dir string, tree []outdir.File, machines []plan.Machine, writ
 	}
 	for _, e := range written.Files {
 		c.written[e.Path] = e.SHA256
-		machine, _ := layout.Split(e.Path)
+		machine, _ := layout.SplitMachineDir(e.Path)
 		c.known[machine] = true
 	}
 	for _, m := range machines {
@@ -260,7 +260,7 @@ func newComparison(dir string, tree []outdir.File, machines []plan.Machine, writ
 // file adds what would happen to one file.
 func (c *comparison) file(f File) error {
 	name := f.Path
-	needsBytes := !isDocument(name) && !layout.IsPackaging(name) // these have megabytes
+	needsBytes := !isDocument(name) && !layout.IsSeedOrInstallScript(name) // these have megabytes
 	var old, wanted []byte
 	if f.Change != Added && (needsBytes || f.Old == nil) {
 		var err error
@@ -275,7 +275,7 @@ func (c *comparison) file(f File) error {
 		wanted = c.wanted[name].Bytes()
 	}
 	switch before, byGen := c.written[name]; {
-	case layout.IsPackaging(name): // a repository may leave it out, or have that of another branch there
+	case layout.IsSeedOrInstallScript(name): // a repository may leave it out, or have that of another branch there
 	case byGen && f.Change == Added:
 		f.ByHand = "removed"
 	case byGen && before != "" && f.Old != nil && f.Old.SHA256 != before: // a merged manifest can lack digests
@@ -334,9 +334,9 @@ func version(data []byte) *Version {
 
 // show describes the difference between two contents, without secrets.
 func (c *comparison) show(f *File, old, wanted []byte) error {
-	machine, _ := layout.Split(f.Path)
-	onMachine, embedded := layout.OnMachine(f.Path)
-	_, isProgram := layout.Architecture(f.Path)
+	machine, _ := layout.SplitMachineDir(f.Path)
+	onMachine, embedded := layout.PathOnMachine(f.Path)
+	_, isProgram := layout.BinaryArchitecture(f.Path)
 	switch {
 	case embedded && !c.showsManifest(*f, onMachine) &&
 		(c.secret[onMachine] || (f.Change != Added && c.wasSecret(f.Change, machine, onMachine))):
@@ -345,15 +345,15 @@ func (c *comparison) show(f *File, old, wanted []byte) error {
 		f.withhold(privateNote)
 	case isDocument(f.Path):
 		return c.document(f)
-	case f.Path == path.Join(machine, layout.Seed): // what a user calls so lies in files/
+	case f.Path == path.Join(machine, layout.SeedISO): // what a user calls so lies in files/
 		f.Note = "the seed ISO with the boot config of " + machine
 	case f.Path == path.Join(machine, layout.InstallScript):
 		f.Note = "the script with the boot config of " + machine
 	case isProgram:
 		f.Note = "the rendezvous binary that control planes fetch"
-	case layout.IsFetched(f.Path) && f.Change == Removed:
+	case layout.IsFetchedByDigest(f.Path) && f.Change == Removed:
 		f.Note = "leave it on the server: earlier boot configs fetch it"
-	case layout.IsFetched(f.Path):
+	case layout.IsFetchedByDigest(f.Path):
 		f.Note = "a file that machines fetch by its digest; it is compared in their directories"
 	case embedded && f.Change == Removed && !c.policy.Reveal && c.planned[machine]:
 		f.withhold(removedNote)
@@ -399,7 +399,7 @@ func (c *comparison) before(machine string) (node.Config, error) {
 
 // isDocument reports whether a file is a document or a copy of one, which embeds secrets.
 func isDocument(name string) bool {
-	_, embedded := layout.OnMachine(name)
+	_, embedded := layout.PathOnMachine(name)
 	base := path.Base(name)
 	return !embedded && (base == render.UserData || path.Ext(base) == ".ign")
 }

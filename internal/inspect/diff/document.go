@@ -26,15 +26,15 @@ import (
 // document describes what differs in a document. The files that it embeds are also in files/, and are compared there.
 // The rest is described in words, because the document has compressed files and secrets.
 func (c *comparison) document(f *File) error {
-	name, served := strings.CutPrefix(f.Path, layout.PXE+"/")
-	machine, _ := layout.Split(name)
+	name, served := strings.CutPrefix(f.Path, layout.PXEDir+"/")
+	machine, _ := layout.SplitMachineDir(name)
 	switch {
 	case served && (machine == "" || f.Change != Changed || c.isServedCopy(f.Path)):
 		f.Note = "a boot config, or a copy of one, that is served over the network; its contents are compared in the machine's own " +
 			"directory"
 		return nil
 	case f.Change != Changed:
-		f.Note = "its files are in " + path.Join(machine, layout.Files)
+		f.Note = "its files are in " + path.Join(machine, layout.FilesDir)
 		return nil
 	}
 	folder := path.Dir(f.Path)
@@ -115,7 +115,7 @@ func withFetched(cfg node.Config, folder string, read func(string) ([]byte, erro
 
 // isServedCopy reports whether a served file is a copy of one in a machine's own folder.
 func (c *comparison) isServedCopy(name string) bool {
-	original, served := strings.CutPrefix(name, layout.PXE+"/")
+	original, served := strings.CutPrefix(name, layout.PXEDir+"/")
 	return served && bytes.Equal(c.wanted[name].Bytes(), c.wanted[original].Bytes())
 }
 

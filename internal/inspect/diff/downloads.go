@@ -19,10 +19,10 @@ import (
 func LikelyMistakes(before, now []Member, hints hint.Formatter) (messages []string) {
 	old := map[string]Member{}
 	for _, m := range before {
-		old[layout.Machine(m.Pool, m.Name)] = m
+		old[layout.MachineDir(m.Pool, m.Name)] = m
 	}
 	for _, m := range now {
-		if was, existed := old[layout.Machine(m.Pool, m.Name)]; existed {
+		if was, existed := old[layout.MachineDir(m.Pool, m.Name)]; existed {
 			messages = append(messages, mistakesOf(was, m, hints)...)
 		}
 	}

@@ -109,7 +109,7 @@ func (c change) keptLabels() (all []string) {
 		if len(lost) > 0 && m.Labels != nil {
 			all = append(all, fmt.Sprintf("a machine with the old boot config of pool %s still gets the label %s; to end that, give "+
 				"the pool a new name, and run %s", m.Name, problem.Names(slices.Sorted(maps.Keys(lost))),
-				c.hints.Command("revoke", layout.Machine(true, m.Name))))
+				c.hints.Command("revoke", layout.MachineDir(true, m.Name))))
 		}
 	}
 	return all

@@ -94,7 +94,7 @@ func (c *comparison) machinesMean(harmful bool) {
 		c.mean(m.Folder(), effect, meaning)
 	}
 	c.left(abandoned)
-	c.served(layout.PXE, meanings[ServeAgain], goneServed)
+	c.served(layout.PXEDir, meanings[ServeAgain], goneServed)
 	c.uploads()
 }
 
@@ -113,7 +113,7 @@ func (c *comparison) gone(folder string, abandoned bool) string {
 	takeOut := "; if it is still in the cluster, run " + c.change.hints.Command("remove", folder) +
 		", and wipe it; if it has never joined, run " + revoke
 	switch {
-	case strings.HasPrefix(folder, layout.Machine(true, "")):
+	case strings.HasPrefix(folder, layout.MachineDir(true, "")):
 		return "gone from the spec: its machines stay as they are, and its boot config still lets others join until " + revoke
 	case !c.wasControlPlane(folder):
 		return "gone from the spec: its machine stays as it is" + takeOut
@@ -140,8 +140,8 @@ func (c *comparison) served(folder, meaning, gone string) {
 func (c *comparison) uploads() {
 	var program, added, removed bool
 	for _, f := range c.report.Files {
-		_, isProgram := layout.Architecture(f.Path)
-		hasDigest := layout.HasDigest(f.Path)
+		_, isProgram := layout.BinaryArchitecture(f.Path)
+		hasDigest := layout.HasDigestInName(f.Path)
 		program = program || (isProgram && !hasDigest && f.Change != Removed && c.isNews(f))
 		added = added || (hasDigest && f.Change != Removed && c.isNews(f))
 		removed = removed || (hasDigest && f.Change == Removed)
@@ -155,7 +155,7 @@ func (c *comparison) uploads() {
 	case removed:
 		meaning, gone = goneFiles, goneFiles
 	}
-	c.served(layout.Served, meaning, gone)
+	c.served(layout.ServedDir, meaning, gone)
 }
 
 // effect compares what the machine boots with: the files in its folder, and those that are served to it. It ignores
@@ -169,14 +169,14 @@ func (c *comparison) effect(m plan.Machine, changed map[string][]File) Effect {
 	if m.Target.Node != nil {
 		mac = m.Target.Node.MAC.V
 	}
-	script := path.Join(layout.PXE, pxe.Script(m.Config.Pool, m.Config.Name, mac))
+	script := path.Join(layout.PXEDir, pxe.Script(m.Config.Pool, m.Config.Name, mac))
 	beside := func(f File) bool { return path.Dir(f.Path) != folder && !c.isServedCopy(f.Path) }
 	reencoded := slices.ContainsFunc(changed[folder], isOnlyForm)
 	effect := Nothing
-	for _, f := range slices.Concat(changed[folder], changed[path.Join(layout.PXE, folder)], changed[script]) {
+	for _, f := range slices.Concat(changed[folder], changed[path.Join(layout.PXEDir, folder)], changed[script]) {
 		switch {
 		case !c.isNews(f), f.onlyForm:
-		case reencoded && (layout.IsPackaging(f.Path) || c.isServedCopy(f.Path)):
+		case reencoded && (layout.IsSeedOrInstallScript(f.Path) || c.isServedCopy(f.Path)):
 			// These files only repeat other files, whose contents are compared separately.
 		case beside(f) || !c.clusterWide[folder].alone:
 			return NextFirstBoot

@@ -56,7 +56,7 @@ func (c *comparison) maskedDiff(f *File, old, wanted []byte) {
 		return maskHunks(hunks, now, func() redact.Mask { return c.oldMask(*f, string(old), public, now) })
 	})
 	if c.policy.Redacted == nil && !c.wasPrivate(f.Path) { // otherwise each machine may have other private lines
-		_, name := layout.Split(f.Path)
+		_, name := layout.SplitMachineDir(f.Path)
 		first, _ := c.masked.LoadOrStore(name+"\n"+hunks, mask)
 		mask = first.(func() string)
 	}
@@ -132,7 +132,7 @@ func (c *comparison) versionsOf(folder string, old, wanted node.Config) versions
 func (c *comparison) settingLines(v versions) []string {
 	settings := c.describedLines(v, describe, func(now redact.Mask) bool {
 		if c.policy.Old != nil {
-			return slices.Contains(c.policy.Old.Settings, strings.TrimPrefix(v.folder, layout.PXE+"/"))
+			return slices.Contains(c.policy.Old.Settings, strings.TrimPrefix(v.folder, layout.PXEDir+"/"))
 		}
 		return c.policy.HidesOld(now)
 	})
@@ -172,8 +172,8 @@ func (c *comparison) hideNames() {
 	r := &c.report
 	r.private = c.policy.Values
 	for i, f := range r.Files {
-		if _, embedded := layout.OnMachine(f.Path); embedded && c.hasPrivatePath(f) {
-			machine, _ := layout.Split(f.Path)
+		if _, embedded := layout.PathOnMachine(f.Path); embedded && c.hasPrivatePath(f) {
+			machine, _ := layout.SplitMachineDir(f.Path)
 			r.Files[i].Path = machine + "/" + layout.Embedded("/"+redact.Mark)
 		}
 		r.Files[i].Note = r.private.Hide(f.Note)

@@ -46,8 +46,8 @@ func Written(dir string, written outdir.Manifest) []Member {
 func (c *comparison) writtenMembers() (all []Member) {
 	files := map[string][]string{}
 	for name := range c.written {
-		folder, _ := layout.Split(name)
-		onMachine, embedded := layout.OnMachine(name)
+		folder, _ := layout.SplitMachineDir(name)
+		onMachine, embedded := layout.PathOnMachine(name)
 		if embedded && c.wasControlPlane(folder) {
 			files[folder] = append(files[folder], onMachine)
 		}
@@ -58,7 +58,7 @@ func (c *comparison) writtenMembers() (all []Member) {
 		}
 		m := Member{
 			Name:  path.Base(folder),
-			Pool:  strings.HasPrefix(folder, layout.Machine(true, "")),
+			Pool:  strings.HasPrefix(folder, layout.MachineDir(true, "")),
 			Files: files[folder],
 			Read:  func(name string) ([]byte, error) { return c.onDisk(path.Join(folder, layout.Embedded(name))) },
 		}

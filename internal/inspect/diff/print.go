@@ -58,7 +58,7 @@ func (p *printer) file(f File) {
 		return
 	}
 	header, hunks := splitHeader(f.Text)
-	_, rest := layout.Split(f.Path)
+	_, rest := layout.SplitMachineDir(f.Path)
 	key := rest + "\x00" + hunks
 	if first := p.shown[key]; first != "" {
 		p.line("", "  the same change as in "+first)

@@ -43,8 +43,8 @@ func PrivateFiles(tree, redacted []outdir.File) map[string]outdir.PrivateFile {
 
 // hasPrintableLines is false for the files that a comparison only describes.
 func hasPrintableLines(name string) bool {
-	_, isProgram := layout.Architecture(name)
-	return !isDocument(name) && !layout.IsPackaging(name) && !isProgram && !layout.IsFetched(name)
+	_, isProgram := layout.BinaryArchitecture(name)
+	return !isDocument(name) && !layout.IsSeedOrInstallScript(name) && !isProgram && !layout.IsFetchedByDigest(name)
 }
 
 // PrivateSettings returns the directories of the machines whose settings differ in the redacted render.

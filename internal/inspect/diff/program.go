@@ -27,9 +27,9 @@ func Program(dir, architecture string) []byte {
 		return nil
 	}
 	c := newComparison(dir, nil, nil, written, nil)
-	served := layout.Program(architecture)
+	served := layout.BinaryPath(architecture)
 	for _, entry := range written.Files {
-		if own, isProgram := layout.Architecture(entry.Path); isProgram && own == architecture {
+		if own, isProgram := layout.BinaryArchitecture(entry.Path); isProgram && own == architecture {
 			served = entry.Path
 		}
 	}
@@ -50,7 +50,7 @@ func Program(dir, architecture string) []byte {
 			}
 			continue
 		}
-		if medium, err := c.onDisk(path.Join(folder, layout.Seed)); err == nil {
+		if medium, err := c.onDisk(path.Join(folder, layout.SeedISO)); err == nil {
 			if packed := onMedium(architecture, medium); packed != nil {
 				return packed
 			}

@@ -65,16 +65,16 @@ func isMachine(folder string) bool { return strings.Contains(folder, "/") }
 func (r *Report) parts() map[string][]string {
 	all := map[string][]string{}
 	for _, f := range r.Files {
-		machine, rest := layout.Split(f.Path)
+		machine, rest := layout.SplitMachineDir(f.Path)
 		if machine == "" {
 			continue
 		}
 		names := f.parts
-		if onMachine, embedded := layout.OnMachine(f.Path); embedded {
+		if onMachine, embedded := layout.PathOnMachine(f.Path); embedded {
 			if !f.onlyForm || f.ByHand != "" {
 				names = []string{onMachine}
 			}
-		} else if (!isDocument(f.Path) && !layout.IsPackaging(f.Path)) || f.ByHand != "" {
+		} else if (!isDocument(f.Path) && !layout.IsSeedOrInstallScript(f.Path)) || f.ByHand != "" {
 			names = append(slices.Clone(names), rest)
 		}
 		for _, name := range names {
@@ -154,7 +154,7 @@ func (g *group) who(all int) string {
 	var names []string
 	for _, folder := range g.folders {
 		name := path.Base(folder)
-		if folder == layout.Machine(true, name) {
+		if folder == layout.MachineDir(true, name) {
 			name = "pool " + name
 		}
 		names = append(names, name)
@@ -183,11 +183,11 @@ func (g *group) remark() string {
 // Only keeps what is about one node or pool, by its name or folder. It reports whether there is one.
 func (r *Report) Only(name string) bool {
 	is := func(folder string) bool {
-		return folder == name || folder == layout.Machine(false, name) || folder == layout.Machine(true, name)
+		return folder == name || folder == layout.MachineDir(false, name) || folder == layout.MachineDir(true, name)
 	}
 	r.Machines = slices.DeleteFunc(r.Machines, func(m Machine) bool { return !isMachine(m.Folder) || !is(m.Folder) })
 	r.Files = slices.DeleteFunc(r.Files, func(f File) bool {
-		machine, _ := layout.Split(strings.TrimPrefix(f.Path, layout.PXE+"/"))
+		machine, _ := layout.SplitMachineDir(strings.TrimPrefix(f.Path, layout.PXEDir+"/"))
 		return !is(machine)
 	})
 	return len(r.Machines) > 0

@@ -16,10 +16,10 @@ import (
 func (e *explainer) document(name string, data []byte) error {
 	line := e.out.Line
 	switch {
-	case name == layout.Seed && line > 0:
+	case name == layout.SeedISO && line > 0:
 		return fmt.Errorf("%s is an image and has no lines: explain the files in it, or omit the line number", e.out.File)
 	case name == layout.InstallScript && line > 0:
-		return fmt.Errorf("%s repackages the boot config: explain a file in %s/, or omit the line number", e.out.File, layout.Files)
+		return fmt.Errorf("%s repackages the boot config: explain a file in %s/, or omit the line number", e.out.File, layout.FilesDir)
 	case name == render.MetaData || name == render.NetworkConfig:
 		e.text(data, line)
 	case e.snippetLine(data):
@@ -54,9 +54,9 @@ func encoded(m plan.Machine, name string) (data []byte, there bool, err error) {
 // carries lists what lies beside or below a document and is in it.
 func (e *explainer) carries(name string) {
 	for _, f := range e.Tree {
-		machine, rest := layout.Split(f.Path)
-		path, embedded := layout.OnMachine(f.Path)
-		if machine != e.out.Machine.Folder || (name == layout.Seed) == embedded || rest == name || layout.IsPackaging(f.Path) {
+		machine, rest := layout.SplitMachineDir(f.Path)
+		path, embedded := layout.PathOnMachine(f.Path)
+		if machine != e.out.Machine.Folder || (name == layout.SeedISO) == embedded || rest == name || layout.IsSeedOrInstallScript(f.Path) {
 			continue
 		}
 		if file, _ := fileOf(e.machine.Config, path); file.Fetched {

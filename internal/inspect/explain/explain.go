@@ -200,7 +200,7 @@ type explainer struct {
 
 func (e *explainer) explain(data []byte) error {
 	name := e.copyOf(e.out.File)
-	folder, rest := layout.Split(name)
+	folder, rest := layout.SplitMachineDir(name)
 	e.index = slices.IndexFunc(e.Machines, func(m plan.Machine) bool { return m.Folder() == folder })
 	if e.index < 0 {
 		return e.served()
@@ -210,7 +210,7 @@ func (e *explainer) explain(data []byte) error {
 		Folder: folder, Where: e.place(e.machine.Config.At),
 		Profile: e.machine.Target.Profile.V, ProfileWhere: e.place(e.machine.Target.Profile.At),
 	}
-	if path, embedded := layout.OnMachine(name); embedded {
+	if path, embedded := layout.PathOnMachine(name); embedded {
 		return e.embedded(path, e.out.Line)
 	}
 	return e.document(rest, data)
@@ -220,7 +220,7 @@ func (e *explainer) explain(data []byte) error {
 func (e *explainer) copyOf(name string) string {
 	for _, m := range e.Machines {
 		for _, f := range m.Fetched() {
-			if layout.Fetched(plan.Digest(f)) == name {
+			if layout.FetchedFilePath(plan.Digest(f)) == name {
 				return m.Folder() + "/" + layout.Embedded(f.Path)
 			}
 		}
@@ -233,7 +233,7 @@ func (e *explainer) fetchedFrom(f node.File) string {
 	if e.machine.FetchesBundle() {
 		return "the rendezvous binary carries it"
 	}
-	return layout.Fetched(plan.Digest(f))
+	return layout.FetchedFilePath(plan.Digest(f))
 }
 
 // place is a place in the spec.
@@ -348,7 +348,7 @@ func (e *explainer) served() error {
 	}
 	cluster := &spec.Cluster{}
 	decode.Into(cluster, e.Sources[e.Spec], &problem.List{})
-	if architecture, ok := layout.Architecture(e.out.File); ok {
+	if architecture, ok := layout.BinaryArchitecture(e.out.File); ok {
 		e.program(cluster, architecture)
 	} else {
 		e.networkBoot(cluster)

@@ -137,8 +137,8 @@ func owners(machines []plan.Machine) func(file string) (index int, owned bool) {
 		by["mac/"+strings.ReplaceAll(m.Target.Node.MAC.V, ":", "-")] = i
 	}
 	return func(file string) (int, bool) {
-		file = strings.TrimPrefix(file, layout.PXE+"/")
-		name, _ := layout.Split(file)
+		file = strings.TrimPrefix(file, layout.PXEDir+"/")
+		name, _ := layout.SplitMachineDir(file)
 		if name == "" {
 			top, _, _ := strings.Cut(path.Dir(file), "/")
 			name = top + "/" + strings.TrimSuffix(path.Base(file), path.Ext(file))

@@ -66,12 +66,12 @@ func (o *opener) open(r *generate.Result) (machines []machine, served sections, 
 	served = sections{}
 	owner, own := owners(r.Machines), make([][]outdir.File, len(r.Machines))
 	for _, f := range r.Tree {
-		_, embedded := layout.OnMachine(f.Path)
-		architecture, isProgram := layout.Architecture(f.Path)
+		_, embedded := layout.PathOnMachine(f.Path)
+		architecture, isProgram := layout.BinaryArchitecture(f.Path)
 		switch i, owned := owner(f.Path); {
-		case embedded || layout.IsFetched(f.Path) || layout.IsPackaging(f.Path): // copies of what is shown
+		case embedded || layout.IsFetchedByDigest(f.Path) || layout.IsSeedOrInstallScript(f.Path): // copies of what is shown
 		case isProgram:
-			served[layout.Program(architecture)] = "<<the rendezvous>>\n" // without the digest of the stand-in
+			served[layout.BinaryPath(architecture)] = "<<the rendezvous>>\n" // without the digest of the stand-in
 		case owned:
 			own[i] = append(own[i], f)
 		default:

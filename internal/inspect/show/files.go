@@ -72,7 +72,7 @@ func Find(result *generate.Result, files []render.File) (c Choice, found bool) {
 			data = decoded
 		}
 		i := slices.IndexFunc(result.Tree, func(f outdir.File) bool {
-			_, embedded := layout.OnMachine(f.Path)
+			_, embedded := layout.PathOnMachine(f.Path)
 			owner := ownerOf(f)
 			return !embedded && owner != "" && (folder == "" || owner == folder) && int(f.Size()) == len(data) &&
 				bytes.Equal(f.Bytes(), data)
@@ -88,7 +88,7 @@ func Find(result *generate.Result, files []render.File) (c Choice, found bool) {
 }
 
 func ownerOf(f outdir.File) (folder string) {
-	folder, _ = layout.Split(strings.TrimPrefix(f.Path, layout.PXE+"/"))
+	folder, _ = layout.SplitMachineDir(strings.TrimPrefix(f.Path, layout.PXEDir+"/"))
 	return folder
 }
 

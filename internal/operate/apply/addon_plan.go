@@ -99,7 +99,8 @@ func (p *clusterPlanner) decideAddon(a addon, isHeld bool) bool {
 
 func driftAdvice(a addon, found inspection) string {
 	return fmt.Sprintf("the add-on %s %s\nto leave it as it is, add: -keep %s\n"+
-		"to install the spec's, which can downgrade it and delete objects, add: -overwrite %[3]s", a.name, found.drift, shell.Word(a.name))
+		"to install the spec's, which can downgrade it and delete objects, add: -overwrite %[3]s", a.name, found.drift,
+		shell.QuoteIfNeeded(a.name))
 }
 
 // trustRevisions lets later runs replace these revisions, when the files that prove them to be Muster's are gone.
@@ -140,7 +141,7 @@ func (p *clusterPlanner) planInstallation(a addon, found inspection) {
 		} else {
 			p.plan.Warnings.Addf(code.DriftKept, "", "the %s was scaled to %d, and keeps that count unless you add -overwrite %s",
 				scaled.ID,
-				scaled.Replicas, shell.Word(a.name))
+				scaled.Replicas, shell.QuoteIfNeeded(a.name))
 		}
 	}
 	if path.Base(a.name) == "cilium" && !restartsAgents(p.addonFiles[a.valuesDigest]) {

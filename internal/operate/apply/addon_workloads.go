@@ -129,7 +129,7 @@ func (c *addonChanger) awaitWorkloads(ctx context.Context) error {
 		})
 		if err != nil {
 			return blame(fmt.Errorf("the add-on %s: %w\n  correct the spec, or restore the previous one, and run %s again\n"+
-				"  to accept the add-on as it is, add: -keep %s", a.name, err, c.Hints.Command("apply"), shell.Word(a.name)), a)
+				"  to accept the add-on as it is, add: -keep %s", a.name, err, c.Hints.Command("apply"), shell.QuoteIfNeeded(a.name)), a)
 		}
 		for _, w := range open {
 			c.Progressf("  warning: the %s still has only %d of %d pods Ready", w, w.Status.AvailableReplicas, w.Spec.Replicas)

@@ -119,7 +119,7 @@ func (m *machine) decisionFor(mount change.Mount) mountDecision {
 func dataProblem(owner, path string, isUnmounted bool) string {
 	text := change.DataCannotMove(owner) + ": "
 	if isUnmounted {
-		text += "mount the old disk again with mount " + shell.Word(path) + ", and to change the disk "
+		text += "mount the old disk again with mount " + shell.QuoteIfNeeded(path) + ", and to change the disk "
 	}
 	return text + change.ReplaceNode
 }
@@ -215,7 +215,7 @@ func (p *machinePlanner) acceptMount(m *machine, d mountDecision) bool {
 	default:
 		p.plan.NotApplied.Addf(code.MountNeedsFormat, m.Name,
 			"disks: %s needs a file system on %s; to format that disk, add:\n  -format-disk %s",
-			d.Path, d.disk, shell.Word(d.Path))
+			d.Path, d.disk, shell.QuoteIfNeeded(d.Path))
 	}
 	return false
 }

@@ -109,7 +109,7 @@ func (r revoker) revokeKubeconfigs(ctx context.Context) error {
 	if i := slices.IndexFunc(after, r.isRevoked); i >= 0 {
 		return fmt.Errorf("the ClusterRoleBinding %q still exists: somebody has recreated it, or it has a finalizer, which this removes:\n"+
 			`  kubectl patch clusterrolebinding %s -p '{"metadata":{"finalizers":null}}'`, after[i].Metadata.Name,
-			shell.Word(after[i].Metadata.Name))
+			shell.QuoteIfNeeded(after[i].Metadata.Name))
 	}
 	return err
 }

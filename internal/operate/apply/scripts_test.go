@@ -120,7 +120,7 @@ func (m *realMachine) boot(patches ...string) {
 	saveOriginals := "command=" + change.Array(userData.BootCmd[0]) + `; "${command[@]}"` + "\n"
 	script := saveOriginals
 	for _, f := range slices.AppendSeq(slices.Clone(config.Files), maps.Values(w.Files)) {
-		script += fmt.Sprintf("mkdir -p %s; base64 -d >%s <<<%s; chmod %o %[2]s\n", filepath.Dir(f.Path), shell.Word(f.Path),
+		script += fmt.Sprintf("mkdir -p %s; base64 -d >%s <<<%s; chmod %o %[2]s\n", filepath.Dir(f.Path), shell.QuoteIfNeeded(f.Path),
 			shell.Quote(base64.StdEncoding.EncodeToString(f.Contents)), f.Mode.Perm())
 	}
 	script += saveOriginals // a second boot must not take the spec's files for the system's

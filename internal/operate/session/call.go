@@ -30,7 +30,7 @@ func Assignments(variables map[string][]string) (text string) {
 	for _, name := range slices.Sorted(maps.Keys(variables)) {
 		var words []string
 		for _, item := range variables[name] {
-			words = append(words, shell.Word(item))
+			words = append(words, shell.QuoteIfNeeded(item))
 		}
 		text += name + "=(" + strings.Join(words, " ") + ")\n"
 	}

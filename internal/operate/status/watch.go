@@ -20,7 +20,7 @@ type Watch struct {
 
 	last map[string]string // the last line of each machine, and of the cluster
 	seen map[string]bool
-	live terminal.Live
+	live terminal.LiveText
 	// changed is when a line last changed, and reminded when a log last said that none has.
 	changed, reminded time.Time
 }

@@ -6,85 +6,85 @@ import "strings"
 
 // Names next to the folders of machines and in them. outdir owns the name of the manifest.
 const (
-	// PXE is the folder that is served for a network boot.
-	PXE = "pxe"
-	// Served is the folder that people upload: the rendezvous, and the files that boot configs have no room for.
-	Served = "rendezvous"
-	// Seed is the boot medium in a machine's folder.
-	Seed = "seed.iso"
+	// PXEDir is the folder that is served for a network boot.
+	PXEDir = "pxe"
+	// ServedDir is the folder that people upload: the rendezvous, and the files that boot configs have no room for.
+	ServedDir = "rendezvous"
+	// SeedISO is the boot medium in a machine's folder.
+	SeedISO = "seed.iso"
 	// InstallScript is the script in the folder of a node whose machine is already installed.
 	InstallScript = "install.sh"
-	// Files is the folder in a machine's folder with the files that its document embeds.
-	Files = "files"
+	// FilesDir is the folder in a machine's folder with the files that its document embeds.
+	FilesDir = "files"
 )
 
 const (
-	nodes    = "nodes"
-	pools    = "pools"
-	programs = Served + "/rendezvous-"
+	nodesDir         = "nodes"
+	poolsDir         = "pools"
+	binaryPathPrefix = ServedDir + "/rendezvous-"
 )
 
-// Machine is the folder of a node or a pool.
-func Machine(pool bool, name string) string {
+// MachineDir is the folder of a node or a pool.
+func MachineDir(pool bool, name string) string {
 	if pool {
-		return pools + "/" + name
+		return poolsDir + "/" + name
 	}
-	return nodes + "/" + name
+	return nodesDir + "/" + name
 }
 
-// Split splits the path of a file after the folder of its machine. machine is empty if the file belongs to none.
-func Split(file string) (machine, rest string) {
+// SplitMachineDir splits the path of a file after the folder of its machine. machine is empty if the file belongs to none.
+func SplitMachineDir(file string) (machine, rest string) {
 	parts := strings.SplitN(file, "/", 3)
-	if len(parts) < 3 || (parts[0] != nodes && parts[0] != pools) {
+	if len(parts) < 3 || (parts[0] != nodesDir && parts[0] != poolsDir) {
 		return "", file
 	}
 	return parts[0] + "/" + parts[1], parts[2]
 }
 
-// IsPackaging reports whether a file is a machine's seed ISO or install.sh. Both only repackage its boot config.
-func IsPackaging(file string) bool {
-	machine, rest := Split(file)
-	return machine != "" && (rest == Seed || rest == InstallScript)
+// IsSeedOrInstallScript reports whether a file is a machine's seed ISO or install.sh. Both only repackage its boot config.
+func IsSeedOrInstallScript(file string) bool {
+	machine, rest := SplitMachineDir(file)
+	return machine != "" && (rest == SeedISO || rest == InstallScript)
 }
 
 // Embedded returns the path, in a machine's folder, of a file with an absolute path on the machine.
-func Embedded(path string) string { return Files + path }
+func Embedded(path string) string { return FilesDir + path }
 
-// OnMachine returns the absolute path on the machine of an embedded file, given its path in the output folder.
-func OnMachine(file string) (path string, embedded bool) {
-	machine, rest := Split(file)
-	below, embedded := strings.CutPrefix(rest, Files+"/")
+// PathOnMachine returns the absolute path on the machine of an embedded file, given its path in the output folder.
+func PathOnMachine(file string) (path string, embedded bool) {
+	machine, rest := SplitMachineDir(file)
+	below, embedded := strings.CutPrefix(rest, FilesDir+"/")
 	if machine == "" || !embedded {
 		return "", false
 	}
 	return "/" + below, true
 }
 
-// Program returns the path of the rendezvous program for an architecture, which people serve.
-func Program(architecture string) string { return programs + architecture }
+// BinaryPath returns the path of the rendezvous program for an architecture, which people serve.
+func BinaryPath(architecture string) string { return binaryPathPrefix + architecture }
 
-// ProgramWithDigest returns the path of a rendezvous program that people serve next to those of other releases.
-func ProgramWithDigest(architecture, digest string) string {
-	return Program(architecture) + "-" + digest
+// BinaryPathWithDigest returns the path of a rendezvous program that people serve next to those of other releases.
+func BinaryPathWithDigest(architecture, digest string) string {
+	return BinaryPath(architecture) + "-" + digest
 }
 
-// Architecture returns the architecture of the rendezvous program at a path.
-func Architecture(file string) (architecture string, isProgram bool) {
-	name, isProgram := strings.CutPrefix(file, programs)
+// BinaryArchitecture returns the architecture of the rendezvous program at a path.
+func BinaryArchitecture(file string) (architecture string, isBinary bool) {
+	name, isBinary := strings.CutPrefix(file, binaryPathPrefix)
 	architecture, _, _ = strings.Cut(name, "-")
-	return architecture, isProgram
+	return architecture, isBinary
 }
 
-// HasDigest reports whether a served file has its digest in its name, so that no upload replaces it.
-func HasDigest(file string) bool {
-	architecture, isProgram := Architecture(file)
-	return IsFetched(file) || (isProgram && file != Program(architecture))
+// HasDigestInName reports whether a served file has its digest in its name, so that no upload replaces it.
+func HasDigestInName(file string) bool {
+	architecture, isBinary := BinaryArchitecture(file)
+	return IsFetchedByDigest(file) || (isBinary && file != BinaryPath(architecture))
 }
 
-// Fetched returns the path of a file that machines fetch by its digest.
-func Fetched(digest string) string { return Served + "/" + digest }
+// FetchedFilePath returns the path of a file that machines fetch by its digest.
+func FetchedFilePath(digest string) string { return ServedDir + "/" + digest }
 
-// IsFetched reports whether machines fetch the file at a path by its digest.
-func IsFetched(file string) bool {
-	return strings.HasPrefix(file, Served+"/") && !strings.HasPrefix(file, programs)
+// IsFetchedByDigest reports whether machines fetch the file at a path by its digest.
+func IsFetchedByDigest(file string) bool {
+	return strings.HasPrefix(file, ServedDir+"/") && !strings.HasPrefix(file, binaryPathPrefix)
 }

@@ -13,17 +13,18 @@ func TestSplit(t *testing.T) {
 		{"pxe/nodes/a/user-data", "", "pxe/nodes/a/user-data", ""},
 		{"manifest.json", "", "manifest.json", ""},
 	} {
-		if machine, rest := Split(c.file); machine != c.machine || rest != c.rest {
+		if machine, rest := SplitMachineDir(c.file); machine != c.machine || rest != c.rest {
 			t.Errorf("Split(%q) = %q, %q, want %q, %q", c.file, machine, rest, c.machine, c.rest)
 		}
-		if path, embedded := OnMachine(c.file); path != c.onMachine || embedded != (c.onMachine != "") {
+		if path, embedded := PathOnMachine(c.file); path != c.onMachine || embedded != (c.onMachine != "") {
 			t.Errorf("OnMachine(%q) = %q, %t, want %q", c.file, path, embedded, c.onMachine)
 		}
 	}
-	if machine, rest := Split(Machine(true, "p") + "/" + Embedded("/etc/x")); machine != Machine(true, "p") || rest != Embedded("/etc/x") {
+	if machine, rest := SplitMachineDir(MachineDir(true, "p") + "/" + Embedded("/etc/x")); machine != MachineDir(true, "p") ||
+		rest != Embedded("/etc/x") {
 		t.Errorf("a path that was put together comes apart as %q and %q", machine, rest)
 	}
-	if a, isProgram := Architecture(Program("arm64")); a != "arm64" || !isProgram {
+	if a, isProgram := BinaryArchitecture(BinaryPath("arm64")); a != "arm64" || !isProgram {
 		t.Errorf("got %q, %t", a, isProgram)
 	}
 }

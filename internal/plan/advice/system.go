@@ -134,7 +134,7 @@ func firstInside(folder string, paths []string) string {
 // and find names (a warning).
 func ruleCommandStops(c *checker, m plan.Machine) {
 	for _, command := range m.Target.AllCommands() {
-		for _, words := range shell.Calls(command.V, "systemctl") {
+		for _, words := range shell.FindCalls(command.V, "systemctl") {
 			if len(words) == 0 || (words[0] != "disable" && words[0] != "mask") {
 				continue
 			}

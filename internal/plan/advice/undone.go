@@ -32,10 +32,10 @@ func (s userCommand) calls(program string) (calls [][]string) {
 		return nil
 	}
 	if s.isScript {
-		return shell.Calls(s.text, program)
+		return shell.FindCalls(s.text, program)
 	}
 	for _, line := range execSetting.FindAllStringSubmatch(s.text, -1) {
-		calls = append(calls, shell.Calls(line[1], program)...)
+		calls = append(calls, shell.FindCalls(line[1], program)...)
 	}
 	return calls
 }

@@ -36,10 +36,10 @@ func (i *image) script() ([]byte, error) {
 		}
 		word := i.word(text)
 		mode := "644"
-		if word != shell.Word(text) { // it gets a secret
+		if word != shell.QuoteIfNeeded(text) { // it gets a secret
 			mode = "600"
 		}
-		files += "lend " + shell.Word(f.Path) + " " + mode + " " + word + "\n"
+		files += "lend " + shell.QuoteIfNeeded(f.Path) + " " + mode + " " + word + "\n"
 	}
 	settings := i.assignments(slices.Concat(ofFirstBoot, templates.ImageVariables)...) + "SECRETS=("
 	for _, s := range i.secrets {

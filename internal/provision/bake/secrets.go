@@ -68,7 +68,7 @@ func (i *image) word(text string) string {
 	}
 	plain += text
 	if b.Len() == 0 {
-		return shell.Word(plain)
+		return shell.QuoteIfNeeded(plain)
 	}
 	add("")
 	return b.String()

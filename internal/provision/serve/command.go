@@ -102,7 +102,7 @@ func (c *Command) render(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	c.Mark = c.Project.Mark
+	c.Mark = c.Project.ReadRestoreMarker
 	c.Restore, err = c.Mark()
 	if err != nil {
 		return err

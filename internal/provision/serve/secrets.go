@@ -17,14 +17,14 @@ import (
 
 // With other secrets than the cluster's, -reinstall would erase a node for a cluster that does not exist.
 
-const nameTheSecrets = "name the cluster's own secrets with -secrets, or keep " + project.SecretsVariable + " with sudo -E"
+const nameTheSecrets = "name the cluster's own secrets with -secrets, or keep " + project.SecretsEnvVar + " with sudo -E"
 
 // demandSecrets refuses -reinstall before a run has made secrets, which would let the same command pass the next time.
 func demandSecrets(p *project.Project) error {
 	_, err := p.Bundle(&spec.Cluster{})
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("-reinstall creates no new secrets, and %s is missing: %s. Only for a new cluster, create them first with %s",
-			p.SecretsName(), nameTheSecrets, p.Hints.Command("secrets"))
+			p.SecretsDisplayName(), nameTheSecrets, p.Hints.Command("secrets"))
 	}
 	return err
 }

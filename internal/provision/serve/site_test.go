@@ -111,7 +111,7 @@ func siteOf(t testing.TB, text string) *site {
 		return macOf(ip.String())
 	}
 	s.Server = &Server{Options: Options{Result: resultOf(t, text), Bundle: secrets.Test(), Out: t.TempDir(), State: t.TempDir(),
-		Link: link, Cluster: s.cluster, Mark: (&project.Project{Out: s.from}).Mark, Now: func() time.Time { return s.now }}}
+		Link: link, Cluster: s.cluster, Mark: (&project.Project{Out: s.from}).ReadRestoreMarker, Now: func() time.Time { return s.now }}}
 	for _, name := range []string{"pxe.vmlinuz", "pxe_image.cpio.gz", "image.bin.bz2", "image.bin.bz2.sig"} {
 		name = "flatcar_production_" + name
 		s.put(name, name)

@@ -177,7 +177,7 @@ func (s *Server) lineFor(x stranger) string {
 
 // Screen shows one Status after the other. On a terminal it redraws a table, and elsewhere it prints a line for each change.
 type Screen struct {
-	terminal.Live
+	terminal.LiveText
 	Now func() time.Time
 
 	last map[string]string

@@ -98,7 +98,7 @@ func busySite(t testing.TB) *site {
 func TestScreen(t *testing.T) {
 	s := busySite(t)
 	var out strings.Builder
-	screen := &Screen{Live: terminal.Live{Out: &out}, Now: s.Now}
+	screen := &Screen{LiveText: terminal.LiveText{Out: &out}, Now: s.Now}
 	screen.Show(s.status(true))
 	screen.Show(s.status(true))
 	lines := strings.Split(out.String(), "\n")

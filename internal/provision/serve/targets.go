@@ -239,7 +239,7 @@ func (s *Server) fetchAssets(ctx context.Context, archive *debian.Archive, t *ta
 		a, fetched := known[source.URL.V]
 		switch {
 		case !named:
-			a = asset{file: filepath.Join(s.Out, layout.PXE, "assets", name)}
+			a = asset{file: filepath.Join(s.Out, layout.PXEDir, "assets", name)}
 			if _, err = os.Stat(a.file); errors.Is(err, os.ErrNotExist) {
 				err = fmt.Errorf("the profile has no URL for %s under pxe.downloads, so put it at %s: %s", name, a.file, t.boot.Source)
 			}

@@ -71,7 +71,7 @@ func Fit(r *generate.Result, problems *problem.List) *Request {
 		n := wished{plan: m, Machine: Machine{Name: t.Name.V, Role: t.Role.V, Profile: t.Profile.V, Address: t.Node.Address.V.Parsed,
 			Architecture: cmp.Or(t.Architecture.V, "amd64"), Ignition: m.Profile.Format.V == render.Ignition,
 			MAC: cmp.Or(t.Node.MAC.V, net.HardwareAddr(append([]byte{0x52, 0x54}, derived[:4]...)).String())}}
-		name := layout.Seed
+		name := layout.SeedISO
 		if n.Ignition {
 			name = render.IgnitionConfig
 		}

@@ -67,7 +67,7 @@ func split(code, script []byte) (assignments, stored []byte, err error) {
 func readSettings(text string) (*settings, error) {
 	s := &settings{}
 	variables := s.variables()
-	assignments, others, err := shell.Assignments(text)
+	assignments, others, err := shell.ParseAssignments(text)
 	if err != nil || len(others) > 0 || len(assignments) != len(variables) { // the parser's error may quote a password hash
 		return nil, errors.New("the settings are not plain assignments")
 	}

@@ -68,7 +68,7 @@ func (t Tree) AssetsURL() string { return t.BaseURL + "/assets" }
 
 // DocumentsURL is the folder of a machine's or a pool's documents, without a slash at the end.
 func (t Tree) DocumentsURL(pool bool, name string) string {
-	return t.BaseURL + "/" + layout.Machine(pool, name)
+	return t.BaseURL + "/" + layout.MachineDir(pool, name)
 }
 
 // MatchboxIgnitionURL is where matchbox serves the Ignition document of the machine with this MAC. matchbox listens
@@ -98,7 +98,7 @@ func (t Tree) Files() ([]File, error) {
 	for _, m := range t.Machines {
 		files = append(files, File{Name: Script(m.Pool, m.Name, m.MAC), Data: t.script(m)})
 		for _, d := range m.Documents {
-			files = append(files, File{Name: path.Join(layout.Machine(m.Pool, m.Name), d.Name), Data: d.Data})
+			files = append(files, File{Name: path.Join(layout.MachineDir(m.Pool, m.Name), d.Name), Data: d.Data})
 		}
 		matchbox, err := t.matchbox(m)
 		if err != nil {

@@ -175,6 +175,6 @@ func (t Tree) sayMachines(say sayFunc) {
 		if m.Pool {
 			script = "pool-" + m.Name + ".ipxe"
 		}
-		say("   %s  %s  %s/", script, m.Kernel, layout.Machine(m.Pool, m.Name))
+		say("   %s  %s  %s/", script, m.Kernel, layout.MachineDir(m.Pool, m.Name))
 	}
 }

@@ -20,7 +20,7 @@ type Conf struct {
 // ParseConf returns an error that quotes nothing, because the text may have a password.
 func ParseConf(text string) (Conf, error) {
 	c := Conf{assigned: map[string]string{}}
-	assignments, others, err := shell.Assignments(text)
+	assignments, others, err := shell.ParseAssignments(text)
 	if err != nil {
 		return c, errors.New("bash cannot read /etc/muster/node.conf")
 	}
@@ -30,7 +30,7 @@ func ParseConf(text string) (Conf, error) {
 		case a.IsArray && len(a.Values) > 0:
 			c.assigned[a.Name] = Array(a.Values)
 		case len(a.Values) > 0 && a.Values[0] != "":
-			c.assigned[a.Name] = shell.Word(a.Values[0])
+			c.assigned[a.Name] = shell.QuoteIfNeeded(a.Values[0])
 		}
 	}
 	return c, nil
@@ -40,7 +40,7 @@ func ParseConf(text string) (Conf, error) {
 func Array(values []string) string {
 	words := make([]string, len(values))
 	for i, value := range values {
-		words[i] = shell.Word(value)
+		words[i] = shell.QuoteIfNeeded(value)
 	}
 	return "(" + strings.Join(words, " ") + ")"
 }
@@ -50,7 +50,7 @@ func Items(assigned string) []string {
 	if assigned == "" {
 		return nil
 	}
-	assignments, _, err := shell.Assignments("x=" + assigned)
+	assignments, _, err := shell.ParseAssignments("x=" + assigned)
 	if err != nil || len(assignments) == 0 {
 		return nil
 	}

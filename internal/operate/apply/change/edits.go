@@ -37,7 +37,7 @@ func (m *Machine) settleEdits() {
 		if m.choices.overwrites(e.place) {
 			m.Differences = append(m.Differences, e.Difference)
 		} else {
-			m.warnOfDrift(e.what + driftIsKept + "; to revert it, add -overwrite " + shell.Word(e.place))
+			m.warnOfDrift(e.what + driftIsKept + "; to revert it, add -overwrite " + shell.QuoteIfNeeded(e.place))
 		}
 	}
 }

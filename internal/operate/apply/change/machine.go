@@ -209,7 +209,7 @@ func (m *Machine) settle(d Difference) {
 		m.Differences = append(m.Differences, d)
 	default:
 		m.Refusals = append(m.Refusals, code.DriftConflict.Messagef("%s %s: add -overwrite %s or -keep %[3]s%s", m.Title(d), why,
-			shell.Word(place),
+			shell.QuoteIfNeeded(place),
 			m.excerpt(d.Key)))
 	}
 }
@@ -227,7 +227,7 @@ func (m *Machine) settleUnknownKey(d Difference) {
 	default:
 		m.NotApplied = append(m.NotApplied,
 			code.DriftUnknown.Messagef("the spec does not have the %s, and there is no record of who added it: "+
-				"-overwrite %s removes such keys, and -keep %[2]s keeps them", found[0], shell.Word(found[0].File)))
+				"-overwrite %s removes such keys, and -keep %[2]s keeps them", found[0], shell.QuoteIfNeeded(found[0].File)))
 	}
 }
 
@@ -332,7 +332,7 @@ func (m *Machine) report(left []Difference) {
 		}
 		text := m.summary(group) + "; " + e.Does
 		if e != volumeKeys { // a key that was rotated on the machine is no difference
-			text += fmt.Sprintf(" (if you have changed it manually, add -keep %s)", shell.Word(e.Name))
+			text += fmt.Sprintf(" (if you have changed it manually, add -keep %s)", shell.QuoteIfNeeded(e.Name))
 		}
 		if e.breaking {
 			m.breaking = append(m.breaking, text)

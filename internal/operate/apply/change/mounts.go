@@ -156,7 +156,7 @@ func (m *Machine) foreseeFormats() (texts []string) {
 		if owner := m.DataOwner(mount.Path); owner != "" {
 			texts = append(texts, "disks: cannot mount "+mount.Path+": "+DataCannotMove(owner)+": "+ReplaceNode)
 		} else if formats {
-			texts = append(texts, "disks: formatting a blank disk for the new mount needs -format-disk "+shell.Word(mount.Path))
+			texts = append(texts, "disks: formatting a blank disk for the new mount needs -format-disk "+shell.QuoteIfNeeded(mount.Path))
 		}
 	}
 	return texts

@@ -20,7 +20,7 @@ import (
 func (r *run) restoreIfAsked(ctx context.Context) error {
 	restore, unfinished := r.machines.Restore()
 	if r.Backup == "" && !unfinished {
-		mark, err := r.Project.Mark() // one that cannot be read is of a restore too
+		mark, err := r.Project.ReadRestoreMarker() // one that cannot be read is of a restore too
 		if !r.machines.Exists() && (err != nil || mark != (backup.RestoreMarker{})) {
 			r.machines.Say(fmt.Sprintf("%s has a restore of the real cluster, and these machines create an empty one; %s rehearses a "+
 				"restore", r.Project.Out, r.machines.Command("up", "-restore", "FILE")))
@@ -149,7 +149,7 @@ func (r *run) restore(ctx context.Context, restore vm.Restore) error {
 			continue
 		}
 		// For a minute the backup's Nodes are still Ready, although no machine of theirs is here.
-		_, err := cluster.Reopen(ctx, layout.Machine(false, n.Name.V), true)
+		_, err := cluster.Reopen(ctx, layout.MachineDir(false, n.Name.V), true)
 		if err != nil && rendezvous.CodeOf(err) != rendezvous.CodeNotFound { // the backup need not have every worker
 			return fmt.Errorf("%w\nThe restore is not finished: %s resumes it", err, r.machines.Command("up"))
 		}

@@ -27,7 +27,7 @@ type Running struct {
 // will show that.
 func (r Running) Render(ctx context.Context, problems *problem.List) (*generate.Result, error) {
 	if r.Machines == nil {
-		return r.Project.RenderRunning(ctx, problems)
+		return r.Project.RenderForRunningCluster(ctx, problems)
 	}
 	var notices problem.List
 	virtual, err := asRunning(r.Machines, r.Secrets, &notices)
@@ -57,7 +57,7 @@ func (r Running) BootDigests(ctx context.Context) (map[string]string, error) {
 func (r Running) plan(ctx context.Context) (*generate.Result, error) {
 	unsaid := new(problem.List)
 	if r.Machines == nil {
-		return r.Project.PlanRunning(ctx, unsaid)
+		return r.Project.PlanForRunningCluster(ctx, unsaid)
 	}
 	virtual, err := asRunning(r.Machines, r.Secrets, new(problem.List))
 	if err != nil {
@@ -82,10 +82,10 @@ func (r Running) NoteApplied(ctx context.Context, run apply.Config, plan *sessio
 }
 
 // asRunning returns how the spec was changed for the virtual machines that exist.
-func asRunning(machines *vm.Cluster, own *secrets.Bundle, notices *problem.List) (project.Local, error) {
+func asRunning(machines *vm.Cluster, own *secrets.Bundle, notices *problem.List) (project.LocalOptions, error) {
 	made, err := machines.Machines()
 	if err != nil {
-		return project.Local{}, err
+		return project.LocalOptions{}, err
 	}
 	edit := func(cluster *spec.Cluster, _ *problem.List) {
 		vm.FollowHostClock(cluster)
@@ -94,7 +94,7 @@ func asRunning(machines *vm.Cluster, own *secrets.Bundle, notices *problem.List)
 		vm.KeepStorage(cluster, made, notices)
 		vm.NoticeOwnCode(cluster, notices)
 	}
-	virtual := project.Local{Edit: edit, Secrets: func(*secrets.Bundle) (*secrets.Bundle, error) { return own, nil }}
+	virtual := project.LocalOptions{Edit: edit, Secrets: func(*secrets.Bundle) (*secrets.Bundle, error) { return own, nil }}
 	virtual.Emulated = func(*spec.Cluster) bool { return vm.MadeForEmulation(made) }
 	return virtual, nil
 }

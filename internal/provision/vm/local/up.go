@@ -121,7 +121,7 @@ func Up(ctx context.Context, config Config) (Ready, error) {
 
 // render makes the boot configs in memory. With a mark the control planes wait for that backup.
 func (r *run) render(ctx context.Context, mark *backup.RestoreMarker) (made rendering, err error) {
-	local := project.Local{Edit: r.edit, Emulated: r.emulated, Secrets: r.secrets, Restore: mark, NewCluster: r.Backup == ""}
+	local := project.LocalOptions{Edit: r.edit, Emulated: r.emulated, Secrets: r.secrets, Restore: mark, NewCluster: r.Backup == ""}
 	var kept project.SecretsInfo
 	made.result, err = r.Report(func(problems *problem.List) (result *generate.Result, err error) {
 		result, kept, err = r.Project.RenderLocal(ctx, local, problems)
@@ -142,7 +142,7 @@ func (r *run) edit(cluster *spec.Cluster, problems *problem.List) {
 	vm.FollowHostClock(cluster)
 	vm.FitSelectors(cluster, problems)
 	var err error
-	r.realAddresses, err = r.Project.RealAddresses(cluster.Metadata.Name.V)
+	r.realAddresses, err = r.Project.RealClusterAddresses(cluster.Metadata.Name.V)
 	if err != nil {
 		problems.Noticef(problem.At{}, "the virtual machines may reach real ones that this spec does not list, because %v", err)
 	}

@@ -32,7 +32,7 @@ For all commands, -spec defaults to $MUSTER_SPEC or cluster.yaml, and -secrets t
 the spec. If the secrets file is missing, render creates one for a new cluster. To prevent that, see gen secrets -help.
 
 Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 any other failure.`,
-		Args: noArguments,
+		Args: rejectArguments,
 		RunE: cmd.run,
 	}
 	cmd.addFlags(c)
@@ -40,84 +40,84 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 any other failure.`,
 }
 
 func (cmd *renderCommand) addFlags(c *cobra.Command) {
-	cmd.files.specFlags(c)
-	c.Flags().StringVar(&cmd.files.out, "out", usualOut, "output directory")
+	cmd.files.addSpecCommandFlags(c)
+	c.Flags().StringVar(&cmd.files.out, "out", defaultOutDir, "output directory")
 }
 
 // run is the main job. An interrupt leaves the output folder as it was and no other files. A second interrupt
 // ends gen at once.
 func (cmd *renderCommand) run(c *cobra.Command, _ []string) error {
-	ctx, stop := untilSignal(c.Context())
+	ctx, stop := cancelOnSignal(c.Context())
 	defer stop()
-	cmd.ui.holdWarnings()
+	cmd.ui.deferWarnings()
 	result, w, err := cmd.writer.write(ctx)
 	if err != nil {
 		return err
 	}
-	cmd.tellHowToBoot(result, w)
-	uploads := []object{}
+	cmd.printBootInstructions(result, w)
+	uploads := []jsonObject{}
 	for _, u := range result.Uploads() {
-		uploads = append(uploads, object{"file": u.Path, "url": u.URL})
+		uploads = append(uploads, jsonObject{"file": u.Path, "url": u.URL})
 	}
-	return cmd.ui.printResult(object{"cluster": result.Cluster.Metadata.Name.V, "out": cmd.files.out, "uploads": uploads,
-		"added": orEmpty(w.Files.Added), "changed": orEmpty(slices.Concat(w.Files.Changed, w.Files.Modes)),
-		"removed": orEmpty(w.Files.Removed)})
+	return cmd.ui.printResult(jsonObject{"cluster": result.Cluster.Metadata.Name.V, "out": cmd.files.out, "uploads": uploads,
+		"added": emptyIfNil(w.Files.Added), "changed": emptyIfNil(slices.Concat(w.Files.Changed, w.Files.Modes)),
+		"removed": emptyIfNil(w.Files.Removed)})
 }
 
-func count(r *generate.Result) string {
-	return number(len(r.Cluster.Spec.Nodes.Items), "node") + ", " + number(len(r.Cluster.Spec.Pools.Items), "pool")
+func summarizeNodesAndPools(r *generate.Result) string {
+	return pluralize(len(r.Cluster.Spec.Nodes.Items), "node") + ", " + pluralize(len(r.Cluster.Spec.Pools.Items), "pool")
 }
 
-// number is "1 node" or "2 nodes".
-func number(n int, what string) string {
+// pluralize is "1 node" or "2 nodes".
+func pluralize(n int, what string) string {
 	if n != 1 {
 		what += "s"
 	}
 	return fmt.Sprintf("%d %s", n, what)
 }
 
-// tellHowToBoot lists the files to deliver, unless the run has changed none, and suggests the next step.
-func (cmd *renderCommand) tellHowToBoot(r *generate.Result, w project.Written) {
+// printBootInstructions lists the files to deliver, unless the run has changed none, and suggests the next step.
+func (cmd *renderCommand) printBootInstructions(r *generate.Result, w project.WriteResult) {
 	if len(r.Machines) == 0 || r.Cluster.Spec.Kubernetes.DryRun.V || len(w.Files.Added)+len(w.Files.Changed) == 0 {
 		return
 	}
-	listDeliveries(cmd.ui, r, cmd.files.out)
-	if w.First && slices.ContainsFunc(r.Machines, losesFirewall) {
-		cmd.ui.warn("the first boot disables the host firewall; to change that, set system.firewall")
+	printDeliveries(cmd.ui, r, cmd.files.out)
+	if w.First && slices.ContainsFunc(r.Machines, disablesFirewallByDefault) {
+		cmd.ui.warnf("the first boot disables the host firewall; to change that, set system.firewall")
 	}
 	first := r.Machines[0]
 	if w.First && first.Installation != nil {
-		script := shell.Word(deliveryOf(r, first, cmd.files.out).file)
-		cmd.ui.sayf("for %s, that is:\n  scp %s USER@%[3]s:\n  ssh -t USER@%[3]s sudo bash %s", first.Config.Name, script,
+		script := shell.QuoteIfNeeded(chooseDelivery(r, first, cmd.files.out).file)
+		cmd.ui.infof("for %s, that is:\n  scp %s USER@%[3]s:\n  ssh -t USER@%[3]s sudo bash %s", first.Config.Name, script,
 			first.Installation.Addresses[0], layout.InstallScript)
 	}
-	if cmd.files.readsPipe() {
+	if cmd.files.hasPipedInput() {
 		return
 	}
 	if !w.First {
-		cmd.ui.suggest("if the cluster is already running, preview its update", cmd.hints.command("apply", "-dry-run"))
+		cmd.ui.suggestOnTerminal("if the cluster is already running, preview its update", cmd.hints.command("apply", "-dry-run"))
 		return
 	}
 	if !first.Config.Readable && first.Installation == nil {
-		cmd.ui.say("the boot configs are packed; " + cmd.hints.command("show", first.Config.Name) + " prints one in readable form")
+		cmd.ui.info("the boot configs are packed; " + cmd.hints.command("show", first.Config.Name) + " prints one in readable form")
 	}
-	if behindQEMU(r) {
-		cmd.ui.next("to boot it on this computer, run", cmd.hints.command("up"))
+	if usesQEMUUserNetwork(r) {
+		cmd.ui.suggestNext("to boot it on this computer, run", cmd.hints.command("up"))
 		return
 	}
 	if node := first.Target.Node; node != nil && node.MAC.Set && first.Installation == nil {
-		cmd.ui.say(cmd.hints.commandAsRoot("serve") + " can install blank machines over PXE instead")
+		cmd.ui.info(cmd.hints.commandAsRoot("serve") + " can install blank machines over PXE instead")
 	}
-	cmd.ui.next("to watch the machines boot, run", cmd.hints.command("status", "-wait"))
+	cmd.ui.suggestNext("to watch the machines boot, run", cmd.hints.command("status", "-wait"))
 }
 
-// losesFirewall reports whether a machine switches its firewall off although the spec does not say so.
-func losesFirewall(m plan.Machine) bool {
+// disablesFirewallByDefault reports whether a machine switches its firewall off although the spec does not say so.
+func disablesFirewallByDefault(m plan.Machine) bool {
 	return !m.Target.System.Firewall.Set && m.Profile.Defaults.Firewall.V == "disabled" && len(m.Profile.Firewall.Services.Items) > 0
 }
 
-// behindQEMU reports whether the only machine has the address that QEMU's user network gives. Nothing reaches that from outside.
-func behindQEMU(r *generate.Result) bool {
+// usesQEMUUserNetwork reports whether the only machine has the address that QEMU's user network gives. Nothing reaches that from outside.
+func usesQEMUUserNetwork(r *generate.Result) bool {
 	node := r.Machines[0].Target.Node
 	return len(r.Machines) == 1 && node != nil && node.Address.V.String() == "10.0.2.15"
 }

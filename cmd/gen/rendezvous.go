@@ -19,7 +19,7 @@ func newRendezvousCommand(s *services) *cobra.Command {
 boot config, and running ones from gen apply. Use this command to copy it to a control plane or a web server yourself:
 
   gen rendezvous amd64 >rendezvous-amd64`,
-		Args: arguments(1, 1, "one architecture, amd64 or arm64"),
+		Args: requireArgumentCount(1, 1, "one architecture, amd64 or arm64"),
 		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 			if len(args) > 0 {
 				return nil, cobra.ShellCompDirectiveNoFileComp
@@ -34,7 +34,7 @@ func (cmd *rendezvousCommand) run(_ *cobra.Command, args []string) error {
 	if args[0] != "amd64" && args[0] != "arm64" {
 		return wrongUsage("there is no rendezvous binary for %q: use amd64 or arm64", args[0])
 	}
-	packed, err := cmd.proc.program(args[0])
+	packed, err := cmd.proc.rendezvousBinary(args[0])
 	if err != nil {
 		return err
 	}

@@ -9,8 +9,8 @@ import (
 	"muster/internal/outdir"
 )
 
-// listedFiles returns the files of a merged spec for the manifest.
-func (p *Project) listedFiles() (all []outdir.SpecFile) {
+// specFilesForManifest returns the files of a merged spec for the manifest.
+func (p *Project) specFilesForManifest() (all []outdir.SpecFile) {
 	for _, f := range p.Layers().MergedFiles() {
 		listed := outdir.SpecFile{}
 		if path := filepath.ToSlash(p.portablePath(f)); path != "" {
@@ -35,17 +35,17 @@ func (p *Project) portablePath(f generate.MergedFile) string {
 	}
 	last, errLast := filepath.Abs(p.Spec)
 	file, errFile := filepath.Abs(f.Name)
-	project := cmp.Or(repositoryAround(last), filepath.Dir(last))
-	if errLast != nil || errFile != nil || !isBelow(file, project) {
+	project := cmp.Or(findRepositoryRoot(last), filepath.Dir(last))
+	if errLast != nil || errFile != nil || !isInsideDir(file, project) {
 		return ""
 	}
 	return f.Relative
 }
 
-// ListedSpec returns the files of the merged spec from which an output folder above a path was rendered, if they are
+// SpecFilesFromManifest returns the files of the merged spec from which an output folder above a path was rendered, if they are
 // next to that folder. Otherwise it returns nothing.
-func ListedSpec(path string) (files []string) {
-	folder, manifest, found := outputAbove(path)
+func SpecFilesFromManifest(path string) (files []string) {
+	dir, manifest, found := findEnclosingOutputDir(path)
 	if !found || manifest.Origin == nil {
 		return nil
 	}
@@ -53,7 +53,7 @@ func ListedSpec(path string) (files []string) {
 		if f.Path == nil {
 			return nil
 		}
-		file := filepath.Join(folder, "..", filepath.FromSlash(*f.Path))
+		file := filepath.Join(dir, "..", filepath.FromSlash(*f.Path))
 		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
 			return nil
 		}
@@ -62,8 +62,8 @@ func ListedSpec(path string) (files []string) {
 	return files
 }
 
-// outputAbove returns the output folder that has a boot config or a machine's directory.
-func outputAbove(path string) (folder string, manifest outdir.Manifest, found bool) {
+// findEnclosingOutputDir returns the output folder that has a boot config or a machine's directory.
+func findEnclosingOutputDir(path string) (dir string, manifest outdir.Manifest, found bool) {
 	const deepest = 4 // pxe/nodes/NAME/FILE
 	for range deepest {
 		path = filepath.Join(path, "..")

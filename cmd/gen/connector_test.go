@@ -40,7 +40,7 @@ type desk struct {
 	t         *testing.T
 	dir       string
 	env       environment
-	process   *process // each run gets a copy
+	process   *processEnv // each run gets a copy
 	authority *secrets.Authority
 	plane     *planetest.Plane
 	service   *rendezvous.Service
@@ -134,7 +134,7 @@ func (d *desk) join() {
 	d.must(err)
 }
 
-func (d *desk) options(out io.Writer) *process {
+func (d *desk) options(out io.Writer) *processEnv {
 	o := *d.process
 	o.stdout = out
 	o.stderr = out

@@ -30,26 +30,27 @@ import (
 type applyFlags struct {
 	*services
 	apply.Config
-	yes, noBackup              bool
-	folder, kubeconfig, server string
-	acceptUnknown              []string
-	folderNamed                bool
-	running                    local.Running
+	yes, noBackup                  bool
+	backupFlag, kubeconfig, server string
+	acceptUnknown                  []string
+	backupFlagSet                  bool
+	running                        local.Running
 }
 
-// sharedFlags gets the help of -timeout.
-func (a *applyFlags) sharedFlags(flags *pflag.FlagSet, timeout string) {
+// addSharedFlags gets the help of -timeout.
+func (a *applyFlags) addSharedFlags(flags *pflag.FlagSet, timeout string) {
 	flags.BoolVar(&a.Common.DryRun, "dry-run", false, "only show the plan")
 	flags.BoolVar(&a.yes, "yes", false, "do not ask")
 	flags.StringArrayVar(&a.Evict, "evict", nil, "let a drain evict this pod without a controller, as NAMESPACE/NAME; can be repeated")
-	flags.StringArrayVar(&a.acceptUnknown, "accept-unknown", nil, "continue if this check has no result: "+checkNames()+"; can be repeated")
-	flags.StringVar(&a.folder, "backup", ".", "the directory for the backup; gen up's clusters use a separate one")
+	flags.StringArrayVar(&a.acceptUnknown, "accept-unknown", nil,
+		"continue if this check has no result: "+knownCheckNames()+"; can be repeated")
+	flags.StringVar(&a.backupFlag, "backup", ".", "the directory for the backup; gen up's clusters use a separate one")
 	flags.BoolVar(&a.noBackup, "no-backup", false, "skip the backup, because you already have one")
 	flags.DurationVar(&a.Common.Timeout, "timeout", session.UsualTimeout, timeout)
 	flags.StringVar(&a.server, "server", "", "reach the API here (default: the endpoint and the control planes)")
 }
 
-func checkNames() string {
+func knownCheckNames() string {
 	var names []string
 	for _, check := range session.Checks {
 		names = append(names, string(check))
@@ -57,7 +58,7 @@ func checkNames() string {
 	return strings.Join(names, ", ")
 }
 
-func (a *applyFlags) check(args []string) (err error) {
+func (a *applyFlags) validateFlags(args []string) (err error) {
 	a.Assigned = map[string]string{}
 	for _, arg := range args {
 		if node, pool, assigns := strings.Cut(arg, "="); assigns {
@@ -73,7 +74,7 @@ func (a *applyFlags) check(args []string) (err error) {
 	}
 	for _, name := range a.acceptUnknown {
 		if !slices.Contains(session.Checks, session.Check(name)) {
-			return wrongUsage("-accept-unknown: there is no check %q; use one of %s", name, checkNames())
+			return wrongUsage("-accept-unknown: there is no check %q; use one of %s", name, knownCheckNames())
 		}
 		a.Common.AcceptUnknown = append(a.Common.AcceptUnknown, session.Check(name))
 	}
@@ -86,7 +87,7 @@ func (a *applyFlags) check(args []string) (err error) {
 		}
 	}
 	switch {
-	case a.folder == "":
+	case a.backupFlag == "":
 		return wrongUsage("-backup needs a directory")
 	case a.Common.Timeout < 30*time.Second:
 		return wrongUsage("-timeout must be at least 30s, or machines would roll back working changes")
@@ -101,19 +102,19 @@ func (a *applyFlags) prepareRun(ctx context.Context, r *operate.Cluster) (config
 	if err := a.renderForApply(ctx, r); err != nil {
 		return config, "", err
 	}
-	if config, err = a.applyConfig(r); err != nil {
+	if config, err = a.buildApplyConfig(r); err != nil {
 		return config, "", err
 	}
 	place = r.Place()
 	if a.server != "" {
 		place += ", through the API at " + a.server
 	}
-	a.ui.say("looking in " + place)
+	a.ui.info("looking in " + place)
 	return config, place, nil
 }
 
-// withoutPlan ends the rights of a run that could not reach the API to end them itself.
-func (a *applyFlags) withoutPlan(ctx context.Context, r *operate.Cluster, config apply.Config, err error) error {
+// revokeAccessIfAPIDown ends the rights of a run that could not reach the API to end them itself.
+func (a *applyFlags) revokeAccessIfAPIDown(ctx context.Context, r *operate.Cluster, config apply.Config, err error) error {
 	if errors.Is(err, session.ErrNoAPI) && a.kubeconfig == "" {
 		return errors.Join(err, r.RevokeAccess(context.WithoutCancel(ctx), config.Common.User))
 	}
@@ -121,23 +122,26 @@ func (a *applyFlags) withoutPlan(ctx context.Context, r *operate.Cluster, config
 }
 
 func (a *applyFlags) renderForApply(ctx context.Context, r *operate.Cluster) (err error) {
-	a.files.reportedOnce = true
-	if a.running, err = a.cluster.running(r); err != nil {
+	a.files.warningsReported = true
+	if a.running, err = a.cluster.renderInputs(r); err != nil {
 		return err
 	}
-	a.Spec, err = a.files.reported(func(problems *problem.List) (*generate.Result, error) { return a.running.Render(ctx, problems) })
+	a.Spec, err = a.files.readSpecAndReport(func(problems *problem.List) (*generate.Result,
+		error) {
+		return a.running.Render(ctx, problems)
+	})
 	return err
 }
 
-// backupFolder keeps a rehearsal's backup from becoming the newest one among those of the real cluster.
-func (a *applyFlags) backupFolder() string {
-	if a.running.Machines != nil && !a.folderNamed {
+// backupDir keeps a rehearsal's backup from becoming the newest one among those of the real cluster.
+func (a *applyFlags) backupDir() string {
+	if a.running.Machines != nil && !a.backupFlagSet {
 		return a.running.Machines.Backups()
 	}
-	return a.proc.path(a.folder)
+	return a.proc.path(a.backupFlag)
 }
 
-func (a *applyFlags) applyConfig(r *operate.Cluster) (apply.Config, error) {
+func (a *applyFlags) buildApplyConfig(r *operate.Cluster) (apply.Config, error) {
 	for node, pool := range a.Assigned {
 		if !slices.ContainsFunc(r.Spec.Pools.Items, func(p spec.Pool) bool { return p.Name.V == pool }) {
 			return a.Config, wrongUsage("%s=%s: the spec has no such pool", node, pool)
@@ -163,33 +167,33 @@ func (a *applyFlags) applyConfig(r *operate.Cluster) (apply.Config, error) {
 			fmt.Fprint(a.ui.listing, plan)
 		}
 	}
-	a.Common.Confirm = a.askToGoOn
+	a.Common.Confirm = a.confirmPlan
 	if a.yes {
 		a.Common.Confirm = context.Cause
 	}
 	if !a.noBackup {
 		a.Backup = func(ctx context.Context) error {
-			b, err := r.FetchBackup(ctx, a.backupFolder()+string(os.PathSeparator), false)
+			b, err := r.FetchBackup(ctx, a.backupDir()+string(os.PathSeparator), false)
 			if err != nil {
 				return fmt.Errorf("%w\nIf you already have a backup, add -no-backup", err)
 			}
-			a.describeBackup(ctx, r, b)
+			a.reportBackup(ctx, r, b)
 			return nil
 		}
 	}
 	return a.Config, nil
 }
 
-// describeBackup does not warn that the default directory also has the secrets, because gen has chosen that directory.
+// reportBackup does not warn that the default directory also has the secrets, because gen has chosen that directory.
 // The default stays the working directory: in a container or a CI job, no other directory outlives the run.
-func (a *applyFlags) describeBackup(ctx context.Context, r *operate.Cluster, b operate.Backup) {
-	if a.folderNamed || r.IsLocal() {
-		a.cluster.describeFetched(ctx, r, &b)
+func (a *applyFlags) reportBackup(ctx context.Context, r *operate.Cluster, b operate.Backup) {
+	if a.backupFlagSet || r.IsLocal() {
+		a.cluster.reportFetchedBackup(ctx, r, &b)
 		return
 	}
-	b.Warnings = append(b.Warnings, project.UnignoredBackup(ctx, b.Path)...)
-	a.ui.describe("wrote "+b.Path, b)
-	a.ui.say("when the cluster works as expected, delete this backup or move it off this computer")
+	b.Warnings = append(b.Warnings, project.UnignoredBackupWarnings(ctx, b.Path)...)
+	a.ui.printBackupSummary("wrote "+b.Path, b)
+	a.ui.info("when the cluster works as expected, delete this backup or move it off this computer")
 }
 
 // login uses the secrets if kubeconfig is empty.
@@ -199,7 +203,7 @@ func (a *applyFlags) login(ctx context.Context, r *operate.Cluster, kubeconfig s
 		access.UserAgent = r.UserAgent()
 	} else {
 		var once sync.Once
-		waiting := func(cause error) { once.Do(func() { a.ui.say("waiting for the API: " + cause.Error()) }) }
+		waiting := func(cause error) { once.Do(func() { a.ui.info("waiting for the API: " + cause.Error()) }) }
 		access, err = r.Login(ctx, a.Common.User, 2*a.Common.Timeout, waiting)
 	}
 	if a.server != "" {
@@ -208,8 +212,8 @@ func (a *applyFlags) login(ctx context.Context, r *operate.Cluster, kubeconfig s
 	return access, err
 }
 
-// askToGoOn does not wait for ever, because the plan gets old, and the run holds up renewals of certificates.
-func (a *applyFlags) askToGoOn(ctx context.Context) error {
+// confirmPlan does not wait for ever, because the plan gets old, and the run holds up renewals of certificates.
+func (a *applyFlags) confirmPlan(ctx context.Context) error {
 	fmt.Fprint(a.ui.stderr, "Continue? [y/N] ")
 	answers := make(chan string, 1)
 	go func() {

@@ -14,50 +14,50 @@ import (
 	"muster/internal/inspect/golden"
 )
 
-// privateSpec has the files of a spec that golden files redact.
-type privateSpec struct {
-	// why has the reason for each of these files.
-	why map[string]string
-	// refused is true if a text without a placeholder is an error: git would commit the golden files, and a public file could take
+// privateSpecFiles has the files of a spec that golden files redact.
+type privateSpecFiles struct {
+	// reasons has the reason for each of these files.
+	reasons map[string]string
+	// mustRedactAll is true if a text without a placeholder is an error: git would commit the golden files, and a public file could take
 	// that text. A spec that is private as a whole can have no golden files without its names.
-	refused bool
+	mustRedactAll bool
 }
 
-func (p *Project) privateSpec(ctx context.Context, folder string) privateSpec {
-	s := privateSpec{why: map[string]string{}}
+func (p *Project) findPrivateSpecFiles(ctx context.Context, dir string) privateSpecFiles {
+	s := privateSpecFiles{reasons: map[string]string{}}
 	if p.PublicSpec {
 		return s
 	}
-	pr := p.privacy()
+	pr := p.privacyClassifier()
 	mayHavePublicFile := pr.project == nil
 	for _, file := range p.SpecFiles() {
-		if why := pr.knownPrivate(file); why != "" {
-			s.why[file] = why
+		if why := pr.reasonIfKnownPrivate(file); why != "" {
+			s.reasons[file] = why
 		} else {
 			mayHavePublicFile = true
 		}
 	}
-	s.refused = len(s.why) > 0 && mayHavePublicFile && wouldCommit(ctx, filepath.Join(folder, golden.Machines))
+	s.mustRedactAll = len(s.reasons) > 0 && mayHavePublicFile && wouldCommit(ctx, filepath.Join(dir, golden.Machines))
 	return s
 }
 
 // wouldCommit reports whether a file is in a git repository that does not ignore it.
 func wouldCommit(ctx context.Context, file string) bool {
 	file = realPath(file)
-	top := repositoryAround(file)
+	top := findRepositoryRoot(file)
 	if top == "" {
 		return false
 	}
-	answers, err := repository{ctx: ctx, top: top}.ask([]string{file})
-	return err != nil || answers[file].why == ""
+	answers, err := gitRepository{ctx: ctx, top: top}.fileStatuses([]string{file})
+	return err != nil || answers[file].excludeReason == ""
 }
 
-func (s privateSpec) has(file string) bool { return s.why[file] != "" }
+func (s privateSpecFiles) has(file string) bool { return s.reasons[file] != "" }
 
-// report says what the golden files have of each private file.
-func (s privateSpec) report(l *generate.Layers, r *generate.Result, problems *problem.List) {
+// reportRedactions says what the golden files have of each private file.
+func (s privateSpecFiles) reportRedactions(l *generate.Layers, r *generate.Result, problems *problem.List) {
 	for _, file := range l.Paths {
-		why := s.why[file]
+		why := s.reasons[file]
 		if why == "" {
 			continue
 		}
@@ -74,7 +74,7 @@ func (s privateSpec) report(l *generate.Layers, r *generate.Result, problems *pr
 		}
 		switch {
 		case fields == nil:
-		case s.refused:
+		case s.mustRedactAll:
 			problems.Errorf(first, "move these to a file of the spec that you commit, or add -public-spec if the spec has no secret",
 				"%s cannot be redacted, so golden files would show a part of this file, although %s", problem.Names(fields), why)
 		default:
@@ -84,18 +84,18 @@ func (s privateSpec) report(l *generate.Layers, r *generate.Result, problems *pr
 	}
 }
 
-// explainLack tells a reviewer how to do without a private file.
-func (s privateSpec) explainLack(err error) error {
+// explainMissingFile tells a reviewer how to do without a private file.
+func (s privateSpecFiles) explainMissingFile(err error) error {
 	lacking, is := errors.AsType[*fs.PathError](err)
-	if !is || !s.refused || !s.has(lacking.Path) || isPiped(lacking.Path) || s.why[lacking.Path] == unclearProject {
+	if !is || !s.mustRedactAll || !s.has(lacking.Path) || isPiped(lacking.Path) || s.reasons[lacking.Path] == reasonAmbiguousProject {
 		return err
 	}
 	return fmt.Errorf("%w; a clone does not have this file, because %s. A copy with dummy secrets gives the same golden files: use -spec "+
-		"- <COPY instead", err, s.why[lacking.Path])
+		"- <COPY instead", err, s.reasons[lacking.Path])
 }
 
-// noteUndecided names the files of the spec that may be meant as private, and that git neither tracks nor ignores yet.
-func (p *Project) noteUndecided(ctx context.Context, r *generate.Result, problems *problem.List) {
+// reportUntrackedSpecFiles names the files of the spec that may be meant as private, and that git neither tracks nor ignores yet.
+func (p *Project) reportUntrackedSpecFiles(ctx context.Context, r *generate.Result, problems *problem.List) {
 	if p.PublicSpec {
 		return
 	}
@@ -104,7 +104,8 @@ func (p *Project) noteUndecided(ctx context.Context, r *generate.Result, problem
 			continue
 		}
 		file := realPath(f.Name)
-		if !isExposed(ctx, filepath.Dir(file), filepath.Base(file), "", !f.HasNodes) { // before git init, a further file counts
+		// Before git init, a further file counts.
+		if !isUntrackedAndUnignored(ctx, filepath.Dir(file), filepath.Base(file), "", !f.HasNodes) {
 			continue
 		}
 		if f.HasNodes {
@@ -117,12 +118,12 @@ func (p *Project) noteUndecided(ctx context.Context, r *generate.Result, problem
 	}
 }
 
-// noteUnshared names the files that are private in this clone only.
-func (pr *privacy) noteUnshared(problems *problem.List) {
+// reportLocallyIgnored names the files that are private in this clone only.
+func (pr *privacyClassifier) reportLocallyIgnored(problems *problem.List) {
 	if pr.project == nil {
 		return
 	}
-	for _, file := range slices.Sorted(slices.Values(pr.git.unshared)) {
+	for _, file := range slices.Sorted(slices.Values(pr.git.locallyIgnored)) {
 		problems.Noticef(problem.At{}, "git ignores %s on this computer only: list it in .gitignore too, or other clones miss it", file)
 	}
 }

@@ -1,0 +1,278 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"muster/internal/base/terminal"
+	"muster/internal/generate"
+	"muster/internal/operate"
+	"muster/internal/operate/apply"
+	"muster/internal/operate/status"
+	"muster/internal/provision/vm"
+	"muster/internal/provision/vm/local"
+	"muster/internal/rendezvous/backup"
+)
+
+// clusterTarget says which cluster of the spec a run is about: the virtual machines of gen up, or the real ones.
+type clusterTarget struct {
+	// local and real are the flags.
+	local, real bool
+	chosen      local.Target
+	// cluster is the name in the spec, when that has been read.
+	cluster string
+	// doneMessage names the cluster in the last line of a command that has changed it.
+	doneMessage string
+	// readOnly is true if -secrets is a read-only credential, which suggested commands cannot use.
+	readOnly bool
+}
+
+// clusterConnector chooses between the real cluster and the virtual machines of gen up, and connects to one of them.
+type clusterConnector struct {
+	proc    *processEnv
+	ui      *printer
+	hints   *hintFormatter
+	files   *workspace
+	timeout time.Duration
+}
+
+// commandsWithTargetFlags are the commands that have -local and -real.
+var commandsWithTargetFlags = []string{"status", "kubeconfig", "backup", "restore", "reopen", "revoke", "apply", "remove"}
+
+// addClusterFlags are the flags of every command that talks to a running cluster.
+func (cn *clusterConnector) addClusterFlags(c *cobra.Command) {
+	cn.files.addSpecCommandFlags(c)
+	c.Flags().StringSliceVar(&cn.files.via, "via", nil, "reach the real control planes at this comma-separated list of HOST or HOST:PORT, "+
+		"such as 127.0.0.1 for a forwarded port (default: the addresses of the spec)")
+	if !slices.Contains(commandsWithTargetFlags, c.Name()) {
+		return
+	}
+	c.Flags().BoolVar(&cn.files.target.local, "local", false,
+		"act on the virtual machines of gen up; if the spec has any, this flag or -real is "+
+			"required")
+	c.Flags().BoolVar(&cn.files.target.real, "real", false, "act on the real cluster")
+	c.PostRun = func(*cobra.Command, []string) {
+		if cn.files.target.doneMessage != "" {
+			cn.ui.successf("%s", cn.files.target.doneMessage)
+		}
+	}
+}
+
+// targetFromFlags returns the cluster that the flags name.
+func (cn *clusterConnector) targetFromFlags() (local.Target, error) {
+	named := cn.files.target.real || len(cn.files.via) > 0
+	switch {
+	case cn.files.target.local && named:
+		return local.Unnamed, wrongUsage(
+			"-local is for the virtual machines, and -real and -via are for the real cluster: use only one of them")
+	case cn.files.target.local:
+		return local.Virtual, nil
+	case named:
+		return local.Real, nil
+	}
+	return local.Unnamed, nil
+}
+
+// chooseCluster reads the spec and its secrets, and decides which cluster the command is about. If that can be either, a flag
+// has to name it. A command that was released without this rule passes the cluster that it took then as released, so
+// scripts go on with a warning. Every other one passes local.Unnamed. The machines are nil for the real cluster.
+func (cn *clusterConnector) chooseCluster(fallback local.Target) (*generate.Result, *vm.Cluster, error) {
+	named, err := cn.targetFromFlags()
+	if err != nil {
+		return nil, nil, err
+	}
+	result, err := cn.files.readSpecAndReport(cn.files.project().Read)
+	if err != nil {
+		return nil, nil, err
+	}
+	bundle, err := cn.files.project().Bundle(result.Cluster)
+	if err != nil {
+		return nil, nil, err
+	}
+	machines, err := cn.findVMCluster(result.Cluster.Metadata.Name.V)
+	if err != nil && named == local.Virtual {
+		return nil, nil, err
+	}
+	if err != nil { // without a home folder there are none
+		return result, nil, nil
+	}
+	cn.files.target.chosen, err = local.Choose(result.Cluster, bundle, machines, named)
+	if errors.Is(err, local.ErrUnnamed) && fallback != local.Unnamed {
+		cn.warnAmbiguousTarget(fallback)
+		named = fallback
+		cn.files.target.chosen, err = local.Choose(result.Cluster, bundle, machines, named)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if cn.files.target.chosen == local.Virtual {
+		if named == local.Unnamed {
+			cn.ui.info("asking the virtual machines of gen up; -real means the real cluster")
+		}
+		return result, machines, nil
+	}
+	if named == local.Unnamed && fallback == local.Unnamed && cn.wereCreatedFromSpec(machines) {
+		return nil, nil, local.ErrUnnamed
+	}
+	if named == local.Unnamed && machines.Exists() {
+		cn.ui.info("this is about the real cluster; -local means the virtual machines of gen up")
+	}
+	return result, nil, nil
+}
+
+// adviceChooseCluster follows local.ErrUnnamed.
+const adviceChooseCluster = "add -real for the real cluster, or -local for the virtual machines"
+
+func (cn *clusterConnector) warnAmbiguousTarget(taken local.Target) {
+	goesOn := "this is about the virtual machines"
+	if taken == local.Real {
+		goesOn = "this is about the real cluster"
+	}
+	cn.ui.infof("warning: %v: %s. Without either, %s", local.ErrUnnamed, adviceChooseCluster, goesOn)
+}
+
+// wereCreatedFromSpec reports whether virtual machines of this name were made from this spec, whatever their secrets are. A further -spec
+// may have given them secrets of their own.
+func (cn *clusterConnector) wereCreatedFromSpec(machines *vm.Cluster) bool {
+	own := cn.proc.splitSpecList(cn.files.absoluteSpecList())
+	return machines.Spec() != "" && slices.Contains(cn.proc.splitSpecList(machines.Spec()), own[len(own)-1])
+}
+
+// connect returns the cluster that a command is about. It opens no connection yet.
+func (cn *clusterConnector) connect(fallback local.Target) (*operate.Cluster, error) {
+	result, machines, err := cn.chooseCluster(fallback)
+	if errors.Is(err, local.ErrUnnamed) {
+		return nil, wrongUsage("%v: %s", err, adviceChooseCluster)
+	}
+	if err != nil {
+		return nil, err
+	}
+	r, err := cn.connectTo(result, machines)
+	if err != nil || machines == nil {
+		return r, err
+	}
+	local.WarnIfShared(machines)
+	return r, nil
+}
+
+// connectForChange is connect for a command whose last line names the cluster.
+func (cn *clusterConnector) connectForChange(fallback local.Target) (*operate.Cluster, error) {
+	r, err := cn.connect(fallback)
+	if err == nil {
+		cn.files.target.doneMessage = "done in " + r.Place()
+	}
+	return r, err
+}
+
+// explainBackupOwner adds to the error of a backup that does not open that it belongs to the spec's other cluster, if it does.
+func (cn *clusterConnector) explainBackupOwner(r *operate.Cluster, path string, failure error) error {
+	bundle, err := cn.files.project().Bundle(r.Cluster)
+	if err != nil || !errors.Is(failure, backup.ErrOtherKey) {
+		return failure
+	}
+	switch local.OwnerOf(path, r.Cluster, bundle) {
+	case local.Virtual:
+		return fmt.Errorf("%s is a backup of the virtual machines of gen up, not of the real cluster: %s recreates them from it", path,
+			cn.hints.command("up", "-restore", path))
+	case local.Real:
+		if cn.files.target.chosen != local.Virtual {
+			return fmt.Errorf("%s is encrypted for %s: remove -old-secrets", path, cn.files.secretsDisplayName())
+		}
+		return fmt.Errorf("%s is a backup of the real cluster, and not of the virtual machines of gen up: %s checks it", path,
+			cn.hints.command("backup", "-check", path, "-real"))
+	}
+	return failure
+}
+
+// connectTo returns the cluster of the virtual machines, or the real one if they are nil.
+func (cn *clusterConnector) connectTo(result *generate.Result, machines *vm.Cluster) (*operate.Cluster, error) {
+	bundle, err := cn.files.project().Bundle(result.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	if machines != nil {
+		return local.Connect(result.Cluster, bundle, machines, cn.operateOptions())
+	}
+	r, err := operate.Connect(result.Cluster, bundle, cn.operateOptions())
+	if errors.Is(err, operate.ErrAddress) {
+		return nil, wrongUsage("-via: %v", err)
+	}
+	return r, err
+}
+
+// renderInputs returns what a connected cluster is rendered from.
+func (cn *clusterConnector) renderInputs(r *operate.Cluster) (running local.Running, err error) {
+	running = local.Running{Project: cn.files.project(), Secrets: r.Bundle()}
+	if r.IsLocal() {
+		running.Machines, err = cn.findVMCluster(r.Metadata.Name.V)
+	}
+	return running, err
+}
+
+func (cn *clusterConnector) operateOptions() operate.Options {
+	return operate.Options{Via: cn.files.via, Self: executableName(), Hints: cn.hints.format, Secrets: cn.files.secretsDisplayName(),
+		By: apply.WhoApplies(), Now: cn.proc.now}
+}
+
+// waitOptions shows machines on standard output, unless that is for JSON.
+func (cn *clusterConnector) waitOptions() operate.Waiting {
+	watch := &status.Watch{Out: cn.ui.stdout}
+	if cn.ui.format == "json" {
+		watch.Out = cn.ui.stderr
+	}
+	watch.Size = terminal.Size(watch.Out)
+	return operate.Waiting{Watch: watch, Timeout: cn.timeout}
+}
+
+// connectWithOldSecrets returns the same cluster with the secrets that it had before a rotation.
+func (cn *clusterConnector) connectWithOldSecrets(r *operate.Cluster, file string) (*operate.Cluster, error) {
+	file = cn.proc.path(file)
+	bundle, err := cn.files.project().LoadOldSecrets(file)
+	if err != nil {
+		return nil, err
+	}
+	if bundle.Fingerprint() == r.Bundle().Fingerprint() {
+		return nil, wrongUsage("-old-secrets and %s have the same secrets: pass the new file as -secrets. To create one:\n  %s",
+			cn.files.secretsDisplayName(), cn.hints.command("secrets", "-next", "new.secrets"))
+	}
+	options := cn.operateOptions()
+	options.Secrets = file
+	return operate.Connect(r.Cluster, bundle, options)
+}
+
+func (cn *clusterConnector) addTimeoutFlag(c *cobra.Command) {
+	c.Flags().DurationVar(&cn.timeout, "timeout", defaultWaitTimeout,
+		"give up after this time without any change, such as 90s or 1h; 0 is never")
+}
+
+func (cn *clusterConnector) findVMCluster(name string) (*vm.Cluster, error) {
+	machines, err := vm.Find(name)
+	if err != nil {
+		return nil, err
+	}
+	machines.Say = cn.ui.info
+	machines.Command = cn.hints.format
+	return machines, nil
+}
+
+// loadVMCluster reads the spec without its warnings, and returns its virtual machines and the fingerprint of its secrets.
+func (cn *clusterConnector) loadVMCluster() (machines *vm.Cluster, secrets string, err error) {
+	cn.files.warningsReported = true
+	result, err := cn.files.readSpecAndReport(cn.files.project().Read)
+	if err != nil {
+		return nil, "", err
+	}
+	bundle, err := cn.files.project().Bundle(result.Cluster)
+	if err != nil {
+		return nil, "", err
+	}
+	machines, err = cn.findVMCluster(result.Cluster.Metadata.Name.V)
+	if err != nil {
+		return nil, "", err
+	}
+	return machines, bundle.Fingerprint(), machines.Load(bundle.Fingerprint())
+}

@@ -1,0 +1,47 @@
+package project
+
+import (
+	"context"
+
+	"muster/internal/base/problem"
+	"muster/internal/generate"
+	"muster/internal/generate/redact"
+	"muster/internal/inspect/diff"
+	"muster/internal/operate/apply/change"
+	"muster/internal/outdir"
+)
+
+func (p *Project) predictUnapplied(before, now []diff.Member, result *generate.Result) change.Forecast {
+	return change.PredictUnapplied(before, now, result.Machines, result.Input, p.Hints)
+}
+
+func (p *Project) notifySpecRendered(result *generate.Result) {
+	if p.NoteCluster != nil {
+		p.NoteCluster(result)
+	}
+}
+
+// addFollowUpNotices names the changes that harm no running cluster, but need a step of the user's.
+func (p *Project) addFollowUpNotices(before, now []diff.Member, forecast change.Forecast, problems *problem.List) {
+	for _, line := range append(diff.NewScripts(before, now, p.Hints), forecast.Others...) {
+		problems.Noticef(problem.At{}, "%s", line)
+	}
+}
+
+// diffWithOutput is diff.Of with what gen apply would only report.
+func (p *Project) diffWithOutput(ctx context.Context, result *generate.Result) (*diff.Report, error) {
+	policy := func(old *outdir.Origin) redact.Policy { return p.diffRedactionPolicy(ctx, result, old) }
+	report, err := diff.Of(p.Out, result.Tree, result.Machines, *p.manifestOrigin(result), result.Listing(), policy, p.Hints)
+	if err != nil || report.Cause == nil { // nothing differs, or gen has not written the folder
+		return report, err
+	}
+	manifest, err := outdir.Read(p.Out)
+	if err != nil {
+		return nil, err
+	}
+	oldWords := p.hideOldPrivateValues(result, p.Out, manifest)
+	forecast := p.predictUnapplied(diff.Written(p.Out, manifest), diff.Planned(result.Machines), result)
+	report.SetNotApplied(forecast.Breaking, forecast.Others)
+	report.HideWords(oldWords)
+	return report, nil
+}

@@ -1,0 +1,204 @@
+package project
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"muster/internal/base/problem"
+	"muster/internal/generate"
+	"muster/internal/inspect/golden"
+)
+
+// privacyClassifier decides which input files of a project are public. All commands ask it, so they get the same answers.
+type privacyClassifier struct {
+	// project is nil if it is unclear which directory tree is the project.
+	project *workTree
+	// base is the directory from which records name files.
+	base    string
+	git     *gitStatusResolver
+	records func() []inputRecord
+
+	mutex sync.Mutex
+	// firstErr is the first error of privacyReason.
+	firstErr error
+	// placeholdersKept is set by acceptWithoutRecord.
+	placeholdersKept bool
+}
+
+// privacyReason returns "" for a public file, and otherwise the reason. An error means that gen cannot tell.
+//
+// A file is public if it is in the project, git does not keep it out, and either git tracks it or no record of an earlier run
+// excludes it. docs/redaction.md has the same rule.
+func (pr *privacyClassifier) privacyReason(file string) (string, error) {
+	if isPiped(file) {
+		return "it is piped in", nil
+	}
+	if pr.project == nil {
+		return reasonAmbiguousProject, nil
+	}
+	state, err := pr.git.fileStatus(file)
+	if err != nil {
+		return "", fmt.Errorf("git cannot tell whether it ignores %s: %w", file, err)
+	}
+	inside := isInsideDir(realPath(file), pr.project.root)
+	switch {
+	case state.excludeReason != "":
+		return state.excludeReason, nil
+	case pr.project.hasGit && !inside:
+		return "it is outside of the git repository", nil
+	case pr.project.hasGit && state.tracked:
+		return "", nil
+	}
+	return pr.untrackedPrivacyReason(file, inside)
+}
+
+const reasonAmbiguousProject = "the spec and its golden files are in several repositories, and gen cannot tell which one is public"
+
+func (pr *privacyClassifier) untrackedPrivacyReason(file string, inside bool) (string, error) {
+	records := pr.records()
+	if _, err := os.Lstat(file); err != nil && (inside || !slices.ContainsFunc(records, inputRecord.hadPrivateInputs)) {
+		return "", nil // a misspelled name must stay an error
+	}
+	name := pr.pathForRecord(file)
+	listed := false
+	for _, r := range records {
+		if slices.Contains(r.PublicInputs, name) {
+			listed = true
+		} else if r.hadPrivateInputs() || (r.Git && !pr.project.hasGit) {
+			return fmt.Sprintf("git does not track it, and %s does not list it as public (git add it if it has no secret)", r.file), nil
+		}
+	}
+	if !inside && !listed {
+		return generate.OutsideProject, nil
+	}
+	i := slices.IndexFunc(records, func(r inputRecord) bool { return r.missing })
+	if i >= 0 && pr.project.isExport() && !pr.placeholdersKept {
+		return "", fmt.Errorf("%s %w: run this command in a clone, or delete that directory if the project has no private file",
+			filepath.Dir(records[i].file), errNoRecord)
+	}
+	return "", nil
+}
+
+var errNoRecord = errors.New("has no record of which files were public, and there is no git repository")
+
+// acceptWithoutRecord is for golden files of earlier releases. If the new ones keep all their placeholders, no file that was
+// private has been taken for public.
+func (pr *privacyClassifier) acceptWithoutRecord(files golden.Files, changes []golden.Change) {
+	if errors.Is(pr.firstErr, errNoRecord) && files.KeepsPlaceholders(changes) {
+		pr.placeholdersKept = true
+		pr.firstErr = nil
+	}
+}
+
+// reasonIfKnownPrivate is privacyReason for callers that check unknown before they print or write anything.
+func (pr *privacyClassifier) reasonIfKnownPrivate(file string) string {
+	why, _ := pr.classify(file) // unknown keeps the error
+	return why
+}
+
+// reasonIfMaybePrivate is privacyReason for output: what gen cannot tell is private.
+func (pr *privacyClassifier) reasonIfMaybePrivate(file string) string {
+	why, err := pr.classify(file)
+	if err != nil {
+		return err.Error()
+	}
+	return why
+}
+
+// classify may be called from several goroutines.
+func (pr *privacyClassifier) classify(file string) (string, error) {
+	pr.mutex.Lock()
+	defer pr.mutex.Unlock()
+	why, err := pr.privacyReason(file)
+	pr.firstErr = cmp.Or(pr.firstErr, err)
+	return why, err
+}
+
+// reportFirstError reports why gen cannot tell, which may be why a file that a clone lacks is an error.
+func (pr *privacyClassifier) reportFirstError(problems *problem.List) {
+	if pr.firstErr != nil && problems.Failed() {
+		problems.Noticef(problem.At{}, "%v", pr.firstErr)
+	}
+}
+
+// privacyClassifier is cached, because it runs git.
+func (p *Project) privacyClassifier() *privacyClassifier {
+	if p.cachedPrivacy == nil {
+		p.cachedPrivacy = p.newPrivacyClassifier(context.Background(), "")
+	}
+	return p.cachedPrivacy
+}
+
+// newPrivacyClassifier takes the directory of the golden files that this run writes, or "".
+func (p *Project) newPrivacyClassifier(ctx context.Context, goldenFolder string) *privacyClassifier {
+	specFiles := resolveSpecPaths(p.SpecFiles())
+	withNodes := resolveSpecPaths(p.Layers().FilesWithNodes())
+	if len(withNodes) == 0 {
+		withNodes = specFiles
+	}
+	folders := sync.OnceValue(func() []string { return inputRecordDirs(withNodes, goldenFolder, p.Out, p.OtherOut) })
+	cluster := p.Layers().Name()
+	goldenRecords := sync.OnceValue(func() []inputRecord { return readInputRecords(folders(), cluster, readGoldenRecord) })
+
+	others := specFiles
+	var written []string
+	if goldenFolder != "" {
+		written = []string{realPath(filepath.Join(goldenFolder, inputRecordFile))}
+		others = slices.Concat(specFiles, written)
+	}
+	if p.PublicSpec {
+		others = nil
+	}
+	hasGolden := func(tree workTree) bool {
+		return slices.ContainsFunc(written, tree.contains) || slices.ContainsFunc(goldenRecords(), func(r inputRecord) bool {
+			return tree.contains(realPath(r.file))
+		})
+	}
+	pr := &privacyClassifier{project: chooseProjectTree(withNodes, others, hasGolden)}
+	pr.records = sync.OnceValue(func() []inputRecord {
+		return append(goldenRecords(), readInputRecords(folders(), cluster, readOutputDirRecord)...)
+	})
+	if pr.project != nil {
+		pr.base = filepath.Dir(withNodes[slices.IndexFunc(withNodes, pr.project.contains)])
+		pr.git = &gitStatusResolver{ctx: ctx, project: *pr.project, cache: map[string]gitFileStatus{}}
+		pr.prefetch(p.SpecFiles()...)
+	}
+	return pr
+}
+
+// prefetch announces files, so that git is asked about all of them at once.
+func (pr *privacyClassifier) prefetch(files ...string) {
+	if pr.project == nil {
+		return
+	}
+	for _, file := range files {
+		pr.git.prefetch = append(pr.git.prefetch, symlinkChain(file)...)
+	}
+}
+
+// specPrivacyReason is reasonIfMaybePrivate for a file of the spec, which the user may declare public.
+func (p *Project) specPrivacyReason(file string) string {
+	if p.PublicSpec {
+		return ""
+	}
+	return p.privacyClassifier().reasonIfMaybePrivate(file)
+}
+
+func (p *Project) isPrivateSpec(file string) bool { return p.specPrivacyReason(file) != "" }
+
+func (p *Project) hasPrivateSpec() bool { return slices.ContainsFunc(p.SpecFiles(), p.isPrivateSpec) }
+
+// isPiped reports whether a name stands for what another program or the shell hands over.
+func isPiped(name string) bool {
+	if name == StandardInput || IsFileDescriptorPath(name) {
+		return true
+	}
+	info, err := os.Stat(name)
+	return err == nil && info.Mode()&os.ModeNamedPipe != 0
+}
