@@ -82,7 +82,7 @@ func TestUnreadableFolderOfEtcdIsNotEmpty(t *testing.T) {
 }
 
 func TestCommandsKnowWhetherTheClusterIsNew(t *testing.T) {
-	const restored = "mkdir -p etc/muster/rendezvous && : >." + backup.MarkPath + " && "
+	const restored = "mkdir -p etc/muster/rendezvous && : >." + backup.RestoreMarkerPath + " && "
 	for before, want := range map[string]string{
 		"commit init.done": "new=true restored=", "commit join.done": "new= restored=",
 		restored + "commit init.done": "new= restored=true", restored + "commit join.done": "new= restored=true",

@@ -26,7 +26,7 @@ import (
 // makes writes a backup as a control plane makes it, without gen.
 func (d *desk) makes(p *planetest.Plane, file string) {
 	d.t.Helper()
-	identity, err := backup.Identity(d.authority.BackupKey())
+	identity, err := backup.ParseIdentity(d.authority.BackupKey())
 	d.must(err)
 	var made bytes.Buffer
 	d.must(p.Backup(d.t.Context(), rendezvous.BackupRequest{Recipient: identity.Recipient().String()}, &made))
@@ -75,16 +75,16 @@ func TestReleasedBackupIsGoodRestoredAndReplaced(t *testing.T) {
 	d.gen(0, `file is good.*revision \d+\n +revoked: +not recorded`, "backup", "-check", "file")
 
 	file := d.read("file")
-	identity, err := backup.Identity(d.authority.BackupKey())
+	identity, err := backup.ParseIdentity(d.authority.BackupKey())
 	d.must(err)
-	key, err := backup.FileKey(strings.NewReader(file), identity)
+	key, err := backup.ExtractFileKey(strings.NewReader(file), identity)
 	d.must(err)
 	mark := backup.RestoreMarker{SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(file))), Size: int64(len(file))}
 	blank := planetest.New(t, d.authority, "cp1")
 	blank.Joined.Store(false)
-	blank.WriteJSON(backup.MarkPath, mark)
+	blank.WriteJSON(backup.RestoreMarkerPath, mark)
 	d.must(blank.Restore(key, strings.NewReader(file)))
-	d.must(blank.BeforeInit(mark, t.TempDir()))
+	d.must(blank.RestoreBeforeInit(mark, t.TempDir()))
 
 	d.plane.Write("pki/sa.pub", []byte(d.read(blank.Path("pki/sa.pub"))))
 	d.gen(0, `wrote file`, "backup", "file")
@@ -139,17 +139,17 @@ func TestBackupThatIsNeededIsNotReplaced(t *testing.T) {
 func (d *desk) restoreFrom(name string) {
 	d.t.Helper()
 	file := d.read(name)
-	identity, err := backup.Identity(d.authority.BackupKey())
+	identity, err := backup.ParseIdentity(d.authority.BackupKey())
 	d.must(err)
-	key, err := backup.FileKey(strings.NewReader(file), identity)
+	key, err := backup.ExtractFileKey(strings.NewReader(file), identity)
 	d.must(err)
 	mark := backup.RestoreMarker{SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(file))), Size: int64(len(file)), Began: time.Now().Unix()}
 	blank := planetest.New(d.t, d.authority, "cp1")
 	blank.Joined.Store(false)
-	blank.WriteJSON(backup.MarkPath, mark)
+	blank.WriteJSON(backup.RestoreMarkerPath, mark)
 	d.must(blank.Restore(key, strings.NewReader(file)))
 	etcd := d.t.TempDir()
-	d.must(blank.BeforeInit(mark, etcd))
+	d.must(blank.RestoreBeforeInit(mark, etcd))
 	d.plane.SetDatabase([]byte(d.read(filepath.Join(etcd, "member/snap/db"))))
 }
 

@@ -171,7 +171,7 @@ func (cn *clusterConnector) connectForChange(fallback local.Target) (*operate.Cl
 // explainBackupOwner adds to the error of a backup that does not open that it belongs to the spec's other cluster, if it does.
 func (cn *clusterConnector) explainBackupOwner(r *operate.Cluster, path string, failure error) error {
 	bundle, err := cn.files.project().Bundle(r.Cluster)
-	if err != nil || !errors.Is(failure, backup.ErrOtherKey) {
+	if err != nil || !errors.Is(failure, backup.ErrWrongKey) {
 		return failure
 	}
 	switch local.OwnerOf(path, r.Cluster, bundle) {
@@ -220,7 +220,7 @@ func (cn *clusterConnector) operateOptions() operate.Options {
 
 // waitOptions shows machines on standard output, unless that is for JSON.
 func (cn *clusterConnector) waitOptions() operate.Waiting {
-	watch := &status.Watch{Out: cn.ui.stdout}
+	watch := &status.ProgressDisplay{Out: cn.ui.stdout}
 	if cn.ui.format == "json" {
 		watch.Out = cn.ui.stderr
 	}

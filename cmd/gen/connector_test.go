@@ -105,7 +105,8 @@ func (d *desk) boot(p *planetest.Plane) {
 	d.service = &rendezvous.Service{Name: "k8s", Store: rendezvous.NewMemoryStore(), Cluster: clustertest.Certain(clustertest.New("")),
 		Log: slog.New(slog.DiscardHandler)}
 	d.must(d.service.Form(d.t.Context(), "u", "cp1"))
-	s := server.New(server.Config{Cluster: "k8s", Service: d.service, Plane: p.Plane, Certificate: p.Credential, CA: p.CA, Log: p.Log})
+	s := server.New(server.Config{Cluster: "k8s", Service: d.service, Plane: p.ControlPlane, Certificate: p.Credential, CA: p.CA,
+		Log: p.Log})
 	ctx, cancel := context.WithCancel(d.t.Context())
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = s.Serve(ctx, listener) }) // the calls show whether it works
@@ -267,11 +268,11 @@ func TestRestore(t *testing.T) {
 	mark := d.mark()
 	blank := planetest.New(t, d.authority, "cp1")
 	blank.Joined.Store(false)
-	blank.WriteJSON(backup.MarkPath, mark)
+	blank.WriteJSON(backup.RestoreMarkerPath, mark)
 	d.boot(blank)
 	d.gen(3, `waits for the backup; what to do: run \S+ restore FILE -via`, "status", "-wait", "-timeout", "20ms")
 	d.gen(3, `cp1 has the backup`, "restore", "file", "-timeout", "20ms")
-	if blank.Waits() {
+	if blank.IsWaitingForBackup() {
 		t.Fatal("the machine still waits")
 	}
 	var out bytes.Buffer

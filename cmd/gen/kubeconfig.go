@@ -78,9 +78,9 @@ func (cmd *kubeconfigCommand) run(c *cobra.Command, args []string) error {
 }
 
 func normalizeUserName(name string) (string, error) {
-	name = strings.TrimPrefix(strings.ToLower(name), rendezvous.AccessPrefix)
+	name = strings.TrimPrefix(strings.ToLower(name), rendezvous.UserNamePrefix)
 	var refusal *rendezvous.Error
-	if errors.As(rendezvous.CheckUser(name), &refusal) {
+	if errors.As(rendezvous.CheckUserName(name), &refusal) {
 		return "", wrongUsage("%s", refusal.Message)
 	}
 	return name, nil

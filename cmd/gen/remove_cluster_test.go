@@ -73,7 +73,7 @@ func (d removalDesk) serveAPI(args []string) (address string, stop func()) {
 	var first sync.Once
 	api := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		first.Do(func() {
-			user := strings.TrimPrefix(r.TLS.PeerCertificates[0].Subject.CommonName, rendezvous.AccessPrefix)
+			user := strings.TrimPrefix(r.TLS.PeerCertificates[0].Subject.CommonName, rendezvous.UserNamePrefix)
 			d.cluster.Begin(fake.Run{User: user, DryRun: slices.Contains(args, "-dry-run"), EndsPods: slices.Contains(args, "-force")})
 		})
 		d.cluster.ServeHTTP(w, r)

@@ -94,7 +94,7 @@ func (cmd *restoreCommand) restoreFrom(ctx context.Context, r, owner *operate.Cl
 	}
 	waiting := cmd.cluster.waitOptions()
 	with := operate.Restoring{Waiting: waiting, Backup: b, Begun: begun, Write: cmd.writer.writeRestore,
-		Boot: cmd.printMachinesToBoot, Say: func(line string) { waiting.Watch.Say(cmd.ui.stderr, "gen: "+line) }}
+		Boot: cmd.printMachinesToBoot, Say: func(line string) { waiting.Watch.PrintLine(cmd.ui.stderr, "gen: "+line) }}
 	if owner != r {
 		with.RevokeOld = func(ctx context.Context) error { return cmd.revokeOldCredentials(ctx, r, owner) }
 	}

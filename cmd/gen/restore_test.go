@@ -67,10 +67,10 @@ func TestWaitingMachineLooksForTheOldCluster(t *testing.T) {
 	blank := planetest.New(t, d.authority, "cp1")
 	blank.Joined.Store(false)
 	blank.Config.ControlPlanes[0].Address = "127.0.0.2"
-	blank.WriteJSON(backup.MarkPath, d.mark())
+	blank.WriteJSON(backup.RestoreMarkerPath, d.mark())
 	d.boot(blank)
 	d.gen(3, `the API of the cluster answers cp1 at `+hidden, "restore", "file", "-timeout", "20ms")
-	if !blank.Waits() {
+	if !blank.IsWaitingForBackup() {
 		t.Fatal("the machine has the backup")
 	}
 	d.must(old.Close())

@@ -54,7 +54,7 @@ func TestRotationArguments(t *testing.T) {
 
 	d.setSpec("v1.21.14", "")
 	d.offline(0, "created third", "secrets", "-next", "third", "-secrets", "new")
-	if origin := d.load("third").Origin(); origin != first {
+	if origin := d.load("third").OriginFingerprint(); origin != first {
 		t.Errorf("gen serve would look for the disks of %s, want %s", origin, first)
 	}
 }
@@ -106,10 +106,10 @@ func TestRestoreWithOldSecrets(t *testing.T) {
 	blank.Joined.Store(false)
 	d.lose()
 	d.gen(3, "Boot these", restore...)
-	blank.WriteJSON(backup.MarkPath, d.mark())
+	blank.WriteJSON(backup.RestoreMarkerPath, d.mark())
 	d.boot(blank)
 	d.gen(3, "cp1 has the backup", restore...)
-	d.must(blank.BeforeInit(d.mark(), blank.Path("etcd")))
+	d.must(blank.RestoreBeforeInit(d.mark(), blank.Path("etcd")))
 	if d.read(blank.Path("pki/ca.key")) != oldKey {
 		t.Error("the restore has replaced the CA")
 	}
@@ -148,10 +148,10 @@ func TestRestoreWithNewCAs(t *testing.T) {
 	d.lose()
 	d.gen(3, "Boot these", "restore", "file", "-old-secrets", "old", "-timeout", "20ms") // leaves a copy with the old CAs
 	d.gen(3, "Boot these", restore...)
-	blank.WriteJSON(backup.MarkPath, d.mark())
+	blank.WriteJSON(backup.RestoreMarkerPath, d.mark())
 	d.boot(blank)
 	d.gen(3, "cp1 has the backup", restore...)
-	d.must(blank.BeforeInit(d.mark(), blank.Path("etcd")))
+	d.must(blank.RestoreBeforeInit(d.mark(), blank.Path("etcd")))
 	for name, key := range old {
 		if d.read(blank.Path("pki/"+name)) == key {
 			t.Errorf("the restore has kept %s", name)

@@ -84,7 +84,7 @@ func (cmd *statusCommand) run(c *cobra.Command, _ []string) error {
 
 func (cmd *statusCommand) showStatus(ctx context.Context, r *operate.Cluster) error {
 	view := r.Checked(ctx, r.Look)
-	if errors.As(view.Failure, new(*net.OpError)) && len(view.ControlPlanes)+len(view.Earlier) == 0 && !r.IsLocal() {
+	if errors.As(view.Failure, new(*net.OpError)) && len(view.ControlPlanes)+len(view.OutdatedRendezvous) == 0 && !r.IsLocal() {
 		view.Failure = operate.Unreachable(view.Failure)
 	}
 	if view.Failure != nil && cmd.ui.format == "json" {
@@ -96,12 +96,12 @@ func (cmd *statusCommand) showStatus(ctx context.Context, r *operate.Cluster) er
 	}
 	var table bytes.Buffer
 	if view.Failure == nil {
-		_ = view.Present(expected).WriteTable(&table) // a Buffer never fails
+		_ = view.WithoutDepartedMachines(expected).WriteTable(&table) // a Buffer never fails
 	}
-	if health := view.Health(); health != "" { // also if the store has no majority
+	if health := view.FormatHealthTable(); health != "" { // also if the store has no majority
 		table.WriteString("\n" + health)
 	}
-	for _, line := range status.Lines(view.BelowTables(expected)) {
+	for _, line := range status.FormatProblems(view.ProblemsNotInTables(expected)) {
 		table.WriteString(line + "\n")
 	}
 	_, err := io.WriteString(cmd.ui.listing, table.String())
@@ -110,11 +110,11 @@ func (cmd *statusCommand) showStatus(ctx context.Context, r *operate.Cluster) er
 
 func (cmd *statusCommand) checkStatus(ctx context.Context, r *operate.Cluster, withPods bool) error {
 	view := r.Checked(ctx, r.Survey)
-	if view.Failure != nil && len(view.ControlPlanes)+len(view.Earlier) == 0 {
-		return fmt.Errorf("no control plane answers:\n%s", strings.TrimSpace(cmp.Or(view.Health(), view.Summary())))
+	if view.Failure != nil && len(view.ControlPlanes)+len(view.OutdatedRendezvous) == 0 {
+		return fmt.Errorf("no control plane answers:\n%s", strings.TrimSpace(cmp.Or(view.FormatHealthTable(), view.Summary())))
 	}
 	expected := cmd.loadExpectedState(ctx, r, &view)
-	if withPods && view.Checks.AllowTrial() {
+	if withPods && view.Checks.CanRunProbePods() {
 		found, err := cmd.runTestPods(ctx, r)
 		if err != nil {
 			return err
@@ -122,7 +122,7 @@ func (cmd *statusCommand) checkStatus(ctx context.Context, r *operate.Cluster, w
 		view.Checks.Trial = found
 		view.Checks.Tried = true
 	}
-	lines := status.Lines(view.Problems(expected))
+	lines := status.FormatProblems(view.Problems(expected))
 	if err := cmd.printCheckResult(r, view, expected, lines); err != nil {
 		return err
 	}
@@ -132,7 +132,8 @@ func (cmd *statusCommand) checkStatus(ctx context.Context, r *operate.Cluster, w
 	return nil
 }
 
-func (cmd *statusCommand) printCheckResult(r *operate.Cluster, view status.View, expected status.Expected, lines []string) error {
+func (cmd *statusCommand) printCheckResult(r *operate.Cluster, view status.ClusterView, expected status.ExpectedCluster,
+	lines []string) error {
 	if cmd.ui.format == "json" {
 		return cmd.printStatusJSON(r, view, expected)
 	}
@@ -140,7 +141,7 @@ func (cmd *statusCommand) printCheckResult(r *operate.Cluster, view status.View,
 	if len(lines) == 1 {
 		count = "1 problem"
 	}
-	for _, note := range status.Lines(view.Notes(expected)) {
+	for _, note := range status.FormatProblems(view.Notes(expected)) {
 		lines = append(lines, "note: "+note)
 	}
 	text := strings.Join(append([]string{"cluster " + view.Cluster + ": " + count}, lines...), "\n")
@@ -150,10 +151,12 @@ func (cmd *statusCommand) printCheckResult(r *operate.Cluster, view status.View,
 
 // loadExpectedState adds the marks of the Nodes to the view, and returns what the spec expects. It plans the spec only if a Node
 // names its boot config. The rest of the status is worth showing without either.
-func (cmd *statusCommand) loadExpectedState(ctx context.Context, r *operate.Cluster, view *status.View) status.Expected {
+func (cmd *statusCommand) loadExpectedState(ctx context.Context, r *operate.Cluster, view *status.ClusterView) status.ExpectedCluster {
 	expected := r.Expected()
 	err := r.AddMarks(ctx, view)
-	hasDigest := func(m rendezvous.Marks) bool { return m.BootConfig != "" && m.BootConfig != rendezvous.BootApplied }
+	hasDigest := func(m rendezvous.NodeMarks) bool {
+		return m.BootConfig != "" && m.BootConfig != rendezvous.BootConfigApplied
+	}
 	if r.IsReadOnly() {
 		cmd.ui.info("note: a read-only credential cannot check for outdated boot configs")
 	} else if slices.ContainsFunc(slices.Collect(maps.Values(view.Marks)), hasDigest) {
@@ -177,13 +180,13 @@ func (cmd *statusCommand) bootDigests(ctx context.Context, r *operate.Cluster) (
 }
 
 // printStatusJSON marks the cluster of gen up, because a program does not read the line on standard error.
-func (cmd *statusCommand) printStatusJSON(r *operate.Cluster, view status.View, expected status.Expected) error {
+func (cmd *statusCommand) printStatusJSON(r *operate.Cluster, view status.ClusterView, expected status.ExpectedCluster) error {
 	return cmd.ui.printJSON(struct {
-		status.View
+		status.ClusterView
 		Problems []status.Problem `json:"problems"`
 		Notes    []status.Problem `json:"notes"`
 		Local    bool             `json:"local,omitempty"`
-	}{view.Present(expected), view.Problems(expected), view.Notes(expected), r.IsLocal()})
+	}{view.WithoutDepartedMachines(expected), view.Problems(expected), view.Notes(expected), r.IsLocal()})
 }
 
 func (cmd *statusCommand) waitUntilAllReady(ctx context.Context, r *operate.Cluster) error {
@@ -192,7 +195,7 @@ func (cmd *statusCommand) waitUntilAllReady(ctx context.Context, r *operate.Clus
 		return err
 	}
 	if cmd.ui.format == "json" {
-		view = r.Checked(ctx, func(context.Context) status.View { return view })
+		view = r.Checked(ctx, func(context.Context) status.ClusterView { return view })
 		expected := cmd.loadExpectedState(ctx, r, &view)
 		return cmd.printStatusJSON(r, view, expected)
 	}

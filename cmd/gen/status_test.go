@@ -18,10 +18,10 @@ import (
 // marked is a cluster whose Nodes have these marks.
 type marked struct {
 	rendezvous.Cluster
-	marks map[string]rendezvous.Marks
+	marks map[string]rendezvous.NodeMarks
 }
 
-func (m marked) Marks(context.Context) (map[string]rendezvous.Marks, error) { return m.marks, nil }
+func (m marked) Marks(context.Context) (map[string]rendezvous.NodeMarks, error) { return m.marks, nil }
 
 // stalled is a store without a quorum.
 type stalled struct{ rendezvous.Store }
@@ -79,7 +79,7 @@ func TestStatusCheck(t *testing.T) {
 	result, err := generate.FromFile(d.path("cluster.yaml"), generate.ForTests(), new(problem.List))
 	d.must(err)
 	digest := result.Machines[1].BootDigest(result.Cluster)
-	d.service.Cluster = marked{d.service.Cluster, map[string]rendezvous.Marks{"cp1": {}, "w1": {BootConfig: digest}}}
+	d.service.Cluster = marked{d.service.Cluster, map[string]rendezvous.NodeMarks{"cp1": {}, "w1": {BootConfig: digest}}}
 	problems()
 	d.addToSpec("  system: {sysctl: {vm.swappiness: \"3\"}}\n")
 	problems("w1: the spec has changed since its boot config")

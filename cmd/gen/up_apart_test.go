@@ -285,8 +285,8 @@ func TestUpRestoresRealBackupWithNewKeys(t *testing.T) {
 		t.Error("w1 boots while the backup's Node has its name")
 	}
 	var mark backup.RestoreMarker
-	d.must(durable.ReadJSON(stateFile("boot-configs/nodes/cp1/files"+backup.MarkPath), &mark))
-	d.plane.WriteJSON(backup.MarkPath, mark)
+	d.must(durable.ReadJSON(stateFile("boot-configs/nodes/cp1/files"+backup.RestoreMarkerPath), &mark))
+	d.plane.WriteJSON(backup.RestoreMarkerPath, mark)
 	d.boot(d.plane)
 	gen(3, `cp1 has the backup`, "up", "-timeout", "1ms")
 
@@ -299,7 +299,7 @@ func TestUpRestoresRealBackupWithNewKeys(t *testing.T) {
 		kept[name] = d.read(d.plane.Path(name))
 	}
 	mark.PeerURL = "https://127.0.0.1:2380"
-	d.must(d.plane.BeforeInit(mark, t.TempDir()+"/etcd"))
+	d.must(d.plane.RestoreBeforeInit(mark, t.TempDir()+"/etcd"))
 	for _, name := range pki {
 		if restored := d.read(d.plane.Path(name)); restored == d.read(realPlane.Path(name)) || restored == kept[name] {
 			t.Errorf("%s is not a new one", name)

@@ -34,7 +34,7 @@ func withMachines(t *testing.T) (*desk, func(code int, pattern string, args ...s
 func (d *desk) becomeLocal() {
 	bundle, err := secrets.Load(d.path("cluster.secrets"))
 	d.must(err)
-	d.authority, err = bundle.Local().Authority("k8s")
+	d.authority, err = bundle.DeriveForLocalVMs().Authority("k8s")
 	d.must(err)
 	d.replace(planetest.New(d.t, d.authority, "cp1"))
 	d.setSpec("v1.21.14", "")

@@ -13,9 +13,9 @@ import (
 )
 
 // newControlPlaneOperator returns what this control plane does without the store.
-func newControlPlaneOperator(cfg config.Config, creds credentials, out io.Writer) *operator.Plane {
+func newControlPlaneOperator(cfg config.Config, creds credentials, out io.Writer) *operator.ControlPlane {
 	log := slog.New(slog.NewTextHandler(out, nil))
-	return &operator.Plane{Config: cfg, Cluster: newKubernetesCluster(cfg, newMachine(cfg, nil, out).joined), CA: creds.ca,
+	return &operator.ControlPlane{Config: cfg, Cluster: newKubernetesCluster(cfg, newMachine(cfg, nil, out).joined), CA: creds.ca,
 		Credential: creds.pair,
 		Log:        log, Now: time.Now, Revocations: func(context.Context) *rendezvous.Revocations {
 			revoked, err := loadRevocations(cfg, log)
@@ -23,7 +23,7 @@ func newControlPlaneOperator(cfg config.Config, creds credentials, out io.Writer
 				log.Warn("the backup has no list of what is revoked", "error", err)
 				return nil
 			}
-			return revoked.Last()
+			return revoked.LastKnown()
 		}}
 }
 
@@ -40,7 +40,7 @@ func createLocalBackup(ctx context.Context, cfg config.Config, onlyDue bool, out
 	if err != nil {
 		return err
 	}
-	return newControlPlaneOperator(cfg, creds, out).KeepBackup(ctx, onlyDue, func(ctx context.Context, command string) error {
+	return newControlPlaneOperator(cfg, creds, out).RunLocalBackup(ctx, onlyDue, func(ctx context.Context, command string) error {
 		ctx, cancel := context.WithTimeout(ctx, backupCommandTimeout)
 		defer cancel()
 		return newMachine(cfg, nil, out).run(ctx, []string{"/bin/bash", "-ec", "set -o pipefail\n" + command})

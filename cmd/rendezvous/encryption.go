@@ -11,7 +11,7 @@ import (
 // checkEncryption runs before kubeadm join, which takes the API server's flags from the cluster and not their files.
 func (m *machine) checkEncryption(ctx context.Context, ask func(context.Context) (rendezvous.Encryption, error)) error {
 	theirs, err := ask(ctx)
-	if rendezvous.LacksCall(err) {
+	if rendezvous.IsUnknownCall(err) {
 		m.Say("encryption at rest is not compared with the cluster's, whose rendezvous is an older release")
 		return nil
 	}

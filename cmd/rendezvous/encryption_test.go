@@ -87,7 +87,7 @@ func putOrRemove(t *testing.T, file, text string) {
 }
 
 func TestOnlyAnOlderRendezvousNeedNotDescribeItsEncryption(t *testing.T) {
-	if got := checked(t, rendezvous.Encryption{}, rendezvous.NoSuchCall()); !strings.HasSuffix(got, "an older release\n") {
+	if got := checked(t, rendezvous.Encryption{}, rendezvous.NewUnknownCallError()); !strings.HasSuffix(got, "an older release\n") {
 		t.Errorf("at an older one: %q", got)
 	}
 	theirs, err := (&kubernetes.Cluster{Joined: func() bool { return false }}).Encryption(t.Context())

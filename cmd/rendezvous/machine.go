@@ -89,7 +89,7 @@ func (m *machine) Run(ctx context.Context) error {
 		}
 	}
 	if m.founds && m.cfg.EncryptSecrets { // after prepare, which brings the key of a backup
-		if err := kubernetes.MakeEncryption(m.cfg.PKI); err != nil {
+		if err := kubernetes.CreateEncryptionConfig(m.cfg.PKI); err != nil {
 			return err
 		}
 	}
@@ -159,7 +159,7 @@ func (m *machine) run(ctx context.Context, argv []string) error {
 // SaveCertificates unpacks the shared certificates into kubeadm's folder.
 func (m *machine) SaveCertificates(r io.Reader) error {
 	return kubernetes.Unpack(r, func(name string, data []byte) error {
-		return kubernetes.SaveShared(m.cfg.PKI, name, data)
+		return kubernetes.WritePKIFile(m.cfg.PKI, name, data)
 	})
 }
 

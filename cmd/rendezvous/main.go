@@ -165,7 +165,7 @@ func (c credentials) client(cfg config.Config) (*client.Client, error) {
 		if err != nil {
 			return err
 		}
-		if name != cfg.Node && revoked.Has(name) {
+		if name != cfg.Node && revoked.IsRefused(name) {
 			return fmt.Errorf("the credential of %s, which answers, is revoked", name)
 		}
 		return nil

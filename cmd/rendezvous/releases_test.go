@@ -70,7 +70,7 @@ func testNewMachinesAtOldCluster(t *testing.T, folder string) {
 		lacking = nil
 	}
 	for _, err := range lacking {
-		if !rendezvous.LacksCall(err) {
+		if !rendezvous.IsUnknownCall(err) {
 			t.Errorf("gen would not say how to bring the newer program: %v", err)
 		}
 	}

@@ -35,7 +35,7 @@ func runWithAgent(ctx context.Context, cfg config.Config, clock clock, kubeadm [
 		return err
 	}
 	controlPlane := newControlPlaneOperator(cfg, creds, out)
-	mark, err := controlPlane.Mark()
+	mark, err := controlPlane.RestoreMarker()
 	if err != nil {
 		return err
 	}
@@ -43,37 +43,37 @@ func runWithAgent(ctx context.Context, cfg config.Config, clock clock, kubeadm [
 		a.CheckJoin = func(ctx context.Context) error { return m.checkEncryption(ctx, api.Encryption) }
 		return do(a)
 	}
-	if controlPlane.Waits() {
+	if controlPlane.IsWaitingForBackup() {
 		m.Say("waiting for gen restore to send the backup; if the cluster runs again, boot this machine blank with its ordinary document")
 	}
-	for controlPlane.Waits() {
+	for controlPlane.IsWaitingForBackup() {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(time.Second):
 		}
 	}
-	m.prepare = controlPlane.BeforeJoin
+	m.prepare = controlPlane.VerifyBeforeJoin
 	if !joins {
 		m.prepare = func() error {
 			m.Say("restoring the backup")
-			return controlPlane.BeforeInit(mark, etcdDataDir)
+			return controlPlane.RestoreBeforeInit(mark, etcdDataDir)
 		}
 	}
 	if err := do(a); err != nil {
 		return err
 	}
-	return controlPlane.Forget()
+	return controlPlane.RemoveRestoreFiles()
 }
 
 // loadRevocations returns whom this machine refuses. From its first second on, a machine of a restore talks only to the
 // control planes of its own user-data.
-func loadRevocations(cfg config.Config, log *slog.Logger) (*formation.Revocations, error) {
-	revoked, err := formation.LoadRevocations(cfg.DataDir+revokedSuffix, log)
+func loadRevocations(cfg config.Config, log *slog.Logger) (*formation.RevocationTracker, error) {
+	revoked, err := formation.LoadRevocationTracker(cfg.DataDir+revokedSuffix, log)
 	if err != nil {
 		return nil, err
 	}
-	mark, err := (&operator.Plane{Config: cfg}).Mark()
+	mark, err := (&operator.ControlPlane{Config: cfg}).RestoreMarker()
 	if mark.SHA256 != "" && !newMachine(cfg, nil, io.Discard).joined() {
 		var own []string
 		for _, p := range cfg.ControlPlanes {

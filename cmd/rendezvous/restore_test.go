@@ -29,7 +29,7 @@ func configIn(dir string) config.Config {
 		DataDir: filepath.Join(dir, "data"), CA: filepath.Join(dir, "ca.crt"), Done: filepath.Join(dir, "done")}
 }
 
-func refusedAt(t *testing.T, cfg config.Config) *formation.Revocations {
+func refusedAt(t *testing.T, cfg config.Config) *formation.RevocationTracker {
 	t.Helper()
 	revoked, err := loadRevocations(cfg, slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -40,17 +40,17 @@ func refusedAt(t *testing.T, cfg config.Config) *formation.Revocations {
 
 func TestRestoreBeginsWithItsOwnControlPlanes(t *testing.T) {
 	cfg := configIn(t.TempDir())
-	if refusedAt(t, cfg).Has("cp7") {
+	if refusedAt(t, cfg).IsRefused("cp7") {
 		t.Error("cp7 is refused without a restore")
 	}
-	if err := durable.WriteJSON(cfg.Beside(backup.MarkPath), backup.RestoreMarker{SHA256: "digest"}); err != nil {
+	if err := durable.WriteJSON(cfg.Beside(backup.RestoreMarkerPath), backup.RestoreMarker{SHA256: "digest"}); err != nil {
 		t.Fatal(err)
 	}
-	if r := refusedAt(t, cfg); !r.Has("cp7") || !r.Unadmitted("cp7") || r.Has("cp2") {
+	if r := refusedAt(t, cfg); !r.IsRefused("cp7") || !r.IsUnadmitted("cp7") || r.IsRefused("cp2") {
 		t.Error("cp7 is let into a restore, or cp2 is not")
 	}
 	// A cluster that an earlier release has restored may have got further control planes.
-	if err := os.WriteFile(cfg.Done, nil, 0o600); err != nil || refusedAt(t, cfg).Has("cp7") {
+	if err := os.WriteFile(cfg.Done, nil, 0o600); err != nil || refusedAt(t, cfg).IsRefused("cp7") {
 		t.Errorf("cp7 is locked out: %v", err)
 	}
 }

@@ -9,9 +9,9 @@ import (
 
 // storeScripts adds the scripts of this binary to those that the control plane serves. Few workers need them, so a failure
 // does not stop the service.
-func storeScripts(cfg config.Config, log *slog.Logger) bundle.Folder {
-	dir := bundle.Folder(cfg.DataDir + ".scripts")
-	if err := dir.Keep("/proc/self/exe"); err != nil {
+func storeScripts(cfg config.Config, log *slog.Logger) bundle.Dir {
+	dir := bundle.Dir(cfg.DataDir + ".scripts")
+	if err := dir.AddFromBinary("/proc/self/exe"); err != nil {
 		log.Warn("workers cannot fetch the scripts of this version here", "error", err)
 	}
 	return dir

@@ -34,7 +34,7 @@ type node struct {
 	service   *rendezvous.Service
 	formation *formation.Formation
 	server    *server.Server
-	revoked   *formation.Revocations
+	revoked   *formation.RevocationTracker
 	dns       *coredns.Spreader
 }
 
@@ -66,7 +66,7 @@ func assemble(cfg config.Config, clock clock, stderr io.Writer) (*node, error) {
 	if n.revoked, err = loadRevocations(cfg, n.log); err != nil {
 		return nil, err
 	}
-	if n.engine, err = newEngine(cfg, creds, n.revoked.Has, n.log); err != nil {
+	if n.engine, err = newEngine(cfg, creds, n.revoked.IsRefused, n.log); err != nil {
 		return nil, err
 	}
 	var planes []formation.ControlPlane
@@ -81,7 +81,7 @@ func assemble(cfg config.Config, clock clock, stderr io.Writer) (*node, error) {
 		return creds.peer(cfg, config.ControlPlane{Name: p.Name, Address: host}) // its ports are those of the cluster
 	}
 	plane := newControlPlaneOperator(cfg, creds, stderr)
-	mark, err := plane.Mark()
+	mark, err := plane.RestoreMarker()
 	if err != nil {
 		return nil, err
 	}
@@ -89,12 +89,12 @@ func assemble(cfg config.Config, clock clock, stderr io.Writer) (*node, error) {
 	store := &formation.LateStore{}
 	n.service = &rendezvous.Service{
 		Name: cfg.Cluster, Store: store, Log: n.log, TokenTTL: cfg.TTL(), EnrolEvery: time.Second, Now: clock.now,
-		Cluster: plane.Cluster, Joined: n.dns.Joined,
+		Cluster: plane.Cluster, Joined: n.dns.NotifyJoin,
 	}
 	if mark.SHA256 != "" {
 		n.service.RestoredNodes, n.service.RestoredRevocations = newRestoredNodesLister(cfg), plane.RestoredRevocations
 	}
-	n.service.Remembered = n.revoked.Last
+	n.service.Remembered = n.revoked.LastKnown
 	if err := durable.ReadJSON(cfg.Beside(config.RevokedPath), &n.service.Listed); err != nil {
 		return nil, err
 	}
@@ -102,7 +102,7 @@ func assemble(cfg config.Config, clock clock, stderr io.Writer) (*node, error) {
 	plane.Revocations = n.revocations
 	n.formation, err = formation.New(formation.Config{
 		Self: cfg.Node, Address: cfg.Raft(cfg.Self()), ControlPlanes: planes, Reach: reach,
-		Dir: cfg.DataDir, Founded: cfg.DataDir + ".founded", Known: cfg.DataDir + ".known", Revoked: n.revoked.Has,
+		Dir: cfg.DataDir, Founded: cfg.DataDir + ".founded", Known: cfg.DataDir + ".known", Revoked: n.revoked.IsRefused,
 		RevokedFile: cfg.DataDir + revokedSuffix, Restored: mark.Began,
 		Engine: n.engine, Service: n.service, Store: store, InCluster: machine.inCluster, Log: n.log, Say: machine.Say,
 	})
@@ -123,7 +123,7 @@ func assemble(cfg config.Config, clock clock, stderr io.Writer) (*node, error) {
 		return addresses
 	}
 	n.server = server.New(server.Config{
-		Cluster: cfg.Cluster, Service: n.service, Formation: n.formation, Revoked: n.revoked.Has, Unadmitted: n.revoked.Unadmitted,
+		Cluster: cfg.Cluster, Service: n.service, Formation: n.formation, Revoked: n.revoked.IsRefused, Unadmitted: n.revoked.IsUnadmitted,
 		Certificate: creds.pair, CA: creds.ca, Plane: plane, Log: n.log, Scripts: storeScripts(cfg, n.log), Flannel: config.FlannelPath,
 		CNIImages: config.CNIImagesPath,
 	})
@@ -137,10 +137,10 @@ const storePatience = 3 * time.Second
 func (n *node) revocations(ctx context.Context) *rendezvous.Revocations {
 	ctx, cancel := context.WithTimeout(ctx, storePatience)
 	defer cancel()
-	if standing, err := n.service.Standing(ctx); err == nil {
+	if standing, err := n.service.ReadCredentialStatus(ctx); err == nil {
 		return &standing.Revocations
 	}
-	return n.revoked.Last()
+	return n.revoked.LastKnown()
 }
 
 // run starts all parts and stops them in order: first no more requests, then the store.
@@ -157,13 +157,13 @@ func (n *node) run(ctx context.Context, listener net.Listener) error {
 	})
 	requests.Go(func() { n.service.Watch(ctx) })
 	requests.Go(func() { n.service.RevokeListed(ctx) })
-	requests.Go(func() { n.service.TendPools(ctx) })
+	requests.Go(func() { n.service.MaintainPools(ctx) })
 	requests.Go(func() { n.dns.Run(ctx) })
 	if n.cfg.ApprovesServing() {
 		requests.Go(func() { n.service.AnswerServingRequests(ctx) })
 	}
 	requests.Go(func() { n.revoked.Watch(ctx, n.service, n.engine.DropRefused) })
-	requests.Go(func() { n.revoked.Remove(ctx, n.formation) })
+	requests.Go(func() { n.revoked.RemoveRevokedMembers(ctx, n.formation) })
 	store.Go(func() {
 		defer cancel()
 		formed = n.formation.Run(storeCtx)

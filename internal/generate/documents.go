@@ -157,7 +157,7 @@ func installScript(m plan.Machine) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return render.InstallScript(code, m.Config.Carried(), *m.Installation)
+	return render.EncodeInstallScript(code, m.Config.Carried(), *m.Installation)
 }
 
 // encodeAs encodes a configuration in the format of a machine's profile.

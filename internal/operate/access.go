@@ -73,7 +73,7 @@ func sign(ctx context.Context, p plane, name string, entry *kubeconfig.Entry) er
 		return err
 	}
 	request, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{
-		Subject: pkix.Name{CommonName: rendezvous.AccessPrefix + name, Organization: []string{granted.Group}}}, key)
+		Subject: pkix.Name{CommonName: rendezvous.UserNamePrefix + name, Organization: []string{granted.Group}}}, key)
 	if err != nil {
 		return err
 	}

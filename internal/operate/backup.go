@@ -42,8 +42,8 @@ type Backup struct {
 // String says what the backup is, and in further lines what tells it and its cluster from others.
 func (b Backup) String() string {
 	first := fmt.Sprintf("a backup of %s with Kubernetes %s, made by %s at %s (%s)", b.Cluster, b.Kubernetes, b.Node, moment(b.Time),
-		status.Size(b.size))
-	if doubt := b.Doubt(); doubt != "" {
+		status.FormatSize(b.size))
+	if doubt := b.SuspectReason(); doubt != "" {
 		first += ". Its " + doubt
 	}
 	etcd := fmt.Sprintf("revision %d", b.Revision)
@@ -91,7 +91,7 @@ func (b Backup) precedesRestoreOf(later Backup) bool {
 }
 
 // Suspect reports whether the backup is whole, but may have wrong data.
-func (b Backup) Suspect() bool { return b.Corrupt() || b.ZeroedPages > 0 }
+func (b Backup) Suspect() bool { return b.IsCorrupt() || b.ZeroedPages > 0 }
 
 func (b Backup) revoked() string {
 	if b.Revoked == nil {
@@ -120,7 +120,7 @@ const clocksDiffer = 10 * time.Minute
 
 // checkBackup reads a whole backup. Nothing of it is written anywhere.
 func (c *Cluster) checkBackup(file *os.File) (b Backup, err error) {
-	identity, err := backup.Identity(c.BackupKey())
+	identity, err := backup.ParseIdentity(c.BackupKey())
 	if err != nil {
 		return b, err
 	}
@@ -149,18 +149,18 @@ func (c *Cluster) checkBackup(file *os.File) (b Backup, err error) {
 
 // CheckAlarms returns an error if etcd itself had found that the backup's data may be wrong.
 func (b Backup) CheckAlarms() error {
-	if !b.Corrupt() {
+	if !b.IsCorrupt() {
 		return nil
 	}
 	return fmt.Errorf("%s: %s: keep an older backup, or one from another control plane. gen restore still accepts this one",
-		b.Path, b.Doubt())
+		b.Path, b.SuspectReason())
 }
 
 // latestNextTo returns the path and the time of the cluster's latest backup in the folder of b. It is only for a
 // warning, so it passes over what it cannot read.
 func (c *Cluster) latestNextTo(b Backup) (path string, made time.Time) {
 	path, made = b.Path, b.Time
-	identity, err := backup.Identity(c.BackupKey())
+	identity, err := backup.ParseIdentity(c.BackupKey())
 	if err != nil {
 		return path, made
 	}
@@ -174,7 +174,7 @@ func (c *Cluster) latestNextTo(b Backup) (path string, made time.Time) {
 		if err != nil {
 			continue
 		}
-		d, err := backup.Peek(file, identity)
+		d, err := backup.PeekDescription(file, identity)
 		_ = file.Close() // it was only read
 		if err == nil && d.Time.After(made) {
 			path, made = file.Name(), d.Time
@@ -197,13 +197,13 @@ func (c *Cluster) OpenBackup(path, signer string) (Backup, error) {
 	case err == nil:
 		err = fmt.Errorf("its signer %s is not a control plane of the spec, and anyone with that machine's user-data can forge a backup "+
 			"with any time. If that never leaked, add -signer %[1]s. The file claims to be %s", b.Node, b)
-	case errors.Is(err, backup.ErrOtherKey):
+	case errors.Is(err, backup.ErrWrongKey):
 		err = fmt.Errorf("%w; the key comes from %s and metadata.name, so both have to be those of the backup's cluster. "+
 			"For a backup from before a rotation, add -old-secrets FILE. For one from after a rotation, that file is "+
 			"retired: get the current one", err, c.options.Secrets)
 	case errors.Is(err, backup.ErrDamaged):
 		err = fmt.Errorf("%w: copy it again in binary mode, or use another backup", err)
-	case errors.Is(err, backup.ErrDatabase):
+	case errors.Is(err, backup.ErrDatabaseDamaged):
 		err = fmt.Errorf("%w. It was already damaged on %s: use a backup from another control plane, or an older one", err, b.Node)
 	}
 	return b, errors.Join(fmt.Errorf("%s: %w", path, err), file.Close())

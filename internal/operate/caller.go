@@ -41,7 +41,7 @@ func (c *Cluster) adviceForOtherSecrets(err error) string {
 	switch {
 	case c.IsReadOnly():
 		return retired + "create a new one with " + c.options.Hints.Command("secrets", "-reader", "FILE")
-	case c.bundle.Origin() != c.bundle.Fingerprint():
+	case c.bundle.OriginFingerprint() != c.bundle.Fingerprint():
 		return retired + "get the current secrets file and spec. If you have just created it, rotate with " +
 			c.options.Hints.Command("apply", "-old-secrets", "FILE")
 	}

@@ -17,13 +17,13 @@ import (
 )
 
 // wanted returns what a cluster of this spec needs in order to work.
-func (c *Cluster) wanted() health.Wanted {
+func (c *Cluster) wanted() health.CheckOptions {
 	k, cni := c.Spec.Kubernetes, c.Spec.CNI
 	cluster, _ := k.Patches.Get("ClusterConfiguration")
 	init, _ := k.Patches.Get("InitConfiguration")
 	skipped, _ := init.Below("skipPhases").V.([]any)
 	addons := plan.AddonsOfKubeadm(cluster.V, skipped)
-	w := health.Wanted{DNS: slices.Contains(addons, "dns")}
+	w := health.CheckOptions{DNS: slices.Contains(addons, "dns")}
 	switch {
 	case cni.UsesFlannel():
 		w.Daemons = []string{"kube-flannel-ds"}
@@ -45,8 +45,8 @@ func (c *Cluster) wanted() health.Wanted {
 }
 
 // checkAll lets all control planes check the cluster at the same time.
-func (c *Cluster) checkAll(ctx context.Context, wanted health.Wanted) status.Checks {
-	ctx, cancel := context.WithTimeout(ctx, health.Patience+3*time.Second)
+func (c *Cluster) checkAll(ctx context.Context, wanted health.CheckOptions) status.CheckResults {
+	ctx, cancel := context.WithTimeout(ctx, health.CheckTimeout+3*time.Second)
 	defer cancel()
 	reports := make([]health.Report, len(c.planes))
 	failures := make([]error, len(c.planes))
@@ -58,14 +58,14 @@ func (c *Cluster) checkAll(ctx context.Context, wanted health.Wanted) status.Che
 		})
 	}
 	asking.Wait()
-	checks := status.Checks{Failures: map[string]error{}}
+	checks := status.CheckResults{Failures: map[string]error{}}
 	for i, p := range c.planes {
 		switch {
 		case failures[i] == nil:
-			reports[i].AddCodes()
+			reports[i].FillMissingCodes()
 			formatFoundCommands(&reports[i], c.options.Hints)
 			checks.Reports = append(checks.Reports, reports[i])
-		case rendezvous.LacksCall(failures[i]):
+		case rendezvous.IsUnknownCall(failures[i]):
 			checks.Older = append(checks.Older, p.String())
 		default:
 			checks.Failures[p.String()] = failures[i]
@@ -79,16 +79,16 @@ func (c *Cluster) Findings(ctx context.Context) ([]health.Finding, error) {
 	checks := c.checkAll(ctx, c.wanted())
 	findings := health.Merge(checks.Reports)
 	for _, f := range findings {
-		if f.About == health.AboutReading {
+		if f.About == health.AboutReadError {
 			return findings, errors.New(f.Text)
 		}
 	}
-	return findings, checks.Unread()
+	return findings, checks.ReadError()
 }
 
 // Overview returns the first one that a control plane gives, or nil.
 func (c *Cluster) Overview(ctx context.Context) *health.Overview {
-	for _, r := range c.checkAll(ctx, health.Wanted{OnlyOverview: true}).Reports {
+	for _, r := range c.checkAll(ctx, health.CheckOptions{OnlyOverview: true}).Reports {
 		if r.Overview != nil {
 			return r.Overview
 		}
@@ -116,5 +116,5 @@ func (c *Cluster) NotWorking(ctx context.Context) []string {
 			problems = append(problems, status.Problem{Machine: f.Machine, Code: f.Code, Text: f.Text})
 		}
 	}
-	return status.Lines(problems)
+	return status.FormatProblems(problems)
 }

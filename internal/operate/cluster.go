@@ -49,7 +49,7 @@ type Cluster struct {
 	options   Options
 	bundle    *secrets.Bundle
 	authority *secrets.Authority
-	trust     backup.Trust
+	trust     backup.TrustAnchor
 	// any asks one control plane after the other, and planes ask one each.
 	any    *client.Client
 	planes []plane
@@ -89,7 +89,7 @@ func Connect(cluster *spec.Cluster, bundle *secrets.Bundle, options Options) (_ 
 }
 
 // ConnectReader is Connect with a read-only credential. The Cluster is only good for reading the status.
-func ConnectReader(cluster *spec.Cluster, reader *secrets.Reader, options Options) (*Cluster, error) {
+func ConnectReader(cluster *spec.Cluster, reader *secrets.ReaderCredential, options Options) (*Cluster, error) {
 	c := &Cluster{Cluster: cluster, options: options}
 	return c.withClients(reader.CA, reader.Pair)
 }
@@ -103,7 +103,7 @@ func (c *Cluster) withClients(ca []byte, pair credential.KeyPair) (*Cluster, err
 		return nil, err
 	}
 	options := c.options
-	c.trust = backup.Trust{Cluster: cfg.Cluster, CA: cfg.CA}
+	c.trust = backup.TrustAnchor{Cluster: cfg.Cluster, CA: cfg.CA}
 	nodes, addresses := c.ControlPlanes(), options.Via
 	if options.Local != nil {
 		nodes = slices.DeleteFunc(nodes, func(n *spec.Node) bool { return options.Local.Rendezvous(n.Name.V) == "" })
@@ -245,7 +245,7 @@ func (c *Cluster) first(planes []plane, what string, do func(plane) error) error
 		err := c.withCredentialAdvice(p.String(), do(p))
 		var refusal *rendezvous.Error
 		switch {
-		case rendezvous.LacksCall(err):
+		case rendezvous.IsUnknownCall(err):
 			earlier = append(earlier, p)
 		case !errors.As(err, &refusal):
 			return err

@@ -73,7 +73,7 @@ func (c *Cluster) fetchInto(ctx context.Context, folder string) (Backup, error) 
 	path := c.freeName(folder, "", c.options.Now())
 	var before string
 	for _, e := range entries {
-		if backup.IsName(e.Name()) && strings.HasPrefix(e.Name(), c.Metadata.Name.V+"_") {
+		if backup.IsFileName(e.Name()) && strings.HasPrefix(e.Name(), c.Metadata.Name.V+"_") {
 			before = filepath.Join(folder, e.Name())
 		}
 	}
@@ -107,7 +107,7 @@ func (c *Cluster) checkName(path string, replace bool) error {
 		return ErrNoFile
 	case err != nil || info.Size() == 0:
 		return nil
-	case backup.IsName(filepath.Base(path)) && !replace:
+	case backup.IsFileName(filepath.Base(path)) && !replace:
 		return fmt.Errorf("%s already exists, and its name has the time of that backup: check it with %s, specify its directory to get a "+
 			"new file, or add -replace", path, c.options.Hints.Command("backup", "-check", path))
 	}
@@ -117,7 +117,7 @@ func (c *Cluster) checkName(path string, replace bool) error {
 	}
 	defer file.Close()
 	start := bufio.NewReader(file)
-	if _, err := start.Peek(1); err == nil && !backup.LooksLike(start) {
+	if _, err := start.Peek(1); err == nil && !backup.HasAgeHeader(start) {
 		return fmt.Errorf("%s is there already, and is no backup: name another file", path)
 	}
 	return nil
@@ -137,16 +137,16 @@ func (c *Cluster) loss(path string, fresh Backup) loss {
 	}
 	old, err := c.checkFile(path)
 	switch {
-	case errors.Is(err, backup.ErrOtherKey):
+	case errors.Is(err, backup.ErrWrongKey):
 		return loss{why: "the key of this cluster does not open it, so it is another cluster's backup or some other file of age, " +
 			"or from before a rotation"}
-	case err != nil && !errors.Is(err, backup.ErrDatabase):
+	case err != nil && !errors.Is(err, backup.ErrDatabaseDamaged):
 		return loss{why: fmt.Sprintf("it cannot be read, so what it has is not known (%v)", err)}
 	case !old.sameCluster(fresh):
 		return loss{why: fmt.Sprintf("it belongs to another cluster (%s). The cluster that answers may be an empty one that blank "+
 			"machines have created, or one that was restored with -new-cas", old.origin())}
-	case fresh.Doubt() != "":
-		return loss{why: "the new backup's " + fresh.Doubt()}
+	case fresh.SuspectReason() != "":
+		return loss{why: "the new backup's " + fresh.SuspectReason()}
 	case old.Revision > fresh.Revision:
 		return loss{why: fmt.Sprintf("it has newer data, up to etcd's revision %d. The cluster that answers may be one that a restore "+
 			"has replaced", old.Revision)}
@@ -170,7 +170,7 @@ func (c *Cluster) checkFile(path string) (Backup, error) {
 
 // fetch writes a new backup to a path that has no file. It asks members of etcd last whose data may be old or wrong.
 func (c *Cluster) fetch(ctx context.Context, path string) (b Backup, err error) {
-	identity, err := backup.Identity(c.BackupKey())
+	identity, err := backup.ParseIdentity(c.BackupKey())
 	if err != nil {
 		return b, err
 	}
@@ -179,8 +179,8 @@ func (c *Cluster) fetch(ctx context.Context, path string) (b Backup, err error) 
 	for _, a := range c.askAll(ctx) {
 		etcd := a.health.Etcd
 		alarms[a.plane] = etcd.Alarms
-		member := backup.Description{Leaderless: !etcd.Leader, Alarms: etcd.Alarms}
-		if member.Doubt() == "" {
+		member := backup.Description{Leaderless: !etcd.HasLeader, Alarms: etcd.Alarms}
+		if member.SuspectReason() == "" {
 			sound = append(sound, a.plane)
 		} else {
 			others = append(others, a.plane)
@@ -193,7 +193,7 @@ func (c *Cluster) fetch(ctx context.Context, path string) (b Backup, err error) 
 				return err
 			}
 			b, err = c.checkBackup(file)
-			if errors.Is(err, backup.ErrDatabase) {
+			if errors.Is(err, backup.ErrDatabaseDamaged) {
 				passedOver = append(passedOver, fmt.Sprintf("the backup of %s is not kept: %v", b.Node, err))
 				return rendezvous.Errorf(rendezvous.CodeUnavailable, "%s", passedOver[len(passedOver)-1])
 			}

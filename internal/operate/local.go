@@ -32,7 +32,7 @@ type Local interface {
 var errSilent = errors.New("no control plane answers yet")
 
 // addLocal adds to a view what this computer knows better than the cluster.
-func (c *Cluster) addLocal(view *status.View, answers []answer) {
+func (c *Cluster) addLocal(view *status.ClusterView, answers []answer) {
 	local, closed := c.options.Local, 0
 	for _, a := range answers {
 		if isClosed(a.err) {
@@ -54,7 +54,7 @@ func (c *Cluster) addLocal(view *status.View, answers []answer) {
 			for _, h := range view.ControlPlanes {
 				delete(h.Ready, n.Name)
 			}
-		case n.Step == status.Unheard:
+		case n.Step == status.StepNoContact:
 			step, failure := local.Doing(n.Name)
 			view.Nodes[i].Step, view.Nodes[i].Error = cmp.Or(step, "booting"), cmp.Or(n.Error, failure)
 		case n.Closed && n.Error == "" && n.Since.Before(local.Started(n.Name)): // the step is one of its first boot
@@ -64,7 +64,7 @@ func (c *Cluster) addLocal(view *status.View, answers []answer) {
 	c.addPaused(view)
 }
 
-func (c *Cluster) addPaused(view *status.View) {
+func (c *Cluster) addPaused(view *status.ClusterView) {
 	for _, name := range c.nodeNames() {
 		paused := c.options.Local.Paused(name)
 		if paused == nil {
@@ -99,7 +99,7 @@ func isClosed(err error) bool {
 // start.
 func (c *Cluster) WaitUsable(ctx context.Context, w Waiting, user string) (entry kubeconfig.Entry, err error) {
 	names, local := c.nodeNames(), c.options.Local
-	_, err = c.follow(ctx, w, names, func(machines []status.Machine) error {
+	_, err = c.follow(ctx, w, names, func(machines []status.MachineProgress) error {
 		if i := slices.IndexFunc(names, func(name string) bool { return local.Started(name).IsZero() }); i >= 0 {
 			return fmt.Errorf("%s has gone off: %s shows its last lines, and %s starts it again", names[i],
 				c.options.Hints.Command("console", names[i]), c.options.Hints.Command("up"))
@@ -109,7 +109,7 @@ func (c *Cluster) WaitUsable(ctx context.Context, w Waiting, user string) (entry
 				return err
 			}
 		}
-		if !slices.ContainsFunc(machines, func(m status.Machine) bool { return m.Ready }) {
+		if !slices.ContainsFunc(machines, func(m status.MachineProgress) bool { return m.Ready }) {
 			return nil
 		}
 		var failure error
@@ -125,7 +125,7 @@ func (c *Cluster) WaitUsable(ctx context.Context, w Waiting, user string) (entry
 		}
 		for i, m := range machines {
 			if m.Ready && !reported[m.Name].After(local.Started(m.Name)) {
-				machines[i] = status.Machine{Name: m.Name, Role: m.Role, Step: "starting", WaitsFor: "its kubelet",
+				machines[i] = status.MachineProgress{Name: m.Name, Role: m.Role, Step: "starting", WaitsFor: "its kubelet",
 					Advice: "see its console"}
 				if failure != nil {
 					machines[i].WaitsFor, machines[i].Advice = "the API server",

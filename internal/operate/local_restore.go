@@ -52,11 +52,11 @@ func (c *Cluster) writeWithNewCAs(from *Cluster, b Backup, path string) error {
 
 // writeCopy encrypts and signs a backup of the cluster from with the secrets of c.
 func (c *Cluster) writeCopy(from *Cluster, b Backup, path string) error {
-	theirs, err := backup.Identity(from.BackupKey())
+	theirs, err := backup.ParseIdentity(from.BackupKey())
 	if err != nil {
 		return err
 	}
-	ours, err := backup.Identity(c.BackupKey())
+	ours, err := backup.ParseIdentity(c.BackupKey())
 	if err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ func TestStepsOfAnEarlierBootAreNotShown(t *testing.T) {
 		"has a token": {Step: "has a token", Since: before},
 	} {
 		n.Name = "n1"
-		view := status.View{StatusReport: rendezvous.StatusReport{Nodes: []rendezvous.Node{n}}}
+		view := status.ClusterView{StatusReport: rendezvous.StatusReport{Nodes: []rendezvous.Node{n}}}
 		c.addLocal(&view, nil)
 		if view.Nodes[0].Step != want {
 			t.Errorf("%+v is shown as %q, want %q", n, view.Nodes[0].Step, want)

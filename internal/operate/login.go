@@ -61,7 +61,7 @@ func (c *Cluster) Enrolled(ctx context.Context) (Enrolled, error) {
 		}
 	}
 	for _, name := range c.planeNames() {
-		if report.Admitted.Refuses(name) && !slices.Contains(revokedIn(report), layout.MachineDir(false, name)) {
+		if report.Admitted.Excludes(name) && !slices.Contains(revokedIn(report), layout.MachineDir(false, name)) {
 			enrolled.Unadmitted = append(enrolled.Unadmitted, name)
 		}
 	}

@@ -72,7 +72,7 @@ func (l leavingNode) Reopen(ctx context.Context) error {
 }
 
 func isTooOldToReadmit(a answer) bool {
-	return rendezvous.LacksCall(a.err) || (a.err == nil && !a.health.Readmits)
+	return rendezvous.IsUnknownCall(a.err) || (a.err == nil && !a.health.Readmits)
 }
 
 func mayPass(err error) error {

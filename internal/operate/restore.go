@@ -177,7 +177,7 @@ func (r *restoration) checkEncryption(result *generate.Result) error {
 			continue
 		}
 		var own backup.RestoreMarker
-		if err := json.Unmarshal(contentsOf(m, backup.MarkPath), &own); err != nil {
+		if err := json.Unmarshal(contentsOf(m, backup.RestoreMarkerPath), &own); err != nil {
 			return fmt.Errorf("the mark of %s: %w", m.Config.Name, err)
 		}
 		if own.Encryption.Path == "" {
@@ -215,7 +215,7 @@ func (r *restoration) ours(a answer) bool {
 
 // foreign reports whether a control plane runs that does not belong to this restore.
 func (r *restoration) foreign(a answer) bool {
-	return (a.err == nil && !r.ours(a)) || rendezvous.LacksCall(a.err)
+	return (a.err == nil && !r.ours(a)) || rendezvous.IsUnknownCall(a.err)
 }
 
 const secondCluster = "A restore is for a cluster whose control planes are all lost, and a second cluster would conflict with the first. " +
@@ -224,14 +224,15 @@ const secondCluster = "A restore is for a cluster whose control planes are all l
 
 // refuseRunning returns an error if a cluster answers this computer before any machine has the backup.
 func (r *restoration) refuseRunning(ctx context.Context, answers []answer) error {
-	if r.sent = r.sent || slices.ContainsFunc(answers, func(a answer) bool { return r.ours(a) && !a.health.Restore.Waits }); r.sent {
+	if r.sent = r.sent || slices.ContainsFunc(answers,
+		func(a answer) bool { return r.ours(a) && !a.health.Restore.WaitsForBackup }); r.sent {
 		return nil
 	}
 	if i := slices.IndexFunc(answers, r.foreign); i >= 0 {
 		return fmt.Errorf("%s answers, and has not booted with the user-data of this restore. %s", answers[i].plane, secondCluster)
 	}
 	lost := r.lostCluster()
-	if found := client.FindAPI(ctx, append(r.APIAddresses(), lost.Addresses...), []byte(lost.CA)); found != "" {
+	if found := client.FindAPIServer(ctx, append(r.APIAddresses(), lost.Addresses...), []byte(lost.CA)); found != "" {
 		return fmt.Errorf("the API of the cluster answers at %s. %s", found, secondCluster)
 	}
 	return nil
@@ -268,7 +269,7 @@ func (r *restoration) refuseHeard(ctx context.Context, a answer) error {
 	}
 	probe, err := a.Probe(ctx, r.lostCluster())
 	switch {
-	case rendezvous.LacksCall(err):
+	case rendezvous.IsUnknownCall(err):
 		r.sayOnce("%s has the rendezvous of an earlier release, so only this computer has looked for the old cluster", a.health.Node)
 		return nil
 	case probe.Found != "":
@@ -284,17 +285,17 @@ func (r *restoration) send(ctx context.Context, answers []answer) error {
 			r.sayOnce("the machine at %s has ordinary user-data or an old disk: power it off, and boot it with a blank disk and its new "+
 				"user-data", a.host)
 		}
-		if !r.ours(a) || !a.health.Restore.Waits {
+		if !r.ours(a) || !a.health.Restore.WaitsForBackup {
 			continue
 		}
 		if err := r.refuseRunning(ctx, answers); err != nil {
 			return err
 		}
-		identity, err := backup.Identity(r.authority.BackupKey())
+		identity, err := backup.ParseIdentity(r.authority.BackupKey())
 		if err != nil {
 			return err
 		}
-		key, err := backup.FileKey(r.Backup.reader(), identity)
+		key, err := backup.ExtractFileKey(r.Backup.reader(), identity)
 		if err != nil {
 			return err
 		}
@@ -319,7 +320,7 @@ func (r *restoration) send(ctx context.Context, answers []answer) error {
 
 // removedSince returns the Nodes that the spec lacks. A restored record names no pool, so with pools a worker counts only
 // if it is revoked.
-func (r *restoration) removedSince(view status.View) (names []string) {
+func (r *restoration) removedSince(view status.ClusterView) (names []string) {
 	for _, name := range slices.Sorted(maps.Keys(view.Ready())) {
 		inSpec := slices.ContainsFunc(r.Spec.Nodes.Items, func(n spec.Node) bool { return n.Name.V == name })
 		inNoPool := slices.ContainsFunc(view.Nodes, func(n rendezvous.Node) bool {
@@ -334,7 +335,7 @@ func (r *restoration) removedSince(view status.View) (names []string) {
 
 // addedSince returns the spec's workers that have no Node. A kubelet registers its Node only when it starts, and
 // that Node gets another pod subnet.
-func (r *restoration) addedSince(view status.View) (names []string) {
+func (r *restoration) addedSince(view status.ClusterView) (names []string) {
 	nodes := view.Ready()
 	for _, n := range r.Spec.Nodes.Items {
 		if _, has := nodes[n.Name.V]; !has && n.Role.V != spec.ControlPlane {
@@ -345,7 +346,7 @@ func (r *restoration) addedSince(view status.View) (names []string) {
 }
 
 // afterSameCAs lists what the user has to do about the workers and kubeconfigs that a restored cluster still accepts.
-func (r *restoration) afterSameCAs(view status.View, replaceCommand string) (lines []string) {
+func (r *restoration) afterSameCAs(view status.ClusterView, replaceCommand string) (lines []string) {
 	if r.original().owner != r.Cluster {
 		lines = append(lines, "issue new kubeconfigs for everybody who stays: "+r.options.Hints.Command("kubeconfig"))
 	}
@@ -360,7 +361,7 @@ func (r *restoration) afterSameCAs(view status.View, replaceCommand string) (lin
 		"for each worker that was lost too, before it boots blank: "+replaceCommand)
 }
 
-func (r *restoration) leftToDo(view status.View) []string {
+func (r *restoration) leftToDo(view status.ClusterView) []string {
 	version, _ := kube.Parse(r.Spec.Kubernetes.Version.V) // the rules refuse other texts
 	replace, admit := r.options.Hints.Command("reopen", "NAME"), r.options.Hints.Command("reopen", "NAME")
 	if version.Applies() {

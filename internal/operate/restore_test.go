@@ -14,7 +14,7 @@ func TestRestoreNamesTheNodesThatWereRemovedSince(t *testing.T) {
 	c := &Cluster{Cluster: withPools(t), options: Options{Hints: func(words ...string) string { return strings.Join(words, " ") }}}
 	r := &restoration{Cluster: c}
 	ready := map[string]bool{"cp1": true, "cp2": false, "w1": false, "burst-1": false}
-	view := status.View{ControlPlanes: []rendezvous.Health{{Ready: ready}}}
+	view := status.ClusterView{ControlPlanes: []rendezvous.Health{{Ready: ready}}}
 	view.Nodes = []rendezvous.Node{{Name: "cp1", Role: spec.ControlPlane}, {Name: "cp2", Role: spec.ControlPlane},
 		{Name: "w1", Revoked: true}, {Name: "w2", Revoked: true}, {Name: "burst-1"}}
 	check := func(want string) {
@@ -38,7 +38,7 @@ func TestRestoreNamesTheWorkersThatTheBackupLacks(t *testing.T) {
 		worker.Role.V = spec.Worker
 		c.Spec.Nodes.Items = append(c.Spec.Nodes.Items, worker)
 	}
-	view := status.View{ControlPlanes: []rendezvous.Health{{Ready: map[string]bool{"cp1": true, "old": false}}}}
+	view := status.ClusterView{ControlPlanes: []rendezvous.Health{{Ready: map[string]bool{"cp1": true, "old": false}}}}
 	said := strings.Join((&restoration{Cluster: c}).leftToDo(view), "\n")
 	if !regexp.MustCompile(`^new is not in the backup.*reboot it\nsee the workers`).MatchString(said) {
 		t.Error(said)

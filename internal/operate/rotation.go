@@ -44,7 +44,7 @@ func (r Rotation) Findings(ctx context.Context) ([]health.Finding, error) {
 }
 
 // isAccepted reports whether the control plane has accepted the caller's credential.
-func (a answer) isAccepted() bool { return a.err == nil || rendezvous.LacksCall(a.err) }
+func (a answer) isAccepted() bool { return a.err == nil || rendezvous.IsUnknownCall(a.err) }
 
 // Reachable returns the control planes that answer. The name of one with other secrets than the new ones is not verified.
 func (r Rotation) Reachable(ctx context.Context) (names []string) {

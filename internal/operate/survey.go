@@ -20,13 +20,14 @@ import (
 const surveyPatience = 8 * time.Second
 
 // Expected returns what the spec says that the cluster should be.
-func (c *Cluster) Expected() status.Expected {
-	e := status.Expected{Nodes: c.nodeNames(), ControlPlanes: c.planeNames(), Version: c.Spec.Kubernetes.Version.V, Now: c.options.Now()}
+func (c *Cluster) Expected() status.ExpectedCluster {
+	e := status.ExpectedCluster{Nodes: c.nodeNames(), ControlPlanes: c.planeNames(), Version: c.Spec.Kubernetes.Version.V,
+		Now: c.options.Now()}
 	var accepting problem.List
 	c.Accept(&accepting)
 	_, e.AnyVersion = accepting.Accepted(c.Spec.Kubernetes.Version.At.Path)
 	for _, p := range c.Spec.Pools.Items {
-		e.Pools = append(e.Pools, status.Pool{Name: p.Name.V, JoinUntil: p.JoinUntil.V.Parsed})
+		e.Pools = append(e.Pools, status.ExpectedPool{Name: p.Name.V, JoinUntil: p.JoinUntil.V.Parsed})
 	}
 	e.VirtualIP = c.wanted().VirtualIP
 	for _, t := range c.Targets() {
@@ -38,8 +39,8 @@ func (c *Cluster) Expected() status.Expected {
 }
 
 // Checked returns the view of Look or Survey, with what the control planes' check has found meanwhile.
-func (c *Cluster) Checked(ctx context.Context, look func(context.Context) status.View) status.View {
-	checks := make(chan status.Checks)
+func (c *Cluster) Checked(ctx context.Context, look func(context.Context) status.ClusterView) status.ClusterView {
+	checks := make(chan status.CheckResults)
 	go func() {
 		defer panics.Catch()
 		wanted := c.wanted()
@@ -52,7 +53,7 @@ func (c *Cluster) Checked(ctx context.Context, look func(context.Context) status
 }
 
 // Survey is Look within seconds: it asks all control planes for everything at the same time.
-func (c *Cluster) Survey(ctx context.Context) status.View {
+func (c *Cluster) Survey(ctx context.Context) status.ClusterView {
 	ctx, cancel := context.WithTimeout(ctx, surveyPatience)
 	defer cancel()
 	reports := make([]rendezvous.StatusReport, len(c.planes))
@@ -81,12 +82,12 @@ func (c *Cluster) Survey(ctx context.Context) status.View {
 		}
 	}
 	view := c.viewOf(reports[best], failures[best], answers)
-	view.StoreTroubles = troubles
+	view.StoreProblems = troubles
 	return view
 }
 
 // AddMarks asks for the labels and annotations of the Nodes. Control planes of an earlier release know none.
-func (c *Cluster) AddMarks(ctx context.Context, view *status.View) error {
+func (c *Cluster) AddMarks(ctx context.Context, view *status.ClusterView) error {
 	ctx, cancel := context.WithTimeout(ctx, surveyPatience)
 	defer cancel()
 	var failure error
@@ -101,7 +102,7 @@ func (c *Cluster) AddMarks(ctx context.Context, view *status.View) error {
 			view.Marks = marks
 			return nil
 		}
-		if !rendezvous.LacksCall(err) {
+		if !rendezvous.IsUnknownCall(err) {
 			failure = cmp.Or(failure, err)
 		}
 	}

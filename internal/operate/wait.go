@@ -14,13 +14,13 @@ import (
 )
 
 // Look returns what the control planes say now.
-func (c *Cluster) Look(ctx context.Context) status.View {
+func (c *Cluster) Look(ctx context.Context) status.ClusterView {
 	view, _ := c.look(ctx)
 	return view
 }
 
 // look asks for the report of the store, and each control plane for its health.
-func (c *Cluster) look(ctx context.Context) (status.View, []answer) {
+func (c *Cluster) look(ctx context.Context) (status.ClusterView, []answer) {
 	asked := make(chan []answer)
 	go func() {
 		defer panics.Catch()
@@ -32,21 +32,21 @@ func (c *Cluster) look(ctx context.Context) (status.View, []answer) {
 }
 
 // viewOf puts the answers of the control planes together, and adds the machines of the spec.
-func (c *Cluster) viewOf(report rendezvous.StatusReport, failure error, answers []answer) status.View {
+func (c *Cluster) viewOf(report rendezvous.StatusReport, failure error, answers []answer) status.ClusterView {
 	failure = c.withCredentialAdvice("a control plane", failure)
 	formatReportedCommands(&report, c.options.Hints)
-	view := status.View{StatusReport: report, Failure: failure, Silent: map[string]string{}, Earlier: map[string]bool{}}
+	view := status.ClusterView{StatusReport: report, Failure: failure, Silent: map[string]string{}, OutdatedRendezvous: map[string]bool{}}
 	view.Hints = c.options.Hints
 	view.GuardsQuorum = false // it is for gen revoke, and no part of what gen status prints
 	view.Cluster = c.Metadata.Name.V
-	view.Renews = c.Spec.Kubernetes.RenewCertificates.V
+	view.RenewsCertificates = c.Spec.Kubernetes.RenewCertificates.V
 	for _, n := range c.Spec.Nodes.Items {
 		if i := slices.IndexFunc(view.Nodes, func(k rendezvous.Node) bool { return k.Name == n.Name.V }); i < 0 {
-			view.Nodes = append(view.Nodes, rendezvous.Node{Name: n.Name.V, Role: credential.Role(n.Role.V), Step: status.Unheard})
+			view.Nodes = append(view.Nodes, rendezvous.Node{Name: n.Name.V, Role: credential.Role(n.Role.V), Step: status.StepNoContact})
 		}
 	}
 	for i, n := range view.Nodes {
-		if view.Admitted.Refuses(n.Name) && slices.Contains(c.planeNames(), n.Name) && !n.Revoked {
+		if view.Admitted.Excludes(n.Name) && slices.Contains(c.planeNames(), n.Name) && !n.Revoked {
 			view.Nodes[i].Error = "the cluster was restored without it; what to do: " +
 				c.options.Hints.Quoted("reopen", n.Name) + " admits it"
 		}
@@ -56,8 +56,8 @@ func (c *Cluster) viewOf(report rendezvous.StatusReport, failure error, answers 
 		switch {
 		case a.err == nil:
 			view.ControlPlanes = append(view.ControlPlanes, a.health)
-		case rendezvous.LacksCall(a.err):
-			view.Earlier[a.String()] = true
+		case rendezvous.IsUnknownCall(a.err):
+			view.OutdatedRendezvous[a.String()] = true
 			view.Silent[a.String()] = "it runs the rendezvous of an earlier release, which does not support backups or detailed status; " +
 				"see " +
 				`docs/upgrade.md, "Update the rendezvous"`
@@ -74,7 +74,7 @@ func (c *Cluster) viewOf(report rendezvous.StatusReport, failure error, answers 
 // Waiting says how machines are followed.
 type Waiting struct {
 	// Watch shows them.
-	Watch *status.Watch
+	Watch *status.ProgressDisplay
 	// Timeout is how long nothing may change. 0 is for ever.
 	Timeout time.Duration
 	// Emulated machines are asked less often, because each answer takes them about a second of the time that they need
@@ -93,9 +93,9 @@ func (w Waiting) pause() time.Duration {
 var AskEvery = 2 * time.Second
 
 // WaitReady returns when every node of the spec is Ready.
-func (c *Cluster) WaitReady(ctx context.Context, w Waiting) (status.View, error) {
+func (c *Cluster) WaitReady(ctx context.Context, w Waiting) (status.ClusterView, error) {
 	return c.follow(ctx, w, c.nodeNames(), nil, func(answers []answer) error {
-		if slices.ContainsFunc(answers, func(a answer) bool { return !rendezvous.LacksCall(a.err) }) {
+		if slices.ContainsFunc(answers, func(a answer) bool { return !rendezvous.IsUnknownCall(a.err) }) {
 			return nil
 		}
 		return fmt.Errorf("no control plane can report which machines are Ready:\n  %s", c.bringProgram(answers[0].plane))
@@ -104,8 +104,8 @@ func (c *Cluster) WaitReady(ctx context.Context, w Waiting) (status.View, error)
 
 // follow shows the machines with these names until all are Ready. It calls each after every round of questions. If
 // correct is not nil, it may change the machines before they are shown.
-func (c *Cluster) follow(ctx context.Context, w Waiting, names []string, correct func([]status.Machine) error,
-	each func([]answer) error) (status.View, error) {
+func (c *Cluster) follow(ctx context.Context, w Waiting, names []string, correct func([]status.MachineProgress) error,
+	each func([]answer) error) (status.ClusterView, error) {
 	for changed := time.Now(); ; {
 		view, answers := c.look(ctx)
 		machines := view.Machines(names)
@@ -122,11 +122,12 @@ func (c *Cluster) follow(ctx context.Context, w Waiting, names []string, correct
 			return view, err
 		}
 		changed = changed.Add(time.Since(before)) // sending a backup is no waiting
-		if !slices.ContainsFunc(machines, func(m status.Machine) bool { return !m.Ready }) {
+		if !slices.ContainsFunc(machines, func(m status.MachineProgress) bool { return !m.Ready }) {
 			return view, nil
 		}
 		if w.Timeout > 0 && time.Since(changed) >= w.Timeout {
-			return view, fmt.Errorf("nothing has changed for %s (-timeout); %s\n%s", w.Timeout, view.Summary(), status.Stuck(machines))
+			return view, fmt.Errorf("nothing has changed for %s (-timeout); %s\n%s", w.Timeout, view.Summary(),
+				status.DescribeUnreadyMachines(machines))
 		}
 		select {
 		case <-ctx.Done():

@@ -17,7 +17,7 @@ func (m *machine) planBackups() {
 	if m.programPath() == "" || b.Keep.V == 0 {
 		return
 	}
-	identity, err := backup.Identity(m.authority.BackupKey())
+	identity, err := backup.ParseIdentity(m.authority.BackupKey())
 	if err != nil {
 		m.problems.Errorf(b.At, "", "cannot derive the backup key: %v", err)
 		return

@@ -24,7 +24,7 @@ func (m *machine) planRestore() {
 	mark := *m.Restore
 	mark.PeerURL = "https://" + net.JoinHostPort(m.localAPIEndpoint()["advertiseAddress"].(string), "2380") // as kubeadm makes it
 	mark.Encryption.Path = m.encryptionFile(mark.Encryption.Flag)
-	m.addJSON(node.File{Path: backup.MarkPath, Mode: 0o644}, mark)
+	m.addJSON(node.File{Path: backup.RestoreMarkerPath, Mode: 0o644}, mark)
 	if !m.version.SkipsPhasesInConfig() {
 		m.conf.setList("INIT_FLAGS", []string{"--skip-phases=" + addonPhase})
 	}

@@ -26,7 +26,7 @@ func (p *Project) BackupWarnings(ctx context.Context, path string) (warnings []s
 func UnignoredBackupWarnings(ctx context.Context, path string) (warnings []string) {
 	for file, lines := range missingIgnoreLines(ctx, true, credentialPath{path: path}) {
 		line := lines[0]
-		if backup.IsName(filepath.Base(path)) { // the next one has another timestamp
+		if backup.IsFileName(filepath.Base(path)) { // the next one has another timestamp
 			line = backupIgnorePattern
 		}
 		warnings = append(warnings, fmt.Sprintf("git does not ignore the backup. Add this line to %s:\n  %s", file, line))

@@ -124,7 +124,7 @@ func hasRestoreMarker(dir string) bool {
 }
 
 func readRestoreMarkerIn(dir string) (mark backup.RestoreMarker, err error) {
-	pattern := filepath.Join(globEscaper.Replace(dir), layout.MachineDir(false, "*"), layout.Embedded(backup.MarkPath))
+	pattern := filepath.Join(globEscaper.Replace(dir), layout.MachineDir(false, "*"), layout.Embedded(backup.RestoreMarkerPath))
 	files, _ := filepath.Glob(pattern) // the pattern is well formed
 	if len(files) == 0 {
 		return mark, nil

@@ -12,7 +12,7 @@ import (
 
 // ReadOnlyCredential returns the read-only credential that was passed instead of the secrets, or nil. Bundle reports why a file
 // cannot be read.
-func (p *Project) ReadOnlyCredential() *secrets.Reader {
+func (p *Project) ReadOnlyCredential() *secrets.ReaderCredential {
 	var readOnly secrets.ReadOnlyError
 	if _, err := p.loadExistingSecrets(context.Background()); errors.As(err, &readOnly) {
 		return readOnly.Reader
@@ -21,7 +21,7 @@ func (p *Project) ReadOnlyCredential() *secrets.Reader {
 }
 
 // CheckReadOnlyCredential refuses a read-only credential of another cluster than the spec's.
-func (p *Project) CheckReadOnlyCredential(reader *secrets.Reader, cluster *spec.Cluster) error {
+func (p *Project) CheckReadOnlyCredential(reader *secrets.ReaderCredential, cluster *spec.Cluster) error {
 	fix := "create a new one with " + p.Hints.Command("secrets", "-reader", "FILE")
 	if name := cluster.Metadata.Name.V; reader.Cluster != name {
 		return fmt.Errorf("%s has a credential for the cluster %q, not for %s: %s", p.SecretsDisplayName(), reader.Cluster, name, fix)
@@ -43,7 +43,7 @@ func (p *Project) CreateReadOnlyCredential(ctx context.Context, cluster *spec.Cl
 	if err != nil {
 		return SecretsInfo{}, err
 	}
-	reader, err := authority.Reader()
+	reader, err := authority.ReaderCredential()
 	if err != nil {
 		return SecretsInfo{}, err
 	}

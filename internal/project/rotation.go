@@ -20,9 +20,9 @@ func (p *Project) CreateNextSecrets(ctx context.Context, cluster *spec.Cluster, 
 	present, err := p.Bundle(cluster)
 	switch {
 	case err == nil:
-		next.SetOrigin(present.Origin())
+		next.SetOriginFingerprint(present.OriginFingerprint())
 	case errors.Is(err, fs.ErrNotExist):
-		next.SetOrigin(cluster.Spec.SecretsFingerprint.V)
+		next.SetOriginFingerprint(cluster.Spec.SecretsFingerprint.V)
 	default:
 		return k, false, err
 	}

@@ -23,7 +23,7 @@ func TestUnreadableOutputIsNamed(t *testing.T) {
 		{plan.InitFile, "kind: InitConfiguration\n---\na: [only-for-tests", "kubeadm-init.yaml is damaged), so there are no warnings"},
 		{plan.InitFile, "", "kubeadm-init.yaml is damaged"},
 		{config.Path, "{", "config.json is damaged"},
-		{backup.MarkPath, "{", "a restore is not finished, and "},
+		{backup.RestoreMarkerPath, "{", "a restore is not finished, and "},
 	} {
 		p := fresh(t)
 		write := func() string {
@@ -34,7 +34,7 @@ func TestUnreadableOutputIsNamed(t *testing.T) {
 			return fmt.Sprint(problems.Sorted())
 		}
 		usual := write()
-		if c.file == backup.MarkPath {
+		if c.file == backup.RestoreMarkerPath {
 			_, err := p.WriteRestore(t.Context(), &backup.RestoreMarker{SHA256: strings.Repeat("1", 64), Size: 1, Began: 1}, nil,
 				&problem.List{})
 			must(t, err)

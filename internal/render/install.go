@@ -9,9 +9,9 @@ import (
 	"muster/internal/render/installsh"
 )
 
-// InstallScript encodes cfg as install.sh, with the code that all such scripts share. Like Encode, it returns the
+// EncodeInstallScript encodes cfg as install.sh, with the code that all such scripts share. Like Encode, it returns the
 // script only if reading it back gives cfg. The script cannot carry a network or snippets.
-func InstallScript(code []byte, cfg node.Config, installation node.Installation) ([]byte, error) {
+func EncodeInstallScript(code []byte, cfg node.Config, installation node.Installation) ([]byte, error) {
 	refused := &problem.List{}
 	check(cfg, refused)
 	if refused.Failed() {
@@ -22,7 +22,7 @@ func InstallScript(code []byte, cfg node.Config, installation node.Installation)
 	if err != nil {
 		return nil, fmt.Errorf("%s: reading install.sh back: %w", cfg.Name, err)
 	}
-	differing := differences(carriedByScript(cfg), carriedByScript(read))
+	differing := differences(normalizeForInstallScript(cfg), normalizeForInstallScript(read))
 	if fmt.Sprint(installation) != fmt.Sprint(readInstallation) { // an empty list equals a missing one
 		differing = append(differing, "the checks of the machine")
 	}
@@ -32,8 +32,8 @@ func InstallScript(code []byte, cfg node.Config, installation node.Installation)
 	return script, nil
 }
 
-// carriedByScript is carried for install.sh, which has the files of units among its other files.
-func carriedByScript(cfg node.Config) node.Config {
+// normalizeForInstallScript is carried for install.sh, which has the files of units among its other files.
+func normalizeForInstallScript(cfg node.Config) node.Config {
 	cfg.Files = installsh.Files(cfg)
 	out := carried(CloudInit, cfg)
 	out.InstanceID = ""

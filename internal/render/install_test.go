@@ -27,7 +27,7 @@ func installedSample() node.Config {
 }
 
 func TestInstallScriptShowsTextAndHidesControlCharacters(t *testing.T) {
-	script, err := render.InstallScript(harmlessCode, installedSample(), installation)
+	script, err := render.EncodeInstallScript(harmlessCode, installedSample(), installation)
 	check(t, err)
 	if !bytes.Contains(script, []byte(" /etc/sysctl.d/kubernetes.conf\n#|net.ipv4.ip_forward = 1\n")) {
 		t.Error("a text file is not readable")
@@ -51,7 +51,7 @@ func TestInstallScriptCarriesOrRefusesHostileValues(t *testing.T) {
 			}
 			field.Set(reflect.ValueOf(value).Convert(field.Type()))
 			var refused *render.Refused
-			if _, err := render.InstallScript(harmlessCode, cfg, installation); err != nil && !errors.As(err, &refused) {
+			if _, err := render.EncodeInstallScript(harmlessCode, cfg, installation); err != nil && !errors.As(err, &refused) {
 				t.Errorf("%s = %q: %v", way, value, err)
 			}
 		}
@@ -59,13 +59,13 @@ func TestInstallScriptCarriesOrRefusesHostileValues(t *testing.T) {
 }
 
 func TestInstallScriptCannotCarryANetwork(t *testing.T) {
-	if _, err := render.InstallScript(harmlessCode, sample(), installation); err == nil || !strings.Contains(err.Error(), "network") {
+	if _, err := render.EncodeInstallScript(harmlessCode, sample(), installation); err == nil || !strings.Contains(err.Error(), "network") {
 		t.Errorf("got %v", err)
 	}
 }
 
 func TestDamagedInstallScriptIsNotRead(t *testing.T) {
-	script, err := render.InstallScript(harmlessCode, installedSample(), installation)
+	script, err := render.EncodeInstallScript(harmlessCode, installedSample(), installation)
 	check(t, err)
 	for name, damaged := range map[string][]byte{
 		"truncated":  script[:len(script)-1],

@@ -14,7 +14,7 @@ import (
 
 // Large files go their own way through encoders and readers, and those that machines share go it once.
 func TestLargeFiles(t *testing.T) {
-	binary := make([]byte, 3*payload.Large)
+	binary := make([]byte, 3*payload.LargeFileSize)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(binary)
 	text := bytes.Repeat([]byte("a\n\n    content: \"\"\n  - path: \"source\":\"data:text/plain,0\"\n"), 400)
 	all := [][]byte{text, binary, []byte("small\n"), text, payload.Gzip(binary), slices.Concat(binary, binary), slices.Concat(text, text)}

@@ -13,17 +13,17 @@ import (
 
 // These own addresses too. No node can have such a name.
 const (
-	theAPI   = "the API"
-	aGateway = "a gateway"
+	ownerAPIServer = "the API"
+	ownerGateway   = "a gateway"
 )
 
 // IPv6Suffix follows the name of a node in Service.Addresses for its IPv6 address. No node can have such a name, so an earlier
 // release that reads it approves nothing for that address.
 const IPv6Suffix = "/ipv6"
 
-// sharedBy is the number of nodes in the cluster that enrolled from one address, from which on the address is taken for
+// gatewayNodeThreshold is the number of nodes in the cluster that enrolled from one address, from which on the address is taken for
 // a gateway's.
-const sharedBy = 5
+const gatewayNodeThreshold = 5
 
 // addressRecord says which machines enrolled from an address, which is the key of the record. If there are several,
 // one of them may have got the address from another one by DHCP, they may be behind a gateway, or a pod on one of them
@@ -48,10 +48,10 @@ func (r addressRecord) claims() []addressClaim {
 	return append([]addressClaim{r.addressClaim}, r.Enrolled...)
 }
 
-// owners returns whose an address is, by what this control plane knows: a control plane's, the API's, that of the worker
+// addressOwners returns whose an address is, by what this control plane knows: a control plane's, the API's, that of the worker
 // to which the spec gives it, or else of those that enrolled from there. If there are several owners, it is not known
 // whose it is. Addresses in Node objects do not count, because kubelets write them.
-func (s *Service) owners(ctx context.Context, address netip.Addr) ([]string, error) {
+func (s *Service) addressOwners(ctx context.Context, address netip.Addr) ([]string, error) {
 	if !address.IsGlobalUnicast() {
 		return nil, nil // loopback and link-local addresses mean another machine everywhere
 	}
@@ -60,19 +60,19 @@ func (s *Service) owners(ctx context.Context, address netip.Addr) ([]string, err
 		return nil, err
 	}
 	claims := record.claims()
-	for name, at := range s.addresses() {
+	for name, at := range s.specAddresses() {
 		if at == address {
 			claims = append(claims, addressClaim{Node: strings.TrimSuffix(name, IPv6Suffix)})
 		}
 	}
-	var planes, given, enrolled []string
+	var controlPlanes, given, enrolled []string
 	for _, c := range claims {
-		switch holds, plane, err := s.holds(ctx, c, address); {
+		switch holds, isControlPlane, err := s.checkAddressClaim(ctx, c, address); {
 		case err != nil:
 			return nil, err
 		case !holds:
-		case plane:
-			planes = append(planes, c.Node)
+		case isControlPlane:
+			controlPlanes = append(controlPlanes, c.Node)
 		case c.Machine == "":
 			given = append(given, c.Node)
 		default:
@@ -80,7 +80,7 @@ func (s *Service) owners(ctx context.Context, address netip.Addr) ([]string, err
 		}
 	}
 	if record.Shared {
-		enrolled = append(enrolled, aGateway)
+		enrolled = append(enrolled, ownerGateway)
 	}
 	api, err := s.Cluster.APIServer()
 	if err != nil {
@@ -88,10 +88,10 @@ func (s *Service) owners(ctx context.Context, address netip.Addr) ([]string, err
 	}
 	owners := enrolled
 	switch {
-	case len(planes) > 0:
-		owners = planes
+	case len(controlPlanes) > 0:
+		owners = controlPlanes
 	case slices.Contains(api.Addresses, address):
-		owners = []string{theAPI}
+		owners = []string{ownerAPIServer}
 	case len(given) > 0:
 		owners = given
 	}
@@ -99,10 +99,10 @@ func (s *Service) owners(ctx context.Context, address netip.Addr) ([]string, err
 	return slices.Compact(owners), nil
 }
 
-// holds reports whether a claim to an address still counts, and whether it is a control plane's. It ends when the name
+// checkAddressClaim reports whether a claim to an address still counts, and whether it is a control plane's. It ends when the name
 // goes to another machine, when the machine enrols from another address, or when the node has left the cluster. A
 // control plane keeps its address until it is revoked, because clients look for the API there.
-func (s *Service) holds(ctx context.Context, c addressClaim, address netip.Addr) (holds, plane bool, err error) {
+func (s *Service) checkAddressClaim(ctx context.Context, c addressClaim, address netip.Addr) (holds, isControlPlane bool, err error) {
 	node, _, err := load[Node](ctx, s.Store, nodePrefix+c.Node)
 	if err != nil || (c.Machine != "" && c.Machine != node.Machine) {
 		return false, false, err
@@ -110,20 +110,20 @@ func (s *Service) holds(ctx context.Context, c addressClaim, address netip.Addr)
 	if c.Machine != "" && c.Machine == node.From.Machine && address != node.From.Address {
 		return false, false, nil
 	}
-	plane = s.isPlane(c.Node, node)
-	if !node.Revoked && (plane || !node.Closed) {
-		return true, plane, nil
+	isControlPlane = s.isControlPlaneNode(c.Node, node)
+	if !node.Revoked && (isControlPlane || !node.Closed) {
+		return true, isControlPlane, nil
 	}
 	object, err := s.Cluster.Node(ctx, c.Node)
 	if err != nil {
-		return false, plane, clusterError(err)
+		return false, isControlPlane, clusterError(err)
 	}
-	return object.UID != "", plane, nil
+	return object.UID != "", isControlPlane, nil
 }
 
-// noteAddress writes down the address from which a machine enrolled. For a control plane, that is the address in its
+// recordEnrolmentAddress writes down the address from which a machine enrolled. For a control plane, that is the address in its
 // certificate.
-func (s *Service) noteAddress(ctx context.Context, id Identity, name, machine string) error {
+func (s *Service) recordEnrolmentAddress(ctx context.Context, id Identity, name, machine string) error {
 	if len(id.Addresses) == 0 || !id.Addresses[0].IsGlobalUnicast() {
 		return nil
 	}
@@ -133,13 +133,13 @@ func (s *Service) noteAddress(ctx context.Context, id Identity, name, machine st
 		if err != nil {
 			return err
 		}
-		owners, err := s.owners(ctx, address)
+		owners, err := s.addressOwners(ctx, address)
 		if err != nil {
 			return err
 		}
 		var enrolled []addressClaim
 		for _, c := range record.claims() {
-			holds, _, err := s.holds(ctx, c, address)
+			holds, _, err := s.checkAddressClaim(ctx, c, address)
 			if err != nil {
 				return err
 			}
@@ -147,11 +147,11 @@ func (s *Service) noteAddress(ctx context.Context, id Identity, name, machine st
 				enrolled = append(enrolled, c)
 			}
 		}
-		if len(enrolled) == sharedBy {
+		if len(enrolled) == gatewayNodeThreshold {
 			return nil
 		}
 		record.Enrolled, record.addressClaim = append(enrolled, own), addressClaim{}
-		record.Shared = record.Shared || len(record.Enrolled) == sharedBy
+		record.Shared = record.Shared || len(record.Enrolled) == gatewayNodeThreshold
 		if len(owners) == 0 || slices.Equal(owners, []string{name}) {
 			record.addressClaim = own
 		}
@@ -166,19 +166,19 @@ func (s *Service) noteAddress(ctx context.Context, id Identity, name, machine st
 	return Errorf(CodeConflict, "many machines enrol from %s", address)
 }
 
-func (s *Service) addresses() map[string]netip.Addr {
+func (s *Service) specAddresses() map[string]netip.Addr {
 	if s.Addresses == nil {
 		return nil
 	}
 	return s.Addresses()
 }
 
-// isPlane reports whether a node is a control plane. A machine of a pool may have taken the name of one that was added
+// isControlPlaneNode reports whether a node is a control plane. A machine of a pool may have taken the name of one that was added
 // to the spec later.
-func (s *Service) isPlane(name string, node Node) bool {
-	return node.Role == credential.ControlPlane || (s.isControlPlane(name) && node.Role != credential.Worker)
+func (s *Service) isControlPlaneNode(name string, node Node) bool {
+	return node.Role == credential.ControlPlane || (s.isControlPlaneName(name) && node.Role != credential.Worker)
 }
 
-func (s *Service) isControlPlane(name string) bool {
+func (s *Service) isControlPlaneName(name string) bool {
 	return s.ControlPlanes != nil && slices.Contains(s.ControlPlanes(), name)
 }

@@ -18,7 +18,7 @@ import (
 type Cluster interface {
 	// Discovery returns the kubeconfig with which a node finds the cluster. It has the server, its CA and the token.
 	Discovery(ctx context.Context, token Token) ([]byte, error)
-	// CreateToken makes a bootstrap token for a node. It ends after ttl. It also ends the policy KeptOut for that name.
+	// CreateToken makes a bootstrap token for a node. It ends after ttl. It also ends the policy RemovalPolicyName for that name.
 	CreateToken(ctx context.Context, token Token, ttl time.Duration, node string) error
 	// DeleteToken deletes the token with this id, if there is one.
 	DeleteToken(ctx context.Context, id string) error
@@ -29,11 +29,11 @@ type Cluster interface {
 	// NodeCount returns the number of Node objects, without transferring them.
 	NodeCount(ctx context.Context) (int, error)
 	// Marks returns the marks of all Node objects, by name. A Node without any is in the map too.
-	Marks(ctx context.Context) (map[string]Marks, error)
+	Marks(ctx context.Context) (map[string]NodeMarks, error)
 	// Label gives a Node object labels that a kubelet may not set. Its error may be ErrRefused.
 	Label(ctx context.Context, node string, labels map[string]string) error
 	// APIServer returns the names and addresses of the API, from the present certificate of this machine's API server.
-	APIServer() (APIServer, error)
+	APIServer() (APIServerHosts, error)
 	// ServiceNamespaces returns the namespaces that have a Service with this name.
 	ServiceNamespaces(ctx context.Context, name string) ([]string, error)
 	// ServingRequests calls answer for each request for a serving certificate that nobody has answered: those that

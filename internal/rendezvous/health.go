@@ -19,7 +19,7 @@ type Health struct {
 	Kubernetes string `json:"kubernetes,omitempty"`
 	// Ready says of each Node object whether it is Ready. It is nil if the API does not answer.
 	Ready map[string]bool `json:"ready,omitempty"`
-	// Readmits says that a join token ends the policy KeptOut. Earlier releases do not do that.
+	// Readmits says that a join token ends the policy RemovalPolicyName. Earlier releases do not do that.
 	Readmits bool `json:"readmits,omitempty"`
 	// Problems say what could not be found out.
 	Problems []string `json:"problems,omitempty"`
@@ -29,12 +29,12 @@ type Health struct {
 
 // The beginnings of two of Health.Problems, in all releases.
 const (
-	APISilent  = "the API server does not answer"
-	EtcdSilent = "etcd does not answer"
+	APIUnreachablePrefix  = "the API server does not answer"
+	EtcdUnreachablePrefix = "etcd does not answer"
 )
 
-// HealthAnswer is the answer to a request for Health. Earlier releases answer with a StatusReport, which has no such key.
-type HealthAnswer struct {
+// HealthResponse is the answer to a request for Health. Earlier releases answer with a StatusReport, which has no such key.
+type HealthResponse struct {
 	Machine *Health `json:"machine"`
 }
 
@@ -42,8 +42,8 @@ type HealthAnswer struct {
 type RestoreHealth struct {
 	// Began is that of backup.RestoreMarker.
 	Began int64 `json:"began"`
-	// Waits is true until the machine has the backup.
-	Waits bool `json:"waits"`
+	// WaitsForBackup is true until the machine has the backup.
+	WaitsForBackup bool `json:"waits"`
 }
 
 // BackupHealth is about the backups that a control plane makes by itself.
@@ -59,19 +59,19 @@ type BackupHealth struct {
 
 // CertificateHealth names a certificate and its end.
 type CertificateHealth struct {
-	File string    `json:"file"`
-	Ends time.Time `json:"ends"`
-	// Begins is zero for a CA, and from earlier releases.
-	Begins time.Time `json:"begins,omitzero"`
+	File     string    `json:"file"`
+	NotAfter time.Time `json:"ends"`
+	// NotBefore is zero for a CA, and from earlier releases.
+	NotBefore time.Time `json:"begins,omitzero"`
 }
 
 // EtcdHealth is what the machine's member of etcd says about itself.
 type EtcdHealth struct {
 	Version string `json:"version"`
 	// Size is that of the database in bytes. At Quota etcd refuses writes. Quota is 0 if it is not known.
-	Size   int64 `json:"size"`
-	Quota  int64 `json:"quota,omitempty"`
-	Leader bool  `json:"hasLeader"`
+	Size      int64 `json:"size"`
+	Quota     int64 `json:"quota,omitempty"`
+	HasLeader bool  `json:"hasLeader"`
 	// ClusterID is in hexadecimal, as etcdctl shows it.
 	ClusterID string `json:"clusterID,omitempty"`
 	// Alarms are such as NOSPACE and CORRUPT.
@@ -85,13 +85,13 @@ type EtcdHealth struct {
 	DiskFree int64 `json:"diskFree,omitempty"`
 	DiskSize int64 `json:"diskSize,omitempty"`
 	// Members are nil without a leader.
-	Members []MemberHealth `json:"members,omitempty"`
+	Members []EtcdMemberHealth `json:"members,omitempty"`
 	// External is true if the API server uses an etcd on other machines. Nothing else is set then.
 	External bool `json:"external,omitempty"`
 }
 
-// MemberHealth is one member of etcd.
-type MemberHealth struct {
+// EtcdMemberHealth is one member of etcd.
+type EtcdMemberHealth struct {
 	// Name is empty until the member has started.
 	Name    string `json:"name"`
 	Learner bool   `json:"learner,omitempty"`

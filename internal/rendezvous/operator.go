@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// AccessLife is how long the certificate in a person's kubeconfig lasts.
-const AccessLife = 30 * 24 * time.Hour
+// UserCertificateLifetime is how long the certificate in a person's kubeconfig lasts.
+const UserCertificateLifetime = 30 * 24 * time.Hour
 
-// AccessPrefix begins a person's name in Kubernetes, and the name of their ClusterRoleBinding. It keeps the names of
+// UserNamePrefix begins a person's name in Kubernetes, and the name of their ClusterRoleBinding. It keeps the names of
 // Kubernetes' own users out.
-const AccessPrefix = "muster:"
+const UserNamePrefix = "muster:"
 
 // AccessRequest gives a person the rights of an administrator, or ends them.
 type AccessRequest struct {
-	// User is the person's name, without AccessPrefix.
+	// User is the person's name, without UserNamePrefix.
 	User string `json:"user"`
 	// Request is a request for a certificate in PEM. Its subject has the user's name in Kubernetes and Access.Group. So a
 	// client first calls without it, to learn the group.
@@ -23,8 +23,8 @@ type AccessRequest struct {
 	Revoke bool `json:"revoke,omitempty"`
 }
 
-// Access is the answer to an AccessRequest.
-type Access struct {
+// AccessResponse is the answer to an AccessRequest.
+type AccessResponse struct {
 	// Group is the subject of the person's ClusterRoleBinding. Each new binding has another one, so certificates from before a
 	// revocation stay worthless when the person gets new rights.
 	Group string `json:"group,omitempty"`
@@ -35,9 +35,9 @@ type Access struct {
 
 var userPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._@-]{0,44}$`)
 
-// CheckUser refuses what cannot be the name of a person. With prefix and suffix it has to fit the 64 characters of a
+// CheckUserName refuses what cannot be the name of a person. With prefix and suffix it has to fit the 64 characters of a
 // certificate's subject.
-func CheckUser(name string) error {
+func CheckUserName(name string) error {
 	if !userPattern.MatchString(name) {
 		return Errorf(CodeInvalid, "user %.64q: write up to 45 lower-case letters, digits and . _ @ -, such as alice", name)
 	}
@@ -60,8 +60,8 @@ type ProbeRequest struct {
 	Ports     []int    `json:"ports"`
 }
 
-// Probe is the answer to a ProbeRequest.
-type Probe struct {
+// ProbeResponse is the answer to a ProbeRequest.
+type ProbeResponse struct {
 	// Found is HOST:PORT at which the cluster's API answers, or empty.
 	Found string `json:"found,omitempty"`
 }

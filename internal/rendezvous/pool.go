@@ -12,9 +12,9 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// abandonedAfter is how long the record of a claim has to stay unchanged until its machine counts as gone. Its token has
+// abandonedClaimTimeout is how long the record of a claim has to stay unchanged until its machine counts as gone. Its token has
 // long expired by then.
-const abandonedAfter = 2 * MaxTokenTTL
+const abandonedClaimTimeout = 2 * MaxTokenTTL
 
 // PoolRecord is the record of one pool.
 type PoolRecord struct {
@@ -35,8 +35,8 @@ func (p *PoolRecord) State() string {
 	return "open"
 }
 
-// refused returns an error if the pool's credential is revoked.
-func (p *PoolRecord) refused(pool string) error {
+// checkNotRevoked returns an error if the pool's credential is revoked.
+func (p *PoolRecord) checkNotRevoked(pool string) error {
 	if p.Revoked {
 		return Errorf(CodeRevoked, "the credential of pool %s is revoked; `gen reopen %s` takes that back", pool, pool)
 	}
@@ -57,8 +57,8 @@ func (p *PoolRecord) Remove(name string) bool {
 	return len(p.Members) != before
 }
 
-// standingOfName is what is known about a name when a machine asks for it.
-type standingOfName struct {
+// nodeNameState is what is known about a name when a machine asks for it.
+type nodeNameState struct {
 	record  Node
 	version int64
 	object  NodeObject
@@ -66,18 +66,18 @@ type standingOfName struct {
 	takeover bool
 }
 
-// lookAtName reads the record before the Node object. In the other order, a machine that joins between the two reads
+// inspectNodeName reads the record before the Node object. In the other order, a machine that joins between the two reads
 // would look like one that has joined and left.
-func (s *Service) lookAtName(ctx context.Context, id Identity, name string, claim Claim) (standingOfName, error) {
+func (s *Service) inspectNodeName(ctx context.Context, id Identity, name string, claim Claim) (nodeNameState, error) {
 	record, version, err := load[Node](ctx, s.Store, nodePrefix+name)
 	if err != nil {
-		return standingOfName{}, err
+		return nodeNameState{}, err
 	}
 	object, err := s.Cluster.Node(ctx, name)
 	if err != nil {
-		return standingOfName{}, clusterError(err)
+		return nodeNameState{}, clusterError(err)
 	}
-	seen := standingOfName{record: record, version: version, object: object}
+	seen := nodeNameState{record: record, version: version, object: object}
 	if id.Pool == nil || object.UID != "" || record.Revoked {
 		return seen, nil
 	}
@@ -86,26 +86,26 @@ func (s *Service) lookAtName(ctx context.Context, id Identity, name string, clai
 		seen.takeover = true
 	case record.Pool != "":
 		own := record.Pool == id.Name && record.Machine == claim.Machine
-		seen.takeover = !own && s.abandoned(name, version)
+		seen.takeover = !own && s.isClaimAbandoned(name, version)
 	case record.Closed && record.Machine == "" && record.Role == credential.Worker: // made from the cluster's Nodes
-		_, ofSpec := s.addresses()[name]
-		seen.takeover = !ofSpec
+		_, inSpec := s.specAddresses()[name]
+		seen.takeover = !inSpec
 	}
 	return seen, nil
 }
 
-func (s *Service) abandoned(name string, version int64) bool {
-	return s.silent(nodePrefix+name, version) >= abandonedAfter
+func (s *Service) isClaimAbandoned(name string, version int64) bool {
+	return s.silent(nodePrefix+name, version) >= abandonedClaimTimeout
 }
 
-// forgetMachine prepares a takeover. The claim has to follow in the same write, or any credential for the name would be
+// resetForTakeover prepares a takeover. The claim has to follow in the same write, or any credential for the name would be
 // valid again.
-func (n *Node) forgetMachine() {
+func (n *Node) resetForTakeover() {
 	*n = Node{Name: n.Name, Role: n.Role, Tokens: n.Tokens, Reopened: n.Reopened}
 }
 
 // admitToPool gives a machine a place in its pool. It checks the name first, so that a refused name takes no place.
-func (s *Service) admitToPool(ctx context.Context, id Identity, name string, claim Claim, seen standingOfName) error {
+func (s *Service) admitToPool(ctx context.Context, id Identity, name string, claim Claim, seen nodeNameState) error {
 	if id.Pool == nil {
 		return nil
 	}
@@ -121,15 +121,15 @@ func (s *Service) admitToPool(ctx context.Context, id Identity, name string, cla
 		if seen.takeover {
 			p.Remove(name) // the machine is a new one, so joinUntil applies
 		}
-		return s.givePlace(ctx, p, id, name)
+		return s.assignPoolSlot(ctx, p, id, name)
 	})
 	return err
 }
 
-// givePlace adds a name to the pool if maxNodes and joinUntil allow it. It returns whether the record has to be written.
+// assignPoolSlot adds a name to the pool if maxNodes and joinUntil allow it. It returns whether the record has to be written.
 // A name that the pool already has may come back after joinUntil, for example after its machine was off.
-func (s *Service) givePlace(ctx context.Context, p *PoolRecord, id Identity, name string) (bool, error) {
-	if err := p.refused(id.Name); err != nil {
+func (s *Service) assignPoolSlot(ctx context.Context, p *PoolRecord, id Identity, name string) (bool, error) {
+	if err := p.checkNotRevoked(id.Name); err != nil {
 		return false, err
 	}
 	if slices.Contains(p.Members, name) {
@@ -141,12 +141,12 @@ func (s *Service) givePlace(ctx context.Context, p *PoolRecord, id Identity, nam
 			id.Name, id.Pool.JoinUntil.UTC().Format(time.RFC3339))
 	}
 	p.Name = id.Name
-	if err := s.countLabelled(ctx, p); err != nil {
+	if err := s.addLabelledNodes(ctx, p); err != nil {
 		return false, err
 	}
 	limit := min(id.Pool.MaxNodes, MaxPool)
 	if len(p.Members) >= limit {
-		if err := s.dropGone(ctx, p); err != nil {
+		if err := s.freeStaleSlots(ctx, p); err != nil {
 			return false, err
 		}
 	}
@@ -158,8 +158,8 @@ func (s *Service) givePlace(ctx context.Context, p *PoolRecord, id Identity, nam
 	return true, nil
 }
 
-// countLabelled adds the Nodes with the pool's label to its members, once in each store.
-func (s *Service) countLabelled(ctx context.Context, p *PoolRecord) error {
+// addLabelledNodes adds the Nodes with the pool's label to its members, once in each store.
+func (s *Service) addLabelledNodes(ctx context.Context, p *PoolRecord) error {
 	if p.Counted {
 		return nil
 	}
@@ -176,9 +176,9 @@ func (s *Service) countLabelled(ctx context.Context, p *PoolRecord) error {
 	return nil
 }
 
-// dropGone frees the places of machines that are gone. It reads the records before the Nodes, as lookAtName does. It may
+// freeStaleSlots frees the places of machines that are gone. It reads the records before the Nodes, as inspectNodeName does. It may
 // drop a machine that was admitted and has not claimed its name yet; checkClaim then looks for a place again.
-func (s *Service) dropGone(ctx context.Context, p *PoolRecord) error {
+func (s *Service) freeStaleSlots(ctx context.Context, p *PoolRecord) error {
 	records, err := s.nodeRecords(ctx)
 	if err != nil {
 		return err
@@ -193,14 +193,14 @@ func (s *Service) dropGone(ctx context.Context, p *PoolRecord) error {
 			return true
 		}
 		_, exists := marks[name]
-		return !exists && (n.Closed || n.Revoked || s.abandoned(name, n.version))
+		return !exists && (n.Closed || n.Revoked || s.isClaimAbandoned(name, n.version))
 	})
 	return nil
 }
 
-// giveUpClaim closes the claim of a machine that has lost its place in the pool, so that the next machine may take the
+// closeClaimWithoutSlot closes the claim of a machine that has lost its place in the pool, so that the next machine may take the
 // name over at once. The caller has deleted the token.
-func (s *Service) giveUpClaim(ctx context.Context, name, token string) {
+func (s *Service) closeClaimWithoutSlot(ctx context.Context, name, token string) {
 	_, err := update(ctx, s.Store, nodePrefix+name, func(n *Node, _ int64) (bool, error) {
 		if n.Revoked || !slices.Equal(n.Tokens, []string{token}) {
 			return false, nil
@@ -214,8 +214,8 @@ func (s *Service) giveUpClaim(ctx context.Context, name, token string) {
 	}
 }
 
-// keepPlace counts a machine that has joined, also if it was so slow that its place was freed.
-func (s *Service) keepPlace(ctx context.Context, id Identity, name string) error {
+// ensurePoolMember counts a machine that has joined, also if it was so slow that its place was freed.
+func (s *Service) ensurePoolMember(ctx context.Context, id Identity, name string) error {
 	if id.Pool == nil {
 		return nil
 	}
@@ -248,17 +248,17 @@ func (s *Service) nodeRecords(ctx context.Context) (map[string]versionedNode, er
 	return nodes, nil
 }
 
-// tendEvery is the time between two looks at the pools.
-const tendEvery = time.Minute
+// poolCheckInterval is the time between two looks at the pools.
+const poolCheckInterval = time.Minute
 
-// TendPools labels the Nodes of pools that joined through an earlier release, and then watches the open claims until ctx
-// ends. So abandonedAfter begins with a claim's last change, and not with the next machine, which stops at a refusal.
-func (s *Service) TendPools(ctx context.Context) {
+// MaintainPools labels the Nodes of pools that joined through an earlier release, and then watches the open claims until ctx
+// ends. So abandonedClaimTimeout begins with a claim's last change, and not with the next machine, which stops at a refusal.
+func (s *Service) MaintainPools(ctx context.Context) {
 	labelled := false
 	for {
-		members, err := s.watchClaims(ctx)
+		members, err := s.trackOpenClaims(ctx)
 		if err == nil && !labelled && len(members) > 0 {
-			err = s.labelMembers(ctx, members)
+			err = s.labelPoolNodes(ctx, members)
 			labelled = err == nil
 		}
 		if err != nil && CodeOf(err) != CodeUnavailable {
@@ -267,13 +267,13 @@ func (s *Service) TendPools(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(tendEvery):
+		case <-time.After(poolCheckInterval):
 		}
 	}
 }
 
-// watchClaims notes the versions of the pools' open claims. It returns the records of the machines that have joined.
-func (s *Service) watchClaims(ctx context.Context) (joined []Node, err error) {
+// trackOpenClaims notes the versions of the pools' open claims. It returns the records of the machines that have joined.
+func (s *Service) trackOpenClaims(ctx context.Context) (joined []Node, err error) {
 	pools, err := list[PoolRecord](ctx, s.Store, poolPrefix)
 	if err != nil || len(pools) == 0 {
 		return nil, err
@@ -300,7 +300,7 @@ func (s *Service) watchClaims(ctx context.Context) (joined []Node, err error) {
 	return joined, nil
 }
 
-func (s *Service) labelMembers(ctx context.Context, members []Node) error {
+func (s *Service) labelPoolNodes(ctx context.Context, members []Node) error {
 	marks, err := s.Marks(ctx)
 	if err != nil {
 		return err

@@ -225,7 +225,7 @@ func TestAbandonedClaims(t *testing.T) {
 			s.Now = nil
 			pool := poolOf("burst", 1)
 			s.enrol(pool, claimOf("a", 1))
-			go s.TendPools(t.Context())
+			go s.MaintainPools(t.Context())
 			time.Sleep(29 * time.Minute)
 			s.refuses("after 29 minutes", pool, claimOf("c", 3), rendezvous.CodeForbidden)
 			time.Sleep(2 * time.Minute)
@@ -245,7 +245,7 @@ func TestMachinesOfEarlierReleasesAreLabelled(t *testing.T) {
 		if err := s.Cluster.Label(t.Context(), "a", map[string]string{rendezvous.PoolLabel: ""}); err != nil {
 			t.Fatal(err)
 		}
-		go s.TendPools(t.Context())
+		go s.MaintainPools(t.Context())
 		synctest.Wait()
 		s.loseStore()
 		s.refuses("in a new store", pool, claimOf("b", 2), rendezvous.CodeForbidden)

@@ -7,8 +7,8 @@ import (
 
 // A refused machine asks again within five minutes. The refusals are few, and only in memory, because machines choose their names.
 const (
-	refusalsLast = 6 * time.Minute
-	maxRefusals  = 20
+	refusalRetention = 6 * time.Minute
+	maxRefusals      = 20
 )
 
 type refusedEnrolment struct {
@@ -16,11 +16,11 @@ type refusedEnrolment struct {
 	at  time.Time
 }
 
-// noteEnrolment remembers a refusal that only a person can end.
-func (s *Service) noteEnrolment(name string, err error) {
+// recordEnrolmentResult remembers a refusal that only a person can end.
+func (s *Service) recordEnrolmentResult(name string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.forgetOldRefusals()
+	s.pruneRefusals()
 	if err == nil {
 		delete(s.refusals, name)
 		return
@@ -36,15 +36,15 @@ func (s *Service) noteEnrolment(name string, err error) {
 	}
 }
 
-func (s *Service) forgetOldRefusals() {
-	maps.DeleteFunc(s.refusals, func(_ string, r refusedEnrolment) bool { return s.now().Sub(r.at) > refusalsLast })
+func (s *Service) pruneRefusals() {
+	maps.DeleteFunc(s.refusals, func(_ string, r refusedEnrolment) bool { return s.now().Sub(r.at) > refusalRetention })
 }
 
-// Refusals says why this control plane has refused machines of pools in the last minutes, by their names.
-func (s *Service) Refusals() map[string]string {
+// RecentRefusals says why this control plane has refused machines of pools in the last minutes, by their names.
+func (s *Service) RecentRefusals() map[string]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.forgetOldRefusals()
+	s.pruneRefusals()
 	all := map[string]string{}
 	for name, r := range s.refusals {
 		all[name] = r.why

@@ -14,12 +14,12 @@ func TestRefusedMachinesOfPoolsAreRemembered(t *testing.T) {
 	pool := poolOf("burst", 1)
 	s.boot(pool, claimOf("p1", 1))
 	s.boot(pool, claimOf("p2", 2))
-	if got := s.Refusals(); len(got) != 1 || !strings.Contains(got["p2"], "is full") {
+	if got := s.RecentRefusals(); len(got) != 1 || !strings.Contains(got["p2"], "is full") {
 		t.Errorf("with a full pool: %q", got)
 	}
 	s.deleteNode("p1")
 	s.boot(pool, claimOf("p2", 2))
-	if got := s.Refusals(); len(got) != 0 {
+	if got := s.RecentRefusals(); len(got) != 0 {
 		t.Errorf("after it has joined: %q", got)
 	}
 	if err := s.RevokeNode(t.Context(), operator, "p1"); err != nil {
@@ -29,11 +29,11 @@ func TestRefusedMachinesOfPoolsAreRemembered(t *testing.T) {
 	for i := range 30 {
 		s.boot(pool, claimOf(fmt.Sprint("more", i), 10+i))
 	}
-	if got := s.Refusals(); len(got) != 20 || !strings.Contains(got["p1"], "revoked") {
+	if got := s.RecentRefusals(); len(got) != 20 || !strings.Contains(got["p1"], "revoked") {
 		t.Errorf("with many: %q", got)
 	}
 	s.clock = s.clock.Add(7 * time.Minute)
-	if got := s.Refusals(); len(got) != 0 {
+	if got := s.RecentRefusals(); len(got) != 0 {
 		t.Errorf("when they have stopped asking: %q", got)
 	}
 }

@@ -8,11 +8,11 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// WithoutLost removes the answers of control planes that hold the store of a cluster which a restore has replaced. Such
+// DropPreRestoreMembers removes the answers of control planes that hold the store of a cluster which a restore has replaced. Such
 // a machine was given up, and somebody has switched it on again. It counts like one that does not answer.
 //
 // Only machines that took part in the restore know its time. Those that joined later are known by their store.
-func WithoutLost(self Membership, answers map[string]Membership) {
+func DropPreRestoreMembers(self Membership, answers map[string]Membership) {
 	var latest int64
 	if !self.InCluster {
 		latest = self.Restored
@@ -28,8 +28,8 @@ func WithoutLost(self Membership, answers map[string]Membership) {
 	})
 }
 
-// restoring reports whether this machine has the user-data of a restore whose init is not committed yet.
-func (s *Service) restoring(ctx context.Context) (bool, error) {
+// isRestoring reports whether this machine has the user-data of a restore whose init is not committed yet.
+func (s *Service) isRestoring(ctx context.Context) (bool, error) {
 	if s.RestoredNodes == nil || s.knowsCommitted() {
 		return false, nil
 	}
@@ -46,10 +46,10 @@ func (s *Service) wasRestored(ctx context.Context) (bool, error) {
 	return version != 0, err
 }
 
-// closeRestored writes down whose credentials do not count in a cluster that a control plane has just restored. This is
+// lockDownRestoredCluster writes down whose credentials do not count in a cluster that a control plane has just restored. This is
 // done before the init is committed, and nobody can enrol until then.
-func (s *Service) closeRestored(ctx context.Context, restorer string) error {
-	if restoring, err := s.restoring(ctx); !restoring {
+func (s *Service) lockDownRestoredCluster(ctx context.Context, restorer string) error {
+	if restoring, err := s.isRestoring(ctx); !restoring {
 		return err
 	}
 	nodes, err := s.RestoredNodes(ctx, restorer)
@@ -60,20 +60,20 @@ func (s *Service) closeRestored(ctx context.Context, restorer string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.closeNodes(ctx, nodes); err != nil {
+	if err := s.closeRestoredEnrolments(ctx, nodes); err != nil {
 		return err
 	}
-	if err := s.revokeAgain(ctx, revoked); err != nil {
+	if err := s.applyRevocations(ctx, revoked); err != nil {
 		return err
 	}
 	_, err = update(ctx, s.Store, keyAdmitted, func(r *admittedRecord, version int64) (bool, error) {
-		r.ControlPlanes = Admitted(s.ControlPlanes())
+		r.ControlPlanes = AdmittedControlPlanes(s.ControlPlanes())
 		return version == 0, nil
 	})
 	return err
 }
 
-func (s *Service) revokeAgain(ctx context.Context, revoked Revocations) error {
+func (s *Service) applyRevocations(ctx context.Context, revoked Revocations) error {
 	for _, name := range revoked.Nodes {
 		if _, err := update(ctx, s.Store, nodePrefix+name, func(n *Node, _ int64) (bool, error) {
 			write := !n.Revoked
@@ -96,9 +96,9 @@ func (s *Service) revokeAgain(ctx context.Context, revoked Revocations) error {
 	return nil
 }
 
-// closeNodes closes the enrolment of the restored nodes, so that their user-data stays worth nothing. The control planes
+// closeRestoredEnrolments closes the enrolment of the restored nodes, so that their user-data stays worth nothing. The control planes
 // of the spec stay open, because they join anew.
-func (s *Service) closeNodes(ctx context.Context, nodes map[string]Role) error {
+func (s *Service) closeRestoredEnrolments(ctx context.Context, nodes map[string]Role) error {
 	for name, role := range nodes {
 		if slices.Contains(s.ControlPlanes(), name) {
 			continue
@@ -118,7 +118,7 @@ func (s *Service) closeNodes(ctx context.Context, nodes map[string]Role) error {
 }
 
 // closeIfJoinedSinceBackup closes the enrolment of a worker that has a kubelet in a restored cluster, although no machine
-// has enrolled with its name. It joined after the backup, so closeRestored has not seen its Node.
+// has enrolled with its name. It joined after the backup, so lockDownRestoredCluster has not seen its Node.
 func (s *Service) closeIfJoinedSinceBackup(ctx context.Context, name string, object NodeObject) error {
 	if object.BootID == "" || slices.Contains(s.ControlPlanes(), name) {
 		return nil

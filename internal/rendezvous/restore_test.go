@@ -36,7 +36,7 @@ func TestWithoutLost(t *testing.T) {
 		for i, a := range c.answers {
 			answers[string(rune('a'+i))] = a
 		}
-		rendezvous.WithoutLost(c.self, answers)
+		rendezvous.DropPreRestoreMembers(c.self, answers)
 		if got := strings.Join(slices.Sorted(maps.Keys(answers)), ""); got != c.want {
 			t.Errorf("%s: %q count, want %q", what, got, c.want)
 		}

@@ -55,12 +55,12 @@ type Service struct {
 
 	mu        sync.Mutex
 	seen      map[string]sighting
-	enrolled  map[string]time.Time // when each node last asked for a token; older times than EnrolEvery are dropped
-	committed bool                 // see KnowCommitted
-	trouble   string               // see Trouble
-	serving   *ServingState        // see Serving
+	enrolled  map[string]time.Time  // when each node last asked for a token; older times than EnrolEvery are dropped
+	committed bool                  // see KnowCommitted
+	trouble   string                // see Trouble
+	serving   *ServingApprovalState // see Serving
 	refusals  map[string]refusedEnrolment
-	nodeList  nodeList // see Gone
+	nodeList  cachedNodeList // see Gone
 }
 
 // sighting says since when this process has seen the present version of a record.
@@ -147,7 +147,7 @@ func (s *Service) Form(ctx context.Context, uid, founder string) error {
 	if err != nil {
 		return err
 	}
-	if err := s.revokeKnown(ctx); err != nil {
+	if err := s.seedRevocations(ctx); err != nil {
 		return err
 	}
 	_, err = update(ctx, s.Store, keyCluster, func(r *StoreRecord, _ int64) (bool, error) {
@@ -178,7 +178,7 @@ func (s *Service) Rebuild(ctx context.Context, commit Commit) error {
 			return err
 		}
 	}
-	if err := s.revokeKnown(ctx); err != nil { // the machine that calls Form may be a blank one, which remembers nothing
+	if err := s.seedRevocations(ctx); err != nil { // the machine that calls Form may be a blank one, which remembers nothing
 		return err
 	}
 	_, err = update(ctx, s.Store, keyInit, func(l *Lease, _ int64) (bool, error) {
@@ -410,7 +410,7 @@ type StatusReport struct {
 	// Pools are the pools that have had a machine, or that were revoked.
 	Pools []PoolRecord `json:"pools"`
 	// Admitted is set in a restored cluster.
-	Admitted Admitted `json:"admitted,omitempty"`
+	Admitted AdmittedControlPlanes `json:"admitted,omitempty"`
 	// Remarks say what people should know about the machines of control planes, by name.
 	Remarks map[string]string `json:"remarks,omitempty"`
 	// Trouble says what is wrong with the store of the control plane that answers.
@@ -444,7 +444,7 @@ func (s *Service) Status(ctx context.Context) (StatusReport, error) {
 	if report.Pools, err = list[PoolRecord](ctx, s.Store, poolPrefix); err != nil {
 		return report, err
 	}
-	if report.Admitted, err = s.admitted(ctx); err != nil {
+	if report.Admitted, err = s.readAdmitted(ctx); err != nil {
 		return report, err
 	}
 	if report.Remarks, err = s.texts(ctx, remarkPrefix); err != nil {

@@ -48,7 +48,7 @@ func (s *Service) CommitInit(ctx context.Context, id Identity, held Held) (Lease
 	if err := s.checkControlPlane(ctx, id, nil); err != nil {
 		return Lease{}, err
 	}
-	if err := s.closeRestored(ctx, id.Name); err != nil {
+	if err := s.lockDownRestoredCluster(ctx, id.Name); err != nil {
 		return Lease{}, err
 	}
 	lease, err := update(ctx, s.Store, keyInit, func(l *Lease, _ int64) (bool, error) { return l.Commit(held, s.now()) })

@@ -15,7 +15,7 @@ import (
 func (s *Service) Enrol(ctx context.Context, id Identity, claim Claim, held *Held) ([]byte, error) {
 	discovery, err := s.enrol(ctx, id, claim, held)
 	if id.Pool != nil { // a node of the spec is missed by its name
-		s.noteEnrolment(clip(claim.Name), err)
+		s.recordEnrolmentResult(clip(claim.Name), err)
 	}
 	return discovery, err
 }
@@ -37,7 +37,7 @@ func (s *Service) enrol(ctx context.Context, id Identity, claim Claim, held *Hel
 	if err := s.checkChosenName(id, name); err != nil {
 		return nil, err
 	}
-	seen, err := s.lookAtName(ctx, id, name, claim)
+	seen, err := s.inspectNodeName(ctx, id, name, claim)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func (s *Service) enrol(ctx context.Context, id Identity, claim Claim, held *Hel
 			if version != seen.version {
 				return false, Errorf(CodeConflict, "the enrolment of %s was changed meanwhile: ask again", name)
 			}
-			n.forgetMachine()
+			n.resetForTakeover()
 		}
 		return true, n.Claim(id, name, claim, seen.object, token.ID, s.now())
 	})
@@ -69,7 +69,7 @@ func (s *Service) enrol(ctx context.Context, id Identity, claim Claim, held *Hel
 		s.decided("enrolment", Identity{Name: name}, err)
 		return nil, s.refusal(ctx, name, err)
 	}
-	if err := s.noteAddress(ctx, id, name, claim.Machine); err != nil {
+	if err := s.recordEnrolmentAddress(ctx, id, name, claim.Machine); err != nil {
 		s.Log.Warn("the address of a node was not noted: its serving certificate may need an approval by hand", "node", name, "error", err)
 	}
 	if err := s.dropTokens(ctx, name, slices.DeleteFunc(node.Tokens, func(t string) bool { return t == token.ID })); err != nil {
@@ -95,7 +95,7 @@ func (s *Service) checkChosenName(id Identity, name string) error {
 	if err != nil {
 		return clusterError(err)
 	}
-	if err := api.refuses(name); err != nil {
+	if err := api.checkReservedName(name); err != nil {
 		return Errorf(CodeForbidden, "%w; give this machine another host name", err)
 	}
 	return nil
@@ -103,7 +103,7 @@ func (s *Service) checkChosenName(id Identity, name string) error {
 
 // denyBefore denies the waiting requests for serving certificates of the machine that had the name before this claim.
 // Otherwise they would be approved for its successor.
-func (s *Service) denyBefore(ctx context.Context, name string, claim Claim, seen standingOfName) error {
+func (s *Service) denyBefore(ctx context.Context, name string, claim Claim, seen nodeNameState) error {
 	node := seen.record
 	unused := node.Machine == "" && node.Reopened == 0
 	if !seen.takeover && (unused || node.Machine == claim.Machine) {
@@ -146,7 +146,7 @@ func (s *Service) makeToken(ctx context.Context, id Identity, name string, token
 		if left := s.deleteToken(ctx, token.ID); left != nil {
 			s.Log.Warn("a token could not be deleted, and stays until it expires", "node", name, "token", token.ID, "error", left)
 		} else if CodeOf(err) == CodeForbidden {
-			s.giveUpClaim(ctx, name, token.ID)
+			s.closeClaimWithoutSlot(ctx, name, token.ID)
 		}
 		return err
 	}
@@ -196,7 +196,7 @@ func (s *Service) checkClaim(ctx context.Context, id Identity, name, token strin
 		return err
 	}
 	_, err = update(ctx, s.Store, poolPrefix+id.Name, func(p *PoolRecord, _ int64) (bool, error) {
-		_, err := s.givePlace(ctx, p, id, name)
+		_, err := s.assignPoolSlot(ctx, p, id, name)
 		return true, err
 	})
 	return err
@@ -320,7 +320,7 @@ func (s *Service) Done(ctx context.Context, id Identity, claim Claim) error {
 	if err := s.dropTokens(ctx, name, node.Tokens); err != nil {
 		return err
 	}
-	if err := s.keepPlace(ctx, id, name); err != nil {
+	if err := s.ensurePoolMember(ctx, id, name); err != nil {
 		return err
 	}
 	if node.Role == credential.Worker {
@@ -362,7 +362,7 @@ func (s *Service) checkPool(ctx context.Context, id Identity) error {
 	if err != nil {
 		return err
 	}
-	return pool.refused(id.Name)
+	return pool.checkNotRevoked(id.Name)
 }
 
 // checkMachineOf returns an error if the request is not from the machine that claimed the node's name.
@@ -431,7 +431,7 @@ func (s *Service) Reopen(ctx context.Context, id Identity, name string, force bo
 		node, err = s.unrecordedNode(ctx, id, name)
 	}
 	if CodeOf(err) == CodeNotFound {
-		if added, err := s.admit(ctx, name); added || err != nil {
+		if added, err := s.admitControlPlane(ctx, name); added || err != nil {
 			return err
 		}
 	}
@@ -474,7 +474,7 @@ func (s *Service) Reopen(ctx context.Context, id Identity, name string, force bo
 			return err
 		}
 	}
-	if err := s.noteReopened(ctx, nodePrefix+name); err != nil {
+	if err := s.recordReopened(ctx, nodePrefix+name); err != nil {
 		return err
 	}
 	_, err = update(ctx, s.Store, nodePrefix+name, func(n *Node, _ int64) (bool, error) {
@@ -490,7 +490,7 @@ func (s *Service) Reopen(ctx context.Context, id Identity, name string, force bo
 	}
 	// A worker that is reinstalled needs no admission. One that becomes a control plane is reopened once more.
 	if node.Role != credential.Worker || node.State() == "open" {
-		if _, err := s.admit(ctx, name); err != nil {
+		if _, err := s.admitControlPlane(ctx, name); err != nil {
 			return err
 		}
 	}
@@ -644,7 +644,7 @@ func (s *Service) ReopenPool(ctx context.Context, id Identity, pool string) erro
 	if err := s.checkOperator(ctx, id, pool); err != nil {
 		return err
 	}
-	if err := s.noteReopened(ctx, poolPrefix+pool); err != nil {
+	if err := s.recordReopened(ctx, poolPrefix+pool); err != nil {
 		return err
 	}
 	_, err := update(ctx, s.Store, poolPrefix+pool, func(p *PoolRecord, version int64) (bool, error) {

@@ -44,9 +44,9 @@ var servingUsages = [][]string{
 	{"digital signature", "server auth"},
 }
 
-// node returns the name of the node that asks, and the addresses that it asks for. It returns an error if the request
+// validate returns the name of the node that asks, and the addresses that it asks for. It returns an error if the request
 // is wrong whatever this control plane knows.
-func (r ServingRequest) node() (string, []netip.Addr, error) {
+func (r ServingRequest) validate() (string, []netip.Addr, error) {
 	name, isNode := strings.CutPrefix(r.User, nodeUserPrefix)
 	switch {
 	case r.Signer != ServingSigner:
@@ -71,7 +71,7 @@ func (r ServingRequest) node() (string, []netip.Addr, error) {
 	if s := csr.Subject; s.CommonName != r.User || !slices.Equal(s.Organization, []string{nodesGroup}) || len(s.Names) != 2 {
 		return name, nil, fmt.Errorf("its subject is %.300q, not O=%s,CN=%s", s, nodesGroup, r.User)
 	}
-	if !hasOnlyHosts(csr) {
+	if !hasOnlyDNSAndIPNames(csr) {
 		return name, nil, errors.New("it asks for more than DNS names and IP addresses")
 	}
 	if !slices.Equal(csr.DNSNames, []string{name}) {
@@ -91,14 +91,14 @@ func (r ServingRequest) node() (string, []netip.Addr, error) {
 	return name, addresses, nil
 }
 
-var subjectAltName = asn1.ObjectIdentifier{2, 5, 29, 17}
+var subjectAltNameOID = asn1.ObjectIdentifier{2, 5, 29, 17}
 
-// hasOnlyHosts reports whether the request has no extension but one with DNS names and IP addresses. crypto/x509 leaves
+// hasOnlyDNSAndIPNames reports whether the request has no extension but one with DNS names and IP addresses. crypto/x509 leaves
 // out some other kinds of names, so they are counted here.
-func hasOnlyHosts(csr *x509.CertificateRequest) bool {
+func hasOnlyDNSAndIPNames(csr *x509.CertificateRequest) bool {
 	var names []asn1.RawValue
 	for _, e := range csr.Extensions {
-		if _, err := asn1.Unmarshal(e.Value, &names); err != nil || !e.Id.Equal(subjectAltName) {
+		if _, err := asn1.Unmarshal(e.Value, &names); err != nil || !e.Id.Equal(subjectAltNameOID) {
 			return false
 		}
 	}
@@ -108,24 +108,24 @@ func hasOnlyHosts(csr *x509.CertificateRequest) bool {
 // servingFacts are what a decision about one request rests on, besides the request itself.
 type servingFacts struct {
 	// node is the record of the node that asks, and plane says whether it is a control plane.
-	node  Node
-	plane bool
-	// taken is true if the spec gives the name to another machine.
-	taken bool
-	api   APIServer
-	// services are the namespaces that have a Service with the first part of the node's name.
-	services []string
-	// owners says whose the addresses in the request are, see Service.owners.
+	node           Node
+	isControlPlane bool
+	// isNameTaken is true if the spec gives the name to another machine.
+	isNameTaken bool
+	api         APIServerHosts
+	// serviceNamespaces are the namespaces that have a Service with the first part of the node's name.
+	serviceNamespaces []string
+	// owners says whose the addresses in the request are, see Service.addressOwners.
 	owners map[netip.Addr][]string
 }
 
-// errByHand is a part of the refusals of requests that may be right, although this control plane cannot know that.
-var errByHand = errors.New("if that is right, approve the node's newest request with kubectl certificate approve")
+// errNeedsManualApproval is a part of the refusals of requests that may be right, although this control plane cannot know that.
+var errNeedsManualApproval = errors.New("if that is right, approve the node's newest request with kubectl certificate approve")
 
-// decide returns the reason why a request must not be approved, or nil. If the reason has CodeRevoked, the request is
+// checkServingRequest returns the reason why a request must not be approved, or nil. If the reason has CodeRevoked, the request is
 // of a machine that lost its credential, and has to be denied.
-func decide(r ServingRequest, f servingFacts) error {
-	name, addresses, err := r.node()
+func checkServingRequest(r ServingRequest, f servingFacts) error {
+	name, addresses, err := r.validate()
 	if err != nil {
 		return err
 	}
@@ -133,46 +133,46 @@ func decide(r ServingRequest, f servingFacts) error {
 		return Revoked(name)
 	}
 	if f.node.Reopened > 0 && f.node.State() == "open" && f.node.Machine == "" {
-		return fmt.Errorf("%s was reopened, and no machine has enrolled since; %w", name, errByHand)
+		return fmt.Errorf("%s was reopened, and no machine has enrolled since; %w", name, errNeedsManualApproval)
 	}
-	if !f.plane { // the names of control planes are in the certificate of the API too
-		if f.taken {
+	if !f.isControlPlane { // the names of control planes are in the certificate of the API too
+		if f.isNameTaken {
 			return fmt.Errorf("the spec gives the name %s to another machine", name)
 		}
-		if err := f.api.refuses(name); err != nil {
+		if err := f.api.checkReservedName(name); err != nil {
 			return err
 		}
-		if f.node.Pool != "" && (f.api.covers(name) || isService(name, f.services)) {
+		if f.node.Pool != "" && (f.api.matchesWildcard(name) || isServiceName(name, f.serviceNamespaces)) {
 			return fmt.Errorf("the machine chose the name %s itself, and clients may look for the API or a Service there; %w", name,
-				errByHand)
+				errNeedsManualApproval)
 		}
 	}
 	for _, address := range addresses {
 		switch owners := f.owners[address]; {
 		case slices.Equal(owners, []string{name}):
 		case len(owners) == 0:
-			return fmt.Errorf("%s is not known to be its address; %w", address, errByHand)
+			return fmt.Errorf("%s is not known to be its address; %w", address, errNeedsManualApproval)
 		default:
-			return fmt.Errorf("%s belongs to %s; %w", address, strings.Join(owners, " or "), errByHand)
+			return fmt.Errorf("%s belongs to %s; %w", address, strings.Join(owners, " or "), errNeedsManualApproval)
 		}
 	}
 	return nil
 }
 
-// APIServer has the names and addresses at which clients look for the API.
-type APIServer struct {
+// APIServerHosts has the names and addresses at which clients look for the API.
+type APIServerHosts struct {
 	Names     []string
 	Addresses []netip.Addr
 }
 
-// itself are the names that mean the machine that looks them up, in the /etc/hosts of Linux distributions.
-var itself = []string{"localhost", "localhost.localdomain", "localhost4", "localhost4.localdomain4", "localhost6",
+// localhostNames are the names that mean the machine that looks them up, in the /etc/hosts of Linux distributions.
+var localhostNames = []string{"localhost", "localhost.localdomain", "localhost4", "localhost4.localdomain4", "localhost6",
 	"localhost6.localdomain6", "ip6-localhost", "ip6-loopback"}
 
-// refuses returns an error if no machine but a control plane may have this name, because clients look for the API, for
+// checkReservedName returns an error if no machine but a control plane may have this name, because clients look for the API, for
 // a Service or for themselves there.
-func (a APIServer) refuses(name string) error {
-	if slices.Contains(itself, name) || strings.HasSuffix(name, ".localhost") {
+func (a APIServerHosts) checkReservedName(name string) error {
+	if slices.Contains(localhostNames, name) || strings.HasSuffix(name, ".localhost") {
 		return fmt.Errorf("the name %s means each machine itself", name)
 	}
 	zones := []string{""}
@@ -196,17 +196,17 @@ func (a APIServer) refuses(name string) error {
 	return nil
 }
 
-// covers reports whether the API server's certificate is valid for this name by a wildcard.
-func (a APIServer) covers(name string) bool {
+// matchesWildcard reports whether the API server's certificate is valid for this name by a wildcard.
+func (a APIServerHosts) matchesWildcard(name string) bool {
 	_, parent, _ := strings.Cut(name, ".")
 	return slices.ContainsFunc(a.Names, func(host string) bool {
 		return parent != "" && strings.EqualFold(strings.TrimSuffix(host, "."), "*."+parent)
 	})
 }
 
-// isService reports whether pods reach a Service at this name, which is NAME or NAME.NAMESPACE. namespaces are those
+// isServiceName reports whether pods reach a Service at this name, which is NAME or NAME.NAMESPACE. namespaces are those
 // that have a Service called NAME.
-func isService(name string, namespaces []string) bool {
+func isServiceName(name string, namespaces []string) bool {
 	_, namespace, found := strings.Cut(name, ".")
 	return (!found && len(namespaces) > 0) || slices.Contains(namespaces, namespace)
 }

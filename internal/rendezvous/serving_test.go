@@ -86,7 +86,7 @@ func answered(t *testing.T, s *scene, while time.Duration) (approved []string, l
 // that of w2.
 func withWorkers(t *testing.T) *scene {
 	s := committed(t)
-	s.k.SetAPI(rendezvous.APIServer{
+	s.k.SetAPI(rendezvous.APIServerHosts{
 		Names: []string{"kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc.k8s.local", "cp0",
 			"API.k8s.muster.", "*.apps.muster", "kube-apiserver"},
 		Addresses: []netip.Addr{netip.MustParseAddr("10.96.0.1"), host("cp0"), netip.MustParseAddr("192.0.2.200"),
@@ -364,7 +364,7 @@ type exchanged struct {
 	exchange func()
 }
 
-func (e exchanged) APIServer() (rendezvous.APIServer, error) {
+func (e exchanged) APIServer() (rendezvous.APIServerHosts, error) {
 	e.exchange()
 	return e.Cluster.APIServer()
 }
@@ -402,7 +402,7 @@ func TestManyRefusedRequests(t *testing.T) {
 		r.Name = fmt.Sprint("csr-", i)
 		r.ask(t, s)
 	}
-	if s.Serving() != nil {
+	if s.ServingApprovalState() != nil {
 		t.Error("there is a state of the approvals before they run")
 	}
 	if approved, log := answered(t, s, 4*time.Minute); len(approved) > 0 || strings.Count(log, "not approved") != 1 {
@@ -411,7 +411,7 @@ func TestManyRefusedRequests(t *testing.T) {
 	if store.reads > 50*8 {
 		t.Errorf("%d reads for 50 requests in 48 rounds", store.reads)
 	}
-	if state := s.Serving(); state == nil || state.Waiting != 50 || state.Checked.IsZero() {
+	if state := s.ServingApprovalState(); state == nil || state.Waiting != 50 || state.Checked.IsZero() {
 		t.Errorf("the state is %+v", state)
 	}
 }

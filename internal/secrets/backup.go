@@ -14,11 +14,11 @@ const purposeBackup = "backup key"
 func (a *Authority) BackupKey() credential.Secret {
 	const x25519Size = 32
 	key := a.bundle.derive(x25519Size, a.cluster, purposeBackup)
-	return credential.NewSecret([]byte(strings.ToUpper(bech32("age-secret-key-", key))))
+	return credential.NewSecret([]byte(strings.ToUpper(encodeBech32("age-secret-key-", key))))
 }
 
-// bech32 encodes data as BIP 173 says. The library of age reads this form, and writes it only for random keys.
-func bech32(prefix string, data []byte) string {
+// encodeBech32 encodes data as BIP 173 says. The library of age reads this form, and writes it only for random keys.
+func encodeBech32(prefix string, data []byte) string {
 	var groups []byte // of five bits
 	held, bits := 0, 0
 	for _, b := range data {

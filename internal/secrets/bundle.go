@@ -172,11 +172,11 @@ func plainText(saved []byte) []byte { return bytes.TrimPrefix(yaml.UTF8(saved), 
 func decode(saved []byte) (*Bundle, error) {
 	text := plainText(saved)
 	if len(saved) > maxFileSize {
-		return nil, cmp.Or(refuseEncrypted(text), errForeign)
+		return nil, cmp.Or(checkNotEncrypted(text), errForeign)
 	}
 	b, err := unmarshal(text)
 	if err != nil {
-		return nil, cmp.Or(refuseEncrypted(text), err)
+		return nil, cmp.Or(checkNotEncrypted(text), err)
 	}
 	return b, nil
 }
@@ -195,7 +195,7 @@ func unmarshal(text []byte) (*Bundle, error) {
 	case err != nil && converted.Match(text):
 		return nil, errNotJSON
 	case f.Kind == readerKind:
-		return nil, readOnlyError(text)
+		return nil, newReadOnlyError(text)
 	case err != nil || f.Kind != fileKind:
 		return nil, errForeign
 	case f.APIVersion != fileAPIVersion:

@@ -7,19 +7,19 @@ import (
 	"muster/internal/base/encryption"
 )
 
-// encrypted is the error for a file that another program has encrypted.
-type encrypted encryption.Format
+// encryptedFileError is the error for a file that another program has encrypted.
+type encryptedFileError encryption.Format
 
-func (e encrypted) Error() string {
+func (e encryptedFileError) Error() string {
 	return fmt.Sprintf("this is encrypted with %s: decrypt it first; with -secrets <(%s) the key touches no disk", e.Tool, e.Decrypt)
 }
 
-// refuseEncrypted returns an error if a text that is no bundle has a mark of encryption. The text may be only the start
+// checkNotEncrypted returns an error if a text that is no bundle has a mark of encryption. The text may be only the start
 // of a file, which lacks the metadata of SOPS.
-func refuseEncrypted(text []byte) error {
+func checkNotEncrypted(text []byte) error {
 	for _, format := range encryption.Formats {
 		if bytes.Contains(text, []byte(format.Mark)) {
-			return encrypted(format)
+			return encryptedFileError(format)
 		}
 	}
 	return nil

@@ -35,7 +35,7 @@ func Load(path string) (*Bundle, error) {
 	}
 	b, err := Read(f)
 	// Git keeps neither owner nor mode, and these two kinds of files have nothing that a mode would protect.
-	if !errors.Is(err, ErrTestBundle) && !errors.As(err, new(encrypted)) {
+	if !errors.Is(err, ErrTestBundle) && !errors.As(err, new(encryptedFileError)) {
 		if accessErr := checkAccess(path, info); accessErr != nil {
 			err = accessErr
 		}

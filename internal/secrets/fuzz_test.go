@@ -29,7 +29,7 @@ func FuzzDecode(f *testing.F) {
 			b, err := decode(tried)
 			if err != nil {
 				if !slices.Contains([]error{errForeign, errEmpty, errNotJSON, errTruncated, errNewer, errDamaged, ErrTestBundle}, err) &&
-					err != refuseEncrypted(plainText(tried)) {
+					err != checkNotEncrypted(plainText(tried)) {
 					t.Errorf("%q: an error of its own: %v", tried, err)
 				}
 				continue

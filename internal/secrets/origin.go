@@ -2,9 +2,9 @@ package secrets
 
 import "cmp"
 
-// Origin returns the fingerprint of the cluster's first secrets. It is public, and survives a rotation, so gen serve
+// OriginFingerprint returns the fingerprint of the cluster's first secrets. It is public, and survives a rotation, so gen serve
 // still recognizes the disks that it has installed.
-func (b *Bundle) Origin() string { return cmp.Or(b.origin, b.Fingerprint()) }
+func (b *Bundle) OriginFingerprint() string { return cmp.Or(b.origin, b.Fingerprint()) }
 
-// SetOrigin makes a new bundle the successor of those with this Origin.
-func (b *Bundle) SetOrigin(fingerprint string) { b.origin = fingerprint }
+// SetOriginFingerprint makes a new bundle the successor of those with this Origin.
+func (b *Bundle) SetOriginFingerprint(fingerprint string) { b.origin = fingerprint }

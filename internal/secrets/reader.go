@@ -8,8 +8,8 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// Reader is a read-only credential, which is enough for gen status. It has no seed, so nothing can be derived from it.
-type Reader struct {
+// ReaderCredential is a read-only credential, which is enough for gen status. It has no seed, so nothing can be derived from it.
+type ReaderCredential struct {
 	// Cluster and Fingerprint identify the cluster and the bundle that issued the credential.
 	Cluster, Fingerprint string
 	// CA is the rendezvous CA's certificate, in PEM.
@@ -19,7 +19,7 @@ type Reader struct {
 
 // ReadOnlyError is the error of Load and Read for the file of a Reader. It carries the credential, because a pipe can
 // be read only once.
-type ReadOnlyError struct{ Reader *Reader }
+type ReadOnlyError struct{ Reader *ReaderCredential }
 
 func (ReadOnlyError) Error() string {
 	return "this is a read-only credential, which only gen status accepts: pass the cluster's secrets file with -secrets"
@@ -27,7 +27,7 @@ func (ReadOnlyError) Error() string {
 
 const readerKind = "ReaderCredential"
 
-type readerFile struct {
+type readerCredentialFile struct {
 	APIVersion  string   `json:"apiVersion"`
 	Kind        string   `json:"kind"`
 	Note        string   `json:"note"`
@@ -38,19 +38,19 @@ type readerFile struct {
 	Key         seedText `json:"key"`
 }
 
-// Reader derives the cluster's read-only credential.
-func (a *Authority) Reader() (*Reader, error) {
+// ReaderCredential derives the cluster's read-only credential.
+func (a *Authority) ReaderCredential() (*ReaderCredential, error) {
 	template := &x509.Certificate{ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
 	pair, err := a.issue(template, credential.Reader, string(credential.Reader))
 	if err != nil {
 		return nil, err
 	}
-	return &Reader{Cluster: a.cluster, Fingerprint: a.bundle.Fingerprint(), CA: a.Certificate(), Pair: pair}, nil
+	return &ReaderCredential{Cluster: a.cluster, Fingerprint: a.bundle.Fingerprint(), CA: a.Certificate(), Pair: pair}, nil
 }
 
 // Create writes a new file, as Bundle.Create does.
-func (r *Reader) Create(path string) error {
-	text, err := json.MarshalIndent(readerFile{
+func (r *ReaderCredential) Create(path string) error {
+	text, err := json.MarshalIndent(readerCredentialFile{
 		APIVersion:  fileAPIVersion,
 		Kind:        readerKind,
 		Note:        "A read-only credential for gen status. It is valid until the cluster's secrets are rotated.",
@@ -68,9 +68,9 @@ func (r *Reader) Create(path string) error {
 
 var errReaderDamaged = errors.New("the read-only credential is damaged: create a new one with the -reader flag of gen secrets")
 
-// readOnlyError returns a ReadOnlyError, unless the file cannot be used at all.
-func readOnlyError(text []byte) error {
-	var f readerFile
+// newReadOnlyError returns a ReadOnlyError, unless the file cannot be used at all.
+func newReadOnlyError(text []byte) error {
+	var f readerCredentialFile
 	if json.Unmarshal(text, &f) != nil {
 		return errReaderDamaged
 	}
@@ -81,5 +81,5 @@ func readOnlyError(text []byte) error {
 	if _, err := pair.TLS(); err != nil || !x509.NewCertPool().AppendCertsFromPEM([]byte(f.CA)) {
 		return errReaderDamaged
 	}
-	return ReadOnlyError{&Reader{Cluster: f.Cluster, Fingerprint: f.Fingerprint, CA: []byte(f.CA), Pair: pair}}
+	return ReadOnlyError{&ReaderCredential{Cluster: f.Cluster, Fingerprint: f.Fingerprint, CA: []byte(f.CA), Pair: pair}}
 }

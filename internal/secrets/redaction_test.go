@@ -32,9 +32,9 @@ func subjects(t *testing.T) map[string]any {
 		"secrets.Authority":     a,
 		"secrets.file":          file{APIVersion: fileAPIVersion, Kind: fileKind, Seed: seedText{b.seed}},
 		"secrets.seedText":      seedText{b.seed},
-		"secrets.Reader":        &Reader{Pair: pair},
-		"secrets.ReadOnlyError": ReadOnlyError{&Reader{Pair: pair}},
-		"secrets.readerFile":    readerFile{Key: seedText{pair.Key}},
+		"secrets.Reader":        &ReaderCredential{Pair: pair},
+		"secrets.ReadOnlyError": ReadOnlyError{&ReaderCredential{Pair: pair}},
+		"secrets.readerFile":    readerCredentialFile{Key: seedText{pair.Key}},
 		"secrets.encrypted":     nil, // constant texts
 		"credential.Secret":     b.seed,
 		"credential.KeyPair":    pair,

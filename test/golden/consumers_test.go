@@ -53,7 +53,7 @@ func TestConsumersOfRestore(t *testing.T) {
 		all := string(files["files"+plan.InitFile]) + string(files["files"+plan.ConfFile])
 		if !strings.Contains(all, "DirAvailable--var-lib-etcd") ||
 			!regexp.MustCompile(`- addon\n|--skip-phases=addon\)`).MatchString(all) ||
-			!strings.Contains(string(files["files"+backup.MarkPath]), ":2380") {
+			!strings.Contains(string(files["files"+backup.RestoreMarkerPath]), ":2380") {
 			t.Errorf("%s: kubeadm would not go on with restored data:\n%s", name, all)
 		}
 	}

@@ -26,14 +26,14 @@ func TestBackupsOpen(t *testing.T) {
 		must(t, err)
 		authority, err := bundle.Authority("k8s")
 		must(t, err)
-		identity, err := backup.Identity(authority.BackupKey())
+		identity, err := backup.ParseIdentity(authority.BackupKey())
 		must(t, err)
 		block, _ := pem.Decode(authority.Certificate())
 		ca, err := x509.ParseCertificate(block.Bytes)
 		must(t, err)
 
 		var snapshot bytes.Buffer
-		c, err := backup.Read(strings.NewReader(read(t, file)), identity, backup.Trust{Cluster: "k8s", CA: ca}, &snapshot)
+		c, err := backup.Read(strings.NewReader(read(t, file)), identity, backup.TrustAnchor{Cluster: "k8s", CA: ca}, &snapshot)
 		must(t, err)
 		if c.Name() != filepath.Base(file) || c.Kubernetes != "v1.35.12" || len(c.PKI) != len(kubernetes.Shared) {
 			t.Errorf("%s has %d keys and certificates, and says %+v", file, len(c.PKI), c.Description)

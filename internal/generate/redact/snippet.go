@@ -34,7 +34,7 @@ var (
 
 // Snippet returns the contents of a node.Snippet as YAML without secrets.
 func Snippet(contents []byte) []byte {
-	readable, err := ignition.Readable(contents)
+	readable, err := ignition.ReadableSnippet(contents)
 	if err != nil {
 		return []byte(WholeSnippet)
 	}
@@ -57,7 +57,7 @@ func Snippet(contents []byte) []byte {
 
 // unpack decodes an entry of write_files, so that secrets are found in it.
 func unpack(entry *yaml.Node) {
-	file, err := cloudinit.FileIn(entry)
+	file, err := cloudinit.DecodeWriteFilesEntry(entry)
 	switch content := decode.Child(entry, "content"); {
 	case err != nil:
 		setText(content, Mark)

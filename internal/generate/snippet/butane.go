@@ -69,7 +69,7 @@ func (s *snippet) checkVariant() bool {
 	variant, version := decode.Child(s.root, "variant"), decode.Child(s.root, "version")
 	own := ignition.Butane{Variant: s.profile.Butane.Variant.V, Version: s.profile.Butane.Version.V}
 	instead := fmt.Sprintf("set variant: %s and version: %s", own.Variant, own.Version)
-	needed := ignition.Butane{Variant: variant.Value, Version: version.Value}.Specification()
+	needed := ignition.Butane{Variant: variant.Value, Version: version.Value}.IgnitionSpecVersion()
 	switch {
 	case !decode.Child(s.root, "ignition", "version").IsZero() && variant.IsZero():
 		s.errorf(s.root, "use the Butane config that it was generated from", "this is an Ignition config")
@@ -77,7 +77,7 @@ func (s *snippet) checkVariant() bool {
 		s.errorf(s.root, instead+"; cloud-config belongs under cloudConfig", "Butane needs a variant and a version")
 	case needed == "":
 		s.errorf(version, instead, "Butane generates no stable Ignition config for this variant and version")
-	case variant.Value != own.Variant && needed <= own.Specification(): // fitVersion reports a newer one
+	case variant.Value != own.Variant && needed <= own.IgnitionSpecVersion(): // fitVersion reports a newer one
 		s.warnf(variant, instead, "this is for another system than the profile %s", s.profile.Name.V)
 	}
 	return needed != ""
@@ -88,18 +88,19 @@ func (s *snippet) checkVariant() bool {
 func (s *snippet) fitVersion() {
 	variant, version := decode.Child(s.root, "variant"), decode.Child(s.root, "version")
 	own := ignition.Butane{Variant: s.profile.Butane.Variant.V, Version: s.profile.Butane.Version.V}
-	needed := ignition.Butane{Variant: variant.Value, Version: version.Value}.Specification()
-	if needed <= own.Specification() {
+	needed := ignition.Butane{Variant: variant.Value, Version: version.Value}.IgnitionSpecVersion()
+	if needed <= own.IgnitionSpecVersion() {
 		return
 	}
 	if variant.Value == own.Variant {
-		if older, isSame := ignition.WithSpecification(s.translated, own.Specification()); isSame {
+		if older, isSame := ignition.DowngradeSpecVersion(s.translated, own.IgnitionSpecVersion()); isSame {
 			s.translated = older
 			return
 		}
 	}
 	s.warnf(version, fmt.Sprintf("set variant: %s and version: %s", own.Variant, own.Version),
-		"this needs Ignition's specification %s, and an image that knows only the profile's %s does not boot", needed, own.Specification())
+		"this needs Ignition's specification %s, and an image that knows only the profile's %s does not boot", needed,
+		own.IgnitionSpecVersion())
 }
 
 var (

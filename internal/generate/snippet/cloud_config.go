@@ -77,7 +77,7 @@ func (s *snippet) readCloudConfig() {
 }
 
 func (s *snippet) checkKey(key, value *yaml.Node) {
-	if slices.Contains(cloudinit.SharedLists, key.Value) && value.Kind != yaml.SequenceNode {
+	if slices.Contains(cloudinit.SharedListKeys, key.Value) && value.Kind != yaml.SequenceNode {
 		s.errorf(key, "start each item with a dash", "a list is expected here, because Muster adds its own items")
 		return
 	}

@@ -114,7 +114,7 @@ func (s *snippet) checkPath(m plan.Machine, own map[string]spec.At, p part) {
 			s.collides(p.at, at, "choose another path", "writes "+other+", and one of the two would have to be a directory")
 		}
 	}
-	if s.isButane() && ignition.OwnsPath(file) {
+	if s.isButane() && ignition.IsReservedPath(file) {
 		s.collides(p.at, spec.At{}, "choose another name", "keeps "+file+" for its own files")
 	}
 	switch {

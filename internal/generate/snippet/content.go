@@ -135,7 +135,7 @@ func (s *snippet) collectWrittenFile(entry *yaml.Node) {
 	file.Owner = s.textIn(entry, "owner")
 	file.Owner.V = strings.TrimSuffix(file.Owner.V, ":")
 	file.Mode.At = file.At
-	written, err := cloudinit.FileIn(withOctalMode(entry))
+	written, err := cloudinit.DecodeWriteFilesEntry(withOctalMode(entry))
 	if err != nil {
 		s.noticef(entry, "check its permissions, encoding and content", "gen cannot decode this file, and so does not check its content")
 	} else {
@@ -276,7 +276,7 @@ func (s *snippet) textOf(resource *yaml.Node) string {
 	if inline := decode.Child(resource, "inline"); !isEmpty(inline) {
 		return inline.Value
 	}
-	data, err := ignition.Embedded(decode.Child(resource, "source").Value, decode.Child(resource, "compression").Value)
+	data, err := ignition.DecodeDataURL(decode.Child(resource, "source").Value, decode.Child(resource, "compression").Value)
 	if err != nil {
 		s.noticef(resource, "check its source and compression", "gen cannot decode this file, and so does not check its content")
 	}

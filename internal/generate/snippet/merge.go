@@ -44,7 +44,7 @@ func (s *snippet) forMerging() *yaml.Node {
 	reboot := s.finalReboot()
 	isIgnored := func(item *yaml.Node) bool { return isEmpty(item) || item == reboot }
 	for key, value := range decode.Pairs(s.root) {
-		isShared := slices.Contains(cloudinit.SharedLists, key.Value)
+		isShared := slices.Contains(cloudinit.SharedListKeys, key.Value)
 		if isShared {
 			value = &yaml.Node{Kind: yaml.SequenceNode, Content: slices.DeleteFunc(slices.Clone(value.Content), isIgnored)}
 		}

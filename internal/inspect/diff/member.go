@@ -103,7 +103,7 @@ func grantedLabels(m Member) map[string]string {
 		return nil // as in a dry run
 	}
 	labels := map[string]string{}
-	maps.Copy(labels, credential.LabelsIn(grant))
+	maps.Copy(labels, credential.ParseUnverifiedLabels(grant))
 	return labels
 }
 

@@ -134,7 +134,7 @@ func (b BootConfig) ofFetched(list []byte) (all []Part) {
 }
 
 func (b BootConfig) ofSeed(image []byte) ([]Part, error) {
-	files, err := iso.TopFiles(image)
+	files, err := iso.ReadRootFiles(image)
 	if err != nil {
 		return nil, err
 	}

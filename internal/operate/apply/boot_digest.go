@@ -11,11 +11,11 @@ import (
 
 // hasOldBootDigest reports whether gen status names the machine for its boot config.
 func (r *request) hasOldBootDigest(m *machine) bool {
-	noted := m.Object.Metadata.Annotations[rendezvous.BootAnnotation]
+	noted := m.Object.Metadata.Annotations[rendezvous.BootConfigAnnotation]
 	if noted == "" {
 		return plan.KeepsRecord(r.Spec.Cluster, m.Plan.Target)
 	}
-	return noted != rendezvous.BootApplied && noted != m.Plan.BootDigest(r.Spec.Cluster)
+	return noted != rendezvous.BootConfigApplied && noted != m.Plan.BootDigest(r.Spec.Cluster)
 }
 
 // decideBootDigest gives the plan a change if it has none for the machine, as after a restore of its old Node.
@@ -30,6 +30,6 @@ func (c *machineChanger) dropBootDigest(ctx context.Context, m *machine) error {
 	if err := c.Refresh(ctx, m.Node); err != nil {
 		return err
 	}
-	applied := object{rendezvous.BootAnnotation: rendezvous.BootApplied}
+	applied := object{rendezvous.BootConfigAnnotation: rendezvous.BootConfigApplied}
 	return c.API.Patch(ctx, m.Path(), object{"metadata": object{"annotations": applied}})
 }

@@ -24,7 +24,7 @@ func (in *preflight) checkDNS(ctx context.Context) error {
 	if !in.maySpreadDNS() || len(in.Names) > 0 {
 		return nil
 	}
-	placement, err := coredns.Look(ctx, in.API.Get)
+	placement, err := coredns.InspectPlacement(ctx, in.API.Get)
 	if pod := placement.Movable; pod != nil {
 		in.movesDNS = true
 		in.plan.Changes.Addf("", "move a pod of CoreDNS, because all are on %s", pod.Spec.NodeName)
@@ -41,7 +41,7 @@ func (s *clusterState) spreadsDNS() bool {
 // movableDNS looks several times, because a Node keeps the taint of its cordon for a moment.
 func (c *addonChanger) movableDNS(ctx context.Context) (*coredns.Pod, error) {
 	for range 3 {
-		placement, err := coredns.Look(ctx, c.API.Get)
+		placement, err := coredns.InspectPlacement(ctx, c.API.Get)
 		if err != nil || placement.Spread || placement.Movable != nil {
 			return placement.Movable, err
 		}
@@ -71,7 +71,7 @@ func (c *addonChanger) spreadDNS(ctx context.Context) error {
 	}
 	c.Progressf("  the pod %s leaves %s", evicted, pod.Spec.NodeName)
 	return c.AwaitOrWarn(ctx, c.Timeout, func() error {
-		placement, err := coredns.Look(ctx, c.API.Get)
+		placement, err := coredns.InspectPlacement(ctx, c.API.Get)
 		switch {
 		case err != nil:
 			return err

@@ -13,7 +13,7 @@ import (
 )
 
 // findsAfter is a cluster that has a finding from an event on.
-func (c *fakeCluster) findsAfter(event string, level health.Level, machine string) (config Config) {
+func (c *fakeCluster) findsAfter(event string, level health.Severity, machine string) (config Config) {
 	config.Common.Findings = func(context.Context) ([]health.Finding, error) {
 		c.Lock()
 		defer c.Unlock()
@@ -63,7 +63,7 @@ func TestNoMachineChangesWithoutAHealthReport(t *testing.T) {
 func TestClusterWithAnOlderRendezvousCanChange(t *testing.T) {
 	c := start(t)
 	config := Config{Patch: true, Reboot: true}
-	config.Common.Findings = func(context.Context) ([]health.Finding, error) { return nil, health.ErrOlderRendezvous }
+	config.Common.Findings = func(context.Context) ([]health.Finding, error) { return nil, health.ErrOutdatedRendezvous }
 	c.AnswerAll("updates", kernelUpdate)
 	says(t, c.to(config), "warning: cannot check the cluster's health: .*earlier release", succeeds)
 }

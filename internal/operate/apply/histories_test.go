@@ -308,7 +308,7 @@ func (l *life) facts() map[string]any {
 	for name, m := range l.Machines {
 		facts[name+" Node"] = fmt.Sprint(m.Node.Metadata.Labels, m.Node.Spec, m.Node.Status.NodeInfo)
 		for path, f := range m.Files {
-			if !strings.HasPrefix(path, "/var/lib/muster/") && path != backup.MarkPath {
+			if !strings.HasPrefix(path, "/var/lib/muster/") && path != backup.RestoreMarkerPath {
 				facts[name+" "+path] = f
 			}
 		}

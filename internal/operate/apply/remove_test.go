@@ -90,7 +90,8 @@ func TestRemoveADeadControlPlaneBeforeALivingOne(t *testing.T) {
 	says(t, c.removes(remove.Removal{Node: "cp1"}, all), "refused: it is the only control plane")
 }
 
-const policyOfW1, bindingOfW1 = rendezvous.Policies + "/muster-removed-w1", rendezvous.PolicyBindings + "/muster-removed-w1"
+const policyOfW1, bindingOfW1 = rendezvous.AdmissionPoliciesPath + "/muster-removed-w1",
+	rendezvous.AdmissionPolicyBindingsPath + "/muster-removed-w1"
 
 func TestMachineThatIsOffIsKeptOut(t *testing.T) {
 	c := start(t)
@@ -230,10 +231,11 @@ func TestApplyEndsTheNoticeOfAnOutdatedBootConfig(t *testing.T) {
 	first := specWith(t)
 	note := func() {
 		for _, p := range first.Machines {
-			c.Machines[p.Config.Name].Node.Metadata.Annotations = map[string]string{rendezvous.BootAnnotation: p.BootDigest(first.Cluster)}
+			c.Machines[p.Config.Name].Node.Metadata.Annotations = map[string]string{rendezvous.BootConfigAnnotation: p.BootDigest(
+				first.Cluster)}
 		}
 	}
-	noted := func() string { return c.Machines["w1"].Node.Metadata.Annotations[rendezvous.BootAnnotation] }
+	noted := func() string { return c.Machines["w1"].Node.Metadata.Annotations[rendezvous.BootConfigAnnotation] }
 	note()
 	c.agrees()
 	c.Machines["w1"].FailsAt = "logins"
@@ -242,7 +244,7 @@ func TestApplyEndsTheNoticeOfAnOutdatedBootConfig(t *testing.T) {
 	says(t, c.to(Config{}, onlyAlice)+noted(), succeeds+"applied$")
 	note()
 	says(t, c.to(Config{}, onlyAlice)+noted(), "w1 +note on its Node", succeeds+"applied$")
-	delete(c.Machines["w1"].Node.Metadata.Annotations, rendezvous.BootAnnotation) // as from an earlier release
+	delete(c.Machines["w1"].Node.Metadata.Annotations, rendezvous.BootConfigAnnotation) // as from an earlier release
 	says(t, c.to(Config{}, onlyAlice)+noted(), "w1 +note on its Node", succeeds+"applied$")
 	c.agrees(onlyAlice)
 }

@@ -35,7 +35,7 @@ func (b roleBinding) hasSubject(prefix string) bool {
 
 // isOfKubeconfig reports whether the rendezvous created the binding, for gen kubeconfig or for a run.
 func (b roleBinding) isOfKubeconfig() bool {
-	return b.Metadata.Namespace == "" && strings.HasPrefix(b.Metadata.Name, rendezvous.AccessPrefix) && b.hasSubject(b.Metadata.Name+":")
+	return b.Metadata.Namespace == "" && strings.HasPrefix(b.Metadata.Name, rendezvous.UserNamePrefix) && b.hasSubject(b.Metadata.Name+":")
 }
 
 // revoker deletes the credentials that Muster has issued.
@@ -47,7 +47,7 @@ type revoker struct {
 }
 
 func (r revoker) isRevoked(b roleBinding) bool {
-	return b.isOfKubeconfig() && b.Metadata.Name != rendezvous.AccessPrefix+r.user
+	return b.isOfKubeconfig() && b.Metadata.Name != rendezvous.UserNamePrefix+r.user
 }
 
 // Kubernetes authorizes a request only when it begins.
@@ -67,9 +67,9 @@ func (r *rotator) planRevocation(ctx context.Context) error {
 	for _, b := range append(global, namespaced...) {
 		switch {
 		case r.revoker().isRevoked(b):
-			users = append(users, strings.TrimPrefix(b.Metadata.Name, rendezvous.AccessPrefix))
+			users = append(users, strings.TrimPrefix(b.Metadata.Name, rendezvous.UserNamePrefix))
 		case b.isOfKubeconfig():
-		case b.hasSubject(rendezvous.AccessPrefix):
+		case b.hasSubject(rendezvous.UserNamePrefix):
 			r.plan.Warnings.Addf(code.CredentialsNotRevoked, "",
 				"not revoked: your binding %s, which gives old kubeconfigs access until they expire; delete it",
 				path.Join(b.Metadata.Namespace, b.Metadata.Name))

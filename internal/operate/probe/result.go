@@ -41,7 +41,7 @@ func resultOf(members []*member) Result {
 	return r
 }
 
-func (m *member) report(cause code.Code, level health.Level, check, format string, args ...any) {
+func (m *member) report(cause code.Code, level health.Severity, check, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	m.findings = append(m.findings, health.Finding{Code: cause, Level: level, Machine: m.Name, About: check, Text: text})
 }

@@ -49,9 +49,9 @@ func (p *planner) warnOfLostPods(ctx context.Context) error {
 
 // keepOut has to come before the name is reopened, because the token of a blank machine ends the policy.
 func (r *removal) keepOut(ctx context.Context) error {
-	name := rendezvous.KeptOut(r.Node)
+	name := rendezvous.RemovalPolicyName(r.Node)
 	if r.hasNode() { // a restore may have brought back the policy for an earlier machine
-		if err := r.API.Delete(ctx, rendezvous.Policies+"/"+name); err != nil {
+		if err := r.API.Delete(ctx, rendezvous.AdmissionPoliciesPath+"/"+name); err != nil {
 			return err
 		}
 	}
@@ -63,10 +63,10 @@ func (r *removal) keepOut(ctx context.Context) error {
 		}
 		return nil
 	}
-	if err := create(rendezvous.Policies, "ValidatingAdmissionPolicy", r.policy(name)); err != nil {
+	if err := create(rendezvous.AdmissionPoliciesPath, "ValidatingAdmissionPolicy", r.policy(name)); err != nil {
 		return err
 	}
-	return create(rendezvous.PolicyBindings, "ValidatingAdmissionPolicyBinding",
+	return create(rendezvous.AdmissionPolicyBindingsPath, "ValidatingAdmissionPolicyBinding",
 		object{"policyName": name, "validationActions": []string{"Deny"}})
 }
 

@@ -42,7 +42,7 @@ func (s *Session) cleanUp(ctx context.Context) error {
 	}
 	failures = append(failures, s.API.Delete(ctx, kubeapi.System+"/pods?gracePeriodSeconds=0&labelSelector="+selector))
 	failures = append(failures, s.lock.unlock(ctx, busy))
-	failures = append(failures, s.API.Delete(ctx, bindings+"/"+rendezvous.AccessPrefix+s.user))
+	failures = append(failures, s.API.Delete(ctx, bindings+"/"+rendezvous.UserNamePrefix+s.user))
 	if err := cmp.Or(failures...); err != nil {
 		return fmt.Errorf("pods or rights of this run may be left, which the next gen apply removes: %w", err)
 	}
@@ -69,7 +69,7 @@ func (s *Session) sweepMachines(ctx context.Context) bool {
 func (s *Session) sweepRights(ctx context.Context) error {
 	others, err := kubeapi.List[struct{ Metadata kubeapi.Metadata }](ctx, s.API, bindings)
 	for _, b := range others {
-		id, ours := strings.CutPrefix(b.Metadata.Name, rendezvous.AccessPrefix+userPrefix)
+		id, ours := strings.CutPrefix(b.Metadata.Name, rendezvous.UserNamePrefix+userPrefix)
 		if ours && len(id) == len(randomName()) && userPrefix+id != s.user {
 			err = errors.Join(err, s.API.Delete(ctx, bindings+"/"+b.Metadata.Name))
 		}

@@ -33,7 +33,7 @@ func (r *healthReports) read(ctx context.Context) ([]health.Finding, error) {
 		return nil, nil
 	}
 	found, err := r.find(ctx)
-	found = pick.Where(found, func(f health.Finding) bool { return f.About != health.AboutReading })
+	found = pick.Where(found, func(f health.Finding) bool { return f.About != health.AboutReadError })
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	if !r.asked || (!r.isComplete && err == nil) {
@@ -41,7 +41,7 @@ func (r *healthReports) read(ctx context.Context) ([]health.Finding, error) {
 		r.isComplete = err == nil
 	}
 	r.asked = true
-	if errors.Is(err, health.ErrOlderRendezvous) && !r.isComplete {
+	if errors.Is(err, health.ErrOutdatedRendezvous) && !r.isComplete {
 		return found, nil
 	}
 	return found, err
@@ -74,7 +74,7 @@ func (s *Session) warnOfProblems(ctx context.Context, plan *Plan) {
 	case err != nil:
 		plan.Warnings.Addf(code.HealthUnknown, "", "cannot check the cluster's health: %v", err)
 	case s.health.find != nil && !s.health.isComplete:
-		plan.Warnings.Addf(code.RendezvousOutdated, "", "cannot check the cluster's health: %v", health.ErrOlderRendezvous)
+		plan.Warnings.Addf(code.RendezvousOutdated, "", "cannot check the cluster's health: %v", health.ErrOutdatedRendezvous)
 	}
 	for _, f := range pick.Where(found, isBroken) {
 		plan.Warnings.Add(f.Code, f.Machine, f.Text)
@@ -114,7 +114,7 @@ func (s *Session) Overview(ctx context.Context) *health.Overview {
 // isNew takes nothing for new on a machine that was dead, or that a pool has started or stopped meanwhile.
 func (s *Session) isNew(f health.Finding) bool {
 	explains := func(old health.Finding) bool {
-		return old.Same(f) || (old.Machine == f.Machine && old.About == health.AboutNode)
+		return old.HasSameCause(f) || (old.Machine == f.Machine && old.About == health.AboutNode)
 	}
 	counts := func(n *Node) bool { return n.Name == f.Machine && (n.inSpec || f.About != health.AboutNode) }
 	isOld := s.health.hasMoved(f) || s.health.hadBefore(explains)

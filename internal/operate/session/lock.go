@@ -13,7 +13,7 @@ import (
 
 const (
 	leases       = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"
-	leaseName    = rendezvous.RunLease
+	leaseName    = rendezvous.OperationLeaseName
 	leaseSeconds = 60
 )
 

@@ -16,7 +16,7 @@ func TestFailedAddonIsAProblemOfAReadyNode(t *testing.T) {
 		s := soundSite()
 		s.Nodes[0].Step = "bootstrap 7/9 addons"
 		s.Nodes[0].Error = failure
-		if got := strings.Join(Lines(s.Problems(s.expected)), "\n"); got != want {
+		if got := strings.Join(FormatProblems(s.Problems(s.expected)), "\n"); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -27,7 +27,7 @@ func TestFailedAddonOfGenApplyIsAProblem(t *testing.T) {
 	s.Nodes[0].Step = "apply addons"
 	s.Nodes[0].Error = "the add-on a/b failed: bad port; what to do: correct the spec, and run gen apply"
 	const want = "cluster: the last gen apply did not finish: the add-on a/b failed: bad port; correct the spec, and run `gen apply`"
-	if got := strings.Join(Lines(s.Problems(s.expected)), "\n"); got != want {
+	if got := strings.Join(FormatProblems(s.Problems(s.expected)), "\n"); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-// Checks are the answers to the question whether the cluster works.
-type Checks struct {
+// CheckResults are the answers to the question whether the cluster works.
+type CheckResults struct {
 	Reports []health.Report
 	// Older are the control planes whose rendezvous has no such check, and Failures say why others gave no report.
 	Older    []string
@@ -23,72 +23,75 @@ type Checks struct {
 	Trial []health.Finding
 }
 
-// Unread says why no control plane has read the cluster's objects, or is nil.
-func (c Checks) Unread() error {
+// ReadError says why no control plane has read the cluster's objects, or is nil.
+func (c CheckResults) ReadError() error {
 	switch {
 	case slices.ContainsFunc(c.Reports, func(r health.Report) bool { return r.Read }):
 		return nil
 	case len(c.Older) > 0:
-		return health.ErrOlderRendezvous
+		return health.ErrOutdatedRendezvous
 	case len(c.Reports) > 0:
 		return errors.New("no API server is ready")
 	}
 	return errors.New("no rendezvous has given a report")
 }
 
-// AllowTrial is false if a new pod would only show again, and slowly, that a part of the whole cluster is down.
-func (c Checks) AllowTrial() bool {
-	isOutage := func(f health.Finding) bool { return f.Level == health.Broken && (f.Machine == "" || c.Unread() != nil) }
+// CanRunProbePods is false if a new pod would only show again, and slowly, that a part of the whole cluster is down.
+func (c CheckResults) CanRunProbePods() bool {
+	isOutage := func(f health.Finding) bool {
+		return f.Level == health.Broken && (f.Machine == "" || c.ReadError() != nil)
+	}
 	return !slices.ContainsFunc(health.Merge(c.Reports), isOutage)
 }
 
-func (c Checks) findings() []health.Finding { return append(health.Merge(c.Reports), c.Trial...) }
+func (c CheckResults) findings() []health.Finding { return append(health.Merge(c.Reports), c.Trial...) }
 
-// explainsAPI reports whether a control plane has told its own API server from the endpoint.
-func (c Checks) explainsAPI(node string) bool {
-	return slices.ContainsFunc(c.Reports, func(r health.Report) bool { return r.Node == node && len(r.Own) > 0 })
+// hasAPIFinding reports whether a control plane has told its own API server from the endpoint.
+func (c CheckResults) hasAPIFinding(node string) bool {
+	return slices.ContainsFunc(c.Reports, func(r health.Report) bool { return r.Node == node && len(r.Local) > 0 })
 }
 
-func isBadChange(f health.Finding) bool {
+func isBrokenByChange(f health.Finding) bool {
 	return f.About == health.AboutChange && f.Level == health.Broken
 }
 
-func (c Checks) has(level health.Level, machine, about string) bool {
+func (c CheckResults) hasFinding(level health.Severity, machine, about string) bool {
 	return slices.ContainsFunc(c.findings(), func(f health.Finding) bool {
 		return f.Level == level && f.Machine == machine && f.About == about
 	})
 }
 
-// judgeChanges hides none of the machine's other problems, because they say what the change has broken.
-func (j *verdict) judgeChanges() {
-	for _, f := range pick.Where(j.Checks.findings(), isBadChange) {
-		j.add(f.Code, f.Machine, "%s", f.Text)
+// checkBrokenChanges hides none of the machine's other problems, because they say what the change has broken.
+func (c *problemCollector) checkBrokenChanges() {
+	for _, f := range pick.Where(c.Checks.findings(), isBrokenByChange) {
+		c.add(f.Code, f.Machine, "%s", f.Text)
 	}
 }
 
-func (j *verdict) judgeFindings() {
-	for _, f := range j.Checks.findings() {
-		isCordon := f.About == health.AboutChange && j.Marks[f.Machine].Cordoned
-		if f.IsProblem() && !isBadChange(f) && !isCordon && !j.explained[f.Machine] && !j.mayBeSilent(f.Machine) {
-			j.add(f.Code, f.Machine, "%s", f.Text)
+func (c *problemCollector) addHealthFindings() {
+	for _, f := range c.Checks.findings() {
+		isCordon := f.About == health.AboutChange && c.Marks[f.Machine].Cordoned
+		if f.IsProblem() && !isBrokenByChange(f) && !isCordon && !c.hasRootCause[f.Machine] && !c.mayBeUnreachable(f.Machine) {
+			c.add(f.Code, f.Machine, "%s", f.Text)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(j.Checks.Failures)) {
-		j.explain(code.HealthUnknown, name, "it has not checked the cluster: %v; try again, or see journalctl -u muster-rendezvous there",
-			j.Checks.Failures[name])
+	for _, name := range slices.Sorted(maps.Keys(c.Checks.Failures)) {
+		c.addRootCause(code.HealthUnknown, name,
+			"it has not checked the cluster: %v; try again, or see journalctl -u muster-rendezvous there",
+			c.Checks.Failures[name])
 	}
-	for _, r := range j.Checks.Reports {
+	for _, r := range c.Checks.Reports {
 		for _, name := range slices.Sorted(maps.Keys(r.Refused)) {
-			if !j.hasNode(name) {
-				j.explain(code.JoinRefused, name, "%s", j.whyRefused(name, r.Refused[name]))
+			if !c.hasNode(name) {
+				c.addRootCause(code.JoinRefused, name, "%s", c.describeJoinRefusal(name, r.Refused[name]))
 			}
 		}
 	}
 }
 
-func (j *verdict) whyRefused(name, refusal string) string {
-	if j.record(name).Revoked {
-		return "it asks to join, and its name is revoked; power it off, or run " + j.Hints.Quoted("reopen", name)
+func (c *problemCollector) describeJoinRefusal(name, refusal string) string {
+	if c.nodeRecord(name).Revoked {
+		return "it asks to join, and its name is revoked; power it off, or run " + c.Hints.Quoted("reopen", name)
 	}
 	for _, prefix := range []rendezvous.Code{rendezvous.CodeForbidden, rendezvous.CodeRevoked, rendezvous.CodeClosed} {
 		refusal = strings.TrimPrefix(refusal, string(prefix)+": ")
@@ -97,14 +100,14 @@ func (j *verdict) whyRefused(name, refusal string) string {
 }
 
 // Notes say what the verdict does not cover, and what is no problem of the cluster.
-func (v View) Notes(e Expected) []Problem {
+func (v ClusterView) Notes(e ExpectedCluster) []Problem {
 	notes := []Problem{}
 	for _, f := range v.Checks.findings() {
 		if !f.IsProblem() {
 			notes = append(notes, Problem{f.Machine, f.Code, f.Text})
 		}
 	}
-	if err := v.Checks.Unread(); err != nil {
+	if err := v.Checks.ReadError(); err != nil {
 		const unread = "the Leases, pressure conditions, pods, workloads and webhooks were not read, because "
 		notes = append(notes, Problem{"", code.HealthUnknown, unread + err.Error()})
 	}
@@ -112,35 +115,35 @@ func (v View) Notes(e Expected) []Problem {
 		notes = append(notes, Problem{name, code.RendezvousOutdated,
 			"its own API server was not asked, because its rendezvous is of an earlier release"})
 	}
-	if lacking := v.Checks.lacking(); len(lacking) > 0 {
+	if lacking := v.Checks.missingChecks(); len(lacking) > 0 {
 		notes = append(notes, Problem{"", code.RendezvousOutdated, "no rendezvous reports a check of " + strings.Join(lacking,
 			", ") + ", because " +
-			health.ErrOlderRendezvous.Error()})
+			health.ErrOutdatedRendezvous.Error()})
 	}
 	if len(v.Checks.Older) > 0 {
-		notes = append(notes, v.undigested(e)...)
+		notes = append(notes, v.findUnknownBootConfigs(e)...)
 	}
-	return append(notes, Problem{"", code.NotTested, "not tested: " + v.Checks.untested()})
+	return append(notes, Problem{"", code.NotTested, "not tested: " + v.Checks.describeUntested()})
 }
 
-// lacking returns the checks that none of the reports lists. It is empty if there is no report, which has its own note.
-func (c Checks) lacking() []string {
-	if c.Unread() != nil {
+// missingChecks returns the checks that none of the reports lists. It is empty if there is no report, which has its own note.
+func (c CheckResults) missingChecks() []string {
+	if c.ReadError() != nil {
 		return nil
 	}
-	lacking := health.LaterChecks
+	lacking := health.OptionalChecks
 	for _, r := range pick.Where(c.Reports, func(r health.Report) bool { return r.Read }) {
 		lacking = pick.Without(lacking, r.Checks)
 	}
 	return lacking
 }
 
-func (c Checks) untested() string {
+func (c CheckResults) describeUntested() string {
 	const never = "image pulls, volumes, external traffic and DNS names, and whether your workloads answer"
 	switch {
 	case c.Tried:
 		return "IPv6, " + never
-	case !c.AllowTrial():
+	case !c.CanRunProbePods():
 		return "the pod network and cluster DNS (fix the problems first), " + never
 	}
 	return "the pod network and cluster DNS (add -pods), " + never

@@ -11,16 +11,16 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-func (s *site) finds(level health.Level, machine, about string) {
+func (s *site) finds(level health.Severity, machine, about string) {
 	report := &s.Checks.Reports[0]
 	report.Cluster = append(report.Cluster, health.Finding{Level: level, Machine: machine, About: about, Text: "found " + about})
 }
 
 func (s *site) hasCertificate(renews bool, life, left int) {
-	s.Renews = renews
-	s.ControlPlanes[0].Certificate = rendezvous.CertificateHealth{File: "a.crt", Ends: now.AddDate(0, 0, left)}
+	s.RenewsCertificates = renews
+	s.ControlPlanes[0].Certificate = rendezvous.CertificateHealth{File: "a.crt", NotAfter: now.AddDate(0, 0, left)}
 	if life > 0 {
-		s.ControlPlanes[0].Certificate.Begins = now.AddDate(0, 0, left-life)
+		s.ControlPlanes[0].Certificate.NotBefore = now.AddDate(0, 0, left-life)
 	}
 }
 
@@ -28,12 +28,12 @@ func (s *site) losesVIP() {
 	s.expected.VirtualIP = "192.0.2.9"
 	s.ControlPlanes = s.ControlPlanes[:1]
 	s.ControlPlanes[0].Ready = nil
-	s.ControlPlanes[0].Problems = []string{rendezvous.APISilent}
+	s.ControlPlanes[0].Problems = []string{rendezvous.APIUnreachablePrefix}
 }
 
 func TestVerdictWithChecks(t *testing.T) {
 	const unread = "note: cluster: the Leases.* were not read.*earlier release\nnote: cp1: its own API server was not asked"
-	older := Checks{Older: []string{"cp1"}, Tried: true}
+	older := CheckResults{Older: []string{"cp1"}, Tried: true}
 	withoutBackup := func(age time.Duration) func(*site) {
 		return func(s *site) {
 			s.ControlPlanes[0].Backups.EveryHours = 12
@@ -67,7 +67,7 @@ func TestVerdictWithChecks(t *testing.T) {
 		{func(s *site) { s.Checks.Reports[0].Refused = map[string]string{"p2": "forbidden: full"} }, "p2: .*is refused: full"},
 		{func(s *site) {
 			s.losesVIP()
-			s.Checks.Reports[0].Own = []health.Finding{{Level: health.Broken, Machine: "cp1", About: health.AboutEndpoint, Text: "VIP"}}
+			s.Checks.Reports[0].Local = []health.Finding{{Level: health.Broken, Machine: "cp1", About: health.AboutEndpoint, Text: "VIP"}}
 		}, "cluster: VIP"},
 		{func(s *site) {
 			s.losesVIP()
@@ -78,7 +78,7 @@ func TestVerdictWithChecks(t *testing.T) {
 			s.Nodes[2].Reopen(now)
 			delete(s.ready, "cp3")
 			s.ControlPlanes[2].Etcd = rendezvous.EtcdHealth{}
-			s.ControlPlanes[2].Problems = []string{rendezvous.EtcdSilent}
+			s.ControlPlanes[2].Problems = []string{rendezvous.EtcdUnreachablePrefix}
 		}, "cp3: it was removed .*wipe it"},
 		{withoutBackup(29 * time.Minute), ""},
 		{withoutBackup(31 * time.Minute), "cp1: it has no backup yet"},
@@ -89,21 +89,21 @@ func TestVerdictWithChecks(t *testing.T) {
 		{func(s *site) { s.hasCertificate(true, 30, 4) }, "cp1: .*renewal is overdue"},
 		{func(s *site) { s.hasCertificate(true, 0, 16) }, ""},
 		{func(s *site) { s.hasCertificate(true, 0, 14) }, "cp1: .*renewal is overdue"},
-		{func(s *site) { s.Marks["w1"] = rendezvous.Marks{BootConfig: rendezvous.BootApplied} }, ""},
-		{func(s *site) { s.Marks["cp1"] = rendezvous.Marks{} }, ""}, // as on EC2
-		{func(s *site) { s.Marks["w1"] = rendezvous.Marks{} }, "w1: its Node does not name its boot config"},
+		{func(s *site) { s.Marks["w1"] = rendezvous.NodeMarks{BootConfig: rendezvous.BootConfigApplied} }, ""},
+		{func(s *site) { s.Marks["cp1"] = rendezvous.NodeMarks{} }, ""}, // as on EC2
+		{func(s *site) { s.Marks["w1"] = rendezvous.NodeMarks{} }, "w1: its Node does not name its boot config"},
 		{func(s *site) {
-			s.Marks["w1"] = rendezvous.Marks{}
+			s.Marks["w1"] = rendezvous.NodeMarks{}
 			s.Checks = older
 		}, unread + "\nnote: w1: its Node does not name its boot config"},
 	} {
 		s := soundSite()
 		s.Now = now
 		s.expected.Digested = []string{"w1"}
-		s.Checks = Checks{Reports: []health.Report{{Node: "cp1", Read: true, Checks: health.LaterChecks}}, Tried: true}
+		s.Checks = CheckResults{Reports: []health.Report{{Node: "cp1", Read: true, Checks: health.OptionalChecks}}, Tried: true}
 		c.cause(s)
-		lines := Lines(s.Problems(s.expected))
-		for _, note := range Lines(s.Notes(s.expected)) {
+		lines := FormatProblems(s.Problems(s.expected))
+		for _, note := range FormatProblems(s.Notes(s.expected)) {
 			lines = append(lines, "note: "+note)
 		}
 		if s.Checks.Tried {

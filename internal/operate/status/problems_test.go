@@ -15,25 +15,25 @@ import (
 
 // site is a sound cluster with three control planes, the worker w1, and p1 of the pool burst.
 type site struct {
-	View
-	expected Expected
+	ClusterView
+	expected ExpectedCluster
 	ready    map[string]bool
 }
 
 func soundSite() *site {
 	planes := []string{"cp1", "cp2", "cp3"}
-	s := &site{ready: map[string]bool{}, expected: Expected{Nodes: append(slices.Clone(planes), "w1"), ControlPlanes: planes,
-		Pools: []Pool{{Name: "burst"}}, Version: "v1.37.0", Now: now,
+	s := &site{ready: map[string]bool{}, expected: ExpectedCluster{Nodes: append(slices.Clone(planes), "w1"), ControlPlanes: planes,
+		Pools: []ExpectedPool{{Name: "burst"}}, Version: "v1.37.0", Now: now,
 		BootDigests: map[string]string{"w1": "1", "burst": "2"}}}
 	s.Cluster, s.Store.UID, s.Init.Committed = "k8s", "u", &rendezvous.Commit{Node: "cp1"}
-	s.Silent, s.Earlier = map[string]string{}, map[string]bool{}
-	s.Marks = map[string]rendezvous.Marks{"w1": {BootConfig: "1"}, "p1": {BootConfig: "2"}}
+	s.Silent, s.OutdatedRendezvous = map[string]string{}, map[string]bool{}
+	s.Marks = map[string]rendezvous.NodeMarks{"w1": {BootConfig: "1"}, "p1": {BootConfig: "2"}}
 	s.Pools = []rendezvous.PoolRecord{{Name: "burst", Members: []string{"p1"}}}
 	for _, name := range planes {
 		s.join(rendezvous.Node{Name: name, Role: credential.ControlPlane, Machine: name})
 		s.ControlPlanes = append(s.ControlPlanes, rendezvous.Health{Node: name, InCluster: true, Now: now, Ready: s.ready,
-			Etcd: rendezvous.EtcdHealth{Version: "3.6.5", Leader: true, Size: 80 << 20, Quota: 100 << 20, DiskFree: 1 << 30,
-				DiskSize: 10 << 30, Members: []rendezvous.MemberHealth{{Name: "cp1"}, {Name: "cp2"}, {Name: "cp3"}}}})
+			Etcd: rendezvous.EtcdHealth{Version: "3.6.5", HasLeader: true, Size: 80 << 20, Quota: 100 << 20, DiskFree: 1 << 30,
+				DiskSize: 10 << 30, Members: []rendezvous.EtcdMemberHealth{{Name: "cp1"}, {Name: "cp2"}, {Name: "cp3"}}}})
 	}
 	s.join(rendezvous.Node{Name: "w1", Role: credential.Worker, Machine: "w1"})
 	s.join(rendezvous.Node{Name: "p1", Role: credential.Worker, Machine: "p1", Pool: "burst"})
@@ -76,13 +76,13 @@ func TestOneLineForEachCause(t *testing.T) {
 			s.expected.Nodes, s.expected.ControlPlanes = append(s.expected.Nodes, "cp4"), append(s.expected.ControlPlanes, "cp4")
 			s.Silent["cp4"] = "timeout"
 		}, "cp4: timeout; it has never joined: boot it"},
-		"left cordoned": {func(s *site) { s.Marks["w1"] = rendezvous.Marks{BootConfig: "1", Cordoned: true} },
+		"left cordoned": {func(s *site) { s.Marks["w1"] = rendezvous.NodeMarks{BootConfig: "1", Cordoned: true} },
 			"w1: .* has cordoned it and not finished"},
 		"pool left the spec":       {func(s *site) { s.expected.Pools = nil }, "p1: .*not in the spec"},
 		"restored without a label": {func(s *site) { s.join(rendezvous.Node{Name: "p2", Role: worker}) }, ""},
 		"restored with a label": {func(s *site) {
 			s.join(rendezvous.Node{Name: "p2", Role: worker})
-			s.Marks["p2"] = rendezvous.Marks{Pool: "burst"}
+			s.Marks["p2"] = rendezvous.NodeMarks{Pool: "burst"}
 		}, ""},
 		"dead control plane left the spec": {func(s *site) {
 			s.kill("cp3")
@@ -92,7 +92,7 @@ func TestOneLineForEachCause(t *testing.T) {
 		"revoked with a Node": {func(s *site) { s.Nodes[3].Revoked = true }, "w1: its credential is revoked, but"},
 		"dead control plane": {func(s *site) {
 			s.kill("cp3")
-			s.StoreTroubles = map[string]string{"cp3": "timeout"}
+			s.StoreProblems = map[string]string{"cp3": "timeout"}
 			s.onAll(func(h *rendezvous.Health) { h.Etcd.Members = h.Etcd.Members[:2] })
 		}, "cp3: timeout; power it on"},
 		"dead at an address of -via": {func(s *site) {
@@ -107,14 +107,15 @@ func TestOneLineForEachCause(t *testing.T) {
 			s.kill("cp3")
 			s.Failure = errors.New("timeout")
 			s.ControlPlanes[0] = rendezvous.Health{Node: "cp1", InCluster: true, Etcd: rendezvous.EtcdHealth{Version: "3.6.5"},
-				Problems: []string{rendezvous.APISilent + ": timeout"}}
+				Problems: []string{rendezvous.APIUnreachablePrefix + ": timeout"}}
 		}, "cp2: timeout\ncp3: timeout\ncluster: etcd has no quorum"},
 		"store alone": {func(s *site) { s.Failure, s.Nodes = errors.New("timeout"), nil },
 			"cluster: the store of the rendezvous does not"},
-		"one member of the store": {func(s *site) { s.StoreTroubles = map[string]string{"cp2": "lost"} }, "cp2: its member .*: lost"},
+		"one member of the store": {func(s *site) { s.StoreProblems = map[string]string{"cp2": "lost"} }, "cp2: its member .*: lost"},
 		"etcd is down": {func(s *site) {
 			s.ControlPlanes[1].Etcd = rendezvous.EtcdHealth{}
-			s.ControlPlanes[1].Problems = []string{rendezvous.EtcdSilent + ": refused", rendezvous.APISilent + ": refused"}
+			s.ControlPlanes[1].Problems = []string{rendezvous.EtcdUnreachablePrefix + ": refused",
+				rendezvous.APIUnreachablePrefix + ": refused"}
 		}, "cp2: etcd does not answer: refused; see"},
 		"external etcd": {func(s *site) {
 			s.onAll(func(h *rendezvous.Health) { h.Etcd = rendezvous.EtcdHealth{External: true} })
@@ -131,14 +132,14 @@ func TestOneLineForEachCause(t *testing.T) {
 		"backup": {func(s *site) { s.ControlPlanes[0].Backups.Failure = "no" }, "cp1: the last run for backups failed"},
 		"releases without the new keys": {func(s *site) {
 			s.onAll(func(h *rendezvous.Health) {
-				h.Etcd = rendezvous.EtcdHealth{Version: "3.5.1", Leader: true, Size: 1 << 30}
+				h.Etcd = rendezvous.EtcdHealth{Version: "3.5.1", HasLeader: true, Size: 1 << 30}
 			})
 			s.ControlPlanes = s.ControlPlanes[:2]
-			s.Silent["cp3"], s.Earlier["cp3"] = "earlier", true
+			s.Silent["cp3"], s.OutdatedRendezvous["cp3"] = "earlier", true
 		}, ""},
 		"only releases without health": {func(s *site) {
 			s.ControlPlanes = nil
-			s.Silent["cp1"], s.Earlier["cp1"] = "earlier", true
+			s.Silent["cp1"], s.OutdatedRendezvous["cp1"] = "earlier", true
 		}, "cluster: no control plane can tell"},
 		"joinUntil is far": {func(s *site) { s.expected.Pools[0].JoinUntil = now.AddDate(0, 0, 30) }, ""},
 		"joinUntil is near": {func(s *site) { s.expected.Pools[0].JoinUntil = now.AddDate(0, 0, 29) },
@@ -146,7 +147,7 @@ func TestOneLineForEachCause(t *testing.T) {
 		"joinUntil is past": {func(s *site) { s.expected.Pools[0].JoinUntil = now.AddDate(0, 0, -1) },
 			"burst: .*has passed.*revoke burst"},
 		"closed on purpose": {func(s *site) {
-			s.expected.Pools[0] = Pool{Name: "burst", JoinUntil: now}
+			s.expected.Pools[0] = ExpectedPool{Name: "burst", JoinUntil: now}
 			s.Pools[0].Revoked = true
 		}, ""},
 		"old version":      {func(s *site) { s.ControlPlanes[1].Kubernetes = "v1.30.1" }, "cluster: Kubernetes 1.30 has had no security"},
@@ -157,7 +158,7 @@ func TestOneLineForEachCause(t *testing.T) {
 	} {
 		s := soundSite()
 		c.cause(s)
-		got := strings.Join(Lines(s.Problems(s.expected)), "\n")
+		got := strings.Join(FormatProblems(s.Problems(s.expected)), "\n")
 		pattern := "^$"
 		if c.want != "" {
 			pattern = "^" + strings.ReplaceAll(c.want, "\n", ".*\n") + ".*$"
@@ -174,7 +175,7 @@ func TestOnlyControlPlaneIsNotToBeRemoved(t *testing.T) {
 		s.expected.ControlPlanes = []string{"cp1"}
 		s.ControlPlanes = s.ControlPlanes[:1]
 		cause(s)
-		got := strings.Join(Lines(s.Problems(s.expected)), "\n")
+		got := strings.Join(FormatProblems(s.Problems(s.expected)), "\n")
 		if strings.Contains(got, "-off cp1") || !strings.Contains(got, "or restore a backup") {
 			t.Errorf("the lines are\n%s", got)
 		}
@@ -192,7 +193,7 @@ func TestTableLeavesOutWhatHasLeft(t *testing.T) {
 		rendezvous.Node{Name: "leaked", Role: credential.Worker, Revoked: true, Step: "revoked"})
 	table := func() string {
 		var text strings.Builder
-		if err := s.Present(s.expected).WriteTable(&text); err != nil {
+		if err := s.WithoutDepartedMachines(s.expected).WriteTable(&text); err != nil {
 			t.Fatal(err)
 		}
 		return regexp.MustCompile(" +\n").ReplaceAllString(text.String(), "\n")

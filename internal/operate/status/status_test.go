@@ -19,16 +19,17 @@ var (
 	names = []string{"cp1", "cp2", "w1"}
 )
 
-func blank() View {
-	return View{StatusReport: rendezvous.StatusReport{Cluster: "k8s", Now: now, Nodes: []rendezvous.Node{
-		{Name: "cp1", Role: credential.ControlPlane, Step: Unheard}, {Name: "cp2", Role: credential.ControlPlane, Step: Unheard},
-		{Name: "w1", Role: credential.Worker, Step: Unheard},
+func blank() ClusterView {
+	return ClusterView{StatusReport: rendezvous.StatusReport{Cluster: "k8s", Now: now, Nodes: []rendezvous.Node{
+		{Name: "cp1", Role: credential.ControlPlane, Step: StepNoContact},
+		{Name: "cp2", Role: credential.ControlPlane, Step: StepNoContact},
+		{Name: "w1", Role: credential.Worker, Step: StepNoContact},
 	}}, ControlPlanes: []rendezvous.Health{{Node: "cp1"}}, Silent: map[string]string{"cp2": "no answer"}}
 }
 
 func TestLogHasALineForEachChange(t *testing.T) {
 	var log strings.Builder
-	w, v := &Watch{Out: &log}, blank()
+	w, v := &ProgressDisplay{Out: &log}, blank()
 	fails := func(try int) func() {
 		return func() { v.Nodes[2].Error = fmt.Sprintf("joining: \x1b[2Jtimeout %d; what to do: see journalctl", try) }
 	}
@@ -78,8 +79,8 @@ func TestLogHasALineForEachChange(t *testing.T) {
 
 func TestLongStepShowsSignsOfLife(t *testing.T) {
 	var log, screen strings.Builder
-	inLog := &Watch{Out: &log}
-	onScreen := &Watch{Out: &screen, Size: func() (int, int) { return 120, 24 }}
+	inLog := &ProgressDisplay{Out: &log}
+	onScreen := &ProgressDisplay{Out: &screen, Size: func() (int, int) { return 120, 24 }}
 	v := blank()
 	for seconds := 0; seconds < 200; seconds += 2 {
 		later := now.Add(time.Duration(seconds) * time.Second)
@@ -99,7 +100,7 @@ func TestLongStepShowsSignsOfLife(t *testing.T) {
 
 func TestTerminalIsRedrawn(t *testing.T) {
 	var screen strings.Builder
-	w, v := &Watch{Out: &screen, Size: func() (int, int) { return 70, 24 }}, blank()
+	w, v := &ProgressDisplay{Out: &screen, Size: func() (int, int) { return 70, 24 }}, blank()
 	v.Nodes[2].Error = strings.Repeat("long ", 10) + "error; what to do: wait"
 	const table = `cluster k8s: 0 of 3 Ready; the control planes are still forming their
   store
@@ -125,9 +126,9 @@ w1: last error: long long long long long long long long long long
 }
 
 // crowd returns machines of which only the last is not Ready.
-func crowd(n int) (all []Machine) {
+func crowd(n int) (all []MachineProgress) {
 	for i := range n {
-		all = append(all, Machine{Name: fmt.Sprint("w", i), Ready: i < n-1})
+		all = append(all, MachineProgress{Name: fmt.Sprint("w", i), Ready: i < n-1})
 	}
 	return all
 }
@@ -136,11 +137,11 @@ func TestHealth(t *testing.T) {
 	v := blank()
 	v.Init.Committed = &rendezvous.Commit{}
 	ends := func(days int) rendezvous.CertificateHealth {
-		return rendezvous.CertificateHealth{File: "apiserver.crt", Ends: now.AddDate(0, 0, days)}
+		return rendezvous.CertificateHealth{File: "apiserver.crt", NotAfter: now.AddDate(0, 0, days)}
 	}
 	v.ControlPlanes = []rendezvous.Health{
 		{Node: "a", Backups: rendezvous.BackupHealth{EveryHours: 12, Last: now.Add(-3 * time.Hour), Copied: true}, Certificate: ends(300),
-			Etcd: rendezvous.EtcdHealth{Version: "3.6.5", Size: 5 << 20, Quota: 2 << 30, Leader: true}},
+			Etcd: rendezvous.EtcdHealth{Version: "3.6.5", Size: 5 << 20, Quota: 2 << 30, HasLeader: true}},
 		{Node: "b", Backups: rendezvous.BackupHealth{EveryHours: 12, Last: now.Add(-72 * time.Hour)}, Certificate: ends(3),
 			Etcd: rendezvous.EtcdHealth{Version: "3.5.16", Size: 2 << 30, Alarms: []string{"NOSPACE", "NOSPACE"}}},
 		{Node: "c", Backups: rendezvous.BackupHealth{EveryHours: 12, Failure: "no space"}, Certificate: ends(-1),
@@ -163,14 +164,14 @@ c: the last run for backups failed: no space
 c: the cluster stops when apiserver.crt expires on 2027-01-01: see docs/certificates.md
 cp2: no answer
 `
-	if diff := cmp.Diff(want, v.Health()); diff != "" {
+	if diff := cmp.Diff(want, v.FormatHealthTable()); diff != "" {
 		t.Error(diff)
 	}
 }
 
 func TestNotesOnBackupsAndCAs(t *testing.T) {
 	in := func(file string, days int) rendezvous.CertificateHealth {
-		return rendezvous.CertificateHealth{File: file, Ends: now.AddDate(0, 0, days)}
+		return rendezvous.CertificateHealth{File: file, NotAfter: now.AddDate(0, 0, days)}
 	}
 	for want, h := range map[string]rendezvous.Health{
 		"":                          {Certificate: in("apiserver.crt", 200), CA: in("ca.crt", 400)},
@@ -179,7 +180,7 @@ func TestNotesOnBackupsAndCAs(t *testing.T) {
 		"CA etcd/ca.crt expires":    {Certificate: in("etcd/ca.crt", 3)}, // of an earlier release
 	} {
 		h.Now = now
-		if notes := (View{}).notesOf(h); len(notes) != min(1, len(want)) || !strings.Contains(fmt.Sprint(notes), want) {
+		if notes := (ClusterView{}).controlPlaneWarnings(h); len(notes) != min(1, len(want)) || !strings.Contains(fmt.Sprint(notes), want) {
 			t.Errorf("the notes are %q, want %q", notes, want)
 		}
 	}
@@ -189,7 +190,7 @@ func TestNotesOnBackupsAndCAs(t *testing.T) {
 func TestMachineThatIsOnIsNotCalledOff(t *testing.T) {
 	v := blank()
 	v.Silent["cp2"] = "10.0.0.2:7443 cannot be reached: " + (&net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}).Error()
-	for _, text := range []string{Stuck(v.Machines(names)), v.Health()} {
+	for _, text := range []string{DescribeUnreadyMachines(v.Machines(names)), v.FormatHealthTable()} {
 		if !strings.Contains(text, "the machine is on") || strings.Contains(text, "switch") {
 			t.Errorf("while it refuses connections:\n%s", text)
 		}
@@ -198,7 +199,7 @@ func TestMachineThatIsOnIsNotCalledOff(t *testing.T) {
 		t.Errorf("its step is %q", step)
 	}
 	v.Silent["cp2"] = "10.0.0.2:7443 cannot be reached: dial tcp: connect: no route to host"
-	text := Stuck(v.Machines(names)) + v.Health()
+	text := DescribeUnreadyMachines(v.Machines(names)) + v.FormatHealthTable()
 	if !strings.Contains(text, "boot it with its boot config") || strings.Contains(text, "is on") {
 		t.Errorf("while it is off:\n%s", text)
 	}

@@ -14,7 +14,7 @@ import (
 
 // job is what the decision about a machine's disks has to know.
 func (s *Server) job(m *machine, r record) installer.Job {
-	job := installer.Job{Cluster: s.Bundle.Origin(), Node: m.name, MAC: m.mac, Disk: m.Target.Node.Disk.V,
+	job := installer.Job{Cluster: s.Bundle.OriginFingerprint(), Node: m.name, MAC: m.mac, Disk: m.Target.Node.Disk.V,
 		Installed: r.Installed, Begun: r.Begun, Reinstall: r.Reinstall, Known: r.knownDisk(), Hints: s.Hints.Quoted}
 	if m.usesIPXE() {
 		job.Labels = decode.Strings(m.Profile.PXE.Install.Labels)

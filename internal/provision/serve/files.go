@@ -56,7 +56,7 @@ func (s *Server) bootData(m *machine, name string) (data []byte, found bool) {
 		}
 		data, found = s.loaders[m.architecture()].File(name, func(mac net.HardwareAddr) (installer.Boot, bool) {
 			reached = configured
-			seed := installer.SeedID(s.Bundle.Origin(), m.name)
+			seed := installer.SeedID(s.Bundle.OriginFingerprint(), m.name)
 			return installer.Boot{URL: s.Link.url(calls), Disk: !due, SeedID: seed}, mac.String() == m.mac
 		})
 	case name != ipxeScript:

@@ -65,7 +65,7 @@ func (s *Server) leave(ctx context.Context, m *machine, d installer.Decision) *i
 
 // givesUpCluster reports whether the command names every control plane that can have the cluster's data, so that there
 // is no quorum to keep. isNew is true for a disk that has had no system of this cluster. The caller holds the lock.
-func (s *Server) givesUpCluster(view status.View, isNew bool) bool {
+func (s *Server) givesUpCluster(view status.ClusterView, isNew bool) bool {
 	planes := s.controlPlanes()
 	for _, other := range planes {
 		named := slices.Contains(s.Reinstall, other.name)
@@ -91,7 +91,7 @@ func isMember(n rendezvous.Node) bool {
 
 // noteMembers records which nodes are control planes, for the time when the cluster has no quorum to say it. It
 // includes those that the spec no longer has. The caller holds the lock.
-func (s *Server) noteMembers(view status.View) {
+func (s *Server) noteMembers(view status.ClusterView) {
 	if view.Failure != nil {
 		return
 	}
@@ -116,7 +116,7 @@ func (s *Server) noteMembers(view status.View) {
 
 // members returns the control planes that the cluster has, or without an answer those that it may have. The caller
 // holds the lock.
-func (s *Server) members(view status.View) (names []string) {
+func (s *Server) members(view status.ClusterView) (names []string) {
 	for _, n := range view.Nodes {
 		if isMember(n) {
 			names = append(names, n.Name)
@@ -139,7 +139,7 @@ func (s *Server) members(view status.View) (names []string) {
 
 // checkOtherPlanes refuses to erase the system of a control plane under another name, as after a node was renamed
 // or two MAC addresses were swapped. That control plane would not be taken out of the cluster.
-func (s *Server) checkOtherPlanes(m *machine, d installer.Decision, view status.View) *installer.Refusal {
+func (s *Server) checkOtherPlanes(m *machine, d installer.Decision, view status.ClusterView) *installer.Refusal {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !d.Erases || s.givesUpCluster(view, false) {

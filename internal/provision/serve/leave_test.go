@@ -26,7 +26,7 @@ func withPlanes(count int) string {
 }
 
 // unanswered is what Look returns if the store does not answer.
-var unanswered = status.View{Failure: errors.New("no quorum")}
+var unanswered = status.ClusterView{Failure: errors.New("no quorum")}
 
 // installedPlanes returns a site that has installed its control planes, and has not seen them join.
 func installedPlanes(t *testing.T, count int) (*site, []*blankMachine) {
@@ -44,7 +44,7 @@ func TestControlPlaneIsErasedOnlyAfterItHasLeft(t *testing.T) {
 	revoked := readyView("cp", "cp2")
 	revoked.Nodes[1].Revoked = true
 	for name, c := range map[string]struct {
-		view    status.View
+		view    status.ClusterView
 		refusal error
 	}{
 		"no quorum":     {view: unanswered},
@@ -149,7 +149,7 @@ func TestFirstInstallationOnUsedDisk(t *testing.T) {
 }
 
 // planesView is what the rendezvous says of control planes that are Ready.
-func planesView(names ...string) status.View {
+func planesView(names ...string) status.ClusterView {
 	view := readyView(names...)
 	for i := range view.Nodes {
 		view.Nodes[i].Role = credential.ControlPlane
@@ -174,7 +174,7 @@ func TestControlPlaneThatTheSpecCallsAnotherThing(t *testing.T) {
 		s.see(planesView("cp", "cp2"))
 		s.Result = resultOf(t, strings.Replace(withPlanes(2), "name: cp2, role: control-plane", c.line, 1))
 		s.cluster.refusal = errors.New("cannot remove")
-		for _, s.cluster.view = range []status.View{unanswered, planesView("cp", "cp2")} {
+		for _, s.cluster.view = range []status.ClusterView{unanswered, planesView("cp", "cp2")} {
 			must(t, s.start(reinstall(name)))
 			has(t, machines[1].write(), c.want)
 		}

@@ -201,7 +201,7 @@ func (s *Server) finish(m *machine) bool {
 const staysReady = time.Minute
 
 // see takes in what the rendezvous says. A node that has joined is installed, also if its installer could not say so.
-func (s *Server) see(view status.View) {
+func (s *Server) see(view status.ClusterView) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.view = view
@@ -233,7 +233,7 @@ func (s *Server) names() (names []string) {
 	return names
 }
 
-func nodeOf(view status.View, name string) rendezvous.Node {
+func nodeOf(view status.ClusterView, name string) rendezvous.Node {
 	i := slices.IndexFunc(view.Nodes, func(n rendezvous.Node) bool { return n.Name == name })
 	if i >= 0 {
 		return view.Nodes[i]

@@ -59,7 +59,7 @@ const statePrefix, stateSuffix = "serve-", ".json"
 
 // load reads the records.
 func (s *Server) load() error {
-	s.stateFile = filepath.Join(s.State, statePrefix+strings.ReplaceAll(s.Bundle.Origin(), ":", "")+stateSuffix)
+	s.stateFile = filepath.Join(s.State, statePrefix+strings.ReplaceAll(s.Bundle.OriginFingerprint(), ":", "")+stateSuffix)
 	stored, err := readRecords(s.stateFile)
 	if err != nil {
 		return err

@@ -31,7 +31,7 @@ func demandSecrets(p *project.Project) error {
 
 // checkSecrets refuses -reinstall if the node or the cluster is known to have other secrets. A spec with a fingerprint
 // has chosen its secrets. The caller holds the lock.
-func (s *Server) checkSecrets(view status.View) error {
+func (s *Server) checkSecrets(view status.ClusterView) error {
 	if len(s.Reinstall) == 0 || s.Result.Cluster.Spec.SecretsFingerprint.Set {
 		return nil
 	}

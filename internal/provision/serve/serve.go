@@ -21,7 +21,7 @@ import (
 
 // Cluster is the running cluster, as operate reaches it.
 type Cluster interface {
-	Look(ctx context.Context) status.View
+	Look(ctx context.Context) status.ClusterView
 	Reopen(ctx context.Context, name string, force bool) (operate.Subject, error)
 }
 
@@ -40,7 +40,7 @@ type Server struct {
 	byMAC     map[string]*machine
 	strangers []stranger
 	records   map[string]*record
-	view      status.View
+	view      status.ClusterView
 	notices   []string
 	drained   int                // how many notices the terminal has got
 	busy      map[netip.Addr]int // transfers and connections

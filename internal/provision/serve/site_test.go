@@ -198,12 +198,12 @@ func (fakeLoaders) File(name string, boot func(net.HardwareAddr) (installer.Boot
 
 type fakeCluster struct {
 	sync.Mutex
-	view     status.View
+	view     status.ClusterView
 	reopened []string
 	refusal  error
 }
 
-func (c *fakeCluster) Look(context.Context) status.View {
+func (c *fakeCluster) Look(context.Context) status.ClusterView {
 	c.Lock()
 	defer c.Unlock()
 	return c.view
@@ -217,8 +217,8 @@ func (c *fakeCluster) Reopen(_ context.Context, name string, force bool) (operat
 }
 
 // readyView is what the rendezvous says of nodes that have joined and are Ready.
-func readyView(names ...string) status.View {
-	view := status.View{ControlPlanes: []rendezvous.Health{{Ready: map[string]bool{}}}}
+func readyView(names ...string) status.ClusterView {
+	view := status.ClusterView{ControlPlanes: []rendezvous.Health{{Ready: map[string]bool{}}}}
 	for _, name := range names {
 		view.Nodes = append(view.Nodes, rendezvous.Node{Name: name, Closed: true, Step: "joined"})
 		view.ControlPlanes[0].Ready[name] = true

@@ -100,7 +100,7 @@ func (s *Server) status(drain bool) Status {
 
 func plain(text string) string { return terminal.Masked(strings.Join(strings.Fields(text), " ")) }
 
-func (s *Server) row(m *machine, joined status.Machine) Row {
+func (s *Server) row(m *machine, joined status.MachineProgress) Row {
 	p := phases[m.phase]
 	row := Row{Name: m.name, Role: m.Target.Role.V, MAC: m.mac, Hardware: m.hardware, Stage: p.stage, Percent: m.percent, Step: p.step,
 		Since: rendezvous.Age(s.Now(), m.since), Detail: m.detail, Trouble: m.trouble, Advice: m.advice}
@@ -114,7 +114,7 @@ func (s *Server) row(m *machine, joined status.Machine) Row {
 	if m.phase == writing && m.usesIPXE() { // it tells no progress
 		p.patience = 30 * time.Minute
 	}
-	silent := joined.Step == "" || joined.Step == status.Unheard
+	silent := joined.Step == "" || joined.Step == status.StepNoContact
 	switch {
 	case joined.Ready && m.phase == running:
 		row.Ready = true

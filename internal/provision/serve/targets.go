@@ -147,7 +147,7 @@ func (s *Server) prepare(t *target, problems *problem.List) (err error) {
 		return err
 	}
 	t.digest = digestOf(s.Result.File(t.Machine, render.IgnitionConfig))
-	t.ticket = s.Bundle.Ticket(s.Result.Cluster.Metadata.Name.V, t.Folder(), t.mac())
+	t.ticket = s.Bundle.NetbootURLToken(s.Result.Cluster.Metadata.Name.V, t.Folder(), t.mac())
 	t.boot, err = generate.Served(t.Machine, s.Link.url("/"+t.ticket), problems)
 	return err
 }

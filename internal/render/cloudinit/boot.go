@@ -232,11 +232,11 @@ type boot struct {
 // readBoot reads the commands of repairCommand and startCommands. It refuses any other command, and any order in
 // which the commands would do something else.
 func readBoot(doc userData) (boot, error) {
-	bootCmd, err := doc.withoutRename()
+	bootCmd, err := doc.bootCmdWithoutHostnameReset()
 	if err != nil {
 		return boot{}, err
 	}
-	bootCmd = withoutResolver(bootCmd)
+	bootCmd = withoutResolverCommand(bootCmd)
 	b := boot{owners: map[string]string{}}
 	repair := shellCommand(repairScript, "repair")
 	if len(bootCmd) != 1 || !hasPrefix(bootCmd[0], repair) || len(bootCmd[0]) != len(repair)+5 {

@@ -70,10 +70,10 @@ func encodeUserData(cfg node.Config) ([][]byte, error) {
 
 // plainUserData returns the pieces of the plain form, and their total size.
 func plainUserData(cfg node.Config, commented bool) (pieces [][]byte, size int, err error) {
-	rest, scripts := withoutScripts(cfg)
-	doc := userDataOf(rest, plainForm)
+	rest, scripts := extractLargeScripts(cfg)
+	doc := userDataOf(rest, plainStyle)
 	doc.commented = commented
-	configuration, err := doc.marshal(plainForm)
+	configuration, err := doc.marshal(plainStyle)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -91,7 +91,7 @@ func plainUserData(cfg node.Config, commented bool) (pieces [][]byte, size int, 
 // returns bare gzip if packed user-data is too large for the machine's own platform, and this takes any bytes. base64
 // makes a document a third larger.
 func compactConfiguration(cfg node.Config) ([]byte, error) {
-	readable, err := userDataOf(cfg, compactForm).marshal(compactForm)
+	readable, err := userDataOf(cfg, compactStyle).marshal(compactStyle)
 	if err != nil {
 		return nil, err
 	}

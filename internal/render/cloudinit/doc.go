@@ -6,11 +6,11 @@
 // The machine does this, in this order:
 //
 //  0. At every boot until the machine is done, programs install themselves. They are separate parts of user-data, because
-//     YAML's reader would need seconds for them. See boothook. Large scripts next to them do the same: see withoutScripts.
+//     YAML's reader would need seconds for them. See boothook. Large scripts next to them do the same: see extractLargeScripts.
 //  1. At every boot until the machine is done, bootcmd repairs what a power cut left. If cloud-init did not write the
 //     network's files, it restarts the machine. If runcmd did not finish, it makes cloud-init repeat the modules below.
 //     cloud-init would not do that by itself: it marks a module as run before it runs the module, and syncs nothing.
-//     Before that it saves, once, what the image has at the paths of the spec's files. See originalsScript.
+//     Before that it saves, once, what the image has at the paths of the spec's files. See saveOriginalsScript.
 //  2. write_files writes the files and the units. All belong to root, because there are no users yet.
 //  3. The static hostname is set, then the users are made.
 //  4. runcmd gives files to their owners, reloads systemd, sets the units' states, syncs the disk, and starts the first

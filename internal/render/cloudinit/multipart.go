@@ -45,7 +45,7 @@ func withHooks(configuration []byte, h hooks, done string) [][]byte {
 	}
 	message := [][]byte{[]byte(start), configuration} // a packed one has its part's header already
 	for _, f := range h.scripts {
-		message = append(message, []byte(partStart+partHeader(boothookType)), scriptHook(f, done))
+		message = append(message, []byte(partStart+partHeader(boothookType)), scriptBoothook(f, done))
 	}
 	for _, p := range h.programs {
 		message = append(message, []byte(partStart+partHeader(boothookType)), boothookOf(p, done).text)
@@ -121,7 +121,7 @@ func splitHooks(userData []byte) (configuration []byte, h hooks, err error) {
 
 // add reads a boothook. To see that the rest of it is right, the caller makes it again and compares.
 func (h *hooks) add(hook []byte) error {
-	if script, err := cutHook(hook, scriptBody); err == nil {
+	if script, err := cutHook(hook, scriptHookBody); err == nil {
 		h.scripts = append(h.scripts, script)
 		return nil
 	}

@@ -41,11 +41,11 @@ func Open(userData []byte) (outline []byte, files []node.File, err error) {
 	}
 	doc.snippet = nil
 	doc.WriteFiles = nil
-	rest, err := doc.marshal(plainForm)
+	rest, err := doc.marshal(plainStyle)
 	if err != nil {
 		return nil, nil, err
 	}
-	outline = bytes.Replace(rest.Bytes(), []byte(filesKey), nil, 1)
+	outline = bytes.Replace(rest.Bytes(), []byte(writeFilesKey), nil, 1)
 	outline = bytes.ReplaceAll(outline, []byte(b.digest), []byte("DIGEST"))
 	for _, p := range hooked.programs {
 		head, _, _ := bytes.Cut(boothookOf(p, b.done).text, []byte(programBody))

@@ -6,10 +6,10 @@ import (
 	"muster/internal/node"
 )
 
-// originalsScript saves what the image has at some paths, before write_files replaces it. gen apply brings that back when
+// saveOriginalsScript saves what the image has at some paths, before write_files replaces it. gen apply brings that back when
 // a file leaves the spec: templates/scripts/originals.sh describes the folders. The folder gets its name last, so after
 // a power cut it has either all originals or does not exist. If it fails, they are unknown, and the boot goes on.
-const originalsScript = `to=$1; shift
+const saveOriginalsScript = `to=$1; shift
 [ ! -e "$to" ] || exit 0
 (
   set -e
@@ -29,20 +29,20 @@ const originalsScript = `to=$1; shift
 exit 0
 `
 
-var originalsCommand = shellCommand(originalsScript, "originals", node.OriginalsFolder)
+var saveOriginalsCommand = shellCommand(saveOriginalsScript, "originals", node.OriginalsFolder)
 
-// withOriginals puts the command that saves these paths before the others of bootcmd.
-func withOriginals(bootCmd []command, paths []string) []command {
+// prependSaveOriginals puts the command that saves these paths before the others of bootcmd.
+func prependSaveOriginals(bootCmd []command, paths []string) []command {
 	if len(paths) == 0 {
 		return bootCmd
 	}
-	return append([]command{slices.Concat(originalsCommand, command(texts(paths)))}, bootCmd...)
+	return append([]command{slices.Concat(saveOriginalsCommand, command(texts(paths)))}, bootCmd...)
 }
 
-// readBootAndOriginals is readBoot for a document that may have the command of withOriginals.
+// readBootAndOriginals is readBoot for a document that may have the command of prependSaveOriginals.
 func (doc userData) readBootAndOriginals() (b boot, paths []string, err error) {
-	if len(doc.BootCmd) > 0 && hasPrefix(doc.BootCmd[0], originalsCommand) {
-		paths = textStrings(doc.BootCmd[0][len(originalsCommand):])
+	if len(doc.BootCmd) > 0 && hasPrefix(doc.BootCmd[0], saveOriginalsCommand) {
+		paths = textStrings(doc.BootCmd[0][len(saveOriginalsCommand):])
 		doc.BootCmd = doc.BootCmd[1:]
 	}
 	b, err = readBoot(doc)

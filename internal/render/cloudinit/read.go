@@ -104,7 +104,7 @@ func readUserData(document []byte) (user userData, err error) {
 		return user, err
 	}
 	user.snippet = snippet
-	for _, in := range []*form{compactForm, plainForm} {
+	for _, in := range []*textStyle{compactStyle, plainStyle} {
 		again, err := user.marshal(in)
 		if err != nil {
 			return user, err
@@ -191,11 +191,11 @@ func (w writeFile) read() (diskFile, error) {
 	f.mode = uint32(mode)
 	switch w.Encoding {
 	case "":
-		f.contents, err = payload.Once(&plainContents, w.Content, func(t text) ([]byte, error) { return []byte(t), nil })
+		f.contents, err = payload.ConvertCached(&plainContentsCache, w.Content, func(t text) ([]byte, error) { return []byte(t), nil })
 	case encodingBase64:
-		f.contents, err = payload.Once(&base64Contents, string(w.Content), payload.FromBase64)
+		f.contents, err = payload.ConvertCached(&base64ContentsCache, string(w.Content), payload.FromBase64)
 	case encodingGzip:
-		f.contents, err = payload.Once(&gzipContents, string(w.Content), payload.FromGzipBase64)
+		f.contents, err = payload.ConvertCached(&gzipContentsCache, string(w.Content), payload.FromGzipBase64)
 	default:
 		err = fmt.Errorf("encoding %s is unknown", w.Encoding)
 	}

@@ -13,7 +13,7 @@ func ReadableSnippet(text []byte) []byte {
 	if !bytes.Contains(text, []byte(`\U`)) || yaml.Unmarshal(text, &document) != nil || len(document.Content) == 0 {
 		return text
 	}
-	readable, err := marshal(restyled(document.Content[0]))
+	readable, err := marshal(normalizeYAMLStyle(document.Content[0]))
 	if err != nil {
 		return text
 	}

@@ -28,7 +28,7 @@ func resolverCommands(files []node.File) []command {
 	return []command{slices.Concat(resolverCommand, command{text(files[i].Contents)})}
 }
 
-// withoutResolver returns bootcmd without resolverCommand.
-func withoutResolver(bootCmd []command) []command {
+// withoutResolverCommand returns bootcmd without resolverCommand.
+func withoutResolverCommand(bootCmd []command) []command {
 	return slices.DeleteFunc(slices.Clone(bootCmd), func(c command) bool { return hasPrefix(c, resolverCommand) })
 }

@@ -15,19 +15,19 @@ import (
 // A snippet is a part of the one cloud-config, because cloud-init lets a second one replace the lists of the first. Its lines
 // are between these two, so that they can be read back. A key that Muster has written already is a comment there.
 const (
-	snippetStart = "# From the spec's cloudConfig:\n"
-	snippetEnd   = "# End of cloudConfig.\n"
+	snippetStartMarker = "# From the spec's cloudConfig:\n"
+	snippetEndMarker   = "# End of cloudConfig.\n"
 )
 
-// SharedLists are the keys to which both Muster and a snippet add items, in their order in user-data.
-var SharedLists = []string{"write_files", "users", "bootcmd", "runcmd"}
+// SharedListKeys are the keys to which both Muster and a snippet add items, in their order in user-data.
+var SharedListKeys = []string{"write_files", "users", "bootcmd", "runcmd"}
 
-// MarshalSnippet writes a mapping as the contents of a node.Snippet: in ASCII and block style, with SharedLists first.
+// MarshalSnippet writes a mapping as the contents of a node.Snippet: in ASCII and block style, with SharedListKeys first.
 // None of these may be empty.
 func MarshalSnippet(root *yaml.Node) ([]byte, error) {
-	sorted := restyled(root)
+	sorted := normalizeYAMLStyle(root)
 	pairs := slices.Collect(slices.Chunk(sorted.Content, 2))
-	slices.SortStableFunc(pairs, func(a, b []*yaml.Node) int { return rankOf(a[0].Value) - rankOf(b[0].Value) })
+	slices.SortStableFunc(pairs, func(a, b []*yaml.Node) int { return keySortOrder(a[0].Value) - keySortOrder(b[0].Value) })
 	sorted.Content = slices.Concat(pairs...)
 	written, err := marshal(sorted)
 	var ascii []byte
@@ -43,19 +43,19 @@ func MarshalSnippet(root *yaml.Node) ([]byte, error) {
 
 func isASCII(r rune) bool { return r <= unicode.MaxASCII }
 
-func rankOf(key string) int {
-	if i := slices.Index(SharedLists, key); i >= 0 {
+func keySortOrder(key string) int {
+	if i := slices.Index(SharedListKeys, key); i >= 0 {
 		return i
 	}
-	return len(SharedLists)
+	return len(SharedListKeys)
 }
 
-// restyled returns a copy of a tree. Words without quotes stay so, because cloud-init reads YAML 1.1, where no is a boolean. It
+// normalizeYAMLStyle returns a copy of a tree. Words without quotes stay so, because cloud-init reads YAML 1.1, where no is a boolean. It
 // fails on a bare = or <<.
-func restyled(n *yaml.Node) *yaml.Node {
+func normalizeYAMLStyle(n *yaml.Node) *yaml.Node {
 	out := &yaml.Node{Kind: n.Kind, Value: n.Value}
 	for _, inner := range n.Content {
-		out.Content = append(out.Content, restyled(inner))
+		out.Content = append(out.Content, normalizeYAMLStyle(inner))
 	}
 	needsQuotes := n.Value == "=" || n.Value == "<<" || strings.ContainsFunc(n.Value, func(r rune) bool { return r < ' ' || !isASCII(r) })
 	switch {
@@ -63,9 +63,9 @@ func restyled(n *yaml.Node) *yaml.Node {
 		return out
 	case n.Tag == "!!null":
 		out.Value = "null"
-	case strings.Contains(n.Value, "\n") && fitsBlock(n.Value) && n.Value[0] > ' ' && !strings.HasSuffix(n.Value, "\n\n"):
+	case strings.Contains(n.Value, "\n") && fitsLiteralBlock(n.Value) && n.Value[0] > ' ' && !strings.HasSuffix(n.Value, "\n\n"):
 		out.Style = yaml.LiteralStyle
-	case needsQuotes || (n.Style != 0 && !slices.Contains(SharedLists, n.Value)):
+	case needsQuotes || (n.Style != 0 && !slices.Contains(SharedListKeys, n.Value)):
 		out.Style = yaml.DoubleQuotedStyle
 	}
 	if n.Style&yaml.TaggedStyle != 0 && n.Tag != "!!str" {
@@ -75,8 +75,8 @@ func restyled(n *yaml.Node) *yaml.Node {
 	return out
 }
 
-// otherKeys stands for all keys but SharedLists.
-const otherKeys = ""
+// anyUnsharedKey stands for all keys but SharedListKeys.
+const anyUnsharedKey = ""
 
 // appendSnippet writes the lines that the snippet has for a key. begun is true if that list has its key already.
 func (doc userData) appendSnippet(to []byte, key string, begun bool) []byte {
@@ -84,7 +84,7 @@ func (doc userData) appendSnippet(to []byte, key string, begun bool) []byte {
 	inside := false
 	for line := range bytes.Lines(doc.snippet) {
 		if line[0] > ' ' {
-			inside = rankOf(strings.TrimSuffix(string(line), ":\n")) == rankOf(key)
+			inside = keySortOrder(strings.TrimSuffix(string(line), ":\n")) == keySortOrder(key)
 		}
 		if inside {
 			lines = append(lines, line...)
@@ -93,24 +93,24 @@ func (doc userData) appendSnippet(to []byte, key string, begun bool) []byte {
 	if lines == nil {
 		return to
 	}
-	to = append(to, snippetStart...)
+	to = append(to, snippetStartMarker...)
 	if begun {
 		to = append(to, '#')
 	}
-	return append(append(to, lines...), snippetEnd...)
+	return append(append(to, lines...), snippetEndMarker...)
 }
 
 // splitSnippet is the inverse of appendSnippet. numbers has the line of the document for each line of the snippet.
 func splitSnippet(document []byte) (own, snippet []byte, numbers []int) {
-	if !bytes.Contains(document, []byte("\n"+snippetStart)) {
+	if !bytes.Contains(document, []byte("\n"+snippetStartMarker)) {
 		return document, nil, nil
 	}
 	inside, number := false, 0
 	for line := range bytes.Lines(document) {
 		number++
 		switch {
-		case string(line) == snippetStart, string(line) == snippetEnd:
-			inside = string(line) == snippetStart
+		case string(line) == snippetStartMarker, string(line) == snippetEndMarker:
+			inside = string(line) == snippetStartMarker
 		case inside:
 			snippet = append(snippet, bytes.TrimPrefix(line, []byte("#"))...)
 			numbers = append(numbers, number)
@@ -127,14 +127,14 @@ func LineInSnippet(userData []byte, line int) int {
 	return slices.Index(numbers, line) + 1
 }
 
-// waitingSuffix is behind the name of a file with node.File.AfterSnippets until then. apt ignores such a file without a word.
-const waitingSuffix = ".muster.disabled"
+// deferredFileSuffix is behind the name of a file with node.File.AfterSnippets until then. apt ignores such a file without a word.
+const deferredFileSuffix = ".muster.disabled"
 
-var releaseCommand = shellCommand(`for file; do mv -fT "$file`+waitingSuffix+`" "$file"; done`, "release")
+var activateDeferredFilesCommand = shellCommand(`for file; do mv -fT "$file`+deferredFileSuffix+`" "$file"; done`, "release")
 
-// repeatCommand follows repairScript. If that makes cloud-init repeat Muster's modules, it repeats the snippet's too, except
+// rerunSnippetModulesCommand follows repairScript. If that makes cloud-init repeat Muster's modules, it repeats the snippet's too, except
 // the one that formats disks.
-var repeatCommand = shellCommand(`cd /var/lib/cloud/instance/sem && [ ! -e config_scripts_user ] && [ ! -e "$1" ] || exit 0
+var rerunSnippetModulesCommand = shellCommand(`cd /var/lib/cloud/instance/sem && [ ! -e config_scripts_user ] && [ ! -e "$1" ] || exit 0
 find . \( -name 'config_*' -o -name update_sources \) ! -name config_disk_setup ! -name 'config_scripts_*' -delete
 `, "repeat")
 
@@ -144,11 +144,11 @@ func (doc userData) withSnippet(cfg node.Config) userData {
 		return doc
 	}
 	doc.snippet = cfg.Snippets[0].Contents
-	doc.BootCmd = append(doc.BootCmd, slices.Concat(repeatCommand, command{text(cfg.Done)}))
-	release := slices.Clone(releaseCommand)
+	doc.BootCmd = append(doc.BootCmd, slices.Concat(rerunSnippetModulesCommand, command{text(cfg.Done)}))
+	release := slices.Clone(activateDeferredFilesCommand)
 	for i, f := range cfg.Files {
 		if f.AfterSnippets {
-			doc.WriteFiles[i].Path += waitingSuffix
+			doc.WriteFiles[i].Path += deferredFileSuffix
 			release = append(release, text(f.Path))
 		}
 	}
@@ -159,12 +159,13 @@ func (doc userData) withSnippet(cfg node.Config) userData {
 // withoutSnippet is the inverse of withSnippet. It leaves commands that it does not know for readBoot to refuse.
 func (doc userData) withoutSnippet() userData {
 	last := len(doc.BootCmd) - 1
-	if last < 0 || len(doc.RunCmd) == 0 || !hasPrefix(doc.BootCmd[last], repeatCommand) || !hasPrefix(doc.RunCmd[0], releaseCommand) {
+	if last < 0 || len(doc.RunCmd) == 0 || !hasPrefix(doc.BootCmd[last], rerunSnippetModulesCommand) ||
+		!hasPrefix(doc.RunCmd[0], activateDeferredFilesCommand) {
 		return doc
 	}
 	doc.WriteFiles = slices.Clone(doc.WriteFiles)
-	for _, path := range doc.RunCmd[0][len(releaseCommand):] {
-		if i := slices.IndexFunc(doc.WriteFiles, func(w writeFile) bool { return w.Path == path+waitingSuffix }); i >= 0 {
+	for _, path := range doc.RunCmd[0][len(activateDeferredFilesCommand):] {
+		if i := slices.IndexFunc(doc.WriteFiles, func(w writeFile) bool { return w.Path == path+deferredFileSuffix }); i >= 0 {
 			doc.WriteFiles[i].Path = path
 		}
 	}
@@ -173,15 +174,15 @@ func (doc userData) withoutSnippet() userData {
 	return doc
 }
 
-// FileIn returns what an entry of write_files writes. An error shows no contents.
-func FileIn(entry *yaml.Node) (node.File, error) {
-	var s surveyed
+// DecodeWriteFilesEntry returns what an entry of write_files writes. An error shows no contents.
+func DecodeWriteFilesEntry(entry *yaml.Node) (node.File, error) {
+	var s rawWriteFile
 	if entry.Decode(&s) != nil {
-		return node.File{}, errNoFiles
+		return node.File{}, errInvalidWriteFiles
 	}
 	s.Encoding = strings.ToLower(strings.TrimSpace(s.Encoding))
 	if strings.HasSuffix(s.Encoding, "64") {
 		s.Content = strings.Join(strings.Fields(s.Content), "")
 	}
-	return s.file()
+	return s.decode()
 }

@@ -134,19 +134,19 @@ type metaData struct {
 	Network *networkConfig `yaml:"network,omitempty"`
 }
 
-func userDataOf(cfg node.Config, in *form) userData {
+func userDataOf(cfg node.Config, in *textStyle) userData {
 	files := diskFiles(cfg)
 	written := digest(files)
 	doc := userData{
 		ManageEtcHosts: new(bool), // Debian's cloud images would write /etc/hosts anew at every boot
 		PreferFQDN:     cfg.PreferFQDN,
 		Users:          usersOf(cfg.Users),
-		BootCmd:        withOriginals([]command{repairCommand(cfg, written)}, cfg.Originals),
+		BootCmd:        prependSaveOriginals([]command{repairCommand(cfg, written)}, cfg.Originals),
 		RunCmd:         startCommands(cfg, files, written),
 	}
 	doc.BootCmd = append(doc.BootCmd, resolverCommands(cfg.Files)...)
 	if cfg.PreferFQDN != nil {
-		doc.BootCmd = append(doc.BootCmd, renameCommand)
+		doc.BootCmd = append(doc.BootCmd, resetHostnameCommand)
 	}
 	if cfg.Hostname != "" {
 		// Both keys have the same value. From hostname alone cloud-init takes only the first label on Debian. On
@@ -161,8 +161,8 @@ func userDataOf(cfg node.Config, in *form) userData {
 	return doc.withSnippet(cfg)
 }
 
-func writeFileOf(f diskFile, in *form) writeFile {
-	w, _ := payload.Once(&in.entries, f.contents, func(contents []byte) (writeFile, error) { return contentOf(contents, in), nil })
+func writeFileOf(f diskFile, in *textStyle) writeFile {
+	w, _ := payload.ConvertCached(&in.entries, f.contents, func(contents []byte) (writeFile, error) { return contentOf(contents, in), nil })
 	w.Path = text(f.path)
 	w.Permissions = text(fmt.Sprintf("%04o", f.mode))
 	w.Owner = rootOwner
@@ -170,7 +170,7 @@ func writeFileOf(f diskFile, in *form) writeFile {
 }
 
 // contentOf returns an entry with only the content and its encoding.
-func contentOf(contents []byte, in *form) writeFile {
+func contentOf(contents []byte, in *textStyle) writeFile {
 	if len(contents) == 0 || in.isText(contents) {
 		return writeFile{Content: text(contents)}
 	}
@@ -189,28 +189,29 @@ const Header = "#cloud-config\n"
 //
 // It writes everything but users by hand, because yaml.v3 was the slowest part of making a document. All values are
 // in quotes or literal blocks. yaml.v3 reads the result back.
-func (doc userData) marshal(in *form) (all payload.Pieces, err error) {
+func (doc userData) marshal(in *textStyle) (all payload.Pieces, err error) {
 	to := append(make([]byte, 0, payload.Limit), Header...)
 	if doc.commented {
 		to = append(to, overviewComment...)
 	}
-	to = append(to, filesKey...)
+	to = append(to, writeFilesKey...)
 	for _, f := range doc.WriteFiles {
 		to = f.appendHead(to)
-		if len(f.Content) < payload.Large {
+		if len(f.Content) < payload.LargeFileSize {
 			to = in.appendValue(to, contentKey, f.Content)
 			continue
 		}
-		content, _ := payload.Once(&in.values, f.Content, func(t text) ([]byte, error) { return in.appendValue(nil, contentKey, t), nil })
+		content, _ := payload.ConvertCached(&in.values, f.Content,
+			func(t text) ([]byte, error) { return in.appendValue(nil, contentKey, t), nil })
 		all = append(all, payload.Piece{Data: slices.Clip(to)}, payload.Piece{Data: content, Shared: true})
 		to = to[len(to):]
 	}
 	to = doc.appendSnippet(to, "write_files", true)
 	if doc.Hostname != "" {
-		to = appendYAML(to, "hostname: ", doc.Hostname)
+		to = appendCompactValue(to, "hostname: ", doc.Hostname)
 	}
 	if doc.FQDN != "" {
-		to = appendYAML(to, "fqdn: ", doc.FQDN)
+		to = appendCompactValue(to, "fqdn: ", doc.FQDN)
 	}
 	if doc.PreferFQDN != nil {
 		to = fmt.Appendf(to, "prefer_fqdn_over_hostname: %t\n", *doc.PreferFQDN)
@@ -229,7 +230,7 @@ func (doc userData) marshal(in *form) (all payload.Pieces, err error) {
 		to = append(to, users...)
 	}
 	to = doc.appendSnippet(to, "users", len(doc.Users) > 0)
-	to = append(to, bootKey...)
+	to = append(to, bootCmdKey...)
 	if doc.commented {
 		to = append(to, bootComment...)
 	}
@@ -237,12 +238,12 @@ func (doc userData) marshal(in *form) (all payload.Pieces, err error) {
 	to = doc.appendSnippet(to, "bootcmd", true)
 	to = doc.appendSnippet(append(to, "runcmd:\n"...), "runcmd", true) // first, because Muster's last command starts the steps
 	to = appendCommands(to, doc.RunCmd, in)
-	to = doc.appendSnippet(to, otherKeys, false)
+	to = doc.appendSnippet(to, anyUnsharedKey, false)
 	return append(all, payload.Piece{Data: to}), nil
 }
 
 // appendCommands writes each command on one line, unless one of its words is a script.
-func appendCommands(to []byte, all []command, in *form) []byte {
+func appendCommands(to []byte, all []command, in *textStyle) []byte {
 	for _, c := range all {
 		if slices.ContainsFunc(c, func(word text) bool { return strings.Contains(string(word), "\n") }) {
 			key := "  - - "
@@ -266,11 +267,11 @@ func appendCommands(to []byte, all []command, in *form) []byte {
 
 // appendHead writes an entry of write_files like yaml.v3, up to its content.
 func (w writeFile) appendHead(to []byte) []byte {
-	to = appendYAML(to, entryMark+"path: ", w.Path)
-	to = appendYAML(to, "    permissions: ", w.Permissions)
-	to = appendYAML(to, "    owner: ", w.Owner)
+	to = appendCompactValue(to, entryPrefix+"path: ", w.Path)
+	to = appendCompactValue(to, "    permissions: ", w.Permissions)
+	to = appendCompactValue(to, "    owner: ", w.Owner)
 	if w.Encoding != "" {
-		to = appendYAML(to, "    encoding: ", w.Encoding)
+		to = appendCompactValue(to, "    encoding: ", w.Encoding)
 	}
 	return to
 }

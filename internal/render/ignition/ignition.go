@@ -68,10 +68,10 @@ func Encode(kind Butane, cfg node.Config, refused *problem.List) (payload.Pieces
 	if cfg.Network != nil && kind.HasNetworkd() {
 		network = networkFiles(*cfg.Network)
 	} else if cfg.Network != nil {
-		network = keyfiles(*cfg.Network)
+		network = networkManagerKeyfiles(*cfg.Network)
 	}
 	if cfg.Readable {
-		doc, from := document(cfg, network, once(&textURLs, textFiles))
+		doc, from := document(cfg, network, memoizeLarge(&textURLCache, textFiles))
 		plain, err := encode(kind, doc, from, indented, refused)
 		if err != nil || refused.Failed() || cfg.HasRoom(plain.Size()) {
 			return plain, err
@@ -82,12 +82,12 @@ func Encode(kind Butane, cfg node.Config, refused *problem.List) (payload.Pieces
 
 // compact returns the document in few bytes.
 func compact(kind Butane, cfg node.Config, network []node.File, refused *problem.List) (payload.Pieces, error) {
-	doc, from := document(cfg, network, once(&compressedURLs, compressedFiles))
+	doc, from := document(cfg, network, memoizeLarge(&compressedURLCache, compressedFiles))
 	readable, err := encode(kind, doc, from, oneLine, refused)
 	if err != nil || refused.Failed() || readable.Size() <= payload.Limit || len(cfg.Programs) > 0 {
 		return readable, err
 	}
-	doc, from = document(cfg, network, once(&plainURLs, plainFiles))
+	doc, from = document(cfg, network, memoizeLarge(&plainURLCache, plainFiles))
 	whole, err := encode(kind, doc, from, oneLine, refused)
 	if err != nil || refused.Failed() {
 		return nil, err
@@ -119,7 +119,7 @@ const (
 // encode has Butane translate a configuration.
 func encode(kind Butane, doc butane.Config, from places, indent string, refused *problem.List) (payload.Pieces, error) {
 	var large largeURLs
-	translated, complaints, err := translators[kind](large.takeFromConfig(doc))
+	translated, complaints, err := translators[kind](large.extractFromConfig(doc))
 	for _, c := range complaints.Entries {
 		refuse(refused, from, c)
 	}
@@ -133,7 +133,7 @@ func encode(kind Butane, doc butane.Config, from places, indent string, refused 
 	if err != nil {
 		return nil, err
 	}
-	return large.putIntoJSON(short)
+	return large.restoreInJSON(short)
 }
 
 // canonical encodes one of Ignition's structures as JSON with sorted keys. It leaves out the empty objects that

@@ -17,9 +17,9 @@ const (
 	keyfileSuffix = ".nmconnection"
 )
 
-// keyfiles returns the files with which NetworkManager sets up n: nm-settings-keyfile(5). NetworkManager ignores
+// networkManagerKeyfiles returns the files with which NetworkManager sets up n: nm-settings-keyfile(5). NetworkManager ignores
 // files that others than root can read. As with systemd-networkd, udev names an interface that is found by its MAC.
-func keyfiles(n node.Network) []node.File {
+func networkManagerKeyfiles(n node.Network) []node.File {
 	var all []node.File
 	add := func(l node.Link, f unitFile) {
 		all = append(all, node.File{Path: keyfilePrefix + l.Name + keyfileSuffix, Mode: 0o600, Contents: f.bytes(), At: l.At})
@@ -27,36 +27,36 @@ func keyfiles(n node.Network) []node.File {
 	for _, b := range n.Bonds {
 		bond := section{name: "bond"}
 		bond.set("mode", b.Mode)
-		bond.set("miimon", positive(b.MIIMonitorMillis))
+		bond.set("miimon", formatNonZero(b.MIIMonitorMillis))
 		bond.set("lacp_rate", b.LACPRate)
 		bond.set("xmit_hash_policy", b.TransmitHash)
-		add(b.Link, append(connection("bond", b.Link), append(unitFile{bond}, addressing(b.Link)...)...))
+		add(b.Link, append(connectionSections("bond", b.Link), append(unitFile{bond}, ipSections(b.Link)...)...))
 	}
 	for _, v := range n.VLANs {
 		vlan := section{"vlan", []setting{{"id", strconv.Itoa(v.ID)}, {"parent", v.Parent}}}
-		add(v.Link, append(connection("vlan", v.Link), append(unitFile{vlan}, addressing(v.Link)...)...))
+		add(v.Link, append(connectionSections("vlan", v.Link), append(unitFile{vlan}, ipSections(v.Link)...)...))
 	}
 	for _, e := range n.Ethernets {
 		if e.MAC != "" {
 			all = append(all, node.File{Path: ethernetPrefix + e.Name + ".link", Mode: 0o644, Contents: rename(e).bytes(), At: e.At})
 		}
-		f := connection("ethernet", e.Link)
+		f := connectionSections("ethernet", e.Link)
 		bonds := bondsOver(e.Name, n)
 		for _, bond := range bonds {
 			f[0].set("master", bond)
 			f[0].set("slave-type", "bond")
 		}
 		if len(bonds) == 0 { // otherwise the bond has the addresses
-			f = append(f, addressing(e.Link)...)
+			f = append(f, ipSections(e.Link)...)
 		}
 		add(e.Link, f)
 	}
 	return all
 }
 
-// connection returns the beginning of every interface's file. The MTU of bonds and VLANs is in the section of
+// connectionSections returns the beginning of every interface's file. The MTU of bonds and VLANs is in the section of
 // ethernets too.
-func connection(kind string, l node.Link) unitFile {
+func connectionSections(kind string, l node.Link) unitFile {
 	f := unitFile{{"connection", []setting{{"id", l.Name}, {"type", kind}, {"interface-name", l.Name}}}}
 	if l.MTU != 0 {
 		f = append(f, section{"ethernet", []setting{{"mtu", strconv.Itoa(l.MTU)}}})
@@ -64,9 +64,9 @@ func connection(kind string, l node.Link) unitFile {
 	return f
 }
 
-// addressing returns an interface's settings for IPv4 and IPv6. Without a section for IPv6, NetworkManager uses what
+// ipSections returns an interface's settings for IPv4 and IPv6. Without a section for IPv6, NetworkManager uses what
 // routers announce, as systemd-networkd does. An interface that only carries others would wait for that.
-func addressing(l node.Link) unitFile {
+func ipSections(l node.Link) unitFile {
 	ipv4, ipv6 := section{name: "ipv4"}, section{name: "ipv6"}
 	switch {
 	case l.DHCP4:
@@ -114,10 +114,10 @@ func addressing(l node.Link) unitFile {
 				servers = append(servers, a.String())
 			}
 		}
-		s.set("dns", listed(servers))
+		s.set("dns", formatKeyfileList(servers))
 	}
-	ipv4.set("dns-search", listed(l.Search))
-	ipv4.set("route-metric", positive(l.DHCPMetric))
+	ipv4.set("dns-search", formatKeyfileList(l.Search))
+	ipv4.set("route-metric", formatNonZero(l.DHCPMetric))
 	if l.DHCPWithoutDNS {
 		ipv4.set("ignore-auto-dns", "true")
 	}
@@ -135,8 +135,8 @@ func addressing(l node.Link) unitFile {
 	return unitFile{ipv4, ipv6}
 }
 
-// positive returns a number, or nothing for 0.
-func positive(n int) string {
+// formatNonZero returns a number, or nothing for 0.
+func formatNonZero(n int) string {
 	if n == 0 {
 		return ""
 	}
@@ -163,7 +163,7 @@ func readKeyfiles(files []node.File) (*node.Network, error) {
 		n.Bonds[i].Interfaces = r.members[n.Bonds[i].Name]
 	}
 	again := map[string]node.File{}
-	for _, f := range keyfiles(*n) {
+	for _, f := range networkManagerKeyfiles(*n) {
 		again[f.Path] = f
 	}
 	for _, f := range files {
@@ -194,13 +194,13 @@ func (r *keyfileReader) add(path string, f unitFile, n *node.Network) {
 		}
 		return r.number(setting{key, values[key]})
 	}
-	if card, isLink := strings.CutPrefix(path, ethernetPrefix); isLink {
-		r.macs[strings.TrimSuffix(card, ".link")] = values["Match.PermanentMACAddress"]
+	if nic, isLink := strings.CutPrefix(path, ethernetPrefix); isLink {
+		r.macs[strings.TrimSuffix(nic, ".link")] = values["Match.PermanentMACAddress"]
 		return
 	}
 	l := node.Link{Name: strings.TrimSuffix(strings.TrimPrefix(path, keyfilePrefix), keyfileSuffix), MTU: number("ethernet.mtu"),
 		DHCP4: values["ipv4.method"] == "auto", DHCPMetric: number("ipv4.route-metric"),
-		DHCPWithoutDNS: values["ipv4.ignore-auto-dns"] != "", Search: list(values["ipv4.dns-search"])}
+		DHCPWithoutDNS: values["ipv4.ignore-auto-dns"] != "", Search: parseKeyfileList(values["ipv4.dns-search"])}
 	l.Optional = (l.DHCP4 || values["ipv4.method"] == "manual") && values["ipv4.may-fail"] == ""
 	for _, family := range []string{"ipv4.", "ipv6."} {
 		for i := 1; values[fmt.Sprint(family, "address", i)] != ""; i++ {
@@ -209,7 +209,7 @@ func (r *keyfileReader) add(path string, f unitFile, n *node.Network) {
 		if gateway := values[family+"gateway"]; gateway != "" {
 			setGateway(&l, r.addr(setting{"gateway", gateway}))
 		}
-		for _, server := range list(values[family+"dns"]) {
+		for _, server := range parseKeyfileList(values[family+"dns"]) {
 			l.Nameservers = append(l.Nameservers, r.addr(setting{"dns", server}))
 		}
 		for i := 1; values[fmt.Sprint(family, "route", i)] != ""; i++ {
@@ -237,14 +237,14 @@ func (r *keyfileReader) add(path string, f unitFile, n *node.Network) {
 	}
 }
 
-// listed writes a list like a keyfile, with a semicolon after each item. list reads one.
-func listed(items []string) string {
+// formatKeyfileList writes a list like a keyfile, with a semicolon after each item. list reads one.
+func formatKeyfileList(items []string) string {
 	if len(items) == 0 {
 		return ""
 	}
 	return strings.Join(items, ";") + ";"
 }
 
-func list(text string) []string {
+func parseKeyfileList(text string) []string {
 	return strings.FieldsFunc(text, func(c rune) bool { return c == ';' })
 }

@@ -29,7 +29,7 @@ func Open(document []byte) (outline []byte, files []node.File, err error) {
 			return nil, nil, err
 		}
 	}
-	if files, err = snippetParts(parsed); err != nil {
+	if files, err = readableSnippetFiles(parsed); err != nil {
 		return nil, nil, err
 	}
 	for _, f := range parsed.Storage.Files {
@@ -44,29 +44,29 @@ func Open(document []byte) (outline []byte, files []node.File, err error) {
 	for _, u := range parsed.Systemd.Units {
 		files = append(files, readUnit(u).Files()...)
 	}
-	outline, err = outlineOf(document)
+	outline, err = buildOutline(document)
 	return outline, files, err
 }
 
-// outlineOf returns an unpacked document as YAML, without files and the texts of units.
-func outlineOf(document []byte) ([]byte, error) {
+// buildOutline returns an unpacked document as YAML, without files and the texts of units.
+func buildOutline(document []byte) ([]byte, error) {
 	var tree map[string]any
 	if err := json.Unmarshal(document, &tree); err != nil {
 		return nil, err
 	}
 	storage, _ := tree["storage"].(map[string]any)
 	delete(storage, "files")
-	dropContents(tree["systemd"])
-	children, _ := objectIn(tree, "ignition", "config")["merge"].([]any)
+	deleteContentsKeys(tree["systemd"])
+	children, _ := nestedObject(tree, "ignition", "config")["merge"].([]any)
 	for i, child := range children {
-		if source, _ := objectIn(child)["source"].(string); strings.HasPrefix(source, "data:") {
+		if source, _ := nestedObject(child)["source"].(string); strings.HasPrefix(source, "data:") {
 			children[i] = node.SnippetPart
 		}
 	}
-	return asYAML(tree)
+	return marshalYAML(tree)
 }
 
-func asYAML(tree any) ([]byte, error) {
+func marshalYAML(tree any) ([]byte, error) {
 	var out bytes.Buffer
 	e := yaml.NewEncoder(&out)
 	e.SetIndent(2)
@@ -74,16 +74,16 @@ func asYAML(tree any) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-func dropContents(value any) {
+func deleteContentsKeys(value any) {
 	switch v := value.(type) {
 	case []any:
 		for _, item := range v {
-			dropContents(item)
+			deleteContentsKeys(item)
 		}
 	case map[string]any:
 		delete(v, "contents")
 		for _, inner := range v {
-			dropContents(inner)
+			deleteContentsKeys(inner)
 		}
 	}
 }

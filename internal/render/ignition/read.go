@@ -34,7 +34,7 @@ func Read(document []byte) (node.Config, error) {
 		}
 	}
 	var cfg node.Config
-	if cfg.Snippets, err = snippetsIn(parsed); err != nil {
+	if cfg.Snippets, err = inlineSnippets(parsed); err != nil {
 		return node.Config{}, err
 	}
 	if err := readFiles(parsed.Storage, &cfg); err != nil {
@@ -55,14 +55,14 @@ func Read(document []byte) (node.Config, error) {
 // parse reads a document with Ignition's parser; warnings are errors.
 func parse(document []byte) (types.Config, error) {
 	var large largeURLs
-	parsed, complaints, err := v3_6.ParseCompatibleVersion(large.takeFromJSON(document))
+	parsed, complaints, err := v3_6.ParseCompatibleVersion(large.extractFromJSON(document))
 	if err != nil {
 		return types.Config{}, fmt.Errorf("%w: %s", err, complaints.String())
 	}
 	if len(complaints.Entries) > 0 {
 		return types.Config{}, fmt.Errorf("ignition complains: %s", complaints.String())
 	}
-	err = large.putIntoConfig(&parsed)
+	err = large.restoreInConfig(&parsed)
 	return parsed, err
 }
 
@@ -155,11 +155,11 @@ func readFile(f types.File) (node.File, error) {
 	if err := checkFile(f); err != nil {
 		return node.File{}, err
 	}
-	known := &plainContents
+	known := &plainContentsCache
 	if or(f.Contents.Compression, "") == gzipCompression {
-		known = &gzipContents
+		known = &gzipContentsCache
 	}
-	contents, err := payload.Once(known, *f.Contents.Source, func(string) ([]byte, error) { return read(f.Contents) })
+	contents, err := payload.ConvertCached(known, *f.Contents.Source, func(string) ([]byte, error) { return read(f.Contents) })
 	if err != nil {
 		return node.File{}, err
 	}

@@ -20,8 +20,8 @@ import (
 	"muster/internal/render/payload"
 )
 
-// Complaint is an entry of Butane's report.
-type Complaint struct {
+// Diagnostic is an entry of Butane's report.
+type Diagnostic struct {
 	// Keys lead to the value. An item of a list has its index.
 	Keys    []string
 	Message string
@@ -30,50 +30,50 @@ type Complaint struct {
 
 // Translate has Butane check a snippet, and make the contents of a node.Snippet. These are nil if a complaint is fatal. The
 // error is for a text that Butane cannot read at all, and may quote it.
-func Translate(butane []byte) (contents []byte, complaints []Complaint, err error) {
+func Translate(butane []byte) (contents []byte, diagnostics []Diagnostic, err error) {
 	translated, report, err := config.TranslateBytes(butane, common.TranslateBytesOptions{TranslateOptions: options, Raw: true})
 	for _, entry := range report.Entries {
-		c := Complaint{Message: entry.Message, IsFatal: entry.Kind.IsFatal()}
+		c := Diagnostic{Message: entry.Message, IsFatal: entry.Kind.IsFatal()}
 		for _, key := range entry.Context.Path {
 			c.Keys = append(c.Keys, fmt.Sprint(key))
 		}
-		complaints = append(complaints, c)
+		diagnostics = append(diagnostics, c)
 	}
 	if report.IsFatal() {
-		return nil, complaints, nil
+		return nil, diagnostics, nil
 	}
 	if err != nil {
-		return nil, complaints, err
+		return nil, diagnostics, err
 	}
 	if _, _, err := v3_6.ParseCompatibleVersion(translated); err != nil {
-		return nil, complaints, err
+		return nil, diagnostics, err
 	}
-	contents, err = overwriting(translated)
-	return contents, complaints, err
+	contents, err = enableOverwriteByDefault(translated)
+	return contents, diagnostics, err
 }
 
-// overwriting lets the files of a config overwrite, unless they say otherwise: see file.
-func overwriting(translated []byte) ([]byte, error) {
+// enableOverwriteByDefault lets the files of a config overwrite, unless they say otherwise: see file.
+func enableOverwriteByDefault(translated []byte) ([]byte, error) {
 	var tree map[string]any
 	if err := json.Unmarshal(translated, &tree); err != nil {
 		return nil, err
 	}
-	files, _ := objectIn(tree, "storage")["files"].([]any)
+	files, _ := nestedObject(tree, "storage")["files"].([]any)
 	for _, f := range files {
-		if file := objectIn(f); file["overwrite"] == nil && objectIn(file, "contents")["source"] != nil {
+		if file := nestedObject(f); file["overwrite"] == nil && nestedObject(file, "contents")["source"] != nil {
 			file["overwrite"] = true
 		}
 	}
 	return canonical(tree, oneLine)
 }
 
-// objectIn returns the object below some keys of JSON, or nil.
-func objectIn(value any, keys ...string) map[string]any {
+// nestedObject returns the object below some keys of JSON, or nil.
+func nestedObject(value any, keys ...string) map[string]any {
 	object, _ := value.(map[string]any)
 	if len(keys) == 0 {
 		return object
 	}
-	return objectIn(object[keys[0]], keys[1:]...)
+	return nestedObject(object[keys[0]], keys[1:]...)
 }
 
 // CheckMerged merges translated snippets as Ignition will, and returns why it would refuse the result.
@@ -94,8 +94,8 @@ func CheckMerged(snippets []node.Snippet) error {
 	return nil
 }
 
-// Specification returns the version of Ignition's specification that Butane makes of a variant and version, or "".
-func (b Butane) Specification() string {
+// IgnitionSpecVersion returns the version of Ignition's specification that Butane makes of a variant and version, or "".
+func (b Butane) IgnitionSpecVersion() string {
 	empty, _, _ := Translate(fmt.Appendf(nil, "{variant: %q, version: %q}", b.Variant, b.Version))
 	var made struct{ Ignition struct{ Version string } }
 	if json.Unmarshal(empty, &made) != nil {
@@ -104,15 +104,15 @@ func (b Butane) Specification() string {
 	return made.Ignition.Version
 }
 
-// WithSpecification returns a translated snippet with an older version of Ignition's specification, and reports whether
+// DowngradeSpecVersion returns a translated snippet with an older version of Ignition's specification, and reports whether
 // Ignition reads the same config from both.
-func WithSpecification(translated []byte, version string) (older []byte, isSame bool) {
+func DowngradeSpecVersion(translated []byte, version string) (older []byte, isSame bool) {
 	want, _, err := v3_6.ParseCompatibleVersion(translated)
 	var tree map[string]any
 	if err != nil || json.Unmarshal(translated, &tree) != nil {
 		return nil, false
 	}
-	objectIn(tree, "ignition")["version"] = version
+	nestedObject(tree, "ignition")["version"] = version
 	older, err = canonical(tree, oneLine)
 	if err != nil {
 		return nil, false
@@ -121,28 +121,28 @@ func WithSpecification(translated []byte, version string) (older []byte, isSame 
 	return older, err == nil && reflect.DeepEqual(got, want)
 }
 
-// Embedded returns the contents of a data URL, or nil for any other source.
-func Embedded(source, compression string) ([]byte, error) {
+// DecodeDataURL returns the contents of a data URL, or nil for any other source.
+func DecodeDataURL(source, compression string) ([]byte, error) {
 	resource := types.Resource{Source: &source, Compression: &compression}
 	if !isInline(resource) {
 		return nil, nil
 	}
-	return unpackAny(resource)
+	return decodeInlineResource(resource)
 }
 
-// OwnsPath reports whether the encoder may write a path that no configuration names.
-func OwnsPath(path string) bool {
+// IsReservedPath reports whether the encoder may write a path that no configuration names.
+func IsReservedPath(path string) bool {
 	begins := func(prefix string) bool { return strings.HasPrefix(path, prefix) }
 	return path == syncFile || path == resultFile || slices.ContainsFunc([]string{virtualPrefix, ethernetPrefix, keyfilePrefix}, begins)
 }
 
-// snippetsIn returns the configs that a document carries and merges.
-func snippetsIn(parsed types.Config) (all []node.Snippet, err error) {
+// inlineSnippets returns the configs that a document carries and merges.
+func inlineSnippets(parsed types.Config) (all []node.Snippet, err error) {
 	for _, child := range parsed.Ignition.Config.Merge {
 		if !isInline(child) {
 			continue
 		}
-		contents, err := unpackAny(child)
+		contents, err := decodeInlineResource(child)
 		if err != nil {
 			return nil, fmt.Errorf("ignition.config.merge: %w", err)
 		}
@@ -151,14 +151,14 @@ func snippetsIn(parsed types.Config) (all []node.Snippet, err error) {
 	return all, nil
 }
 
-// snippetParts is snippetsIn for people.
-func snippetParts(parsed types.Config) (parts []node.File, err error) {
-	all, err := snippetsIn(parsed)
+// readableSnippetFiles is inlineSnippets for people.
+func readableSnippetFiles(parsed types.Config) (parts []node.File, err error) {
+	all, err := inlineSnippets(parsed)
 	if err != nil {
 		return nil, err
 	}
 	for _, s := range all {
-		readable, err := Readable(s.Contents)
+		readable, err := ReadableSnippet(s.Contents)
 		if err != nil {
 			return nil, err
 		}
@@ -167,8 +167,8 @@ func snippetParts(parsed types.Config) (parts []node.File, err error) {
 	return parts, nil
 }
 
-// Readable returns a translated snippet as YAML, with texts in place of data URLs. YAML stays as it is.
-func Readable(snippet []byte) ([]byte, error) {
+// ReadableSnippet returns a translated snippet as YAML, with texts in place of data URLs. YAML stays as it is.
+func ReadableSnippet(snippet []byte) ([]byte, error) {
 	if !bytes.HasPrefix(snippet, []byte("{")) {
 		return snippet, nil
 	}
@@ -176,18 +176,18 @@ func Readable(snippet []byte) ([]byte, error) {
 	if json.Unmarshal(snippet, &tree) != nil {
 		return nil, errors.New("a merged config is no JSON")
 	}
-	unpackSources(tree)
-	return asYAML(tree)
+	decodeInlineSources(tree)
+	return marshalYAML(tree)
 }
 
-func unpackSources(value any) {
+func decodeInlineSources(value any) {
 	items, _ := value.([]any)
 	for _, item := range items {
-		unpackSources(item)
+		decodeInlineSources(item)
 	}
-	object := objectIn(value)
+	object := nestedObject(value)
 	for _, inner := range object {
-		unpackSources(inner)
+		decodeInlineSources(inner)
 	}
 	if mode, has := object["mode"].(float64); has {
 		object["mode"] = fmt.Sprintf("%04o", int(mode))
@@ -199,7 +199,7 @@ func unpackSources(value any) {
 		return
 	}
 	clear(object) // a digest would help to guess a secret in the text
-	switch data, err := unpackAny(resource); {
+	switch data, err := decodeInlineResource(resource); {
 	case err != nil:
 		object["damaged"] = true
 	case len(data) == 0 || payload.IsText(data):

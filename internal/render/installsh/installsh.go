@@ -28,46 +28,46 @@ import (
 )
 
 const (
-	interpreter  = "#!/bin/bash\n"
-	checksumLine = "CHECKSUM=%x # The SHA-256 of all other lines.\n"
-	introduction = "# This script makes an installed machine the Kubernetes node %s.\n"
-	settingsMark = "\n# ---- The settings of this node.\n"
-	filesMark    = "\nmain \"$@\"\nexit\n\n# ---- The files of this node.\n"
+	shebangLine        = "#!/bin/bash\n"
+	checksumLineFormat = "CHECKSUM=%x # The SHA-256 of all other lines.\n"
+	introCommentFormat = "# This script makes an installed machine the Kubernetes node %s.\n"
+	settingsMarker     = "\n# ---- The settings of this node.\n"
+	filesMarker        = "\nmain \"$@\"\nexit\n\n# ---- The files of this node.\n"
 
-	fileMark     = "#= "
-	contentsMark = "#|"
+	fileHeaderPrefix = "#= "
+	contentsPrefix   = "#|"
 
 	encodingText   = "text"
 	encodingBase64 = "base64"
 	// encodingGzip is for programs: gzip, and then base64.
 	encodingGzip = "gzip"
-	// base64Line is the number of bytes in a line of base64.
-	base64Line = 720
+	// bytesPerBase64Line is the number of bytes in a line of base64.
+	bytesPerBase64Line = 720
 )
 
 // Encode returns the script for a configuration that package render has checked.
 func Encode(code []byte, cfg node.Config, installation node.Installation) []byte {
-	body := fmt.Appendf(nil, introduction, cfg.Hostname)
+	body := fmt.Appendf(nil, introCommentFormat, cfg.Hostname)
 	body = append(body, code...)
-	body = append(body, settingsMark...)
-	body = appendSettings(body, settingsOf(cfg, installation))
-	body = append(body, filesMark...)
+	body = append(body, settingsMarker...)
+	body = appendSettings(body, newScriptSettings(cfg, installation))
+	body = append(body, filesMarker...)
 	for _, f := range Files(cfg) {
 		body = appendFile(body, f)
 	}
 	for _, p := range cfg.Programs { // last, so that the script finds the other files without reading megabytes
-		body = appendHeading(body, node.File{Path: p.Path, Mode: p.Mode}, encodingGzip, p.SHA256)
+		body = appendFileHeader(body, node.File{Path: p.Path, Mode: p.Mode}, encodingGzip, p.SHA256)
 		body = appendBase64(body, p.Gzip)
 	}
-	return slices.Concat([]byte(interpreter), checksumOf(body), body)
+	return slices.Concat([]byte(shebangLine), formatChecksumLine(body), body)
 }
 
-// checksumOf returns the second line of a script with these further lines.
-func checksumOf(body []byte) []byte {
+// formatChecksumLine returns the second line of a script with these further lines.
+func formatChecksumLine(body []byte) []byte {
 	sum := sha256.New()
-	sum.Write([]byte(interpreter))
+	sum.Write([]byte(shebangLine))
 	sum.Write(body)
-	return fmt.Appendf(nil, checksumLine, sum.Sum(nil))
+	return fmt.Appendf(nil, checksumLineFormat, sum.Sum(nil))
 }
 
 // Files returns all files that a script writes, including those of units.
@@ -79,27 +79,27 @@ func Files(cfg node.Config) []node.File {
 	return files
 }
 
-// settings are the variables of a script. The lists that describe links have the same length, and so have those that
+// scriptSettings are the variables of a script. The lists that describe links have the same length, and so have those that
 // describe users.
-type settings struct {
+type scriptSettings struct {
 	node.Installation
 	hostname, start                          string
 	removesRules, disablesSwap               string
 	savedPaths, linkPaths, linkTargets       []string
-	unitsOn, unitsOff, unitsMasked           []string
+	enabledUnits, disabledUnits, maskedUnits []string
 	userNames, userShells, userOwnGroups     []string
 	userPasswords, userGroups, userKeysLines []string
 }
 
-// variable is the name of a setting in the script. It has either text or list.
-type variable struct {
+// shellVariable is the name of a setting in the script. It has either text or list.
+type shellVariable struct {
 	name string
 	text *string
 	list *[]string
 }
 
-func (s *settings) variables() []variable {
-	return []variable{
+func (s *scriptSettings) variables() []shellVariable {
+	return []shellVariable{
 		{name: "NODE_NAME", text: &s.hostname},
 		{name: "ADDRESSES", list: &s.Addresses},
 		{name: "NODE_ARCHITECTURE", text: &s.Architecture},
@@ -116,9 +116,9 @@ func (s *settings) variables() []variable {
 		{name: "LINK_PATHS", list: &s.linkPaths},
 		{name: "LINK_TARGETS", list: &s.linkTargets},
 		{name: "START", text: &s.start},
-		{name: "UNITS_ON", list: &s.unitsOn},
-		{name: "UNITS_OFF", list: &s.unitsOff},
-		{name: "UNITS_MASKED", list: &s.unitsMasked},
+		{name: "UNITS_ON", list: &s.enabledUnits},
+		{name: "UNITS_OFF", list: &s.disabledUnits},
+		{name: "UNITS_MASKED", list: &s.maskedUnits},
 		{name: "USER_NAMES", list: &s.userNames},
 		{name: "USER_SHELLS", list: &s.userShells},
 		{name: "USER_OWN_GROUPS", list: &s.userOwnGroups},
@@ -128,8 +128,8 @@ func (s *settings) variables() []variable {
 	}
 }
 
-func settingsOf(cfg node.Config, installation node.Installation) *settings {
-	s := &settings{
+func newScriptSettings(cfg node.Config, installation node.Installation) *scriptSettings {
+	s := &scriptSettings{
 		Installation: installation, hostname: cfg.Hostname, start: cfg.Start, savedPaths: cfg.Originals,
 		removesRules: strconv.FormatBool(installation.RemovesRules), disablesSwap: strconv.FormatBool(installation.DisablesSwap),
 	}
@@ -141,11 +141,11 @@ func settingsOf(cfg node.Config, installation node.Installation) *settings {
 		switch {
 		case u.Name == cfg.Start:
 		case u.Mask:
-			s.unitsMasked = append(s.unitsMasked, u.Name)
+			s.maskedUnits = append(s.maskedUnits, u.Name)
 		case u.Enabled != nil && *u.Enabled:
-			s.unitsOn = append(s.unitsOn, u.Name)
+			s.enabledUnits = append(s.enabledUnits, u.Name)
 		case u.Enabled != nil:
-			s.unitsOff = append(s.unitsOff, u.Name)
+			s.disabledUnits = append(s.disabledUnits, u.Name)
 		}
 	}
 	for _, u := range cfg.Users {
@@ -159,7 +159,7 @@ func settingsOf(cfg node.Config, installation node.Installation) *settings {
 	return s
 }
 
-func appendSettings(to []byte, s *settings) []byte {
+func appendSettings(to []byte, s *scriptSettings) []byte {
 	for _, v := range s.variables() {
 		if v.text != nil {
 			to = fmt.Appendf(to, "%s=%s\n", v.name, shell.Quote(*v.text))
@@ -176,31 +176,31 @@ func appendSettings(to []byte, s *settings) []byte {
 
 func appendFile(to []byte, f node.File) []byte {
 	digest := fmt.Sprintf("%x", sha256.Sum256(f.Contents))
-	if !isLines(f.Contents) {
-		return appendBase64(appendHeading(to, f, encodingBase64, digest), f.Contents)
+	if !isPrintableText(f.Contents) {
+		return appendBase64(appendFileHeader(to, f, encodingBase64, digest), f.Contents)
 	}
-	to = appendHeading(to, f, encodingText, digest)
+	to = appendFileHeader(to, f, encodingText, digest)
 	for line := range bytes.Lines(f.Contents) {
-		to = append(to, contentsMark...)
+		to = append(to, contentsPrefix...)
 		to = append(to, line...)
 	}
 	return to
 }
 
-// isLines reports whether contents are complete lines of text, which a terminal shows as they are.
-func isLines(contents []byte) bool {
+// isPrintableText reports whether contents are complete lines of text, which a terminal shows as they are.
+func isPrintableText(contents []byte) bool {
 	isControl := func(r rune) bool { return unicode.IsControl(r) && r != '\n' && r != '\t' }
 	return bytes.HasSuffix(contents, []byte("\n")) && utf8.Valid(contents) && !bytes.ContainsFunc(contents, isControl)
 }
 
-func appendHeading(to []byte, f node.File, encoding, digest string) []byte {
+func appendFileHeader(to []byte, f node.File, encoding, digest string) []byte {
 	owner := cmp.Or(f.Owner, "root") + ":" + cmp.Or(f.Group, "root")
-	return fmt.Appendf(to, "\n%s%04o %s %s %s %s\n", fileMark, f.Mode.Perm(), owner, encoding, digest, f.Path)
+	return fmt.Appendf(to, "\n%s%04o %s %s %s %s\n", fileHeaderPrefix, f.Mode.Perm(), owner, encoding, digest, f.Path)
 }
 
 func appendBase64(to, data []byte) []byte {
-	for line := range slices.Chunk(data, base64Line) {
-		to = append(to, contentsMark...)
+	for line := range slices.Chunk(data, bytesPerBase64Line) {
+		to = append(to, contentsPrefix...)
 		to = base64.StdEncoding.AppendEncode(to, line)
 		to = append(to, '\n')
 	}

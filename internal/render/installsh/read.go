@@ -16,12 +16,12 @@ import (
 )
 
 // IsScript reports whether data begins like install.sh.
-func IsScript(data []byte) bool { return bytes.HasPrefix(data, []byte(interpreter+"CHECKSUM=")) }
+func IsScript(data []byte) bool { return bytes.HasPrefix(data, []byte(shebangLine+"CHECKSUM=")) }
 
 // Read is the inverse of Encode. The files of units are returned among the other files, so units have only their
 // states. An error never shows contents.
 func Read(code, script []byte) (node.Config, node.Installation, error) {
-	assignments, stored, err := split(code, script)
+	assignments, stored, err := splitScript(code, script)
 	if err != nil {
 		return node.Config{}, node.Installation{}, err
 	}
@@ -33,7 +33,7 @@ func Read(code, script []byte) (node.Config, node.Installation, error) {
 	if err != nil {
 		return node.Config{}, node.Installation{}, err
 	}
-	for _, section := range bytes.Split(stored, []byte("\n"+fileMark))[1:] {
+	for _, section := range bytes.Split(stored, []byte("\n"+fileHeaderPrefix))[1:] {
 		if err := readFile(section, &cfg); err != nil {
 			return node.Config{}, node.Installation{}, err
 		}
@@ -41,13 +41,13 @@ func Read(code, script []byte) (node.Config, node.Installation, error) {
 	return cfg, s.Installation, nil
 }
 
-// split checks the header and the code of a script, and returns its settings and its files.
-func split(code, script []byte) (assignments, stored []byte, err error) {
+// splitScript checks the header and the code of a script, and returns its settings and its files.
+func splitScript(code, script []byte) (assignments, stored []byte, err error) {
 	lines := bytes.SplitAfterN(script, []byte("\n"), 3)
-	if len(lines) < 3 || string(lines[0]) != interpreter || !bytes.Equal(lines[1], checksumOf(lines[2])) {
+	if len(lines) < 3 || string(lines[0]) != shebangLine || !bytes.Equal(lines[1], formatChecksumLine(lines[2])) {
 		return nil, nil, errors.New("the checksum is wrong")
 	}
-	comments, rest, found := bytes.Cut(lines[2], slices.Concat(code, []byte(settingsMark)))
+	comments, rest, found := bytes.Cut(lines[2], slices.Concat(code, []byte(settingsMarker)))
 	if !found {
 		return nil, nil, errors.New("the code is missing")
 	}
@@ -56,7 +56,7 @@ func split(code, script []byte) (assignments, stored []byte, err error) {
 			return nil, nil, errors.New("the header has more than comments")
 		}
 	}
-	assignments, stored, found = bytes.Cut(rest, []byte(filesMark))
+	assignments, stored, found = bytes.Cut(rest, []byte(filesMarker))
 	if !found {
 		return nil, nil, errors.New("main is not called")
 	}
@@ -64,8 +64,8 @@ func split(code, script []byte) (assignments, stored []byte, err error) {
 }
 
 // readSettings parses the settings as bash does. It refuses anything that bash would expand or run.
-func readSettings(text string) (*settings, error) {
-	s := &settings{}
+func readSettings(text string) (*scriptSettings, error) {
+	s := &scriptSettings{}
 	variables := s.variables()
 	assignments, others, err := shell.ParseAssignments(text)
 	if err != nil || len(others) > 0 || len(assignments) != len(variables) { // the parser's error may quote a password hash
@@ -88,22 +88,22 @@ func readSettings(text string) (*settings, error) {
 }
 
 // config returns the configuration without its files.
-func (s *settings) config() (node.Config, error) {
-	if !sameLength(s.linkPaths, s.linkTargets) ||
-		!sameLength(s.userNames, s.userShells, s.userOwnGroups, s.userPasswords, s.userGroups, s.userKeysLines) {
+func (s *scriptSettings) config() (node.Config, error) {
+	if !haveSameLength(s.linkPaths, s.linkTargets) ||
+		!haveSameLength(s.userNames, s.userShells, s.userOwnGroups, s.userPasswords, s.userGroups, s.userKeysLines) {
 		return node.Config{}, errors.New("the lists of links or users differ in length")
 	}
 	cfg := node.Config{Hostname: s.hostname, Start: s.start, Originals: s.savedPaths}
 	for i, path := range s.linkPaths {
 		cfg.Symlinks = append(cfg.Symlinks, node.Symlink{Path: path, Target: s.linkTargets[i]})
 	}
-	for _, name := range append(s.unitsOn, s.start) {
+	for _, name := range append(s.enabledUnits, s.start) {
 		cfg.Units = append(cfg.Units, node.Unit{Name: name, Enabled: new(true)})
 	}
-	for _, name := range s.unitsOff {
+	for _, name := range s.disabledUnits {
 		cfg.Units = append(cfg.Units, node.Unit{Name: name, Enabled: new(false)})
 	}
-	for _, name := range s.unitsMasked {
+	for _, name := range s.maskedUnits {
 		cfg.Units = append(cfg.Units, node.Unit{Name: name, Mask: true})
 	}
 	for i, name := range s.userNames {
@@ -116,11 +116,11 @@ func (s *settings) config() (node.Config, error) {
 	return cfg, nil
 }
 
-func sameLength(first []string, others ...[]string) bool {
+func haveSameLength(first []string, others ...[]string) bool {
 	return !slices.ContainsFunc(others, func(other []string) bool { return len(other) != len(first) })
 }
 
-// readFile adds a file or program to a configuration. section begins after the fileMark.
+// readFile adds a file or program to a configuration. section begins after the fileHeaderPrefix.
 func readFile(section []byte, cfg *node.Config) error {
 	heading, lines, _ := bytes.Cut(section, []byte("\n"))
 	words := strings.SplitN(string(heading), " ", 5)
@@ -159,7 +159,7 @@ func readFile(section []byte, cfg *node.Config) error {
 func decodeLines(lines []byte, encoding string) ([]byte, error) {
 	var text []byte
 	for line := range bytes.Lines(lines) {
-		rest, isContents := bytes.CutPrefix(line, []byte(contentsMark))
+		rest, isContents := bytes.CutPrefix(line, []byte(contentsPrefix))
 		if !isContents {
 			return nil, errors.New("a line is not marked as contents")
 		}

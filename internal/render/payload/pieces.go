@@ -9,13 +9,13 @@ import (
 	"github.com/klauspost/compress/flate"
 )
 
-// Large is the size in bytes from which a file is encoded, compressed and parsed once for all machines that have it.
+// LargeFileSize is the size in bytes from which a file is encoded, compressed and parsed once for all machines that have it.
 // Smaller files gain more from being compressed together.
-const Large = 8 << 10
+const LargeFileSize = 8 << 10
 
-// Once returns convert(contents). If they are Large, convert runs once, and nobody may change its result.
-func Once[T ~string | ~[]byte, V any](c *Cache[V], contents T, convert func(T) (V, error)) (V, error) {
-	if len(contents) < Large {
+// ConvertCached returns convert(contents). If they are Large, convert runs once, and nobody may change its result.
+func ConvertCached[T ~string | ~[]byte, V any](c *Cache[V], contents T, convert func(T) (V, error)) (V, error) {
+	if len(contents) < LargeFileSize {
 		return convert(contents)
 	}
 	return get(c, contents, func() (V, error) { return convert(contents) })
@@ -49,10 +49,10 @@ func (all Pieces) Parts() (parts [][]byte) {
 // Bytes returns the document in one piece.
 func (all Pieces) Bytes() []byte { return bytes.Join(all.Parts(), nil) }
 
-var deflated Cache[[]byte]
+var deflateCache Cache[[]byte]
 
-// lastBlock is an empty block that ends a deflate stream (RFC 1951, 3.2.6).
-const lastBlock = "\x03\x00"
+// finalDeflateBlock is an empty block that ends a deflate stream (RFC 1951, 3.2.6).
+const finalDeflateBlock = "\x03\x00"
 
 // Gzip returns the document as one gzip member, in which each piece is compressed by itself, as pigz does it. That makes
 // it a few percent larger than the function Gzip does.
@@ -60,17 +60,17 @@ func (all Pieces) Gzip() []byte {
 	parts := [][]byte{[]byte(gzipHeader)}
 	var sum uint32
 	for _, p := range all {
-		parts = append(parts, p.blocks())
+		parts = append(parts, p.deflateBlocks())
 		sum = crc32.Update(sum, crc32.IEEETable, p.Data)
 	}
-	return bytes.Join(append(parts, []byte(lastBlock), trailerOf(sum, all.Size())), nil)
+	return bytes.Join(append(parts, []byte(finalDeflateBlock), trailerOf(sum, all.Size())), nil)
 }
 
-func (p Piece) blocks() []byte {
+func (p Piece) deflateBlocks() []byte {
 	if !p.Shared {
 		return deflate(p.Data)
 	}
-	blocks, _ := deflated.Get(p.Data, func() ([]byte, error) { return deflate(p.Data), nil })
+	blocks, _ := deflateCache.Get(p.Data, func() ([]byte, error) { return deflate(p.Data), nil })
 	return blocks
 }
 
@@ -85,21 +85,21 @@ func deflate(data []byte) []byte {
 	return blocks.Bytes()
 }
 
-// pieceEnd is the length of the empty stored block with which deflate ends a piece (RFC 1951, 3.2.4).
-const pieceEnd = "\x00\x00\xff\xff"
+// pieceEndMarker is the length of the empty stored block with which deflate ends a piece (RFC 1951, 3.2.4).
+const pieceEndMarker = "\x00\x00\xff\xff"
 
-var inflated Cache[[]byte]
+var inflateCache Cache[[]byte]
 
-// inflatePieces is inflate, which unpacks a Large piece once for all documents that have it. The bytes of pieceEnd may also
+// inflatePieces is inflate, which unpacks a Large piece once for all documents that have it. The bytes of pieceEndMarker may also
 // be inside a block. Then a piece cannot be read by itself, and the stream is read as a whole.
 func inflatePieces(stream []byte) ([]byte, error) {
-	if !bytes.HasSuffix(stream, []byte(pieceEnd+lastBlock)) {
+	if !bytes.HasSuffix(stream, []byte(pieceEndMarker+finalDeflateBlock)) {
 		return inflate(stream)
 	}
 	var parts [][]byte
 	size := 0
-	for blocks := range bytes.SplitAfterSeq(stream[:len(stream)-len(lastBlock)], []byte(pieceEnd)) {
-		part, err := Once(&inflated, blocks, inflatePiece)
+	for blocks := range bytes.SplitAfterSeq(stream[:len(stream)-len(finalDeflateBlock)], []byte(pieceEndMarker)) {
+		part, err := ConvertCached(&inflateCache, blocks, inflatePiece)
 		size += len(part)
 		if err != nil || size > ProgramLimit {
 			return inflate(stream)
@@ -110,5 +110,5 @@ func inflatePieces(stream []byte) ([]byte, error) {
 }
 
 func inflatePiece(blocks []byte) ([]byte, error) {
-	return inflate(slices.Concat(blocks, []byte(lastBlock)))
+	return inflate(slices.Concat(blocks, []byte(finalDeflateBlock)))
 }

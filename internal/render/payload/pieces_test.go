@@ -16,9 +16,9 @@ func noise(seed byte, size int) []byte {
 }
 
 func TestPiecesComeBackExactly(t *testing.T) {
-	large := Piece{noise(1, 2*Large), true}
-	falseEnd := Pieces{{slices.Concat(noise(2, Large), []byte(pieceEnd), noise(3, Large)), true}}
-	if ends := bytes.Count(falseEnd.Gzip(), []byte(pieceEnd)); ends != 2 {
+	large := Piece{noise(1, 2*LargeFileSize), true}
+	falseEnd := Pieces{{slices.Concat(noise(2, LargeFileSize), []byte(pieceEndMarker), noise(3, LargeFileSize)), true}}
+	if ends := bytes.Count(falseEnd.Gzip(), []byte(pieceEndMarker)); ends != 2 {
 		t.Fatalf("the stream with a false end has %d ends, want 2", ends)
 	}
 	for name, pieces := range map[string]Pieces{

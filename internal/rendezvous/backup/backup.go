@@ -18,13 +18,13 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// Format is the version of the format. It is raised if earlier releases would restore a backup wrongly.
-const Format = 1
+// FormatVersion is the version of the format. It is raised if earlier releases would restore a backup wrongly.
+const FormatVersion = 1
 
-// The entries of a backup, in their order. The shared certificates come after the description, below pkiFolder.
+// The entries of a backup, in their order. The shared certificates come after the description, below pkiDir.
 const (
 	descriptionEntry = "backup.json"
-	pkiFolder        = "pki/"
+	pkiDir           = "pki/"
 	encryptionEntry  = "encryption.yaml"
 	snapshotEntry    = "snapshot.db"
 	sumsEntry        = "SHA256SUMS"
@@ -55,18 +55,18 @@ type Description struct {
 	Encryption Encryption `json:"encryption,omitzero"`
 	Networks   Networks   `json:"networks,omitzero"`
 	// Revoked is nil if it is not known what was revoked, as in the backups of earlier releases.
-	Revoked *Revoked `json:"revoked,omitempty"`
+	Revoked *RevokedNames `json:"revoked,omitempty"`
 	// NewCAs is true in a copy for gen up or gen restore -new-cas. Its objects know only the original's CAs.
 	NewCAs bool `json:"newCAs,omitempty"`
 }
 
-// Corrupt reports whether etcd had found that its members have different data.
-func (d Description) Corrupt() bool { return slices.Contains(d.Alarms, "CORRUPT") }
+// IsCorrupt reports whether etcd had found that its members have different data.
+func (d Description) IsCorrupt() bool { return slices.Contains(d.Alarms, "CORRUPT") }
 
-// Doubt says why the data may be old or wrong, or is empty. Such a backup must not take the place of another one.
-func (d Description) Doubt() string {
+// SuspectReason says why the data may be old or wrong, or is empty. Such a backup must not take the place of another one.
+func (d Description) SuspectReason() string {
 	switch {
-	case d.Corrupt():
+	case d.IsCorrupt():
 		return "etcd had the alarm CORRUPT, so its data may be wrong"
 	case d.Leaderless:
 		return "etcd had no leader, so other control planes may have had newer data"
@@ -81,8 +81,8 @@ type Networks struct {
 	DNSDomain     string `json:"dnsDomain,omitempty"`
 }
 
-// Revoked has the names of the nodes and pools whose credentials were revoked.
-type Revoked struct {
+// RevokedNames has the names of the nodes and pools whose credentials were revoked.
+type RevokedNames struct {
 	Nodes []string `json:"nodes,omitempty"`
 	Pools []string `json:"pools,omitempty"`
 }
@@ -107,32 +107,32 @@ type Contents struct {
 	ZeroedPages int
 }
 
-// History tells the lives of a cluster apart, in which etcd counts its revisions. A restore changes etcd's cluster ID. A
+// HistoryID tells the lives of a cluster apart, in which etcd counts its revisions. A restore changes etcd's cluster ID. A
 // new cluster at the same address has the same ID, but another key of service accounts. It is empty if the ID is not known.
-func (c Contents) History() string {
+func (c Contents) HistoryID() string {
 	if c.EtcdCluster == "" {
 		return ""
 	}
 	return fmt.Sprintf("%s/%.8x", c.EtcdCluster, sha256.Sum256(c.PKI["sa.pub"].Reveal()))
 }
 
-// suffix ends the names of backups.
-const suffix = ".tar.gz.age"
+// fileSuffix ends the names of backups.
+const fileSuffix = ".tar.gz.age"
 
-// stamp is the form of the time in such a name. It has no colon, which scp and rclone would take for a host.
-const stamp = "20060102T150405Z"
+// timestampLayout is the form of the time in such a name. It has no colon, which scp and rclone would take for a host.
+const timestampLayout = "20060102T150405Z"
 
 // Name returns the usual name of the backup's file. Names of one cluster sort by time.
 func (d Description) Name() string {
-	return d.Cluster + "_" + d.Time.UTC().Format(stamp) + "_" + d.Node + suffix
+	return d.Cluster + "_" + d.Time.UTC().Format(timestampLayout) + "_" + d.Node + fileSuffix
 }
 
-var usualName = regexp.MustCompile(`^.+_\d{8}T\d{6}Z_.+` + regexp.QuoteMeta(suffix) + `$`)
+var fileNamePattern = regexp.MustCompile(`^.+_\d{8}T\d{6}Z_.+` + regexp.QuoteMeta(fileSuffix) + `$`)
 
-// IsName reports whether a file's name has the form of Description.Name.
-func IsName(name string) bool { return usualName.MatchString(name) }
+// IsFileName reports whether a file's name has the form of Description.Name.
+func IsFileName(name string) bool { return fileNamePattern.MatchString(name) }
 
-// Identity reads the key that opens the backups of a cluster.
-func Identity(key credential.Secret) (*age.X25519Identity, error) {
+// ParseIdentity reads the key that opens the backups of a cluster.
+func ParseIdentity(key credential.Secret) (*age.X25519Identity, error) {
 	return age.ParseX25519Identity(string(key.Reveal()))
 }

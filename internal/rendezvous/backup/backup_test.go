@@ -35,7 +35,7 @@ func must(t testing.TB, err error) {
 type keys struct {
 	*secrets.Authority
 	identity *age.X25519Identity
-	trust    Trust
+	trust    TrustAnchor
 	signer   tls.Certificate
 }
 
@@ -44,7 +44,7 @@ func keysOf(t testing.TB, cluster string) (k keys) {
 	var err error
 	k.Authority, err = secrets.Test().Authority(cluster)
 	must(t, err)
-	k.identity, err = Identity(k.BackupKey())
+	k.identity, err = ParseIdentity(k.BackupKey())
 	must(t, err)
 	block, _ := pem.Decode(k.Certificate())
 	k.trust.Cluster = cluster
@@ -87,9 +87,9 @@ func written(t testing.TB, k keys, signer tls.Certificate, snapshot []byte) []by
 func TestWhatIsWrittenIsRead(t *testing.T) {
 	k, snapshot := keysOf(t, "k8s"), snapshotOf(t, 200_000)
 	file := written(t, k, k.signer, snapshot)
-	own, err := FileKey(bytes.NewReader(file), k.identity)
+	own, err := ExtractFileKey(bytes.NewReader(file), k.identity)
 	must(t, err)
-	for _, identity := range []age.Identity{k.identity, OfFileKey(own)} {
+	for _, identity := range []age.Identity{k.identity, IdentityFromFileKey(own)} {
 		var got bytes.Buffer
 		c, err := Read(bytes.NewReader(file), identity, k.trust, &got)
 		must(t, err)
@@ -99,7 +99,7 @@ func TestWhatIsWrittenIsRead(t *testing.T) {
 			t.Errorf("another backup is read: %+v", c)
 		}
 	}
-	if _, err := Read(bytes.NewReader(written(t, k, k.signer, snapshot)), OfFileKey(own), k.trust, io.Discard); err == nil {
+	if _, err := Read(bytes.NewReader(written(t, k, k.signer, snapshot)), IdentityFromFileKey(own), k.trust, io.Discard); err == nil {
 		t.Error("the key of one backup opens another")
 	}
 }
@@ -133,7 +133,7 @@ func repacked(t *testing.T, k keys, file []byte, change func(name string, data [
 	unpacked, err := gzip.NewReader(plain)
 	must(t, err)
 	var entries bytes.Buffer
-	from, to := tar.NewReader(unpacked), &archive{tar: tar.NewWriter(&entries)}
+	from, to := tar.NewReader(unpacked), &archiveWriter{tar: tar.NewWriter(&entries)}
 	for header, err := from.Next(); err != io.EOF; header, err = from.Next() {
 		must(t, err)
 		data, err := io.ReadAll(from)
@@ -187,31 +187,31 @@ func TestRefusals(t *testing.T) {
 		want error
 	}{
 		"only packed anew":          {with("", nil), nil},
-		"empty":                     {nil, ErrForeign},
-		"a bare snapshot":           {snapshot, ErrForeign},
+		"empty":                     {nil, ErrNotBackup},
+		"a bare snapshot":           {snapshot, ErrNotBackup},
 		"copied as text":            {bytes.ReplaceAll(good, []byte("\n"), []byte("\r\n")), ErrDamaged},
 		"more at its end":           {append(slices.Clone(good), '\n'), ErrDamaged},
-		"of another cluster":        {written(t, other, other.signer, snapshot), ErrOtherKey},
-		"signed in another cluster": {written(t, k, other.signer, snapshot), ErrForged},
-		"signed by the operator":    {written(t, k, signerOf(k.Operator()), snapshot), ErrForged},
-		"signed with other secrets": {written(t, k, signerOf(namesake.ControlPlane("cp1", nil)), snapshot), ErrForged},
-		"in another's name":         {written(t, k, signerOf(k.ControlPlane("cp2", nil)), snapshot), ErrForged},
+		"of another cluster":        {written(t, other, other.signer, snapshot), ErrWrongKey},
+		"signed in another cluster": {written(t, k, other.signer, snapshot), ErrUntrustedSignature},
+		"signed by the operator":    {written(t, k, signerOf(k.Operator()), snapshot), ErrUntrustedSignature},
+		"signed with other secrets": {written(t, k, signerOf(namesake.ControlPlane("cp1", nil)), snapshot), ErrUntrustedSignature},
+		"in another's name":         {written(t, k, signerOf(k.ControlPlane("cp2", nil)), snapshot), ErrUntrustedSignature},
 		"with a stolen certificate": {written(t, k, tls.Certificate{Certificate: k.signer.Certificate, PrivateKey: other.signer.PrivateKey},
-			snapshot), ErrForged},
-		"another key in it":   {with("pki/ca.key", []byte("mine")), ErrForged},
-		"another snapshot":    {with(snapshotEntry, snapshotOf(t, 50)), ErrForged},
-		"an entry is missing": {with(encryptionEntry, nil), ErrForged},
-		"without signature":   {with(signatureEntry, nil), ErrForged},
-		"one more entry":      {with("", nil, "pki/sa.key"), ErrForged},
+			snapshot), ErrUntrustedSignature},
+		"another key in it":   {with("pki/ca.key", []byte("mine")), ErrUntrustedSignature},
+		"another snapshot":    {with(snapshotEntry, snapshotOf(t, 50)), ErrUntrustedSignature},
+		"an entry is missing": {with(encryptionEntry, nil), ErrUntrustedSignature},
+		"without signature":   {with(signatureEntry, nil), ErrUntrustedSignature},
+		"one more entry":      {with("", nil, "pki/sa.key"), ErrUntrustedSignature},
 		"an entry twice":      {with("", nil, "pki/ca.key"), ErrDamaged},
-		"a huge entry":        {with("pki/ca.key", make([]byte, maxEntry+1)), ErrDamaged},
+		"a huge entry":        {with("pki/ca.key", make([]byte, maxEntrySize+1)), ErrDamaged},
 	} {
 		if _, err := Read(bytes.NewReader(c.file), k.identity, k.trust, io.Discard); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", what, err, c.want)
 		}
 	}
 	newer := map[string][]byte{descriptionEntry: []byte(`{"format": 2, "time": 7}`)}
-	if _, err := contentsOf(newer, "cp1", "k8s"); !errors.Is(err, ErrNewer) {
+	if _, err := parseContents(newer, "cp1", "k8s"); !errors.Is(err, ErrNewerFormat) {
 		t.Errorf("a later format: %v", err)
 	}
 }
@@ -229,7 +229,7 @@ func TestOnlyControlPlanesSign(t *testing.T) {
 	c.Node = id.Name
 	var file bytes.Buffer
 	must(t, Write(&file, k.identity.Recipient(), signer, c, bytes.NewReader(snapshot), int64(len(snapshot))))
-	if _, err := Read(&file, k.identity, k.trust, io.Discard); !errors.Is(err, ErrForged) {
+	if _, err := Read(&file, k.identity, k.trust, io.Discard); !errors.Is(err, ErrUntrustedSignature) {
 		t.Errorf("a backup that the operator has signed as its own: %v", err)
 	}
 }
@@ -241,7 +241,7 @@ func TestBrokenSnapshotGivesNoBackup(t *testing.T) {
 	for what, snapshot := range map[string][]byte{"cut": good[:len(good)-32], "changed": changed, "longer": append(good, 0), "empty": nil} {
 		var file bytes.Buffer
 		err := Write(&file, k.identity.Recipient(), k.signer, sample, bytes.NewReader(snapshot), int64(len(good)))
-		if _, read := Read(&file, k.identity, k.trust, io.Discard); !errors.Is(err, errSnapshot) || read == nil {
+		if _, read := Read(&file, k.identity, k.trust, io.Discard); !errors.Is(err, errSnapshotDamaged) || read == nil {
 			t.Errorf("%s: Write: %v, Read: %v", what, err, read)
 		}
 	}
@@ -251,7 +251,7 @@ func TestBrokenSnapshotGivesNoBackup(t *testing.T) {
 func FuzzRead(f *testing.F) {
 	k := keysOf(f, "k8s")
 	var entries bytes.Buffer
-	a := &archive{tar: tar.NewWriter(&entries)}
+	a := &archiveWriter{tar: tar.NewWriter(&entries)}
 	a.addBytes(descriptionEntry, []byte(`{"cluster": "k8s"}`))
 	a.addBytes(snapshotEntry, snapshotOf(f, 10))
 	a.addBytes(sumsEntry, a.sums)

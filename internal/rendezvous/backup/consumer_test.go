@@ -32,7 +32,7 @@ openssl dgst -sha256 -verify <(openssl x509 -in signer.crt -pubkey -noout) -sign
 
 // A backup that does not fit leaves the old ones, no part of itself, and room for etcd.
 func TestFullDisk(t *testing.T) {
-	f := Folder(t.TempDir())
+	f := Dir(t.TempDir())
 	must(t, syscall.Mount("tmpfs", string(f), "tmpfs", 0, "size=260m"))
 	defer func() { must(t, syscall.Unmount(string(f), 0)) }()
 	_, err := f.Add(madeOn(1), "", 1, writeText)

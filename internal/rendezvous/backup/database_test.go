@@ -18,7 +18,7 @@ import (
 
 // walked feeds a database in parts of this size.
 func walked(data []byte, part int) (int64, error) {
-	var d database
+	var d boltChecker
 	for p := range slices.Chunk(data, part) {
 		_, _ = d.Write(p) // never fails
 	}
@@ -80,7 +80,7 @@ func TestDamageThatBoltMindsIsFound(t *testing.T) {
 			default:
 				page[random.IntN(16<<random.IntN(6))] ^= 1 << random.IntN(8)
 			}
-			if _, err := walked(data, 32<<10); errors.Is(err, ErrDatabase) {
+			if _, err := walked(data, 32<<10); errors.Is(err, ErrDatabaseDamaged) {
 				refused++
 				continue
 			}
@@ -113,7 +113,7 @@ func TestWhatIsNoDatabaseOfEtcd(t *testing.T) {
 		"cannot be read":          etcdtest.Damaged(sound, 20),
 		"belong elsewhere":        bytes.Replace(sound, etcdtest.Key(1), etcdtest.Key(0), 1),
 	} {
-		if _, err := walked(data, 1000); !errors.Is(err, ErrDatabase) || !strings.Contains(err.Error(), want) {
+		if _, err := walked(data, 1000); !errors.Is(err, ErrDatabaseDamaged) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)
 		}
 	}
@@ -124,7 +124,8 @@ func TestDamagedDatabaseIsNoGoodBackup(t *testing.T) {
 	k, snapshot := keysOf(t, "k8s"), withDigest(etcdtest.Damaged(etcdtest.Database(t, 50, make([]byte, 300)), 20))
 	var file bytes.Buffer
 	err := Write(&file, k.identity.Recipient(), k.signer, sample, bytes.NewReader(snapshot), int64(len(snapshot)))
-	if c, read := Read(&file, k.identity, k.trust, io.Discard); !errors.Is(err, ErrDatabase) || !errors.Is(read, ErrDatabase) ||
+	if c, read := Read(&file, k.identity, k.trust, io.Discard); !errors.Is(err, ErrDatabaseDamaged) ||
+		!errors.Is(read, ErrDatabaseDamaged) ||
 		c.Node != "cp1" {
 		t.Errorf("Write: %v, Read: %v, %+v", err, read, c.Description)
 	}
@@ -133,7 +134,7 @@ func TestDamagedDatabaseIsNoGoodBackup(t *testing.T) {
 func FuzzDatabase(f *testing.F) {
 	f.Add(etcdtest.Database(f, 50, make([]byte, 100)))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if _, err := walked(data, 5000); err != nil && !errors.Is(err, ErrDatabase) {
+		if _, err := walked(data, 5000); err != nil && !errors.Is(err, ErrDatabaseDamaged) {
 			t.Error(err)
 		}
 	})
@@ -148,7 +149,7 @@ func TestZeroedPageInsideAValueIsCounted(t *testing.T) {
 		if page >= 0 {
 			clear(data[page*etcdtest.PageSize:][:etcdtest.PageSize])
 		}
-		var d database
+		var d boltChecker
 		_, _ = d.Write(data) // never fails
 		_, err := d.check()
 		lost := bytes.Count(data, value) < bytes.Count(sound, value)
@@ -167,7 +168,7 @@ func TestBitmapsOfServicesAreNoDamage(t *testing.T) {
 		"/registry/secrets/ranges/token":       true,
 	} {
 		value := slices.Concat([]byte{0x0a, byte(len(key))}, []byte(key), make([]byte, 100<<10), []byte("\x01\x1a\x00\x22\x00"))
-		var d database
+		var d boltChecker
 		_, _ = d.Write(etcdtest.Database(t, 3, value)) // never fails
 		_, err := d.check()
 		if err != nil || (d.zeroed > 0) != counted {

@@ -22,61 +22,61 @@ import (
 
 // Why Read refuses a file.
 var (
-	ErrForeign  = errors.New("this is not a backup: it is not encrypted with age")
-	ErrOtherKey = errors.New("this backup is of another cluster: the key of this one does not open it")
-	ErrDamaged  = errors.New("this backup is cut short or damaged")
-	ErrDatabase = errors.New("etcd's database in this backup is damaged")
-	ErrForged   = errors.New("no control plane of this cluster has signed this backup")
-	ErrNewer    = errors.New("a newer release of Muster made this backup: use a newer gen")
+	ErrNotBackup          = errors.New("this is not a backup: it is not encrypted with age")
+	ErrWrongKey           = errors.New("this backup is of another cluster: the key of this one does not open it")
+	ErrDamaged            = errors.New("this backup is cut short or damaged")
+	ErrDatabaseDamaged    = errors.New("etcd's database in this backup is damaged")
+	ErrUntrustedSignature = errors.New("no control plane of this cluster has signed this backup")
+	ErrNewerFormat        = errors.New("a newer release of Muster made this backup: use a newer gen")
 )
 
 // Limits for what is read into memory, which is all but the snapshot.
 const (
-	maxEntry   = 1 << 20
-	maxEntries = 64
+	maxEntrySize = 1 << 20
+	maxEntries   = 64
 )
 
-// ageIntro begins every file of age.
-const ageIntro = "age-encryption.org/v1"
+// ageMagic begins every file of age.
+const ageMagic = "age-encryption.org/v1"
 
-// LooksLike reports whether a file begins as a backup does.
-func LooksLike(r *bufio.Reader) bool {
-	start, _ := r.Peek(len(ageIntro)) // a shorter file is none
-	return string(start) == ageIntro
+// HasAgeHeader reports whether a file begins as a backup does.
+func HasAgeHeader(r *bufio.Reader) bool {
+	start, _ := r.Peek(len(ageMagic)) // a shorter file is none
+	return string(start) == ageMagic
 }
 
-// Trust says whose backups are accepted: those that a control plane of Cluster has signed.
-type Trust struct {
+// TrustAnchor says whose backups are accepted: those that a control plane of Cluster has signed.
+type TrustAnchor struct {
 	Cluster string
 	// CA is the rendezvous CA.
 	CA *x509.Certificate
 }
 
 // Read reads a whole backup, checks it, and walks its database. It writes etcd's snapshot to snapshot meanwhile. That
-// must not be used unless Read succeeds. With ErrDatabase the Contents are returned too, and are signed.
-func Read(r io.Reader, identity age.Identity, trust Trust, snapshot io.Writer) (Contents, error) {
+// must not be used unless Read succeeds. With ErrDatabaseDamaged the Contents are returned too, and are signed.
+func Read(r io.Reader, identity age.Identity, trust TrustAnchor, snapshot io.Writer) (Contents, error) {
 	buffered := bufio.NewReader(r)
 	if _, err := buffered.Peek(1); err != nil && err != io.EOF {
 		return Contents{}, err
 	}
-	if !LooksLike(buffered) {
-		return Contents{}, ErrForeign
+	if !HasAgeHeader(buffered) {
+		return Contents{}, ErrNotBackup
 	}
-	var db database
+	var db boltChecker
 	entries, sums, err := unpack(buffered, identity, io.MultiWriter(snapshot, &db))
 	switch {
 	case errors.As(err, new(*age.NoIdentityMatchError)):
-		return Contents{}, ErrOtherKey
+		return Contents{}, ErrWrongKey
 	case errors.As(err, new(*fs.PathError)): // a disk failed, and not the backup
 		return Contents{}, err
 	case err != nil:
 		return Contents{}, ErrDamaged // the libraries' errors may quote the contents
 	}
-	signer, ok := trust.signer(sums, entries)
+	signer, ok := trust.verifySignature(sums, entries)
 	if !ok {
-		return Contents{}, ErrForged
+		return Contents{}, ErrUntrustedSignature
 	}
-	c, err := contentsOf(entries, signer, trust.Cluster)
+	c, err := parseContents(entries, signer, trust.Cluster)
 	if err != nil {
 		return c, err
 	}
@@ -85,11 +85,11 @@ func Read(r io.Reader, identity age.Identity, trust Trust, snapshot io.Writer) (
 	return c, err
 }
 
-// Peek reads only what a backup says of itself at its beginning. Nothing of that is checked.
-func Peek(r io.Reader, identity age.Identity) (Description, error) {
-	plain, err := age.Decrypt(io.LimitReader(r, maxEntry), identity)
+// PeekDescription reads only what a backup says of itself at its beginning. Nothing of that is checked.
+func PeekDescription(r io.Reader, identity age.Identity) (Description, error) {
+	plain, err := age.Decrypt(io.LimitReader(r, maxEntrySize), identity)
 	if err != nil {
-		return Description{}, ErrOtherKey
+		return Description{}, ErrWrongKey
 	}
 	unpacked, err := gzip.NewReader(plain)
 	if err != nil {
@@ -101,7 +101,7 @@ func Peek(r io.Reader, identity age.Identity) (Description, error) {
 		return Description{}, ErrDamaged
 	}
 	var d Description
-	if err := json.NewDecoder(io.LimitReader(archive, maxEntry)).Decode(&d); err != nil {
+	if err := json.NewDecoder(io.LimitReader(archive, maxEntrySize)).Decode(&d); err != nil {
 		return Description{}, ErrDamaged
 	}
 	return d, nil
@@ -127,12 +127,12 @@ func unpack(r io.Reader, identity age.Identity, snapshot io.Writer) (entries map
 			return nil, nil, err
 		}
 		name, sum := header.Name, sha256.New()
-		if _, twice := entries[name]; twice || len(entries) == maxEntries || (name != snapshotEntry && header.Size > maxEntry) {
+		if _, twice := entries[name]; twice || len(entries) == maxEntries || (name != snapshotEntry && header.Size > maxEntrySize) {
 			return nil, nil, ErrDamaged
 		}
 		var data []byte
 		if name == snapshotEntry {
-			_, err = io.Copy(io.MultiWriter(snapshot, sum), &checkedSnapshot{from: archive, size: header.Size, sum: sha256.New()})
+			_, err = io.Copy(io.MultiWriter(snapshot, sum), &verifyingSnapshotReader{from: archive, size: header.Size, sum: sha256.New()})
 		} else {
 			data, err = io.ReadAll(io.TeeReader(archive, sum))
 		}
@@ -145,14 +145,14 @@ func unpack(r io.Reader, identity age.Identity, snapshot io.Writer) (entries map
 		}
 	}
 	// gzip and age check their ends only when these are read.
-	if n, err := io.Copy(io.Discard, io.LimitReader(unpacked, maxEntry)); err != nil || n == maxEntry {
+	if n, err := io.Copy(io.Discard, io.LimitReader(unpacked, maxEntrySize)); err != nil || n == maxEntrySize {
 		return nil, nil, errors.Join(ErrDamaged, err)
 	}
 	return entries, sums, nil
 }
 
-// signer returns the name of the control plane that has signed the digests.
-func (t Trust) signer(sums []byte, entries map[string][]byte) (string, bool) {
+// verifySignature returns the name of the control plane that has signed the digests.
+func (t TrustAnchor) verifySignature(sums []byte, entries map[string][]byte) (string, bool) {
 	block, _ := pem.Decode(entries[signerEntry])
 	if block == nil || !bytes.Equal(sums, entries[sumsEntry]) {
 		return "", false
@@ -166,29 +166,29 @@ func (t Trust) signer(sums []byte, entries map[string][]byte) (string, bool) {
 	return id.Name, err == nil && id.Role == credential.ControlPlane
 }
 
-// contentsOf ignores entries that it does not know, because later releases may add some.
-func contentsOf(entries map[string][]byte, signer, cluster string) (Contents, error) {
+// parseContents ignores entries that it does not know, because later releases may add some.
+func parseContents(entries map[string][]byte, signer, cluster string) (Contents, error) {
 	c := Contents{PKI: map[string]credential.Secret{}, EncryptionFile: credential.NewSecret(entries[encryptionEntry])}
 	err := json.Unmarshal(entries[descriptionEntry], &c.Description)
 	_, hasSnapshot := entries[snapshotEntry]
 	switch {
-	case c.Format > Format:
-		return Contents{}, ErrNewer
+	case c.Format > FormatVersion:
+		return Contents{}, ErrNewerFormat
 	case err != nil || !hasSnapshot:
 		return Contents{}, ErrDamaged
 	case c.Node != signer || c.Cluster != cluster:
-		return Contents{}, fmt.Errorf("%w as its own", ErrForged)
+		return Contents{}, fmt.Errorf("%w as its own", ErrUntrustedSignature)
 	}
 	for name, data := range entries {
-		if below, ok := strings.CutPrefix(name, pkiFolder); ok {
+		if below, ok := strings.CutPrefix(name, pkiDir); ok {
 			c.PKI[below] = credential.NewSecret(data)
 		}
 	}
 	return c, nil
 }
 
-// FileKey returns the key of one backup, which opens no other. r is the beginning of its file.
-func FileKey(r io.Reader, identity age.Identity) (credential.Secret, error) {
+// ExtractFileKey returns the key of one backup, which opens no other. r is the beginning of its file.
+func ExtractFileKey(r io.Reader, identity age.Identity) (credential.Secret, error) {
 	header, err := age.ExtractHeader(r)
 	if err != nil {
 		return credential.Secret{}, ErrDamaged
@@ -197,7 +197,7 @@ func FileKey(r io.Reader, identity age.Identity) (credential.Secret, error) {
 	return credential.NewSecret(key), err
 }
 
-// OfFileKey returns the identity that opens the backup with this FileKey.
-func OfFileKey(key credential.Secret) age.Identity {
+// IdentityFromFileKey returns the identity that opens the backup with this ExtractFileKey.
+func IdentityFromFileKey(key credential.Secret) age.Identity {
 	return age.NewInjectedFileKeyIdentity(key.Reveal())
 }

@@ -10,8 +10,8 @@ import (
 const (
 	// SettingsPath has the Settings. It is missing if the spec switches the timer off, and on machines of earlier releases.
 	SettingsPath = "/etc/muster/rendezvous/backup.json"
-	// MarkPath has the Mark. Only gen restore writes documents with it.
-	MarkPath = "/etc/muster/rendezvous/restore.json"
+	// RestoreMarkerPath has the Mark. Only gen restore writes documents with it.
+	RestoreMarkerPath = "/etc/muster/rendezvous/restore.json"
 )
 
 // Settings say how a control plane makes backups by itself.
@@ -25,13 +25,13 @@ type Settings struct {
 	Command string `json:"command,omitempty"`
 }
 
-// placeholder matches {}, and as a whole the action of find that has a {} of its own.
-var placeholder = regexp.MustCompile(`\s-(exec|execdir|ok|okdir)\s(?s:.*?)(\\;|';'|";"|\{\}['"]?\s+\+)|\{\}`)
+// placeholderPattern matches {}, and as a whole the action of find that has a {} of its own.
+var placeholderPattern = regexp.MustCompile(`\s-(exec|execdir|ok|okdir)\s(?s:.*?)(\\;|';'|";"|\{\}['"]?\s+\+)|\{\}`)
 
 // CommandFor returns the Command for one backup. The path gets no quotes, because the command may have its own around
 // {}. It needs none: it is made of the names of the cluster and of the node, never of what is in the folder.
 func (s Settings) CommandFor(path string) string {
-	return placeholder.ReplaceAllStringFunc(s.Command, func(found string) string {
+	return placeholderPattern.ReplaceAllStringFunc(s.Command, func(found string) string {
 		if found == "{}" {
 			return path
 		}

@@ -8,12 +8,12 @@ import (
 	"io"
 )
 
-// errSnapshot says that a snapshot is not whole.
-var errSnapshot = errors.New("etcd's snapshot is cut short or damaged")
+// errSnapshotDamaged says that a snapshot is not whole.
+var errSnapshotDamaged = errors.New("etcd's snapshot is cut short or damaged")
 
-// checkedSnapshot passes etcd's snapshot on. A snapshot ends with the SHA-256 of all that is before it. If that does
-// not fit, the reader ends with errSnapshot.
-type checkedSnapshot struct {
+// verifyingSnapshotReader passes etcd's snapshot on. A snapshot ends with the SHA-256 of all that is before it. If that does
+// not fit, the reader ends with errSnapshotDamaged.
+type verifyingSnapshotReader struct {
 	from io.Reader
 	size int64
 
@@ -22,14 +22,14 @@ type checkedSnapshot struct {
 	end  []byte
 }
 
-func (s *checkedSnapshot) Read(p []byte) (int, error) {
+func (s *verifyingSnapshotReader) Read(p []byte) (int, error) {
 	n, err := s.from.Read(p)
 	data := max(0, min(int64(n), s.size-sha256.Size-s.read))
 	s.sum.Write(p[:data])
 	s.end = append(s.end, p[data:n]...)
 	s.read += int64(n)
 	if s.read > s.size || (err == io.EOF && !bytes.Equal(s.end, s.sum.Sum(nil))) {
-		return 0, errSnapshot
+		return 0, errSnapshotDamaged
 	}
 	return n, err
 }

@@ -21,14 +21,14 @@ import (
 )
 
 // Write writes a backup that only the owner of recipient can open. signer is the credential of this control plane. If
-// Write fails, what it has written cannot be opened, except after ErrDatabase: that backup is whole, so
+// Write fails, what it has written cannot be opened, except after ErrDatabaseDamaged: that backup is whole, so
 // that its reader learns the cause too.
 func Write(w io.Writer, recipient age.Recipient, signer tls.Certificate, c Contents, snapshot io.Reader, size int64) error {
 	key, ok := signer.PrivateKey.(crypto.Signer)
 	if !ok {
 		return errors.New("the key of this control plane cannot sign")
 	}
-	c.Format = Format
+	c.Format = FormatVersion
 	description, err := json.MarshalIndent(c.Description, "", "  ")
 	if err != nil {
 		return err
@@ -38,16 +38,16 @@ func Write(w io.Writer, recipient age.Recipient, signer tls.Certificate, c Conte
 		return err
 	}
 	packed, _ := gzip.NewWriterLevel(encrypted, gzip.BestSpeed) // fails only for a wrong level
-	a := &archive{tar: tar.NewWriter(packed), time: c.Time.Truncate(time.Second)}
+	a := &archiveWriter{tar: tar.NewWriter(packed), time: c.Time.Truncate(time.Second)}
 	a.addBytes(descriptionEntry, append(description, '\n'))
 	for _, name := range slices.Sorted(maps.Keys(c.PKI)) {
-		a.addBytes(pkiFolder+name, c.PKI[name].Reveal())
+		a.addBytes(pkiDir+name, c.PKI[name].Reveal())
 	}
 	if c.Encryption.Path != "" {
 		a.addBytes(encryptionEntry, c.EncryptionFile.Reveal())
 	}
-	var db database
-	a.add(snapshotEntry, &checkedSnapshot{from: io.TeeReader(snapshot, &db), size: size, sum: sha256.New()}, size)
+	var db boltChecker
+	a.add(snapshotEntry, &verifyingSnapshotReader{from: io.TeeReader(snapshot, &db), size: size, sum: sha256.New()}, size)
 	if a.err != nil {
 		return a.err
 	}
@@ -71,19 +71,19 @@ func Write(w io.Writer, recipient age.Recipient, signer tls.Certificate, c Conte
 	return err
 }
 
-// archive writes entries, and collects their digests as sha256sum prints them. After an error it does nothing.
-type archive struct {
+// archiveWriter writes entries, and collects their digests as sha256sum prints them. After an error it does nothing.
+type archiveWriter struct {
 	tar  *tar.Writer
 	time time.Time
 	sums []byte
 	err  error
 }
 
-func (a *archive) addBytes(name string, data []byte) {
+func (a *archiveWriter) addBytes(name string, data []byte) {
 	a.add(name, bytes.NewReader(data), int64(len(data)))
 }
 
-func (a *archive) add(name string, from io.Reader, size int64) {
+func (a *archiveWriter) add(name string, from io.Reader, size int64) {
 	if a.err != nil {
 		return
 	}

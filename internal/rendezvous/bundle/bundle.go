@@ -16,20 +16,20 @@ import (
 	"muster/internal/base/durable"
 )
 
-// trailer ends a bundle. It has the size of the text before it.
-const trailer = "# Muster's scripts: %010d bytes\n"
+// trailerFormat ends a bundle. It has the size of the text before it.
+const trailerFormat = "# Muster's scripts: %010d bytes\n"
 
 // New returns the bundle with a text.
-func New(text []byte) []byte { return fmt.Appendf(slices.Clip(text), trailer, len(text)) }
+func New(text []byte) []byte { return fmt.Appendf(slices.Clip(text), trailerFormat, len(text)) }
 
 // Digest returns the name of a bundle.
 func Digest(bundle []byte) string { return fmt.Sprintf("%x", sha256.Sum256(bundle)) }
 
-// ErrNone is for a binary that comes from the compiler, and not from gen.
-var ErrNone = errors.New("the binary carries no scripts: take the one that gen rendezvous writes")
+// ErrNoBundle is for a binary that comes from the compiler, and not from gen.
+var ErrNoBundle = errors.New("the binary carries no scripts: take the one that gen rendezvous writes")
 
-// read returns the bundle at the end of a binary.
-func read(binary string) ([]byte, error) {
+// readFromBinary returns the bundle at the end of a binary.
+func readFromBinary(binary string) ([]byte, error) {
 	f, err := os.Open(binary)
 	if err != nil {
 		return nil, err
@@ -45,8 +45,8 @@ func read(binary string) ([]byte, error) {
 		return nil, err
 	}
 	var size int64
-	if _, err := fmt.Sscanf(string(last), trailer, &size); err != nil || size < 0 || size > end {
-		return nil, ErrNone
+	if _, err := fmt.Sscanf(string(last), trailerFormat, &size); err != nil || size < 0 || size > end {
+		return nil, ErrNoBundle
 	}
 	text := make([]byte, size)
 	if _, err := f.ReadAt(text, end-size); err != nil {
@@ -55,13 +55,13 @@ func read(binary string) ([]byte, error) {
 	return New(text), nil
 }
 
-// Folder has the bundles of all binaries that have run on a control plane. None is ever deleted, because a pool's launch
+// Dir has the bundles of all binaries that have run on a control plane. None is ever deleted, because a pool's launch
 // template outlives an update of the rendezvous.
-type Folder string
+type Dir string
 
-// Keep adds the bundle of a binary.
-func (f Folder) Keep(binary string) error {
-	bundle, err := read(binary)
+// AddFromBinary adds the bundle of a binary.
+func (f Dir) AddFromBinary(binary string) error {
+	bundle, err := readFromBinary(binary)
 	if err != nil {
 		return err
 	}
@@ -71,11 +71,11 @@ func (f Folder) Keep(binary string) error {
 	return durable.Replace(filepath.Join(string(f), Digest(bundle)), bundle)
 }
 
-var digestForm = regexp.MustCompile(`^[0-9a-f]{64}$`)
+var digestPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
 // Get returns a bundle. The error is fs.ErrNotExist if it is missing or damaged.
-func (f Folder) Get(digest string) ([]byte, error) {
-	if !digestForm.MatchString(digest) {
+func (f Dir) Get(digest string) ([]byte, error) {
+	if !digestPattern.MatchString(digest) {
 		return nil, fs.ErrNotExist
 	}
 	bundle, err := os.ReadFile(filepath.Join(string(f), digest))

@@ -24,10 +24,10 @@ func binaryWith(t *testing.T, end []byte) string {
 }
 
 func TestAnUpdateKeepsTheOlderBundle(t *testing.T) {
-	folder := Folder(filepath.Join(t.TempDir(), "scripts"))
+	folder := Dir(filepath.Join(t.TempDir(), "scripts"))
 	bundles := [][]byte{New([]byte("the old scripts\n")), New([]byte("the scripts of the update\n"))}
 	for _, b := range bundles {
-		must(t, folder.Keep(binaryWith(t, b)))
+		must(t, folder.AddFromBinary(binaryWith(t, b)))
 	}
 	for _, b := range bundles {
 		if got, err := folder.Get(Digest(b)); err != nil || !bytes.Equal(got, b) {
@@ -37,19 +37,19 @@ func TestAnUpdateKeepsTheOlderBundle(t *testing.T) {
 }
 
 func TestADamagedBundleIsWrittenAgain(t *testing.T) {
-	folder, b := Folder(t.TempDir()), New([]byte("scripts\n"))
+	folder, b := Dir(t.TempDir()), New([]byte("scripts\n"))
 	must(t, os.WriteFile(filepath.Join(string(folder), Digest(b)), nil, 0o600))
 	if _, err := folder.Get(Digest(b)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("an empty file gives %v", err)
 	}
-	must(t, folder.Keep(binaryWith(t, b)))
+	must(t, folder.AddFromBinary(binaryWith(t, b)))
 	_, err := folder.Get(Digest(b))
 	must(t, err)
 }
 
 func TestBinaryWithoutBundle(t *testing.T) {
 	for _, end := range [][]byte{nil, New(make([]byte, 1000))[900:]} {
-		if err := Folder(t.TempDir()).Keep(binaryWith(t, end)); !errors.Is(err, ErrNone) {
+		if err := Dir(t.TempDir()).AddFromBinary(binaryWith(t, end)); !errors.Is(err, ErrNoBundle) {
 			t.Errorf("got %v", err)
 		}
 	}

@@ -203,7 +203,7 @@ func read(server string, response *http.Response) ([]byte, error) {
 		return nil, rendezvous.Errorf(rendezvous.CodeUnavailable, "%s answers with status %d and no error of the rendezvous",
 			server, response.StatusCode)
 	}
-	e.BetweenReleases(server, response.Header.Get(rendezvous.ReleaseHeader), version.Current().Version)
+	e.AddVersionSkewHint(server, response.Header.Get(rendezvous.ReleaseHeader), version.Current().Version)
 	return nil, &e
 }
 

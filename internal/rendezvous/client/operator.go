@@ -17,47 +17,47 @@ import (
 )
 
 // Access gives a person the rights of an administrator, or ends them.
-func (c *Client) Access(ctx context.Context, asked rendezvous.AccessRequest) (rendezvous.Access, error) {
-	return post[rendezvous.Access](ctx, c, "/v1/operator/access", asked)
+func (c *Client) Access(ctx context.Context, asked rendezvous.AccessRequest) (rendezvous.AccessResponse, error) {
+	return post[rendezvous.AccessResponse](ctx, c, "/v1/operator/access", asked)
 }
 
 // Health returns what the control plane that answers sees by itself. A program of an earlier release ignores the
 // question, so that is reported like a call that it lacks.
 func (c *Client) Health(ctx context.Context) (rendezvous.Health, error) {
-	answer, err := get[rendezvous.HealthAnswer](ctx, c, "/v1/status?of=machine")
+	answer, err := get[rendezvous.HealthResponse](ctx, c, "/v1/status?of=machine")
 	if err != nil {
 		return rendezvous.Health{}, err
 	}
 	if answer.Machine == nil {
-		return rendezvous.Health{}, rendezvous.NoSuchCall()
+		return rendezvous.Health{}, rendezvous.NewUnknownCallError()
 	}
 	return *answer.Machine, nil
 }
 
 // Marks returns the marks of all Nodes. An earlier release ignores the question, as it does that of Health.
-func (c *Client) Marks(ctx context.Context) (map[string]rendezvous.Marks, error) {
-	answer, err := get[rendezvous.MarksAnswer](ctx, c, "/v1/status?of=nodes")
+func (c *Client) Marks(ctx context.Context) (map[string]rendezvous.NodeMarks, error) {
+	answer, err := get[rendezvous.MarksResponse](ctx, c, "/v1/status?of=nodes")
 	if err != nil {
 		return nil, err
 	}
 	if answer.Marks == nil {
-		return nil, rendezvous.NoSuchCall()
+		return nil, rendezvous.NewUnknownCallError()
 	}
 	return answer.Marks, nil
 }
 
 // Check asks whether the cluster works. An earlier release ignores the question, as it does that of Health.
-func (c *Client) Check(ctx context.Context, wanted health.Wanted) (health.Report, error) {
+func (c *Client) Check(ctx context.Context, wanted health.CheckOptions) (health.Report, error) {
 	text, err := json.Marshal(wanted)
 	if err != nil {
 		return health.Report{}, err
 	}
-	answer, err := get[health.Answer](ctx, c, "/v1/status?of=cluster&wanted="+url.QueryEscape(string(text)))
+	answer, err := get[health.ReportResponse](ctx, c, "/v1/status?of=cluster&wanted="+url.QueryEscape(string(text)))
 	if err != nil {
 		return health.Report{}, err
 	}
 	if answer.Health == nil {
-		return health.Report{}, rendezvous.NoSuchCall()
+		return health.Report{}, rendezvous.NewUnknownCallError()
 	}
 	return *answer.Health, nil
 }
@@ -79,16 +79,17 @@ func (c *Client) Restore(ctx context.Context, key credential.Secret, backup io.R
 	}, backup, io.Discard)
 }
 
-// streamSilence is how long a backup may make no progress on its way. It is longer than the server's own limits.
-const streamSilence = 2 * time.Minute
+// streamIdleTimeout is how long a backup may make no progress on its way. It is longer than the server's own limits.
+const streamIdleTimeout = 2 * time.Minute
 
 func (c *Client) stream(ctx context.Context, path string, header http.Header, body io.Reader, answer io.Writer) error {
 	server := c.servers[0]
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	silence := time.AfterFunc(streamSilence, func() { cancel(errors.New("nothing has moved for minutes")) })
-	defer silence.Stop()
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+server+path, &watched{from: body, silence: silence})
+	idleTimer := time.AfterFunc(streamIdleTimeout, func() { cancel(errors.New("nothing has moved for minutes")) })
+	defer idleTimer.Stop()
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "https://"+server+path,
+		&idleTimeoutReader{from: body, idleTimer: idleTimer})
 	if err != nil {
 		return rendezvous.Errorf(rendezvous.CodeInternal, "the request cannot be made: %w", err)
 	}
@@ -107,22 +108,22 @@ func (c *Client) stream(ctx context.Context, path string, header http.Header, bo
 		_, err := read(server, response)
 		return err
 	}
-	from := &watched{from: response.Body, silence: silence}
+	from := &idleTimeoutReader{from: response.Body, idleTimer: idleTimer}
 	if _, err = io.Copy(answer, from); from.err != nil {
 		return rendezvous.Caused(rendezvous.CodeUnavailable, err, "the answer of %s broke off (%v): its log may say why", server, err)
 	}
 	return err
 }
 
-// watched is a reader that starts a timer anew whenever it is read, and remembers its own failure.
-type watched struct {
-	from    io.Reader
-	silence *time.Timer
-	err     error
+// idleTimeoutReader is a reader that starts a timer anew whenever it is read, and remembers its own failure.
+type idleTimeoutReader struct {
+	from      io.Reader
+	idleTimer *time.Timer
+	err       error
 }
 
-func (w *watched) Read(p []byte) (int, error) {
-	w.silence.Reset(streamSilence)
+func (w *idleTimeoutReader) Read(p []byte) (int, error) {
+	w.idleTimer.Reset(streamIdleTimeout)
 	n, err := w.from.Read(p)
 	if err != io.EOF {
 		w.err = err

@@ -15,13 +15,13 @@ import (
 )
 
 // Probe lets a control plane that waits for a backup look for the API of the lost cluster.
-func (c *Client) Probe(ctx context.Context, asked rendezvous.ProbeRequest) (rendezvous.Probe, error) {
-	return post[rendezvous.Probe](ctx, c, "/v1/operator/probe", asked)
+func (c *Client) Probe(ctx context.Context, asked rendezvous.ProbeRequest) (rendezvous.ProbeResponse, error) {
+	return post[rendezvous.ProbeResponse](ctx, c, "/v1/operator/probe", asked)
 }
 
-// FindAPI returns the first of these HOST:PORT at which a server has a certificate from this CA, or "". It sends nothing
+// FindAPIServer returns the first of these HOST:PORT at which a server has a certificate from this CA, or "". It sends nothing
 // but the handshake of TLS. Names and dates do not count, because such a cluster can still hold a VIP.
-func FindAPI(ctx context.Context, addresses []string, ca []byte) string {
+func FindAPIServer(ctx context.Context, addresses []string, ca []byte) string {
 	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: &tls.Config{
 		InsecureSkipVerify: true, // VerifyConnection checks the issuer
 		VerifyConnection: func(state tls.ConnectionState) error {
@@ -38,16 +38,16 @@ func FindAPI(ctx context.Context, addresses []string, ca []byte) string {
 		},
 	}}
 	found := make([]bool, len(addresses))
-	var asking sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, address := range addresses {
-		asking.Go(func() {
+		wg.Go(func() {
 			defer panics.Catch()
 			if connection, err := dialer.DialContext(ctx, "tcp", address); err == nil {
 				found[i], _ = true, connection.Close()
 			}
 		})
 	}
-	asking.Wait()
+	wg.Wait()
 	if i := slices.Index(found, true); i >= 0 {
 		return addresses[i]
 	}

@@ -12,8 +12,8 @@ import (
 
 const podsPath = "/api/v1/namespaces/kube-system/pods"
 
-// Get reads a path of the Kubernetes API.
-type Get func(ctx context.Context, path string, into any) error
+// GetFunc reads a path of the Kubernetes API.
+type GetFunc func(ctx context.Context, path string, into any) error
 
 // Placement says where the pods of CoreDNS are.
 type Placement struct {
@@ -23,13 +23,13 @@ type Placement struct {
 	Movable *Pod
 }
 
-// Look reads the Nodes only if all pods are on one of them. It names no pod during a rollout or a drain.
-func Look(ctx context.Context, get Get) (Placement, error) {
+// InspectPlacement reads the Nodes only if all pods are on one of them. It names no pod during a rollout or a drain.
+func InspectPlacement(ctx context.Context, get GetFunc) (Placement, error) {
 	var list struct{ Items []Pod }
 	if err := get(ctx, podsPath+"?labelSelector=k8s-app%3Dkube-dns", &list); err != nil {
 		return Placement{}, err
 	}
-	pods := slices.DeleteFunc(list.Items, func(p Pod) bool { return !p.counts() })
+	pods := slices.DeleteFunc(list.Items, func(p Pod) bool { return !p.isActiveReplica() })
 	isUnsettled := func(p Pod) bool { return p.Spec.NodeName == "" || p.replicaSet() != pods[0].replicaSet() }
 	if len(pods) < 2 || slices.ContainsFunc(pods, isUnsettled) {
 		return Placement{}, nil
@@ -37,7 +37,7 @@ func Look(ctx context.Context, get Get) (Placement, error) {
 	if slices.ContainsFunc(pods, func(p Pod) bool { return p.Spec.NodeName != pods[0].Spec.NodeName }) {
 		return Placement{Spread: true, Ready: !slices.ContainsFunc(pods, Pod.isUnready)}, nil
 	}
-	pod := leastNeeded(pods)
+	pod := choosePodToEvict(pods)
 	moves, err := canMove(ctx, get, pod)
 	if err != nil || !moves {
 		return Placement{}, err
@@ -45,15 +45,15 @@ func Look(ctx context.Context, get Get) (Placement, error) {
 	return Placement{Movable: &pod}, nil
 }
 
-// leastNeeded never takes the only pod that answers. Control planes that look at the same time choose the same one.
-func leastNeeded(pods []Pod) Pod {
+// choosePodToEvict never takes the only pod that answers. Control planes that look at the same time choose the same one.
+func choosePodToEvict(pods []Pod) Pod {
 	slices.SortFunc(pods, func(a, b Pod) int { return cmp.Compare(a.Metadata.Name, b.Metadata.Name) })
 	return pods[max(slices.IndexFunc(pods, Pod.isUnready), 0)]
 }
 
-func (p Pod) isUnready() bool { return !p.Status.Conditions.ready() }
+func (p Pod) isUnready() bool { return !p.Status.Conditions.isReady() }
 
-func canMove(ctx context.Context, get Get, pod Pod) (bool, error) {
+func canMove(ctx context.Context, get GetFunc, pod Pod) (bool, error) {
 	var nodes []node
 	for _, selector := range pod.nodeSelectors() {
 		var list struct{ Items []node }
@@ -63,12 +63,12 @@ func canMove(ctx context.Context, get Get, pod Pod) (bool, error) {
 		nodes = append(nodes, list.Items...)
 	}
 	isDrained := func(n node) bool { return n.Metadata.Name == pod.Spec.NodeName && n.Spec.Unschedulable }
-	isOther := func(n node) bool { return n.Metadata.Name != pod.Spec.NodeName && n.takes(pod) }
+	isOther := func(n node) bool { return n.Metadata.Name != pod.Spec.NodeName && n.canSchedule(pod) }
 	return !slices.ContainsFunc(nodes, isDrained) && slices.ContainsFunc(nodes, isOther), nil
 }
 
-// counts reports whether the pod is of kubeadm's Deployment, and stays.
-func (p Pod) counts() bool {
+// isActiveReplica reports whether the pod is of kubeadm's Deployment, and stays.
+func (p Pod) isActiveReplica() bool {
 	ends := p.Metadata.DeletionTimestamp != "" || p.Status.Phase == "Failed" || p.Status.Phase == "Succeeded"
 	return !ends && strings.HasPrefix(p.replicaSet(), "coredns-")
 }

@@ -67,7 +67,7 @@ func TestWhichPodMoves(t *testing.T) {
 		{"w2", `"spec": {"taints": [{"key": "gpu", "effect": "NoSchedule"}]}`, ""},
 	} {
 		c := &testCluster{change: map[string]string{test.object: test.change}}
-		placement, err := Look(t.Context(), c.Get)
+		placement, err := InspectPlacement(t.Context(), c.Get)
 		got := ""
 		if placement.Movable != nil {
 			got = placement.Movable.Metadata.Name
@@ -84,7 +84,7 @@ func TestOnlyNodesThatThePodAllowsCount(t *testing.T) {
 	c := &testCluster{change: map[string]string{"a": `"spec": {"nodeSelector": {"os": "linux"}, "affinity": {"nodeAffinity":
 		{"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [{"matchExpressions": [
 		{"key": "zone", "operator": "NotIn", "values": ["x", "y"]}, {"key": "spot", "operator": "DoesNotExist"}]}]}}}}`}}
-	if _, err := Look(t.Context(), c.Get); err != nil || c.selector != "os=linux,zone notin (x,y),!spot" {
+	if _, err := InspectPlacement(t.Context(), c.Get); err != nil || c.selector != "os=linux,zone notin (x,y),!spot" {
 		t.Errorf("the selector is %q: %v", c.selector, err)
 	}
 }
@@ -113,7 +113,7 @@ func TestOnePodMovesForEachJoin(t *testing.T) {
 			c.reads = 0
 			c.Unlock()
 			if step.joins {
-				s.Joined()
+				s.NotifyJoin()
 			}
 			time.Sleep(step.lasts)
 			c.Lock()
@@ -126,12 +126,12 @@ func TestOnePodMovesForEachJoin(t *testing.T) {
 }
 
 func TestPodsMayStartBeforeOneMoves(t *testing.T) {
-	for later, within := range map[string]time.Duration{"": 3 * time.Second, unready: startPatience} {
+	for later, within := range map[string]time.Duration{"": 3 * time.Second, unready: podStartGracePeriod} {
 		synctest.Test(t, func(t *testing.T) {
 			c := &testCluster{change: map[string]string{"a": unready, "b": unready}}
 			s := NewSpreader(c, slog.New(slog.DiscardHandler))
 			go s.Run(t.Context())
-			s.Joined()
+			s.NotifyJoin()
 			time.Sleep(10 * time.Second)
 			c.Lock()
 			early := c.evicted

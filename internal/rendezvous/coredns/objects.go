@@ -10,13 +10,13 @@ type condition struct{ Type, Status string }
 
 type conditions []condition
 
-func (c conditions) ready() bool { return slices.Contains(c, condition{"Ready", "True"}) }
+func (c conditions) isReady() bool { return slices.Contains(c, condition{"Ready", "True"}) }
 
 type taint struct{ Key, Value, Effect string }
 
 type toleration struct{ Key, Operator, Value, Effect string }
 
-func (t taint) yieldsTo(o toleration) bool {
+func (t taint) isToleratedBy(o toleration) bool {
 	return (o.Key == "" || o.Key == t.Key) && (o.Effect == "" || o.Effect == t.Effect) && (o.Operator == "Exists" || o.Value == t.Value)
 }
 
@@ -29,10 +29,10 @@ type node struct {
 	Status struct{ Conditions conditions }
 }
 
-// takes also counts a taint with PreferNoSchedule, which the scheduler weighs higher than the wish for different nodes.
-func (n node) takes(pod Pod) bool {
-	repels := func(t taint) bool { return !slices.ContainsFunc(pod.Spec.Tolerations, t.yieldsTo) }
-	return n.Status.Conditions.ready() && !n.Spec.Unschedulable && !slices.ContainsFunc(n.Spec.Taints, repels)
+// canSchedule also counts a taint with PreferNoSchedule, which the scheduler weighs higher than the wish for different nodes.
+func (n node) canSchedule(pod Pod) bool {
+	repels := func(t taint) bool { return !slices.ContainsFunc(pod.Spec.Tolerations, t.isToleratedBy) }
+	return n.Status.Conditions.isReady() && !n.Spec.Unschedulable && !slices.ContainsFunc(n.Spec.Taints, repels)
 }
 
 // Pod is a pod of CoreDNS.
@@ -47,7 +47,7 @@ type Pod struct {
 		Tolerations  []toleration
 		Affinity     struct {
 			NodeAffinity struct {
-				RequiredDuringSchedulingIgnoredDuringExecution struct{ NodeSelectorTerms []term }
+				RequiredDuringSchedulingIgnoredDuringExecution struct{ NodeSelectorTerms []nodeSelectorTerm }
 			}
 		}
 	}
@@ -66,9 +66,9 @@ func (p Pod) replicaSet() string {
 	return ""
 }
 
-type term struct{ MatchExpressions, MatchFields []requirement }
+type nodeSelectorTerm struct{ MatchExpressions, MatchFields []nodeSelectorRequirement }
 
-type requirement struct {
+type nodeSelectorRequirement struct {
 	Key, Operator string
 	Values        []string
 }
@@ -77,7 +77,7 @@ type requirement struct {
 func (p Pod) nodeSelectors() (selectors []string) {
 	terms := p.Spec.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms
 	if len(terms) == 0 {
-		terms = []term{{}}
+		terms = []nodeSelectorTerm{{}}
 	}
 	for _, t := range terms {
 		if len(t.MatchFields) > 0 { // the user has chosen the node by its name
@@ -95,7 +95,7 @@ func (p Pod) nodeSelectors() (selectors []string) {
 	return selectors
 }
 
-func (r requirement) selector() string {
+func (r nodeSelectorRequirement) selector() string {
 	values := strings.Join(r.Values, ",")
 	switch r.Operator {
 	case "Exists":

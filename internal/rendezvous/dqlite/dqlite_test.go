@@ -349,7 +349,7 @@ func TestStorePortRefusesStrangers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	reader, err := c.a.Reader()
+	reader, err := c.a.ReaderCredential()
 	if err != nil {
 		t.Fatal(err)
 	}

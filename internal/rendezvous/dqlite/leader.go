@@ -11,8 +11,8 @@ import (
 	"github.com/canonical/go-dqlite/v2/client"
 )
 
-// checkTimeout limits the check of an idle connection, whose other end may have lost power.
-const checkTimeout = time.Second
+// leaderCheckTimeout limits the check of an idle connection, whose other end may have lost power.
+const leaderCheckTimeout = time.Second
 
 // leaderConn is a connection to the member that was the leader at the last call. Finding the leader takes a TLS
 // handshake with each member, so Members keeps the connection for its next call.
@@ -21,7 +21,7 @@ type leaderConn struct {
 	address string
 }
 
-func (n *Node) leader(ctx context.Context) (*client.Client, error) {
+func (n *Node) connectToLeader(ctx context.Context) (*client.Client, error) {
 	c, err := client.FindLeader(ctx, n.nodes, client.WithDialFunc(n.links.dial), client.WithLogFunc(n.log))
 	if err != nil {
 		return nil, fmt.Errorf("the store has no leader: %w", err)
@@ -38,7 +38,7 @@ func (n *Node) takeLeaderConn(ctx context.Context) (*leaderConn, error) {
 		}
 		_ = idle.Close() // nothing is pending on it
 	}
-	c, err := n.leader(ctx)
+	c, err := n.connectToLeader(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +58,7 @@ func (n *Node) keepLeaderConn(c *leaderConn) {
 
 // leaderAddress asks a member who the leader is.
 func leaderAddress(ctx context.Context, c *client.Client) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	ctx, cancel := context.WithTimeout(ctx, leaderCheckTimeout)
 	defer cancel()
 	leader, err := c.Leader(ctx)
 	if err != nil {

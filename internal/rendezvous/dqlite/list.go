@@ -15,8 +15,8 @@ import (
 // result for each prefix, and transfers only the records that have changed. Records are never deleted and their versions
 // only grow, so a range of keys is unchanged if the sum of its versions is.
 
-// readWholeUpTo is the number of known records up to which a changed range is read again, and not split.
-const readWholeUpTo = 16
+// maxUnsplitRecords is the number of known records up to which a changed range is read again, and not split.
+const maxUnsplitRecords = 16
 
 // listCache has the last result of List for each prefix. The slices are never modified.
 type listCache struct {
@@ -46,7 +46,7 @@ type keyRange struct{ first, end string }
 func (s *Store) List(ctx context.Context, prefix string) ([]rendezvous.Record, error) {
 	var records []rendezvous.Record
 	err := s.retry(ctx, func(ctx context.Context) (err error) {
-		records, err = s.refresh(ctx, keyRange{prefix, prefix + "\U0010FFFF"}, s.lists.get(prefix))
+		records, err = s.refreshRange(ctx, keyRange{prefix, prefix + "\U0010FFFF"}, s.lists.get(prefix))
 		return err
 	})
 	if err != nil {
@@ -60,8 +60,8 @@ func (s *Store) List(ctx context.Context, prefix string) ([]rendezvous.Record, e
 	return records, nil
 }
 
-// refresh returns the current records of a range, given an earlier result for it. It finds the changes by bisection.
-func (s *Store) refresh(ctx context.Context, keys keyRange, known []rendezvous.Record) ([]rendezvous.Record, error) {
+// refreshRange returns the current records of a range, given an earlier result for it. It finds the changes by bisection.
+func (s *Store) refreshRange(ctx context.Context, keys keyRange, known []rendezvous.Record) ([]rendezvous.Record, error) {
 	var knownSum, sum int64
 	for _, r := range known {
 		knownSum += r.Version
@@ -73,22 +73,22 @@ func (s *Store) refresh(ctx context.Context, keys keyRange, known []rendezvous.R
 	if sum == knownSum {
 		return known, nil
 	}
-	if len(known) <= readWholeUpTo {
-		return s.read(ctx, keys)
+	if len(known) <= maxUnsplitRecords {
+		return s.readRange(ctx, keys)
 	}
 	middle := len(known) / 2
-	lower, err := s.refresh(ctx, keyRange{keys.first, known[middle].Key}, known[:middle])
+	lower, err := s.refreshRange(ctx, keyRange{keys.first, known[middle].Key}, known[:middle])
 	if err != nil {
 		return nil, err
 	}
-	upper, err := s.refresh(ctx, keyRange{known[middle].Key, keys.end}, known[middle:])
+	upper, err := s.refreshRange(ctx, keyRange{known[middle].Key, keys.end}, known[middle:])
 	if err != nil {
 		return nil, err
 	}
 	return slices.Concat(lower, upper), nil
 }
 
-func (s *Store) read(ctx context.Context, keys keyRange) (records []rendezvous.Record, err error) {
+func (s *Store) readRange(ctx context.Context, keys keyRange) (records []rendezvous.Record, err error) {
 	rows, err := s.db.QueryContext(ctx, "SELECT key, value, version FROM records WHERE key >= ? AND key < ? ORDER BY key",
 		keys.first, keys.end)
 	if err != nil {

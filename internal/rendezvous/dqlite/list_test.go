@@ -101,7 +101,7 @@ type listCounter struct {
 	lists int
 }
 
-func (c *listCounter) Marks(ctx context.Context) (map[string]rendezvous.Marks, error) {
+func (c *listCounter) Marks(ctx context.Context) (map[string]rendezvous.NodeMarks, error) {
 	c.lists++
 	return c.Cluster.Marks(ctx)
 }
@@ -118,13 +118,13 @@ func TestIdleTrafficDoesNotGrow(t *testing.T) {
 	must(t, service.Form(t.Context(), "uid", "cp0"))
 	round := func() int64 {
 		before := bytes.Load()
-		_, err := service.Standing(t.Context())
+		_, err := service.ReadCredentialStatus(t.Context())
 		must(t, err)
 		_, err = service.NotedMembers(t.Context())
 		must(t, err)
 		report, err := service.Status(t.Context()) // its lists include those of TendPools
 		must(t, err)
-		service.Gone(t.Context(), report.Nodes)
+		service.FindDeletedNodes(t.Context(), report.Nodes)
 		return bytes.Load() - before
 	}
 	pool := rendezvous.PoolRecord{Name: "spot"}

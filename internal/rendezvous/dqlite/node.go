@@ -257,7 +257,7 @@ func (n *Node) members(ctx context.Context, c *client.Client) ([]Member, error) 
 // Add makes another machine's running member a voting one. It first removes any other member with the same address,
 // because raft would refuse the address. Add may be repeated.
 func (n *Node) Add(ctx context.Context, id uint64, address string) error {
-	c, err := n.leader(ctx)
+	c, err := n.connectToLeader(ctx)
 	if err != nil {
 		return err
 	}
@@ -292,7 +292,7 @@ func (n *Node) Add(ctx context.Context, id uint64, address string) error {
 
 // Remove removes the members with this address, if there are any.
 func (n *Node) Remove(ctx context.Context, address string) error {
-	c, err := n.leader(ctx)
+	c, err := n.connectToLeader(ctx)
 	if err != nil {
 		return err
 	}
@@ -327,7 +327,7 @@ func (n *Node) Close(ctx context.Context) error {
 }
 
 func (n *Node) handOver(ctx context.Context) error {
-	c, err := n.leader(ctx)
+	c, err := n.connectToLeader(ctx)
 	if err != nil {
 		return err
 	}

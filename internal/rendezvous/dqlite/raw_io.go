@@ -35,7 +35,7 @@ func (c rawConn) Read(p []byte) (int, error) {
 	if len(p) == 0 {
 		return 0, nil
 	}
-	n, err := transfer(c.socket.Read, syscall.SYS_READ, p)
+	n, err := rawReadOrWrite(c.socket.Read, syscall.SYS_READ, p)
 	if n == 0 && err == nil {
 		return 0, io.EOF
 	}
@@ -45,7 +45,7 @@ func (c rawConn) Read(p []byte) (int, error) {
 func (c rawConn) Write(p []byte) (int, error) {
 	written := 0
 	for written < len(p) {
-		n, err := transfer(c.socket.Write, syscall.SYS_WRITE, p[written:])
+		n, err := rawReadOrWrite(c.socket.Write, syscall.SYS_WRITE, p[written:])
 		if err != nil {
 			return written, err
 		}
@@ -54,8 +54,8 @@ func (c rawConn) Write(p []byte) (int, error) {
 	return written, nil
 }
 
-// transfer makes one successful read or write call. whenReady waits for the socket, and heeds deadlines and Close.
-func transfer(whenReady func(func(fd uintptr) bool) error, call uintptr, p []byte) (int, error) {
+// rawReadOrWrite makes one successful read or write call. whenReady waits for the socket, and heeds deadlines and Close.
+func rawReadOrWrite(whenReady func(func(fd uintptr) bool) error, call uintptr, p []byte) (int, error) {
 	var n uintptr
 	var errno syscall.Errno
 	err := whenReady(func(fd uintptr) bool {

@@ -22,8 +22,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// member is the only member of the new cluster, as the database has it.
-type member struct {
+// etcdMember is the only member of the new cluster, as the database has it.
+type etcdMember struct {
 	ID       uint64   `json:"id"`
 	PeerURLs []string `json:"peerURLs"`
 	Name     string   `json:"name"`
@@ -35,12 +35,13 @@ type member struct {
 //
 // The cluster gets a random id. etcd would make it from the peer URL, and would then take machines of the lost cluster
 // for its members.
-func Restore(folder, name, peerURL string, began time.Time, fill func(io.Writer) error) error {
-	m, own := member{ID: rand.Uint64(), PeerURLs: []string{peerURL}, Name: name, cluster: rand.Uint64()}, filepath.Join(folder, "member")
-	if _, err := os.Lstat(own); !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%s is not empty: only a blank machine restores a backup; delete what is there if no cluster needs it", folder)
+func Restore(dir, name, peerURL string, began time.Time, fill func(io.Writer) error) error {
+	m, memberDir := etcdMember{ID: rand.Uint64(), PeerURLs: []string{peerURL}, Name: name, cluster: rand.Uint64()},
+		filepath.Join(dir, "member")
+	if _, err := os.Lstat(memberDir); !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%s is not empty: only a blank machine restores a backup; delete what is there if no cluster needs it", dir)
 	}
-	path := filepath.Join(own, "snap", "db")
+	path := filepath.Join(memberDir, "snap", "db")
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
@@ -55,12 +56,12 @@ func Restore(folder, name, peerURL string, began time.Time, fill func(io.Writer)
 		if tx.Bucket([]byte("key")) == nil || tx.Bucket([]byte("meta")) == nil {
 			return errors.New("etcd's snapshot has no keys")
 		}
-		return errors.Join(m.replaceOthers(tx), raiseRevision(tx, began))
+		return errors.Join(m.resetMembership(tx), raiseRevision(tx, began))
 	})
 	if err := errors.Join(err, db.Close()); err != nil {
 		return err
 	}
-	return m.writeLog(own)
+	return m.writeSnapshotAndWAL(memberDir)
 }
 
 // writeDatabase writes the snapshot without the digest at its end.
@@ -80,9 +81,9 @@ func writeDatabase(path string, fill func(io.Writer) error) (err error) {
 	return file.Truncate(size - sha256.Size)
 }
 
-// replaceOthers removes the old members and their alarms, and sets how far the log is applied. With the old position
+// resetMembership removes the old members and their alarms, and sets how far the log is applied. With the old position
 // etcd would skip the entries of its new log, and every write would hang.
-func (m member) replaceOthers(tx *bbolt.Tx) error {
+func (m etcdMember) resetMembership(tx *bbolt.Tx) error {
 	for _, name := range []string{"members", "members_removed", "alarm"} {
 		if tx.Bucket([]byte(name)) != nil {
 			if err := tx.DeleteBucket([]byte(name)); err != nil {

@@ -12,14 +12,14 @@ import (
 )
 
 // DeleteKeys removes all revisions of the keys that match. The folder is one of Restore, which no etcd has opened yet.
-func DeleteKeys(folder string, keys *regexp.Regexp) error {
-	db, err := bbolt.Open(filepath.Join(folder, "member", "snap", "db"), 0o600, &bbolt.Options{NoFreelistSync: true})
+func DeleteKeys(dir string, keys *regexp.Regexp) error {
+	db, err := bbolt.Open(filepath.Join(dir, "member", "snap", "db"), 0o600, &bbolt.Options{NoFreelistSync: true})
 	if err != nil {
 		return fmt.Errorf("etcd's snapshot: %w", err)
 	}
 	err = db.Update(func(tx *bbolt.Tx) error {
 		records := tx.Bucket([]byte("key"))
-		for _, revision := range revisionsOf(records, keys) {
+		for _, revision := range matchingRevisions(records, keys) {
 			if err := records.Delete(revision); err != nil {
 				return err
 			}
@@ -29,18 +29,18 @@ func DeleteKeys(folder string, keys *regexp.Regexp) error {
 	return errors.Join(err, db.Close())
 }
 
-func revisionsOf(records *bbolt.Bucket, keys *regexp.Regexp) (revisions [][]byte) {
+func matchingRevisions(records *bbolt.Bucket, keys *regexp.Regexp) (revisions [][]byte) {
 	cursor := records.Cursor()
 	for revision, record := cursor.First(); revision != nil; revision, record = cursor.Next() {
-		if keys.Match(keyIn(record)) {
+		if keys.Match(recordKey(record)) {
 			revisions = append(revisions, bytes.Clone(revision))
 		}
 	}
 	return revisions
 }
 
-// keyIn returns the first field of the protobuf message mvccpb.KeyValue. The record of raiseRevision has none.
-func keyIn(record []byte) []byte {
+// recordKey returns the first field of the protobuf message mvccpb.KeyValue. The record of raiseRevision has none.
+func recordKey(record []byte) []byte {
 	const firstField = 1<<3 | 2 // a field with a length
 	rest, found := bytes.CutPrefix(record, []byte{firstField})
 	length, size := binary.Uvarint(rest)

@@ -402,7 +402,7 @@ func (f *Formation) probe(ctx context.Context) (answers map[string]rendezvous.Me
 		})
 	}
 	group.Wait()
-	rendezvous.WithoutLost(f.self(), answers)
+	rendezvous.DropPreRestoreMembers(f.self(), answers)
 	return answers, foreign
 }
 

@@ -23,7 +23,7 @@ func (f *Formation) CheckQuorum(ctx context.Context, node string) error {
 	if !slices.ContainsFunc(members, func(m Member) bool { return m.Address == leaving }) {
 		return nil
 	}
-	answering := f.answering(ctx)
+	answering := f.reachableVoters(ctx)
 	if !answering[leaving] {
 		return nil // it has no vote that the others could miss
 	}
@@ -41,8 +41,8 @@ func (f *Formation) CheckQuorum(ctx context.Context, node string) error {
 	return rendezvous.CheckQuorum(node, living, silent)
 }
 
-// answering returns the addresses of the control planes that hold this store and can vote in it now.
-func (f *Formation) answering(ctx context.Context) map[string]bool {
+// reachableVoters returns the addresses of the control planes that hold this store and can vote in it now.
+func (f *Formation) reachableVoters(ctx context.Context) map[string]bool {
 	addresses := map[string]bool{f.Address: true}
 	for name, a := range f.ask(ctx) {
 		if a.Holds && a.UID == f.current().UID && !f.revoked(name) {

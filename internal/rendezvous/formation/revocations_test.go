@@ -17,9 +17,9 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-func loadRevocations(t *testing.T, file string) *Revocations {
+func loadRevocations(t *testing.T, file string) *RevocationTracker {
 	t.Helper()
-	r, err := LoadRevocations(file, slog.New(slog.DiscardHandler))
+	r, err := LoadRevocationTracker(file, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,24 +27,24 @@ func loadRevocations(t *testing.T, file string) *Revocations {
 }
 
 // revoke makes the nodes revoked in the store, and lets their patience end.
-func (r *Revocations) revoke(names ...string) {
-	r.see(names)
+func (r *RevocationTracker) revoke(names ...string) {
+	r.trackRevoked(names)
 	for name := range r.known {
-		r.note(name, nil)
+		r.recordRemoval(name, nil)
 	}
-	r.refuse()
+	r.updateRefused()
 }
 
 // After a restart the list of revoked nodes is the same, without those that were reopened.
 func TestRevocations(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "data.revoked")
-	if loadRevocations(t, file).Has("cp1") {
+	if loadRevocations(t, file).IsRefused("cp1") {
 		t.Error("without a file, cp1 is revoked")
 	}
 	for _, names := range [][]string{{"w2", "cp1"}, {"cp1"}, {}} {
 		loadRevocations(t, file).revoke(names...)
 		r := loadRevocations(t, file)
-		if r.Has("w2") != (len(names) == 2) || r.Has("cp1") != (len(names) > 0) || r.Has("cp2") {
+		if r.IsRefused("w2") != (len(names) == 2) || r.IsRefused("cp1") != (len(names) > 0) || r.IsRefused("cp2") {
 			t.Errorf("of %v there is %v", names, r.refused)
 		}
 	}
@@ -58,7 +58,7 @@ func TestRevocations(t *testing.T) {
 func TestRevocationsOnABadDisk(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "data.revoked")
 	var log strings.Builder
-	r, err := LoadRevocations(file, slog.New(slog.NewTextHandler(&log, nil)))
+	r, err := LoadRevocationTracker(file, slog.New(slog.NewTextHandler(&log, nil)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,10 +66,10 @@ func TestRevocationsOnABadDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.revoke("cp1")
-	if !r.Has("cp1") {
+	if !r.IsRefused("cp1") {
 		t.Error("cp1 is not revoked")
 	}
-	if _, err := LoadRevocations(file, nil); err == nil {
+	if _, err := LoadRevocationTracker(file, nil); err == nil {
 		t.Error("a folder was read")
 	}
 	// Other control planes may let cp1 vote only if this one will remember that after a restart.
@@ -86,7 +86,7 @@ func TestRevocationsOnABadDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.revoke("cp1")
-	if !loadRevocations(t, file).Has("cp1") {
+	if !loadRevocations(t, file).IsRefused("cp1") {
 		t.Error("after a restart cp1 is not revoked")
 	}
 }
@@ -96,40 +96,40 @@ func TestRevocationsOnABadDisk(t *testing.T) {
 func TestRemovals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
-		r, err := LoadRevocations(filepath.Join(t.TempDir(), "data.revoked"), slog.New(slog.NewTextHandler(&log, nil)))
+		r, err := LoadRevocationTracker(filepath.Join(t.TempDir(), "data.revoked"), slog.New(slog.NewTextHandler(&log, nil)))
 		if err != nil {
 			t.Fatal(err)
 		}
-		r.see([]string{"cp1", "cp2"})
-		r.refuse()
-		if r.Has("cp1") || len(r.due()) != 0 {
-			t.Errorf("at once cp1 is refused: %v, and %v removed", r.Has("cp1"), r.due())
+		r.trackRevoked([]string{"cp1", "cp2"})
+		r.updateRefused()
+		if r.IsRefused("cp1") || len(r.pendingRemovals()) != 0 {
+			t.Errorf("at once cp1 is refused: %v, and %v removed", r.IsRefused("cp1"), r.pendingRemovals())
 		}
-		time.Sleep(revocationsEvery)
-		if due := r.due(); len(due) != 2 {
+		time.Sleep(revocationPollInterval)
+		if due := r.pendingRemovals(); len(due) != 2 {
 			t.Errorf("then %v are removed", due)
 		}
-		r.note("cp1", nil)
+		r.recordRemoval("cp1", nil)
 		for range 3 {
-			r.note("cp2", errors.New("no leader"))
+			r.recordRemoval("cp2", errors.New("no leader"))
 		}
 		if strings.Count(log.String(), "no leader") != 1 {
 			t.Errorf("the log is\n%s", log.String())
 		}
-		r.refuse()
-		if !r.Has("cp1") || r.Has("cp2") || !slices.Equal(r.due(), []string{"cp2"}) {
-			t.Errorf("refused are cp1 %v and cp2 %v, and %v is removed", r.Has("cp1"), r.Has("cp2"), r.due())
+		r.updateRefused()
+		if !r.IsRefused("cp1") || r.IsRefused("cp2") || !slices.Equal(r.pendingRemovals(), []string{"cp2"}) {
+			t.Errorf("refused are cp1 %v and cp2 %v, and %v is removed", r.IsRefused("cp1"), r.IsRefused("cp2"), r.pendingRemovals())
 		}
-		time.Sleep(removalPatience)
-		r.refuse()
-		if !r.Has("cp2") {
+		time.Sleep(memberRemovalTimeout)
+		r.updateRefused()
+		if !r.IsRefused("cp2") {
 			t.Error("cp2 holds it up, and is not refused")
 		}
-		r.see([]string{"cp2"})
-		r.refuse()
-		r.see([]string{"cp1", "cp2"})
-		r.refuse()
-		if r.Has("cp1") {
+		r.trackRevoked([]string{"cp2"})
+		r.updateRefused()
+		r.trackRevoked([]string{"cp1", "cp2"})
+		r.updateRefused()
+		if r.IsRefused("cp1") {
 			t.Error("cp1 was reopened and revoked again, and is refused before it is removed")
 		}
 	})
@@ -173,12 +173,12 @@ func TestRevokedAndGone(t *testing.T) {
 		}
 		go r.Watch(t.Context(), service, func() {})
 		time.Sleep(time.Second)
-		if r.Has("cp1") {
+		if r.IsRefused("cp1") {
 			t.Error("it is refused before it could agree to be removed")
 		}
 		leader.Store(false)
-		time.Sleep(removalPatience + revocationsEvery)
-		if after := loadRevocations(t, file); !after.Has("cp1") || !r.Has("cp1") {
+		time.Sleep(memberRemovalTimeout + revocationPollInterval)
+		if after := loadRevocations(t, file); !after.IsRefused("cp1") || !r.IsRefused("cp1") {
 			t.Errorf("it is not refused, now %v, after a restart %v", r.refused, after.refused)
 		}
 	})
@@ -187,14 +187,14 @@ func TestRevokedAndGone(t *testing.T) {
 func TestAdmittedStayAfterARestart(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "data.revoked")
 	r := loadRevocations(t, file)
-	r.keep(rendezvous.CredentialStatus{Admitted: rendezvous.Admitted{"cp1", "cp4"}})
+	r.saveStatus(rendezvous.CredentialStatus{Admitted: rendezvous.AdmittedControlPlanes{"cp1", "cp4"}})
 	r.revoke("cp7")
 	r = loadRevocations(t, file)
 	r.AdmitOnly([]string{"cp1"})
-	if r.Has("cp4") || !r.Has("cp8") || !r.Unadmitted("cp8") || r.Unadmitted("cp7") {
+	if r.IsRefused("cp4") || !r.IsRefused("cp8") || !r.IsUnadmitted("cp8") || r.IsUnadmitted("cp7") {
 		t.Errorf("admitted are %v", r.admitted)
 	}
-	if err := os.Remove(file); err != nil || loadRevocations(t, file).Has("cp8") {
+	if err := os.Remove(file); err != nil || loadRevocations(t, file).IsRefused("cp8") {
 		t.Errorf("cp8 is refused although the file was removed: %v", err)
 	}
 }

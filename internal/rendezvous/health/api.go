@@ -15,26 +15,26 @@ import (
 
 const (
 	plainJSON = "application/json"
-	// maxAnswer has room for the system's pods of some thousand nodes.
-	maxAnswer     = 256 << 20
-	readyPatience = 5 * time.Second
+	// maxResponseSize has room for the system's pods of some thousand nodes.
+	maxResponseSize = 256 << 20
+	readyzTimeout   = 5 * time.Second
 )
 
-// api is one address of the API.
-type api struct {
+// apiClient is one address of the API.
+type apiClient struct {
 	client *http.Client
 	url    string
 }
 
-// refusal is an answer that is no success.
-type refusal struct {
+// statusError is an answer that is no success.
+type statusError struct {
 	code    int
 	Message string
 }
 
-func (r *refusal) Error() string { return cmp.Or(r.Message, fmt.Sprint("status ", r.code)) }
+func (r *statusError) Error() string { return cmp.Or(r.Message, fmt.Sprint("status ", r.code)) }
 
-func (a api) call(ctx context.Context, method, path, accept, body string, into any) error {
+func (a apiClient) call(ctx context.Context, method, path, accept, body string, into any) error {
 	request, err := http.NewRequestWithContext(ctx, method, a.url+path, strings.NewReader(body))
 	if err != nil {
 		return err
@@ -48,9 +48,9 @@ func (a api) call(ctx context.Context, method, path, accept, body string, into a
 		return err
 	}
 	defer response.Body.Close()
-	answer := json.NewDecoder(io.LimitReader(response.Body, maxAnswer))
+	answer := json.NewDecoder(io.LimitReader(response.Body, maxResponseSize))
 	if response.StatusCode >= http.StatusMultipleChoices {
-		refused := &refusal{code: response.StatusCode}
+		refused := &statusError{code: response.StatusCode}
 		_ = answer.Decode(refused) // /readyz and load balancers send no JSON
 		return refused
 	}
@@ -61,26 +61,26 @@ func (a api) call(ctx context.Context, method, path, accept, body string, into a
 }
 
 // get leaves into as it is if the cluster has no such object, or its version no such path.
-func (a api) get(ctx context.Context, path, accept string, into any) error {
+func (a apiClient) get(ctx context.Context, path, accept string, into any) error {
 	err := a.call(ctx, http.MethodGet, path, accept, "", into)
-	if refused, is := errors.AsType[*refusal](err); err == nil || (is && refused.code == http.StatusNotFound) {
+	if refused, is := errors.AsType[*statusError](err); err == nil || (is && refused.code == http.StatusNotFound) {
 		return nil
 	}
 	path, _, _ = strings.Cut(path, "?")
 	return fmt.Errorf("%s: %w", path, err)
 }
 
-func (a api) ready(ctx context.Context) error {
+func (a apiClient) checkReady(ctx context.Context) error {
 	if a.url == "" {
 		return errors.New("/etc/kubernetes/manifests has no kube-apiserver.yaml with an --advertise-address")
 	}
-	ctx, cancel := context.WithTimeout(ctx, readyPatience)
+	ctx, cancel := context.WithTimeout(ctx, readyzTimeout)
 	defer cancel()
 	return a.get(ctx, "/readyz", "*/*", nil)
 }
 
-// shortened returns the end of another program's message, which is where the cause is.
-func shortened(message string) string {
+// truncateMessage returns the end of another program's message, which is where the cause is.
+func truncateMessage(message string) string {
 	const most = 160
 	text := []rune(strings.Join(strings.Fields(message), " "))
 	if len(text) <= most {

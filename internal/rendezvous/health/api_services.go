@@ -6,24 +6,24 @@ import (
 	"muster/internal/base/code"
 )
 
-// restartTime is how long the server of an APIService may be unavailable, as while its pod moves.
-const restartTime = time.Minute
+// apiServiceGracePeriod is how long the server of an APIService may be unavailable, as while its pod moves.
+const apiServiceGracePeriod = time.Minute
 
 type apiService struct {
 	Metadata metadata
-	Spec     struct{ Service service }
+	Spec     struct{ Service serviceRef }
 	Status   struct{ Conditions conditions }
 }
 
 // checkAPIServices finds aggregated APIs without a server. Pods work without them, so they fail no run of gen apply.
-func (c *check) checkAPIServices() {
+func (c *clusterChecker) checkAPIServices() {
 	for _, a := range c.apiServices.Items {
 		name := a.Metadata.Name
 		backend := a.Spec.Service
-		available := a.Status.Conditions.named("Available")
+		available := a.Status.Conditions.find("Available")
 		switch {
 		case available.Status != "False":
-		case !c.isOlder(available.LastTransitionTime, restartTime):
+		case !c.isOlderThan(available.LastTransitionTime, apiServiceGracePeriod):
 			c.add(code.APIServiceUnavailable, Note, "", name, "the APIService %s is not available yet", name)
 		default:
 			c.add(code.APIServiceUnavailable, Risk, "", name,

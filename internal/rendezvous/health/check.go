@@ -11,11 +11,11 @@ import (
 	"muster/internal/base/panics"
 )
 
-// Patience is how long Check takes at most.
-const Patience = 12 * time.Second
+// CheckTimeout is how long Check takes at most.
+const CheckTimeout = 12 * time.Second
 
-// Plane is the control plane that checks.
-type Plane struct {
+// ControlPlane is the control plane that checks.
+type ControlPlane struct {
 	Name string
 	// Client has an administrator's credential. Own and Endpoint are the URLs of its API server, and of the cluster's API.
 	Client        *http.Client
@@ -24,95 +24,95 @@ type Plane struct {
 }
 
 // Check starts no pod, and changes nothing.
-func Check(ctx context.Context, p Plane, wanted Wanted) Report {
-	ctx, cancel := context.WithTimeout(ctx, Patience)
+func Check(ctx context.Context, p ControlPlane, wanted CheckOptions) Report {
+	ctx, cancel := context.WithTimeout(ctx, CheckTimeout)
 	defer cancel()
-	own, endpoint := api{p.Client, p.Own}, api{p.Client, p.Endpoint}
+	local, endpoint := apiClient{p.Client, p.Own}, apiClient{p.Client, p.Endpoint}
 	if wanted.OnlyOverview {
-		return Report{Node: p.Name, Overview: readOverview(ctx, own)}
+		return Report{Node: p.Name, Overview: readOverview(ctx, local)}
 	}
-	ofEndpoint := make(chan error, 1)
+	endpointErr := make(chan error, 1)
 	go func() {
 		defer panics.Catch()
-		ofEndpoint <- endpoint.ready(ctx)
+		endpointErr <- endpoint.checkReady(ctx)
 	}()
-	report := Report{Node: p.Name, Checks: LaterChecks}
-	if err := own.ready(ctx); err != nil {
-		report.Own = []Finding{{Code: code.APIServerUnavailable, Level: Broken, Machine: p.Name, About: AboutOwnAPI,
+	report := Report{Node: p.Name, Checks: OptionalChecks}
+	if err := local.checkReady(ctx); err != nil {
+		report.Local = []Finding{{Code: code.APIServerUnavailable, Level: Broken, Machine: p.Name, About: AboutLocalAPIServer,
 			Text: fmt.Sprintf("its API server is not ready: %v; see journalctl -u kubelet and /var/log/pods there", err)}}
-		report.Read = <-ofEndpoint == nil
+		report.Read = <-endpointErr == nil
 		if report.Read {
 			report.Cluster = checkCluster(ctx, endpoint, wanted, p.Now)
 		}
 		return report
 	}
 	report.Read = true
-	report.Cluster = checkCluster(ctx, own, wanted, p.Now)
-	if <-ofEndpoint != nil {
-		report.Own = []Finding{{Code: code.APIEndpointUnavailable, Level: Broken, Machine: p.Name, About: AboutEndpoint,
-			Text: wanted.deadEndpoint(p.Endpoint)}}
+	report.Cluster = checkCluster(ctx, local, wanted, p.Now)
+	if <-endpointErr != nil {
+		report.Local = []Finding{{Code: code.APIEndpointUnavailable, Level: Broken, Machine: p.Name, About: AboutEndpoint,
+			Text: wanted.describeDeadEndpoint(p.Endpoint)}}
 	}
 	return report
 }
 
-// SeeKeepalived is the next step if the VIP does not answer.
-const SeeKeepalived = "see systemctl status keepalived on the control planes"
+// KeepalivedAdvice is the next step if the VIP does not answer.
+const KeepalivedAdvice = "see systemctl status keepalived on the control planes"
 
-func (w Wanted) deadEndpoint(url string) string {
+func (w CheckOptions) describeDeadEndpoint(url string) string {
 	text := "the API's endpoint " + strings.TrimPrefix(url, "https://") + " does not answer, although an API server does; "
 	if w.VirtualIP != "" {
-		return text + "it is the VIP, so " + SeeKeepalived
+		return text + "it is the VIP, so " + KeepalivedAdvice
 	}
 	return text + "point its load balancer or DNS name at a healthy control plane"
 }
 
-// check collects the findings about the cluster's objects.
-type check struct {
-	objects
-	api      api
-	wanted   Wanted
+// clusterChecker collects the findings about the cluster's objects.
+type clusterChecker struct {
+	clusterObjects
+	api      apiClient
+	options  CheckOptions
 	now      time.Time
 	findings []Finding
 	// alive are the nodes whose kubelets work. What the API says of other nodes' pods is old.
 	alive map[string]bool
 }
 
-func checkCluster(ctx context.Context, a api, wanted Wanted, now time.Time) []Finding {
-	c := &check{api: a, wanted: wanted, now: now, alive: map[string]bool{}}
+func checkCluster(ctx context.Context, a apiClient, wanted CheckOptions, now time.Time) []Finding {
+	c := &clusterChecker{api: a, options: wanted, now: now, alive: map[string]bool{}}
 	if err := c.read(ctx, a, wanted); err != nil {
-		c.unread(err)
+		c.reportReadError(err)
 		return c.findings
 	}
 	c.checkLeaders()
 	c.checkNodes()
 	c.checkSystemPods()
 	c.checkMissingPods()
-	c.checkAddresses()
+	c.checkPodIPs()
 	c.checkIgnoredPods()
-	c.checkImages()
+	c.checkImagePulls()
 	c.checkDNS()
 	c.checkAPIServices()
-	for _, further := range []func(context.Context) error{c.checkSpread, c.checkSandboxes, c.checkWebhooks, c.checkWorkloads} {
+	for _, further := range []func(context.Context) error{c.checkDNSSpread, c.checkSandboxes, c.checkWebhooks, c.checkWorkloads} {
 		if err := further(ctx); err != nil {
-			c.unread(err)
+			c.reportReadError(err)
 		}
 	}
 	return c.findings
 }
 
-func (c *check) unread(err error) {
-	c.add(code.HealthUnknown, Broken, "", AboutReading, "it could not be checked: %v; try again, or see /var/log/pods on a control plane",
+func (c *clusterChecker) reportReadError(err error) {
+	c.add(code.HealthUnknown, Broken, "", AboutReadError, "it could not be checked: %v; try again, or see /var/log/pods on a control plane",
 		err)
 }
 
-func (c *check) add(cause code.Code, level Level, machine, about, format string, args ...any) {
+func (c *clusterChecker) add(cause code.Code, level Severity, machine, about, format string, args ...any) {
 	c.addFinding(Finding{Code: cause, Level: level, Machine: machine, About: about, Text: fmt.Sprintf(format, args...)})
 }
 
 // addFinding keeps the first finding of each cause, unless a later one is worse.
-func (c *check) addFinding(f Finding) {
+func (c *clusterChecker) addFinding(f Finding) {
 	for i, earlier := range c.findings {
-		if !earlier.Same(f) {
+		if !earlier.HasSameCause(f) {
 			continue
 		}
 		if f.IsProblem() && !earlier.IsProblem() {
@@ -123,4 +123,6 @@ func (c *check) addFinding(f Finding) {
 	c.findings = append(c.findings, f)
 }
 
-func (c *check) isOlder(t time.Time, than time.Duration) bool { return c.now.Sub(t) > than }
+func (c *clusterChecker) isOlderThan(t time.Time, than time.Duration) bool {
+	return c.now.Sub(t) > than
+}

@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	// firstBootTime is how long a new cluster may be without DNS, while a pod of it starts.
-	firstBootTime = 15 * time.Minute
-	// spreadTime is how long a new node may be without a pod of CoreDNS, while another node has all.
-	spreadTime = 2 * time.Minute
+	// dnsStartupGracePeriod is how long a new cluster may be without DNS, while a pod of it starts.
+	dnsStartupGracePeriod = 15 * time.Minute
+	// dnsSpreadGracePeriod is how long a new node may be without a pod of CoreDNS, while another node has all.
+	dnsSpreadGracePeriod = 2 * time.Minute
 )
 
-// serves reports whether a Service has a Ready pod. The status of a pod on a dead node is old.
-func (c *check) serves(e endpoints) bool {
+// hasReadyEndpoint reports whether a Service has a Ready pod. The status of a pod on a dead node is old.
+func (c *clusterChecker) hasReadyEndpoint(e endpoints) bool {
 	for _, subset := range e.Subsets {
 		for _, address := range subset.Addresses {
 			if address.NodeName == "" || c.alive[address.NodeName] {
@@ -28,13 +28,14 @@ func (c *check) serves(e endpoints) bool {
 	return false
 }
 
-func (c *check) checkDNS() {
-	pods := slices.DeleteFunc(slices.Clone(c.system), func(p pod) bool { return p.Metadata.Labels["k8s-app"] != "kube-dns" || p.isOver() })
+func (c *clusterChecker) checkDNS() {
+	pods := slices.DeleteFunc(slices.Clone(c.systemPods),
+		func(p pod) bool { return p.Metadata.Labels["k8s-app"] != "kube-dns" || p.isTerminated() })
 	switch {
-	case c.serves(c.dns):
-	case !c.wanted.DNS && c.dns.Metadata.Name == "":
+	case c.hasReadyEndpoint(c.dns):
+	case !c.options.DNS && c.dns.Metadata.Name == "":
 		c.add(code.NotTested, Note, "", "DNS", "its DNS is not checked, because it has no Service kube-dns")
-	case !c.isOlder(c.dns.Metadata.CreationTimestamp, firstBootTime) && slices.ContainsFunc(pods, c.isStarting):
+	case !c.isOlderThan(c.dns.Metadata.CreationTimestamp, dnsStartupGracePeriod) && slices.ContainsFunc(pods, c.isStarting):
 		c.add(code.DNSStarting, Starting, "", "DNS", "its DNS is still starting")
 	default:
 		c.add(code.DNSUnavailable, Broken, "", "DNS", "no pod of CoreDNS serves, so pods resolve no names; see kubectl -n kube-system get "+
@@ -42,12 +43,12 @@ func (c *check) checkDNS() {
 	}
 }
 
-func (c *check) checkSpread(ctx context.Context) error {
-	isNew := func(n node) bool { return !c.isOlder(n.readySince(), spreadTime) }
-	if !c.serves(c.dns) || slices.ContainsFunc(c.nodes.Items, isNew) {
+func (c *clusterChecker) checkDNSSpread(ctx context.Context) error {
+	isNew := func(n node) bool { return !c.isOlderThan(n.readySince(), dnsSpreadGracePeriod) }
+	if !c.hasReadyEndpoint(c.dns) || slices.ContainsFunc(c.nodes.Items, isNew) {
 		return nil
 	}
-	placement, err := coredns.Look(ctx, func(ctx context.Context, path string, into any) error {
+	placement, err := coredns.InspectPlacement(ctx, func(ctx context.Context, path string, into any) error {
 		return c.api.get(ctx, path, plainJSON, into)
 	})
 	if p := placement.Movable; p != nil {

@@ -11,8 +11,8 @@ import (
 	"muster/internal/base/code"
 )
 
-// Wanted is what the spec says about the cluster.
-type Wanted struct {
+// CheckOptions is what the spec says about the cluster.
+type CheckOptions struct {
 	// DNS is true if the cluster has kubeadm's CoreDNS.
 	DNS bool `json:"dns,omitempty"`
 	// Daemons are the DaemonSets of which each node needs a pod.
@@ -26,34 +26,34 @@ type Wanted struct {
 	OnlyOverview bool `json:"onlyOverview,omitempty"`
 }
 
-// Level says what a finding means for people.
-type Level string
+// Severity says what a finding means for people.
+type Severity string
 
 const (
 	// Broken is something that does not work, or that should have been read and could not be.
-	Broken Level = "broken"
+	Broken Severity = "broken"
 	// Risk needs a person, although the cluster works.
-	Risk Level = "risk"
+	Risk Severity = "risk"
 	// Starting is a part of the system that has not had its time yet.
-	Starting Level = "starting"
+	Starting Severity = "starting"
 	// Note is no problem of the cluster.
-	Note Level = "note"
+	Note Severity = "note"
 )
 
 // The subjects that callers treat in their own way.
 const (
-	AboutNode     = "node"
-	AboutChange   = "change"
-	AboutOwnAPI   = "kube-apiserver"
-	AboutEndpoint = "endpoint"
-	AboutReading  = "reading"
+	AboutNode           = "node"
+	AboutChange         = "change"
+	AboutLocalAPIServer = "kube-apiserver"
+	AboutEndpoint       = "endpoint"
+	AboutReadError      = "reading"
 )
 
 // Finding is one thing to say.
 type Finding struct {
-	// Code is empty in the reports of releases up to c24c573b, until AddCodes sets it.
+	// Code is empty in the reports of releases up to c24c573b, until FillMissingCodes sets it.
 	Code  code.Code `json:"code,omitzero"`
-	Level Level     `json:"level"`
+	Level Severity  `json:"level"`
 	// Machine is empty for the whole cluster.
 	Machine string `json:"machine,omitempty"`
 	// About stays the same while the cause does. Text may change, as with the name of a pod.
@@ -69,64 +69,64 @@ func (f Finding) String() string { return cmp.Or(f.Machine, "cluster") + ": " + 
 // IsProblem reports whether a person has to act.
 func (f Finding) IsProblem() bool { return f.Level == Broken || f.Level == Risk }
 
-// Same reports whether two findings have the same cause.
-func (f Finding) Same(other Finding) bool {
+// HasSameCause reports whether two findings have the same cause.
+func (f Finding) HasSameCause(other Finding) bool {
 	return f.Machine == other.Machine && f.About == other.About
 }
 
 // Report is what one control plane has found.
 type Report struct {
 	Node string `json:"node"`
-	// Own is what only this control plane can know.
-	Own []Finding `json:"own,omitempty"`
+	// Local is what only this control plane can know.
+	Local []Finding `json:"own,omitempty"`
 	// Read is true if an API server has answered. Cluster is what its objects show.
 	Read    bool      `json:"read"`
 	Cluster []Finding `json:"cluster,omitempty"`
-	// Checks lists those of LaterChecks that this rendezvous has. It is empty for the releases up to c24c573b.
+	// Checks lists those of OptionalChecks that this rendezvous has. It is empty for the releases up to c24c573b.
 	Checks   []string  `json:"checks,omitempty"`
 	Overview *Overview `json:"overview,omitempty"`
 	// Refused says why its rendezvous refuses machines of pools, by their names.
 	Refused map[string]string `json:"refused,omitempty"`
 }
 
-// LaterChecks names the checks that an earlier rendezvous with a Report may lack. Add each new check.
-var LaterChecks = []string{"APIServices", "taints", "workloads"}
+// OptionalChecks names the checks that an earlier rendezvous with a Report may lack. Add each new check.
+var OptionalChecks = []string{"APIServices", "taints", "workloads"}
 
-// ErrOlderRendezvous says that a rendezvous cannot make a Report.
-var ErrOlderRendezvous = errors.New(`the rendezvous is of an earlier release; see docs/upgrade.md, "Update the rendezvous"`)
+// ErrOutdatedRendezvous says that a rendezvous cannot make a Report.
+var ErrOutdatedRendezvous = errors.New(`the rendezvous is of an earlier release; see docs/upgrade.md, "Update the rendezvous"`)
 
-// Answer is the answer to a request for a Report. Earlier releases answer with a StatusReport, which has no such key.
-type Answer struct {
+// ReportResponse is the answer to a request for a Report. Earlier releases answer with a StatusReport, which has no such key.
+type ReportResponse struct {
 	Health *Report `json:"health"`
 }
 
-func has(findings []Finding, about string) bool {
+func hasFindingAbout(findings []Finding, about string) bool {
 	return slices.ContainsFunc(findings, func(f Finding) bool { return f.About == about })
 }
 
 // Merge returns one finding for each cause.
 func Merge(reports []Report) []Finding {
-	var own []Finding
+	var local []Finding
 	var best Report
 	endpointWorks := false
 	for _, r := range reports {
-		own = append(own, r.Own...)
+		local = append(local, r.Local...)
 		if !r.Read {
 			continue
 		}
-		endpointWorks = endpointWorks || !has(r.Own, AboutEndpoint)
-		hasMoreChecks := len(r.Checks) > len(best.Checks) && !has(r.Cluster, AboutReading)
-		if !best.Read || has(best.Cluster, AboutReading) || hasMoreChecks {
+		endpointWorks = endpointWorks || !hasFindingAbout(r.Local, AboutEndpoint)
+		hasMoreChecks := len(r.Checks) > len(best.Checks) && !hasFindingAbout(r.Cluster, AboutReadError)
+		if !best.Read || hasFindingAbout(best.Cluster, AboutReadError) || hasMoreChecks {
 			best = r
 		}
 	}
 	var merged []Finding
-	for _, f := range slices.Concat(own, best.Cluster) {
+	for _, f := range slices.Concat(local, best.Cluster) {
 		if !endpointWorks && f.About == AboutEndpoint {
 			f.Machine = ""
 		}
 		follows := !endpointWorks && f.About == AboutNode // kubelets report through the endpoint
-		if !follows && !slices.ContainsFunc(merged, f.Same) {
+		if !follows && !slices.ContainsFunc(merged, f.HasSameCause) {
 			merged = append(merged, f)
 		}
 	}

@@ -91,13 +91,13 @@ func (a answers) RoundTrip(r *http.Request) (*http.Response, error) {
 // checkWith replaces texts of the sound cluster, given as OLD => NEW with a | between several.
 func checkWith(t *testing.T, node, edits string) Report {
 	t.Helper()
-	report := Check(t.Context(), planeWith(t, node, edits), Wanted{DNS: true, Daemons: []string{"kube-proxy"}, VirtualIP: "192.0.2.9",
+	report := Check(t.Context(), planeWith(t, node, edits), CheckOptions{DNS: true, Daemons: []string{"kube-proxy"}, VirtualIP: "192.0.2.9",
 		Workloads: true, PodSubnet: netip.MustParsePrefix("10.244.0.0/16")})
 	checkCodes(t, report)
 	return report
 }
 
-// checkCodes verifies that each finding has a code, and that AddCodes derives the same one for an earlier release.
+// checkCodes verifies that each finding has a code, and that FillMissingCodes derives the same one for an earlier release.
 func checkCodes(t *testing.T, report Report) {
 	t.Helper()
 	withoutCodes := func(findings []Finding) []Finding {
@@ -107,10 +107,10 @@ func checkCodes(t *testing.T, report Report) {
 		}
 		return findings
 	}
-	released := Report{Own: withoutCodes(report.Own), Cluster: withoutCodes(report.Cluster)}
-	released.AddCodes()
-	derived := slices.Concat(released.Own, released.Cluster)
-	for i, f := range slices.Concat(report.Own, report.Cluster) {
+	released := Report{Local: withoutCodes(report.Local), Cluster: withoutCodes(report.Cluster)}
+	released.FillMissingCodes()
+	derived := slices.Concat(released.Local, released.Cluster)
+	for i, f := range slices.Concat(report.Local, report.Cluster) {
 		if f.Code != derived[i].Code {
 			t.Errorf("%s: the code is %q, and AddCodes derives %q", f, f.Code, derived[i].Code)
 		}
@@ -120,7 +120,7 @@ func checkCodes(t *testing.T, report Report) {
 func TestOverview(t *testing.T) {
 	overview := func(edits string) *Overview {
 		return Check(t.Context(), planeWith(t, "cp1", "name: w1, annotations => name: w1, uid: w1, annotations | "+edits),
-			Wanted{OnlyOverview: true}).Overview
+			CheckOptions{OnlyOverview: true}).Overview
 	}
 	if got := overview(""); got.Nodes != NodeDigest(map[string]bool{"": true, "w1": true}) || got.Incomplete != nil {
 		t.Errorf("a healthy cluster has %v", got)
@@ -136,7 +136,7 @@ func TestOverview(t *testing.T) {
 	}
 }
 
-func planeWith(t *testing.T, node, edits string) Plane {
+func planeWith(t *testing.T, node, edits string) ControlPlane {
 	t.Helper()
 	text := sound
 	for edit := range strings.SplitSeq(edits, " | ") {
@@ -154,7 +154,7 @@ func planeWith(t *testing.T, node, edits string) Plane {
 	if err := yaml.Unmarshal([]byte(text), &a); err != nil {
 		t.Fatal(err)
 	}
-	return Plane{Name: node, Client: &http.Client{Transport: a}, Own: "https://own", Endpoint: "https://endpoint", Now: now}
+	return ControlPlane{Name: node, Client: &http.Client{Transport: a}, Own: "https://own", Endpoint: "https://endpoint", Now: now}
 }
 
 func wantFindings(t *testing.T, what, want string, reports ...Report) {

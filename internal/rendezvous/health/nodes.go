@@ -10,34 +10,34 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// leaseSlack is the time that a successor has to take a Lease over, and that the clocks of control planes may differ.
-const leaseSlack = 10 * time.Second
+// leaseGracePeriod is the time that a successor has to take a Lease over, and that the clocks of control planes may differ.
+const leaseGracePeriod = 10 * time.Second
 
 // hasExpired also goes by the API server's note of the last write, because the holder's clock may be behind.
-func (c *check) hasExpired(l lease) bool {
+func (c *clusterChecker) hasExpired(l lease) bool {
 	renewed := l.Spec.RenewTime
 	for _, write := range l.Metadata.ManagedFields {
 		if write.Time.After(renewed) {
 			renewed = write.Time
 		}
 	}
-	return c.isOlder(renewed, time.Duration(l.Spec.LeaseDurationSeconds)*time.Second+leaseSlack)
+	return c.isOlderThan(renewed, time.Duration(l.Spec.LeaseDurationSeconds)*time.Second+leaseGracePeriod)
 }
 
-// leaders are the programs of which one copy works at a time, and what stops without it.
-var leaders = []struct{ name, loss string }{
+// leaderElectedComponents are the programs of which one copy works at a time, and what stops without it.
+var leaderElectedComponents = []struct{ name, loss string }{
 	{"kube-controller-manager", "no pods are created, and failed nodes go unnoticed"},
 	{"kube-scheduler", "no pods are scheduled"},
 }
 
-func (c *check) checkLeaders() {
-	for _, leader := range leaders {
+func (c *clusterChecker) checkLeaders() {
+	for _, leader := range leaderElectedComponents {
 		hasExpired := func(l lease) bool { return l.Metadata.Name == leader.name && c.hasExpired(l) }
 		needsNoLease := func(p pod) bool {
-			return p.component() == leader.name && len(p.Spec.Containers) > 0 &&
+			return p.componentName() == leader.name && len(p.Spec.Containers) > 0 &&
 				slices.Contains(p.Spec.Containers[0].Command, "--leader-elect=false")
 		}
-		if slices.ContainsFunc(c.systemLeases.Items, hasExpired) && !slices.ContainsFunc(c.system, needsNoLease) {
+		if slices.ContainsFunc(c.systemLeases.Items, hasExpired) && !slices.ContainsFunc(c.systemPods, needsNoLease) {
 			c.add(code.LeaderMissing, Broken, "", leader.name,
 				"no %s holds its Lease, so %s; see kubectl -n kube-system logs -l component=%[1]s",
 				leader.name, leader.loss)
@@ -45,15 +45,15 @@ func (c *check) checkLeaders() {
 	}
 }
 
-// badConditions are those of a Ready node, with what they mean and what to do.
-var badConditions = []struct{ name, advice string }{
+// unhealthyNodeConditions are those of a Ready node, with what they mean and what to do.
+var unhealthyNodeConditions = []struct{ name, advice string }{
 	{"DiskPressure", "it evicts pods and takes no new ones; free some disk space, and wait five minutes"},
 	{"MemoryPressure", "it evicts pods; move some away, or give it more memory"},
 	{"PIDPressure", "it evicts pods; delete the pod that starts too many processes"},
 	{"NetworkUnavailable", "it takes no new pods; see the log of the CNI plugin's pod there"},
 }
 
-func (c *check) checkNodes() {
+func (c *clusterChecker) checkNodes() {
 	silent := map[string]bool{}
 	for _, l := range c.nodeLeases.Items {
 		silent[l.Metadata.Name] = c.hasExpired(l)
@@ -63,7 +63,7 @@ func (c *check) checkNodes() {
 		switch {
 		case c.isJoining(n):
 			c.add(code.NodeStarting, Starting, name, AboutNode, "the node has just joined, and is not Ready yet")
-		case !n.Status.Conditions.have("Ready"):
+		case !n.Status.Conditions.isTrue("Ready"):
 			c.add(code.NodeNotReady, Broken, name, AboutNode, "NotReady; see kubectl describe node %s", name)
 		case silent[name]:
 			c.add(code.NodeNotReady, Broken, name, AboutNode, "its kubelet is silent, although its Node is Ready; switch it on, or see "+
@@ -72,9 +72,9 @@ func (c *check) checkNodes() {
 			c.alive[name] = true
 			c.checkTaints(n)
 		}
-		c.checkChange(n)
-		for _, bad := range badConditions {
-			if c.alive[name] && n.Status.Conditions.have(bad.name) {
+		c.checkUnfinishedChange(n)
+		for _, bad := range unhealthyNodeConditions {
+			if c.alive[name] && n.Status.Conditions.isTrue(bad.name) {
 				c.add(code.NodePressure, Broken, name, bad.name, "%s, so %s", bad.name, bad.advice)
 			}
 		}
@@ -82,17 +82,18 @@ func (c *check) checkNodes() {
 	c.checkCordons()
 }
 
-// startupTime is how long a node may take to become Ready, and again to lose its startup taints.
-const startupTime = 5 * time.Minute
+// nodeStartupGracePeriod is how long a node may take to become Ready, and again to lose its startup taints.
+const nodeStartupGracePeriod = 5 * time.Minute
 
 // isJoining reports whether a new Node has never been Ready.
-func (c *check) isJoining(n node) bool {
-	ready, created := n.Status.Conditions.named("Ready"), n.Metadata.CreationTimestamp
-	return ready.Status == "False" && !c.isOlder(created, startupTime) && ready.LastTransitionTime.Sub(created) < leaseSlack
+func (c *clusterChecker) isJoining(n node) bool {
+	ready, created := n.Status.Conditions.find("Ready"), n.Metadata.CreationTimestamp
+	return ready.Status == "False" && !c.isOlderThan(created, nodeStartupGracePeriod) &&
+		ready.LastTransitionTime.Sub(created) < leaseGracePeriod
 }
 
 // checkTaints finds taints that a Ready node should have lost.
-func (c *check) checkTaints(n node) {
+func (c *clusterChecker) checkTaints(n node) {
 	name := n.Metadata.Name
 	advice := map[string]string{
 		"node.cloudprovider.kubernetes.io/uninitialized": "install the cloud controller manager, or check its log",
@@ -100,27 +101,27 @@ func (c *check) checkTaints(n node) {
 		"node.kubernetes.io/out-of-service":              "run kubectl taint node " + name + " node.kubernetes.io/out-of-service-",
 	}
 	for _, t := range n.Spec.Taints {
-		if advice[t.Key] != "" && c.isOlder(n.readySince(), startupTime) {
+		if advice[t.Key] != "" && c.isOlderThan(n.readySince(), nodeStartupGracePeriod) {
 			c.add(code.NodeTainted, Risk, name, t.Key, "the node is Ready, but the taint %s keeps pods off it; %s", t.Key, advice[t.Key])
 		}
 	}
 }
 
-// checkChange names a machine that gen apply has changed, and that has not passed its check since.
-func (c *check) checkChange(n node) {
+// checkUnfinishedChange names a machine that gen apply has changed, and that has not passed its check since.
+func (c *clusterChecker) checkUnfinishedChange(n node) {
 	name, mark := n.Metadata.Name, n.Metadata.Annotations[rendezvous.BaselineAnnotation]
 	var baseline struct{ Broken string }
 	_ = json.Unmarshal([]byte(mark), &baseline) // a damaged mark is an unfinished change, and gen apply says what to do
-	isAtWork := func(l lease) bool { return l.Metadata.Name == rendezvous.RunLease && !c.hasExpired(l) }
+	isAtWork := func(l lease) bool { return l.Metadata.Name == rendezvous.OperationLeaseName && !c.hasExpired(l) }
 	switch {
 	case baseline.Broken != "" && !c.alive[name]:
 		c.add(code.ChangeBrokeNode, Broken, name, AboutChange,
 			"it is unhealthy since gen apply changed it: %s; fix it through SSH or its console, then run "+
-				"`gen apply`", shortened(baseline.Broken))
+				"`gen apply`", truncateMessage(baseline.Broken))
 	case baseline.Broken != "":
 		c.add(code.ChangeBrokeNode, Broken, name, AboutChange,
 			"it is unhealthy since gen apply changed it: %s; fix it or publish a fixed package, then run "+
-				"`gen apply -patch -reboot %s`", shortened(baseline.Broken), name)
+				"`gen apply -patch -reboot %s`", truncateMessage(baseline.Broken), name)
 	case slices.ContainsFunc(c.systemLeases.Items, isAtWork):
 	case mark != "":
 		c.add(code.ChangeUnfinished, Risk, name, AboutChange, "gen apply did not finish changing it; run the same command again")
@@ -132,7 +133,7 @@ func (c *check) checkChange(n node) {
 }
 
 // checkCordons takes a cordon for a person's choice, unless it leaves no node for new pods.
-func (c *check) checkCordons() {
+func (c *clusterChecker) checkCordons() {
 	reserves := func(t taint) bool {
 		return t.Effect != "PreferNoSchedule" && !strings.HasPrefix(t.Key, "node.kubernetes.io/")
 	}

@@ -12,7 +12,7 @@ import (
 	"muster/internal/base/panics"
 )
 
-type list[T any] struct{ Items []T }
+type objectList[T any] struct{ Items []T }
 
 type metadata struct {
 	Name, Namespace, UID                 string
@@ -29,7 +29,7 @@ type condition struct {
 
 type conditions []condition
 
-func (all conditions) named(name string) condition {
+func (all conditions) find(name string) condition {
 	for _, c := range all {
 		if c.Type == name {
 			return c
@@ -38,7 +38,7 @@ func (all conditions) named(name string) condition {
 	return condition{}
 }
 
-func (all conditions) have(name string) bool { return all.named(name).Status == "True" }
+func (all conditions) isTrue(name string) bool { return all.find(name).Status == "True" }
 
 type taint struct{ Key, Effect string }
 
@@ -52,7 +52,7 @@ type node struct {
 	Status struct{ Conditions conditions }
 }
 
-func (n node) readySince() time.Time { return n.Status.Conditions.named("Ready").LastTransitionTime }
+func (n node) readySince() time.Time { return n.Status.Conditions.find("Ready").LastTransitionTime }
 
 type lease struct {
 	Metadata metadata
@@ -101,23 +101,23 @@ type table struct {
 }
 
 // systemNamespaces have the pods of Kubernetes, and of the CNI plugins that Muster installs.
-var systemNamespaces = [...]string{"kube-system", "kube-flannel", "calico-system", calicoOperator}
+var systemNamespaces = [...]string{"kube-system", "kube-flannel", "calico-system", calicoOperatorNamespace}
 
-const calicoOperator = "tigera-operator"
+const calicoOperatorNamespace = "tigera-operator"
 
-// objects are what every check reads.
-type objects struct {
-	nodes                    list[node]
-	nodeLeases, systemLeases list[lease]
-	system                   []pod
-	pending                  list[pod]
-	running                  table
+// clusterObjects are what every check reads.
+type clusterObjects struct {
+	nodes                    objectList[node]
+	nodeLeases, systemLeases objectList[lease]
+	systemPods               []pod
+	pendingPods              objectList[pod]
+	runningPods              table
 	dns                      endpoints
-	apiServices              list[apiService]
-	mutating, validating     list[webhookConfiguration]
+	apiServices              objectList[apiService]
+	mutating, validating     objectList[webhookConfiguration]
 }
 
-func (o *objects) read(ctx context.Context, a api, wanted Wanted) error {
+func (o *clusterObjects) read(ctx context.Context, a apiClient, wanted CheckOptions) error {
 	const (
 		cached    = "?resourceVersion=0" // spares etcd
 		leases    = "/apis/coordination.k8s.io/v1/namespaces/"
@@ -134,21 +134,21 @@ func (o *objects) read(ctx context.Context, a api, wanted Wanted) error {
 	get("/api/v1/nodes"+cached, plainJSON, &o.nodes)
 	get(leases+"kube-node-lease/leases", plainJSON, &o.nodeLeases)
 	get(leases+"kube-system/leases", plainJSON, &o.systemLeases)
-	get(inPhase+"Pending", plainJSON, &o.pending)
+	get(inPhase+"Pending", plainJSON, &o.pendingPods)
 	get("/api/v1/namespaces/kube-system/endpoints/kube-dns", plainJSON, &o.dns)
 	get(admission+"mutatingwebhookconfigurations", plainJSON, &o.mutating)
 	get(admission+"validatingwebhookconfigurations", plainJSON, &o.validating)
 	get("/apis/apiregistration.k8s.io/v1/apiservices"+cached, plainJSON, &o.apiServices)
 	if wanted.PodSubnet.IsValid() {
-		get(inPhase+"Running&includeObject=None", plainJSON+";as=Table;g=meta.k8s.io;v=v1", &o.running)
+		get(inPhase+"Running&includeObject=None", plainJSON+";as=Table;g=meta.k8s.io;v=v1", &o.runningPods)
 	}
-	var system [len(systemNamespaces)]list[pod]
+	var system [len(systemNamespaces)]objectList[pod]
 	for i, namespace := range systemNamespaces {
 		get("/api/v1/namespaces/"+namespace+"/pods"+cached, plainJSON, &system[i])
 	}
 	err := reading.Wait()
 	for _, pods := range system {
-		o.system = append(o.system, pods.Items...)
+		o.systemPods = append(o.systemPods, pods.Items...)
 	}
 	slices.SortFunc(o.nodes.Items, func(a, b node) int { return strings.Compare(a.Metadata.Name, b.Metadata.Name) })
 	return err

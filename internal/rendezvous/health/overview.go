@@ -34,14 +34,14 @@ func NodeDigest(ready map[string]bool) string {
 }
 
 // readOverview returns nil if it cannot read all lists. The run then reads them itself, and reports the error.
-func readOverview(ctx context.Context, a api) *Overview {
-	var nodes list[node]
-	if a.ready(ctx) != nil || a.get(ctx, "/api/v1/nodes?resourceVersion=0", plainJSON, &nodes) != nil {
+func readOverview(ctx context.Context, a apiClient) *Overview {
+	var nodes objectList[node]
+	if a.checkReady(ctx) != nil || a.get(ctx, "/api/v1/nodes?resourceVersion=0", plainJSON, &nodes) != nil {
 		return nil
 	}
 	ready := map[string]bool{}
 	for _, n := range nodes.Items {
-		ready[n.Metadata.UID] = n.Status.Conditions.have("Ready")
+		ready[n.Metadata.UID] = n.Status.Conditions.isTrue("Ready")
 	}
 	overview := &Overview{Nodes: NodeDigest(ready)}
 	for _, kind := range []string{"ReplicaSet", "StatefulSet"} {

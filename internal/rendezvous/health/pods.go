@@ -15,12 +15,12 @@ import (
 
 // The times that a pod has to get its network, to get Ready once it runs, and to pull its images.
 const (
-	sandboxTime = 30 * time.Second
-	readyTime   = time.Minute
-	pullTime    = 5 * time.Minute
+	sandboxGracePeriod   = 30 * time.Second
+	podReadyGracePeriod  = time.Minute
+	imagePullGracePeriod = 5 * time.Minute
 )
 
-func (p pod) owner(kind string) string {
+func (p pod) ownerName(kind string) string {
 	for _, o := range p.Metadata.OwnerReferences {
 		if o.Kind == kind {
 			return o.Name
@@ -29,39 +29,39 @@ func (p pod) owner(kind string) string {
 	return ""
 }
 
-// component is a name that the pod's successor has too.
-func (p pod) component() string {
-	if p.owner("Node") != "" || p.Metadata.Labels["tier"] == "control-plane" {
+// componentName is a name that the pod's successor has too.
+func (p pod) componentName() string {
+	if p.ownerName("Node") != "" || p.Metadata.Labels["tier"] == "control-plane" {
 		return strings.TrimSuffix(p.Metadata.Name, "-"+p.Spec.NodeName)
 	}
-	deployment := strings.TrimSuffix(p.owner("ReplicaSet"), "-"+p.Metadata.Labels["pod-template-hash"])
-	return cmp.Or(p.owner("DaemonSet"), deployment, p.Metadata.Name)
+	deployment := strings.TrimSuffix(p.ownerName("ReplicaSet"), "-"+p.Metadata.Labels["pod-template-hash"])
+	return cmp.Or(p.ownerName("DaemonSet"), deployment, p.Metadata.Name)
 }
 
-func (p pod) isOver() bool {
+func (p pod) isTerminated() bool {
 	return p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed" || !p.Metadata.DeletionTimestamp.IsZero()
 }
 
-// isOfSystem tells the system's pods from whatever else people and gen run in its namespaces.
-func (p pod) isOfSystem() bool {
-	lasts := p.owner("ReplicaSet") != "" || p.owner("Node") != "" || p.Metadata.Labels["tier"] == "control-plane"
-	isCritical := strings.HasPrefix(p.Spec.PriorityClassName, "system-") || p.Metadata.Namespace == calicoOperator
-	return p.owner("DaemonSet") != "" || (lasts && isCritical)
+// isSystemPod tells the system's pods from whatever else people and gen run in its namespaces.
+func (p pod) isSystemPod() bool {
+	lasts := p.ownerName("ReplicaSet") != "" || p.ownerName("Node") != "" || p.Metadata.Labels["tier"] == "control-plane"
+	isCritical := strings.HasPrefix(p.Spec.PriorityClassName, "system-") || p.Metadata.Namespace == calicoOperatorNamespace
+	return p.ownerName("DaemonSet") != "" || (lasts && isCritical)
 }
 
-func (p pod) containers() []containerStatus {
+func (p pod) containerStatuses() []containerStatus {
 	return slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses)
 }
 
-func (p pod) started() time.Time { return cmp.Or(p.Status.StartTime, p.Metadata.CreationTimestamp) }
+func (p pod) startTime() time.Time { return cmp.Or(p.Status.StartTime, p.Metadata.CreationTimestamp) }
 
-func (p pod) see(verb string) string {
+func (p pod) kubectlHint(verb string) string {
 	return fmt.Sprintf("see kubectl -n %s %s %s", p.Metadata.Namespace, verb, p.Metadata.Name)
 }
 
-// obstacle returns why a container cannot be made, such as ImagePullBackOff, or "".
-func (p pod) obstacle() string {
-	for _, s := range p.containers() {
+// waitingReason returns why a container cannot be made, such as ImagePullBackOff, or "".
+func (p pod) waitingReason() string {
+	for _, s := range p.containerStatuses() {
 		if reason := s.State.Waiting.Reason; reason != "" && reason != "ContainerCreating" && reason != "PodInitializing" {
 			return reason
 		}
@@ -69,62 +69,63 @@ func (p pod) obstacle() string {
 	return ""
 }
 
-// crashes also knows a container between two crashes, when it is Ready if it has no probe.
-func (c *check) crashes(s containerStatus) bool {
+// isCrashing also knows a container between two crashes, when it is Ready if it has no probe.
+func (c *clusterChecker) isCrashing(s containerStatus) bool {
 	last := s.LastState.Terminated
 	lasted := last.FinishedAt.Sub(last.StartedAt)
-	again := s.RestartCount > 1 && last.ExitCode != 0 && lasted < readyTime && !c.isOlder(s.State.Running.StartedAt, lasted+5*time.Second)
+	again := s.RestartCount > 1 && last.ExitCode != 0 && lasted < podReadyGracePeriod &&
+		!c.isOlderThan(s.State.Running.StartedAt, lasted+5*time.Second)
 	return again || s.State.Terminated.ExitCode != 0 || s.State.Waiting.Reason == "CrashLoopBackOff"
 }
 
-func (c *check) isStarting(p pod) bool {
+func (c *clusterChecker) isStarting(p pod) bool {
 	if p.Status.Phase == "Pending" {
-		return !c.isOlder(p.started(), pullTime)
+		return !c.isOlderThan(p.startTime(), imagePullGracePeriod)
 	}
-	return slices.ContainsFunc(p.containers(), func(s containerStatus) bool {
-		return s.RestartCount == 0 && !c.isOlder(s.State.Running.StartedAt, readyTime)
+	return slices.ContainsFunc(p.containerStatuses(), func(s containerStatus) bool {
+		return s.RestartCount == 0 && !c.isOlderThan(s.State.Running.StartedAt, podReadyGracePeriod)
 	})
 }
 
-func (c *check) checkSystemPods() {
-	for _, p := range c.system {
-		name := p.component()
-		add := func(cause code.Code, level Level, text string) {
-			c.addFinding(Finding{cause, level, p.Spec.NodeName, name, name + " " + text, p.owner("ReplicaSet") != ""})
+func (c *clusterChecker) checkSystemPods() {
+	for _, p := range c.systemPods {
+		name := p.componentName()
+		add := func(cause code.Code, level Severity, text string) {
+			c.addFinding(Finding{cause, level, p.Spec.NodeName, name, name + " " + text, p.ownerName("ReplicaSet") != ""})
 		}
 		switch {
-		case !c.alive[p.Spec.NodeName], p.isOver(), !p.isOfSystem():
-		case slices.ContainsFunc(p.containers(), c.crashes):
-			add(code.SystemPodUnhealthy, Broken, "crashes; "+p.see("logs --all-containers"))
-		case p.Status.Conditions.have("Ready"):
-		case p.obstacle() != "":
-			add(code.SystemPodUnhealthy, Broken, "cannot start: "+p.obstacle()+"; "+p.see("describe pod"))
+		case !c.alive[p.Spec.NodeName], p.isTerminated(), !p.isSystemPod():
+		case slices.ContainsFunc(p.containerStatuses(), c.isCrashing):
+			add(code.SystemPodUnhealthy, Broken, "crashes; "+p.kubectlHint("logs --all-containers"))
+		case p.Status.Conditions.isTrue("Ready"):
+		case p.waitingReason() != "":
+			add(code.SystemPodUnhealthy, Broken, "cannot start: "+p.waitingReason()+"; "+p.kubectlHint("describe pod"))
 		case c.isStarting(p):
 			add(code.SystemPodStarting, Starting, "is still starting")
 		default:
-			add(code.SystemPodUnhealthy, Broken, "is not Ready; "+p.see("describe pod"))
+			add(code.SystemPodUnhealthy, Broken, "is not Ready; "+p.kubectlHint("describe pod"))
 		}
 	}
 }
 
-func (c *check) checkMissingPods() {
+func (c *clusterChecker) checkMissingPods() {
 	runs := map[string][]string{}
-	for _, p := range c.system {
-		runs[p.Spec.NodeName] = append(runs[p.Spec.NodeName], p.component())
+	for _, p := range c.systemPods {
+		runs[p.Spec.NodeName] = append(runs[p.Spec.NodeName], p.componentName())
 	}
 	for _, n := range c.nodes.Items {
 		name := n.Metadata.Name
-		if !c.alive[name] || !c.isOlder(n.readySince(), readyTime) {
+		if !c.alive[name] || !c.isOlderThan(n.readySince(), podReadyGracePeriod) {
 			continue
 		}
-		for _, daemon := range c.wanted.Daemons {
+		for _, daemon := range c.options.Daemons {
 			if !slices.Contains(runs[name], daemon) {
 				c.add(code.SystemPodUnhealthy, Broken, name, daemon,
 					"it has no pod of %s; see whether kubectl get daemonsets -A has that for this node", daemon)
 			}
 		}
-		for _, leader := range leaders {
-			if slices.Contains(runs[name], AboutOwnAPI) && !slices.Contains(runs[name], leader.name) {
+		for _, leader := range leaderElectedComponents {
+			if slices.Contains(runs[name], AboutLocalAPIServer) && !slices.Contains(runs[name], leader.name) {
 				c.add(code.SystemPodUnhealthy, Broken, name, leader.name,
 					"it has no pod of %s; see /etc/kubernetes/manifests and journalctl -u kubelet there",
 					leader.name)
@@ -135,24 +136,25 @@ func (c *check) checkMissingPods() {
 
 const aboutPodNetwork = "pod network"
 
-// checkAddresses finds a machine whose Node has got another subnet, as by a restore. Pods in the machine's own network
+// checkPodIPs finds a machine whose Node has got another subnet, as by a restore. Pods in the machine's own network
 // are outside of the cluster's pod subnet.
-func (c *check) checkAddresses() {
+func (c *clusterChecker) checkPodIPs() {
 	subnets := map[string]netip.Prefix{}
 	for _, n := range c.nodes.Items {
 		subnets[n.Metadata.Name] = n.Spec.PodCIDR
 	}
 	cell := func(cells []any, column string) string {
-		i := slices.Index(c.running.ColumnDefinitions, struct{ Name string }{column})
+		i := slices.Index(c.runningPods.ColumnDefinitions, struct{ Name string }{column})
 		if i < 0 || i >= len(cells) {
 			return ""
 		}
 		return fmt.Sprint(cells[i])
 	}
-	for _, row := range c.running.Rows {
+	for _, row := range c.runningPods.Rows {
 		node := cell(row.Cells, "Node")
 		address, _ := netip.ParseAddr(cell(row.Cells, "IP")) // <none> is in no subnet
-		if subnet := subnets[node]; c.alive[node] && subnet.IsValid() && c.wanted.PodSubnet.Contains(address) && !subnet.Contains(address) {
+		if subnet := subnets[node]; c.alive[node] && subnet.IsValid() && c.options.PodSubnet.Contains(address) &&
+			!subnet.Contains(address) {
 			c.add(code.PodNetworkBroken, Broken, node, aboutPodNetwork,
 				"the pod %s has %s, outside the node's subnet %s, so other nodes do not reach it; "+
 					"reboot the machine", cell(row.Cells, "Name"), address, subnet)
@@ -161,10 +163,11 @@ func (c *check) checkAddresses() {
 }
 
 // checkIgnoredPods finds a kubelet that crashes at each start, but only after it has renewed its Lease.
-func (c *check) checkIgnoredPods() {
-	for _, p := range c.pending.Items {
-		bound := cmp.Or(p.Status.Conditions.named("PodScheduled").LastTransitionTime, p.Metadata.CreationTimestamp)
-		if c.alive[p.Spec.NodeName] && !p.isOver() && p.owner("Node") == "" && p.Status.StartTime.IsZero() && c.isOlder(bound, readyTime) {
+func (c *clusterChecker) checkIgnoredPods() {
+	for _, p := range c.pendingPods.Items {
+		bound := cmp.Or(p.Status.Conditions.find("PodScheduled").LastTransitionTime, p.Metadata.CreationTimestamp)
+		if c.alive[p.Spec.NodeName] && !p.isTerminated() && p.ownerName("Node") == "" && p.Status.StartTime.IsZero() &&
+			c.isOlderThan(bound, podReadyGracePeriod) {
 			c.add(code.KubeletIgnoresPod, Broken, p.Spec.NodeName, "kubelet",
 				"its kubelet does not start the pod %s/%s; see journalctl -u kubelet there",
 				p.Metadata.Namespace, p.Metadata.Name)
@@ -172,71 +175,72 @@ func (c *check) checkIgnoredPods() {
 	}
 }
 
-// checkImages finds no problem of the cluster, because a mistyped image looks like a registry that is down.
-func (c *check) checkImages() {
-	for _, p := range c.pending.Items {
-		if c.alive[p.Spec.NodeName] && !p.isOver() && strings.Contains(p.obstacle(), "ImagePull") {
-			c.add(code.ImagePullFailed, Note, p.Spec.NodeName, "images", "a pod cannot pull its image; %s", p.see("describe pod"))
+// checkImagePulls finds no problem of the cluster, because a mistyped image looks like a registry that is down.
+func (c *clusterChecker) checkImagePulls() {
+	for _, p := range c.pendingPods.Items {
+		if c.alive[p.Spec.NodeName] && !p.isTerminated() && strings.Contains(p.waitingReason(), "ImagePull") {
+			c.add(code.ImagePullFailed, Note, p.Spec.NodeName, "images", "a pod cannot pull its image; %s", p.kubectlHint("describe pod"))
 		}
 	}
 }
 
 // checkSandboxes finds the pods that their node cannot start. Only events tell them from those that wait for a volume
 // or an image.
-func (c *check) checkSandboxes(ctx context.Context) error {
-	waiting := slices.DeleteFunc(slices.Clone(c.pending.Items), func(p pod) bool {
+func (c *clusterChecker) checkSandboxes(ctx context.Context) error {
+	waiting := slices.DeleteFunc(slices.Clone(c.pendingPods.Items), func(p pod) bool {
 		networkStarts := func(f Finding) bool {
-			return f.Level == Starting && f.Machine == p.Spec.NodeName && slices.Contains(c.wanted.Daemons, f.About)
+			return f.Level == Starting && f.Machine == p.Spec.NodeName && slices.Contains(c.options.Daemons, f.About)
 		}
-		return !c.alive[p.Spec.NodeName] || p.isOver() || p.Status.PodIP != "" || !c.isOlder(p.started(), sandboxTime) ||
+		return !c.alive[p.Spec.NodeName] || p.isTerminated() || p.Status.PodIP != "" || !c.isOlderThan(p.startTime(), sandboxGracePeriod) ||
 			slices.ContainsFunc(c.findings, networkStarts)
 	})
 	if len(waiting) == 0 {
 		return nil
 	}
-	failed, err := c.events(ctx, "FailedCreatePodSandBox")
+	failed, err := c.eventMessages(ctx, "FailedCreatePodSandBox")
 	if err != nil || len(failed) == 0 {
 		return err
 	}
-	pulling, err := c.events(ctx, "Pulling") // these have got their sandbox at a later try
+	pulling, err := c.eventMessages(ctx, "Pulling") // these have got their sandbox at a later try
 	if err != nil {
 		return err
 	}
 	for _, p := range waiting {
 		switch why := failed[p.Metadata.UID]; {
 		case why == "" || pulling[p.Metadata.UID] != "":
-		case nodeFault.MatchString(why) && !p.choosesItsNetwork():
+		case nodeWideErrorPattern.MatchString(why) && !p.requestsCustomNetwork():
 			c.add(code.PodNetworkBroken, Broken, p.Spec.NodeName, aboutPodNetwork,
 				"the node cannot start a pod: %s; %s, and reboot the machine if its subnet "+
-					"has changed", shortened(why), p.see("describe pod"))
+					"has changed", truncateMessage(why), p.kubectlHint("describe pod"))
 		default:
-			c.add(code.PodSandboxFailed, Note, p.Spec.NodeName, "sandbox", "a pod cannot start: %s; %s", shortened(why),
-				p.see("describe pod"))
+			c.add(code.PodSandboxFailed, Note, p.Spec.NodeName, "sandbox", "a pod cannot start: %s; %s", truncateMessage(why),
+				p.kubectlHint("describe pod"))
 		}
 	}
 	return nil
 }
 
-// nodeFault matches the errors of containerd, CRI-O and cri-dockerd that any pod would get. Others may be one pod's mistake,
+// nodeWideErrorPattern matches the errors of containerd, CRI-O and cri-dockerd that any pod would get. Others may be one pod's mistake,
 // such as an unknown RuntimeClass or a tiny memory limit.
-var nodeFault = regexp.MustCompile(`network for (sandbox|pod)|pod network|sandbox image|pulling image|no space left|read-only file system`)
+var nodeWideErrorPattern = regexp.MustCompile(
+	`network for (sandbox|pod)|pod network|sandbox image|pulling image|no space left|read-only file system`)
 
-// choosesItsNetwork reports whether a pod asks Multus, Calico or Cilium for a network or an IP address that may not exist.
-func (p pod) choosesItsNetwork() bool {
+// requestsCustomNetwork reports whether a pod asks Multus, Calico or Cilium for a network or an IP address that may not exist.
+func (p pod) requestsCustomNetwork() bool {
 	for key := range p.Metadata.Annotations {
-		if networkChoice.MatchString(key) {
+		if customNetworkPattern.MatchString(key) {
 			return true
 		}
 	}
 	return false
 }
 
-var networkChoice = regexp.MustCompile(
+var customNetworkPattern = regexp.MustCompile(
 	`^(k8s\.v1\.cni\.cncf\.io/networks$|v1\.multus-cni\.io/|cni\.projectcalico\.org/ip|ipam\.cilium\.io/)`)
 
-// events returns the last message with a reason, by the UID of its object.
-func (c *check) events(ctx context.Context, reason string) (map[string]string, error) {
-	var events list[struct {
+// eventMessages returns the last message with a reason, by the UID of its object.
+func (c *clusterChecker) eventMessages(ctx context.Context, reason string) (map[string]string, error) {
+	var events objectList[struct {
 		InvolvedObject struct{ UID string }
 		Message        string
 	}]

@@ -19,15 +19,15 @@ type webhookConfiguration struct {
 type webhook struct {
 	Name, FailurePolicy string
 	Rules               []struct{}
-	ClientConfig        struct{ Service service }
+	ClientConfig        struct{ Service serviceRef }
 	// configuration is the kind and name of its object, for kubectl.
 	configuration string
 }
 
-type service struct{ Namespace, Name string }
+type serviceRef struct{ Namespace, Name string }
 
-// blocking returns the webhooks without whose answer the API refuses requests.
-func blocking(kind string, configurations []webhookConfiguration) (all []webhook) {
+// failClosedWebhooks returns the webhooks without whose answer the API refuses requests.
+func failClosedWebhooks(kind string, configurations []webhookConfiguration) (all []webhook) {
 	for _, c := range configurations {
 		for _, w := range c.Webhooks {
 			if w.FailurePolicy == "Fail" && len(w.Rules) > 0 {
@@ -39,16 +39,16 @@ func blocking(kind string, configurations []webhookConfiguration) (all []webhook
 	return all
 }
 
-func (c *check) checkWebhooks(ctx context.Context) error {
-	webhooks := slices.Concat(blocking("mutating", c.mutating.Items), blocking("validating", c.validating.Items))
-	asked := map[service]bool{{}: true} // a webhook with a URL has no Service
+func (c *clusterChecker) checkWebhooks(ctx context.Context) error {
+	webhooks := slices.Concat(failClosedWebhooks("mutating", c.mutating.Items), failClosedWebhooks("validating", c.validating.Items))
+	asked := map[serviceRef]bool{{}: true} // a webhook with a URL has no Service
 	for _, w := range webhooks {
 		s := w.ClientConfig.Service
 		if asked[s] {
 			continue
 		}
 		asked[s] = true
-		serves, err := c.hasServer(ctx, s)
+		serves, err := c.hasBackend(ctx, s)
 		if err != nil {
 			return err
 		}
@@ -61,20 +61,20 @@ func (c *check) checkWebhooks(ctx context.Context) error {
 	if len(webhooks) == 0 {
 		return nil
 	}
-	return c.tryAdmission(ctx, webhooks)
+	return c.dryRunAdmission(ctx, webhooks)
 }
 
-func (c *check) blocks(w webhook, why string) {
+func (c *clusterChecker) reportBlockingWebhook(w webhook, why string) {
 	c.add(code.WebhookBlocking, Broken, "", w.configuration,
 		"the webhook %s blocks new workloads: %s; fix its server, or run kubectl delete %s",
 		w.Name, why, w.configuration)
 }
 
-func (c *check) hasServer(ctx context.Context, s service) (bool, error) {
+func (c *clusterChecker) hasBackend(ctx context.Context, s serviceRef) (bool, error) {
 	namespace := "/api/v1/namespaces/" + s.Namespace
 	var e endpoints
 	if err := c.api.get(ctx, namespace+"/endpoints/"+s.Name, plainJSON, &e); err != nil || e.Metadata.Name != "" {
-		return c.serves(e), err
+		return c.hasReadyEndpoint(e), err
 	}
 	var found struct{ Metadata metadata } // a Service without a selector leads to something that only a call can judge
 	err := c.api.get(ctx, namespace+"/services/"+s.Name, plainJSON, &found)
@@ -83,28 +83,28 @@ func (c *check) hasServer(ctx context.Context, s service) (bool, error) {
 
 // The objects of the dry runs. The pod passes the strictest level of Pod Security, which comes before validating webhooks.
 const (
-	samplePod = `{"metadata": {"generateName": "muster-check-", "labels": {"app": "muster-check"}}, "spec": {"containers": [
+	dryRunPod = `{"metadata": {"generateName": "muster-check-", "labels": {"app": "muster-check"}}, "spec": {"containers": [
 		{"name": "none", "image": "registry.k8s.io/pause:3.10", "securityContext": {"runAsNonRoot": true, "capabilities": {"drop": ["ALL"]},
 		"allowPrivilegeEscalation": false, "seccompProfile": {"type": "RuntimeDefault"}}}]}}`
-	sampleDeployment = `{"metadata": {"generateName": "muster-check-"},
-		"spec": {"selector": {"matchLabels": {"app": "muster-check"}}, "template": ` + samplePod + `}}`
+	dryRunDeployment = `{"metadata": {"generateName": "muster-check-"},
+		"spec": {"selector": {"matchLabels": {"app": "muster-check"}}, "template": ` + dryRunPod + `}}`
 )
 
-// tryAdmission finds a webhook for pods or Deployments that cannot be called. One that denies works.
-func (c *check) tryAdmission(ctx context.Context, webhooks []webhook) error {
+// dryRunAdmission finds a webhook for pods or Deployments that cannot be called. One that denies works.
+func (c *clusterChecker) dryRunAdmission(ctx context.Context, webhooks []webhook) error {
 	for _, try := range []struct{ path, object string }{
-		{"/api/v1/namespaces/default/pods", samplePod}, {"/apis/apps/v1/namespaces/default/deployments", sampleDeployment},
+		{"/api/v1/namespaces/default/pods", dryRunPod}, {"/apis/apps/v1/namespaces/default/deployments", dryRunDeployment},
 	} {
 		err := c.api.call(ctx, http.MethodPost, try.path+"?dryRun=All", plainJSON, try.object, nil)
 		if err == nil {
 			continue
 		}
-		if !errors.As(err, new(*refusal)) {
+		if !errors.As(err, new(*statusError)) {
 			return fmt.Errorf("the dry run of a new pod does not end, as when a webhook hangs: %w", err)
 		}
 		for _, w := range webhooks {
 			if _, why, failed := strings.Cut(err.Error(), fmt.Sprintf("failed calling webhook %q: ", w.Name)); failed {
-				c.blocks(w, shortened(why))
+				c.reportBlockingWebhook(w, truncateMessage(why))
 				return nil
 			}
 		}

@@ -21,16 +21,16 @@ type workload struct {
 	Status struct{ ReadyReplicas, DesiredNumberScheduled, NumberReady int }
 }
 
-func listWorkloads(ctx context.Context, a api, kind string) ([]workload, error) {
-	var all list[workload]
+func listWorkloads(ctx context.Context, a apiClient, kind string) ([]workload, error) {
+	var all objectList[workload]
 	err := a.get(ctx, "/apis/apps/v1/"+strings.ToLower(kind)+"s?resourceVersion=0", plainJSON, &all)
 	return all.Items, err
 }
 
 // checkWorkloads lists the workloads that want pods, and have no Ready one. These are notes, because a user's broken
 // workload is no problem of the cluster. checkSystemPods reports the system's own workloads.
-func (c *check) checkWorkloads(ctx context.Context) error {
-	if !c.wanted.Workloads {
+func (c *clusterChecker) checkWorkloads(ctx context.Context) error {
+	if !c.options.Workloads {
 		return nil
 	}
 	for _, kind := range []string{"Deployment", "StatefulSet", "DaemonSet"} {

@@ -2,10 +2,10 @@ package kubernetes
 
 import "syscall"
 
-// diskOf returns the free and all bytes of a folder's file system. Both are 0, for unknown, if the folder is not there.
-func diskOf(folder string) (free, size int64) {
+// diskSpace returns the free and all bytes of a folder's file system. Both are 0, for unknown, if the folder is not there.
+func diskSpace(dir string) (free, size int64) {
 	var disk syscall.Statfs_t
-	if syscall.Statfs(folder, &disk) != nil {
+	if syscall.Statfs(dir, &disk) != nil {
 		return 0, 0
 	}
 	return int64(disk.Bavail) * int64(disk.Bsize), int64(disk.Blocks) * int64(disk.Bsize)

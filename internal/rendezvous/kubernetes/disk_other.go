@@ -2,5 +2,5 @@
 
 package kubernetes
 
-// diskOf knows nothing: control planes run Linux.
-func diskOf(string) (free, size int64) { return 0, 0 }
+// diskSpace knows nothing: control planes run Linux.
+func diskSpace(string) (free, size int64) { return 0, 0 }

@@ -14,7 +14,7 @@ import (
 func TestMakeEncryption(t *testing.T) {
 	made := func(pki string) []byte {
 		t.Helper()
-		if err := kubernetes.MakeEncryption(pki); err != nil {
+		if err := kubernetes.CreateEncryptionConfig(pki); err != nil {
 			t.Fatal(err)
 		}
 		file := filepath.Join(pki, spec.EncryptionFile) // which the API server's flag names
@@ -58,7 +58,7 @@ func TestEncryptionIsShared(t *testing.T) {
 		t.Errorf("%d files without encryption: %v", len(got), err)
 	}
 	file := filepath.Join(c.PKI, kubernetes.EncryptionFile)
-	if err := kubernetes.MakeEncryption(c.PKI); err != nil {
+	if err := kubernetes.CreateEncryptionConfig(c.PKI); err != nil {
 		t.Fatal(err)
 	}
 	want, _ := os.ReadFile(file)

@@ -26,7 +26,7 @@ func (c *Cluster) Ready(ctx context.Context) (map[string]bool, error) {
 	}
 	if err := c.api(ctx, http.MethodGet, "/api/v1/nodes?includeObject=None", "application/json;as=Table;g=meta.k8s.io;v=v1", nil,
 		&table); err != nil {
-		return nil, fmt.Errorf("%s: %w", rendezvous.APISilent, err)
+		return nil, fmt.Errorf("%s: %w", rendezvous.APIUnreachablePrefix, err)
 	}
 	ready := map[string]bool{}
 	for _, row := range table.Rows {
@@ -37,8 +37,8 @@ func (c *Cluster) Ready(ctx context.Context) (map[string]bool, error) {
 	return ready, nil
 }
 
-// SilentSince returns the nodes whose kubelets have not renewed their Lease since a time, by their own clocks.
-func (c *Cluster) SilentSince(ctx context.Context, since time.Time) (names []string, err error) {
+// NodesWithoutHeartbeatSince returns the nodes whose kubelets have not renewed their Lease since a time, by their own clocks.
+func (c *Cluster) NodesWithoutHeartbeatSince(ctx context.Context, since time.Time) (names []string, err error) {
 	var list struct {
 		Items []struct {
 			Metadata struct{ Name string }
@@ -56,19 +56,20 @@ func (c *Cluster) SilentSince(ctx context.Context, since time.Time) (names []str
 
 // The certificates that kubeadm makes in the PKI folder.
 var (
-	ownCertificates = []string{"apiserver.crt", "apiserver-etcd-client.crt", "apiserver-kubelet-client.crt", "front-proxy-client.crt",
+	kubeadmCertificateFiles = []string{"apiserver.crt", "apiserver-etcd-client.crt", "apiserver-kubelet-client.crt",
+		"front-proxy-client.crt",
 		"etcd/server.crt", "etcd/peer.crt", "etcd/healthcheck-client.crt"}
-	ownCAs = []string{"ca.crt", "front-proxy-ca.crt", "etcd/ca.crt"}
+	kubeadmCAFiles = []string{"ca.crt", "front-proxy-ca.crt", "etcd/ca.crt"}
 )
 
-// FirstEnding returns the certificate that expires first, of kubeadm's own and that in admin.conf, and the CA that does.
-func (c *Cluster) FirstEnding() (first, ca rendezvous.CertificateHealth, err error) {
+// EarliestExpiringCertificates returns the certificate that expires first, of kubeadm's own and that in admin.conf, and the CA that does.
+func (c *Cluster) EarliestExpiringCertificates() (first, ca rendezvous.CertificateHealth, err error) {
 	a, err := c.access()
 	if err != nil {
 		return first, ca, err
 	}
-	first = rendezvous.CertificateHealth{File: filepath.Base(c.AdminConf), Begins: a.own.NotBefore, Ends: a.own.NotAfter}
-	for _, name := range slices.Concat(ownCertificates, ownCAs) {
+	first = rendezvous.CertificateHealth{File: filepath.Base(c.AdminConf), NotBefore: a.own.NotBefore, NotAfter: a.own.NotAfter}
+	for _, name := range slices.Concat(kubeadmCertificateFiles, kubeadmCAFiles) {
 		certificate, err := readCertificate(filepath.Join(c.PKI, name))
 		if errors.Is(err, fs.ErrNotExist) { // people may have left out a phase of kubeadm
 			continue
@@ -76,11 +77,11 @@ func (c *Cluster) FirstEnding() (first, ca rendezvous.CertificateHealth, err err
 		if err != nil {
 			return first, ca, err
 		}
-		if certificate.NotAfter.Before(first.Ends) {
-			first = rendezvous.CertificateHealth{File: name, Begins: certificate.NotBefore, Ends: certificate.NotAfter}
+		if certificate.NotAfter.Before(first.NotAfter) {
+			first = rendezvous.CertificateHealth{File: name, NotBefore: certificate.NotBefore, NotAfter: certificate.NotAfter}
 		}
-		if slices.Contains(ownCAs, name) && (ca.File == "" || certificate.NotAfter.Before(ca.Ends)) {
-			ca = rendezvous.CertificateHealth{File: name, Ends: certificate.NotAfter}
+		if slices.Contains(kubeadmCAFiles, name) && (ca.File == "" || certificate.NotAfter.Before(ca.NotAfter)) {
+			ca = rendezvous.CertificateHealth{File: name, NotAfter: certificate.NotAfter}
 		}
 	}
 	return first, ca, nil

@@ -319,8 +319,8 @@ func (c *Cluster) CreateToken(ctx context.Context, token rendezvous.Token, ttl t
 
 // readmit deletes the policy that keeps a removed machine out. Mostly there is none.
 func (c *Cluster) readmit(ctx context.Context, node string) error {
-	for _, collection := range []string{rendezvous.PolicyBindings, rendezvous.Policies} {
-		err := c.api(ctx, http.MethodDelete, collection+"/"+url.PathEscape(rendezvous.KeptOut(node)), plainJSON, nil, nil)
+	for _, collection := range []string{rendezvous.AdmissionPolicyBindingsPath, rendezvous.AdmissionPoliciesPath} {
+		err := c.api(ctx, http.MethodDelete, collection+"/"+url.PathEscape(rendezvous.RemovalPolicyName(node)), plainJSON, nil, nil)
 		if err != nil && !isStatus(err, http.StatusNotFound) {
 			return err
 		}
@@ -396,15 +396,15 @@ func (c *Cluster) NodeCount(ctx context.Context) (int, error) {
 }
 
 // Marks implements rendezvous.Cluster.
-func (c *Cluster) Marks(ctx context.Context) (map[string]rendezvous.Marks, error) {
+func (c *Cluster) Marks(ctx context.Context) (map[string]rendezvous.NodeMarks, error) {
 	nodes, err := c.listNodes(ctx)
 	if err != nil {
 		return nil, err
 	}
-	marks := map[string]rendezvous.Marks{}
+	marks := map[string]rendezvous.NodeMarks{}
 	for _, n := range nodes {
-		marks[n.Metadata.Name] = rendezvous.Marks{
-			Pool: n.Metadata.Labels[rendezvous.PoolLabel], BootConfig: n.Metadata.Annotations[rendezvous.BootAnnotation],
+		marks[n.Metadata.Name] = rendezvous.NodeMarks{
+			Pool: n.Metadata.Labels[rendezvous.PoolLabel], BootConfig: n.Metadata.Annotations[rendezvous.BootConfigAnnotation],
 			Cordoned: n.Metadata.Annotations[rendezvous.CordonAnnotation] != "",
 		}
 	}

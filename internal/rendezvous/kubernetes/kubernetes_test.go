@@ -104,7 +104,7 @@ func TestTokenEndsThePolicyAgainstARemovedMachine(t *testing.T) {
 	}
 	calls, code = nil, http.StatusOK
 	err = s.cluster.CreateToken(t.Context(), token, time.Minute, "w1")
-	want := []string{rendezvous.PolicyBindings + "/muster-removed-w1", rendezvous.Policies + "/muster-removed-w1"}
+	want := []string{rendezvous.AdmissionPolicyBindingsPath + "/muster-removed-w1", rendezvous.AdmissionPoliciesPath + "/muster-removed-w1"}
 	if err != nil || !slices.Equal(calls, want) {
 		t.Errorf("%v, and these were deleted: %v", err, calls)
 	}

@@ -38,10 +38,10 @@ status: {}
 
 func TestManifest(t *testing.T) {
 	const flag = "/etc/kubernetes/enc/enc.yaml"
-	usual := Manifest{Version: "v1.35.12", EncryptionFlag: flag, EncryptionFile: "/srv/keys/enc.yaml"}
+	usual := APIServerManifest{Version: "v1.35.12", EncryptionFlag: flag, EncryptionFile: "/srv/keys/enc.yaml"}
 	for what, c := range map[string]struct {
 		edits []string
-		want  Manifest
+		want  APIServerManifest
 	}{
 		"as kubeadm writes it": {nil, usual},
 		"CRLF":                 {[]string{"\n", "\r\n"}, usual},
@@ -53,8 +53,9 @@ func TestManifest(t *testing.T) {
 		"one file": {[]string{"mountPath: /etc/kubernetes/enc\n", "mountPath: " + flag + "\n", "/srv/keys",
 			"/srv/keys/enc.yaml"}, usual},
 		"as a comment": {[]string{"- --encryption-provider-config=", "# - --encryption-provider-config="},
-			Manifest{Version: "v1.35.12"}},
-		"image by digest":  {[]string{":v1.35.12", "@sha256:12"}, Manifest{EncryptionFlag: flag, EncryptionFile: usual.EncryptionFile}},
+			APIServerManifest{Version: "v1.35.12"}},
+		"image by digest": {[]string{":v1.35.12", "@sha256:12"},
+			APIServerManifest{EncryptionFlag: flag, EncryptionFile: usual.EncryptionFile}},
 		"registry at port": {[]string{"example.com/", "example.com:5000/"}, usual},
 	} {
 		if got := parseManifest(strings.NewReplacer(c.edits...).Replace(pod)); got != c.want {

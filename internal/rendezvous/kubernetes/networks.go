@@ -15,13 +15,13 @@ func (c *Cluster) Networks() (pods, services, domain string) {
 			domain = rest
 		}
 	}
-	return c.flag("kube-controller-manager", "cluster-cidr"), c.flag("kube-apiserver", "service-cluster-ip-range"), domain
+	return c.staticPodFlag("kube-controller-manager", "cluster-cidr"), c.staticPodFlag("kube-apiserver", "service-cluster-ip-range"), domain
 }
 
-// flag returns the value of a flag of a static pod, or "".
-func (c *Cluster) flag(pod, name string) (value string) {
+// staticPodFlag returns the value of a flag of a static pod, or "".
+func (c *Cluster) staticPodFlag(pod, name string) (value string) {
 	data, _ := readFile(filepath.Join(filepath.Dir(c.AdminConf), "manifests", pod+".yaml")) // a missing file has no flags
-	for _, match := range regexp.MustCompile(`--`+name+`=([^\s"']+)`).FindAllSubmatch(comment.ReplaceAll(data, nil), -1) {
+	for _, match := range regexp.MustCompile(`--`+name+`=([^\s"']+)`).FindAllSubmatch(yamlCommentPattern.ReplaceAll(data, nil), -1) {
 		value = string(match[1])
 	}
 	return value

@@ -10,13 +10,13 @@ import (
 	"muster/internal/base/durable"
 )
 
-// SaveShared writes a file into the PKI folder with the modes that kubeadm init gives: everybody can read a
+// WritePKIFile writes a file into the PKI folder with the modes that kubeadm init gives: everybody can read a
 // certificate, and only root anything else.
-func SaveShared(pki, name string, data []byte) error {
+func WritePKIFile(pki, name string, data []byte) error {
 	path := filepath.Join(pki, filepath.FromSlash(name))
 	var made []string
-	for folder := filepath.Dir(path); isMissing(folder); folder = filepath.Dir(folder) {
-		made = append(made, folder)
+	for dir := filepath.Dir(path); isMissing(dir); dir = filepath.Dir(dir) {
+		made = append(made, dir)
 	}
 	err := durable.Write(path, func(file *os.File) error {
 		if _, err := file.Write(data); err != nil || !strings.HasSuffix(name, ".crt") {
@@ -27,8 +27,8 @@ func SaveShared(pki, name string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	for _, folder := range made {
-		if err := os.Chmod(folder, 0o755); err != nil {
+	for _, dir := range made {
+		if err := os.Chmod(dir, 0o755); err != nil {
 			return err
 		}
 	}

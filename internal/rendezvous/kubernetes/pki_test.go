@@ -17,7 +17,7 @@ func TestSharedFilesGetTheModesOfKubeadm(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range kubernetes.Shared {
-		if err := kubernetes.SaveShared(top+"/kubernetes/pki", name, []byte("only for tests")); err != nil {
+		if err := kubernetes.WritePKIFile(top+"/kubernetes/pki", name, []byte("only for tests")); err != nil {
 			t.Fatal(err)
 		}
 	}

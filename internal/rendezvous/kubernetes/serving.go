@@ -17,16 +17,16 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// servingWatch is how long one watch lasts. Each watch begins with all requests that exist, so a failed answer is
+// servingWatchTimeout is how long one watch lasts. Each watch begins with all requests that exist, so a failed answer is
 // tried again.
-const servingWatch = 30 * time.Second
+const servingWatchTimeout = 30 * time.Second
 
 const (
 	certificatesV1      = "certificates.k8s.io/v1" // from Kubernetes 1.19 on
 	certificatesV1beta1 = "certificates.k8s.io/v1beta1"
 )
 
-func signingRequests(apiVersion string) string {
+func signingRequestsPath(apiVersion string) string {
 	return "/apis/" + apiVersion + "/certificatesigningrequests"
 }
 
@@ -50,9 +50,9 @@ type signingRequest struct {
 	} `json:"status"`
 }
 
-// pendingServing reads a CertificateSigningRequest. It returns false if it is not one for a serving certificate that
+// parsePendingServingRequest reads a CertificateSigningRequest. It returns false if it is not one for a serving certificate that
 // nobody has answered. Before Kubernetes 1.18 requests name no signer, so the user and the usages decide.
-func pendingServing(object []byte) (rendezvous.ServingRequest, bool, error) {
+func parsePendingServingRequest(object []byte) (rendezvous.ServingRequest, bool, error) {
 	var r signingRequest
 	if err := json.Unmarshal(object, &r); err != nil {
 		return rendezvous.ServingRequest{}, false, fmt.Errorf("a request for a serving certificate: %w", err)
@@ -73,10 +73,10 @@ func (c *Cluster) ServingRequests(ctx context.Context, answer func(rendezvous.Se
 	if err != nil {
 		return err
 	}
-	a.http.Timeout = servingWatch + callTimeout
-	response, err := eachVersion(func(path string) (*http.Response, error) {
+	a.http.Timeout = servingWatchTimeout + callTimeout
+	response, err := getWithVersionFallback(func(path string) (*http.Response, error) {
 		return send(ctx, a.http, http.MethodGet, fmt.Sprintf("%s%s&watch=true&resourceVersion=0&timeoutSeconds=%d", a.server, path,
-			int(servingWatch.Seconds())), plainJSON, nil)
+			int(servingWatchTimeout.Seconds())), plainJSON, nil)
 	})
 	if err != nil {
 		return err
@@ -88,7 +88,7 @@ func (c *Cluster) ServingRequests(ctx context.Context, answer func(rendezvous.Se
 			Object json.RawMessage `json:"object"`
 		}
 		switch err := events.Decode(&event); {
-		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF): // servingWatch is over
+		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF): // servingWatchTimeout is over
 			return nil
 		case err != nil:
 			return fmt.Errorf("the requests for serving certificates: %w", err)
@@ -97,7 +97,7 @@ func (c *Cluster) ServingRequests(ctx context.Context, answer func(rendezvous.Se
 		case event.Type == "DELETED":
 			continue
 		}
-		r, pending, err := pendingServing(event.Object)
+		r, pending, err := parsePendingServingRequest(event.Object)
 		if err != nil {
 			return err
 		}
@@ -110,12 +110,13 @@ func (c *Cluster) ServingRequests(ctx context.Context, answer func(rendezvous.Se
 	}
 }
 
-// eachVersion calls get with the path of the requests for serving certificates. Before Kubernetes 1.19 there is only
+// getWithVersionFallback calls get with the path of the requests for serving certificates. Before Kubernetes 1.19 there is only
 // the API v1beta1, and before 1.18 the server cannot select by signer.
-func eachVersion[T any](get func(path string) (T, error)) (T, error) {
-	answer, err := get(signingRequests(certificatesV1) + "?fieldSelector=" + url.QueryEscape("spec.signerName="+rendezvous.ServingSigner))
+func getWithVersionFallback[T any](get func(path string) (T, error)) (T, error) {
+	answer, err := get(signingRequestsPath(certificatesV1) + "?fieldSelector=" +
+		url.QueryEscape("spec.signerName="+rendezvous.ServingSigner))
 	if isStatus(err, http.StatusNotFound) {
-		return get(signingRequests(certificatesV1beta1) + "?")
+		return get(signingRequestsPath(certificatesV1beta1) + "?")
 	}
 	return answer, err
 }
@@ -142,7 +143,7 @@ func (c *Cluster) AnswerServing(ctx context.Context, request rendezvous.ServingR
 		condition["type"], condition["message"] = "Denied", refusal.Error()
 	}
 	status["conditions"] = []any{condition}
-	path := signingRequests(r.APIVersion) + "/" + url.PathEscape(r.Metadata.Name) + "/approval"
+	path := signingRequestsPath(r.APIVersion) + "/" + url.PathEscape(r.Metadata.Name) + "/approval"
 	err := c.api(ctx, http.MethodPut, path, plainJSON, object, nil)
 	if isStatus(err, http.StatusConflict) || isStatus(err, http.StatusNotFound) {
 		return false, nil
@@ -163,7 +164,7 @@ func (c *Cluster) DenyServing(ctx context.Context, node string, refusal error) e
 		Items []map[string]any `json:"items"`
 	}
 	for next := ""; ; {
-		page, err := eachVersion(func(path string) (page list, err error) {
+		page, err := getWithVersionFallback(func(path string) (page list, err error) {
 			path += fmt.Sprintf("&limit=%d&continue=%s", pageSize, url.QueryEscape(next))
 			err = c.api(ctx, http.MethodGet, path, plainJSON, nil, &page)
 			return page, err
@@ -177,7 +178,7 @@ func (c *Cluster) DenyServing(ctx context.Context, node string, refusal error) e
 			if err != nil {
 				return err
 			}
-			r, pending, err := pendingServing(object)
+			r, pending, err := parsePendingServingRequest(object)
 			if err != nil {
 				return err
 			}
@@ -196,8 +197,8 @@ func (c *Cluster) DenyServing(ctx context.Context, node string, refusal error) e
 
 // APIServer implements rendezvous.Cluster. Besides the hosts in the certificate it returns the one in admin.conf. The
 // common name counts too, because old clients take it for a host.
-func (c *Cluster) APIServer() (rendezvous.APIServer, error) {
-	var api rendezvous.APIServer
+func (c *Cluster) APIServer() (rendezvous.APIServerHosts, error) {
+	var api rendezvous.APIServerHosts
 	a, err := c.access()
 	if err != nil {
 		return api, err

@@ -14,7 +14,7 @@ import (
 	"muster/internal/rendezvous"
 )
 
-func (c *Cluster) etcdHealth(ctx context.Context) (health rendezvous.EtcdHealth, gateway string, err error) {
+func (c *Cluster) readEtcdStatus(ctx context.Context) (health rendezvous.EtcdHealth, gateway string, err error) {
 	var status struct {
 		Header struct {
 			Cluster uint64 `json:"cluster_id,string"`
@@ -32,9 +32,9 @@ func (c *Cluster) etcdHealth(ctx context.Context) (health rendezvous.EtcdHealth,
 		}
 	}
 	if err != nil {
-		return health, "", fmt.Errorf("%s: %w", rendezvous.EtcdSilent, err)
+		return health, "", fmt.Errorf("%s: %w", rendezvous.EtcdUnreachablePrefix, err)
 	}
-	health = rendezvous.EtcdHealth{Version: status.Version, Size: status.Size, Quota: status.Quota, Leader: status.Leader != 0,
+	health = rendezvous.EtcdHealth{Version: status.Version, Size: status.Size, Quota: status.Quota, HasLeader: status.Leader != 0,
 		InUse: status.InUse, ClusterID: fmt.Sprintf("%x", status.Header.Cluster)}
 	for _, text := range status.Errors {
 		if _, alarm, found := strings.Cut(text, "alarm:"); found {
@@ -44,8 +44,8 @@ func (c *Cluster) etcdHealth(ctx context.Context) (health rendezvous.EtcdHealth,
 	return health, gateway, nil
 }
 
-// snapshotSilence is how long etcd may send nothing of a snapshot. The whole one may take as long as it needs.
-const snapshotSilence = time.Minute
+// snapshotIdleTimeout is how long etcd may send nothing of a snapshot. The whole one may take as long as it needs.
+const snapshotIdleTimeout = time.Minute
 
 // Snapshot is a snapshot of etcd while it arrives. Its bytes are those of the file of etcdctl snapshot save.
 type Snapshot struct {
@@ -53,15 +53,15 @@ type Snapshot struct {
 	Size int64
 	Etcd rendezvous.EtcdHealth
 
-	body    io.Closer
-	parts   *json.Decoder
-	silence *time.Timer
-	rest    []byte
+	body      io.Closer
+	parts     *json.Decoder
+	idleTimer *time.Timer
+	rest      []byte
 }
 
-// Snapshot begins a snapshot of this machine's member of etcd. The caller has to close it.
-func (c *Cluster) Snapshot(ctx context.Context) (*Snapshot, error) {
-	health, gateway, err := c.etcdHealth(ctx)
+// OpenSnapshot begins a snapshot of this machine's member of etcd. The caller has to close it.
+func (c *Cluster) OpenSnapshot(ctx context.Context) (*Snapshot, error) {
+	health, gateway, err := c.readEtcdStatus(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -71,13 +71,13 @@ func (c *Cluster) Snapshot(ctx context.Context) (*Snapshot, error) {
 	}
 	client.Timeout = 0
 	ctx, cancel := context.WithCancelCause(ctx)
-	s := &Snapshot{Etcd: health, silence: time.AfterFunc(snapshotSilence, func() { cancel(errors.New("etcd has stopped sending")) })}
+	s := &Snapshot{Etcd: health, idleTimer: time.AfterFunc(snapshotIdleTimeout, func() { cancel(errors.New("etcd has stopped sending")) })}
 	response, err := send(ctx, client, http.MethodPost, address+gateway+"/maintenance/snapshot", plainJSON, map[string]any{})
 	if err != nil {
 		return nil, fmt.Errorf("etcd's snapshot: %w", err)
 	}
 	s.body, s.parts = response.Body, json.NewDecoder(response.Body)
-	remaining, err := s.next()
+	remaining, err := s.readChunk()
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
@@ -85,16 +85,16 @@ func (c *Cluster) Snapshot(ctx context.Context) (*Snapshot, error) {
 	return s, nil
 }
 
-// next reads one part, and returns the number of bytes that etcd has still to send.
-func (s *Snapshot) next() (remaining int64, err error) {
+// readChunk reads one part, and returns the number of bytes that etcd has still to send.
+func (s *Snapshot) readChunk() (remaining int64, err error) {
 	var part struct {
 		Result *struct {
 			Blob      []byte `json:"blob"`
 			Remaining int64  `json:"remaining_bytes,string"`
 		} `json:"result"`
 	}
-	s.silence.Reset(snapshotSilence)
-	defer s.silence.Stop()
+	s.idleTimer.Reset(snapshotIdleTimeout)
+	defer s.idleTimer.Stop()
 	switch err := s.parts.Decode(&part); {
 	case err == io.EOF:
 		return 0, err
@@ -109,7 +109,7 @@ func (s *Snapshot) next() (remaining int64, err error) {
 
 func (s *Snapshot) Read(p []byte) (int, error) {
 	for len(s.rest) == 0 {
-		if _, err := s.next(); err != nil {
+		if _, err := s.readChunk(); err != nil {
 			return 0, err
 		}
 	}

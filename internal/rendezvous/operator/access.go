@@ -14,20 +14,20 @@ import (
 )
 
 // Access gives a person the rights of an administrator and signs their certificate, or ends their rights.
-func (p *Plane) Access(ctx context.Context, asked rendezvous.AccessRequest) (rendezvous.Access, error) {
-	if err := rendezvous.CheckUser(asked.User); err != nil {
-		return rendezvous.Access{}, err
+func (p *ControlPlane) Access(ctx context.Context, asked rendezvous.AccessRequest) (rendezvous.AccessResponse, error) {
+	if err := rendezvous.CheckUserName(asked.User); err != nil {
+		return rendezvous.AccessResponse{}, err
 	}
-	name := rendezvous.AccessPrefix + asked.User
+	name := rendezvous.UserNamePrefix + asked.User
 	if asked.Revoke {
-		return rendezvous.Access{}, p.unavailable(p.revoke(ctx, name))
+		return rendezvous.AccessResponse{}, p.wrapUnavailable(p.revokeAccess(ctx, name))
 	}
-	access, err := p.grant(ctx, name, asked.Request)
-	return access, p.unavailable(err)
+	access, err := p.grantAccess(ctx, name, asked.Request)
+	return access, p.wrapUnavailable(err)
 }
 
-func (p *Plane) revoke(ctx context.Context, name string) error {
-	found, err := p.Cluster.Unbind(ctx, name)
+func (p *ControlPlane) revokeAccess(ctx context.Context, name string) error {
+	found, err := p.Cluster.DeleteAdminBinding(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -39,8 +39,8 @@ func (p *Plane) revoke(ctx context.Context, name string) error {
 	return nil
 }
 
-func (p *Plane) grant(ctx context.Context, name, requestText string) (access rendezvous.Access, err error) {
-	groups, err := p.Cluster.Bind(ctx, name, name+":"+strings.ToLower(rand.Text()[:10]))
+func (p *ControlPlane) grantAccess(ctx context.Context, name, requestText string) (access rendezvous.AccessResponse, err error) {
+	groups, err := p.Cluster.EnsureAdminBinding(ctx, name, name+":"+strings.ToLower(rand.Text()[:10]))
 	if err != nil {
 		return access, err
 	}
@@ -54,11 +54,11 @@ func (p *Plane) grant(ctx context.Context, name, requestText string) (access ren
 	if err != nil || requestText == "" {
 		return access, err
 	}
-	request, err := checkRequest(requestText, name, access.Group)
+	request, err := parseAndCheckCSR(requestText, name, access.Group)
 	if err != nil {
 		return access, rendezvous.Errorf(rendezvous.CodeInvalid, "request: %v", err)
 	}
-	signed, err := p.Cluster.Sign(ctx, request, rendezvous.AccessLife)
+	signed, err := p.Cluster.SignClientCertificate(ctx, request, rendezvous.UserCertificateLifetime)
 	if err != nil {
 		return access, err
 	}
@@ -76,9 +76,9 @@ func (p *Plane) grant(ctx context.Context, name, requestText string) (access ren
 	return access, nil
 }
 
-// checkRequest returns a request for a certificate that names this user and this group, and nothing else. With another
+// parseAndCheckCSR returns a request for a certificate that names this user and this group, and nothing else. With another
 // group, such as that of kubeadm's administrators, nobody could end the rights.
-func checkRequest(text, user, group string) (*x509.CertificateRequest, error) {
+func parseAndCheckCSR(text, user, group string) (*x509.CertificateRequest, error) {
 	block, _ := pem.Decode([]byte(text))
 	if block == nil {
 		return nil, errors.New("a request for a certificate in PEM is expected")

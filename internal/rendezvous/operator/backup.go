@@ -18,20 +18,20 @@ import (
 )
 
 // Backup writes a new backup for the operator. It writes nothing until etcd has begun to send its snapshot.
-func (p *Plane) Backup(ctx context.Context, asked rendezvous.BackupRequest, w io.Writer) error {
+func (p *ControlPlane) Backup(ctx context.Context, asked rendezvous.BackupRequest, w io.Writer) error {
 	recipient, err := age.ParseX25519Recipient(asked.Recipient)
 	if err != nil {
 		return rendezvous.Errorf(rendezvous.CodeInvalid, "recipient: a public key of age is expected, which begins with age1")
 	}
-	return p.alone(func() error {
-		contents, snapshot, err := p.collect(ctx)
+	return p.withStreamLock(func() error {
+		contents, snapshot, err := p.collectBackupContents(ctx)
 		if err != nil {
 			return err
 		}
 		defer snapshot.Close()
 		p.Log.Info("backup fetched by the operator", "recipient", recipient, "bytes", snapshot.Size)
 		err = backup.Write(w, recipient, p.Credential, contents, snapshot, snapshot.Size)
-		if errors.Is(err, backup.ErrDatabase) {
+		if errors.Is(err, backup.ErrDatabaseDamaged) {
 			p.Log.Warn("the backup is worthless", "why", err)
 			return nil // the operator finds the same, and can say it
 		}
@@ -39,8 +39,8 @@ func (p *Plane) Backup(ctx context.Context, asked rendezvous.BackupRequest, w io
 	})
 }
 
-// collect returns everything that belongs into a backup. The caller has to close the snapshot.
-func (p *Plane) collect(ctx context.Context) (c backup.Contents, snapshot *kubernetes.Snapshot, err error) {
+// collectBackupContents returns everything that belongs into a backup. The caller has to close the snapshot.
+func (p *ControlPlane) collectBackupContents(ctx context.Context) (c backup.Contents, snapshot *kubernetes.Snapshot, err error) {
 	shared, err := p.Cluster.SharedFiles()
 	if err != nil {
 		return c, nil, err
@@ -53,13 +53,13 @@ func (p *Plane) collect(ctx context.Context) (c backup.Contents, snapshot *kuber
 	c.Node = p.Config.Node
 	c.Time = p.Now().UTC().Truncate(time.Second)
 	c.Muster = version.Current().Version
-	for _, plane := range p.Config.ControlPlanes {
-		c.Addresses = append(c.Addresses, plane.Address)
+	for _, controlPlane := range p.Config.ControlPlanes {
+		c.Addresses = append(c.Addresses, controlPlane.Address)
 	}
 	if c.Endpoint, _, err = p.Cluster.Endpoint(); err != nil {
 		return c, nil, err
 	}
-	manifest, err := p.Cluster.Manifest()
+	manifest, err := p.Cluster.ReadAPIServerManifest()
 	if err != nil {
 		return c, nil, err
 	}
@@ -77,11 +77,11 @@ func (p *Plane) collect(ctx context.Context) (c backup.Contents, snapshot *kuber
 		c.EncryptionFile = credential.NewSecret(data)
 	}
 	c.Networks.PodSubnet, c.Networks.ServiceSubnet, c.Networks.DNSDomain = p.Cluster.Networks()
-	c.Revoked = (*backup.Revoked)(p.Revocations(ctx))
-	if snapshot, err = p.Cluster.Snapshot(ctx); err != nil {
+	c.Revoked = (*backup.RevokedNames)(p.Revocations(ctx))
+	if snapshot, err = p.Cluster.OpenSnapshot(ctx); err != nil {
 		return c, nil, err
 	}
-	c.Etcd, c.Leaderless = snapshot.Etcd.Version, !snapshot.Etcd.Leader
+	c.Etcd, c.Leaderless = snapshot.Etcd.Version, !snapshot.Etcd.HasLeader
 	c.Alarms, c.EtcdCluster = snapshot.Etcd.Alarms, snapshot.Etcd.ClusterID
 	return c, snapshot, nil
 }

@@ -48,7 +48,7 @@ func testEtcd(t *testing.T, minor string) {
 	}
 	first.until("maintenance/status", "{}", "NOSPACE")
 	old.Cluster.Etcd = first.client
-	if e := old.Health(t.Context()).Etcd; !strings.HasPrefix(e.Version, minor) || e.Size < 2e6 || !e.Leader ||
+	if e := old.Health(t.Context()).Etcd; !strings.HasPrefix(e.Version, minor) || e.Size < 2e6 || !e.HasLeader ||
 		!slices.Contains(e.Alarms, "NOSPACE") || (minor >= "3.6" && e.Quota != 3e6) {
 		t.Errorf("the health is %+v", e)
 	}
@@ -56,7 +56,7 @@ func testEtcd(t *testing.T, minor string) {
 	file, key, mark := fetch(t, old, identity)
 	second.kill()
 	first.until("maintenance/status", "{}", "no leader")
-	trust := backup.Trust{Cluster: "k8s", CA: old.CA}
+	trust := backup.TrustAnchor{Cluster: "k8s", CA: old.CA}
 	last, _, _ := fetch(t, old, identity)
 	if c, err := backup.Read(bytes.NewReader(last), identity, trust, io.Discard); err != nil || !c.Leaderless ||
 		c.Revision != was.Revision || !slices.Contains(c.Alarms, "NOSPACE") || len(c.EtcdCluster) < 10 {
@@ -75,15 +75,15 @@ func testEtcd(t *testing.T, minor string) {
 
 	blank, _ := newPlane(t, "cp1")
 	blank.Joined.Store(false)
-	blank.WriteJSON(backup.MarkPath, mark)
+	blank.WriteJSON(backup.RestoreMarkerPath, mark)
 	must(t, blank.Restore(key, bytes.NewReader(file)))
 	restored := newEtcd(t, minor, old, "a")
 	restored.peer, mark.PeerURL = first.peer, first.peer
-	must(t, blank.BeforeInit(mark, restored.data))
+	must(t, blank.RestoreBeforeInit(mark, restored.data))
 	if ca, _ := os.ReadFile(blank.Path("pki/ca.crt")); !bytes.Equal(ca, old.Certificates.CA) {
 		t.Error("the CA is not that of the backup")
 	}
-	if err := blank.BeforeInit(mark, restored.data); err == nil || !strings.Contains(err.Error(), "is not empty") {
+	if err := blank.RestoreBeforeInit(mark, restored.data); err == nil || !strings.Contains(err.Error(), "is not empty") {
 		t.Errorf("a restore over data: %v", err)
 	}
 	alone := []string{"--initial-cluster", "a=" + restored.peer}
@@ -151,7 +151,7 @@ func testNewCAs(t *testing.T, minor string) {
 	old.Cluster.Etcd = lost.client
 	original, _, _ := fetch(t, old, identity)
 	var snapshot bytes.Buffer
-	contents, err := backup.Read(bytes.NewReader(original), identity, backup.Trust{Cluster: "k8s", CA: old.CA}, &snapshot)
+	contents, err := backup.Read(bytes.NewReader(original), identity, backup.TrustAnchor{Cluster: "k8s", CA: old.CA}, &snapshot)
 	must(t, err)
 
 	for _, newCAs := range []bool{false, true} {
@@ -162,11 +162,11 @@ func testNewCAs(t *testing.T, minor string) {
 		fileKey, mark := keyAndMark(t, file.Bytes(), identity)
 		blank, _ := newPlane(t, "cp1")
 		blank.Joined.Store(false)
-		blank.WriteJSON(backup.MarkPath, mark)
+		blank.WriteJSON(backup.RestoreMarkerPath, mark)
 		must(t, blank.Restore(fileKey, &file))
 		restored := newEtcd(t, minor, old, "a")
 		mark.PeerURL = restored.peer
-		must(t, blank.BeforeInit(mark, restored.data))
+		must(t, blank.RestoreBeforeInit(mark, restored.data))
 		restored.start("--initial-cluster", "a="+restored.peer)
 		for key, stale := range isStale {
 			gone := !strings.Contains(restored.until("kv/range", keyValue(key, ""), `"revision"`), `"kvs"`)

@@ -16,7 +16,7 @@ func TestRestoreKeepsDataToItself(t *testing.T) {
 	must(t, err)
 	mark.PeerURL = "https://127.0.0.1:2380"
 	etcd := filepath.Join(t.TempDir(), "etcd")
-	must(t, blank.BeforeInit(mark, etcd))
+	must(t, blank.RestoreBeforeInit(mark, etcd))
 	files := 0
 	must(t, filepath.WalkDir(etcd, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {
@@ -32,10 +32,10 @@ func TestRestoreKeepsDataToItself(t *testing.T) {
 	if files < 5 {
 		t.Errorf("etcd has only %d files and folders", files)
 	}
-	if err := blank.BeforeInit(mark, etcd); err == nil || !strings.Contains(err.Error(), "is not empty") {
+	if err := blank.RestoreBeforeInit(mark, etcd); err == nil || !strings.Contains(err.Error(), "is not empty") {
 		t.Errorf("a restore over data: %v", err)
 	}
-	must(t, blank.Forget())
+	must(t, blank.RemoveRestoreFiles())
 	if left, _ := os.ReadDir(blank.Path("state/rendezvous.restore")); len(left) > 0 {
 		t.Errorf("%v is left", left)
 	}

@@ -19,8 +19,8 @@ import (
 	"muster/internal/rendezvous/kubernetes"
 )
 
-// Plane is this control plane.
-type Plane struct {
+// ControlPlane is this control plane.
+type ControlPlane struct {
 	Config  config.Config
 	Cluster *kubernetes.Cluster
 	// CA is the rendezvous CA, and Credential this machine's own.
@@ -35,15 +35,15 @@ type Plane struct {
 	streaming sync.Mutex
 }
 
-// Mark returns the mark of a restore in this machine's document, or the zero value.
-func (p *Plane) Mark() (backup.RestoreMarker, error) {
-	var mark backup.RestoreMarker
-	err := durable.ReadJSON(p.Config.Beside(backup.MarkPath), &mark)
-	return mark, err
+// RestoreMarker returns the mark of a restore in this machine's document, or the zero value.
+func (p *ControlPlane) RestoreMarker() (backup.RestoreMarker, error) {
+	var marker backup.RestoreMarker
+	err := durable.ReadJSON(p.Config.Beside(backup.RestoreMarkerPath), &marker)
+	return marker, err
 }
 
-// unavailable tells the operator why this control plane cannot do something. Another one may.
-func (p *Plane) unavailable(err error) error {
+// wrapUnavailable tells the operator why this control plane cannot do something. Another one may.
+func (p *ControlPlane) wrapUnavailable(err error) error {
 	var e *rendezvous.Error
 	switch {
 	case err == nil, errors.As(err, &e):
@@ -54,11 +54,11 @@ func (p *Plane) unavailable(err error) error {
 	return rendezvous.Errorf(rendezvous.CodeUnavailable, "%s: %v", p.Config.Node, err)
 }
 
-// alone lets one backup be sent or received at a time.
-func (p *Plane) alone(do func() error) error {
+// withStreamLock lets one backup be sent or received at a time.
+func (p *ControlPlane) withStreamLock(do func() error) error {
 	if !p.streaming.TryLock() {
 		return rendezvous.Errorf(rendezvous.CodeUnavailable, "%s is busy with another backup: ask again", p.Config.Node)
 	}
 	defer p.streaming.Unlock()
-	return p.unavailable(do())
+	return p.wrapUnavailable(do())
 }

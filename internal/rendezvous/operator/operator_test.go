@@ -36,7 +36,7 @@ func newPlane(t *testing.T, name string) (*planetest.Plane, *age.X25519Identity)
 	t.Helper()
 	authority, err := secrets.Test().Authority("k8s")
 	must(t, err)
-	identity, err := backup.Identity(authority.BackupKey())
+	identity, err := backup.ParseIdentity(authority.BackupKey())
 	must(t, err)
 	return planetest.New(t, authority, name), identity
 }
@@ -51,7 +51,7 @@ func fetch(t *testing.T, p *planetest.Plane, identity *age.X25519Identity) (file
 
 func keyAndMark(t *testing.T, file []byte, identity *age.X25519Identity) (credential.Secret, backup.RestoreMarker) {
 	t.Helper()
-	key, err := backup.FileKey(bytes.NewReader(file), identity)
+	key, err := backup.ExtractFileKey(bytes.NewReader(file), identity)
 	must(t, err)
 	return key, backup.RestoreMarker{SHA256: fmt.Sprintf("%x", sha256.Sum256(file)), Size: int64(len(file)), Began: time.Now().Unix()}
 }
@@ -72,27 +72,27 @@ func TestOnlyTheBackupOfTheMarkIsTaken(t *testing.T) {
 	blank.Joined.Store(false)
 	refuses("without a mark", rendezvous.CodeForbidden, key, file)
 	mark.Encryption.Path = blank.Path("encryption.yaml")
-	blank.WriteJSON(backup.MarkPath, mark)
+	blank.WriteJSON(backup.RestoreMarkerPath, mark)
 	refuses("another backup", rendezvous.CodeInvalid, otherKey, other)
 	refuses("another key", rendezvous.CodeInvalid, otherKey, file)
 	refuses("a part", rendezvous.CodeInvalid, key, file[:len(file)-1])
 	blank.Joined.Store(true)
 	refuses("in a cluster", rendezvous.CodeForbidden, key, file)
 	blank.Joined.Store(false)
-	if !blank.Health(t.Context()).Restore.Waits {
+	if !blank.Health(t.Context()).Restore.WaitsForBackup {
 		t.Fatal("it waits no longer")
 	}
 	must(t, blank.Restore(key, bytes.NewReader(file)))
 	must(t, blank.Restore(otherKey, bytes.NewReader(other))) // changes nothing
-	if blank.Waits() {
+	if blank.IsWaitingForBackup() {
 		t.Error("it still waits")
 	}
 	blank.Write("encryption.yaml", []byte("the document's"))
-	if err := blank.BeforeJoin(); err == nil || !strings.Contains(err.Error(), "not that of the backup") {
+	if err := blank.VerifyBeforeJoin(); err == nil || !strings.Contains(err.Error(), "not that of the backup") {
 		t.Errorf("before it joins another cluster: %v", err)
 	}
 	blank.Write("pki/sa.pub", old.Certificates.Client.Key)
-	must(t, blank.BeforeJoin())
+	must(t, blank.VerifyBeforeJoin())
 	if text, _ := os.ReadFile(blank.Path("encryption.yaml")); string(text) != "the backup's" {
 		t.Errorf("the file of encryption at rest is %s", text)
 	}
@@ -102,7 +102,7 @@ func TestLostNodeIsNotReadyAfterRestore(t *testing.T) {
 	p, _ := newPlane(t, "cp1")
 	p.SetReady("lost", true)
 	p.SetReady("alive", true)
-	p.WriteJSON(backup.MarkPath, backup.RestoreMarker{SHA256: "digest", Began: time.Now().Unix()})
+	p.WriteJSON(backup.RestoreMarkerPath, backup.RestoreMarker{SHA256: "digest", Began: time.Now().Unix()})
 	if ready := p.Health(t.Context()).Ready; ready["lost"] || !ready["alive"] {
 		t.Errorf("Ready are %v", ready)
 	}

@@ -19,7 +19,7 @@ func sent(t *testing.T, old *planetest.Plane) (*planetest.Plane, backup.RestoreM
 	blank, identity := newPlane(t, "cp1")
 	file, key, mark := fetch(t, old, identity)
 	blank.Joined.Store(false)
-	blank.WriteJSON(backup.MarkPath, mark)
+	blank.WriteJSON(backup.RestoreMarkerPath, mark)
 	return blank, mark, blank.Restore(key, bytes.NewReader(file))
 }
 
@@ -41,7 +41,7 @@ func TestBackupDoesNotChooseWhereItIsWritten(t *testing.T) {
 	old.Encrypts("forged")
 	blank, mark, err := sent(t, old)
 	must(t, errors.Join(err, os.Remove(old.Path("encryption.yaml"))))
-	must(t, blank.BeforeInit(mark, t.TempDir()))
+	must(t, blank.RestoreBeforeInit(mark, t.TempDir()))
 	if _, err := os.Stat(old.Path("encryption.yaml")); err == nil {
 		t.Error("the path in the backup is written")
 	}
@@ -51,7 +51,7 @@ func TestBackupDoesNotChooseWhereItIsWritten(t *testing.T) {
 func TestDamagedDatabaseIsNotRestored(t *testing.T) {
 	old, _ := newPlane(t, "cp1")
 	old.SetDatabase(etcdtest.Damaged(etcdtest.Database(t, 500, make([]byte, 300)), 20))
-	if blank, _, err := sent(t, old); rendezvous.CodeOf(err) != rendezvous.CodeInvalid || !blank.Waits() {
+	if blank, _, err := sent(t, old); rendezvous.CodeOf(err) != rendezvous.CodeInvalid || !blank.IsWaitingForBackup() {
 		t.Errorf("the machine takes it: %v", err)
 	}
 }
@@ -60,7 +60,7 @@ func TestOperatorsClockMayBeAhead(t *testing.T) {
 	p, _ := newPlane(t, "cp1")
 	p.SetReady("lost", true)
 	p.SetReady("renewing", true)
-	p.WriteJSON(backup.MarkPath, backup.RestoreMarker{SHA256: "digest", Began: time.Now().Add(5 * time.Hour).Unix()})
+	p.WriteJSON(backup.RestoreMarkerPath, backup.RestoreMarker{SHA256: "digest", Began: time.Now().Add(5 * time.Hour).Unix()})
 	if ready := p.Health(t.Context()).Ready; ready["lost"] || !ready["renewing"] {
 		t.Errorf("Ready are %v", ready)
 	}

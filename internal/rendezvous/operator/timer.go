@@ -15,35 +15,35 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-func (p *Plane) folder() backup.Folder { return backup.Folder(p.Config.Backups()) }
+func (p *ControlPlane) backupDir() backup.Dir { return backup.Dir(p.Config.Backups()) }
 
-// settings returns the zero value if the machine's document has none.
-func (p *Plane) settings() (backup.Settings, error) {
+// readBackupSettings returns the zero value if the machine's document has none.
+func (p *ControlPlane) readBackupSettings() (backup.Settings, error) {
 	var s backup.Settings
 	err := durable.ReadJSON(p.Config.Beside(backup.SettingsPath), &s)
 	return s, err
 }
 
-// Run runs a command of bash.
-type Run func(ctx context.Context, command string) error
+// CommandRunner runs a command of bash.
+type CommandRunner func(ctx context.Context, command string) error
 
-// KeepBackup makes a backup in this machine's folder, and lets the spec's command copy it. With onlyDue it makes none if
+// RunLocalBackup makes a backup in this machine's folder, and lets the spec's command copy it. With onlyDue it makes none if
 // the last one is young enough, and only repeats a copy that failed. The timer calls it like that every hour.
-func (p *Plane) KeepBackup(ctx context.Context, onlyDue bool, run Run) error {
-	s, err := p.settings()
+func (p *ControlPlane) RunLocalBackup(ctx context.Context, onlyDue bool, run CommandRunner) error {
+	s, err := p.readBackupSettings()
 	if err != nil {
 		return err
 	}
 	if s.Recipient == "" {
 		return fmt.Errorf("%s is missing: docs/backup.md says how a cluster that runs gets it", p.Config.Beside(backup.SettingsPath))
 	}
-	unlock, err := p.folder().Lock()
+	unlock, err := p.backupDir().Lock()
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	was, _ := p.folder().Notes() // damaged notes must not keep a backup from being made
-	notes := backup.Notes{Copied: was.Copied}
+	was, _ := p.backupDir().ReadLastRun() // damaged notes must not keep a backup from being made
+	notes := backup.LastRun{Copied: was.Copied}
 	newest, err := p.addBackup(ctx, s, onlyDue)
 	if s.Command != "" && newest != "" && newest != notes.Copied {
 		if failed := run(ctx, s.CommandFor(newest)); failed != nil {
@@ -59,23 +59,23 @@ func (p *Plane) KeepBackup(ctx context.Context, onlyDue bool, run Run) error {
 	if notes == was {
 		return err
 	}
-	return errors.Join(err, p.folder().Note(notes))
+	return errors.Join(err, p.backupDir().WriteLastRun(notes))
 }
 
-// dueEarlier is half the time between two runs of the timer. Without it each backup would come an hour late.
-const dueEarlier = 30 * time.Minute
+// backupDueMargin is half the time between two runs of the timer. Without it each backup would come an hour late.
+const backupDueMargin = 30 * time.Minute
 
 // addBackup returns the path of the newest backup, also with an error if there is an older one.
-func (p *Plane) addBackup(ctx context.Context, s backup.Settings, onlyDue bool) (newest string, err error) {
-	unlisted, err := p.unlisted()
+func (p *ControlPlane) addBackup(ctx context.Context, s backup.Settings, onlyDue bool) (newest string, err error) {
+	unlisted, err := p.unindexedBackups()
 	if err != nil {
 		return "", err
 	}
-	if err := p.folder().Adopt(unlisted); err != nil {
+	if err := p.backupDir().InitIndex(unlisted); err != nil {
 		return "", err
 	}
 	last, err := p.lastBackup(s)
-	young := p.Now().Sub(last.Time) < time.Duration(s.EveryHours)*time.Hour-dueEarlier
+	young := p.Now().Sub(last.Time) < time.Duration(s.EveryHours)*time.Hour-backupDueMargin
 	newest = last.Path
 	if err != nil || (onlyDue && young && last.Recipient == s.Recipient) {
 		return newest, err
@@ -84,20 +84,20 @@ func (p *Plane) addBackup(ctx context.Context, s backup.Settings, onlyDue bool) 
 	if err != nil {
 		return newest, err
 	}
-	contents, snapshot, err := p.collect(ctx)
+	contents, snapshot, err := p.collectBackupContents(ctx)
 	if err != nil {
 		return newest, err
 	}
 	defer snapshot.Close()
 	// A member that is damaged, cut off, or left of a lost cluster must not push good backups out.
 	keep := s.Keep
-	if doubt := contents.Doubt(); doubt != "" && onlyDue {
+	if doubt := contents.SuspectReason(); doubt != "" && onlyDue {
 		return newest, fmt.Errorf("%s; the timer makes no such backup, gen backup takes it all the same", doubt)
 	} else if doubt != "" {
 		p.Log.Warn("no older backup is removed", "reason", doubt)
 		keep = math.MaxInt
 	}
-	path, err := p.folder().Add(contents, s.Recipient, keep, func(w io.Writer) error {
+	path, err := p.backupDir().Add(contents, s.Recipient, keep, func(w io.Writer) error {
 		return backup.Write(w, recipient, p.Credential, contents, snapshot, snapshot.Size)
 	})
 	if path == "" {
@@ -107,15 +107,15 @@ func (p *Plane) addBackup(ctx context.Context, s backup.Settings, onlyDue bool) 
 	return path, err
 }
 
-func (p *Plane) unlisted() ([]backup.Kept, error) {
-	return p.folder().Unlisted(p.Config.Cluster, p.Config.Node, p.Config.Done)
+func (p *ControlPlane) unindexedBackups() ([]backup.LocalBackup, error) {
+	return p.backupDir().FindUnindexed(p.Config.Cluster, p.Config.Node, p.Config.Done)
 }
 
 // lastBackup returns the last backup, or the zero value. It leaves out those from a clock that was ahead, and those
 // that only former secrets open.
-func (p *Plane) lastBackup(s backup.Settings) (last backup.Kept, err error) {
-	unlisted, unread := p.unlisted()
-	kept, err := p.folder().List()
+func (p *ControlPlane) lastBackup(s backup.Settings) (last backup.LocalBackup, err error) {
+	unlisted, unread := p.unindexedBackups()
+	kept, err := p.backupDir().List()
 	for _, k := range append(unlisted, kept...) {
 		if !k.Time.After(p.Now()) && (k.Recipient == s.Recipient || k.Recipient == "" || s.Recipient == "") {
 			last = k
@@ -124,8 +124,8 @@ func (p *Plane) lastBackup(s backup.Settings) (last backup.Kept, err error) {
 	return last, errors.Join(unread, err)
 }
 
-func (p *Plane) backupHealth() (h rendezvous.BackupHealth, err error) {
-	s, err := p.settings()
+func (p *ControlPlane) backupHealth() (h rendezvous.BackupHealth, err error) {
+	s, err := p.readBackupSettings()
 	if err != nil {
 		return h, err
 	}
@@ -133,7 +133,7 @@ func (p *Plane) backupHealth() (h rendezvous.BackupHealth, err error) {
 	if err != nil {
 		return h, err
 	}
-	notes, err := p.folder().Notes()
+	notes, err := p.backupDir().ReadLastRun()
 	return rendezvous.BackupHealth{EveryHours: s.EveryHours, Last: last.Time, Copied: last.Path != "" && notes.Copied == last.Path,
 		Failure: notes.Failure}, err
 }

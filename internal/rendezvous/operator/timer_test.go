@@ -41,7 +41,7 @@ func newTimer(t *testing.T) *timer {
 // fire runs the timer every hour, and returns the last error. systemd is not exact to the second.
 func (t *timer) fire(hours int) (err error) {
 	for range hours {
-		err = t.KeepBackup(t.t.Context(), true, func(_ context.Context, command string) error {
+		err = t.RunLocalBackup(t.t.Context(), true, func(_ context.Context, command string) error {
 			t.commands = append(t.commands, command)
 			return t.failure
 		})
@@ -51,7 +51,7 @@ func (t *timer) fire(hours int) (err error) {
 }
 
 func (t *timer) kept() (times string) {
-	kept, err := backup.Folder(t.Config.Backups()).List()
+	kept, err := backup.Dir(t.Config.Backups()).List()
 	must(t.t, err)
 	for _, k := range kept {
 		times += k.Time.Format("2/15 ")
@@ -67,8 +67,8 @@ func TestEveryTwelveHoursAndFiveStay(t *testing.T) {
 		timer.commands[0] != "cp "+timer.Path("state/backups/k8s_20270101T000030Z_cp1.tar.gz.age")+" far" {
 		t.Errorf("kept are %s, and the commands were %q", got, timer.commands)
 	}
-	if h := timer.Health(t.Context()); !h.Backups.Copied || h.Backups.Last.Day() != 4 || !h.Etcd.Leader || len(h.Problems) > 0 ||
-		h.CA.File != "ca.crt" || h.CA.Ends.IsZero() {
+	if h := timer.Health(t.Context()); !h.Backups.Copied || h.Backups.Last.Day() != 4 || !h.Etcd.HasLeader || len(h.Problems) > 0 ||
+		h.CA.File != "ca.crt" || h.CA.NotAfter.IsZero() {
 		t.Errorf("the health is %+v", h)
 	}
 	must(t, filepath.WalkDir(timer.Path("state"), func(path string, d fs.DirEntry, err error) error {
@@ -262,7 +262,7 @@ func TestBackupsByHandOfACorruptMemberRemoveNone(t *testing.T) {
 	must(t, timer.fire(60))
 	good := namesIn(t, timer.Config.Backups())
 	timer.Corrupt.Store(true)
-	must(t, timer.KeepBackup(t.Context(), false, func(context.Context, string) error { return nil }))
+	must(t, timer.RunLocalBackup(t.Context(), false, func(context.Context, string) error { return nil }))
 	timer.wantFiles(good, 1)
 }
 
@@ -279,7 +279,7 @@ func TestCommands(t *testing.T) {
 		_, identity := newPlane(t, "cp1")
 		timer.WriteJSON(backup.SettingsPath, backup.Settings{Recipient: identity.Recipient().String(), EveryHours: 12, Keep: 5,
 			Command: "cd '" + far + "'\n" + command})
-		err := timer.KeepBackup(t.Context(), true, bash)
+		err := timer.RunLocalBackup(t.Context(), true, bash)
 		if here, there := namesIn(t, timer.Config.Backups()), namesIn(t, far); err != nil || len(here) != 1 || !slices.Equal(here, there) {
 			t.Errorf("%s: %v; here are %v, there %v", command, err, here, there)
 		}

@@ -8,13 +8,13 @@ import (
 	"regexp"
 )
 
-// imageLine matches the image of a container in a manifest that gen has written.
-var imageLine = regexp.MustCompile(`(?m)^[ -]*image: "?([^"\s]+)"?$`)
+// imageLinePattern matches the image of a container in a manifest that gen has written.
+var imageLinePattern = regexp.MustCompile(`(?m)^[ -]*image: "?([^"\s]+)"?$`)
 
-// images lists the container images of the CNI plugin, one on a line, so that a worker can pull them while it waits for
+// handleImages lists the container images of the CNI plugin, one on a line, so that a worker can pull them while it waits for
 // kubeadm init. Any credential will do, and the store is not asked. Charts, values and the spec's own manifests may be
 // secret, so they are not read.
-func (s *Server) images(request) (any, error) {
+func (s *Server) handleImages(request) (any, error) {
 	if list, err := os.ReadFile(s.CNIImages); !errors.Is(err, fs.ErrNotExist) {
 		return list, err
 	}
@@ -23,7 +23,7 @@ func (s *Server) images(request) (any, error) {
 		return nil, err
 	}
 	list := []byte{}
-	for _, match := range imageLine.FindAllSubmatch(manifest, -1) {
+	for _, match := range imageLinePattern.FindAllSubmatch(manifest, -1) {
 		list = fmt.Appendf(list, "%s\n", match[1])
 	}
 	return list, nil

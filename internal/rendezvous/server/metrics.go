@@ -39,8 +39,8 @@ func (s *Server) metrics(r request) (any, error) {
 	report, err := s.Service.Status(ctx)
 	var b bytes.Buffer
 	writeMetrics(&b, report, err == nil, s.answers.all(), s.limited.Refused.Load())
-	writeNodes(&b, report.Nodes, s.Service.Gone(ctx, report.Nodes))
-	writeServing(&b, s.Service.Serving())
+	writeNodes(&b, report.Nodes, s.Service.FindDeletedNodes(ctx, report.Nodes))
+	writeServing(&b, s.Service.ServingApprovalState())
 	return b.Bytes(), nil
 }
 
@@ -84,7 +84,7 @@ func writeNodes(b *bytes.Buffer, nodes []rendezvous.Node, gone map[string]bool) 
 }
 
 // writeServing writes nothing on a control plane that approves no serving certificates.
-func writeServing(b *bytes.Buffer, state *rendezvous.ServingState) {
+func writeServing(b *bytes.Buffer, state *rendezvous.ServingApprovalState) {
 	if state == nil {
 		return
 	}

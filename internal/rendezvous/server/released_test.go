@@ -137,15 +137,15 @@ func testReleasedRecords(t *testing.T, lines []string) {
 
 // If a control plane of another release does not know a call, the message names both releases.
 func TestRefusalNamesReleases(t *testing.T) {
-	const noCall = "there is no such call" + rendezvous.SeeAPI
+	const noCall = "there is no such call" + rendezvous.APIDocsSuffix
 	for _, c := range []struct{ theirs, ours, message, want string }{
 		{"", "v1.2.0", noCall, "cp0:7443 runs Muster " + rendezvous.FirstRelease + ", and this is Muster v1.2.0"},
-		{"v1.3.0", "v1.2.0", "the body is wrong" + rendezvous.SeeAPI, "cp0:7443 runs Muster v1.3.0, and this is Muster v1.2.0"},
+		{"v1.3.0", "v1.2.0", "the body is wrong" + rendezvous.APIDocsSuffix, "cp0:7443 runs Muster v1.3.0, and this is Muster v1.2.0"},
 		{"v1.2.0", "v1.2.0", noCall, ""},
 		{"", "v1.2.0", "w1 is another machine's", ""},
 	} {
 		e := rendezvous.Errorf(rendezvous.CodeInvalid, "%s", c.message)
-		e.BetweenReleases("cp0:7443", c.theirs, c.ours)
+		e.AddVersionSkewHint("cp0:7443", c.theirs, c.ours)
 		if (c.want == "" && e.Message != c.message) || !strings.Contains(e.Message, c.want) {
 			t.Errorf("%+v: %s", c, e.Message)
 		}

@@ -67,8 +67,8 @@ func TestEveryRouteHasPermissions(t *testing.T) {
 
 func TestWhoMayCallWhat(t *testing.T) {
 	s := open(t)
-	s.own.Plane = planetest.New(t, s.authority, "cp0").Plane
-	reader, err := s.authority.Reader()
+	s.own.ControlPlane = planetest.New(t, s.authority, "cp0").ControlPlane
+	reader, err := s.authority.ReaderCredential()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +107,7 @@ func TestWhoMayCallWhat(t *testing.T) {
 
 func TestLogIdentifiesTheOperator(t *testing.T) {
 	s := open(t)
-	s.own.Plane = planetest.New(t, s.authority, "cp0").Plane
+	s.own.ControlPlane = planetest.New(t, s.authority, "cp0").ControlPlane
 	operator, err := client.New(client.Config{Servers: []string{s.address}, Cluster: "k8s", CA: s.ca, Certificate: s.operator(),
 		UserAgent: "muster-gen/alice@laptop"})
 	if err != nil {

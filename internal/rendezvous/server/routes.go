@@ -40,8 +40,8 @@ func (s *Server) handlers() map[string]http.Handler {
 	local("GET /healthz", s.healthz)
 	local("GET /metrics", s.metrics)
 	handle("GET /v1/status", s.status)
-	handle("GET /v1/scripts/{digest}", s.scripts)
-	handle("POST /v1/images", s.images)
+	handle("GET /v1/scripts/{digest}", s.handleScripts)
+	handle("POST /v1/images", s.handleImages)
 	handle("POST /v1/enrol", s.enrol)
 	handle("POST /v1/progress", s.progress)
 	handle("POST /v1/done", s.done)
@@ -56,10 +56,10 @@ func (s *Server) handlers() map[string]http.Handler {
 	handle("GET /v1/encryption", s.encryption)
 	handle("POST /v1/operator/reopen", s.reopen)
 	handle("POST /v1/operator/revoke", s.revoke)
-	handle("POST /v1/operator/access", s.access)
-	handle("POST /v1/operator/probe", s.probe)
-	all["POST /v1/operator/backup"] = s.streaming(s.backup)
-	all["POST /v1/operator/restore"] = s.streaming(s.restore)
+	handle("POST /v1/operator/access", s.handleAccess)
+	handle("POST /v1/operator/probe", s.handleProbe)
+	all["POST /v1/operator/backup"] = s.streamingEndpoint(s.handleBackup)
+	all["POST /v1/operator/restore"] = s.streamingEndpoint(s.handleRestore)
 	handle("GET /v1/membership", s.membership)
 	handle("POST /v1/membership/admit", s.admit)
 	handle("POST /v1/membership/confirm", s.confirm)
@@ -72,12 +72,12 @@ func (s *Server) routes() http.Handler {
 		mux.Handle(pattern, h)
 	}
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		s.fail(w, r, rendezvous.NoSuchCall())
+		s.fail(w, r, rendezvous.NewUnknownCallError())
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// ServeMux would answer such a path with a redirect, and the client might send its credential once more.
 		if r.URL.RawPath != "" || path.Clean(r.URL.Path) != r.URL.Path || strings.Contains(r.URL.Path, "\\") {
-			s.fail(w, r, rendezvous.NoSuchCall())
+			s.fail(w, r, rendezvous.NewUnknownCallError())
 			return
 		}
 		mux.ServeHTTP(w, r)
@@ -96,7 +96,7 @@ func (s *Server) endpoint(h handler, local bool) http.Handler {
 			s.fail(w, r, err)
 			return
 		}
-		s.logOperator(r, id)
+		s.logOperatorRequest(r, id)
 		r.Body = http.MaxBytesReader(w, r.Body, rendezvous.MaxBody)
 		value, err := h(request{r, id})
 		if err != nil {
@@ -167,10 +167,10 @@ func (s *Server) certified(r *http.Request, certificate *x509.Certificate) (rend
 		return id, nil
 	case s.Unadmitted == nil || !s.Unadmitted(id.Name):
 		return id, rendezvous.Revoked(id.Name)
-	case r.URL.Path == "/v1/membership" && s.Service.MayLook(r.Context(), id.Name):
+	case r.URL.Path == "/v1/membership" && s.Service.CanDiscoverStore(r.Context(), id.Name):
 		return id, nil
 	}
-	return id, rendezvous.NotAdmitted(id.Name)
+	return id, rendezvous.NewNotAdmittedError(id.Name)
 }
 
 func fromHere(r *http.Request) bool {
@@ -203,7 +203,7 @@ func decode[T any](r request) (T, error) {
 	case err != nil:
 		// The decoder's error is left out, because it quotes the body, which may contain a secret.
 		return value, rendezvous.Errorf(rendezvous.CodeInvalid,
-			"the body is not the JSON object that this call takes"+rendezvous.SeeAPI)
+			"the body is not the JSON object that this call takes"+rendezvous.APIDocsSuffix)
 	}
 	return value, nil
 }
@@ -290,12 +290,12 @@ func (s *Server) status(r request) (any, error) {
 	}
 	switch r.URL.Query().Get("of") {
 	case "machine":
-		return rendezvous.HealthAnswer{Machine: new(s.Plane.Health(r.Context()))}, nil
+		return rendezvous.HealthResponse{Machine: new(s.Plane.Health(r.Context()))}, nil
 	case "cluster":
-		return s.check(r)
+		return s.handleCheck(r)
 	case "nodes":
 		marks, err := s.Service.Marks(r.Context())
-		return rendezvous.MarksAnswer{Marks: marks}, err
+		return rendezvous.MarksResponse{Marks: marks}, err
 	}
 	return s.Service.Status(r.Context())
 }

@@ -52,9 +52,9 @@ type Config struct {
 	Cluster   string
 	Service   *rendezvous.Service
 	Formation Formation
-	Plane     Plane
+	Plane     ControlPlane
 	// Scripts are for workers whose boot config has no room for them.
-	Scripts bundle.Folder
+	Scripts bundle.Dir
 	// Flannel is the path of flannel's manifest. A cluster with another CNI plugin has no such file.
 	Flannel string
 	// CNIImages is the path of the list of the CNI plugin's images, which exists only during the cluster's first boot.

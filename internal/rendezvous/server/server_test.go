@@ -52,7 +52,7 @@ type site struct {
 	service   *rendezvous.Service
 	log       *logBuffer
 	formation *formation
-	own       struct{ server.Plane } // only tests of its calls set it
+	own       struct{ server.ControlPlane } // only tests of its calls set it
 }
 
 type logBuffer struct {

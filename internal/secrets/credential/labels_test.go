@@ -35,7 +35,7 @@ func TestLabels(t *testing.T) {
 		"of another machine": {other, signed}, "of another cluster": {elsewhere, signed}, "changed": {id, "a" + signed},
 		"a grant": {id, grant}, "without a signature": {id, strings.Split(signed, ".")[0]}, "empty": {id, ""},
 	} {
-		if got, err := credential.VerifyLabels(ca, c.id, c.text); !errors.Is(err, credential.ErrLabels) {
+		if got, err := credential.VerifyLabels(ca, c.id, c.text); !errors.Is(err, credential.ErrInvalidLabels) {
 			t.Errorf("%s: %v, %v", name, got, err)
 		}
 	}

@@ -32,7 +32,7 @@ type Kubernetes struct {
 	// approved and denied are the names of the answered requests.
 	approved, denied []string
 	services         map[string][]string // the namespaces of each Service
-	api              rendezvous.APIServer
+	api              rendezvous.APIServerHosts
 	// Minted counts the tokens that were made.
 	Minted int
 	// Gateway is the prefix of etcd's JSON gateway, /v3 if empty. Set it before Handler is called.
@@ -49,7 +49,7 @@ type Token struct {
 // New returns a cluster that does not run until Init is called. Its certificates are just its id.
 func New(id string) *Kubernetes {
 	return &Kubernetes{id: id, nodes: map[string]rendezvous.NodeObject{}, roles: map[string]rendezvous.Role{}, tokens: map[string]Token{},
-		api: rendezvous.APIServer{Names: []string{"kubernetes", "kubernetes.default", "kubernetes.default.svc",
+		api: rendezvous.APIServerHosts{Names: []string{"kubernetes", "kubernetes.default", "kubernetes.default.svc",
 			"kubernetes.default.svc.cluster.local"}, Addresses: []netip.Addr{netip.MustParseAddr("10.96.0.1")}}}
 }
 
@@ -264,16 +264,16 @@ func (v View) NodeCount(ctx context.Context) (int, error) {
 }
 
 // Marks implements rendezvous.Cluster.
-func (v View) Marks(ctx context.Context) (map[string]rendezvous.Marks, error) {
+func (v View) Marks(ctx context.Context) (map[string]rendezvous.NodeMarks, error) {
 	k, err := v.enter(ctx)
 	if err != nil {
 		return nil, err
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	marks := map[string]rendezvous.Marks{}
+	marks := map[string]rendezvous.NodeMarks{}
 	for name := range k.nodes {
-		marks[name] = rendezvous.Marks{Pool: k.labels[name][rendezvous.PoolLabel]}
+		marks[name] = rendezvous.NodeMarks{Pool: k.labels[name][rendezvous.PoolLabel]}
 	}
 	return marks, nil
 }
@@ -349,7 +349,7 @@ func (k *Kubernetes) answerServing(name, uid string, approve bool) bool {
 }
 
 // SetAPI sets the names and addresses of the API server's certificate.
-func (k *Kubernetes) SetAPI(api rendezvous.APIServer) {
+func (k *Kubernetes) SetAPI(api rendezvous.APIServerHosts) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.api = api
@@ -366,10 +366,10 @@ func (k *Kubernetes) AddService(namespace, name string) {
 }
 
 // APIServer implements rendezvous.Cluster.
-func (v View) APIServer() (rendezvous.APIServer, error) {
+func (v View) APIServer() (rendezvous.APIServerHosts, error) {
 	k, err := v.enter(context.Background())
 	if err != nil {
-		return rendezvous.APIServer{}, err
+		return rendezvous.APIServerHosts{}, err
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()

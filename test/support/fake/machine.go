@@ -194,7 +194,7 @@ func boot(t testing.TB, spec *generate.Result, p plan.Machine) *Machine {
 func (m *Machine) register(t testing.TB, w *change.DesiredState) {
 	compared, err := change.Compare(w, m.Look(), w.Plan.Target.Architecture.V, change.Choices{})
 	Must(t, err)
-	m.Node.Metadata.Annotations = map[string]string{rendezvous.BootAnnotation: rendezvous.BootApplied}
+	m.Node.Metadata.Annotations = map[string]string{rendezvous.BootConfigAnnotation: rendezvous.BootConfigApplied}
 	if names := w.Conf.Text("RECORD_MARKS"); names != "" {
 		m.Node.Metadata.Annotations[change.FirstBootAnnotation] = names
 	}

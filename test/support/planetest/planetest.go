@@ -37,7 +37,7 @@ import (
 
 // Plane is a control plane of the cluster k8s.
 type Plane struct {
-	*operator.Plane
+	*operator.ControlPlane
 	Certificates *clustertest.Certificates
 	// Dir has its files, and API is HOST:PORT of its API server.
 	Dir, API string
@@ -93,7 +93,7 @@ func New(t testing.TB, authority *secrets.Authority, name string) *Plane {
 	}
 	p.must(p.Certificates.WritePKI(cfg.PKI))
 	p.Joined.Store(true)
-	p.Plane = &operator.Plane{Config: cfg, Log: slog.New(slog.DiscardHandler), Now: time.Now,
+	p.ControlPlane = &operator.ControlPlane{Config: cfg, Log: slog.New(slog.DiscardHandler), Now: time.Now,
 		Revocations: func(context.Context) *rendezvous.Revocations { return p.Revoked.Load() },
 		Cluster:     &kubernetes.Cluster{AdminConf: cfg.AdminConf, PKI: cfg.PKI, Etcd: cfg.Etcd, Joined: p.Joined.Load}}
 	block, _ := pem.Decode(authority.Certificate())

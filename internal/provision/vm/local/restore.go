@@ -51,7 +51,7 @@ func (r *run) restoreIfAsked(ctx context.Context) error {
 // adoptBackup checks the user's backup, and returns its digest. For new machines it writes their own copy. Machines that
 // exist have to be made from the backup with the digest begun.
 func (r *run) adoptBackup(ctx context.Context, begun string) (digest string, err error) {
-	bundle := r.bundle.Local()
+	bundle := r.bundle.DeriveForLocalVMs()
 	options := r.Options
 	if OwnerOf(r.Backup, r.cluster, r.bundle) != Virtual {
 		bundle = r.bundle
@@ -88,7 +88,7 @@ func (r *run) adoptBackup(ctx context.Context, begun string) (digest string, err
 			r.Start.RealAddresses = append(r.Start.RealAddresses, address)
 		}
 	}
-	own, err := operate.Connect(r.cluster, r.bundle.Local(), r.Options)
+	own, err := operate.Connect(r.cluster, r.bundle.DeriveForLocalVMs(), r.Options)
 	if err != nil {
 		return "", err
 	}
@@ -113,7 +113,7 @@ func (r *run) restoring(b operate.Backup, made *rendering) operate.Restoring {
 
 // restore boots the control planes, sends them their copy of the backup, and makes room for blank workers.
 func (r *run) restore(ctx context.Context, restore vm.Restore) error {
-	own, err := operate.Connect(r.cluster, r.bundle.Local(), r.Options) // only for its keys
+	own, err := operate.Connect(r.cluster, r.bundle.DeriveForLocalVMs(), r.Options) // only for its keys
 	if err != nil {
 		return err
 	}
@@ -135,7 +135,7 @@ func (r *run) restore(ctx context.Context, restore vm.Restore) error {
 	if err != nil {
 		return err
 	}
-	with.Say = func(line string) { with.Watch.Say(with.Watch.Out, "gen: "+line) }
+	with.Say = func(line string) { with.Watch.PrintLine(with.Watch.Out, "gen: "+line) }
 	cluster, err := Connect(r.cluster, r.bundle, r.machines, r.Options)
 	if err != nil {
 		return err

@@ -66,7 +66,7 @@ func Secrets(machines *vm.Cluster, bundle *secrets.Bundle) *secrets.Bundle {
 	if machines.SharesSecrets() {
 		return bundle
 	}
-	return bundle.Local()
+	return bundle.DeriveForLocalVMs()
 }
 
 // Connect returns the cluster of machines that were loaded. It refuses while they are off.
@@ -94,7 +94,7 @@ func WarnIfShared(machines *vm.Cluster) {
 
 // OwnerOf returns the cluster whose key opens a backup, or Unnamed if it is neither's.
 func OwnerOf(path string, cluster *spec.Cluster, bundle *secrets.Bundle) Target {
-	for target, secrets := range map[Target]*secrets.Bundle{Real: bundle, Virtual: bundle.Local()} {
+	for target, secrets := range map[Target]*secrets.Bundle{Real: bundle, Virtual: bundle.DeriveForLocalVMs()} {
 		if opens(path, cluster.Metadata.Name.V, secrets) {
 			return target
 		}
@@ -107,7 +107,7 @@ func opens(path, cluster string, bundle *secrets.Bundle) bool {
 	if err != nil {
 		return false
 	}
-	identity, err := backup.Identity(authority.BackupKey())
+	identity, err := backup.ParseIdentity(authority.BackupKey())
 	if err != nil {
 		return false
 	}
@@ -116,6 +116,6 @@ func opens(path, cluster string, bundle *secrets.Bundle) bool {
 		return false
 	}
 	defer file.Close()
-	_, err = backup.FileKey(file, identity)
+	_, err = backup.ExtractFileKey(file, identity)
 	return err == nil
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // Ready says of each Node whether it is Ready. It is nil if no API server answers.
-func (v View) Ready() map[string]bool {
+func (v ClusterView) Ready() map[string]bool {
 	for _, h := range v.ControlPlanes {
 		if h.Ready != nil {
 			return h.Ready
@@ -19,8 +19,8 @@ func (v View) Ready() map[string]bool {
 	return nil
 }
 
-// record returns the record of a name, or the zero value.
-func (v View) record(name string) rendezvous.Node {
+// nodeRecord returns the record of a name, or the zero value.
+func (v ClusterView) nodeRecord(name string) rendezvous.Node {
 	for i := range v.Nodes {
 		if v.Nodes[i].Name == name {
 			return v.Nodes[i]
@@ -29,17 +29,19 @@ func (v View) record(name string) rendezvous.Node {
 	return rendezvous.Node{}
 }
 
-// poolOf returns the pool of a machine, or "". After a restore only the Node's label has it.
-func (v View) poolOf(name string) string { return cmp.Or(v.record(name).Pool, v.Marks[name].Pool) }
-
-// machinesOf returns the machines of a pool that have a Node.
-func (v View) machinesOf(pool string) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(v.Ready())), func(name string) bool { return v.poolOf(name) != pool })
+// poolName returns the pool of a machine, or "". After a restore only the Node's label has it.
+func (v ClusterView) poolName(name string) string {
+	return cmp.Or(v.nodeRecord(name).Pool, v.Marks[name].Pool)
 }
 
-// Present returns the view without the machines that have left. The store keeps their records. If no API server
+// poolMachines returns the machines of a pool that have a Node.
+func (v ClusterView) poolMachines(pool string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(v.Ready())), func(name string) bool { return v.poolName(name) != pool })
+}
+
+// WithoutDepartedMachines returns the view without the machines that have left. The store keeps their records. If no API server
 // answers, nobody knows who has left.
-func (v View) Present(e Expected) View {
+func (v ClusterView) WithoutDepartedMachines(e ExpectedCluster) ClusterView {
 	ready := v.Ready()
 	if ready == nil || v.Failure != nil {
 		return v
@@ -62,19 +64,19 @@ func (v View) Present(e Expected) View {
 	v.Pools = slices.Clone(v.Pools)
 	for _, p := range e.Pools {
 		recorded := slices.ContainsFunc(v.Pools, func(r rendezvous.PoolRecord) bool { return r.Name == p.Name })
-		if !recorded && len(v.machinesOf(p.Name)) > 0 {
+		if !recorded && len(v.poolMachines(p.Name)) > 0 {
 			v.Pools = append(v.Pools, rendezvous.PoolRecord{Name: p.Name})
 		}
 	}
 	for i, p := range v.Pools {
-		v.Pools[i].Members = v.machinesOf(p.Name)
+		v.Pools[i].Members = v.poolMachines(p.Name)
 		v.Pools[i].Counted = false // it is the rendezvous' own note
 	}
 	return v
 }
 
 // WriteTable writes one line for each machine and pool, with the column READY.
-func (v View) WriteTable(w io.Writer) error {
+func (v ClusterView) WriteTable(w io.Writer) error {
 	ready := v.Ready()
 	return v.WriteTableWithReady(w, func(name string) string {
 		switch {

@@ -27,7 +27,7 @@ func writeText(w io.Writer) error {
 }
 
 // has demands that a folder has exactly these files, hidden ones included.
-func has(t *testing.T, f Folder, want ...string) {
+func has(t *testing.T, f Dir, want ...string) {
 	t.Helper()
 	entries, err := os.ReadDir(string(f))
 	must(t, err)
@@ -41,22 +41,22 @@ func has(t *testing.T, f Folder, want ...string) {
 }
 
 func TestFolderKeepsTheNewest(t *testing.T) {
-	f := Folder(t.TempDir())
-	for _, name := range []string{"mine" + suffix, "." + nameOn(1) + ".PART"} {
+	f := Dir(t.TempDir())
+	for _, name := range []string{"mine" + fileSuffix, "." + nameOn(1) + ".PART"} {
 		must(t, os.WriteFile(filepath.Join(string(f), name), nil, 0o600))
 	}
 	for day := 11; day <= 15; day++ {
 		_, err := f.Add(madeOn(day), "", 3, writeText)
 		must(t, err)
 	}
-	has(t, f, nameOn(13), nameOn(14), nameOn(15), "mine"+suffix)
-	if _, err := f.Add(madeOn(16), "", 3, func(w io.Writer) error { return errors.Join(writeText(w), errSnapshot) }); err == nil {
+	has(t, f, nameOn(13), nameOn(14), nameOn(15), "mine"+fileSuffix)
+	if _, err := f.Add(madeOn(16), "", 3, func(w io.Writer) error { return errors.Join(writeText(w), errSnapshotDamaged) }); err == nil {
 		t.Error("a failure is not reported")
 	}
-	has(t, f, nameOn(13), nameOn(14), nameOn(15), "mine"+suffix)
+	has(t, f, nameOn(13), nameOn(14), nameOn(15), "mine"+fileSuffix)
 	path, err := f.Add(madeOn(2), "", 3, writeText) // the clock went back
 	must(t, err)
-	has(t, f, nameOn(2), nameOn(14), nameOn(15), "mine"+suffix)
+	has(t, f, nameOn(2), nameOn(14), nameOn(15), "mine"+fileSuffix)
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the backup: %v, %v", info, err)
 	}
@@ -64,10 +64,10 @@ func TestFolderKeepsTheNewest(t *testing.T) {
 
 // The release a035e59e wrote this list. Its backups have no history, and go one by one.
 func TestListOfAnEarlierRelease(t *testing.T) {
-	f := Folder(t.TempDir())
+	f := Dir(t.TempDir())
 	list, err := os.ReadFile(released.Unpack(t) + "/a035e59e/control-plane/backups.own.json")
 	must(t, err)
-	must(t, os.WriteFile(f.listPath(), []byte(strings.ReplaceAll(string(list), "/var/lib/muster/backups", string(f))), 0o600))
+	must(t, os.WriteFile(f.indexPath(), []byte(strings.ReplaceAll(string(list), "/var/lib/muster/backups", string(f))), 0o600))
 	for day := 1; day <= 2; day++ {
 		must(t, os.WriteFile(filepath.Join(string(f), nameOn(day)), nil, 0o600))
 	}
@@ -82,7 +82,7 @@ func TestListOfAnEarlierRelease(t *testing.T) {
 
 // Another machine may be writing its backup, or have the same names and make one in the same second.
 func TestSharedFolder(t *testing.T) {
-	f, part := Folder(t.TempDir()), ".k8s_20270101T000000Z_cp2"+suffix+".PART"
+	f, part := Dir(t.TempDir()), ".k8s_20270101T000000Z_cp2"+fileSuffix+".PART"
 	for _, name := range []string{nameOn(1), part} {
 		must(t, os.WriteFile(filepath.Join(string(f), name), nil, 0o600))
 	}
@@ -95,7 +95,7 @@ func TestSharedFolder(t *testing.T) {
 }
 
 func TestFolderThatWasNotMounted(t *testing.T) {
-	f, away := Folder(t.TempDir()), filepath.Join(t.TempDir(), "away")
+	f, away := Dir(t.TempDir()), filepath.Join(t.TempDir(), "away")
 	add := func(day int) {
 		_, err := f.Add(madeOn(day), "", 2, writeText)
 		must(t, err)
@@ -111,7 +111,7 @@ func TestFolderThatWasNotMounted(t *testing.T) {
 
 func TestKilledWhileWriting(t *testing.T) {
 	const variable = "MUSTER_TEST_FOLDER"
-	if f := Folder(os.Getenv(variable)); f != "" {
+	if f := Dir(os.Getenv(variable)); f != "" {
 		_, err := f.Lock()
 		must(t, err)
 		_, err = f.Add(madeOn(2), "", 1, func(w io.Writer) error {
@@ -121,7 +121,7 @@ func TestKilledWhileWriting(t *testing.T) {
 		})
 		t.Fatalf("nobody has killed this process: %v", err)
 	}
-	f := Folder(t.TempDir())
+	f := Dir(t.TempDir())
 	_, err := f.Add(madeOn(1), "", 1, writeText)
 	must(t, err)
 	child := exec.Command(os.Args[0], "-test.run=^TestKilledWhileWriting$")

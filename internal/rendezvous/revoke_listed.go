@@ -9,18 +9,18 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// revokeKnown writes into a store that is being made what the spec lists as revoked, and what this machine remembers of
+// seedRevocations writes into a store that is being made what the spec lists as revoked, and what this machine remembers of
 // the store before it. Nothing is decided in a store until it is formed, so these credentials never count there.
-func (s *Service) revokeKnown(ctx context.Context) error {
+func (s *Service) seedRevocations(ctx context.Context) error {
 	record, _, err := load[StoreRecord](ctx, s.Store, keyCluster)
 	if err != nil || record.UID != "" {
 		return err // the operator may have reopened some of them in this store
 	}
-	if err := s.revokeAgain(ctx, s.Listed); err != nil || s.Remembered == nil {
+	if err := s.applyRevocations(ctx, s.Listed); err != nil || s.Remembered == nil {
 		return err
 	}
 	if remembered := s.Remembered(); remembered != nil {
-		return s.revokeAgain(ctx, *remembered)
+		return s.applyRevocations(ctx, *remembered)
 	}
 	return nil
 }
@@ -28,14 +28,14 @@ func (s *Service) revokeKnown(ctx context.Context) error {
 // RevokeListed brings the spec's list into a store that another machine has formed, or that is older than the list. It
 // returns when that is done, or when ctx ends.
 func (s *Service) RevokeListed(ctx context.Context) {
-	said := ""
+	lastError := ""
 	for {
-		err := s.revokeListed(ctx)
+		err := s.tryRevokeListed(ctx)
 		if err == nil {
 			return
 		}
-		if CodeOf(err) == CodeConflict && err.Error() != said { // other errors are usual while the store starts
-			said = err.Error()
+		if CodeOf(err) == CodeConflict && err.Error() != lastError { // other errors are usual while the store starts
+			lastError = err.Error()
 			s.Log.Warn("a name in the spec's list is not revoked yet", "why", err)
 		}
 		select {
@@ -46,8 +46,8 @@ func (s *Service) RevokeListed(ctx context.Context) {
 	}
 }
 
-func (s *Service) revokeListed(ctx context.Context) error {
-	standing, err := s.Standing(ctx)
+func (s *Service) tryRevokeListed(ctx context.Context) error {
+	status, err := s.ReadCredentialStatus(ctx)
 	if err != nil {
 		return err
 	}
@@ -64,14 +64,14 @@ func (s *Service) revokeListed(ctx context.Context) error {
 			failures = append(failures, err)
 		}
 	}
-	revoke(nodePrefix, s.Listed.Nodes, standing.Nodes, s.RevokeNode)
-	revoke(poolPrefix, s.Listed.Pools, standing.Pools, s.RevokePool)
+	revoke(nodePrefix, s.Listed.Nodes, status.Nodes, s.RevokeNode)
+	revoke(poolPrefix, s.Listed.Pools, status.Pools, s.RevokePool)
 	return errors.Join(failures...)
 }
 
-// noteReopened is called before the operator's revocation of a record ends. A control plane may still have an older
+// recordReopened is called before the operator's revocation of a record ends. A control plane may still have an older
 // list, which must not revoke the name again.
-func (s *Service) noteReopened(ctx context.Context, key string) error {
+func (s *Service) recordReopened(ctx context.Context, key string) error {
 	record, _, err := load[struct{ Revoked bool }](ctx, s.Store, key)
 	if err != nil || !record.Revoked {
 		return err

@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// joinPatience is how long a node that has joined may need until it takes pods.
-const joinPatience = time.Hour
+// spreadTimeout is how long a node that has joined may need until it takes pods.
+const spreadTimeout = time.Hour
 
-// startPatience is how long after a join a pod that is not ready counts as starting. It may be the first to answer, so
+// podStartGracePeriod is how long after a join a pod that is not ready counts as starting. It may be the first to answer, so
 // its eviction would keep a new cluster without DNS for longer.
-const startPatience = time.Minute
+const podStartGracePeriod = time.Minute
 
 // Cluster has the calls that a Spreader makes.
 type Cluster interface {
@@ -32,8 +32,8 @@ func NewSpreader(cluster Cluster, log *slog.Logger) *Spreader {
 	return &Spreader{cluster: cluster, log: log, joins: make(chan struct{}, 1)}
 }
 
-// Joined says that a node has joined. It does not wait.
-func (s *Spreader) Joined() {
+// NotifyJoin says that a node has joined. It does not wait.
+func (s *Spreader) NotifyJoin() {
 	select {
 	case s.joins <- struct{}{}:
 	default:
@@ -57,7 +57,7 @@ func (s *Spreader) Run(ctx context.Context) {
 		switch {
 		case done:
 			again = nil
-		case waited < joinPatience:
+		case waited < spreadTimeout:
 			again = time.After(2*time.Second + waited/60)
 		default:
 			s.log.Info("CoreDNS has got no second node since the last join: gen apply moves it later", "error", err)
@@ -66,12 +66,12 @@ func (s *Spreader) Run(ctx context.Context) {
 }
 
 func (s *Spreader) spread(ctx context.Context, waited time.Duration) (done bool, err error) {
-	placement, err := Look(ctx, s.cluster.Get)
+	placement, err := InspectPlacement(ctx, s.cluster.Get)
 	pod := placement.Movable
 	if pod == nil {
 		return placement.Spread, err
 	}
-	if pod.isUnready() && waited < startPatience {
+	if pod.isUnready() && waited < podStartGracePeriod {
 		return false, nil
 	}
 	if err := s.cluster.EvictSystemPod(ctx, pod.Metadata.Name, pod.Metadata.UID); err != nil {

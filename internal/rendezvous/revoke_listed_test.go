@@ -15,7 +15,7 @@ var listed = rendezvous.Revocations{Nodes: []string{"w1"}, Pools: []string{"spot
 
 func (s *scene) wantRevoked(when string, want rendezvous.Revocations) {
 	s.t.Helper()
-	standing, err := s.Standing(s.t.Context())
+	standing, err := s.ReadCredentialStatus(s.t.Context())
 	if err != nil || !reflect.DeepEqual(standing.Revocations, want) {
 		s.t.Errorf("%s, %+v are revoked, want %+v: %v", when, standing.Revocations, want, err)
 	}

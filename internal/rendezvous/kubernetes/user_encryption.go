@@ -19,7 +19,7 @@ func (c *Cluster) Encryption(context.Context) (rendezvous.Encryption, error) {
 	if !c.Joined() {
 		return rendezvous.Encryption{}, rendezvous.ErrNoCluster
 	}
-	manifest, err := c.Manifest()
+	manifest, err := c.ReadAPIServerManifest()
 	if err != nil {
 		return rendezvous.Encryption{Unknown: err.Error()}, nil
 	}
@@ -34,9 +34,9 @@ func (c *Cluster) Encryption(context.Context) (rendezvous.Encryption, error) {
 }
 
 var (
-	word = regexp.MustCompile(`[\w+/=*][-\w+/=*.]*`)
-	// keyOrProvider has the key as its second group, if that is plain base64 of the length of a key.
-	keyOrProvider = regexp.MustCompile(`\b(identity|kms|secret)["']?\s*:(?:\s*["']?` +
+	wordPattern = regexp.MustCompile(`[\w+/=*][-\w+/=*.]*`)
+	// keyOrProviderPattern has the key as its second group, if that is plain base64 of the length of a key.
+	keyOrProviderPattern = regexp.MustCompile(`\b(identity|kms|secret)["']?\s*:(?:\s*["']?` +
 		`([\w+/]{22}==|[\w+/]{43}=|[\w+/]{32})(?:["',}]|\s+[-}]|\s+\w+:|\s*$))?`)
 )
 
@@ -46,24 +46,24 @@ func describeEncryption(file string) (rendezvous.Encryption, error) {
 	if err != nil {
 		return rendezvous.Encryption{}, err
 	}
-	text := comment.ReplaceAllString(string(data), "")
-	words := strings.Join(word.FindAllString(text, -1), " ")
-	return rendezvous.Encryption{File: file, Digest: digestOf(words), Keys: keysIn(text)}, nil
+	text := yamlCommentPattern.ReplaceAllString(string(data), "")
+	words := strings.Join(wordPattern.FindAllString(text, -1), " ")
+	return rendezvous.Encryption{File: file, Digest: encryptionDigest(words), Keys: encryptionKeyDigests(text)}, nil
 }
 
-func digestOf(text string) string {
+func encryptionDigest(text string) string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte("muster encryption\x00"+text)))
 }
 
-func keysIn(text string) (keys []string) {
-	for _, match := range keyOrProvider.FindAllStringSubmatch(text, -1) {
+func encryptionKeyDigests(text string) (keys []string) {
+	for _, match := range keyOrProviderPattern.FindAllStringSubmatch(text, -1) {
 		switch {
 		case match[1] != "secret":
 			keys = append(keys, match[1])
 		case match[2] == "": // such as an anchor or a block
 			return nil
 		default:
-			keys = append(keys, digestOf(match[2]))
+			keys = append(keys, encryptionDigest(match[2]))
 		}
 	}
 	return keys
@@ -86,7 +86,7 @@ func CompareEncryption(theirs rendezvous.Encryption) (warning string, err error)
 		return "", fmt.Errorf("the cluster's API servers need their encryption-provider-config: %w; %s", err, wayOut)
 	case ours.Digest == theirs.Digest:
 		return "", nil
-	case lacksFirst(ours.Keys, theirs.Keys), lacksFirst(theirs.Keys, ours.Keys):
+	case lacksWriteKey(ours.Keys, theirs.Keys), lacksWriteKey(theirs.Keys, ours.Keys):
 		return "", fmt.Errorf("%s (encryption-provider-config) has other keys than on the cluster's control planes, so they could "+
 			"not read each other's Secrets; %s", theirs.File, wayOut)
 	}
@@ -94,6 +94,6 @@ func CompareEncryption(theirs rendezvous.Encryption) (warning string, err error)
 		"its keys, %s", theirs.File, wayOut), nil
 }
 
-func lacksFirst(reader, writer []string) bool {
+func lacksWriteKey(reader, writer []string) bool {
 	return len(reader) > 0 && len(writer) > 0 && !slices.Contains(reader, writer[0])
 }

@@ -12,8 +12,8 @@ import (
 	"muster/internal/base/terminal"
 )
 
-// Watch shows one View after the other. On a terminal it redraws a table, and elsewhere it prints a line for each change.
-type Watch struct {
+// ProgressDisplay shows one View after the other. On a terminal it redraws a table, and elsewhere it prints a line for each change.
+type ProgressDisplay struct {
 	Out io.Writer
 	// Size returns the columns and lines of the terminal. It is nil if Out is none.
 	Size func() (columns, lines int)
@@ -25,14 +25,14 @@ type Watch struct {
 	changed, reminded time.Time
 }
 
-// remindEvery is how long a watch stays silent at most.
-const remindEvery = time.Minute
+// reminderInterval is how long a watch stays silent at most.
+const reminderInterval = time.Minute
 
-var numbers = regexp.MustCompile(`[0-9]+`)
+var numberPattern = regexp.MustCompile(`[0-9]+`)
 
 // Show shows the machines of a view, and reports whether there is anything new. What a machine has said before is not
 // new, so that one that fails again and again does not look like progress.
-func (w *Watch) Show(now time.Time, v View, machines []Machine) (news bool) {
+func (w *ProgressDisplay) Show(now time.Time, v ClusterView, machines []MachineProgress) (news bool) {
 	if w.last == nil {
 		w.last, w.seen = map[string]string{}, map[string]bool{}
 	}
@@ -42,7 +42,7 @@ func (w *Watch) Show(now time.Time, v View, machines []Machine) (news bool) {
 		}
 		w.last[name] = step + rest
 		w.changed = now
-		key := name + " " + numbers.ReplaceAllString(step+rest, "0") // times and counts of tries
+		key := name + " " + numberPattern.ReplaceAllString(step+rest, "0") // times and counts of tries
 		news, w.seen[key] = news || !w.seen[key], true
 		if w.Size == nil {
 			fmt.Fprintln(w.Out, terminal.Masked(fmt.Sprintf("%s %s: %s%s%s", now.Format(time.TimeOnly), name, step, since, rest)))
@@ -62,32 +62,32 @@ func (w *Watch) Show(now time.Time, v View, machines []Machine) (news bool) {
 			rest += "; waits for " + m.WaitsFor
 		}
 		if m.Error != "" {
-			rest += "; " + m.trouble()
+			rest += "; " + m.describeError()
 		}
 		changed(m.Name, step, rest, since)
 	}
 	if w.Size != nil {
-		w.draw(v, machines, w.stillWaiting(now))
+		w.drawTable(v, machines, w.stillWaitingMessage(now))
 	} else {
-		w.remind(now, machines)
+		w.printReminder(now, machines)
 	}
 	return news
 }
 
-// stillWaiting says for how long nothing has changed. It is empty for a short time.
-func (w *Watch) stillWaiting(now time.Time) string {
+// stillWaitingMessage says for how long nothing has changed. It is empty for a short time.
+func (w *ProgressDisplay) stillWaitingMessage(now time.Time) string {
 	quiet := now.Sub(w.changed)
-	if quiet < remindEvery {
+	if quiet < reminderInterval {
 		return ""
 	}
 	return fmt.Sprintf("still waiting, with no change for %d min", int(quiet.Minutes()))
 }
 
-// remind shows in a log that gen has not got stuck itself.
-func (w *Watch) remind(now time.Time, machines []Machine) {
-	waiting := w.stillWaiting(now)
-	first := slices.IndexFunc(machines, func(m Machine) bool { return !m.Ready })
-	if waiting == "" || first < 0 || now.Sub(w.reminded) < remindEvery {
+// printReminder shows in a log that gen has not got stuck itself.
+func (w *ProgressDisplay) printReminder(now time.Time, machines []MachineProgress) {
+	waiting := w.stillWaitingMessage(now)
+	first := slices.IndexFunc(machines, func(m MachineProgress) bool { return !m.Ready })
+	if waiting == "" || first < 0 || now.Sub(w.reminded) < reminderInterval {
 		return
 	}
 	w.reminded = now
@@ -95,36 +95,36 @@ func (w *Watch) remind(now time.Time, machines []Machine) {
 	fmt.Fprintln(w.Out, terminal.Masked(fmt.Sprintf("%s %s; %s: %s", now.Format(time.TimeOnly), waiting, m.Name, m.Step)))
 }
 
-// trouble is the last error and what to do about it.
-func (m Machine) trouble() string {
+// describeError is the last error and what to do about it.
+func (m MachineProgress) describeError() string {
 	if m.Advice == "" {
 		return "last error: " + m.Error
 	}
 	return "last error: " + m.Error + "; what to do: " + m.Advice
 }
 
-// Say prints a line that stays. On a terminal the next table comes below it.
-func (w *Watch) Say(to io.Writer, line string) {
+// PrintLine prints a line that stays. On a terminal the next table comes below it.
+func (w *ProgressDisplay) PrintLine(to io.Writer, line string) {
 	w.live.Erase()
 	fmt.Fprintln(to, terminal.Masked(line))
 }
 
-// draw replaces the table. If the terminal is too low for all machines, those that are not Ready come first.
-func (w *Watch) draw(v View, machines []Machine, waiting string) {
+// drawTable replaces the table. If the terminal is too low for all machines, those that are not Ready come first.
+func (w *ProgressDisplay) drawTable(v ClusterView, machines []MachineProgress, waiting string) {
 	_, room := w.Size()
 	ready := 0
-	var rows, troubles []Machine
+	var rows, failing []MachineProgress
 	for _, m := range machines {
 		if m.Ready {
 			ready++
 		}
 		if m.Error != "" {
-			troubles = append(troubles, m)
+			failing = append(failing, m)
 		}
 	}
 	rows = slices.Clone(machines)
-	if len(rows)+len(troubles)+3 > room {
-		rows = slices.DeleteFunc(rows, func(m Machine) bool { return m.Ready })
+	if len(rows)+len(failing)+3 > room {
+		rows = slices.DeleteFunc(rows, func(m MachineProgress) bool { return m.Ready })
 		rows = rows[:min(len(rows), room/2)]
 	}
 	var text strings.Builder
@@ -146,15 +146,15 @@ func (w *Watch) draw(v View, machines []Machine, waiting string) {
 	if left := len(machines) - len(rows); left > 0 {
 		fmt.Fprintf(&text, "and %d more\n", left)
 	}
-	for _, m := range troubles {
-		fmt.Fprintf(&text, "%s: %s\n", m.Name, m.trouble())
+	for _, m := range failing {
+		fmt.Fprintf(&text, "%s: %s\n", m.Name, m.describeError())
 	}
 	w.live.Out, w.live.Size = w.Out, w.Size
 	w.live.Draw(text.String())
 }
 
-// Stuck says of each machine that is not Ready where it is, and what to do.
-func Stuck(machines []Machine) string {
+// DescribeUnreadyMachines says of each machine that is not Ready where it is, and what to do.
+func DescribeUnreadyMachines(machines []MachineProgress) string {
 	const most = 20
 	var lines []string
 	for _, m := range machines {
@@ -163,7 +163,7 @@ func Stuck(machines []Machine) string {
 		case m.Ready:
 			continue
 		case m.Error != "":
-			line += "; " + m.trouble()
+			line += "; " + m.describeError()
 		case m.WaitsFor != "":
 			line += "; waits for " + m.WaitsFor + "; what to do: " + m.Advice
 		default:

@@ -6,33 +6,33 @@ import (
 	"muster/internal/base/code"
 )
 
-// AddCodes sets the codes that a rendezvous of a release up to c24c573b does not report.
-func (r *Report) AddCodes() {
-	for i, f := range r.Own {
+// FillMissingCodes sets the codes that a rendezvous of a release up to c24c573b does not report.
+func (r *Report) FillMissingCodes() {
+	for i, f := range r.Local {
 		switch {
 		case !f.Code.IsZero():
 		case f.About == AboutEndpoint:
-			r.Own[i].Code = code.APIEndpointUnavailable
+			r.Local[i].Code = code.APIEndpointUnavailable
 		default:
-			r.Own[i].Code = code.APIServerUnavailable
+			r.Local[i].Code = code.APIServerUnavailable
 		}
 	}
 	for i, f := range r.Cluster {
 		switch {
 		case !f.Code.IsZero():
 		case f.Machine == "":
-			r.Cluster[i].Code = releasedClusterCode(f)
+			r.Cluster[i].Code = legacyClusterFindingCode(f)
 		default:
-			r.Cluster[i].Code = releasedNodeCode(f)
+			r.Cluster[i].Code = legacyNodeFindingCode(f)
 		}
 	}
 }
 
-// releasedClusterCode derives the code of a finding about the whole cluster. New checks do not belong here.
-func releasedClusterCode(f Finding) code.Code {
+// legacyClusterFindingCode derives the code of a finding about the whole cluster. New checks do not belong here.
+func legacyClusterFindingCode(f Finding) code.Code {
 	isWebhook := strings.Contains(f.About, "webhookconfiguration")
 	switch {
-	case f.About == AboutReading:
+	case f.About == AboutReadError:
 		return code.HealthUnknown
 	case f.About == "cordons":
 		return code.AllNodesCordoned
@@ -54,8 +54,8 @@ func releasedClusterCode(f Finding) code.Code {
 	return code.APIServiceUnavailable
 }
 
-// releasedNodeCode derives the code of a finding about one node. New checks do not belong here.
-func releasedNodeCode(f Finding) code.Code {
+// legacyNodeFindingCode derives the code of a finding about one node. New checks do not belong here.
+func legacyNodeFindingCode(f Finding) code.Code {
 	switch {
 	case f.About == AboutNode && f.Level == Starting:
 		return code.NodeStarting

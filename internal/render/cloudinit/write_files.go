@@ -11,34 +11,34 @@ import (
 
 // The forms of large files, on their way back from user-data.
 var (
-	largeEntries   payload.Cache[writeFile]
-	plainContents  payload.Cache[[]byte]
-	base64Contents payload.Cache[[]byte]
-	gzipContents   payload.Cache[[]byte]
+	largeEntryCache     payload.Cache[writeFile]
+	plainContentsCache  payload.Cache[[]byte]
+	base64ContentsCache payload.Cache[[]byte]
+	gzipContentsCache   payload.Cache[[]byte]
 )
 
-// smallEntries is apart from largeEntries, because the files that only one machine has fill it again and again.
-var smallEntries payload.Cache[writeFile]
+// smallEntryCache is apart from largeEntryCache, because the files that only one machine has fill it again and again.
+var smallEntryCache payload.Cache[writeFile]
 
 // How the lines of write_files begin.
 const (
-	filesKey    = "write_files:\n"
-	entryMark   = "  - "
-	entryIndent = "    "
-	contentKey  = entryIndent + "content: "
-	blockIndent = entryIndent + "  "
+	writeFilesKey = "write_files:\n"
+	entryPrefix   = "  - "
+	entryIndent   = "    "
+	contentKey    = entryIndent + "content: "
+	blockIndent   = entryIndent + "  "
 )
 
 // parseUserData is yaml.Unmarshal, which gets each entry of write_files by itself, and once for all machines that have it.
 func parseUserData(body []byte) (user userData, err error) {
 	var files []writeFile
-	body = bytes.TrimPrefix(body, []byte(filesKey))
-	for bytes.HasPrefix(body, []byte(entryMark)) {
+	body = bytes.TrimPrefix(body, []byte(writeFilesKey))
+	for bytes.HasPrefix(body, []byte(entryPrefix)) {
 		entry := firstEntry(body)
 		body = body[len(entry):]
-		cache := &smallEntries
-		if len(entry) >= payload.Large {
-			cache = &largeEntries
+		cache := &smallEntryCache
+		if len(entry) >= payload.LargeFileSize {
+			cache = &largeEntryCache
 		}
 		file, err := cache.Get(entry, func() (writeFile, error) { return parseEntry(entry) })
 		if err != nil {

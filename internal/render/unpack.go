@@ -22,9 +22,9 @@ func Unpack(bootConfig []byte) (parts []node.File, err error) {
 	}
 	switch {
 	case bytes.HasPrefix(bytes.TrimSpace(bootConfig), []byte("{")):
-		return ignition.Survey(bootConfig)
+		return ignition.Unpack(bootConfig)
 	case cloudinit.IsUserData(bootConfig):
-		return cloudinit.Survey(bootConfig)
+		return cloudinit.Unpack(bootConfig)
 	case installsh.IsScript(bootConfig):
 		return nil, errors.New("it repackages the user-data next to it: pass that file or the node's name instead")
 	}

@@ -38,7 +38,7 @@ func TestRevocationsCountInARestore(t *testing.T) {
 		wantCode(t, when+": the init lease", err, rendezvous.CodeRevoked)
 		_, err = s.AcquireJoin(ctx, plane("cp7"), ask(machine2, run2, 1))
 		wantCode(t, when+": the join lease", err, rendezvous.CodeRevoked)
-		if s.Certificates(ctx, plane("cp7"), held(run2, 1), io.Discard) == nil || s.MayLook(ctx, "cp7") {
+		if s.Certificates(ctx, plane("cp7"), held(run2, 1), io.Discard) == nil || s.CanDiscoverStore(ctx, "cp7") {
 			t.Errorf("%s cp7 gets the certificates, or sees the store", when)
 		}
 		_, err = s.Enrol(ctx, worker("w9"), claim1, nil)
@@ -50,8 +50,8 @@ func TestRevocationsCountInARestore(t *testing.T) {
 	nothing("before the commit", rendezvous.CodeWaiting)
 	s.finishRestore()
 	nothing("after the commit", rendezvous.CodeRevoked)
-	want := rendezvous.CredentialStatus{Revocations: revoked, Admitted: rendezvous.Admitted{"cp0", "cp1", "cp2"}}
-	if got, err := s.Standing(ctx); err != nil || !reflect.DeepEqual(got, want) {
+	want := rendezvous.CredentialStatus{Revocations: revoked, Admitted: rendezvous.AdmittedControlPlanes{"cp0", "cp1", "cp2"}}
+	if got, err := s.ReadCredentialStatus(ctx); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("the next backup would have %+v, %v", got, err)
 	}
 	s.must(s.AcquireJoin(ctx, plane("cp1"), ask(machine2, run2, 1)))
@@ -63,7 +63,7 @@ func TestRestoredClusterAdmitsOnlyWhomTheOperatorNames(t *testing.T) {
 	s.finishRestore()
 	for _, name := range []string{"cp5", "cp7"} {
 		_, err := s.AcquireJoin(ctx, plane(name), ask(machine2, run2, 1))
-		if err == nil || err.Error() != rendezvous.NotAdmitted(name).Error() || !s.MayLook(ctx, name) {
+		if err == nil || err.Error() != rendezvous.NewNotAdmittedError(name).Error() || !s.CanDiscoverStore(ctx, name) {
 			t.Errorf("%s: %v, or it would make a cluster of its own", name, err)
 		}
 		if err := s.Reopen(ctx, operator, name, false); err != nil {

@@ -13,21 +13,21 @@ import (
 	"muster/internal/render/payload"
 )
 
-// Survey returns the parts of a config: see render.Unpack.
-func Survey(document []byte) ([]node.File, error) {
-	parsed, err := parseAny(document)
+// Unpack returns the parts of a config: see render.Unpack.
+func Unpack(document []byte) ([]node.File, error) {
+	parsed, err := parseLenient(document)
 	if err != nil {
 		return nil, err
 	}
 	if packed := parsed.Ignition.Config.Replace; isInline(packed) {
-		if document, err = unpackAny(packed); err != nil {
+		if document, err = decodeInlineResource(packed); err != nil {
 			return nil, fmt.Errorf("ignition.config.replace: %w", err)
 		}
-		if parsed, err = parseAny(document); err != nil {
+		if parsed, err = parseLenient(document); err != nil {
 			return nil, fmt.Errorf("ignition.config.replace: %w", err)
 		}
 	}
-	files, err := snippetParts(parsed)
+	files, err := readableSnippetFiles(parsed)
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +39,7 @@ func Survey(document []byte) ([]node.File, error) {
 		if f.Mode != nil {
 			file.Mode = fs.FileMode(*f.Mode)
 		}
-		if file.Contents, err = unpackAny(f.Contents); err != nil {
+		if file.Contents, err = decodeInlineResource(f.Contents); err != nil {
 			return nil, fmt.Errorf("%s: %w", f.Path, err)
 		}
 		files = append(files, file)
@@ -47,25 +47,25 @@ func Survey(document []byte) ([]node.File, error) {
 	for _, u := range parsed.Systemd.Units {
 		files = append(files, readUnit(u).Files()...)
 	}
-	settings, err := outlineOf(document)
+	settings, err := buildOutline(document)
 	return append([]node.File{{Path: "ignition", Contents: settings}}, files...), err
 }
 
-// parseAny is parse without the warnings, and without Ignition's report, which quotes values.
-func parseAny(document []byte) (types.Config, error) {
+// parseLenient is parse without the warnings, and without Ignition's report, which quotes values.
+func parseLenient(document []byte) (types.Config, error) {
 	var large largeURLs
-	parsed, _, err := v3_6.ParseCompatibleVersion(large.takeFromJSON(document))
+	parsed, _, err := v3_6.ParseCompatibleVersion(large.extractFromJSON(document))
 	if err != nil {
 		return types.Config{}, fmt.Errorf("it is no valid Ignition config: %w", err)
 	}
-	err = large.putIntoConfig(&parsed)
+	err = large.restoreInConfig(&parsed)
 	return parsed, err
 }
 
 func isInline(r types.Resource) bool { return strings.HasPrefix(or(r.Source, ""), "data:") }
 
-// unpackAny is read for the gzip of any program.
-func unpackAny(r types.Resource) ([]byte, error) {
+// decodeInlineResource is read for the gzip of any program.
+func decodeInlineResource(r types.Resource) ([]byte, error) {
 	data, err := decodeURL(*r.Source)
 	if err != nil {
 		return nil, errors.New("its data URL is damaged")

@@ -25,27 +25,27 @@ import (
 )
 
 var (
-	messageStart = regexp.MustCompile(`^(?i:MIME-Version|Content-Type):`)
-	configStart  = regexp.MustCompile(`^#cloud-config\r?\n`)
-	// programHook matches the script of a boothook with a file, in every release. Its groups are the path and the mode.
-	programHook = regexp.MustCompile(`^#!/bin/sh\nfile=(.*)\nmode=([0-7]+)\n(?s:.*?)\nexit\n`)
+	mimeHeaderPattern        = regexp.MustCompile(`^(?i:MIME-Version|Content-Type):`)
+	cloudConfigHeaderPattern = regexp.MustCompile(`^#cloud-config\r?\n`)
+	// fileBoothookPattern matches the script of a boothook with a file, in every release. Its groups are the path and the mode.
+	fileBoothookPattern = regexp.MustCompile(`^#!/bin/sh\nfile=(.*)\nmode=([0-7]+)\n(?s:.*?)\nexit\n`)
 )
 
-// deepest is how often user-data may be wrapped in messages and gzip. Ours is wrapped twice.
-const deepest = 8
+// maxNestingDepth is how often user-data may be wrapped in messages and gzip. Ours is wrapped twice.
+const maxNestingDepth = 8
 
 // IsUserData reports whether data begins like one of the forms of user-data.
 func IsUserData(data []byte) bool {
-	return bytes.HasPrefix(data, []byte(gzipMagic)) || messageStart.Match(data) || configStart.Match(data)
+	return bytes.HasPrefix(data, []byte(gzipMagic)) || mimeHeaderPattern.Match(data) || cloudConfigHeaderPattern.Match(data)
 }
 
-// Survey returns the parts of user-data: see render.Unpack.
-func Survey(userData []byte) ([]node.File, error) { return survey(userData, 0) }
+// Unpack returns the parts of user-data: see render.Unpack.
+func Unpack(userData []byte) ([]node.File, error) { return unpackNested(userData, 0) }
 
-func survey(data []byte, depth int) ([]node.File, error) {
+func unpackNested(data []byte, depth int) ([]node.File, error) {
 	switch {
-	case depth > deepest:
-		return nil, fmt.Errorf("it is packed more than %d times", deepest)
+	case depth > maxNestingDepth:
+		return nil, fmt.Errorf("it is packed more than %d times", maxNestingDepth)
 	case bytes.HasPrefix(data, []byte(gzipMagic)):
 		unpacked, err := payload.GunzipAny(data)
 		if err != nil {
@@ -54,33 +54,33 @@ func survey(data []byte, depth int) ([]node.File, error) {
 		if !IsUserData(unpacked) && depth == 0 {
 			return nil, errors.New("it is compressed, and has no user-data in it")
 		}
-		return survey(unpacked, depth+1)
-	case messageStart.Match(data):
+		return unpackNested(unpacked, depth+1)
+	case mimeHeaderPattern.Match(data):
 		message, err := mail.ReadMessage(bytes.NewReader(data))
 		if err != nil {
 			return nil, errors.New("its MIME header cannot be read") // the error quotes a line
 		}
-		return surveyPart(textproto.MIMEHeader(message.Header), message.Body, depth+1)
-	case configStart.Match(data):
-		return surveyConfig(data)
+		return unpackMIMEPart(textproto.MIMEHeader(message.Header), message.Body, depth+1)
+	case cloudConfigHeaderPattern.Match(data):
+		return unpackCloudConfig(data)
 	}
-	return surveyScript(data)
+	return unpackScript(data)
 }
 
-func surveyPart(header textproto.MIMEHeader, body io.Reader, depth int) (all []node.File, err error) {
+func unpackMIMEPart(header textproto.MIMEHeader, body io.Reader, depth int) (all []node.File, err error) {
 	kind, parameters, _ := mime.ParseMediaType(header.Get("Content-Type")) // without a type the first bytes decide
 	if strings.EqualFold(header.Get("Content-Transfer-Encoding"), "base64") {
 		body = base64.NewDecoder(base64.StdEncoding, body)
 	}
-	if !strings.HasPrefix(kind, "multipart/") || depth > deepest {
+	if !strings.HasPrefix(kind, "multipart/") || depth > maxNestingDepth {
 		data, err := io.ReadAll(body)
 		if err != nil {
 			return nil, fmt.Errorf("a MIME part is damaged or cut off: %w", err)
 		}
 		if kind == cloudConfig && !IsUserData(data) {
-			return surveyConfig(data)
+			return unpackCloudConfig(data)
 		}
-		return survey(data, depth)
+		return unpackNested(data, depth)
 	}
 	for parts := multipart.NewReader(body, parameters["boundary"]); ; {
 		part, err := parts.NextPart()
@@ -90,7 +90,7 @@ func surveyPart(header textproto.MIMEHeader, body io.Reader, depth int) (all []n
 		if err != nil {
 			return nil, errors.New("its MIME message is damaged or cut off") // the error may quote a line
 		}
-		found, err := surveyPart(part.Header, part, depth+1)
+		found, err := unpackMIMEPart(part.Header, part, depth+1)
 		if err != nil {
 			return nil, err
 		}
@@ -98,45 +98,45 @@ func surveyPart(header textproto.MIMEHeader, body io.Reader, depth int) (all []n
 	}
 }
 
-// surveyScript returns a part that is no configuration, and the file that it installs.
-func surveyScript(data []byte) ([]node.File, error) {
-	hook := programHook.FindSubmatch(data)
+// unpackScript returns a part that is no configuration, and the file that it installs.
+func unpackScript(data []byte) ([]node.File, error) {
+	hook := fileBoothookPattern.FindSubmatch(data)
 	if hook == nil {
 		return []node.File{{Path: "script", Contents: data}}, nil
 	}
-	entry := surveyed{Path: unquote(string(hook[1])), Permissions: string(hook[2]), Content: string(data[len(hook[0]):])}
+	entry := rawWriteFile{Path: unquote(string(hook[1])), Permissions: string(hook[2]), Content: string(data[len(hook[0]):])}
 	if bytes.Contains(hook[0], []byte(decodeProgram)) {
 		entry.Encoding = encodingGzip
 	}
-	installed, err := entry.file()
+	installed, err := entry.decode()
 	return []node.File{{Path: "boothook", Contents: hook[0]}, installed}, err
 }
 
-var errNoFiles = errors.New("write_files is not a list of files")
+var errInvalidWriteFiles = errors.New("write_files is not a list of files")
 
-// surveyConfig returns a configuration without write_files, and then its snippet and its files.
-func surveyConfig(data []byte) ([]node.File, error) {
+// unpackCloudConfig returns a configuration without write_files, and then its snippet and its files.
+func unpackCloudConfig(data []byte) ([]node.File, error) {
 	data, snippet, _ := splitSnippet(bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n")))
 	var document yaml.Node
-	if err := yaml.Unmarshal(configStart.ReplaceAll(data, []byte("\n")), &document); err != nil {
+	if err := yaml.Unmarshal(cloudConfigHeaderPattern.ReplaceAll(data, []byte("\n")), &document); err != nil {
 		return nil, fmt.Errorf("cloud-config: %w", err)
 	}
 	if len(document.Content) == 0 || document.Content[0].Kind != yaml.MappingNode {
 		return nil, errors.New("cloud-config has no settings")
 	}
 	top := document.Content[0]
-	var entries []surveyed
+	var entries []rawWriteFile
 	for i := 0; i < len(top.Content); i += 2 {
 		if top.Content[i].Value != "write_files" {
 			continue
 		}
 		if top.Content[i+1].Decode(&entries) != nil { // the error quotes values
-			return nil, errNoFiles
+			return nil, errInvalidWriteFiles
 		}
 		top.Content = slices.Delete(top.Content, i, i+2)
 		break
 	}
-	useBlocks(top)
+	useLiteralBlocks(top)
 	settings, err := marshal(top)
 	if err != nil {
 		return nil, err
@@ -146,7 +146,7 @@ func surveyConfig(data []byte) ([]node.File, error) {
 		all = append(all, node.File{Path: node.SnippetPart, Contents: snippet})
 	}
 	for _, e := range entries {
-		f, err := e.file()
+		f, err := e.decode()
 		if err != nil {
 			return nil, err
 		}
@@ -155,21 +155,21 @@ func surveyConfig(data []byte) ([]node.File, error) {
 	return all, nil
 }
 
-// useBlocks makes literal blocks of the scripts that the compact form has in quotes.
-func useBlocks(n *yaml.Node) {
+// useLiteralBlocks makes literal blocks of the scripts that the compact form has in quotes.
+func useLiteralBlocks(n *yaml.Node) {
 	if strings.Contains(n.Value, "\n") {
 		n.Style = yaml.LiteralStyle
 	}
 	for _, inner := range n.Content {
-		useBlocks(inner)
+		useLiteralBlocks(inner)
 	}
 }
 
-// surveyed is an entry of write_files that anybody may have written.
-type surveyed struct{ Path, Permissions, Owner, Encoding, Content string }
+// rawWriteFile is an entry of write_files that anybody may have written.
+type rawWriteFile struct{ Path, Permissions, Owner, Encoding, Content string }
 
-// file decodes an entry like cloud-init's module write_files.
-func (s surveyed) file() (f node.File, err error) {
+// decode decodes an entry like cloud-init's module write_files.
+func (s rawWriteFile) decode() (f node.File, err error) {
 	f = node.File{Path: path.Join("/", s.Path), Contents: []byte(s.Content)}
 	f.Owner, f.Group, _ = strings.Cut(s.Owner, ":")
 	mode, err := strconv.ParseUint(strings.TrimPrefix(cmp.Or(s.Permissions, "0644"), "0o"), 8, 12)

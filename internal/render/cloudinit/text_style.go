@@ -7,9 +7,9 @@ import (
 	"muster/internal/render/payload"
 )
 
-// form is a way to write the texts of user-data. Both forms are ASCII, because Python's MIME parser, which cloud-init uses,
+// textStyle is a way to write the texts of user-data. Both forms are ASCII, because Python's MIME parser, which cloud-init uses,
 // changes other characters.
-type form struct {
+type textStyle struct {
 	// isText reports whether a file is written as a string. Others are in base64.
 	isText func(contents []byte) bool
 	// appendValue writes a key at the depth of entryIndent, and its value.
@@ -20,37 +20,37 @@ type form struct {
 }
 
 var (
-	// plainForm encodes only binaries.
-	plainForm = &form{isText: payload.IsText, appendValue: appendReadable}
-	// compactForm also encodes the texts that the simplest literal block cannot carry.
-	compactForm = &form{isText: payload.Plain[[]byte], appendValue: appendYAML}
+	// plainStyle encodes only binaries.
+	plainStyle = &textStyle{isText: payload.IsText, appendValue: appendReadableValue}
+	// compactStyle also encodes the texts that the simplest literal block cannot carry.
+	compactStyle = &textStyle{isText: payload.Plain[[]byte], appendValue: appendCompactValue}
 )
 
-// appendYAML writes a key and its value like text.MarshalYAML. For ASCII the escapes of a Go string are those of
+// appendCompactValue writes a key and its value like text.MarshalYAML. For ASCII the escapes of a Go string are those of
 // YAML. Bytes that are not UTF-8 would differ, but no text has them.
-func appendYAML(to []byte, key string, value text) []byte {
+func appendCompactValue(to []byte, key string, value text) []byte {
 	to = append(to, key...)
 	if !payload.Plain(value) {
 		return append(strconv.AppendQuoteToASCII(to, string(value)), '\n')
 	}
-	return appendBlock(to, string(value))
+	return appendLiteralBlock(to, string(value))
 }
 
-// appendReadable writes a key and its value, with a line of YAML for each line of the value.
-func appendReadable(to []byte, key string, value text) []byte {
+// appendReadableValue writes a key and its value, with a line of YAML for each line of the value.
+func appendReadableValue(to []byte, key string, value text) []byte {
 	switch s := string(value); {
 	case !strings.Contains(s, "\n"):
-		return appendYAML(to, key, value)
-	case fitsBlock(s):
-		return appendBlock(append(to, key...), s)
+		return appendCompactValue(to, key, value)
+	case fitsLiteralBlock(s):
+		return appendLiteralBlock(append(to, key...), s)
 	default:
 		return appendQuotedLines(append(to, key...), s)
 	}
 }
 
-// fitsBlock reports whether a text is printable ASCII and tabs, and has more than line feeds. White space at the end of a line
+// fitsLiteralBlock reports whether a text is printable ASCII and tabs, and has more than line feeds. White space at the end of a line
 // needs quotes, because nobody sees it in a block, and editors remove it.
-func fitsBlock(s string) bool {
+func fitsLiteralBlock(s string) bool {
 	for line := range strings.SplitSeq(s, "\n") {
 		if strings.HasSuffix(line, " ") || strings.HasSuffix(line, "\t") {
 			return false
@@ -60,8 +60,8 @@ func fitsBlock(s string) bool {
 	return !strings.ContainsFunc(s, needsEscape) && strings.Trim(s, "\n") != ""
 }
 
-// appendBlock writes a literal block.
-func appendBlock(to []byte, s string) []byte {
+// appendLiteralBlock writes a literal block.
+func appendLiteralBlock(to []byte, s string) []byte {
 	to = append(to, '|')
 	if s[0] == ' ' || s[0] == '\t' || s[0] == '\n' {
 		to = append(to, '2') // the indentation, which readers would take from the first line

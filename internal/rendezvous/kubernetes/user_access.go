@@ -18,25 +18,25 @@ import (
 )
 
 const (
-	rbac     = "rbac.authorization.k8s.io"
-	bindings = "/apis/" + rbac + "/v1/clusterrolebindings"
+	rbacAPIGroup            = "rbac.authorization.k8s.io"
+	clusterRoleBindingsPath = "/apis/" + rbacAPIGroup + "/v1/clusterrolebindings"
 )
 
-// Bind makes a ClusterRoleBinding that lets a group administer the cluster, unless one with this name exists. It
+// EnsureAdminBinding makes a ClusterRoleBinding that lets a group administer the cluster, unless one with this name exists. It
 // returns the groups of the binding that exists afterwards.
-func (c *Cluster) Bind(ctx context.Context, name, group string) ([]string, error) {
+func (c *Cluster) EnsureAdminBinding(ctx context.Context, name, group string) ([]string, error) {
 	type object = map[string]any
 	var binding struct {
 		Subjects []struct{ Kind, Name string } `json:"subjects"`
 	}
-	err := c.api(ctx, http.MethodPost, bindings, plainJSON, object{
-		"apiVersion": rbac + "/v1", "kind": "ClusterRoleBinding",
+	err := c.api(ctx, http.MethodPost, clusterRoleBindingsPath, plainJSON, object{
+		"apiVersion": rbacAPIGroup + "/v1", "kind": "ClusterRoleBinding",
 		"metadata": object{"name": name, "labels": object{"app.kubernetes.io/managed-by": "muster"}},
-		"roleRef":  object{"apiGroup": rbac, "kind": "ClusterRole", "name": "cluster-admin"},
-		"subjects": []object{{"apiGroup": rbac, "kind": "Group", "name": group}},
+		"roleRef":  object{"apiGroup": rbacAPIGroup, "kind": "ClusterRole", "name": "cluster-admin"},
+		"subjects": []object{{"apiGroup": rbacAPIGroup, "kind": "Group", "name": group}},
 	}, &binding)
 	if isStatus(err, http.StatusConflict) {
-		err = c.api(ctx, http.MethodGet, bindings+"/"+url.PathEscape(name), plainJSON, nil, &binding)
+		err = c.api(ctx, http.MethodGet, clusterRoleBindingsPath+"/"+url.PathEscape(name), plainJSON, nil, &binding)
 	}
 	var groups []string
 	for _, s := range binding.Subjects {
@@ -47,10 +47,10 @@ func (c *Cluster) Bind(ctx context.Context, name, group string) ([]string, error
 	return groups, err
 }
 
-// Unbind deletes a ClusterRoleBinding, and reports whether there was one. It fails if the binding is still there
+// DeleteAdminBinding deletes a ClusterRoleBinding, and reports whether there was one. It fails if the binding is still there
 // afterwards, because a binding that waits for a finalizer still gives its rights.
-func (c *Cluster) Unbind(ctx context.Context, name string) (bool, error) {
-	path := bindings + "/" + url.PathEscape(name)
+func (c *Cluster) DeleteAdminBinding(ctx context.Context, name string) (bool, error) {
+	path := clusterRoleBindingsPath + "/" + url.PathEscape(name)
 	err := c.api(ctx, http.MethodDelete, path, plainJSON, nil, nil)
 	if isStatus(err, http.StatusNotFound) {
 		return false, nil
@@ -71,12 +71,12 @@ func (c *Cluster) Unbind(ctx context.Context, name string) (bool, error) {
 // ErrNotSigned says that a request was approved, and that Kubernetes did not sign it.
 var ErrNotSigned = errors.New("the request was approved, and kube-controller-manager has not signed it")
 
-// signPatience is how long Sign waits for kube-controller-manager. A new leader takes over after 15 seconds.
-const signPatience = 20 * time.Second
+// signingTimeout is how long Sign waits for kube-controller-manager. A new leader takes over after 15 seconds.
+const signingTimeout = 20 * time.Second
 
-// Sign returns a client certificate for a request that the caller has checked, in PEM. Kubernetes signs it, so the
+// SignClientCertificate returns a client certificate for a request that the caller has checked, in PEM. Kubernetes signs it, so the
 // cluster's audit log has it. Before 1.22 Kubernetes cannot limit the life, so Sign uses the CA's key itself there.
-func (c *Cluster) Sign(ctx context.Context, request *x509.CertificateRequest, life time.Duration) ([]byte, error) {
+func (c *Cluster) SignClientCertificate(ctx context.Context, request *x509.CertificateRequest, life time.Duration) ([]byte, error) {
 	version, err := c.Version(ctx)
 	if err != nil {
 		return nil, err
@@ -86,12 +86,12 @@ func (c *Cluster) Sign(ctx context.Context, request *x509.CertificateRequest, li
 		return nil, fmt.Errorf("the API server's version is %.40q", version)
 	}
 	if minor < 22 {
-		return c.signItself(ctx, request, life)
+		return c.signWithCAKey(ctx, request, life)
 	}
 	type object = map[string]any
 	name := "muster-" + strings.ToLower(rand.Text()[:10])
-	path, made := signingRequests(certificatesV1)+"/"+name, object{}
-	if err := c.api(ctx, http.MethodPost, signingRequests(certificatesV1), plainJSON, object{
+	path, made := signingRequestsPath(certificatesV1)+"/"+name, object{}
+	if err := c.api(ctx, http.MethodPost, signingRequestsPath(certificatesV1), plainJSON, object{
 		"apiVersion": certificatesV1, "kind": "CertificateSigningRequest", "metadata": object{"name": name},
 		"spec": object{
 			"request":    pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: request.Raw}),
@@ -106,7 +106,7 @@ func (c *Cluster) Sign(ctx context.Context, request *x509.CertificateRequest, li
 	if err := c.api(ctx, http.MethodPut, path+"/approval", plainJSON, made, nil); err != nil {
 		return nil, err
 	}
-	for begin := time.Now(); time.Since(begin) < signPatience; time.Sleep(200 * time.Millisecond) {
+	for begin := time.Now(); time.Since(begin) < signingTimeout; time.Sleep(200 * time.Millisecond) {
 		var now struct {
 			Status struct {
 				Certificate []byte `json:"certificate"`
@@ -119,8 +119,8 @@ func (c *Cluster) Sign(ctx context.Context, request *x509.CertificateRequest, li
 	return nil, ErrNotSigned
 }
 
-// signItself signs as kubeadm kubeconfig user does.
-func (c *Cluster) signItself(ctx context.Context, request *x509.CertificateRequest, life time.Duration) ([]byte, error) {
+// signWithCAKey signs as kubeadm kubeconfig user does.
+func (c *Cluster) signWithCAKey(ctx context.Context, request *x509.CertificateRequest, life time.Duration) ([]byte, error) {
 	now, err := c.now(ctx)
 	if err != nil {
 		return nil, err
