@@ -26,7 +26,7 @@ type Text struct {
 	Files map[string][]byte
 	// file is the profile's own file, and overlaid what came of several.
 	file     string
-	overlaid *decode.Overlaid
+	overlaid *decode.OverlayResult
 	// builtin are the files that muster brings, and extends is where the profile's own file names the next one.
 	builtin map[string]bool
 	extends decode.At

@@ -25,7 +25,7 @@ import (
 
 type initCommand struct {
 	*services
-	choices starter.Choices
+	choices starter.Options
 }
 
 func newInitCommand(s *services) *cobra.Command {
@@ -53,7 +53,7 @@ cluster.schema.json there, with which editors complete and validate the spec.`,
 	c.Flags().BoolVar(&cmd.choices.Single, "single", false, "create a single-node cluster, for example for gen up")
 	c.Flags().StringVar(&cmd.choices.Cluster, "name", "", "the cluster's name, which cannot be changed later (default: k8s)")
 	c.Flags().StringVar(&cmd.choices.Name, "profile", "", "the built-in profile for the machines' OS; "+profiles.Recommended+
-		" is recommended (default without a terminal: "+starter.Suggested()+")")
+		" is recommended (default without a terminal: "+starter.DefaultProfile()+")")
 	c.Flags().StringVar(&cmd.choices.Platform, "platform", "", "where the machines run: "+strings.Join(platforms, ", "))
 	c.Flags().StringVar(&cmd.choices.Architecture, "arch", "",
 		"the CPU architecture: amd64 or arm64 (default: amd64; with -single, this computer's)")
@@ -68,7 +68,7 @@ func (cmd *initCommand) run(_ *cobra.Command, args []string) error {
 		return err
 	}
 	if len(args) == 0 || args[0] == standardInput {
-		text := starter.Spec(cmd.choices)
+		text := starter.RenderSpec(cmd.choices)
 		if cmd.ui.resultAsJSON {
 			return cmd.ui.printJSON(jsonObject{"spec": text})
 		}
@@ -76,7 +76,7 @@ func (cmd *initCommand) run(_ *cobra.Command, args []string) error {
 		return err
 	}
 	cmd.choices.Schema = schemaFile
-	text := starter.Spec(cmd.choices)
+	text := starter.RenderSpec(cmd.choices)
 	file := cmd.proc.path(args[0])
 	if err := writeNew(file, []byte(text)); err != nil {
 		return err
@@ -124,14 +124,14 @@ var platforms = slices.Sorted(maps.Keys(spec.Platforms))
 var architectures = map[string]string{"": "", "amd64": "amd64", "x86_64": "amd64", "arm64": "arm64", "aarch64": "arm64"}
 
 // complete checks the flags of gen init, and on a terminal asks for what they leave open.
-func (cmd *initCommand) complete(c *starter.Choices) (err error) {
+func (cmd *initCommand) complete(c *starter.Options) (err error) {
 	architecture, known := architectures[strings.ToLower(c.Architecture)]
 	switch platform := strings.ToLower(c.Platform); {
 	case !known:
 		return wrongUsage("-arch must be amd64 or arm64, not %q", c.Architecture)
 	case platform != "" && !slices.Contains(platforms, platform):
 		return wrongUsage("-platform must be one of %s, not %q", strings.Join(platforms, ", "), c.Platform)
-	case c.Cluster != "" && spec.Patterns["dnsLabel"].Mistake(c.Cluster) != "":
+	case c.Cluster != "" && spec.Patterns["dnsLabel"].Validate(c.Cluster) != "":
 		return wrongUsage("-name %q is not a DNS label: use up to 63 lowercase letters, digits and inner hyphens", c.Cluster)
 	case profiles.IsPath(c.Name):
 		return wrongUsage("%s is a file: pass the built-in profile that it extends, and then set profile: %[1]s in the spec", c.Name)
@@ -142,12 +142,12 @@ func (cmd *initCommand) complete(c *starter.Choices) (err error) {
 	if asks && c.Name == "" {
 		c.Name = cmd.askForProfile(in)
 	}
-	c.Name = cmp.Or(c.Name, starter.Suggested())
+	c.Name = cmp.Or(c.Name, starter.DefaultProfile())
 	if c.Profile, _, err = builtinProfile(c.Name); err != nil {
 		return err
 	}
 	cmd.fitToHost(c)
-	if c.Platform == spec.Installed && c.Profile.Format.V == render.Ignition {
+	if c.Platform == spec.PlatformInstalled && c.Profile.Format.V == render.Ignition {
 		return wrongUsage("%s boots with Ignition, which cannot configure an installed machine: choose another profile", c.Name)
 	}
 	if !c.HasPackages() {
@@ -155,7 +155,7 @@ func (cmd *initCommand) complete(c *starter.Choices) (err error) {
 	}
 	cmd.sayHowToUpgrade(*c)
 	var unread []error
-	c.Keys, unread = starter.OwnKeys(cmd.proc.homeDir())
+	c.Keys, unread = starter.FindPublicSSHKeys(cmd.proc.homeDir())
 	for _, err := range unread {
 		cmd.ui.warnf("one of your SSH keys may be missing from the spec: %v", err)
 	}
@@ -166,8 +166,8 @@ func (cmd *initCommand) complete(c *starter.Choices) (err error) {
 }
 
 // sayHowToUpgrade speaks up if the profile cannot take the next upgrade of Kubernetes.
-func (cmd *initCommand) sayHowToUpgrade(c starter.Choices) {
-	why := starter.NoUpgrade(c.Profile)
+func (cmd *initCommand) sayHowToUpgrade(c starter.Options) {
+	why := starter.UpgradeBlocker(c.Profile)
 	if why == "" {
 		return
 	}
@@ -194,7 +194,7 @@ func (cmd *initCommand) printProfileMenu() {
 		if name == profiles.Recommended {
 			support += ", recommended"
 		}
-		if starter.NoUpgrade(p) != "" {
+		if starter.UpgradeBlocker(p) != "" {
 			name += " *"
 		}
 		fmt.Fprintf(cmd.ui.stderr, row, i+1, name, system, support)
@@ -215,7 +215,7 @@ func (cmd *initCommand) askForProfile(in *bufio.Scanner) string {
 		if answer == "" {
 			return profiles.Recommended
 		}
-		switch meant := starter.Meant(answer); len(meant) {
+		switch meant := starter.MatchProfiles(answer); len(meant) {
 		case 1:
 			return meant[0]
 		case 0:
@@ -264,7 +264,7 @@ func writeNew(name string, data []byte) error {
 }
 
 // fitToHost gives the spec of a single machine this computer's architecture, because that spec is made for gen up.
-func (cmd *initCommand) fitToHost(c *starter.Choices) {
+func (cmd *initCommand) fitToHost(c *starter.Options) {
 	native := *c
 	native.Architecture = "arm64"
 	if cmd.proc.host.Architecture != native.Architecture || c.Architecture != "" || c.Platform != "" || !native.HasPackages() {

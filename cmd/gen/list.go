@@ -159,7 +159,7 @@ func (cmd *listCommand) reportUnlistedDownloads(what string, found mirror.List, 
 				"exist: see \"Package keys\" in docs/air-gapped.md")
 		}
 	case "images":
-		if known := kube.NewestWithImages(version.Minor); version.Compare(known) > 0 {
+		if known := kube.NewestWithKnownImageTags(version.Minor); version.Compare(known) > 0 {
 			infof("this gen knows Kubernetes up to %s. Of %s compare the tags of etcd and CoreDNS with: kubeadm config images list",
 				known, version)
 		}

@@ -41,7 +41,7 @@ func (cmd *listCommand) printMirrorCopies(what string, r *generate.Result, machi
 		further := c.Suite
 		if c.Version != "" {
 			entry["version"] = c.Version
-			further = strings.Join(spec.NameChart(c.From, c.Repo, c.Version).Flags(), " ")
+			further = strings.Join(spec.NewChartRef(c.From, c.Repo, c.Version).HelmFlags(), " ")
 		}
 		if c.Repo != "" {
 			entry["repo"] = c.Repo

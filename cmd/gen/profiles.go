@@ -69,7 +69,7 @@ func (cmd *profilesCommand) encodeProfiles() error {
 			return err
 		}
 		versions := jsonObject{"min": p.Kubernetes.Min.V, "max": p.Kubernetes.Max.V, "default": p.Kubernetes.Default.V,
-			"newest": p.Newest().String(), "supportedUntil": p.Newest().SupportEnds(), "init": p.Suggested().String()}
+			"newest": p.Newest().String(), "supportedUntil": p.Newest().EndOfLifeDate(), "init": p.Suggested().String()}
 		one := jsonObject{"name": name, "format": p.Format.V, "runtime": p.Runtime.Name.V, "kubernetes": versions,
 			"description": p.Description.V}
 		if name != p.Name.V {
@@ -99,7 +99,7 @@ func (cmd *profilesCommand) listProfiles() error {
 			description = "an alias of " + p.Name.V
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s-%s\t%s\t%s\t%s\t%s\n", name, p.Format.V, p.Runtime.Name.V, p.Kubernetes.Min.V, p.Kubernetes.Max.V,
-			p.Kubernetes.Default.V, p.Suggested(), p.Suggested().SupportEnds(), description)
+			p.Kubernetes.Default.V, p.Suggested(), p.Suggested().EndOfLifeDate(), description)
 	}
 	return w.Flush()
 }
@@ -120,7 +120,7 @@ func (cmd *profilesCommand) listBriefly() error {
 			continue
 		}
 		fmt.Fprintf(table, "%s\t%s\t%s-%s\t%s\t%s\n", name, p.Format.V, p.Kubernetes.Min.V, p.Kubernetes.Max.V, p.Suggested(),
-			p.Suggested().SupportEnds())
+			p.Suggested().EndOfLifeDate())
 	}
 	_ = table.Flush() // a Buffer never fails
 	fmt.Fprintf(&text, "\nAliases: %s\n", strings.Join(aliases, ", "))

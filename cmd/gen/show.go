@@ -135,7 +135,7 @@ func (cmd *showCommand) printBootConfig(config show.BootConfig, notes ...string)
 // readBootFiles reads a file or a machine's folder. It returns nothing for any other word.
 func (cmd *showCommand) readBootFiles(argument string) ([]render.File, error) {
 	if argument == standardInput {
-		data, err := decode.ReadOpen(cmd.proc.stdin, show.LargestFile)
+		data, err := decode.ReadOpenFile(cmd.proc.stdin, show.LargestFile)
 		return []render.File{{Name: "standard input", Data: data}}, err
 	}
 	path := cmd.proc.path(argument)

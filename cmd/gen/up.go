@@ -155,11 +155,11 @@ func (cmd *upCommand) findOrCreateSpec(c *cobra.Command) error {
 	if answer := strings.ToLower(strings.TrimSpace(string(line[:n]))); n == 0 || !strings.HasPrefix("yes", answer) {
 		return missing
 	}
-	choices := starter.Choices{Single: true}
+	choices := starter.Options{Single: true}
 	if err := (&initCommand{services: cmd.services}).complete(&choices); err != nil {
 		return err
 	}
-	if err := writeNew(cmd.files.spec, []byte(starter.Spec(choices))); err != nil {
+	if err := writeNew(cmd.files.spec, []byte(starter.RenderSpec(choices))); err != nil {
 		return err
 	}
 	cmd.ui.info("wrote " + cmd.files.spec)

@@ -34,7 +34,7 @@ func constraintOf(tag reflect.StructTag) (c constraint, err error) {
 		return c, err
 	}
 	if name := tag.Get("words"); name != "" {
-		if c.words = spec.Words[name]; len(c.words) == 0 {
+		if c.words = spec.AllowedMapKeys[name]; len(c.words) == 0 {
 			return c, fmt.Errorf("its tag names the list %s, which package spec does not have", name)
 		}
 	}

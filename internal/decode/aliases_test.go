@@ -35,7 +35,7 @@ func TestAliasesAreBoundedInEveryInput(t *testing.T) {
 		"too many documents": {strings.Repeat(wide(100)+"---\n"+object, 2), true},
 	} {
 		text := []byte(object + c.text)
-		_, valuesMistake := HelmValues(text)
+		_, valuesMistake := ParseHelmValues(text)
 		_, manifestMistake, _ := ManifestMistake(text)
 		_, whole := WholeObjects(text)
 		for input, isRefused := range map[string]bool{

@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// UTF8 returns a file as UTF-8. A file in UTF-16 starts with a byte order mark; PowerShell's > writes such files.
-func UTF8(data []byte) []byte {
+// ToUTF8 returns a file as UTF-8. A file in UTF-16 starts with a byte order mark; PowerShell's > writes such files.
+func ToUTF8(data []byte) []byte {
 	var order binary.ByteOrder
 	switch {
 	case bytes.HasPrefix(data, []byte("\xff\xfe")):
@@ -27,14 +27,14 @@ func UTF8(data []byte) []byte {
 	return []byte(string(utf16.Decode(units)))
 }
 
-// oddBreaks end a line for YAML but not for an editor, so the two would count lines differently.
-var oddBreaks = []rune{0x85, 0x2028, 0x2029}
+// unicodeLineBreaks end a line for YAML but not for an editor, so the two would count lines differently.
+var unicodeLineBreaks = []rune{0x85, 0x2028, 0x2029}
 
 // byteOrderMark is written by some editors before a text. It does not count as a character of the first line.
 const byteOrderMark = "\ufeff"
 
-// badCharacter finds the first byte that YAML cannot carry, because yaml.v3 would report it without its place.
-func badCharacter(data []byte) (at At, what, instead string) {
+// findInvalidCharacter finds the first byte that YAML cannot carry, because yaml.v3 would report it without its place.
+func findInvalidCharacter(data []byte) (at At, message, instead string) {
 	const asText = "save the file as UTF-8 text; put a binary value in a separate file"
 	data = bytes.TrimPrefix(data, []byte(byteOrderMark))
 	at = At{Line: 1, Column: 1}
@@ -45,7 +45,7 @@ func badCharacter(data []byte) (at At, what, instead string) {
 			return at, fmt.Sprintf("the byte 0x%02x is not UTF-8", data[i]), asText
 		case r == '\n':
 			at.Line, at.Column = at.Line+1, 0
-		case r == '\r' && !bytes.HasPrefix(data[i+1:], []byte("\n")), slices.Contains(oddBreaks, r):
+		case r == '\r' && !bytes.HasPrefix(data[i+1:], []byte("\n")), slices.Contains(unicodeLineBreaks, r):
 			return at, fmt.Sprintf("the text contains the line break U+%04X", r), "end each line with a line feed (LF)"
 		case r < ' ' && r != '\t' && r != '\r', r >= 0x7f && r < 0xa0:
 			return at, fmt.Sprintf("the text contains the control character U+%04X", r), asText

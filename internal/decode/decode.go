@@ -111,17 +111,17 @@ func (d *decoder) parse(data []byte) *yaml.Node {
 		d.problems.Errorf(At{Line: 1, Column: 1}, d.advice.TooLarge, "%v", TooLargeError{int64(len(data)), MaxSize})
 		return nil
 	}
-	data = UTF8(data)
+	data = ToUTF8(data)
 	if format, encrypted := encryption.Detect(data); encrypted {
-		d.problems.Add(encryptedFile(format, d.advice.PipeFlag))
+		d.problems.Add(encryptedFileProblem(format, d.advice.PipeFlag))
 		return nil
 	}
-	if at, what, instead := badCharacter(data); what != "" {
+	if at, what, instead := findInvalidCharacter(data); what != "" {
 		d.problems.Errorf(at, instead, "%s", what)
 		return nil
 	}
-	if at, found := deepAhead(data); found {
-		d.problems.Add(tooDeep(at))
+	if at, found := prescanNestingDepth(data); found {
+		d.problems.Add(tooDeepProblem(at))
 		return nil
 	}
 	d.data = data
@@ -132,14 +132,14 @@ func (d *decoder) parse(data []byte) *yaml.Node {
 		d.problems.Errorf(At{Line: 1, Column: 1}, d.advice.Empty, "the file is empty")
 		return nil
 	case err != nil:
-		d.problems.Add(syntaxProblem(err, data, d.advice.Foreign))
+		d.problems.Add(explainSyntaxError(err, data, d.advice.Foreign))
 		return nil
 	}
-	if at, found := deepNode(&document, 0); found {
-		d.problems.Add(tooDeep(at))
+	if at, found := findTooDeepNode(&document, 0); found {
+		d.problems.Add(tooDeepProblem(at))
 		return nil
 	}
-	if tool := toolOf(document.Content[0]); tool != "" && d.ownFormat {
+	if tool := detectOtherTool(document.Content[0]); tool != "" && d.ownFormat {
 		d.problems.Errorf(place(document.Content[0], ""), d.advice.Foreign, "this is a file for %s", tool)
 		return nil
 	}
@@ -148,11 +148,11 @@ func (d *decoder) parse(data []byte) *yaml.Node {
 	case err == nil:
 		d.problems.Errorf(At{Line: second.Line, Column: second.Column}, d.advice.Second, "a second document starts here")
 	case errors.Is(err, io.EOF) && document.Content[0].Kind == yaml.MappingNode:
-	case iniFile.Match(data): // its first lines are a document of YAML
-		d.problems.Add(syntaxProblem(err, data, d.advice.Foreign))
+	case iniFilePattern.Match(data): // its first lines are a document of YAML
+		d.problems.Add(explainSyntaxError(err, data, d.advice.Foreign))
 		return nil
 	case !errors.Is(err, io.EOF):
-		d.problems.Add(syntaxProblem(err, data, d.advice.Foreign))
+		d.problems.Add(explainSyntaxError(err, data, d.advice.Foreign))
 	}
 	root := document.Content[0]
 	if root.Kind == yaml.ScalarNode && root.Tag == "!!null" {
@@ -261,20 +261,20 @@ func (d *decoder) value(v reflect.Value, n *yaml.Node, path string) {
 	if n.Kind == yaml.AliasNode || tagged(n) {
 		return // reported by checkTree
 	}
-	of, ok := viewOf(v)
+	of, ok := newValueView(v)
 	if !ok {
 		d.structure(v, n, path)
 		return
 	}
 	*of.at = place(n, path)
 	switch of.kind {
-	case scalar:
+	case kindScalar:
 		d.scalar(of, n, path)
-	case list:
+	case kindList:
 		d.list(of, n, path)
-	case table:
+	case kindMap:
 		d.table(of, n, path)
-	case free:
+	case kindFree:
 		f := of.contents.(*Free)
 		f.Keys = map[string]At{}
 		f.V, f.Set = d.free(n, path, f.Keys), true
@@ -285,12 +285,12 @@ func (d *decoder) value(v reflect.Value, n *yaml.Node, path string) {
 func (d *decoder) structure(v reflect.Value, n *yaml.Node, path string) {
 	setAt(v, place(n, path))
 	fields := fieldsOf(v.Type())
-	if n.Kind == yaml.ScalarNode && structuralNoBreak.MatchString(n.Value) {
+	if n.Kind == yaml.ScalarNode && noBreakSpacePattern.MatchString(n.Value) {
 		d.problems.Errorf(place(n, path), plainSpaces, noBreakMessage)
 		return
 	}
-	if key, lacks := lacksSpace(n.Value, fields); lacks && n.Kind == yaml.ScalarNode && n.Style == 0 {
-		d.problems.Errorf(place(n, path), spaceAfter(key), noSpaceMessage)
+	if key, lacks := lacksSpaceAfterColon(n.Value, fields); lacks && n.Kind == yaml.ScalarNode && n.Style == 0 {
+		d.problems.Errorf(place(n, path), missingSpaceAdvice(key), missingSpaceMessage)
 		return
 	}
 	d.around = append(d.around, spot{structure: v.Type(), words: &d.words, path: path, plain: true})
@@ -353,7 +353,7 @@ func (d *decoder) demand(n *yaml.Node, path string, fields map[string]reflect.St
 
 // read reads n into a struct's field.
 func (d *decoder) read(v reflect.Value, f field, n *yaml.Node) {
-	if d.part && takesAway(n) {
+	if d.part && isExplicitNull(n) {
 		return
 	}
 	outer := d.field

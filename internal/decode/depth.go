@@ -15,13 +15,13 @@ import (
 // kilobytes of brackets would become gigabytes in a boot config.
 const MaxDepth = 100
 
-func tooDeep(at At) problem.Problem {
+func tooDeepProblem(at At) problem.Problem {
 	return problem.Problem{At: at, Message: fmt.Sprintf("lists and mappings are nested more than %d levels deep here", MaxDepth),
 		Instead: "check for unclosed brackets, or reduce the nesting"}
 }
 
-// deepNode returns the place of the first list or mapping that is beyond the limit. n is inside of depth others.
-func deepNode(n *yaml.Node, depth int) (At, bool) {
+// findTooDeepNode returns the place of the first list or mapping that is beyond the limit. n is inside of depth others.
+func findTooDeepNode(n *yaml.Node, depth int) (At, bool) {
 	if n.Kind == yaml.SequenceNode || n.Kind == yaml.MappingNode {
 		depth++
 		if depth > MaxDepth {
@@ -29,23 +29,23 @@ func deepNode(n *yaml.Node, depth int) (At, bool) {
 		}
 	}
 	for _, child := range n.Content {
-		if at, found := deepNode(child, depth); found {
+		if at, found := findTooDeepNode(child, depth); found {
 			return at, true
 		}
 	}
 	return At{}, false
 }
 
-// deepError returns the place at which yaml.v3 has given up, if that was for its own limit of 10,000 levels.
-func deepError(err error) (At, bool) {
-	text, line := yamlError(err)
+// parseMaxDepthError returns the place at which yaml.v3 has given up, if that was for its own limit of 10,000 levels.
+func parseMaxDepthError(err error) (At, bool) {
+	text, line := splitYAMLError(err)
 	return At{Line: line, Column: 1}, strings.HasPrefix(text, "exceeded max depth")
 }
 
-// deepAhead finds nesting beyond the limit before the whole text is parsed, which takes 200 bytes of memory for each
+// prescanNestingDepth finds nesting beyond the limit before the whole text is parsed, which takes 200 bytes of memory for each
 // bracket. It counts brackets, dashes and indentation as if there were neither strings nor comments. Where that count
-// passes the limit, yaml.v3 reads the text up to there, and decides. What deepAhead misses, deepNode finds afterwards.
-func deepAhead(data []byte) (At, bool) {
+// passes the limit, yaml.v3 reads the text up to there, and decides. What prescanNestingDepth misses, findTooDeepNode finds afterwards.
+func prescanNestingDepth(data []byte) (At, bool) {
 	var closing []byte // of the open brackets
 	var indents []int  // of the open blocks
 	offset := 0
@@ -75,7 +75,7 @@ func deepAhead(data []byte) (At, bool) {
 				if yaml.Unmarshal(slices.Concat(data[:end], closing), &beginning) != nil {
 					return At{}, false
 				}
-				return deepNode(&beginning, 0)
+				return findTooDeepNode(&beginning, 0)
 			}
 		}
 		offset += len(line)

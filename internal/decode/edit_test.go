@@ -16,7 +16,7 @@ func TestSetBelow(t *testing.T) {
 		"a:\n  c: |+\n    text\n\n":            "",
 		"a: {b: {'k:2': written meanwhile}}\n": "",
 	} {
-		if got, err := SetBelow([]byte(text), []string{"a", "b", "k:2"}, "12", []string{"k:1"}); string(got) != want {
+		if got, err := SetNestedString([]byte(text), []string{"a", "b", "k:2"}, "12", []string{"k:1"}); string(got) != want {
 			t.Errorf("%q becomes %q (%v), want %q", text, got, err, want)
 		}
 	}
@@ -30,7 +30,7 @@ func TestSetNextTo(t *testing.T) {
 		"a:\n- url: >-\n    u\n":          "a:\n- url: >-\n    u\n  sum: s\n",
 		"a: [{url: changed meanwhile}]\n": "",
 	} {
-		if got, err := SetNextTo([]byte(text), "a[0]", [2]string{"url", "u"}, [2]string{"sum", "s"}); string(got) != want {
+		if got, err := AddSiblingEntry([]byte(text), "a[0]", [2]string{"url", "u"}, [2]string{"sum", "s"}); string(got) != want {
 			t.Errorf("%q becomes %q (%v), want %q", text, got, err, want)
 		}
 	}

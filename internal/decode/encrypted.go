@@ -5,8 +5,8 @@ import (
 	"muster/internal/base/problem"
 )
 
-// encryptedFile is the problem of a file that is still encrypted. pipeFlag is as in Advice.
-func encryptedFile(format encryption.Format, pipeFlag string) problem.Problem {
+// encryptedFileProblem is the problem of a file that is still encrypted. pipeFlag is as in Advice.
+func encryptedFileProblem(format encryption.Format, pipeFlag string) problem.Problem {
 	instead := format.Advice()
 	if pipeFlag != "" && format != encryption.GitCrypt {
 		instead = "decrypt it into a pipe: " + pipeFlag + " <(" + format.Decrypt + ")"

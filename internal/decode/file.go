@@ -36,11 +36,11 @@ func ReadFile(path string, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	defer file.Close()
-	return ReadOpen(file, limit)
+	return ReadOpenFile(file, limit)
 }
 
-// ReadOpen reads an open file. It reads nothing of a regular file that is too large.
-func ReadOpen(file fs.File, limit int64) ([]byte, error) {
+// ReadOpenFile reads an open file. It reads nothing of a regular file that is too large.
+func ReadOpenFile(file fs.File, limit int64) ([]byte, error) {
 	info, err := file.Stat()
 	if err != nil {
 		return nil, err

@@ -30,7 +30,7 @@ func TestHelmValues(t *testing.T) {
 		"a: &a [*a]":                                "1:8 this alias is recursive, or nests lists and mappings more than 100 levels deep",
 		bomb:                                        "more than 1000000 values",
 	} {
-		values, mistake := HelmValues([]byte(text))
+		values, mistake := ParseHelmValues([]byte(text))
 		got, _ := json.Marshal(values)
 		if mistake != nil {
 			got = fmt.Appendf(nil, "%d:%d %s", mistake.Line, mistake.Column, mistake.Message)

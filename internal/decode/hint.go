@@ -184,8 +184,8 @@ func (d *decoder) unknown(key, value *yaml.Node, path string) (m meant) {
 		}
 		return m
 	}
-	if name, lacks := lacksSpace(key.Value, s.offered()); lacks && value.Tag == "!!null" {
-		d.problems.Errorf(m.at, spaceAfter(name), noSpaceMessage)
+	if name, lacks := lacksSpaceAfterColon(key.Value, s.offered()); lacks && value.Tag == "!!null" {
+		d.problems.Errorf(m.at, missingSpaceAdvice(name), missingSpaceMessage)
 		m.keys = []string{name}
 		return m
 	}
@@ -421,25 +421,25 @@ func (s spot) below() (all []spot) {
 func (s spot) into(key string, f reflect.StructField) (spot, bool) {
 	in := spot{structure: f.Type, words: s.words, path: JoinPath(s.path, key), keys: append(slices.Clone(s.keys), key), plain: s.plain}
 	for {
-		g, ok := groupOf(in.structure)
+		g, ok := describeCollection(in.structure)
 		if !ok {
-			return in, isBlock(in.structure)
+			return in, isBlockType(in.structure)
 		}
-		in.structure = g.of
-		in.path += g.step
+		in.structure = g.elemType
+		in.path += g.pathSegment
 		in.plain = false
 	}
 }
 
 // takes reports whether a node looks like a value of a type: it has the right kind, and no unknown keys.
 func takes(t reflect.Type, n *yaml.Node) bool {
-	if g, ok := groupOf(t); ok {
+	if g, ok := describeCollection(t); ok {
 		return n.Kind == g.kind
 	}
 	switch {
 	case t == reflect.TypeFor[Free]():
 		return true
-	case isValue(t):
+	case isValueType(t):
 		return n.Kind == yaml.ScalarNode
 	case n.Kind != yaml.MappingNode:
 		return false

@@ -18,14 +18,14 @@ import (
 func ManifestMistake(data []byte) (at At, what, instead string) {
 	const objects = "use a manifest that kubectl apply accepts; this may be a server's error page for a URL that does not exist"
 	if isJSON(data) {
-		if at, found := deepAhead(data); found {
-			p := tooDeep(at)
+		if at, found := prescanNestingDepth(data); found {
+			p := tooDeepProblem(at)
 			return at, p.Message, p.Instead
 		}
 		return At{}, "", ""
 	}
 	some := false
-	aliases := manifestBudget(data)
+	aliases := newManifestAliasBudget(data)
 	line := 0 // lines before the document
 	for _, document := range documents(data) {
 		root, p := parseDocument(document, objects, aliases)
@@ -55,17 +55,17 @@ func ManifestMistake(data []byte) (at At, what, instead string) {
 
 // parseDocument returns the tree of one document of a manifest, or nil and the reason.
 func parseDocument(document []byte, foreign string, aliases *aliasBudget) (*yaml.Node, problem.Problem) {
-	if at, found := deepAhead(document); found {
-		return nil, tooDeep(at)
+	if at, found := prescanNestingDepth(document); found {
+		return nil, tooDeepProblem(at)
 	}
 	var root yaml.Node
 	if err := yaml.Unmarshal(document, &root); err != nil {
-		return nil, syntaxProblem(err, document, foreign)
+		return nil, explainSyntaxError(err, document, foreign)
 	}
-	if at, found := deepNode(&root, 0); found {
-		return nil, tooDeep(at)
+	if at, found := findTooDeepNode(&root, 0); found {
+		return nil, tooDeepProblem(at)
 	}
-	if p := aliases.spend(&root); p != nil {
+	if p := aliases.countDocument(&root); p != nil {
 		return nil, *p
 	}
 	return &root, problem.Problem{}
@@ -81,7 +81,7 @@ func Objects(data []byte) []map[string]any {
 // WholeObjects is Objects for a stored file, which may be damaged. whole is false if it has passed over a document.
 func WholeObjects(data []byte) (all []map[string]any, whole bool) {
 	whole = true
-	aliases := manifestBudget(data)
+	aliases := newManifestAliasBudget(data)
 	for _, document := range documents(data) {
 		object, ok := objectIn(document, aliases)
 		whole = whole && ok
@@ -95,7 +95,7 @@ func WholeObjects(data []byte) (all []map[string]any, whole bool) {
 // objectIn returns nil for an empty document. It drops the parser's errors, because they quote values.
 func objectIn(document []byte, aliases *aliasBudget) (object map[string]any, ok bool) {
 	var root yaml.Node
-	if yaml.Unmarshal(document, &root) != nil || aliases.spend(&root) != nil || root.Decode(&object) != nil {
+	if yaml.Unmarshal(document, &root) != nil || aliases.countDocument(&root) != nil || root.Decode(&object) != nil {
 		return nil, false
 	}
 	return object, true

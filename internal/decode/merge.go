@@ -34,25 +34,25 @@ func mergeStruct(wide, narrow reflect.Value) {
 
 // merge lays a block or value over a wider one of the same type. Both are addressable.
 func merge(wide, narrow reflect.Value) {
-	w, ok := viewOf(wide)
+	w, ok := newValueView(wide)
 	if !ok {
 		mergeStruct(wide, narrow)
 		return
 	}
-	n, _ := viewOf(narrow)
+	n, _ := newValueView(narrow)
 	switch {
-	case !*n.set && (n.kind == scalar || n.kind == list):
+	case !*n.set && (n.kind == kindScalar || n.kind == kindList):
 		if n.at.Known() && !*w.set { // it could not be read, which does not count as missing
 			wide.Set(narrow)
 		}
 	case !*n.set:
-	case w.keyed() && *w.set:
+	case w.isKeyedList() && *w.set:
 		*w.at = *n.at
 		w.elements().Set(mergeItems(w.elements(), n.elements()))
-	case n.kind == table:
+	case n.kind == kindMap:
 		*w.at, *w.set = *n.at, true
 		w.elements().Set(mergeEntries(w.elements(), n.elements()))
-	case n.kind == free && *w.set:
+	case n.kind == kindFree && *w.set:
 		w.contents.(*Free).merge(*n.contents.(*Free))
 	default:
 		wide.Set(narrow)
@@ -76,17 +76,17 @@ func mergeItems(wide, narrow reflect.Value) reflect.Value {
 
 // mergeEntries merges the values of the keys that both maps have, and adds the keys that only the narrower one has.
 func mergeEntries(wide, narrow reflect.Value) reflect.Value {
-	merged, entries := reflect.AppendSlice(reflect.Zero(wide.Type()), wide), elementsOf(wide)
-	for _, entry := range elementsOf(narrow) {
+	merged, entries := reflect.AppendSlice(reflect.Zero(wide.Type()), wide), sliceElements(wide)
+	for _, entry := range sliceElements(narrow) {
 		both := slices.IndexFunc(entries, func(e reflect.Value) bool {
-			return e.Field(entryKey).String() == entry.Field(entryKey).String()
+			return e.Field(entryKeyField).String() == entry.Field(entryKeyField).String()
 		})
 		if both < 0 {
 			merged = reflect.Append(merged, entry)
 			continue
 		}
-		merged.Index(both).Field(entryAt).Set(entry.Field(entryAt))
-		merge(merged.Index(both).Field(entryValue), entry.Field(entryValue))
+		merged.Index(both).Field(entryAtField).Set(entry.Field(entryAtField))
+		merge(merged.Index(both).Field(entryValueField), entry.Field(entryValueField))
 	}
 	return merged
 }
@@ -199,7 +199,7 @@ func idle(wide, narrow reflect.Value) (found []At) {
 	if narrow.IsZero() {
 		return nil
 	}
-	if isBlock(narrow.Type()) {
+	if isBlockType(narrow.Type()) {
 		found = idleFields(wide, narrow)
 	}
 	if at := placeOf(narrow); len(found) == 0 && at.Known() && holds(wide) && !holds(narrow) {
@@ -219,7 +219,7 @@ func placeOf(v reflect.Value) At {
 // holds reports whether the file sets a block or value.
 func holds(v reflect.Value) (some bool) {
 	w := walker{visit: func(p Part) bool {
-		if of, whole := p.Value.(viewed); whole {
+		if of, whole := p.Value.(viewableValue); whole {
 			some = some || of.view().holds()
 			return false
 		}
@@ -231,16 +231,16 @@ func holds(v reflect.Value) (some bool) {
 
 // holds reports whether the file sets a value. An empty map does not count, nor does an empty list of keyed items. A
 // value that could not be read counts.
-func (v view) holds() bool {
+func (v valueView) holds() bool {
 	if !v.at.Known() {
 		return false
 	}
 	switch {
 	case !*v.set:
 		return true
-	case v.kind == table, v.keyed():
+	case v.kind == kindMap, v.isKeyedList():
 		return v.elements().Len() > 0
-	case v.kind == free:
+	case v.kind == kindFree:
 		patch, ok := v.contents.(*Free).V.(map[string]any)
 		return !ok || len(patch) > 0
 	default:

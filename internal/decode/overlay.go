@@ -27,16 +27,16 @@ type Origin struct {
 	At   At
 }
 
-// Overlaid is the result of several files, each laid over the one before it.
-type Overlaid struct {
+// OverlayResult is the result of several files, each laid over the one before it.
+type OverlayResult struct {
 	Text []byte
 	// Overrides are the values that later files have replaced or removed.
 	Overrides []Override
 
-	files map[string][][]byte // the lines of each file
-	// places has the origin of every key and value of Text. values has the origin of each value by its path.
-	places map[At]Origin
-	values map[string]At
+	fileLines map[string][][]byte // the lines of each file
+	// origins has the origin of every key and value of Text. values has the origin of each value by its path.
+	origins         map[At]Origin
+	positionsByPath map[string]At
 }
 
 // Overlay lays files over each other, the widest first, as Merge does with structs of type T. Only Overlay can also
@@ -45,72 +45,72 @@ type Overlaid struct {
 // file's value.
 //
 // Overlay looks at all files, and returns nil if one of them has an error.
-func Overlay[T any](files []File, problems *problem.List) *Overlaid {
-	return (&overlay{problems: problems}).all(files, reflect.TypeFor[T]())
+func Overlay[T any](files []File, problems *problem.List) *OverlayResult {
+	return (&overlayMerger{problems: problems}).mergeFiles(files, reflect.TypeFor[T]())
 }
 
-func (o *overlay) all(files []File, of reflect.Type) *Overlaid {
-	o.spots = map[*yaml.Node]Origin{}
+func (o *overlayMerger) mergeFiles(files []File, t reflect.Type) *OverlayResult {
+	o.origins = map[*yaml.Node]Origin{}
 	var merged *yaml.Node
 	failed := false
 	for i, f := range files {
 		own := problem.List{File: f.Name}
-		root := read(reflect.New(of).Interface(), f.Text, f.Part, &own)
+		root := read(reflect.New(t).Interface(), f.Text, f.Part, &own)
 		for _, found := range own.Sorted() {
 			o.problems.Add(found)
 		}
 		if failed = failed || own.Failed(); failed {
 			continue
 		}
-		if o.layers {
-			f.prepare(root)
+		if o.isLayers {
+			f.prepareForMerge(root)
 		}
-		o.note(root, f.Name, "")
-		root = withoutOwn(root, of, i == len(files)-1)
+		o.recordOrigins(root, f.Name, "")
+		root = dropPerFileKeys(root, t, i == len(files)-1)
 		if merged == nil {
 			merged = root
 		} else {
-			merged = o.mapping(merged, root, of)
+			merged = o.mergeMapping(merged, root, t)
 		}
 	}
 	if failed {
 		return nil
 	}
-	return o.written(merged, files)
+	return o.encodeResult(merged, files)
 }
 
-// overlay is one run of Overlay.
-type overlay struct {
-	// spots are the places where nodes were written.
-	spots    map[*yaml.Node]Origin
+// overlayMerger is one run of Overlay.
+type overlayMerger struct {
+	// origins are the places where nodes were written.
+	origins  map[*yaml.Node]Origin
 	problems *problem.List
-	// layers is true for a run of Layers.
-	layers    bool
+	// isLayers is true for a run of Layers.
+	isLayers  bool
 	overrides []Override
 }
 
-// note remembers where the nodes of a file were written.
-func (o *overlay) note(n *yaml.Node, file, path string) {
-	eachNode(n, path, func(n *yaml.Node, path string) { o.spots[n] = Origin{file, place(n, path)} })
+// recordOrigins remembers where the nodes of a file were written.
+func (o *overlayMerger) recordOrigins(n *yaml.Node, file, path string) {
+	walkNodes(n, path, func(n *yaml.Node, path string) { o.origins[n] = Origin{file, place(n, path)} })
 }
 
-// eachNode visits a node and everything in it, keys included, each with its path.
-func eachNode(n *yaml.Node, path string, visit func(n *yaml.Node, path string)) {
+// walkNodes visits a node and everything in it, keys included, each with its path.
+func walkNodes(n *yaml.Node, path string, visit func(n *yaml.Node, path string)) {
 	visit(n, path)
 	for i, child := range n.Content {
 		switch {
 		case n.Kind == yaml.SequenceNode:
-			eachNode(child, fmt.Sprintf("%s[%d]", path, i), visit)
+			walkNodes(child, fmt.Sprintf("%s[%d]", path, i), visit)
 		case i%2 == 0:
 			visit(child, JoinPath(path, child.Value))
 		default:
-			eachNode(child, JoinPath(path, n.Content[i-1].Value), visit)
+			walkNodes(child, JoinPath(path, n.Content[i-1].Value), visit)
 		}
 	}
 }
 
-// withoutOwn leaves out the keys with the tag own.
-func withoutOwn(root *yaml.Node, structure reflect.Type, last bool) *yaml.Node {
+// dropPerFileKeys leaves out the keys with the tag own.
+func dropPerFileKeys(root *yaml.Node, structure reflect.Type, last bool) *yaml.Node {
 	if len(root.Content) == 0 {
 		return root
 	}
@@ -129,94 +129,94 @@ func withoutOwn(root *yaml.Node, structure reflect.Type, last bool) *yaml.Node {
 	return root
 }
 
-// takesAway reports whether a key's value is a written null. A key without a value is probably a mistake.
-func takesAway(n *yaml.Node) bool {
+// isExplicitNull reports whether a key's value is a written null. A key without a value is probably a mistake.
+func isExplicitNull(n *yaml.Node) bool {
 	return n.Kind == yaml.ScalarNode && n.Tag == "!!null" && n.Value != ""
 }
 
-// takesItemAway reports whether an item of a keyed list has only nulls next to its key.
-func takesItemAway(n *yaml.Node) bool {
+// isItemRemoval reports whether an item of a keyed list has only nulls next to its key.
+func isItemRemoval(n *yaml.Node) bool {
 	nulls := 0
 	for i := 1; i < len(n.Content); i += 2 {
-		if takesAway(n.Content[i]) {
+		if isExplicitNull(n.Content[i]) {
 			nulls++
 		}
 	}
 	return n.Kind == yaml.MappingNode && nulls > 0 && nulls == len(n.Content)/2-1
 }
 
-// value lays a node over another one of the same type.
-func (o *overlay) value(wide, narrow *yaml.Node, of reflect.Type) *yaml.Node {
-	if of == reflect.TypeFor[Free]() {
-		o.warnIfEmpty(wide, narrow)
-		return o.patch(wide, narrow)
+// mergeValue lays a node over another one of the same type.
+func (o *overlayMerger) mergeValue(base, override *yaml.Node, t reflect.Type) *yaml.Node {
+	if t == reflect.TypeFor[Free]() {
+		o.warnIfOverrideIsEmpty(base, override)
+		return o.mergeFreeForm(base, override)
 	}
-	if f, ok := aloneIn(of); ok {
-		wide, narrow = o.whole(wide, f.key), o.whole(narrow, f.key)
-		under, over := pairOf(wide, f.key), pairOf(narrow, f.key)
-		if !o.layers && under != nil && over != nil && under[1].Value != over[1].Value && !takesAway(over[1]) {
-			return narrow // settings of one kind do not apply to another
+	if f, ok := aloneIn(t); ok {
+		base, override = o.expandShorthand(base, f.key), o.expandShorthand(override, f.key)
+		under, over := findKeyValuePair(base, f.key), findKeyValuePair(override, f.key)
+		if !o.isLayers && under != nil && over != nil && under[1].Value != over[1].Value && !isExplicitNull(over[1]) {
+			return override // settings of one kind do not apply to another
 		}
 	}
 	switch {
-	case wide.Kind == yaml.MappingNode && narrow.Kind == yaml.MappingNode:
-		o.warnIfEmpty(wide, narrow)
-		o.dropRivals(wide, narrow, of)
-		return o.mapping(wide, narrow, of)
-	case wide.Kind == yaml.SequenceNode && keyedItems(of) != nil:
-		o.warnIfEmpty(wide, narrow)
-		return o.list(wide, narrow, keyedItems(of))
-	case wide.Kind == yaml.SequenceNode && narrow.Kind == yaml.SequenceNode && hasNamedItems(of):
-		return o.withKept(wide, narrow)
+	case base.Kind == yaml.MappingNode && override.Kind == yaml.MappingNode:
+		o.warnIfOverrideIsEmpty(base, override)
+		o.dropMutuallyExclusiveKeys(base, override, t)
+		return o.mergeMapping(base, override, t)
+	case base.Kind == yaml.SequenceNode && keyedItemType(t) != nil:
+		o.warnIfOverrideIsEmpty(base, override)
+		return o.mergeKeyedList(base, override, keyedItemType(t))
+	case base.Kind == yaml.SequenceNode && override.Kind == yaml.SequenceNode && hasNamedItems(t):
+		return o.mergeNamedList(base, override)
 	default:
-		o.noteOverrides(wide, narrow)
-		return narrow
+		o.recordOverrides(base, override)
+		return override
 	}
 }
 
-// whole writes out a block that was shortened to the value of one of its keys.
-func (o *overlay) whole(n *yaml.Node, key string) *yaml.Node {
+// expandShorthand writes out a block that was shortened to the value of one of its keys.
+func (o *overlayMerger) expandShorthand(n *yaml.Node, key string) *yaml.Node {
 	if n.Kind != yaml.ScalarNode {
 		return n
 	}
 	name := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: key}
 	block := &yaml.Node{Kind: yaml.MappingNode, Tag: "!!map", Content: []*yaml.Node{name, n}}
-	o.spots[name], o.spots[block] = o.spots[n], o.spots[n]
+	o.origins[name], o.origins[block] = o.origins[n], o.origins[n]
 	return block
 }
 
-// keyedItems returns the type of a list's items if they are merged by key.
-func keyedItems(list reflect.Type) reflect.Type {
-	if v, ok := viewOf(reflect.New(list).Elem()); ok && v.keyed() {
+// keyedItemType returns the type of a list's items if they are merged by key.
+func keyedItemType(list reflect.Type) reflect.Type {
+	if v, ok := newValueView(reflect.New(list).Elem()); ok && v.isKeyedList() {
 		return v.elements().Type().Elem()
 	}
 	return nil
 }
 
-// mapping lays a mapping over another one, key by key.
-func (o *overlay) mapping(wide, narrow *yaml.Node, of reflect.Type) *yaml.Node {
-	merged := o.like(wide, narrow)
-	for i := 0; i+1 < len(wide.Content); i += 2 {
-		key, value := wide.Content[i], wide.Content[i+1]
-		if over := pairOf(narrow, key.Value); over != nil {
-			if takesAway(over[1]) {
-				o.noteLost(value, over[1])
+// mergeMapping lays a mapping over another one, key by key.
+func (o *overlayMerger) mergeMapping(base, override *yaml.Node, t reflect.Type) *yaml.Node {
+	merged := o.newNodeLike(base, override)
+	for i := 0; i+1 < len(base.Content); i += 2 {
+		key, value := base.Content[i], base.Content[i+1]
+		if over := findKeyValuePair(override, key.Value); over != nil {
+			if isExplicitNull(over[1]) {
+				o.recordLostValue(value, over[1])
 				continue
 			}
-			both := o.value(value, over[1], valueType(of, key.Value))
+			both := o.mergeValue(value, over[1], valueType(t, key.Value))
 			if key = over[0]; both != over[1] && key.HeadComment == "" { // part of what the comment is about is still there
-				key = o.like(wide.Content[i], key)
+				key = o.newNodeLike(base.Content[i], key)
 			}
 			value = both
 		}
 		merged.Content = append(merged.Content, key, value)
 	}
-	for i := 0; i+1 < len(narrow.Content); i += 2 {
-		key, value := narrow.Content[i], narrow.Content[i+1]
-		switch there := pairOf(wide, key.Value) != nil; {
+	for i := 0; i+1 < len(override.Content); i += 2 {
+		key, value := override.Content[i], override.Content[i+1]
+		switch there := findKeyValuePair(base, key.Value) != nil; {
 		case there:
-		case takesAway(value):
-			o.idle(key)
+		case isExplicitNull(value):
+			o.warnNothingToRemove(key)
 		default:
 			merged.Content = append(merged.Content, key, value)
 		}
@@ -224,22 +224,22 @@ func (o *overlay) mapping(wide, narrow *yaml.Node, of reflect.Type) *yaml.Node {
 	return merged
 }
 
-// like copies a node, which then counts as written where the node at was.
-func (o *overlay) like(n, at *yaml.Node) *yaml.Node {
+// newNodeLike copies a node, which then counts as written where the node at was.
+func (o *overlayMerger) newNodeLike(n, at *yaml.Node) *yaml.Node {
 	merged := *n
 	merged.Content = nil
-	o.spots[&merged] = o.spots[at]
+	o.origins[&merged] = o.origins[at]
 	return &merged
 }
 
-func (o *overlay) idle(n *yaml.Node) {
-	at := o.spots[n]
+func (o *overlayMerger) warnNothingToRemove(n *yaml.Node) {
+	at := o.origins[n]
 	o.problems.Add(problem.Problem{Severity: problem.Warning, File: at.File, At: at.At,
 		Message: "there is nothing to remove here", Instead: "remove it"})
 }
 
-// pairOf returns a key of a mapping with its value, or nil.
-func pairOf(n *yaml.Node, key string) []*yaml.Node {
+// findKeyValuePair returns a key of a mapping with its value, or nil.
+func findKeyValuePair(n *yaml.Node, key string) []*yaml.Node {
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		if n.Content[i].Value == key {
 			return n.Content[i : i+2]
@@ -249,55 +249,56 @@ func pairOf(n *yaml.Node, key string) []*yaml.Node {
 }
 
 // valueType returns the type of a key's value in a struct or a map.
-func valueType(of reflect.Type, key string) reflect.Type {
-	if g, ok := groupOf(of); ok {
-		return g.of
+func valueType(t reflect.Type, key string) reflect.Type {
+	if g, ok := describeCollection(t); ok {
+		return g.elemType
 	}
-	return fieldsOf(of)[key].Type
+	return fieldsOf(t)[key].Type
 }
 
-// list adds items to a list. One replaces the item that has the same key.
-func (o *overlay) list(wide, narrow *yaml.Node, item reflect.Type) *yaml.Node {
-	merged := o.like(wide, narrow)
+// mergeKeyedList adds items to a list. One replaces the item that has the same key.
+func (o *overlayMerger) mergeKeyedList(base, override *yaml.Node, item reflect.Type) *yaml.Node {
+	merged := o.newNodeLike(base, override)
 	over := map[string]*yaml.Node{}
-	for _, n := range narrow.Content {
-		over[mergeKey(n, item)] = n
+	for _, n := range override.Content {
+		over[itemMergeKey(n, item)] = n
 	}
 	there := map[string]bool{}
-	for _, n := range wide.Content {
-		key := mergeKey(n, item)
+	for _, n := range base.Content {
+		key := itemMergeKey(n, item)
 		there[key] = true
 		if over[key] == nil {
 			merged.Content = append(merged.Content, n)
 		} else {
-			o.noteOverrides(n, over[key])
+			o.recordOverrides(n, over[key])
 		}
 	}
-	for _, n := range narrow.Content {
+	for _, n := range override.Content {
 		switch {
-		case !takesItemAway(n):
+		case !isItemRemoval(n):
 			merged.Content = append(merged.Content, n)
-		case !there[mergeKey(n, item)]:
-			o.idle(n)
+		case !there[itemMergeKey(n, item)]:
+			o.warnNothingToRemove(n)
 		}
 	}
-	if o.layers {
-		keepOrder(merged, wide, item)
+	if o.isLayers {
+		restoreBaseOrder(merged, base, item)
 	}
 	return merged
 }
 
-func mergeKey(n *yaml.Node, item reflect.Type) string {
+func itemMergeKey(n *yaml.Node, item reflect.Type) string {
 	v := reflect.New(item).Elem()
 	(&decoder{problems: &problem.List{}, part: true}).value(v, n, "item")
 	return v.Interface().(Keyed).MergeKey()
 }
 
-// written encodes a tree, and notes for each place of the text where its nodes come from.
-func (o *overlay) written(root *yaml.Node, files []File) *Overlaid {
-	out := &Overlaid{Overrides: o.overrides, files: map[string][][]byte{}, places: map[At]Origin{}, values: map[string]At{}}
+// encodeResult encodes a tree, and notes for each place of the text where its nodes come from.
+func (o *overlayMerger) encodeResult(root *yaml.Node, files []File) *OverlayResult {
+	out := &OverlayResult{Overrides: o.overrides, fileLines: map[string][][]byte{}, origins: map[At]Origin{},
+		positionsByPath: map[string]At{}}
 	for _, f := range files {
-		out.files[f.Name] = bytes.Split(f.Text, []byte("\n"))
+		out.fileLines[f.Name] = bytes.Split(f.Text, []byte("\n"))
 	}
 	var text bytes.Buffer
 	encoder := yaml.NewEncoder(&text)
@@ -311,35 +312,35 @@ func (o *overlay) written(root *yaml.Node, files []File) *Overlaid {
 	}
 	out.Text = text.Bytes()
 	var origins []Origin
-	eachNode(root, "", func(n *yaml.Node, _ string) { origins = append(origins, o.spots[n]) })
-	eachNode(again.Content[0], "", func(n *yaml.Node, path string) { // in the same order
+	walkNodes(root, "", func(n *yaml.Node, _ string) { origins = append(origins, o.origins[n]) })
+	walkNodes(again.Content[0], "", func(n *yaml.Node, path string) { // in the same order
 		at := place(n, path)
-		out.places[at] = origins[0]
+		out.origins[at] = origins[0]
 		origins = origins[1:]
 		if len(path) > 0 {
-			out.values[path] = at // the key comes first
+			out.positionsByPath[path] = at // the key comes first
 		}
 	})
 	return out
 }
 
 // Origin returns where a place of Text was written. For a missing key that is the block around it.
-func (o *Overlaid) Origin(at At) Origin {
-	if origin, known := o.places[at]; known || !at.Known() {
+func (o *OverlayResult) Origin(at At) Origin {
+	if origin, known := o.origins[at]; known || !at.Known() {
 		return origin
 	}
-	if value, known := o.values[at.Path]; known { // a line of a text
-		origin := o.places[value]
-		lines := o.files[origin.File]
+	if value, known := o.positionsByPath[at.Path]; known { // a line of a text
+		origin := o.origins[value]
+		lines := o.fileLines[origin.File]
 		if line := origin.At.Line + at.Line - value.Line; at.Line >= value.Line && line <= len(lines) {
 			origin.At.Line, origin.At.Column = line, 1+len(lines[line-1])-len(bytes.TrimLeft(lines[line-1], " "))
 		}
 		return origin
 	}
 	around := ParentPath(at.Path)
-	origin := o.places[At{Line: 1, Column: 1}]
-	if value, known := o.values[around]; known {
-		origin = o.places[value]
+	origin := o.origins[At{Line: 1, Column: 1}]
+	if value, known := o.positionsByPath[around]; known {
+		origin = o.origins[value]
 	} else if around != "" {
 		origin = o.Origin(At{Path: around, Line: at.Line, Column: at.Column})
 	}

@@ -31,7 +31,7 @@ func booleanWord(n *yaml.Node) (meant, is bool) {
 const takenForBoolean = "a word that YAML parsers treat as a boolean"
 
 // scalar reads a Value.
-func (d *decoder) scalar(v view, n *yaml.Node, path string) {
+func (d *decoder) scalar(v valueView, n *yaml.Node, path string) {
 	instead, wanted := d.instead, wanted(v.contents)
 	if _, hidden := v.contents.(*Secret); hidden { // people would copy an example, and its secret is public
 		instead = func(_ *yaml.Node, _, otherwise string) string { return otherwise }
@@ -62,7 +62,7 @@ func (d *decoder) scalar(v view, n *yaml.Node, path string) {
 		*target, *v.set = d.integer(n, *v.at)
 	case *bool:
 		*target, *v.set = d.boolean(n, *v.at)
-	case parser:
+	case textParser:
 		var text string
 		text, *v.set = d.text(n, *v.at, true)
 		target.parse(text)
@@ -180,7 +180,7 @@ func (d *decoder) boolean(n *yaml.Node, at At) (bool, bool) {
 	return meant, is
 }
 
-func (d *decoder) list(l view, n *yaml.Node, path string) {
+func (d *decoder) list(l valueView, n *yaml.Node, path string) {
 	if n.Kind != yaml.SequenceNode {
 		instead := d.instead(n, path, "use [..., ...], or start each item on its own line with a dash")
 		if n.Tag == "!!null" && d.field.Tag.Get("empty") != "" {
@@ -197,12 +197,12 @@ func (d *decoder) list(l view, n *yaml.Node, path string) {
 	part := d.part
 	defer func() { d.part = part }()
 	for i, item := range n.Content {
-		d.part = part && ((l.keyed() && takesItemAway(item)) || (l.named() && hasOnlyName(item))) // no other item is merged
+		d.part = part && ((l.isKeyedList() && isItemRemoval(item)) || (l.isNamedList() && hasOnlyName(item))) // no other item is merged
 		d.value(items.Index(i), item, fmt.Sprintf("%s[%d]", path, i))
 	}
 }
 
-func (d *decoder) table(m view, n *yaml.Node, path string) {
+func (d *decoder) table(m valueView, n *yaml.Node, path string) {
 	if n.Kind != yaml.MappingNode {
 		d.problems.Errorf(*m.at, d.instead(n, path, "use a mapping of keys and values"), noMapping, describe(n))
 		return
@@ -210,13 +210,13 @@ func (d *decoder) table(m view, n *yaml.Node, path string) {
 	*m.set = true
 	entries := m.elements()
 	d.pairs(n, path, func(key, value *yaml.Node) {
-		if d.part && takesAway(value) {
+		if d.part && isExplicitNull(value) {
 			return
 		}
 		e, at := reflect.New(entries.Type().Elem()).Elem(), place(key, JoinPath(path, key.Value))
-		e.Field(entryAt).Set(reflect.ValueOf(at))
-		e.Field(entryKey).SetString(key.Value)
-		d.value(e.Field(entryValue), value, at.Path)
+		e.Field(entryAtField).Set(reflect.ValueOf(at))
+		e.Field(entryKeyField).SetString(key.Value)
+		d.value(e.Field(entryValueField), value, at.Path)
 		entries.Set(reflect.Append(entries, e))
 	})
 }

@@ -17,35 +17,35 @@ import (
 	"muster/internal/base/problem"
 )
 
-// tabIndent matches a tab in the indentation of a line, or behind the dash of an item.
-var tabIndent = regexp.MustCompile(`^[ -]*\t`)
+// tabIndentPattern matches a tab in the indentation of a line, or behind the dash of an item.
+var tabIndentPattern = regexp.MustCompile(`^[ -]*\t`)
 
-var yamlLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
+var yamlErrorPrefixPattern = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
 
-// iniFile matches a text that begins, after comments, with the head of a section or with a host of Ansible and its
+// iniFilePattern matches a text that begins, after comments, with the head of a section or with a host of Ansible and its
 // variables.
-var iniFile = regexp.MustCompile(`^\s*([#;].*\n\s*)*(\[[A-Za-z0-9_.:-]+\]|[A-Za-z0-9_.-]+([ \t]+[a-z_]+=\S+)+)[ \t]*\r?\n`)
+var iniFilePattern = regexp.MustCompile(`^\s*([#;].*\n\s*)*(\[[A-Za-z0-9_.:-]+\]|[A-Za-z0-9_.-]+([ \t]+[a-z_]+=\S+)+)[ \t]*\r?\n`)
 
-// syntaxProblem turns yaml.v3's error into a problem. foreign is the advice about a file of another kind.
-func syntaxProblem(err error, data []byte, foreign string) problem.Problem {
-	if at, found := deepError(err); found {
-		return tooDeep(at)
+// explainSyntaxError turns yaml.v3's error into a problem. foreign is the advice about a file of another kind.
+func explainSyntaxError(err error, data []byte, wrongFileAdvice string) problem.Problem {
+	if at, found := parseMaxDepthError(err); found {
+		return tooDeepProblem(at)
 	}
-	if iniFile.Match(data) {
+	if iniFilePattern.Match(data) {
 		return problem.Problem{At: At{Line: 1, Column: 1}, Message: "this is not YAML: it looks like an INI file, such as an " +
-			"inventory of Ansible", Instead: foreign}
+			"inventory of Ansible", Instead: wrongFileAdvice}
 	}
-	text, line := yamlError(err)
+	text, line := splitYAMLError(err)
 	lines := bytes.SplitAfter(data, []byte("\n"))
-	if line = syntaxLine(lines, line, text); len(bytes.TrimSpace(lines[line-1])) == 0 && line > 1 {
+	if line = findSyntaxErrorLine(lines, line, text); len(bytes.TrimSpace(lines[line-1])) == 0 && line > 1 {
 		line-- // the error of an end of file is reported behind the last line
 	}
-	if at, ok := noBreakNear(lines, line); ok {
+	if at, ok := findNoBreakSpace(lines, line); ok {
 		return problem.Problem{At: at, Message: noBreakMessage, Instead: plainSpaces}
 	}
 	const generally = "look at this line and the one before it: indentation, a missing colon, an unclosed quote"
-	instead := quotesMissing(lines[:line], text)
-	if opened := openQuote(lines[:line]); opened > 0 || text == unclosed {
+	instead := suggestMissingQuotes(lines[:line], text)
+	if opened := findUnclosedQuoteLine(lines[:line]); opened > 0 || text == unclosedQuoteMessage {
 		line = cmp.Or(opened, line)
 		text = "a quote opens in this line and is not closed in it"
 		instead = "close it in this line"
@@ -55,26 +55,26 @@ func syntaxProblem(err error, data []byte, foreign string) problem.Problem {
 	case bytes.HasPrefix(shown, []byte("```")):
 		text, instead = "three backquotes belong to the page that the text "+
 			"was copied from", "remove this line, and the other one like it"
-	case tabIndent.Match(shown):
+	case tabIndentPattern.Match(shown):
 		instead = "indent with spaces: a tab is not indentation in YAML"
-	case itemBehindKey.Match(shown) && text == "block sequence entries are not allowed in this context":
+	case inlineListItemPattern.Match(shown) && text == "block sequence entries are not allowed in this context":
 		instead = "start each item on its own line with a dash, or put all items in brackets: [a, b]"
 	}
 	if strings.HasPrefix(text, "unknown anchor") { // its name may be a password without quotes
 		text = "a star begins an alias here, and the file has no such value"
 	}
 	if instead == "" {
-		if found, ok := misplaced(lines, line); ok {
+		if found, ok := findWhitespaceMistake(lines, line); ok {
 			return found
 		}
 	}
 	indent := len(shown) - len(bytes.TrimLeft(shown, " \t"))
-	return problem.Problem{At: At{Line: line, Column: 1 + indent}, Message: "this is not YAML: " + cmp.Or(plainErrors[text], text),
+	return problem.Problem{At: At{Line: line, Column: 1 + indent}, Message: "this is not YAML: " + cmp.Or(friendlyYAMLErrors[text], text),
 		Instead: cmp.Or(instead, generally)}
 }
 
-// plainErrors are plain words for yaml.v3's errors about frequent mistakes.
-var plainErrors = map[string]string{
+// friendlyYAMLErrors are plain words for yaml.v3's errors about frequent mistakes.
+var friendlyYAMLErrors = map[string]string{
 	"mapping values are not allowed in this context":         "a colon turns the text before it into a key, and a key is not allowed here",
 	"mapping keys are not allowed in this context":           "no key can be here",
 	"block sequence entries are not allowed in this context": "no item of a list can be here",
@@ -90,35 +90,35 @@ var plainErrors = map[string]string{
 	"found unknown escape character":                         "a backslash between double quotes starts something that YAML does not know",
 }
 
-// itemBehindKey matches the dash of an item in the line of its key.
-var itemBehindKey = regexp.MustCompile(`^[ -]*[A-Za-z][A-Za-z0-9_]*: +-([ \r\n]|$)`)
+// inlineListItemPattern matches the dash of an item in the line of its key.
+var inlineListItemPattern = regexp.MustCompile(`^[ -]*[A-Za-z][A-Za-z0-9_]*: +-([ \r\n]|$)`)
 
-// unclosed is yaml.v3's error for a text that ends inside quotes.
-const unclosed = "found unexpected end of stream"
+// unclosedQuoteMessage is yaml.v3's error for a text that ends inside quotes.
+const unclosedQuoteMessage = "found unexpected end of stream"
 
-// syntaxError returns yaml.v3's error for the text of some lines, without the place; "" if there is none.
-func syntaxError(lines ...[]byte) string {
+// syntaxErrorMessage returns yaml.v3's error for the text of some lines, without the place; "" if there is none.
+func syntaxErrorMessage(lines ...[]byte) string {
 	var ignored yaml.Node
 	err := yaml.Unmarshal(bytes.Join(lines, nil), &ignored)
 	if err == nil {
 		return ""
 	}
-	text, _ := yamlError(err)
+	text, _ := splitYAMLError(err)
 	return text
 }
 
-// openQuote returns the line with the quote that is still open where the last of some lines begins, or 0. The next
+// findUnclosedQuoteLine returns the line with the quote that is still open where the last of some lines begins, or 0. The next
 // quote in the file closes it, so yaml.v3 reports the error behind that one.
-func openQuote(lines [][]byte) int {
+func findUnclosedQuoteLine(lines [][]byte) int {
 	before := len(lines) - 1
-	if syntaxError(lines[:before]...) != unclosed {
+	if syntaxErrorMessage(lines[:before]...) != unclosedQuoteMessage {
 		return 0
 	}
-	for read := 0; before > 0 && read < maxSyntaxSearch; before-- {
+	for read := 0; before > 0 && read < maxReparseBytes; before-- {
 		if !bytes.ContainsAny(lines[before-1], `"'`) {
 			continue
 		}
-		if syntaxError(lines[:before-1]...) != unclosed {
+		if syntaxErrorMessage(lines[:before-1]...) != unclosedQuoteMessage {
 			return before
 		}
 		read += len(bytes.Join(lines[:before-1], nil))
@@ -127,23 +127,24 @@ func openQuote(lines [][]byte) int {
 }
 
 var (
-	// leadingMark matches a character that has a meaning of its own at the beginning of a value.
-	leadingMark = regexp.MustCompile("((?:^[ -]|[:-] |[\\[{,]) *)([*&%@`])")
-	// colonInside matches a colon that makes the text before it a key.
-	colonInside = regexp.MustCompile(`:([ \t\r\n]|$)`)
+	// leadingIndicatorPattern matches a character that has a meaning of its own at the beginning of a value.
+	leadingIndicatorPattern = regexp.MustCompile("((?:^[ -]|[:-] |[\\[{,]) *)([*&%@`])")
+	// keyColonPattern matches a colon that makes the text before it a key.
+	keyColonPattern = regexp.MustCompile(`:([ \t\r\n]|$)`)
 )
 
-// quotesMissing says what needs quotes in the last of some lines, which fail with an error. It returns "" if the
+// suggestMissingQuotes says what needs quotes in the last of some lines, which fail with an error. It returns "" if the
 // lines would fail in the same way with these quotes.
-func quotesMissing(lines [][]byte, text string) string {
+func suggestMissingQuotes(lines [][]byte, text string) string {
 	before, line := bytes.Join(lines[:len(lines)-1], nil), lines[len(lines)-1]
-	if mark := leadingMark.FindSubmatch(line); mark != nil && syntaxError(before, leadingMark.ReplaceAll(line, []byte("${1}x"))) != text {
+	if mark := leadingIndicatorPattern.FindSubmatch(line); mark != nil &&
+		syntaxErrorMessage(before, leadingIndicatorPattern.ReplaceAll(line, []byte("${1}x"))) != text {
 		return fmt.Sprintf("put quotes around the text that starts with %s", mark[2])
 	}
-	if first := colonInside.FindIndex(line); first != nil {
+	if first := keyColonPattern.FindIndex(line); first != nil {
 		rest := line[first[1]:]
-		if plain := colonInside.ReplaceAll(rest, []byte(";$1")); !bytes.Equal(plain, rest) &&
-			syntaxError(before, line[:first[1]], plain) != text {
+		if plain := keyColonPattern.ReplaceAll(rest, []byte(";$1")); !bytes.Equal(plain, rest) &&
+			syntaxErrorMessage(before, line[:first[1]], plain) != text {
 			const quotes = "quote the value that contains a colon"
 			if strings.Contains(text, "','") { // between braces or brackets
 				return "add a comma between the keys, or " + quotes
@@ -154,28 +155,28 @@ func quotesMissing(lines [][]byte, text string) string {
 	return ""
 }
 
-// structuralNoBreak matches a no-break space where YAML needs a plain one: in the indentation, or behind a colon or
+// noBreakSpacePattern matches a no-break space where YAML needs a plain one: in the indentation, or behind a colon or
 // dash.
-var structuralNoBreak = regexp.MustCompile(`^[ -]*(\x{a0}|[A-Za-z0-9_./-]+: *\x{a0})`)
+var noBreakSpacePattern = regexp.MustCompile(`^[ -]*(\x{a0}|[A-Za-z0-9_./-]+: *\x{a0})`)
 
-// noBreakNear looks for a no-break space at a line with a syntax error, and at the last line before it that is not
+// findNoBreakSpace looks for a no-break space at a line with a syntax error, and at the last line before it that is not
 // empty. A value can go on in the next line, and yaml.v3 then reports the error there.
-func noBreakNear(lines [][]byte, line int) (At, bool) {
+func findNoBreakSpace(lines [][]byte, line int) (At, bool) {
 	for i, seen := line-1, 0; i >= 0 && seen < 2; i-- {
-		if end := structuralNoBreak.FindIndex(lines[i]); end != nil {
+		if end := noBreakSpacePattern.FindIndex(lines[i]); end != nil {
 			return At{Line: i + 1, Column: utf8.RuneCount(lines[i][:end[1]])}, true
 		}
-		if isContent(lines[i]) {
+		if isContentLine(lines[i]) {
 			seen++
 		}
 	}
 	return At{}, false
 }
 
-// yamlError splits yaml.v3's message from the line number in front of it. For the first line there is no number.
-func yamlError(err error) (text string, line int) {
+// splitYAMLError splits yaml.v3's message from the line number in front of it. For the first line there is no number.
+func splitYAMLError(err error) (text string, line int) {
 	text, line = err.Error(), 1
-	if m := yamlLine.FindStringSubmatch(text); m != nil {
+	if m := yamlErrorPrefixPattern.FindStringSubmatch(text); m != nil {
 		text = text[len(m[0]):]
 		if m[1] != "" {
 			line, _ = strconv.Atoi(m[1])
@@ -184,80 +185,80 @@ func yamlError(err error) (text string, line int) {
 	return text, line
 }
 
-// maxSyntaxSearch limits how many bytes syntaxLine reads again.
-const maxSyntaxSearch = 1 << 20
+// maxReparseBytes limits how many bytes findSyntaxErrorLine reads again.
+const maxReparseBytes = 1 << 20
 
-// syntaxLine finds the line of a syntax error. yaml.v3 reports where the block around it begins, and counts from 0 or
+// findSyntaxErrorLine finds the line of a syntax error. yaml.v3 reports where the block around it begins, and counts from 0 or
 // from 1. The right line is the first one up to which the text fails in the same way.
-func syntaxLine(lines [][]byte, reported int, text string) int {
+func findSyntaxErrorLine(lines [][]byte, reported int, text string) int {
 	reported = min(max(reported, 1), len(lines))
 	size := len(bytes.Join(lines[:reported-1], nil))
-	for line, read := reported, 0; line <= len(lines) && read < maxSyntaxSearch; line++ {
+	for line, read := reported, 0; line <= len(lines) && read < maxReparseBytes; line++ {
 		size += len(lines[line-1])
 		read += size
-		if syntaxError(lines[:line]...) == text {
+		if syntaxErrorMessage(lines[:line]...) == text {
 			return line
 		}
 	}
 	return reported
 }
 
-// isContent reports whether a line has more than blanks and a comment.
-func isContent(line []byte) bool {
+// isContentLine reports whether a line has more than blanks and a comment.
+func isContentLine(line []byte) bool {
 	text := bytes.TrimSpace(line)
 	return len(text) > 0 && text[0] != '#'
 }
 
-// noSpace matches a key whose colon has no space after it.
-var noSpace = regexp.MustCompile(`^([ -]*[A-Za-z][A-Za-z0-9_]*:)([^ \t\r\n/].*\s*)$`)
+// missingSpacePattern matches a key whose colon has no space after it.
+var missingSpacePattern = regexp.MustCompile(`^([ -]*[A-Za-z][A-Za-z0-9_]*:)([^ \t\r\n/].*\s*)$`)
 
-const noSpaceMessage = "a space is missing after the colon"
+const missingSpaceMessage = "a space is missing after the colon"
 
-func spaceAfter(key string) string { return "use " + key + ": with a space before the value" }
+func missingSpaceAdvice(key string) string { return "use " + key + ": with a space before the value" }
 
-// lacksSpace reports whether a text begins with a key of a structure and a colon that has no space after it.
-func lacksSpace(text string, fields map[string]reflect.StructField) (key string, lacks bool) {
+// lacksSpaceAfterColon reports whether a text begins with a key of a structure and a colon that has no space after it.
+func lacksSpaceAfterColon(text string, fields map[string]reflect.StructField) (key string, lacks bool) {
 	key, _, colon := strings.Cut(text, ":")
 	_, known := fields[key]
 	return key, colon && known
 }
 
-// misplaced looks for a mistake that YAML reports some lines later: a key without a space after its colon, or a line that is
+// findWhitespaceMistake looks for a mistake that YAML reports some lines later: a key without a space after its colon, or a line that is
 // indented as few others are. It tries each mend at the last lines up to the error. If several of them help, the line whose
 // indentation the file uses least is wrong.
-func misplaced(lines [][]byte, line int) (found problem.Problem, ok bool) {
+func findWhitespaceMistake(lines [][]byte, line int) (found problem.Problem, ok bool) {
 	near := []int{} // the lines to try, the last first
 	// uses has how many lines have an indentation. Of two that are as rare, the odd number is the mistake.
 	uses := map[int]int{}
 	for _, text := range lines {
-		if isContent(text) {
-			uses[indentOf(text)] += 2
+		if isContentLine(text) {
+			uses[countIndent(text)] += 2
 		}
 	}
-	for i := line - 1; i >= 0 && len(near) < maxMends; i-- {
-		if isContent(lines[i]) && !bytes.ContainsRune(lines[i][:indentOf(lines[i])+1], '\t') {
+	for i := line - 1; i >= 0 && len(near) < maxLinesToTryFixing; i-- {
+		if isContentLine(lines[i]) && !bytes.ContainsRune(lines[i][:countIndent(lines[i])+1], '\t') {
 			near = append(near, i)
 		}
 	}
 	for indent := range uses {
 		uses[indent] -= indent % 2
 	}
-	mends := func(i int, text []byte) bool {
-		mended := slices.Clone(lines[:line])
-		mended[i] = text
-		return syntaxError(mended...) == ""
+	fixes := func(i int, text []byte) bool {
+		fixed := slices.Clone(lines[:line])
+		fixed[i] = text
+		return syntaxErrorMessage(fixed...) == ""
 	}
 	fewest := math.MaxInt
 	for _, i := range near {
-		own := indentOf(lines[i])
+		own := countIndent(lines[i])
 		moved := func(indent int) []byte { return slices.Concat(bytes.Repeat([]byte(" "), indent), lines[i][own:]) }
-		if indent := itemIndent(lines[:i], lines[i]); indent > 0 && mends(i, moved(indent)) {
+		if indent := listItemKeyIndent(lines[:i], lines[i]); indent > 0 && fixes(i, moved(indent)) {
 			return problem.Problem{At: At{Line: i + 1, Column: 1 + own}, Message: "this line starts below the dash of an item, and not " +
-				"below its first key", Instead: "use " + spaces(indent) + " in front of it"}, true
+				"below its first key", Instead: "use " + formatSpaceCount(indent) + " in front of it"}, true
 		}
-		if parts := noSpace.FindSubmatch(lines[i]); parts != nil && mends(i, slices.Concat(parts[1], []byte(" "), parts[2])) {
-			return problem.Problem{At: At{Line: i + 1, Column: 1 + own}, Message: noSpaceMessage,
-				Instead: spaceAfter(strings.TrimLeft(string(parts[1][:len(parts[1])-1]), " -"))}, true
+		if parts := missingSpacePattern.FindSubmatch(lines[i]); parts != nil && fixes(i, slices.Concat(parts[1], []byte(" "), parts[2])) {
+			return problem.Problem{At: At{Line: i + 1, Column: 1 + own}, Message: missingSpaceMessage,
+				Instead: missingSpaceAdvice(strings.TrimLeft(string(parts[1][:len(parts[1])-1]), " -"))}, true
 		}
 		if uses[own] >= fewest {
 			continue
@@ -265,11 +266,11 @@ func misplaced(lines [][]byte, line int) (found problem.Problem, ok bool) {
 		var wanted []int // indentations that would do
 		rare := false
 		for _, other := range near {
-			indent := indentOf(lines[other])
+			indent := countIndent(lines[other])
 			if indent == own || slices.Contains(wanted, indent) {
 				continue
 			}
-			if mends(i, moved(indent)) {
+			if fixes(i, moved(indent)) {
 				wanted, rare = append(wanted, indent), rare || uses[own] < uses[indent]
 			}
 		}
@@ -282,27 +283,27 @@ func misplaced(lines [][]byte, line int) (found problem.Problem, ok bool) {
 		var ways []string
 		for _, indent := range wanted {
 			if distance(indent) == nearest {
-				ways = append(ways, spaces(indent))
+				ways = append(ways, formatSpaceCount(indent))
 			}
 		}
 		fewest = uses[own]
 		found = problem.Problem{At: At{Line: i + 1, Column: 1 + own}, Message: fmt.Sprintf("this line starts with %s, which fits none "+
-			"of the lines around it", spaces(own)), Instead: "use " + either(ways) + " in front of it"}
+			"of the lines around it", formatSpaceCount(own)), Instead: "use " + either(ways) + " in front of it"}
 	}
 	return found, fewest < math.MaxInt
 }
 
-// itemIndent returns where the keys of an item begin, if a key after some lines is below the dash of that item; else 0.
-func itemIndent(above [][]byte, key []byte) int {
-	indent, dash := indentOf(key), []byte("- ")
+// listItemKeyIndent returns where the keys of an item begin, if a key after some lines is below the dash of that item; else 0.
+func listItemKeyIndent(above [][]byte, key []byte) int {
+	indent, dash := countIndent(key), []byte("- ")
 	if bytes.HasPrefix(key[indent:], dash) {
 		return 0
 	}
 	for _, line := range slices.Backward(above) {
-		if !isContent(line) || indentOf(line) > indent {
+		if !isContentLine(line) || countIndent(line) > indent {
 			continue
 		}
-		if indentOf(line) == indent && bytes.HasPrefix(line[indent:], dash) {
+		if countIndent(line) == indent && bytes.HasPrefix(line[indent:], dash) {
 			return len(line) - len(bytes.TrimLeft(line, "- "))
 		}
 		break
@@ -310,12 +311,12 @@ func itemIndent(above [][]byte, key []byte) int {
 	return 0
 }
 
-// maxMends is how many lines misplaced tries to mend.
-const maxMends = 6
+// maxLinesToTryFixing is how many lines misplaced tries to mend.
+const maxLinesToTryFixing = 6
 
-func indentOf(line []byte) int { return len(line) - len(bytes.TrimLeft(line, " ")) }
+func countIndent(line []byte) int { return len(line) - len(bytes.TrimLeft(line, " ")) }
 
-func spaces(n int) string {
+func formatSpaceCount(n int) string {
 	switch n {
 	case 0:
 		return "no space"

@@ -16,10 +16,10 @@ type Text[T any] struct {
 	// Parsed is the zero value if Err says why the string is no T.
 	Parsed T
 	// IPv6 is the second part of a pair, and the zero value for all other texts.
-	IPv6 T
-	Err  error
-	text string
-	pair bool
+	IPv6        T
+	Err         error
+	text        string
+	isDualStack bool
 }
 
 // Parse reads a Text from a string.
@@ -32,18 +32,18 @@ func Parse[T any](text string) Text[T] {
 		if six, err := netip.ParseAddr(second); wrong == nil && err == nil && IsIPv6(six) {
 			*parsed = four
 			t.IPv6 = any(six).(T)
-			t.pair = true
+			t.isDualStack = true
 		} else {
 			*parsed, t.Err = parseIPv4(text)
 		}
 	case *netip.Prefix:
-		four, wrong := parsePrefix4(first)
+		four, wrong := parseIPv4Prefix(first)
 		if six, err := netip.ParsePrefix(second); wrong == nil && err == nil && IsIPv6(six.Addr()) {
 			*parsed = four
 			t.IPv6 = any(six).(T)
-			t.pair = true
+			t.isDualStack = true
 		} else {
-			*parsed, t.Err = parsePrefix4(text)
+			*parsed, t.Err = parseIPv4Prefix(text)
 		}
 	case *time.Duration:
 		*parsed, t.Err = time.ParseDuration(text)
@@ -55,8 +55,8 @@ func Parse[T any](text string) Text[T] {
 	return t
 }
 
-// parser is a *Text.
-type parser interface {
+// textParser is a *Text.
+type textParser interface {
 	parse(text string)
 	written() string
 }
@@ -70,15 +70,15 @@ func (t Text[T]) String() string { return t.Parts()[0] }
 
 // Parts returns the two parts of a pair, with IPv6 in its shortest form. Any other text has one part.
 func (t Text[T]) Parts() []string {
-	if !t.pair {
+	if !t.isDualStack {
 		return []string{t.text}
 	}
 	first, _, _ := strings.Cut(t.text, ",")
 	return []string{first, fmt.Sprint(t.IPv6)}
 }
 
-// Whole returns all parts with a comma between them, as Kubernetes' programs read them.
-func (t Text[T]) Whole() string { return strings.Join(t.Parts(), ",") }
+// CommaSeparated returns all parts with a comma between them, as Kubernetes' programs read them.
+func (t Text[T]) CommaSeparated() string { return strings.Join(t.Parts(), ",") }
 
 // IsIPv6 reports whether an address is of IPv6 in the form that all programs read: without a zone, and not IPv4 inside IPv6.
 func IsIPv6(a netip.Addr) bool { return a.Is6() && !a.Is4In6() && a.Zone() == "" }
@@ -92,7 +92,7 @@ func parseIPv4(text string) (netip.Addr, error) {
 	switch {
 	case err == nil && address.Is4():
 		return address, nil
-	case err == nil || severalColons(text):
+	case err == nil || hasMultipleColons(text):
 		return netip.Addr{}, ErrOnlyIPv4
 	case strings.Contains(text, "/"):
 		return netip.Addr{}, fmt.Errorf("an address is expected here, without a prefix length")
@@ -101,14 +101,14 @@ func parseIPv4(text string) (netip.Addr, error) {
 	}
 }
 
-// severalColons tells IPv6 from an address with a port.
-func severalColons(text string) bool { return strings.Count(text, ":") > 1 }
+// hasMultipleColons tells IPv6 from an address with a port.
+func hasMultipleColons(text string) bool { return strings.Count(text, ":") > 1 }
 
-// parsePrefix4 reads an IPv4 address with its prefix length, 1 to 32.
-func parsePrefix4(text string) (netip.Prefix, error) {
+// parseIPv4Prefix reads an IPv4 address with its prefix length, 1 to 32.
+func parseIPv4Prefix(text string) (netip.Prefix, error) {
 	prefix, err := netip.ParsePrefix(text)
 	switch {
-	case err == nil && !prefix.Addr().Is4(), severalColons(text):
+	case err == nil && !prefix.Addr().Is4(), hasMultipleColons(text):
 		return netip.Prefix{}, ErrOnlyIPv4
 	case strings.Contains(text, ","):
 		return netip.Prefix{}, fmt.Errorf("one network is expected here, not several")

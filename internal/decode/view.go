@@ -6,14 +6,14 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// viewed is a value of this package: a *Value, *List, *Map or *Free. Its method is all that the compiler has to repeat
+// viewableValue is a value of this package: a *Value, *List, *Map or *Free. Its method is all that the compiler has to repeat
 // for each type parameter in each package that uses the value. Everything else works on the view, without type
 // parameters.
-type viewed interface{ view() view }
+type viewableValue interface{ view() valueView }
 
-// view shows a value to code that does not know its type.
-type view struct {
-	kind kind
+// valueView shows a value to code that does not know its type.
+type valueView struct {
+	kind valueKind
 	at   *At
 	set  *bool
 	// contents points to the scalar, to the slice of items or entries, or to the Free itself.
@@ -22,38 +22,46 @@ type view struct {
 	indent *int
 }
 
-type kind int
+type valueKind int
 
 const (
-	scalar kind = iota
-	list
-	table
-	free
+	kindScalar valueKind = iota
+	kindList
+	kindMap
+	kindFree
 )
 
-func (v *Value[T]) view() view { return view{scalar, &v.At, &v.Set, &v.V, &v.Indent} }
-func (l *List[T]) view() view  { return view{kind: list, at: &l.At, set: &l.Set, contents: &l.Items} }
-func (m *Map[T]) view() view   { return view{kind: table, at: &m.At, set: &m.Set, contents: &m.Entries} }
-func (f *Free) view() view     { return view{kind: free, at: &f.At, set: &f.Set, contents: f} }
-
-// viewOf returns the view of an addressable value. It returns false for a block.
-func viewOf(v reflect.Value) (view, bool) {
-	if of, ok := v.Addr().Interface().(viewed); ok {
-		return of.view(), true
-	}
-	return view{}, false
+func (v *Value[T]) view() valueView { return valueView{kindScalar, &v.At, &v.Set, &v.V, &v.Indent} }
+func (l *List[T]) view() valueView {
+	return valueView{kind: kindList, at: &l.At, set: &l.Set, contents: &l.Items}
+}
+func (m *Map[T]) view() valueView {
+	return valueView{kind: kindMap, at: &m.At, set: &m.Set, contents: &m.Entries}
+}
+func (f *Free) view() valueView {
+	return valueView{kind: kindFree, at: &f.At, set: &f.Set, contents: f}
 }
 
-// isValue tells values of this package from blocks.
-func isValue(t reflect.Type) bool { return reflect.PointerTo(t).Implements(reflect.TypeFor[viewed]()) }
+// newValueView returns the view of an addressable value. It returns false for a block.
+func newValueView(v reflect.Value) (valueView, bool) {
+	if t, ok := v.Addr().Interface().(viewableValue); ok {
+		return t.view(), true
+	}
+	return valueView{}, false
+}
 
-// isBlock tells structs with keys of their own from values of this package.
-func isBlock(t reflect.Type) bool { return t.Kind() == reflect.Struct && !isValue(t) }
+// isValueType tells values of this package from blocks.
+func isValueType(t reflect.Type) bool {
+	return reflect.PointerTo(t).Implements(reflect.TypeFor[viewableValue]())
+}
+
+// isBlockType tells structs with keys of their own from values of this package.
+func isBlockType(t reflect.Type) bool { return t.Kind() == reflect.Struct && !isValueType(t) }
 
 // elements returns the slice of a list's items or of a map's entries.
-func (v view) elements() reflect.Value { return reflect.ValueOf(v.contents).Elem() }
+func (v valueView) elements() reflect.Value { return reflect.ValueOf(v.contents).Elem() }
 
-func elementsOf(slice reflect.Value) []reflect.Value {
+func sliceElements(slice reflect.Value) []reflect.Value {
 	all := make([]reflect.Value, slice.Len())
 	for i := range all {
 		all[i] = slice.Index(i)
@@ -61,36 +69,36 @@ func elementsOf(slice reflect.Value) []reflect.Value {
 	return all
 }
 
-// keyed reports whether the value is a list whose items are merged by key.
-func (v view) keyed() bool {
-	return v.kind == list && v.elements().Type().Elem().Implements(reflect.TypeFor[Keyed]())
+// isKeyedList reports whether the value is a list whose items are merged by key.
+func (v valueView) isKeyedList() bool {
+	return v.kind == kindList && v.elements().Type().Elem().Implements(reflect.TypeFor[Keyed]())
 }
 
 // The fields of an Entry.
 const (
-	entryAt = iota
-	entryKey
-	entryValue
+	entryAtField = iota
+	entryKeyField
+	entryValueField
 )
 
-// group describes the type of a list or map.
-type group struct {
-	// of is the type of an item or of a key's value.
-	of reflect.Type
-	// step leads to one in a path.
-	step string
-	kind yaml.Kind
+// collectionType describes the type of a list or map.
+type collectionType struct {
+	// elemType is the type of an item or of a key's value.
+	elemType reflect.Type
+	// pathSegment leads to one in a path.
+	pathSegment string
+	kind        yaml.Kind
 }
 
-// groupOf returns false for a type that is neither a list nor a map.
-func groupOf(t reflect.Type) (group, bool) {
-	v, ok := viewOf(reflect.New(t).Elem())
+// describeCollection returns false for a type that is neither a list nor a map.
+func describeCollection(t reflect.Type) (collectionType, bool) {
+	v, ok := newValueView(reflect.New(t).Elem())
 	switch {
-	case ok && v.kind == list:
-		return group{v.elements().Type().Elem(), "[]", yaml.SequenceNode}, true
-	case ok && v.kind == table:
-		return group{v.elements().Type().Elem().Field(entryValue).Type, ".NAME", yaml.MappingNode}, true
+	case ok && v.kind == kindList:
+		return collectionType{v.elements().Type().Elem(), "[]", yaml.SequenceNode}, true
+	case ok && v.kind == kindMap:
+		return collectionType{v.elements().Type().Elem().Field(entryValueField).Type, ".NAME", yaml.MappingNode}, true
 	default:
-		return group{}, false
+		return collectionType{}, false
 	}
 }

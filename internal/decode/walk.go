@@ -22,16 +22,16 @@ type Part struct {
 }
 
 // IsBlock reports whether the part is a struct with keys of its own.
-func (p Part) IsBlock() bool { return isBlock(reflect.TypeOf(p.Value).Elem()) }
+func (p Part) IsBlock() bool { return isBlockType(reflect.TypeOf(p.Value).Elem()) }
 
 // Scalar returns the value of a part that is a Value. For a Text it is the string.
 func (p Part) Scalar() (value any, set bool) {
-	of, ok := p.Value.(viewed)
-	if !ok || of.view().kind != scalar {
+	of, ok := p.Value.(viewableValue)
+	if !ok || of.view().kind != kindScalar {
 		return nil, false
 	}
 	v := of.view()
-	if text, ok := v.contents.(parser); ok {
+	if text, ok := v.contents.(textParser); ok {
 		return text.written(), *v.set
 	}
 	return reflect.ValueOf(v.contents).Elem().Interface(), *v.set
@@ -77,34 +77,34 @@ func (w walker) part(v reflect.Value, keys []string, tag reflect.StructTag) {
 	if !w.visit(Part{At: placeOf(v), Keys: keys, Tag: tag, Value: pointer}) {
 		return
 	}
-	switch of, value := viewOf(v); {
+	switch of, value := newValueView(v); {
 	case !value:
 		for _, f := range orderedFields(v.Type()) {
 			w.part(v.FieldByIndex(f.Index), append(keys, f.key), f.Tag)
 		}
-	case of.kind == list:
+	case of.kind == kindList:
 		for _, item := range w.elements(of) {
 			w.part(item, append(keys, "[]"), tag)
 		}
-	case of.kind == table:
+	case of.kind == kindMap:
 		for _, entry := range w.elements(of) {
-			key := entry.Field(entryKey).Addr().Interface().(*string)
+			key := entry.Field(entryKeyField).Addr().Interface().(*string)
 			w.visit(Part{At: placeOf(entry), Keys: append(keys, *key), Tag: tag, Value: key})
-			w.part(entry.Field(entryValue), append(keys, *key), tag)
+			w.part(entry.Field(entryValueField), append(keys, *key), tag)
 		}
 	}
 }
 
 // elements returns the items of a list or the entries of a map. There is at least one if unset parts are visited too.
-func (w walker) elements(of view) []reflect.Value {
+func (w walker) elements(of valueView) []reflect.Value {
 	slice := of.elements()
 	if w.unset && slice.Len() == 0 {
 		slice = reflect.MakeSlice(slice.Type(), 1, 1)
-		if of.kind == table {
-			slice.Index(0).Field(entryKey).SetString("NAME")
+		if of.kind == kindMap {
+			slice.Index(0).Field(entryKeyField).SetString("NAME")
 		}
 	}
-	return elementsOf(slice)
+	return sliceElements(slice)
 }
 
 // keyedField is a struct's field with its key.

@@ -87,7 +87,7 @@ func parseList(list []byte) map[string]listed {
 			all[l.name] = l
 		}
 	}
-	list = decode.UTF8(list)
+	list = decode.ToUTF8(list)
 	var stream any
 	if json.Unmarshal(list, &stream) == nil {
 		eachArtifact(stream, add)

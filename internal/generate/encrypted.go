@@ -12,7 +12,7 @@ import (
 // reportEncrypted reports a file that would reach the machines as ciphertext. That is only a notice if something on the
 // machine or in the cluster might decrypt it.
 func (g *generator) reportEncrypted(name string) {
-	data := decode.UTF8(g.named(name).data)
+	data := decode.ToUTF8(g.named(name).data)
 	format, encrypted := encryption.Detect(data)
 	if !encrypted {
 		return

@@ -43,7 +43,7 @@ func withInput(path string, input func(string) ([]byte, error), problems *proble
 // readInput reads a spec or a profile from a file, or from standard input for "-".
 func readInput(path string, stdin *os.File) ([]byte, error) {
 	if path == "-" {
-		return decode.ReadOpen(stdin, decode.MaxSize)
+		return decode.ReadOpenFile(stdin, decode.MaxSize)
 	}
 	return decode.ReadFile(path, decode.MaxSize)
 }

@@ -81,7 +81,7 @@ func From(source Source, options Options, problems *problem.List) (*Result, erro
 	g := read(source, options, true, problems)
 	err := g.run()
 	g.SpecFileSHA256 = fmt.Sprintf("%x", sha256.Sum256(source.Text))
-	g.accepted.Report(problems, err == nil && !problems.Failed() && !options.PlanOnly && len(g.FilesWithheld) == 0)
+	g.accepted.ReportUnused(problems, err == nil && !problems.Failed() && !options.PlanOnly && len(g.FilesWithheld) == 0)
 	return &g.Result, err
 }
 
@@ -166,7 +166,7 @@ func isBuiltin(name string, text []byte) bool {
 
 // read decodes and validates a spec. Without beside it does not need the files that the spec names, except profiles.
 func read(source Source, options Options, beside bool, problems *problem.List) *generator {
-	path, data := source.Name, decode.UTF8(source.Text)
+	path, data := source.Name, decode.ToUTF8(source.Text)
 	problems.File = path
 	g := &generator{
 		path: path, read: source.ReadFile, problems: problems, options: options, programs: map[string]node.Program{},
@@ -174,7 +174,7 @@ func read(source Source, options Options, beside bool, problems *problem.List) *
 		Result:   Result{Cluster: &spec.Cluster{}, Sources: map[string][]byte{path: data}, Profiles: map[string]*profiles.Text{}},
 	}
 	decode.Into(g.Cluster, data, problems)
-	g.accepted = g.Cluster.Accept(problems)
+	g.accepted = g.Cluster.ApplyAcceptList(problems)
 	if beside && g.refuseTooManyNodes() { // commands for a running cluster work at any size
 		return g
 	}
@@ -211,7 +211,7 @@ type generator struct {
 	read     decode.ReadFunc
 	problems *problem.List
 	// accepted silences problems of which the user knows better.
-	accepted *spec.Accepted
+	accepted *spec.AcceptList
 	options  Options
 	snippets *snippet.Set
 	// programs are the builds of the rendezvous by architecture, as far as they were needed.
@@ -251,10 +251,10 @@ func (g *generator) profile(name spec.Value[string]) *profiles.Profile {
 		return nil
 	}
 	if err != nil {
-		g.problems.Errorf(name.At, spec.UnreadableAdvice("profile", err), "the profile cannot be read: %v", err)
+		g.problems.Errorf(name.At, spec.UnreadableFileAdvice("profile", err), "the profile cannot be read: %v", err)
 		return nil
 	}
-	data = decode.UTF8(data)
+	data = decode.ToUTF8(data)
 	p, text := readProfile(g.read, data, file, g.problems, (*profiles.Profile).Check)
 	if p != nil {
 		p.CalledBy(name.V)

@@ -639,7 +639,7 @@ func (c *trial) cameOut(t *testing.T, good *trial) {
 		old, bad = path.Base(old), path.Base(bad)
 	}
 	if c.field == "User.SSHAuthorizedKeys[]" {
-		bad = spec.AuthorizedKey(bad)
+		bad = spec.FormatAuthorizedKey(bad)
 	}
 	odd := explain(good.atoms, c.atoms, old, bad)
 	if len(odd) > 0 {

@@ -34,7 +34,7 @@ type Layers struct {
 	// listed describes these files.
 	listed []MergedFile
 	// merged is nil if the last file is the whole spec.
-	merged *decode.Overlaid
+	merged *decode.OverlayResult
 	// names are the names that the files give to the cluster, by file.
 	names map[string]string
 	// placed are the problems that have their own file and line already.
@@ -144,7 +144,7 @@ func (l *Layers) standsAlone(text []byte, problems *problem.List) bool {
 		}
 		var part spec.Cluster
 		var found problem.List
-		decode.IntoPart(&part, decode.UTF8(text), &found)
+		decode.IntoPart(&part, decode.ToUTF8(text), &found)
 		if Unreadable(&found) {
 			return false
 		}
@@ -176,7 +176,7 @@ func Unreadable(problems *problem.List) bool {
 // partOf decodes one file as far as it can. Merging reports its problems.
 func partOf(text []byte) *spec.Cluster {
 	var c spec.Cluster
-	decode.IntoPart(&c, decode.UTF8(text), &problem.List{})
+	decode.IntoPart(&c, decode.ToUTF8(text), &problem.List{})
 	return &c
 }
 
@@ -237,9 +237,9 @@ func (l *Layers) merge(lastText []byte, problems *problem.List) error {
 		}
 		digest := fmt.Sprintf("%x", sha256.Sum256(f.Text))
 		l.listed = append(l.listed, MergedFile{f.Name, filepath.Join(way, filepath.Base(f.Name)), digest})
-		parts = append(parts, decode.File{Name: f.Name, Text: decode.UTF8(f.Text), Part: true, Edits: movedPaths(c, way)})
+		parts = append(parts, decode.File{Name: f.Name, Text: decode.ToUTF8(f.Text), Part: true, Edits: movedPaths(c, way)})
 	}
-	l.merged = decode.Layers[spec.Cluster](parts, problems)
+	l.merged = decode.MergeLayers[spec.Cluster](parts, problems)
 	l.placed = problems.Sorted()
 	return nil
 }

@@ -74,7 +74,7 @@ func (l *Layers) Sources(ofResult map[string][]byte) map[string][]byte {
 	all := map[string][]byte{}
 	maps.Copy(all, ofResult)
 	for _, f := range l.files {
-		all[f.Name] = decode.UTF8(f.Text)
+		all[f.Name] = decode.ToUTF8(f.Text)
 	}
 	return all
 }

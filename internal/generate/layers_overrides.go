@@ -21,7 +21,7 @@ func (l *Layers) reportOverrides(problems *problem.List) {
 		}
 	}
 	reported := map[decode.At]bool{} // many nodes may override one value
-	for _, r := range partOf(l.merged.Text).Replacements() {
+	for _, r := range partOf(l.merged.Text).OverriddenSettings() {
 		by := l.Origin(r.By)
 		if reported[r.Lost] || l.IsPrivate(l.Origin(r.Lost).File) == l.IsPrivate(by.File) {
 			continue

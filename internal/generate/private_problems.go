@@ -58,7 +58,7 @@ func (l *Layers) HidePrivate(found []problem.Problem, r *Result, keptOut func(fi
 			continue
 		}
 		data, _ := r.Input.ReadFile(name) // no message quotes a file that cannot be read
-		words := redact.NewWords(string(decode.UTF8(data)), public)
+		words := redact.NewWords(string(decode.ToUTF8(data)), public)
 		for _, p := range about {
 			hideWords(p, words)
 		}

@@ -108,12 +108,12 @@ func withMadeUpDigests(t *testing.T, text string) string {
 		data = edited
 	}
 	s := partOf(data).Spec
-	for _, r := range s.Releases() {
-		keep(decode.SetBelow(data, []string{"spec", "kubernetes", "digests", r.DigestKey()}, digest, nil))
+	for _, r := range s.AddonReleases() {
+		keep(decode.SetNestedString(data, []string{"spec", "kubernetes", "digests", r.DigestKey()}, digest, nil))
 	}
 	for _, m := range s.Manifests.Items {
 		if m.URL.Set && !m.SHA256.Set {
-			keep(decode.SetNextTo(data, m.Path, [2]string{"url", m.URL.V}, [2]string{"sha256", digest}))
+			keep(decode.AddSiblingEntry(data, m.Path, [2]string{"url", m.URL.V}, [2]string{"sha256", digest}))
 		}
 	}
 	return string(data)

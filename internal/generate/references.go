@@ -62,7 +62,7 @@ func referencesIn(values spec.Free) (places []problem.At) {
 }
 
 func referencesInSecrets(manifest []byte) (keys []string) {
-	manifest = decode.UTF8(manifest)
+	manifest = decode.ToUTF8(manifest)
 	if !bytes.Contains(manifest, []byte("${")) && !bytes.Contains(manifest, []byte("ref+")) { // parsing large manifests is slow
 		return nil
 	}

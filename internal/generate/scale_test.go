@@ -38,7 +38,7 @@ func TestLargeClustersThatAreNotTooLarge(t *testing.T) {
 	} {
 		g := &generator{Result: Result{Cluster: &spec.Cluster{}}, problems: &problem.List{}}
 		decode.Into(g.Cluster, []byte(text), g.problems)
-		g.Cluster.Accept(g.problems)
+		g.Cluster.ApplyAcceptList(g.problems)
 		if g.refuseTooManyNodes() || g.problems.Failed() {
 			t.Errorf("%s: %v", name, g.problems.Sorted())
 		}

@@ -89,7 +89,7 @@ func TestProgramAnswers(t *testing.T) {
 			takes := true
 			program, _, _ := strings.Cut(words[0], ".")
 			for _, limit := range version.Limits(program) {
-				takes = takes && (limit.Key != words[0] || limit.Takes(words[1], true))
+				takes = takes && (limit.Key != words[0] || limit.Accepts(words[1], true))
 			}
 			if said := words[2][i]; said != '.' && takes != (said == '+') {
 				t.Errorf("%s %s of %s: limits.txt takes it: %t, and the program said %c", words[0], words[1], version, takes, said)

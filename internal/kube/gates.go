@@ -53,14 +53,14 @@ type gateChange struct {
 }
 
 var (
-	gates       = sync.OnceValue(func() map[string][]gateChange { return gateChanges(gatesText) })
-	plugins     = sync.OnceValue(func() map[string][]gateChange { return gateChanges(pluginsText) })
-	apis        = sync.OnceValue(func() map[string][]gateChange { return gateChanges(apisText) })
-	controllers = sync.OnceValue(func() map[string][]gateChange { return gateChanges(controllersText) })
-	kinds       = sync.OnceValue(func() map[string][]gateChange { return gateChanges(kindsText) })
+	gateHistory            = sync.OnceValue(func() map[string][]gateChange { return parseGateChanges(gatesText) })
+	admissionPluginHistory = sync.OnceValue(func() map[string][]gateChange { return parseGateChanges(pluginsText) })
+	apiHistory             = sync.OnceValue(func() map[string][]gateChange { return parseGateChanges(apisText) })
+	controllerHistory      = sync.OnceValue(func() map[string][]gateChange { return parseGateChanges(controllersText) })
+	kindHistory            = sync.OnceValue(func() map[string][]gateChange { return parseGateChanges(kindsText) })
 )
 
-func gateChanges(text string) map[string][]gateChange {
+func parseGateChanges(text string) map[string][]gateChange {
 	all := map[string][]gateChange{}
 	for line := range strings.Lines(text) {
 		words := strings.Fields(line)
@@ -79,8 +79,8 @@ func gateChanges(text string) map[string][]gateChange {
 	return all
 }
 
-// in is what the last change up to a version says; known is false where the version has none.
-func (v Version) in(changes []gateChange) (gate Gate, known bool) {
+// resolveGateState is what the last change up to a version says; known is false where the version has none.
+func (v Version) resolveGateState(changes []gateChange) (gate Gate, known bool) {
 	for _, change := range changes {
 		if v.atLeast(change.minor) {
 			gate, known = change.Gate, !change.gone
@@ -91,38 +91,38 @@ func (v Version) in(changes []gateChange) (gate Gate, known bool) {
 
 // Gate tells what a feature gate is in the version; known is false where its programs do not have it.
 func (v Version) Gate(name string) (gate Gate, known bool) {
-	return v.in(gates()[name])
+	return v.resolveGateState(gateHistory()[name])
 }
 
 // Gates are the names of the version's feature gates, sorted.
-func (v Version) Gates() []string { return v.names(gates()) }
+func (v Version) Gates() []string { return v.knownNames(gateHistory()) }
 
 // AdmissionPlugins are the names of those that the version's kube-apiserver knows, sorted.
-func (v Version) AdmissionPlugins() []string { return v.names(plugins()) }
+func (v Version) AdmissionPlugins() []string { return v.knownNames(admissionPluginHistory()) }
 
 // APIs are the versions of APIs that the version's kube-apiserver knows, sorted, as its runtime-config names them.
-func (v Version) APIs() []string { return v.names(apis()) }
+func (v Version) APIs() []string { return v.knownNames(apiHistory()) }
 
 // Controllers are the names that the version's kube-controller-manager takes for its controllers, sorted.
-func (v Version) Controllers() []string { return v.names(controllers()) }
+func (v Version) Controllers() []string { return v.knownNames(controllerHistory()) }
 
 // Kinds are the objects that the version's kube-apiserver knows, as GROUP/VERSION/KIND, sorted.
-func (v Version) Kinds() []string { return v.names(kinds()) }
+func (v Version) Kinds() []string { return v.knownNames(kindHistory()) }
 
-// Serves reports whether kube-apiserver has a kind of objects, and whether it has it without the flag runtime-config.
-func (v Version) Serves(api, kind string) (known, always bool) {
-	served, known := v.in(kinds()[api+"/"+kind])
+// ServesKind reports whether kube-apiserver has a kind of objects, and whether it has it without the flag runtime-config.
+func (v Version) ServesKind(api, kind string) (known, always bool) {
+	served, known := v.resolveGateState(kindHistory()[api+"/"+kind])
 	return known, served.On
 }
 
-// OwnGroup reports whether an API, such as apps/v1, is in a group that Kubernetes itself has or had. Other groups come
+// IsBuiltinAPIGroup reports whether an API, such as apps/v1, is in a group that Kubernetes itself has or had. Other groups come
 // with definitions of their own.
-func OwnGroup(api string) bool {
+func IsBuiltinAPIGroup(api string) bool {
 	group, _, grouped := strings.Cut(api, "/")
 	if !grouped {
 		return true // the core has no group
 	}
-	for name := range kinds() {
+	for name := range kindHistory() {
 		if strings.HasPrefix(name, group+"/") {
 			return true
 		}
@@ -130,19 +130,19 @@ func OwnGroup(api string) bool {
 	return false
 }
 
-// APIsOf are the APIs in which the version's kube-apiserver always has a kind, sorted.
-func (v Version) APIsOf(kind string) (all []string) {
+// APIsServingKind are the APIs in which the version's kube-apiserver always has a kind, sorted.
+func (v Version) APIsServingKind(kind string) (all []string) {
 	for _, name := range v.Kinds() {
-		if served, _ := v.in(kinds()[name]); served.On && path.Base(name) == kind {
+		if served, _ := v.resolveGateState(kindHistory()[name]); served.On && path.Base(name) == kind {
 			all = append(all, path.Dir(name))
 		}
 	}
 	return all
 }
 
-func (v Version) names(all map[string][]gateChange) (names []string) {
+func (v Version) knownNames(all map[string][]gateChange) (names []string) {
 	for name, changes := range all {
-		if _, known := v.in(changes); known {
+		if _, known := v.resolveGateState(changes); known {
 			names = append(names, name)
 		}
 	}
@@ -150,5 +150,5 @@ func (v Version) names(all map[string][]gateChange) (names []string) {
 	return names
 }
 
-// HadGate reports whether a feature gate is one of any version.
-func HadGate(name string) bool { return len(gates()[name]) > 0 }
+// HasGateInAnyVersion reports whether a feature gate is one of any version.
+func HasGateInAnyVersion(name string) bool { return len(gateHistory()[name]) > 0 }

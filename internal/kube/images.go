@@ -16,24 +16,24 @@ import (
 //go:embed images.txt
 var imagesText string
 
-// tags are those of etcd's and CoreDNS' images, from a release on.
-type tags struct {
+// releaseImageTags are those of etcd's and CoreDNS' images, from a release on.
+type releaseImageTags struct {
 	since         Version
 	etcd, coreDNS string
 }
 
-var imageTags = sync.OnceValue(func() (all []tags) {
+var imageTagsTable = sync.OnceValue(func() (all []releaseImageTags) {
 	for line := range strings.Lines(imagesText) {
 		words := strings.Fields(line)
 		since, _ := Parse(words[0]) // a test reads each
-		all = append(all, tags{since, words[1], words[2]})
+		all = append(all, releaseImageTags{since, words[1], words[2]})
 	}
 	return all
 })
 
-// tagsOf returns the last line up to the version. A patch that is newer than this file has the tags of the one before it.
-func (v Version) tagsOf() (found tags) {
-	for _, t := range imageTags() {
+// lookupImageTags returns the last line up to the version. A patch that is newer than this file has the tags of the one before it.
+func (v Version) lookupImageTags() (found releaseImageTags) {
+	for _, t := range imageTagsTable() {
 		if t.since.Minor == v.Minor && t.since.Compare(v) <= 0 {
 			found = t
 		}
@@ -41,14 +41,16 @@ func (v Version) tagsOf() (found tags) {
 	return found
 }
 
-// imagesRead has the newest release that images.txt was made from, for minor versions whose newest patch came after it.
-var imagesRead = map[int]Version{
+// newestReleaseInImageTable has the newest release that images.txt was made from, for minor versions whose newest patch came after it.
+var newestReleaseInImageTable = map[int]Version{
 	37: {Major: 1, Minor: 37, Patch: 3},
 	38: {Major: 1, Minor: 38, Candidate: "-rc.0"},
 }
 
-// NewestWithImages is the newest release of a minor version whose tags of etcd and CoreDNS are known for certain.
-func NewestWithImages(minor int) Version { return cmp.Or(imagesRead[minor], NewestPatch(minor)) }
+// NewestWithKnownImageTags is the newest release of a minor version whose tags of etcd and CoreDNS are known for certain.
+func NewestWithKnownImageTags(minor int) Version {
+	return cmp.Or(newestReleaseInImageTable[minor], NewestPatch(minor))
+}
 
 // Images are what kubeadm of the version pulls before it starts a cluster, or joins a control plane to one.
 type Images struct {
@@ -62,40 +64,43 @@ type Images struct {
 // cmd/kubeadm/app/images of the releases from 1.15 to 1.38.
 func (v Version) ImagesFor(cluster map[string]any) Images {
 	usual := v.DefaultImageRepository()
-	repository := cmp.Or(textIn(cluster, "imageRepository"), usual)
+	repository := cmp.Or(nestedString(cluster, "imageRepository"), usual)
 	of := func(name string) string { return repository + "/" + name + ":" + v.String() }
 	images := Images{
 		ControlPlane: []string{of("kube-apiserver"), of("kube-controller-manager"), of("kube-scheduler")},
 		Everywhere:   []string{v.PauseImage(repository)},
 	}
-	if !isTrue(cluster, "proxy", "disabled") {
+	if !isNestedFieldTrue(cluster, "proxy", "disabled") {
 		images.Everywhere = append(images.Everywhere, of("kube-proxy"))
 	}
-	own := v.tagsOf()
+	own := v.lookupImageTags()
 	tagged := func(name, written, fromTable string) string {
 		image := name + ":" + cmp.Or(written, fromTable)
-		if written == "" && v.Compare(NewestWithImages(v.Minor)) > 0 {
+		if written == "" && v.Compare(NewestWithKnownImageTags(v.Minor)) > 0 {
 			images.Guessed = append(images.Guessed, image)
 		}
 		return image
 	}
 	if decode.Inside(cluster, "etcd", "external") == nil {
-		from := cmp.Or(textIn(cluster, "etcd", "local", "imageRepository"), repository)
-		images.ControlPlane = append(images.ControlPlane, tagged(from+"/etcd", textIn(cluster, "etcd", "local", "imageTag"), own.etcd))
+		from := cmp.Or(nestedString(cluster, "etcd", "local", "imageRepository"), repository)
+		images.ControlPlane = append(images.ControlPlane,
+			tagged(from+"/etcd", nestedString(cluster, "etcd", "local", "imageTag"), own.etcd))
 	}
-	if !isTrue(cluster, "dns", "disabled") {
-		from := cmp.Or(textIn(cluster, "dns", "imageRepository"), repository)
+	if !isNestedFieldTrue(cluster, "dns", "disabled") {
+		from := cmp.Or(nestedString(cluster, "dns", "imageRepository"), repository)
 		if v.atLeast(21) && from == usual {
 			from += "/coredns"
 		}
-		images.Everywhere = append(images.Everywhere, tagged(from+"/coredns", textIn(cluster, "dns", "imageTag"), own.coreDNS))
+		images.Everywhere = append(images.Everywhere, tagged(from+"/coredns", nestedString(cluster, "dns", "imageTag"), own.coreDNS))
 	}
 	return images
 }
 
-func textIn(block map[string]any, keys ...string) string {
+func nestedString(block map[string]any, keys ...string) string {
 	text, _ := decode.Inside(block, keys...).(string)
 	return text
 }
 
-func isTrue(block map[string]any, keys ...string) bool { return decode.Inside(block, keys...) == true }
+func isNestedFieldTrue(block map[string]any, keys ...string) bool {
+	return decode.Inside(block, keys...) == true
+}

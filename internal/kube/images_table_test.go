@@ -13,7 +13,7 @@ func TestImagesOfEveryVersion(t *testing.T) {
 		}
 	}
 	for minor := OldestMinor; minor <= NewestMinor; minor++ {
-		if own := (Version{Major: 1, Minor: minor}).tagsOf(); own.etcd == "" || own.coreDNS == "" {
+		if own := (Version{Major: 1, Minor: minor}).lookupImageTags(); own.etcd == "" || own.coreDNS == "" {
 			t.Errorf("images.txt has nothing of v1.%d.0", minor)
 		}
 	}

@@ -83,7 +83,7 @@ func writeImages(t *testing.T) {
 	if err != nil || len(folders) == 0 {
 		t.Fatalf("there is no kubernetes@v1.* in %q: %v", *sources, err)
 	}
-	all := slices.Clone(imageTags())
+	all := slices.Clone(imageTagsTable())
 	for _, folder := range folders {
 		version, err := Parse(strings.TrimPrefix(filepath.Base(folder), "kubernetes@"))
 		if err != nil {
@@ -100,12 +100,12 @@ func writeImages(t *testing.T) {
 			}
 			return string(found[1])
 		}
-		is, known := tags{version, constant("DefaultEtcdVersion"), constant("CoreDNSVersion")}, version.tagsOf()
+		is, known := releaseImageTags{version, constant("DefaultEtcdVersion"), constant("CoreDNSVersion")}, version.lookupImageTags()
 		if known.etcd != is.etcd || known.coreDNS != is.coreDNS {
-			all = append(slices.DeleteFunc(all, func(other tags) bool { return other.since == version }), is)
+			all = append(slices.DeleteFunc(all, func(other releaseImageTags) bool { return other.since == version }), is)
 		}
 	}
-	slices.SortFunc(all, func(a, b tags) int { return a.since.Compare(b.since) })
+	slices.SortFunc(all, func(a, b releaseImageTags) int { return a.since.Compare(b.since) })
 	var out strings.Builder
 	for _, t := range all {
 		fmt.Fprintln(&out, t.since, t.etcd, t.coreDNS)

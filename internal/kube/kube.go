@@ -276,7 +276,7 @@ func (v Version) AdminWaits() bool { return v.atLeast(29) }
 // featureGates are kubeadm's own feature gates in the form of pluginsText: with the first minor version that takes them, and the first
 // that no longer does (cmd/kubeadm/app/features of the releases from 1.15 to 1.38). CoreDNS, which 1.15 to 1.17
 // name, is deprecated there, and up to 1.27 kubeadm refuses a deprecated gate.
-var featureGates = gateChanges(`ControlPlaneKubeletLocalMode 31:on 36:gone
+var featureGates = parseGateChanges(`ControlPlaneKubeletLocalMode 31:on 36:gone
 EtcdLearnerMode 27:on 33:gone
 IPv6DualStack 16:on 24:gone
 NodeLocalCRISocket 32:on 37:gone
@@ -287,7 +287,7 @@ UpgradeAddonsBeforeControlPlane 28:on 31:gone
 WaitForAllControlPlaneComponents 30:on 35:gone`)
 
 // FeatureGates are the feature gates that kubeadm takes, sorted.
-func (v Version) FeatureGates() []string { return v.names(featureGates) }
+func (v Version) FeatureGates() []string { return v.knownNames(featureGates) }
 
 // MinorOf is the minor of a version written as MAJOR.MINOR; 0 for anything else.
 func MinorOf(text string) int {

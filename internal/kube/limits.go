@@ -30,22 +30,22 @@ var limitsText string
 type Limit struct {
 	// Key is KIND.KEY, with [] behind a list whose items are meant.
 	Key string
-	minors
+	minorRange
 	// Least and Most bound a number or a duration; Most may be empty.
 	Least, Most string
 	Words       []string
 	// Gate is the feature gate that the setting needs.
 	Gate string
 	// with are conditions for other flags.
-	with    conditions
+	with    settingConditions
 	version Version
 }
 
-// minors are the minor versions for which a line of a table holds.
-type minors struct{ from, to int }
+// minorRange are the minor versions for which a line of a table holds.
+type minorRange struct{ from, to int }
 
-// parseMinors reads FROM or FROM-TO.
-func parseMinors(text string) (m minors) {
+// parseMinorRange reads FROM or FROM-TO.
+func parseMinorRange(text string) (m minorRange) {
 	from, to, ranged := strings.Cut(text, "-")
 	m.from, _ = strconv.Atoi(from)
 	m.to = NewestMinor
@@ -55,21 +55,21 @@ func parseMinors(text string) (m minors) {
 	return m
 }
 
-// conditions are settings that have to be written, as SETTING or as SETTING=WORD|WORD.
-type conditions []string
+// settingConditions are settings that have to be written, as SETTING or as SETTING=WORD|WORD.
+type settingConditions []string
 
-// hold gets a function that returns the value of a setting, or "".
-func (c conditions) hold(value func(setting string) string) bool {
+// areMet gets a function that returns the value of a setting, or "".
+func (c settingConditions) areMet(value func(setting string) string) bool {
 	return !slices.ContainsFunc(c, func(condition string) bool {
 		name, words, one := strings.Cut(condition, "=")
 		return (value(name) == "" && !one) || (one && !slices.Contains(strings.Split(words, "|"), value(name)))
 	})
 }
 
-var limits = sync.OnceValue(func() (all []Limit) {
+var limitsTable = sync.OnceValue(func() (all []Limit) {
 	for line := range strings.Lines(limitsText) {
 		words := strings.Fields(line)
-		l := Limit{Key: words[0], minors: parseMinors(words[1])}
+		l := Limit{Key: words[0], minorRange: parseMinorRange(words[1])}
 		l.Words = strings.Split(words[2], "|")
 		last := len(l.Words) - 1
 		if least, most, bounds := strings.Cut(l.Words[last], ".."); bounds {
@@ -90,9 +90,9 @@ var limits = sync.OnceValue(func() (all []Limit) {
 })
 
 // Limits are those of the version for a document's keys.
-func (v Version) Limits(document string) (all []Limit) {
-	prefix := document + "."
-	for _, l := range limits() {
+func (v Version) Limits(kind string) (all []Limit) {
+	prefix := kind + "."
+	for _, l := range limitsTable() {
 		if strings.HasPrefix(l.Key, prefix) && v.Between(l.from, l.to) {
 			l.version = v
 			all = append(all, l)
@@ -101,23 +101,23 @@ func (v Version) Limits(document string) (all []Limit) {
 	return all
 }
 
-// Checked reports whether a program checks the setting, by its other settings; an empty one is not set.
-func (l Limit) Checked(value func(setting string) string) bool { return l.with.hold(value) }
+// IsEnforced reports whether a program checks the setting, by its other settings; an empty one is not set.
+func (l Limit) IsEnforced(value func(setting string) string) bool { return l.with.areMet(value) }
 
-// Names are the values to choose from; none where there are too many to name.
-func (l Limit) Names() (names []string) {
+// Choices are the values to choose from; none where there are too many to name.
+func (l Limit) Choices() (names []string) {
 	for _, word := range l.Words {
-		if f, known := forms[word]; !known {
+		if f, known := valueFormats[word]; !known {
 			names = append(names, word)
-		} else if f.names != nil {
-			names = append(names, f.names(l.version)...)
+		} else if f.choices != nil {
+			names = append(names, f.choices(l.version)...)
 		}
 	}
 	return names
 }
 
-// Amount reads a number or a duration.
-func Amount(text string) (amount float64, ok bool) {
+// ParseNumberOrDuration reads a number or a duration.
+func ParseNumberOrDuration(text string) (amount float64, ok bool) {
 	if length, err := time.ParseDuration(text); err == nil {
 		return float64(length), true
 	}
@@ -125,9 +125,9 @@ func Amount(text string) (amount float64, ok bool) {
 	return amount, err == nil
 }
 
-// Takes reports whether a program starts with a value, which a flag may have set. Nothing stands for the default, as does zero in a
+// Accepts reports whether a program starts with a value, which a flag may have set. Nothing stands for the default, as does zero in a
 // document. What cannot be read is another rule's.
-func (l Limit) Takes(value string, flag bool) bool {
+func (l Limit) Accepts(value string, flag bool) bool {
 	if value == "" || slices.Contains(l.Words, value) {
 		return true
 	}
@@ -135,25 +135,25 @@ func (l Limit) Takes(value string, flag bool) bool {
 		return true // Kubernetes reads True and 1 as well
 	}
 	if l.Least == "" {
-		return slices.ContainsFunc(l.Words, func(word string) bool { return forms[word].takes(l.version, value) })
+		return slices.ContainsFunc(l.Words, func(word string) bool { return valueFormats[word].accepts(l.version, value) })
 	}
-	amount, ok := Amount(value)
-	least, _ := Amount(l.Least)
-	most, limited := Amount(l.Most)
+	amount, ok := ParseNumberOrDuration(value)
+	least, _ := ParseNumberOrDuration(l.Least)
+	most, limited := ParseNumberOrDuration(l.Most)
 	isDefault := amount == 0 && !flag
 	return !ok || isDefault || (amount >= least && (!limited || amount <= most))
 }
 
-// Instead is what to write in the place of a value that is not taken.
-func (l Limit) Instead() string {
-	names := l.Names()
+// Advice is what to write in the place of a value that is not taken.
+func (l Limit) Advice() string {
+	names := l.Choices()
 	switch {
 	case l.Least != "" && l.Most == "":
 		return "use " + l.Least + " or more"
 	case l.Least != "":
 		return "use " + l.Least + " to " + l.Most
-	case forms[l.Words[0]].instead != "":
-		return "use " + forms[l.Words[0]].instead
+	case valueFormats[l.Words[0]].advice != "":
+		return "use " + valueFormats[l.Words[0]].advice
 	case len(names) == 0:
 		return "remove it"
 	case len(names) == 1:

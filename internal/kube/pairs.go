@@ -10,108 +10,111 @@ import (
 	"sync"
 )
 
-// pairsFile has settings that go together, or do not. Its first lines say how to read it.
+// pairsText has settings that go together, or do not. Its first lines say how to read it.
 //
 //go:embed pairs.txt
-var pairsFile string
+var pairsText string
 
-// Pair is what a program wants of two settings.
-type Pair struct {
-	minors
-	setting side
-	// relation is the word of pairsFile, and other has the settings that are needed, excluded or compared.
+// PairConstraint is what a program wants of two settings.
+type PairConstraint struct {
+	minorRange
+	setting pairOperand
+	// relation is the word of pairsText, and other has the settings that are needed, excluded or compared.
 	relation string
-	other    []side
-	with     conditions
+	other    []pairOperand
+	with     settingConditions
 	advice   string
 }
 
-// side is one of the settings: 5*KEY(USUAL)=WORD|WORD.
-type side struct {
-	times      float64
-	key, usual string
-	words      []string
+// pairOperand is one of the settings: 5*KEY(USUAL)=WORD|WORD.
+type pairOperand struct {
+	multiplier        float64
+	key, defaultValue string
+	words             []string
 }
 
-func parseSide(text string) side {
+func parsePairOperand(text string) pairOperand {
 	times, key, several := strings.Cut(text, "*")
 	if !several {
 		times, key = "1", text
 	}
-	s := side{}
-	s.times, _ = strconv.ParseFloat(times, 64)
+	s := pairOperand{}
+	s.multiplier, _ = strconv.ParseFloat(times, 64)
 	key, words, one := strings.Cut(key, "=")
 	if one {
 		s.words = strings.Split(words, "|")
 	}
-	s.key, s.usual, _ = strings.Cut(strings.TrimSuffix(key, ")"), "(")
+	s.key, s.defaultValue, _ = strings.Cut(strings.TrimSuffix(key, ")"), "(")
 	return s
 }
 
-// pairs are those of each program or document.
-var pairs = sync.OnceValue(func() map[string][]Pair {
-	all := map[string][]Pair{}
-	for line := range strings.Lines(pairsFile) {
+// pairConstraintsTable are those of each program or document.
+var pairConstraintsTable = sync.OnceValue(func() map[string][]PairConstraint {
+	all := map[string][]PairConstraint{}
+	for line := range strings.Lines(pairsText) {
 		line, advice, _ := strings.Cut(strings.TrimSpace(line), " -- ")
 		columns := strings.Fields(line)
 		if len(columns) == 0 || columns[0] == "#" {
 			continue
 		}
-		p := Pair{minors: parseMinors(columns[2]), relation: columns[3], advice: advice}
+		p := PairConstraint{minorRange: parseMinorRange(columns[2]), relation: columns[3], advice: advice}
 		for _, column := range columns[4:] {
 			if condition, is := strings.CutPrefix(column, "with:"); is {
 				p.with = append(p.with, condition)
 			} else if column != "or" {
-				p.other = append(p.other, parseSide(column))
+				p.other = append(p.other, parsePairOperand(column))
 			}
 		}
-		for program := range strings.SplitSeq(columns[0], ",") {
+		for component := range strings.SplitSeq(columns[0], ",") {
 			for setting := range strings.SplitSeq(columns[1], ",") {
-				p.setting = parseSide(setting)
-				all[program] = append(all[program], p)
+				p.setting = parsePairOperand(setting)
+				all[component] = append(all[component], p)
 			}
 		}
 	}
 	return all
 })
 
-// Pairs are those that the version checks of a program's flags, or of the keys of a kind of document.
-func (v Version) Pairs(program string) []Pair {
-	return slices.DeleteFunc(slices.Clone(pairs()[program]), func(p Pair) bool { return !v.Between(p.from, p.to) })
+// PairConstraints are those that the version checks of a program's flags, or of the keys of a kind of document.
+func (v Version) PairConstraints(component string) []PairConstraint {
+	return slices.DeleteFunc(slices.Clone(pairConstraintsTable()[component]),
+		func(p PairConstraint) bool { return !v.Between(p.from, p.to) })
 }
 
-// Words returns the words that a setting has, and whether it is written.
-type Words func(key string) (words []string, written bool)
+// SettingLookupFunc returns the words that a setting has, and whether it is written.
+type SettingLookupFunc func(key string) (words []string, written bool)
 
-// Mistake is why a program does not start with a pair: "the kubelet does not start" and What.
-type Mistake struct {
+// PairViolation is why a program does not start with a pair: "the kubelet does not start" and What.
+type PairViolation struct {
 	// Key is the setting to blame.
 	Key, What, Instead string
 }
 
-// Mistake checks a pair. It returns nil if the program starts.
-func (p Pair) Mistake(words Words) *Mistake {
-	if !p.with.hold(func(key string) string { list, _ := words(key); return strings.Join(list, ",") }) {
+// Check checks a pair. It returns nil if the program starts.
+func (p PairConstraint) Check(words SettingLookupFunc) *PairViolation {
+	if !p.with.areMet(func(key string) string { list, _ := words(key); return strings.Join(list, ",") }) {
 		return nil
 	}
 	if p.relation == "<" || p.relation == "<=" {
-		return p.compare(words)
+		return p.checkComparison(words)
 	}
 	list, written := words(p.setting.key)
-	setting, is := p.setting.find(words)
+	setting, is := p.setting.findMatch(words)
 	if !written || !is {
 		return nil
 	}
 	other, found := "", false
 	for i := 0; i < len(p.other) && !found; i++ {
-		other, found = p.other[i].find(words)
+		other, found = p.other[i].findMatch(words)
 	}
-	wrong := func(what, instead string) *Mistake { return &Mistake{p.setting.key, what, cmp.Or(p.advice, instead)} }
+	wrong := func(what, instead string) *PairViolation {
+		return &PairViolation{p.setting.key, what, cmp.Or(p.advice, instead)}
+	}
 	switch {
 	case p.relation == "needs" && !found && p.other[0].key == p.setting.key:
 		return wrong("with these words in "+p.setting.key, "")
 	case p.relation == "needs" && !found:
-		return wrong("with "+setting+" alone", "set "+p.other[0].name(0)+" as well")
+		return wrong("with "+setting+" alone", "set "+p.other[0].formatSetting(0)+" as well")
 	case p.relation == "excludes" && found:
 		return wrong("with both "+setting+" and "+other, "keep one of the two")
 	}
@@ -129,27 +132,27 @@ func (p Pair) Mistake(words Words) *Mistake {
 	return nil
 }
 
-// compare is Mistake for two numbers or durations.
-func (p Pair) compare(words Words) *Mistake {
-	less, lessWritten := p.setting.value(words)
-	more, moreWritten := p.other[0].value(words)
-	least, read := Amount(less)
-	most, readable := Amount(more)
-	least *= p.setting.times
+// checkComparison is Mistake for two numbers or durations.
+func (p PairConstraint) checkComparison(words SettingLookupFunc) *PairViolation {
+	less, lessWritten := p.setting.valueOrDefault(words)
+	more, moreWritten := p.other[0].valueOrDefault(words)
+	least, read := ParseNumberOrDuration(less)
+	most, readable := ParseNumberOrDuration(more)
+	least *= p.setting.multiplier
 	if (!lessWritten && !moreWritten) || !read || !readable || least < most || (least == most && p.relation == "<=") {
 		return nil
 	}
-	m := &Mistake{Key: p.setting.key, Instead: "use a smaller value, or a larger " + p.other[0].key}
+	m := &PairViolation{Key: p.setting.key, Instead: "use a smaller value, or a larger " + p.other[0].key}
 	if !lessWritten {
 		m.Key, m.Instead = p.other[0].key, "use a larger value, or a smaller "+p.setting.key
 	}
 	bound := p.other[0].key
-	if moreWritten || p.other[0].usual != "" {
+	if moreWritten || p.other[0].defaultValue != "" {
 		bound += ", which is " + more
 	}
 	subject := "it"
-	if p.setting.times != 1 {
-		subject = fmt.Sprintf("%v times as much", p.setting.times)
+	if p.setting.multiplier != 1 {
+		subject = fmt.Sprintf("%v times as much", p.setting.multiplier)
 	}
 	relation := "less than"
 	if p.relation == "<=" {
@@ -160,34 +163,35 @@ func (p Pair) compare(words Words) *Mistake {
 	return m
 }
 
-// value returns the value of a setting, or its default. A side that is a number is its own value.
-func (s side) value(words Words) (text string, written bool) {
-	if _, number := Amount(s.key); number {
+// valueOrDefault returns the value of a setting, or its default. A side that is a number is its own value.
+func (s pairOperand) valueOrDefault(words SettingLookupFunc) (text string, written bool) {
+	if _, number := ParseNumberOrDuration(s.key); number {
 		return s.key, false
 	}
 	if list, written := words(s.key); written && len(list) > 0 {
 		return list[0], true
 	}
-	return s.usual, false
+	return s.defaultValue, false
 }
 
-// find reports whether a setting has one of the words of a side, or any value if the side names none. It returns the setting with the word.
-func (s side) find(words Words) (setting string, found bool) {
+// findMatch reports whether a setting has one of the words of a side, or any value if the side names none. It returns
+// the setting with the word.
+func (s pairOperand) findMatch(words SettingLookupFunc) (setting string, found bool) {
 	list, written := words(s.key)
 	if !written {
-		list = strings.Split(s.usual, ",")
+		list = strings.Split(s.defaultValue, ",")
 	}
 	for i, word := range s.words {
 		if slices.Contains(list, word) {
-			return s.name(i), true
+			return s.formatSetting(i), true
 		}
 	}
 	isOn := func(word string) bool { return !slices.Contains([]string{"", "false", "0s"}, word) }
 	return s.key, len(s.words) == 0 && slices.ContainsFunc(list, isOn)
 }
 
-// name is the setting with one of its words, as a spec has it.
-func (s side) name(word int) string {
+// formatSetting is the setting with one of its words, as a spec has it.
+func (s pairOperand) formatSetting(word int) string {
 	if len(s.words) == 0 {
 		return s.key
 	}

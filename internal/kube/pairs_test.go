@@ -9,10 +9,10 @@ import (
 func TestPairs(t *testing.T) {
 	newest := Version{Major: 1, Minor: NewestMinor}
 	checked := 0
-	for table, all := range pairs() {
+	for table, all := range pairConstraintsTable() {
 		for _, pair := range all {
 			for _, s := range append(pair.other, pair.setting) {
-				_, number := Amount(s.key)
+				_, number := ParseNumberOrDuration(s.key)
 				kind, inside, _ := strings.Cut(s.key, ".")
 				parent := FieldKind(table + "." + kind)
 				known := number || newest.HasFlag(table, s.key) || FieldKind(table+"."+s.key) != "" || (inside != "" && parent == "map")

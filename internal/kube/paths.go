@@ -17,14 +17,14 @@ type PathUse string
 
 // The words of paths.txt.
 const (
-	ReadsFile   PathUse = "reads"
-	ReadsPair   PathUse = "pair"   // CERTIFICATE,KEY or CERTIFICATE,KEY:NAMES
-	WritesFile  PathUse = "writes" // and further files next to it, such as older logs
-	UsesFolder  PathUse = "folder" // for files that the program makes there if they are missing
-	CallsSocket PathUse = "socket" // of another program on the machine
+	ReadsFile    PathUse = "reads"
+	ReadsKeyPair PathUse = "pair"   // CERTIFICATE,KEY or CERTIFICATE,KEY:NAMES
+	WritesFile   PathUse = "writes" // and further files next to it, such as older logs
+	UsesDir      PathUse = "folder" // for files that the program makes there if they are missing
+	DialsSocket  PathUse = "socket" // of another program on the machine
 )
 
-var pathFlags = sync.OnceValue(func() map[string]PathUse {
+var pathUseByFlag = sync.OnceValue(func() map[string]PathUse {
 	all := map[string]PathUse{}
 	for line := range strings.Lines(pathsText) {
 		words := strings.Fields(line)
@@ -33,5 +33,5 @@ var pathFlags = sync.OnceValue(func() map[string]PathUse {
 	return all
 })
 
-// FlagPath returns what a control plane program does at the path that a flag names. It is empty for a flag that names no path.
-func FlagPath(flag string) PathUse { return pathFlags()[flag] }
+// FlagPathUse returns what a control plane program does at the path that a flag names. It is empty for a flag that names no path.
+func FlagPathUse(flag string) PathUse { return pathUseByFlag()[flag] }

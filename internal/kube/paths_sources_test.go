@@ -55,11 +55,11 @@ func TestPathsOfSources(t *testing.T) {
 	}
 	others := " " + noPaths + " "
 	for flag := range described {
-		if FlagPath(flag) == "" && !strings.Contains(others, " "+flag+" ") {
+		if FlagPathUse(flag) == "" && !strings.Contains(others, " "+flag+" ") {
 			t.Errorf("--%s may name a path, and is neither in paths.txt nor in noPaths", flag)
 		}
 	}
-	for flag := range pathFlags() {
+	for flag := range pathUseByFlag() {
 		// Those of cloud-provider and controller-manager are in modules that kubeadm is not built from.
 		_, ofKlog := removedFlags()["kube-scheduler"][flag] // which all programs had
 		if !declared[flag] && !ofKlog && flag != "cloud-config" && flag != "leader-migration-config" {

@@ -6,10 +6,11 @@ import (
 	"time"
 )
 
-// releases are the minor versions that muster knows, with their newest patch and the last day on which they are supported. The days are
+// knownReleases are the minor versions that muster knows, with their newest patch and the last day on which they are
+// supported. The days are
 // those of https://kubernetes.io/releases/ and, for older ones, https://kubernetes.io/releases/patch-releases/. `make outdated` says which
 // rows are not up to date.
-var releases = map[int]struct {
+var knownReleases = map[int]struct {
 	patch int
 	ends  string
 }{
@@ -41,28 +42,28 @@ var releases = map[int]struct {
 
 // NewestPatch is the newest release of a minor version that muster knows.
 func NewestPatch(minor int) Version {
-	return Version{Major: 1, Minor: minor, Patch: releases[minor].patch}
+	return Version{Major: 1, Minor: minor, Patch: knownReleases[minor].patch}
 }
 
-// SupportEnds is the last day on which the project supports the minor version, as YEAR-MONTH-DAY.
-func (v Version) SupportEnds() string { return releases[v.Minor].ends }
+// EndOfLifeDate is the last day on which the project supports the minor version, as YEAR-MONTH-DAY.
+func (v Version) EndOfLifeDate() string { return knownReleases[v.Minor].ends }
 
-// Supported reports whether the project supports the minor version on a day.
-func (v Version) Supported(on time.Time) bool {
-	return !v.Known() || on.Format(time.DateOnly) <= v.SupportEnds()
+// IsSupported reports whether the project supports the minor version on a day.
+func (v Version) IsSupported(on time.Time) bool {
+	return !v.Known() || on.Format(time.DateOnly) <= v.EndOfLifeDate()
 }
 
-// Outdated compares the releases that there are with those that muster knows, and returns a line for each difference.
-func Outdated(there []string) []string {
+// FindNewerReleases compares the releases that there are with those that muster knows, and returns a line for each difference.
+func FindNewerReleases(published []string) []string {
 	newest := map[int]int{}
-	for _, text := range there {
+	for _, text := range published {
 		if v, _ := Parse(text); v.Major == 1 && v.Candidate == "" { // one that is not known yet is read all the same
 			newest[v.Minor] = max(newest[v.Minor], v.Patch)
 		}
 	}
 	var lines []string
 	for minor, patch := range newest {
-		switch known, ok := releases[minor]; {
+		switch known, ok := knownReleases[minor]; {
 		case !ok && minor > NewestMinor:
 			lines = append(lines, fmt.Sprintf("1.%d is new: v1.%d.%d", minor, minor, patch))
 		case ok && patch > known.patch:

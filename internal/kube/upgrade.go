@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// Applies reports whether gen apply can change a cluster of this version. From 1.31 on, kubeadm has one format of
+// SupportsGenApply reports whether gen apply can change a cluster of this version. From 1.31 on, kubeadm has one format of
 // configuration, with UpgradeConfiguration.
-func (v Version) Applies() bool { return v.atLeast(31) }
+func (v Version) SupportsGenApply() bool { return v.atLeast(31) }
 
-// UpgradePhase returns the arguments of kubeadm upgrade that run one phase on a node, and go with --config. In 1.31 a
+// UpgradePhaseArgs returns the arguments of kubeadm upgrade that run one phase on a node, and go with --config. In 1.31 a
 // phase lacks that flag, so all others are skipped. Source: cmd/kubeadm/app/cmd/upgrade/node.go of 1.31.0 and 1.31.4.
-func (v Version) UpgradePhase(name string) []string {
+func (v Version) UpgradePhaseArgs(name string) []string {
 	if v.atLeast(32) {
 		return []string{"node", "phase", name}
 	}
@@ -40,19 +40,19 @@ func (v Version) StaleKubeletFlags(older Version) []string {
 // getCgroupDriverFromCRI in cmd/kubelet/app, and ContainerRuntimeVersionCheck of kubeadm, in 1.38.0-rc.0.
 func (v Version) SupportsContainerd1() bool { return !v.atLeast(38) }
 
-// OldestEtcd returns the oldest minor version of etcd that has the flags which kubeadm writes. From 1.36 on these
+// MinEtcdVersion returns the oldest minor version of etcd that has the flags which kubeadm writes. From 1.36 on these
 // include --feature-gates, whatever the image's tag is. Source: getEtcdCommand in cmd/kubeadm/app/phases/etcd of
 // 1.35.12 and 1.37.3.
-func (v Version) OldestEtcd() string {
+func (v Version) MinEtcdVersion() string {
 	if v.atLeast(36) {
 		return "v3.6"
 	}
 	return "v3.4"
 }
 
-// KubeletSkew is the number of minor versions by which a kubelet may be older than the API server.
-const KubeletSkew = 3
+// MaxKubeletSkew is the number of minor versions by which a kubelet may be older than the API server.
+const MaxKubeletSkew = 3
 
-// EtcdBefore has, for a minor version of etcd, the release that all members need before the first one gets it.
+// EtcdUpgradePrerequisites has, for a minor version of etcd, the release that all members need before the first one gets it.
 // kubeadm does not check that. Source: etcd's upgrade guides.
-var EtcdBefore = map[string]string{"v3.6": "v3.5.32", "v3.7": "v3.6.11"}
+var EtcdUpgradePrerequisites = map[string]string{"v3.6": "v3.5.32", "v3.7": "v3.6.11"}

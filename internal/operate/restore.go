@@ -96,7 +96,7 @@ func (r *restoration) revokeOldAccess(ctx context.Context) error {
 	}
 	fix := "run this, with -server HOST:PORT if the API has another address:\n  " +
 		r.options.Hints.Command("apply", "-old-secrets", r.original().owner.options.Secrets)
-	if version, _ := kube.Parse(r.Spec.Kubernetes.Version.V); !version.Applies() { // the rules refuse other texts
+	if version, _ := kube.Parse(r.Spec.Kubernetes.Version.V); !version.SupportsGenApply() { // the rules refuse other texts
 		fix = "run this on a control plane, and see kubeadm token list:\n  kubectl --kubeconfig /etc/kubernetes/admin.conf " +
 			"delete clusterrolebindings -l app.kubernetes.io/managed-by=muster"
 	}
@@ -364,7 +364,7 @@ func (r *restoration) afterSameCAs(view status.ClusterView, replaceCommand strin
 func (r *restoration) leftToDo(view status.ClusterView) []string {
 	version, _ := kube.Parse(r.Spec.Kubernetes.Version.V) // the rules refuse other texts
 	replace, admit := r.options.Hints.Command("reopen", "NAME"), r.options.Hints.Command("reopen", "NAME")
-	if version.Applies() {
+	if version.SupportsGenApply() {
 		replace, admit = r.options.Hints.Command("remove", "-off", "NAME"), r.options.Hints.Command("apply")
 	}
 	lines := r.afterSameCAs(view, replace)
@@ -373,7 +373,7 @@ func (r *restoration) leftToDo(view status.ClusterView) []string {
 	}
 	for _, name := range r.removedSince(view) {
 		removal := "kubectl delete node " + name
-		if version.Applies() {
+		if version.SupportsGenApply() {
 			removal = r.options.Hints.Command("remove", "-off", name)
 		}
 		lines = append(lines, name+" is in the backup, but no longer in the spec; if it will not return, run: "+removal)

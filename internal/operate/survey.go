@@ -24,7 +24,7 @@ func (c *Cluster) Expected() status.ExpectedCluster {
 	e := status.ExpectedCluster{Nodes: c.nodeNames(), ControlPlanes: c.planeNames(), Version: c.Spec.Kubernetes.Version.V,
 		Now: c.options.Now()}
 	var accepting problem.List
-	c.Accept(&accepting)
+	c.ApplyAcceptList(&accepting)
 	_, e.AnyVersion = accepting.Accepted(c.Spec.Kubernetes.Version.At.Path)
 	for _, p := range c.Spec.Pools.Items {
 		e.Pools = append(e.Pools, status.ExpectedPool{Name: p.Name.V, JoinUntil: p.JoinUntil.V.Parsed})

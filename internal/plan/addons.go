@@ -22,7 +22,7 @@ type Addon struct {
 	Values string
 	// Chart is known for a chart from a registry or repository. Helm pulls it from the first of Sources that has it,
 	// unless URL leads to a copy.
-	Chart   spec.NamedChart
+	Chart   spec.ChartRef
 	Sources []spec.ChartSource
 	// DefaultNamespace is for the objects of a manifest that name none.
 	DefaultNamespace string
@@ -30,7 +30,7 @@ type Addon struct {
 
 // ForHelm returns the arguments of Helm that name Chart, as a shell reads them.
 func (a Addon) ForHelm() string {
-	words := append([]string{a.Chart.Chart}, a.Chart.Flags()...)
+	words := append([]string{a.Chart.Chart}, a.Chart.HelmFlags()...)
 	for i, word := range words {
 		words[i] = shell.QuoteIfNeeded(word)
 	}
@@ -41,7 +41,7 @@ func (a Addon) chartKey() string {
 	if !a.Chart.Known() {
 		return ""
 	}
-	return a.Chart.Key()
+	return a.Chart.DigestKey()
 }
 
 // planAddons gives control planes the charts of the pod network, and the add-ons. The machine that ran kubeadm init
@@ -53,7 +53,7 @@ func (m *machine) planAddons() {
 	}
 	s := m.Cluster.Spec
 	var all []Addon
-	network := s.NetworkReleases()
+	network := s.CNIReleases()
 	for i, release := range network {
 		if !release.Chart.Known() {
 			release.Chart.V = m.onMirror(release.Chart.V)
@@ -69,7 +69,7 @@ func (m *machine) planAddons() {
 		a.DefaultNamespace = manifest.Namespace.V
 		all = append(all, a)
 	}
-	for _, release := range s.Releases() {
+	for _, release := range s.AddonReleases() {
 		all = append(all, m.addChart(len(all), release))
 	}
 	if ofNetwork > 0 {
@@ -84,7 +84,7 @@ func (m *machine) planAddons() {
 	m.planChartPulls(all)
 	m.conf.set("ADDONS_OF_NETWORK", fmt.Sprint(ofNetwork))
 	if len(network)+len(s.Charts.Items) > 0 {
-		url, sha256 := s.Helm.Source(m.Architecture.V)
+		url, sha256 := s.Helm.DownloadSource(m.Architecture.V)
 		if !s.Helm.URL.Set {
 			url = m.onMirror(url)
 		}
@@ -116,7 +116,7 @@ func (m *machine) setAddonVariables(all []Addon) {
 }
 
 // namespacesOf returns the namespaces of charts, and that of kube-proxy.
-func namespacesOf(releases []spec.Release) []string {
+func namespacesOf(releases []spec.HelmRelease) []string {
 	names := []string{"kube-system"}
 	for _, r := range releases {
 		if !slices.Contains(names, r.Namespace) {
@@ -162,7 +162,7 @@ func (m *machine) manifest(i int, manifest spec.Manifest) Addon {
 	return Addon{Name: path.Base(manifest.File.V), File: m.addBeside(file, manifest.File)}
 }
 
-func (m *machine) addChart(i int, release spec.Release) Addon {
+func (m *machine) addChart(i int, release spec.HelmRelease) Addon {
 	a := Addon{Name: release.Name, Namespace: release.Namespace}
 	file := fmt.Sprintf("%02d.tgz", i)
 	a.File = path.Join(manifests, addonsFolder, file)
@@ -170,7 +170,7 @@ func (m *machine) addChart(i int, release spec.Release) Addon {
 	case release.Named.Known():
 		a.Chart = release.Named
 		a.SHA256 = release.SHA256
-		a.URL = m.Cluster.Spec.AirGapped.ChartOnMirror(a.Chart, m.System.Hosts.Items)
+		a.URL = m.Cluster.Spec.AirGapped.ChartMirrorURL(a.Chart, m.System.Hosts.Items)
 		if a.URL == "" {
 			a.Sources = m.chartSources(a.Chart)
 		}

@@ -2,5 +2,5 @@ package plan
 
 // onMirror returns where the machine gets a file whose URL Muster or the profile has chosen.
 func (m *machine) onMirror(url string) string {
-	return m.Cluster.Spec.AirGapped.OnMirror(url, m.System.Hosts.Items)
+	return m.Cluster.Spec.AirGapped.MirrorURL(url, m.System.Hosts.Items)
 }

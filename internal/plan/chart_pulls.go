@@ -14,10 +14,11 @@ import (
 
 // chartSources returns the places from which Helm tries to pull a chart. It leaves out a registry outside an air-gapped
 // site if that has a mirror.
-func (m *machine) chartSources(chart spec.NamedChart) []spec.ChartSource {
+func (m *machine) chartSources(chart spec.ChartRef) []spec.ChartSource {
 	all := m.ChartSources(chart)
 	last := len(all) - 1
-	if site := m.Cluster.Spec.AirGapped; last > 0 && site.Known() && !site.Has(spec.HostOf(all[last].Server), m.System.Hosts.Items) {
+	if site := m.Cluster.Spec.AirGapped; last > 0 && site.Known() &&
+		!site.IsInsideSite(spec.ExtractHost(all[last].Server), m.System.Hosts.Items) {
 		return all[:last]
 	}
 	return all
@@ -43,7 +44,7 @@ func (m *machine) planChartPulls(addons []Addon) {
 				repositories = append(repositories, object{"name": alias, "url": source.Repo, "insecure_skip_tls_verify": source.Insecure,
 					"username": r.username, "password": r.password.Reveal()})
 			} else {
-				r.name, _, _ = source.Image() // Helm does not know that port 443 may be left out
+				r.name, _, _ = source.OCIReference() // Helm does not know that port 443 may be left out
 				logins = append(logins, r)
 			}
 			for _, words := range pullArguments(source) {

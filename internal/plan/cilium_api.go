@@ -103,5 +103,5 @@ func (s *shared) mayServeAPI(t spec.Target, port string) bool {
 	if t.IsControlPlane() && port == strconv.Itoa(t.Kubernetes.APIServer.BindPort.V) {
 		return true
 	}
-	return slices.ContainsFunc(t.Texts(s.contentsOf), func(text string) bool { return strings.Contains(text, port) })
+	return slices.ContainsFunc(t.AllTexts(s.contentsOf), func(text string) bool { return strings.Contains(text, port) })
 }

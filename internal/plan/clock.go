@@ -125,7 +125,7 @@ func (m *machine) checkClockRuns(service string) {
 		disabled := u.Enabled.Set && !u.Enabled.V
 		switch {
 		case u.Name.V != service:
-		case disabled && !u.Mask.V && spec.InSnippet(u.At):
+		case disabled && !u.Mask.V && spec.IsInSnippet(u.At):
 			m.problems.Warnf(u.Enabled.At, "set mask: true if something else sets the clock", "Muster enables %s again", service)
 		case asked && (u.Mask.V || disabled):
 			m.problems.Errorf(u.Name.At, "remove the unit, or set system: {ntp: {servers: []}} and mask: true",

@@ -30,5 +30,5 @@ func (m *machine) asksProviderID() bool {
 		return false
 	}
 	own, _ := m.Cluster.KubeletSetting(m.Target, "providerID").V.(string)
-	return own == "" || spec.IsTemplate(own)
+	return own == "" || spec.IsJinjaTemplate(own)
 }

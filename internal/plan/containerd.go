@@ -161,7 +161,7 @@ func (m *machine) addHostsFiles(registries []registry) {
 		}
 	}
 	for _, f := range files {
-		isMirror := func(mirror string) bool { name, _, _ := m.RegistryAt(mirror); return name == f.registry }
+		isMirror := func(mirror string) bool { name, _, _ := m.FindRegistryByURL(mirror); return name == f.registry }
 		if !f.ownMirrors && !slices.ContainsFunc(forAll, isMirror) {
 			f.mirrors = forAll
 		}

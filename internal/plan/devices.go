@@ -23,7 +23,7 @@ var (
 // commands.beforeMounts may make volumes.
 func (m Machine) MountedDevices() (devices []string) {
 	for _, mount := range m.Target.System.Mounts.Items {
-		devices = append(devices, mount.Source())
+		devices = append(devices, mount.FstabSource())
 		devices = append(devices, devicesInOptions(decode.Strings(mount.Options))...)
 	}
 	for _, disk := range DisksInCommands(m.Target.Commands.BeforeMounts.Items) {

@@ -24,11 +24,11 @@ func (m *machine) planFileSystems() {
 	for _, f := range mounts {
 		options := append(decode.Strings(f.Options), "nofail", "x-systemd.before=kubelet.service")
 		check := 0
-		if !hasOption(f, "bind", "rbind") && (strings.HasPrefix(f.Device.V, "/dev/") || strings.Contains(f.Source(), "=")) {
+		if !hasOption(f, "bind", "rbind") && (strings.HasPrefix(f.Device.V, "/dev/") || strings.Contains(f.FstabSource(), "=")) {
 			check = 2 // by fsck, after the root file system
 		}
 		folder := strings.ReplaceAll(f.Path.V, `\`, `\134`)
-		lines = append(lines, fmt.Sprintf("%s %s %s %s 0 %d", f.Source(), folder, f.FSType.V, strings.Join(options, ","), check))
+		lines = append(lines, fmt.Sprintf("%s %s %s %s 0 %d", f.FstabSource(), folder, f.FSType.V, strings.Join(options, ","), check))
 		if f.Format.V && f.Device.Set {
 			blank = append(blank, f.Device.V)
 		}
@@ -87,7 +87,7 @@ func (m *machine) mountedAtBoot() []spec.FileSystem {
 func (m *machine) wantMounts() string {
 	var units []string
 	for _, f := range m.mountedAtBoot() {
-		units = append(units, spec.EscapePath(f.Path.V)+".mount")
+		units = append(units, spec.EscapeSystemdPath(f.Path.V)+".mount")
 	}
 	if len(units) == 0 {
 		return ""

@@ -10,7 +10,7 @@ import (
 // planHardening adds the script that sets the modes and owners of the CIS benchmark. It runs before each start of the
 // kubelet, because a new package resets them. If it fails there, the kubelet still starts.
 func (m *machine) planHardening() {
-	if !m.Cluster.Hardened() {
+	if !m.Cluster.IsHardened() {
 		return
 	}
 	at := m.Cluster.Spec.Kubernetes.Hardening.At

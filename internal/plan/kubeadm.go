@@ -160,7 +160,7 @@ func (m *machine) nodeRegistration() object {
 	}
 	args := argsOf(m.profile.KubeletArgs)
 	if m.Node != nil && m.Node.Address.Set {
-		args["node-ip"] = m.Node.Address.V.Whole()
+		args["node-ip"] = m.Node.Address.V.CommaSeparated()
 	}
 	if labels := m.labels(); labels != "" {
 		args["node-labels"] = labels
@@ -269,8 +269,9 @@ func (m *machine) clusterConfiguration() object {
 	if k.DNSImageRepository.Set {
 		o["dns"] = object{"imageRepository": k.DNSImageRepository.V}
 	}
-	o["networking"] = object{"podSubnet": k.Networking.PodSubnet.V.Whole(), "serviceSubnet": k.Networking.ServiceSubnet.V.Whole(),
-		"dnsDomain": k.Networking.DNSDomain.V}
+	o["networking"] = object{"podSubnet": k.Networking.PodSubnet.V.CommaSeparated(),
+		"serviceSubnet": k.Networking.ServiceSubnet.V.CommaSeparated(),
+		"dnsDomain":     k.Networking.DNSDomain.V}
 	if k.FeatureGates.Set {
 		gates := object{}
 		for _, e := range k.FeatureGates.Entries {

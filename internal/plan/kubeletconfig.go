@@ -24,7 +24,7 @@ func (s *shared) planSharedKubelet() {
 	}
 	patch, _ := s.Cluster.Spec.Kubernetes.Patches.Get("KubeletConfiguration")
 	maps.Copy(s.kubelet, s.missingThresholds(patch.V, s.targets...))
-	maps.Copy(s.kubelet, s.Cluster.HardenedKubelet())
+	maps.Copy(s.kubelet, s.Cluster.HardenedKubeletConfig())
 }
 
 // kubeletFields returns the machine's own fields of KubeletConfiguration: kubelet.config, and the eviction thresholds that

@@ -103,7 +103,7 @@ func (v chartValues) all() any {
 		return v.derived
 	}
 	if own, isMapping := v.own.V.(object); isMapping && v.keepsNulls {
-		return decode.MergeValues(v.derived.(object), own)
+		return decode.MergeHelmValues(v.derived.(object), own)
 	}
 	return decode.Patch(v.derived, v.own.V)
 }

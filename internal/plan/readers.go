@@ -36,7 +36,7 @@ func (m *machine) mayHaveReader(file string) bool {
 		unit, _, isDropIn := strings.Cut(name, ".d/")
 		return isDropIn && !m.isStartedByMuster(unit)
 	}
-	return strings.HasPrefix(file, "/etc/") && !strings.HasPrefix(file, "/etc/kubernetes/") && !spec.IsStartFile(file) &&
+	return strings.HasPrefix(file, "/etc/") && !strings.HasPrefix(file, "/etc/kubernetes/") && !spec.IsBootTimeFile(file) &&
 		!slices.Contains(m.trustFiles, file)
 }
 

@@ -20,7 +20,7 @@ func (m *machine) keepsRecord() bool { return KeepsRecord(m.Cluster, m.Target) }
 func KeepsRecord(cluster *spec.Cluster, target spec.Target) bool {
 	limit := spec.Platforms[target.Platform.V].UserDataLimit
 	version, _ := kube.Parse(cluster.Spec.Kubernetes.Version.V) // the rules refuse other texts
-	return (limit == 0 || limit > 16<<10) && version.Applies() && !cluster.Spec.Kubernetes.DryRun.V
+	return (limit == 0 || limit > 16<<10) && version.SupportsGenApply() && !cluster.Spec.Kubernetes.DryRun.V
 }
 
 // planRecord notes the paths of all files, whose digests the machine computes, and the facts.
@@ -92,7 +92,7 @@ func (m Machine) Facts(c *spec.Cluster) map[string]string {
 		facts["virtualIP"] = vip.V.String()
 	}
 	if t.Node != nil && t.RootSize.Set {
-		facts["rootSize"] = fmt.Sprintf("%dMi", spec.DiskBytes(t.RootSize.V)>>20)
+		facts["rootSize"] = fmt.Sprintf("%dMi", spec.ParseDiskSize(t.RootSize.V)>>20)
 	}
 	if t.Pool != nil {
 		facts["pool"] = t.Name.V

@@ -33,7 +33,7 @@ type registry struct {
 func (m *machine) knownRegistries() []registry {
 	var all []registry
 	for _, e := range m.Registries.Entries {
-		r := registry{name: spec.RegistryName(e.Key), ownMirrors: e.Value.Mirrors.Set, insecure: e.Value.Insecure.V, at: e.At}
+		r := registry{name: spec.NormalizeRegistryName(e.Key), ownMirrors: e.Value.Mirrors.Set, insecure: e.Value.Insecure.V, at: e.At}
 		for _, mirror := range decode.Strings(e.Value.Mirrors) {
 			r.mirrors = append(r.mirrors, m.asNamed(spec.ParseMirror(mirror).URL.String()))
 		}
@@ -42,9 +42,9 @@ func (m *machine) knownRegistries() []registry {
 			if err != nil {
 				m.problems.Errorf(e.Value.CA.At, "name a file next to the spec", "the certificate cannot be read: %v", err)
 			}
-			r.ca, _, _ = spec.Certificates(data) // the rules refuse a file without one
+			r.ca, _, _ = spec.ExtractCertificates(data) // the rules refuse a file without one
 		}
-		r.username, r.password = e.Value.Login(m.ReadFile)
+		r.username, r.password = e.Value.Credentials(m.ReadFile)
 		all = append(all, r)
 	}
 	return all
@@ -65,7 +65,7 @@ func (m *machine) mirrorsOf(lists spec.RegistryLists) []string {
 // asNamed returns a URL with the host as registries has it. Runtimes look for CAs and logins by this text, and do not know that
 // port 443 may be left out.
 func (m *machine) asNamed(address string) string {
-	name, _, known := m.RegistryAt(address)
+	name, _, known := m.FindRegistryByURL(address)
 	u, err := url.Parse(address)
 	if !known || err != nil || name == spec.DockerHub {
 		return address
@@ -122,7 +122,7 @@ func caFile(folder string, r registry) string { return folder + "/" + r.name + "
 
 // registryAt returns the registry of the spec at a URL.
 func (m *machine) registryAt(registries []registry, address string) (registry, bool) {
-	name, _, known := m.RegistryAt(address)
+	name, _, known := m.FindRegistryByURL(address)
 	i := slices.IndexFunc(registries, func(r registry) bool { return known && r.name == name })
 	if i < 0 {
 		return registry{}, false

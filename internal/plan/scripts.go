@@ -109,7 +109,7 @@ func (m *machine) conditions() map[string]bool {
 		"bootstrap/addons":         founds && len(m.Cluster.Spec.Manifests.Items)+len(m.Cluster.Spec.Charts.Items) > 0,
 		"bootstrap/kubeconfig":     acts && plane,
 		"bootstrap/boot-digest":    m.keepsRecord(),
-		"bootstrap/hardening":      acts && m.Cluster.Hardened(),
+		"bootstrap/hardening":      acts && m.Cluster.IsHardened(),
 		"verify/nodes":             acts && plane,
 		"verify/dns":               acts && plane,
 		"verify/kubelet":           acts && !plane,

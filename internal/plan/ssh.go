@@ -44,7 +44,7 @@ func (m *machine) planSSHSocket() {
 		return
 	}
 	// Machines from earlier releases ignore a snippet's port, so gen apply must not take away the port that their users know.
-	if !slices.ContainsFunc(ports, func(p spec.SSHPort) bool { return p.Number == 22 || !spec.InSnippet(p.At) }) {
+	if !slices.ContainsFunc(ports, func(p spec.SSHPort) bool { return p.Number == 22 || !spec.IsInSnippet(p.At) }) {
 		ports = append(ports, spec.SSHPort{Number: 22})
 	}
 	text := "[Socket]\nListenStream=\n"

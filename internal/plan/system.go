@@ -141,7 +141,7 @@ func (m *machine) registries() []string {
 		}
 	}
 	for _, r := range m.Registries.Entries {
-		out = append(out, registryHost(spec.RegistryName(r.Key)))
+		out = append(out, registryHost(spec.NormalizeRegistryName(r.Key)))
 		for _, mirror := range decode.Strings(r.Value.Mirrors) {
 			out = append(out, registryHost(spec.ParseMirror(mirror).URL.Host))
 		}

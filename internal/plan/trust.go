@@ -76,7 +76,7 @@ func (m *machine) planTrust() {
 
 // addAnchors writes a file for each certificate, because OpenSSL finds none in a file that has several.
 func (m *machine) addAnchors(data []byte, at problem.At) {
-	certificates, _, _ := spec.Certificates(data) // the rules refuse a file of trustedCAs without one
+	certificates, _, _ := spec.ExtractCertificates(data) // the rules refuse a file of trustedCAs without one
 	for block, rest := pem.Decode(certificates); block != nil; block, rest = pem.Decode(rest) {
 		m.addText(m.nextAnchor(at), string(pem.EncodeToMemory(block)), at)
 	}

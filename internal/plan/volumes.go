@@ -12,7 +12,7 @@ import (
 func (m *machine) volumes() (lines []string) {
 	for _, f := range inMountOrder(m.System.Mounts.Items) {
 		if f.DiskSelector.Known() {
-			match := f.DiskSelector.Match()
+			match := f.DiskSelector.Matcher()
 			name := spec.VolumePrefix + f.Label.V
 			lines = append(lines, fmt.Sprintf("%s %s %d %d %s", name, f.FSType.V, match.MinSize, match.MaxSize, match.Kind))
 		}

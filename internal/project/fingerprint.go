@@ -26,14 +26,14 @@ func (p *Project) writeFingerprintToSpec(cluster *spec.Cluster, k *SecretsInfo) 
 		return false
 	}
 	fingerprint := p.loaded.bundle.Fingerprint()
-	if earlier := starter.Noted(text); earlier != "" && earlier != fingerprint {
+	if earlier := starter.ReadFingerprintComment(text); earlier != "" && earlier != fingerprint {
 		k.Fingerprint = fingerprint
 		k.Earlier = earlier
 		return k.New
 	}
-	write := starter.Note
+	write := starter.WriteFingerprintComment
 	if usual {
-		write = starter.FillIn
+		write = starter.SetFingerprint
 	}
 	if bytes.Equal(write(text, fingerprint), text) {
 		return bytes.Contains(text, []byte(fingerprint))

@@ -83,7 +83,7 @@ func readGoldenRecord(dir string) (inputRecord, bool) {
 		return inputRecord{}, false
 	}
 	data, err := decode.ReadFile(r.file, decode.MaxSourceSize)
-	if err != nil || json.Unmarshal(decode.UTF8(data), &r) != nil {
+	if err != nil || json.Unmarshal(decode.ToUTF8(data), &r) != nil {
 		return inputRecord{Cluster: cluster.Name, file: r.file, missing: true}, true
 	}
 	return r, true

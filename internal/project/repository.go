@@ -163,7 +163,7 @@ func (r gitRepository) checkEncrypted(queries []*gitFileQuery) error {
 		if err != nil { // git reports this version as missing
 			continue
 		}
-		if format, encrypted := encryption.Detect(decode.UTF8([]byte(rest[:size]))); encrypted {
+		if format, encrypted := encryption.Detect(decode.ToUTF8([]byte(rest[:size]))); encrypted {
 			q.excludeReason = "git stores it encrypted with " + format.Tool
 		}
 		rest = rest[size+1:]

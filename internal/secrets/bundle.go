@@ -166,7 +166,7 @@ func (b *Bundle) encode() ([]byte, error) {
 }
 
 // plainText returns a file as UTF-8. Windows' shells and editors may have saved it as UTF-16 or with a byte order mark.
-func plainText(saved []byte) []byte { return bytes.TrimPrefix(yaml.UTF8(saved), []byte("\ufeff")) }
+func plainText(saved []byte) []byte { return bytes.TrimPrefix(yaml.ToUTF8(saved), []byte("\ufeff")) }
 
 // decode reads a bundle's file; no error of it repeats a part of the file.
 func decode(saved []byte) (*Bundle, error) {

@@ -39,66 +39,66 @@ func (v *validator) tableSeverity() problem.Severity {
 	return problem.Warning
 }
 
-// Accepted are the places where people know better than gen: the entries of check.accept.
-type Accepted struct {
-	entries []*acceptedPlace
+// AcceptList are the places where people know better than gen: the entries of check.accept.
+type AcceptList struct {
+	entries []*acceptEntry
 	// labels returns the label of each entry of a list, by its path.
-	labels func() map[string]entryLabel
+	labels func() map[string]listItemLabel
 }
 
-// entryLabel has the words by which check.accept finds an entry of a list, which may move in it.
-type entryLabel struct {
+// listItemLabel has the words by which check.accept finds an entry of a list, which may move in it.
+type listItemLabel struct {
 	// name is from the entry's name or path, if it has one.
 	name string
-	// first is the entry's first word, such as the program of a command. It also finds an entry with a name, because
+	// firstWord is the entry's first word, such as the program of a command. It also finds an entry with a name, because
 	// earlier releases suggested it.
-	first string
+	firstWord string
 }
 
-func (l entryLabel) shown() string { return cmp.Or(l.name, l.first) }
+func (l listItemLabel) displayName() string { return cmp.Or(l.name, l.firstWord) }
 
 // matches reports whether a key finds the entry. An empty key is any entry of a list.
-func (l entryLabel) matches(key string) bool {
-	return l.shown() != "" && (key == "" || key == l.name || key == l.first)
+func (l listItemLabel) matches(key string) bool {
+	return l.displayName() != "" && (key == "" || key == l.name || key == l.firstWord)
 }
 
-// acceptedPlace is one entry of check.accept.
-type acceptedPlace struct {
+// acceptEntry is one entry of check.accept.
+type acceptEntry struct {
 	Value[string]
 	keys []string
 	used bool
 }
 
-// Accept makes a list of problems leave out those that check.accept silences. Report has to be called at the end.
-func (c *Cluster) Accept(problems *problem.List) *Accepted {
-	a := &Accepted{labels: sync.OnceValue(func() map[string]entryLabel { return labelsOf(c) })}
+// ApplyAcceptList makes a list of problems leave out those that check.accept silences. Report has to be called at the end.
+func (c *Cluster) ApplyAcceptList(problems *problem.List) *AcceptList {
+	a := &AcceptList{labels: sync.OnceValue(func() map[string]listItemLabel { return collectListItemLabels(c) })}
 	for _, entry := range c.Spec.Check.Accept.Items {
 		if entry.Set {
-			a.entries = append(a.entries, &acceptedPlace{Value: entry, keys: pathKeys(entry.V)})
+			a.entries = append(a.entries, &acceptEntry{Value: entry, keys: splitPath(entry.V)})
 		}
 	}
-	problems.Accepted, problems.Accepting = a.find, c.Spec.Check.Accept.Known()
+	problems.Accepted, problems.Accepting = a.matchPath, c.Spec.Check.Accept.Known()
 	return a
 }
 
-// find returns how check.accept names a path, and reports whether an entry silences what is said there.
-func (a *Accepted) find(path string) (name string, silenced bool) {
-	keys, labels := pathKeys(path), a.labelsOn(path)
+// matchPath returns how check.accept names a path, and reports whether an entry silences what is said there.
+func (a *AcceptList) matchPath(path string) (name string, silenced bool) {
+	keys, labels := splitPath(path), a.labelsAlongPath(path)
 	for _, entry := range a.entries {
-		if entry.covers(keys, labels) {
+		if entry.coversPath(keys, labels) {
 			entry.used, silenced = true, true
 		}
 	}
 	for i, key := range keys {
 		_, err := strconv.Atoi(key)
 		isIndex := err == nil
-		switch label := labels[i].shown(); {
+		switch label := labels[i].displayName(); {
 		case label == "" || !isIndex:
 			name = decode.JoinPath(name, key)
 			if isIndex { // an entry without a name of its own
 				name = name[:strings.LastIndexAny(name, ".[")] + "[" + key + "]"
 			}
-		case strings.Trim(label, plainLabel) == "":
+		case strings.Trim(label, unquotedLabelChars) == "":
 			name += "[" + label + "]"
 		default:
 			name += "[" + strconv.Quote(label) + "]"
@@ -107,8 +107,8 @@ func (a *Accepted) find(path string) (name string, silenced bool) {
 	return name, silenced
 }
 
-// covers reports whether an entry names the place, or a block that has it.
-func (p *acceptedPlace) covers(keys []string, labels []entryLabel) bool {
+// coversPath reports whether an entry names the place, or a block that has it.
+func (p *acceptEntry) coversPath(keys []string, labels []listItemLabel) bool {
 	if len(p.keys) == 0 || len(p.keys) > len(keys) {
 		return false
 	}
@@ -120,15 +120,15 @@ func (p *acceptedPlace) covers(keys []string, labels []entryLabel) bool {
 	return true
 }
 
-// Report tells of entries that silence nothing. complete is false if an error ended the run, because later stages had
+// ReportUnused tells of entries that silence nothing. complete is false if an error ended the run, because later stages had
 // nothing to say then.
-func (a *Accepted) Report(problems *problem.List, complete bool) {
+func (a *AcceptList) ReportUnused(problems *problem.List, complete bool) {
 	found := problems.Sorted()
 	problems.Accepted = nil // nothing silences what is said here
 	for _, entry := range a.entries {
 		firm := func(p problem.Problem) bool {
 			return p.Severity == problem.Error && p.File == problems.File && p.Accept == "" &&
-				entry.covers(pathKeys(p.Path), a.labelsOn(p.Path))
+				entry.coversPath(splitPath(p.Path), a.labelsAlongPath(p.Path))
 		}
 		switch {
 		case slices.ContainsFunc(found, firm):
@@ -140,14 +140,14 @@ func (a *Accepted) Report(problems *problem.List, complete bool) {
 	}
 }
 
-// plainLabel are the characters of a label that needs no quotes.
-const plainLabel = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-./:"
+// unquotedLabelChars are the characters of a label that needs no quotes.
+const unquotedLabelChars = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-./:"
 
-// labelsOf labels the entries of all lists, by their paths.
-func labelsOf(c *Cluster) map[string]entryLabel {
-	labels := map[string]entryLabel{}
-	for entry, word := range firstWords(c) {
-		labels[entry] = entryLabel{first: word}
+// collectListItemLabels labels the entries of all lists, by their paths.
+func collectListItemLabels(c *Cluster) map[string]listItemLabel {
+	labels := map[string]listItemLabel{}
+	for entry, word := range collectFirstWords(c) {
+		labels[entry] = listItemLabel{firstWord: word}
 	}
 	decode.Walk(c, func(p decode.Part) bool {
 		value, _ := p.Scalar()
@@ -156,16 +156,16 @@ func labelsOf(c *Cluster) map[string]entryLabel {
 		isName := n > 1 && p.Keys[n-2] == "[]" && (p.Keys[n-1] == "name" || p.Keys[n-1] == "path")
 		if isName && len(words) > 0 && !strings.Contains(text, "://") { // a URL in the wrong field may have a password
 			entry := strings.TrimSuffix(p.At.Path, "."+p.Keys[n-1])
-			labels[entry] = entryLabel{name: words[0], first: labels[entry].first}
+			labels[entry] = listItemLabel{name: words[0], firstWord: labels[entry].firstWord}
 		}
 		return true
 	})
 	return labels
 }
 
-// firstWords returns the first word of each entry of a list, by its path. It skips words that may hold a password. An
+// collectFirstWords returns the first word of each entry of a list, by its path. It skips words that may hold a password. An
 // entry without a label is found by its position.
-func firstWords(c *Cluster) map[string]string {
+func collectFirstWords(c *Cluster) map[string]string {
 	labels := map[string]string{}
 	decode.Walk(c, func(p decode.Part) bool {
 		value, _ := p.Scalar()
@@ -193,10 +193,10 @@ func firstWords(c *Cluster) map[string]string {
 	return labels
 }
 
-// labelsOn returns the label of each entry of a list on a path, and an empty one for the other keys of the path.
-func (a *Accepted) labelsOn(path string) []entryLabel {
+// labelsAlongPath returns the label of each entry of a list on a path, and an empty one for the other keys of the path.
+func (a *AcceptList) labelsAlongPath(path string) []listItemLabel {
 	all := a.labels()
-	var labels []entryLabel
+	var labels []listItemLabel
 	for path != "" {
 		labels = append(labels, all[path])
 		path = decode.ParentPath(path)
@@ -205,8 +205,8 @@ func (a *Accepted) labelsOn(path string) []entryLabel {
 	return labels
 }
 
-// pathKeys splits a path into its keys. The index or name of a list's entry is a key as well, with or without quotes.
-func pathKeys(path string) (keys []string) {
+// splitPath splits a path into its keys. The index or name of a list's entry is a key as well, with or without quotes.
+func splitPath(path string) (keys []string) {
 	for path != "" {
 		path = strings.TrimPrefix(path, ".")
 		if rest, bracket := strings.CutPrefix(path, "["); bracket {

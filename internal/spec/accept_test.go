@@ -15,7 +15,7 @@ func TestPathKeys(t *testing.T) {
 		"spec.units[containerd.service].dropIns[x.y": {"spec", "units", "containerd.service", "dropIns", "x.y"},
 		"": nil,
 	} {
-		if keys := pathKeys(path); !slices.Equal(keys, want) {
+		if keys := splitPath(path); !slices.Equal(keys, want) {
 			t.Errorf("%s has the keys %q, want %q", path, keys, want)
 		}
 	}

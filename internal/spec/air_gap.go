@@ -22,32 +22,32 @@ type AirGapped struct {
 // privateDomains are reserved for private networks: by ICANN, RFC 6762 and RFC 8375.
 var privateDomains = []string{".internal", ".local", ".home.arpa"}
 
-// hostPart finds the host in a URL, and in HOST:PORT. url.Parse refuses some of the variables of package managers.
-var hostPart = regexp.MustCompile(`^(?:[A-Za-z0-9+]+://)?(?:[^/?#]*@)?(\[[^]]*]|[^/:?#]*)`)
+// urlHostPattern finds the host in a URL, and in HOST:PORT. url.Parse refuses some of the variables of package managers.
+var urlHostPattern = regexp.MustCompile(`^(?:[A-Za-z0-9+]+://)?(?:[^/?#]*@)?(\[[^]]*]|[^/:?#]*)`)
 
-// HostOf returns the name or IP address in a URL, in HOST:PORT, or in the name of a container image with its registry.
-func HostOf(address string) string {
-	if validIP(address) {
+// ExtractHost returns the name or IP address in a URL, in HOST:PORT, or in the name of a container image with its registry.
+func ExtractHost(address string) string {
+	if isValidIP(address) {
 		return address
 	}
-	return strings.ToLower(strings.Trim(hostPart.FindStringSubmatch(address)[1], "[]."))
+	return strings.ToLower(strings.Trim(urlHostPattern.FindStringSubmatch(address)[1], "[]."))
 }
 
-// Has reports whether a host is inside the site. named are the machine's system.hosts.
-func (a AirGapped) Has(host string, named []Host) bool {
+// IsInsideSite reports whether a host is inside the site. named are the machine's system.hosts.
+func (a AirGapped) IsInsideSite(host string, named []Host) bool {
 	for _, entry := range named {
 		if slices.ContainsFunc(entry.Names.Items, func(name Value[string]) bool { return strings.EqualFold(name.V, host) }) {
-			return a.has(host) || a.has(entry.Address.V.Parsed.String())
+			return a.isInternalHost(host) || a.isInternalHost(entry.Address.V.Parsed.String())
 		}
 	}
-	return a.has(host)
+	return a.isInternalHost(host)
 }
 
-func (a AirGapped) has(host string) bool {
-	if isPrivateHost(host) || host == HostOf(a.Mirror.V) {
+func (a AirGapped) isInternalHost(host string) bool {
+	if isPrivateHost(host) || host == ExtractHost(a.Mirror.V) {
 		return true
 	}
-	return slices.ContainsFunc(a.Hosts.Items, func(entry Value[string]) bool { return coversHost(entry.V, host) })
+	return slices.ContainsFunc(a.Hosts.Items, func(entry Value[string]) bool { return hostEntryMatches(entry.V, host) })
 }
 
 func isPrivateHost(host string) bool {
@@ -58,35 +58,35 @@ func isPrivateHost(host string) bool {
 	return !strings.Contains(host, ".") || slices.ContainsFunc(privateDomains, inDomain)
 }
 
-// coversHost reports whether an entry of airGapped.hosts stands for a host.
-func coversHost(entry, host string) bool {
+// hostEntryMatches reports whether an entry of airGapped.hosts stands for a host.
+func hostEntryMatches(entry, host string) bool {
 	if network, err := netip.ParsePrefix(entry); err == nil {
 		ip, err := netip.ParseAddr(host)
 		return err == nil && network.Contains(ip)
 	}
 	if domain, isDomain := strings.CutPrefix(strings.TrimPrefix(entry, "*"), "."); isDomain {
-		return strings.HasSuffix("."+host, "."+HostOf(domain))
+		return strings.HasSuffix("."+host, "."+ExtractHost(domain))
 	}
-	return host == HostOf(entry)
+	return host == ExtractHost(entry)
 }
 
-// OnMirror returns the place of a publisher's URL on the mirror. Without a mirror, and for a URL that is inside the
+// MirrorURL returns the place of a publisher's URL on the mirror. Without a mirror, and for a URL that is inside the
 // site already, it returns the URL itself.
-func (a AirGapped) OnMirror(url string, named []Host) string {
-	if !a.Mirror.Set || !isURL(url) || a.Has(HostOf(url), named) {
+func (a AirGapped) MirrorURL(url string, named []Host) string {
+	if !a.Mirror.Set || !isURL(url) || a.IsInsideSite(ExtractHost(url), named) {
 		return url
 	}
 	_, rest, _ := strings.Cut(url, "://")
 	return a.Mirror.V + "/" + rest
 }
 
-// publishersFolder matches a path that begins with a host name.
-var publishersFolder = regexp.MustCompile(`^([a-z0-9-]+\.)+[a-z]{2,}(:[0-9]+)?/`)
+// upstreamHostDirPattern matches a path that begins with a host name.
+var upstreamHostDirPattern = regexp.MustCompile(`^([a-z0-9-]+\.)+[a-z]{2,}(:[0-9]+)?/`)
 
-// Original is the reverse of OnMirror. found is false for a URL that is in no publisher's folder of the mirror.
-func (a AirGapped) Original(url string) (original string, found bool) {
+// UpstreamURL is the reverse of MirrorURL. found is false for a URL that is in no publisher's folder of the mirror.
+func (a AirGapped) UpstreamURL(url string) (original string, found bool) {
 	rest, isBelow := strings.CutPrefix(url, a.Mirror.V+"/")
-	if !a.Mirror.Set || !isBelow || !publishersFolder.MatchString(rest) {
+	if !a.Mirror.Set || !isBelow || !upstreamHostDirPattern.MatchString(rest) {
 		return "", false
 	}
 	return "https://" + rest, true

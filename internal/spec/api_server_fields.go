@@ -11,23 +11,23 @@ import (
 	"muster/internal/kube"
 )
 
-// The fields encryptSecrets, audit and podSecurity are short forms of flags and files of the API server. Default writes
+// The fields encryptSecrets, audit and podSecurityPluginTemplate are short forms of flags and files of the API server. Default writes
 // these out, so the rules, the mounts and gen explain need not know the fields.
 
-// EncryptionFile is the name of the file in certificatesDir with the key of encryptSecrets. The control plane that runs
+// EncryptionConfigFile is the name of the file in certificatesDir with the key of encryptSecrets. The control plane that runs
 // kubeadm init makes it.
-const EncryptionFile = "muster-encryption.yaml"
+const EncryptionConfigFile = "muster-encryption.yaml"
 
 // The other files of these fields, on control planes.
 const (
-	auditPolicyFile = "/etc/kubernetes/audit/policy.yaml"
-	auditLogFile    = "/var/log/kubernetes/audit/audit.log"
-	admissionFile   = "/etc/kubernetes/admission/config.yaml"
+	auditPolicyFile     = "/etc/kubernetes/audit/policy.yaml"
+	auditLogFile        = "/var/log/kubernetes/audit/audit.log"
+	admissionConfigFile = "/etc/kubernetes/admission/config.yaml"
 )
 
-// auditPolicy leaves out the requests that every node makes every few seconds. Bodies with credentials never get into
+// auditPolicyTemplate leaves out the requests that every node makes every few seconds. Bodies with credentials never get into
 // the log, whatever the level.
-const auditPolicy = `apiVersion: audit.k8s.io/v1
+const auditPolicyTemplate = `apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived]
 rules:
@@ -40,20 +40,20 @@ rules:
   - {level: %s}
 `
 
-const admission = `apiVersion: %s
+const admissionConfigTemplate = `apiVersion: %s
 kind: AdmissionConfiguration
 plugins:
 `
 
-// eventLimits let each namespace and each user write twice as many events as a kubelet sends at most.
-const eventLimits = `  - name: EventRateLimit
+// eventRateLimitPluginConfig let each namespace and each user write twice as many events as a kubelet sends at most.
+const eventRateLimitPluginConfig = `  - name: EventRateLimit
     configuration:
       apiVersion: eventratelimit.admission.k8s.io/v1alpha1
       kind: Configuration
       limits: [{type: Namespace, qps: 100, burst: 1000}, {type: User, qps: 100, burst: 1000}]
 `
 
-const podSecurity = `  - name: PodSecurity
+const podSecurityPluginTemplate = `  - name: PodSecurity
     configuration:
       apiVersion: %s
       kind: PodSecurityConfiguration
@@ -65,45 +65,45 @@ const podSecurity = `  - name: PodSecurity
 func (c *Cluster) expandAPIServerFields() {
 	k := &c.Spec.Kubernetes
 	if k.EncryptSecrets.V {
-		k.addFlag(k.EncryptSecrets.At, "encryption-provider-config", k.encryptionPath())
+		k.addAPIServerFlag(k.EncryptSecrets.At, "encryption-provider-config", k.encryptionConfigPath())
 	}
 	if a := &k.Audit; a.Known() {
 		policy := File{Source: a.Policy}
 		if !a.Policy.Known() {
 			set(&a.Level, "spec.kubernetes.audit.level", "Metadata")
-			policy.Contents = textAt(a.At, fmt.Sprintf(auditPolicy, cmp.Or(a.Level.V, "Metadata")))
+			policy.Contents = newStringValue(a.At, fmt.Sprintf(auditPolicyTemplate, cmp.Or(a.Level.V, "Metadata")))
 		}
 		c.addAPIServerFile(a.At, "audit-policy-file", auditPolicyFile, policy)
-		k.addAuditLog(a.At)
+		k.addAuditLogFlags(a.At)
 	}
-	c.expandAdmission()
+	c.addAdmissionConfig()
 }
 
-func (k *Kubernetes) addAuditLog(at At) {
-	k.addFlag(at, "audit-log-path", auditLogFile)
-	k.addFlag(at, "audit-log-maxage", "30")
-	k.addFlag(at, "audit-log-maxbackup", "10")
-	k.addFlag(at, "audit-log-maxsize", "100")
+func (k *Kubernetes) addAuditLogFlags(at At) {
+	k.addAPIServerFlag(at, "audit-log-path", auditLogFile)
+	k.addAPIServerFlag(at, "audit-log-maxage", "30")
+	k.addAPIServerFlag(at, "audit-log-maxbackup", "10")
+	k.addAPIServerFlag(at, "audit-log-maxsize", "100")
 }
 
-// expandAdmission writes the one file that configures all admission plugins, if podSecurity or hardening needs it.
-func (c *Cluster) expandAdmission() {
+// addAdmissionConfig writes the one file that configures all admission plugins, if podSecurityPluginTemplate or hardening needs it.
+func (c *Cluster) addAdmissionConfig() {
 	k := &c.Spec.Kubernetes
 	version, _ := kube.Parse(k.Version.V) // a rule refuses other texts
-	plugins := k.podSecurityPlugin(version)
-	if (plugins != "" || c.Hardened()) && k.flagLists("enable-admission-plugins", "EventRateLimit") {
-		plugins += eventLimits
+	plugins := k.buildPodSecurityPluginConfig(version)
+	if (plugins != "" || c.IsHardened()) && k.apiServerFlagContains("enable-admission-plugins", "EventRateLimit") {
+		plugins += eventRateLimitPluginConfig
 	}
 	if plugins == "" {
 		return
 	}
-	text := fmt.Sprintf(admission, version.AdmissionAPI()) + plugins
+	text := fmt.Sprintf(admissionConfigTemplate, version.AdmissionAPI()) + plugins
 	at := k.PodSecurity.At.Or(k.Hardening.At)
-	c.addAPIServerFile(at, "admission-control-config-file", admissionFile, File{Contents: textAt(at, text)})
+	c.addAPIServerFile(at, "admission-control-config-file", admissionConfigFile, File{Contents: newStringValue(at, text)})
 }
 
-// podSecurityPlugin completes podSecurity, and returns its entry in the file of admission plugins, or "".
-func (k *Kubernetes) podSecurityPlugin(version kube.Version) string {
+// buildPodSecurityPluginConfig completes podSecurityPluginTemplate, and returns its entry in the file of admission plugins, or "".
+func (k *Kubernetes) buildPodSecurityPluginConfig(version kube.Version) string {
 	p := &k.PodSecurity
 	if !p.Enforce.Set || version.PodSecurityAPI() == "" {
 		return ""
@@ -116,51 +116,54 @@ func (k *Kubernetes) podSecurityPlugin(version kube.Version) string {
 			exempt = append(exempt, quoted)
 		}
 	}
-	return fmt.Sprintf(podSecurity, version.PodSecurityAPI(), p.Enforce.V, cmp.Or(p.Warn.V, p.Enforce.V), cmp.Or(p.Audit.V, p.Enforce.V),
+	return fmt.Sprintf(podSecurityPluginTemplate, version.PodSecurityAPI(), p.Enforce.V, cmp.Or(p.Warn.V, p.Enforce.V),
+		cmp.Or(p.Audit.V, p.Enforce.V),
 		strings.Join(exempt, ", "))
 }
 
-func (k *Kubernetes) encryptionPath() string { return k.certificatePath(EncryptionFile) }
+func (k *Kubernetes) encryptionConfigPath() string { return k.certificatePath(EncryptionConfigFile) }
 
 func (k *Kubernetes) certificatePath(name string) string { return path.Join(k.CertificatesDir.V, name) }
 
-// hasFlag reports whether the API server has a flag.
-func (k *Kubernetes) hasFlag(name string) bool {
+// hasAPIServerFlag reports whether the API server has a flag.
+func (k *Kubernetes) hasAPIServerFlag(name string) bool {
 	_, written := k.APIServer.ExtraArgs.Get(name)
 	return written
 }
 
-// flagLists reports whether a word is in the list of a flag of the API server.
-func (k *Kubernetes) flagLists(name, word string) bool {
+// apiServerFlagContains reports whether a word is in the list of a flag of the API server.
+func (k *Kubernetes) apiServerFlagContains(name, word string) bool {
 	list, _ := k.APIServer.ExtraArgs.Get(name)
 	return slices.Contains(textsOf(list.V), word)
 }
 
-func textAt(at At, text string) Value[string] { return Value[string]{At: at, V: text, Set: true} }
-
-// addFlag gives the API server a flag, unless the spec has it. It reports whether it did.
-func (k *Kubernetes) addFlag(at At, name, value string) bool {
-	return addArg(&k.APIServer.ExtraArgs, at, name, value)
+func newStringValue(at At, text string) Value[string] {
+	return Value[string]{At: at, V: text, Set: true}
 }
 
-// addArg is addFlag for the flags of any program.
-func addArg(args *Map[Value[string]], at At, name, value string) bool {
+// addAPIServerFlag gives the API server a flag, unless the spec has it. It reports whether it did.
+func (k *Kubernetes) addAPIServerFlag(at At, name, value string) bool {
+	return addArgIfUnset(&k.APIServer.ExtraArgs, at, name, value)
+}
+
+// addArgIfUnset is addAPIServerFlag for the flags of any program.
+func addArgIfUnset(args *Map[Value[string]], at At, name, value string) bool {
 	if _, written := args.Get(name); written {
 		return false
 	}
-	args.Entries = append(slices.Clone(args.Entries), decode.Entry[Value[string]]{At: at, Key: name, Value: textAt(at, value)})
+	args.Entries = append(slices.Clone(args.Entries), decode.Entry[Value[string]]{At: at, Key: name, Value: newStringValue(at, value)})
 	args.Set = true
 	return true
 }
 
 // addAPIServerFile gives control planes a file, and the API server the flag that names it.
 func (c *Cluster) addAPIServerFile(at At, flag, place string, file File) {
-	if !c.Spec.Kubernetes.addFlag(at, flag, place) {
+	if !c.Spec.Kubernetes.addAPIServerFlag(at, flag, place) {
 		return // ruleAPIServerFields reports that
 	}
 	file.At = at
-	file.Path = textAt(at, place)
-	file.Mode = textAt(at, "0600")
+	file.Path = newStringValue(at, place)
+	file.Mode = newStringValue(at, "0600")
 	files := &c.Spec.ControlPlane.Files
 	files.Items, files.Set = append(slices.Clone(files.Items), file), true
 }

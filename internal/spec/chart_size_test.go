@@ -12,7 +12,7 @@ import (
 // TestChartSize: Helm's limit is for all files together, also for those after Chart.yaml.
 func TestChartSize(t *testing.T) {
 	const header = "type: application\n"
-	const half = maxChart / 2
+	const half = maxUnpackedChartSize / 2
 	zeros := make([]byte, half)
 	for _, c := range []struct {
 		last    int
@@ -32,7 +32,7 @@ func TestChartSize(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := readChart(chart.Bytes())
+		got, err := readChartMetadata(chart.Bytes())
 		if c.refused && (err == nil || !strings.Contains(err.Error(), "100 MiB")) {
 			t.Errorf("a chart of 100 MiB gives %v", err)
 		}

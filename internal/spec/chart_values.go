@@ -9,28 +9,28 @@ import (
 	"muster/internal/decode"
 )
 
-// Withheld is the only key and value of a file of values that is not read.
-const Withheld = urltext.Placeholder
+// WithheldPlaceholder is the only key and value of a file of values that is not read.
+const WithheldPlaceholder = urltext.Placeholder
 
 // MergeValuesFiles gives each chart the values of its valuesFiles, below those that the spec has for it. Call it once,
 // before the defaults, of which some follow from the CNI plugin's values.
 func (c *Cluster) MergeValuesFiles(readFile func(string) ([]byte, error), problems *problem.List) {
 	read := func(name Value[string]) map[string]any {
-		if what, _ := localFileMistake(name.V); what != "" { // ruleForm reports it
+		if what, _ := validateLocalFilePath(name.V); what != "" { // ruleForm reports it
 			return nil
 		}
 		data, err := readFile(name.V)
 		if errors.Is(err, ErrWithheld) {
-			return map[string]any{Withheld: Withheld}
+			return map[string]any{WithheldPlaceholder: WithheldPlaceholder}
 		}
 		if err != nil {
-			problems.Errorf(name.At, UnreadableAdvice("values", err), "the values cannot be read: %v", err)
+			problems.Errorf(name.At, UnreadableFileAdvice("values", err), "the values cannot be read: %v", err)
 			return nil
 		}
 		if len(data) == 0 { // as a failed decryption leaves it
 			problems.Warnf(name.At, "put {} in the file if it should have no values", "%s is empty", name.V)
 		}
-		values, mistake := decode.HelmValues(data)
+		values, mistake := decode.ParseHelmValues(data)
 		if mistake != nil {
 			mistake.File = Beside(problems.File, name.V)
 			problems.Add(*mistake)
@@ -38,14 +38,14 @@ func (c *Cluster) MergeValuesFiles(readFile func(string) ([]byte, error), proble
 		return values
 	}
 	cni := &c.Spec.CNI
-	cni.Cilium.Values = withFiles(cni.Cilium.Values, cni.Cilium.ValuesFiles, read)
-	cni.Calico.Values = withFiles(cni.Calico.Values, cni.Calico.ValuesFiles, read)
+	cni.Cilium.Values = mergeValuesWithFiles(cni.Cilium.Values, cni.Cilium.ValuesFiles, read)
+	cni.Calico.Values = mergeValuesWithFiles(cni.Calico.Values, cni.Calico.ValuesFiles, read)
 	for i, chart := range c.Spec.Charts.Items {
-		c.Spec.Charts.Items[i].Values = withFiles(chart.Values, chart.ValuesFiles, read)
+		c.Spec.Charts.Items[i].Values = mergeValuesWithFiles(chart.Values, chart.ValuesFiles, read)
 	}
 }
 
-func withFiles(inline Free, files List[Value[string]], read func(Value[string]) map[string]any) Free {
+func mergeValuesWithFiles(inline Free, files List[Value[string]], read func(Value[string]) map[string]any) Free {
 	own, isMapping := inline.V.(map[string]any)
 	if len(files.Items) == 0 || (inline.Set && !isMapping) { // ruleMapping reports the latter
 		return inline
@@ -55,17 +55,17 @@ func withFiles(inline Free, files List[Value[string]], read func(Value[string]) 
 	for _, name := range files.Items {
 		ofFile := read(name)
 		layers = append(layers, Free{At: name.At, V: ofFile})
-		values = decode.MergeValues(values, ofFile)
+		values = decode.MergeHelmValues(values, ofFile)
 	}
-	merged := Free{At: inline.At.Or(files.At), V: decode.MergeValues(values, own), Set: true, Keys: map[string]At{}}
+	merged := Free{At: inline.At.Or(files.At), V: decode.MergeHelmValues(values, own), Set: true, Keys: map[string]At{}}
 	maps.Copy(merged.Keys, inline.Keys)
-	placeKeys(merged, append(layers, inline))
+	recordKeyPositions(merged, append(layers, inline))
 	return merged
 }
 
-// placeKeys gives each key the place of the last layer that has it. That of a file is the line with the file's name,
+// recordKeyPositions gives each key the place of the last layer that has it. That of a file is the line with the file's name,
 // and a path such as valuesFiles[0].KEY.
-func placeKeys(merged Free, layers []Free) {
+func recordKeyPositions(merged Free, layers []Free) {
 	values, _ := merged.V.(map[string]any)
 	for key := range values {
 		var having []Free
@@ -75,6 +75,6 @@ func placeKeys(merged Free, layers []Free) {
 			}
 		}
 		merged.Keys[decode.JoinPath(merged.Path, key)] = having[len(having)-1].At
-		placeKeys(merged.Below(key), having)
+		recordKeyPositions(merged.Below(key), having)
 	}
 }

@@ -7,32 +7,32 @@ import (
 	"strconv"
 )
 
-// Release is a chart that Helm installs or upgrades under a name.
-type Release struct {
+// HelmRelease is a chart that Helm installs or upgrades under a name.
+type HelmRelease struct {
 	At
 	Name, Namespace string
 	// Chart is a file next to the spec, or a URL with its SHA256, unless Named is known.
 	Chart Value[string]
-	Named NamedChart
+	Named ChartRef
 	// VersionAt is where the spec chooses the version of a chart whose digest belongs in kubernetes.digests.
 	VersionAt At
 	SHA256    string
 	Values    Free
 }
 
-// networkPlugin is a CNI plugin that comes as charts.
-type networkPlugin struct {
-	// known are the versions whose digests Muster has, the newest first.
-	known []string
-	// oldest is the first minor version that a spec can name by its number. Older charts have other values.
-	oldest int
+// cniPlugin is a CNI plugin that comes as charts.
+type cniPlugin struct {
+	// knownVersions are the versions whose digests Muster has, the newest first.
+	knownVersions []string
+	// oldestMinor is the first minor version that a spec can name by its number. Older charts have other values.
+	oldestMinor int
 	// charts returns those of a version, in the order in which Helm installs them.
-	charts func(version string) []Release
+	charts func(version string) []HelmRelease
 }
 
 var (
-	cilium = networkPlugin{[]string{"1.20.2", "1.19.5"}, 14, ciliumCharts}
-	calico = networkPlugin{[]string{"v3.32.1"}, 26, calicoCharts}
+	ciliumPlugin = cniPlugin{[]string{"1.20.2", "1.19.5"}, 14, ciliumCharts}
+	calicoPlugin = cniPlugin{[]string{"v3.32.1"}, 26, calicoCharts}
 )
 
 const (
@@ -49,61 +49,61 @@ var chartDigests = map[string]string{
 	calicoURL + "v3.32.1/tigera-operator-v3.32.1.tgz":          "563f75f29bdbb13dde13a1d51244b96f42b4fe0eef5be763fb55fa9756f31c93",
 }
 
-// published returns a chart of a plugin's project. Its URL has no place in the spec.
-func published(name, namespace, url string) Release {
-	return Release{Name: name, Namespace: namespace, Chart: Value[string]{V: url, Set: true}, SHA256: chartDigests[url]}
+// newUpstreamRelease returns a chart of a plugin's project. Its URL has no place in the spec.
+func newUpstreamRelease(name, namespace, url string) HelmRelease {
+	return HelmRelease{Name: name, Namespace: namespace, Chart: Value[string]{V: url, Set: true}, SHA256: chartDigests[url]}
 }
 
-func ciliumCharts(version string) []Release {
-	return []Release{published("cilium", "kube-system", ciliumURL+"cilium-"+version+".tgz")}
+func ciliumCharts(version string) []HelmRelease {
+	return []HelmRelease{newUpstreamRelease("cilium", "kube-system", ciliumURL+"cilium-"+version+".tgz")}
 }
 
 // calicoCharts returns the operator's chart, and from 3.32 on the chart with the CRDs before it.
-func calicoCharts(version string) []Release {
+func calicoCharts(version string) []HelmRelease {
 	url := func(chart string) string { return calicoURL + version + "/" + chart + "-" + version + ".tgz" }
-	operator := published("calico", calicoNamespace, url("tigera-operator"))
-	if _, minor := numbersOf(version); minor < 32 {
-		return []Release{operator}
+	operator := newUpstreamRelease("calico", calicoNamespace, url("tigera-operator"))
+	if _, minor := parseMajorMinor(version); minor < 32 {
+		return []HelmRelease{operator}
 	}
-	return []Release{published("calico-crds", calicoNamespace, url("crd.projectcalico.org.v1")), operator}
+	return []HelmRelease{newUpstreamRelease("calico-crds", calicoNamespace, url("crd.projectcalico.org.v1")), operator}
 }
 
-// releaseNumber matches the version of a release.
-var releaseNumber = regexp.MustCompile(`^[vV]?(\d{1,3})\.(\d{1,3})\.\d{1,3}(-[a-z]+\.\d{1,2})?$`)
+// releaseVersionPattern matches the version of a release.
+var releaseVersionPattern = regexp.MustCompile(`^[vV]?(\d{1,3})\.(\d{1,3})\.\d{1,3}(-[a-z]+\.\d{1,2})?$`)
 
-// numbersOf returns the major and the minor number of a version, or zeros for another text.
-func numbersOf(version string) (major, minor int) {
-	if parts := releaseNumber.FindStringSubmatch(version); parts != nil {
+// parseMajorMinor returns the major and the minor number of a version, or zeros for another text.
+func parseMajorMinor(version string) (major, minor int) {
+	if parts := releaseVersionPattern.FindStringSubmatch(version); parts != nil {
 		major, _ = strconv.Atoi(parts[1]) // they are digits
 		minor, _ = strconv.Atoi(parts[2])
 	}
 	return major, minor
 }
 
-// takes reports whether a spec can name a version by its number.
-func (p networkPlugin) takes(version string) bool {
-	major, minor := numbersOf(version)
-	knownMajor, _ := numbersOf(p.known[0])
-	return major == knownMajor && minor >= p.oldest
+// supportsVersion reports whether a spec can name a version by its number.
+func (p cniPlugin) supportsVersion(version string) bool {
+	major, minor := parseMajorMinor(version)
+	knownMajor, _ := parseMajorMinor(p.knownVersions[0])
+	return major == knownMajor && minor >= p.oldestMinor
 }
 
-// isKnown reports whether the release is one that the rules about its values were made for.
-func (c Calico) isKnown() bool {
-	return !c.Chart.Known() && (!c.Version.Set || slices.Contains(calico.known, c.Version.V))
+// isKnownVersion reports whether the release is one that the rules about its values were made for.
+func (c Calico) isKnownVersion() bool {
+	return !c.Chart.Known() && (!c.Version.Set || slices.Contains(calicoPlugin.knownVersions, c.Version.V))
 }
 
 // DigestKey returns the chart's key in kubernetes.digests, or "" for a packed chart that the spec names.
-func (r Release) DigestKey() string {
+func (r HelmRelease) DigestKey() string {
 	switch {
 	case r.Named.Known():
-		return r.Named.Key()
+		return r.Named.DigestKey()
 	case r.Chart.Known():
 		return ""
 	}
 	return r.Chart.V
 }
 
-func (s Spec) withDigests(releases []Release) []Release {
+func (s Spec) withDigests(releases []HelmRelease) []HelmRelease {
 	for i, r := range releases {
 		if given, has := s.Kubernetes.Digests.Get(r.DigestKey()); has {
 			releases[i].SHA256 = given.V
@@ -112,15 +112,15 @@ func (s Spec) withDigests(releases []Release) []Release {
 	return releases
 }
 
-// NetworkReleases returns the releases of the CNI plugin, with the digests that kubernetes.digests has for them.
-func (s Spec) NetworkReleases() []Release { return s.withDigests(s.CNI.Releases()) }
+// CNIReleases returns the releases of the CNI plugin, with the digests that kubernetes.digests has for them.
+func (s Spec) CNIReleases() []HelmRelease { return s.withDigests(s.CNI.Releases()) }
 
 // AllReleases returns those of the CNI plugin and of the add-ons.
-func (s Spec) AllReleases() []Release { return append(s.NetworkReleases(), s.Releases()...) }
+func (s Spec) AllReleases() []HelmRelease { return append(s.CNIReleases(), s.AddonReleases()...) }
 
-// unpinnedCharts returns the URLs of the charts of the CNI plugin's version whose digests neither Muster nor the spec has.
-func (s Spec) unpinnedCharts() (urls []string) {
-	for _, r := range s.NetworkReleases() {
+// unpinnedCNIChartURLs returns the URLs of the charts of the CNI plugin's version whose digests neither Muster nor the spec has.
+func (s Spec) unpinnedCNIChartURLs() (urls []string) {
+	for _, r := range s.CNIReleases() {
 		if !r.Chart.Known() && r.SHA256 == "" {
 			urls = append(urls, r.Chart.V)
 		}
@@ -129,17 +129,17 @@ func (s Spec) unpinnedCharts() (urls []string) {
 }
 
 // Releases returns what Helm installs for the pod network. Flannel and manifests need no chart.
-func (c CNI) Releases() []Release {
+func (c CNI) Releases() []HelmRelease {
 	switch {
 	case c.Cilium.Known():
-		return c.Cilium.releases(c.Cilium.At, c.Cilium.Version, cilium)
+		return c.Cilium.releases(c.Cilium.At, c.Cilium.Version, ciliumPlugin)
 	case c.Calico.Known():
 		chart := NetworkChart{Chart: c.Calico.Chart, SHA256: c.Calico.SHA256, Values: c.Calico.Values}
-		releases := chart.releases(c.Calico.At, c.Calico.Version, calico)
+		releases := chart.releases(c.Calico.At, c.Calico.Version, calicoPlugin)
 		if crds := c.Calico.CRDs; crds.Chart.Known() {
-			releases = []Release{
+			releases = []HelmRelease{
 				{At: crds.At, Name: "calico-crds", Namespace: calicoNamespace, Chart: crds.Chart, SHA256: crds.SHA256.V,
-					Named: NameChart(crds.Chart.V, "", ""), VersionAt: crds.Chart.At},
+					Named: NewChartRef(crds.Chart.V, "", ""), VersionAt: crds.Chart.At},
 				releases[len(releases)-1],
 			}
 		}
@@ -150,16 +150,16 @@ func (c CNI) Releases() []Release {
 
 // releases returns the charts of a version, or of the newest one if none is chosen. A chart of the user's replaces
 // all of them.
-func (n NetworkChart) releases(at At, chosen Value[string], plugin networkPlugin) []Release {
+func (n NetworkChart) releases(at At, chosen Value[string], plugin cniPlugin) []HelmRelease {
 	version := chosen.V
-	if !plugin.takes(version) { // ruleNetworkChart refuses all but ""
-		version = plugin.known[0]
+	if !plugin.supportsVersion(version) { // ruleNetworkChart refuses all but ""
+		version = plugin.knownVersions[0]
 	}
 	charts := plugin.charts(version)
 	if n.Chart.Set {
 		charts = charts[len(charts)-1:]
 		charts[0].Chart, charts[0].SHA256 = n.Chart, n.SHA256.V
-		charts[0].Named = NameChart(n.Chart.V, "", "")
+		charts[0].Named = NewChartRef(n.Chart.V, "", "")
 	}
 	for i := range charts {
 		charts[i].At = at
@@ -169,11 +169,11 @@ func (n NetworkChart) releases(at At, chosen Value[string], plugin networkPlugin
 	return charts
 }
 
-// Releases returns what Helm installs as add-ons.
-func (s Spec) Releases() (out []Release) {
+// AddonReleases returns what Helm installs as add-ons.
+func (s Spec) AddonReleases() (out []HelmRelease) {
 	for _, c := range s.Charts.Items {
-		out = append(out, Release{At: c.At, Name: c.Name.V, Namespace: cmp.Or(c.Namespace.V, "default"), Chart: c.Chart,
-			Named: NameChart(c.Chart.V, c.Repo.V, c.Version.V), VersionAt: c.Version.At.Or(c.Chart.At),
+		out = append(out, HelmRelease{At: c.At, Name: c.Name.V, Namespace: cmp.Or(c.Namespace.V, "default"), Chart: c.Chart,
+			Named: NewChartRef(c.Chart.V, c.Repo.V, c.Version.V), VersionAt: c.Version.At.Or(c.Chart.At),
 			SHA256: c.SHA256.V, Values: c.Values})
 	}
 	return s.withDigests(out)
@@ -187,8 +187,8 @@ var helmDigests = map[string]string{
 	"arm64": "8cf8f66ecbc252ac8f7f06cca68aba88508ddfde3a6a34feb1678ad1694b4f88",
 }
 
-// Source returns the URL from which control planes of an architecture fetch Helm, and the digest of the archive.
-func (h Helm) Source(architecture string) (url, sha256 string) {
+// DownloadSource returns the URL from which control planes of an architecture fetch Helm, and the digest of the archive.
+func (h Helm) DownloadSource(architecture string) (url, sha256 string) {
 	if h.URL.Set {
 		return h.URL.V, h.SHA256.V
 	}

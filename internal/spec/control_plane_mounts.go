@@ -26,52 +26,52 @@ func (c *Cluster) ComponentMounts(controlPlanes []Target, readFile func(string) 
 	v := &validator{Cluster: c, facts: Facts{ReadFile: readFile}, targets: controlPlanes}
 	out := map[string][]Mount{}
 	for _, component := range v.components() {
-		if mounts := v.mounts(component); len(mounts) > 0 {
+		if mounts := v.requiredMounts(component); len(mounts) > 0 {
 			out[component.block] = mounts
 		}
 	}
 	return out
 }
 
-// mounts returns what the flags of a program need, but for what kubeadm or the spec's own extraVolumes mount already. A file is
+// requiredMounts returns what the flags of a program need, but for what kubeadm or the spec's own extraVolumes mount already. A file is
 // among them only if every control plane has it, since the kubelet does not start a program with a volume that is missing.
-func (v *validator) mounts(c component) (out []Mount) {
+func (v *validator) requiredMounts(c component) (out []Mount) {
 	if c.block == "" {
 		return nil
 	}
 	add := func(flag, file string, use kube.PathUse) {
-		if m, needed := v.mountFor(c, file, use); needed {
+		if m, needed := v.mountForPath(c, file, use); needed {
 			m.Flag = flag
 			out = addMount(out, m)
 		}
 	}
 	for _, arg := range c.args.Entries {
-		switch use := kube.FlagPath(arg.Key); use {
+		switch use := kube.FlagPathUse(arg.Key); use {
 		case "":
-		case kube.ReadsPair:
-			for _, file := range pairOf(arg.Value.V) {
+		case kube.ReadsKeyPair:
+			for _, file := range splitCertKeyPaths(arg.Value.V) {
 				add(arg.Key, file, kube.ReadsFile)
 			}
 		default:
 			add(arg.Key, arg.Value.V, use)
 		}
 	}
-	v.configsOf(c, func(flag string, config File, t Target) {
+	v.forEachComponentConfigFile(c, func(flag string, config File, t Target) {
 		at, _ := c.args.Get(flag)
-		v.addNamed(config, at.V, t, func(file string, use kube.PathUse) { add(flag, file, use) })
+		v.visitReferencedPaths(config, at.V, t, func(file string, use kube.PathUse) { add(flag, file, use) })
 	})
 	return out
 }
 
-// addNamed calls add with what a configuration names, and with what the files that it names do, such as a webhook's kubeconfig.
-func (v *validator) addNamed(config File, at string, t Target, add func(string, kube.PathUse)) {
+// visitReferencedPaths calls add with what a configuration names, and with what the files that it names do, such as a webhook's kubeconfig.
+func (v *validator) visitReferencedPaths(config File, at string, t Target, add func(string, kube.PathUse)) {
 	seen := map[string]bool{}
 	var read func(config File, at string)
 	read = func(config File, at string) {
 		seen[config.Path.V] = true
-		files, sockets := v.namedIn(config, at)
+		files, sockets := v.findReferencedPaths(config, at)
 		for _, socket := range sockets {
-			add(socket, kube.CallsSocket)
+			add(socket, kube.DialsSocket)
 		}
 		for _, file := range files {
 			add(file, kube.ReadsFile)
@@ -85,57 +85,57 @@ func (v *validator) addNamed(config File, at string, t Target, add func(string, 
 	read(config, at)
 }
 
-// pairOf returns the two files of CERTIFICATE,KEY:NAMES.
-func pairOf(value string) []string {
+// splitCertKeyPaths returns the two files of CERTIFICATE,KEY:NAMES.
+func splitCertKeyPaths(value string) []string {
 	files, _, _ := strings.Cut(value, ":")
 	return strings.Split(files, ",")
 }
 
-// mountFor returns the mount through which a program reaches a path, if it needs one.
-func (v *validator) mountFor(c component, file string, use kube.PathUse) (m Mount, needed bool) {
+// mountForPath returns the mount through which a program reaches a path, if it needs one.
+func (v *validator) mountForPath(c component, file string, use kube.PathUse) (m Mount, needed bool) {
 	if !path.IsAbs(file) || v.seesItself(c, file) {
 		return m, false
 	}
 	file = path.Clean(file)
-	folder := path.Dir(file)
+	dir := path.Dir(file)
 	switch use {
 	case kube.ReadsFile:
-		if slices.ContainsFunc(v.targets, func(t Target) bool { return t.IsControlPlane() && !v.hasFile(t, file) }) {
+		if slices.ContainsFunc(v.targets, func(t Target) bool { return t.IsControlPlane() && !v.mayHaveFile(t, file) }) {
 			return m, false
 		}
 		m = Mount{Path: file, Type: "File", ReadOnly: true}
-		if v.ownFolder(c, folder) { // the program then also finds a file that took the place of the first one
-			m.Path, m.Type = folder, "Directory"
+		if v.canMountWholeDir(c, dir) { // the program then also finds a file that took the place of the first one
+			m.Path, m.Type = dir, "Directory"
 		}
-	case kube.UsesFolder:
+	case kube.UsesDir:
 		m = Mount{Path: file, Type: "DirectoryOrCreate", Missing: !slices.Contains(usualFolders, file)}
 	case kube.WritesFile:
-		m = Mount{Path: folder, Type: "DirectoryOrCreate", Missing: !slices.Contains(usualFolders, folder)}
-	case kube.CallsSocket:
-		if slices.Contains(usualFolders, folder) { // it has sockets that are not for the program
+		m = Mount{Path: dir, Type: "DirectoryOrCreate", Missing: !slices.Contains(usualFolders, dir)}
+	case kube.DialsSocket:
+		if slices.Contains(usualFolders, dir) { // it has sockets that are not for the program
 			return m, false
 		}
-		m = Mount{Path: folder, Type: "DirectoryOrCreate", ReadOnly: true}
+		m = Mount{Path: dir, Type: "DirectoryOrCreate", ReadOnly: true}
 	}
-	return m, m.Path != "/" && !v.patchMounts(c, m.Path)
+	return m, m.Path != "/" && !v.isMountedByPatch(c, m.Path)
 }
 
-// ownFolder reports whether a folder may be mounted for one file in it: it has nothing that the program must not see, and no
+// canMountWholeDir reports whether a folder may be mounted for one file in it: it has nothing that the program must not see, and no
 // volume of the spec is inside it.
-func (v *validator) ownFolder(c component, folder string) bool {
-	shared := slices.Contains(usualFolders, folder) || inTree(v.Spec.Kubernetes.CertificatesDir.V, folder) ||
-		inTree(folder, v.Spec.Kubernetes.CertificatesDir.V) || inTree(folder, "/root") || inTree(folder, "/home") ||
-		slices.ContainsFunc(imageFolders, func(known string) bool { return inTree(folder, known) })
+func (v *validator) canMountWholeDir(c component, dir string) bool {
+	shared := slices.Contains(usualFolders, dir) || inTree(v.Spec.Kubernetes.CertificatesDir.V, dir) ||
+		inTree(dir, v.Spec.Kubernetes.CertificatesDir.V) || inTree(dir, "/root") || inTree(dir, "/home") ||
+		slices.ContainsFunc(osImageDirs, func(known string) bool { return inTree(dir, known) })
 	return !shared && !slices.ContainsFunc(v.volumes(c.block).Items(), func(volume Free) bool {
-		return inTree(path.Clean(volume.Text("mountPath")), folder)
+		return inTree(path.Clean(volume.Text("mountPath")), dir)
 	})
 }
 
-// patchMounts reports whether a patch of kubeadm's own for the program's pod mounts a path.
-func (v *validator) patchMounts(c component, place string) bool {
+// isMountedByPatch reports whether a patch of kubeadm's own for the program's pod mounts a path.
+func (v *validator) isMountedByPatch(c component, place string) bool {
 	return v.patchesPods() && slices.ContainsFunc(v.targets, func(t Target) bool {
 		return t.IsControlPlane() && slices.ContainsFunc(t.AllFiles(), func(f File) bool {
-			return strings.HasPrefix(path.Base(f.Path.V), c.name) && strings.Contains(v.contentsOf(f), place)
+			return strings.HasPrefix(path.Base(f.Path.V), c.name) && strings.Contains(v.fileContents(f), place)
 		})
 	})
 }

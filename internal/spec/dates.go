@@ -6,11 +6,13 @@ import (
 	"time"
 )
 
-// DefaultCharts returns the newest versions of Cilium and Calico whose digests Muster has.
-func DefaultCharts() (ciliumVersion, calicoVersion string) { return cilium.known[0], calico.known[0] }
+// DefaultCNIVersions returns the newest versions of Cilium and Calico whose digests Muster has.
+func DefaultCNIVersions() (ciliumVersion, calicoVersion string) {
+	return ciliumPlugin.knownVersions[0], calicoPlugin.knownVersions[0]
+}
 
-// lastExpiry returns the time at which the last of the results of Certificates expires.
-func lastExpiry(certificates []byte) time.Time {
+// latestCertificateExpiry returns the time at which the last of the results of Certificates expires.
+func latestCertificateExpiry(certificates []byte) time.Time {
 	var last time.Time
 	for block, rest := pem.Decode(certificates); block != nil; block, rest = pem.Decode(rest) {
 		certificate, err := x509.ParseCertificate(block.Bytes)

@@ -31,7 +31,7 @@ const (
 // operating system: SELinux, the firewall, the CRI socket and the names of images. A default has a path and no line,
 // so a problem with it is reported at the nearest parent that is in the file.
 func (c *Cluster) Default(facts Facts) {
-	c.respell()
+	c.normalizeValues()
 	c.defaultKubernetes(facts)
 	c.defaultEndpoint()
 	c.patchProxy()
@@ -98,7 +98,7 @@ func (c *Cluster) defaultEndpoint() {
 	if e := &k.ControlPlaneEndpoint; e.Set && e.V != "" && !strings.Contains(e.V, ":") {
 		e.V += suffix
 	}
-	k.defaultVirtualIP(suffix)
+	k.applyVirtualIPDefaults(suffix)
 	if k.ClusterName.Set {
 		set(&k.ControlPlaneEndpoint, "spec.kubernetes.controlPlaneEndpoint", OwnEndpointHost(k.ClusterName.V)+suffix)
 	}
@@ -163,7 +163,7 @@ func (c CNI) UsesFlannel() bool {
 // defaultBindPort follows the flag secure-port, because kubeadm probes the API server at bindPort whatever its flags say.
 func (k *Kubernetes) defaultBindPort() {
 	port := DefaultBindPort
-	if flag, _ := k.APIServer.ExtraArgs.Get("secure-port"); validPort(flag.V) {
+	if flag, _ := k.APIServer.ExtraArgs.Get("secure-port"); isValidPort(flag.V) {
 		port, _ = strconv.Atoi(flag.V)
 	}
 	set(&k.APIServer.BindPort, "spec.kubernetes.apiServer.bindPort", port)

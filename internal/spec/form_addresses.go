@@ -17,8 +17,8 @@ import (
 // This file has the forms of addresses, and of the names of network cards. Each function returns why a text does not have the
 // form, and what to write. It returns nothing for a text that is right.
 
-// parseOne reads an address or a network of IPv4, and refuses a pair.
-func parseOne[T any](text string) decode.Text[T] {
+// parseIPv4Only reads an address or a network of IPv4, and refuses a pair.
+func parseIPv4Only[T any](text string) decode.Text[T] {
 	parsed := decode.Parse[T](text)
 	if len(parsed.Parts()) > 1 {
 		return decode.Text[T]{Err: decode.ErrOnlyIPv4}
@@ -26,9 +26,9 @@ func parseOne[T any](text string) decode.Text[T] {
 	return parsed
 }
 
-// ipv4Mistake is for an IPv4 address without a prefix length.
-func ipv4Mistake(text string) (what, instead string) {
-	err := parseOne[netip.Addr](text).Err
+// validateIPv4 is for an IPv4 address without a prefix length.
+func validateIPv4(text string) (what, instead string) {
+	err := parseIPv4Only[netip.Addr](text).Err
 	if err == nil {
 		return "", ""
 	}
@@ -38,21 +38,21 @@ func ipv4Mistake(text string) (what, instead string) {
 	return err.Error(), "use an IPv4 address such as {example}"
 }
 
-// reachableMistake is for an IPv4 address that other machines can reach.
-func reachableMistake(text string) (what, instead string) {
-	if address := parseOne[netip.Addr](text).Parsed; address.IsValid() && !reachable(address) {
+// validateReachableIPv4 is for an IPv4 address that other machines can reach.
+func validateReachableIPv4(text string) (what, instead string) {
+	if address := parseIPv4Only[netip.Addr](text).Parsed; address.IsValid() && !isReachableIPv4(address) {
 		return "other machines cannot reach " + text, "use an IP address that other machines can reach"
 	}
-	return ipv4Mistake(text)
+	return validateIPv4(text)
 }
 
-func reachable(a netip.Addr) bool {
+func isReachableIPv4(a netip.Addr) bool {
 	return a.IsGlobalUnicast() && !netip.PrefixFrom(netip.AddrFrom4([4]byte{240}), 4).Contains(a) && a.As4()[0] != 0
 }
 
-// netmaskMistake is for a netmask: ones followed by zeros.
-func netmaskMistake(text string) (what, instead string) {
-	mask := parseOne[netip.Addr](text)
+// validateNetmask is for a netmask: ones followed by zeros.
+func validateNetmask(text string) (what, instead string) {
+	mask := parseIPv4Only[netip.Addr](text)
 	if mask.Err != nil {
 		return mask.Err.Error(), "use a value such as {example}"
 	}
@@ -67,17 +67,17 @@ func netmaskMistake(text string) (what, instead string) {
 	return text + " is not a netmask: its bits are not ones followed by zeros", "did you mean " + near + "?"
 }
 
-// prefixMistake is for an IPv4 address with its prefix length.
-func prefixMistake(text string) (what, instead string) {
-	if err := parseOne[netip.Prefix](text).Err; err != nil {
+// validateIPv4Prefix is for an IPv4 address with its prefix length.
+func validateIPv4Prefix(text string) (what, instead string) {
+	if err := parseIPv4Only[netip.Prefix](text).Err; err != nil {
 		return err.Error(), "use an IP address with its prefix length, such as {example}"
 	}
 	return "", ""
 }
 
-// networkMistake is for an IPv4 network, which has no bits after its prefix.
-func networkMistake(text string) (what, instead string) {
-	network := parseOne[netip.Prefix](text)
+// validateIPv4Network is for an IPv4 network, which has no bits after its prefix.
+func validateIPv4Network(text string) (what, instead string) {
+	network := parseIPv4Only[netip.Prefix](text)
 	if network.Err != nil {
 		return network.Err.Error(), "use a network such as {example}"
 	}
@@ -87,30 +87,30 @@ func networkMistake(text string) (what, instead string) {
 	return "", ""
 }
 
-// serviceSubnetMistake is for the network of services. The API server accepts at most 20 bits of addresses, and kubeadm uses the
+// validateIPv4ServiceSubnet is for the network of services. The API server accepts at most 20 bits of addresses, and kubeadm uses the
 // tenth address for DNS.
-func serviceSubnetMistake(text string) (what, instead string) {
-	network := parseOne[netip.Prefix](text).Parsed
+func validateIPv4ServiceSubnet(text string) (what, instead string) {
+	network := parseIPv4Only[netip.Prefix](text).Parsed
 	if length := network.Bits(); network.IsValid() && (length < 12 || length > 28) {
 		return fmt.Sprintf("a service network of /%d does not work", length), "use a prefix length from 12 to 28, such as {example}"
 	}
-	return networkMistake(text)
+	return validateIPv4Network(text)
 }
 
-// destinationMistake is for the destination of a route.
-func destinationMistake(text string) (what, instead string) {
+// validateRouteDestination is for the destination of a route.
+func validateRouteDestination(text string) (what, instead string) {
 	if isDefaultRoute(text) {
 		return "", ""
 	}
-	what, instead = networkMistake(text)
+	what, instead = validateIPv4Network(text)
 	return what, strings.Replace(instead, "use a network", "use default, or a network", 1)
 }
 
 // isDefaultRoute reports whether a destination means all networks.
 func isDefaultRoute(to string) bool { return to == "default" || to == "0.0.0.0/0" }
 
-// macMistake is for the hardware address of a single interface.
-func macMistake(text string) (what, instead string) {
+// validateMAC is for the hardware address of a single interface.
+func validateMAC(text string) (what, instead string) {
 	parsed, err := net.ParseMAC(text)
 	switch {
 	case err != nil || len(parsed) != 6:
@@ -124,31 +124,31 @@ func macMistake(text string) (what, instead string) {
 	}
 }
 
-var interfaceName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,14}$`)
+var interfaceNamePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,14}$`)
 
-// otherMAC matches a hardware address as Linux, Windows, Cisco and hypervisors write it.
-var otherMAC = regexp.MustCompile(`^[0-9A-Fa-f]{2}([:-]?[0-9A-Fa-f]{2}){5}$|^[0-9A-Fa-f]{4}(\.[0-9A-Fa-f]{4}){2}$`)
+// anyMACFormatPattern matches a hardware address as Linux, Windows, Cisco and hypervisors write it.
+var anyMACFormatPattern = regexp.MustCompile(`^[0-9A-Fa-f]{2}([:-]?[0-9A-Fa-f]{2}){5}$|^[0-9A-Fa-f]{4}(\.[0-9A-Fa-f]{4}){2}$`)
 
-// asShown is the advice for a name that Linux refuses.
-const asShown = "use the name that ip link shows, such as ens33"
+// interfaceNameAdvice is the advice for a name that Linux refuses.
+const interfaceNameAdvice = "use the name that ip link shows, such as ens33"
 
-// ownCardMistake is for network.interface.
-func ownCardMistake(name string) (what, instead string) {
-	return interfaceMistake(name, "remove it, and set the node's mac")
+// validatePrimaryNICName is for network.interface.
+func validatePrimaryNICName(name string) (what, instead string) {
+	return validateInterfaceName(name, "remove it, and set the node's mac")
 }
 
-// linkMistake is for the names of other cards, VLANs and bonds.
-func linkMistake(name string) (what, instead string) {
-	return interfaceMistake(name, "use a name such as lan1, and set ethernets: {lan1: {match: {macaddress: ...}}} in network")
+// validateLinkName is for the names of other cards, VLANs and bonds.
+func validateLinkName(name string) (what, instead string) {
+	return validateInterfaceName(name, "use a name such as lan1, and set ethernets: {lan1: {match: {macaddress: ...}}} in network")
 }
 
-// interfaceMistake is for the name of a network interface, in Linux and in all files that muster writes. byMAC is the advice
+// validateInterfaceName is for the name of a network interface, in Linux and in all files that muster writes. byMAC is the advice
 // for a hardware address.
-func interfaceMistake(name, byMAC string) (what, instead string) {
+func validateInterfaceName(name, byMAC string) (what, instead string) {
 	switch {
-	case otherMAC.MatchString(name):
+	case anyMACFormatPattern.MatchString(name):
 		return name + " is a NIC's MAC address, and not its name", byMAC
-	case strings.Trim(name, "0123456789.") == "" || !interfaceName.MatchString(name):
+	case strings.Trim(name, "0123456789.") == "" || !interfaceNamePattern.MatchString(name):
 		return fmt.Sprintf("%.70q is not an interface name", name), // systemd refuses names without letters
 			"use at most 15 characters, such as {example}: what ip link shows before any @ or colon"
 	default:
@@ -162,8 +162,8 @@ const (
 	minTokenTTL = time.Minute
 )
 
-// tokenLifeMistake is for the life of a token, as a Go duration.
-func tokenLifeMistake(text string) (what, instead string) {
+// validateTokenTTL is for the life of a token, as a Go duration.
+func validateTokenTTL(text string) (what, instead string) {
 	instead = "use 1m to 24h, such as {example}"
 	switch life, err := time.ParseDuration(text); {
 	case err != nil:
@@ -175,11 +175,11 @@ func tokenLifeMistake(text string) (what, instead string) {
 	}
 }
 
-var firewallPort = regexp.MustCompile(`^([0-9]{1,5})(-([0-9]{1,5}))?/(tcp|udp|sctp|dccp)$`)
+var firewallPortPattern = regexp.MustCompile(`^([0-9]{1,5})(-([0-9]{1,5}))?/(tcp|udp|sctp|dccp)$`)
 
-// firewallPortMistake is for PORT/PROTOCOL or FIRST-LAST/PROTOCOL.
-func firewallPortMistake(text string) (what, instead string) {
-	parts := firewallPort.FindStringSubmatch(text)
+// validateFirewallPort is for PORT/PROTOCOL or FIRST-LAST/PROTOCOL.
+func validateFirewallPort(text string) (what, instead string) {
+	parts := firewallPortPattern.FindStringSubmatch(text)
 	if parts == nil {
 		return fmt.Sprintf("%.40q is not a port of the firewall", text), "use a value such as 9100/tcp or 8000-8100/udp"
 	}
@@ -191,8 +191,8 @@ func firewallPortMistake(text string) (what, instead string) {
 	return "", ""
 }
 
-// timeMistake is for a time in the format of RFC 3339.
-func timeMistake(text string) (what, instead string) {
+// validateRFC3339Time is for a time in the format of RFC 3339.
+func validateRFC3339Time(text string) (what, instead string) {
 	if _, err := time.Parse(time.RFC3339, text); err != nil {
 		return fmt.Sprintf("%q is not a time in RFC 3339", text), "use a value such as 2027-12-31T00:00:00Z, in quotes"
 	}

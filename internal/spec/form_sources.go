@@ -14,76 +14,76 @@ import (
 // This file has the forms of URLs, and of files next to the spec. Each function returns why a text does not have the form, and
 // what to write. It returns nothing for a text that is right.
 
-// plainURL matches URLs without quotes, white space, backslashes, and characters that shells and systemd expand.
-var plainURL = regexp.MustCompile(`^[A-Za-z0-9:/?#\[\]@!&()*+,;=._~%-]+$`)
+// shellSafeURLPattern matches URLs without quotes, white space, backslashes, and characters that shells and systemd expand.
+var shellSafeURLPattern = regexp.MustCompile(`^[A-Za-z0-9:/?#\[\]@!&()*+,;=._~%-]+$`)
 
-// urlMistake is for an http or https URL that every program reads in the same way.
-func urlMistake(text string) (what, instead string) {
+// validateHTTPURL is for an http or https URL that every program reads in the same way.
+func validateHTTPURL(text string) (what, instead string) {
 	u, err := url.Parse(text)
 	switch {
 	case err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "":
 		return "this is not an http or https URL", "use a URL such as https://mirror.example.com/path"
-	case !plainURL.MatchString(text):
+	case !shellSafeURLPattern.MatchString(text):
 		return "the URL holds characters that a file or shell reads as something else", "percent-encode them"
 	case u.Fragment != "":
 		return "a fragment (#...) is never sent to a server", "remove the fragment"
-	case u.Port() != "" && !validPort(u.Port()):
+	case u.Port() != "" && !isValidPort(u.Port()):
 		return "the URL has no port from 1 to 65535", "correct the port, or remove it"
 	}
-	return addressMistake(u.Hostname())
+	return validateIPOrHostname(u.Hostname())
 }
 
-// addressMistake is for an address, or a name that machines can look up.
-func addressMistake(host string) (what, instead string) {
-	if validIP(host) {
+// validateIPOrHostname is for an address, or a name that machines can look up.
+func validateIPOrHostname(host string) (what, instead string) {
+	if isValidIP(host) {
 		return "", ""
 	}
 	if !ipv4Like(host) {
-		return lookupMistake(host)
+		return validateHostname(host)
 	}
 	return hostMistake(host)
 }
 
-// validIP reports whether a text is an IP address without a zone.
-func validIP(text string) bool {
+// isValidIP reports whether a text is an IP address without a zone.
+func isValidIP(text string) bool {
 	address, err := netip.ParseAddr(text)
 	return err == nil && address.Zone() == ""
 }
 
-func validPort(text string) bool {
+func isValidPort(text string) bool {
 	port, err := strconv.Atoi(text)
 	return err == nil && port >= 1 && port <= 65535 && strconv.Itoa(port) == text
 }
 
-// timeServerMistake is for the name or address of an NTP server.
-func timeServerMistake(host string) (what, instead string) {
-	what, instead = addressMistake(host)
+// validateNTPServer is for the name or address of an NTP server.
+func validateNTPServer(host string) (what, instead string) {
+	what, instead = validateIPOrHostname(host)
 	return what, instead + ", without a port"
 }
 
-// baseURLMistake is for a URL to which muster adds paths.
-func baseURLMistake(text string) (what, instead string) {
-	if what, instead = urlMistake(text); what == "" && (strings.Contains(text, "?") || strings.HasSuffix(text, "/")) {
+// validateBaseURL is for a URL to which muster adds paths.
+func validateBaseURL(text string) (what, instead string) {
+	if what, instead = validateHTTPURL(text); what == "" && (strings.Contains(text, "?") || strings.HasSuffix(text, "/")) {
 		return "Muster appends paths that start with a slash", "remove the query (?...) and the trailing slash"
 	}
 	return what, instead
 }
 
-// mirrorMistake is for the URL of a registry's mirror.
-func mirrorMistake(text string) (what, instead string) {
-	if what, instead = urlMistake(text); what == "" && strings.Contains(text, "?") {
+// validateMirrorURL is for the URL of a registry's mirror.
+func validateMirrorURL(text string) (what, instead string) {
+	if what, instead = validateHTTPURL(text); what == "" && strings.Contains(text, "?") {
 		return "a mirror has no query", "remove the query (?...)"
 	}
 	return what, instead
 }
 
-// endedByPassword matches a URL whose user or password has a character that ends them for every program.
-var endedByPassword = regexp.MustCompile(`^https?://[^/?#]*[/?#][^/]*@`)
+// unescapedUserinfoPattern matches a URL whose user or password has a character that ends them for every program.
+var unescapedUserinfoPattern = regexp.MustCompile(`^https?://[^/?#]*[/?#][^/]*@`)
 
-// proxyMistake is for the URL of a proxy. Its messages show no password. containerd and apt do not speak SOCKS 4.
-func proxyMistake(text string) (what, instead string) {
-	web := socksScheme.ReplaceAllString(text, "http://")
-	if endedByPassword.MatchString(web) {
+// validateProxyURL is for the URL of a proxy. Its messages show no password. containerd and apt do not speak SOCKS 4.
+func validateProxyURL(text string) (what, instead string) {
+	web := socksSchemePattern.ReplaceAllString(text, "http://")
+	if unescapedUserinfoPattern.MatchString(web) {
 		return "a #, / or ? in the user or password ends the host name", "use %23 for #, %2F for / and %3F for ?"
 	}
 	u, err := url.Parse(web)
@@ -93,24 +93,24 @@ func proxyMistake(text string) (what, instead string) {
 	if strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {
 		return "a proxy has no path and no query", "remove everything after the host and port"
 	}
-	return urlMistake(web)
+	return validateHTTPURL(web)
 }
 
-var socksScheme = regexp.MustCompile(`^socks5h?://`)
+var socksSchemePattern = regexp.MustCompile(`^socks5h?://`)
 
-var noProxyName = regexp.MustCompile(`^(\*|(\*?\.)?[A-Za-z0-9_]([A-Za-z0-9._-]*[A-Za-z0-9_])?(:[0-9]{1,5})?)$`)
+var noProxyNamePattern = regexp.MustCompile(`^(\*|(\*?\.)?[A-Za-z0-9_]([A-Za-z0-9._-]*[A-Za-z0-9_])?(:[0-9]{1,5})?)$`)
 
-// pastProxyMistake is for what machines reach without a proxy: a name, which may start with a dot, an address or a network.
-func pastProxyMistake(text string) (what, instead string) {
-	if _, err := netip.ParsePrefix(text); err == nil || validIP(text) || noProxyName.MatchString(text) {
+// validateNoProxyEntry is for what machines reach without a proxy: a name, which may start with a dot, an address or a network.
+func validateNoProxyEntry(text string) (what, instead string) {
+	if _, err := netip.ParsePrefix(text); err == nil || isValidIP(text) || noProxyNamePattern.MatchString(text) {
 		return "", ""
 	}
 	return "this is not a name, address or network", // the text may have a password
 		"use one name, address or network per entry, such as .example.com"
 }
 
-// localFileMistake is for the path of a file next to the spec.
-func localFileMistake(text string) (what, instead string) {
+// validateLocalFilePath is for the path of a file next to the spec.
+func validateLocalFilePath(text string) (what, instead string) {
 	switch {
 	case isURL(text):
 		return "gen reads this from a file", "put the file next to the spec and use ./" + path.Base(text)
@@ -129,92 +129,92 @@ func localFileMistake(text string) (what, instead string) {
 // isURL reports whether a source is a URL, and not a file next to the spec.
 func isURL(source string) bool { return strings.Contains(source, "://") }
 
-// fileOrURLMistake is for a file next to the spec, or an http or https URL.
-func fileOrURLMistake(text string) (what, instead string) {
+// validateFileOrURL is for a file next to the spec, or an http or https URL.
+func validateFileOrURL(text string) (what, instead string) {
 	if isURL(text) {
-		return urlMistake(text)
+		return validateHTTPURL(text)
 	}
-	return localFileMistake(text)
+	return validateLocalFilePath(text)
 }
 
-// manifestFileMistake is for a manifest next to the spec. That from a URL has other keys.
-func manifestFileMistake(text string) (what, instead string) {
+// validateManifestPath is for a manifest next to the spec. That from a URL has other keys.
+func validateManifestPath(text string) (what, instead string) {
 	if isURL(text) {
 		return "a manifest from a URL needs its digest", "use {url: " + text + ", sha256: DIGEST}, as gen pin prints it"
 	}
-	return localFileMistake(text)
+	return validateLocalFilePath(text)
 }
 
-// chartMistake is for a packed chart, one in a registry, or the name of one in a repository.
-func chartMistake(text string) (what, instead string) {
-	chart := NameChart(text, "", "")
-	host, repository, tag := chart.Image()
+// validateChartLocation is for a packed chart, one in a registry, or the name of one in a repository.
+func validateChartLocation(text string) (what, instead string) {
+	chart := NewChartRef(text, "", "")
+	host, repository, tag := chart.OCIReference()
 	switch {
 	case !chart.Known():
-		return fileOrURLMistake(text)
+		return validateFileOrURL(text)
 	case strings.Contains(host, "@"):
-		return loginOfChart, loginIntoRegistries
+		return chartCredentialsMessage, chartCredentialsAdvice
 	case strings.Contains(text, "@"):
 		return "Muster pins the chart's file, which has another digest", "replace @... with the version"
-	case !registryName.MatchString(host) || !registryPath.MatchString("host/"+repository):
+	case !registryNamePattern.MatchString(host) || !imageRepositoryPattern.MatchString("host/"+repository):
 		return "this is not the name of a chart in a registry", "use a name such as oci://registry.example.com/charts/web"
-	case tag != "" && !chartVersion.MatchString(chart.Version):
+	case tag != "" && !chartVersionPattern.MatchString(chart.Version):
 		return "the tag is not a chart's version", "use a version such as 1.2.3"
 	}
 	return "", ""
 }
 
 const (
-	loginOfChart        = "a login would be in files that everybody reads"
-	loginIntoRegistries = "set username and password under the host's name in registries"
+	chartCredentialsMessage = "a login would be in files that everybody reads"
+	chartCredentialsAdvice  = "set username and password under the host's name in registries"
 )
 
-// chartRepoMistake is for the URL of a Helm repository.
-func chartRepoMistake(text string) (what, instead string) {
+// validateChartRepoURL is for the URL of a Helm repository.
+func validateChartRepoURL(text string) (what, instead string) {
 	switch {
 	case strings.HasPrefix(text, ociScheme):
 		return "an OCI registry is not a Helm repository", "remove repo, and set chart: oci://HOST/PATH/NAME"
 	case urltext.HasLogin(text):
-		return loginOfChart, loginIntoRegistries
+		return chartCredentialsMessage, chartCredentialsAdvice
 	case strings.HasSuffix(text, ".git"), strings.HasSuffix(text, "/index.yaml"), strings.Contains(text, "?"):
 		return "this is not the directory that contains the repository's index.yaml", "use the same URL as for helm repo add, without ?..."
 	}
-	return urlMistake(text)
+	return validateHTTPURL(text)
 }
 
-// digestKeyMistake is for a URL, or a chart with its version.
-func digestKeyMistake(text string) (what, instead string) {
+// validateDigestKey is for a URL, or a chart with its version.
+func validateDigestKey(text string) (what, instead string) {
 	if strings.HasPrefix(text, ociScheme) {
-		return chartMistake(text)
+		return validateChartLocation(text)
 	}
-	return urlMistake(text)
+	return validateHTTPURL(text)
 }
 
-// registryPath matches HOST[:PORT][/PATH]: imageRepository, or the name of an image without its tag.
-var registryPath = regexp.MustCompile(`^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:[0-9]{1,5})?(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$`)
+// imageRepositoryPattern matches HOST[:PORT][/PATH]: imageRepository, or the name of an image without its tag.
+var imageRepositoryPattern = regexp.MustCompile(`^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:[0-9]{1,5})?(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$`)
 
-// repositoryMistake is for what the names of images begin with. Its message shows no text, which may have a password.
-func repositoryMistake(text string) (what, instead string) {
-	if registryPath.MatchString(text) {
+// validateImageRepository is for what the names of images begin with. Its message shows no text, which may have a password.
+func validateImageRepository(text string) (what, instead string) {
+	if imageRepositoryPattern.MatchString(text) {
 		return "", ""
 	}
 	return "the name of images is in lower case, and has no scheme, login, tag, digest or slash at its end", "use a value such as {example}"
 }
 
-// imageNameMistake is for an image whose tag comes from elsewhere. Without a path, what looks like a port is a tag.
-func imageNameMistake(text string) (what, instead string) {
+// validateUntaggedImage is for an image whose tag comes from elsewhere. Without a path, what looks like a port is a tag.
+func validateUntaggedImage(text string) (what, instead string) {
 	if strings.Contains(text, ":") && !strings.Contains(text, "/") {
 		return "a tag does not belong here", "use a value such as {example}"
 	}
-	return repositoryMistake(text)
+	return validateImageRepository(text)
 }
 
-// taggedImage matches an image's name with its tag, its digest or both.
-var taggedImage = regexp.MustCompile(`^(.+?)(:[A-Za-z0-9_][A-Za-z0-9._-]{0,127})?(@sha256:[0-9a-f]{64})?$`)
+// taggedImagePattern matches an image's name with its tag, its digest or both.
+var taggedImagePattern = regexp.MustCompile(`^(.+?)(:[A-Za-z0-9_][A-Za-z0-9._-]{0,127})?(@sha256:[0-9a-f]{64})?$`)
 
-// taggedImageMistake is for an image with a tag or digest. Without them it can change at any time.
-func taggedImageMistake(text string) (what, instead string) {
-	if m := taggedImage.FindStringSubmatch(text); m == nil || !registryPath.MatchString(m[1]) || m[2]+m[3] == "" {
+// validateTaggedImage is for an image with a tag or digest. Without them it can change at any time.
+func validateTaggedImage(text string) (what, instead string) {
+	if m := taggedImagePattern.FindStringSubmatch(text); m == nil || !imageRepositoryPattern.MatchString(m[1]) || m[2]+m[3] == "" {
 		return "an image has a name in lower case, a tag or digest, and no scheme or login", "use a value such as {example}"
 	}
 	return "", ""

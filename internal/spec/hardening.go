@@ -16,60 +16,60 @@ var strongCiphers = []string{
 	"TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384", "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384",
 }
 
-// Hardened reports whether the cluster has the settings of the CIS benchmark.
-func (c *Cluster) Hardened() bool { return c.Spec.Kubernetes.Hardening.V == "cis" }
+// IsHardened reports whether the cluster has the settings of the CIS benchmark.
+func (c *Cluster) IsHardened() bool { return c.Spec.Kubernetes.Hardening.V == "cis" }
 
 // expandHardening writes out the settings of the control plane. It sets fields that expandAPIServerFields reads.
 func (c *Cluster) expandHardening() {
 	k := &c.Spec.Kubernetes
 	version, err := kube.Parse(k.Version.V)
-	if !c.Hardened() || err != nil { // a rule refuses such a version
+	if !c.IsHardened() || err != nil { // a rule refuses such a version
 		return
 	}
 	at := k.Hardening.At
-	if !k.EncryptSecrets.Known() && !k.hasFlag("encryption-provider-config") { // 1.2.27, 1.2.28
+	if !k.EncryptSecrets.Known() && !k.hasAPIServerFlag("encryption-provider-config") { // 1.2.27, 1.2.28
 		k.EncryptSecrets = Value[bool]{At: at, V: true, Set: true}
 	}
-	if k.hasFlag("audit-policy-file") { // 1.2.16 to 1.2.19, 3.2.1
-		k.addAuditLog(at)
+	if k.hasAPIServerFlag("audit-policy-file") { // 1.2.16 to 1.2.19, 3.2.1
+		k.addAuditLogFlags(at)
 	} else if !k.Audit.Known() {
 		k.Audit.At = at
 	}
 
-	k.addFlag(at, "profiling", "false")                                  // 1.2.15
-	k.addFlag(at, "tls-cipher-suites", strings.Join(strongCiphers, ",")) // 1.2.29
+	k.addAPIServerFlag(at, "profiling", "false")                                  // 1.2.15
+	k.addAPIServerFlag(at, "tls-cipher-suites", strings.Join(strongCiphers, ",")) // 1.2.29
 	if version.HasFlag("kube-apiserver", "service-account-extend-token-expiration") {
-		k.addFlag(at, "service-account-extend-token-expiration", "false") // 1.2.30
+		k.addAPIServerFlag(at, "service-account-extend-token-expiration", "false") // 1.2.30
 	}
-	if c.signsAllKubelets() {
-		k.addFlag(at, "kubelet-certificate-authority", k.certificatePath("ca.crt")) // 1.2.5
+	if c.hasSignedKubeletServingCerts() {
+		k.addAPIServerFlag(at, "kubelet-certificate-authority", k.certificatePath("ca.crt")) // 1.2.5
 	}
 	if slices.Contains(version.AdmissionPlugins(), "DenyServiceExternalIPs") {
-		k.enablePlugin(at, "DenyServiceExternalIPs") // 1.2.3
+		k.enableAdmissionPlugin(at, "DenyServiceExternalIPs") // 1.2.3
 	}
-	if !k.hasFlag("admission-control-config-file") { // another file may have no limits
-		k.enablePlugin(at, "EventRateLimit") // 1.2.9
+	if !k.hasAPIServerFlag("admission-control-config-file") { // another file may have no limits
+		k.enableAdmissionPlugin(at, "EventRateLimit") // 1.2.9
 	}
 
-	addArg(&k.ControllerManager.ExtraArgs, at, "terminated-pod-gc-threshold", "1000") // 1.3.1
-	addArg(&k.ControllerManager.ExtraArgs, at, "profiling", "false")                  // 1.3.2
-	addArg(&k.Scheduler.ExtraArgs, at, "profiling", "false")                          // 1.4.1
+	addArgIfUnset(&k.ControllerManager.ExtraArgs, at, "terminated-pod-gc-threshold", "1000") // 1.3.1
+	addArgIfUnset(&k.ControllerManager.ExtraArgs, at, "profiling", "false")                  // 1.3.2
+	addArgIfUnset(&k.Scheduler.ExtraArgs, at, "profiling", "false")                          // 1.4.1
 }
 
-// signsAllKubelets reports whether every kubelet serves with a certificate of the cluster's CA.
-func (c *Cluster) signsAllKubelets() bool {
+// hasSignedKubeletServingCerts reports whether every kubelet serves with a certificate of the cluster's CA.
+func (c *Cluster) hasSignedKubeletServingCerts() bool {
 	return !slices.ContainsFunc(c.Targets(), func(t Target) bool {
 		return !c.AsksServingCertificate(t) || c.KubeletSetting(t, "tlsCertFile").Text() != ""
 	})
 }
 
-// enablePlugin adds an admission plugin to those of the spec, unless the spec disables it.
-func (k *Kubernetes) enablePlugin(at At, name string) {
+// enableAdmissionPlugin adds an admission plugin to those of the spec, unless the spec disables it.
+func (k *Kubernetes) enableAdmissionPlugin(at At, name string) {
 	const flag = "enable-admission-plugins"
-	if k.flagLists(flag, name) || k.flagLists("disable-admission-plugins", name) {
+	if k.apiServerFlagContains(flag, name) || k.apiServerFlagContains("disable-admission-plugins", name) {
 		return
 	}
-	k.addFlag(at, flag, "")
+	k.addAPIServerFlag(at, flag, "")
 	entries := k.APIServer.ExtraArgs.Entries
 	for i := range entries {
 		if entries[i].Key == flag {
@@ -78,9 +78,9 @@ func (k *Kubernetes) enablePlugin(at At, name string) {
 	}
 }
 
-// HardenedKubelet returns the fields of KubeletConfiguration that hardening sets for all machines.
-func (c *Cluster) HardenedKubelet() map[string]any {
-	if !c.Hardened() {
+// HardenedKubeletConfig returns the fields of KubeletConfiguration that hardening sets for all machines.
+func (c *Cluster) HardenedKubeletConfig() map[string]any {
+	if !c.IsHardened() {
 		return nil
 	}
 	var ciphers []any

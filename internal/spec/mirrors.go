@@ -13,14 +13,15 @@ import (
 const AllRegistries = "*"
 
 var (
-	// nexusPath matches the path that Nexus shows for a repository, also below the usual context paths. Source: "Docker
+	// nexusPathPattern matches the path that Nexus shows for a repository, also below the usual context paths. Source: "Docker
 	// Registry" in Sonatype's manual.
-	nexusPath = regexp.MustCompile(`^((?:/nexus[0-9]*)?/repository/([^/]+))(?:/v2)?$`)
-	// artifactoryPath matches the paths that Artifactory has for a repository: that of its API, of its files and of
+	nexusPathPattern = regexp.MustCompile(`^((?:/nexus[0-9]*)?/repository/([^/]+))(?:/v2)?$`)
+	// artifactoryPathPattern matches the paths that Artifactory has for a repository: that of its API, of its files and of
 	// its pages.
-	artifactoryPath = regexp.MustCompile(`^/(?:artifactory(?:/api/(?:docker|oci))?|ui/native|ui/repos/tree/General)/([^/]+)(?:/v2)?$`)
-	// harborPage matches the path of a project's page in Harbor, which has the project's number and not its name.
-	harborPage = regexp.MustCompile(`^/harbor/projects/[0-9]+(/|$)`)
+	artifactoryPathPattern = regexp.MustCompile(
+		`^/(?:artifactory(?:/api/(?:docker|oci))?|ui/native|ui/repos/tree/General)/([^/]+)(?:/v2)?$`)
+	// harborPagePattern matches the path of a project's page in Harbor, which has the project's number and not its name.
+	harborPagePattern = regexp.MustCompile(`^/harbor/projects/[0-9]+(/|$)`)
 )
 
 // Mirror is a mirror of a registry. The registry API begins with /v2, and products differ in where the repository's
@@ -33,8 +34,8 @@ type Mirror struct {
 	Repository string
 }
 
-// defaultPorts has, for each scheme, the end of a host that says nothing new.
-var defaultPorts = map[string]string{"https": ":443", "http": ":80"}
+// defaultPortSuffixes has, for each scheme, the end of a host that says nothing new.
+var defaultPortSuffixes = map[string]string{"https": ":443", "http": ":80"}
 
 // ParseMirror reads the URL of a mirror. A path is that of a repository of Nexus or Artifactory, or else that of a
 // project, which comes after /v2. Any other URL that has /v2 in its path is asked exactly there.
@@ -43,13 +44,13 @@ func ParseMirror(text string) Mirror {
 	if err != nil {
 		return Mirror{URL: &url.URL{}} // the rules refuse it
 	}
-	u.Host = strings.TrimSuffix(strings.ToLower(u.Host), defaultPorts[u.Scheme])
+	u.Host = strings.TrimSuffix(strings.ToLower(u.Host), defaultPortSuffixes[u.Scheme])
 	u.Path, u.RawPath = strings.TrimRight(u.Path, "/"), ""
 	exact := slices.Contains(strings.Split(u.Path, "/"), "v2")
 	mirror := Mirror{URL: u}
-	if found := nexusPath.FindStringSubmatch(u.Path); found != nil && found[2] != "v2" {
+	if found := nexusPathPattern.FindStringSubmatch(u.Path); found != nil && found[2] != "v2" {
 		u.Path, mirror.Repository = found[1]+"/v2", found[2]
-	} else if found := artifactoryPath.FindStringSubmatch(u.Path); found != nil && found[1] != "v2" {
+	} else if found := artifactoryPathPattern.FindStringSubmatch(u.Path); found != nil && found[1] != "v2" {
 		mirror.Repository = found[1]
 		if !exact {
 			u.Path = "/artifactory/api/docker/" + found[1] + "/v2"
@@ -60,9 +61,9 @@ func ParseMirror(text string) Mirror {
 	return mirror
 }
 
-// Project returns what comes between the host and the name of an image, for runtimes that ask only below /v2/. It is
+// ProjectPath returns what comes between the host and the name of an image, for runtimes that ask only below /v2/. It is
 // empty, or begins with a slash. found is false if the mirror serves nothing there.
-func (m Mirror) Project() (project string, found bool) {
+func (m Mirror) ProjectPath() (project string, found bool) {
 	if m.Repository != "" {
 		return "/" + m.Repository, true
 	}
@@ -70,16 +71,16 @@ func (m Mirror) Project() (project string, found bool) {
 	return project, !slices.Contains(strings.Split(project, "/"), "v2")
 }
 
-// MirrorsOf returns the URLs of the mirrors that are asked before a registry, in their order. ofHub are a runtime's
+// MirrorURLs returns the URLs of the mirrors that are asked before a registry, in their order. ofHub are a runtime's
 // registryMirrors.
-func (s Scope) MirrorsOf(registry string, ofHub []string) []string {
+func (s Scope) MirrorURLs(registry string, dockerHubMirrors []string) []string {
 	var own, forAll []string
 	if registry == DockerHub {
-		own = slices.Clone(ofHub)
+		own = slices.Clone(dockerHubMirrors)
 	}
 	hasOwn := len(own) > 0
 	for _, e := range s.Registries.Entries {
-		switch RegistryName(e.Key) {
+		switch NormalizeRegistryName(e.Key) {
 		case registry:
 			own = append(own, decode.Strings(e.Value.Mirrors)...)
 			hasOwn = hasOwn || e.Value.Mirrors.Set
@@ -87,7 +88,7 @@ func (s Scope) MirrorsOf(registry string, ofHub []string) []string {
 			forAll = decode.Strings(e.Value.Mirrors)
 		}
 	}
-	isMirror := func(address string) bool { name, _, _ := s.RegistryAt(address); return name == registry }
+	isMirror := func(address string) bool { name, _, _ := s.FindRegistryByURL(address); return name == registry }
 	if hasOwn || slices.ContainsFunc(forAll, isMirror) {
 		return own
 	}

@@ -18,43 +18,43 @@ import (
 // DockerHub is how the names of Docker Hub's images begin, also if people leave that out.
 const DockerHub = "docker.io"
 
-// hubAliases are other names of Docker Hub. Logins and mirrors at them are meant for all its images.
-var hubAliases = []string{"index.docker.io", "registry-1.docker.io"}
+// dockerHubAliases are other names of Docker Hub. Logins and mirrors at them are meant for all its images.
+var dockerHubAliases = []string{"index.docker.io", "registry-1.docker.io"}
 
-// registryName is HOST[:PORT]. An IPv6 address is in brackets.
-var registryName = regexp.MustCompile(`^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?$`)
+// registryNamePattern is HOST[:PORT]. An IPv6 address is in brackets.
+var registryNamePattern = regexp.MustCompile(`^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?$`)
 
-// RegistryName returns the name of a registry as images have it: in lower case, and docker.io for each name of Docker Hub.
-func RegistryName(text string) string {
+// NormalizeRegistryName returns the name of a registry as images have it: in lower case, and docker.io for each name of Docker Hub.
+func NormalizeRegistryName(text string) string {
 	name := strings.ToLower(text)
-	if slices.Contains(hubAliases, strings.TrimSuffix(name, ":443")) {
+	if slices.Contains(dockerHubAliases, strings.TrimSuffix(name, ":443")) {
 		return DockerHub
 	}
 	return name
 }
 
-// RegistryAt returns the settings of the registry at a URL, with the name that the spec gives it. A URL without a port
+// FindRegistryByURL returns the settings of the registry at a URL, with the name that the spec gives it. A URL without a port
 // means the scheme's own, which the name may have.
-func (s Scope) RegistryAt(address string) (name string, found Registry, known bool) {
+func (s Scope) FindRegistryByURL(address string) (name string, found Registry, known bool) {
 	u, err := url.Parse(address)
 	if err != nil {
 		return "", Registry{}, false
 	}
-	port := defaultPorts[u.Scheme]
-	bare := func(name string) string { return strings.TrimSuffix(RegistryName(name), port) }
+	port := defaultPortSuffixes[u.Scheme]
+	bare := func(name string) string { return strings.TrimSuffix(NormalizeRegistryName(name), port) }
 	for _, exactly := range []bool{true, false} {
 		for _, r := range s.Registries.Entries {
-			if RegistryName(r.Key) == RegistryName(u.Host) || (!exactly && bare(r.Key) == bare(u.Host)) {
-				return RegistryName(r.Key), r.Value, true
+			if NormalizeRegistryName(r.Key) == NormalizeRegistryName(u.Host) || (!exactly && bare(r.Key) == bare(u.Host)) {
+				return NormalizeRegistryName(r.Key), r.Value, true
 			}
 		}
 	}
 	return "", Registry{}, false
 }
 
-// Login returns the user and password of a registry. readFile reads a file next to the spec. Without a login, or with one that
+// Credentials returns the user and password of a registry. readFile reads a file next to the spec. Without a login, or with one that
 // the rules refuse, both are empty.
-func (r Registry) Login(readFile func(string) ([]byte, error)) (user string, password decode.Secret) {
+func (r Registry) Credentials(readFile func(string) ([]byte, error)) (user string, password decode.Secret) {
 	source := r.Password.Source
 	if (r.Password.Text.Set && scopeRank(r.Password.Text.Path) >= scopeRank(source.Path)) || !source.Set {
 		return r.Username.V, r.Password.Text.V
@@ -63,14 +63,14 @@ func (r Registry) Login(readFile func(string) ([]byte, error)) (user string, pas
 	if err != nil {
 		return "", decode.Secret{}
 	}
-	password, _, _ = passwordIn(data)
+	password, _, _ = parsePasswordFile(data)
 	return r.Username.V, password
 }
 
-// passwordIn returns the password in a file. Editors and echo put a line end behind it, and some a byte order mark in front.
-// If the file cannot be one with a password, passwordIn returns why, without any of its text.
-func passwordIn(data []byte) (password decode.Secret, what, instead string) {
-	text := strings.TrimRight(strings.TrimPrefix(string(decode.UTF8(data)), "\ufeff"), "\r\n")
+// parsePasswordFile returns the password in a file. Editors and echo put a line end behind it, and some a byte order mark in front.
+// If the file cannot be one with a password, parsePasswordFile returns why, without any of its text.
+func parsePasswordFile(data []byte) (password decode.Secret, what, instead string) {
+	text := strings.TrimRight(strings.TrimPrefix(string(decode.ToUTF8(data)), "\ufeff"), "\r\n")
 	const alone = "put only the password in it"
 	switch {
 	case text == "":
@@ -84,11 +84,11 @@ func passwordIn(data []byte) (password decode.Secret, what, instead string) {
 	}
 }
 
-// Certificates returns the certificates in a file as PEM, without texts and keys around them. The file is PEM or DER. If it has
+// ExtractCertificates returns the certificates in a file as PEM, without texts and keys around them. The file is PEM or DER. If it has
 // none, Certificates returns why, and what to write instead.
-func Certificates(data []byte) (certificates []byte, what, instead string) {
+func ExtractCertificates(data []byte) (certificates []byte, what, instead string) {
 	const convert = "name the CA's certificate, as PEM or DER"
-	data = bytes.TrimPrefix(decode.UTF8(data), []byte("\ufeff"))
+	data = bytes.TrimPrefix(decode.ToUTF8(data), []byte("\ufeff"))
 	var other string
 	for rest := data; ; {
 		var block *pem.Block

@@ -16,7 +16,7 @@ func TestPasswordFiles(t *testing.T) {
 		"\xff\xfeh\x00u\x00n\x00\r\x00\n\x00": "hun", "\xfe\xff\x00h\x00u\x00n": "hun",
 		"": "", "\n": "", "hunter2\nhunter3\n": "", "hunter2\x00": "", "h\xfcnter2": "",
 	} {
-		password, what, instead := passwordIn([]byte(file))
+		password, what, instead := parsePasswordFile([]byte(file))
 		if password.Reveal() != want || (what == "") != (want != "") || bytes.Contains([]byte(what+instead), []byte("unter")) {
 			t.Errorf("%q: the password is %q, and the message %q", file, password.Reveal(), what)
 		}
@@ -41,11 +41,11 @@ func TestCertificateFiles(t *testing.T) {
 		"text around it": slices.Concat([]byte("Certificate:\n  Issuer: a\n"), text, []byte("\nend\n")),
 		"a key":          slices.Concat(key, text), "a key behind it": slices.Concat(text, key),
 	} {
-		if got, what, _ := Certificates(file); !bytes.Equal(got, text) {
+		if got, what, _ := ExtractCertificates(file); !bytes.Equal(got, text) {
 			t.Errorf("%s: got %s, %q", name, got, what)
 		}
 	}
-	if got, _, _ := Certificates(slices.Concat(text, text)); !bytes.Equal(got, slices.Concat(text, text)) {
+	if got, _, _ := ExtractCertificates(slices.Concat(text, text)); !bytes.Equal(got, slices.Concat(text, text)) {
 		t.Errorf("two certificates became %s", got)
 	}
 	for want, file := range map[string][]byte{
@@ -53,7 +53,7 @@ func TestCertificateFiles(t *testing.T) {
 		"is a PKCS #7 bundle":                            pem.EncodeToMemory(&pem.Block{Type: "PKCS7"}),
 		"has a certificate in a format of OpenSSL alone": bytes.ReplaceAll(text, []byte("CERTIFICATE"), []byte("TRUSTED CERTIFICATE")),
 	} {
-		if got, what, instead := Certificates(file); what != want || instead == "" || got != nil {
+		if got, what, instead := ExtractCertificates(file); what != want || instead == "" || got != nil {
 			t.Errorf("want %q, got %q", want, what)
 		}
 	}

@@ -2,8 +2,8 @@ package spec
 
 import "muster/internal/decode"
 
-// Replacements returns the settings that some machine does not get, because its role, node or pool has another value.
-func (c *Cluster) Replacements() (all []decode.Replacement) {
+// OverriddenSettings returns the settings that some machine does not get, because its role, node or pool has another value.
+func (c *Cluster) OverriddenSettings() (all []decode.Replacement) {
 	byRole := c.roles()
 	seen := map[string]bool{}
 	add := func(role string, own Scope) {
@@ -13,9 +13,9 @@ func (c *Cluster) Replacements() (all []decode.Replacement) {
 			if role == ControlPlane {
 				ofRole = c.Spec.ControlPlane
 			}
-			all = append(all, scopeReplacements(c.allMachines(), ofRole)...)
+			all = append(all, findScopeOverrides(c.allMachines(), ofRole)...)
 		}
-		all = append(all, scopeReplacements(byRole.of(role), own)...)
+		all = append(all, findScopeOverrides(byRole.of(role), own)...)
 	}
 	for _, n := range c.Spec.Nodes.Items {
 		add(n.Role.V, n.Scope)
@@ -26,10 +26,10 @@ func (c *Cluster) Replacements() (all []decode.Replacement) {
 	return all
 }
 
-// scopeReplacements returns what mergeScopes drops.
-func scopeReplacements(wide, narrow Scope) []decode.Replacement {
-	all := decode.Replacements(wide, narrow)
-	w, n := wide.Network, narrow.Network
+// findScopeOverrides returns what mergeScopes drops.
+func findScopeOverrides(base, override Scope) []decode.Replacement {
+	all := decode.FindReplacements(base, override)
+	w, n := base.Network, override.Network
 	if w.Netmask.Known() && n.PrefixLength.Known() {
 		all = append(all, decode.Replacement{Lost: w.Netmask.At, By: n.PrefixLength.At})
 	}

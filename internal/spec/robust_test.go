@@ -324,8 +324,8 @@ func FuzzCheck(f *testing.F) {
 
 func TestAdviceFitsAFileThatIsTooLarge(t *testing.T) {
 	for _, what := range []string{"file", "manifest", "chart", "values", "snippet", "profile", "certificate", "password"} {
-		missing := UnreadableAdvice(what, os.ErrNotExist)
-		large := UnreadableAdvice(what, fmt.Errorf("read: %w", decode.TooLargeError{Size: 2, Limit: 1}))
+		missing := UnreadableFileAdvice(what, os.ErrNotExist)
+		large := UnreadableFileAdvice(what, fmt.Errorf("read: %w", decode.TooLargeError{Size: 2, Limit: 1}))
 		if !strings.Contains(missing, "next to the spec") || strings.Contains(large, "next to the spec") {
 			t.Errorf("a missing %s gets %q, and a large one %q", what, missing, large)
 		}

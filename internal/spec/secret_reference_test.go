@@ -4,7 +4,9 @@ import "testing"
 
 // The passwords are made up.
 func TestWhatLooksLikeAReferenceToASecret(t *testing.T) {
-	refers := func(text string) bool { return pathOfSecret.MatchString(text) || variableOfSecret.MatchString(text) }
+	refers := func(text string) bool {
+		return secretPathPattern.MatchString(text) || secretVariablePattern.MatchString(text)
+	}
 	for _, text := range []string{"./puller.txt", "../secrets/pw", "~/.pw", "/run/secrets/pw", "puller.txt", `.\puller.txt`, "file:///pw",
 		"${PASSWORD}", "${password:-a}", "$PASSWORD", "$(cat pw)", "${{ secrets.PW }}", "{{ .password }}",
 		"%PASSWORD%", "ENC[AES256_GCM,data:a]"} {

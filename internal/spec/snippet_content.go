@@ -37,7 +37,7 @@ type SnippetContent struct {
 // Add merges a later snippet into the content.
 func (c *SnippetContent) Add(later SnippetContent) {
 	for _, file := range later.Files {
-		if !later.Appends(file) {
+		if !later.IsAppended(file) {
 			c.Files = slices.DeleteFunc(c.Files, func(earlier File) bool { return earlier.Path.V == file.Path.V })
 		}
 		c.Files = append(c.Files, file)
@@ -66,14 +66,14 @@ func (c *SnippetContent) Add(later SnippetContent) {
 	c.KeepsHostKeys = c.KeepsHostKeys || later.KeepsHostKeys
 }
 
-// Appends reports whether a file is one of Appended.
-func (c SnippetContent) Appends(f File) bool { return slices.Contains(c.Appended, f.At) }
+// IsAppended reports whether a file is one of Appended.
+func (c SnippetContent) IsAppended(f File) bool { return slices.Contains(c.Appended, f.At) }
 
-// Defers reports whether a file is one of Deferred.
-func (c SnippetContent) Defers(f File) bool { return slices.Contains(c.Deferred, f.At) }
+// IsDeferred reports whether a file is one of Deferred.
+func (c SnippetContent) IsDeferred(f File) bool { return slices.Contains(c.Deferred, f.At) }
 
-// scope returns the content in the form that scope rules check.
-func (c SnippetContent) scope() (s Scope) {
+// asScope returns the content in the form that scope rules check.
+func (c SnippetContent) asScope() (s Scope) {
 	s.Files.Items = c.Files
 	s.Units.Items = c.Units
 	s.Commands.BeforeMounts.Items = c.Commands
@@ -109,34 +109,34 @@ func (t Target) CommandsBeforeKubeadm() []Value[string] {
 	return slices.Concat(t.FromSnippets.Commands, t.Commands.BeforeKubeadm())
 }
 
-// Texts returns AllCommands, and the contents of AllFiles and AllUnits. contentsOf reads a file.
-func (t Target) Texts(contentsOf func(File) string) (texts []string) {
+// AllTexts returns AllCommands, and the contents of AllFiles and AllUnits. contentsOf reads a file.
+func (t Target) AllTexts(readContents func(File) string) (texts []string) {
 	for _, command := range t.AllCommands() {
 		texts = append(texts, command.V)
 	}
 	for _, file := range t.AllFiles() {
-		texts = append(texts, contentsOf(file))
+		texts = append(texts, readContents(file))
 	}
 	for _, unit := range t.AllUnits() {
-		for _, text := range unit.texts() {
+		for _, text := range unit.allContents() {
 			texts = append(texts, text.V)
 		}
 	}
 	return texts
 }
 
-// InSnippet reports whether a place belongs to a snippet.
-func InSnippet(at At) bool {
+// IsInSnippet reports whether a place belongs to a snippet.
+func IsInSnippet(at At) bool {
 	return strings.Contains(at.Path, ".cloudConfig[") || strings.Contains(at.Path, ".butane[")
 }
 
-// reporter is a function such as errorf or warnf.
-type reporter func(at At, instead, format string, args ...any)
+// reportFunc is a function such as errorf or warnf.
+type reportFunc func(at At, instead, format string, args ...any)
 
-// bySource returns a reporter whose severity depends on whether the place is in a snippet.
-func bySource(inSpec, inSnippet reporter) reporter {
+// selectReportFunc returns a reporter whose severity depends on whether the place is in a snippet.
+func selectReportFunc(inSpec, inSnippet reportFunc) reportFunc {
 	return func(at At, instead, format string, args ...any) {
-		if InSnippet(at) {
+		if IsInSnippet(at) {
 			inSnippet(at, instead, format, args...)
 			return
 		}
@@ -144,9 +144,11 @@ func bySource(inSpec, inSnippet reporter) reporter {
 	}
 }
 
-// lenient is for a mistake with which a machine can still work. In a snippet it is only a notice, because earlier releases
+// downgradeInSnippets is for a mistake with which a machine can still work. In a snippet it is only a notice, because earlier releases
 // accepted such snippets with -strict.
-func (v *validator) lenient(inSpec reporter) reporter { return bySource(inSpec, v.noticeOnce) }
+func (v *validator) downgradeInSnippets(inSpec reportFunc) reportFunc {
+	return selectReportFunc(inSpec, v.noticeOnce)
+}
 
 // noticeOnce reports a notice, unless the place has a problem already. Many machines can have one snippet.
 func (v *validator) noticeOnce(at At, instead, format string, args ...any) {

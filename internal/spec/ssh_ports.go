@@ -11,15 +11,16 @@ import (
 
 // An IPv6 address with a port is in brackets. In one without a port, a colon follows the second group.
 const (
-	hostAndColon = `(?:\[[^]\s]+\]|[^:\s]+):`
-	portNumber   = `([0-9]+)(?:[^\w:]|$)`
+	hostAndColonExpr = `(?:\[[^]\s]+\]|[^:\s]+):`
+	portNumberExpr   = `([0-9]+)(?:[^\w:]|$)`
 )
 
 // Sources: sshd_config(5), and systemd.socket(5).
 var (
-	sshdPort   = regexp.MustCompile(`(?im)^[ \t]*(?:Port[ \t=]+"?|ListenAddress[ \t=]+"?` + hostAndColon + `)` + portNumber)
-	socketPort = regexp.MustCompile(`(?m)^[ \t]*ListenStream[ \t]*=[ \t]*(?:\S+:)?([0-9]+)[ \t\r]*$`)
-	sshSocket  = regexp.MustCompile(`^(/etc/systemd/system/)?sshd?\.socket(\.d/[^/]+\.conf)?$`)
+	sshdPortPattern = regexp.MustCompile(`(?im)^[ \t]*(?:Port[ \t=]+"?|ListenAddress[ \t=]+"?` + hostAndColonExpr + `)` +
+		portNumberExpr)
+	listenStreamPortPattern = regexp.MustCompile(`(?m)^[ \t]*ListenStream[ \t]*=[ \t]*(?:\S+:)?([0-9]+)[ \t\r]*$`)
+	sshSocketUnitPattern    = regexp.MustCompile(`^(/etc/systemd/system/)?sshd?\.socket(\.d/[^/]+\.conf)?$`)
 )
 
 // SSHPort is a port that the spec gives to the SSH server.
@@ -31,59 +32,60 @@ type SSHPort struct {
 }
 
 // SSHPorts returns the ports in the machine's files and units, each once. contentsOf reads a file.
-func (t Target) SSHPorts(contentsOf func(File) string) (ports []SSHPort) {
+func (t Target) SSHPorts(readContents func(File) string) (ports []SSHPort) {
 	add := func(setting *regexp.Regexp, text string, at At) {
 		for _, found := range setting.FindAllStringSubmatch(text, -1) {
 			number, err := strconv.ParseUint(found[1], 10, 16)
 			known := slices.ContainsFunc(ports, func(p SSHPort) bool { return p.Number == int(number) })
 			if err == nil && number > 0 && !known {
-				ports = append(ports, SSHPort{int(number), setting == socketPort, at})
+				ports = append(ports, SSHPort{int(number), setting == listenStreamPortPattern, at})
 			}
 		}
 	}
 	for _, u := range t.AllUnits() {
-		if !sshSocket.MatchString(u.Name.V) {
+		if !sshSocketUnitPattern.MatchString(u.Name.V) {
 			continue
 		}
-		add(socketPort, u.Contents.V, u.Name.At)
+		add(listenStreamPortPattern, u.Contents.V, u.Name.At)
 		for _, d := range u.DropIns.Items {
-			add(socketPort, d.Contents.V, d.Name.At)
+			add(listenStreamPortPattern, d.Contents.V, d.Name.At)
 		}
 	}
 	for _, f := range t.AllFiles() {
 		isDropIn := path.Dir(f.Path.V) == "/etc/ssh/sshd_config.d" && path.Ext(f.Path.V) == ".conf"
 		switch {
 		case isDropIn || f.Path.V == "/etc/ssh/sshd_config":
-			add(sshdPort, contentsOf(f), f.Path.At)
-		case sshSocket.MatchString(f.Path.V):
-			add(socketPort, contentsOf(f), f.Path.At)
+			add(sshdPortPattern, readContents(f), f.Path.At)
+		case sshSocketUnitPattern.MatchString(f.Path.V):
+			add(listenStreamPortPattern, readContents(f), f.Path.At)
 		}
 	}
 	return ports
 }
 
-// portsInEdits find the port in commands such as sed -i 's/^#Port 22/Port 2222/' and echo Port 2222 >>FILE. sshd ignores
+// scriptedSSHPortPatterns find the port in commands such as sed -i 's/^#Port 22/Port 2222/' and echo Port 2222 >>FILE. sshd ignores
 // case, but "port" is also an ordinary word and a flag, so the second pattern matches it only as a whole line of text.
-var portsInEdits = []*regexp.Regexp{
-	regexp.MustCompile(`(?:\b|[/$][aci])(?:Port[ \t]+|ListenStream=(?:\S+:)?|(?i:ListenAddress)[ \t=]+` + hostAndColon + `)` + portNumber),
+var scriptedSSHPortPatterns = []*regexp.Regexp{
+	regexp.MustCompile(`(?:\b|[/$][aci])(?:Port[ \t]+|ListenStream=(?:\S+:)?|(?i:ListenAddress)[ \t=]+` + hostAndColonExpr + `)` +
+		portNumberExpr),
 	regexp.MustCompile(`(?m)(?:^|['"/]|\becho +)(?:(?i:port)[ \t]+|Port=)([0-9]+)(?:['"/]|[ \t]*(?:[>|]|$))`),
 }
 
 // ScriptedSSHPorts returns the ports in commands, scripts and units that seem to edit the SSH server's configuration.
-func (t Target) ScriptedSSHPorts(contentsOf func(File) string) (ports []int) {
-	for _, text := range t.Texts(contentsOf) {
+func (t Target) ScriptedSSHPorts(readContents func(File) string) (ports []int) {
+	for _, text := range t.AllTexts(readContents) {
 		if !strings.Contains(text, "/etc/ssh/sshd_config") && !strings.Contains(text, "/ssh.socket") {
 			continue
 		}
 		for _, line := range JoinedLines(text, "#") {
-			ports = append(ports, editedPorts(strings.ReplaceAll(line, `\n`, "\n"))...)
+			ports = append(ports, findScriptedSSHPorts(strings.ReplaceAll(line, `\n`, "\n"))...)
 		}
 	}
 	return ports
 }
 
-func editedPorts(line string) (ports []int) {
-	for _, pattern := range portsInEdits {
+func findScriptedSSHPorts(line string) (ports []int) {
+	for _, pattern := range scriptedSSHPortPatterns {
 		for _, found := range pattern.FindAllStringSubmatch(line, -1) {
 			if number, err := strconv.ParseUint(found[1], 10, 16); err == nil && number > 0 {
 				ports = append(ports, int(number))
@@ -93,16 +95,16 @@ func editedPorts(line string) (ports []int) {
 	return ports
 }
 
-// checkSSHLabel warns of a port that SELinux keeps from sshd. A socket unit is not confined in that way.
-func (v *validator) checkSSHLabel(t Target) {
+// checkSSHPortSELinuxLabel warns of a port that SELinux keeps from sshd. A socket unit is not confined in that way.
+func (v *validator) checkSSHPortSELinuxLabel(t Target) {
 	profile := v.profile(t)
 	hasSELinux := profile.Packages.Manager.V != "apt"
 	if cmp.Or(t.System.SELinux.V, profile.Defaults.SELinux.V) != "enforcing" || !hasSELinux || profile.SSHSocket.Set {
 		return
 	}
 	labels := func(text string) bool { return strings.Contains(text, "ssh_port_t") }
-	for _, port := range t.SSHPorts(v.contentsOf) {
-		if port.Number == 22 || port.OfSocket || slices.ContainsFunc(t.Texts(v.contentsOf), labels) {
+	for _, port := range t.SSHPorts(v.fileContents) {
+		if port.Number == 22 || port.OfSocket || slices.ContainsFunc(t.AllTexts(v.fileContents), labels) {
 			continue
 		}
 		instead := "set selinux: permissive, or load a policy that labels the port ssh_port_t"

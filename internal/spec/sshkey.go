@@ -14,9 +14,9 @@ var sshKeyTypes = []string{
 	"sk-ecdsa-sha2-nistp256@openssh.com",
 }
 
-// sshKeyMistake returns why a line is not a public key, and what to write. The line may have options before the key,
+// validateSSHKey returns why a line is not a public key, and what to write. The line may have options before the key,
 // any comment behind it, and white space around it.
-func sshKeyMistake(line string) (what, instead string) {
+func validateSSHKey(line string) (what, instead string) {
 	line = strings.TrimSpace(line)
 	words := strings.Fields(line)
 	key, _, options, _, err := ssh.ParseAuthorizedKey([]byte(line))
@@ -38,16 +38,16 @@ func sshKeyMistake(line string) (what, instead string) {
 
 // IsSSHKey reports whether a line is a public key that sshAuthorizedKeys accepts.
 func IsSSHKey(line string) bool {
-	mistake, _ := sshKeyMistake(line)
+	mistake, _ := validateSSHKey(line)
 	return mistake == ""
 }
 
-// isSSHKey reports whether a string needs no rules about its characters, because it goes through AuthorizedKey.
+// isSSHKey reports whether a string needs no rules about its characters, because it goes through FormatAuthorizedKey.
 func (s stringValue) isSSHKey() bool { return s.form == "sshKey" && IsSSHKey(s.text) }
 
-// AuthorizedKey returns the line that a machine gets for a key. It is printable ASCII, because cloud-init under Python
+// FormatAuthorizedKey returns the line that a machine gets for a key. It is printable ASCII, because cloud-init under Python
 // 2 fails on any other character. So a comment has \u00fc for ü.
-func AuthorizedKey(line string) string {
+func FormatAuthorizedKey(line string) string {
 	var out strings.Builder
 	for _, r := range strings.ReplaceAll(strings.TrimSpace(line), "\t", " ") {
 		if needsEscape(r) {
@@ -64,7 +64,7 @@ func needsEscape(r rune) bool { return r < ' ' || r > '~' }
 // AuthorizedKeys returns the lines of the user's authorized_keys.
 func (u User) AuthorizedKeys() (lines []string) {
 	for _, key := range u.SSHAuthorizedKeys.Items {
-		lines = append(lines, AuthorizedKey(key.V))
+		lines = append(lines, FormatAuthorizedKey(key.V))
 	}
 	return lines
 }

@@ -30,17 +30,17 @@ func TestSSHKeys(t *testing.T) {
 		kind, encoded, _ := strings.Cut(key, " ")
 		kinds = append(kinds, kind)
 		for _, line := range []string{key, key + " a@b", `from="10.0.0.0/8",no-pty ` + key + " a b"} {
-			if what, _ := sshKeyMistake(line); what != "" {
+			if what, _ := validateSSHKey(line); what != "" {
 				t.Errorf("%.60q is refused: %s", line, what)
 			}
 		}
 		for i := 1; i < len(encoded); i++ {
 			cut := kind + " " + encoded[:i]
-			if what, _ := sshKeyMistake(cut + " a@b"); what != "this is not a whole SSH public key" {
+			if what, _ := validateSSHKey(cut + " a@b"); what != "this is not a whole SSH public key" {
 				t.Errorf("%q is taken, or refused for %q", cut, what)
 			}
 		}
-		if what, _ := sshKeyMistake(key + "AAAA"); what == "" {
+		if what, _ := validateSSHKey(key + "AAAA"); what == "" {
 			t.Errorf("%s is taken with three bytes more", kind)
 		}
 	}

@@ -18,7 +18,7 @@ func TestTablesOfRules(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for end, examples := range neededKeys {
+	for end, examples := range requiredConfigKeys {
 		for _, example := range examples {
 			key, _, _ := strings.Cut(example, ":")
 			if !regexp.MustCompile(`(?m)^\S*` + regexp.QuoteMeta(end+"."+key) + ` `).Match(fields) {
@@ -26,20 +26,20 @@ func TestTablesOfRules(t *testing.T) {
 			}
 		}
 	}
-	for flag, kind := range configurationKinds {
-		if kube.FlagPath(flag) != kube.ReadsFile || (kube.FieldKind(kind) == "" && kind != "Config") { // Config is a kubeconfig
+	for flag, kind := range configKindByFlag {
+		if kube.FlagPathUse(flag) != kube.ReadsFile || (kube.FieldKind(kind) == "" && kind != "Config") { // Config is a kubeconfig
 			t.Errorf("configurationKinds: no program reads a %s by the flag %s", kind, flag)
 		}
 	}
 	newest := kube.NewestPatch(kube.NewestMinor)
-	for plugin, kinds := range pluginKinds {
+	for plugin, kinds := range configKindsByAdmissionPlugin {
 		unknown := func(kind string) bool { return kube.FieldKind(kind) == "" }
 		if !slices.Contains(newest.AdmissionPlugins(), plugin) || slices.ContainsFunc(kinds, unknown) {
 			t.Errorf("pluginKinds: no plugin %s reads %q", plugin, kinds)
 		}
 	}
 	for spelling, file := range flagCertificates {
-		if program, flag, _ := strings.Cut(spelling, "/"); !newest.HasFlag(program, flag) || !slices.Contains(kubeadmFiles, file) {
+		if program, flag, _ := strings.Cut(spelling, "/"); !newest.HasFlag(program, flag) || !slices.Contains(kubeadmPKIFiles, file) {
 			t.Errorf("flagCertificates: %s does not name kubeadm's %s", spelling, file)
 		}
 	}

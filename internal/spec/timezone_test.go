@@ -34,7 +34,7 @@ func TestTimezones(t *testing.T) {
 		}
 	}
 	for _, zone := range timezones {
-		if !slices.Contains(names, zone) || !timezoneName.MatchString(zone) {
+		if !slices.Contains(names, zone) || !timezoneNamePattern.MatchString(zone) {
 			t.Errorf("%s is no time zone of Go's, or an editor would refuse it", zone)
 		}
 	}

@@ -10,8 +10,8 @@ import (
 
 var addonClusterRules = []func(*validator){ruleChartName, ruleChartVersion, ruleNamedChart, ruleNetworkChart, ruleCalicoCRDs, ruleProxyNone}
 
-// longestRelease is the largest length of a release's name in Helm.
-const longestRelease = 53
+// maxReleaseNameLength is the largest length of a release's name in Helm.
+const maxReleaseNameLength = 53
 
 // Rule: A chart's name is unique in its namespace, and has at most 53 characters.
 func ruleChartName(v *validator) {
@@ -23,8 +23,8 @@ func ruleChartName(v *validator) {
 		id := [2]string{cmp.Or(c.Namespace.V, "default"), c.Name.V}
 		switch {
 		case !c.Name.Set:
-		case len(c.Name.V) > longestRelease:
-			v.errorf(c.Name.At, "shorten it", "Helm allows names of up to %d characters, and this one has %d", longestRelease,
+		case len(c.Name.V) > maxReleaseNameLength:
+			v.errorf(c.Name.At, "shorten it", "Helm allows names of up to %d characters, and this one has %d", maxReleaseNameLength,
 				len(c.Name.V))
 		case first[id]:
 			v.errorf(c.Name.At, "give each chart a unique name", "another chart has this name already")
@@ -36,7 +36,7 @@ func ruleChartName(v *validator) {
 // Rule: Only a chart from oci:// or repo has a version, and a tag does not contradict it. That of a CNI plugin has a tag.
 func ruleChartVersion(v *validator) {
 	for _, c := range v.Spec.Charts.Items {
-		tagged := NameChart(c.Chart.V, "", "")
+		tagged := NewChartRef(c.Chart.V, "", "")
 		switch {
 		case !c.Version.Set || c.Repo.Known() || !c.Chart.Set:
 		case !tagged.Known() && (isURL(c.Chart.V) || strings.HasSuffix(c.Chart.V, "gz")):
@@ -61,42 +61,42 @@ func ruleNamedChart(v *validator) {
 		if !r.Named.Known() || v.failed[r.Chart.Path] || v.failed[r.VersionAt.Path] {
 			continue
 		}
-		if what, instead := r.Named.mistake(); what != "" {
+		if what, instead := r.Named.validate(); what != "" {
 			v.errorf(r.Chart.At, instead, "%s", what)
 		} else if sha256, written := v.places[below(r.At, "sha256").Path]; written {
 			v.errorf(sha256, "remove it, and run "+v.problems.Hints.Command("pin", "-write"),
 				"the digest of a chart with a version belongs in kubernetes.digests")
 		} else if r.SHA256 == "" && r.Named.IsWellFormed() {
-			v.errorf(r.VersionAt, "run "+v.problems.Hints.Command("pin", "-write"), "the spec needs the digest of %s", r.Named.Key())
+			v.errorf(r.VersionAt, "run "+v.problems.Hints.Command("pin", "-write"), "the spec needs the digest of %s", r.Named.DigestKey())
 		}
 	}
 }
 
 // Rule: The version of a CNI plugin is a release, and Muster or kubernetes.digests has the digests of its charts.
 func ruleNetworkChart(v *validator) {
-	check := func(version Value[string], plugin networkPlugin) {
-		known := strings.Join(plugin.known, " or ")
-		switch missing := v.Spec.unpinnedCharts(); {
+	check := func(version Value[string], plugin cniPlugin) {
+		known := strings.Join(plugin.knownVersions, " or ")
+		switch missing := v.Spec.unpinnedCNIChartURLs(); {
 		case !version.Set:
-		case !plugin.takes(version.V):
+		case !plugin.supportsVersion(version.V):
 			v.errorf(version.At, "use "+known+", or chart and sha256", "Muster does not know the chart of %.40q", version.V)
 		case len(missing) > 0:
 			v.errorf(version.At, "run "+v.problems.Hints.Command("pin", "-write")+", or set "+known,
 				"the spec needs the digest of %s", strings.Join(missing, " and of "))
 		}
 	}
-	check(v.Spec.CNI.Cilium.Version, cilium)
-	check(v.Spec.CNI.Calico.Version, calico)
+	check(v.Spec.CNI.Cilium.Version, ciliumPlugin)
+	check(v.Spec.CNI.Calico.Version, calicoPlugin)
 }
 
-// versionOfChart finds the version in the file name that helm package gives to a chart, or in its tag.
-var versionOfChart = regexp.MustCompile(`[-:]v?(\d+)\.(\d+)\.\d+([^/]*\.tgz)?$`)
+// chartVersionSuffixPattern finds the version in the file name that helm package gives to a chart, or in its tag.
+var chartVersionSuffixPattern = regexp.MustCompile(`[-:]v?(\d+)\.(\d+)\.\d+([^/]*\.tgz)?$`)
 
 // Rule: If chart is Calico 3.32 or later, crds has the chart with Calico's resources. Only the chart's file name tells its
 // release (a warning).
 func ruleCalicoCRDs(v *validator) {
 	calico := v.Spec.CNI.Calico
-	version := versionOfChart.FindStringSubmatch(calico.Chart.V)
+	version := chartVersionSuffixPattern.FindStringSubmatch(calico.Chart.V)
 	if version != nil && version[1] >= "3" && !calico.Before(32) && !calico.CRDs.Known() {
 		v.warnf(calico.Chart.At, "add crds, with the chart crd.projectcalico.org.v1 of the same release",
 			"this chart does not include Calico's CRDs: since 3.32 they are in a separate chart")

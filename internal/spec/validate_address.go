@@ -23,7 +23,7 @@ func ruleNetworkWhole(v *validator, t Target) {
 	n := t.Network
 	address := below(t.Node.At, "address")
 	instead := "set the node's mac, or set interface here to the name that ip link shows"
-	if nic := UsualNIC(v.profile(t), t.Platform.V); nic != "" {
+	if nic := DefaultNICName(v.profile(t), t.Platform.V); nic != "" {
 		instead += " (usually " + nic + ")"
 	}
 	if len(n.Ethernets.Entries) > 0 {

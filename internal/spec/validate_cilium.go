@@ -13,8 +13,8 @@ import (
 	"muster/internal/decode"
 )
 
-// isInside reports whether a network is a part of another one.
-func isInside(network, outer netip.Prefix) bool {
+// isSubnetOf reports whether a network is a part of another one.
+func isSubnetOf(network, outer netip.Prefix) bool {
 	return outer.Contains(network.Addr()) && network.Bits() >= outer.Bits()
 }
 
@@ -39,7 +39,7 @@ func (v *validator) checkCiliumPools(family string, subnet netip.Prefix, nodeBit
 	operator := values.Below("ipam", "operator")
 	list := operator.Below("clusterPool" + family + "PodCIDRList")
 	if decode.Inside(values.V, "ipam", "mode") != "cluster-pool" || list.V == nil {
-		if isNative && routedNetwork.IsValid() && !isInside(subnet, routedNetwork) {
+		if isNative && routedNetwork.IsValid() && !isSubnetOf(subnet, routedNetwork) {
 			v.noticef(routed.At, "remove it: Muster sets it to podSubnet",
 				"%s does not contain podSubnet, which is %s, so Cilium may masquerade traffic between pods", routedNetwork, subnet)
 		}
@@ -57,32 +57,32 @@ func (v *validator) checkCiliumPools(family string, subnet netip.Prefix, nodeBit
 	const outside = "Cilium's pool %s is not inside podSubnet, which is %s"
 	for text := range strings.FieldsSeq(strings.Join(textsOf(list.V), " ")) {
 		pool, err := netip.ParsePrefix(text)
-		if err != nil || isInside(pool, subnet) {
+		if err != nil || isSubnetOf(pool, subnet) {
 			continue
 		}
 		// Cilium allocates the nodes' parts from the start of the pool.
 		allocated := netip.PrefixFrom(pool.Masked().Addr(), max(pool.Bits(), nodeBits-bits.Len(uint(len(v.targets)))+1))
 		switch {
-		case v.nodeIn(allocated) != "":
+		case v.findNodeInNetwork(allocated) != "":
 			v.programErrorf(list.At, fix("give the node an address outside them"),
-				outside+", and pods would get addresses in the network of %s", pool, subnet, v.nodeIn(allocated))
+				outside+", and pods would get addresses in the network of %s", pool, subnet, v.findNodeInNetwork(allocated))
 		case allocated.Overlaps(services.Parsed), allocated.Overlaps(services.IPv6):
 			v.warnf(list.At, fix(accept), outside+", and pods would get addresses in serviceSubnet", pool, subnet)
-		case slices.ContainsFunc(v.targets, func(t Target) bool { return v.firewallBlocks(t, pool) }):
+		case slices.ContainsFunc(v.targets, func(t Target) bool { return v.isBlockedByFirewall(t, pool) }):
 			v.warnf(list.At, fix("add them to firewallTrusted"), outside+", so the firewall does not trust the pods", pool, subnet)
-		case isNative && !isInside(pool, routedNetwork):
+		case isNative && !isSubnetOf(pool, routedNetwork):
 			v.warnf(list.At, fix("set a native routing CIDR that contains them"),
 				outside+", so native routing does not cover the pods", pool, subnet)
-		case v.nodeIn(pool) != "":
-			v.noticef(list.At, fix(accept), outside+", and contains the address of %s", pool, subnet, v.nodeIn(pool))
+		case v.findNodeInNetwork(pool) != "":
+			v.noticef(list.At, fix(accept), outside+", and contains the address of %s", pool, subnet, v.findNodeInNetwork(pool))
 		default:
 			v.noticef(list.At, fix(accept), outside, pool, subnet)
 		}
 	}
 }
 
-// nodeIn returns the name of a node with an address in a network, or "".
-func (v *validator) nodeIn(network netip.Prefix) string {
+// findNodeInNetwork returns the name of a node with an address in a network, or "".
+func (v *validator) findNodeInNetwork(network netip.Prefix) string {
 	for _, n := range v.Spec.Nodes.Items {
 		if network.Contains(n.Address.V.Parsed) || network.Contains(n.Address.V.IPv6) {
 			return n.Name.V
@@ -91,10 +91,10 @@ func (v *validator) nodeIn(network netip.Prefix) string {
 	return ""
 }
 
-// firewallBlocks reports whether a machine has Muster's firewall, and firewallTrusted lacks a network.
-func (v *validator) firewallBlocks(t Target, network netip.Prefix) bool {
+// isBlockedByFirewall reports whether a machine has Muster's firewall, and firewallTrusted lacks a network.
+func (v *validator) isBlockedByFirewall(t Target, network netip.Prefix) bool {
 	for _, text := range decode.Strings(t.System.FirewallTrusted) {
-		if trusted, err := netip.ParsePrefix(text); err == nil && isInside(network, trusted) {
+		if trusted, err := netip.ParsePrefix(text); err == nil && isSubnetOf(network, trusted) {
 			return false
 		}
 	}

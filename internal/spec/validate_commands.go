@@ -16,7 +16,7 @@ func ruleCommandKubeadm(v *validator, s Scope) {
 			if len(words) > 0 && slices.Contains([]string{"init", "join", "reset"}, words[0]) && !slices.Contains(words, "phase") {
 				report := v.warnf
 				if words[0] == "reset" { // when a snippet runs, there is nothing to reset yet
-					report = v.lenient(v.warnf)
+					report = v.downgradeInSnippets(v.warnf)
 				}
 				report(command.At, "remove it; kubeadm's settings belong under spec.kubernetes",
 					"Muster runs kubeadm itself, and kubeadm %s interferes with that", words[0])

@@ -16,14 +16,15 @@ import (
 // The rules of this file are about what is in the configuration files of control plane programs.
 var configurationClusterRules = []func(*validator){ruleConfigurationContents}
 
-// neededKeys are the keys without which the program that reads a document does not start, each with an example, by the end of the
+// requiredConfigKeys are the keys without which the program that reads a document does not start, each with an example, by the end of the
 // path of the part that has them. Source: the Validate functions of k8s.io/apiserver and Kubernetes, releases 1.17 to 1.37.
-var neededKeys = map[string][]string{
+var requiredConfigKeys = map[string][]string{
 	"Policy": {"rules: [{level: Metadata}]"}, "Policy.rules[]": {"level: Metadata"},
 	"EncryptionConfiguration":             {"resources: [{resources: [secrets], providers: [...]}]"},
 	"EncryptionConfiguration.resources[]": {"resources: [secrets]", "providers: [{identity: {}}]"},
-	".aescbc":                             {someKeys}, ".aesgcm": {someKeys}, ".secretbox": {someKeys},
-	".keys[]":              {"name: key1", "secret: KEY, with " + kube.NewKey},
+	".aescbc":                             {encryptionKeysExample}, ".aesgcm": {encryptionKeysExample},
+	".secretbox":           {encryptionKeysExample},
+	".keys[]":              {"name: key1", "secret: KEY, with " + kube.EncryptionKeyAdvice},
 	".jwt[]":               {"issuer: {url: ..., audiences: [...]}", "claimMappings: {username: ...}"},
 	".jwt[].issuer":        {"url: https://issuer.example.com", "audiences: [kubernetes]"},
 	".jwt[].claimMappings": {`username: {claim: sub, prefix: ""}`},
@@ -43,10 +44,10 @@ var neededKeys = map[string][]string{
 	"eventratelimit/Configuration.limits[]": {"type: Server", "qps: 50", "burst: 100"},
 }
 
-const someKeys = "keys: [{name: key1, secret: ...}]"
+const encryptionKeysExample = "keys: [{name: key1, secret: ...}]"
 
-// configurationKinds are the kinds of the documents that flags name.
-var configurationKinds = map[string]string{
+// configKindByFlag are the kinds of the documents that flags name.
+var configKindByFlag = map[string]string{
 	"audit-policy-file": "Policy", "admission-control-config-file": "AdmissionConfiguration",
 	"encryption-provider-config": "EncryptionConfiguration", "authentication-config": "AuthenticationConfiguration",
 	"authorization-config": "AuthorizationConfiguration", "tracing-config-file": "TracingConfiguration",
@@ -55,9 +56,10 @@ var configurationKinds = map[string]string{
 	"authentication-token-webhook-config-file": "Config",
 }
 
-// pluginKinds are the kinds of the documents that admission plugins read. The others read none, or one without a kind. Source: the folder
+// configKindsByAdmissionPlugin are the kinds of the documents that admission plugins read. The others read none, or
+// one without a kind. Source: the folder
 // plugin/pkg/admission of Kubernetes, releases 1.17 to 1.35.
-var pluginKinds = map[string][]string{
+var configKindsByAdmissionPlugin = map[string][]string{
 	"PodSecurity": {"PodSecurityConfiguration"}, "EventRateLimit": {"eventratelimit/Configuration"},
 	"ResourceQuota":              {"ResourceQuotaConfiguration", "resourcequota/Configuration"},
 	"PodTolerationRestriction":   {"podtolerationrestriction/Configuration"},
@@ -69,18 +71,18 @@ var pluginKinds = map[string][]string{
 // such as encryption keys of the right length. The same holds for the configurations of admission plugins. Otherwise the
 // program does not start. Other keys are refused or ignored (a warning).
 func ruleConfigurationContents(v *validator) {
-	looked := map[At]bool{} // many machines may have the same file
-	v.configs(func(c component, flag string, file File, t Target) {
-		if looked[file.Path.At] || !v.versionKnown {
+	checked := map[At]bool{} // many machines may have the same file
+	v.forEachConfigFile(func(c component, flag string, file File, t Target) {
+		if checked[file.Path.At] || !v.versionKnown {
 			return
 		}
-		looked[file.Path.At] = true
+		checked[file.Path.At] = true
 		var kinds []string
-		if kind := configurationKinds[flag]; kind != "" {
+		if kind := configKindByFlag[flag]; kind != "" {
 			kinds = []string{kind}
 		}
-		whole := v.checkFile(c.name, "its flag "+flag, kinds, file, t)
-		if documentOf(whole) != "AdmissionConfiguration" {
+		whole := v.checkConfigFile(c.name, "its flag "+flag, kinds, file, t)
+		if configKind(whole) != "AdmissionConfiguration" {
 			return
 		}
 		v.checkPluginsConfigured(whole, file)
@@ -92,9 +94,9 @@ func ruleConfigurationContents(v *validator) {
 				named = path.Join(path.Dir(config.V), named)
 			}
 			for _, other := range t.AllFiles() {
-				if separate && other.Path.V == v.onMachine(c.block, named) && !looked[other.Path.At] {
-					looked[other.Path.At] = true
-					v.checkFile(c.name, name, pluginKinds[name], other, t)
+				if separate && other.Path.V == v.onMachine(c.block, named) && !checked[other.Path.At] {
+					checked[other.Path.At] = true
+					v.checkConfigFile(c.name, name, configKindsByAdmissionPlugin[name], other, t)
 				}
 			}
 		}
@@ -120,43 +122,43 @@ func (v *validator) checkPluginsConfigured(whole Free, file File) {
 	}
 }
 
-// checkFile checks a file that a program reads as a document of one of the kinds, and returns what is in the file. reader
+// checkConfigFile checks a file that a program reads as a document of one of the kinds, and returns what is in the file. reader
 // is the flag or the admission plugin that reads the file.
-func (v *validator) checkFile(program, reader string, kinds []string, file File, t Target) Free {
+func (v *validator) checkConfigFile(program, reader string, kinds []string, file File, t Target) Free {
 	var whole Free
 	var unread problem.List
-	decode.Into(&whole, []byte(v.contentsOf(file)), &unread)
-	if t.mayWrite(file.Path.V) || file.Link.Set || t.FromSnippets.Appends(file) {
+	decode.Into(&whole, []byte(v.fileContents(file)), &unread)
+	if t.mayWriteFile(file.Path.V) || file.Link.Set || t.FromSnippets.IsAppended(file) {
 		return Free{}
 	}
 	if unread.Failed() {
-		if at, what, instead := decode.ManifestMistake([]byte(v.contentsOf(file))); what != "" && len(kinds) > 0 &&
-			hasText.MatchString(v.contentsOf(file)) { // some programs start with an empty file
+		if at, what, instead := decode.ManifestMistake([]byte(v.fileContents(file))); what != "" && len(kinds) > 0 &&
+			nonCommentLinePattern.MatchString(v.fileContents(file)) { // some programs start with an empty file
 			var mistake problem.List
 			mistake.Errorf(at, instead, "%s does not start: %s", program, what)
-			v.addFrom(file, &mistake, problem.Error)
+			v.reportFileProblems(file, &mistake, problem.Error)
 		}
 		return Free{}
 	}
 	inner := &validator{Cluster: v.Cluster, version: v.version, versionKnown: true, problems: &problem.List{},
 		places: whole.Keys, failed: map[string]bool{}, warned: map[string]bool{}}
-	inner.checkKind(program, reader, kinds, whole)
-	inner.checkConfiguration(program, whole, "")
-	v.addFrom(file, inner.problems, v.tableSeverity())
+	inner.checkConfigKind(program, reader, kinds, whole)
+	inner.checkConfigValues(program, whole, "")
+	v.reportFileProblems(file, inner.problems, v.tableSeverity())
 	inner.problems = &problem.List{}
-	inner.checkKeys(whole)
-	v.addFrom(file, inner.problems, problem.Warning)
+	inner.checkUnknownConfigKeys(whole)
+	v.reportFileProblems(file, inner.problems, problem.Warning)
 	return whole
 }
 
-// guessedKinds are the kinds of documents that may leave out their kind, if they have an apiVersion.
-var guessedKinds = []string{"Policy", "TracingConfiguration", "KubeSchedulerConfiguration"}
+// inferredConfigKinds are the kinds of documents that may leave out their kind, if they have an apiVersion.
+var inferredConfigKinds = []string{"Policy", "TracingConfiguration", "KubeSchedulerConfiguration"}
 
-// checkKind refuses a document of a kind that its reader does not read.
-func (v *validator) checkKind(program, reader string, kinds []string, part Free) {
-	kind := documentOf(part)
+// checkConfigKind refuses a document of a kind that its reader does not read.
+func (v *validator) checkConfigKind(program, reader string, kinds []string, part Free) {
+	kind := configKind(part)
 	keys, _ := part.V.(map[string]any)
-	guessed := kind == "" && slices.ContainsFunc(kinds, func(wanted string) bool { return slices.Contains(guessedKinds, wanted) })
+	guessed := kind == "" && slices.ContainsFunc(kinds, func(wanted string) bool { return slices.Contains(inferredConfigKinds, wanted) })
 	switch {
 	case len(kinds) == 0 || slices.Contains(kinds, kind):
 	case guessed && keys["apiVersion"] != nil, kind == "" && kinds[0] == "Config", // as a kubeconfig may
@@ -171,9 +173,9 @@ func (v *validator) checkKind(program, reader string, kinds []string, part Free)
 	}
 }
 
-// checkKeys reports keys that a document does not have, also in the documents inside it.
-func (v *validator) checkKeys(whole Free) {
-	kind, api := documentOf(whole), whole.Text("apiVersion")
+// checkUnknownConfigKeys reports keys that a document does not have, also in the documents inside it.
+func (v *validator) checkUnknownConfigKeys(whole Free) {
+	kind, api := configKind(whole), whole.Text("apiVersion")
 	if versioned := path.Base(api) + "/" + kind; kube.FieldKind(versioned) != "" { // some documents differ between versions of their API
 		kind = versioned
 	} else if kind == "KubeSchedulerConfiguration" && strings.Contains(api, "alpha") {
@@ -185,7 +187,7 @@ func (v *validator) checkKeys(whole Free) {
 	switch kind {
 	case "AdmissionConfiguration":
 		for _, plugin := range whole.Below("plugins").Items() {
-			v.checkKeys(plugin.Below("configuration"))
+			v.checkUnknownConfigKeys(plugin.Below("configuration"))
 		}
 	case "KubeSchedulerConfiguration":
 		for _, profile := range whole.Below("profiles").Items() {
@@ -198,10 +200,11 @@ func (v *validator) checkKeys(whole Free) {
 	}
 }
 
-// addFrom reports problems of a file's contents: at their lines of a file next to the spec, or at contents. Another program reads the file,
+// reportFileProblems reports problems of a file's contents: at their lines of a file next to the spec, or at contents.
+// Another program reads the file,
 // so people may know better.
-func (v *validator) addFrom(file File, found *problem.List, severity problem.Severity) {
-	if severity == problem.Warning && InSnippet(file.At) { // see lenient
+func (v *validator) reportFileProblems(file File, found *problem.List, severity problem.Severity) {
+	if severity == problem.Warning && IsInSnippet(file.At) { // see lenient
 		severity = problem.Notice
 	}
 	for _, p := range found.Sorted() {
@@ -215,8 +218,8 @@ func (v *validator) addFrom(file File, found *problem.List, severity problem.Sev
 	}
 }
 
-// documentOf returns the kind of a document, as kube.FieldKind has it. EncryptionConfig is an old name that kube-apiserver still reads.
-func documentOf(document Free) string {
+// configKind returns the kind of a document, as kube.FieldKind has it. EncryptionConfig is an old name that kube-apiserver still reads.
+func configKind(document Free) string {
 	switch kind := document.Text("kind"); kind {
 	case "EncryptionConfig":
 		return "EncryptionConfiguration"
@@ -228,15 +231,15 @@ func documentOf(document Free) string {
 	}
 }
 
-// checkConfiguration refuses missing keys and wrong values in a part of a document. A part may be a document itself, as
+// checkConfigValues refuses missing keys and wrong values in a part of a document. A part may be a document itself, as
 // the configuration of an admission plugin is.
-func (v *validator) checkConfiguration(program string, part Free, document string) {
+func (v *validator) checkConfigValues(program string, part Free, document string) {
 	switch value := part.V.(type) {
 	case map[string]any:
-		if kind := documentOf(part); kind != "" {
+		if kind := configKind(part); kind != "" {
 			document = kind
 		}
-		v.checkNeeded(program, part, value, document)
+		v.checkConfigMapping(program, part, value, document)
 		for key := range InOrder(value) {
 			if key == "apiVersion" && value["kind"] == "EncryptionConfig" {
 				continue // the old name has the version v1
@@ -245,11 +248,11 @@ func (v *validator) checkConfiguration(program string, part Free, document strin
 			if key == "args" && strings.HasSuffix(document, ".pluginConfig[]") { // each plugin of the scheduler has its own
 				inner = fmt.Sprint(value["name"]) + "Args"
 			}
-			v.checkConfiguration(program, part.Below(key), inner)
+			v.checkConfigValues(program, part.Below(key), inner)
 		}
 	case []any:
 		for _, item := range part.Items() {
-			v.checkConfiguration(program, item, document+"[]")
+			v.checkConfigValues(program, item, document+"[]")
 		}
 	case string, int64, float64:
 		text, quoted := value.(string)
@@ -257,25 +260,25 @@ func (v *validator) checkConfiguration(program string, part Free, document strin
 			text = fmt.Sprint(value)
 		}
 		for _, limit := range v.version.Limits(strings.Split(document, ".")[0]) {
-			if limit.Key != document || limit.Takes(text, quoted) {
+			if limit.Key != document || limit.Accepts(text, quoted) {
 				continue
 			}
 			what := fmt.Sprintf("%.40q", text)
 			if strings.HasSuffix(document, ".secret") {
 				what = "this key" // no message may show it
 			}
-			v.errorf(part.At, limit.Instead(), "%s does not start with %s", program, what)
+			v.errorf(part.At, limit.Advice(), "%s does not start with %s", program, what)
 		}
 	}
 }
 
-func (v *validator) checkNeeded(program string, part Free, value map[string]any, document string) {
+func (v *validator) checkConfigMapping(program string, part Free, value map[string]any, document string) {
 	missing := func(key string) bool {
 		list, is := value[key].([]any)
 		return value[key] == nil || value[key] == "" || (is && len(list) == 0)
 	}
-	for _, end := range slices.Sorted(maps.Keys(neededKeys)) {
-		for _, example := range neededKeys[end] {
+	for _, end := range slices.Sorted(maps.Keys(requiredConfigKeys)) {
+		for _, example := range requiredConfigKeys[end] {
 			key, _, _ := strings.Cut(example, ":")
 			if (document == end || (end[0] == '.' && strings.HasSuffix(document, end))) && missing(key) {
 				v.errorf(part.Place(key), "use, for example, "+example, "is missing or empty, and %s does not start without it", program)
@@ -297,18 +300,18 @@ func (v *validator) checkNeeded(program string, part Free, value map[string]any,
 	}
 	plugin, _ := value["name"].(string)
 	if document == "AdmissionConfiguration.plugins[]" && value["configuration"] != nil {
-		v.checkKind(program, plugin, pluginKinds[plugin], part.Below("configuration"))
+		v.checkConfigKind(program, plugin, configKindsByAdmissionPlugin[plugin], part.Below("configuration"))
 	}
 	switch document {
 	case "AuthorizationConfiguration":
 		v.checkAuthorizers(program, part)
 	case "AuthenticationConfiguration.anonymous":
-		v.checkAnonymous(part)
+		v.checkAnonymousAuthConfig(part)
 	case "Config":
 		v.checkKubeconfig(program, part)
 	}
 	if strings.HasSuffix(document, ".kms") && value["apiVersion"] != "v2" &&
-		v.gateOff(gatesOf(v.Spec.Kubernetes.APIServer.ExtraArgs), "KMSv1") {
+		v.isGateDisabled(parseFeatureGatesFlag(v.Spec.Kubernetes.APIServer.ExtraArgs), "KMSv1") {
 		v.errorf(part.Place("apiVersion"), "use apiVersion: v2, or the flag feature-gates: KMSv1=true",
 			"%s of %s does not start with the version v1 of KMS, which is the default", program, v.version)
 	}
@@ -324,8 +327,9 @@ func (v *validator) checkNeeded(program string, part Free, value map[string]any,
 	}
 }
 
-// checkAnonymous refuses settings with which the kubelet cannot ask for kube-apiserver's health, because it asks without credentials.
-func (v *validator) checkAnonymous(part Free) {
+// checkAnonymousAuthConfig refuses settings with which the kubelet cannot ask for kube-apiserver's health, because it
+// asks without credentials.
+func (v *validator) checkAnonymousAuthConfig(part Free) {
 	flag, _ := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("anonymous-auth")
 	var paths []string
 	for _, condition := range part.Below("conditions").Items() {

@@ -15,15 +15,15 @@ var (
 	controlPlaneClusterRules = []func(*validator){ruleEndpointFound, ruleSomePods, ruleWaitEnds}
 )
 
-// namesEndpoint reports whether an entry of hosts has the name of the endpoint, in a cluster with several control
+// isEndpointHostsEntry reports whether an entry of hosts has the name of the endpoint, in a cluster with several control
 // planes.
-func (v *validator) namesEndpoint(h Host) bool {
+func (v *validator) isEndpointHostsEntry(h Host) bool {
 	host, _, _ := splitEndpoint(v.Spec.Kubernetes.ControlPlaneEndpoint.V)
 	return len(v.ControlPlanes()) > 1 && !v.ownEndpoint() && slices.Contains(decode.Strings(h.Names), host)
 }
 
-// withoutEndpoint returns the advice for control planes that cannot reach the balancer in front of them.
-func (v *validator) withoutEndpoint() string {
+// unreachableEndpointAdvice returns the advice for control planes that cannot reach the balancer in front of them.
+func (v *validator) unreachableEndpointAdvice() string {
 	host, _, _ := splitEndpoint(v.Spec.Kubernetes.ControlPlaneEndpoint.V)
 	return problem.AddNewClusterAlternative("give this name the IP address of a load balancer",
 		"remove this entry and controlPlaneEndpoint, and set apiServer: {certSANs: ["+host+
@@ -38,13 +38,14 @@ func ruleEndpointItself(v *validator, t Target) {
 		return
 	}
 	for _, host := range t.System.Hosts.Items {
-		if host.Address.V.Parsed.IsLoopback() && v.namesEndpoint(host) {
-			v.errorf(host.Address.At, v.withoutEndpoint(), "%s would look for the cluster on itself and never join: %s is the endpoint",
+		if host.Address.V.Parsed.IsLoopback() && v.isEndpointHostsEntry(host) {
+			v.errorf(host.Address.At, v.unreachableEndpointAdvice(),
+				"%s would look for the cluster on itself and never join: %s is the endpoint",
 				t.Name.V, strings.Join(decode.Strings(host.Names), " "))
 		}
 	}
 	host, port, _ := splitEndpoint(endpoint.V)
-	if (decode.Parse[netip.Addr](host).Parsed.IsLoopback() || meansItself(host)) && port == t.Kubernetes.APIServer.BindPort.V {
+	if (decode.Parse[netip.Addr](host).Parsed.IsLoopback() || isLocalhostName(host)) && port == t.Kubernetes.APIServer.BindPort.V {
 		v.errorf(endpoint.At, problem.AddNewClusterAlternative("keep a single control plane",
 			"remove it: machines then find all control planes automatically"),
 			"%s would look for the cluster on itself and never join", t.Name.V)
@@ -56,7 +57,7 @@ func ruleEndpointItself(v *validator, t Target) {
 func ruleEndpointFound(v *validator) {
 	endpoint := v.Spec.Kubernetes.ControlPlaneEndpoint
 	host, _, _ := splitEndpoint(endpoint.V)
-	if !endpoint.Known() || !endpoint.Set || v.ownEndpoint() || ipv4Like(host) || meansItself(host) ||
+	if !endpoint.Known() || !endpoint.Set || v.ownEndpoint() || ipv4Like(host) || isLocalhostName(host) ||
 		slices.ContainsFunc(v.Spec.Nodes.Items, func(n Node) bool { return n.isCalled(host) }) {
 		return
 	}
@@ -82,12 +83,12 @@ func ruleStaticPodAdmin(v *validator, t Target) {
 		return
 	}
 	for _, file := range t.AllFiles() {
-		if !inTree(file.Path.V, "/etc/kubernetes/manifests") || !strings.Contains(v.contentsOf(file), "/etc/kubernetes/admin.conf") {
+		if !inTree(file.Path.V, "/etc/kubernetes/manifests") || !strings.Contains(v.fileContents(file), "/etc/kubernetes/admin.conf") {
 			continue
 		}
 		report := v.warnf
-		if !v.Spec.Kubernetes.ControlPlaneEndpoint.Known() || t.mayWrite(file.Path.V) {
-			report = v.lenient(v.warnf)
+		if !v.Spec.Kubernetes.ControlPlaneEndpoint.Known() || t.mayWriteFile(file.Path.V) {
+			report = v.downgradeInSnippets(v.warnf)
 		}
 		report(file.Path.At, problem.AddNewClusterAlternative("accept this message if the cluster already runs",
 			"set kubernetes: {virtualIP: ADDRESS} and remove this pod"),
@@ -96,9 +97,9 @@ func ruleStaticPodAdmin(v *validator, t Target) {
 	}
 }
 
-// contentsOf returns the contents of a file, from the spec or from a file next to it. It returns "" for a file from a
+// fileContents returns the contents of a file, from the spec or from a file next to it. It returns "" for a file from a
 // URL.
-func (v *validator) contentsOf(file File) string {
+func (v *validator) fileContents(file File) string {
 	if !file.Source.Set || strings.Contains(file.Source.V, "://") || v.facts.ReadFile == nil {
 		return file.Contents.V
 	}
@@ -106,8 +107,8 @@ func (v *validator) contentsOf(file File) string {
 	return string(data)
 }
 
-// takesPods reports whether a machine runs pods without tolerations.
-func (t Target) takesPods() bool {
+// canScheduleWorkloads reports whether a machine runs pods without tolerations.
+func (t Target) canScheduleWorkloads() bool {
 	if !t.Taints.Known() && !t.Taints.Set {
 		return !t.IsControlPlane()
 	}
@@ -116,7 +117,7 @@ func (t Target) takesPods() bool {
 
 // Rule: Some machine runs ordinary pods (a notice, or a warning if nginx is to check the cluster).
 func ruleSomePods(v *validator) {
-	if len(v.targets) == 0 || slices.ContainsFunc(v.targets, Target.takesPods) || len(v.ControlPlanes()) == 0 {
+	if len(v.targets) == 0 || slices.ContainsFunc(v.targets, Target.canScheduleWorkloads) || len(v.ControlPlanes()) == 0 {
 		return
 	}
 	const instead = "set controlPlane: {taints: []} to let pods run on control planes, or add a worker"
@@ -145,8 +146,8 @@ func ruleWaitEnds(v *validator) {
 	}
 }
 
-// usualPods is the kubelet's default for maxPods.
-const usualPods = 110
+// defaultMaxPods is the kubelet's default for maxPods.
+const defaultMaxPods = 110
 
 // Rule: With flannel and Cilium a node has an address for each pod that it may run. Three addresses of its part of podSubnet are
 // not for pods (a warning).
@@ -155,7 +156,7 @@ func rulePodRoom(v *validator, t Target) {
 	setting := v.KubeletSetting(t, "maxPods")
 	pods, told := setting.V.(int64)
 	if !told {
-		pods, setting.At = usualPods, flag.Value.At
+		pods, setting.At = defaultMaxPods, flag.Value.At
 	}
 	if !v.Spec.CNI.UsesNodeNetworks() || !v.cutsPodSubnet() || length < 1 || length > 30 || (v.failed[flag.Value.Path] && flag.Known()) {
 		return

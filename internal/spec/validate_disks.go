@@ -13,20 +13,20 @@ var (
 
 // Rule: A diskSelector has a key, and its minSize is not above its maxSize.
 func ruleDiskSelector(v *validator, t Target) {
-	v.checkSelector(t.DiskSelector)
+	v.checkDiskSelector(t.DiskSelector)
 	for _, f := range t.System.Mounts.Items {
-		v.checkSelector(f.DiskSelector)
+		v.checkDiskSelector(f.DiskSelector)
 	}
 }
 
-func (v *validator) checkSelector(s DiskSelector) {
+func (v *validator) checkDiskSelector(s DiskSelector) {
 	if !s.Known() {
 		return
 	}
 	if !s.MinSize.At.Or(s.MaxSize.At).Or(s.Model.At).Or(s.Transport.At).Or(s.Rotational.At).Known() {
 		v.errorf(s.At, `set minSize, maxSize, model, transport or rotational; model: "*" matches every disk`, "the selector is empty")
 	}
-	if match := s.Match(); match.MinSize > match.MaxSize {
+	if match := s.Matcher(); match.MinSize > match.MaxSize {
 		v.errorf(s.MaxSize.At, "set maxSize above minSize", "no disk has at least %s and at most %s", s.MinSize.V, s.MaxSize.V)
 	}
 }

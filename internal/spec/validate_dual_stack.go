@@ -79,7 +79,7 @@ func ruleDualStackVersions(v *validator) {
 // networks have no IPv6 there. flannel takes both addresses from one NIC, and so does a node whose IPv6 address is not
 // in the spec (a warning).
 func ruleIPv6OnOtherNIC(v *validator, t Target) {
-	if !v.DualStack() || t.Node == nil || !Platforms[t.Platform.V].privateWithoutIPv6 || !t.Node.Address.V.Parsed.IsPrivate() {
+	if !v.DualStack() || t.Node == nil || !Platforms[t.Platform.V].privateNICLacksIPv6 || !t.Node.Address.V.Parsed.IsPrivate() {
 		return
 	}
 	const says = "the NIC of the private network has no IPv6 on %s, and %s looks for the IPv6 address of %s there"

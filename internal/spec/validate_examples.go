@@ -8,13 +8,13 @@ import (
 
 var exampleClusterRules = []func(*validator){ruleExampleAddress, ruleExampleValue, ruleKubeletTemplate}
 
-// examples are the networks that no machine has, because they are reserved for texts (RFC 5737).
-var examples = []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("198.51.100.0/24"),
+// documentationNetworks are the networks that no machine has, because they are reserved for texts (RFC 5737).
+var documentationNetworks = []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("198.51.100.0/24"),
 	netip.MustParsePrefix("203.0.113.0/24")}
 
 // IsExampleAddress reports whether an address is one that no real machine has.
 func IsExampleAddress(address netip.Addr) bool {
-	return slices.ContainsFunc(examples, func(network netip.Prefix) bool { return network.Contains(address) })
+	return slices.ContainsFunc(documentationNetworks, func(network netip.Prefix) bool { return network.Contains(address) })
 }
 
 // Rule: The addresses of nodes are not those of examples, such as in the spec that gen init writes (a notice).
@@ -30,8 +30,8 @@ func ruleExampleAddress(v *validator) {
 
 // The SSH key and the web server in the manual and its examples.
 const (
-	exampleKey    = "AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+ you@example.com"
-	exampleServer = "https://files.example.com/"
+	exampleSSHKey    = "AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+ you@example.com"
+	exampleServerURL = "https://files.example.com/"
 )
 
 // Rule: The spec has neither the manual's SSH key nor its web server (a notice).
@@ -39,17 +39,17 @@ func ruleExampleValue(v *validator) {
 	if v.facts.Now.IsZero() {
 		return
 	}
-	if i := slices.IndexFunc(v.strings, func(s stringValue) bool { return strings.Contains(s.text, exampleKey) }); i >= 0 {
+	if i := slices.IndexFunc(v.strings, func(s stringValue) bool { return strings.Contains(s.text, exampleSSHKey) }); i >= 0 {
 		v.noticef(v.strings[i].At, "use your own public key, such as the line in ~/.ssh/id_ed25519.pub",
 			"this is the SSH key of the manual's examples, with which you cannot log in")
 	}
-	if i := slices.IndexFunc(v.strings, func(s stringValue) bool { return strings.HasPrefix(s.text+"/", exampleServer) }); i >= 0 {
+	if i := slices.IndexFunc(v.strings, func(s stringValue) bool { return strings.HasPrefix(s.text+"/", exampleServerURL) }); i >= 0 {
 		v.noticef(v.strings[i].At, "use a URL on your own web server or bucket", "files.example.com is a name for examples")
 	}
 }
 
-// IsTemplate reports whether a value is a Jinja template of cloud-init, as in the examples of Cluster API.
-func IsTemplate(value string) bool { return strings.Contains(value, "{{") }
+// IsJinjaTemplate reports whether a value is a Jinja template of cloud-init, as in the examples of Cluster API.
+func IsJinjaTemplate(value string) bool { return strings.Contains(value, "{{") }
 
 // Rule: The kubelet's providerID and flags are no templates of cloud-init, because nothing fills them in (a warning).
 func ruleKubeletTemplate(v *validator) {
@@ -57,7 +57,7 @@ func ruleKubeletTemplate(v *validator) {
 	for _, t := range v.targets {
 		instead := "set a separate value for each node"
 		for _, flag := range t.Kubernetes.Kubelet.ExtraArgs.Entries {
-			if flag.Key != "provider-id" && IsTemplate(flag.Value.V) {
+			if flag.Key != "provider-id" && IsJinjaTemplate(flag.Value.V) {
 				v.warnf(flag.Value.At, instead, what)
 			}
 		}
@@ -65,7 +65,7 @@ func ruleKubeletTemplate(v *validator) {
 			instead = "remove it: with extraArgs: {cloud-provider: external} each machine asks the cloud for its ID"
 		}
 		id := v.KubeletSetting(t, "providerID")
-		if text, _ := id.V.(string); IsTemplate(text) {
+		if text, _ := id.V.(string); IsJinjaTemplate(text) {
 			v.warnf(id.At, instead, what)
 		}
 	}

@@ -9,37 +9,39 @@ import (
 
 var fileNameRules = []func(*validator, Target){ruleFileLate, ruleFileGuarded}
 
-// startFiles are files that the system reads only when it starts, with the field of the spec that has their settings
+// bootTimeFiles are files that the system reads only when it starts, with the field of the spec that has their settings
 // and the programs that also read them. The first start is over when cloud-init writes files: cloud-init.service
 // starts after the network, and that after systemd-sysctl.
-var startFiles = []struct {
+var bootTimeFiles = []struct {
 	path, instead string
 	programs      *regexp.Regexp
 }{
-	{"/etc/sysctl.d", "move the settings to system.sysctl", appliedBy("sysctl")},
-	{"/etc/sysctl.conf", "move the settings to system.sysctl", appliedBy("sysctl")},
-	{"/etc/modules-load.d", "move the modules to system.modules", appliedBy("modprobe|systemd-modules-load")},
-	{"/etc/modules", "move the modules to system.modules", appliedBy("modprobe|systemd-modules-load")},
-	{"/etc/tmpfiles.d", "add commands: {before: [systemd-tmpfiles --create]}", appliedBy("systemd-tmpfiles")},
-	{"/etc/sysusers.d", "add commands: {before: [systemd-sysusers]}", appliedBy("systemd-sysusers")},
-	{"/etc/binfmt.d", "add commands: {before: [systemctl restart systemd-binfmt]}", appliedBy("systemd-binfmt|update-binfmts")},
-	{"/etc/udev/hwdb.d", "add commands: {before: [systemd-hwdb update && udevadm trigger]}", appliedBy("systemd-hwdb|udevadm")},
-	{"/etc/udev/rules.d", "add commands: {before: [udevadm control --reload && udevadm trigger]}", appliedBy("udevadm")},
+	{"/etc/sysctl.d", "move the settings to system.sysctl", compileReloadPattern("sysctl")},
+	{"/etc/sysctl.conf", "move the settings to system.sysctl", compileReloadPattern("sysctl")},
+	{"/etc/modules-load.d", "move the modules to system.modules", compileReloadPattern("modprobe|systemd-modules-load")},
+	{"/etc/modules", "move the modules to system.modules", compileReloadPattern("modprobe|systemd-modules-load")},
+	{"/etc/tmpfiles.d", "add commands: {before: [systemd-tmpfiles --create]}", compileReloadPattern("systemd-tmpfiles")},
+	{"/etc/sysusers.d", "add commands: {before: [systemd-sysusers]}", compileReloadPattern("systemd-sysusers")},
+	{"/etc/binfmt.d", "add commands: {before: [systemctl restart systemd-binfmt]}", compileReloadPattern("systemd-binfmt|update-binfmts")},
+	{"/etc/udev/hwdb.d", "add commands: {before: [systemd-hwdb update && udevadm trigger]}", compileReloadPattern("systemd-hwdb|udevadm")},
+	{"/etc/udev/rules.d", "add commands: {before: [udevadm control --reload && udevadm trigger]}", compileReloadPattern("udevadm")},
 	{"/etc/default/grub.d", "move kernel arguments to system.kernelArguments, or add commands: {before: [update-grub, reboot]}",
-		appliedBy("update-grub|grub-mkconfig")},
+		compileReloadPattern("update-grub|grub-mkconfig")},
 	{"/etc/default/grub", "move kernel arguments to system.kernelArguments, or add commands: {before: [update-grub, reboot]}",
-		appliedBy("update-grub|grub2?-mkconfig")},
-	{"/etc/resolv.conf", "use network.nameservers and network.search", appliedBy("resolv[.]conf")},
-	{"/etc/netplan", ownNetworkFile + "netplan apply]}", appliedBy("netplan")},
-	{"/etc/network", ownNetworkFile + "ifup INTERFACE]}", appliedBy("ifup|networking")},
-	{"/etc/systemd/network", ownNetworkFile + "networkctl reload]}", appliedBy("networkctl|systemd-networkd|udevadm")},
-	{"/etc/sysconfig/network-scripts", ownNetworkFile + "nmcli connection reload]}", appliedBy("nmcli|ifup|NetworkManager|network")},
-	{"/etc/NetworkManager/system-connections", ownNetworkFile + "nmcli connection reload]}", appliedBy("nmcli|NetworkManager")},
+		compileReloadPattern("update-grub|grub2?-mkconfig")},
+	{"/etc/resolv.conf", "use network.nameservers and network.search", compileReloadPattern("resolv[.]conf")},
+	{"/etc/netplan", networkFileAdvicePrefix + "netplan apply]}", compileReloadPattern("netplan")},
+	{"/etc/network", networkFileAdvicePrefix + "ifup INTERFACE]}", compileReloadPattern("ifup|networking")},
+	{"/etc/systemd/network", networkFileAdvicePrefix + "networkctl reload]}", compileReloadPattern("networkctl|systemd-networkd|udevadm")},
+	{"/etc/sysconfig/network-scripts", networkFileAdvicePrefix + "nmcli connection reload]}",
+		compileReloadPattern("nmcli|ifup|NetworkManager|network")},
+	{"/etc/NetworkManager/system-connections", networkFileAdvicePrefix + "nmcli connection reload]}",
+		compileReloadPattern("nmcli|NetworkManager")},
 }
 
-// IsStartFile reports whether the system reads a file only when it starts. No service reads it again.
-func IsStartFile(file string) bool {
-	for _, late := range startFiles {
+// IsBootTimeFile reports whether the system reads a file only when it starts. No service reads it again.
+func IsBootTimeFile(file string) bool {
+	for _, late := range bootTimeFiles {
 		if inTree(file, late.path) {
 			return true
 		}
@@ -47,60 +49,60 @@ func IsStartFile(file string) bool {
 	return false
 }
 
-// ofLaterInterfaces matches a setting that udev applies to each interface when it appears, as those of pods do. Source:
+// perInterfaceSysctlPattern matches a setting that udev applies to each interface when it appears, as those of pods do. Source:
 // 99-systemd.rules of systemd.
-var ofLaterInterfaces = regexp.MustCompile(`^-?net[./]ipv[46][./]conf[./][^=]*\*`)
+var perInterfaceSysctlPattern = regexp.MustCompile(`^-?net[./]ipv[46][./]conf[./][^=]*\*`)
 
-// setsLaterInterfaces reports whether a file of sysctl.d has only such settings.
-func setsLaterInterfaces(text string) bool {
+// hasOnlyPerInterfaceSysctls reports whether a file of sysctl.d has only such settings.
+func hasOnlyPerInterfaceSysctls(text string) bool {
 	for _, line := range JoinedLines(text, "#;") {
-		if !ofLaterInterfaces.MatchString(line) {
+		if !perInterfaceSysctlPattern.MatchString(line) {
 			return false
 		}
 	}
 	return text != ""
 }
 
-func appliedBy(programs string) *regexp.Regexp {
+func compileReloadPattern(programs string) *regexp.Regexp {
 	return regexp.MustCompile(`\b(` + programs + `|reboot)\b`)
 }
 
-// sharedKey matches the keys of cloud-config that Muster's user-data has too.
-var sharedKey = regexp.MustCompile(`(?m)^(write_files|users|bootcmd|runcmd) *:`)
+// conflictingCloudConfigKeyPattern matches the keys of cloud-config that Muster's user-data has too.
+var conflictingCloudConfigKeyPattern = regexp.MustCompile(`(?m)^(write_files|users|bootcmd|runcmd) *:`)
 
-const ownNetworkFile = "move the settings to network, or add commands: {before: ["
+const networkFileAdvicePrefix = "move the settings to network, or add commands: {before: ["
 
 // Rule: With cloud-init, no file has settings that the system reads only when it starts, unless a command applies
 // them. cloud-init writes files later, so nothing reads them at the first start (a warning). With SELinux enforcing,
 // another port of SSH needs a command too.
 func ruleFileLate(v *validator, t Target) {
-	v.checkSSHLabel(t)
+	v.checkSSHPortSELinuxLabel(t)
 	if v.profile(t).Format.V != "cloud-init" {
 		return
 	}
 	for _, file := range t.AllFiles() {
-		if inTree(file.Path.V, "/etc/sysctl.d") && setsLaterInterfaces(v.contentsOf(file)) {
+		if inTree(file.Path.V, "/etc/sysctl.d") && hasOnlyPerInterfaceSysctls(v.fileContents(file)) {
 			continue
 		}
 		if file.Link.Set && file.Path.V == "/etc/resolv.conf" { // programs read it for each lookup, and nothing writes a link anew
 			continue
 		}
-		if file.Inside("/etc/cloud/cloud.cfg.d") && sharedKey.MatchString(v.contentsOf(file)) {
-			v.lenient(v.warnf)(file.Path.At, "name the file under cloudConfig, which merges it",
+		if file.Inside("/etc/cloud/cloud.cfg.d") && conflictingCloudConfigKeyPattern.MatchString(v.fileContents(file)) {
+			v.downgradeInSnippets(v.warnf)(file.Path.At, "name the file under cloudConfig, which merges it",
 				"the write_files, users, bootcmd and runcmd of this file have no effect on %s: Muster's user-data replaces them", t.Name.V)
 		}
-		for _, late := range startFiles {
+		for _, late := range bootTimeFiles {
 			applied := func(c Value[string]) bool { return late.programs.MatchString(c.V) }
 			if inTree(file.Path.V, late.path) && !slices.ContainsFunc(t.AllCommands(), applied) {
-				v.lenient(v.warnf)(file.Path.At, late.instead,
+				v.downgradeInSnippets(v.warnf)(file.Path.At, late.instead,
 					"nothing reads %s at the first start of %s, because cloud-init writes it later", file.Path.V, t.Name.V)
 			}
 		}
 	}
 }
 
-// guardedFiles are files that their readers ignore if other users have permissions for them: any, or that to write.
-var guardedFiles = []struct {
+// permissionSensitiveFiles are files that their readers ignore if other users have permissions for them: any, or that to write.
+var permissionSensitiveFiles = []struct {
 	reader      string
 	paths       *regexp.Regexp
 	mask        int64
@@ -122,13 +124,13 @@ func ruleFileGuarded(v *validator, t Target) {
 			continue
 		}
 		mode, err := strconv.ParseInt(cmp.Or(file.Mode.V, "0644"), 8, 0)
-		for _, guarded := range guardedFiles {
+		for _, guarded := range permissionSensitiveFiles {
 			if err == nil && guarded.paths.MatchString(file.Path.V) && mode&guarded.mask != 0 {
 				instead := `set mode: "` + guarded.mode + `"`
-				if InSnippet(file.At) {
+				if IsInSnippet(file.At) {
 					instead = "set its permissions to " + guarded.mode
 				}
-				v.lenient(v.warnf)(cmp.Or(file.Mode.At, below(file.At, "mode")), instead,
+				v.downgradeInSnippets(v.warnf)(cmp.Or(file.Mode.At, below(file.At, "mode")), instead,
 					"%s ignores %s, because other users can %s it", guarded.reader, file.Path.V, guarded.other)
 			}
 		}

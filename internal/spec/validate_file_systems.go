@@ -8,19 +8,19 @@ import (
 
 var fileSystemRules = []func(*validator, Scope){ruleDevicePattern, ruleFormatsDevice}
 
-// fstabWord matches a field of /etc/fstab: it has no space, and begins neither a comment nor an option of a command.
-var fstabWord = regexp.MustCompile(`^[A-Za-z0-9_/\[][!-~]*$`)
+// fstabFieldPattern matches a field of /etc/fstab: it has no space, and begins neither a comment nor an option of a command.
+var fstabFieldPattern = regexp.MustCompile(`^[A-Za-z0-9_/\[][!-~]*$`)
 
-// secretOption finds the options in which SMB and Ceph take a password.
-var secretOption = regexp.MustCompile(`(^|[, ])((pass|password2?|secret)=|user(name)?=[^,]*%)`)
+// passwordOptionPattern finds the options in which SMB and Ceph take a password.
+var passwordOptionPattern = regexp.MustCompile(`(^|[, ])((pass|password2?|secret)=|user(name)?=[^,]*%)`)
 
-// mountOptionMistake is for one option of mount.
-func mountOptionMistake(text string) (what, instead string) {
+// validateMountOption is for one option of mount.
+func validateMountOption(text string) (what, instead string) {
 	switch {
-	case secretOption.MatchString(text):
+	case passwordOptionPattern.MatchString(text):
 		return "everybody on the machine could read this password in /etc/fstab",
 			`put it in a file with mode: "0600" under files, and pass that with credentials=PATH, or secretfile=PATH for Ceph`
-	case !fstabWord.MatchString(text) || strings.Contains(text, ","):
+	case !fstabFieldPattern.MatchString(text) || strings.Contains(text, ","):
 		return fmt.Sprintf("%.70q is not a mount option", text), "use one option per entry, such as noatime"
 	}
 	return "", ""
@@ -36,8 +36,8 @@ func ruleDevicePattern(v *validator, s Scope) {
 	}
 }
 
-// countedDisk matches the names that the kernel gives to disks in the order in which it finds them.
-var countedDisk = regexp.MustCompile(`^/dev/((sd|vd)[a-z]+|nvme[0-9]+n[0-9]+p?|mmcblk[0-9]+p?)[0-9]*$`)
+// unstableDiskNamePattern matches the names that the kernel gives to disks in the order in which it finds them.
+var unstableDiskNamePattern = regexp.MustCompile(`^/dev/((sd|vd)[a-z]+|nvme[0-9]+n[0-9]+p?|mmcblk[0-9]+p?)[0-9]*$`)
 
 // Rule: An entry of mounts with format: true names a device below /dev. A blank disk has no label, and a server makes its
 // file systems itself. A name such as /dev/sdb can be that of another disk at the next boot (a warning).
@@ -48,7 +48,7 @@ func ruleFormatsDevice(v *validator, s Scope) {
 				"use a device such as /dev/disk/by-id/virtio-data; if the file system already exists, remove format",
 				"%s is not a device that can be formatted", f.Device.V)
 		}
-		if f.Format.V && countedDisk.MatchString(f.Device.V) {
+		if f.Format.V && unstableDiskNamePattern.MatchString(f.Device.V) {
 			v.warnf(f.Device.At, "use its name in /dev/disk/by-id or /dev/disk/by-path",
 				"%s can be another disk at each boot, so the wrong one may be formatted or mounted", f.Device.V)
 		}

@@ -95,7 +95,7 @@ func (t Target) getsAnyway(flag, value string) bool {
 	}
 	written := map[string]string{
 		"kubelet/hostname-override":        t.Name.V,
-		"kubelet/node-ip":                  t.Node.Address.V.Whole(),
+		"kubelet/node-ip":                  t.Node.Address.V.CommaSeparated(),
 		"etcd/name":                        t.Name.V,
 		"kube-apiserver/advertise-address": cmp.Or(t.Kubernetes.APIServer.AdvertiseAddress.V, t.Node.Address.V).String(),
 		"kube-apiserver/secure-port":       strconv.Itoa(t.Kubernetes.APIServer.BindPort.V),
@@ -111,8 +111,8 @@ func (t Target) replacesField(flag, value string) bool {
 	return (labels || taints) && !slices.ContainsFunc(strings.Split(value, ","), func(entry string) bool {
 		pair, effect, hasEffect := strings.Cut(entry, ":")
 		key, text, hasValue := strings.Cut(pair, "=")
-		wrongKey, _ := qualifiedMistake(key)
-		wrongValue, _ := labelValueMistake(text)
+		wrongKey, _ := validateQualifiedName(key)
+		wrongValue, _ := validateLabelValue(text)
 		return wrongKey+wrongValue != "" || (labels && (hasEffect || !hasValue || !KubeletSets(key))) ||
 			(taints && !slices.Contains(taintEffects, effect))
 	})
@@ -215,16 +215,16 @@ func ruleServerAPIs(v *validator) {
 		v.programErrorf(config.At, "remove it", "kube-apiserver does not start without any API")
 	}
 	fairness, _ := args.Get("enable-priority-and-fairness")
-	if gates := gatesOf(args); !v.versionKnown || switchedOff(fairness) || gates["APIPriorityAndFairness"] == "false" {
+	if gates := parseFeatureGatesFlag(args); !v.versionKnown || switchedOff(fairness) || gates["APIPriorityAndFairness"] == "false" {
 		return
 	}
-	for _, api := range v.version.FairnessAPIs() {
+	for _, api := range v.version.PriorityAndFairnessAPIs() {
 		if slices.Contains(words, api+"=true") {
 			return
 		}
 		if slices.Contains(words, api+"=false") {
 			v.programErrorf(config.At,
-				"add "+v.version.FairnessAPIs()[0]+`=true to it, or set enable-priority-and-fairness: "false"`,
+				"add "+v.version.PriorityAndFairnessAPIs()[0]+`=true to it, or set enable-priority-and-fairness: "false"`,
 				"kube-apiserver does not start: its priority and fairness needs an API that %s=false disables", api)
 			return
 		}
@@ -274,7 +274,7 @@ func ruleFlagCertificate(v *validator) {
 	for _, c := range v.components() {
 		for _, arg := range c.args.Entries {
 			name, own := flagCertificates[c.name+"/"+arg.Key]
-			made := func(t Target) bool { return t.IsControlPlane() && t.mayWrite(arg.Value.V) }
+			made := func(t Target) bool { return t.IsControlPlane() && t.mayWriteFile(arg.Value.V) }
 			if signing, _ := c.args.Get("service-account-signing-key-file"); name == "sa.pub" && signing.V != "" {
 				continue // both files of a pair of your own
 			}

@@ -1,17 +1,17 @@
 package spec
 
-// Installed is the platform of machines whose OS is already installed.
-const Installed = "installed"
+// PlatformInstalled is the platform of machines whose OS is already installed.
+const PlatformInstalled = "installed"
 
 // IsInstalled reports whether the target is a node that gets its boot config from install.sh.
-func (t Target) IsInstalled() bool { return t.Platform.V == Installed && t.Node != nil }
+func (t Target) IsInstalled() bool { return t.Platform.V == PlatformInstalled && t.Node != nil }
 
 var installedTargetRules = []func(*validator, Target){ruleInstalledPool, ruleInstalledProfile, ruleInstalledAddress,
 	ruleInstalledFirewall, ruleInstalledKeeps}
 
 // Rule: A pool is not on the platform installed, because install.sh recognizes a machine by its address.
 func ruleInstalledPool(v *validator, t Target) {
-	if t.Platform.V == Installed && t.Pool != nil {
+	if t.Platform.V == PlatformInstalled && t.Pool != nil {
 		v.errorf(t.Platform.At, "list its machines under nodes, or give the pool another platform",
 			"the pool %s cannot be installed, because install.sh is for one machine with a known IP address", t.Name.V)
 	}

@@ -24,7 +24,7 @@ func (c *Cluster) KubeletSetting(t Target, key string) Free { return c.kubeletSe
 // configuration. The value of a flag is converted to what the configuration would have.
 func (c *Cluster) kubeletSettings(t Target) func(key string) Free {
 	kubelet := t.Kubernetes.Kubelet
-	document := c.kubeletDocument(t)
+	document := c.mergedKubeletConfig(t)
 	own := t.Kubernetes.Kubelet.ConfigFields()
 	patch, _ := c.Spec.Kubernetes.Patches.Get("KubeletConfiguration")
 	return func(key string) Free {
@@ -108,7 +108,7 @@ func ruleKubeletTaint(v *validator, t Target) {
 	taints := v.KubeletSetting(t, "registerWithTaints")
 	for _, taint := range taints.Items() {
 		key, effect := taint.Text("key"), taint.Text("effect")
-		if what, instead := qualifiedMistake(key); what != "" {
+		if what, instead := validateQualifiedName(key); what != "" {
 			v.programErrorf(taints.At, instead, "%s does not join: %s", t.Name.V, what)
 		}
 		if !slices.Contains(taintEffects, effect) {
@@ -182,7 +182,7 @@ func ruleKubeletFile(v *validator, t Target) {
 }
 
 func (v *validator) checkKubeletFile(t Target, at At, file string) {
-	if !v.hasFile(t, file) {
+	if !v.mayHaveFile(t, file) {
 		v.warnf(at, "remove it, or add the file under files, unless the image has it", "the kubelet of %s starts no pods without %s",
 			t.Name.V, file)
 	}
@@ -198,7 +198,8 @@ func ruleCredentialProvider(v *validator, t Target) { // Source: RegisterCredent
 		if !config.Set || file.Path.V != config.V || !v.versionKnown || v.version.Between(0, 23) { // these need a feature gate
 			continue
 		}
-		whole := v.checkFile("the kubelet", "its flag image-credential-provider-config", []string{"CredentialProviderConfig"}, file, t)
+		whole := v.checkConfigFile("the kubelet", "its flag image-credential-provider-config", []string{"CredentialProviderConfig"}, file,
+			t)
 		for _, provider := range whole.Below("providers").Items() {
 			if name := provider.Text("name"); name != "" {
 				v.checkKubeletFile(t, folder.At, path.Join(folder.V, name))
@@ -270,7 +271,7 @@ func ruleClusterDNS(v *validator, t Target) {
 		own = own.Next()
 	}
 	for _, address := range textsOf(setting.V) {
-		named := func(f File) bool { return strings.Contains(v.contentsOf(f), address) }
+		named := func(f File) bool { return strings.Contains(v.fileContents(f), address) }
 		if a, _ := netip.ParseAddr(address); a != own && !a.IsLinkLocalUnicast() && !slices.ContainsFunc(t.AllFiles(), named) {
 			v.warnf(setting.At, "remove it, or add the manifest of the DNS server at that address",
 				"pods on %s would ask %s for names, and the cluster's DNS is at %s", t.Name.V, address, own)

@@ -22,14 +22,14 @@ func (k Kubelet) ConfigFields() map[string]any {
 	return fields
 }
 
-// kubeletDocument returns what the spec sets in a machine's KubeletConfiguration: the settings of hardening, the patch
+// mergedKubeletConfig returns what the spec sets in a machine's KubeletConfiguration: the settings of hardening, the patch
 // of the cluster over them, and kubelet.config over both.
-func (c *Cluster) kubeletDocument(t Target) any {
+func (c *Cluster) mergedKubeletConfig(t Target) any {
 	patch, _ := c.Spec.Kubernetes.Patches.Get("KubeletConfiguration")
 	document := patch.V
-	if c.Hardened() {
+	if c.IsHardened() {
 		fields, _ := patch.V.(map[string]any)
-		document = decode.Patch(c.HardenedKubelet(), fields)
+		document = decode.Patch(c.HardenedKubeletConfig(), fields)
 	}
 	if fields := t.Kubernetes.Kubelet.ConfigFields(); len(fields) > 0 {
 		return decode.Patch(document, fields)
@@ -37,9 +37,9 @@ func (c *Cluster) kubeletDocument(t Target) any {
 	return document
 }
 
-// kubeletFieldsElsewhere returns the keys of KubeletConfiguration that have a field of the spec, or that muster sets, with the
+// reservedKubeletKeyAdvice returns the keys of KubeletConfiguration that have a field of the spec, or that muster sets, with the
 // advice for each. It is for people who look for such a key in the block kubelet.
-var kubeletFieldsElsewhere = sync.OnceValue(func() map[string]string {
+var reservedKubeletKeyAdvice = sync.OnceValue(func() map[string]string {
 	all := map[string]string{}
 	for flag, instead := range reservedFlags("kubelet") {
 		if key := kube.KubeletKey(flag); key != "" {
@@ -76,14 +76,14 @@ func ruleKubeletConfigOwned(v *validator, s Scope) {
 // Rule: The kubelet finds the container runtime at the socket in its configuration.
 func ruleKubeletSocket(v *validator, t Target) {
 	setting := v.KubeletSetting(t, "containerRuntimeEndpoint")
-	if socket, _ := setting.V.(string); socket != "" && !v.isSocketOf(t, socket) {
+	if socket, _ := setting.V.(string); socket != "" && !v.isRuntimeSocket(t, socket) {
 		v.programErrorf(setting.At, "remove it, or move it to kubernetes.criSocket",
 			"the container runtime of %s is not at this socket", t.Name.V)
 	}
 }
 
-// isSocketOf reports whether a text names the socket of a machine's container runtime. /var/run is a link to /run.
-func (v *validator) isSocketOf(t Target, socket string) bool {
+// isRuntimeSocket reports whether a text names the socket of a machine's container runtime. /var/run is a link to /run.
+func (v *validator) isRuntimeSocket(t Target, socket string) bool {
 	plain := func(socket string) string {
 		return strings.TrimPrefix(strings.TrimPrefix(socket, "unix://"), "/var")
 	}
@@ -131,7 +131,7 @@ func ruleKubeletTwice(v *validator, t Target) {
 			v.errorf(other, "set it with "+field+" everywhere", "%s has %s as well, on line %d", t.Name.V, field, line)
 		}
 	}
-	for _, path := range leaves(kubelet.Config.V) {
+	for _, path := range leafPaths(kubelet.Config.V) {
 		once(path, "kubernetes.kubelet.config."+strings.Join(path, "."), kubelet.Config.Place(path...).Line)
 	}
 	pods := fields["maxPods"]
@@ -148,13 +148,13 @@ func ruleKubeletTwice(v *validator, t Target) {
 	}
 }
 
-// leaves returns the paths of all values that are not mappings, sorted.
-func leaves(part any) (all [][]string) {
+// leafPaths returns the paths of all values that are not mappings, sorted.
+func leafPaths(part any) (all [][]string) {
 	for key, value := range InOrder(part) {
 		if _, deeper := value.(map[string]any); !deeper {
 			all = append(all, []string{key})
 		}
-		for _, path := range leaves(value) {
+		for _, path := range leafPaths(value) {
 			all = append(all, append([]string{key}, path...))
 		}
 	}

@@ -47,7 +47,7 @@ func ruleReservedMemory(v *validator, t Target) { // Source: validateReservedMem
 	}
 	var given, needed float64
 	add := func(sum *float64, amount any) bool {
-		bytes, ok := kube.Bytes(fmt.Sprint(amount))
+		bytes, ok := kube.ParseBytes(fmt.Sprint(amount))
 		*sum += bytes
 		return ok
 	}

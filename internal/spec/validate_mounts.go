@@ -41,7 +41,7 @@ func (v *validator) volumes(block string) Free {
 	return patch.Below(block, "extraVolumes")
 }
 
-// usualFolders are folders and files that every image has, in addition to imageFolders.
+// usualFolders are folders and files that every image has, in addition to osImageDirs.
 var usualFolders = strings.Fields("/ /etc /etc/kubernetes /etc/kubernetes/manifests /home /mnt /opt /root /run /srv /tmp /var /var/lib " +
 	"/var/lib/etcd /var/lib/kubelet /var/log /var/log/pods /var/log/containers /var/run /var/tmp /etc/localtime /etc/timezone " +
 	"/etc/resolv.conf /etc/hosts /etc/hostname /etc/machine-id /etc/os-release /etc/nsswitch.conf /etc/passwd /etc/group")
@@ -63,7 +63,7 @@ func ruleVolume(v *validator) {
 			from := volume.Text("hostPath")
 			to := volume.Text("mountPath")
 			kind := volume.Text("pathType")
-			what, instead := labelMistake(name)
+			what, instead := validateDNSLabel(name)
 			switch {
 			case v.someUnknownKey(volume): // rulePatchFields reports it
 			case name == "" || from == "" || to == "":

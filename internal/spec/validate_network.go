@@ -28,7 +28,7 @@ func ruleNetworkOfCloud(v *validator, t Target) {
 	const lost = "%s sets up the network of its machines itself, and this block does not reach %s"
 	switch {
 	case t.Node == nil || !t.Network.Known() || v.profile(t).Format.V != "cloud-init":
-	case Platforms[t.Platform.V].onlyUserData:
+	case Platforms[t.Platform.V].lacksSeedISO:
 		v.errorf(t.Network.At, "remove it, or set it only for machines on other platforms", lost, t.Platform.V, t.Name.V)
 	case t.Platform.V == "openstack" && v.Spec.Rendezvous.Delivery.V != "media":
 		v.warnf(t.Network.At, "remove it, unless machines boot from their seed.iso", lost, t.Platform.V, t.Name.V)
@@ -180,13 +180,13 @@ func (v *validator) checkDefined(t Target, name Value[string]) {
 func (v *validator) checkCard(t Target, name Value[string]) {
 	_, listed := t.Network.Ethernets.Get(name.V)
 	given := func(f File) bool { // a .link file or a rule of udev
-		return (f.Inside("/etc/systemd/network") || f.Inside("/etc/udev/rules.d")) && strings.Contains(v.contentsOf(f), name.V)
+		return (f.Inside("/etc/systemd/network") || f.Inside("/etc/udev/rules.d")) && strings.Contains(v.fileContents(f), name.V)
 	}
 	if cardName.MatchString(name.V) || (listed && !strings.HasPrefix(name.Path, t.Network.Ethernets.Path)) ||
 		slices.ContainsFunc(t.AllFiles(), given) {
 		return
 	}
-	v.warnf(name.At, asShown+", or give a NIC this name: by the node's mac, or by match under ethernets",
+	v.warnf(name.At, interfaceNameAdvice+", or give a NIC this name: by the node's mac, or by match under ethernets",
 		"Linux gives no NIC of %s the name %s, and the spec does not either", t.Name.V, name.V)
 }
 

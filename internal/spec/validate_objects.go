@@ -13,17 +13,17 @@ import (
 // kubectl does not get past an object that it cannot apply, and tries the whole manifest again and again.
 var objectClusterRules = []func(*validator){ruleObjectKind}
 
-// object is one object in a manifest.
-type object struct {
+// manifestObject is one object in a manifest.
+type manifestObject struct {
 	At
 	manifest  Value[string]
 	api, kind string
 }
 
-// readObjects returns the objects of all manifests that can be read. Other rules report the rest.
-func (v *validator) readObjects() (all []object) {
-	for _, manifest := range v.sources() {
-		if manifest.what != "manifest" ||
+// readManifestObjects returns the objects of all manifests that can be read. Other rules report the rest.
+func (v *validator) readManifestObjects() (all []manifestObject) {
+	for _, manifest := range v.externalSources() {
+		if manifest.kind != "manifest" ||
 			isURL(manifest.name.V) || v.facts.ReadFile == nil || !manifest.name.Set || v.failed[manifest.name.Path] {
 			continue
 		}
@@ -32,38 +32,38 @@ func (v *validator) readObjects() (all []object) {
 		for _, document := range bytes.Split(data, []byte("\n---")) {
 			var whole Free
 			decode.Into(&whole, document, &problem.List{})
-			all = append(all, objectsIn(whole, manifest.name, At{Line: whole.Line + line, Column: 1})...)
+			all = append(all, flattenObjects(whole, manifest.name, At{Line: whole.Line + line, Column: 1})...)
 			line += bytes.Count(document, []byte("\n")) + 1
 		}
 	}
 	return all
 }
 
-// objectsIn returns an object, or the objects of a list.
-func objectsIn(value Free, manifest Value[string], at At) (all []object) {
-	o := object{At: at, manifest: manifest, api: value.Text("apiVersion"), kind: value.Text("kind")}
+// flattenObjects returns an object, or the objects of a list.
+func flattenObjects(value Free, manifest Value[string], at At) (all []manifestObject) {
+	o := manifestObject{At: at, manifest: manifest, api: value.Text("apiVersion"), kind: value.Text("kind")}
 	if strings.HasSuffix(o.kind, "List") {
 		for _, item := range value.Below("items").Items() {
-			all = append(all, objectsIn(item, manifest, at)...)
+			all = append(all, flattenObjects(item, manifest, at)...)
 		}
 		return all
 	}
 	if o.api == "" || o.kind == "" {
 		return nil
 	}
-	return []object{o}
+	return []manifestObject{o}
 }
 
 // Rule: The API server of the Kubernetes version has the kind of each object in a manifest, in the object's apiVersion.
 func ruleObjectKind(v *validator) {
 	config, _ := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("runtime-config")
-	for _, o := range v.readObjects() {
-		known, always := v.version.Serves(o.api, o.kind)
-		if !v.versionKnown || always || (known && config.V != "") || !kube.OwnGroup(o.api) {
+	for _, o := range v.readManifestObjects() {
+		known, always := v.version.ServesKind(o.api, o.kind)
+		if !v.versionKnown || always || (known && config.V != "") || !kube.IsBuiltinAPIGroup(o.api) {
 			continue
 		}
 		instead := "correct the kind, or use a release of the manifest for Kubernetes " + v.version.MinorNumber()
-		if other := v.version.APIsOf(o.kind); len(other) > 0 {
+		if other := v.version.APIsServingKind(o.kind); len(other) > 0 {
 			instead = "change the object to one of " + other[0] + ", or use a release of the manifest that does"
 		}
 		v.problems.Add(problem.Problem{File: Beside(v.problems.File, o.manifest.V), At: o.At, Instead: instead,

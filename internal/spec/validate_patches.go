@@ -110,7 +110,7 @@ func (v *validator) writtenAnyway(key string, value any) bool {
 		"KubeletConfiguration.clusterDomain":        k.Networking.DNSDomain.V,
 		"KubeProxyConfiguration.apiVersion":         "kubeproxy.config.k8s.io/v1alpha1",
 		"KubeProxyConfiguration.mode":               k.Proxy.Mode.V,
-		"KubeProxyConfiguration.clusterCIDR":        k.Networking.PodSubnet.V.Whole(),
+		"KubeProxyConfiguration.clusterCIDR":        k.Networking.PodSubnet.V.CommaSeparated(),
 		"KubeProxyConfiguration.ipvs.scheduler":     k.Proxy.Scheduler.V,
 		"ClusterConfiguration.etcd.local.dataDir":   "/var/lib/etcd",
 		"ClusterConfiguration.certificatesDir":      k.CertificatesDir.V,
@@ -119,7 +119,7 @@ func (v *validator) writtenAnyway(key string, value any) bool {
 		"ClusterConfiguration.imageRepository":      cmp.Or(k.ImageRepository.V, v.version.DefaultImageRepository()),
 		"ClusterConfiguration.kubernetesVersion":    k.Version.V,
 		"ClusterConfiguration.networking": map[string]any{"dnsDomain": k.Networking.DNSDomain.V,
-			"podSubnet": k.Networking.PodSubnet.V.Whole(), "serviceSubnet": k.Networking.ServiceSubnet.V.Whole()},
+			"podSubnet": k.Networking.PodSubnet.V.CommaSeparated(), "serviceSubnet": k.Networking.ServiceSubnet.V.CommaSeparated()},
 		"InitConfiguration.localAPIEndpoint":               map[string]any{"bindPort": int64(k.APIServer.BindPort.V)},
 		"ClusterConfiguration.featureGates":                map[string]any{},
 		"ClusterConfiguration.apiServer.extraArgs":         map[string]any{},
@@ -132,9 +132,9 @@ func (v *validator) writtenAnyway(key string, value any) bool {
 
 		"kubelet/cgroup-driver":                            "systemd",
 		"etcd/data-dir":                                    "/var/lib/etcd",
-		"kube-apiserver/service-cluster-ip-range":          k.Networking.ServiceSubnet.V.Whole(),
-		"kube-controller-manager/service-cluster-ip-range": k.Networking.ServiceSubnet.V.Whole(),
-		"kube-controller-manager/cluster-cidr":             k.Networking.PodSubnet.V.Whole(),
+		"kube-apiserver/service-cluster-ip-range":          k.Networking.ServiceSubnet.V.CommaSeparated(),
+		"kube-controller-manager/service-cluster-ip-range": k.Networking.ServiceSubnet.V.CommaSeparated(),
+		"kube-controller-manager/cluster-cidr":             k.Networking.PodSubnet.V.CommaSeparated(),
 	}
 	if planes := v.ControlPlanes(); len(planes) == 1 { // no other machine reads this document
 		written["InitConfiguration.nodeRegistration.name"] = planes[0].Name.V
@@ -166,7 +166,7 @@ func (v *validator) writtenAnyway(key string, value any) bool {
 		return list != nil && slices.Equal(textsOf(list), decode.Strings(k.APIServer.CertSANs))
 	case strings.HasSuffix(key, ".criSocket"), key == "kubelet/container-runtime-endpoint":
 		socket, text := value.(string)
-		return text && !slices.ContainsFunc(v.targets, func(t Target) bool { return !v.isSocketOf(t, socket) })
+		return text && !slices.ContainsFunc(v.targets, func(t Target) bool { return !v.isRuntimeSocket(t, socket) })
 	default:
 		return within(value, written[key])
 	}

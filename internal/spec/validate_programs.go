@@ -16,8 +16,8 @@ import (
 // The rules of this file hold the settings of Kubernetes' programs against the tables of package kube.
 var programClusterRules = []func(*validator){ruleGate, ruleLimit, rulePair}
 
-// settings are what the spec sets for a program: keys of a document, or flags.
-type settings struct {
+// componentSettings are what the spec sets for a program: keys of a document, or flags.
+type componentSettings struct {
 	// program is what messages call it, and table the name of its settings in the tables.
 	program, table string
 	get            func(key string) Free
@@ -25,37 +25,37 @@ type settings struct {
 	gates map[string]string
 }
 
-// settings returns those of each machine's kubelet, of kube-proxy and of the control plane's programs.
-func (v *validator) settings() (all []settings) {
+// collectComponentSettings returns those of each machine's kubelet, of kube-proxy and of the control plane's programs.
+func (v *validator) collectComponentSettings() (all []componentSettings) {
 	if !v.versionKnown {
 		return nil
 	}
 	for _, t := range v.targets {
-		gates := patchedGates(v.kubeletDocument(t))
-		maps.Copy(gates, gatesOf(t.Kubernetes.Kubelet.ExtraArgs))
-		all = append(all, settings{"the kubelet", "KubeletConfiguration", v.kubeletSettings(t), gates},
-			settings{"the kubelet", "kubelet", flagsAsSettings(t.Kubernetes.Kubelet.ExtraArgs), gates})
+		gates := featureGatesFromPatch(v.mergedKubeletConfig(t))
+		maps.Copy(gates, parseFeatureGatesFlag(t.Kubernetes.Kubelet.ExtraArgs))
+		all = append(all, componentSettings{"the kubelet", "KubeletConfiguration", v.kubeletSettings(t), gates},
+			componentSettings{"the kubelet", "kubelet", newFlagLookup(t.Kubernetes.Kubelet.ExtraArgs), gates})
 	}
 	if mode := v.Spec.Kubernetes.Proxy.Mode; mode.V != "none" {
 		patch, _ := v.Spec.Kubernetes.Patches.Get("KubeProxyConfiguration")
-		get := patchAsSettings(patch)
-		all = append(all, settings{"kube-proxy", "KubeProxyConfiguration", func(key string) Free {
+		get := newPatchLookup(patch)
+		all = append(all, componentSettings{"kube-proxy", "KubeProxyConfiguration", func(key string) Free {
 			if key == "mode" {
 				return Free{At: mode.At, V: mode.V}
 			}
 			return get(key)
-		}, patchedGates(patch.V)})
+		}, featureGatesFromPatch(patch.V)})
 	}
 	for _, c := range v.components() {
 		if v.knows(c.name) {
-			all = append(all, settings{c.name, c.name, flagsAsSettings(c.args), gatesOf(c.args)})
+			all = append(all, componentSettings{c.name, c.name, newFlagLookup(c.args), parseFeatureGatesFlag(c.args)})
 		}
 	}
 	return all
 }
 
-// flagsAsSettings returns a function that finds a flag.
-func flagsAsSettings(args Map[Value[string]]) func(key string) Free {
+// newFlagLookup returns a function that finds a flag.
+func newFlagLookup(args Map[Value[string]]) func(key string) Free {
 	return func(key string) Free {
 		flag, set := args.Get(key)
 		if !set {
@@ -65,13 +65,13 @@ func flagsAsSettings(args Map[Value[string]]) func(key string) Free {
 	}
 }
 
-// patchAsSettings returns a function that finds a key in a document.
-func patchAsSettings(patch Free) func(key string) Free {
+// newPatchLookup returns a function that finds a key in a document.
+func newPatchLookup(patch Free) func(key string) Free {
 	return func(key string) Free { return patch.Below(strings.Split(key, ".")...) }
 }
 
-// words returns the words of a setting for package kube. In documents a duration of zero means the default.
-func (s settings) words(key string) (words []string, written bool) {
+// lookupValues returns the words of a setting for package kube. In documents a duration of zero means the default.
+func (s componentSettings) lookupValues(key string) (words []string, written bool) {
 	setting := s.get(key)
 	if keys, mapping := setting.V.(map[string]any); mapping {
 		return slices.Sorted(maps.Keys(keys)), true
@@ -91,11 +91,11 @@ func (s settings) words(key string) (words []string, written bool) {
 
 // Rule: Kubernetes' programs start with each of their settings, which they check at their start: flags, and keys of documents.
 func ruleLimit(v *validator) {
-	all := v.settings()
+	all := v.collectComponentSettings()
 	for _, scope := range v.scopes {
 		for _, patch := range scope.Kubernetes.Patches.Entries { // kubeadm reads these
 			if slices.Contains([]string{"ClusterConfiguration", "InitConfiguration", "JoinConfiguration"}, patch.Key) && v.versionKnown {
-				all = append(all, settings{"kubeadm", patch.Key, patchAsSettings(patch.Value), nil})
+				all = append(all, componentSettings{"kubeadm", patch.Key, newPatchLookup(patch.Value), nil})
 			}
 		}
 	}
@@ -104,10 +104,10 @@ func ruleLimit(v *validator) {
 		if _, known := limits[s.table]; !known {
 			limits[s.table] = v.version.Limits(s.table)
 		}
-		value := func(key string) string { words, _ := s.words(key); return strings.Join(words, ",") }
+		value := func(key string) string { words, _ := s.lookupValues(key); return strings.Join(words, ",") }
 		for _, limit := range limits[s.table] {
 			key := strings.TrimSuffix(strings.TrimPrefix(limit.Key, s.table+"."), "[]")
-			if setting := s.get(key); setting.V != nil && limit.Checked(value) {
+			if setting := s.get(key); setting.V != nil && limit.IsEnforced(value) {
 				v.checkLimit(s, limit, setting)
 			}
 		}
@@ -115,7 +115,7 @@ func ruleLimit(v *validator) {
 }
 
 // checkLimit refuses a value with which a program does not start.
-func (v *validator) checkLimit(s settings, limit kube.Limit, setting Free) {
+func (v *validator) checkLimit(s componentSettings, limit kube.Limit, setting Free) {
 	key := limit.Key[strings.Index(limit.Key, ".")+1:]
 	key, list := strings.CutSuffix(key, "[]")
 	texts := textsOf(setting.V)
@@ -123,17 +123,17 @@ func (v *validator) checkLimit(s settings, limit kube.Limit, setting Free) {
 		texts = []string{fmt.Sprint(setting.V)}
 	}
 	for _, text := range texts {
-		if !limit.Takes(text, setting.Keys == nil) {
-			instead := limit.Instead()
+		if !limit.Accepts(text, setting.Keys == nil) {
+			instead := limit.Advice()
 			word, _, _ := strings.Cut(strings.TrimPrefix(text, "-"), "=")
-			if near := problem.Nearest(word, limit.Names()); near != "" && near != word {
+			if near := problem.Nearest(word, limit.Choices()); near != "" && near != word {
 				instead = "did you mean " + strings.Replace(text, word, near, 1) + "?"
 			}
 			v.tableErrorf(setting.At, instead, "%s of %s does not start with %s %.40q", s.program, v.version, key, text)
 		}
 		usual := limit.Least != "" && slices.Contains(limit.Words, text) // a range's words are the defaults
 		usual = usual || slices.Contains([]string{"", "false", "none", "container"}, text)
-		if v.gateOff(s.gates, limit.Gate) && !usual && !strings.HasPrefix(text, "0") {
+		if v.isGateDisabled(s.gates, limit.Gate) && !usual && !strings.HasPrefix(text, "0") {
 			write := "featureGates: {" + limit.Gate + ": true}"
 			if setting.Keys == nil { // a flag sets it
 				write = "feature-gates: " + limit.Gate + "=true"
@@ -147,12 +147,12 @@ func (v *validator) checkLimit(s settings, limit kube.Limit, setting Free) {
 // Rule: Settings of Kubernetes' programs that need each other are written together, and settings that exclude each other are not.
 // Otherwise the program does not start (a warning for the flag image-gc-high-threshold).
 func rulePair(v *validator) {
-	for _, s := range v.settings() {
+	for _, s := range v.collectComponentSettings() {
 		if s.program == s.table && v.patchesPods() {
 			continue // the patches may change flags of the control plane's programs
 		}
-		for _, pair := range v.version.Pairs(s.table) {
-			mistake := pair.Mistake(s.words)
+		for _, pair := range v.version.PairConstraints(s.table) {
+			mistake := pair.Check(s.lookupValues)
 			if mistake == nil {
 				continue
 			}
@@ -168,23 +168,23 @@ func rulePair(v *validator) {
 // Rule: Kubernetes' programs have each feature gate in their flags and documents, in the version, and the gate can have its value.
 func ruleGate(v *validator) {
 	for _, t := range v.targets {
-		flags, document := t.Kubernetes.Kubelet.ExtraArgs, patchedGates(v.kubeletDocument(t))
+		flags, document := t.Kubernetes.Kubelet.ExtraArgs, featureGatesFromPatch(v.mergedKubeletConfig(t))
 		flag, _ := flags.Get("feature-gates")
-		v.checkGates(flag.At, "kubelet", gatesOf(flags), document)
+		v.checkFeatureGates(flag.At, "kubelet", parseFeatureGatesFlag(flags), document)
 		others := maps.Clone(document)
-		maps.Copy(others, gatesOf(flags))
+		maps.Copy(others, parseFeatureGatesFlag(flags))
 		config := t.Kubernetes.Kubelet.Config.Place("featureGates")
-		v.checkGates(config, "kubelet", patchedGates(t.Kubernetes.Kubelet.ConfigFields()), others)
+		v.checkFeatureGates(config, "kubelet", featureGatesFromPatch(t.Kubernetes.Kubelet.ConfigFields()), others)
 	}
 	for kind, program := range map[string]string{"KubeletConfiguration": "kubelet", "KubeProxyConfiguration": "kube-proxy"} {
 		patch, _ := v.Spec.Kubernetes.Patches.Get(kind)
-		v.checkGates(patch.Place("featureGates"), program, patchedGates(patch.V), nil)
+		v.checkFeatureGates(patch.Place("featureGates"), program, featureGatesFromPatch(patch.V), nil)
 	}
 	for _, c := range v.components() {
 		if c.name == "etcd" {
 			continue // etcd has feature gates of its own
 		}
-		gates := gatesOf(c.args)
+		gates := parseFeatureGatesFlag(c.args)
 		for _, name := range slices.Sorted(maps.Keys(gates)) {
 			if own, named := strings.CutPrefix(name, "kube:"); named && v.version.NamesComponents() {
 				gates[own] = gates[name]
@@ -192,14 +192,14 @@ func ruleGate(v *validator) {
 			}
 		}
 		flag, _ := c.args.Get("feature-gates")
-		v.checkGates(flag.At, c.name, gates, nil)
+		v.checkFeatureGates(flag.At, c.name, gates, nil)
 	}
 }
 
-// checkGates refuses feature gates with which a program of the version does not start: unknown gates, gates that
+// checkFeatureGates refuses feature gates with which a program of the version does not start: unknown gates, gates that
 // cannot have the value, and gates that need another one. gates are the gates to check, with their values. others are
 // the gates that the program gets from elsewhere.
-func (v *validator) checkGates(at At, program string, gates, others map[string]string) {
+func (v *validator) checkFeatureGates(at At, program string, gates, others map[string]string) {
 	if !v.versionKnown || !v.version.Known() || len(gates) == 0 { // gates come and go with each version
 		return
 	}
@@ -210,7 +210,7 @@ func (v *validator) checkGates(at At, program string, gates, others map[string]s
 			continue
 		}
 		near := problem.Nearest(name, v.version.Gates())
-		if near == "" || kube.HadGate(name) {
+		if near == "" || kube.HasGateInAnyVersion(name) {
 			gone = append(gone, fmt.Sprintf("%.70s", name))
 		} else {
 			instead = append(instead, fmt.Sprintf("use %s instead of %.70s", near, name))
@@ -236,11 +236,11 @@ func (v *validator) checkGates(at At, program string, gates, others map[string]s
 				"%s of %s does not start: the feature gate %s is always %t", program, v.version, name, gate.On)
 		}
 	}
-	v.checkNeededGates(at, program, gates, others)
+	v.checkGateDependencies(at, program, gates, others)
 }
 
-// checkNeededGates refuses a gate that is on, while another gate that it needs is off.
-func (v *validator) checkNeededGates(at At, program string, gates, others map[string]string) {
+// checkGateDependencies refuses a gate that is on, while another gate that it needs is off.
+func (v *validator) checkGateDependencies(at At, program string, gates, others map[string]string) {
 	set := map[string]string{}
 	maps.Copy(set, others)
 	maps.Copy(set, gates)
@@ -250,7 +250,7 @@ func (v *validator) checkNeededGates(at At, program string, gates, others map[st
 	for _, name := range v.version.Gates() {
 		gate, _ := v.version.Gate(name)
 		for _, needed := range gate.Needs {
-			if !v.gateOff(set, name) && v.gateOff(set, needed) {
+			if !v.isGateDisabled(set, name) && v.isGateDisabled(set, needed) {
 				v.programErrorf(at, "set "+needed+" to true, or "+name+" to false as well",
 					"%s of %s does not start: the feature gate %s needs %s", program, v.version, name, needed)
 			}
@@ -258,8 +258,8 @@ func (v *validator) checkNeededGates(at At, program string, gates, others map[st
 	}
 }
 
-// gateOff reports whether the version has a feature gate, and it is sure to be off for a program with these gates.
-func (v *validator) gateOff(gates map[string]string, name string) bool {
+// isGateDisabled reports whether the version has a feature gate, and it is sure to be off for a program with these gates.
+func (v *validator) isGateDisabled(gates map[string]string, name string) bool {
 	gate, known := v.version.Gate(name)
 	if told := cmp.Or(gates[name], gates["kube:"+name]); told != "" {
 		on, _ := strconv.ParseBool(told)
@@ -268,8 +268,8 @@ func (v *validator) gateOff(gates map[string]string, name string) bool {
 	return known && !gate.On && gates["AllAlpha"]+gates["AllBeta"] == "" // these two set many gates at once
 }
 
-// gatesOf returns the feature gates in a program's flag, such as A=true,B=false.
-func gatesOf(args Map[Value[string]]) map[string]string {
+// parseFeatureGatesFlag returns the feature gates in a program's flag, such as A=true,B=false.
+func parseFeatureGatesFlag(args Map[Value[string]]) map[string]string {
 	flag, _ := args.Get("feature-gates")
 	gates := map[string]string{}
 	for _, gate := range strings.Split(flag.V, ",") {
@@ -280,8 +280,8 @@ func gatesOf(args Map[Value[string]]) map[string]string {
 	return gates
 }
 
-// patchedGates returns the feature gates in a patch.
-func patchedGates(patch any) map[string]string {
+// featureGatesFromPatch returns the feature gates in a patch.
+func featureGatesFromPatch(patch any) map[string]string {
 	gates := map[string]string{}
 	for name, value := range InOrder(patch, "featureGates") {
 		if value != nil {

@@ -27,7 +27,7 @@ func ruleRegistryName(v *validator, s Scope) {
 			}
 			continue
 		}
-		if what, instead := registryMistake(r.Key); what != "" {
+		if what, instead := validateRegistryName(r.Key); what != "" {
 			at := r.At
 			if strings.Contains(r.Key, "@") { // the path would show a password
 				at.Path = s.Registries.Path
@@ -35,7 +35,7 @@ func ruleRegistryName(v *validator, s Scope) {
 			v.errorf(at, instead, "%s", what)
 			continue
 		}
-		name := RegistryName(r.Key)
+		name := NormalizeRegistryName(r.Key)
 		if first, twice := seen[name]; twice {
 			v.errorf(r.At, "keep one of the two", "%s and %s are the same registry", first, r.Key)
 		}
@@ -43,15 +43,15 @@ func ruleRegistryName(v *validator, s Scope) {
 	}
 }
 
-// registryMistake returns why a text is not the name of a registry, and what to write instead.
-func registryMistake(text string) (what, instead string) {
+// validateRegistryName returns why a text is not the name of a registry, and what to write instead.
+func validateRegistryName(text string) (what, instead string) {
 	_, port, _ := strings.Cut(text[strings.LastIndex(text, "]")+1:], ":")
 	switch {
 	case strings.Contains(text, "@"):
 		return "a registry name must not contain a user or password", "set username and password under its name in registries"
 	case slices.Contains([]string{"mirrors", "config", "configs"}, text): // as k3s and Talos have them
 		return "the names of registries belong here", "use, for example, registries: {docker.io: {mirrors: [https://mirror.example.com]}}"
-	case !registryName.MatchString(text) || (port != "" && !validPort(port)) || len(text) > maxSubdomain:
+	case !registryNamePattern.MatchString(text) || (port != "" && !isValidPort(port)) || len(text) > maxSubdomainLength:
 		return "this is not the name of a registry",
 			"use HOST or HOST:PORT, such as registry.example.com:5000: without a scheme or a path, and IPv6 in brackets"
 	default:
@@ -66,7 +66,7 @@ func ruleMirrorTwice(v *validator, s Scope) {
 		for _, mirror := range r.Value.Mirrors.Items {
 			u := ParseMirror(mirror.V).URL
 			if u.User != nil {
-				v.errorf(mirror.At, "set username and password under registries: {"+RegistryName(u.Host)+": ...}",
+				v.errorf(mirror.At, "set username and password under registries: {"+NormalizeRegistryName(u.Host)+": ...}",
 					"a mirror's login is at its own name")
 			} else if mirror.Set && seen[u.String()] {
 				v.errorf(mirror.At, "keep one of the two", "this mirror is listed already")
@@ -98,13 +98,14 @@ func ruleRegistryTwice(v *validator, t Target) {
 			continue
 		}
 		for runtime, lists := range t.registryLists() {
-			if mirrors := lists.RegistryMirrors; RegistryName(r.Key) == DockerHub && len(mirrors.Items) > 0 && its.Mirrors.Known() {
+			if mirrors := lists.RegistryMirrors; NormalizeRegistryName(r.Key) == DockerHub && len(mirrors.Items) > 0 &&
+				its.Mirrors.Known() {
 				v.errorf(mirrors.At, "move all mirrors to registries, and remove this field",
 					"registries already has the mirrors of %s, and %s.registryMirrors are the same", DockerHub, runtime)
 			}
 			for _, insecure := range lists.InsecureRegistries.Items {
-				if insecure.Set && RegistryName(insecure.V) == RegistryName(r.Key) {
-					v.errorf(insecure.At, "set registries: {"+RegistryName(r.Key)+": {insecure: true}}, and remove this field",
+				if insecure.Set && NormalizeRegistryName(insecure.V) == NormalizeRegistryName(r.Key) {
+					v.errorf(insecure.At, "set registries: {"+NormalizeRegistryName(r.Key)+": {insecure: true}}, and remove this field",
 						"registries already configures %s", insecure.V)
 				}
 			}
@@ -114,14 +115,14 @@ func ruleRegistryTwice(v *validator, t Target) {
 
 // checkCA checks a file with the CA of a server, which is "registry" or "server".
 func (v *validator) checkCA(name Value[string], server string) {
-	data, read := v.readBeside(name, "certificate")
+	data, read := v.readLocalFile(name, "certificate")
 	if !read {
 		return
 	}
-	certificates, what, instead := Certificates(data)
+	certificates, what, instead := ExtractCertificates(data)
 	if what != "" {
 		v.errorf(name.At, instead, "%s %s", name.V, what)
-	} else if end := lastExpiry(certificates); v.facts.Now.After(end) {
+	} else if end := latestCertificateExpiry(certificates); v.facts.Now.After(end) {
 		v.noticef(name.At, "put the "+server+"'s present CA into the file",
 			"%s expired on %s, so machines do not trust the %s by it", name.V, end.Format(time.DateOnly), server)
 	}
@@ -136,8 +137,8 @@ func ruleRegistryFiles(v *validator, t Target) {
 	for _, r := range t.Registries.Entries {
 		v.checkCA(r.Value.CA, "registry")
 		source := r.Value.Password.Source
-		if data, read := v.readBeside(source, "password"); read {
-			password, what, instead := passwordIn(data)
+		if data, read := v.readLocalFile(source, "password"); read {
+			password, what, instead := parsePasswordFile(data)
 			if what != "" {
 				v.errorf(source.At, instead, "%s %s", source.V, what)
 			} else if text := password.Reveal(); strings.TrimSpace(text) != text {
@@ -170,7 +171,9 @@ func ruleLoginProtected(v *validator, t Target) {
 	mirrors := slices.Clone(lists.RegistryMirrors.Items)
 	for _, r := range t.Registries.Entries {
 		mirrors = append(mirrors, r.Value.Mirrors.Items...)
-		listed := func(insecure Value[string]) bool { return RegistryName(insecure.V) == RegistryName(r.Key) }
+		listed := func(insecure Value[string]) bool {
+			return NormalizeRegistryName(insecure.V) == NormalizeRegistryName(r.Key)
+		}
 		unchecked := r.Value.Insecure.V || slices.ContainsFunc(lists.InsecureRegistries.Items, listed)
 		if r.Key != AllRegistries && r.Value.Username.Set && unchecked {
 			v.warnf(r.Value.Username.At, "set the registry's ca instead of insecure, or use a pull-only login",
@@ -178,7 +181,7 @@ func ruleLoginProtected(v *validator, t Target) {
 		}
 	}
 	for _, mirror := range mirrors {
-		if name, r, _ := t.RegistryAt(mirror.V); strings.HasPrefix(mirror.V, "http://") && r.Username.Set && !r.Insecure.V {
+		if name, r, _ := t.FindRegistryByURL(mirror.V); strings.HasPrefix(mirror.V, "http://") && r.Username.Set && !r.Insecure.V {
 			v.warnf(mirror.At, "use https://, or a pull-only login", "the password for %s is sent unencrypted", name)
 		}
 	}
@@ -191,7 +194,7 @@ func ruleLoginProtected(v *validator, t Target) {
 func ruleMirrorOfRuntime(v *validator, t Target) {
 	runtime := v.profile(t).Runtime.Name.V
 	for _, r := range t.Registries.Entries {
-		hub := RegistryName(r.Key) == DockerHub
+		hub := NormalizeRegistryName(r.Key) == DockerHub
 		for at, set := range map[At]bool{r.Value.CA.At: r.Value.CA.Set, r.Value.Insecure.At: r.Value.Insecure.V} {
 			if runtime == "docker" && hub && set {
 				v.programErrorf(at, "remove it, and list the CA under trustedCAs",
@@ -217,7 +220,7 @@ func ruleMirrorOfRuntime(v *validator, t Target) {
 		case err != nil || strings.Trim(u.Path, "/") == "":
 		case ParseMirror(mirror.V).Repository != "":
 			v.checkMirrorPath(t, mirror)
-		case runtime == "docker" && v.oldDocker(t):
+		case runtime == "docker" && v.hasDockerBefore24(t):
 			v.programErrorf(mirror.At, "use "+u.Scheme+"://"+u.Host, "Docker before version 24 does not support a path in a mirror")
 		case runtime == "crio" && !strings.HasPrefix(u.Path, "/v2/"):
 			v.programErrorf(mirror.At, "use "+u.Scheme+"://"+u.Host+"/v2/..., or the host alone", "CRI-O asks a mirror only below /v2/")
@@ -229,29 +232,29 @@ func ruleMirrorOfRuntime(v *validator, t Target) {
 func (v *validator) checkMirrorPath(t Target, text Value[string]) {
 	runtime, mirror := v.profile(t).Runtime.Name.V, ParseMirror(text.V)
 	host := mirror.URL.Scheme + "://" + mirror.URL.Host
-	project, belowV2 := mirror.Project()
+	project, belowV2 := mirror.ProjectPath()
 	prefix, beforeV2 := strings.CutSuffix(mirror.URL.Path, "/v2")
 	switch {
 	case runtime == "docker" && prefix != "" && !beforeV2:
 		v.programErrorf(text.At, "use "+host+" if the mirror serves docker.io there, or use a profile with containerd or CRI-O",
 			"Docker of %s asks no project of a mirror", t.Name.V)
-	case runtime == "docker" && prefix != "" && v.oldDocker(t):
+	case runtime == "docker" && prefix != "" && v.hasDockerBefore24(t):
 		v.programErrorf(text.At, "use the mirror's port or subdomain for this repository, or a profile with containerd, CRI-O or Docker 24",
 			"Docker %s of %s does not start with a path in a mirror", v.profile(t).RuntimeVersion.V, t.Name.V)
 	case runtime == "crio" && !belowV2:
 		v.programErrorf(text.At, "use the path that appears in the mirror's image names",
 			"CRI-O of %s asks a mirror only below /v2/", t.Name.V)
-	case runtime == "crio" && nexusPath.MatchString(mirror.URL.Path):
+	case runtime == "crio" && nexusPathPattern.MatchString(mirror.URL.Path):
 		v.warnf(text.At, "enable that (Nexus 3.83) and use "+host+project+", or use the port of the repository's connector",
 			"CRI-O of %s asks at /v2%s, where Nexus answers only with path-based routing", t.Name.V, project)
-	case harborPage.MatchString(project):
+	case harborPagePattern.MatchString(project):
 		v.warnf(text.At, "use "+host+"/PROJECT, with the name of the project", "this is a page of Harbor, which serves no images")
 	}
 }
 
-// oldDocker reports whether the profile says that its Docker refuses a path in a mirror. Source: pull request 46944 of
+// hasDockerBefore24 reports whether the profile says that its Docker refuses a path in a mirror. Source: pull request 46944 of
 // moby.
-func (v *validator) oldDocker(t Target) bool {
+func (v *validator) hasDockerBefore24(t Target) bool {
 	text, _, _ := strings.Cut(v.profile(t).RuntimeVersionWith(t.Packages.Extra), ".")
 	major, err := strconv.Atoi(text)
 	return err == nil && major < 24

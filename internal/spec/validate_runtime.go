@@ -17,7 +17,7 @@ var (
 func ruleInsecureRegistry(v *validator, s Scope) {
 	for runtime, lists := range s.registryLists() {
 		for _, registry := range lists.InsecureRegistries.Items {
-			what, instead := registryMistake(registry.V)
+			what, instead := validateRegistryName(registry.V)
 			if _, err := netip.ParsePrefix(registry.V); err == nil {
 				what, instead = "only Docker accepts a network here", "list each registry as HOST or HOST:PORT"
 				if runtime == "docker" {
@@ -72,7 +72,8 @@ func ruleRegistryFile(v *validator, t Target) {
 		}
 		mirrored := registry == DockerHub && len(t.Containerd.RegistryMirrors.Items) > 0
 		if below && (mirrored || slices.ContainsFunc(t.Containerd.InsecureRegistries.Items, same)) {
-			v.lenient(v.errorf)(file.Path.At, "keep one of the two; a hosts.toml of yours may name mirrors, a CA and skip_verify",
+			v.downgradeInSnippets(v.errorf)(file.Path.At,
+				"keep one of the two; a hosts.toml of yours may name mirrors, a CA and skip_verify",
 				"containerd's registryMirrors or insecureRegistries of %s already configure %s", t.Name.V, registry)
 		}
 	}
@@ -116,7 +117,7 @@ func ruleDockerExec(v *validator, t Target) { // Source: issues 560 and 569 of M
 		return
 	}
 	gate, exists := v.version.Gate(name)
-	if !exists || v.gateOff(gatesOf(v.Spec.Kubernetes.APIServer.ExtraArgs), name) {
+	if !exists || v.isGateDisabled(parseFeatureGatesFlag(v.Spec.Kubernetes.APIServer.ExtraArgs), name) {
 		return
 	}
 	fix := "set kubernetes: {apiServer: {extraArgs: {feature-gates: " + name + "=false}}}"

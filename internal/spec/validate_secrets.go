@@ -12,11 +12,11 @@ import (
 var secretClusterRules = []func(*validator){ruleSecretReference}
 
 var (
-	// pathOfSecret needs a folder or an ending, because a password in base64 can begin with a slash.
-	pathOfSecret = regexp.MustCompile(`^(@?(\.\.?|~)[/\\]|@?/[a-z]+/|file:|[A-Z]:\\)[\w./\\ -]+$|` +
+	// secretPathPattern needs a folder or an ending, because a password in base64 can begin with a slash.
+	secretPathPattern = regexp.MustCompile(`^(@?(\.\.?|~)[/\\]|@?/[a-z]+/|file:|[A-Z]:\\)[\w./\\ -]+$|` +
 		`^[\w./-]+\.(txt|pass|passwd|password|pw|secret|token|key|sops|age|env)$`)
-	// variableOfSecret matches what shells, templates, CI systems and secret stores replace.
-	variableOfSecret = regexp.MustCompile(`^(\$[A-Z_][A-Z0-9_]*|\$\{.+\}|\$\(.+\)|\{\{.+\}\}|%[A-Z_]+%|\$env:\w+|` +
+	// secretVariablePattern matches what shells, templates, CI systems and secret stores replace.
+	secretVariablePattern = regexp.MustCompile(`^(\$[A-Z_][A-Z0-9_]*|\$\{.+\}|\$\(.+\)|\{\{.+\}\}|%[A-Z_]+%|\$env:\w+|` +
 		`ENC\[.+\]|(op|ref\+\w+)://.+)$`)
 )
 
@@ -25,23 +25,23 @@ func ruleSecretReference(v *validator) {
 	decode.Walk(v.Cluster, func(p decode.Part) bool {
 		switch value := p.Value.(type) {
 		case *Value[decode.Secret]: // a hash of such a form has an error already
-			v.checkSecretText(value.At, value.V.Reveal(), "password: {source: ./FILE}")
+			v.checkSecretIsLiteral(value.At, value.V.Reveal(), "password: {source: ./FILE}")
 		case *File:
 			if isPrivateMode(value.Mode.V) {
-				v.checkSecretText(value.Contents.At, value.Contents.V, "source: ./FILE in the place of contents")
+				v.checkSecretIsLiteral(value.Contents.At, value.Contents.V, "source: ./FILE in the place of contents")
 			}
 		}
 		return true
 	})
 }
 
-func (v *validator) checkSecretText(at At, text, withSource string) {
+func (v *validator) checkSecretIsLiteral(at At, text, withSource string) {
 	text = strings.TrimSpace(text)
 	switch {
-	case variableOfSecret.MatchString(text):
+	case secretVariablePattern.MatchString(text):
 		v.warnf(at, "put the secret into a file that git ignores, and use "+withSource,
 			"this looks like a variable, and gen replaces none: machines get these very characters")
-	case pathOfSecret.MatchString(text):
+	case secretPathPattern.MatchString(text):
 		v.warnf(at, "to read the file, use "+withSource, "this looks like a path, and machines get the path itself as the secret")
 	}
 }

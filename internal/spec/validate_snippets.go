@@ -36,7 +36,7 @@ func ruleSnippetFormat(v *validator) {
 		own, _ := t.Snippets(v.profile(t).Format.V)
 		for _, s := range own {
 			used[s.Path] = true
-			v.readBeside(s.Source, "snippet")
+			v.readLocalFile(s.Source, "snippet")
 		}
 	}
 	for _, t := range v.targets {
@@ -58,24 +58,24 @@ func ruleSnippetFormat(v *validator) {
 
 // Rule: The text of a snippet is not written in place of its file's name.
 func ruleSnippetText(v *validator, s stringValue) {
-	if InSnippet(s.At) && s.form == "localFile" && strings.Contains(s.text, "\n") {
+	if IsInSnippet(s.At) && s.form == "localFile" && strings.Contains(s.text, "\n") {
 		v.errorf(s.At, `use "- text: |", and indent the lines below the word text`, "the name of a file is expected here")
 	}
 }
 
-// maySnippetHave reports whether a snippet of the machine has one of the words, or cannot be read.
-func (v *validator) maySnippetHave(t Target, words ...string) bool {
+// snippetsMayContain reports whether a snippet of the machine has one of the words, or cannot be read.
+func (v *validator) snippetsMayContain(t Target, words ...string) bool {
 	own, _ := t.Snippets(v.profile(t).Format.V)
 	return slices.ContainsFunc(own, func(s Snippet) bool {
-		text := s.Text.V.Reveal() + string(decode.UTF8([]byte(v.contentsOf(File{Source: s.Source}))))
+		text := s.Text.V.Reveal() + string(decode.ToUTF8([]byte(v.fileContents(File{Source: s.Source}))))
 		return text == "" || slices.ContainsFunc(words, func(word string) bool { return strings.Contains(text, word) })
 	})
 }
 
-// OwnedPath returns what to write in place of a file that Muster or kubeadm writes on every machine, or "".
-func OwnedPath(file string) (instead string) {
-	for folder, instead := range ownedPaths {
-		if inTree(file, folder) && !slices.Contains(systemFiles, folder) {
+// ManagedPathAdvice returns what to write in place of a file that Muster or kubeadm writes on every machine, or "".
+func ManagedPathAdvice(file string) (instead string) {
+	for dir, instead := range ownedPaths {
+		if inTree(file, dir) && !slices.Contains(systemFiles, dir) {
 			return instead
 		}
 	}

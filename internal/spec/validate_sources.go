@@ -25,34 +25,34 @@ import (
 // The rules of this file are about what a spec names outside of itself: files next to it, and URLs.
 var sourceClusterRules = []func(*validator){ruleSourceDigest, ruleSourceRead}
 
-// sha256Hex is a SHA-256 in lower case.
-var sha256Hex = regexp.MustCompile(`^[0-9a-f]{64}$`)
+// sha256HexPattern is a SHA-256 in lower case.
+var sha256HexPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// urlForms are the forms of fields with a URL, except that of proxies.
-var urlForms = strings.Fields("httpURL repositoryURL baseURL mirrorURL fileOrURL chart")
+// urlPatternNames are the forms of fields with a URL, except that of proxies.
+var urlPatternNames = strings.Fields("httpURL repositoryURL baseURL mirrorURL fileOrURL chart")
 
 // Rule: A URL has no user and password, except that of a proxy.
 func ruleURL(v *validator, s stringValue) {
-	if slices.Contains(urlForms, s.form) && !s.isKey && urltext.HasLogin(s.text) {
+	if slices.Contains(urlPatternNames, s.form) && !s.isKey && urltext.HasLogin(s.text) {
 		v.programErrorf(s.At, withoutTheLogin, "a URL with a user or password would be in files that everybody reads")
 	}
 }
 
-// source is a file next to the spec, or a URL, with its digest.
-type source struct {
-	// what is "file", "manifest" or "chart".
-	what         string
+// externalSource is a file next to the spec, or a URL, with its digest.
+type externalSource struct {
+	// kind is "file", "manifest" or "chart".
+	kind         string
 	name, sha256 Value[string]
 }
 
-// sources returns all of them. A file that many machines have is there once.
-func (v *validator) sources() []source {
-	var all []source
+// externalSources returns all of them. A file that many machines have is there once.
+func (v *validator) externalSources() []externalSource {
+	var all []externalSource
 	seen := map[At]bool{}
 	for _, t := range v.targets {
 		for _, file := range t.Files.Items {
 			if !seen[file.At] {
-				all = append(all, source{"file", file.Source, file.SHA256})
+				all = append(all, externalSource{"file", file.Source, file.SHA256})
 			}
 			seen[file.At] = true
 		}
@@ -62,30 +62,31 @@ func (v *validator) sources() []source {
 		if m.URL.Known() {
 			name = m.URL
 		}
-		all = append(all, source{"manifest", name, m.SHA256})
+		all = append(all, externalSource{"manifest", name, m.SHA256})
 	}
 	cni := v.Spec.CNI
 	for _, name := range cni.Manifests.Items {
-		all = append(all, source{what: "manifest", name: name})
+		all = append(all, externalSource{kind: "manifest", name: name})
 	}
-	all = append(all, source{"chart", cni.Cilium.Chart, cni.Cilium.SHA256}, source{"chart", cni.Calico.Chart, cni.Calico.SHA256},
-		source{"chart", cni.Calico.CRDs.Chart, cni.Calico.CRDs.SHA256})
+	all = append(all, externalSource{"chart", cni.Cilium.Chart, cni.Cilium.SHA256},
+		externalSource{"chart", cni.Calico.Chart, cni.Calico.SHA256},
+		externalSource{"chart", cni.Calico.CRDs.Chart, cni.Calico.CRDs.SHA256})
 	for _, c := range v.Spec.Charts.Items {
 		if !c.Repo.Known() && !c.Version.Known() {
-			all = append(all, source{"chart", c.Chart, c.SHA256})
+			all = append(all, externalSource{"chart", c.Chart, c.SHA256})
 		}
 	}
-	return slices.DeleteFunc(all, func(s source) bool { return strings.HasPrefix(s.name.V, ociScheme) }) // see ruleNamedChart
+	return slices.DeleteFunc(all, func(s externalSource) bool { return strings.HasPrefix(s.name.V, ociScheme) }) // see ruleNamedChart
 }
 
 // Rule: What machines fetch from a URL has a sha256. Text in the spec itself has none.
 func ruleSourceDigest(v *validator) {
-	for _, s := range v.sources() {
+	for _, s := range v.externalSources() {
 		switch {
 		case isURL(s.name.V) && !s.sha256.Known():
 			v.errorf(s.name.At, "add its sha256, which "+v.problems.Hints.Command("pin")+" prints", "a %s from a URL needs its digest",
-				s.what)
-		case s.what == "file" && s.sha256.Set && !s.name.Known():
+				s.kind)
+		case s.kind == "file" && s.sha256.Set && !s.name.Known():
 			v.errorf(s.sha256.At, "remove it", "only a source has a digest")
 		}
 	}
@@ -94,11 +95,11 @@ func ruleSourceDigest(v *validator) {
 // Rule: A file next to the spec can be read, and has the sha256 that the spec gives for it. A manifest has objects of
 // Kubernetes, each with apiVersion and kind. A chart is one that Helm installs with the Kubernetes version.
 func ruleSourceRead(v *validator) {
-	for _, s := range v.sources() {
+	for _, s := range v.externalSources() {
 		if isURL(s.name.V) {
 			continue
 		}
-		data, read := v.readBeside(s.name, s.what)
+		data, read := v.readLocalFile(s.name, s.kind)
 		if !read {
 			continue
 		}
@@ -107,9 +108,9 @@ func ruleSourceRead(v *validator) {
 				s.name.V)
 		}
 		switch {
-		case s.what == "manifest":
+		case s.kind == "manifest":
 			v.checkManifest(s.name, data)
-		case s.what == "chart":
+		case s.kind == "chart":
 			v.checkChart(s.name, data)
 		case len(data) == 0:
 			v.warnf(s.name.At, `set contents: "" for an empty file`, "%s is empty", s.name.V)
@@ -117,9 +118,9 @@ func ruleSourceRead(v *validator) {
 	}
 }
 
-// readBeside reads a file next to the spec, and reports an error if it cannot. It skips a name that another rule
+// readLocalFile reads a file next to the spec, and reports an error if it cannot. It skips a name that another rule
 // refuses.
-func (v *validator) readBeside(name Value[string], what string) (data []byte, read bool) {
+func (v *validator) readLocalFile(name Value[string], what string) (data []byte, read bool) {
 	if v.facts.ReadFile == nil || !name.Set || v.failed[name.Path] {
 		return nil, false
 	}
@@ -129,7 +130,7 @@ func (v *validator) readBeside(name Value[string], what string) (data []byte, re
 		err = large
 	}
 	if err != nil && !errors.Is(err, ErrWithheld) {
-		instead := UnreadableAdvice(what, err)
+		instead := UnreadableFileAdvice(what, err)
 		if what == "chart" && !strings.Contains(name.V, ".") {
 			instead += ", or add repo and version"
 		}
@@ -138,8 +139,8 @@ func (v *validator) readBeside(name Value[string], what string) (data []byte, re
 	return data, err == nil
 }
 
-// UnreadableAdvice returns the fix for a local file that cannot be read. what is its kind, such as "manifest".
-func UnreadableAdvice(what string, err error) string {
+// UnreadableFileAdvice returns the fix for a local file that cannot be read. what is its kind, such as "manifest".
+func UnreadableFileAdvice(what string, err error) string {
 	if !errors.As(err, new(decode.TooLargeError)) {
 		if what == "profile" {
 			return "name a profile's file next to the spec"
@@ -176,53 +177,53 @@ func (v *validator) checkManifest(manifest Value[string], data []byte) {
 	}
 }
 
-// chartHeader has the keys of a Chart.yaml that decide whether Helm installs the chart.
-type chartHeader struct {
+// chartMetadata has the keys of a Chart.yaml that decide whether Helm installs the chart.
+type chartMetadata struct {
 	At
 	Type        Value[string] `yaml:"type"`
 	KubeVersion Value[string] `yaml:"kubeVersion"`
 	Version     Value[string] `yaml:"version"`
 }
 
-// ChartVersion returns the version of a packed chart.
-func ChartVersion(data []byte) (string, error) {
-	header, err := readChart(data)
+// ReadChartVersion returns the version of a packed chart.
+func ReadChartVersion(data []byte) (string, error) {
+	header, err := readChartMetadata(data)
 	return header.Version.V, err
 }
 
 // checkChart reports a chart that Helm does not install. A chart of the type library is only a part of others.
 func (v *validator) checkChart(name Value[string], data []byte) {
-	header, err := readChart(data)
+	header, err := readChartMetadata(data)
 	if err != nil {
 		v.errorf(name.At, "use a file from helm pull or helm package", "this is not a packaged chart: %v", err)
 	}
 	if header.Type.V == "library" {
 		v.programErrorf(name.At, "name a chart that uses it", "Helm does not install a chart of the type library")
 	}
-	if header.KubeVersion.V != "" && v.versionKnown && !fitsKubernetes(header.KubeVersion.V, v.version) {
+	if header.KubeVersion.V != "" && v.versionKnown && !satisfiesKubeVersion(header.KubeVersion.V, v.version) {
 		v.programErrorf(name.At, "use a release of the chart for Kubernetes "+v.version.MinorNumber(),
 			"Helm does not install it, because it is for Kubernetes %.40s, and the cluster has %s", header.KubeVersion.V, v.version)
 	}
 }
 
-// maxChart is the most that Helm unpacks of a chart, in bytes: MaxDecompressedChartSize of its loader.
-const maxChart = 100 << 20
+// maxUnpackedChartSize is the most that Helm unpacks of a chart, in bytes: MaxDecompressedChartSize of its loader.
+const maxUnpackedChartSize = 100 << 20
 
-// readChart returns the header of a packed chart, which is an archive with FOLDER/Chart.yaml.
-func readChart(data []byte) (header chartHeader, err error) {
+// readChartMetadata returns the header of a packed chart, which is an archive with FOLDER/Chart.yaml.
+func readChartMetadata(data []byte) (header chartMetadata, err error) {
 	unpacked, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
 		return header, errors.New("it is not packed by gzip")
 	}
 	// Helm counts only the contents of files. The second limit is for an archive of endless headers.
-	limited := &io.LimitedReader{R: unpacked, N: 2 * maxChart}
-	left := int64(maxChart)
+	limited := &io.LimitedReader{R: unpacked, N: 2 * maxUnpackedChartSize}
+	left := int64(maxUnpackedChartSize)
 	found := false
 	for files := tar.NewReader(limited); ; {
 		file, err := files.Next()
 		switch {
 		case limited.N == 0, err == nil && file.Size >= left:
-			return header, fmt.Errorf("it unpacks to %d MiB or more, which Helm refuses", maxChart>>20)
+			return header, fmt.Errorf("it unpacks to %d MiB or more, which Helm refuses", maxUnpackedChartSize>>20)
 		case errors.Is(err, io.EOF) && found:
 			return header, nil
 		case errors.Is(err, io.EOF):
@@ -241,8 +242,8 @@ func readChart(data []byte) (header chartHeader, err error) {
 	}
 }
 
-// fitsKubernetes compares a version as Helm does, which also refuses a range that it cannot read.
-func fitsKubernetes(versions string, version kube.Version) bool {
+// satisfiesKubeVersion compares a version as Helm does, which also refuses a range that it cannot read.
+func satisfiesKubeVersion(versions string, version kube.Version) bool {
 	wanted, err := semver.NewConstraint(versions)
 	return err == nil && wanted.Check(semver.MustParse(version.String()))
 }

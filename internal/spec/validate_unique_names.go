@@ -5,11 +5,11 @@ import "net/netip"
 // The rules of this file are about names and addresses that only one machine may have.
 var uniqueClusterRules = []func(*validator){ruleNameTwice, ruleMACTwice, ruleAddressTwice}
 
-// owners has for each value the place that has it first.
-type owners map[string]string
+// uniquenessTracker has for each value the place that has it first.
+type uniquenessTracker map[string]string
 
 // claim reports a value that another place has already. Several nodes may inherit the same place.
-func (o owners) claim(report func(at At, instead, format string, args ...any), at At, what, value string) {
+func (o uniquenessTracker) claim(report func(at At, instead, format string, args ...any), at At, what, value string) {
 	switch first, taken := o[value]; {
 	case !taken:
 		o[value] = at.Path
@@ -22,7 +22,7 @@ func (o owners) claim(report func(at At, instead, format string, args ...any), a
 
 // Rule: Names and aliases of nodes, names of pools, and the endpoint's own name are all different.
 func ruleNameTwice(v *validator) {
-	names := owners{}
+	names := uniquenessTracker{}
 	if v.ownEndpoint() {
 		names[OwnEndpointHost(v.Spec.Kubernetes.ClusterName.V)] = "the control planes' endpoint"
 	}
@@ -40,30 +40,30 @@ func ruleNameTwice(v *validator) {
 
 // Rule: No two interfaces have the same MAC address, on one node or on two.
 func ruleMACTwice(v *validator) {
-	addresses := owners{}
+	addresses := uniquenessTracker{}
 	for _, n := range v.Spec.Nodes.Items {
 		if n.MAC.Set {
 			addresses.claim(v.errorf, n.MAC.At, "MAC address", n.MAC.V)
 		}
 	}
 	for _, t := range v.targets {
-		for _, card := range t.Network.Ethernets.Entries {
+		for _, nic := range t.Network.Ethernets.Entries {
 			// The node's own card may belong to a bond. Then mac and match find the same card.
-			own := card.Value.Match.MACAddress
-			if t.Node != nil && own.Set && (own.V != t.Node.MAC.V || !t.bondOf(card.Key).Known()) {
+			own := nic.Value.Match.MACAddress
+			if t.Node != nil && own.Set && (own.V != t.Node.MAC.V || !t.bondOf(nic.Key).Known()) {
 				addresses.claim(v.errorf, own.At, "MAC address", own.V)
 			}
 		}
 	}
 }
 
-// natAddress is the address that every virtual machine of VirtualBox, Vagrant and QEMU has in a network of its own.
-var natAddress = netip.AddrFrom4([4]byte{10, 0, 2, 15})
+// defaultNATGuestIP is the address that every virtual machine of VirtualBox, Vagrant and QEMU has in a network of its own.
+var defaultNATGuestIP = netip.AddrFrom4([4]byte{10, 0, 2, 15})
 
 // Rule: No two machines have the same address. Further addresses count too, but they may be in networks that the machines do not
 // share (a warning).
 func ruleAddressTwice(v *validator) {
-	addresses := owners{}
+	addresses := uniquenessTracker{}
 	for _, n := range v.Spec.Nodes.Items {
 		if address := n.Address.V.Parsed; address.IsValid() {
 			addresses.claim(v.errorf, n.Address.At, "address", address.String())
@@ -81,7 +81,7 @@ func ruleAddressTwice(v *validator) {
 			if networkOf(t).Contains(prefix.Addr()) {
 				report = v.errorf
 			}
-			if prefix.IsValid() && prefix.Addr() != natAddress {
+			if prefix.IsValid() && prefix.Addr() != defaultNATGuestIP {
 				addresses.claim(report, further.At, "address", prefix.Addr().String())
 			}
 		}

@@ -13,13 +13,13 @@ var unitRules = []func(*validator, Scope){ruleUnitEntry, ruleUnitAccepted}
 
 var (
 	// A character of a path that a unit's name cannot have is written as its code, such as \x2d for a dash.
-	unitName = regexp.MustCompile(`^([A-Za-z0-9:_.-]|\\x[0-9a-f]{2})+@?([A-Za-z0-9:_.-]|\\x[0-9a-f]{2})*` +
+	unitNamePattern = regexp.MustCompile(`^([A-Za-z0-9:_.-]|\\x[0-9a-f]{2})+@?([A-Za-z0-9:_.-]|\\x[0-9a-f]{2})*` +
 		`\.(service|socket|target|timer|path|mount|automount|swap|slice|scope|device)$`)
-	dropInName = regexp.MustCompile(`^[A-Za-z0-9_.@:-]+\.conf$`)
+	dropInNamePattern = regexp.MustCompile(`^[A-Za-z0-9_.@:-]+\.conf$`)
 )
 
-// texts returns the contents of a unit and of its drop-ins.
-func (u Unit) texts() []Value[string] {
+// allContents returns the contents of a unit and of its drop-ins.
+func (u Unit) allContents() []Value[string] {
 	texts := []Value[string]{u.Contents}
 	for _, dropIn := range u.DropIns.Items {
 		texts = append(texts, dropIn.Contents)
@@ -31,7 +31,7 @@ func (u Unit) texts() []Value[string] {
 func (u Unit) DefaultInstance() string {
 	name, kind, template := strings.Cut(u.Name.V, "@.")
 	instance, section := "", ""
-	for _, text := range u.texts() {
+	for _, text := range u.allContents() {
 		for _, line := range JoinedLines(text.V, "#;") {
 			key, value, _ := strings.Cut(line, "=")
 			if line[0] == '[' {
@@ -41,7 +41,7 @@ func (u Unit) DefaultInstance() string {
 			}
 		}
 	}
-	if whole := name + "@" + instance + "." + kind; template && instance != "" && unitName.MatchString(whole) {
+	if whole := name + "@" + instance + "." + kind; template && instance != "" && unitNamePattern.MatchString(whole) {
 		return whole
 	}
 	return ""
@@ -74,42 +74,44 @@ func ruleUnitEntry(v *validator, s Scope) {
 // without a DefaultInstance.
 func ruleUnitAccepted(v *validator, s Scope) {
 	for _, unit := range s.Units.Items {
-		for _, text := range unit.texts() {
-			if firstSetting.MatchString(text.V) && !v.failed[text.Path] {
-				v.lenient(v.programErrorf)(text.At, "add a section such as [Service] before it",
+		for _, text := range unit.allContents() {
+			if settingBeforeSectionPattern.MatchString(text.V) && !v.failed[text.Path] {
+				v.downgradeInSnippets(v.programErrorf)(text.At, "add a section such as [Service] before it",
 					"systemd ignores settings before the first section")
 			}
 		}
 		suffix := path.Ext(unit.Name.V)
-		if own := unitPath[suffix]; own != nil {
-			if its := own.FindStringSubmatch(unit.Contents.V); its != nil && EscapePath(its[1])+suffix != unit.Name.V {
-				v.lenient(v.programErrorf)(unit.Name.At, "use '"+EscapePath(its[1])+suffix+"', in single quotes",
+		if own := pathPatternByUnitType[suffix]; own != nil {
+			if its := own.FindStringSubmatch(unit.Contents.V); its != nil && EscapeSystemdPath(its[1])+suffix != unit.Name.V {
+				v.downgradeInSnippets(v.programErrorf)(unit.Name.At, "use '"+EscapeSystemdPath(its[1])+suffix+"', in single quotes",
 					"systemd does not accept this name for the unit of %s", its[1])
 			}
 		}
 		if name, kind, template := strings.Cut(unit.Name.V, "@."); unit.Enabled.V && template && unit.DefaultInstance() == "" {
-			v.lenient(v.errorf)(unit.Enabled.At, "name an instance, such as "+name+"@1."+kind+", or set DefaultInstance= in [Install]",
+			v.downgradeInSnippets(v.errorf)(unit.Enabled.At,
+				"name an instance, such as "+name+"@1."+kind+", or set DefaultInstance= in [Install]",
 				"%s is a template and cannot be enabled", unit.Name.V)
 		}
 		if unit.Enabled.V && unit.Contents.Set && !node.Installable(unit.Contents.V) {
-			v.lenient(v.errorf)(unit.Contents.At, "add [Install] with for example WantedBy=multi-user.target",
+			v.downgradeInSnippets(v.errorf)(unit.Contents.At, "add [Install] with for example WantedBy=multi-user.target",
 				"%s is enabled, and has no [Install] section that defines when it starts", unit.Name.V)
 		}
 	}
 }
 
 var (
-	// firstSetting finds a setting before the first section, behind empty lines and comments.
-	firstSetting = regexp.MustCompile(`^(\s*([#;].*)?\n)*\s*[^\s#;\[]`)
-	mountFolder  = regexp.MustCompile(`(?m)^\s*Where\s*=\s*(/[^%\n]*?)\s*$`)
-	swapDevice   = regexp.MustCompile(`(?m)^\s*What\s*=\s*(/[^%\n]*?)\s*$`)
-	// unitPath finds the path of a unit, by the kind of the unit. It ignores a path with a specifier (%), which only
+	// settingBeforeSectionPattern finds a setting before the first section, behind empty lines and comments.
+	settingBeforeSectionPattern = regexp.MustCompile(`^(\s*([#;].*)?\n)*\s*[^\s#;\[]`)
+	mountWherePattern           = regexp.MustCompile(`(?m)^\s*Where\s*=\s*(/[^%\n]*?)\s*$`)
+	swapWhatPattern             = regexp.MustCompile(`(?m)^\s*What\s*=\s*(/[^%\n]*?)\s*$`)
+	// pathPatternByUnitType finds the path of a unit, by the kind of the unit. It ignores a path with a specifier (%), which only
 	// systemd can read.
-	unitPath = map[string]*regexp.Regexp{".mount": mountFolder, ".automount": mountFolder, ".swap": swapDevice}
+	pathPatternByUnitType = map[string]*regexp.Regexp{".mount": mountWherePattern, ".automount": mountWherePattern,
+		".swap": swapWhatPattern}
 )
 
-// EscapePath returns a path as systemd writes it in the names of units.
-func EscapePath(p string) string {
+// EscapeSystemdPath returns a path as systemd writes it in the names of units.
+func EscapeSystemdPath(p string) string {
 	p = strings.Trim(path.Clean(p), "/")
 	if p == "" {
 		return "-"

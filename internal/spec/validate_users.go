@@ -90,7 +90,7 @@ func ruleGroupMade(v *validator, t Target) {
 			case later:
 				v.errorf(group.At, "list the user "+group.V+" before "+user.Name.V,
 					"the group %s is created with the user of that name, who comes later", group.V)
-			case v.profile(t).Format.V == "ignition" && !v.maySnippetHave(t, group.V):
+			case v.profile(t).Format.V == "ignition" && !v.snippetsMayContain(t, group.V):
 				v.programErrorf(group.At, fmt.Sprintf(`use one of %s, or add commands: {before: ["groupadd --force %s; usermod --append `+
 					`--groups %s %s"]}`, strings.Join(groups, ", "), group.V, group.V, user.Name.V),
 					"%s has no group %s, and Ignition does not create it", t.Profile.V, group.V)
@@ -169,7 +169,7 @@ func ruleSudoersFile(v *validator, s Scope) {
 		if !readBySudo(file) {
 			continue
 		}
-		for i, line := range JoinedLines(v.contentsOf(file), "#") {
+		for i, line := range JoinedLines(v.fileContents(file), "#") {
 			line, _, _ = strings.Cut(strings.Join(strings.Fields(line), " "), " #")
 			if line == "" || sudoSetting.MatchString(line) {
 				continue
@@ -205,7 +205,7 @@ func ruleSudoRS(v *validator, t Target) {
 		if !readBySudo(file) {
 			continue
 		}
-		for i, line := range JoinedLines(v.contentsOf(file), "#") {
+		for i, line := range JoinedLines(v.fileContents(file), "#") {
 			line = strings.TrimSpace(line)
 			if word := unreadBySudoRS(line); word != "" && !strings.HasPrefix(line, "#") && !strings.HasPrefix(line, "Defaults") {
 				v.warnLine(file, i, instead, says(word))
@@ -250,7 +250,7 @@ func readBySudo(f File) bool {
 // warnLine reports a warning about a line of a sudoers file, counted from 0: in the spec, or in the file next to it.
 func (v *validator) warnLine(f File, line int, instead, message string) {
 	p := problem.Problem{Severity: problem.Warning, At: f.Contents.LineAt(line), Instead: instead, Message: message}
-	if InSnippet(f.At) { // see lenient. The message quotes nothing, because a snippet may be private
+	if IsInSnippet(f.At) { // see lenient. The message quotes nothing, because a snippet may be private
 		p.Severity = problem.Notice
 		p.Message = fmt.Sprintf("sudo cannot read line %d of %s", line+1, f.Path.V)
 	}
@@ -398,10 +398,10 @@ func (t Target) ownsSomething(user string) bool {
 }
 
 // hasOwnLogin reports whether the machine's owner can log in without a user in the spec.
-func (t Target) hasOwnLogin() bool { return Platforms[t.Platform.V].givesKey || t.IsInstalled() }
+func (t Target) hasOwnLogin() bool { return Platforms[t.Platform.V].providesSSHKey || t.IsInstalled() }
 
 // letsIn reports whether somebody can log in to a machine, as far as the spec shows.
 func (v *validator) letsIn(t Target) bool {
 	return t.hasOwnLogin() || slices.ContainsFunc(t.Users.Items, v.logsIn) ||
-		v.maySnippetHave(t, "authorized_keys", "authorized-keys", "ssh_import_id", "password", "_passwd")
+		v.snippetsMayContain(t, "authorized_keys", "authorized-keys", "ssh_import_id", "password", "_passwd")
 }

@@ -32,7 +32,7 @@ func ruleVersion(v *validator) {
 		meant, unspelled := kube.Parse(spelled)
 		switch {
 		case read != kube.Version{}: // the text is a version, but an unknown one
-			instead = writeVersion(profile)
+			instead = supportedVersionAdvice(profile)
 		case unspelled == nil && profile.Fits(meant) && (len(pinned) == 0 || slices.Contains(pinned, spelled)):
 			instead = "use " + spelled
 		default:
@@ -52,7 +52,7 @@ func ruleVersionOfProfile(v *validator, t Target) {
 	if founding := v.facts.Profiles[v.foundingProfile()].Profile; founding != nil && founding.Fits(v.version) {
 		at = t.Profile.At // the version fits the cluster, so this profile is the mistake
 	}
-	instead := writeVersion(profile)
+	instead := supportedVersionAdvice(profile)
 	if !v.version.Known() {
 		instead += fmt.Sprintf("; to try this one, create a profile {extends: %s, name: mine, description: my own, kubernetes: {max: "+
 			"%q}}", t.Profile.V, v.version.MinorNumber())
@@ -60,16 +60,17 @@ func ruleVersionOfProfile(v *validator, t Target) {
 	v.errorf(at, instead, "the profile %s does not fit %s", t.Profile.V, v.version)
 }
 
-// writeVersion returns the advice to write a version that fits a profile.
-func writeVersion(p *profiles.Profile) string {
-	if pinned := newestPinned(p); pinned != "" {
+// supportedVersionAdvice returns the advice to write a version that fits a profile.
+func supportedVersionAdvice(p *profiles.Profile) string {
+	if pinned := formatNewestPinnedVersions(p); pinned != "" {
 		return "use " + pinned + ", or another profile"
 	}
 	return fmt.Sprintf("use a version from v%s to v%s, or another profile", p.Kubernetes.Min.V, p.Kubernetes.Max.V)
 }
 
-// newestPinned lists the newest patch of each minor version whose digests are known. It returns "" for a profile with packages.
-func newestPinned(p *profiles.Profile) string {
+// formatNewestPinnedVersions lists the newest patch of each minor version whose digests are known. It returns "" for a
+// profile with packages.
+func formatNewestPinnedVersions(p *profiles.Profile) string {
 	newest := map[int]kube.Version{}
 	for _, text := range p.Pinned() {
 		if version, err := kube.Parse(text); err == nil && version.Compare(newest[version.Minor]) > 0 {
@@ -107,7 +108,7 @@ func ruleProgramDigests(v *validator, t Target) {
 	if complete && len(missing) == 0 {
 		return
 	}
-	if pinned := newestPinned(profile); pinned != "" {
+	if pinned := formatNewestPinnedVersions(profile); pinned != "" {
 		ways = append(ways, "use "+pinned)
 	}
 	if complete {
@@ -122,15 +123,15 @@ func ruleProgramDigests(v *validator, t Target) {
 // unused, because a later file of the spec may choose another version.
 func ruleDigests(v *validator) {
 	for _, e := range v.Spec.Kubernetes.Digests.Entries {
-		if chartKey.MatchString(e.Key) {
+		if chartDigestKeyPattern.MatchString(e.Key) {
 			continue
 		}
 		fetches := func(t Target) bool {
 			programs, _ := v.profile(t).Fetched(v.version, t.Architecture.V)
 			fetched := slices.ContainsFunc(programs, func(p profiles.Program) bool { return p.URL == e.Key })
-			return (fetched || v.fetchesKeepalived(t, e.Key)) && !t.Packages.Preinstalled.V
+			return (fetched || v.downloadsKeepalivedFrom(t, e.Key)) && !t.Packages.Preinstalled.V
 		}
-		isChart := func(r Release) bool { return r.Chart.V == e.Key && !r.Chart.Known() }
+		isChart := func(r HelmRelease) bool { return r.Chart.V == e.Key && !r.Chart.Known() }
 		if v.versionKnown && !slices.ContainsFunc(v.Spec.CNI.Releases(), isChart) && !slices.ContainsFunc(v.targets, fetches) {
 			v.errorf(e.At, "remove it, or correct the URL", "no machine fetches this binary for %s", v.version)
 		}
@@ -139,7 +140,7 @@ func ruleDigests(v *validator) {
 
 // Rule: The Kubernetes project still supports the version, unless a profile is made for old versions only (a notice).
 func ruleSupported(v *validator) {
-	if v.facts.Now.IsZero() || !v.versionKnown || v.version.Supported(v.facts.Now) || v.problems.Failed() {
+	if v.facts.Now.IsZero() || !v.versionKnown || v.version.IsSupported(v.facts.Now) || v.problems.Failed() {
 		return
 	}
 	used := map[*profiles.Profile]bool{}
@@ -149,7 +150,7 @@ func ruleSupported(v *validator) {
 	var all []kube.Version
 	for profile := range used {
 		version := profile.Suggested()
-		if !version.Supported(v.facts.Now) {
+		if !version.IsSupported(v.facts.Now) {
 			version = profile.Newest()
 		}
 		all = append(all, version)
@@ -160,7 +161,7 @@ func ruleSupported(v *validator) {
 	const supportedMinors = 3
 	var instead string
 	switch newest := slices.MinFunc(all, kube.Version.Compare); {
-	case newest.Supported(v.facts.Now):
+	case newest.IsSupported(v.facts.Now):
 		instead = "use " + newest.String() + " for a new cluster; to upgrade a running one, see docs/upgrade.md"
 	case newest.Minor > kube.NewestMinor-supportedMinors: // it had support when this gen was made
 		instead = "update gen: with this one, the spec's profiles support no version that still gets them"
@@ -168,5 +169,5 @@ func ruleSupported(v *validator) {
 		return
 	}
 	v.noticef(v.Spec.Kubernetes.Version.At, instead, "Kubernetes %s has had no security fixes since %s", v.version.MinorNumber(),
-		v.version.SupportEnds())
+		v.version.EndOfLifeDate())
 }

@@ -12,8 +12,9 @@ import (
 var virtualIPRules = []func(*validator){ruleVirtualIPMoves, ruleVirtualIPFree, ruleVirtualIPNetwork,
 	ruleVirtualIPEndpoint, ruleVirtualIPListens, ruleVirtualIPProgram}
 
-// defaultVirtualIP makes virtualIP the endpoint. If the endpoint is a name for it, the API servers' certificate gets the address as well.
-func (k *Kubernetes) defaultVirtualIP(port string) {
+// applyVirtualIPDefaults makes virtualIP the endpoint. If the endpoint is a name for it, the API servers' certificate
+// gets the address as well.
+func (k *Kubernetes) applyVirtualIPDefaults(port string) {
 	address := k.VirtualIP
 	text := k.VirtualIP.V.String()
 	sans := &k.APIServer.CertSANs
@@ -32,7 +33,7 @@ func (k *Kubernetes) defaultVirtualIP(port string) {
 func ruleVirtualIPMoves(v *validator) {
 	address := v.Spec.Kubernetes.VirtualIP
 	for _, t := range v.targets {
-		if address.Set && t.IsControlPlane() && Platforms[t.Platform.V].onlyUserData {
+		if address.Set && t.IsControlPlane() && Platforms[t.Platform.V].lacksSeedISO {
 			v.errorf(address.At, "put a cloud load balancer in front of the control planes, and replace virtualIP with "+
 				"controlPlaneEndpoint: ADDRESS", "a virtual IP does not fail over between machines on %s", t.Platform.V)
 		}
@@ -130,8 +131,8 @@ func ruleVirtualIPListens(v *validator) {
 	}
 }
 
-// fetchesKeepalived reports whether a machine fetches keepalived from a URL.
-func (v *validator) fetchesKeepalived(t Target, url string) bool {
+// downloadsKeepalivedFrom reports whether a machine fetches keepalived from a URL.
+func (v *validator) downloadsKeepalivedFrom(t Target, url string) bool {
 	return v.Spec.Kubernetes.VirtualIP.Set && t.IsControlPlane() && v.profile(t).Extension(t.Architecture.V).URL == url
 }
 

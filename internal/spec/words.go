@@ -112,7 +112,7 @@ func (t wordTable) add(name, word, answer string) {
 
 // addSettings adds the flags and keys of programs, as people write them into the block of the program or next to it.
 func (t wordTable) addSettings() {
-	elsewhere := kubeletFieldsElsewhere()
+	elsewhere := reservedKubeletKeyAdvice()
 	for _, key := range kube.FieldNames("KubeletConfiguration") {
 		t.add("Kubelet", key, cmp.Or(elsewhere[key], "use config: {"+key+": ...}"))
 		if elsewhere[key] == "" && t.blocks["anywhere"].Meant[key] == "" {

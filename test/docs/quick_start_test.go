@@ -39,7 +39,7 @@ func TestInitWritesTheNewestVersionThatHasBooted(t *testing.T) {
 			}
 		}
 		for _, single := range []bool{false, true} {
-			text := starter.Spec(starter.Choices{Name: name, Profile: profile, Single: single})
+			text := starter.RenderSpec(starter.Options{Name: name, Profile: profile, Single: single})
 			if !strings.Contains(text, "version: "+want.String()+"\n") {
 				t.Errorf("gen init does not write %s for %s: change profiles/booted.go", want, name)
 			}

@@ -20,7 +20,7 @@ func TestRestoreByHandCopiesEveryKey(t *testing.T) {
 	}
 	for entries, want := range map[string]string{
 		"pki/ca.key":                 "ca.key",
-		"pki/ca.key encryption.yaml": "ca.key " + spec.EncryptionFile,
+		"pki/ca.key encryption.yaml": "ca.key " + spec.EncryptionConfigFile,
 	} {
 		folder := t.TempDir()
 		script := "mkdir pki machine; touch " + entries + "\n" + strings.ReplaceAll(string(found[1]), "/etc/kubernetes", "machine") +

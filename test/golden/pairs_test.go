@@ -144,8 +144,8 @@ func harmBetween(was, is spec.Spec) (words []string) {
 	from, _ := kube.Parse(a.Version.V) // the rules refuse other texts
 	to, _ := kube.Parse(b.Version.V)
 	for word, harm := range map[string]bool{
-		"podSubnet was":     a.Networking.PodSubnet.V.Whole() != b.Networking.PodSubnet.V.Whole(),
-		"serviceSubnet was": a.Networking.ServiceSubnet.V.Whole() != b.Networking.ServiceSubnet.V.Whole(),
+		"podSubnet was":     a.Networking.PodSubnet.V.CommaSeparated() != b.Networking.PodSubnet.V.CommaSeparated(),
+		"serviceSubnet was": a.Networking.ServiceSubnet.V.CommaSeparated() != b.Networking.ServiceSubnet.V.CommaSeparated(),
 		"CNI plugin was":    plugin(was.CNI) != plugin(is.CNI),
 		"a downgrade":       to.Minor < from.Minor,
 		"skips no minor":    to.Minor > from.Minor+1,

@@ -19,7 +19,7 @@ import (
 )
 
 // Mark takes the place of a secret. It needs no quotes in YAML, a URL or a shell.
-const Mark = spec.Withheld
+const Mark = spec.WithheldPlaceholder
 
 // Sources returns the clean names of the files next to the spec that are secret as a whole.
 func Sources(c *spec.Cluster) map[string]bool {

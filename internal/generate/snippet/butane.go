@@ -184,7 +184,7 @@ func (s *snippet) embed(key string, value *yaml.Node) {
 }
 
 func (s *snippet) localText(name *yaml.Node) string {
-	return strings.ReplaceAll(strings.TrimPrefix(string(decode.UTF8(s.local(name))), "\ufeff"), "\r\n", "\n")
+	return strings.ReplaceAll(strings.TrimPrefix(string(decode.ToUTF8(s.local(name))), "\ufeff"), "\r\n", "\n")
 }
 
 // local reads a file as Butane does if --files-dir is the snippet's folder.

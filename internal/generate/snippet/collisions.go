@@ -96,11 +96,11 @@ func fieldFor(m plan.Machine, file string, at spec.At) string {
 	case strings.HasPrefix(file, "/etc/modules-load.d/"):
 		return "use system.modules"
 	case at.Known():
-		return cmp.Or(spec.OwnedPath(file), keepOne)
+		return cmp.Or(spec.ManagedPathAdvice(file), keepOne)
 	case strings.HasPrefix(file, node.UnitFolder):
 		return "use a drop-in with another name"
 	}
-	return cmp.Or(spec.OwnedPath(file), "remove it, or choose another path")
+	return cmp.Or(spec.ManagedPathAdvice(file), "remove it, or choose another path")
 }
 
 func (s *snippet) checkPath(m plan.Machine, own map[string]spec.At, p part) {

@@ -166,7 +166,7 @@ func (s *snippet) collectFile(file spec.File) {
 	s.content.Files = append(s.content.Files, file)
 	name, isUnit := strings.CutPrefix(file.Path.V, node.UnitFolder)
 	name, dropIn, isDropIn := strings.Cut(name, ".d/")
-	if !isUnit || strings.Contains(name, "/") || s.content.Appends(file) {
+	if !isUnit || strings.Contains(name, "/") || s.content.IsAppended(file) {
 		return
 	}
 	unit := spec.Unit{At: file.At, Name: file.Path}

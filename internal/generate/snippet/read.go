@@ -59,7 +59,7 @@ func (s *snippet) text() (text []byte, atHand bool) {
 		return []byte(s.Text.V.Reveal()), s.Text.Set
 	}
 	data, err := s.set.readFile(s.Source.V)
-	return bytes.TrimPrefix(decode.UTF8(data), []byte("\ufeff")), err == nil
+	return bytes.TrimPrefix(decode.ToUTF8(data), []byte("\ufeff")), err == nil
 }
 
 func (s *snippet) parse(text []byte) *yaml.Node {

@@ -30,7 +30,7 @@ func (c change) componentFiles() (all []string) {
 			told = append(told, need.Path)
 			continue
 		}
-		warning := c.lostFile(before, now, need, is.Version.Applies() && !stillNeeded)
+		warning := c.lostFile(before, now, need, is.Version.SupportsGenApply() && !stillNeeded)
 		if warning == "" {
 			warning = changedKey(before, now, need)
 		}

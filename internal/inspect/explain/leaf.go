@@ -150,7 +150,7 @@ func parsed[T any](w *walker, v *decode.Value[decode.Text[T]]) {
 	for _, part := range v.V.Parts() {
 		others = append(others, w.others(part)[0])
 	}
-	w.add(v.At, v.V.Whole(), put(&v.V, decode.Parse[T](strings.Join(others, ","))))
+	w.add(v.At, v.V.CommaSeparated(), put(&v.V, decode.Parse[T](strings.Join(others, ","))))
 }
 
 // textLines makes a leaf of each line. Its place is its own line where the file writes the text as a block.

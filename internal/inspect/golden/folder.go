@@ -191,7 +191,7 @@ func (f Files) read(folder string) (map[string]string, error) {
 
 // decoded returns a golden file as gen wrote it, and the clusters in its headers.
 func decoded(data []byte) (text string, writers []Cluster) {
-	text = strings.ReplaceAll(strings.TrimPrefix(string(decode.UTF8(data)), "\ufeff"), "\r\n", "\n")
+	text = strings.ReplaceAll(strings.TrimPrefix(string(decode.ToUTF8(data)), "\ufeff"), "\r\n", "\n")
 	for _, found := range headers.FindAllStringSubmatch(text, -1) {
 		writers = append(writers, Cluster{found[1], found[2]})
 	}

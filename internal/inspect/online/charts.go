@@ -28,15 +28,15 @@ func (m *machine) checkCharts(ctx context.Context) {
 
 // checkChart reports each source that fails before one has the chart, as checkImage does.
 func (m *machine) checkChart(ctx context.Context, a plan.Addon) {
-	g := gap{m.placeOfAddon(a), harmful, "the chart " + a.Chart.Key(), "correct its name, version or digest, or copy it there"}
-	if slices.ContainsFunc(m.result.Cluster.Spec.CNI.Releases(), func(r spec.Release) bool { return r.Named == a.Chart }) {
+	g := gap{m.placeOfAddon(a), harmful, "the chart " + a.Chart.DigestKey(), "correct its name, version or digest, or copy it there"}
+	if slices.ContainsFunc(m.result.Cluster.Spec.CNI.Releases(), func(r spec.HelmRelease) bool { return r.Named == a.Chart }) {
 		g.weight = fatal
 	}
 	var refusals []string
 	for _, source := range a.Sources {
 		digest, err := m.chartDigest(ctx, source)
 		if err == nil && digest == a.SHA256 {
-			m.found(goodFile, a.Chart.Key())
+			m.found(goodFile, a.Chart.DigestKey())
 			g.weight = likely
 			g.instead = "the machines will pull it from " + source.Server + ", if they reach that"
 			break
@@ -62,7 +62,7 @@ func (m *machine) checkChart(ctx context.Context, a plan.Addon) {
 
 // ChartDigest returns the SHA-256 of the file that helm pull saves. It asks the chart's publisher, and then the mirrors,
 // with the CAs and logins of a control plane. mirror is the one that has answered, or "". The spec may have errors.
-func (c Checker) ChartDigest(ctx context.Context, read *generate.Result, chart spec.NamedChart) (digest, mirror string, err error) {
+func (c Checker) ChartDigest(ctx context.Context, read *generate.Result, chart spec.ChartRef) (digest, mirror string, err error) {
 	m, err := c.unplanned(read)
 	if err != nil {
 		return "", "", err
@@ -86,7 +86,7 @@ func (c Checker) ChartDigest(ctx context.Context, read *generate.Result, chart s
 		refusals = append(refusals, err.Error())
 	}
 	site := read.Cluster.Spec.AirGapped
-	if address := site.ChartOnMirror(chart, m.Target.System.Hosts.Items); address != "" {
+	if address := site.ChartMirrorURL(chart, m.Target.System.Hosts.Items); address != "" {
 		digest, err := m.digestOfPacked(ctx, request{route: m.route, url: address})
 		if err == nil {
 			return digest, site.Mirror.V, nil
@@ -110,7 +110,7 @@ func (c Checker) unplanned(read *generate.Result) (*machine, error) {
 		if err != nil {
 			return nil, err
 		}
-		certificates, _, _ := spec.Certificates(data) // gen check reports a file without one
+		certificates, _, _ := spec.ExtractCertificates(data) // gen check reports a file without one
 		m.route.cas += string(certificates)
 	}
 	return m, nil
@@ -118,7 +118,7 @@ func (c Checker) unplanned(read *generate.Result) (*machine, error) {
 
 // readsFilesOf returns an error if the CA or password of a server cannot be read.
 func (m *machine) readsFilesOf(server string) error {
-	_, settings, _ := m.Target.RegistryAt(server)
+	_, settings, _ := m.Target.FindRegistryByURL(server)
 	for _, name := range []spec.Value[string]{settings.CA, settings.Password.Source} {
 		if !name.Set {
 			continue
@@ -141,11 +141,11 @@ func (m *machine) chartDigest(ctx context.Context, source spec.ChartSource) (str
 	}
 	e.route.insecure = source.Insecure
 	if source.Repo != "" {
-		return m.digestInRepository(ctx, e, source.NamedChart)
+		return m.digestInRepository(ctx, e, source.ChartRef)
 	}
 	e.url += "/v2"
 	e.orHTTP = source.Insecure && source.Mirror == ""
-	return m.digestInRegistry(ctx, e, source.NamedChart)
+	return m.digestInRegistry(ctx, e, source.ChartRef)
 }
 
 // chartLayers are the media types of the layer that is the packed chart. Source: pkg/registry of Helm 4.2.
@@ -153,8 +153,8 @@ var chartLayers = []string{"application/vnd.cncf.helm.chart.content.v1.tar+gzip"
 
 var layerDigest = regexp.MustCompile(`^sha256:([0-9a-f]{64})$`)
 
-func (m *machine) digestInRegistry(ctx context.Context, e endpoint, chart spec.NamedChart) (string, error) {
-	_, repository, tag := chart.Image()
+func (m *machine) digestInRegistry(ctx context.Context, e endpoint, chart spec.ChartRef) (string, error) {
+	_, repository, tag := chart.OCIReference()
 	manifest, err := m.firstDocument(ctx, &e, repository, "manifests/"+tag)
 	if errors.Is(err, errMissing) {
 		other, hadV := strings.CutPrefix(tag, "v")
@@ -197,13 +197,13 @@ func (d document) chartDigests() (digests []string) {
 }
 
 // digestInRepository hashes the download, because the digests in an index are sometimes wrong, and Helm ignores that.
-func (m *machine) digestInRepository(ctx context.Context, e endpoint, chart spec.NamedChart) (string, error) {
+func (m *machine) digestInRepository(ctx context.Context, e endpoint, chart spec.ChartRef) (string, error) {
 	q := request{route: e.route, url: below(e.url, "index.yaml"), authorization: e.login, limit: 4 * m.List}
 	text, err := m.whole(ctx, q)
 	if err != nil {
 		return "", fmt.Errorf("its index.yaml: %w", err)
 	}
-	index, err := decode.HelmIndex(text)
+	index, err := decode.ParseHelmIndex(text)
 	if err != nil {
 		return "", doubtf("%s: %v", q.url, err)
 	}
@@ -211,7 +211,7 @@ func (m *machine) digestInRepository(ctx context.Context, e endpoint, chart spec
 	if err != nil {
 		return "", fmt.Errorf("%s %w", q.url, err)
 	}
-	if inRegistry := spec.NameChart(listed, "", ""); inRegistry.Known() {
+	if inRegistry := spec.NewChartRef(listed, "", ""); inRegistry.Known() {
 		inRegistry.Version = cmp.Or(inRegistry.Version, chart.Version)
 		sources := m.Target.ChartSources(inRegistry)
 		return m.chartDigest(ctx, sources[len(sources)-1]) // Helm follows the index, past any mirror
@@ -229,13 +229,13 @@ func (m *machine) digestInRepository(ctx context.Context, e endpoint, chart spec
 }
 
 // listedURL chooses as Helm does: the same text, or else the same version with another v or build.
-func listedURL(entries []decode.IndexEntry, version string) (string, error) {
+func listedURL(entries []decode.HelmIndexEntry, version string) (string, error) {
 	if len(entries) == 0 {
 		return "", errors.New("has no chart of this name")
 	}
-	i := slices.IndexFunc(entries, func(e decode.IndexEntry) bool { return e.Version == version })
+	i := slices.IndexFunc(entries, func(e decode.HelmIndexEntry) bool { return e.Version == version })
 	if wanted, err := semver.NewVersion(version); i < 0 && err == nil {
-		i = slices.IndexFunc(entries, func(e decode.IndexEntry) bool {
+		i = slices.IndexFunc(entries, func(e decode.HelmIndexEntry) bool {
 			listed, err := semver.NewVersion(e.Version)
 			return err == nil && listed.Equal(wanted)
 		})

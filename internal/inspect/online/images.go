@@ -38,7 +38,7 @@ func (m *machine) checkImage(ctx context.Context, image mirror.Image) {
 		g.instead = "copy it there, unless kubeadm config images list prints another tag"
 		at := m.result.Cluster.Spec.Kubernetes.Version.At.Or(g.at)
 		m.cannotCheck(at, "whether kubeadm %s pulls %s, because this gen knows the tags only up to %s; "+
-			"compare it with: kubeadm config images list", m.Version, image.Name, kube.NewestWithImages(m.Version.Minor))
+			"compare it with: kubeadm config images list", m.Version, image.Name, kube.NewestWithKnownImageTags(m.Version.Minor))
 	}
 	if unless := mirror.ImagesDoubt(m.Machine); unless != "" {
 		g.weight = likely
@@ -82,7 +82,7 @@ func (m *machine) checkImage(ctx context.Context, image mirror.Image) {
 func (m *machine) reachable(all []endpoint) []endpoint {
 	site := m.result.Cluster.Spec.AirGapped
 	last := len(all) - 1
-	if last > 0 && site.Known() && !site.Has(spec.HostOf(all[last].url), m.Target.System.Hosts.Items) {
+	if last > 0 && site.Known() && !site.IsInsideSite(spec.ExtractHost(all[last].url), m.Target.System.Hosts.Items) {
 		return all[:last]
 	}
 	return all
@@ -117,7 +117,7 @@ func (e endpoint) host() string {
 
 // endpoints returns the mirrors of a registry in their order, and then the registry.
 func (m *machine) endpoints(registry string) (all []endpoint) {
-	registry = spec.RegistryName(registry)
+	registry = spec.NormalizeRegistryName(registry)
 	for _, text := range mirror.OfRegistry(m.Machine, registry) {
 		parsed := spec.ParseMirror(text)
 		address := *parsed.URL
@@ -144,7 +144,7 @@ func (m *machine) endpoints(registry string) (all []endpoint) {
 // endpoint adds what the spec says of the host at a URL.
 func (m *machine) endpoint(address url.URL) endpoint {
 	e := endpoint{url: address.String(), route: m.route}
-	_, settings, _ := m.Target.RegistryAt(e.url)
+	_, settings, _ := m.Target.FindRegistryByURL(e.url)
 	for _, listed := range decode.Strings(mirror.RuntimeLists(m.Machine).InsecureRegistries) {
 		if strings.EqualFold(strings.TrimSuffix(listed, ":443"), strings.TrimSuffix(address.Host, ":443")) {
 			e.route.insecure = true
@@ -159,10 +159,10 @@ func (m *machine) endpoint(address url.URL) endpoint {
 	}
 	if settings.CA.Set {
 		data, _ := m.result.Input.ReadFile(settings.CA.V) // the plan has read it
-		certificates, _, _ := spec.Certificates(data)
+		certificates, _, _ := spec.ExtractCertificates(data)
 		e.route.cas += string(certificates)
 	}
-	if user, password := settings.Login(m.result.Input.ReadFile); user != "" {
+	if user, password := settings.Credentials(m.result.Input.ReadFile); user != "" {
 		e.login = basic(user, password.Reveal())
 	}
 	return e

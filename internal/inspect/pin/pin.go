@@ -24,7 +24,7 @@ type Missing struct {
 	// Kind says how the digest is written.
 	Kind Kind
 	// Chart is known for a chart from a registry or repository. URL is then its key in kubernetes.digests.
-	Chart spec.NamedChart
+	Chart spec.ChartRef
 	// Outdated are the keys in kubernetes.digests for other versions of it, which the spec does not use.
 	Outdated []string
 	// field is the key that the URL has next to sha256.
@@ -187,9 +187,9 @@ func (m Missing) Line(digest string) string {
 // WriteInto returns a file of the spec with the digest. At has to be a place in that file.
 func (m Missing) WriteInto(file []byte, digest string) ([]byte, error) {
 	if m.Kind == Program {
-		return decode.SetBelow(file, []string{"spec", "kubernetes", "digests", m.URL}, digest, m.Outdated)
+		return decode.SetNestedString(file, []string{"spec", "kubernetes", "digests", m.URL}, digest, m.Outdated)
 	}
-	return decode.SetNextTo(file, strings.TrimSuffix(m.At.Path, ".sha256"), [2]string{m.field, m.URL}, [2]string{"sha256", digest})
+	return decode.AddSiblingEntry(file, strings.TrimSuffix(m.At.Path, ".sha256"), [2]string{m.field, m.URL}, [2]string{"sha256", digest})
 }
 
 // quoted returns a text with quotes if YAML would not read it as a text inside braces. A digest may look like a number.

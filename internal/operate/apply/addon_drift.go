@@ -239,7 +239,7 @@ func (in *addonInspector) inputsOf(ctx context.Context, a addon) drift.Inputs {
 		}
 	}
 	chart, _ := in.readFile(ctx, a.fileDigest, a.url) // only Helm can pull a chart that has a name and a version
-	version, _ := spec.ChartVersion(chart)
+	version, _ := spec.ReadChartVersion(chart)
 	return drift.NewInputs(cmp.Or(version, a.version), values)
 }
 

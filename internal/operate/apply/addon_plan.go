@@ -152,7 +152,7 @@ func (p *clusterPlanner) planInstallation(a addon, found inspection) {
 
 // restartsAgents reports whether Cilium's values make the chart restart its agents after a change.
 func restartsAgents(values []byte) bool {
-	set, unreadable := decode.HelmValues(values)
+	set, unreadable := decode.ParseHelmValues(values)
 	return unreadable == nil && set["rollOutCiliumPods"] == true
 }
 

@@ -38,7 +38,7 @@ func (c *checker) checkVersions() {
 	oldest, newest := slices.MinFunc(running, kube.Version.Compare), slices.MaxFunc(running, kube.Version.Compare)
 	c.plan.Runs = oldest.String()
 	switch refusals := plan.VersionRefusals(oldest, newest, c.version); {
-	case !oldest.Applies():
+	case !oldest.SupportsGenApply():
 		c.plan.Refusals.Add(code.VersionUnsupported, "", `gen apply needs API servers of 1.31 or later: see docs/by-hand.md`)
 	case len(refusals) > 0:
 		c.plan.Refusals.Add(code.VersionUnsupported, "", refusals...)
@@ -47,7 +47,7 @@ func (c *checker) checkVersions() {
 			needsAllPlanes)
 	}
 	for _, m := range c.all {
-		if oldest.Minor < c.version.Minor && m.Kubelet.Minor > 0 && m.Kubelet.Minor+kube.KubeletSkew < c.version.Minor {
+		if oldest.Minor < c.version.Minor && m.Kubelet.Minor > 0 && m.Kubelet.Minor+kube.MaxKubeletSkew < c.version.Minor {
 			c.plan.Refusals.Addf(code.KubeletTooOld, m.Name, "its kubelet %s is too old for %s: apply %s to it first, or remove it",
 				m.Kubelet, c.version,
 				oldest)
@@ -132,7 +132,7 @@ func (c *checker) checkThresholds(m *machine, has decode.Free) {
 // checkPinnedEtcd finds a tag of etcd that lacks the flags which the new kubeadm gives it.
 func (c *checker) checkPinnedEtcd() {
 	tag := decode.Free{V: c.kubeadm.next.Value}.Text("etcd", "local", "imageTag")
-	has, oldest := etcdVersion(tag), c.version.OldestEtcd()
+	has, oldest := etcdVersion(tag), c.version.MinEtcdVersion()
 	writesEtcd := slices.ContainsFunc(c.machines, func(m *machine) bool { return m.writesEtcd })
 	if writesEtcd && semver.IsValid(has) && semver.Compare(has, oldest) < 0 {
 		c.plan.Refusals.Addf(code.EtcdVersionUnsupported, "",

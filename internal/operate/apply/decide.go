@@ -176,7 +176,7 @@ func (p *machinePlanner) decideEtcd(m *machine) {
 		return
 	}
 	has, wants := etcdVersion(runs), etcdVersion(gets)
-	patch := kube.EtcdBefore[semver.MajorMinor(wants)]
+	patch := kube.EtcdUpgradePrerequisites[semver.MajorMinor(wants)]
 	changesEtcd := slices.ContainsFunc(p.kubeadm.next.Changed, func(key string) bool { return strings.HasPrefix(key, "etcd.") })
 	switch {
 	case semver.Compare(has, wants) > 0 && changesEtcd:

@@ -140,7 +140,7 @@ func TestEveryField(t *testing.T) {
 		must(t, err)
 		before, err := fake.Planned(file, text)
 		must(t, err)
-		if !before.Machines[0].Version.Applies() {
+		if !before.Machines[0].Version.SupportsGenApply() {
 			continue
 		}
 		c := newFake(t, before)

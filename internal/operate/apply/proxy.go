@@ -27,7 +27,7 @@ func (c *checker) checkProxyGates() {
 	}
 	for _, name := range slices.Sorted(maps.Keys(gates)) {
 		gate, known := c.version.Gate(name)
-		if (!known && kube.HadGate(name)) || (gate.Locked && gates[name] != gate.On) {
+		if (!known && kube.HasGateInAnyVersion(name)) || (gate.Locked && gates[name] != gate.On) {
 			c.plan.Refusals.Addf(code.ComponentSettingRejected, "",
 				"kube-proxy %s does not start with the feature gate %s: %v, which is in its ConfigMap: remove it "+
 					"with kubectl -n kube-system edit configmap kube-proxy", c.version, name, gates[name])

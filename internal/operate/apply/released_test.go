@@ -25,7 +25,7 @@ func TestMachinesOfEarlierReleases(t *testing.T) {
 		must(t, err)
 		spec, err := fake.Planned(file, text)
 		must(t, err)
-		if !spec.Machines[0].Version.Applies() {
+		if !spec.Machines[0].Version.SupportsGenApply() {
 			continue
 		}
 		compared++

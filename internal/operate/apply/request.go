@@ -33,7 +33,7 @@ func newRequest(config Config) (*request, error) {
 		r.wanted = append(r.wanted, w)
 		r.version = planned.Version
 	}
-	if !r.version.Applies() {
+	if !r.version.SupportsGenApply() {
 		return nil, fmt.Errorf("gen apply needs Kubernetes 1.31 or later, and the spec has %s: see docs/by-hand.md",
 			r.version)
 	}

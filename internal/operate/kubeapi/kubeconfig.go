@@ -20,7 +20,7 @@ func FromKubeconfig(file string, servers []string) (Access, error) {
 	if err != nil {
 		return Access{}, err
 	}
-	objects := decode.Objects(decode.UTF8(text))
+	objects := decode.Objects(decode.ToUTF8(text))
 	if len(objects) == 0 {
 		return Access{}, fmt.Errorf("%s is not a kubeconfig", file)
 	}

@@ -19,7 +19,7 @@ var kinds = []string{"cluster", "user", "context"}
 
 func parse(text []byte) (document, error) {
 	var root yaml.Node
-	decoder := yaml.NewDecoder(bytes.NewReader(bytes.ReplaceAll(decode.UTF8(text), []byte("\r\n"), []byte("\n"))))
+	decoder := yaml.NewDecoder(bytes.NewReader(bytes.ReplaceAll(decode.ToUTF8(text), []byte("\r\n"), []byte("\n"))))
 	if err := decoder.Decode(&root); err != nil && err != io.EOF {
 		return document{}, errors.New("it is not YAML") // the parser's error may quote a key
 	}
@@ -41,7 +41,7 @@ func parse(text []byte) (document, error) {
 
 // commentsOf returns the lines of a text that are comments.
 func commentsOf(text []byte) (comments []byte) {
-	for line := range bytes.Lines(decode.UTF8(text)) {
+	for line := range bytes.Lines(decode.ToUTF8(text)) {
 		if bytes.HasPrefix(line, []byte("#")) {
 			comments = append(comments, line...)
 		}

@@ -102,7 +102,7 @@ type removal struct {
 
 // Run returns the plan if it came as far as showing one.
 func Run(ctx context.Context, config Config, asked Removal) (shown *session.Plan, outcome Outcome, err error) {
-	if version := config.version(); !version.Applies() {
+	if version := config.version(); !version.SupportsGenApply() {
 		return nil, outcome, fmt.Errorf("gen remove needs Kubernetes 1.31 or later, and the spec has %s: see docs/by-hand.md", version)
 	}
 	look := func(ctx context.Context, s *session.Session) (session.Work, error) {

@@ -369,10 +369,10 @@ func (c *problemCollector) checkVersionSupport() {
 	}
 	for _, text := range versions {
 		version, _ := kube.Parse(text) // one that is newer than gen counts as supported
-		if !version.Supported(c.Expected.Now) && !c.Expected.AnyVersion {
+		if !version.IsSupported(c.Expected.Now) && !c.Expected.AnyVersion {
 			c.add(code.KubernetesUnsupported, "", "Kubernetes %s has had no security fixes since %s; see docs/upgrade.md",
 				version.MinorNumber(),
-				version.SupportEnds())
+				version.EndOfLifeDate())
 			return
 		}
 	}

@@ -78,7 +78,7 @@ func (c *checker) notice(at problem.At, instead, format string, args ...any) {
 // advise is warn for a mistake with which a machine can still work. In a snippet it is only a notice, because earlier
 // releases accepted such snippets with -strict.
 func (c *checker) advise(at problem.At, instead, format string, args ...any) {
-	if spec.InSnippet(at) {
+	if spec.IsInSnippet(at) {
 		c.notice(at, instead, format, args...)
 		return
 	}

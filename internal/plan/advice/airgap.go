@@ -66,15 +66,15 @@ type use struct {
 
 // check reports a host outside the site, once for each place in the spec.
 func (s *site) check(m plan.Machine, u use) {
-	host := spec.HostOf(u.address)
+	host := spec.ExtractHost(u.address)
 	key := [2]string{u.at.Path, host}
-	if s.told[key] || s.Has(host, m.Target.System.Hosts.Items) {
+	if s.told[key] || s.IsInsideSite(host, m.Target.System.Hosts.Items) {
 		return
 	}
 	s.told[key] = true
 	instead := u.instead + "; or add " + host + " to airGapped.hosts if it is inside"
 	const what = "%s is outside the air-gapped site, and machines need it for %s"
-	if spec.InSnippet(u.at) { // see advise
+	if spec.IsInSnippet(u.at) { // see advise
 		s.problems.Add(problem.Problem{Severity: problem.Notice, At: u.at, Instead: instead, Message: fmt.Sprintf(what, host, u.what)})
 		return
 	}
@@ -98,7 +98,7 @@ func (s *site) download(m plan.Machine, url, what string) use {
 		u.at = s.field(s.Mirror.At, "spec.airGapped.mirror")
 		u.instead = "set mirror: URL under airGapped, and fill that mirror as docs/air-gapped.md shows"
 	case s.Mirror.Set && !strings.ContainsAny(url, "?@"): // these may have a secret
-		u.instead = "use " + s.OnMirror(url, m.Target.System.Hosts.Items)
+		u.instead = "use " + s.MirrorURL(url, m.Target.System.Hosts.Items)
 	}
 	return u
 }
@@ -146,9 +146,9 @@ func (s *site) checkCharts(m plan.Machine) {
 	releases := s.spec.AllReleases()
 	for _, a := range m.Addons {
 		for _, source := range a.Sources {
-			release := releases[slices.IndexFunc(releases, func(r spec.Release) bool { return r.Named == a.Chart })]
+			release := releases[slices.IndexFunc(releases, func(r spec.HelmRelease) bool { return r.Named == a.Chart })]
 			u := use{at: release.Chart.At, address: source.Server, what: "the chart " + a.Name}
-			switch host, _, _ := source.Image(); {
+			switch host, _, _ := source.OCIReference(); {
 			case source.Mirror != "":
 				u.at = s.places[source.Mirror]
 				u.instead = "use a mirror inside the site"
@@ -157,7 +157,7 @@ func (s *site) checkCharts(m plan.Machine) {
 			case m.Runtime.Name == "docker":
 				u.instead = "name a copy inside the site"
 			default:
-				u.instead = mirrorAdvice(m, spec.RegistryName(host))
+				u.instead = mirrorAdvice(m, spec.NormalizeRegistryName(host))
 			}
 			s.check(m, u)
 		}
@@ -175,7 +175,7 @@ func (s *site) checkImages(m plan.Machine) {
 		}
 		if len(mirrors) == 0 {
 			at := s.field(s.places.OfImage(image.Name), "spec.registries")
-			if spec.InSnippet(image.At) {
+			if spec.IsInSnippet(image.At) {
 				at = image.At
 			}
 			s.check(m, use{at, registry, "the container image " + image.Name, mirrorAdvice(m, registry), unless})

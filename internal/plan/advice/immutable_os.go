@@ -82,7 +82,7 @@ func ruleReadOnlyLink(c *checker, m plan.Machine) {
 	const problem = "%s is a link to a read-only file in newer releases of %s, so %s"
 	for _, link := range decode.Strings(m.Profile.Paths.ReadOnlyLinks) {
 		files := slices.DeleteFunc(m.Target.AllFiles(), func(f spec.File) bool { return f.Path.V != link })
-		if slices.ContainsFunc(files, func(f spec.File) bool { return !m.Target.FromSnippets.Appends(f) }) {
+		if slices.ContainsFunc(files, func(f spec.File) bool { return !m.Target.FromSnippets.IsAppended(f) }) {
 			continue
 		}
 		for _, f := range files {

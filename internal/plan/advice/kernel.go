@@ -33,7 +33,8 @@ type userCommand struct {
 func sayings(m plan.Machine) []userCommand {
 	var all []userCommand
 	for _, f := range m.Target.AllFiles() {
-		if !spec.InSnippet(f.At) && !slices.ContainsFunc(m.Config.Files, func(planned node.File) bool { return planned.Path == f.Path.V }) {
+		if !spec.IsInSnippet(f.At) && !slices.ContainsFunc(m.Config.Files,
+			func(planned node.File) bool { return planned.Path == f.Path.V }) {
 			continue
 		}
 		text := f.Contents.V

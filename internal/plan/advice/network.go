@@ -42,7 +42,7 @@ func ruleHostKeyStays(c *checker, m plan.Machine) {
 	for _, f := range m.Target.AllFiles() {
 		isDeleted, _ := path.Match("/etc/ssh/ssh_host_*key*", f.Path.V) // the pattern of cloud-init's cc_ssh.py
 		isWritten := func(written node.File) bool { return written.Path == f.Path.V }
-		if !isDeleted || m.Target.FromSnippets.Defers(f) || !slices.ContainsFunc(m.AllFiles(), isWritten) {
+		if !isDeleted || m.Target.FromSnippets.IsDeferred(f) || !slices.ContainsFunc(m.AllFiles(), isWritten) {
 			continue
 		}
 		other := "/etc/ssh/keys/" + path.Base(f.Path.V)

@@ -39,12 +39,12 @@ func ruleSourceConflicts(c *checker, m plan.Machine) {
 		return
 	}
 	for _, s := range sayings(m) {
-		if spec.InSnippet(s.at) && m.DisablesOtherSources() {
+		if spec.IsInSnippet(s.at) && m.DisablesOtherSources() {
 			continue
 		}
 		sources := sourcesIn(s.file, s.text)
 		report := c.refuse
-		if s.isScript && spec.InSnippet(s.at) {
+		if s.isScript && spec.IsInSnippet(s.at) {
 			sources = sourcesWrittenBy(s.text)
 			report = c.warn
 		}

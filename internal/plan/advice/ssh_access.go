@@ -121,7 +121,7 @@ func mayJoinOtherGroups(user string, m plan.Machine) bool {
 
 // textsOf returns the commands, files and units of the spec and its snippets.
 func textsOf(m plan.Machine) []string {
-	return m.Target.Texts(func(f spec.File) string { return contentsAt(m, f.Path.V) })
+	return m.Target.AllTexts(func(f spec.File) string { return contentsAt(m, f.Path.V) })
 }
 
 // sshAccessOf reads the settings from the SSH server's files, and from commands that edit those files.
@@ -129,7 +129,7 @@ func sshAccessOf(m plan.Machine) sshAccess {
 	access := sshAccess{}
 	readsDropIns := !m.Profile.OldKernel() // OpenSSH 7.4 of CentOS 7 has no Include
 	for _, f := range m.Target.AllFiles() {
-		if f.Path.V == sshdConfig && !m.Target.FromSnippets.Appends(f) {
+		if f.Path.V == sshdConfig && !m.Target.FromSnippets.IsAppended(f) {
 			readsDropIns = strings.Contains(contentsAt(m, sshdConfig), "sshd_config.d")
 		}
 	}

@@ -99,7 +99,7 @@ func ruleFileSystemHides(c *checker, m plan.Machine) {
 	}
 	for _, f := range m.Target.System.Mounts.Items {
 		for _, p := range m.Target.AllPaths() {
-			if spec.InSnippet(p.At) && strings.HasPrefix(p.V, f.Path.V+"/") {
+			if spec.IsInSnippet(p.At) && strings.HasPrefix(p.V, f.Path.V+"/") {
 				c.warn(p.At, "create it with commands.before", "system.mounts mounts %s later, which hides this path", f.Path.V)
 			}
 		}
@@ -177,12 +177,12 @@ func ruleCommandOverwrites(c *checker, m plan.Machine) {
 		if slices.Contains(written, config) {
 			c.warn(command.At, fix, replaces, config, m.Config.Name)
 		}
-		if !spec.InSnippet(command.At) {
+		if !spec.IsInSnippet(command.At) {
 			continue
 		}
 		for _, file := range append(written, filesIn(editsFile, command.V)...) {
-			if slices.ContainsFunc(m.AllFiles(), func(f node.File) bool { return f.Path == file && !spec.InSnippet(f.At) }) {
-				c.warn(command.At, cmp.Or(spec.OwnedPath(file), "make the change in the spec, or use another file"),
+			if slices.ContainsFunc(m.AllFiles(), func(f node.File) bool { return f.Path == file && !spec.IsInSnippet(f.At) }) {
+				c.warn(command.At, cmp.Or(spec.ManagedPathAdvice(file), "make the change in the spec, or use another file"),
 					"Muster manages %s, so the first boot or gen apply reverts this change", file)
 			}
 		}

@@ -21,7 +21,7 @@ func snippetTexts(m plan.Machine) []userCommand {
 	if len(m.Target.CloudConfig.Items)+len(m.Target.Butane.Items) == 0 {
 		return nil
 	}
-	return slices.DeleteFunc(sayings(m), func(s userCommand) bool { return !spec.InSnippet(s.at) })
+	return slices.DeleteFunc(sayings(m), func(s userCommand) bool { return !spec.IsInSnippet(s.at) })
 }
 
 var execSetting = regexp.MustCompile(`(?m)^\s*ExecStart\w*=[-+!:@]*(.*)`)
@@ -153,7 +153,7 @@ func ruleSettingUndone(c *checker, m plan.Machine) {
 			continue
 		}
 		report := c.notice // earlier releases accepted it under files with -strict
-		if spec.InSnippet(f.At) {
+		if spec.IsInSnippet(f.At) {
 			report = c.warn
 		}
 		report(f.Path.At, "use a unit for work at every boot",

@@ -94,7 +94,7 @@ func RegistryOf(image string) string {
 	if err != nil {
 		return ""
 	}
-	return spec.RegistryName(reference.Domain(name))
+	return spec.NormalizeRegistryName(reference.Domain(name))
 }
 
 // pulledAs returns the name of an image at the first place where a machine asks for it.
@@ -105,7 +105,7 @@ func pulledAs(m plan.Machine, image string) string {
 		return fullName(image)
 	}
 	first := spec.ParseMirror(mirrors[0])
-	project, found := first.Project()
+	project, found := first.ProjectPath()
 	if !found { // no name of an image leads to this path
 		return fullName(image)
 	}
@@ -125,7 +125,7 @@ func ChartCopies(machines []plan.Machine) []Copy {
 			case a.Sources[0].Mirror != "":
 				found[Copy{From: chart.Chart, To: a.Sources[0].Chart, Version: chart.Version}] = true
 			default:
-				found.add("", chart.Key(), "")
+				found.add("", chart.DigestKey(), "")
 			}
 		}
 	}
@@ -143,7 +143,7 @@ func SourceCopies(cluster *spec.Cluster, machines []plan.Machine) []Copy {
 			if s.IsIndirect || !isWeb(s.URL) {
 				continue
 			}
-			from, _ := cluster.Spec.AirGapped.Original(s.URL)
+			from, _ := cluster.Spec.AirGapped.UpstreamURL(s.URL)
 			for _, r := range m.Profile.Packages.Repositories.Items {
 				if from == "" && r.Name.V == s.Name {
 					from = m.Version.Fill(r.BaseURL.V)
@@ -177,7 +177,7 @@ func FileCopies(cluster *spec.Cluster, machines []plan.Machine) []Copy {
 		}
 		for _, url := range urls {
 			from := originals[url]
-			if original, known := cluster.Spec.AirGapped.Original(url); known {
+			if original, known := cluster.Spec.AirGapped.UpstreamURL(url); known {
 				from = []string{original}
 			}
 			if len(from) == 0 {
@@ -195,7 +195,7 @@ func FileCopies(cluster *spec.Cluster, machines []plan.Machine) []Copy {
 // URLs on the machine.
 func originalFiles(m plan.Machine, settings map[string][]string) map[string][]string {
 	originals := map[string][]string{}
-	if url, digest := (spec.Helm{}).Source(m.Target.Architecture.V); slices.Contains(settings["HELM_SHA256"], digest) {
+	if url, digest := (spec.Helm{}).DownloadSource(m.Target.Architecture.V); slices.Contains(settings["HELM_SHA256"], digest) {
 		originals[settings["HELM_URL"][0]] = []string{url}
 	}
 	published := map[string]string{}

@@ -58,7 +58,7 @@ func StaticImages(m plan.Machine) []Image {
 	for _, f := range m.AllFiles() {
 		switch {
 		case !strings.HasPrefix(f.Path, "/etc/kubernetes/manifests/"):
-		case spec.InSnippet(f.At):
+		case spec.IsInSnippet(f.At):
 			ofSnippets = append(ofSnippets, ImagesIn(f.Contents, f.At)...)
 		default:
 			ofSpec = append(ofSpec, imagesIn(f.Contents)...)

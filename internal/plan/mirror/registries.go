@@ -27,7 +27,7 @@ func RuntimeLists(m plan.Machine) spec.RegistryLists {
 
 // OfRegistry returns the URLs of the mirrors that a machine asks before a registry, in their order.
 func OfRegistry(m plan.Machine, registry string) []string {
-	return m.Target.MirrorsOf(registry, decode.Strings(RuntimeLists(m).RegistryMirrors))
+	return m.Target.MirrorURLs(registry, decode.Strings(RuntimeLists(m).RegistryMirrors))
 }
 
 // ImagesDoubt says why the machine may get an image without the registries and their mirrors, or returns "".

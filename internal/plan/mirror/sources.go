@@ -27,7 +27,7 @@ type Source struct {
 // Sources returns the package sources in the machine's files for apt and yum. An image has others of its own.
 func Sources(m plan.Machine) (all []Source) {
 	for _, f := range m.AllFiles() {
-		if !spec.InSnippet(f.At) || !m.DisablesOtherSources() {
+		if !spec.IsInSnippet(f.At) || !m.DisablesOtherSources() {
 			all = append(all, SourcesIn(f)...)
 		}
 	}

@@ -174,7 +174,7 @@ func (i *image) chooseFiles() {
 		switch trusted := below(f.Path, trustFolders...); {
 		case !trusted && !below(f.Path, packageFolders...) && !below(f.Path, registryFolders...):
 		case trusted || path.Ext(f.Path) == ".crt":
-			f.Contents, _, _ = spec.Certificates(f.Contents)
+			f.Contents, _, _ = spec.ExtractCertificates(f.Contents)
 			if f.Contents == nil {
 				left = append(left, f.Path)
 				continue

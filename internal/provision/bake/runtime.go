@@ -61,7 +61,7 @@ func (i *image) configureRuntime() error {
 	auths := map[string]any{}
 	for _, r := range i.model.Target.Registries.Entries {
 		if r.Value.Username.Set {
-			name := spec.RegistryName(r.Key)
+			name := spec.NormalizeRegistryName(r.Key)
 			key := name
 			if name == spec.DockerHub {
 				key = "https://index.docker.io/v1/" // as docker login writes it

@@ -20,14 +20,14 @@ func (s *Server) job(m *machine, r record) installer.Job {
 		job.Labels = decode.Strings(m.Profile.PXE.Install.Labels)
 	} else {
 		job.Image, job.Seed = m.image, m.seed.Bytes()
-		job.RootSize = spec.DiskBytes(m.Target.RootSize.V)
+		job.RootSize = spec.ParseDiskSize(m.Target.RootSize.V)
 	}
 	if s.Image == "" && !profiles.IsPath(m.Target.Profile.V) { // another image may be a build for older processors
 		job.CPULevel = m.Profile.Image.CPULevel.V
 	}
 	job.Mounts = m.MountedDevices()
 	if selector := m.Target.DiskSelector; selector.Known() {
-		job.Selector = new(selector.Match())
+		job.Selector = new(selector.Matcher())
 	}
 	for _, f := range m.Target.System.Mounts.Items {
 		if f.DiskSelector.Known() {

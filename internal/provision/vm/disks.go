@@ -32,7 +32,7 @@ func FitSelectors(cluster *spec.Cluster, problems *problem.List) {
 			if !f.DiskSelector.Known() {
 				continue
 			}
-			match := f.DiskSelector.Match()
+			match := f.DiskSelector.Matcher()
 			mib := max(min(usualDisk, match.MaxSize>>20), (match.MinSize+1<<20-1)>>20, 1)
 			size := spec.Value[string]{At: f.DiskSelector.At, V: fmt.Sprintf("%dMi", mib), Set: true}
 			f.DiskSelector = spec.DiskSelector{At: size.At, MinSize: size, MaxSize: size}
@@ -59,7 +59,7 @@ func (n *wished) fitDisks(problems *problem.List) {
 		case mount.DiskSelector.Known():
 			serial := fmt.Sprint("muster-selected-", i)
 			n.addDisk(serial)
-			n.sizes[serial] = mount.DiskSelector.Match().MinSize
+			n.sizes[serial] = mount.DiskSelector.Matcher().MinSize
 		case found != nil && mount.Format.V:
 			n.addDisk(found[1])
 		case found != nil && slices.Contains(n.Serials, found[1]):

@@ -47,7 +47,7 @@ func eachCluster(visit func(c *Cluster, nodes []string) error) error {
 	for _, entry := range entries {
 		c := &Cluster{Name: entry.Name(), Folder: filepath.Join(root, entry.Name())}
 		nodes, err := c.Nodes()
-		mayBeCluster := !errors.Is(err, syscall.ENOTDIR) && spec.Patterns["dnsLabel"].Mistake(c.Name) == "" // as lost+found is not
+		mayBeCluster := !errors.Is(err, syscall.ENOTDIR) && spec.Patterns["dnsLabel"].Validate(c.Name) == "" // as lost+found is not
 		if err != nil && mayBeCluster {
 			return err
 		}

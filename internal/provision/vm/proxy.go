@@ -83,7 +83,7 @@ func HostProxy(cluster *spec.Cluster, realAddresses ...netip.Addr) Proxy {
 		}
 	}
 	for _, entry := range append(direct, leasedNetworks(cluster)...) {
-		if spec.Patterns["pastProxy"].Mistake(entry) != "" {
+		if spec.Patterns["pastProxy"].Validate(entry) != "" {
 			p.warnings = append(p.warnings, fmt.Sprintf("%q of NO_PROXY, which is no name, IP address or network", entry))
 			continue
 		}
@@ -101,7 +101,7 @@ func (p *Proxy) take(variable string, to *string) {
 		text = "http://" + text
 	}
 	u, err := url.Parse(text)
-	if err != nil || spec.Patterns["proxyURL"].Mistake(text) != "" {
+	if err != nil || spec.Patterns["proxyURL"].Validate(text) != "" {
 		p.warnings = append(p.warnings, variable+": use a URL such as http://proxy.example.com:3128, or https or socks5")
 		return
 	}

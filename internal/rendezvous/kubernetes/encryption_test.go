@@ -17,7 +17,7 @@ func TestMakeEncryption(t *testing.T) {
 		if err := kubernetes.CreateEncryptionConfig(pki); err != nil {
 			t.Fatal(err)
 		}
-		file := filepath.Join(pki, spec.EncryptionFile) // which the API server's flag names
+		file := filepath.Join(pki, spec.EncryptionConfigFile) // which the API server's flag names
 		text, err := os.ReadFile(file)
 		if info, _ := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
 			t.Fatal(info, err)

@@ -10,8 +10,8 @@ import (
 
 func TestFillIn(t *testing.T) {
 	const fingerprint = "3f9a:12bc:77d0:e1f4:08c5"
-	choices := choose(t, starter.Suggested())
-	text := starter.Spec(choices)
+	choices := choose(t, starter.DefaultProfile())
+	text := starter.RenderSpec(choices)
 	choices.Single = true
 	blank := regexp.MustCompile(`# secretsFingerprint:.*`).FindString(text)
 	without := strings.Replace(text, blank, "", 1)
@@ -20,7 +20,7 @@ func TestFillIn(t *testing.T) {
 		fills bool
 	}{
 		"as written":         {text, true},
-		"one machine":        {starter.Spec(choices), true},
+		"one machine":        {starter.RenderSpec(choices), true},
 		"saved on Windows":   {"\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"), true},
 		"a part of a spec":   {"spec:\n    " + blank + "\n    platform: metal\n", true},
 		"no blank":           {without, false},
@@ -35,12 +35,12 @@ func TestFillIn(t *testing.T) {
 			want = strings.Replace(c.text, blank, "secretsFingerprint: "+fingerprint+
 				"  # public; commit it to prevent an accidental second cluster", 1)
 		}
-		noted := starter.Note([]byte(c.text), fingerprint)
-		if (starter.Noted(noted) == fingerprint) != c.fills {
+		noted := starter.WriteFingerprintComment([]byte(c.text), fingerprint)
+		if (starter.ReadFingerprintComment(noted) == fingerprint) != c.fills {
 			t.Errorf("%s: with a note it is\n%s", name, noted)
 		}
 		for _, from := range [][]byte{[]byte(c.text), noted} {
-			if got := starter.FillIn(from, fingerprint); string(got) != want {
+			if got := starter.SetFingerprint(from, fingerprint); string(got) != want {
 				t.Errorf("%s: filled in it is\n%s", name, got)
 			}
 		}
@@ -62,9 +62,9 @@ func TestAnyCommentedEmptyKeyIsFilledIn(t *testing.T) {
 		"  # we use no secretsFingerprint:":                        false,
 	} {
 		text := "# secretsFingerprint:\nspec:\n" + line + "\n  platform: metal\n"
-		noted := starter.Note([]byte(text), fingerprint)
+		noted := starter.WriteFingerprintComment([]byte(text), fingerprint)
 		for _, from := range [][]byte{[]byte(text), noted} {
-			got := string(starter.FillIn(from, fingerprint))
+			got := string(starter.SetFingerprint(from, fingerprint))
 			if strings.Contains(got, "spec:\n  secretsFingerprint: "+fingerprint) != fills || (got != text) != fills {
 				t.Errorf("%q becomes\n%s", line, got)
 			}

@@ -3,22 +3,23 @@ package starter
 import "regexp"
 
 var (
-	poolBlock   = regexp.MustCompile(`(?m)^  # pools:.*\n(  #   .*\n)+`)
-	usersLine   = regexp.MustCompile(`(?m)^  # users:.*\n`)
-	qemuComment = regexp.MustCompile(`(?m)^    #.*QEMU.*\n(    #.*\n)*`)
+	poolBlockPattern   = regexp.MustCompile(`(?m)^  # pools:.*\n(  #   .*\n)+`)
+	usersLinePattern   = regexp.MustCompile(`(?m)^  # users:.*\n`)
+	qemuCommentPattern = regexp.MustCompile(`(?m)^    #.*QEMU.*\n(    #.*\n)*`)
 )
 
-// forInstalled adapts a starter spec to machines that are already installed. They keep their network, cannot be in a
+// adaptForInstalledMachines adapts a starter spec to machines that are already installed. They keep their network, cannot be in a
 // pool, and need an explicit firewall setting.
-func forInstalled(text string) string {
+func adaptForInstalledMachines(text string) string {
 	const firewall = "  system:\n" +
 		"    firewall: ports                 # allow only SSH and the cluster's ports; or keep, or disabled\n" +
 		"    # firewallTrusted: [192.0.2.0/24]   # the nodes' networks: hides etcd and the kubelet from all others\n" +
 		"    # firewallPorts: [2222/tcp]     # required if sshd does not listen on port 22\n"
 	const users = "  # users:                          # an existing user keeps their password and SSH keys\n"
-	for _, unused := range []*regexp.Regexp{networkBlock, firewallLine, poolBlock} {
+	for _, unused := range []*regexp.Regexp{networkBlockPattern, firewallLinePattern, poolBlockPattern} {
 		text = unused.ReplaceAllLiteralString(text, "")
 	}
-	text = qemuComment.ReplaceAllLiteralString(text, "    # Set the machine's IP address. The empty taints let pods run on this node.\n")
-	return usersLine.ReplaceAllLiteralString(text, firewall+users)
+	text = qemuCommentPattern.ReplaceAllLiteralString(text,
+		"    # Set the machine's IP address. The empty taints let pods run on this node.\n")
+	return usersLinePattern.ReplaceAllLiteralString(text, firewall+users)
 }

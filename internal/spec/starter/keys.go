@@ -12,23 +12,24 @@ import (
 	"muster/internal/spec"
 )
 
-// OwnKeys returns the public SSH keys in a home directory, and an error for each file that it cannot read.
-func OwnKeys(home string) (keys []string, unread []error) {
+// FindPublicSSHKeys returns the public SSH keys in a home directory, and an error for each file that it cannot read.
+func FindPublicSSHKeys(home string) (keys []string, unread []error) {
 	if home == "" {
 		return nil, nil
 	}
-	folder := filepath.Join(home, ".ssh")
-	entries, err := os.ReadDir(folder)
+	dir := filepath.Join(home, ".ssh")
+	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		unread = append(unread, err)
 	}
 	for _, entry := range entries {
-		found, err := keysIn(filepath.Join(folder, entry.Name()))
+		found, err := readPublicKeyFile(filepath.Join(dir, entry.Name()))
 		if err != nil {
 			unread = append(unread, err)
 		}
 		for _, key := range found {
-			if !slices.ContainsFunc(keys, func(other string) bool { return spec.AuthorizedKey(other) == spec.AuthorizedKey(key) }) {
+			if !slices.ContainsFunc(keys,
+				func(other string) bool { return spec.FormatAuthorizedKey(other) == spec.FormatAuthorizedKey(key) }) {
 				keys = append(keys, key)
 			}
 		}
@@ -36,8 +37,8 @@ func OwnKeys(home string) (keys []string, unread []error) {
 	return keys, unread
 }
 
-// keysIn returns nothing for what is no .pub file.
-func keysIn(file string) (keys []string, err error) {
+// readPublicKeyFile returns nothing for what is no .pub file.
+func readPublicKeyFile(file string) (keys []string, err error) {
 	if filepath.Ext(file) != ".pub" {
 		return nil, nil
 	}
@@ -48,7 +49,7 @@ func keysIn(file string) (keys []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	for line := range strings.Lines(strings.TrimPrefix(string(decode.UTF8(data)), "\ufeff")) {
+	for line := range strings.Lines(strings.TrimPrefix(string(decode.ToUTF8(data)), "\ufeff")) {
 		if key := strings.TrimSpace(line); spec.IsSSHKey(key) {
 			keys = append(keys, key)
 		}

@@ -15,7 +15,7 @@ import (
 )
 
 func TestKeysWithAnyCommentReachTheMachine(t *testing.T) {
-	key := choose(t, starter.Suggested()).Keys[0]
+	key := choose(t, starter.DefaultProfile()).Keys[0]
 	home := filepath.Join(t.TempDir(), "J [work]")
 	if err := os.MkdirAll(filepath.Join(home, ".ssh", "folder.pub"), 0o700); err != nil {
 		t.Fatal(err)
@@ -47,7 +47,7 @@ func TestKeysWithAnyCommentReachTheMachine(t *testing.T) {
 	if err := os.Symlink("nowhere", filepath.Join(home, ".ssh", "lost.pub")); err != nil {
 		t.Fatal(err)
 	}
-	own, unread := starter.OwnKeys(home)
+	own, unread := starter.FindPublicSSHKeys(home)
 	if len(unread) != 1 || !strings.Contains(unread[0].Error(), "lost.pub") {
 		t.Errorf("the unread files are %v", unread)
 	}
@@ -56,7 +56,7 @@ func TestKeysWithAnyCommentReachTheMachine(t *testing.T) {
 		c.Single = true
 		c.Keys = append(own, " no-pty "+key+" by hand \n")
 		var problems problem.List
-		r, err := generate.From(generate.Source{Name: "cluster.yaml", Text: []byte(starter.Spec(c))}, generate.ForTests(), &problems)
+		r, err := generate.From(generate.Source{Name: "cluster.yaml", Text: []byte(starter.RenderSpec(c))}, generate.ForTests(), &problems)
 		if err != nil || problems.Failed() || problems.Count(problem.Warning) > 0 {
 			t.Fatal(name, err, problems.Sorted())
 		}

@@ -13,9 +13,9 @@ import (
 func TestFirstSpecsGivePlainUserData(t *testing.T) {
 	quickStart := choose(t, "debian13-containerd")
 	quickStart.Single = true
-	for _, c := range []starter.Choices{quickStart, choose(t, starter.Suggested())} {
+	for _, c := range []starter.Options{quickStart, choose(t, starter.DefaultProfile())} {
 		var problems problem.List
-		r, err := generate.From(generate.Source{Name: "cluster.yaml", Text: []byte(starter.Spec(c))}, generate.ForTests(), &problems)
+		r, err := generate.From(generate.Source{Name: "cluster.yaml", Text: []byte(starter.RenderSpec(c))}, generate.ForTests(), &problems)
 		if err != nil || problems.Failed() {
 			t.Fatal(err, problems.Sorted())
 		}

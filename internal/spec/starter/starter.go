@@ -18,37 +18,37 @@ import (
 // Specs that gen accepts as they are. Spec changes their lines, and so keeps their comments.
 var (
 	//go:embed starting-spec.yaml
-	threeMachines string
-	// oneMachine has the address that QEMU's user network gives.
+	threeMachineSpec string
+	// singleMachineSpec has the address that QEMU's user network gives.
 	//go:embed starting-machine.yaml
-	oneMachine string
+	singleMachineSpec string
 )
 
 var (
-	nameLine     = regexp.MustCompile(`(?m)^  name: \S+ +`)
-	profileLine  = regexp.MustCompile(`(?m)^  profile: (\S+) +`)
-	versionLine  = regexp.MustCompile(`(?m)^    version: \S+$`)
-	flannelLine  = regexp.MustCompile(`(?m)^    flannel: \{version: (\S+)\}`)
-	platformLine = regexp.MustCompile(`(?m)^  (# )?platform: .*\n`)
-	archLine     = regexp.MustCompile(`(?m)^  # architecture: .*\n`)
-	firewallLine = regexp.MustCompile(`(?m)^  # system: .*\n`)
-	vipLine      = regexp.MustCompile(`(?m)^    # virtualIP: .*\n`)
-	networkBlock = regexp.MustCompile(`(?m)^  network:.*\n(    .*\n)+`)
-	nicLine      = regexp.MustCompile(`(?m)^    interface: \S+$`)
-	nicLines     = regexp.MustCompile(`(?m)^(    #.*\n)+    interface: \S+\n`)
-	nodeAddress  = regexp.MustCompile(`address: 192\.0\.2\.(\d\d)\}`)
-	userBlock    = regexp.MustCompile(`(?m)^  # users:.*\n(  #   .*\n)+`)
-	exampleKeys  = regexp.MustCompile(`sshAuthorizedKeys: .*`)
+	nameLinePattern            = regexp.MustCompile(`(?m)^  name: \S+ +`)
+	profileLinePattern         = regexp.MustCompile(`(?m)^  profile: (\S+) +`)
+	versionLinePattern         = regexp.MustCompile(`(?m)^    version: \S+$`)
+	flannelLinePattern         = regexp.MustCompile(`(?m)^    flannel: \{version: (\S+)\}`)
+	platformLinePattern        = regexp.MustCompile(`(?m)^  (# )?platform: .*\n`)
+	archLinePattern            = regexp.MustCompile(`(?m)^  # architecture: .*\n`)
+	firewallLinePattern        = regexp.MustCompile(`(?m)^  # system: .*\n`)
+	vipLinePattern             = regexp.MustCompile(`(?m)^    # virtualIP: .*\n`)
+	networkBlockPattern        = regexp.MustCompile(`(?m)^  network:.*\n(    .*\n)+`)
+	nicLinePattern             = regexp.MustCompile(`(?m)^    interface: \S+$`)
+	nicLineWithCommentsPattern = regexp.MustCompile(`(?m)^(    #.*\n)+    interface: \S+\n`)
+	nodeAddressPattern         = regexp.MustCompile(`address: 192\.0\.2\.(\d\d)\}`)
+	userBlockPattern           = regexp.MustCompile(`(?m)^  # users:.*\n(  #   .*\n)+`)
+	exampleKeysPattern         = regexp.MustCompile(`sshAuthorizedKeys: .*`)
 )
 
-// Suggested is the profile of gen init without a terminal. It must not change, because scripts depend on it.
-func Suggested() string { return profileLine.FindStringSubmatch(threeMachines)[1] }
+// DefaultProfile is the profile of gen init without a terminal. It must not change, because scripts depend on it.
+func DefaultProfile() string { return profileLinePattern.FindStringSubmatch(threeMachineSpec)[1] }
 
 // FlannelVersion is the version of flannel in new specs.
-func FlannelVersion() string { return flannelLine.FindStringSubmatch(threeMachines)[1] }
+func FlannelVersion() string { return flannelLinePattern.FindStringSubmatch(threeMachineSpec)[1] }
 
-// Choices are what a starting spec is made for.
-type Choices struct {
+// Options are what a starting spec is made for.
+type Options struct {
 	// Name is the name or an alias of Profile, which is a built-in one.
 	Name    string
 	Profile *profiles.Profile
@@ -62,7 +62,7 @@ type Choices struct {
 }
 
 // HasPackages reports whether the profile's sources have packages for the architecture.
-func (c Choices) HasPackages() bool {
+func (c Options) HasPackages() bool {
 	only := c.Profile.Packages.Architectures.Items
 	for _, architecture := range only {
 		if architecture.V == cmp.Or(c.Architecture, "amd64") {
@@ -72,58 +72,59 @@ func (c Choices) HasPackages() bool {
 	return len(only) == 0
 }
 
-// Spec returns the commented spec for the choices.
-func Spec(c Choices) string {
-	text := threeMachines
+// RenderSpec returns the commented spec for the choices.
+func RenderSpec(c Options) string {
+	text := threeMachineSpec
 	if c.Single {
-		text = oneMachine
+		text = singleMachineSpec
 	}
-	text = profileLine.ReplaceAllLiteralString(text, fmt.Sprintf("  profile: %-24s ", c.Name))
+	text = profileLinePattern.ReplaceAllLiteralString(text, fmt.Sprintf("  profile: %-24s ", c.Name))
 	if c.Cluster != "" {
-		text = nameLine.ReplaceAllLiteralString(text, fmt.Sprintf("  name: %-27s ", yamlString(c.Cluster)))
+		text = nameLinePattern.ReplaceAllLiteralString(text, fmt.Sprintf("  name: %-27s ", quoteYAMLIfNeeded(c.Cluster)))
 	}
 	if c.Schema != "" {
 		text = "# yaml-language-server: $schema=" + c.Schema + "\n" + text
 	}
-	text = versionLine.ReplaceAllLiteralString(text, "    version: "+c.Profile.Suggested().String())
-	text = firewallLine.ReplaceAllLiteralString(text, firewallComment(c.Profile))
+	text = versionLinePattern.ReplaceAllLiteralString(text, "    version: "+c.Profile.Suggested().String())
+	text = firewallLinePattern.ReplaceAllLiteralString(text, firewallComment(c.Profile))
 	if c.Platform != "" {
-		text = platformLine.ReplaceAllLiteralString(text, "  platform: "+c.Platform+"\n"+c.delivery())
+		text = platformLinePattern.ReplaceAllLiteralString(text, "  platform: "+c.Platform+"\n"+c.rendezvousDeliveryLines())
 	}
 	if c.Architecture != "" {
-		text = archLine.ReplaceAllLiteralString(text, "  architecture: "+c.Architecture+"\n")
+		text = archLinePattern.ReplaceAllLiteralString(text, "  architecture: "+c.Architecture+"\n")
 	}
-	text = vipLine.ReplaceAllStringFunc(text, c.vipComment)
-	switch nic := spec.UsualNIC(c.Profile, c.Platform); {
+	text = vipLinePattern.ReplaceAllStringFunc(text, c.vipComment)
+	switch nic := spec.DefaultNICName(c.Profile, c.Platform); {
 	case spec.Platforms[c.Platform].IsCloud():
-		text = networkBlock.ReplaceAllLiteralString(text, "") // the cloud sets up the network
-	case c.Platform == spec.Installed:
-		text = forInstalled(text)
+		text = networkBlockPattern.ReplaceAllLiteralString(text, "") // the cloud sets up the network
+	case c.Platform == spec.PlatformInstalled:
+		text = adaptForInstalledMachines(text)
 	case c.Platform == "metal": // a NIC's name depends on its slot
-		text = nicLines.ReplaceAllLiteralString(text, "    # Each node's mac selects its NIC.\n")
-		text = nodeAddress.ReplaceAllString(text, `address: 192.0.2.$1, mac: "00:00:5e:00:53:$1"}`) // RFC 7042: for examples
+		text = nicLineWithCommentsPattern.ReplaceAllLiteralString(text, "    # Each node's mac selects its NIC.\n")
+		text = nodeAddressPattern.ReplaceAllString(text, `address: 192.0.2.$1, mac: "00:00:5e:00:53:$1"}`) // RFC 7042: for examples
 	case nic != "":
-		text = nicLine.ReplaceAllLiteralString(text, "    interface: "+nic)
+		text = nicLinePattern.ReplaceAllLiteralString(text, "    interface: "+nic)
 	}
 	if len(c.Keys) > 0 {
-		text = withUser(text, c.Keys)
+		text = addUserWithKeys(text, c.Keys)
 	}
 	return text
 }
 
-// plainName matches the names that no YAML parser reads as a number or a date.
-var plainName = regexp.MustCompile(`^[a-z]`)
+// startsWithLetterPattern matches the names that no YAML parser reads as a number or a date.
+var startsWithLetterPattern = regexp.MustCompile(`^[a-z]`)
 
-// yamlString quotes a DNS label unless YAML reads it as a string.
-func yamlString(label string) string {
-	if plainName.MatchString(label) && !slices.Contains([]string{"y", "yes", "on", "true", "n", "no", "off", "false", "null"}, label) {
+// quoteYAMLIfNeeded quotes a DNS label unless YAML reads it as a string.
+func quoteYAMLIfNeeded(label string) string {
+	if startsWithLetterPattern.MatchString(label) &&
+		!slices.Contains([]string{"y", "yes", "on", "true", "n", "no", "off", "false", "null"}, label) {
 		return label
 	}
 	return strconv.Quote(label)
 }
 
-// delivery returns the lines that take the rendezvous out of a boot config that would be too large for the platform.
-func (c Choices) delivery() string {
+// rendezvousDeliveryLines returns the lines that take the rendezvous out of a boot config that would be too large for the platform.
+func (c Options) rendezvousDeliveryLines() string {
 	switch {
 	case spec.Platforms[c.Platform].UserDataLimit == 0:
 		return ""
@@ -135,7 +136,7 @@ func (c Choices) delivery() string {
 }
 
 // vipComment leaves the comment about a VIP out where none can work, and adds what else it takes.
-func (c Choices) vipComment(line string) string {
+func (c Options) vipComment(line string) string {
 	keepalived := c.Profile.Extension(cmp.Or(c.Architecture, "amd64"))
 	switch {
 	case spec.Platforms[c.Platform].IsCloud(): // its network does not let an address move
@@ -158,20 +159,20 @@ func firewallComment(p *profiles.Profile) string {
 	return fmt.Sprintf("  # %-31s # %s (default: disabled)\n", "system: {firewall: "+setting+"}", meaning)
 }
 
-// withUser uncomments the user and adds the keys.
-func withUser(text string, keys []string) string {
-	return userBlock.ReplaceAllStringFunc(text, func(block string) string {
+// addUserWithKeys uncomments the user and adds the keys.
+func addUserWithKeys(text string, keys []string) string {
+	return userBlockPattern.ReplaceAllStringFunc(text, func(block string) string {
 		block = strings.ReplaceAll("\n"+block, "\n  # ", "\n  ")[1:]
 		list := "sshAuthorizedKeys:"
 		for _, key := range keys {
 			list += "\n        - " + strconv.Quote(key)
 		}
-		return exampleKeys.ReplaceAllLiteralString(block, list)
+		return exampleKeysPattern.ReplaceAllLiteralString(block, list)
 	})
 }
 
-// NoUpgrade says why a cluster of a starting spec cannot take the next upgrade of Kubernetes, or returns "" if it can.
-func NoUpgrade(p *profiles.Profile) string {
+// UpgradeBlocker says why a cluster of a starting spec cannot take the next upgrade of Kubernetes, or returns "" if it can.
+func UpgradeBlocker(p *profiles.Profile) string {
 	next := kube.Version{Major: 1, Minor: p.Newest().Minor + 1}
 	switch {
 	case p.HasContainerd1() && !next.SupportsContainerd1():
@@ -182,9 +183,9 @@ func NoUpgrade(p *profiles.Profile) string {
 	return ""
 }
 
-// Meant returns the profiles that an answer to the numbered list of profiles.Names can mean: by its number, its whole
+// MatchProfiles returns the profiles that an answer to the numbered list of profiles.Names can mean: by its number, its whole
 // name, or the beginning of a name or an alias.
-func Meant(answer string) []string {
+func MatchProfiles(answer string) []string {
 	listed, all := profiles.Names(profiles.Builtin), profiles.AllNames()
 	answer = strings.ToLower(answer)
 	if n, err := strconv.Atoi(answer); err == nil && n >= 1 && n <= len(listed) {

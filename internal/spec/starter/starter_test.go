@@ -14,13 +14,13 @@ import (
 	"muster/profiles"
 )
 
-func choose(t *testing.T, name string) starter.Choices {
+func choose(t *testing.T, name string) starter.Options {
 	t.Helper()
 	file, data, err := profiles.Find(name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return starter.Choices{Name: name, Profile: profiles.Read(data, file, &problem.List{}),
+	return starter.Options{Name: name, Profile: profiles.Read(data, file, &problem.List{}),
 		Keys: []string{"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+"}}
 }
 
@@ -29,10 +29,10 @@ func TestEverySpecRendersWithoutWarning(t *testing.T) {
 	for i, name := range profiles.Names(profiles.Builtin) {
 		c := choose(t, name)
 		for j, platform := range slices.Sorted(maps.Keys(spec.Platforms)) {
-			if name != starter.Suggested() && name != "flatcar-containerd" && (i+j)%5 != 0 {
+			if name != starter.DefaultProfile() && name != "flatcar-containerd" && (i+j)%5 != 0 {
 				continue
 			}
-			if platform == spec.Installed && c.Profile.Format.V == "ignition" { // gen init refuses this
+			if platform == spec.PlatformInstalled && c.Profile.Format.V == "ignition" { // gen init refuses this
 				continue
 			}
 			c.Platform = platform
@@ -42,7 +42,8 @@ func TestEverySpecRendersWithoutWarning(t *testing.T) {
 				c.Architecture = "amd64"
 			}
 			var problems problem.List
-			r, err := generate.From(generate.Source{Name: "cluster.yaml", Text: []byte(starter.Spec(c))}, generate.ForTests(), &problems)
+			r, err := generate.From(generate.Source{Name: "cluster.yaml", Text: []byte(starter.RenderSpec(c))}, generate.ForTests(),
+				&problems)
 			if err != nil || problems.Failed() || problems.Count(problem.Warning) > 0 {
 				t.Errorf("%s on %s: %v, %v", name, platform, err, problems.Sorted())
 				continue
@@ -72,16 +73,16 @@ func TestNICAndDelivery(t *testing.T) {
 	} {
 		choices := choose(t, c.profile)
 		choices.Platform = c.platform
-		if text := starter.Spec(choices); !strings.Contains(text, c.has) || strings.Contains(text, c.lacks) {
+		if text := starter.RenderSpec(choices); !strings.Contains(text, c.has) || strings.Contains(text, c.lacks) {
 			t.Errorf("%s on %s:\n%s", c.profile, c.platform, text)
 		}
 	}
 }
 
 func TestNoUpgrade(t *testing.T) {
-	for name, want := range map[string]bool{starter.Suggested(): false, "debian12-containerd": true, "debian13-containerd": true,
+	for name, want := range map[string]bool{starter.DefaultProfile(): false, "debian12-containerd": true, "debian13-containerd": true,
 		"centos7-docker": true, "debian12-crio": false, "debian13-containerd2": false, "flatcar-containerd": false} {
-		if why := starter.NoUpgrade(choose(t, name).Profile); (why != "") != want {
+		if why := starter.UpgradeBlocker(choose(t, name).Profile); (why != "") != want {
 			t.Errorf("%s: %q", name, why)
 		}
 	}
@@ -93,7 +94,7 @@ func TestCommentsWork(t *testing.T) {
 		profile, platform string
 		single            bool
 	}{
-		{starter.Suggested(), "", false}, {starter.Suggested(), "", true}, {starter.Suggested(), "ec2", false},
+		{starter.DefaultProfile(), "", false}, {starter.DefaultProfile(), "", true}, {starter.DefaultProfile(), "ec2", false},
 		{"rocky9-containerd", "proxmox", false}, {"flatcar-containerd", "metal", false}, {"fcos-containerd", "", false},
 	} {
 		choices := choose(t, c.profile)
@@ -105,7 +106,7 @@ func TestCommentsWork(t *testing.T) {
 		}
 		for _, key := range append(keys, strings.Join(keys, "|")) {
 			comment := regexp.MustCompile(`(?m)^ +# (` + key + `):.*\n( +#   .*\n)*`)
-			text := comment.ReplaceAllStringFunc(starter.Spec(choices), func(lines string) string {
+			text := comment.ReplaceAllStringFunc(starter.RenderSpec(choices), func(lines string) string {
 				return commentSign.ReplaceAllString(lines, "$1")
 			})
 			if strings.Contains(key, "virtualIP") { // follow the comment, if there is one
@@ -119,7 +120,7 @@ func TestCommentsWork(t *testing.T) {
 				continue
 			}
 			s := r.Cluster.Spec
-			for name, has := range map[string]bool{"hardening": r.Cluster.Hardened(), "pools": len(s.Pools.Items) == 1,
+			for name, has := range map[string]bool{"hardening": r.Cluster.IsHardened(), "pools": len(s.Pools.Items) == 1,
 				"virtualIP": s.Kubernetes.VirtualIP.Set} {
 				if has != strings.Contains(key, name) {
 					t.Errorf("%v with %s has %s: %v", c, key, name, has)
@@ -150,7 +151,7 @@ func TestAdviceAgreesWithStarter(t *testing.T) {
 	} {
 		choices := choose(t, c.profile)
 		choices.Platform = c.platform
-		_, problems := problemsOf(strings.Replace(starter.Spec(choices), c.line, c.replacement, 1))
+		_, problems := problemsOf(strings.Replace(starter.RenderSpec(choices), c.line, c.replacement, 1))
 		if !slices.ContainsFunc(problems, func(p problem.Problem) bool { return strings.HasSuffix(p.Instead, c.advice) }) {
 			t.Errorf("%s on %s without %q: %v", c.profile, c.platform, c.line, problems)
 		}
@@ -161,7 +162,7 @@ func TestClusterNameStaysAString(t *testing.T) {
 	for _, name := range []string{"staging", "no", "null", "2027", "1e3", strings.Repeat("a", 40)} {
 		choices := choose(t, profiles.Recommended)
 		choices.Cluster = name
-		r, problems := problemsOf(starter.Spec(choices))
+		r, problems := problemsOf(starter.RenderSpec(choices))
 		if slices.ContainsFunc(problems, func(p problem.Problem) bool { return p.Severity != problem.Notice }) {
 			t.Errorf("%s: %v", name, problems)
 		} else if got := r.Cluster.Metadata.Name.V; got != name {

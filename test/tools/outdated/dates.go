@@ -41,7 +41,7 @@ func deadlines() ([]deadline, error) {
 		if err != nil {
 			return nil, err
 		}
-		day, err := time.Parse(time.DateOnly, version.SupportEnds())
+		day, err := time.Parse(time.DateOnly, version.EndOfLifeDate())
 		if err != nil {
 			return nil, err
 		}

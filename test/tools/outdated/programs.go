@@ -27,7 +27,7 @@ var fromGitHub = regexp.MustCompile(`^https://(github\.com/[^/]+/([^/]+))/releas
 
 // pins returns the pinned programs except Kubernetes and crictl, whose version is that of Kubernetes.
 func pins() []pin {
-	cilium, calico := spec.DefaultCharts()
+	cilium, calico := spec.DefaultCNIVersions()
 	_, plugin, _ := strings.Cut(plan.FlannelPluginImage(), ":")
 	all := []pin{
 		{name: "flannel", version: starter.FlannelVersion(), module: "github.com/flannel-io/flannel"},

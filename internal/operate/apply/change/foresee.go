@@ -35,7 +35,7 @@ func PredictUnapplied(before, now []diff.Member, machines []plan.Machine, in pla
 	names := map[string][]string{}
 	for _, p := range machines {
 		key := memberKey{p.Config.Name, p.Config.Pool}
-		if was[key].Read == nil || is[key].Read == nil || !p.Version.Applies() {
+		if was[key].Read == nil || is[key].Read == nil || !p.Version.SupportsGenApply() {
 			continue
 		}
 		found, err := foresee(was[key], is[key], p, in)

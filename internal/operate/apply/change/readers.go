@@ -27,7 +27,7 @@ func (m *Machine) readers() (all []Reader) {
 		changes := slices.ContainsFunc(m.Differences, func(d Difference) bool { return d.Key == r.File && d.Effect == Files })
 		isRemoved := m.Changes(units+r.Unit) && m.Desired[units+r.Unit] == ""
 		isOff := m.Changes("unit:"+r.Unit) && slices.Contains([]string{"disabled", "masked"}, m.Desired["unit:"+r.Unit])
-		if changes && !isRemoved && !isOff && !r.hasUsedKey() && !spec.IsStartFile(r.File) {
+		if changes && !isRemoved && !isOff && !r.hasUsedKey() && !spec.IsBootTimeFile(r.File) {
 			all = append(all, r)
 		}
 	}
@@ -49,7 +49,7 @@ func (m *Machine) isReadAtBoot(file string) bool {
 	if file == "/etc/resolv.conf" || isOfGRUB(file) {
 		return false
 	}
-	return spec.IsStartFile(file) || strings.HasPrefix(file, "/etc/modprobe.d/") ||
+	return spec.IsBootTimeFile(file) || strings.HasPrefix(file, "/etc/modprobe.d/") ||
 		slices.ContainsFunc(m.readers(), func(r Reader) bool { return r.File == file && !r.isRenewed() })
 }
 

@@ -83,7 +83,7 @@ func TestDataOutlastsOtherJobs(t *testing.T) {
 	const rootSize, moves = 16 * mib, "*would move or erase => write rootSize: 16Mi*"
 	first := jobOf(must(open(t, tinyimage.Image{BIOS: true}.Write(t))))
 	first.RootSize = rootSize
-	first.Selector = &spec.DiskMatch{MaxSize: 1 << 30}
+	first.Selector = &spec.DiskMatcher{MaxSize: 1 << 30}
 	target := tinyimage.Sparse(t, 48*mib)
 	install := func(j Job) string {
 		d := Decide(j, look(t, target))
@@ -105,7 +105,7 @@ func TestDataOutlastsOtherJobs(t *testing.T) {
 		{"larger", func(j *Job) { j.RootSize += mib }, moves},
 		{"smaller", func(j *Job) { j.RootSize -= mib }, moves},
 		{"Ignition", func(j *Job) { j.RootSize, j.Image = 0, nil }, moves},
-		{"another selector", func(j *Job) { j.Selector = &spec.DiskMatch{MaxSize: mib} }, "the selectors leave no blank*"},
+		{"another selector", func(j *Job) { j.Selector = &spec.DiskMatcher{MaxSize: mib} }, "the selectors leave no blank*"},
 		{"another node", func(j *Job) { j.Node = "n2" }, "the selectors leave no blank*"},
 		{"another cluster", func(j *Job) { j.Cluster = "other" }, "the selectors leave no blank*"},
 		{"another cluster that names the disk", func(j *Job) { j.Cluster, j.Disk = "other", sdaByID }, "erases*"},

@@ -140,7 +140,7 @@ func TestGuardsOfAReinstall(t *testing.T) {
 		j.Begun = true
 	}
 	byPort := func(j *Job, _ *Disk) { j.Disk = port }
-	selected := func(j *Job, _ *Disk) { j.Selector = &spec.DiskMatch{MaxSize: 1 << 40} }
+	selected := func(j *Job, _ *Disk) { j.Selector = &spec.DiskMatcher{MaxSize: 1 << 40} }
 	checkGuards(t, func(j *Job) {
 		j.Reinstall = "request"
 		j.Installed = true

@@ -18,7 +18,7 @@ type Job struct {
 	// Mounts are the devices of the node's mounts. A disk that one of them names is never written.
 	Mounts []string
 	// Selector is for the system's disk, and may be nil. Volumes are the mounts that have selectors.
-	Selector *spec.DiskMatch
+	Selector *spec.DiskMatcher
 	Volumes  []spec.FileSystem
 	// RootSize is the system's part of its disk in bytes, or 0 for all of it. It needs an Image.
 	RootSize int64

@@ -11,7 +11,7 @@ func (j Job) selects() bool { return j.Disk == "" && (j.Selector != nil || len(j
 // volumesFor returns the mounts that have no disk yet, and whose selectors match this one.
 func (j Job) volumesFor(d Disk, all []Disk) (paths []string) {
 	for _, v := range j.Volumes {
-		if v.DiskSelector.Match().Fits(d.Size, d.kind) && !isFound(v.Source(), all) {
+		if v.DiskSelector.Matcher().Matches(d.Size, d.kind) && !isFound(v.FstabSource(), all) {
 			paths = append(paths, v.Path.V)
 		}
 	}
@@ -28,7 +28,7 @@ func (j Job) isFirstOfEquals(d Disk, free, all []Disk) bool {
 // chooseBySelectors returns a free disk, or one that has had the node's system. That selectors leave only one disk says
 // nothing about its data, so no other disk is chosen, and none is offered for erasing.
 func (j Job) chooseBySelectors(fixed, all []Disk) (Disk, *Refusal) {
-	matching := filter(fixed, func(d Disk) bool { return j.Selector == nil || j.Selector.Fits(d.Size, d.kind) })
+	matching := filter(fixed, func(d Disk) bool { return j.Selector == nil || j.Selector.Matches(d.Size, d.kind) })
 	spare := func(d Disk) bool { return d.free() && len(j.volumesFor(d, all)) == 0 }
 	former := func(d Disk) bool { return (j.Installed || j.Begun) && j.isKnown(d, all) && j.hasRemains(d) }
 	surplus := func(d Disk) bool { return j.isFirstOfEquals(d, filter(matching, Disk.free), all) }

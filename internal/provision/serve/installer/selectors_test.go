@@ -38,11 +38,11 @@ func TestSelectors(t *testing.T) {
 		j := testJob()
 		j.Disk, j.Known = c.named, sdaIdentity
 		if c.system != "" {
-			j.Selector = new(on(c.system).Match())
+			j.Selector = new(on(c.system).Matcher())
 		}
 		if c.mount != "" {
 			j.Volumes = []spec.FileSystem{{Path: spec.Value[string]{V: "/a"}, Label: spec.Value[string]{V: "a"}, DiskSelector: on(c.mount)}}
-			j.Mounts = []string{j.Volumes[0].Source()}
+			j.Mounts = []string{j.Volumes[0].FstabSource()}
 		}
 		r := parsed(t, c.disks)
 		for _, j.Reinstall = range []string{"", "request"} {

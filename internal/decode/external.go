@@ -17,35 +17,35 @@ func ParseExternal(data []byte, advice Advice, problems *problem.List) *yaml.Nod
 	if root == nil {
 		return nil
 	}
-	if p := newAliasBudget(data, mostSnippetValues).spend(root); p != nil {
+	if p := newAliasBudget(data, maxExpandedSnippetValues).countDocument(root); p != nil {
 		problems.Add(*p)
 		return nil
 	}
-	expanded := expansion{problems}.copy(root)
+	expanded := aliasExpander{problems}.expandNode(root)
 	if problems.Failed() {
 		return nil
 	}
 	return expanded
 }
 
-type expansion struct{ problems *problem.List }
+type aliasExpander struct{ problems *problem.List }
 
-func (e expansion) copy(n *yaml.Node) *yaml.Node {
+func (e aliasExpander) expandNode(n *yaml.Node) *yaml.Node {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
 	out := &yaml.Node{Kind: n.Kind, Style: n.Style, Tag: n.Tag, Value: n.Value, Line: n.Line, Column: n.Column}
 	for _, inner := range n.Content {
-		out.Content = append(out.Content, e.copy(inner))
+		out.Content = append(out.Content, e.expandNode(inner))
 	}
 	if n.Kind == yaml.MappingNode {
-		out.Content = e.pairs(out)
+		out.Content = e.resolveMergeKeys(out)
 	}
 	return out
 }
 
-// pairs returns the keys and values of a mapping, and then those that it inherits.
-func (e expansion) pairs(mapping *yaml.Node) (all []*yaml.Node) {
+// resolveMergeKeys returns the keys and values of a mapping, and then those that it inherits.
+func (e aliasExpander) resolveMergeKeys(mapping *yaml.Node) (all []*yaml.Node) {
 	index := map[string]int{}
 	var parents []*yaml.Node
 	for key, value := range Pairs(mapping) {

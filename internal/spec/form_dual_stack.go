@@ -10,11 +10,12 @@ import (
 
 // This file has the forms of values that may have IPv6 too. Most are pairs: IPv4, a comma, and IPv6.
 
-const ipv4Expression = `([0-9]{1,3}\.){3}[0-9]{1,3}`
+const ipv4Expr = `([0-9]{1,3}\.){3}[0-9]{1,3}`
 
-// pair returns the form of a value of IPv4 that one of IPv6 may follow. four and six check the parts. example is a second part,
+// newDualStackPattern returns the form of a value of IPv4 that one of IPv6 may follow. four and six check the parts.
+// example is a second part,
 // and {ipv6} in the advice of six stands for it.
-func pair(expression string, four, six func(string) (what, instead string), example string) Pattern {
+func newDualStackPattern(expression string, validateV4, validateV6 func(string) (what, instead string), example string) Pattern {
 	return Pattern{`^` + expression + `(,[0-9A-Fa-f:.]+(/[0-9]{1,3})?)?$`, func(text string) (what, instead string) {
 		first, second, both := strings.Cut(text, ",")
 		switch like := `use a value such as "{example},` + example + `"`; {
@@ -23,16 +24,16 @@ func pair(expression string, four, six func(string) (what, instead string), exam
 		case both && (strings.Contains(first, ":") || strings.Count(second, ":") < 2 || strings.ContainsAny(text[len(first)+1:], ", ")):
 			return "a pair is one value of IPv4, a comma and one of IPv6, without spaces", like
 		}
-		if what, instead = four(first); what != "" || !both {
+		if what, instead = validateV4(first); what != "" || !both {
 			return what, instead
 		}
-		what, instead = six(second)
+		what, instead = validateV6(second)
 		return what, strings.ReplaceAll(instead, "{ipv6}", example)
 	}}
 }
 
-// ipv6AddressMistake is for an IPv6 address that other machines can reach.
-func ipv6AddressMistake(text string) (what, instead string) {
+// validateReachableIPv6 is for an IPv6 address that other machines can reach.
+func validateReachableIPv6(text string) (what, instead string) {
 	switch address, _ := netip.ParseAddr(text); {
 	case !decode.IsIPv6(address):
 		return fmt.Sprintf("%.50q is not an IPv6 address", text), "use one such as {ipv6}, without an interface and without /64"
@@ -43,38 +44,38 @@ func ipv6AddressMistake(text string) (what, instead string) {
 	}
 }
 
-// ipv6GatewayMistake is for the address of a router, which is often link-local.
-func ipv6GatewayMistake(text string) (what, instead string) {
+// validateIPv6Gateway is for the address of a router, which is often link-local.
+func validateIPv6Gateway(text string) (what, instead string) {
 	if address, _ := netip.ParseAddr(text); decode.IsIPv6(address) && address.IsLinkLocalUnicast() {
 		return "", ""
 	}
-	return ipv6AddressMistake(text)
+	return validateReachableIPv6(text)
 }
 
-// ipv6NetworkMistake is for an IPv6 network, which has no bits after its prefix.
-func ipv6NetworkMistake(text string) (what, instead string) {
+// validateIPv6Network is for an IPv6 network, which has no bits after its prefix.
+func validateIPv6Network(text string) (what, instead string) {
 	if network, err := netip.ParsePrefix(text); err != nil || !decode.IsIPv6(network.Addr()) || !network.Addr().IsGlobalUnicast() {
 		return fmt.Sprintf("%.50q is not an IPv6 network for pods or services", text), "use one such as {ipv6}"
 	}
-	return hostBitsMistake(text)
+	return validateNoHostBits(text)
 }
 
-// ipv6ServicesMistake is for the IPv6 network of services. kubeadm takes at most 20 bits of addresses, and at least 10 addresses.
-func ipv6ServicesMistake(text string) (what, instead string) {
+// validateIPv6ServiceSubnet is for the IPv6 network of services. kubeadm takes at most 20 bits of addresses, and at least 10 addresses.
+func validateIPv6ServiceSubnet(text string) (what, instead string) {
 	if network, _ := netip.ParsePrefix(text); network.IsValid() && (network.Bits() < 108 || network.Bits() > 124) {
 		return fmt.Sprintf("a service network of /%d does not work", network.Bits()),
 			"use a prefix length from 108 to 124, such as {ipv6}"
 	}
-	return ipv6NetworkMistake(text)
+	return validateIPv6Network(text)
 }
 
-// anyAddressMistake is for one address of either family.
-func anyAddressMistake(text string) (what, instead string) {
+// validateIPAddress is for one address of either family.
+func validateIPAddress(text string) (what, instead string) {
 	switch address, _ := netip.ParseAddr(text); {
 	case strings.Contains(text, ","):
 		return "one address is expected here", "put each address in its own list entry"
 	case strings.Count(text, ":") < 2:
-		return ipv4Mistake(text)
+		return validateIPv4(text)
 	case !decode.IsIPv6(address):
 		return fmt.Sprintf("%.50q is not an IPv6 address", text), "use one such as fd00:31::53, without brackets, port or interface"
 	default:
@@ -82,17 +83,17 @@ func anyAddressMistake(text string) (what, instead string) {
 	}
 }
 
-// anyNetworkMistake is for one network of either family.
-func anyNetworkMistake(text string) (what, instead string) {
+// validateCIDR is for one network of either family.
+func validateCIDR(text string) (what, instead string) {
 	if network, err := netip.ParsePrefix(text); err != nil || network.Addr().Is4In6() {
 		return fmt.Sprintf("%.50q is not a network", text),
 			"use a network such as 192.168.31.0/24 or fd00:31::/64, or 192.0.2.7/32 for a single address"
 	}
-	return hostBitsMistake(text)
+	return validateNoHostBits(text)
 }
 
-// hostBitsMistake is for a network that can be parsed. It has no bits after its prefix.
-func hostBitsMistake(text string) (what, instead string) {
+// validateNoHostBits is for a network that can be parsed. It has no bits after its prefix.
+func validateNoHostBits(text string) (what, instead string) {
 	if network, _ := netip.ParsePrefix(text); network != network.Masked() {
 		return text + " has bits set after its prefix", "use " + network.Masked().String()
 	}

@@ -6,16 +6,16 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// toolsByAPI are other tools, by the end of the group in their files' apiVersion.
-var toolsByAPI = map[string]string{
+// toolsByAPIGroup are other tools, by the end of the group in their files' apiVersion.
+var toolsByAPIGroup = map[string]string{
 	"k0sctl.k0sproject.io": "k0sctl", "k0s.k0sproject.io": "k0s", "kubeadm.k8s.io": "kubeadm", "kind.x-k8s.io": "kind",
 	"cluster.x-k8s.io": "Cluster API", "kops.k8s.io": "kOps", "eksctl.io": "eksctl", "k3d.io": "k3d", "kubekey.kubesphere.io": "KubeKey",
 	"kubelet.config.k8s.io": "the kubelet",
 }
 
-// toolsByKeys are other tools whose files have no apiVersion, with keys that each of their files has. Keys of one file may be
+// toolsByTopLevelKeys are other tools whose files have no apiVersion, with keys that each of their files has. Keys of one file may be
 // in several rows.
-var toolsByKeys = []struct {
+var toolsByTopLevelKeys = []struct {
 	tool string
 	keys []string
 }{
@@ -25,8 +25,8 @@ var toolsByKeys = []struct {
 	{"K3s", []string{"cluster-init"}},
 }
 
-// toolOf returns the tool that a file is for, or "" if it is none of those that are known.
-func toolOf(root *yaml.Node) string {
+// detectOtherTool returns the tool that a file is for, or "" if it is none of those that are known.
+func detectOtherTool(root *yaml.Node) string {
 	if root.Kind != yaml.MappingNode {
 		return ""
 	}
@@ -36,14 +36,14 @@ func toolOf(root *yaml.Node) string {
 	}
 	if version, has := values["apiVersion"]; has {
 		group, _, _ := strings.Cut(version, "/")
-		for end, tool := range toolsByAPI {
+		for end, tool := range toolsByAPIGroup {
 			if group == end || strings.HasSuffix(group, "."+end) {
 				return tool
 			}
 		}
 		return ""
 	}
-	for _, other := range toolsByKeys {
+	for _, other := range toolsByTopLevelKeys {
 		found := 0
 		for _, key := range other.keys {
 			if _, has := values[key]; has {
