@@ -157,9 +157,9 @@ func checkMirror(t *testing.T, p *publishertest.Publishers, specFile string) {
 			m.Config.Files[i].Contents = p.Pin(f.Contents)
 		}
 	}
-	checker := online.Checker{Limits: online.Thorough, Network: online.Network{Dial: p.Dial, Roots: p.Roots()},
+	checker := online.Checker{Limits: online.ThoroughLimits, Network: online.Network{Dial: p.Dial, Roots: p.Roots()},
 		Now: publishertest.Created.Add(time.Hour)}
-	found := checker.Spec(t.Context(), result, &problems)
+	found := checker.CheckSpec(t.Context(), result, &problems)
 	for _, one := range problems.Sorted() {
 		if one.Severity != problem.Notice || !onlyOnMachines.MatchString(one.Message) {
 			t.Error(one)

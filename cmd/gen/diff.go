@@ -60,7 +60,7 @@ func (cmd *diffCommand) showDiff(ctx context.Context, full bool, machine []strin
 	if err != nil {
 		return err
 	}
-	if len(machine) > 0 && !report.Only(machine[0]) {
+	if len(machine) > 0 && !report.FilterByMachine(machine[0]) {
 		if hasYAMLExtension(machine[0]) {
 			return wrongUsage("put -spec before %s", machine[0])
 		}
@@ -71,12 +71,12 @@ func (cmd *diffCommand) showDiff(ctx context.Context, full bool, machine []strin
 	} else if full || len(machine) > 0 {
 		err = diff.Print(cmd.ui.stdout, report, terminal.Colors(cmd.ui.stdout))
 	} else {
-		err = diff.Summary(cmd.ui.listing, report, terminal.Colors(cmd.ui.stdout))
+		err = diff.PrintSummary(cmd.ui.listing, report, terminal.Colors(cmd.ui.stdout))
 	}
 	if err != nil {
 		return err
 	}
-	if (full || len(machine) > 0) && !cmd.files.reveal && report.Masked() {
+	if (full || len(machine) > 0) && !cmd.files.reveal && report.HasMaskedContent() {
 		cmd.files.reportPrivacyReasons(result)
 		cmd.ui.info("text that may be private is hidden. Add -reveal to print it")
 		if report.OldUnknown {
@@ -91,7 +91,7 @@ func (cmd *diffCommand) showDiff(ctx context.Context, full bool, machine []strin
 	for _, line := range pick.Without(report.NotApplied, report.Warnings) {
 		cmd.ui.info(terminal.Escaped(line))
 	}
-	if names := report.Rerendered(); len(names) > 0 {
+	if names := report.MachinesWithChangedBootConfig(); len(names) > 0 {
 		cmd.ui.warnf("the boot config of %s changes: do not let Terraform or another tool replace running machines "+
 			"for that; see docs/terraform.md, \"Keep running machines\"", problem.Names(names))
 	}

@@ -55,7 +55,7 @@ func (cmd *explainCommand) explainFieldOrFile(c *cobra.Command, argument string)
 	if err == nil {
 		return cmd.ui.printFields(found)
 	}
-	var unknown *field.Unknown
+	var unknown *field.NotFoundError
 	if !errors.As(err, &unknown) {
 		return err
 	}

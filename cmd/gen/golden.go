@@ -150,7 +150,7 @@ func (cmd *goldenCommand) printGoldenResult(dir string, changes []golden.Change,
 // printGoldenDiff prints how the golden files differ.
 func (cmd *goldenCommand) printGoldenDiff(g project.GoldenComparison, dir, again string) error {
 	changes := g.Changes
-	if g.Files.IsFirst(changes) {
+	if g.Files.IsFirstWrite(changes) {
 		cmd.ui.warnf("%s has no golden files", dir)
 		cmd.ui.suggestNext("create them, and then commit them", again)
 		return errGoldenOutdated

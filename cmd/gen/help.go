@@ -82,7 +82,7 @@ func (cmd *helpCommand) run(c *cobra.Command, args []string) error {
 	}
 	topic := strings.Join(args, " ")
 	found, err := field.Find(topic)
-	if errors.As(err, new(*field.Unknown)) {
+	if errors.As(err, new(*field.NotFoundError)) {
 		return wrongUsage("there is no help for %q: it is not a command, and %v", topic, err)
 	}
 	if err != nil {

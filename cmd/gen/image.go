@@ -54,7 +54,7 @@ func (cmd *imageCommand) run(c *cobra.Command, args []string) error {
 
 func (cmd *imageCommand) writeImageScripts(dir string, result *generate.Result, names []string) error {
 	infof := cmd.files.newRedactingPrintf(result)
-	if ca := result.MissingCA(); ca != "" {
+	if ca := result.WithheldCAFile(); ca != "" {
 		return fmt.Errorf("the scripts need the registry's CA %s, which is missing: copy it here, or commit it, because it is public", ca)
 	}
 	machines, err := selectMachines(result.Machines, names)

@@ -17,9 +17,9 @@ import (
 func (cmd *checkCommand) checkOnline(ctx context.Context, result *generate.Result, problems *problem.List) online.Summary {
 	// check.accept is for the spec's own problems. An entry for these would look unused to every other command.
 	problems.Accepted = nil
-	checker := newOnlineChecker(cmd.services, online.Thorough)
+	checker := newOnlineChecker(cmd.services, online.ThoroughLimits)
 	checker.Proxy = http.ProxyFromEnvironment
-	return checker.Spec(ctx, result, problems)
+	return checker.CheckSpec(ctx, result, problems)
 }
 
 // formatOnlineSummary is the end of the line for a spec without gaps.
@@ -42,7 +42,7 @@ func (cmd *upCommand) checkDownloadsBeforeBoot(ctx context.Context, fresh local.
 	if cmd.noOnlineCheck {
 		return nil
 	}
-	checker := newOnlineChecker(cmd.services, online.Quick)
+	checker := newOnlineChecker(cmd.services, online.QuickLimits)
 	checker.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 		relay, _ := netip.ParseAddrPort(address) // a name is no relay
 		if server, is := fresh.Relays[relay]; is {
@@ -51,7 +51,7 @@ func (cmd *upCommand) checkDownloadsBeforeBoot(ctx context.Context, fresh local.
 		return cmd.proc.dial(ctx, network, address)
 	}
 	problems := problem.List{File: fresh.File, Hints: cmd.hints.format}
-	checker.BeforeBoot(ctx, fresh.Result, fresh.Machines, &problems)
+	checker.CheckBeforeBoot(ctx, fresh.Result, fresh.Machines, &problems)
 	cmd.ui.bar.clear()
 	if ctx.Err() != nil {
 		return ctx.Err()

@@ -66,9 +66,9 @@ func (cmd *pinCommand) run(c *cobra.Command, _ []string) error {
 }
 
 // fetchDigests returns the answers by the URLs of missing.
-func (cmd *pinCommand) fetchDigests(ctx context.Context, read *generate.Result, missing []pin.Missing) map[string]pin.Found {
+func (cmd *pinCommand) fetchDigests(ctx context.Context, read *generate.Result, missing []pin.MissingDigest) map[string]pin.DigestResult {
 	var urls []string
-	var charts []pin.Missing
+	var charts []pin.MissingDigest
 	for _, m := range missing {
 		if m.Chart.Known() {
 			charts = append(charts, m)
@@ -77,16 +77,16 @@ func (cmd *pinCommand) fetchDigests(ctx context.Context, read *generate.Result, 
 		}
 	}
 	bar := newProgress(cmd.ui.stderr)
-	fetcher := pin.Usual
+	fetcher := pin.DefaultFetcher
 	fetcher.Progress = bar.of("files")
-	found := fetcher.Digests(ctx, urls)
+	found := fetcher.FetchDigests(ctx, urls)
 	bar.clear()
-	checker := online.Checker{Limits: online.Thorough, Network: online.Network{Dial: cmd.proc.dial, Proxy: http.ProxyFromEnvironment}}
+	checker := online.Checker{Limits: online.ThoroughLimits, Network: online.Network{Dial: cmd.proc.dial, Proxy: http.ProxyFromEnvironment}}
 	for i, m := range charts {
 		bar.of("charts")(i, len(charts))
 		digest, mirror, err := checker.ChartDigest(ctx, read, m.Chart)
 		bar.clear()
-		found[m.URL] = pin.Found{Digest: digest, Err: err}
+		found[m.URL] = pin.DigestResult{Digest: digest, Err: err}
 		if mirror != "" {
 			cmd.ui.infof("the digest of %s is from %s, because upstream publishes none",
 				urltext.Hide(m.URL), urltext.Hide(mirror))
@@ -107,7 +107,7 @@ func (cmd *pinCommand) pinMissingDigests(ctx context.Context, write bool) error 
 	all, failed := []pinResult{}, 0
 	var unwritten error
 	for _, m := range missing {
-		in := cmd.files.project().Layers().OriginNextTo(m.At)
+		in := cmd.files.project().Layers().OriginByLine(m.At)
 		p := pinResult{File: in.File, Line: in.At.Line, Column: in.At.Column, Path: in.At.Path, URL: urltext.HideLogins(m.URL)}
 		if answer := found[m.URL]; answer.Err != nil {
 			p.Error = answer.Err.Error()
@@ -159,15 +159,15 @@ func (cmd *pinCommand) printDigests(all []pinResult) error {
 
 // findMissingDigests reads the spec, and passes over its errors, because a missing digest is one. If none is missing, the errors may be the
 // reason, and are printed.
-func (cmd *pinCommand) findMissingDigests() (read *generate.Result, missing []pin.Missing, err error) {
+func (cmd *pinCommand) findMissingDigests() (read *generate.Result, missing []pin.MissingDigest, err error) {
 	var passed problem.List
 	read, err = cmd.files.readSpecAndReport(func(problems *problem.List) (*generate.Result, error) {
-		read, err := cmd.files.project().Layers().Read(&passed)
+		read, err := cmd.files.project().Layers().ReadSpec(&passed)
 		if err != nil {
 			return nil, err
 		}
-		missing = pin.Of(read)
-		if len(missing) == 0 || generate.Unreadable(&passed) {
+		missing = pin.FindMissingDigests(read)
+		if len(missing) == 0 || generate.HasFileLevelError(&passed) {
 			for _, p := range passed.Sorted() {
 				if p.Severity == problem.Error {
 					problems.Add(p)

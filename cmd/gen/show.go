@@ -61,16 +61,17 @@ func (cmd *showCommand) showBootConfig(c *cobra.Command, argument string) error 
 		return cmd.showMachine(c, argument)
 	}
 	if result := cmd.renderSpecForFile(c, cmd.proc.path(argument)); result != nil {
-		if choice, found := show.Find(result, files); found {
+		if choice, found := show.FindIdenticalFiles(result, files); found {
 			return cmd.showRendered(c, result, choice)
 		}
 	}
 	if public, hadPrivate := project.ListPublicFiles(files[0].Name); hadPrivate {
-		return cmd.printBootConfig(show.Stored(files).Only(public), "no spec at hand renders this boot config, and it may have "+
-			"private text, so only its public files are shown: a node's name as the argument prints the spec's version, and -reveal "+
-			"prints all")
+		return cmd.printBootConfig(show.FromFiles(files).MaskAllExcept(public),
+			"no spec at hand renders this boot config, and it may have "+
+				"private text, so only its public files are shown: a node's name as the argument prints the spec's version, and -reveal "+
+				"prints all")
 	}
-	return cmd.printBootConfig(show.Stored(files), "no spec at hand renders this boot config, so only what looks like a secret is "+
+	return cmd.printBootConfig(show.FromFiles(files), "no spec at hand renders this boot config, so only what looks like a secret is "+
 		"hidden, and texts of private files may be shown: a node's name as the argument hides those too, and -reveal prints all")
 }
 
@@ -94,9 +95,9 @@ func (cmd *showCommand) renderSpecForFile(c *cobra.Command, file string) *genera
 	return preview.Result
 }
 
-func (cmd *showCommand) showRendered(c *cobra.Command, result *generate.Result, choice show.Choice) error {
+func (cmd *showCommand) showRendered(c *cobra.Command, result *generate.Result, choice show.FileSelection) error {
 	if cmd.files.reveal {
-		return cmd.printBootConfig(choice.In(result))
+		return cmd.printBootConfig(choice.BootConfigFrom(result))
 	}
 	redacted, notes, err := cmd.files.project().RenderRedacted(c.Context(), result, choice.Machine)
 	cmd.ui.bar.clear()
@@ -106,8 +107,8 @@ func (cmd *showCommand) showRendered(c *cobra.Command, result *generate.Result, 
 	if cmd.ui.format != "json" {
 		notes = append(notes, "secrets are hidden as in golden files: -reveal prints them")
 	}
-	config := choice.In(result)
-	config.Public = new(choice.In(redacted))
+	config := choice.BootConfigFrom(result)
+	config.Public = new(choice.BootConfigFrom(redacted))
 	return cmd.printBootConfig(config, notes...)
 }
 
@@ -135,18 +136,18 @@ func (cmd *showCommand) printBootConfig(config show.BootConfig, notes ...string)
 // readBootFiles reads a file or a machine's folder. It returns nothing for any other word.
 func (cmd *showCommand) readBootFiles(argument string) ([]render.File, error) {
 	if argument == standardInput {
-		data, err := decode.ReadOpenFile(cmd.proc.stdin, show.LargestFile)
+		data, err := decode.ReadOpenFile(cmd.proc.stdin, show.MaxFileSize)
 		return []render.File{{Name: "standard input", Data: data}}, err
 	}
 	path := cmd.proc.path(argument)
-	if files, err := show.ReadFolder(path); err != nil || len(files) > 0 {
+	if files, err := show.ReadMachineDir(path); err != nil || len(files) > 0 {
 		return files, err
 	}
 	info, err := os.Stat(path)
 	isPath := strings.ContainsAny(argument, `/\`)
 	switch {
 	case err == nil && !info.IsDir():
-		data, err := decode.ReadFile(path, show.LargestFile)
+		data, err := decode.ReadFile(path, show.MaxFileSize)
 		return []render.File{{Name: path, Data: data}}, err
 	case err == nil && isPath:
 		return nil, wrongUsage("%s has neither %s nor %s: specify a machine's directory, such as out/nodes/NAME", argument,
@@ -172,7 +173,7 @@ func (cmd *showCommand) showMachine(c *cobra.Command, name string) error {
 			others = append(others, m.Config.Name)
 			continue
 		}
-		return cmd.showRendered(c, result, show.Choose(m))
+		return cmd.showRendered(c, result, show.SelectBootFiles(m))
 	}
 	return wrongUsage("%s is no file, and no node or pool of %s, which has %s", name, cmd.files.spec, problem.Names(others))
 }

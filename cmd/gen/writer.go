@@ -82,7 +82,7 @@ func (wr *outputWriter) reportUploads(r *generate.Result, dir string) {
 	}
 	if len(files) > 0 {
 		wr.ui.warnf("%s. Before machines boot, copy these files to your server. Keep the old files there, because "+
-			"older boot configs need them:\n  %s", r.Fetching(), strings.Join(files, "\n  "))
+			"older boot configs need them:\n  %s", r.ScriptFetchReason(), strings.Join(files, "\n  "))
 	}
 }
 

@@ -47,8 +47,8 @@ func (g *generator) documents() error {
 		}
 	}
 	large.report(g.Cluster.Spec.Rendezvous, g.problems)
-	g.addFetched()
-	g.tellOfBundle()
+	g.addFetchedFiles()
+	g.reportWorkersFetchingScripts()
 	if err := g.addServedPrograms(); err != nil {
 		return fmt.Errorf("the rendezvous binary to be served: %w", err)
 	}
@@ -106,7 +106,7 @@ func (g *generator) encode() ([]encoded, error) {
 
 // encodeOne encodes a machine, and makes the files of its folder.
 func (g *generator) encodeOne(m plan.Machine) encoded {
-	e := g.fit(m)
+	e := g.encodeWithinSizeLimit(m)
 	if e.err != nil {
 		return e
 	}

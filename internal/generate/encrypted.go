@@ -9,15 +9,15 @@ import (
 	"muster/internal/decode"
 )
 
-// reportEncrypted reports a file that would reach the machines as ciphertext. That is only a notice if something on the
+// reportEncryptedFile reports a file that would reach the machines as ciphertext. That is only a notice if something on the
 // machine or in the cluster might decrypt it.
-func (g *generator) reportEncrypted(name string) {
-	data := decode.ToUTF8(g.named(name).data)
+func (g *generator) reportEncryptedFile(name string) {
+	data := decode.ToUTF8(g.loadReferencedFile(name).data)
 	format, encrypted := encryption.Detect(data)
 	if !encrypted {
 		return
 	}
-	places := g.placesOf(name)
+	places := g.fileReferencePositions(name)
 	if len(places) == 0 { // a Butane snippet embeds it
 		places = []problem.At{{}}
 	}
@@ -25,8 +25,8 @@ func (g *generator) reportEncrypted(name string) {
 		message := name + " is still encrypted with " + format.Tool
 		isLocked := format == encryption.GitCrypt && !g.options.SecretFilesOptional // gen check must work in a locked clone
 		switch {
-		case parsedFile.MatchString(at.Path):
-		case isLocked, strings.HasPrefix(at.Path, "spec.manifests") && !isForOperator(data):
+		case parsedFileFieldPattern.MatchString(at.Path):
+		case isLocked, strings.HasPrefix(at.Path, "spec.manifests") && !mayBeDecryptedByOperator(data):
 			g.problems.ProgramErrorf(at, format.Advice(), "%s", message)
 		default:
 			g.problems.Add(problem.Problem{Severity: problem.Notice, Important: true, At: at,
@@ -35,12 +35,12 @@ func (g *generator) reportEncrypted(name string) {
 	}
 }
 
-// parsedFile matches the fields whose parser already refuses an encrypted file.
-var parsedFile = regexp.MustCompile(`\.(valuesFiles|cloudConfig|butane)\[`)
+// parsedFileFieldPattern matches the fields whose parser already refuses an encrypted file.
+var parsedFileFieldPattern = regexp.MustCompile(`\.(valuesFiles|cloudConfig|butane)\[`)
 
-// isForOperator reports whether a manifest has only readable objects outside of the core API group. An operator may
+// mayBeDecryptedByOperator reports whether a manifest has only readable objects outside of the core API group. An operator may
 // decrypt those, as sops-secrets-operator does.
-func isForOperator(manifest []byte) bool {
+func mayBeDecryptedByOperator(manifest []byte) bool {
 	objects := decode.Objects(manifest)
 	for _, object := range objects {
 		version, _ := object["apiVersion"].(string)

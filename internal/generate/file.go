@@ -13,25 +13,28 @@ import (
 // FromFile is From for the spec at path, or on standard input for "-". For standard input, files that the spec names
 // are in the current folder.
 func FromFile(path string, options Options, problems *problem.List) (*Result, error) {
-	return withFile(path, problems, func(source Source) (*Result, error) { return From(source, options, problems) })
+	return withSpecFile(path, problems, func(source Source) (*Result, error) { return From(source, options, problems) })
 }
 
-// Read is the first half of FromFile: it returns the validated spec with its defaults. It does not look at the files
+// ReadSpec is the first half of FromFile: it returns the validated spec with its defaults. It does not look at the files
 // next to the spec, which may be elsewhere by now. Result has no machines and no tree.
-func Read(path string, problems *problem.List) (*Result, error) {
-	return withFile(path, problems, func(source Source) (*Result, error) { return &read(source, Options{}, false, problems).Result, nil })
+func ReadSpec(path string, problems *problem.List) (*Result, error) {
+	return withSpecFile(path, problems, func(source Source) (*Result, error) {
+		return &read(source, Options{}, false, problems).Result,
+			nil
+	})
 }
 
-// withFile calls run with the spec at path, unless that cannot be read.
-func withFile(path string, problems *problem.List, run func(Source) (*Result, error)) (*Result, error) {
-	return withInput(path, func(path string) ([]byte, error) { return readInput(path, os.Stdin) }, problems, run)
+// withSpecFile calls run with the spec at path, unless that cannot be read.
+func withSpecFile(path string, problems *problem.List, run func(Source) (*Result, error)) (*Result, error) {
+	return withSpecSource(path, func(path string) ([]byte, error) { return readFileOrStdin(path, os.Stdin) }, problems, run)
 }
 
-func withInput(path string, input func(string) ([]byte, error), problems *problem.List,
+func withSpecSource(path string, input func(string) ([]byte, error), problems *problem.List,
 	run func(Source) (*Result, error)) (*Result, error) {
 	problems.File = path
 	text, err := input(path)
-	if refusedAsLarge(path, err, spec.Cluster{}.Advice().TooLarge, problems) {
+	if reportIfTooLarge(path, err, spec.Cluster{}.Advice().TooLarge, problems) {
 		return &Result{Cluster: &spec.Cluster{}}, nil
 	}
 	if err != nil {
@@ -40,16 +43,16 @@ func withInput(path string, input func(string) ([]byte, error), problems *proble
 	return run(Source{Name: path, Text: text, ReadFile: decode.ReadFile})
 }
 
-// readInput reads a spec or a profile from a file, or from standard input for "-".
-func readInput(path string, stdin *os.File) ([]byte, error) {
+// readFileOrStdin reads a spec or a profile from a file, or from standard input for "-".
+func readFileOrStdin(path string, stdin *os.File) ([]byte, error) {
 	if path == "-" {
 		return decode.ReadOpenFile(stdin, decode.MaxSize)
 	}
 	return decode.ReadFile(path, decode.MaxSize)
 }
 
-// refusedAsLarge reports whether err says that a file is too large. That is a problem of the file, at its beginning.
-func refusedAsLarge(path string, err error, instead string, problems *problem.List) bool {
+// reportIfTooLarge reports whether err says that a file is too large. That is a problem of the file, at its beginning.
+func reportIfTooLarge(path string, err error, instead string, problems *problem.List) bool {
 	if !errors.As(err, new(decode.TooLargeError)) {
 		return false
 	}

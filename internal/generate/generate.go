@@ -88,7 +88,7 @@ func From(source Source, options Options, problems *problem.List) (*Result, erro
 // run runs the stages after the rules, unless the spec has errors.
 func (g *generator) run() (err error) {
 	if g.problems.Failed() {
-		g.snippets.Report(g.Cluster, nil, g.problems)
+		g.snippets.ReportProblems(g.Cluster, nil, g.problems)
 		return nil
 	}
 	if g.options.Edit != nil {
@@ -105,7 +105,7 @@ func (g *generator) run() (err error) {
 		g.plan()
 	}
 	if g.options.Redacted && !g.problems.Failed() {
-		if err := g.planRedacted(); err != nil {
+		if err := g.replanWithoutSecrets(); err != nil {
 			return err
 		}
 	}
@@ -114,12 +114,12 @@ func (g *generator) run() (err error) {
 	}
 	if g.options.PlanOnly {
 		for i, m := range g.Machines {
-			g.Machines[i] = commentedIfRoom(m) // gen apply writes what a new machine would get
+			g.Machines[i] = withCommentsIfTheyFit(m) // gen apply writes what a new machine would get
 		}
 		return nil
 	}
 	if g.options.Only != nil {
-		g.keepOnly(g.options.Only)
+		g.alignWithOriginalPlans(g.options.Only)
 	}
 	err = g.documents()
 	g.SpecSHA256 = g.digest()
@@ -128,10 +128,10 @@ func (g *generator) run() (err error) {
 
 func (g *generator) plan() {
 	g.Machines = plan.Build(g.Input, g.problems)
-	defer g.snippets.Report(g.Cluster, g.Machines, g.problems) // their errors do not keep the advice back
+	defer g.snippets.ReportProblems(g.Cluster, g.Machines, g.problems) // their errors do not keep the advice back
 	if !g.problems.Failed() {
-		g.advise()
-		g.tellOfCopies()
+		g.checkPlans()
+		g.reportLargeFileCopies()
 	}
 }
 
@@ -148,7 +148,7 @@ func (g *generator) digest() string {
 		}
 		parts["source "+below] = text
 	}
-	for _, name := range g.namesRead() {
+	for _, name := range g.referencedFileNames() {
 		parts["file "+name], _ = g.readFile(name) // one that cannot be read is a problem of the spec
 	}
 	all := sha256.New()
@@ -181,9 +181,9 @@ func read(source Source, options Options, beside bool, problems *problem.List) *
 	loaded := g.profiles()
 	facts := factsOf(loaded)
 	if options.Redacted {
-		g.refuseKeptOutProfiles()
+		g.refusePrivateProfiles()
 	}
-	g.secretFiles = redact.Sources(g.Cluster)
+	g.secretFiles = redact.SecretFileNames(g.Cluster)
 	ofValues := problems
 	if !beside { // defaults follow from the values that are at hand
 		ofValues = &problem.List{}
@@ -194,13 +194,13 @@ func read(source Source, options Options, beside bool, problems *problem.List) *
 		facts.ReadFile, facts.Now = g.readFile, options.Now
 		g.measureAhead()
 		g.snippets = snippet.Read(g.Cluster, loaded, path, g.readFile)
-		facts.Snippets = g.snippets.Content()
-		problems.Claim = g.snippets.Claim
+		facts.Snippets = g.snippets.ContentByTarget()
+		problems.Claim = g.snippets.ClaimProblem
 	}
 	g.Cluster.Validate(facts, problems)
-	g.accountForFiles()
-	g.Input = plan.Input{Cluster: g.Cluster, Profiles: loaded, ReadFile: g.readForPlan, Restore: options.Restore}
-	g.Input.Snippets = g.snippets.Plans()
+	g.recordReferencedFiles()
+	g.Input = plan.Input{Cluster: g.Cluster, Profiles: loaded, ReadFile: g.readFileOrPlaceholder, Restore: options.Restore}
+	g.Input.Snippets = g.snippets.MergeByTarget()
 	return g
 }
 

@@ -118,7 +118,7 @@ func TestReadNeedsNoFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	var problems problem.List
-	if _, err := Read(file, &problems); err != nil || problems.Failed() {
+	if _, err := ReadSpec(file, &problems); err != nil || problems.Failed() {
 		t.Errorf("%v %v", err, problems.Sorted())
 	}
 }

@@ -27,21 +27,21 @@ type Layers struct {
 	// IsPrivate reports whether one of Paths is private. It may be nil.
 	IsPrivate func(file string) bool
 
-	// piped is what has come out of pipes.
-	piped map[string]pipedText
+	// pipeCache is what has come out of pipes.
+	pipeCache map[string]pipeReadResult
 	// files are those that were read, as they were saved.
 	files []decode.File
-	// listed describes these files.
-	listed []MergedFile
+	// mergedFiles describes these files.
+	mergedFiles []MergedFile
 	// merged is nil if the last file is the whole spec.
 	merged *decode.OverlayResult
-	// names are the names that the files give to the cluster, by file.
-	names map[string]string
-	// placed are the problems that have their own file and line already.
-	placed []problem.Problem
+	// clusterNames are the names that the files give to the cluster, by file.
+	clusterNames map[string]string
+	// locatedProblems are the problems that have their own file and line already.
+	locatedProblems []problem.Problem
 }
 
-type pipedText struct {
+type pipeReadResult struct {
 	text []byte
 	err  error
 }
@@ -50,31 +50,31 @@ type pipedText struct {
 func (l *Layers) Render(options Options, problems *problem.List) (*Result, error) {
 	edit := options.Edit
 	options.Edit = func(c *spec.Cluster, problems *problem.List) {
-		l.warnOfSharedName(c, problems)
-		l.warnOfInherited(c, problems)
+		l.warnIfNameInherited(c, problems)
+		l.warnAboutInheritedValues(c, problems)
 		l.reportOverrides(problems)
 		if edit != nil {
 			edit(c, problems)
 		}
 	}
-	return l.with(problems, func(source Source) (*Result, error) { return From(source, options, problems) })
+	return l.withMergedSpec(problems, func(source Source) (*Result, error) { return From(source, options, problems) })
 }
 
-// Read is the function Read for the merged spec.
-func (l *Layers) Read(problems *problem.List) (*Result, error) {
-	return l.with(problems, func(source Source) (*Result, error) { return &read(source, Options{}, false, problems).Result, nil })
+// ReadSpec is the function Read for the merged spec.
+func (l *Layers) ReadSpec(problems *problem.List) (*Result, error) {
+	return l.withMergedSpec(problems, func(source Source) (*Result, error) { return &read(source, Options{}, false, problems).Result, nil })
 }
 
-func (l *Layers) last() string { return l.Paths[len(l.Paths)-1] }
+func (l *Layers) lastPath() string { return l.Paths[len(l.Paths)-1] }
 
-// with calls run with the merged spec, unless one of its files cannot be read.
-func (l *Layers) with(problems *problem.List, run func(Source) (*Result, error)) (*Result, error) {
-	*l = Layers{Paths: l.Paths, Stdin: l.Stdin, IsPrivate: l.IsPrivate, piped: l.piped}
-	return withInput(l.last(), l.input, problems, func(source Source) (*Result, error) {
-		if len(l.Paths) == 1 || l.standsAlone(source.Text, problems) {
+// withMergedSpec calls run with the merged spec, unless one of its files cannot be read.
+func (l *Layers) withMergedSpec(problems *problem.List, run func(Source) (*Result, error)) (*Result, error) {
+	*l = Layers{Paths: l.Paths, Stdin: l.Stdin, IsPrivate: l.IsPrivate, pipeCache: l.pipeCache}
+	return withSpecSource(l.lastPath(), l.readLayer, problems, func(source Source) (*Result, error) {
+		if len(l.Paths) == 1 || l.isStandaloneSpec(source.Text, problems) {
 			return run(source)
 		}
-		if err := l.merge(source.Text, problems); err != nil {
+		if err := l.mergeFiles(source.Text, problems); err != nil {
 			return nil, err
 		}
 		if l.merged == nil {
@@ -82,38 +82,38 @@ func (l *Layers) with(problems *problem.List, run func(Source) (*Result, error))
 		}
 		source.Text = l.merged.Text
 		result, err := run(source)
-		result.SpecFileSHA256 = l.digest()
+		result.SpecFileSHA256 = l.combinedDigest()
 		return result, err
 	})
 }
 
-// input reads a file anew each time, and a pipe only once.
-func (l *Layers) input(path string) ([]byte, error) {
-	if read, known := l.piped[path]; known {
+// readLayer reads a file anew each time, and a pipe only once.
+func (l *Layers) readLayer(path string) ([]byte, error) {
+	if read, known := l.pipeCache[path]; known {
 		return read.text, read.err
 	}
 	if path == "" {
 		return nil, errors.New("the name of one of its files is empty, as from a variable that is not set")
 	}
 	if info, err := os.Stat(path); path != "-" && err == nil && info.Mode().IsRegular() {
-		return readSettled(path)
+		return readFileUntilStable(path)
 	}
-	text, err := readInput(path, l.Stdin)
+	text, err := readFileOrStdin(path, l.Stdin)
 	if target, noLink := os.Readlink(path); noLink == nil && errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: it is a symlink to %s", err, target)
 	}
 	if err != nil && !errors.As(err, new(decode.TooLargeError)) { // a second read would get the rest of a large text
 		return nil, err
 	}
-	if l.piped == nil {
-		l.piped = map[string]pipedText{}
+	if l.pipeCache == nil {
+		l.pipeCache = map[string]pipeReadResult{}
 	}
-	l.piped[path] = pipedText{text, err}
+	l.pipeCache[path] = pipeReadResult{text, err}
 	return text, err
 }
 
-// readSettled reads a file until it has the same text twice, because another run may be editing it in place.
-func readSettled(path string) ([]byte, error) {
+// readFileUntilStable reads a file until it has the same text twice, because another run may be editing it in place.
+func readFileUntilStable(path string) ([]byte, error) {
 	if strings.HasPrefix(path, "/dev/") { // on macOS, an open file goes on where the last read has ended
 		return decode.ReadFile(path, decode.MaxSize)
 	}
@@ -128,24 +128,24 @@ func readSettled(path string) ([]byte, error) {
 	return nil, fmt.Errorf("%s keeps changing", path)
 }
 
-// standsAlone reports whether the last file is a whole spec that overrides another cluster's. Scripts override an earlier -spec
+// isStandaloneSpec reports whether the last file is a whole spec that overrides another cluster's. Scripts override an earlier -spec
 // with such a file, and must not get the users and files of that cluster for it. Earlier files that lack a name or nodes are a
 // base, and are always merged. So are those that cannot be read, because merging reports them.
-func (l *Layers) standsAlone(text []byte, problems *problem.List) bool {
-	c := partOf(text)
+func (l *Layers) isStandaloneSpec(text []byte, problems *problem.List) bool {
+	c := decodePartialSpec(text)
 	if !c.APIVersion.Set || !c.Kind.Set {
 		return false
 	}
 	var hasName, hasNodes bool
 	for _, path := range l.Paths[:len(l.Paths)-1] {
-		text, err := l.input(path)
+		text, err := l.readLayer(path)
 		if err != nil {
 			return false
 		}
 		var part spec.Cluster
 		var found problem.List
 		decode.IntoPart(&part, decode.ToUTF8(text), &found)
-		if Unreadable(&found) {
+		if HasFileLevelError(&found) {
 			return false
 		}
 		hasName = hasName || part.Metadata.Name.Set
@@ -167,14 +167,14 @@ func (l *Layers) standsAlone(text []byte, problems *problem.List) bool {
 	return false
 }
 
-// Unreadable reports whether an error is about a whole file, and not about one of its fields. Commands that can do
+// HasFileLevelError reports whether an error is about a whole file, and not about one of its fields. Commands that can do
 // with a faulty spec must stop at these, because nobody knows what the file says.
-func Unreadable(problems *problem.List) bool {
+func HasFileLevelError(problems *problem.List) bool {
 	return slices.ContainsFunc(problems.Sorted(), func(p problem.Problem) bool { return p.Severity == problem.Error && p.At.Path == "" })
 }
 
-// partOf decodes one file as far as it can. Merging reports its problems.
-func partOf(text []byte) *spec.Cluster {
+// decodePartialSpec decodes one file as far as it can. Merging reports its problems.
+func decodePartialSpec(text []byte) *spec.Cluster {
 	var c spec.Cluster
 	decode.IntoPart(&c, decode.ToUTF8(text), &problem.List{})
 	return &c
@@ -183,20 +183,20 @@ func partOf(text []byte) *spec.Cluster {
 // Name returns the cluster's name without merging or checking the files. It is "" if they give none.
 func (l *Layers) Name() string {
 	for _, path := range slices.Backward(l.Paths) {
-		text, _ := l.input(path) // Render reports a file that cannot be read
-		if name := partOf(text).Metadata.Name; name.Set {
+		text, _ := l.readLayer(path) // Render reports a file that cannot be read
+		if name := decodePartialSpec(text).Metadata.Name; name.Set {
 			return name.V
 		}
 	}
 	return ""
 }
 
-// OwnFiles returns the files that belong to the cluster that was read last: the one that gives it its name, and those after it.
-func (l *Layers) OwnFiles() []string {
+// ClusterSpecificFiles returns the files that belong to the cluster that was read last: the one that gives it its name, and those after it.
+func (l *Layers) ClusterSpecificFiles() []string {
 	first := len(l.Paths) - 1
 	name := ""
 	for i, path := range l.Paths {
-		if own := l.names[path]; own != "" && own != name {
+		if own := l.clusterNames[path]; own != "" && own != name {
 			first = i
 			name = own
 		}
@@ -204,11 +204,11 @@ func (l *Layers) OwnFiles() []string {
 	return l.Paths[first:]
 }
 
-// merge reads the earlier files, and sets merged unless a file has errors.
-func (l *Layers) merge(lastText []byte, problems *problem.List) error {
+// mergeFiles reads the earlier files, and sets merged unless a file has errors.
+func (l *Layers) mergeFiles(lastText []byte, problems *problem.List) error {
 	for _, path := range l.Paths[:len(l.Paths)-1] {
-		text, err := l.input(path)
-		if refusedAsLarge(path, err, spec.Cluster{}.Advice().TooLarge, problems) {
+		text, err := l.readLayer(path)
+		if reportIfTooLarge(path, err, spec.Cluster{}.Advice().TooLarge, problems) {
 			return nil
 		}
 		if err != nil {
@@ -216,12 +216,12 @@ func (l *Layers) merge(lastText []byte, problems *problem.List) error {
 		}
 		l.files = append(l.files, decode.File{Name: path, Text: text})
 	}
-	l.files = append(l.files, decode.File{Name: l.last(), Text: lastText})
+	l.files = append(l.files, decode.File{Name: l.lastPath(), Text: lastText})
 	var parts []decode.File
-	l.names = map[string]string{}
+	l.clusterNames = map[string]string{}
 	name := ""
 	for _, f := range l.files {
-		c := partOf(f.Text)
+		c := decodePartialSpec(f.Text)
 		if own := c.Metadata.Name; own.Set {
 			if name != "" && name != own.V { // another cluster, which must not be led to the secrets of the earlier one
 				for i := range parts {
@@ -229,23 +229,24 @@ func (l *Layers) merge(lastText []byte, problems *problem.List) error {
 				}
 			}
 			name = own.V
-			l.names[f.Name] = name
+			l.clusterNames[f.Name] = name
 		}
-		way, err := wayBetween(filepath.Dir(l.last()), filepath.Dir(f.Name))
+		relativeDir, err := relativeDirPath(filepath.Dir(l.lastPath()), filepath.Dir(f.Name))
 		if err != nil {
-			return fmt.Errorf("no path leads from %s to %s: %w", l.last(), f.Name, err)
+			return fmt.Errorf("no path leads from %s to %s: %w", l.lastPath(), f.Name, err)
 		}
 		digest := fmt.Sprintf("%x", sha256.Sum256(f.Text))
-		l.listed = append(l.listed, MergedFile{f.Name, filepath.Join(way, filepath.Base(f.Name)), digest})
-		parts = append(parts, decode.File{Name: f.Name, Text: decode.ToUTF8(f.Text), Part: true, Edits: movedPaths(c, way)})
+		l.mergedFiles = append(l.mergedFiles, MergedFile{f.Name, filepath.Join(relativeDir, filepath.Base(f.Name)), digest})
+		parts = append(parts, decode.File{Name: f.Name, Text: decode.ToUTF8(f.Text), Part: true,
+			Edits: rebaseRelativePaths(c, relativeDir)})
 	}
 	l.merged = decode.MergeLayers[spec.Cluster](parts, problems)
-	l.placed = problems.Sorted()
+	l.locatedProblems = problems.Sorted()
 	return nil
 }
 
-// wayBetween returns the relative path from one folder to another.
-func wayBetween(from, to string) (string, error) {
+// relativeDirPath returns the relative path from one folder to another.
+func relativeDirPath(from, to string) (string, error) {
 	here, err := os.Getwd()
 	if err != nil {
 		return "", err
@@ -254,9 +255,9 @@ func wayBetween(from, to string) (string, error) {
 	return filepath.Rel(spec.Beside(inHere, from), spec.Beside(inHere, to))
 }
 
-// movedPaths returns the relative paths in a file with way in front, by their places. It leaves wrong ones to the rules.
-func movedPaths(c *spec.Cluster, way string) map[decode.At]string {
-	if way == "." {
+// rebaseRelativePaths returns the relative paths in a file with way in front, by their places. It leaves wrong ones to the rules.
+func rebaseRelativePaths(c *spec.Cluster, relativeDir string) map[decode.At]string {
+	if relativeDir == "." {
 		return nil
 	}
 	moved := map[decode.At]string{}
@@ -268,7 +269,7 @@ func movedPaths(c *spec.Cluster, way string) map[decode.At]string {
 		if !isFileField(p) && (p.Tag.Get("pattern") != "profileOrPath" || !profiles.IsPath(v.V)) {
 			return true
 		}
-		path := filepath.ToSlash(filepath.Join(way, v.V))
+		path := filepath.ToSlash(filepath.Join(relativeDir, v.V))
 		if !profiles.IsPath(path) {
 			path = "./" + path
 		}
@@ -292,28 +293,28 @@ type MergedFile struct {
 }
 
 // MergedFiles returns the files of the spec that was read last, or nil if the last file is the whole spec.
-func (l *Layers) MergedFiles() []MergedFile { return l.listed }
+func (l *Layers) MergedFiles() []MergedFile { return l.mergedFiles }
 
-// digest is the digest of the files' digests, which other tools can compute too.
-func (l *Layers) digest() string {
+// combinedDigest is the digest of the files' digests, which other tools can compute too.
+func (l *Layers) combinedDigest() string {
 	all := sha256.New()
-	for _, f := range l.listed {
+	for _, f := range l.mergedFiles {
 		all.Write([]byte(f.SHA256))
 	}
 	return fmt.Sprintf("%x", all.Sum(nil))
 }
 
-func (l *Layers) warnOfSharedName(c *spec.Cluster, problems *problem.List) {
-	if name := c.Metadata.Name; l.Origin(name.At).File != l.last() {
+func (l *Layers) warnIfNameInherited(c *spec.Cluster, problems *problem.List) {
+	if name := c.Metadata.Name; l.Origin(name.At).File != l.lastPath() {
 		problems.Warnf(name.At, "set metadata: {name: NAME} there, or put the cluster's own file last",
 			"%s selects the secrets, but sets no name, so two clusters can get the name %s and overwrite each other's golden files and "+
-				"kubeconfigs", l.last(), name.V)
+				"kubeconfigs", l.lastPath(), name.V)
 	}
 }
 
-// warnOfInherited finds what only one cluster can have, and comes from a file before the cluster's own. Clusters may share a
+// warnAboutInheritedValues finds what only one cluster can have, and comes from a file before the cluster's own. Clusters may share a
 // server on purpose, so its settings count only if they were written for a cluster with another name.
-func (l *Layers) warnOfInherited(c *spec.Cluster, problems *problem.List) {
+func (l *Layers) warnAboutInheritedValues(c *spec.Cluster, problems *problem.List) {
 	s, name := &c.Spec, c.Metadata.Name.V
 	exclusive := []decode.At{s.Nodes.At, s.Kubernetes.VirtualIP.At, s.Kubernetes.ControlPlaneEndpoint.At}
 	places := append(slices.Clone(exclusive), s.Backup.Command.At)
@@ -322,13 +323,14 @@ func (l *Layers) warnOfInherited(c *spec.Cluster, problems *problem.List) {
 			places = append(places, device.At)
 		}
 	}
-	own := l.OwnFiles()
+	own := l.ClusterSpecificFiles()
 	for _, at := range places {
 		file := l.Origin(at).File
-		switch other := l.clusterOf(file); {
+		switch other := l.clusterNameAfterFile(file); {
 		case slices.Contains(own, file):
 		case other != "":
-			problems.Warnf(at, "replace or remove it in "+l.last(), "the cluster %s gets this from the cluster %s, and both would use it",
+			problems.Warnf(at, "replace or remove it in "+l.lastPath(),
+				"the cluster %s gets this from the cluster %s, and both would use it",
 				name, other)
 		case slices.Contains(exclusive, at):
 			problems.Warnf(at, fmt.Sprintf("move it to %s; if %s is only for this cluster, set metadata: {name: %s} there too",
@@ -337,10 +339,10 @@ func (l *Layers) warnOfInherited(c *spec.Cluster, problems *problem.List) {
 	}
 }
 
-// clusterOf returns the name that the cluster has after a file is merged, or "".
-func (l *Layers) clusterOf(file string) (name string) {
+// clusterNameAfterFile returns the name that the cluster has after a file is merged, or "".
+func (l *Layers) clusterNameAfterFile(file string) (name string) {
 	for _, path := range l.Paths[:slices.Index(l.Paths, file)+1] {
-		name = cmp.Or(l.names[path], name)
+		name = cmp.Or(l.clusterNames[path], name)
 	}
 	return name
 }

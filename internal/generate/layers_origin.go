@@ -15,13 +15,13 @@ import (
 // Origin returns where a place of the merged spec was written.
 func (l *Layers) Origin(at decode.At) decode.Origin {
 	if l.merged == nil || !at.Known() {
-		return decode.Origin{File: l.last(), At: at}
+		return decode.Origin{File: l.lastPath(), At: at}
 	}
 	return l.merged.Origin(at)
 }
 
-// OriginNextTo is Origin for a place with the line of a value and the path of a key that is missing.
-func (l *Layers) OriginNextTo(at decode.At) decode.Origin {
+// OriginByLine is Origin for a place with the line of a value and the path of a key that is missing.
+func (l *Layers) OriginByLine(at decode.At) decode.Origin {
 	if l.merged == nil || !at.Known() {
 		return l.Origin(at)
 	}
@@ -30,37 +30,37 @@ func (l *Layers) OriginNextTo(at decode.At) decode.Origin {
 	return origin
 }
 
-// otherLine matches the line of a second value in a message.
-var otherLine = regexp.MustCompile(`(^line|on line) (\d+)( |$)`)
+// lineReferencePattern matches the line of a second value in a message.
+var lineReferencePattern = regexp.MustCompile(`(^line|on line) (\d+)( |$)`)
 
-// Placed returns the problems in order, each with the file and line in which its value was written.
-func (l *Layers) Placed(problems *problem.List) []problem.Problem {
+// LocateProblems returns the problems in order, each with the file and line in which its value was written.
+func (l *Layers) LocateProblems(problems *problem.List) []problem.Problem {
 	found := problems.Sorted()
 	if l.merged == nil {
 		return found
 	}
-	otherPlace := regexp.MustCompile(`(spec\S*) \(` + regexp.QuoteMeta(l.last()) + `:(\d+)\)`) // as a snippet's collision has it
+	otherPlace := regexp.MustCompile(`(spec\S*) \(` + regexp.QuoteMeta(l.lastPath()) + `:(\d+)\)`) // as a snippet's collision has it
 	for i, p := range found {
 		if parts := otherPlace.FindStringSubmatch(p.Message); parts != nil {
 			line, _ := strconv.Atoi(parts[2]) // digits
-			origin := l.OriginNextTo(decode.At{Path: parts[1], Line: line, Column: 1})
+			origin := l.OriginByLine(decode.At{Path: parts[1], Line: line, Column: 1})
 			p.Message = strings.Replace(p.Message, parts[0], fmt.Sprintf("%s (%s:%d)", origin.At.Path, origin.File, origin.At.Line), 1)
 			found[i] = p
 		}
-		if p.File != l.last() || slices.Contains(l.placed, p) {
+		if p.File != l.lastPath() || slices.Contains(l.locatedProblems, p) {
 			continue
 		}
 		origin := l.Origin(p.At)
 		found[i].File = origin.File
 		found[i].At = origin.At
-		found[i].Message = otherLine.ReplaceAllStringFunc(p.Message, l.placeLine)
+		found[i].Message = lineReferencePattern.ReplaceAllStringFunc(p.Message, l.rewriteLineReference)
 	}
 	problem.Sort(found)
 	return found
 }
 
-func (l *Layers) placeLine(text string) string {
-	parts := otherLine.FindStringSubmatch(text)
+func (l *Layers) rewriteLineReference(text string) string {
+	parts := lineReferencePattern.FindStringSubmatch(text)
 	line, _ := strconv.Atoi(parts[2]) // a number that is too large is no line
 	origin := l.merged.LineOrigin(line)
 	if !origin.At.Known() {
@@ -69,8 +69,8 @@ func (l *Layers) placeLine(text string) string {
 	return fmt.Sprintf("%s %d of %s%s", parts[1], origin.At.Line, origin.File, parts[3])
 }
 
-// Sources returns the sources of a Result with the files of the spec in place of the merged text.
-func (l *Layers) Sources(ofResult map[string][]byte) map[string][]byte {
+// UnmergedSources returns the sources of a Result with the files of the spec in place of the merged text.
+func (l *Layers) UnmergedSources(ofResult map[string][]byte) map[string][]byte {
 	all := map[string][]byte{}
 	maps.Copy(all, ofResult)
 	for _, f := range l.files {

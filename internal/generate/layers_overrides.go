@@ -16,31 +16,31 @@ func (l *Layers) reportOverrides(problems *problem.List) {
 	}
 	for _, o := range l.merged.Overrides {
 		if l.IsPrivate(o.Lost.File) != l.IsPrivate(o.By.File) {
-			problems.Add(overrideNotice(o.Lost, fmt.Sprintf("this has no effect, because the %s file %s overrides it on line %d",
-				l.kindOf(o.By.File), o.By.File, o.By.At.Line)))
+			problems.Add(newOverrideNotice(o.Lost, fmt.Sprintf("this has no effect, because the %s file %s overrides it on line %d",
+				l.visibilityLabel(o.By.File), o.By.File, o.By.At.Line)))
 		}
 	}
 	reported := map[decode.At]bool{} // many nodes may override one value
-	for _, r := range partOf(l.merged.Text).OverriddenSettings() {
+	for _, r := range decodePartialSpec(l.merged.Text).OverriddenSettings() {
 		by := l.Origin(r.By)
 		if reported[r.Lost] || l.IsPrivate(l.Origin(r.Lost).File) == l.IsPrivate(by.File) {
 			continue
 		}
 		reported[r.Lost] = true
 		// Placed finds the files and lines of both values, which are in the merged text.
-		problems.Add(overrideNotice(decode.Origin{File: l.last(), At: r.Lost}, fmt.Sprintf(
-			"some machines do not get this, because the %s value on line %d overrides it", l.kindOf(by.File), r.By.Line)))
+		problems.Add(newOverrideNotice(decode.Origin{File: l.lastPath(), At: r.Lost}, fmt.Sprintf(
+			"some machines do not get this, because the %s value on line %d overrides it", l.visibilityLabel(by.File), r.By.Line)))
 	}
 }
 
-func (l *Layers) kindOf(file string) string {
+func (l *Layers) visibilityLabel(file string) string {
 	if l.IsPrivate(file) {
 		return "private"
 	}
 	return "public"
 }
 
-func overrideNotice(lost decode.Origin, message string) problem.Problem {
+func newOverrideNotice(lost decode.Origin, message string) problem.Problem {
 	return problem.Problem{Severity: problem.Notice, Important: true, File: lost.File, At: lost.At, Accept: lost.At.Path,
 		Message: message, Instead: "remove the setting from one of the files, or make the same change in both"}
 }

@@ -9,26 +9,26 @@ import (
 	"muster/internal/generate/redact"
 )
 
-// PrivateIn returns Options.Private for the files of the spec that are private. A text that another file has in the same
+// PrivateValuePredicate returns Options.Private for the files of the spec that are private. A text that another file has in the same
 // field is not private, such as the name of the registry to which a private file adds the password.
-func (l *Layers) PrivateIn(private func(file string) bool) func(decode.Part) bool {
+func (l *Layers) PrivateValuePredicate(private func(file string) bool) func(decode.Part) bool {
 	public := sync.OnceValue(func() map[string]bool {
 		texts := map[string]bool{}
 		for _, f := range l.files {
 			if !private(f.Name) {
-				addTexts(texts, f.Text)
+				collectFieldValueKeys(texts, f.Text)
 			}
 		}
 		return texts
 	})
 	return func(p decode.Part) bool {
 		file := l.Origin(p.At).File
-		return (file == "" || private(file)) && !public()[fieldWithText(p)]
+		return (file == "" || private(file)) && !public()[fieldValueKey(p)]
 	}
 }
 
-// Layer says what one file of a spec holds.
-type Layer struct {
+// LayerInfo says what one file of a spec holds.
+type LayerInfo struct {
 	Name string
 	// Secret is the place of its first inline secret, and unknown if it has none that gen knows.
 	Secret decode.At
@@ -36,31 +36,31 @@ type Layer struct {
 	HasNodes bool
 }
 
-// Each describes the files that a result was made from.
-func (l *Layers) Each(r *Result) (all []Layer) {
-	texts := l.Sources(r.Sources)
+// DescribeFiles describes the files that a result was made from.
+func (l *Layers) DescribeFiles(r *Result) (all []LayerInfo) {
+	texts := l.UnmergedSources(r.Sources)
 	for _, path := range l.Paths {
 		if text, used := texts[path]; used {
-			c := partOf(text)
-			all = append(all, Layer{path, redact.FirstSecret(c), c.Spec.Nodes.Set})
+			c := decodePartialSpec(text)
+			all = append(all, LayerInfo{path, redact.FirstSecretPosition(c), c.Spec.Nodes.Set})
 		}
 	}
 	return all
 }
 
-func addTexts(texts map[string]bool, file []byte) {
-	decode.Walk(partOf(file), func(p decode.Part) bool {
-		if text := fieldWithText(p); text != "" {
+func collectFieldValueKeys(texts map[string]bool, file []byte) {
+	decode.Walk(decodePartialSpec(file), func(p decode.Part) bool {
+		if text := fieldValueKey(p); text != "" {
 			texts[text] = true
 		}
 		return true
 	})
 }
 
-// fieldWithText returns "" for a part that is neither a text nor a key. It also does for an SSH key: golden files would
+// fieldValueKey returns "" for a part that is neither a text nor a key. It also does for an SSH key: golden files would
 // otherwise show the key as removed when only the public file drops it.
-func fieldWithText(p decode.Part) string {
-	field := withoutScope(p.Keys)
+func fieldValueKey(p decode.Part) string {
+	field := trimScopePrefix(p.Keys)
 	if key, isKey := p.Value.(*string); isKey {
 		return fmt.Sprintf("%q key %q", field, *key)
 	}
@@ -71,13 +71,13 @@ func fieldWithText(p decode.Part) string {
 	return ""
 }
 
-// scopes lead to the settings of machines, the narrowest first.
-var scopes = [][]string{{"spec", "nodes", "[]"}, {"spec", "pools", "[]"}, {"spec", "controlPlane"}, {"spec", "worker"}, {"spec"}}
+// scopePrefixes lead to the settings of machines, the narrowest first.
+var scopePrefixes = [][]string{{"spec", "nodes", "[]"}, {"spec", "pools", "[]"}, {"spec", "controlPlane"}, {"spec", "worker"}, {"spec"}}
 
-// withoutScope returns the same keys for a setting of all machines, a role, a node and a pool. An item must have one name in all
+// trimScopePrefix returns the same keys for a setting of all machines, a role, a node and a pool. An item must have one name in all
 // these scopes, or the redacted render would add an item where the real one replaces it.
-func withoutScope(keys []string) []string {
-	for _, scope := range scopes {
+func trimScopePrefix(keys []string) []string {
+	for _, scope := range scopePrefixes {
 		if len(keys) > len(scope) && slices.Equal(keys[:len(scope)], scope) {
 			return keys[len(scope):]
 		}
@@ -88,8 +88,8 @@ func withoutScope(keys []string) []string {
 // FilesWithNodes returns the files that set spec.nodes, without merging or checking them.
 func (l *Layers) FilesWithNodes() (files []string) {
 	for _, path := range l.Paths {
-		text, _ := l.input(path) // Render reports a file that cannot be read
-		if partOf(text).Spec.Nodes.Set {
+		text, _ := l.readLayer(path) // Render reports a file that cannot be read
+		if decodePartialSpec(text).Spec.Nodes.Set {
 			files = append(files, path)
 		}
 	}

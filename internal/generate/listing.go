@@ -21,11 +21,11 @@ func (r *Result) Listing() outdir.Listing {
 	}
 	s := &r.Cluster.Spec
 	cluster := &outdir.Cluster{
-		Name: r.Cluster.Metadata.Name.V, VirtualIP: addressOrNil(s.Kubernetes.VirtualIP.V.Parsed), Ports: []int{s.Rendezvous.Port.V},
+		Name: r.Cluster.Metadata.Name.V, VirtualIP: ipStringOrNil(s.Kubernetes.VirtualIP.V.Parsed), Ports: []int{s.Rendezvous.Port.V},
 	}
 	machines := make(map[string]outdir.Machine, len(r.Machines))
 	for _, m := range r.Machines {
-		machines[m.Config.Name] = listed(m, files)
+		machines[m.Config.Name] = buildMachineListing(m, files)
 		if m.Target.IsControlPlane() {
 			cluster.Ports = append(cluster.Ports, m.Target.Kubernetes.APIServer.BindPort.V)
 		}
@@ -35,9 +35,9 @@ func (r *Result) Listing() outdir.Listing {
 	return outdir.Listing{Cluster: cluster, Machines: machines}
 }
 
-// listed describes one machine. files are those of the tree, by path.
-func listed(m plan.Machine, files map[string]outdir.File) outdir.Machine {
-	pathOf := func(name string) *string { return orNil(files[m.Folder()+"/"+name].Path) }
+// buildMachineListing describes one machine. files are those of the tree, by path.
+func buildMachineListing(m plan.Machine, files map[string]outdir.File) outdir.Machine {
+	pathOf := func(name string) *string { return nilIfZero(files[m.Folder()+"/"+name].Path) }
 	t := m.Target
 	l := outdir.Machine{
 		Role: t.Role.V, Architecture: t.Architecture.V, Profile: t.Profile.V, Platform: t.Platform.V, Format: m.Profile.Format.V,
@@ -51,18 +51,18 @@ func listed(m plan.Machine, files map[string]outdir.File) outdir.Machine {
 		l.Encoding = "gzip"
 	}
 	if t.Pool != nil {
-		l.Kind, l.MaxNodes = "pool", orNil(t.Pool.MaxNodes.V)
+		l.Kind, l.MaxNodes = "pool", nilIfZero(t.Pool.MaxNodes.V)
 		return l
 	}
 	address := t.Node.Address.V
 	l.Kind = "node"
-	l.Address = addressOrNil(address.Parsed)
-	l.IPv6Address = addressOrNil(address.IPv6)
-	l.MAC = orNil(t.Node.MAC.V)
+	l.Address = ipStringOrNil(address.Parsed)
+	l.IPv6Address = ipStringOrNil(address.IPv6)
+	l.MAC = nilIfZero(t.Node.MAC.V)
 	return l
 }
 
-func orNil[T comparable](value T) *T {
+func nilIfZero[T comparable](value T) *T {
 	var zero T
 	if value == zero {
 		return nil
@@ -70,9 +70,9 @@ func orNil[T comparable](value T) *T {
 	return &value
 }
 
-func addressOrNil(a netip.Addr) *string {
+func ipStringOrNil(a netip.Addr) *string {
 	if !a.IsValid() {
 		return nil
 	}
-	return orNil(a.String())
+	return nilIfZero(a.String())
 }

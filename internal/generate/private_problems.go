@@ -13,79 +13,79 @@ import (
 
 // PrivateValues returns the values of the private spec files that a result was made from.
 func (l *Layers) PrivateValues(r *Result) redact.PrivateValues {
-	return redact.NewPrivateValues(l.texts(r))
+	return redact.NewPrivateValues(l.splitPrivateAndPublicText(r))
 }
 
-// texts returns the private values of the spec, and everything else as one text.
-func (l *Layers) texts(r *Result) (private []string, public string) {
-	sources := l.Sources(r.Sources)
+// splitPrivateAndPublicText returns the private values of the spec, and everything else as one text.
+func (l *Layers) splitPrivateAndPublicText(r *Result) (private []string, public string) {
+	sources := l.UnmergedSources(r.Sources)
 	for _, file := range l.Paths {
 		if !l.IsPrivate(file) {
 			public += string(sources[file]) + "\n"
 			continue
 		}
-		replaced, kept := redact.Texts(partOf(sources[file]))
+		replaced, kept := redact.ClassifyStrings(decodePartialSpec(sources[file]))
 		private = append(private, replaced...)
 		public += strings.Join(kept, "\n") + "\n"
 	}
 	return private, public + strings.Join(l.Paths, "\n")
 }
 
-// HidePrivate removes the texts of private inputs from the result of Placed. keptOut is as in Options.
-func (l *Layers) HidePrivate(found []problem.Problem, r *Result, keptOut func(file string) string) {
+// RedactProblems removes the texts of private inputs from the result of Placed. keptOut is as in Options.
+func (l *Layers) RedactProblems(found []problem.Problem, r *Result, keptOut func(file string) string) {
 	if len(found) == 0 {
 		return
 	}
-	private, public := l.texts(r)
+	private, public := l.splitPrivateAndPublicText(r)
 	values := redact.NewPrivateValues(private, public)
-	wordsOf := map[string]redact.Words{}
+	wordsOf := map[string]redact.PrivateWords{}
 	for _, file := range l.Paths {
 		if l.IsPrivate(file) {
-			wordsOf[file] = redact.NewWords(string(l.Sources(r.Sources)[file]), public)
+			wordsOf[file] = redact.NewPrivateWords(string(l.UnmergedSources(r.Sources)[file]), public)
 		}
 	}
 	for i, p := range found {
 		found[i].Message = values.Hide(p.Message)
 		found[i].Instead = values.Hide(p.Instead)
-		found[i].Accept = withoutLabels(p, values.Hide)
+		found[i].Accept = redactAcceptEntry(p, values.Hide)
 		if words := wordsOf[p.File]; words != nil && p.Known() {
-			hideWords(&found[i], words)
+			redactWordsInProblem(&found[i], words)
 		}
 	}
 	for _, name := range r.FilesRead {
-		about := l.problemsAbout(name, found, r)
-		if len(about) == 0 || keptOut(spec.Beside(l.last(), name)) == "" {
+		about := l.problemsAboutFile(name, found, r)
+		if len(about) == 0 || keptOut(spec.Beside(l.lastPath(), name)) == "" {
 			continue
 		}
 		data, _ := r.Input.ReadFile(name) // no message quotes a file that cannot be read
-		words := redact.NewWords(string(decode.ToUTF8(data)), public)
+		words := redact.NewPrivateWords(string(decode.ToUTF8(data)), public)
 		for _, p := range about {
-			hideWords(p, words)
+			redactWordsInProblem(p, words)
 		}
 	}
 }
 
-// problemsAbout returns the problems in a file that the spec names, and those at the items that name it.
-func (l *Layers) problemsAbout(name string, found []problem.Problem, r *Result) (about []*problem.Problem) {
-	places := r.placesOf(name)
+// problemsAboutFile returns the problems in a file that the spec names, and those at the items that name it.
+func (l *Layers) problemsAboutFile(name string, found []problem.Problem, r *Result) (about []*problem.Problem) {
+	places := r.fileReferencePositions(name)
 	for i, p := range found {
 		isAtItem := slices.ContainsFunc(places, func(at problem.At) bool {
 			origin := l.Origin(at)
 			return p.File == origin.File && strings.HasPrefix(p.Path, strings.TrimSuffix(origin.At.Path, ".source"))
 		})
-		if isAtItem || p.File == spec.Beside(l.last(), name) {
+		if isAtItem || p.File == spec.Beside(l.lastPath(), name) {
 			about = append(about, &found[i])
 		}
 	}
 	return about
 }
 
-// itemLabel matches the name of a list's item in an entry of check.accept.
-var itemLabel = regexp.MustCompile(`\[("(\\.|[^"\\])*"|[^\]]*)\]`)
+// itemLabelPattern matches the name of a list's item in an entry of check.accept.
+var itemLabelPattern = regexp.MustCompile(`\[("(\\.|[^"\\])*"|[^\]]*)\]`)
 
-// withoutLabels returns the entry of check.accept for a problem, without the names of items that hide would change.
-func withoutLabels(p problem.Problem, hide func(string) string) string {
-	return itemLabel.ReplaceAllStringFunc(p.Accept, func(label string) string {
+// redactAcceptEntry returns the entry of check.accept for a problem, without the names of items that hide would change.
+func redactAcceptEntry(p problem.Problem, hide func(string) string) string {
+	return itemLabelPattern.ReplaceAllStringFunc(p.Accept, func(label string) string {
 		if strings.Contains(p.Path, label) || hide(label) == label {
 			return label
 		}
@@ -93,10 +93,10 @@ func withoutLabels(p problem.Problem, hide func(string) string) string {
 	})
 }
 
-func hideWords(p *problem.Problem, words redact.Words) {
+func redactWordsInProblem(p *problem.Problem, words redact.PrivateWords) {
 	p.Message = words.Hide(p.Message)
 	p.Instead = words.Hide(p.Instead)
-	p.Accept = withoutLabels(*p, words.Hide)
+	p.Accept = redactAcceptEntry(*p, words.Hide)
 	parent := decode.ParentPath(p.Path)
 	key := strings.Trim(strings.TrimPrefix(p.Path, parent), `.[]"`)
 	if strings.HasPrefix(p.Message, "unknown key") && (words[key] || words.Hide(key) != key) { // a value with an unquoted comma

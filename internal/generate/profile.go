@@ -22,9 +22,9 @@ func CheckProfile(name string, stdin *os.File, problems *problem.List) (*Result,
 	file, data, err := profiles.Find(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		file = name
-		data, err = readInput(name, stdin)
+		data, err = readFileOrStdin(name, stdin)
 	}
-	if refusedAsLarge(name, err, "name the file of a profile", problems) {
+	if reportIfTooLarge(name, err, "name the file of a profile", problems) {
 		return &Result{}, nil
 	}
 	if err != nil {

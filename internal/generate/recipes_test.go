@@ -107,7 +107,7 @@ func withMadeUpDigests(t *testing.T, text string) string {
 		}
 		data = edited
 	}
-	s := partOf(data).Spec
+	s := decodePartialSpec(data).Spec
 	for _, r := range s.AddonReleases() {
 		keep(decode.SetNestedString(data, []string{"spec", "kubernetes", "digests", r.DigestKey()}, digest, nil))
 	}

@@ -12,42 +12,42 @@ import (
 	"muster/profiles"
 )
 
-// planRedacted plans the machines again, from the spec without its secrets. Advice would find fault with the placeholders,
+// replanWithoutSecrets plans the machines again, from the spec without its secrets. Advice would find fault with the placeholders,
 // so it has seen the first plans.
-func (g *generator) planRedacted() error {
+func (g *generator) replanWithoutSecrets() error {
 	// Plans leave out a CA that is no certificate, so another one stands in until they are made.
 	authority, err := g.Input.Rendezvous.Secrets.Authority("withheld")
 	if err != nil {
 		return err
 	}
-	unread := slices.Concat(g.FilesWithheld, g.hidePrivate())
+	unread := slices.Concat(g.FilesWithheld, g.replacePrivateValues())
 	standIns := map[string][]byte{}
 	for _, name := range unread {
 		standIns[name] = []byte(redact.Mark + "\n")
-		if g.isCA(name) {
+		if g.isCAFile(name) {
 			standIns[name] = authority.Certificate()
 		}
 	}
-	redact.Values(g.Cluster)
+	redact.SecretValues(g.Cluster)
 	for name, p := range g.Input.Profiles {
 		if profiles.IsPath(name) {
-			redact.Values(p)
+			redact.SecretValues(p)
 		}
 	}
 	g.Input.ReadFile = func(name string) ([]byte, error) {
 		if standIn, isUnread := standIns[name]; isUnread {
 			return standIn, nil
 		}
-		data, err := g.readForPlan(name)
+		data, err := g.readFileOrPlaceholder(name)
 		return []byte(redact.Text(string(data))), err
 	}
-	g.Input.Snippets = g.snippets.Redacted(func(at spec.At) bool {
+	g.Input.Snippets = g.snippets.MergeRedactedByTarget(func(at spec.At) bool {
 		return g.options.Private != nil && g.options.Private(decode.Part{At: at})
 	})
 	g.Machines = plan.Build(g.Input, g.problems)
 	certificate := authority.Certificate()
 	for i := range g.Machines {
-		redact.Files(&g.Machines[i])
+		redact.PrivateFileContents(&g.Machines[i])
 		files := g.Machines[i].Config.Files
 		for j := range files {
 			if bytes.Equal(files[j].Contents, certificate) {
@@ -58,16 +58,16 @@ func (g *generator) planRedacted() error {
 	return nil
 }
 
-// hidePrivate decodes the spec again, with placeholders for its private texts, and returns these. Some stand for the names of
+// replacePrivateValues decodes the spec again, with placeholders for its private texts, and returns these. Some stand for the names of
 // files, whose contents are then hidden too.
-func (g *generator) hidePrivate() (placeholders []string) {
+func (g *generator) replacePrivateValues() (placeholders []string) {
 	if g.options.Private == nil {
 		return nil
 	}
-	namedBefore := slices.DeleteFunc(slices.Clone(g.FilesRead), func(name string) bool { return len(g.placesOf(name)) == 0 })
+	namedBefore := slices.DeleteFunc(slices.Clone(g.FilesRead), func(name string) bool { return len(g.fileReferencePositions(name)) == 0 })
 	*g.Cluster = spec.Cluster{}
 	decode.Into(g.Cluster, g.Sources[g.path], &problem.List{})
-	hidden := redact.Private(g.Cluster, g.options.Private)
+	hidden := redact.ReplacePrivateValues(g.Cluster, g.options.Private)
 	g.Cluster.MergeValuesFiles(func(name string) ([]byte, error) {
 		if slices.Contains(hidden.Placeholders, name) {
 			return nil, spec.ErrWithheld
@@ -77,7 +77,7 @@ func (g *generator) hidePrivate() (placeholders []string) {
 	g.Cluster.Default(factsOf(g.Input.Profiles))
 	g.Unredacted = hidden.Left
 	g.FilesRead = slices.DeleteFunc(g.FilesRead, func(name string) bool { // a Butane snippet also names files
-		return slices.Contains(namedBefore, name) && len(g.placesOf(name)) == 0
+		return slices.Contains(namedBefore, name) && len(g.fileReferencePositions(name)) == 0
 	})
 	return hidden.Placeholders
 }

@@ -11,15 +11,15 @@ import (
 )
 
 var (
-	// variable matches a value that consists of a variable of envsubst or Flux.
-	variable = regexp.MustCompile(`^\$\{[A-Z_][A-Z0-9_]*\}$`)
-	// valsReference matches a reference of vals, which Helmfile resolves.
-	valsReference = regexp.MustCompile(`^(secret)?ref\+[a-z0-9]+://`)
+	// envVariablePattern matches a value that consists of a variable of envsubst or Flux.
+	envVariablePattern = regexp.MustCompile(`^\$\{[A-Z_][A-Z0-9_]*\}$`)
+	// valsReferencePattern matches a reference of vals, which Helmfile resolves.
+	valsReferencePattern = regexp.MustCompile(`^(secret)?ref\+[a-z0-9]+://`)
 )
 
-// reportReferences finds references to secrets that another tool should have resolved. A variable in Helm values is not
+// reportUnresolvedReferences finds references to secrets that another tool should have resolved. A variable in Helm values is not
 // reported, because many applications expand variables in their own configuration.
-func (g *generator) reportReferences() {
+func (g *generator) reportUnresolvedReferences() {
 	const unresolved = "%s is a reference that gen does not resolve, so the cluster gets it literally; put the real value into a " +
 		"file that git ignores"
 	decode.Walk(g.Cluster, func(p decode.Part) bool {
@@ -28,13 +28,13 @@ func (g *generator) reportReferences() {
 			return false
 		case *spec.Free:
 			if p.Tag.Get("yaml") == "values" {
-				for _, at := range referencesIn(*v) {
+				for _, at := range findValsReferences(*v) {
 					g.problems.Noticef(at, unresolved, "this value")
 				}
 			}
 		case *spec.Value[string]:
 			if slices.Contains(p.Keys, "manifests") && isFileField(p) && slices.Contains(g.FilesRead, v.V) {
-				for _, key := range referencesInSecrets(g.named(v.V).data) {
+				for _, key := range secretKeysWithReferences(g.loadReferencedFile(v.V).data) {
 					g.problems.Noticef(v.At, unresolved, "the Secret's key "+key)
 				}
 			}
@@ -43,25 +43,25 @@ func (g *generator) reportReferences() {
 	})
 }
 
-func referencesIn(values spec.Free) (places []problem.At) {
+func findValsReferences(values spec.Free) (places []problem.At) {
 	switch v := values.V.(type) {
 	case string:
-		if valsReference.MatchString(v) {
+		if valsReferencePattern.MatchString(v) {
 			places = append(places, values.At)
 		}
 	case map[string]any:
 		for key := range v {
-			places = append(places, referencesIn(values.Below(key))...)
+			places = append(places, findValsReferences(values.Below(key))...)
 		}
 	case []any:
 		for _, item := range values.Items() {
-			places = append(places, referencesIn(item)...)
+			places = append(places, findValsReferences(item)...)
 		}
 	}
 	return places
 }
 
-func referencesInSecrets(manifest []byte) (keys []string) {
+func secretKeysWithReferences(manifest []byte) (keys []string) {
 	manifest = decode.ToUTF8(manifest)
 	if !bytes.Contains(manifest, []byte("${")) && !bytes.Contains(manifest, []byte("ref+")) { // parsing large manifests is slow
 		return nil
@@ -74,7 +74,7 @@ func referencesInSecrets(manifest []byte) (keys []string) {
 			data, _ := object[field].(map[string]any)
 			for key, value := range data {
 				text, _ := value.(string)
-				if variable.MatchString(text) || valsReference.MatchString(text) {
+				if envVariablePattern.MatchString(text) || valsReferencePattern.MatchString(text) {
 					keys = append(keys, key)
 				}
 			}

@@ -52,7 +52,7 @@ func TestNoticeOfManyCopies(t *testing.T) {
 		for range machines {
 			g.Machines = append(g.Machines, plan.Machine{Config: node.Config{Files: files}})
 		}
-		g.tellOfCopies()
+		g.reportLargeFileCopies()
 		if got := g.problems.Count(problem.Notice); got != want {
 			t.Errorf("%d machines: %d notices", machines, got)
 		}

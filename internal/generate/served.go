@@ -6,11 +6,11 @@ import (
 	"muster/internal/plan"
 )
 
-// Served returns what gen serve has at a base URL for a machine of a Result that boots through iPXE.
-func Served(m plan.Machine, base string, problems *problem.List) (netboot.Served, error) {
+// RenderNetbootFiles returns what gen serve has at a base URL for a machine of a Result that boots through iPXE.
+func RenderNetbootFiles(m plan.Machine, base string, problems *problem.List) (netboot.MachineFiles, error) {
 	doc, err := encodeAs(m, m.Config)
 	if err != nil {
-		return netboot.Served{}, err
+		return netboot.MachineFiles{}, err
 	}
 	return netboot.ForMachine(m, doc, base, encodeAs, problems)
 }

@@ -18,9 +18,9 @@ func (r *Result) File(m plan.Machine, name string) outdir.File {
 	return r.Tree[i]
 }
 
-// ServedSeed returns the seed ISO that gen serve writes for a node with cloud-init. It is that of the output folder,
+// ServedSeedISO returns the seed ISO that gen serve writes for a node with cloud-init. It is that of the output folder,
 // unless the node has no network block: gen serve knows that the NIC with the node's MAC address has the cable.
-func (r *Result) ServedSeed(m plan.Machine) (outdir.File, error) {
+func (r *Result) ServedSeedISO(m plan.Machine) (outdir.File, error) {
 	seed := r.File(m, layout.SeedISO)
 	if m.Config.Network != nil {
 		return seed, nil

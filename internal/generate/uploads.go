@@ -34,8 +34,8 @@ func (r *Result) Uploads() []Upload {
 	return all
 }
 
-// Fetching says which machines fetch Muster's scripts from the user's server, and why. It returns "" if none does.
-func (r *Result) Fetching() string {
+// ScriptFetchReason says which machines fetch Muster's scripts from the user's server, and why. It returns "" if none does.
+func (r *Result) ScriptFetchReason() string {
 	var names, platforms []string
 	for _, m := range r.Machines {
 		if len(m.Fetched()) == 0 || m.FetchesBundle() {
@@ -52,8 +52,8 @@ func (r *Result) Fetching() string {
 	return fmt.Sprintf("on %s the boot config of %s has no room for Muster's scripts", problem.Names(platforms), problem.Names(names))
 }
 
-// addFetched adds the files that machines fetch from the user's server, each once.
-func (g *generator) addFetched() {
+// addFetchedFiles adds the files that machines fetch from the user's server, each once.
+func (g *generator) addFetchedFiles() {
 	added := map[string]bool{}
 	for _, m := range g.Machines {
 		if m.FetchesBundle() {

@@ -16,47 +16,47 @@ import (
 	"muster/profiles"
 )
 
-// namedFile is a file that the spec names, as this run sees it.
-type namedFile struct {
+// referencedFile is a file that the spec names, as this run sees it.
+type referencedFile struct {
 	data []byte
 	err  error
-	// withheld says why the run does without the file. It is empty if the run does not.
-	withheld string
+	// withheldReason says why the run does without the file. It is empty if the run does not.
+	withheldReason string
 }
 
-// named reads a file next to the spec, once in a run. Rules and plans get every such file from here, so a new field with a
+// loadReferencedFile reads a file next to the spec, once in a run. Rules and plans get every such file from here, so a new field with a
 // file is withheld like the others.
-func (g *generator) named(name string) namedFile {
-	read, _ := g.beside.LoadOrStore(name, sync.OnceValue(func() namedFile {
+func (g *generator) loadReferencedFile(name string) referencedFile {
+	read, _ := g.beside.LoadOrStore(name, sync.OnceValue(func() referencedFile {
 		if g.options.Redacted {
-			if why := g.secrecy(name); why != "" {
-				return namedFile{err: spec.ErrWithheld, withheld: why}
+			if why := g.secrecyReason(name); why != "" {
+				return referencedFile{err: spec.ErrWithheld, withheldReason: why}
 			}
 		}
 		data, err := g.read(spec.Beside(g.path, name), decode.MaxSourceSize)
 		lacking := errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)
 		if lacking && g.options.SecretFilesOptional {
-			if why := g.secrecy(name); why != "" {
-				return namedFile{err: spec.ErrWithheld, withheld: why}
+			if why := g.secrecyReason(name); why != "" {
+				return referencedFile{err: spec.ErrWithheld, withheldReason: why}
 			}
 		}
-		return namedFile{data: data, err: err}
+		return referencedFile{data: data, err: err}
 	}))
-	return read.(func() namedFile)()
+	return read.(func() referencedFile)()
 }
 
-// secretBySpec is the reason for a password file, and for the source of a file that is not world-readable.
-const secretBySpec = "it is secret"
+// reasonSecretInSpec is the reason for a password file, and for the source of a file that is not world-readable.
+const reasonSecretInSpec = "it is secret"
 
-// secrecy says why a file is secret as a whole, or returns "".
-func (g *generator) secrecy(name string) string {
+// secrecyReason says why a file is secret as a whole, or returns "".
+func (g *generator) secrecyReason(name string) string {
 	if g.secretFiles[path.Clean(name)] {
-		return secretBySpec
+		return reasonSecretInSpec
 	}
-	return g.keptOut(spec.Beside(g.path, name))
+	return g.privateFileReason(spec.Beside(g.path, name))
 }
 
-func (g *generator) keptOut(file string) string {
+func (g *generator) privateFileReason(file string) string {
 	if g.options.KeptOut == nil {
 		return ""
 	}
@@ -65,21 +65,21 @@ func (g *generator) keptOut(file string) string {
 
 // readFile is how the rules read a file. They do not look at one that is withheld.
 func (g *generator) readFile(name string) ([]byte, error) {
-	file := g.named(name)
+	file := g.loadReferencedFile(name)
 	return file.data, file.err
 }
 
-// readForPlan returns a placeholder for a file that is withheld.
-func (g *generator) readForPlan(name string) ([]byte, error) {
-	file := g.named(name)
-	if file.withheld != "" {
+// readFileOrPlaceholder returns a placeholder for a file that is withheld.
+func (g *generator) readFileOrPlaceholder(name string) ([]byte, error) {
+	file := g.loadReferencedFile(name)
+	if file.withheldReason != "" {
 		return []byte(redact.Mark + "\n"), nil
 	}
 	return file.data, file.err
 }
 
-// namesRead returns the names of the files that rules or plans have asked for, sorted.
-func (g *generator) namesRead() (names []string) {
+// referencedFileNames returns the names of the files that rules or plans have asked for, sorted.
+func (g *generator) referencedFileNames() (names []string) {
 	for name := range g.beside.Range {
 		names = append(names, name.(string))
 	}
@@ -87,8 +87,8 @@ func (g *generator) namesRead() (names []string) {
 	return names
 }
 
-// placesOf returns the places in the spec that name a file.
-func (r *Result) placesOf(name string) (places []problem.At) {
+// fileReferencePositions returns the places in the spec that name a file.
+func (r *Result) fileReferencePositions(name string) (places []problem.At) {
 	decode.Walk(r.Cluster, func(p decode.Part) bool {
 		if v, isText := p.Value.(*spec.Value[string]); isText && v.V == name && isFileField(p) {
 			places = append(places, v.At)
@@ -102,18 +102,18 @@ func isFileField(p decode.Part) bool {
 	return slices.Contains([]string{"localFile", "fileOrURL", "manifestFile", "chart"}, p.Tag.Get("pattern"))
 }
 
-// accountForFiles tells of each file that the run does without, and lists the files in the result. It follows the rules,
+// recordReferencedFiles tells of each file that the run does without, and lists the files in the result. It follows the rules,
 // which ask for every file.
-func (g *generator) accountForFiles() {
-	for _, name := range g.namesRead() {
-		why := g.named(name).withheld
+func (g *generator) recordReferencedFiles() {
+	for _, name := range g.referencedFileNames() {
+		why := g.loadReferencedFile(name).withheldReason
 		if why == "" {
 			g.FilesRead = append(g.FilesRead, name)
-			g.reportEncrypted(name)
+			g.reportEncryptedFile(name)
 			continue
 		}
 		g.FilesWithheld = append(g.FilesWithheld, name)
-		places := g.placesOf(name)
+		places := g.fileReferencePositions(name)
 		g.withheldAt = append(g.withheldAt, places...)
 		var at problem.At
 		if len(places) > 0 {
@@ -121,19 +121,19 @@ func (g *generator) accountForFiles() {
 		}
 		switch {
 		case !g.options.Redacted:
-			g.noteWithheld(at, "%s is missing, and %s: gen continues without its contents, but needs it for boot configs", name, why)
+			g.reportWithheldFile(at, "%s is missing, and %s: gen continues without its contents, but needs it for boot configs", name, why)
 		case strings.HasPrefix(at.Path, "spec.cni.") && strings.Contains(at.Path, ".valuesFiles"):
-			g.noteWithheld(at, "%s is not read, because %s: golden files have %s in its place, and use the chart's defaults for "+
+			g.reportWithheldFile(at, "%s is not read, because %s: golden files have %s in its place, and use the chart's defaults for "+
 				"firewall ports and other derived settings; move values that are not secret to a committed file", name, why, redact.Mark)
-		case why != secretBySpec: // nobody expects to see a password
-			g.noteWithheld(at, "%s is not read, because %s: golden files have %s in its place", name, why, redact.Mark)
+		case why != reasonSecretInSpec: // nobody expects to see a password
+			g.reportWithheldFile(at, "%s is not read, because %s: golden files have %s in its place", name, why, redact.Mark)
 		}
 	}
 }
 
-// noteWithheld offers no check.accept entry, because commands that read the file would report that entry as unused. An
+// reportWithheldFile offers no check.accept entry, because commands that read the file would report that entry as unused. An
 // existing entry still silences the notice.
-func (g *generator) noteWithheld(at problem.At, format string, args ...any) {
+func (g *generator) reportWithheldFile(at problem.At, format string, args ...any) {
 	accepted := g.problems.Accepted
 	defer func() { g.problems.Accepted = accepted }()
 	g.problems.Accepted = func(place string) (string, bool) {
@@ -143,19 +143,19 @@ func (g *generator) noteWithheld(at problem.At, format string, args ...any) {
 	g.problems.Noticef(at, format, args...)
 }
 
-// advise checks the plans. It drops what advice says about withheld files, of which it sees only placeholders.
-func (g *generator) advise() {
+// checkPlans checks the plans. It drops what advice says about withheld files, of which it sees only placeholders.
+func (g *generator) checkPlans() {
 	accepted := g.problems.Accepted
 	defer func() { g.problems.Accepted = accepted }()
 	g.problems.Accepted = func(place string) (string, bool) {
 		name, silenced := accepted(place)
-		return name, silenced || g.isAboutWithheld(place)
+		return name, silenced || g.isAboutWithheldFile(place)
 	}
 	advice.Check(g.Cluster, g.Machines, g.problems)
-	g.reportReferences()
+	g.reportUnresolvedReferences()
 }
 
-func (g *generator) isAboutWithheld(place string) bool {
+func (g *generator) isAboutWithheldFile(place string) bool {
 	return slices.ContainsFunc(g.withheldAt, func(at problem.At) bool {
 		return strings.HasPrefix(place+".", strings.TrimSuffix(at.Path, ".source")+".")
 	})
@@ -163,12 +163,12 @@ func (g *generator) isAboutWithheld(place string) bool {
 
 // These answers of Options.KeptOut do not refuse a profile, because teams share their profiles in such places.
 const (
-	InSubmodule    = "it is in a submodule"
-	OutsideProject = "it is outside of the cluster's directory, and no git repository tracks it"
+	ReasonInSubmodule    = "it is in a submodule"
+	ReasonOutsideProject = "it is outside of the cluster's directory, and no git repository tracks it"
 )
 
-// refuseKeptOutProfiles is for golden files. They show what a profile says, and no placeholder can stand for one.
-func (g *generator) refuseKeptOutProfiles() {
+// refusePrivateProfiles is for golden files. They show what a profile says, and no placeholder can stand for one.
+func (g *generator) refusePrivateProfiles() {
 	asked := map[string]bool{}
 	for _, t := range g.Cluster.Targets() {
 		name := t.Profile
@@ -181,7 +181,7 @@ func (g *generator) refuseKeptOutProfiles() {
 			if isBuiltin(strings.TrimPrefix(file, "built-in "), data) {
 				continue
 			}
-			if why := g.keptOut(file); why != "" && why != InSubmodule && why != OutsideProject {
+			if why := g.privateFileReason(file); why != "" && why != ReasonInSubmodule && why != ReasonOutsideProject {
 				g.problems.ProgramErrorf(name.At, "commit the profile, and move its secrets to files of the spec",
 					"golden files would show the contents of %s, although %s", file, why)
 			}
@@ -210,17 +210,17 @@ func (r *Result) SecretFiles(specFile string) (files []string) {
 	return files
 }
 
-// MissingCA returns the name of a CA that the run did without, or "".
-func (r *Result) MissingCA() string {
+// WithheldCAFile returns the name of a CA that the run did without, or "".
+func (r *Result) WithheldCAFile() string {
 	for _, name := range r.FilesWithheld {
-		if r.isCA(name) {
+		if r.isCAFile(name) {
 			return name
 		}
 	}
 	return ""
 }
 
-func (r *Result) isCA(name string) (is bool) {
+func (r *Result) isCAFile(name string) (is bool) {
 	decode.Walk(r.Cluster, func(p decode.Part) bool {
 		if registry, isRegistry := p.Value.(*spec.Registry); isRegistry && registry.CA.V == name {
 			is = true

@@ -26,7 +26,7 @@ spec:
 		t.Fatal(err)
 	}
 	var problems problem.List
-	result, err := generate.Read(path, &problems)
+	result, err := generate.ReadSpec(path, &problems)
 	if err != nil || problems.Failed() {
 		t.Fatal(err, problems.Sorted())
 	}

@@ -24,7 +24,7 @@ type goldenBaseline struct {
 // loadCommittedBaseline compares golden files with those that git has for a folder at ref, or at the last commit since then that
 // has IntendedChangeTrailer.
 func loadCommittedBaseline(ctx context.Context, files golden.Files, dir, ref string, problems *problem.List) (goldenBaseline, error) {
-	chain := symlinkChain(filepath.Join(dir, golden.Machines))
+	chain := symlinkChain(filepath.Join(dir, golden.MachinesFile))
 	list := chain[len(chain)-1]
 	top := findRepositoryRoot(list)
 	if top == "" {
@@ -56,7 +56,7 @@ func loadCommittedBaseline(ctx context.Context, files golden.Files, dir, ref str
 	if err != nil {
 		return goldenBaseline{}, fmt.Errorf("git cannot read %s: %w", name, err)
 	}
-	changes, err := files.CompareStored(name, stored)
+	changes, err := files.CompareInMemory(name, stored)
 	if err != nil {
 		return goldenBaseline{}, fmt.Errorf("%w: check -against, -out, and the spec's name and fingerprint; for a new cluster, commit its "+
 			"golden files with the line %q in the message", err, IntendedChangeTrailer)
@@ -77,7 +77,7 @@ func readCommittedGoldenFiles(ctx context.Context, top, commit, dir string) (map
 	files := map[string][]byte{}
 	for _, path := range paths {
 		name := filepath.Base(path)
-		if !golden.IsName(name) {
+		if !golden.IsValidFileName(name) {
 			continue
 		}
 		fields, err := runGit(ctx, top, "", "cat-file", "--filters", commit+":"+path)

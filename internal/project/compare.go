@@ -23,7 +23,7 @@ func (p *Project) notifySpecRendered(result *generate.Result) {
 
 // addFollowUpNotices names the changes that harm no running cluster, but need a step of the user's.
 func (p *Project) addFollowUpNotices(before, now []diff.Member, forecast change.Forecast, problems *problem.List) {
-	for _, line := range append(diff.NewScripts(before, now, p.Hints), forecast.Others...) {
+	for _, line := range append(diff.ScriptBundleWarnings(before, now, p.Hints), forecast.Others...) {
 		problems.Noticef(problem.At{}, "%s", line)
 	}
 }
@@ -40,7 +40,7 @@ func (p *Project) diffWithOutput(ctx context.Context, result *generate.Result) (
 		return nil, err
 	}
 	oldWords := p.hideOldPrivateValues(result, p.Out, manifest)
-	forecast := p.predictUnapplied(diff.Written(p.Out, manifest), diff.Planned(result.Machines), result)
+	forecast := p.predictUnapplied(diff.MembersFromDir(p.Out, manifest), diff.MembersFromPlans(result.Machines), result)
 	report.SetNotApplied(forecast.Breaking, forecast.Others)
 	report.HideWords(oldWords)
 	return report, nil

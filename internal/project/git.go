@@ -46,7 +46,7 @@ func missingIgnoreLines(ctx context.Context, first bool, all ...credentialPath) 
 func (p *Project) findSecretInputFiles(ctx context.Context, r *generate.Result) (all []credentialPath) {
 	files := r.SecretFiles(p.Spec)
 	if len(p.Bases) > 0 {
-		for _, f := range p.Layers().Each(r) {
+		for _, f := range p.Layers().DescribeFiles(r) {
 			if f.Secret.Known() && !f.HasNodes && !isPiped(f.Name) && wouldCommit(ctx, f.Name) {
 				files = append(files, f.Name)
 			}

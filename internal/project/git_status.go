@@ -37,7 +37,7 @@ func (g *gitStatusResolver) fileStatus(file string) (result gitFileStatus, err e
 		if a.localOnly && !slices.Contains(g.locallyIgnored, file) {
 			g.locallyIgnored = append(g.locallyIgnored, file)
 		}
-		if a.excludeReason != "" && a.excludeReason != generate.InSubmodule { // each other reason says more
+		if a.excludeReason != "" && a.excludeReason != generate.ReasonInSubmodule { // each other reason says more
 			return a, nil
 		}
 		result = gitFileStatus{excludeReason: cmp.Or(a.excludeReason, result.excludeReason), tracked: a.tracked}
@@ -64,7 +64,7 @@ func (g *gitStatusResolver) pathStatus(way string) (gitFileStatus, error) {
 			return a, err
 		}
 		way = top
-		nested = generate.InSubmodule
+		nested = generate.ReasonInSubmodule
 	}
 	return gitFileStatus{excludeReason: "it is in another git repository"}, nil
 }

@@ -29,14 +29,14 @@ func (p *Project) CompareGolden(ctx context.Context, dir string, problems *probl
 	privacy := p.newPrivacyClassifier(ctx, dir)
 	p.cachedPrivacy = privacy
 	program := sync.OnceValues(placeholderBinary)
-	options := golden.Options(func(string) ([]byte, error) { return program() })
+	options := golden.GenerateOptions(func(string) ([]byte, error) { return program() })
 	options.Context = ctx
 	options.Now = p.Now()
 	options.Progress = p.progressFunc("boot configs")
 	options.KeptOut = privacy.reasonIfKnownPrivate
 	private := p.findPrivateSpecFiles(ctx, dir)
 	if len(private.reasons) > 0 {
-		options.Private = p.Layers().PrivateIn(private.has)
+		options.Private = p.Layers().PrivateValuePredicate(private.has)
 	}
 	g.Result, err = p.Layers().Render(options, problems)
 	if err != nil {
@@ -51,7 +51,7 @@ func (p *Project) CompareGolden(ctx context.Context, dir string, problems *probl
 		return g, ErrProblems
 	}
 	p.notifySpecRendered(g.Result)
-	if g.Files, err = golden.Of(g.Result); err != nil {
+	if g.Files, err = golden.FromResult(g.Result); err != nil {
 		return g, err
 	}
 	changes, err := g.Files.Compare(dir)
@@ -72,9 +72,9 @@ func (p *Project) CompareGolden(ctx context.Context, dir string, problems *probl
 			return g, err
 		}
 	}
-	was, is := g.Files.Members(before.changes)
+	was, is := g.Files.OldAndNewMembers(before.changes)
 	forecast := p.predictUnapplied(was, is, g.Result)
-	dangers := append(g.Files.Dangers(before.changes, p.Hints), forecast.Breaking...)
+	dangers := append(g.Files.BreakingChanges(before.changes, p.Hints), forecast.Breaking...)
 	if len(dangers) > 0 && options.Private != nil && p.isHarmlessUnredacted(options, g.Files, before.changes) {
 		dangers = nil
 	}
@@ -83,7 +83,7 @@ func (p *Project) CompareGolden(ctx context.Context, dir string, problems *probl
 		problems.Warnf(problem.At{}, "", "breaking change compared with %s: %s", before.name, danger)
 	}
 	p.addFollowUpNotices(was, is, forecast, problems)
-	for _, message := range diff.LikelyMistakes(was, is, p.Hints) {
+	for _, message := range diff.FindLikelyMistakes(was, is, p.Hints) {
 		problems.Noticef(problem.At{}, "%s", message)
 	}
 	g.Exposure = p.FindExposedCredentials(ctx, g.Result)
@@ -99,11 +99,11 @@ func (p *Project) isHarmlessUnredacted(options generate.Options, redacted golden
 	if err != nil || problems.Failed() {
 		return false
 	}
-	shown, err := golden.Of(result)
+	shown, err := golden.FromResult(result)
 	if err != nil {
 		return false
 	}
-	changes = shown.InPlaceOf(redacted, changes)
-	was, is := shown.Members(changes)
-	return len(shown.Dangers(changes, p.Hints)) == 0 && len(p.predictUnapplied(was, is, result).Breaking) == 0
+	changes = shown.RebaseChanges(redacted, changes)
+	was, is := shown.OldAndNewMembers(changes)
+	return len(shown.BreakingChanges(changes, p.Hints)) == 0 && len(p.predictUnapplied(was, is, result).Breaking) == 0
 }

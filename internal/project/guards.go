@@ -39,9 +39,9 @@ func (p *Project) warnOfBreakingChanges(result *generate.Result, manifest outdir
 			"releases changed in boot configs", dir, made.Gen.Version, p.Release.Version)
 	}
 	p.oldPrivateWords = p.hideOldPrivateValues(result, dir, manifest)
-	was, is := diff.Written(dir, manifest), diff.Planned(result.Machines)
+	was, is := diff.MembersFromDir(dir, manifest), diff.MembersFromPlans(result.Machines)
 	forecast := p.predictUnapplied(was, is, result)
-	for _, warning := range append(diff.Warnings(dir, manifest, result.Machines, p.Hints), forecast.Breaking...) {
+	for _, warning := range append(diff.BreakingChangesSinceRender(dir, manifest, result.Machines, p.Hints), forecast.Breaking...) {
 		problems.Warnf(problem.At{}, "", "breaking change compared with %s: %s", dir, warning)
 	}
 	p.addFollowUpNotices(was, is, forecast, problems)

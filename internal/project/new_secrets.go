@@ -49,12 +49,12 @@ func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k 
 	}
 	cluster := &spec.Cluster{}
 	if p.Spec != "" || len(p.Bases) > 0 {
-		if read, err = p.Layers().Read(problems); err != nil {
+		if read, err = p.Layers().ReadSpec(problems); err != nil {
 			return k, nil, err
 		}
 		cluster = read.Cluster
 	}
-	if generate.Unreadable(problems) {
+	if generate.HasFileLevelError(problems) {
 		return k, read, ErrProblems
 	}
 	if bundle != nil {
@@ -137,7 +137,7 @@ func (p *Project) checkNoEarlierSecrets(cluster *spec.Cluster) error {
 	if p.secretsSource() != "" {
 		return nil
 	}
-	for _, file := range p.Layers().OwnFiles() {
+	for _, file := range p.Layers().ClusterSpecificFiles() {
 		existing := secretsFileForSpec(file)
 		if _, err := os.Lstat(existing); err == nil && file != p.Spec {
 			return fmt.Errorf("the cluster %s has its secrets in %s, and %s would get other ones under the same name: add -secrets "+

@@ -26,8 +26,8 @@ func (p *Project) privacyForManifest(ctx context.Context, r *generate.Result) *o
 	if err != nil { // nothing is public
 		redacted = &generate.Result{}
 	}
-	return &outdir.Privacy{Inputs: inputs, Files: diff.PrivateFiles(r.Tree, redacted.Tree),
-		Settings: diff.PrivateSettings(r.Machines, redacted.Machines)}
+	return &outdir.Privacy{Inputs: inputs, Files: diff.FindPrivateFiles(r.Tree, redacted.Tree),
+		Settings: diff.MachinesWithPrivateSettings(r.Machines, redacted.Machines)}
 }
 
 // diffRedactionPolicy is Policy for a comparison with the output folder. It saves the second render if no input is private.
@@ -79,7 +79,7 @@ func (p *Project) hidePrivateValues(r *generate.Result) {
 // hideOldPrivateValues is hidePrivateValues for a comparison with an output folder. It returns the words that messages
 // about that comparison
 // must not have.
-func (p *Project) hideOldPrivateValues(r *generate.Result, dir string, old outdir.Manifest) redact.Words {
+func (p *Project) hideOldPrivateValues(r *generate.Result, dir string, old outdir.Manifest) redact.PrivateWords {
 	if len(old.Files) == 0 || p.Reveal {
 		return nil
 	}

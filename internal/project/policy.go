@@ -17,7 +17,7 @@ import (
 // PrintableProblems returns the problems of a result without private texts, and reports whether it has hidden any. The result is
 // nil if the spec could not be read.
 func (p *Project) PrintableProblems(problems *problem.List, r *generate.Result) (found []problem.Problem, hidden bool) {
-	found = p.Layers().Placed(problems)
+	found = p.Layers().LocateProblems(problems)
 	if r == nil || p.Reveal || p.Spec == "" || len(found) == 0 {
 		return found, false
 	}
@@ -27,7 +27,7 @@ func (p *Project) PrintableProblems(problems *problem.List, r *generate.Result) 
 		}
 	}
 	complete := slices.Clone(found)
-	p.Layers().HidePrivate(found, r, p.privacyClassifier().reasonIfMaybePrivate)
+	p.Layers().RedactProblems(found, r, p.privacyClassifier().reasonIfMaybePrivate)
 	return found, !slices.Equal(found, complete)
 }
 
@@ -36,7 +36,7 @@ func (p *Project) QuotableSources(r *generate.Result) map[string][]byte {
 	if r == nil {
 		return nil
 	}
-	sources := p.Layers().Sources(r.Sources)
+	sources := p.Layers().UnmergedSources(r.Sources)
 	for _, file := range p.SpecFiles() {
 		if !p.Reveal && sources[file] != nil && p.isPrivateSpec(file) {
 			delete(sources, file)

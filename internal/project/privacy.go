@@ -75,7 +75,7 @@ func (pr *privacyClassifier) untrackedPrivacyReason(file string, inside bool) (s
 		}
 	}
 	if !inside && !listed {
-		return generate.OutsideProject, nil
+		return generate.ReasonOutsideProject, nil
 	}
 	i := slices.IndexFunc(records, func(r inputRecord) bool { return r.missing })
 	if i >= 0 && pr.project.isExport() && !pr.placeholdersKept {

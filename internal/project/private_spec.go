@@ -37,7 +37,7 @@ func (p *Project) findPrivateSpecFiles(ctx context.Context, dir string) privateS
 			mayHavePublicFile = true
 		}
 	}
-	s.mustRedactAll = len(s.reasons) > 0 && mayHavePublicFile && wouldCommit(ctx, filepath.Join(dir, golden.Machines))
+	s.mustRedactAll = len(s.reasons) > 0 && mayHavePublicFile && wouldCommit(ctx, filepath.Join(dir, golden.MachinesFile))
 	return s
 }
 
@@ -99,7 +99,7 @@ func (p *Project) reportUntrackedSpecFiles(ctx context.Context, r *generate.Resu
 	if p.PublicSpec {
 		return
 	}
-	for _, f := range p.Layers().Each(r) {
+	for _, f := range p.Layers().DescribeFiles(r) {
 		if p.isPrivateSpec(f.Name) || (f.HasNodes && !f.Secret.Known()) {
 			continue
 		}

@@ -78,7 +78,7 @@ type Project struct {
 	// cachedPrivacy caches git's answers.
 	cachedPrivacy *privacyClassifier
 	// oldPrivateWords were private in the output folder that Write has compared with.
-	oldPrivateWords redact.Words
+	oldPrivateWords redact.PrivateWords
 }
 
 // RenderResult is a spec with its boot configs, which are only in memory.
@@ -95,7 +95,7 @@ func (p *Project) Read(problems *problem.List) (*generate.Result, error) {
 	if err := p.checkInputNames(); err != nil {
 		return nil, err
 	}
-	result, err := p.Layers().Read(problems)
+	result, err := p.Layers().ReadSpec(problems)
 	return result, p.errorOrProblems(problems, err)
 }
 

@@ -78,7 +78,7 @@ func readInputRecords(folders []string, cluster string, read func(dir string) (i
 
 func readGoldenRecord(dir string) (inputRecord, bool) {
 	r := inputRecord{file: filepath.Join(dir, inputRecordFile)}
-	cluster, found := golden.ClusterIn(dir)
+	cluster, found := golden.ReadClusterID(dir)
 	if !found {
 		return inputRecord{}, false
 	}
@@ -117,7 +117,7 @@ func (p *Project) classifyInputs(r *generate.Result) (inputs outdir.Inputs) {
 		}
 		return public
 	}
-	for _, f := range p.Layers().Each(r) {
+	for _, f := range p.Layers().DescribeFiles(r) {
 		switch {
 		case !p.PublicSpec:
 			inputs.PrivateSpec = !isPublic(f.Name) || inputs.PrivateSpec

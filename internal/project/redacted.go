@@ -38,7 +38,7 @@ func (p *Project) RenderRedacted(ctx context.Context, preview *generate.Result, 
 	options := generate.Options{Program: p.binaryForPreview, Redacted: true, Only: machines}
 	options.KeptOut = func(file string) string { return keptOut[file] }
 	if p.hasPrivateSpec() {
-		options.Private = p.Layers().PrivateIn(p.isPrivateSpec)
+		options.Private = p.Layers().PrivateValuePredicate(p.isPrivateSpec)
 		notes = append(notes, p.privateSpecNotes()...)
 	}
 	notes = append(notes, p.referencedFilePrivacyReasons(preview)...)

@@ -41,7 +41,7 @@ func (p *Project) binaryForPreview(architecture string) ([]byte, error) {
 		return program, err
 	}
 	if p.Out != "" {
-		if program := diff.Program(p.Out, architecture); program != nil {
+		if program := diff.ExtractRendezvousBinary(p.Out, architecture); program != nil {
 			return program, nil
 		}
 	}

@@ -92,7 +92,7 @@ func (r gitRepository) checkIndex(queries []*gitFileQuery) error {
 		for _, q := range queries {
 			switch {
 			case strings.HasPrefix(mode, submoduleMode) && strings.HasPrefix(q.name, name+"/"):
-				q.excludeReason = generate.InSubmodule
+				q.excludeReason = generate.ReasonInSubmodule
 			case name != q.name:
 			case strings.ContainsAny(tag, "Ssh"): // skip-worktree or assume-unchanged: people fill a secret into a template
 				q.gitFileStatus = gitFileStatus{excludeReason: "git ignores its changes", localOnly: true}

@@ -51,7 +51,7 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (WriteResul
 		return bundle, err
 	}, nil, problems, func(result *generate.Result, manifest outdir.Manifest) error {
 		p.warnOfBreakingChanges(result, manifest, problems)
-		left = diff.Left(p.Out, manifest, result.Machines, p.Hints)
+		left = diff.RemovedMachines(p.Out, manifest, result.Machines, p.Hints)
 		return nil
 	})
 	w.Left = left

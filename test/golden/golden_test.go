@@ -127,15 +127,15 @@ func TestGolden(t *testing.T) {
 func goldenFiles(t *testing.T, name string) golden.Files {
 	t.Helper()
 	var problems problem.List
-	result, err := generate.FromFile(filepath.Join(name, "cluster.yaml"), golden.Options(generate.ForTests().Program), &problems)
+	result, err := generate.FromFile(filepath.Join(name, "cluster.yaml"), golden.GenerateOptions(generate.ForTests().Program), &problems)
 	if err != nil || problems.Failed() {
 		t.Fatal(err, problems.Sorted())
 	}
-	files, err := golden.Of(result)
+	files, err := golden.FromResult(result)
 	if err != nil {
 		t.Fatal(err)
 	}
-	delete(files.Texts, golden.Scripts)
+	delete(files.Texts, golden.ScriptsFile)
 	return files
 }
 

@@ -66,7 +66,7 @@ func ofOneCluster(t *testing.T, name string) *generate.Result {
 		t.Fatal(err)
 	}
 	var problems problem.List
-	result, err := generate.Read(file, &problems)
+	result, err := generate.ReadSpec(file, &problems)
 	if err == nil {
 		first := regexp.MustCompile(`(name: |nodes\[)` + regexp.QuoteMeta(result.Cluster.ControlPlanes()[0].Name.V) + `([],}\s])`)
 		result, err = generate.From(generate.Source{Name: file, Text: first.ReplaceAll(text, []byte("${1}first$2")),
@@ -85,7 +85,7 @@ func testPair(t *testing.T, dir string, was, is *generate.Result, random *rand.R
 		t.Fatal(err)
 	}
 	var shown strings.Builder
-	err = errors.Join(diff.Print(&shown, report, false), diff.Summary(&shown, report, true), json.NewEncoder(&shown).Encode(report))
+	err = errors.Join(diff.Print(&shown, report, false), diff.PrintSummary(&shown, report, true), json.NewEncoder(&shown).Encode(report))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -71,13 +71,13 @@ var (
 // sectionsOf returns the texts of a machine by their titles.
 func sectionsOf(t *testing.T, folder string, m plan.Machine) map[string]string {
 	t.Helper()
-	list, err := os.ReadFile(filepath.Join(folder, golden.Machines))
+	list, err := os.ReadFile(filepath.Join(folder, golden.MachinesFile))
 	if err != nil {
 		t.Fatal(err)
 	}
 	line := regexp.MustCompile(`(?m)^(\S+): (name=` + regexp.QuoteMeta(m.Config.Name) + ` .*)`).FindStringSubmatch(string(list))
 	if line == nil {
-		t.Fatalf("%s lacks %s", golden.Machines, m.Config.Name)
+		t.Fatalf("%s lacks %s", golden.MachinesFile, m.Config.Name)
 	}
 	pairs := []string{"<<end>>", "", "<<no line feed>>\n", ""}
 	for field := range strings.FieldsSeq(line[2]) {

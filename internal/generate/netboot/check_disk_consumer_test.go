@@ -31,7 +31,7 @@ func TestCheckBeforeTheInstallerOfOutPXE(t *testing.T) {
 			if err := os.WriteFile(root+"/etc/muster/check-disk.conf", []byte(conf), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			command := exec.Command("bash", "-c", checkScript)
+			command := exec.Command("bash", "-c", diskCheckScript)
 			command.Dir = root
 			command.Env = append(command.Environ(), "MUSTER_ROOT="+root)
 			out, err := command.CombinedOutput()

@@ -14,21 +14,22 @@ import (
 )
 
 //go:embed check-disk.sh
-var checkScript string
+var diskCheckScript string
 
-// checked returns an installer of out/pxe with a check before it. No server sees its disks, so it checks them itself.
-func checked(m plan.Machine, install profiles.NetBoot) profiles.NetBoot {
+// withDiskCheck returns an installer of out/pxe with a check before it. No server sees its disks, so it checks them itself.
+func withDiskCheck(m plan.Machine, install profiles.NetBoot) profiles.NetBoot {
 	mounts := slices.DeleteFunc(m.MountedDevices(), func(device string) bool { return !strings.HasPrefix(device, "/dev/") })
 	labels := decode.Strings(install.Labels)
 	if m.Profile.Format.V == render.CloudInit {
 		labels = append(labels, "cidata", "CIDATA")
 	}
-	settings := fmt.Sprintf("wanted=%s\nmounts=(%s)\nlabels=(%s)\n", shell.QuoteIfNeeded(m.Target.Node.Disk.V), quoted(mounts),
-		quoted(labels))
-	return withScript(install, "check-disk", checkScript, settings, "[Service]\nExecStartPre=/bin/bash /etc/muster/check-disk.sh\n")
+	settings := fmt.Sprintf("wanted=%s\nmounts=(%s)\nlabels=(%s)\n", shell.QuoteIfNeeded(m.Target.Node.Disk.V), joinShellWords(mounts),
+		joinShellWords(labels))
+	return withInstallerScript(install, "check-disk", diskCheckScript, settings,
+		"[Service]\nExecStartPre=/bin/bash /etc/muster/check-disk.sh\n")
 }
 
-func quoted(texts []string) string {
+func joinShellWords(texts []string) string {
 	var all []string
 	for _, text := range texts {
 		all = append(all, shell.QuoteIfNeeded(text))
@@ -36,16 +37,17 @@ func quoted(texts []string) string {
 	return strings.Join(all, " ")
 }
 
-// withScript returns a copy of an installer with /etc/muster/NAME.sh, its settings, and a drop-in for the first unit.
-func withScript(install profiles.NetBoot, name, script, settings, dropIn string) profiles.NetBoot {
+// withInstallerScript returns a copy of an installer with /etc/muster/NAME.sh, its settings, and a drop-in for the first unit.
+func withInstallerScript(install profiles.NetBoot, name, script, settings, dropIn string) profiles.NetBoot {
 	install.Files.Items = append(slices.Clone(install.Files.Items),
-		profiles.File{Path: value("/etc/muster/" + name + ".sh"), Contents: value(script)},
-		profiles.File{Path: value("/etc/muster/" + name + ".conf"), Mode: value("0600"), Contents: value(settings)})
+		profiles.File{Path: newStringValue("/etc/muster/" + name + ".sh"), Contents: newStringValue(script)},
+		profiles.File{Path: newStringValue("/etc/muster/" + name + ".conf"), Mode: newStringValue("0600"),
+			Contents: newStringValue(settings)})
 	install.Units.Items = slices.Clone(install.Units.Items)
 	if len(install.Units.Items) > 0 {
 		unit := &install.Units.Items[0]
 		unit.DropIns.Items = append(slices.Clone(unit.DropIns.Items),
-			profiles.DropIn{Name: value(name + ".conf"), Contents: value(dropIn)})
+			profiles.DropIn{Name: newStringValue(name + ".conf"), Contents: newStringValue(dropIn)})
 	}
 	return install
 }

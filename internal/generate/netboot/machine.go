@@ -15,8 +15,8 @@ import (
 	"muster/templates"
 )
 
-// Served is what gen serve has for one node or pool.
-type Served struct {
+// MachineFiles is what gen serve has for one node or pool.
+type MachineFiles struct {
 	Script []byte
 	// Documents are by their path below the base URL.
 	Documents map[string][]byte
@@ -27,28 +27,28 @@ type Served struct {
 
 // ForMachine returns the files of one machine, which has a base URL of its own. A node is always installed. A script runs
 // before and after the profile's installer: it lets the server choose the disk, and says how far the machine is.
-func ForMachine(m plan.Machine, doc render.Document, base string, encode Encode, problems *problem.List) (Served, error) {
-	way, key := m.Profile.PXE.Boot, "pxe.boot"
+func ForMachine(m plan.Machine, doc render.Document, base string, encode Encode, problems *problem.List) (MachineFiles, error) {
+	method, key := m.Profile.PXE.Boot, "pxe.boot"
 	if !m.Config.Pool {
-		way, key = m.Profile.PXE.Install, "pxe.install"
+		method, key = m.Profile.PXE.Install, "pxe.install"
 	}
-	if !way.Known() {
+	if !method.Known() {
 		problems.Errorf(m.Target.Profile.At.Or(m.Config.At), "name a profile that has it, such as flatcar-containerd",
 			"profile %s has no %s, which gen serve needs for %s", m.Target.Profile.V, key, m.Config.Name)
-		return Served{}, nil
+		return MachineFiles{}, nil
 	}
 	if !m.Config.Pool {
-		m = guarded(m, base)
+		m = withInstallerGuard(m, base)
 	}
-	p := New(value(base), encode, problems)
+	p := New(newStringValue(base), encode, problems)
 	p.guarded = true
 	err := p.Add(m, doc)
 	p.report()
 	if err != nil || problems.Failed() {
-		return Served{}, err
+		return MachineFiles{}, err
 	}
 	files, err := p.tree.Files()
-	served := Served{Documents: map[string][]byte{}, Assets: p.booting[0].assets, Source: strings.TrimSpace(way.Source.V)}
+	served := MachineFiles{Documents: map[string][]byte{}, Assets: p.booting[0].assets, Source: strings.TrimSpace(method.Source.V)}
 	for _, f := range files {
 		if strings.HasPrefix(f.Name, m.Folder()+"/") {
 			served.Documents[f.Name] = f.Data
@@ -59,8 +59,8 @@ func ForMachine(m plan.Machine, doc render.Document, base string, encode Encode,
 	return served, err
 }
 
-// DiskFunctions is the part of the scripts that is the same for all systems: it reports disks, and writes pieces.
-var DiskFunctions = diskScript + templates.DiskFacts()
+// DiskShellFunctions is the part of the scripts that is the same for all systems: it reports disks, and writes pieces.
+var DiskShellFunctions = diskScript + templates.DiskFacts()
 
 //go:embed disks.sh
 var diskScript string
@@ -68,11 +68,11 @@ var diskScript string
 //go:embed guard.sh
 var guardScript string
 
-// Guard is the script that runs around a system's own installer.
-func Guard() string { return DiskFunctions + guardScript }
+// GuardScript is the script that runs around a system's own installer.
+func GuardScript() string { return DiskShellFunctions + guardScript }
 
-// guardUnit gives the installer's commands the chosen disk. systemd reads the file anew for each command.
-const guardUnit = `[Unit]
+// guardDropIn gives the installer's commands the chosen disk. systemd reads the file anew for each command.
+const guardDropIn = `[Unit]
 Description=Install the system for gen serve
 
 [Service]
@@ -82,20 +82,22 @@ ExecStart=/bin/bash /etc/muster/guard.sh after
 ExecStopPost=/bin/bash /etc/muster/guard.sh stopped %n
 `
 
-// reboot matches the command that the guard runs itself, when the server knows that the disk is written.
-var reboot = regexp.MustCompile(`(?m)^ExecStart=\S*systemctl .*reboot\n`)
+// rebootCommandPattern matches the command that the guard runs itself, when the server knows that the disk is written.
+var rebootCommandPattern = regexp.MustCompile(`(?m)^ExecStart=\S*systemctl .*reboot\n`)
 
-// guarded returns a copy of a node whose profile's installer has the guard around it.
-func guarded(m plan.Machine, base string) plan.Machine {
+// withInstallerGuard returns a copy of a node whose profile's installer has the guard around it.
+func withInstallerGuard(m plan.Machine, base string) plan.Machine {
 	node, profile := *m.Target.Node, *m.Profile
 	settings := fmt.Sprintf("server=%s\naside=%t\n", shell.QuoteIfNeeded(base), profile.PXE.Install.TableFirst.V)
-	profile.PXE.Install = withScript(profile.PXE.Install, "guard", Guard(), settings, guardUnit)
+	profile.PXE.Install = withInstallerScript(profile.PXE.Install, "guard", GuardScript(), settings, guardDropIn)
 	if units := profile.PXE.Install.Units.Items; len(units) > 0 {
-		units[0].Contents.V = reboot.ReplaceAllString(units[0].Contents.V, "")
+		units[0].Contents.V = rebootCommandPattern.ReplaceAllString(units[0].Contents.V, "")
 	}
-	node.Disk = value("${MUSTER_DISK}")
+	node.Disk = newStringValue("${MUSTER_DISK}")
 	m.Target.Node, m.Profile = &node, &profile
 	return m
 }
 
-func value(text string) decode.Value[string] { return decode.Value[string]{V: text, Set: true} }
+func newStringValue(text string) decode.Value[string] {
+	return decode.Value[string]{V: text, Set: true}
+}

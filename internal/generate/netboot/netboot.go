@@ -188,7 +188,7 @@ func (p *Plan) way(m plan.Machine) (profiles.NetBoot, bool) {
 	case installs(m) && p.guarded:
 		return install, true
 	case installs(m):
-		return checked(m, install), true
+		return withDiskCheck(m, install), true
 	default:
 		return boot, true
 	}

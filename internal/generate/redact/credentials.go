@@ -13,36 +13,36 @@ import (
 	"muster/internal/plan"
 )
 
-// assigned matches the value in a line of node.conf or of JSON.
-var assigned = regexp.MustCompile(`(=|: ")\w+`)
+// assignedValuePattern matches the value in a line of node.conf or of JSON.
+var assignedValuePattern = regexp.MustCompile(`(=|: ")\w+`)
 
 // Credentials returns a file of a machine without what comes from the cluster's secrets.
 func Credentials(path string, contents []byte) (out []byte) {
 	if plan.FromSecrets(path, nil) {
-		return []byte(credential(contents))
+		return []byte(describeCredential(contents))
 	}
 	for line := range bytes.Lines(contents) {
 		if plan.FromSecrets(path, line) {
-			line = assigned.ReplaceAll(line, []byte("${1}"+Mark))
+			line = assignedValuePattern.ReplaceAll(line, []byte("${1}"+Mark))
 		}
 		out = append(out, line...)
 	}
 	return out
 }
 
-// signed matches a grant or signed labels: JSON in base64, and a signature.
-var signed = regexp.MustCompile(`(eyJ[\w-]+)\.[\w-]+`)
+// signedTokenPattern matches a grant or signed labels: JSON in base64, and a signature.
+var signedTokenPattern = regexp.MustCompile(`(eyJ[\w-]+)\.[\w-]+`)
 
-// credential returns what a credential says about its machine, such as the end of a pool, and nothing that comes from the
+// describeCredential returns what a credential says about its machine, such as the end of a pool, and nothing that comes from the
 // secrets.
-func credential(contents []byte) string {
+func describeCredential(contents []byte) string {
 	if block, _ := pem.Decode(contents); block != nil {
 		if c, err := x509.ParseCertificate(block.Bytes); err == nil {
 			return fmt.Sprintf("%s: a certificate for %s %v %v\n", Mark, c.Subject, c.DNSNames, c.IPAddresses)
 		}
 	}
 	var out string
-	for _, found := range signed.FindAllSubmatch(contents, -1) {
+	for _, found := range signedTokenPattern.FindAllSubmatch(contents, -1) {
 		var claims map[string]any
 		if text, err := base64.RawURLEncoding.DecodeString(string(found[1])); err == nil && json.Unmarshal(text, &claims) == nil {
 			delete(claims, "serial")

@@ -9,11 +9,11 @@ import (
 	"muster/internal/spec"
 )
 
-// FirstSecret returns the place of the first inline secret that Values or Files would replace. It is unknown if there
+// FirstSecretPosition returns the place of the first inline secret that Values or Files would replace. It is unknown if there
 // is none.
-func FirstSecret(c *spec.Cluster) (at decode.At) {
+func FirstSecretPosition(c *spec.Cluster) (at decode.At) {
 	decode.Walk(c, func(p decode.Part) bool {
-		if !at.Known() && holdsSecret(p) {
+		if !at.Known() && containsSecret(p) {
 			at = p.At
 		}
 		return !at.Known()
@@ -21,10 +21,10 @@ func FirstSecret(c *spec.Cluster) (at decode.At) {
 	return at
 }
 
-func holdsSecret(p decode.Part) bool {
+func containsSecret(p decode.Part) bool {
 	switch v := p.Value.(type) {
 	case *spec.File:
-		return isPrivate(*v) && v.Contents.Set
+		return isPrivateSpecFile(*v) && v.Contents.Set
 	case *spec.User:
 		return v.Password() != ""
 	case *spec.Value[decode.Secret]:
@@ -33,9 +33,9 @@ func holdsSecret(p decode.Part) bool {
 		}
 		return p.Tag.Get("yaml") != "passwordHash" // which may be a locked one
 	case *spec.Value[string]:
-		return Text(v.V) != v.V || (isSecretFlag(p.Keys) && !isHarmless(v.V))
+		return Text(v.V) != v.V || (isSecretFlag(p.Keys) && !isNonSecretValue(v.V))
 	case *spec.Free:
-		return !reflect.DeepEqual(tree(v.V, false), v.V)
+		return !reflect.DeepEqual(redactDecodedValue(v.V, false), v.V)
 	}
 	return false
 }

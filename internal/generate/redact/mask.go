@@ -7,23 +7,23 @@ import (
 
 // Mask decides what may be printed of a real text: only the lines that its public version has too.
 type Mask struct {
-	public map[string]bool
-	// counterparts are the lines that only the public version has.
-	counterparts []string
-	hides        bool
+	publicLines map[string]bool
+	// publicOnlyLines are the lines that only the public version has.
+	publicOnlyLines []string
+	hasPrivateLines bool
 }
 
 // NewMask compares a text with its public version, which is usually the same file of the redacted render.
 func NewMask(text, public string) Mask {
-	m := Mask{public: lineSet(public)}
+	m := Mask{publicLines: lineSet(public)}
 	own := lineSet(text)
 	for line := range strings.Lines(public) {
 		if line = strings.TrimRight(line, "\r\n"); !own[line] {
-			m.counterparts = append(m.counterparts, line)
+			m.publicOnlyLines = append(m.publicOnlyLines, line)
 		}
 	}
 	for line := range own {
-		m.hides = m.hides || !m.public[line]
+		m.hasPrivateLines = m.hasPrivateLines || !m.publicLines[line]
 	}
 	return m
 }
@@ -36,8 +36,8 @@ func lineSet(text string) map[string]bool {
 	return set
 }
 
-// PrivateLines returns the numbers of the lines of a text that its public version lacks, counted from 1.
-func PrivateLines(text, public string) (numbers []int) {
+// PrivateLineNumbers returns the numbers of the lines of a text that its public version lacks, counted from 1.
+func PrivateLineNumbers(text, public string) (numbers []int) {
 	known := lineSet(public)
 	for i, line := range slices.Collect(strings.Lines(text)) {
 		if !known[strings.TrimRight(line, "\r\n")] {
@@ -47,8 +47,8 @@ func PrivateLines(text, public string) (numbers []int) {
 	return numbers
 }
 
-// WithoutLines removes the result of PrivateLines from a text.
-func WithoutLines(text string, numbers []int) string {
+// RemoveLines removes the result of PrivateLineNumbers from a text.
+func RemoveLines(text string, numbers []int) string {
 	lines := slices.Collect(strings.Lines(text))
 	for _, n := range numbers {
 		if 1 <= n && n <= len(lines) {
@@ -58,19 +58,19 @@ func WithoutLines(text string, numbers []int) string {
 	return strings.Join(lines, "")
 }
 
-// Hides reports whether the text has a line that is not public.
-func (m Mask) Hides() bool { return m.hides }
+// HasPrivateLines reports whether the text has a line that is not public.
+func (m Mask) HasPrivateLines() bool { return m.hasPrivateLines }
 
 // Line returns a public line unchanged. Any other line keeps only the words at its start and end that it shares with the
 // most similar counterpart, such as the name of a variable.
 func (m Mask) Line(line string) string {
 	body := strings.TrimRight(line, "\r\n")
-	if m.public[body] {
+	if m.publicLines[body] {
 		return line
 	}
 	var start, end int
-	for _, other := range m.counterparts {
-		if s, e := sharedEnds(body, other); s+e > start+end {
+	for _, other := range m.publicOnlyLines {
+		if s, e := commonPrefixAndSuffix(body, other); s+e > start+end {
 			start, end = s, e
 		}
 	}
@@ -80,8 +80,8 @@ func (m Mask) Line(line string) string {
 	return body[:start] + Mark + line[len(body)-end:]
 }
 
-// Text masks each line. Consecutive lines that are completely hidden become one, so that their number is hidden too.
-func (m Mask) Text(text string) string {
+// ApplyToText masks each line. Consecutive lines that are completely hidden become one, so that their number is hidden too.
+func (m Mask) ApplyToText(text string) string {
 	var out strings.Builder
 	skipping := false
 	for line := range strings.Lines(text) {
@@ -96,26 +96,26 @@ func (m Mask) Text(text string) string {
 	return out.String()
 }
 
-// sharedEnds returns the lengths of the common prefix and suffix, in whole words. A part of a word would reveal the first
+// commonPrefixAndSuffix returns the lengths of the common prefix and suffix, in whole words. A part of a word would reveal the first
 // characters of a secret.
-func sharedEnds(a, b string) (prefix, suffix int) {
+func commonPrefixAndSuffix(a, b string) (prefix, suffix int) {
 	shorter := min(len(a), len(b))
 	for n := 1; n <= shorter && a[n-1] == b[n-1]; n++ {
-		if isBoundary(a, n) && isBoundary(b, n) {
+		if isWordBoundary(a, n) && isWordBoundary(b, n) {
 			prefix = n
 		}
 	}
 	for n := 1; prefix+n <= shorter && a[len(a)-n] == b[len(b)-n]; n++ {
-		if isBoundary(a, len(a)-n) && isBoundary(b, len(b)-n) {
+		if isWordBoundary(a, len(a)-n) && isWordBoundary(b, len(b)-n) {
 			suffix = n
 		}
 	}
 	return prefix, suffix
 }
 
-// separators end a word.
-const separators = " \t\r\n\"'`=:;,/\\?&@|()[]{}<>"
+// wordSeparators end a word.
+const wordSeparators = " \t\r\n\"'`=:;,/\\?&@|()[]{}<>"
 
-func isBoundary(text string, at int) bool {
-	return at == 0 || at == len(text) || strings.ContainsAny(text[at-1:at+1], separators)
+func isWordBoundary(text string, at int) bool {
+	return at == 0 || at == len(text) || strings.ContainsAny(text[at-1:at+1], wordSeparators)
 }

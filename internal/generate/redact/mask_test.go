@@ -13,14 +13,14 @@ func TestMask(t *testing.T) {
 		{"no public version", "one", "", "REDACTED"},
 	} {
 		mask := NewMask(c.text, c.public)
-		if got := mask.Text(c.text); got != c.want || mask.Hides() != (c.want != c.text) {
-			t.Errorf("%s: got %q, want %q; Hides is %t", c.name, got, c.want, mask.Hides())
+		if got := mask.ApplyToText(c.text); got != c.want || mask.HasPrivateLines() != (c.want != c.text) {
+			t.Errorf("%s: got %q, want %q; Hides is %t", c.name, got, c.want, mask.HasPrivateLines())
 		}
 	}
 }
 
 func TestWordsInMessages(t *testing.T) {
-	words := NewWords("gpgCheck: the Only-For-Tests-1 file on node-1\n", "name: node-1")
+	words := NewPrivateWords("gpgCheck: the Only-For-Tests-1 file on node-1\n", "name: node-1")
 	for message, want := range map[string]string{
 		"the file of node-1 needs gpgCheck":      "the file of node-1 needs gpgCheck",
 		`"a\nfile" is not "true"`:                `"REDACTED" is not "true"`,

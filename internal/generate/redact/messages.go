@@ -12,8 +12,8 @@ import (
 
 // Messages have no redacted render to compare with, so they are searched for the texts of the private inputs.
 
-// ordinary matches the words that messages themselves consist of. Hiding them everywhere would garble a message.
-var ordinary = regexp.MustCompile(`^(.{0,3}|[A-Z]?[a-z]{1,12}|\d{1,5})$`)
+// commonWordPattern matches the words that messages themselves consist of. Hiding them everywhere would garble a message.
+var commonWordPattern = regexp.MustCompile(`^(.{0,3}|[A-Z]?[a-z]{1,12}|\d{1,5})$`)
 
 // PrivateValues are the lines of private values, the longest first.
 type PrivateValues []string
@@ -32,7 +32,7 @@ func NewPrivateValues(texts []string, public string) (all PrivateValues) {
 // Hide returns a message without the private values.
 func (values PrivateValues) Hide(message string) string {
 	for _, value := range values {
-		if !ordinary.MatchString(value) {
+		if !commonWordPattern.MatchString(value) {
 			message = strings.ReplaceAll(message, value, Mark)
 			message = strings.ReplaceAll(message, urltext.Hide(value), Mark)
 		}
@@ -40,53 +40,53 @@ func (values PrivateValues) Hide(message string) string {
 	return message
 }
 
-// Words are the words of a private file, for messages about that file, which may quote any part of it.
-type Words map[string]bool
+// PrivateWords are the words of a private file, for messages about that file, which may quote any part of it.
+type PrivateWords map[string]bool
 
 var (
-	anyWord    = regexp.MustCompile(`[^` + regexp.QuoteMeta(separators) + `]+`)
-	quotedPart = regexp.MustCompile(`"(\\.|[^"\\])*"`)
-	// keyOrComment matches a YAML key or a comment line.
-	keyOrComment = regexp.MustCompile(`(?m)(^[ \t-]*|[{,]\s*)"?[\w./-]+"?:(\s|$)|^[ \t]*# .*`)
+	wordPattern         = regexp.MustCompile(`[^` + regexp.QuoteMeta(wordSeparators) + `]+`)
+	quotedStringPattern = regexp.MustCompile(`"(\\.|[^"\\])*"`)
+	// keyOrCommentPattern matches a YAML key or a comment line.
+	keyOrCommentPattern = regexp.MustCompile(`(?m)(^[ \t-]*|[{,]\s*)"?[\w./-]+"?:(\s|$)|^[ \t]*# .*`)
 )
 
-// NewWords returns the words of a private text that a public one lacks. The text need not be valid YAML. Keys are left
+// NewPrivateWords returns the words of a private text that a public one lacks. The text need not be valid YAML. Keys are left
 // out, because messages need them to say where a problem is.
-func NewWords(private, public string) Words {
-	words := Words{}
-	for _, word := range anyWord.FindAllString(keyOrComment.ReplaceAllString(private, " "), -1) {
+func NewPrivateWords(private, public string) PrivateWords {
+	words := PrivateWords{}
+	for _, word := range wordPattern.FindAllString(keyOrCommentPattern.ReplaceAllString(private, " "), -1) {
 		words[word] = true
 	}
-	for _, word := range anyWord.FindAllString(public, -1) {
+	for _, word := range wordPattern.FindAllString(public, -1) {
 		delete(words, word)
 	}
 	return words
 }
 
 // Hide returns a message without these words. An ordinary word is hidden only in quotes.
-func (words Words) Hide(message string) string {
-	message = quotedPart.ReplaceAllStringFunc(message, func(part string) string {
+func (words PrivateWords) Hide(message string) string {
+	message = quotedStringPattern.ReplaceAllStringFunc(message, func(part string) string {
 		text, _ := strconv.Unquote(part) // it is searched in both forms
-		if slices.ContainsFunc(anyWord.FindAllString(part+text, -1), words.has) {
+		if slices.ContainsFunc(wordPattern.FindAllString(part+text, -1), words.matches) {
 			return `"` + Mark + `"`
 		}
 		return part
 	})
-	return anyWord.ReplaceAllStringFunc(message, func(word string) string {
-		if !ordinary.MatchString(word) && words.has(word) {
+	return wordPattern.ReplaceAllStringFunc(message, func(word string) string {
+		if !commonWordPattern.MatchString(word) && words.matches(word) {
 			return Mark
 		}
 		return word
 	})
 }
 
-// has also finds a long part of a word, because messages shorten values and suggest corrected ones.
-func (words Words) has(word string) bool {
+// matches also finds a long part of a word, because messages shorten values and suggest corrected ones.
+func (words PrivateWords) matches(word string) bool {
 	if words[word] {
 		return true
 	}
 	word = strings.ToLower(strings.TrimRight(word, ".…"))
-	if len(word) < 8 || ordinary.MatchString(word) {
+	if len(word) < 8 || commonWordPattern.MatchString(word) {
 		return false
 	}
 	for private := range words {

@@ -17,20 +17,20 @@ type Policy struct {
 	OldValuesUnknown bool
 }
 
-// Public returns the version of a file of the output folder that may be printed.
-func (p Policy) Public(path, text string) string {
+// PublicText returns the version of a file of the output folder that may be printed.
+func (p Policy) PublicText(path, text string) string {
 	switch {
 	case p.Reveal:
 		return text
 	case p.Redacted == nil:
-		return Guess(text)
+		return RenderedText(text)
 	}
 	public, _ := p.Redacted(path) // nothing is public in a file that the redacted render lacks
 	return string(public)
 }
 
-// HidesPath reports whether even the name of a file of the output folder is private.
-func (p Policy) HidesPath(path string) bool {
+// IsPrivatePath reports whether even the name of a file of the output folder is private.
+func (p Policy) IsPrivatePath(path string) bool {
 	if p.Redacted == nil {
 		return false
 	}
@@ -38,11 +38,12 @@ func (p Policy) HidesPath(path string) bool {
 	return err != nil
 }
 
-// HidesOld reports whether the previous version of a text may contain private lines, given the mask of the new version. It is for
+// OldTextMayBePrivate reports whether the previous version of a text may contain private lines, given the mask of the
+// new version. It is for
 // texts about which Old says nothing.
-func (p Policy) HidesOld(now Mask) bool {
+func (p Policy) OldTextMayBePrivate(now Mask) bool {
 	if p.Old != nil {
 		return p.Old.PrivateSpec || p.Old.PrivateFiles
 	}
-	return p.OldValuesUnknown || (p.Redacted != nil && now.Hides())
+	return p.OldValuesUnknown || (p.Redacted != nil && now.HasPrivateLines())
 }

@@ -12,34 +12,42 @@ import (
 )
 
 const (
-	numbered = Mark + "-%d"
-	someURL  = "https://redacted.invalid/" + numbered
-	// someUnit can be enabled.
-	someUnit = "[Unit]\nDescription=" + Mark + "\n\n[Install]\nWantedBy=" + Mark + ".target\n"
+	numberedPlaceholder = Mark + "-%d"
+	placeholderURL      = "https://redacted.invalid/" + numberedPlaceholder
+	// placeholderUnit can be enabled.
+	placeholderUnit = "[Unit]\nDescription=" + Mark + "\n\n[Install]\nWantedBy=" + Mark + ".target\n"
 )
 
-// placeholders are by the pattern of a field or of a map's keys. Each has the form that plans and encoders need, and a number
+// placeholderFormats are by the pattern of a field or of a map's keys. Each has the form that plans and encoders need, and a number
 // that keeps different texts apart. A text with another pattern has no placeholder, so a new pattern leaks nothing.
-var placeholders = map[string]string{
-	"absolutePath": "/" + numbered, "linkTarget": "/" + numbered,
-	"mountDevice": "/dev/" + numbered, "devicePath": "/dev/" + numbered,
-	"socketPath": "unix:///" + numbered, "unitName": numbered + ".service", "dropInName": numbered + ".conf",
-	"sha256Hex": "%064d", "fingerprint": "%040d", "firewallPort": "%d/tcp", "taggedImage": numbered + ":" + Mark,
-	"httpURL": someURL, "baseURL": someURL, "mirrorURL": someURL, "proxyURL": someURL, "repositoryURL": someURL,
-	"localFile": numbered, "manifestFile": numbered, "fileOrURL": numbered, "chart": numbered, "chartRepo": someURL,
-	"componentName": numbered, "dnsLabel": numbered, "fileOwner": numbered, "flagName": numbered, "host": numbered,
-	"hostsName": numbered, "imageName": numbered, "kernelArgument": numbered, "labelKey": numbered, "labelValue": numbered,
-	"loginName": numbered, "moduleName": numbered, "mountOption": numbered, "mountType": numbered, "offloadName": numbered,
-	"packageName": numbered, "pastProxy": numbered, "registryName": numbered, "registryOrNetwork": numbered,
-	"registryPath": numbered, "searchName": numbered, "sourceName": numbered, "sshKey": numbered, "sudoRule": numbered,
-	"suiteName": numbered, "sysctlKey": numbered, "timezoneName": numbered,
+var placeholderFormats = map[string]string{
+	"absolutePath": "/" + numberedPlaceholder, "linkTarget": "/" + numberedPlaceholder,
+	"mountDevice": "/dev/" + numberedPlaceholder, "devicePath": "/dev/" + numberedPlaceholder,
+	"socketPath": "unix:///" + numberedPlaceholder, "unitName": numberedPlaceholder + ".service",
+	"dropInName": numberedPlaceholder + ".conf",
+	"sha256Hex":  "%064d", "fingerprint": "%040d", "firewallPort": "%d/tcp", "taggedImage": numberedPlaceholder + ":" + Mark,
+	"httpURL": placeholderURL, "baseURL": placeholderURL, "mirrorURL": placeholderURL, "proxyURL": placeholderURL,
+	"repositoryURL": placeholderURL,
+	"localFile":     numberedPlaceholder, "manifestFile": numberedPlaceholder, "fileOrURL": numberedPlaceholder,
+	"chart": numberedPlaceholder, "chartRepo": placeholderURL,
+	"componentName": numberedPlaceholder, "dnsLabel": numberedPlaceholder, "fileOwner": numberedPlaceholder,
+	"flagName": numberedPlaceholder, "host": numberedPlaceholder,
+	"hostsName": numberedPlaceholder, "imageName": numberedPlaceholder, "kernelArgument": numberedPlaceholder,
+	"labelKey": numberedPlaceholder, "labelValue": numberedPlaceholder,
+	"loginName": numberedPlaceholder, "moduleName": numberedPlaceholder, "mountOption": numberedPlaceholder,
+	"mountType": numberedPlaceholder, "offloadName": numberedPlaceholder,
+	"packageName": numberedPlaceholder, "pastProxy": numberedPlaceholder, "registryName": numberedPlaceholder,
+	"registryOrNetwork": numberedPlaceholder,
+	"registryPath":      numberedPlaceholder, "searchName": numberedPlaceholder, "sourceName": numberedPlaceholder,
+	"sshKey": numberedPlaceholder, "sudoRule": numberedPlaceholder,
+	"suiteName": numberedPlaceholder, "sysctlKey": numberedPlaceholder, "timezoneName": numberedPlaceholder,
 }
 
-// identity are the fields by which golden files know a cluster and its pools, although their patterns have placeholders.
-var identity = []string{"metadata.name", "spec.kubernetes.controlPlaneEndpoint", "spec.pools.[].name"}
+// clusterIdentityFields are the fields by which golden files know a cluster and its pools, although their patterns have placeholders.
+var clusterIdentityFields = []string{"metadata.name", "spec.kubernetes.controlPlaneEndpoint", "spec.pools.[].name"}
 
-// Hidden is what Private has done.
-type Hidden struct {
+// Replacements is what Private has done.
+type Replacements struct {
 	// Left are the places of the private texts for which no placeholder can stand, such as a node's name or IP address.
 	Left []decode.At
 	// Placeholders are those with a number.
@@ -48,14 +56,14 @@ type Hidden struct {
 	byText map[string]string
 }
 
-// Private replaces the texts that come from a private file of the spec, whatever they look like. Call it before the defaults,
+// ReplacePrivateValues replaces the texts that come from a private file of the spec, whatever they look like. Call it before the defaults,
 // which copy texts. Numbers, switches, versions and Muster's own words stay.
-func Private(c *spec.Cluster, isPrivate func(decode.Part) bool) Hidden {
-	h := Hidden{byText: map[string]string{}}
+func ReplacePrivateValues(c *spec.Cluster, isPrivate func(decode.Part) bool) Replacements {
+	h := Replacements{byText: map[string]string{}}
 	decode.Walk(c, func(p decode.Part) bool {
 		if free, isFree := p.Value.(*spec.Free); isFree {
-			free.V = withoutPrivate(*free, isPrivate)
-		} else if isUsersText(p) && isPrivate(p) && !h.replace(p) {
+			free.V = removePrivateKeys(*free, isPrivate)
+		} else if isUserDefinedString(p) && isPrivate(p) && !h.replaceWithPlaceholder(p) {
 			h.Left = append(h.Left, p.At)
 		}
 		return true
@@ -63,8 +71,8 @@ func Private(c *spec.Cluster, isPrivate func(decode.Part) bool) Hidden {
 	return h
 }
 
-// isUsersText reports whether a part is a text or a key that the user has made up, and has not chosen from what Muster knows.
-func isUsersText(p decode.Part) bool {
+// isUserDefinedString reports whether a part is a text or a key that the user has made up, and has not chosen from what Muster knows.
+func isUserDefinedString(p decode.Part) bool {
 	if _, isKey := p.Value.(*string); isKey {
 		return p.Tag.Get("words") == "" && p.Tag.Get("yaml") != "digests" // whose keys are only looked up
 	}
@@ -81,42 +89,42 @@ func isUsersText(p decode.Part) bool {
 	}
 }
 
-// replace reports whether it had a placeholder for a part.
-func (h *Hidden) replace(p decode.Part) bool {
+// replaceWithPlaceholder reports whether it had a placeholder for a part.
+func (h *Replacements) replaceWithPlaceholder(p decode.Part) bool {
 	text, isKey := p.Value.(*string)
 	pattern := p.Tag.Get("keys")
 	if !isKey {
 		value, isString := p.Value.(*spec.Value[string])
-		if !isString || slices.Contains(identity, strings.Join(p.Keys, ".")) {
+		if !isString || slices.Contains(clusterIdentityFields, strings.Join(p.Keys, ".")) {
 			return false
 		}
 		text = &value.V
 		pattern = p.Tag.Get("pattern")
 	}
-	form, known := placeholders[pattern]
+	form, known := placeholderFormats[pattern]
 	switch {
 	case strings.HasSuffix(strings.Join(p.Keys, "."), "units.[].contents"):
-		*text = someUnit
+		*text = placeholderUnit
 	case pattern == "" && !isKey && p.Tag.Get("yaml") == "contents":
 		*text = Mark + "\n"
 	case pattern == "" && !isKey:
 		*text = Mark
 	case pattern == "":
-		*text = h.placeholder(*text, numbered)
+		*text = h.placeholderFor(*text, numberedPlaceholder)
 	case !known:
 		return false
-	case form == numbered && strings.HasPrefix(*text, "oci://"):
-		*text = h.placeholder(*text, "oci://redacted.invalid/"+numbered+":0")
-	case form == numbered && strings.Contains(*text, "://"):
-		*text = h.placeholder(*text, someURL)
+	case form == numberedPlaceholder && strings.HasPrefix(*text, "oci://"):
+		*text = h.placeholderFor(*text, "oci://redacted.invalid/"+numberedPlaceholder+":0")
+	case form == numberedPlaceholder && strings.Contains(*text, "://"):
+		*text = h.placeholderFor(*text, placeholderURL)
 	default:
-		*text = h.placeholder(*text, form)
+		*text = h.placeholderFor(*text, form)
 	}
 	return true
 }
 
-// placeholder is the same for the same text, because a role's item replaces the cluster's item of the same name.
-func (h *Hidden) placeholder(text, form string) string {
+// placeholderFor is the same for the same text, because a role's item replaces the cluster's item of the same name.
+func (h *Replacements) placeholderFor(text, form string) string {
 	key := form + " " + text
 	if h.byText[key] == "" {
 		h.byText[key] = fmt.Sprintf(form, len(h.Placeholders)+1)
@@ -125,8 +133,8 @@ func (h *Hidden) placeholder(text, form string) string {
 	return h.byText[key]
 }
 
-// withoutPrivate returns a free part without its private keys and their values. One placeholder stands for those of a mapping.
-func withoutPrivate(f spec.Free, isPrivate func(decode.Part) bool) any {
+// removePrivateKeys returns a free part without its private keys and their values. One placeholder stands for those of a mapping.
+func removePrivateKeys(f spec.Free, isPrivate func(decode.Part) bool) any {
 	all, isMapping := f.V.(map[string]any)
 	if !isMapping {
 		if isPrivate(decode.Part{At: f.At}) {
@@ -136,8 +144,8 @@ func withoutPrivate(f spec.Free, isPrivate func(decode.Part) bool) any {
 	}
 	kept := map[string]any{}
 	for key := range all {
-		if below := f.Below(key); hasPublicKey(below, isPrivate) {
-			kept[key] = withoutPrivate(below, isPrivate)
+		if below := f.Below(key); hasNonPrivateKey(below, isPrivate) {
+			kept[key] = removePrivateKeys(below, isPrivate)
 		} else {
 			kept[Mark] = Mark
 		}
@@ -145,28 +153,28 @@ func withoutPrivate(f spec.Free, isPrivate func(decode.Part) bool) any {
 	return kept
 }
 
-// hasPublicKey looks at the key of a free part and at those below it. A merged key has the place of the later file.
-func hasPublicKey(f spec.Free, isPrivate func(decode.Part) bool) bool {
+// hasNonPrivateKey looks at the key of a free part and at those below it. A merged key has the place of the later file.
+func hasNonPrivateKey(f spec.Free, isPrivate func(decode.Part) bool) bool {
 	below, _ := f.V.(map[string]any)
 	for key := range below {
-		if hasPublicKey(f.Below(key), isPrivate) {
+		if hasNonPrivateKey(f.Below(key), isPrivate) {
 			return true
 		}
 	}
 	return !isPrivate(decode.Part{At: f.At})
 }
 
-// Texts sorts the texts of a private spec file into those that Private replaces and those that it keeps. It changes c.
-func Texts(c *spec.Cluster) (replaced, kept []string) {
-	h := Hidden{byText: map[string]string{}}
+// ClassifyStrings sorts the texts of a private spec file into those that Private replaces and those that it keeps. It changes c.
+func ClassifyStrings(c *spec.Cluster) (replaced, kept []string) {
+	h := Replacements{byText: map[string]string{}}
 	decode.Walk(c, func(p decode.Part) bool {
 		if free, isFree := p.Value.(*spec.Free); isFree {
-			replaced = append(replaced, stringsIn(free.V)...)
+			replaced = append(replaced, collectStrings(free.V)...)
 		}
 		value, _ := p.Scalar()
 		switch text, isText := value.(string); {
 		case !isText:
-		case isUsersText(p) && h.replace(p):
+		case isUserDefinedString(p) && h.replaceWithPlaceholder(p):
 			replaced = append(replaced, text)
 		default:
 			kept = append(kept, text)
@@ -176,15 +184,15 @@ func Texts(c *spec.Cluster) (replaced, kept []string) {
 	return replaced, kept
 }
 
-func stringsIn(value any) (all []string) {
+func collectStrings(value any) (all []string) {
 	switch v := value.(type) {
 	case string:
 		return []string{v}
 	case map[string]any:
-		return stringsIn(slices.Collect(maps.Values(v)))
+		return collectStrings(slices.Collect(maps.Values(v)))
 	case []any:
 		for _, item := range v {
-			all = append(all, stringsIn(item)...)
+			all = append(all, collectStrings(item)...)
 		}
 	}
 	return all

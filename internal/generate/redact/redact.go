@@ -21,8 +21,8 @@ import (
 // Mark takes the place of a secret. It needs no quotes in YAML, a URL or a shell.
 const Mark = spec.WithheldPlaceholder
 
-// Sources returns the clean names of the files next to the spec that are secret as a whole.
-func Sources(c *spec.Cluster) map[string]bool {
+// SecretFileNames returns the clean names of the files next to the spec that are secret as a whole.
+func SecretFileNames(c *spec.Cluster) map[string]bool {
 	names := map[string]bool{}
 	decode.Walk(c, func(p decode.Part) bool {
 		var source spec.Value[string]
@@ -30,7 +30,7 @@ func Sources(c *spec.Cluster) map[string]bool {
 		case *spec.Registry:
 			source = v.Password.Source
 		case *spec.File:
-			if isPrivate(*v) {
+			if isPrivateSpecFile(*v) {
 				source = v.Source
 			}
 		}
@@ -42,9 +42,9 @@ func Sources(c *spec.Cluster) map[string]bool {
 	return names
 }
 
-// isPrivate reports whether the user has given a file a mode that makes it secret. The files that defaults add, such as
+// isPrivateSpecFile reports whether the user has given a file a mode that makes it secret. The files that defaults add, such as
 // the audit policy, have one place for path and mode, and no secret.
-func isPrivate(f spec.File) bool {
+func isPrivateSpecFile(f spec.File) bool {
 	return f.Mode.At != f.Path.At && hasPrivateMode(f.Path.V, f.Mode.V)
 }
 
@@ -53,17 +53,17 @@ func hasPrivateMode(name, mode string) bool {
 	return err == nil && plan.Secret(name, fs.FileMode(bits))
 }
 
-// Values replaces the secrets in a spec or a profile. Private files keep their text for the plan, which reads the paths
+// SecretValues replaces the secrets in a spec or a profile. Private files keep their text for the plan, which reads the paths
 // in some of them: call Files afterwards.
-func Values(root any) {
+func SecretValues(root any) {
 	decode.Walk(root, func(p decode.Part) bool {
 		switch v := p.Value.(type) {
 		case *spec.File:
-			if isPrivate(*v) {
+			if isPrivateSpecFile(*v) {
 				if v.SHA256.Set {
 					v.SHA256.V = Mark
 				}
-				v.Source.V = field(v.Source.V)
+				v.Source.V = redactFieldValue(v.Source.V)
 				return false
 			}
 		case *spec.User:
@@ -73,23 +73,23 @@ func Values(root any) {
 		case *spec.Value[decode.Secret]:
 			v.V = decode.NewSecret(Mark)
 		case *spec.Value[string]:
-			v.V = field(v.V)
-			if isSecretFlag(p.Keys) && !isHarmless(v.V) {
+			v.V = redactFieldValue(v.V)
+			if isSecretFlag(p.Keys) && !isNonSecretValue(v.V) {
 				v.V = Mark
 			}
 		case *string:
 			if p.Tag.Get("yaml") == "digests" { // plans look these up by the redacted URL
-				*v = field(*v)
+				*v = redactFieldValue(*v)
 			}
 		case *spec.Free:
-			v.V = tree(v.V, false)
+			v.V = redactDecodedValue(v.V, false)
 		}
 		return true
 	})
 }
 
-// field is Text for the value of a field. A URL loses all query values, as it does in messages.
-func field(value string) string {
+// redactFieldValue is Text for the value of a field. A URL loses all query values, as it does in messages.
+func redactFieldValue(value string) string {
 	if strings.HasPrefix(value, "http") && !strings.ContainsAny(value, " \n") {
 		value = urltext.Hide(value)
 	}
@@ -97,14 +97,14 @@ func field(value string) string {
 }
 
 func isSecretFlag(keys []string) bool {
-	return len(keys) > 1 && keys[len(keys)-2] == "extraArgs" && secretName.MatchString(keys[len(keys)-1])
+	return len(keys) > 1 && keys[len(keys)-2] == "extraArgs" && secretNamePattern.MatchString(keys[len(keys)-1])
 }
 
-// Files replaces the contents of the private files that a machine has from the spec or its profile.
-func Files(m *plan.Machine) {
+// PrivateFileContents replaces the contents of the private files that a machine has from the spec or its profile.
+func PrivateFileContents(m *plan.Machine) {
 	var private []string
 	for _, f := range m.Target.Files.Items {
-		if isPrivate(f) {
+		if isPrivateSpecFile(f) {
 			private = append(private, f.Path.V)
 		}
 	}

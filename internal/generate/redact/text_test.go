@@ -53,7 +53,8 @@ func TestText(t *testing.T) {
 }
 
 func TestExtraSecretsInValues(t *testing.T) {
-	got := fmt.Sprint(tree(map[string]any{"secret": map[string]any{"name": "shown", "extra": map[string]any{"any": "hidden"}}}, false))
+	got := fmt.Sprint(redactDecodedValue(map[string]any{"secret": map[string]any{"name": "shown",
+		"extra": map[string]any{"any": "hidden"}}}, false))
 	if strings.Contains(got, "hidden") || !strings.Contains(got, "shown") {
 		t.Errorf("got %s", got)
 	}

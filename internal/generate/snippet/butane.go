@@ -22,14 +22,14 @@ import (
 	"muster/internal/spec"
 )
 
-const seeButane = "see Butane's specification of this variant and version"
+const adviceSeeButaneSpec = "see Butane's specification of this variant and version"
 
 func (s *snippet) readButane(text []byte) {
 	if !s.checkVariant() {
 		return
 	}
 	if _, _, err := ignition.Translate(text); err != nil { // of the text itself, because such errors have only its lines
-		s.refuseUnread(err)
+		s.reportButaneParseError(err)
 		return
 	}
 	for key, value := range decode.Pairs(decode.Child(s.root, "storage")) {
@@ -39,28 +39,28 @@ func (s *snippet) readButane(text []byte) {
 			s.errorf(key, "list each file under storage.files, with contents.local", "gen does not read directories")
 			value.Content = nil
 		case slices.Contains([]string{"disks", "raid", "luks", "filesystems"}, key.Value):
-			s.warnOfDisks(key)
+			s.warnAboutDiskChanges(key)
 		}
 	}
 	if device := decode.Child(s.root, "boot_device"); !isEmpty(device) {
-		s.warnOfDisks(device)
+		s.warnAboutDiskChanges(device)
 	}
 	if other := decode.Child(s.root, "ignition", "config", "replace"); !isEmpty(other) {
 		s.errorf(other, "list that config's Butane under butane", "a snippet adds to Muster's config, and cannot replace it")
 	}
-	for _, other := range items(s.root, "ignition", "config", "merge") {
+	for _, other := range listItems(s.root, "ignition", "config", "merge") {
 		s.warnf(other, "list its Butane under butane", "gen does not check this config, which can replace Muster's files and erase disks")
 	}
 	s.dropHostNameFile(decode.Child(s.root, "storage", "files"))
-	s.embedLocal(s.root)
-	s.translate()
-	s.fitVersion()
+	s.embedLocalFiles(s.root)
+	s.translateToIgnition()
+	s.lowerIgnitionVersion()
 	s.collectButane()
-	s.noteStorage()
-	s.noteUnits()
-	for _, user := range items(s.root, "passwd", "users") {
+	s.recordStorage()
+	s.recordUnits()
+	for _, user := range listItems(s.root, "passwd", "users") {
 		name := decode.Child(user, "name")
-		s.makes("user:"+name.Value, name)
+		s.addResource("user:"+name.Value, name)
 	}
 }
 
@@ -77,15 +77,15 @@ func (s *snippet) checkVariant() bool {
 		s.errorf(s.root, instead+"; cloud-config belongs under cloudConfig", "Butane needs a variant and a version")
 	case needed == "":
 		s.errorf(version, instead, "Butane generates no stable Ignition config for this variant and version")
-	case variant.Value != own.Variant && needed <= own.IgnitionSpecVersion(): // fitVersion reports a newer one
+	case variant.Value != own.Variant && needed <= own.IgnitionSpecVersion(): // lowerIgnitionVersion reports a newer one
 		s.warnf(variant, instead, "this is for another system than the profile %s", s.profile.Name.V)
 	}
 	return needed != ""
 }
 
-// fitVersion gives a newer snippet the profile's version of Ignition's specification, if it needs no more. Upstream
+// lowerIgnitionVersion gives a newer snippet the profile's version of Ignition's specification, if it needs no more. Upstream
 // examples always have the latest version, which older images reject.
-func (s *snippet) fitVersion() {
+func (s *snippet) lowerIgnitionVersion() {
 	variant, version := decode.Child(s.root, "variant"), decode.Child(s.root, "version")
 	own := ignition.Butane{Variant: s.profile.Butane.Variant.V, Version: s.profile.Butane.Version.V}
 	needed := ignition.Butane{Variant: variant.Value, Version: version.Value}.IgnitionSpecVersion()
@@ -93,8 +93,8 @@ func (s *snippet) fitVersion() {
 		return
 	}
 	if variant.Value == own.Variant {
-		if older, isSame := ignition.DowngradeSpecVersion(s.translated, own.IgnitionSpecVersion()); isSame {
-			s.translated = older
+		if older, isSame := ignition.DowngradeSpecVersion(s.ignitionConfig, own.IgnitionSpecVersion()); isSame {
+			s.ignitionConfig = older
 			return
 		}
 	}
@@ -104,24 +104,24 @@ func (s *snippet) fitVersion() {
 }
 
 var (
-	// mistakeInLine matches one mistake in an error of yaml.v3.
-	mistakeInLine = regexp.MustCompile(`(?m)^ *line (\d+): (.*)`)
-	wrongType     = regexp.MustCompile("(?s) `.{0,12}` into")
+	// yamlErrorLinePattern matches one mistake in an error of yaml.v3.
+	yamlErrorLinePattern  = regexp.MustCompile(`(?m)^ *line (\d+): (.*)`)
+	yamlErrorValuePattern = regexp.MustCompile("(?s) `.{0,12}` into")
 )
 
-func (s *snippet) refuseUnread(err error) {
-	message := wrongType.ReplaceAllString(err.Error(), " into")
-	mistakes := mistakeInLine.FindAllStringSubmatch(message, -1)
+func (s *snippet) reportButaneParseError(err error) {
+	message := yamlErrorValuePattern.ReplaceAllString(err.Error(), " into")
+	mistakes := yamlErrorLinePattern.FindAllStringSubmatch(message, -1)
 	for _, mistake := range mistakes {
 		line, _ := strconv.Atoi(mistake[1]) // digits
-		s.errorf(cmp.Or(lastInLine(s.root, line), &yaml.Node{Line: line, Column: 1}), seeButane, "Butane: %s", mistake[2])
+		s.errorf(cmp.Or(lastNodeOnLine(s.root, line), &yaml.Node{Line: line, Column: 1}), adviceSeeButaneSpec, "Butane: %s", mistake[2])
 	}
 	if mistakes == nil {
-		s.errorf(s.root, seeButane, "Butane: %s", message)
+		s.errorf(s.root, adviceSeeButaneSpec, "Butane: %s", message)
 	}
 }
 
-func lastInLine(n *yaml.Node, line int) (found *yaml.Node) {
+func lastNodeOnLine(n *yaml.Node, line int) (found *yaml.Node) {
 	if n.Line == line {
 		found = n
 	}
@@ -129,25 +129,25 @@ func lastInLine(n *yaml.Node, line int) (found *yaml.Node) {
 		return found
 	}
 	for _, inner := range n.Content {
-		found = cmp.Or(lastInLine(inner, line), found)
+		found = cmp.Or(lastNodeOnLine(inner, line), found)
 	}
 	return found
 }
 
-// embedLocal puts the files that a snippet names into it. Butane would read them from the disk, also where the spec is of
+// embedLocalFiles puts the files that a snippet names into it. Butane would read them from the disk, also where the spec is of
 // another commit, or a file has to stay out of golden files.
-func (s *snippet) embedLocal(n *yaml.Node) {
+func (s *snippet) embedLocalFiles(n *yaml.Node) {
 	for _, inner := range n.Content {
-		s.embedLocal(inner)
+		s.embedLocalFiles(inner)
 	}
 	var kept []*yaml.Node
 	for key, value := range decode.Pairs(n) {
-		name, isLocal := embeddedAs[key.Value]
+		name, isLocal := inlineKeyByLocalKey[key.Value]
 		if !isLocal || isEmpty(value) {
 			kept = append(kept, key, value)
 			continue
 		}
-		s.embed(name, value)
+		s.replacePathWithContents(name, value)
 		if written := decode.Child(n, name); written.IsZero() {
 			key.Value = name
 			kept = append(kept, key, value)
@@ -162,33 +162,34 @@ func (s *snippet) embedLocal(n *yaml.Node) {
 	}
 }
 
-// embeddedAs has Butane's keys that name local files, and those that take their contents.
-var embeddedAs = map[string]string{"local": "source", "contents_local": "contents", "ssh_authorized_keys_local": "ssh_authorized_keys"}
+// inlineKeyByLocalKey has Butane's keys that name local files, and those that take their contents.
+var inlineKeyByLocalKey = map[string]string{"local": "source", "contents_local": "contents",
+	"ssh_authorized_keys_local": "ssh_authorized_keys"}
 
-func (s *snippet) embed(key string, value *yaml.Node) {
+func (s *snippet) replacePathWithContents(key string, value *yaml.Node) {
 	value.Style = yaml.DoubleQuotedStyle
 	switch key {
 	case "source":
-		value.Value = "data:;base64," + base64.StdEncoding.EncodeToString(s.local(value))
+		value.Value = "data:;base64," + base64.StdEncoding.EncodeToString(s.readLocalFile(value))
 	case "contents":
-		value.Value = s.localText(value)
+		value.Value = s.readLocalText(value)
 	default:
 		files := value.Content
 		value.Content = nil
 		for _, file := range files {
-			for line := range strings.FieldsFuncSeq(s.localText(file), func(r rune) bool { return r == '\n' }) {
-				value.Content = append(value.Content, quoted(line))
+			for line := range strings.FieldsFuncSeq(s.readLocalText(file), func(r rune) bool { return r == '\n' }) {
+				value.Content = append(value.Content, newQuotedScalar(line))
 			}
 		}
 	}
 }
 
-func (s *snippet) localText(name *yaml.Node) string {
-	return strings.ReplaceAll(strings.TrimPrefix(string(decode.ToUTF8(s.local(name))), "\ufeff"), "\r\n", "\n")
+func (s *snippet) readLocalText(name *yaml.Node) string {
+	return strings.ReplaceAll(strings.TrimPrefix(string(decode.ToUTF8(s.readLocalFile(name))), "\ufeff"), "\r\n", "\n")
 }
 
-// local reads a file as Butane does if --files-dir is the snippet's folder.
-func (s *snippet) local(name *yaml.Node) []byte {
+// readLocalFile reads a file as Butane does if --files-dir is the snippet's folder.
+func (s *snippet) readLocalFile(name *yaml.Node) []byte {
 	const instead = "use a file in the snippet's directory, or below it"
 	placeholder := []byte("# " + redact.Mark + " " + name.Value + "\n") // with the name, or Butane would see duplicates
 	if !filepath.IsLocal(name.Value) {
@@ -206,7 +207,7 @@ func (s *snippet) local(name *yaml.Node) []byte {
 	return data
 }
 
-func (s *snippet) translate() {
+func (s *snippet) translateToIgnition() {
 	text, err := cloudinit.MarshalSnippet(s.root)
 	if err != nil {
 		s.errorf(s.root, "save the files that it names as UTF-8", "the snippet cannot be written: %v", err)
@@ -214,20 +215,20 @@ func (s *snippet) translate() {
 	}
 	translated, complaints, err := ignition.Translate(text)
 	if err != nil {
-		s.refuseUnread(err)
+		s.reportButaneParseError(err)
 	}
-	s.translated = translated
+	s.ignitionConfig = translated
 	for _, c := range complaints {
 		report := s.warnf
 		if c.IsFatal {
 			report = s.errorf
 		}
-		report(nearest(s.root, c.Keys), seeButane, "Butane: %s", redact.Text(c.Message))
+		report(closestNodeOnPath(s.root, c.Keys), adviceSeeButaneSpec, "Butane: %s", redact.Text(c.Message))
 	}
 }
 
-// nearest follows keys as far as the snippet's own text has them.
-func nearest(n *yaml.Node, keys []string) *yaml.Node {
+// closestNodeOnPath follows keys as far as the snippet's own text has them.
+func closestNodeOnPath(n *yaml.Node, keys []string) *yaml.Node {
 	at := n
 	for _, name := range keys {
 		next := decode.Child(n, name)
@@ -235,7 +236,7 @@ func nearest(n *yaml.Node, keys []string) *yaml.Node {
 		switch {
 		case !next.IsZero():
 			at = n.Content[slices.Index(n.Content, next)-1]
-		case err == nil && i >= 0 && i < len(items(n)) && n.Content[i].Line > 0:
+		case err == nil && i >= 0 && i < len(listItems(n)) && n.Content[i].Line > 0:
 			next = n.Content[i]
 			at = next
 		default:
@@ -246,40 +247,40 @@ func nearest(n *yaml.Node, keys []string) *yaml.Node {
 	return at
 }
 
-func (s *snippet) noteStorage() {
-	for _, entry := range slices.Concat(items(s.root, "storage", "files"), items(s.root, "storage", "links")) {
+func (s *snippet) recordStorage() {
+	for _, entry := range slices.Concat(listItems(s.root, "storage", "files"), listItems(s.root, "storage", "links")) {
 		name := decode.Child(entry, "path")
-		s.makes(path.Clean(name.Value), name)
-		if script := decode.Child(entry, "contents", "inline"); changesDisks.MatchString(script.Value) {
-			s.warnOfDisks(script)
+		s.addResource(path.Clean(name.Value), name)
+		if script := decode.Child(entry, "contents", "inline"); diskOverwritePattern.MatchString(script.Value) {
+			s.warnAboutDiskChanges(script)
 		}
 	}
-	for _, entry := range items(s.root, "storage", "directories") {
+	for _, entry := range listItems(s.root, "storage", "directories") {
 		name := decode.Child(entry, "path")
-		s.makes(path.Clean(name.Value)+"/", name)
+		s.addResource(path.Clean(name.Value)+"/", name)
 	}
-	for _, entry := range items(s.root, "storage", "filesystems") {
+	for _, entry := range listItems(s.root, "storage", "filesystems") {
 		if name := decode.Child(entry, "path"); !name.IsZero() {
-			s.makes("mount:"+path.Clean(name.Value), name)
+			s.addResource("mount:"+path.Clean(name.Value), name)
 		}
 	}
 }
 
-func (s *snippet) noteUnits() {
-	for _, unit := range items(s.root, "systemd", "units") {
+func (s *snippet) recordUnits() {
+	for _, unit := range listItems(s.root, "systemd", "units") {
 		name, contents := decode.Child(unit, "name"), decode.Child(unit, "contents")
 		if !isEmpty(contents) {
-			s.makes(node.UnitFolder+name.Value, name)
+			s.addResource(node.UnitFolder+name.Value, name)
 		}
-		if changesDisks.MatchString(contents.Value) {
-			s.warnOfDisks(contents)
+		if diskOverwritePattern.MatchString(contents.Value) {
+			s.warnAboutDiskChanges(contents)
 		}
 		if !isEmpty(decode.Child(unit, "enabled")) || !isEmpty(decode.Child(unit, "mask")) {
-			s.makes("unit:"+name.Value, name)
+			s.addResource("unit:"+name.Value, name)
 		}
-		for _, dropIn := range items(unit, "dropins") {
+		for _, dropIn := range listItems(unit, "dropins") {
 			file := decode.Child(dropIn, "name")
-			s.makes(node.UnitFolder+name.Value+".d/"+file.Value, file)
+			s.addResource(node.UnitFolder+name.Value+".d/"+file.Value, file)
 		}
 	}
 }

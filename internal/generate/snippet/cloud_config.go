@@ -16,8 +16,8 @@ import (
 	"muster/internal/spec"
 )
 
-// knownKeys are those of cloud-init's schema. A test compares the two.
-var knownKeys = strings.Fields(`allow_public_ssh_keys ansible apk_repos apt apt_pipelining apt_reboot_if_required apt_update apt_upgrade
+// cloudConfigKeys are those of cloud-init's schema. A test compares the two.
+var cloudConfigKeys = strings.Fields(`allow_public_ssh_keys ansible apk_repos apt apt_pipelining apt_reboot_if_required apt_update apt_upgrade
 	authkey_hash autoinstall bootcmd byobu_by_default ca-certs ca_certs chef chpasswd cloud_config_modules cloud_final_modules
 	cloud_init_modules create_hostname_file device_aliases disable_ec2_metadata disable_root disable_root_opts disk_setup drivers fan
 	final_message fqdn fs_setup groups growpart grub-dpkg grub_dpkg hostname keyboard landscape launch-index locale locale_configfile lxd
@@ -28,17 +28,17 @@ var knownKeys = strings.Fields(`allow_public_ssh_keys ansible apk_repos apt apt_
 	ssh_publish_hostkeys ssh_pwauth ssh_quiet_keygen swap system_info timezone ubuntu_advantage ubuntu_pro updates user users
 	vendor_data version wireguard write_files yum_repo_dir yum_repos zypper`)
 
-// newerKeys came after the cloud-init release that the test has.
-var newerKeys = []string{"rpi"}
+// newerCloudConfigKeys came after the cloud-init release that the test has.
+var newerCloudConfigKeys = []string{"rpi"}
 
-// neededModules run Muster's part of user-data.
-var neededModules = map[string][]string{
+// requiredCloudInitModules run Muster's part of user-data.
+var requiredCloudInitModules = map[string][]string{
 	"cloud_init_modules":   {"bootcmd", "write_files", "set_hostname", "users_groups"},
 	"cloud_config_modules": {"runcmd"},
 	"cloud_final_modules":  {"scripts_user"},
 }
 
-const forReboot = "use packages: {upgrade: true} for updates, or commands: {before: [reboot]}"
+const adviceRebootAlternatives = "use packages: {upgrade: true} for updates, or commands: {before: [reboot]}"
 
 func (s *snippet) readCloudConfig() {
 	for _, key := range []string{"variant", "ignition"} {
@@ -53,30 +53,30 @@ func (s *snippet) readCloudConfig() {
 	}
 	for key, value := range decode.Pairs(s.root) {
 		if !isEmpty(value) {
-			s.checkKey(key, value)
+			s.checkTopLevelKey(key, value)
 		}
 	}
 	s.dropHostNameFile(decode.Child(s.root, "write_files"))
-	if reboot := s.finalReboot(); reboot != nil {
-		s.warnOfReboot(reboot)
+	if reboot := s.trailingRebootCommand(); reboot != nil {
+		s.warnAboutIgnoredReboot(reboot)
 	}
 	s.collectCloudConfig()
-	for _, entry := range items(s.root, "write_files") {
-		s.readFile(entry)
+	for _, entry := range listItems(s.root, "write_files") {
+		s.checkWriteFilesEntry(entry)
 	}
 	for _, command := range s.commands() {
 		s.checkCommand(command)
 	}
-	s.noteUsers()
-	s.noteSources()
-	for _, mount := range items(s.root, "mounts") {
-		if fields := items(mount); len(fields) > 1 {
-			s.makes("mount:"+path.Clean(fields[1].Value), fields[1])
+	s.recordUsers()
+	s.recordPackageSources()
+	for _, mount := range listItems(s.root, "mounts") {
+		if fields := listItems(mount); len(fields) > 1 {
+			s.addResource("mount:"+path.Clean(fields[1].Value), fields[1])
 		}
 	}
 }
 
-func (s *snippet) checkKey(key, value *yaml.Node) {
+func (s *snippet) checkTopLevelKey(key, value *yaml.Node) {
 	if slices.Contains(cloudinit.SharedListKeys, key.Value) && value.Kind != yaml.SequenceNode {
 		s.errorf(key, "start each item with a dash", "a list is expected here, because Muster adds its own items")
 		return
@@ -84,30 +84,31 @@ func (s *snippet) checkKey(key, value *yaml.Node) {
 	switch key.Value {
 	case "manage_etc_hosts":
 		if !isFalse(value) {
-			s.warnf(key, ifShared, "Muster ignores this, because it writes /etc/hosts from nodes and system.hosts")
+			s.warnf(key, adviceRemoveOrAccept, "Muster ignores this, because it writes /etc/hosts from nodes and system.hosts")
 		}
 	case "cloud_init_modules", "cloud_config_modules", "cloud_final_modules":
-		listed := strings.ReplaceAll(lineOf(value), "-", "_")
+		listed := strings.ReplaceAll(flattenToLine(value), "-", "_")
 		isListed := func(name string) bool { return strings.Contains(listed, name) }
-		lacking := slices.DeleteFunc(slices.Clone(neededModules[key.Value]), isListed)
+		lacking := slices.DeleteFunc(slices.Clone(requiredCloudInitModules[key.Value]), isListed)
 		if len(lacking) > 0 {
-			s.programErrorf(key, "remove it; use units to run something at every boot",
+			s.silenceableErrorf(key, "remove it; use units to run something at every boot",
 				"this replaces the image's list, and Muster's first boot needs %s", problem.Names(lacking))
 		}
 	case "power_state":
 		switch {
 		case isFalse(decode.Child(value, "condition")):
-		case s.ignoresKey(key.Value, value):
-			s.warnOfReboot(key)
+		case s.isIgnoredKey(key.Value, value):
+			s.warnAboutIgnoredReboot(key)
 		default:
-			s.programErrorf(key, forReboot, "cloud-init would shut the machine down in the middle of Muster's first boot")
+			s.silenceableErrorf(key, adviceRebootAlternatives,
+				"cloud-init would shut the machine down in the middle of Muster's first boot")
 		}
 	case "autoinstall":
 		s.errorf(key, "keep only the settings under its user-data; gen serve installs to nodes[].disk", "this is for Ubuntu's installer")
 	case "launch-index":
 		s.errorf(key, "move the snippet to a single node or pool", "other machines would ignore Muster's user-data too")
 	case "network":
-		s.programErrorf(key, "move the settings to network in the spec", "cloud-init reads no network settings from user-data")
+		s.silenceableErrorf(key, "move the settings to network in the spec", "cloud-init reads no network settings from user-data")
 	case "bootcmd":
 		s.warnf(key, "use units to run something at every boot",
 			"this runs only until the machine has joined, because Muster then disables cloud-init")
@@ -117,11 +118,11 @@ func (s *snippet) checkKey(key, value *yaml.Node) {
 				"the first reboot after the join removes this block, because Muster disables cloud-init")
 		}
 	case "disk_setup", "fs_setup", "mounts":
-		s.warnOfDisks(key)
+		s.warnAboutDiskChanges(key)
 	}
-	if !slices.Contains(knownKeys, key.Value) && !slices.Contains(newerKeys, key.Value) {
+	if !slices.Contains(cloudConfigKeys, key.Value) && !slices.Contains(newerCloudConfigKeys, key.Value) {
 		instead := "remove it, unless the image's cloud-init supports it"
-		if near := problem.Nearest(key.Value, knownKeys); near != "" {
+		if near := problem.Nearest(key.Value, cloudConfigKeys); near != "" {
 			instead = "did you mean " + near + "?"
 		}
 		s.warnf(key, instead, "cloud-init has no such key")
@@ -135,47 +136,47 @@ func isTrue(n *yaml.Node) bool {
 	return slices.Contains([]string{"true", "yes", "on", "1"}, strings.ToLower(n.Value))
 }
 
-func (s *snippet) readFile(entry *yaml.Node) {
+func (s *snippet) checkWriteFilesEntry(entry *yaml.Node) {
 	name := decode.Child(entry, "path")
 	if name.Tag != "!!str" {
 		s.errorf(entry, "set path and content", "this file has no path")
 		return
 	}
-	s.makes(path.Join("/", name.Value), name)
-	if content := decode.Child(entry, "content"); changesDisks.MatchString(content.Value) {
-		s.warnOfDisks(content)
+	s.addResource(path.Join("/", name.Value), name)
+	if content := decode.Child(entry, "content"); diskOverwritePattern.MatchString(content.Value) {
+		s.warnAboutDiskChanges(content)
 	}
 }
 
 func (s *snippet) commands() []*yaml.Node {
-	reboot := s.finalReboot()
-	all := slices.Concat(items(s.root, "bootcmd"), items(s.root, "runcmd"))
+	reboot := s.trailingRebootCommand()
+	all := slices.Concat(listItems(s.root, "bootcmd"), listItems(s.root, "runcmd"))
 	return slices.DeleteFunc(all, func(command *yaml.Node) bool { return isEmpty(command) || command == reboot })
 }
 
-// lineOf returns a text, or the words of a list.
-func lineOf(n *yaml.Node) string {
+// flattenToLine returns a text, or the words of a list.
+func flattenToLine(n *yaml.Node) string {
 	line := n.Value
 	for _, word := range n.Content {
-		line += lineOf(word) + " "
+		line += flattenToLine(word) + " "
 	}
 	return line
 }
 
-// running matches a program at the beginning of a line. Elsewhere it may have a condition.
-func running(program string) *regexp.Regexp {
+// compileCommandPattern matches a program at the beginning of a line. Elsewhere it may have a condition.
+func compileCommandPattern(program string) *regexp.Regexp {
 	return regexp.MustCompile(`(?m)^(sudo +)?(/[a-z/]*bin/)?(` + program + `)(\s|;|$)`)
 }
 
 var (
-	shutsDown = running(`(systemctl +)?(reboot|poweroff|halt)|shutdown|(tel)?init +[06]`)
-	needsJoin = running(`kubectl|crictl|ctr`)
-	condition = regexp.MustCompile(`\|\||\[ |\b(if|case|test|grep)\b`)
+	shutdownCommandPattern    = compileCommandPattern(`(systemctl +)?(reboot|poweroff|halt)|shutdown|(tel)?init +[06]`)
+	clusterToolCommandPattern = compileCommandPattern(`kubectl|crictl|ctr`)
+	shellConditionPattern     = regexp.MustCompile(`\|\||\[ |\b(if|case|test|grep)\b`)
 )
 
-// seemsToReboot finds commands such as: apt-get -y upgrade && reboot.
-func seemsToReboot(line string) bool {
-	if condition.MatchString(line) {
+// isLikelyReboot finds commands such as: apt-get -y upgrade && reboot.
+func isLikelyReboot(line string) bool {
+	if shellConditionPattern.MatchString(line) {
 		return false
 	}
 	isReboot := func(words []string) bool { return slices.Contains(words, "reboot") }
@@ -186,22 +187,23 @@ func seemsToReboot(line string) bool {
 // checkCommand refuses what cloud-init's shellify does. It then runs no command of the list, and so none of Muster's.
 func (s *snippet) checkCommand(command *yaml.Node) {
 	isSwitch := command.Style == 0 && (isTrue(command) || isFalse(command))
-	switch line := lineOf(command); {
+	switch line := flattenToLine(command); {
 	case command.Kind != yaml.SequenceNode && (command.Tag != "!!str" || isSwitch):
 		s.errorf(command, "put the whole command in quotes", "YAML does not parse this as a string, so no command would run")
-	case shutsDown.MatchString(line):
-		s.programErrorf(command, forReboot, "this runs before Muster starts, and so again after each reboot")
-	case needsJoin.MatchString(line):
+	case shutdownCommandPattern.MatchString(line):
+		s.silenceableErrorf(command, adviceRebootAlternatives, "this runs before Muster starts, and so again after each reboot")
+	case clusterToolCommandPattern.MatchString(line):
 		s.warnf(command, "move it to commands.after", "this runs before Muster installs Kubernetes and the container runtime")
-	case changesDisks.MatchString(line):
-		s.warnOfDisks(command)
-	case seemsToReboot(shellLine(command)):
-		s.noticef(command, forReboot, "if this command always reboots, the machine never joins, because it runs again at each boot")
+	case diskOverwritePattern.MatchString(line):
+		s.warnAboutDiskChanges(command)
+	case isLikelyReboot(shellCommandLine(command)):
+		s.noticef(command, adviceRebootAlternatives,
+			"if this command always reboots, the machine never joins, because it runs again at each boot")
 	}
 }
 
-func (s *snippet) noteUsers() {
-	for _, user := range slices.Concat(items(s.root, "users"), []*yaml.Node{decode.Child(s.root, "user")}) {
+func (s *snippet) recordUsers() {
+	for _, user := range slices.Concat(listItems(s.root, "users"), []*yaml.Node{decode.Child(s.root, "user")}) {
 		names := user
 		if user.Kind == yaml.MappingNode {
 			names = decode.Child(user, "name")
@@ -209,42 +211,42 @@ func (s *snippet) noteUsers() {
 		if !isEmpty(user) && !isEmpty(names) && names.Kind == yaml.ScalarNode && names.Tag != "!!str" {
 			s.errorf(names, "put it in quotes", "YAML does not parse this name as a string")
 		}
-		for name := range strings.FieldsSeq(strings.ReplaceAll(lineOf(names), ",", " ")) {
+		for name := range strings.FieldsSeq(strings.ReplaceAll(flattenToLine(names), ",", " ")) {
 			if name != "default" {
-				s.makes("user:"+name, names)
+				s.addResource("user:"+name, names)
 			}
 		}
 	}
-	for _, line := range items(s.root, "ssh_authorized_keys") {
-		s.makes("key:"+plan.KeyIn(line.Value), line)
+	for _, line := range listItems(s.root, "ssh_authorized_keys") {
+		s.addResource("key:"+plan.KeyIn(line.Value), line)
 	}
 }
 
-// noteSources names files as cloud-init's cc_apt_configure.py and cc_yum_add_repo.py do.
-func (s *snippet) noteSources() {
+// recordPackageSources names files as cloud-init's cc_apt_configure.py and cc_yum_add_repo.py do.
+func (s *snippet) recordPackageSources() {
 	for key, source := range decode.Pairs(decode.Child(s.root, "apt", "sources")) {
 		name := key
 		if own := decode.Child(source, "filename"); !own.IsZero() {
 			name = own
 		}
 		if line := decode.Child(source, "source"); !line.IsZero() {
-			s.noteSource("/etc/apt/sources.list.d/"+strings.TrimSuffix(path.Base(name.Value), ".list")+".list", name, line.Value)
+			s.recordPackageSource("/etc/apt/sources.list.d/"+strings.TrimSuffix(path.Base(name.Value), ".list")+".list", name, line.Value)
 		}
 	}
 	for key, repository := range decode.Pairs(decode.Child(s.root, "yum_repos")) {
 		text := "[" + key.Value + "]\n"
 		for setting, value := range decode.Pairs(repository) {
-			line := lineOf(value)
+			line := flattenToLine(value)
 			if isFalse(value) {
 				line = "0"
 			}
 			text += setting.Value + "=" + line + "\n"
 		}
-		s.noteSource("/etc/yum.repos.d/"+key.Value+".repo", key, text)
+		s.recordPackageSource("/etc/yum.repos.d/"+key.Value+".repo", key, text)
 	}
 }
 
-func (s *snippet) noteSource(file string, n *yaml.Node, text string) {
-	s.makes(file, n)
-	s.collectFile(spec.File{At: s.at(n), Path: s.textAt(n, file), Contents: s.textAt(n, text)})
+func (s *snippet) recordPackageSource(file string, n *yaml.Node, text string) {
+	s.addResource(file, n)
+	s.collectFile(spec.File{At: s.registerPosition(n), Path: s.stringValueAt(n, file), Contents: s.stringValueAt(n, text)})
 }

@@ -20,83 +20,83 @@ import (
 	"muster/internal/spec"
 )
 
-// origin is the YAML node that a value of spec.SnippetContent comes from.
-type origin struct {
+// valueOrigin is the YAML node that a value of spec.SnippetContent comes from.
+type valueOrigin struct {
 	snippet *snippet
 	node    *yaml.Node
 }
 
-// Content returns the value of spec.Facts.Snippets.
-func (set *Set) Content() map[string]spec.SnippetContent {
+// ContentByTarget returns the value of spec.Facts.Snippets.
+func (set *Set) ContentByTarget() map[string]spec.SnippetContent {
 	content := map[string]spec.SnippetContent{}
-	merged := set.each(func(all []*snippet) plan.Snippets { return plan.Snippets{Content: contentOf(all)} })
+	merged := set.buildPerTarget(func(all []*snippet) plan.Snippets { return plan.Snippets{Content: combineContent(all)} })
 	for target, snippets := range merged {
 		content[target] = snippets.Content
 	}
 	return content
 }
 
-func contentOf(all []*snippet) (content spec.SnippetContent) {
+func combineContent(all []*snippet) (content spec.SnippetContent) {
 	for _, s := range all {
 		content.Add(s.content)
 	}
 	return content
 }
 
-// Claim is the value of problem.List.Claim. It moves a problem that a rule has found in Content to the snippet's line, and
+// ClaimProblem is the value of problem.List.Claim. It moves a problem that a rule has found in Content to the snippet's line, and
 // keeps it until Report.
-func (set *Set) Claim(p problem.Problem) bool {
+func (set *Set) ClaimProblem(p problem.Problem) bool {
 	from, found := set.origins[p.Path]
 	if !found {
 		return false
 	}
 	s := from.snippet
 	canBeSilenced := p.Severity != problem.Error || p.Accept != ""
-	moved := s.placed(from.node, p, canBeSilenced)
+	moved := s.locateProblem(from.node, p, canBeSilenced)
 	hasOwnLines := from.node.Style&yaml.LiteralStyle != 0 && (s.Source.Set || s.Text.Indent > 0)
 	if offset := p.Line - s.Line; offset > 0 && hasOwnLines { // the rule has called LineAt
 		moved.Line += offset
 		moved.Column = max(1, s.Text.Indent)
 	}
-	set.claiming.Lock()
-	defer set.claiming.Unlock()
+	set.claimMutex.Lock()
+	defer set.claimMutex.Unlock()
 	switch {
 	case set.reportedTo != nil:
 		set.reportedTo.Add(moved)
 	case canBeSilenced:
-		set.claimed = append(set.claimed, moved)
+		set.claimedProblems = append(set.claimedProblems, moved)
 	default: // so that a collision at the same node is not reported too
-		s.add(from.node, p, false)
+		s.addProblem(from.node, p, false)
 	}
 	return true
 }
 
-// at returns the place by which rules refer to a node. It is unknown for a missing node.
-func (s *snippet) at(n *yaml.Node) spec.At {
+// registerPosition returns the place by which rules refer to a node. It is unknown for a missing node.
+func (s *snippet) registerPosition(n *yaml.Node) spec.At {
 	if n.IsZero() {
 		return spec.At{}
 	}
 	at := s.At
 	at.Path += "." + s.paths[n]
-	s.set.origins[at.Path] = origin{s, n}
+	s.set.origins[at.Path] = valueOrigin{s, n}
 	return at
 }
 
-func (s *snippet) textAt(n *yaml.Node, text string) spec.Value[string] {
-	return spec.Value[string]{At: s.at(n), V: text, Set: !isEmpty(n), Indent: 1}
+func (s *snippet) stringValueAt(n *yaml.Node, text string) spec.Value[string] {
+	return spec.Value[string]{At: s.registerPosition(n), V: text, Set: !isEmpty(n), Indent: 1}
 }
 
-func (s *snippet) textIn(parent *yaml.Node, key string) spec.Value[string] {
+func (s *snippet) childStringValue(parent *yaml.Node, key string) spec.Value[string] {
 	n := decode.Child(parent, key)
 	if isEmpty(n) {
 		return spec.Value[string]{}
 	}
-	return s.textAt(n, n.Value)
+	return s.stringValueAt(n, n.Value)
 }
 
-func (s *snippet) boolIn(parent *yaml.Node, key string) spec.Value[bool] {
+func (s *snippet) childBoolValue(parent *yaml.Node, key string) spec.Value[bool] {
 	n := decode.Child(parent, key)
-	return spec.Value[bool]{At: s.at(n), V: isTrue(n), Set: !isEmpty(n)}
+	return spec.Value[bool]{At: s.registerPosition(n), V: isTrue(n), Set: !isEmpty(n)}
 }
 
 // childOrSelf returns the value of a key, or the mapping if it lacks the key.
@@ -107,40 +107,40 @@ func childOrSelf(mapping *yaml.Node, key string) *yaml.Node {
 	return mapping
 }
 
-// fileAt returns a file that has only the path of an entry.
-func (s *snippet) fileAt(entry *yaml.Node) spec.File {
+// newFileFromEntry returns a file that has only the path of an entry.
+func (s *snippet) newFileFromEntry(entry *yaml.Node) spec.File {
 	name := childOrSelf(entry, "path")
-	return spec.File{At: s.at(entry), Path: s.textAt(name, path.Join("/", name.Value))}
+	return spec.File{At: s.registerPosition(entry), Path: s.stringValueAt(name, path.Join("/", name.Value))}
 }
 
 func (s *snippet) collectCloudConfig() {
-	for _, entry := range items(s.root, "write_files") {
-		s.collectWrittenFile(entry)
+	for _, entry := range listItems(s.root, "write_files") {
+		s.collectWriteFilesEntry(entry)
 	}
 	for _, command := range s.commands() {
-		s.content.Commands = append(s.content.Commands, s.textAt(command, shellLine(command)))
+		s.content.Commands = append(s.content.Commands, s.stringValueAt(command, shellCommandLine(command)))
 	}
-	for _, entry := range items(s.root, "packages") {
-		name, _, _ := strings.Cut(lineOf(entry), " ") // a list also has the version
-		s.content.Packages = append(s.content.Packages, s.textAt(entry, name))
+	for _, entry := range listItems(s.root, "packages") {
+		name, _, _ := strings.Cut(flattenToLine(entry), " ") // a list also has the version
+		s.content.Packages = append(s.content.Packages, s.stringValueAt(entry, name))
 	}
 	s.content.KeepsHostKeys = isFalse(decode.Child(s.root, "ssh_deletekeys"))
 }
 
-func (s *snippet) collectWrittenFile(entry *yaml.Node) {
+func (s *snippet) collectWriteFilesEntry(entry *yaml.Node) {
 	if decode.Child(entry, "path").Tag != "!!str" { // readFile reports it
 		return
 	}
-	file := s.fileAt(entry)
-	file.Owner = s.textIn(entry, "owner")
+	file := s.newFileFromEntry(entry)
+	file.Owner = s.childStringValue(entry, "owner")
 	file.Owner.V = strings.TrimSuffix(file.Owner.V, ":")
 	file.Mode.At = file.At
 	written, err := cloudinit.DecodeWriteFilesEntry(withOctalMode(entry))
 	if err != nil {
 		s.noticef(entry, "check its permissions, encoding and content", "gen cannot decode this file, and so does not check its content")
 	} else {
-		file.Mode = s.textAt(childOrSelf(entry, "permissions"), fmt.Sprintf("%04o", uint32(written.Mode)))
-		file.Contents = s.textAt(childOrSelf(entry, "content"), string(written.Contents))
+		file.Mode = s.stringValueAt(childOrSelf(entry, "permissions"), fmt.Sprintf("%04o", uint32(written.Mode)))
+		file.Contents = s.stringValueAt(childOrSelf(entry, "content"), string(written.Contents))
 	}
 	if isTrue(decode.Child(entry, "defer")) {
 		s.content.Deferred = append(s.content.Deferred, file.At)
@@ -158,7 +158,8 @@ func withOctalMode(entry *yaml.Node) *yaml.Node {
 	if permissions.Tag != "!!int" || permissions.Decode(&mode) != nil {
 		return entry
 	}
-	return overlay(entry, &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{quoted("permissions"), quoted(fmt.Sprintf("%o", mode))}})
+	return mergeYAMLNodes(entry, &yaml.Node{Kind: yaml.MappingNode,
+		Content: []*yaml.Node{newQuotedScalar("permissions"), newQuotedScalar(fmt.Sprintf("%o", mode))}})
 }
 
 // collectFile also lists a file in systemd's directory as a unit, because that is how cloud-config defines units.
@@ -184,8 +185,8 @@ func (s *snippet) collectFile(file spec.File) {
 	s.content.Units = append(s.content.Units, unit)
 }
 
-// shellLine returns a command as cloud-init passes it to the shell.
-func shellLine(command *yaml.Node) string {
+// shellCommandLine returns a command as cloud-init passes it to the shell.
+func shellCommandLine(command *yaml.Node) string {
 	if command.Kind != yaml.SequenceNode {
 		return command.Value
 	}
@@ -197,65 +198,67 @@ func shellLine(command *yaml.Node) string {
 }
 
 func (s *snippet) collectButane() {
-	for _, entry := range items(s.root, "storage", "files") {
+	for _, entry := range listItems(s.root, "storage", "files") {
 		s.collectButaneFile(entry)
 	}
-	for _, entry := range items(s.root, "storage", "links") {
-		link := s.fileAt(entry)
-		link.Link = s.textIn(entry, "target")
+	for _, entry := range listItems(s.root, "storage", "links") {
+		link := s.newFileFromEntry(entry)
+		link.Link = s.childStringValue(entry, "target")
 		s.collectFile(link)
 	}
-	for _, entry := range items(s.root, "storage", "directories") {
-		s.content.Directories = append(s.content.Directories, s.fileAt(entry).Path)
+	for _, entry := range listItems(s.root, "storage", "directories") {
+		s.content.Directories = append(s.content.Directories, s.newFileFromEntry(entry).Path)
 	}
-	for _, entry := range items(s.root, "systemd", "units") {
-		unit := spec.Unit{At: s.at(entry), Name: s.textIn(entry, "name"), Contents: s.textIn(entry, "contents"),
-			Enabled: s.boolIn(entry, "enabled"), Mask: s.boolIn(entry, "mask")}
-		for _, d := range items(entry, "dropins") {
-			dropIn := spec.DropIn{At: s.at(d), Name: s.textIn(d, "name"), Contents: s.textIn(d, "contents")}
+	for _, entry := range listItems(s.root, "systemd", "units") {
+		unit := spec.Unit{At: s.registerPosition(entry), Name: s.childStringValue(entry, "name"),
+			Contents: s.childStringValue(entry, "contents"),
+			Enabled:  s.childBoolValue(entry, "enabled"), Mask: s.childBoolValue(entry, "mask")}
+		for _, d := range listItems(entry, "dropins") {
+			dropIn := spec.DropIn{At: s.registerPosition(d), Name: s.childStringValue(d, "name"),
+				Contents: s.childStringValue(d, "contents")}
 			unit.DropIns.Items = append(unit.DropIns.Items, dropIn)
 		}
 		s.content.Units = append(s.content.Units, unit)
 	}
-	for _, account := range slices.Concat(items(s.root, "passwd", "users"), items(s.root, "passwd", "groups")) {
+	for _, account := range slices.Concat(listItems(s.root, "passwd", "users"), listItems(s.root, "passwd", "groups")) {
 		s.content.Accounts = append(s.content.Accounts, decode.Child(account, "name").Value)
 	}
-	for _, entry := range items(s.root, "storage", "filesystems") {
+	for _, entry := range listItems(s.root, "storage", "filesystems") {
 		if isTrue(decode.Child(entry, "with_mount_unit")) {
-			s.content.Mounts = append(s.content.Mounts, s.fileAt(entry).Path)
+			s.content.Mounts = append(s.content.Mounts, s.newFileFromEntry(entry).Path)
 		}
 	}
-	for _, argument := range items(s.root, "kernel_arguments", "should_exist") {
+	for _, argument := range listItems(s.root, "kernel_arguments", "should_exist") {
 		s.content.KernelArguments = append(s.content.KernelArguments, argument.Value)
 	}
 	s.collectDownloads(s.root)
 }
 
-// remoteSource matches the URLs for which Ignition needs a network.
-var remoteSource = regexp.MustCompile(`^(?i:https?|tftp|s3|arn|gs):`)
+// remoteSourcePattern matches the URLs for which Ignition needs a network.
+var remoteSourcePattern = regexp.MustCompile(`^(?i:https?|tftp|s3|arn|gs):`)
 
 // collectDownloads finds the remote sources of files, CAs, key files and merged configs.
 func (s *snippet) collectDownloads(n *yaml.Node) {
 	for _, inner := range n.Content {
 		s.collectDownloads(inner)
 	}
-	if source := decode.Child(n, "source"); remoteSource.MatchString(source.Value) {
-		s.content.Downloads = append(s.content.Downloads, s.at(source))
+	if source := decode.Child(n, "source"); remoteSourcePattern.MatchString(source.Value) {
+		s.content.Downloads = append(s.content.Downloads, s.registerPosition(source))
 	}
 }
 
 func (s *snippet) collectButaneFile(entry *yaml.Node) {
-	file := s.fileAt(entry)
+	file := s.newFileFromEntry(entry)
 	file.Mode.At = file.At
 	var mode int
 	if n := decode.Child(entry, "mode"); !isEmpty(n) && n.Decode(&mode) == nil { // Butane reports other values
-		file.Mode = s.textAt(n, fmt.Sprintf("%04o", mode))
+		file.Mode = s.stringValueAt(n, fmt.Sprintf("%04o", mode))
 	}
-	file.Owner = s.textIn(decode.Child(entry, "user"), "name")
-	if group := s.textIn(decode.Child(entry, "group"), "name"); group.Set {
+	file.Owner = s.childStringValue(decode.Child(entry, "user"), "name")
+	if group := s.childStringValue(decode.Child(entry, "group"), "name"); group.Set {
 		file.Owner = spec.Value[string]{At: file.Owner.Or(group.At), V: cmp.Or(file.Owner.V, "root") + ":" + group.V, Set: true}
 	}
-	resources := items(entry, "append")
+	resources := listItems(entry, "append")
 	if contents := decode.Child(entry, "contents"); isEmpty(contents) {
 		s.content.Appended = append(s.content.Appended, file.At)
 	} else {
@@ -263,16 +266,16 @@ func (s *snippet) collectButaneFile(entry *yaml.Node) {
 	}
 	file.Contents.At = file.At
 	if len(resources) == 1 {
-		file.Contents = s.textAt(childOrSelf(resources[0], "inline"), "")
+		file.Contents = s.stringValueAt(childOrSelf(resources[0], "inline"), "")
 	}
 	for _, resource := range resources {
-		file.Contents.V += s.textOf(resource)
+		file.Contents.V += s.decodeButaneResource(resource)
 	}
 	s.collectFile(file)
 }
 
-// textOf returns the text of a Butane resource, or "" if the machine downloads it.
-func (s *snippet) textOf(resource *yaml.Node) string {
+// decodeButaneResource returns the text of a Butane resource, or "" if the machine downloads it.
+func (s *snippet) decodeButaneResource(resource *yaml.Node) string {
 	if inline := decode.Child(resource, "inline"); !isEmpty(inline) {
 		return inline.Value
 	}

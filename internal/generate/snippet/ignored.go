@@ -17,13 +17,13 @@ import (
 // A team's snippet also serves machines that are not nodes. Muster ignores the parts that set a host name or end with a reboot.
 
 const (
-	ignoredName = "Muster ignores this, because a node's host name comes from nodes[].name, or in a pool from the platform"
-	ifShared    = "remove it, or accept this warning if other machines use the snippet"
-	forReboots  = "if nodes need the reboot, set commands: {before: [reboot]} in the spec"
+	ignoredHostNameMessage = "Muster ignores this, because a node's host name comes from nodes[].name, or in a pool from the platform"
+	adviceRemoveOrAccept   = "remove it, or accept this warning if other machines use the snippet"
+	adviceRebootInSpec     = "if nodes need the reboot, set commands: {before: [reboot]} in the spec"
 )
 
-// hostNameKeys returns the cloud-config keys that would change the name with which a machine joins.
-func hostNameKeys(t spec.Target, profile *profiles.Profile) []string {
+// ignoredHostNameKeys returns the cloud-config keys that would change the name with which a machine joins.
+func ignoredHostNameKeys(t spec.Target, profile *profiles.Profile) []string {
 	keys := []string{"hostname", "fqdn", "preserve_hostname"}
 	if t.Node != nil {
 		keys = append(keys, "create_hostname_file")
@@ -34,8 +34,8 @@ func hostNameKeys(t spec.Target, profile *profiles.Profile) []string {
 	return keys
 }
 
-// ignoresKey reports whether a top-level key stays out of the user-data.
-func (s *snippet) ignoresKey(key string, value *yaml.Node) bool {
+// isIgnoredKey reports whether a top-level key stays out of the user-data.
+func (s *snippet) isIgnoredKey(key string, value *yaml.Node) bool {
 	switch key {
 	case "merge_how", "merge_type", "manage_etc_hosts":
 		return true
@@ -51,10 +51,10 @@ func (s *snippet) ignoresKey(key string, value *yaml.Node) bool {
 func (s *snippet) checkHostName(m plan.Machine) {
 	for key, value := range decode.Pairs(s.root) {
 		switch name := key.Value; {
-		case isEmpty(value), !slices.Contains(s.hostNameKeys, name), !s.ignoresKey(name, value):
+		case isEmpty(value), !slices.Contains(s.hostNameKeys, name), !s.isIgnoredKey(name, value):
 		case value.Value == m.Config.Hostname, name == "preserve_hostname" && isFalse(value):
 		default:
-			s.warnf(key, ifShared, ignoredName)
+			s.warnf(key, adviceRemoveOrAccept, ignoredHostNameMessage)
 		}
 	}
 }
@@ -66,26 +66,26 @@ func (s *snippet) dropHostNameFile(files *yaml.Node) {
 		if files.Kind != yaml.SequenceNode || path.Join("/", name.Value) != "/etc/hostname" {
 			return false
 		}
-		s.warnf(name, ifShared, ignoredName)
+		s.warnf(name, adviceRemoveOrAccept, ignoredHostNameMessage)
 		return true
 	})
 }
 
-var onlyReboots = regexp.MustCompile(`^((sync|sleep +\w+) *(;|&&) *)*(sudo +)?(/[a-z/]*bin/)?` +
+var rebootOnlyCommandPattern = regexp.MustCompile(`^((sync|sleep +\w+) *(;|&&) *)*(sudo +)?(/[a-z/]*bin/)?` +
 	`((systemctl +)?reboot|shutdown +(-r|--reboot)|(tel)?init +6)( +([\w+.!-]+|"[^"$]*"|'[^']*'))*$`)
 
-// finalReboot returns the last entry of runcmd if it only reboots, or else nil.
-func (s *snippet) finalReboot() *yaml.Node {
-	commands := slices.DeleteFunc(slices.Clone(items(s.root, "runcmd")), isEmpty)
+// trailingRebootCommand returns the last entry of runcmd if it only reboots, or else nil.
+func (s *snippet) trailingRebootCommand() *yaml.Node {
+	commands := slices.DeleteFunc(slices.Clone(listItems(s.root, "runcmd")), isEmpty)
 	if len(commands) == 0 {
 		return nil
 	}
-	if last := commands[len(commands)-1]; onlyReboots.MatchString(strings.TrimSpace(lineOf(last))) {
+	if last := commands[len(commands)-1]; rebootOnlyCommandPattern.MatchString(strings.TrimSpace(flattenToLine(last))) {
 		return last
 	}
 	return nil
 }
 
-func (s *snippet) warnOfReboot(n *yaml.Node) {
-	s.warnf(n, ifShared+"; "+forReboots, "Muster ignores this reboot, because it would interrupt the first boot")
+func (s *snippet) warnAboutIgnoredReboot(n *yaml.Node) {
+	s.warnf(n, adviceRemoveOrAccept+"; "+adviceRebootInSpec, "Muster ignores this reboot, because it would interrupt the first boot")
 }

@@ -22,7 +22,7 @@ func TestKnownKeys(t *testing.T) {
 	if err := json.Unmarshal(text, &schema); err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(slices.Sorted(maps.Keys(schema.Properties)), knownKeys); diff != "" {
+	if diff := cmp.Diff(slices.Sorted(maps.Keys(schema.Properties)), cloudConfigKeys); diff != "" {
 		t.Error(diff)
 	}
 }

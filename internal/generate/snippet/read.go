@@ -16,8 +16,8 @@ import (
 	"muster/profiles"
 )
 
-// otherKinds are the kinds of user-data that are no cloud-config, by their beginnings.
-var otherKinds = []struct {
+// unsupportedUserDataFormats are the kinds of user-data that are no cloud-config, by their beginnings.
+var unsupportedUserDataFormats = []struct {
 	start         *regexp.Regexp
 	what, instead string
 }{
@@ -28,33 +28,33 @@ var otherKinds = []struct {
 		"list each of its cloud-configs as a separate snippet"},
 }
 
-var advice = decode.Advice{Empty: "add keys and values, or remove the snippet", TooLarge: "let machines fetch large files",
+var parseErrorAdvice = decode.Advice{Empty: "add keys and values, or remove the snippet", TooLarge: "let machines fetch large files",
 	Second: "list each YAML document as a separate snippet", Foreign: "use a cloud-config or Butane file"}
 
-func (set *Set) read(item spec.Snippet, profile *profiles.Profile, hostNameKeys []string) *snippet {
+func (set *Set) readSnippet(item spec.Snippet, profile *profiles.Profile, hostNameKeys []string) *snippet {
 	s := &snippet{Snippet: item, set: set, profile: profile, paths: map[*yaml.Node]string{}, hostNameKeys: hostNameKeys}
-	text, atHand := s.text()
-	if !atHand {
+	text, available := s.loadText()
+	if !available {
 		return s
 	}
 	s.root = s.parse(text)
 	if s.root == nil {
 		return s
 	}
-	s.notePaths(s.root, "")
+	s.recordYAMLPaths(s.root, "")
 	if s.isButane() {
 		s.readButane(text)
 	} else {
 		s.readCloudConfig()
 	}
 	sum := sha256.New()
-	writeValues(sum, s.root)
+	writeDigestInput(sum, s.root)
 	s.digest = string(sum.Sum(nil))
 	return s
 }
 
-// text returns the snippet in UTF-8. The spec's rules report a file that cannot be read.
-func (s *snippet) text() (text []byte, atHand bool) {
+// loadText returns the snippet in UTF-8. The spec's rules report a file that cannot be read.
+func (s *snippet) loadText() (text []byte, available bool) {
 	if s.Text.Set || !s.Source.Set {
 		return []byte(s.Text.V.Reveal()), s.Text.Set
 	}
@@ -63,43 +63,43 @@ func (s *snippet) text() (text []byte, atHand bool) {
 }
 
 func (s *snippet) parse(text []byte) *yaml.Node {
-	for _, kind := range otherKinds {
+	for _, kind := range unsupportedUserDataFormats {
 		if kind.start.Match(text) {
 			s.errorf(&yaml.Node{Line: 1, Column: 1}, kind.instead, "this is %s", kind.what)
 			return nil
 		}
 	}
 	var found problem.List
-	root := decode.ParseExternal(text, advice, &found)
+	root := decode.ParseExternal(text, parseErrorAdvice, &found)
 	for _, p := range found.Sorted() {
-		s.add(&yaml.Node{Line: p.Line, Column: p.Column}, p, p.Severity != problem.Error)
+		s.addProblem(&yaml.Node{Line: p.Line, Column: p.Column}, p, p.Severity != problem.Error)
 	}
 	if root != nil && root.Kind != yaml.MappingNode {
-		s.errorf(root, advice.Foreign, "a mapping is expected here")
+		s.errorf(root, parseErrorAdvice.Foreign, "a mapping is expected here")
 		return nil
 	}
 	return root
 }
 
-// notePaths also refuses the tags of other tools, for which a machine would drop its whole boot config.
-func (s *snippet) notePaths(n *yaml.Node, path string) {
+// recordYAMLPaths also refuses the tags of other tools, for which a machine would drop its whole boot config.
+func (s *snippet) recordYAMLPaths(n *yaml.Node, path string) {
 	s.paths[n] = path
-	if n.Style&yaml.TaggedStyle != 0 && (!knownTag.MatchString(n.Tag) || n.Decode(new(any)) != nil) {
+	if n.Style&yaml.TaggedStyle != 0 && (!supportedTagPattern.MatchString(n.Tag) || n.Decode(new(any)) != nil) {
 		s.errorf(n, "use the plain value, in quotes if it begins with !", "machines cannot read this value with its tag")
 	}
 	for key, value := range decode.Pairs(n) {
-		s.notePaths(key, decode.JoinPath(path, key.Value))
-		s.notePaths(value, s.paths[key])
+		s.recordYAMLPaths(key, decode.JoinPath(path, key.Value))
+		s.recordYAMLPaths(value, s.paths[key])
 	}
-	for i, item := range items(n) {
-		s.notePaths(item, fmt.Sprintf("%s[%d]", path, i))
+	for i, item := range listItems(n) {
+		s.recordYAMLPaths(item, fmt.Sprintf("%s[%d]", path, i))
 	}
 }
 
-var knownTag = regexp.MustCompile(`^!!(str|int|float|bool|null|binary|seq|map)$`)
+var supportedTagPattern = regexp.MustCompile(`^!!(str|int|float|bool|null|binary|seq|map)$`)
 
-// items returns those of the list below some keys. Anything else has none.
-func items(n *yaml.Node, keys ...string) []*yaml.Node {
+// listItems returns those of the list below some keys. Anything else has none.
+func listItems(n *yaml.Node, keys ...string) []*yaml.Node {
 	if list := decode.Child(n, keys...); list.Kind == yaml.SequenceNode {
 		return list.Content
 	}
@@ -111,15 +111,15 @@ func isEmpty(n *yaml.Node) bool {
 	return n.Tag == "!!null" || (n.Kind != yaml.ScalarNode && len(n.Content) == 0)
 }
 
-func writeValues(w io.Writer, n *yaml.Node) {
+func writeDigestInput(w io.Writer, n *yaml.Node) {
 	fmt.Fprintf(w, "%s %d %d %s\n", n.Tag, len(n.Content), len(n.Value), n.Value)
 	for _, inner := range n.Content {
-		writeValues(w, inner)
+		writeDigestInput(w, inner)
 	}
 }
 
-// place returns where a node is, in the snippet's file or in the spec.
-func (s *snippet) place(n *yaml.Node) problem.At {
+// nodePosition returns where a node is, in the snippet's file or in the spec.
+func (s *snippet) nodePosition(n *yaml.Node) problem.At {
 	if s.Source.Set {
 		return problem.At{Path: s.paths[n], Line: n.Line, Column: n.Column}
 	}
@@ -130,27 +130,27 @@ func (s *snippet) place(n *yaml.Node) problem.At {
 	return at
 }
 
-// location is where a problem is: in which snippet, and at which path, line and column in it.
-type location struct {
+// problemKey is where a problem is: in which snippet, and at which path, line and column in it.
+type problemKey struct {
 	snippet string
 	at      problem.At
 }
 
-// add notes a problem, unless the node has one that is as severe.
-func (s *snippet) add(n *yaml.Node, p problem.Problem, canBeSilenced bool) {
+// addProblem notes a problem, unless the node has one that is as severe.
+func (s *snippet) addProblem(n *yaml.Node, p problem.Problem, canBeSilenced bool) {
 	if !canBeSilenced {
 		s.isRefused = true
 	}
-	key := location{s.Path, problem.At{Path: s.paths[n], Line: n.Line, Column: n.Column}}
-	earlier, isKnown := s.set.found[key]
+	key := problemKey{s.Path, problem.At{Path: s.paths[n], Line: n.Line, Column: n.Column}}
+	earlier, isKnown := s.set.problemsByNode[key]
 	if !isKnown || p.Severity < earlier.Severity || (earlier.Accept != "" && !canBeSilenced) {
-		s.set.found[key] = s.placed(n, p, canBeSilenced)
+		s.set.problemsByNode[key] = s.locateProblem(n, p, canBeSilenced)
 	}
 }
 
-// placed returns a problem with the place of a node. check.accept names it by the snippet and the path in it.
-func (s *snippet) placed(n *yaml.Node, p problem.Problem, canBeSilenced bool) problem.Problem {
-	p.At = s.place(n)
+// locateProblem returns a problem with the place of a node. check.accept names it by the snippet and the path in it.
+func (s *snippet) locateProblem(n *yaml.Node, p problem.Problem, canBeSilenced bool) problem.Problem {
+	p.At = s.nodePosition(n)
 	if s.Source.Set {
 		p.File = spec.Beside(s.set.specFile, s.Source.V)
 	} else if s.paths[n] != "" {
@@ -163,27 +163,28 @@ func (s *snippet) placed(n *yaml.Node, p problem.Problem, canBeSilenced bool) pr
 }
 
 func (s *snippet) errorf(n *yaml.Node, instead, format string, args ...any) {
-	s.add(n, problem.Problem{Message: fmt.Sprintf(format, args...), Instead: instead}, false)
+	s.addProblem(n, problem.Problem{Message: fmt.Sprintf(format, args...), Instead: instead}, false)
 }
 
-// programErrorf is for an error about which people may know better.
-func (s *snippet) programErrorf(n *yaml.Node, instead, format string, args ...any) {
-	s.add(n, problem.Problem{Message: fmt.Sprintf(format, args...), Instead: instead}, true)
+// silenceableErrorf is for an error about which people may know better.
+func (s *snippet) silenceableErrorf(n *yaml.Node, instead, format string, args ...any) {
+	s.addProblem(n, problem.Problem{Message: fmt.Sprintf(format, args...), Instead: instead}, true)
 }
 
 func (s *snippet) warnf(n *yaml.Node, instead, format string, args ...any) {
-	s.add(n, problem.Problem{Severity: problem.Warning, Message: fmt.Sprintf(format, args...), Instead: instead}, true)
+	s.addProblem(n, problem.Problem{Severity: problem.Warning, Message: fmt.Sprintf(format, args...), Instead: instead}, true)
 }
 
 func (s *snippet) noticef(n *yaml.Node, instead, format string, args ...any) {
-	s.add(n, problem.Problem{Severity: problem.Notice, Message: fmt.Sprintf(format, args...), Instead: instead}, true)
+	s.addProblem(n, problem.Problem{Severity: problem.Notice, Message: fmt.Sprintf(format, args...), Instead: instead}, true)
 }
 
-// changesDisks matches the programs that overwrite disks.
-var changesDisks = regexp.MustCompile(`(?m)^[^#\n]*(\b(mkfs(\.\w+)?|mke2fs|mkswap|wipefs|blkdiscard|sgdisk|sfdisk|parted|pvcreate|` +
-	`luksFormat|zpool create|mdadm (--create|-C)) |\bof=/dev/(disk|[shv]d|xvd|nvme|mmc))`)
+// diskOverwritePattern matches the programs that overwrite disks.
+var diskOverwritePattern = regexp.MustCompile(
+	`(?m)^[^#\n]*(\b(mkfs(\.\w+)?|mke2fs|mkswap|wipefs|blkdiscard|sgdisk|sfdisk|parted|pvcreate|` +
+		`luksFormat|zpool create|mdadm (--create|-C)) |\bof=/dev/(disk|[shv]d|xvd|nvme|mmc))`)
 
-func (s *snippet) warnOfDisks(n *yaml.Node) {
+func (s *snippet) warnAboutDiskChanges(n *yaml.Node) {
 	s.warnf(n, "use system.mounts, which formats only blank disks",
 		"Muster's guards do not cover what a snippet does to disks: it runs again on a reinstalled machine, and gen serve does not "+
 			"know which disks it uses")

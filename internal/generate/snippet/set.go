@@ -26,23 +26,23 @@ import (
 type Set struct {
 	specFile string
 	readFile func(name string) ([]byte, error)
-	// ofTarget has the snippets of each node and pool, by its path in the spec.
-	ofTarget map[string][]*snippet
-	// found has the most severe problem at each location. A thousand machines may meet the same one.
-	found map[location]problem.Problem
+	// byTarget has the snippets of each node and pool, by its path in the spec.
+	byTarget map[string][]*snippet
+	// problemsByNode has the most severe problem at each location. A thousand machines may meet the same one.
+	problemsByNode map[problemKey]problem.Problem
 	// origins has the values of Content by their paths.
-	origins map[string]origin
-	// claimed has the problems that rules have found. claiming guards it, because machines are planned in parallel.
-	claimed  []problem.Problem
-	claiming sync.Mutex
+	origins map[string]valueOrigin
+	// claimedProblems has the problems that rules have found. claiming guards it, because machines are planned in parallel.
+	claimedProblems []problem.Problem
+	claimMutex      sync.Mutex
 	// reportedTo is set by Report. Problems of later stages go there at once.
 	reportedTo *problem.List
 }
 
 // Read reads and checks each snippet that some machine gets. readFile takes a path from the spec.
 func Read(c *spec.Cluster, loaded map[string]*profiles.Profile, specFile string, readFile func(string) ([]byte, error)) *Set {
-	set := &Set{specFile: specFile, readFile: readFile, ofTarget: map[string][]*snippet{}, origins: map[string]origin{},
-		found: map[location]problem.Problem{}}
+	set := &Set{specFile: specFile, readFile: readFile, byTarget: map[string][]*snippet{}, origins: map[string]valueOrigin{},
+		problemsByNode: map[problemKey]problem.Problem{}}
 	known := map[string]*snippet{}
 	for _, t := range c.Targets() {
 		profile := loaded[t.Profile.V]
@@ -51,28 +51,28 @@ func Read(c *spec.Cluster, loaded map[string]*profiles.Profile, specFile string,
 		}
 		own, _ := t.Snippets(profile.Format.V)
 		for _, item := range own {
-			nameKeys := hostNameKeys(t, profile)
+			nameKeys := ignoredHostNameKeys(t, profile)
 			key := fmt.Sprintln(t.Profile.V, item.Path, nameKeys)
 			if known[key] == nil {
-				known[key] = set.read(item, profile, nameKeys)
+				known[key] = set.readSnippet(item, profile, nameKeys)
 			}
 			s := known[key]
 			isSame := func(other *snippet) bool { return s.root != nil && other.digest == s.digest }
-			set.ofTarget[t.At.Path] = append(slices.DeleteFunc(set.ofTarget[t.At.Path], isSame), s)
+			set.byTarget[t.At.Path] = append(slices.DeleteFunc(set.byTarget[t.At.Path], isSame), s)
 		}
 	}
 	return set
 }
 
-// Plans returns the value of plan.Input.Snippets.
-func (set *Set) Plans() map[string]plan.Snippets { return set.each(merge) }
+// MergeByTarget returns the value of plan.Input.Snippets.
+func (set *Set) MergeByTarget() map[string]plan.Snippets { return set.buildPerTarget(mergeSnippets) }
 
-// Redacted is Plans without secrets. It leaves out the snippets that are withheld, or whose place in the spec is private.
-func (set *Set) Redacted(isPrivate func(spec.At) bool) map[string]plan.Snippets {
-	return set.each(func(all []*snippet) plan.Snippets {
+// MergeRedactedByTarget is Plans without secrets. It leaves out the snippets that are withheld, or whose place in the spec is private.
+func (set *Set) MergeRedactedByTarget(isPrivate func(spec.At) bool) map[string]plan.Snippets {
+	return set.buildPerTarget(func(all []*snippet) plan.Snippets {
 		isHidden := func(s *snippet) bool { return s.root == nil || isPrivate(s.Source.At.Or(s.Text.At)) }
 		public := slices.DeleteFunc(slices.Clone(all), isHidden)
-		out := merge(public)
+		out := mergeSnippets(public)
 		out.Digest = redact.Mark
 		for i, s := range out.Merged {
 			out.Merged[i] = node.Snippet{Contents: redact.Snippet(s.Contents)}
@@ -80,18 +80,18 @@ func (set *Set) Redacted(isPrivate func(spec.At) bool) map[string]plan.Snippets 
 		switch {
 		case len(public) == len(all):
 		case len(out.Merged) > 0 && !all[0].isButane():
-			out.Merged[0].Contents = append(out.Merged[0].Contents, redact.WholeSnippet...)
+			out.Merged[0].Contents = append(out.Merged[0].Contents, redact.SnippetPlaceholder...)
 		default:
-			out.Merged = append(out.Merged, node.Snippet{Contents: []byte(redact.WholeSnippet)})
+			out.Merged = append(out.Merged, node.Snippet{Contents: []byte(redact.SnippetPlaceholder)})
 		}
 		return out
 	})
 }
 
-// each calls a function once for all targets that have the same snippets.
-func (set *Set) each(planOf func([]*snippet) plan.Snippets) map[string]plan.Snippets {
+// buildPerTarget calls a function once for all targets that have the same snippets.
+func (set *Set) buildPerTarget(planOf func([]*snippet) plan.Snippets) map[string]plan.Snippets {
 	plans, made := map[string]plan.Snippets{}, map[string]plan.Snippets{}
-	for target, all := range set.ofTarget {
+	for target, all := range set.byTarget {
 		key := ""
 		for _, s := range all {
 			key += fmt.Sprintf("%p ", s)
@@ -104,8 +104,8 @@ func (set *Set) each(planOf func([]*snippet) plan.Snippets) map[string]plan.Snip
 	return plans
 }
 
-func merge(all []*snippet) (out plan.Snippets) {
-	out.Content = contentOf(all)
+func mergeSnippets(all []*snippet) (out plan.Snippets) {
+	out.Content = combineContent(all)
 	all = slices.DeleteFunc(slices.Clone(all), func(s *snippet) bool { return s.root == nil || s.isRefused })
 	if len(all) == 0 {
 		return out
@@ -113,10 +113,10 @@ func merge(all []*snippet) (out plan.Snippets) {
 	digests := ""
 	for _, s := range all {
 		digests += s.digest
-		for _, p := range s.parts {
+		for _, p := range s.resources {
 			out.Parts = append(out.Parts, p.name)
 		}
-		out.Merged = append(out.Merged, node.Snippet{Contents: s.translated})
+		out.Merged = append(out.Merged, node.Snippet{Contents: s.ignitionConfig})
 	}
 	out.Digest = fmt.Sprintf("%x", sha256.Sum256([]byte(digests)))
 	last := all[len(all)-1]
@@ -128,22 +128,22 @@ func merge(all []*snippet) (out plan.Snippets) {
 	return out
 }
 
-// Report adds the snippets' problems, and their collisions with the machines that could be planned.
-func (set *Set) Report(c *spec.Cluster, machines []plan.Machine, problems *problem.List) {
+// ReportProblems adds the snippets' problems, and their collisions with the machines that could be planned.
+func (set *Set) ReportProblems(c *spec.Cluster, machines []plan.Machine, problems *problem.List) {
 	for _, m := range machines {
-		snippets := set.ofTarget[m.Target.At.Path]
+		snippets := set.byTarget[m.Target.At.Path]
 		if len(snippets) == 0 {
 			continue
 		}
-		own := partsOf(m)
+		own := plannedResources(m)
 		for _, s := range snippets {
 			if s.root != nil {
-				s.checkAgainst(c, m, own)
+				s.checkCollisions(c, m, own)
 			}
 		}
 	}
 	set.reportedTo = problems
-	for _, p := range slices.AppendSeq(set.claimed, maps.Values(set.found)) {
+	for _, p := range slices.AppendSeq(set.claimedProblems, maps.Values(set.problemsByNode)) {
 		problems.Add(p)
 	}
 }
@@ -160,19 +160,21 @@ type snippet struct {
 	// isRefused is true after an error that check.accept cannot silence.
 	isRefused bool
 	// hostNameKeys are ignored on the machines that get this snippet.
-	hostNameKeys []string
-	content      spec.SnippetContent
-	parts        []part
-	digest       string
-	translated   []byte
+	hostNameKeys   []string
+	content        spec.SnippetContent
+	resources      []resource
+	digest         string
+	ignitionConfig []byte
 }
 
-// part is one of plan.Snippets.Parts, with its place.
-type part struct {
+// resource is one of plan.Snippets.Parts, with its place.
+type resource struct {
 	name string
 	at   *yaml.Node
 }
 
 func (s *snippet) isButane() bool { return s.profile.Format.V == render.Ignition }
 
-func (s *snippet) makes(name string, at *yaml.Node) { s.parts = append(s.parts, part{name, at}) }
+func (s *snippet) addResource(name string, at *yaml.Node) {
+	s.resources = append(s.resources, resource{name, at})
+}

@@ -11,11 +11,11 @@ import (
 	"muster/internal/plan"
 )
 
-// commands returns what people have to run for charts and manifests that are new or changed, because machines install
+// addonCommands returns what people have to run for charts and manifests that are new or changed, because machines install
 // them only when the cluster is made.
-func (c *comparison) commands() []string {
+func (c *comparison) addonCommands() []string {
 	i := slices.IndexFunc(c.machines, func(m plan.Machine) bool { return m.Target.IsControlPlane() && c.wasControlPlane(m.Folder()) })
-	if i < 0 || c.report.Cause.onlyGen() {
+	if i < 0 || c.report.Cause.isOnlyGenUpdate() {
 		return nil
 	}
 	m := c.machines[i]
@@ -26,7 +26,7 @@ func (c *comparison) commands() []string {
 	}
 	var commands []string
 	for _, a := range m.Addons {
-		if !c.changed(m.Folder(), a.File) && !c.changed(m.Folder(), a.Values) && bytes.Contains(before, []byte(a.SHA256)) {
+		if !c.hasFileChanged(m.Folder(), a.File) && !c.hasFileChanged(m.Folder(), a.Values) && bytes.Contains(before, []byte(a.SHA256)) {
 			continue
 		}
 		local := func(file string) string {
@@ -56,15 +56,15 @@ func (c *comparison) commands() []string {
 	return commands
 }
 
-// changed reports whether a file of a machine differs from what gen wrote last.
-func (c *comparison) changed(folder, file string) bool {
+// hasFileChanged reports whether a file of a machine differs from what gen wrote last.
+func (c *comparison) hasFileChanged(folder, file string) bool {
 	return slices.ContainsFunc(c.report.Files, func(f File) bool {
 		return f.Path == folder+"/"+layout.Embedded(file) && f.Change != Removed && c.isNews(f)
 	})
 }
 
-// forRunning prints the last lines of both forms: what to do for a cluster that runs.
-func (p *printer) forRunning(r *Report) {
+// printRunningClusterSteps prints the last lines of both forms: what to do for a cluster that runs.
+func (p *printer) printRunningClusterSteps(r *Report) {
 	if r.Upgrade != "" {
 		p.line("", r.Upgrade)
 	}

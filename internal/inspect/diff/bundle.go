@@ -9,25 +9,25 @@ import (
 	"muster/internal/plan"
 )
 
-// NewScripts says if workers ask the rendezvous for scripts that no earlier boot config has asked for. That is not among
+// ScriptBundleWarnings says if workers ask the rendezvous for scripts that no earlier boot config has asked for. That is not among
 // the Dangers: each new gen brings it about, running machines are not affected, and new ones go on after gen apply.
-func NewScripts(before, now []Member, hints hint.Formatter) []string {
-	return change{clusterOf(before), clusterOf(now), hints}.newScripts()
+func ScriptBundleWarnings(before, now []Member, hints hint.Formatter) []string {
+	return clusterChange{newClusterSnapshot(before), newClusterSnapshot(now), hints}.scriptBundleWarnings()
 }
 
-func (c change) newScripts() []string {
-	if len(c.before.planes) == 0 {
+func (c clusterChange) scriptBundleWarnings() []string {
+	if len(c.before.controlPlanes) == 0 {
 		return nil
 	}
 	var names []string
 	var wanted string
 	for _, m := range c.now.workers {
-		if digest := bundleOf(m); digest != "" {
+		if digest := scriptBundleDigest(m); digest != "" {
 			names = append(names, m.Name)
 			wanted = digest
 		}
 	}
-	known := func(m Member) bool { return bundleOf(m) == wanted }
+	known := func(m Member) bool { return scriptBundleDigest(m) == wanted }
 	if len(names) == 0 || slices.ContainsFunc(c.before.workers, known) {
 		return nil
 	}
@@ -36,8 +36,8 @@ func (c change) newScripts() []string {
 		"rendezvous.filesURL", problem.Names(names), c.hints.Command("apply"))}
 }
 
-// bundleOf returns the digest of the bundle that a machine fetches, or "".
-func bundleOf(m Member) string {
+// scriptBundleDigest returns the digest of the bundle that a machine fetches, or "".
+func scriptBundleDigest(m Member) string {
 	index, _ := m.Read(plan.FetchIndex) // most have none
 	return plan.BundleIn(index)
 }

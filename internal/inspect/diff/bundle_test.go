@@ -25,7 +25,7 @@ func TestWarningOfScriptsThatTheRendezvousMayLack(t *testing.T) {
 		"with filesURL": {with("aa 1\n"), with(""), false},
 		"a new cluster": {nil, with("aa 1\n"), false},
 	} {
-		if got := diff.NewScripts(c.before, c.now, nil); strings.Contains(fmt.Sprint(got), "machines of p fetch") != c.warns {
+		if got := diff.ScriptBundleWarnings(c.before, c.now, nil); strings.Contains(fmt.Sprint(got), "machines of p fetch") != c.warns {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

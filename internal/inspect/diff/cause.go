@@ -20,8 +20,8 @@ type Cause struct {
 	Meaning string `json:"meaning"`
 }
 
-// causeOf compares what the folder was made from with what the new tree is made from.
-func causeOf(before *outdir.Origin, now outdir.Origin, hints hint.Formatter) *Cause {
+// determineCause compares what the folder was made from with what the new tree is made from.
+func determineCause(before *outdir.Origin, now outdir.Origin, hints hint.Formatter) *Cause {
 	c := &Cause{Is: now.Gen.Version}
 	if before == nil {
 		c.Gen = true
@@ -53,5 +53,5 @@ func causeOf(before *outdir.Origin, now outdir.Origin, hints hint.Formatter) *Ca
 	return c
 }
 
-// onlyGen reports whether an update of gen is all that changed.
-func (c *Cause) onlyGen() bool { return c != nil && c.Gen && !c.Spec && c.Was != "" }
+// isOnlyGenUpdate reports whether an update of gen is all that changed.
+func (c *Cause) isOnlyGenUpdate() bool { return c != nil && c.Gen && !c.Spec && c.Was != "" }

@@ -11,40 +11,40 @@ import (
 	"muster/internal/plan"
 )
 
-// componentFiles warns of files of the running control plane's components that leave the boot configs, and of keys that
+// componentFileWarnings warns of files of the running control plane's components that leave the boot configs, and of keys that
 // change. A control plane that joins takes flags and volumes from the cluster, and the files from its boot config. So
 // the harm may show months later.
-func (c change) componentFiles() (all []string) {
-	before, now, ok := c.readable()
+func (c clusterChange) componentFileWarnings() (all []string) {
+	before, now, ok := c.comparableControlPlanes()
 	if !ok {
 		return nil
 	}
 	was, is := before[0].immutable, now[0].immutable
-	var told []string
+	var reported []string
 	for _, need := range was.Needs {
-		if slices.ContainsFunc(told, func(file string) bool { return isAtOrBelow(file, need.Path) }) {
+		if slices.ContainsFunc(reported, func(file string) bool { return isAtOrBelow(file, need.Path) }) {
 			continue
 		}
 		stillNeeded := slices.ContainsFunc(is.Needs, func(n plan.RequiredPath) bool { return n.Path == need.Path })
-		if need.Flag == "encryption-provider-config" && !stillNeeded { // cannotTake has that
-			told = append(told, need.Path)
+		if need.Flag == "encryption-provider-config" && !stillNeeded { // unsupportedChangeWarnings has that
+			reported = append(reported, need.Path)
 			continue
 		}
-		warning := c.lostFile(before, now, need, is.Version.SupportsGenApply() && !stillNeeded)
+		warning := c.removedFileWarning(before, now, need, is.Version.SupportsGenApply() && !stillNeeded)
 		if warning == "" {
-			warning = changedKey(before, now, need)
+			warning = changedKeyWarning(before, now, need)
 		}
 		if warning != "" {
 			all = append(all, warning)
-			told = append(told, need.Path)
+			reported = append(reported, need.Path)
 		}
 	}
 	return all
 }
 
-// lostFile warns of a file that leaves the boot configs. applies is true if gen apply takes its setting out of the cluster.
-func (c change) lostFile(before, now []plane, need plan.RequiredPath, applies bool) string {
-	lacks := func(m plane) bool { return !m.brings(need.Path) }
+// removedFileWarning warns of a file that leaves the boot configs. applies is true if gen apply takes its setting out of the cluster.
+func (c clusterChange) removedFileWarning(before, now []parsedControlPlane, need plan.RequiredPath, applies bool) string {
+	lacks := func(m parsedControlPlane) bool { return !m.providesPath(need.Path) }
 	if slices.ContainsFunc(before, lacks) { // it comes from kubeadm, the image or a command
 		return ""
 	}
@@ -65,16 +65,16 @@ func (c change) lostFile(before, now []plane, need plan.RequiredPath, applies bo
 		"plane that joins does not come up; %s", need.Path, now[i].Name, use, need.Component, advice)
 }
 
-func changedKey(before, now []plane, need plan.RequiredPath) string {
+func changedKeyWarning(before, now []parsedControlPlane, need plan.RequiredPath) string {
 	harm := need.HarmOfOtherKey()
 	if harm == "" {
 		return ""
 	}
 	for _, m := range now {
-		old, _ := predecessor(before, m.Name)
+		old, _ := findOldControlPlane(before, m.Name)
 		was, _ := old.Read(need.Path) // what is not known is not compared
 		is, _ := m.Read(need.Path)
-		if len(was) > 0 && len(is) > 0 && !sayTheSame(was, is) {
+		if len(was) > 0 && len(is) > 0 && !hasEquivalentContents(was, is) {
 			return fmt.Sprintf("%s (%s) changes, but running control planes keep the old one: when another one joins, %s; restore the "+
 				"previous keys, or %s", need.Path, need.Flag, harm, plan.RotateKeys)
 		}
@@ -82,17 +82,17 @@ func changedKey(before, now []plane, need plan.RequiredPath) string {
 	return ""
 }
 
-// sayTheSame reports whether two files differ at most in white space or, if they are YAML, in comments and layout.
-func sayTheSame(a, b []byte) bool {
+// hasEquivalentContents reports whether two files differ at most in white space or, if they are YAML, in comments and layout.
+func hasEquivalentContents(a, b []byte) bool {
 	if objects := decode.Objects(a); len(objects) > 0 {
 		return reflect.DeepEqual(objects, decode.Objects(b))
 	}
 	return slices.EqualFunc(bytes.Fields(a), bytes.Fields(b), bytes.Equal)
 }
 
-// brings reports whether the boot config gives the machine a file, or some file in a folder.
-func (m plane) brings(place string) bool {
-	text, _ := m.Read(plan.ConfFile) // readPlane has checked it
+// providesPath reports whether the boot config gives the machine a file, or some file in a folder.
+func (m parsedControlPlane) providesPath(place string) bool {
+	text, _ := m.Read(plan.ConfFile) // parseControlPlane has checked it
 	conf, _ := plan.VariablesIn(text)
 	files := slices.Concat(m.Files, conf["DOWNLOAD_PATHS"])
 	return slices.ContainsFunc(files, func(file string) bool { return isAtOrBelow(file, place) })

@@ -49,7 +49,7 @@ type Report struct {
 	// Commands bring new charts and manifests to a running cluster, after gen has written the folder. There are none
 	// if it cannot take one of the changes.
 	Commands []string `json:"commands,omitempty"`
-	// Warnings are those of the functions Warnings and NewScripts, and those about forgotten digests.
+	// Warnings are those of the functions Warnings and ScriptBundleWarnings, and those about forgotten digests.
 	Warnings []string `json:"warnings,omitempty"`
 	// NotApplied are the changes that gen apply would only report. The caller of Of uses SetNotApplied.
 	NotApplied []string `json:"notApplied,omitempty"`
@@ -130,17 +130,17 @@ func Of(dir string, tree []outdir.File, machines []plan.Machine, now outdir.Orig
 		return nil, err
 	}
 	c.manifest()
-	c.listing(written.Listing, listing)
+	c.compareMachineListings(written.Listing, listing)
 	if errRead == nil && c.report.Differs() {
-		c.report.Cause = causeOf(written.Origin, now, hints)
+		c.report.Cause = determineCause(written.Origin, now, hints)
 	}
-	harmful := len(c.change.cannotTake()) > 0
+	harmful := len(c.change.unsupportedChangeWarnings()) > 0
 	c.machinesMean(harmful)
 	if !harmful {
-		c.report.Upgrade, c.report.Commands = c.change.upgrade(), c.commands()
+		c.report.Upgrade, c.report.Commands = c.change.upgradeMessage(), c.addonCommands()
 	}
-	c.report.Warnings = append(c.change.warnings(), LikelyMistakes(c.change.before.all, c.change.now.all, hints)...)
-	c.hideNames()
+	c.report.Warnings = append(c.change.warnings(), FindLikelyMistakes(c.change.before.all, c.change.now.all, hints)...)
+	c.maskPathsAndMessages()
 	c.report.OldUnknown = c.policy.OldValuesUnknown
 	return &c.report, nil
 }
@@ -216,9 +216,9 @@ type comparison struct {
 	}
 	// clusterWide is what differs in the documents of control planes about the whole cluster, by folder.
 	clusterWide map[string]clusterWide
-	change      change
+	change      clusterChange
 	policy      redact.Policy
-	// masked caches maskedDiff, because many machines have the same change.
+	// masked caches setMaskedDiff, because many machines have the same change.
 	masked *sync.Map
 	// snippets caches describeSnippet by the contents, because many machines have the same snippets.
 	snippets *sync.Map
@@ -253,7 +253,7 @@ func newComparison(dir string, tree []outdir.File, machines []plan.Machine, writ
 			}
 		}
 	}
-	c.change = change{clusterOf(c.writtenMembers()), clusterOf(Planned(machines)), hints}
+	c.change = clusterChange{newClusterSnapshot(c.membersFromDir()), newClusterSnapshot(MembersFromPlans(machines)), hints}
 	return c
 }
 
@@ -338,11 +338,11 @@ func (c *comparison) show(f *File, old, wanted []byte) error {
 	onMachine, embedded := layout.PathOnMachine(f.Path)
 	_, isProgram := layout.BinaryArchitecture(f.Path)
 	switch {
-	case embedded && !c.showsManifest(*f, onMachine) &&
+	case embedded && !c.isPrintableManifest(*f, onMachine) &&
 		(c.secret[onMachine] || (f.Change != Added && c.wasSecret(f.Change, machine, onMachine))):
-		f.withhold("secret content differs")
+		f.hideContents("secret content differs")
 	case embedded && f.Change != Removed && c.isPrivateFile(f.Path, wanted):
-		f.withhold(privateNote)
+		f.hideContents(privateContentNote)
 	case isDocument(f.Path):
 		return c.document(f)
 	case f.Path == path.Join(machine, layout.SeedISO): // what a user calls so lies in files/
@@ -356,24 +356,24 @@ func (c *comparison) show(f *File, old, wanted []byte) error {
 	case layout.IsFetchedByDigest(f.Path):
 		f.Note = "a file that machines fetch by its digest; it is compared in their directories"
 	case embedded && f.Change == Removed && !c.policy.Reveal && c.planned[machine]:
-		f.withhold(removedNote)
+		f.hideContents(removedContentNote)
 	case !isText(old) || !isText(wanted):
 		f.Note = "not a text"
 	case f.Change == Added && machine != "" && !c.known[machine]:
 		f.Note = "of a new machine"
-		if c.policy.Redacted != nil && c.policy.Public(f.Path, string(wanted)) != string(wanted) {
+		if c.policy.Redacted != nil && c.policy.PublicText(f.Path, string(wanted)) != string(wanted) {
 			f.New = nil
 		}
 	case f.Change == Removed && !c.planned[machine] && machine != "":
 		f.Note = "of a machine that is gone from the spec"
-		if c.policy.Redacted != nil || c.policy.OldValuesUnknown || c.wasPrivate(f.Path) {
+		if c.policy.Redacted != nil || c.policy.OldValuesUnknown || c.hadPrivateText(f.Path) {
 			f.Old = nil
 		}
 	case f.Change == Changed && bytes.Equal(templates.FormsOf(old).Compact, templates.FormsOf(wanted).Compact):
 		f.Note = "the same script in another form, with its comments or without"
 		f.onlyForm = true
 	default:
-		c.maskedDiff(f, old, wanted)
+		c.setMaskedDiff(f, old, wanted)
 	}
 	return nil
 }

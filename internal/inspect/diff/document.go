@@ -51,8 +51,8 @@ func (c *comparison) document(f *File) error {
 	wanted = inOneForm(wanted)
 	if served {
 		f.onlyForm = reflect.DeepEqual(withoutInstalled(old), withoutInstalled(wanted))
-		v := c.versionsOf(folder, old, wanted)
-		f.Words = append(c.settingLines(v), c.embeddedLines(v)...)
+		v := c.newBootConfigVersions(folder, old, wanted)
+		f.Words = append(c.changedSettingLines(v), c.embeddedLines(v)...)
 		f.Note = "the live system that installs " + machine + ", whose own boot config is compared in that directory"
 		return nil
 	}
@@ -62,9 +62,9 @@ func (c *comparison) document(f *File) error {
 	if path.Base(f.Path) == render.UserData {
 		describedOld.Network, describedWanted.Network = nil, nil // a text of its own, that is compared line by line
 	}
-	f.Words = c.settingLines(c.versionsOf(folder, describedOld, describedWanted))
+	f.Words = c.changedSettingLines(c.newBootConfigVersions(folder, describedOld, describedWanted))
 	f.Note = strings.Join(documentNotes(old, wanted, len(f.Words) > 0), "; ")
-	f.parts = partsOf(f.Words)
+	f.parts = changedItemNames(f.Words)
 	for _, u := range wanted.Users {
 		if passwordDiffers(old, u) {
 			f.parts = append(f.parts, "the password of user "+u.Name)
@@ -132,7 +132,7 @@ func changedLines(hunks string) []string {
 
 // embeddedLines returns the lines that differ in files and units which two configurations share, each with its path.
 // It is for documents without readable copies of these files.
-func (c *comparison) embeddedLines(v versions) []string {
+func (c *comparison) embeddedLines(v bootConfigVersions) []string {
 	var lines []string
 	before, after := contents(v.old), contents(v.wanted)
 	for _, f := range slices.Concat(v.old.Files, v.wanted.Files) {
@@ -147,9 +147,9 @@ func (c *comparison) embeddedLines(v versions) []string {
 		}
 		_, hunks := splitHeader(unified("old", "new", []byte(was), []byte(after[name])))
 		if !c.policy.Reveal {
-			public := redact.Guess(contents(v.public())[name])
+			public := redact.RenderedText(contents(v.public())[name])
 			now := redact.NewMask(after[name], public)
-			hunks = maskHunks(hunks, now, func() redact.Mask { return c.inferredMask(was, public, c.policy.HidesOld(now)) })
+			hunks = maskHunks(hunks, now, func() redact.Mask { return c.inferMask(was, public, c.policy.OldTextMayBePrivate(now)) })
 		}
 		for _, line := range changedLines(hunks) {
 			lines = append(lines, line[:2]+c.policy.Values.Hide(name)+": "+line[2:])

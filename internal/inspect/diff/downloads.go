@@ -15,22 +15,22 @@ import (
 	"muster/internal/plan"
 )
 
-// LikelyMistakes reports downloads that have a new source and their old digest, and charts with a new name or namespace.
-func LikelyMistakes(before, now []Member, hints hint.Formatter) (messages []string) {
+// FindLikelyMistakes reports downloads that have a new source and their old digest, and charts with a new name or namespace.
+func FindLikelyMistakes(before, now []Member, hints hint.Formatter) (messages []string) {
 	old := map[string]Member{}
 	for _, m := range before {
 		old[layout.MachineDir(m.Pool, m.Name)] = m
 	}
 	for _, m := range now {
 		if was, existed := old[layout.MachineDir(m.Pool, m.Name)]; existed {
-			messages = append(messages, mistakesOf(was, m, hints)...)
+			messages = append(messages, findMachineMistakes(was, m, hints)...)
 		}
 	}
 	slices.Sort(messages)
 	return slices.Compact(messages)
 }
 
-func mistakesOf(before, now Member, hints hint.Formatter) []string {
+func findMachineMistakes(before, now Member, hints hint.Formatter) []string {
 	oldText, _ := before.Read(plan.ConfFile) // other messages report a file that cannot be read or parsed
 	newText, _ := now.Read(plan.ConfFile)
 	if bytes.Equal(oldText, newText) {
@@ -38,7 +38,8 @@ func mistakesOf(before, now Member, hints hint.Formatter) []string {
 	}
 	was, _ := plan.VariablesIn(oldText)
 	is, _ := plan.VariablesIn(newText)
-	messages := append(plan.StaleChartDigests(was.List, is.List, hints), renamedCharts(releasesIn(was.List), releasesIn(is.List))...)
+	messages := append(plan.StaleChartDigests(was.List, is.List, hints),
+		renamedReleaseWarnings(parseHelmReleases(was.List), parseHelmReleases(is.List))...)
 	for _, file := range plan.MovedFiles(was.List, is.List) {
 		messages = append(messages, file.Source+" is a new URL with an old digest: unless it serves the same file, remove the digest "+
 			"and run "+hints.Command("pin", "-write"))
@@ -50,25 +51,25 @@ func mistakesOf(before, now Member, hints hint.Formatter) []string {
 	return messages
 }
 
-var hiddenQueryValue = regexp.MustCompile(`[?&=]` + redact.Mark)
+var redactedQueryValuePattern = regexp.MustCompile(`[?&=]` + redact.Mark)
 
 // hasPlaceholder reports whether a message is about a private name or URL in golden files. These are numbered, so they
 // change when another private text is added.
 func hasPlaceholder(message string) bool {
-	return strings.Contains(hiddenQueryValue.ReplaceAllString(message, ""), redact.Mark)
+	return strings.Contains(redactedQueryValuePattern.ReplaceAllString(message, ""), redact.Mark)
 }
 
-// release is a Helm release. Its chart has no version, and is empty for a local file.
-type release struct{ namespace, name, chart string }
+// helmRelease is a Helm release. Its chart has no version, and is empty for a local file.
+type helmRelease struct{ namespace, name, chart string }
 
-func (r release) is(other release) bool {
+func (r helmRelease) isSameRelease(other helmRelease) bool {
 	return r.namespace == other.namespace && r.name == other.name
 }
 
-// chartVersion matches the end of a chart's key or URL, from the version on.
-var chartVersion = regexp.MustCompile(`[:-]v?\d+\.\d+[^/]*$`)
+// chartVersionPattern matches the end of a chart's key or URL, from the version on.
+var chartVersionPattern = regexp.MustCompile(`[:-]v?\d+\.\d+[^/]*$`)
 
-func releasesIn(variable func(name string) []string) (all []release) {
+func parseHelmReleases(variable func(name string) []string) (all []helmRelease) {
 	for i, name := range variable("ADDON_NAMES") {
 		column := func(list string) string {
 			if values := variable(list); i < len(values) {
@@ -77,19 +78,19 @@ func releasesIn(variable func(name string) []string) (all []release) {
 			return ""
 		}
 		if namespace := column("ADDON_NAMESPACES"); namespace != "" { // manifests have none
-			chart := chartVersion.ReplaceAllString(cmp.Or(column("ADDON_CHARTS"), column("ADDON_URLS")), "")
-			all = append(all, release{namespace, name, chart})
+			chart := chartVersionPattern.ReplaceAllString(cmp.Or(column("ADDON_CHARTS"), column("ADDON_URLS")), "")
+			all = append(all, helmRelease{namespace, name, chart})
 		}
 	}
 	return all
 }
 
-func renamedCharts(before, now []release) (messages []string) {
+func renamedReleaseWarnings(before, now []helmRelease) (messages []string) {
 	for _, added := range now {
-		i := slices.IndexFunc(before, func(old release) bool {
-			return (old.name == added.name || old.chart == added.chart) && !slices.ContainsFunc(now, old.is)
+		i := slices.IndexFunc(before, func(old helmRelease) bool {
+			return (old.name == added.name || old.chart == added.chart) && !slices.ContainsFunc(now, old.isSameRelease)
 		})
-		if i >= 0 && !slices.ContainsFunc(before, added.is) {
+		if i >= 0 && !slices.ContainsFunc(before, added.isSameRelease) {
 			messages = append(messages, fmt.Sprintf("the Helm release %s/%s replaces %s/%s, but Helm cannot rename or move a release: "+
 				"a running cluster would get a second installation; restore the old name and namespace, or migrate the data and "+
 				"uninstall the old release first", added.namespace, added.name, before[i].namespace, before[i].name))

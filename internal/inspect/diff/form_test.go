@@ -24,11 +24,11 @@ func TestAnotherFormChangesNoMachine(t *testing.T) {
 	if got := effects(report); got != want {
 		t.Errorf("the effects are %s, want %s", got, want)
 	}
-	if names := report.Rerendered(); len(names) != 3 {
+	if names := report.MachinesWithChangedBootConfig(); len(names) != 3 {
 		t.Errorf("Terraform's users are told of %v", names)
 	}
 	var summary strings.Builder
-	if err := diff.Summary(&summary, report, false); err != nil || !strings.Contains(summary.String(), "no machine needs a change") {
+	if err := diff.PrintSummary(&summary, report, false); err != nil || !strings.Contains(summary.String(), "no machine needs a change") {
 		t.Errorf("the summary is %s, %v", &summary, err)
 	}
 	for _, f := range report.Files {

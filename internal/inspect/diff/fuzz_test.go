@@ -58,7 +58,7 @@ func FuzzOldDocument(f *testing.F) {
 			return
 		}
 		report := Report{Files: []File{{Path: "nodes/a/user-data", Change: Changed,
-			Words: c.settingLines(c.versionsOf("nodes/a", old, node.Config{})),
+			Words: c.changedSettingLines(c.newBootConfigVersions("nodes/a", old, node.Config{})),
 			Note:  strings.Join(documentNotes(old, node.Config{}, true), "; ")}}}
 		var out bytes.Buffer
 		if err := Print(&out, &report, false); err != nil {

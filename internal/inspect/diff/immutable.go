@@ -11,43 +11,44 @@ import (
 	"muster/internal/plan"
 )
 
-// upgradePage is where people read how a cluster that runs gets another version.
-const upgradePage = "docs/upgrade.md"
+// upgradeDocPath is where people read how a cluster that runs gets another version.
+const upgradeDocPath = "docs/upgrade.md"
 
-// immutable returns what the old and the new boot configs say about the things that a cluster keeps for good. ok is false
+// immutableSettings returns what the old and the new boot configs say about the things that a cluster keeps for good. ok is false
 // if there was no control plane that can be read.
-func (c change) immutable() (was, is plan.Immutable, ok bool) {
-	before, now, ok := c.readable()
+func (c clusterChange) immutableSettings() (was, is plan.Immutable, ok bool) {
+	before, now, ok := c.comparableControlPlanes()
 	if !ok {
 		return was, is, false
 	}
 	return before[0].immutable, now[0].immutable, true
 }
 
-// cannotTake returns a warning for each change that gen apply refuses, in the words of package plan.
-func (c change) cannotTake() (all []string) {
-	before, now, ok := c.readable()
+// unsupportedChangeWarnings returns a warning for each change that gen apply refuses, in the words of package plan.
+func (c clusterChange) unsupportedChangeWarnings() (all []string) {
+	before, now, ok := c.comparableControlPlanes()
 	if !ok {
 		return nil
 	}
 	was, is := before[0].immutable, now[0].immutable
 	move := plan.ProxyMove{From: before[0].settings.ProxyMode(), To: now[0].settings.ProxyMode(),
 		Upgrades: was.Version != is.Version, Workloads: is.CNI}
-	return slices.Concat(fixedSettings(before, now), move.Refusals(), movedPlanes(before, now), plan.CNIRefusals(was, is),
+	return slices.Concat(immutableSettingWarnings(before, now), move.Refusals(), addressChangeWarnings(before, now),
+		plan.CNIRefusals(was, is),
 		plan.VersionRefusals(was.Version, was.Version, is.Version))
 }
 
-// fixedSettings compares each control plane with its old self. A new one has to agree with the others in all but its
+// immutableSettingWarnings compares each control plane with its old self. A new one has to agree with the others in all but its
 // own API endpoint.
-func fixedSettings(before, now []plane) (all []string) {
-	oldAddresses, addresses := before[0].addresses(), now[0].addresses()
+func immutableSettingWarnings(before, now []parsedControlPlane) (all []string) {
+	oldAddresses, addresses := before[0].controlPlaneAddresses(), now[0].controlPlaneAddresses()
 	for _, m := range now {
 		is := maps.Clone(m.settings)
-		old, kept := predecessor(before, m.Name)
+		old, kept := findOldControlPlane(before, m.Name)
 		if !kept {
 			delete(is, plan.BindPort)
 		}
-		if !kept || oldAddresses[m.Name] != addresses[m.Name] { // movedPlanes names all that move in one warning
+		if !kept || oldAddresses[m.Name] != addresses[m.Name] { // addressChangeWarnings names all that move in one warning
 			delete(is, plan.AdvertiseAddress)
 		}
 		for _, refusal := range plan.Refusals(old.settings, is) {
@@ -59,10 +60,10 @@ func fixedSettings(before, now []plane) (all []string) {
 	return all
 }
 
-// movedPlanes warns of control planes that keep their name and get another IP address. The members of etcd and of the
+// addressChangeWarnings warns of control planes that keep their name and get another IP address. The members of etcd and of the
 // rendezvous' store, and the certificates, have the old one.
-func movedPlanes(before, after []plane) []string {
-	was, is := before[0].addresses(), after[0].addresses()
+func addressChangeWarnings(before, after []parsedControlPlane) []string {
+	was, is := before[0].controlPlaneAddresses(), after[0].controlPlaneAddresses()
 	var moves []string
 	for _, m := range after {
 		if old, now := was[m.Name], is[m.Name]; old != "" && now != "" && old != now {
@@ -76,9 +77,9 @@ func movedPlanes(before, after []plane) []string {
 		"old one; %s", strings.Join(moves, ", that of "), plan.MovePlanes)}
 }
 
-// addresses returns the IP addresses of all control planes, by their names. A dry run has none.
-func (p plane) addresses() map[string]string {
-	served, _ := plan.RendezvousOf(p.Read) // readPlane has checked it, except in a dry run
+// controlPlaneAddresses returns the IP addresses of all control planes, by their names. A dry run has none.
+func (p parsedControlPlane) controlPlaneAddresses() map[string]string {
+	served, _ := plan.RendezvousOf(p.Read) // parseControlPlane has checked it, except in a dry run
 	addresses := map[string]string{}
 	for _, plane := range served.ControlPlanes {
 		addresses[plane.Name] = plane.Address
@@ -86,21 +87,21 @@ func (p plane) addresses() map[string]string {
 	return addresses
 }
 
-// upgrade says what another version of Kubernetes means. It is empty if the version stays.
-func (c change) upgrade() string {
-	was, is, ok := c.immutable()
+// upgradeMessage says what another version of Kubernetes means. It is empty if the version stays.
+func (c clusterChange) upgradeMessage() string {
+	was, is, ok := c.immutableSettings()
 	if !ok || was.Version == is.Version {
 		return ""
 	}
 	return fmt.Sprintf("Kubernetes was %s and is %s now: upgrade the running cluster with %s before another machine "+
-		"boots; see %s", was.Version, is.Version, c.hints.Command("apply"), upgradePage)
+		"boots; see %s", was.Version, is.Version, c.hints.Command("apply"), upgradeDocPath)
 }
 
-// keptLabels warns of pools that lose a label which a control plane sets. The signature on the old labels stays valid
+// removedPoolLabelWarnings warns of pools that lose a label which a control plane sets. The signature on the old labels stays valid
 // for as long as the pool has its name.
-func (c change) keptLabels() (all []string) {
+func (c clusterChange) removedPoolLabelWarnings() (all []string) {
 	for _, m := range c.now.pools {
-		old, _ := named(c.before.pools, m.Name) // a new pool has no labels to lose
+		old, _ := findMember(c.before.pools, m.Name) // a new pool has no labels to lose
 		lost := maps.Clone(old.Labels)
 		maps.DeleteFunc(lost, func(key, value string) bool {
 			now, has := m.Labels[key]

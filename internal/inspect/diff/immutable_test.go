@@ -81,14 +81,14 @@ func TestWhatARunningClusterCanTake(t *testing.T) {
 		is := withSettings(t, c.is)
 		r := compared(t, dir, is)
 		var summary strings.Builder
-		if err := diff.Summary(&summary, r, false); err != nil {
+		if err := diff.PrintSummary(&summary, r, false); err != nil {
 			t.Fatal(err)
 		}
 		manifest, err := outdir.Read(dir)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, warnings := range [][]string{r.Warnings, diff.Warnings(dir, manifest, is.Machines, nil)} {
+		for _, warnings := range [][]string{r.Warnings, diff.BreakingChangesSinceRender(dir, manifest, is.Machines, nil)} {
 			if len(warnings) > 1 || (c.warning == "") != (len(warnings) == 0) ||
 				!regexp.MustCompile(c.warning).MatchString(strings.Join(warnings, "")) {
 				t.Errorf("from %q to %q: the warnings are %q, want %q", c.was, c.is, warnings, c.warning)

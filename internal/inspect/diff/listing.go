@@ -7,9 +7,9 @@ import (
 	"muster/internal/outdir"
 )
 
-// listing reports a change of the manifest's list of machines that no other file shows, such as the MAC address of a
+// compareMachineListings reports a change of the manifest's list of machines that no other file shows, such as the MAC address of a
 // node with DHCP.
-func (c *comparison) listing(written, wanted outdir.Listing) {
+func (c *comparison) compareMachineListings(written, wanted outdir.Listing) {
 	note := "its list of machines would change"
 	switch {
 	case len(c.written) == 0, reflect.DeepEqual(written, wanted):
@@ -27,9 +27,9 @@ func (c *comparison) listing(written, wanted outdir.Listing) {
 	c.report.Files = append(c.report.Files, File{Path: outdir.ManifestName, Change: Changed, Note: note})
 }
 
-// Rerendered returns the names of the nodes and pools that stay in the spec and get another boot config. Tools that
+// MachinesWithChangedBootConfig returns the names of the nodes and pools that stay in the spec and get another boot config. Tools that
 // create machines take that for a reason to replace them.
-func (r *Report) Rerendered() (names []string) {
+func (r *Report) MachinesWithChangedBootConfig() (names []string) {
 	reencoded := map[string]bool{}
 	for _, f := range r.Files {
 		if f.onlyForm {

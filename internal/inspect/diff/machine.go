@@ -62,7 +62,7 @@ type Machine struct {
 
 // machinesMean adds what the changes mean for each machine and for each served folder.
 func (c *comparison) machinesMean(harmful bool) {
-	abandoned, other := c.change.abandoned(), c.change.otherCluster()
+	abandoned, other := c.change.replacesAllControlPlanes(), c.change.secondClusterWarning()
 	apply := c.change.hints.Command("apply")
 	forRunningCluster := "run " + apply + " to update the running cluster"
 	if harmful { // a warning says why
@@ -93,7 +93,7 @@ func (c *comparison) machinesMean(harmful bool) {
 		}
 		c.mean(m.Folder(), effect, meaning)
 	}
-	c.left(abandoned)
+	c.recordRemovedMachines(abandoned)
 	c.served(layout.PXEDir, meanings[ServeAgain], goneServed)
 	c.uploads()
 }

@@ -16,20 +16,20 @@ import (
 
 // Notes for files whose lines are not printed.
 const (
-	privateNote = "private content differs"
-	removedNote = "its content is hidden, because it may have been private"
+	privateContentNote = "private content differs"
+	removedContentNote = "its content is hidden, because it may have been private"
 )
 
-// withhold also drops the sizes and digests, which would help to guess a short secret.
-func (f *File) withhold(note string) {
+// hideContents also drops the sizes and digests, which would help to guess a short secret.
+func (f *File) hideContents(note string) {
 	f.Note = note
 	f.Old = nil
 	f.New = nil
 }
 
-// showsManifest reports whether a file is one of the spec's manifests, whose lines are masked like those of other files. Its mode is
+// isPrintableManifest reports whether a file is one of the spec's manifests, whose lines are masked like those of other files. Its mode is
 // Muster's choice, and does not mean that it is secret.
-func (c *comparison) showsManifest(f File, onMachine string) bool {
+func (c *comparison) isPrintableManifest(f File, onMachine string) bool {
 	return c.manifests[onMachine] && (f.Change == Added || c.policy.Reveal || c.policy.Old != nil)
 }
 
@@ -42,8 +42,8 @@ func (c *comparison) isPrivateFile(name string, data []byte) bool {
 	return err != nil || string(public) == redact.Mark+"\n" || (!isText(data) && !bytes.Equal(public, data))
 }
 
-// maskedDiff sets the text of a file. It compares the real lines, so a changed secret appears as a changed line.
-func (c *comparison) maskedDiff(f *File, old, wanted []byte) {
+// setMaskedDiff sets the text of a file. It compares the real lines, so a changed secret appears as a changed line.
+func (c *comparison) setMaskedDiff(f *File, old, wanted []byte) {
 	f.Text = fileDiff(f, old, wanted)
 	forms := templates.FormsOf(wanted)
 	if c.policy.Reveal || len(forms.Compact) < len(forms.Commented) { // Muster's scripts contain nothing of the spec
@@ -51,24 +51,24 @@ func (c *comparison) maskedDiff(f *File, old, wanted []byte) {
 	}
 	header, hunks := splitHeader(f.Text)
 	mask := sync.OnceValue(func() string {
-		public := c.policy.Public(f.Path, string(wanted))
+		public := c.policy.PublicText(f.Path, string(wanted))
 		now := redact.NewMask(string(wanted), public)
-		return maskHunks(hunks, now, func() redact.Mask { return c.oldMask(*f, string(old), public, now) })
+		return maskHunks(hunks, now, func() redact.Mask { return c.maskForOldFile(*f, string(old), public, now) })
 	})
-	if c.policy.Redacted == nil && !c.wasPrivate(f.Path) { // otherwise each machine may have other private lines
+	if c.policy.Redacted == nil && !c.hadPrivateText(f.Path) { // otherwise each machine may have other private lines
 		_, name := layout.SplitMachineDir(f.Path)
 		first, _ := c.masked.LoadOrStore(name+"\n"+hunks, mask)
 		mask = first.(func() string)
 	}
 	f.Text = header + mask()
-	isPrivate := c.policy.Redacted != nil && c.policy.Public(f.Path, string(wanted)) != string(wanted)
-	if mask() != hunks || isPrivate || c.wasPrivate(f.Path) {
-		f.withhold("")
+	isPrivate := c.policy.Redacted != nil && c.policy.PublicText(f.Path, string(wanted)) != string(wanted)
+	if mask() != hunks || isPrivate || c.hadPrivateText(f.Path) {
+		f.hideContents("")
 	}
 }
 
-// wasPrivate reports whether the folder records private text in a file.
-func (c *comparison) wasPrivate(name string) bool {
+// hadPrivateText reports whether the folder records private text in a file.
+func (c *comparison) hadPrivateText(name string) bool {
 	if c.policy.Old == nil {
 		return false
 	}
@@ -76,24 +76,24 @@ func (c *comparison) wasPrivate(name string) bool {
 	return recorded
 }
 
-// oldMask returns the mask for the version of a file that is in the folder. public is the public text of the new version.
-func (c *comparison) oldMask(f File, old, public string, now redact.Mask) redact.Mask {
-	if !c.wasPrivate(f.Path) {
-		return c.inferredMask(old, public, c.policy.Old == nil && c.policy.HidesOld(now))
+// maskForOldFile returns the mask for the version of a file that is in the folder. public is the public text of the new version.
+func (c *comparison) maskForOldFile(f File, old, public string, now redact.Mask) redact.Mask {
+	if !c.hadPrivateText(f.Path) {
+		return c.inferMask(old, public, c.policy.Old == nil && c.policy.OldTextMayBePrivate(now))
 	}
 	lines := c.policy.Old.Files[f.Path].Lines
 	if len(lines) == 0 || f.ByHand != "" { // an edit moves the lines
 		return redact.NewMask(old, public)
 	}
-	return redact.NewMask(old, public+"\n"+redact.WithoutLines(old, lines))
+	return redact.NewMask(old, public+"\n"+redact.RemoveLines(old, lines))
 }
 
-// inferredMask is for an old text whose private lines are not recorded.
-func (c *comparison) inferredMask(old, public string, mayBePrivate bool) redact.Mask {
+// inferMask is for an old text whose private lines are not recorded.
+func (c *comparison) inferMask(old, public string, mayBePrivate bool) redact.Mask {
 	if mayBePrivate {
 		return redact.NewMask(old, public)
 	}
-	return redact.NewMask(old, c.policy.Values.Hide(redact.Guess(old)))
+	return redact.NewMask(old, c.policy.Values.Hide(redact.RenderedText(old)))
 }
 
 func maskHunks(hunks string, now redact.Mask, old func() redact.Mask) string {
@@ -111,15 +111,15 @@ func maskHunks(hunks string, now redact.Mask, old func() redact.Mask) string {
 	return urltext.Hide(out.String())
 }
 
-// versions are those of one boot config. public is the new one without private inputs.
-type versions struct {
+// bootConfigVersions are those of one boot config. public is the new one without private inputs.
+type bootConfigVersions struct {
 	old, wanted node.Config
 	public      func() node.Config
-	folder      string
+	machineDir  string
 }
 
-func (c *comparison) versionsOf(folder string, old, wanted node.Config) versions {
-	return versions{old, wanted, sync.OnceValue(func() node.Config {
+func (c *comparison) newBootConfigVersions(folder string, old, wanted node.Config) bootConfigVersions {
+	return bootConfigVersions{old, wanted, sync.OnceValue(func() node.Config {
 		if c.policy.Redacted == nil {
 			return wanted
 		}
@@ -128,22 +128,22 @@ func (c *comparison) versionsOf(folder string, old, wanted node.Config) versions
 	}), folder}
 }
 
-// settingLines returns the settings and the lines of snippets that differ.
-func (c *comparison) settingLines(v versions) []string {
-	settings := c.describedLines(v, describe, func(now redact.Mask) bool {
+// changedSettingLines returns the settings and the lines of snippets that differ.
+func (c *comparison) changedSettingLines(v bootConfigVersions) []string {
+	settings := c.diffDescriptions(v, describe, func(now redact.Mask) bool {
 		if c.policy.Old != nil {
-			return slices.Contains(c.policy.Old.Settings, strings.TrimPrefix(v.folder, layout.PXEDir+"/"))
+			return slices.Contains(c.policy.Old.Settings, strings.TrimPrefix(v.machineDir, layout.PXEDir+"/"))
 		}
-		return c.policy.HidesOld(now)
+		return c.policy.OldTextMayBePrivate(now)
 	})
 	if reflect.DeepEqual(v.old.Snippets, v.wanted.Snippets) {
 		return settings
 	}
 	// Nothing tells whether the snippet that an old line comes from was private.
-	return append(settings, c.describedLines(v, c.describeSnippets, func(redact.Mask) bool { return true })...)
+	return append(settings, c.diffDescriptions(v, c.describeSnippets, func(redact.Mask) bool { return true })...)
 }
 
-func (c *comparison) describedLines(v versions, describe func(node.Config) []byte, hidesOld func(redact.Mask) bool) []string {
+func (c *comparison) diffDescriptions(v bootConfigVersions, describe func(node.Config) []byte, hidesOld func(redact.Mask) bool) []string {
 	wanted := describe(v.wanted)
 	_, hunks := splitHeader(unified("old", "new", describe(v.old), wanted))
 	lines := changedLines(hunks)
@@ -167,8 +167,8 @@ func (c *comparison) describedLines(v versions, describe func(node.Config) []byt
 	return lines
 }
 
-// hideNames masks private paths, and private values in messages. It runs last, because the other steps look files up.
-func (c *comparison) hideNames() {
+// maskPathsAndMessages masks private paths, and private values in messages. It runs last, because the other steps look files up.
+func (c *comparison) maskPathsAndMessages() {
 	r := &c.report
 	r.private = c.policy.Values
 	for i, f := range r.Files {
@@ -177,10 +177,10 @@ func (c *comparison) hideNames() {
 			r.Files[i].Path = machine + "/" + layout.Embedded("/"+redact.Mark)
 		}
 		r.Files[i].Note = r.private.Hide(f.Note)
-		r.hide(f.parts)
+		r.maskMessages(f.parts)
 	}
-	r.hide(r.Commands)
-	r.hide(r.Warnings)
+	r.maskMessages(r.Commands)
+	r.maskMessages(r.Warnings)
 }
 
 func (c *comparison) hasPrivatePath(f File) bool {
@@ -190,10 +190,10 @@ func (c *comparison) hasPrivatePath(f File) bool {
 	if f.Change == Removed {
 		return c.policy.OldValuesUnknown || c.policy.Values.Hide(f.Path) != f.Path
 	}
-	return c.policy.HidesPath(f.Path)
+	return c.policy.IsPrivatePath(f.Path)
 }
 
-func (r *Report) hide(messages []string) {
+func (r *Report) maskMessages(messages []string) {
 	for i, message := range messages {
 		messages[i] = r.private.Hide(message)
 	}
@@ -202,13 +202,14 @@ func (r *Report) hide(messages []string) {
 // SetNotApplied sets NotApplied, without private values. The breaking changes are added to Warnings too.
 func (r *Report) SetNotApplied(breaking, others []string) {
 	r.NotApplied = slices.Concat(breaking, others)
-	r.hide(r.NotApplied)
+	r.maskMessages(r.NotApplied)
 	r.Warnings = append(r.Warnings, r.NotApplied[:len(breaking)]...)
 }
 
-// Masked reports whether a line or a file is hidden because it may be private.
-func (r *Report) Masked() bool {
+// HasMaskedContent reports whether a line or a file is hidden because it may be private.
+func (r *Report) HasMaskedContent() bool {
 	return slices.ContainsFunc(r.Files, func(f File) bool {
-		return f.Note == privateNote || f.Note == removedNote || strings.Contains(f.Text+strings.Join(f.Words, ""), redact.Mark)
+		return f.Note == privateContentNote || f.Note == removedContentNote ||
+			strings.Contains(f.Text+strings.Join(f.Words, ""), redact.Mark)
 	})
 }

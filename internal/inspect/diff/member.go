@@ -29,21 +29,21 @@ type Member struct {
 	Labels map[string]string
 }
 
-func (m Member) has(file string) bool { return slices.Contains(m.Files, file) }
+func (m Member) hasFile(file string) bool { return slices.Contains(m.Files, file) }
 
-func (m Member) isControlPlane() bool { return m.has(plan.InitFile) }
+func (m Member) isControlPlane() bool { return m.hasFile(plan.InitFile) }
 
-// Written returns the machines in an output folder.
-func Written(dir string, written outdir.Manifest) []Member {
-	all := newComparison(dir, nil, nil, written, nil).writtenMembers()
+// MembersFromDir returns the machines in an output folder.
+func MembersFromDir(dir string, written outdir.Manifest) []Member {
+	all := newComparison(dir, nil, nil, written, nil).membersFromDir()
 	for i, m := range all {
 		all[i].Architecture = written.Machines[m.Name].Architecture
 	}
 	return all
 }
 
-// writtenMembers returns the machines in the output folder.
-func (c *comparison) writtenMembers() (all []Member) {
+// membersFromDir returns the machines in the output folder.
+func (c *comparison) membersFromDir() (all []Member) {
 	files := map[string][]string{}
 	for name := range c.written {
 		folder, _ := layout.SplitMachineDir(name)
@@ -62,14 +62,14 @@ func (c *comparison) writtenMembers() (all []Member) {
 			Files: files[folder],
 			Read:  func(name string) ([]byte, error) { return c.onDisk(path.Join(folder, layout.Embedded(name))) },
 		}
-		m.Labels = grantedLabels(m)
+		m.Labels = labelsFromPoolGrant(m)
 		all = append(all, m)
 	}
 	return all
 }
 
-// Planned returns the machines of the spec, in its order.
-func Planned(machines []plan.Machine) (all []Member) {
+// MembersFromPlans returns the machines of the spec, in its order.
+func MembersFromPlans(machines []plan.Machine) (all []Member) {
 	for _, planned := range machines {
 		files := slices.Clone(planned.Config.Files)
 		for _, u := range planned.Config.Units {
@@ -88,13 +88,13 @@ func Planned(machines []plan.Machine) (all []Member) {
 				m.Files = append(m.Files, f.Path)
 			}
 		}
-		m.Labels = grantedLabels(m)
+		m.Labels = labelsFromPoolGrant(m)
 		all = append(all, m)
 	}
 	return all
 }
 
-func grantedLabels(m Member) map[string]string {
+func labelsFromPoolGrant(m Member) map[string]string {
 	if !m.Pool {
 		return nil
 	}
@@ -107,20 +107,20 @@ func grantedLabels(m Member) map[string]string {
 	return labels
 }
 
-// cluster is the machines of one run of gen.
-type cluster struct {
-	all, planes, pools []Member
+// clusterSnapshot is the machines of one run of gen.
+type clusterSnapshot struct {
+	all, controlPlanes, pools []Member
 	// workers include the pools.
 	workers []Member
-	// read calls readPlanes, once.
-	read func() ([]plane, error)
+	// parsedControlPlanes calls parseControlPlanes, once.
+	parsedControlPlanes func() ([]parsedControlPlane, error)
 }
 
-func clusterOf(members []Member) (c cluster) {
+func newClusterSnapshot(members []Member) (c clusterSnapshot) {
 	c.all = members
 	for _, m := range members {
 		if m.isControlPlane() {
-			c.planes = append(c.planes, m)
+			c.controlPlanes = append(c.controlPlanes, m)
 		} else {
 			c.workers = append(c.workers, m)
 		}
@@ -128,12 +128,12 @@ func clusterOf(members []Member) (c cluster) {
 			c.pools = append(c.pools, m)
 		}
 	}
-	c.read = sync.OnceValues(func() ([]plane, error) { return readPlanes(c.planes) })
+	c.parsedControlPlanes = sync.OnceValues(func() ([]parsedControlPlane, error) { return parseControlPlanes(c.controlPlanes) })
 	return c
 }
 
-// named returns the member with a name.
-func named(members []Member, name string) (Member, bool) {
+// findMember returns the member with a name.
+func findMember(members []Member, name string) (Member, bool) {
 	i := slices.IndexFunc(members, func(m Member) bool { return m.Name == name })
 	if i < 0 {
 		return Member{}, false

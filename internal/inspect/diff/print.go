@@ -19,12 +19,12 @@ func Print(w io.Writer, r *Report, color bool) error {
 		return nil
 	}
 	p := printer{color: color, shown: map[string]string{}}
-	p.cause(r.Cause)
+	p.printCause(r.Cause)
 	for _, f := range r.Files {
 		p.file(f)
 	}
 	p.machines(r.Machines)
-	p.forRunning(r)
+	p.printRunningClusterSteps(r)
 	_, err := w.Write(p.out.Bytes())
 	return err
 }

@@ -12,8 +12,8 @@ import (
 	"muster/internal/plan"
 )
 
-// PrivateFiles returns what a tree has and its redacted render lacks. A later comparison masks that text.
-func PrivateFiles(tree, redacted []outdir.File) map[string]outdir.PrivateFile {
+// FindPrivateFiles returns what a tree has and its redacted render lacks. A later comparison masks that text.
+func FindPrivateFiles(tree, redacted []outdir.File) map[string]outdir.PrivateFile {
 	public := map[string]outdir.File{}
 	for _, f := range redacted {
 		public[f.Path] = f
@@ -34,7 +34,7 @@ func PrivateFiles(tree, redacted []outdir.File) map[string]outdir.PrivateFile {
 		}
 		if !isText(text) || string(publicText) == redact.Mark+"\n" {
 			private[f.Path] = outdir.PrivateFile{}
-		} else if lines := redact.PrivateLines(string(text), string(publicText)); len(lines) > 0 {
+		} else if lines := redact.PrivateLineNumbers(string(text), string(publicText)); len(lines) > 0 {
 			private[f.Path] = outdir.PrivateFile{Lines: lines}
 		}
 	}
@@ -47,24 +47,24 @@ func hasPrintableLines(name string) bool {
 	return !isDocument(name) && !layout.IsSeedOrInstallScript(name) && !isProgram && !layout.IsFetchedByDigest(name)
 }
 
-// PrivateSettings returns the directories of the machines whose settings differ in the redacted render.
-func PrivateSettings(machines, redacted []plan.Machine) (folders []string) {
+// MachinesWithPrivateSettings returns the directories of the machines whose settings differ in the redacted render.
+func MachinesWithPrivateSettings(machines, redacted []plan.Machine) (dirs []string) {
 	public := map[string][]byte{}
 	for _, m := range redacted {
 		public[m.Folder()] = describe(m.Config)
 	}
 	for _, m := range machines {
 		if !bytes.Equal(describe(m.Config), public[m.Folder()]) {
-			folders = append(folders, m.Folder())
+			dirs = append(dirs, m.Folder())
 		}
 	}
-	slices.Sort(folders)
-	return folders
+	slices.Sort(dirs)
+	return dirs
 }
 
 // OldPrivateWords returns the words that only the private text of the folder dir has. Messages about a change quote old values,
 // whose source may be gone. recorded is nil if any old text may have been private.
-func OldPrivateWords(dir string, written []outdir.Entry, recorded *outdir.Privacy, tree []outdir.File) redact.Words {
+func OldPrivateWords(dir string, written []outdir.Entry, recorded *outdir.Privacy, tree []outdir.File) redact.PrivateWords {
 	private, public := map[string]bool{}, map[string]bool{} // many machines have the same texts
 	for _, f := range tree {
 		if hasPrintableLines(f.Path) {
@@ -89,15 +89,15 @@ func OldPrivateWords(dir string, written []outdir.Entry, recorded *outdir.Privac
 		private[e.Path] = true
 		private[string(text)] = true
 		if len(part.Lines) > 0 && version(text).SHA256 == e.SHA256 {
-			public[redact.WithoutLines(string(text), part.Lines)] = true
+			public[redact.RemoveLines(string(text), part.Lines)] = true
 		}
 	}
 	join := func(texts map[string]bool) string { return strings.Join(slices.Collect(maps.Keys(texts)), "\n") }
-	return redact.NewWords(join(private), join(public))
+	return redact.NewPrivateWords(join(private), join(public))
 }
 
 // HideWords masks words in the messages of the report.
-func (r *Report) HideWords(words redact.Words) {
+func (r *Report) HideWords(words redact.PrivateWords) {
 	for _, messages := range [][]string{r.Warnings, r.NotApplied} {
 		for i, message := range messages {
 			messages[i] = words.Hide(message)

@@ -13,22 +13,22 @@ import (
 	"muster/internal/outdir/layout"
 )
 
-// maxParts is how many changes of a machine the summary names.
-const maxParts = 4
+// maxChangesPerLine is how many changes of a machine the summary names.
+const maxChangesPerLine = 4
 
-// Summary writes a short report: the cause, and one line for all machines with the same changes. The error is w's.
-func Summary(w io.Writer, r *Report, color bool) error {
+// PrintSummary writes a short report: the cause, and one line for all machines with the same changes. The error is w's.
+func PrintSummary(w io.Writer, r *Report, color bool) error {
 	if !r.Differs() {
 		return nil
 	}
 	p := printer{color: color}
-	p.cause(r.Cause)
-	parts := r.parts()
-	var groups []*group
-	byKey := map[string]*group{}
+	p.printCause(r.Cause)
+	parts := r.changedItemsByMachine()
+	var groups []*machineGroup
+	byKey := map[string]*machineGroup{}
 	all := 0
 	for _, m := range r.Machines {
-		if isMachine(m.Folder) {
+		if isMachineDir(m.Folder) {
 			all++
 		}
 		changed := parts[m.Folder]
@@ -38,13 +38,13 @@ func Summary(w io.Writer, r *Report, color bool) error {
 		if m.Effect != NextFirstBoot && m.Effect != NextCluster && m.Effect != Nothing {
 			changed = nil // the machine as a whole comes or goes
 		}
-		g := group{changed: changed, effect: m.Effect, meaning: strings.ReplaceAll(m.Meaning, m.Folder, "FOLDER")}
+		g := machineGroup{changed: changed, effect: m.Effect, meaning: strings.ReplaceAll(m.Meaning, m.Folder, "FOLDER")}
 		key := g.key(m.Folder)
 		if byKey[key] == nil {
 			byKey[key] = &g
 			groups = append(groups, &g)
 		}
-		byKey[key].folders = append(byKey[key].folders, m.Folder)
+		byKey[key].dirs = append(byKey[key].dirs, m.Folder)
 	}
 	for _, g := range groups {
 		p.line("", g.String(all))
@@ -54,15 +54,15 @@ func Summary(w io.Writer, r *Report, color bool) error {
 			p.line("", f.Path+": "+f.Note)
 		}
 	}
-	p.forRunning(r)
+	p.printRunningClusterSteps(r)
 	_, err := w.Write(p.out.Bytes())
 	return err
 }
 
-func isMachine(folder string) bool { return strings.Contains(folder, "/") }
+func isMachineDir(folder string) bool { return strings.Contains(folder, "/") }
 
-// parts names what differs for each machine: paths on it, and other parts of its document.
-func (r *Report) parts() map[string][]string {
+// changedItemsByMachine names what differs for each machine: paths on it, and other parts of its document.
+func (r *Report) changedItemsByMachine() map[string][]string {
 	all := map[string][]string{}
 	for _, f := range r.Files {
 		machine, rest := layout.SplitMachineDir(f.Path)
@@ -97,8 +97,8 @@ func (r *Report) parts() map[string][]string {
 	return all
 }
 
-// partsOf returns what the descriptions of a document are about.
-func partsOf(words []string) (parts []string) {
+// changedItemNames returns what the descriptions of a document are about.
+func changedItemNames(words []string) (parts []string) {
 	for _, line := range words {
 		fields := strings.Fields(line[1:])
 		name := fields[0]
@@ -116,16 +116,16 @@ func partsOf(words []string) (parts []string) {
 	return parts
 }
 
-// group are machines with the same changes.
-type group struct {
-	folders []string
+// machineGroup are machines with the same changes.
+type machineGroup struct {
+	dirs    []string
 	changed []string
 	effect  Effect
 	meaning string // with FOLDER for the machine's
 }
 
 // key is the same for the machines of a group. One that has left the spec is alone, because it has its own command to run.
-func (g *group) key(folder string) string {
+func (g *machineGroup) key(folder string) string {
 	if g.effect == Gone {
 		return folder
 	}
@@ -133,26 +133,26 @@ func (g *group) key(folder string) string {
 }
 
 // String is the line of a group. all is the number of machines.
-func (g *group) String(all int) string {
+func (g *machineGroup) String(all int) string {
 	changed := g.changed
-	if more := len(changed) - maxParts; more > 1 {
-		changed = append(slices.Clone(changed[:maxParts]), fmt.Sprintf("%d more", more))
+	if more := len(changed) - maxChangesPerLine; more > 1 {
+		changed = append(slices.Clone(changed[:maxChangesPerLine]), fmt.Sprintf("%d more", more))
 	}
 	if len(changed) > 0 {
-		return "changed on " + g.who(all) + ": " + strings.Join(changed, ", ") + g.remark()
+		return "changed on " + g.describeMachines(all) + ": " + strings.Join(changed, ", ") + g.effectSuffix()
 	}
-	if len(g.folders) > 1 && g.effect == New {
-		return g.who(all) + ": new: each joins the cluster at its first boot"
+	if len(g.dirs) > 1 && g.effect == New {
+		return g.describeMachines(all) + ": new: each joins the cluster at its first boot"
 	}
-	return g.who(all) + ": " + strings.ReplaceAll(g.meaning, "FOLDER", g.folders[0])
+	return g.describeMachines(all) + ": " + strings.ReplaceAll(g.meaning, "FOLDER", g.dirs[0])
 }
 
-func (g *group) who(all int) string {
-	if !isMachine(g.folders[0]) {
-		return g.folders[0]
+func (g *machineGroup) describeMachines(all int) string {
+	if !isMachineDir(g.dirs[0]) {
+		return g.dirs[0]
 	}
 	var names []string
-	for _, folder := range g.folders {
+	for _, folder := range g.dirs {
 		name := path.Base(folder)
 		if folder == layout.MachineDir(true, name) {
 			name = "pool " + name
@@ -169,8 +169,8 @@ func (g *group) who(all int) string {
 	}
 }
 
-// remark follows the list of changes, unless they are ordinary changes of a machine.
-func (g *group) remark() string {
+// effectSuffix follows the list of changes, unless they are ordinary changes of a machine.
+func (g *machineGroup) effectSuffix() string {
 	if g.effect == NextFirstBoot {
 		if start := strings.Index(g.meaning, alsoClusterWide); start >= 0 {
 			return g.meaning[start:]
@@ -180,12 +180,12 @@ func (g *group) remark() string {
 	return "; " + strings.TrimPrefix(g.meaning, "nothing: ")
 }
 
-// Only keeps what is about one node or pool, by its name or folder. It reports whether there is one.
-func (r *Report) Only(name string) bool {
+// FilterByMachine keeps what is about one node or pool, by its name or folder. It reports whether there is one.
+func (r *Report) FilterByMachine(name string) bool {
 	is := func(folder string) bool {
 		return folder == name || folder == layout.MachineDir(false, name) || folder == layout.MachineDir(true, name)
 	}
-	r.Machines = slices.DeleteFunc(r.Machines, func(m Machine) bool { return !isMachine(m.Folder) || !is(m.Folder) })
+	r.Machines = slices.DeleteFunc(r.Machines, func(m Machine) bool { return !isMachineDir(m.Folder) || !is(m.Folder) })
 	r.Files = slices.DeleteFunc(r.Files, func(f File) bool {
 		machine, _ := layout.SplitMachineDir(strings.TrimPrefix(f.Path, layout.PXEDir+"/"))
 		return !is(machine)
@@ -193,8 +193,8 @@ func (r *Report) Only(name string) bool {
 	return len(r.Machines) > 0
 }
 
-// cause prints the first line of both forms.
-func (p *printer) cause(c *Cause) {
+// printCause prints the first line of both forms.
+func (p *printer) printCause(c *Cause) {
 	if c != nil {
 		p.line(terminal.Bold, c.Meaning)
 	}

@@ -25,7 +25,7 @@ func TestSummary(t *testing.T) {
 	}
 	short := func(r *diff.Report) string {
 		var out strings.Builder
-		if err := diff.Summary(&out, r, false); err != nil {
+		if err := diff.PrintSummary(&out, r, false); err != nil {
 			t.Fatal(err)
 		}
 		return out.String()
@@ -60,7 +60,7 @@ pxe: serve the folder again
 	if got := short(mixed); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
-	if !mixed.Only("w008") || len(mixed.Files) != 4 || mixed.Only("nobody") {
+	if !mixed.FilterByMachine("w008") || len(mixed.Files) != 4 || mixed.FilterByMachine("nobody") {
 		t.Errorf("of one machine: %v", mixed.Files)
 	}
 }

@@ -9,44 +9,46 @@ import (
 	"muster/internal/plan"
 )
 
-// Warnings are the Dangers for the cluster that was made with the boot configs in the folder dir. gen has to look before
+// BreakingChangesSinceRender are the Dangers for the cluster that was made with the boot configs in the folder dir. gen has to look before
 // it writes, because the old boot configs are gone afterwards.
-func Warnings(dir string, written outdir.Manifest, machines []plan.Machine, hints hint.Formatter) []string {
-	return newComparison(dir, nil, machines, written, hints).change.dangers()
+func BreakingChangesSinceRender(dir string, written outdir.Manifest, machines []plan.Machine, hints hint.Formatter) []string {
+	return newComparison(dir, nil, machines, written, hints).change.breakingChanges()
 }
 
-// Dangers returns what threatens a cluster that was made with the boot configs of before, if machines boot with those of
+// BreakingChanges returns what threatens a cluster that was made with the boot configs of before, if machines boot with those of
 // now. The members of now are in the order of the spec. gen, gen diff and gen golden all warn of it. It begins with
 // what gen apply refuses, which package plan lists.
-func Dangers(before, now []Member, hints hint.Formatter) []string {
-	return change{clusterOf(before), clusterOf(now), hints}.dangers()
+func BreakingChanges(before, now []Member, hints hint.Formatter) []string {
+	return clusterChange{newClusterSnapshot(before), newClusterSnapshot(now), hints}.breakingChanges()
 }
 
-// change leads from a cluster that may run to the one of the spec.
-type change struct {
-	before, now cluster
+// clusterChange leads from a cluster that may run to the one of the spec.
+type clusterChange struct {
+	before, now clusterSnapshot
 	hints       hint.Formatter
 }
 
 // warnings are those of gen diff, whose exit code does not depend on them.
-func (c change) warnings() []string { return append(c.dangers(), c.newScripts()...) }
+func (c clusterChange) warnings() []string {
+	return append(c.breakingChanges(), c.scriptBundleWarnings()...)
+}
 
-func (c change) dangers() []string {
-	all := c.unreadable()
-	all = append(all, c.cannotTake()...)
-	all = append(all, c.componentFiles()...)
-	all = append(all, c.keptLabels()...)
-	gone := c.gonePlanes()
-	if other := c.otherCluster(); other != "" {
+func (c clusterChange) breakingChanges() []string {
+	all := c.parseFailureWarnings()
+	all = append(all, c.unsupportedChangeWarnings()...)
+	all = append(all, c.componentFileWarnings()...)
+	all = append(all, c.removedPoolLabelWarnings()...)
+	gone := c.removedControlPlanes()
+	if other := c.secondClusterWarning(); other != "" {
 		all = append(all, "the new control planes would start "+other)
-	} else if len(gone) > 1 && 2*len(gone) >= len(c.before.planes) {
+	} else if len(gone) > 1 && 2*len(gone) >= len(c.before.controlPlanes) {
 		all = append(all, fmt.Sprintf("the spec no longer has %s, which are at least half of the control planes: the cluster loses "+
 			"quorum if they stop together; remove one at a time (see \"Remove a control plane\" in docs/nodes.md)", problem.Names(gone)))
-	} else if len(gone) == 1 && len(c.before.planes) == 2 {
+	} else if len(gone) == 1 && len(c.before.controlPlanes) == 2 {
 		all = append(all, fmt.Sprintf("the spec no longer has %s, which is one of two control planes: the other one loses quorum if that "+
 			"machine stops before it has left etcd; remove it first (see \"Remove a control plane\" in docs/nodes.md)", gone[0]))
 	}
-	if names := c.unknownToHolders(); len(names) > 0 {
+	if names := c.controlPlanesUnknownToKeepalived(); len(names) > 0 {
 		all = append(all, fmt.Sprintf("the running control planes do not know %s, so two machines would have the virtual IP at once; run "+
 			"%s to update keepalived.conf before %s boots (see \"Add a control plane\" in docs/nodes.md)",
 			problem.Names(names), c.hints.Command("apply"), names[0]))
@@ -54,15 +56,15 @@ func (c change) dangers() []string {
 	return all
 }
 
-// unknownToHolders returns the control planes that are added to others with kubernetes.virtualIP.
-func (c change) unknownToHolders() (added []string) {
+// controlPlanesUnknownToKeepalived returns the control planes that are added to others with kubernetes.virtualIP.
+func (c clusterChange) controlPlanesUnknownToKeepalived() (added []string) {
 	others := false
-	for _, m := range c.now.planes {
-		old, _ := named(c.before.planes, m.Name)
+	for _, m := range c.now.controlPlanes {
+		old, _ := findMember(c.before.controlPlanes, m.Name)
 		switch {
-		case old.has(plan.KeepalivedConfig):
+		case old.hasFile(plan.KeepalivedConfig):
 			others = true
-		case m.has(plan.KeepalivedConfig):
+		case m.hasFile(plan.KeepalivedConfig):
 			added = append(added, m.Name)
 		}
 	}
@@ -72,32 +74,32 @@ func (c change) unknownToHolders() (added []string) {
 	return added
 }
 
-// gonePlanes returns the control planes that the spec no longer has as such.
-func (c change) gonePlanes() (names []string) {
-	for _, m := range c.before.planes {
-		if _, kept := named(c.now.planes, m.Name); !kept {
+// removedControlPlanes returns the control planes that the spec no longer has as such.
+func (c clusterChange) removedControlPlanes() (names []string) {
+	for _, m := range c.before.controlPlanes {
+		if _, kept := findMember(c.now.controlPlanes, m.Name); !kept {
 			names = append(names, m.Name)
 		}
 	}
 	return names
 }
 
-// abandoned reports whether there were control planes, and the spec has none of them. The new control planes would know
+// replacesAllControlPlanes reports whether there were control planes, and the spec has none of them. The new control planes would know
 // nobody of the cluster.
-func (c change) abandoned() bool {
-	return len(c.before.planes) > 0 && len(c.gonePlanes()) == len(c.before.planes)
+func (c clusterChange) replacesAllControlPlanes() bool {
+	return len(c.before.controlPlanes) > 0 && len(c.removedControlPlanes()) == len(c.before.controlPlanes)
 }
 
-// otherCluster says when and why the new control planes would make another cluster, and what to write instead. It is
+// secondClusterWarning says when and why the new control planes would make another cluster, and what to write instead. It is
 // empty if they would not. The first control plane of the spec makes a cluster when a majority, itself included,
 // knows of none. It waits for an old control plane, unless it is new itself and the new ones alone are a majority.
-func (c change) otherCluster() string {
-	if c.abandoned() {
+func (c clusterChange) secondClusterWarning() string {
+	if c.replacesAllControlPlanes() {
 		return "a second cluster: the spec keeps no control plane of the old one; keep one of them in the spec until a new one has joined"
 	}
 	var old, added, ahead []string
-	for _, m := range c.now.planes {
-		if _, kept := named(c.before.planes, m.Name); kept {
+	for _, m := range c.now.controlPlanes {
+		if _, kept := findMember(c.before.controlPlanes, m.Name); kept {
 			old = append(old, m.Name)
 			continue
 		}

@@ -22,12 +22,12 @@ func (e *explainer) document(name string, data []byte) error {
 		return fmt.Errorf("%s repackages the boot config: explain a file in %s/, or omit the line number", e.out.File, layout.FilesDir)
 	case name == render.MetaData || name == render.NetworkConfig:
 		e.text(data, line)
-	case e.snippetLine(data):
+	case e.explainSnippetLine(data):
 		return nil
 	case line > 0 && bytes.HasPrefix(data, []byte(cloudinit.Header)):
 		// Its text may be a password.
 	default:
-		e.snippets()
+		e.listSnippetSources()
 		e.carries(name)
 		e.out.Notes = append(e.out.Notes, "what it holds is explained by the files that it carries")
 		return nil

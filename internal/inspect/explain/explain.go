@@ -122,7 +122,7 @@ func Of(in Input, file string, line int) (*Explanation, error) {
 	}
 	e := &explainer{Input: in, out: &Explanation{File: file, Line: line, Values: []Value{}}}
 	err = e.explain(data)
-	e.mask(data)
+	e.maskPrivateValues(data)
 	return e.out, err
 }
 
@@ -276,7 +276,7 @@ func (e *explainer) embedded(path string, line int) error {
 	}
 	e.source(file, line)
 	if path == plan.SnippetsFile {
-		e.snippets()
+		e.listSnippetSources()
 	}
 	e.bundled(file, line)
 	return e.templates(file, line)

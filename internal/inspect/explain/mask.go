@@ -10,16 +10,16 @@ import (
 	"muster/internal/outdir/layout"
 )
 
-// mask hides the private parts of the explanation of a file. A value is hidden if all lines that depend on it are, because
+// maskPrivateValues hides the private parts of the explanation of a file. A value is hidden if all lines that depend on it are, because
 // defaults and profiles copy private values.
-func (e *explainer) mask(data []byte) {
+func (e *explainer) maskPrivateValues(data []byte) {
 	if e.Policy.Reveal {
 		return
 	}
 	out := e.out
 	lines := strings.Split(string(data), "\n")
 	mask := sync.OnceValue(func() redact.Mask {
-		return redact.NewMask(string(data), e.Policy.Public(e.copyOf(out.File), string(data)))
+		return redact.NewMask(string(data), e.Policy.PublicText(e.copyOf(out.File), string(data)))
 	})
 	isPublic := func(line int) bool { return line == 0 || mask().Line(lines[line-1]) == lines[line-1] }
 	if out.Text != "" {
@@ -38,7 +38,7 @@ func (e *explainer) mask(data []byte) {
 		}
 	}
 	for i, name := range out.Carries {
-		if e.Policy.HidesPath(name) {
+		if e.Policy.IsPrivatePath(name) {
 			out.Carries[i] = out.Machine.Folder + "/" + layout.Embedded("/"+redact.Mark)
 		}
 	}

@@ -8,23 +8,23 @@ import (
 	"muster/internal/spec"
 )
 
-// snippets names the machine's snippets, without their texts.
-func (e *explainer) snippets() {
+// listSnippetSources names the machine's snippets, without their texts.
+func (e *explainer) listSnippetSources() {
 	own, _ := e.machine.Target.Snippets(e.machine.Profile.Format.V)
 	for _, s := range own {
 		e.out.Values = append(e.out.Values, Value{Kind: FromSpec, Where: e.place(s.At), Value: s.Source.V})
 	}
 }
 
-// snippetLine explains a line of user-data if it is a snippet's, and reports whether it is.
-func (e *explainer) snippetLine(userData []byte) bool {
+// explainSnippetLine explains a line of user-data if it is a snippet's, and reports whether it is.
+func (e *explainer) explainSnippetLine(userData []byte) bool {
 	line := cloudinit.LineInSnippet(userData, e.out.Line)
 	if line == 0 {
 		return false
 	}
 	switch from, known := e.machine.Config.Snippets[0].Lines[line]; {
 	case !known:
-		e.snippets()
+		e.listSnippetSources()
 	case from.Source != "":
 		e.out.Source = fmt.Sprintf("%s:%d", spec.Beside(e.Spec, from.Source), from.Line)
 	default:

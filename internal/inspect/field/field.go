@@ -39,14 +39,14 @@ func (f Field) Summary() string { return firstSentence(f.Description) }
 // Name is the last key of the path.
 func (f Field) Name() string { return f.Path[strings.LastIndex(f.Path, ".")+1:] }
 
-// Unknown is the error for a name that no field has.
-type Unknown struct {
+// NotFoundError is the error for a name that no field has.
+type NotFoundError struct {
 	Name string
 	// Near are the paths of the fields that may have been meant.
 	Near []string
 }
 
-func (u *Unknown) Error() string {
+func (u *NotFoundError) Error() string {
 	if len(u.Near) == 0 {
 		return fmt.Sprintf("the spec has no field %q: gen help spec lists its fields", u.Name)
 	}
@@ -56,47 +56,49 @@ func (u *Unknown) Error() string {
 // Find returns the fields that a name can mean: a path as messages print it, or the end of one, in any case. A whole
 // path means only one field, also without "spec.". A setting that roles, nodes and pools can have too is returned once.
 func Find(name string) ([]Field, error) {
-	fields, err := all()
+	fields, err := loadAllFields()
 	if err != nil {
 		return nil, err
 	}
-	wanted := plain(name)
+	wanted := normalizePath(name)
 	for _, whole := range []string{wanted, "spec." + wanted} {
-		if i := slices.IndexFunc(fields, func(f Field) bool { return plain(f.Path) == whole }); i >= 0 {
+		if i := slices.IndexFunc(fields, func(f Field) bool { return normalizePath(f.Path) == whole }); i >= 0 {
 			return fields[i : i+1], nil
 		}
 	}
-	if found := endingIn(wanted, fields); len(found) > 0 {
+	if found := findByPathSuffix(wanted, fields); len(found) > 0 {
 		return found, nil
 	}
 	for word, meant := range (spec.Cluster{}).OtherWords().Anywhere.Meant { // such as vip for kubernetes.virtualIP
 		if decode.PlainSpelling(word) != decode.PlainSpelling(name) {
 			continue
 		}
-		if found := endingIn(plain(meant), fields); len(found) > 0 {
+		if found := findByPathSuffix(normalizePath(meant), fields); len(found) > 0 {
 			return found, nil
 		}
 	}
-	return nil, &Unknown{Name: name, Near: near(wanted, fields)}
+	return nil, &NotFoundError{Name: name, Near: suggestSimilarPaths(wanted, fields)}
 }
 
-// choices matches the parts of a path that people choose: the items of lists, and the keys of maps.
-var choices = regexp.MustCompile(`\[[^\]]*\]|\.` + anyName + `\b`)
+// userChosenSegmentPattern matches the parts of a path that people choose: the items of lists, and the keys of maps.
+var userChosenSegmentPattern = regexp.MustCompile(`\[[^\]]*\]|\.` + mapKeyPlaceholder + `\b`)
 
-func plain(path string) string { return strings.ToLower(choices.ReplaceAllString(path, "")) }
+func normalizePath(path string) string {
+	return strings.ToLower(userChosenSegmentPattern.ReplaceAllString(path, ""))
+}
 
-// scope matches the beginning of the path of a setting for a role, a node or a pool.
-var scope = regexp.MustCompile(`^spec\.(controlPlane|worker|nodes\[\]|pools\[\])\.`)
+// scopePrefixPattern matches the beginning of the path of a setting for a role, a node or a pool.
+var scopePrefixPattern = regexp.MustCompile(`^spec\.(controlPlane|worker|nodes\[\]|pools\[\])\.`)
 
-// endingIn returns the fields whose path has an end. Of those that say the same in several scopes it returns the widest.
-func endingIn(end string, fields []Field) (found []Field) {
+// findByPathSuffix returns the fields whose path has an end. Of those that say the same in several scopes it returns the widest.
+func findByPathSuffix(end string, fields []Field) (found []Field) {
 	seen := map[[2]string]bool{}
-	for _, narrow := range []bool{false, true} {
+	for _, scoped := range []bool{false, true} {
 		for _, f := range fields {
-			if scope.MatchString(f.Path) != narrow || !strings.HasSuffix(plain(f.Path), "."+end) {
+			if scopePrefixPattern.MatchString(f.Path) != scoped || !strings.HasSuffix(normalizePath(f.Path), "."+end) {
 				continue
 			}
-			meaning := [2]string{scope.ReplaceAllString(f.Path, "spec."), f.Description}
+			meaning := [2]string{scopePrefixPattern.ReplaceAllString(f.Path, "spec."), f.Description}
 			if !seen[meaning] {
 				found = append(found, f)
 			}
@@ -106,8 +108,8 @@ func endingIn(end string, fields []Field) (found []Field) {
 	return found
 }
 
-// near returns a few fields whose name resembles the last key of a path, and prefers those in the same block.
-func near(wanted string, fields []Field) (paths []string) {
+// suggestSimilarPaths returns a few fields whose name resembles the last key of a path, and prefers those in the same block.
+func suggestSimilarPaths(wanted string, fields []Field) (paths []string) {
 	const most = 4
 	cut := strings.LastIndex(wanted, ".") + 1
 	var names []string
@@ -116,9 +118,9 @@ func near(wanted string, fields []Field) (paths []string) {
 	}
 	slices.Sort(names)
 	name := strings.ToLower(problem.Nearest(wanted[cut:], slices.Compact(names)))
-	found := endingIn(strings.TrimPrefix(wanted[:cut], "spec.")+name, fields)
+	found := findByPathSuffix(strings.TrimPrefix(wanted[:cut], "spec.")+name, fields)
 	if len(found) == 0 {
-		found = endingIn(name, fields)
+		found = findByPathSuffix(name, fields)
 	}
 	for _, f := range found[:min(len(found), most)] {
 		paths = append(paths, f.Path)

@@ -43,7 +43,7 @@ func TestUnknown(t *testing.T) {
 		"":                             "",
 		"[":                            "",
 	} {
-		var unknown *Unknown
+		var unknown *NotFoundError
 		if _, err := Find(name); !errors.As(err, &unknown) || strings.Join(unknown.Near, " ") != want {
 			t.Errorf("%q: %v, want the hint %q", name, err, want)
 		}
@@ -52,7 +52,7 @@ func TestUnknown(t *testing.T) {
 
 // A keyword that the schema gets, and that this package does not read, would leave a field without a type.
 func TestEveryFieldIsDescribed(t *testing.T) {
-	fields, err := all()
+	fields, err := loadAllFields()
 	if err != nil || len(fields) < 500 {
 		t.Fatalf("%d fields: %v", len(fields), err)
 	}
@@ -61,9 +61,9 @@ func TestEveryFieldIsDescribed(t *testing.T) {
 		if f.Type == "" || strings.HasSuffix(f.Type, " ") || f.Description == "" || f.Example == nil {
 			t.Errorf("%+v", f)
 		}
-		if seen[plain(f.Path)] {
+		if seen[normalizePath(f.Path)] {
 			t.Errorf("%s is hidden by another field", f.Path)
 		}
-		seen[plain(f.Path)] = true
+		seen[normalizePath(f.Path)] = true
 	}
 }

@@ -11,62 +11,62 @@ import (
 	"muster/internal/spec"
 )
 
-// schema has those keywords of the spec's JSON Schema that describe a field.
-type schema struct {
+// jsonSchema has those keywords of the spec's JSON Schema that describe a field.
+type jsonSchema struct {
 	Ref          string `json:"$ref"`
 	Comment      string `json:"$comment"`
 	Description  string
-	Type         typeName
+	Type         jsonTypeName
 	Enum         []string
 	Default      any
 	Examples     []any
 	Required     []string
-	AllOf, OneOf []*schema
-	Items        *schema
-	Properties   map[string]*schema
+	AllOf, OneOf []*jsonSchema
+	Items        *jsonSchema
+	Properties   map[string]*jsonSchema
 	// Values describes the values of a map.
-	Values      *schema `json:"additionalProperties"`
-	Definitions map[string]*schema
+	Values      *jsonSchema `json:"additionalProperties"`
+	Definitions map[string]*jsonSchema
 }
 
 // UnmarshalJSON also takes the schema false, which allows nothing.
-func (s *schema) UnmarshalJSON(data []byte) error {
+func (s *jsonSchema) UnmarshalJSON(data []byte) error {
 	if string(data) == "false" {
 		return nil
 	}
-	type plain schema
+	type plain jsonSchema
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
 	return decoder.Decode((*plain)(s))
 }
 
-// typeName is the name of a JSON type, or several names joined with "or".
-type typeName string
+// jsonTypeName is the name of a JSON type, or several names joined with "or".
+type jsonTypeName string
 
 // UnmarshalJSON takes a name, or a list of names.
-func (t *typeName) UnmarshalJSON(data []byte) error {
+func (t *jsonTypeName) UnmarshalJSON(data []byte) error {
 	var names []string
 	if json.Unmarshal(data, &names) == nil {
-		*t = typeName(strings.Join(names, " or "))
+		*t = jsonTypeName(strings.Join(names, " or "))
 		return nil
 	}
 	return json.Unmarshal(data, (*string)(t))
 }
 
-// anyName is in a path where people choose the key.
-const anyName = "NAME"
+// mapKeyPlaceholder is in a path where people choose the key.
+const mapKeyPlaceholder = "NAME"
 
-// all returns every field at every place where it can be written.
-func all() ([]Field, error) {
-	var root schema
+// loadAllFields returns every field at every place where it can be written.
+func loadAllFields() ([]Field, error) {
+	var root jsonSchema
 	if err := json.Unmarshal(spec.JSONSchema, &root); err != nil {
 		return nil, fmt.Errorf("the JSON Schema of the spec: %w", err)
 	}
-	return root.fieldsOf(&root, ""), nil
+	return root.collectFields(&root, ""), nil
 }
 
-// fieldsOf returns the fields of a block, and all that are below them.
-func (root *schema) fieldsOf(block *schema, path string) (fields []Field) {
+// collectFields returns the fields of a block, and all that are below them.
+func (root *jsonSchema) collectFields(block *jsonSchema, path string) (fields []Field) {
 	for _, key := range slices.Sorted(maps.Keys(block.Properties)) {
 		s := block.Properties[key]
 		f := Field{Path: strings.TrimPrefix(path+"."+key, "."), Description: s.Description, Values: s.Enum, Default: s.Default,
@@ -74,9 +74,9 @@ func (root *schema) fieldsOf(block *schema, path string) (fields []Field) {
 		if len(s.Examples) > 0 {
 			f.Example = s.Examples[0]
 		}
-		var inner *schema
+		var inner *jsonSchema
 		var suffix string
-		f.Type, inner, suffix = root.shapeOf(s)
+		f.Type, inner, suffix = root.describeType(s)
 		if inner == nil {
 			fields = append(fields, f)
 			continue
@@ -87,30 +87,30 @@ func (root *schema) fieldsOf(block *schema, path string) (fields []Field) {
 			}
 		}
 		fields = append(fields, f)
-		fields = append(fields, root.fieldsOf(inner, f.Path+suffix)...)
+		fields = append(fields, root.collectFields(inner, f.Path+suffix)...)
 	}
 	return fields
 }
 
-// shapeOf names the type of a value. If there is a block below its lists and maps, it also returns that, and the way to it.
-func (root *schema) shapeOf(s *schema) (name string, block *schema, suffix string) {
+// describeType names the type of a value. If there is a block below its lists and maps, it also returns that, and the way to it.
+func (root *jsonSchema) describeType(s *jsonSchema) (name string, block *jsonSchema, suffix string) {
 	switch {
 	case s.Ref != "":
 		return "block", root.Definitions[strings.TrimPrefix(s.Ref, "#/definitions/")], ""
 	case len(s.AllOf) > 0:
-		return root.shapeOf(s.AllOf[0])
+		return root.describeType(s.AllOf[0])
 	case len(s.OneOf) > 0:
-		name, block, suffix = root.shapeOf(s.OneOf[1])
+		name, block, suffix = root.describeType(s.OneOf[1])
 		return "string or " + name, block, suffix
 	case s.Items != nil:
-		name, block, suffix = root.shapeOf(s.Items)
+		name, block, suffix = root.describeType(s.Items)
 		return "list of " + name, block, "[]" + suffix
 	case len(s.Properties) > 0: // a map that has only certain keys
-		name, _, _ = root.shapeOf(s.Properties[slices.Min(slices.Collect(maps.Keys(s.Properties)))])
+		name, _, _ = root.describeType(s.Properties[slices.Min(slices.Collect(maps.Keys(s.Properties)))])
 		return "map of " + name, nil, ""
 	case s.Values != nil:
-		name, block, suffix = root.shapeOf(s.Values)
-		return "map of " + name, block, "." + anyName + suffix
+		name, block, suffix = root.describeType(s.Values)
+		return "map of " + name, block, "." + mapKeyPlaceholder + suffix
 	case s.Type == "object":
 		return "YAML", nil, ""
 	case s.Type == "integer":

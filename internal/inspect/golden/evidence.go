@@ -8,17 +8,17 @@ import (
 	"muster/internal/generate/redact"
 )
 
-// ClusterIn returns the cluster whose golden files a folder has.
-func ClusterIn(folder string) (Cluster, bool) {
-	data, err := decode.ReadFile(filepath.Join(folder, Machines), maxSize)
+// ReadClusterID returns the cluster whose golden files a folder has.
+func ReadClusterID(dir string) (ClusterID, bool) {
+	data, err := decode.ReadFile(filepath.Join(dir, MachinesFile), maxFileSize)
 	if err != nil {
-		return Cluster{}, false
+		return ClusterID{}, false
 	}
-	_, writers := decoded(data)
-	if len(writers) == 0 {
-		return Cluster{}, false
+	_, clusters := decodeFile(data)
+	if len(clusters) == 0 {
+		return ClusterID{}, false
 	}
-	return writers[0], true
+	return clusters[0], true
 }
 
 // KeepsPlaceholders reports whether each redacted line that changes replace is still in a section of the same title.
@@ -41,7 +41,7 @@ func (f Files) KeepsPlaceholders(changes []Change) bool {
 
 // redactedLines returns each line that has a placeholder, or whose title has one.
 func redactedLines(text string) (all []section) {
-	for title, body := range parse(text) {
+	for title, body := range parseSections(text) {
 		for line := range strings.Lines(body) {
 			if strings.Contains(title+line, redact.Mark) {
 				all = append(all, section{title, line})

@@ -22,100 +22,101 @@ import (
 
 // The files next to those of the kinds.
 const (
-	Machines = "machines.txt"
-	// Scripts has the parts of muster.sh. They change only with gen.
-	Scripts = "scripts.txt"
-	// Served has what is in the output folder and belongs to no machine.
-	Served = "served.txt"
+	MachinesFile = "machines.txt"
+	// ScriptsFile has the parts of muster.sh. They change only with gen.
+	ScriptsFile = "scripts.txt"
+	// ServedFile has what is in the output folder and belongs to no machine.
+	ServedFile = "served.txt"
 )
 
 // Files are the golden files of a cluster.
 type Files struct {
-	Cluster
+	ClusterID
 	// Texts are by the name of their file.
 	Texts map[string]string
 }
 
-// Cluster tells whose golden files a folder has. Fingerprint is that of the spec, and may be empty.
-type Cluster struct{ Name, Fingerprint string }
+// ClusterID tells whose golden files a folder has. Fingerprint is that of the spec, and may be empty.
+type ClusterID struct{ Name, Fingerprint string }
 
-// Options returns the options of a run for Of. It depends on no secret, and on no build of the rendezvous: program returns
+// GenerateOptions returns the options of a run for Of. It depends on no secret, and on no build of the rendezvous: program returns
 // a stand-in.
-func Options(program func(architecture string) ([]byte, error)) generate.Options {
+func GenerateOptions(program func(architecture string) ([]byte, error)) generate.Options {
 	return generate.Options{Redacted: true, Program: program, ProgramUnknown: true,
 		Secrets: func() (*secrets.Bundle, error) { return secrets.Test(), nil }}
 }
 
-const legend = `# Each machine is described by the file in its line. There <<name>>, <<address>> and the like are the values of that line,
+const machinesFileLegend = `# Each machine is described by the file in its line. There <<name>>, <<address>> and the like are the values of that line,
 # and a section "on NAMES" has what some machines add (+) or lack (-). REDACTED is in the place of a secret.
 `
 
-// Of returns the golden files of a result that was made with Options.
-func Of(r *generate.Result) (Files, error) {
-	cluster := Cluster{r.Cluster.Metadata.Name.V, r.Cluster.Spec.SecretsFingerprint.V}
-	o, err := newOpener(r)
+// FromResult returns the golden files of a result that was made with Options.
+func FromResult(r *generate.Result) (Files, error) {
+	cluster := ClusterID{r.Cluster.Metadata.Name.V, r.Cluster.Spec.SecretsFingerprint.V}
+	o, err := newSectionBuilder(r)
 	if err != nil {
 		return Files{}, err
 	}
-	machines, served, err := o.open(r)
+	machines, served, err := o.buildAll(r)
 	if err != nil {
 		return Files{}, err
 	}
-	generalize(machines)
+	parameterizeMachines(machines)
 
-	header := Cluster{Name: cluster.Name}.header()
-	texts := map[string]string{Machines: cluster.header() + legend + list(machines), Scripts: header + o.scripts.String()}
+	header := ClusterID{Name: cluster.Name}.header()
+	texts := map[string]string{MachinesFile: cluster.header() + machinesFileLegend + formatMachineList(machines),
+		ScriptsFile: header + o.scripts.String()}
 	if len(served) > 0 {
-		texts[Served] = header + served.String()
+		texts[ServedFile] = header + served.String()
 	}
-	for _, k := range kindsOf(machines) {
-		texts[k.file] = header + k.text()
+	for _, k := range groupMachines(machines) {
+		texts[k.file] = header + k.format()
 	}
 	return Files{cluster, texts}, nil
 }
 
-// machine is a node or a pool, as sections.
-type machine struct {
+// machineSections is a node or a pool, as sections.
+type machineSections struct {
 	plan.Machine
-	sections sections
+	sections sectionMap
 }
 
-// variable is a value that is a machine's own.
-type variable struct{ name, value string }
+// machineVariable is a value that is a machine's own.
+type machineVariable struct{ name, value string }
 
-func (m machine) variables() []variable {
-	all := []variable{{"name", m.Config.Name}}
+func (m machineSections) variables() []machineVariable {
+	all := []machineVariable{{"name", m.Config.Name}}
 	if n := m.Target.Node; n != nil {
 		if n.Address.Set {
-			all = append(all, variable{"address", n.Address.V.String()})
+			all = append(all, machineVariable{"address", n.Address.V.String()})
 		}
 		if six := n.Address.V.IPv6; six.IsValid() {
-			all = append(all, variable{"ipv6", six.String()})
+			all = append(all, machineVariable{"ipv6", six.String()})
 		}
 		if n.MAC.Set {
-			all = append(all, variable{"mac", n.MAC.V})
+			all = append(all, machineVariable{"mac", n.MAC.V})
 		}
 	}
 	return all
 }
 
-var notInName = regexp.MustCompile(`[^a-z0-9]+`)
+var invalidNameCharsPattern = regexp.MustCompile(`[^a-z0-9]+`)
 
-// file returns the name of the file of the machine's kind.
-func (m machine) file() string {
+// groupFileName returns the name of the file of the machine's kind.
+func (m machineSections) groupFileName() string {
 	role := m.Target.Role.V
 	if m.Config.Pool {
 		role = "pool"
 	}
-	profile := strings.Trim(notInName.ReplaceAllString(strings.ToLower(m.Profile.Name.V), "-"), "-")
+	profile := strings.Trim(invalidNameCharsPattern.ReplaceAllString(strings.ToLower(m.Profile.Name.V), "-"), "-")
 	return role + "." + cmp.Or(profile, "own") + ".txt"
 }
 
-// list has one line for each machine. Its columns are not aligned, because a long name would then change every line.
-func list(machines []machine) string {
+// formatMachineList has one line for each machine. Its columns are not aligned, because a long name would then change every line.
+func formatMachineList(machines []machineSections) string {
 	var out strings.Builder
 	for _, m := range machines {
-		out.WriteString(m.file() + ":")
+		out.WriteString(m.groupFileName() + ":")
 		for _, v := range m.variables() {
 			fmt.Fprintf(&out, " %s=%s", v.name, v.value)
 		}
@@ -124,8 +125,8 @@ func list(machines []machine) string {
 	return out.String()
 }
 
-// owners returns the index of each machine, by the names that files of the output folder have for it.
-func owners(machines []plan.Machine) func(file string) (index int, owned bool) {
+// newFileOwnerLookup returns the index of each machine, by the names that files of the output folder have for it.
+func newFileOwnerLookup(machines []plan.Machine) func(file string) (index int, owned bool) {
 	by := map[string]int{}
 	for i, m := range machines {
 		by[m.Folder()] = i
@@ -148,12 +149,12 @@ func owners(machines []plan.Machine) func(file string) (index int, owned bool) {
 	}
 }
 
-// sections are texts by their titles. Each line of a text has its line feed.
-type sections map[string]string
+// sectionMap are texts by their titles. Each line of a text has its line feed.
+type sectionMap map[string]string
 
 type section struct{ title, text string }
 
-func (s sections) String() string {
+func (s sectionMap) String() string {
 	var out strings.Builder
 	for _, title := range slices.Sorted(maps.Keys(s)) {
 		out.WriteString(section{title, s[title]}.String())

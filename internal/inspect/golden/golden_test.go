@@ -38,14 +38,14 @@ func of(t *testing.T, spec string, beside map[string]string, options generate.Op
 	if err != nil || problems.Failed() {
 		t.Fatal(err, problems.Sorted())
 	}
-	files, err := Of(result)
+	files, err := FromResult(result)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return files
 }
 
-func usual() generate.Options { return Options(generate.ForTests().Program) }
+func usual() generate.Options { return GenerateOptions(generate.ForTests().Program) }
 
 // changedLines returns the lines that a pull request would add and remove.
 func changedLines(from, to Files) (lines []string) {
@@ -137,7 +137,7 @@ func TestOnlyFilesOfAffectedMachinesChange(t *testing.T) {
 			spec := fmt.Sprintf(scope, setting)
 			var changed []string
 			for _, c := range of(t, machines+spec, nil, usual()).changesFrom(before.Texts) {
-				if c.Name == Scripts {
+				if c.Name == ScriptsFile {
 					continue
 				}
 				changed = append(changed, c.Name)
@@ -222,7 +222,7 @@ func withSecret(text, secret string) string {
 func TestNothingDependsOnASecret(t *testing.T) {
 	first := of(t, withSecret(everything, "aaaa"), map[string]string{"objects.yaml": withSecret(objects, "aaaa")}, usual())
 
-	other := Options(func(string) ([]byte, error) { return generate.ForTests().Program("another build") })
+	other := GenerateOptions(func(string) ([]byte, error) { return generate.ForTests().Program("another build") })
 	other.Secrets = func() (*secrets.Bundle, error) { return secrets.New(rand.Reader, time.Now()) }
 	// This secret is a word of the output too, which must stay.
 	second := of(t, withSecret(everything, "cluster"), map[string]string{"objects.yaml": withSecret(objects, "cluster"),

@@ -19,50 +19,50 @@ import (
 	"muster/internal/render/cloudinit"
 )
 
-// Dangers returns what threatens the cluster of the golden files that changes replace, if machines boot with the new
+// BreakingChanges returns what threatens the cluster of the golden files that changes replace, if machines boot with the new
 // boot configs. It reads the old and the new texts in the same way, so what is redacted is no difference.
-func (f Files) Dangers(changes []Change, hints hint.Formatter) []string {
-	before, now, err := f.members(changes, false)
+func (f Files) BreakingChanges(changes []Change, hints hint.Formatter) []string {
+	before, now, err := f.parseOldAndNewMembers(changes, false)
 	if err != nil {
 		return []string{err.Error()}
 	}
-	return diff.Dangers(before, now, hints)
+	return diff.BreakingChanges(before, now, hints)
 }
 
-// Members returns the machines of the golden files that changes replace, and those of the new ones. There are none if
+// OldAndNewMembers returns the machines of the golden files that changes replace, and those of the new ones. There are none if
 // nothing is replaced, or if the old files cannot be read, which Dangers says.
-func (f Files) Members(changes []Change) (before, now []diff.Member) {
-	before, now, _ = f.members(changes, true)
+func (f Files) OldAndNewMembers(changes []Change) (before, now []diff.Member) {
+	before, now, _ = f.parseOldAndNewMembers(changes, true)
 	return before, now
 }
 
-func (f Files) members(changes []Change, withWorkers bool) (before, now []diff.Member, err error) {
-	if f.IsFirst(changes) || len(changes) == 0 {
+func (f Files) parseOldAndNewMembers(changes []Change, withWorkers bool) (before, now []diff.Member, err error) {
+	if f.IsFirstWrite(changes) || len(changes) == 0 {
 		return nil, nil, nil
 	}
 	old := maps.Clone(f.Texts)
 	for _, c := range changes {
-		old[c.Name] = firstSide(c.Old)
+		old[c.Name] = keepOurSideOfConflicts(c.Old)
 	}
 	const unguarded = "%w, so there are no warnings about changes that a running cluster does not support; %s"
-	now, err = members(f.Texts, withWorkers)
+	now, err = parseMembers(f.Texts, withWorkers)
 	if err != nil {
 		return nil, nil, fmt.Errorf(unguarded, err, "this is a bug in gen: please report it")
 	}
-	before, err = members(old, withWorkers)
+	before, err = parseMembers(old, withWorkers)
 	if err != nil {
 		return nil, nil, fmt.Errorf(unguarded, err, "restore the golden files from git first")
 	}
 	return before, now, nil
 }
 
-// IsFirst reports whether changes are those of a folder without golden files.
-func (f Files) IsFirst(changes []Change) bool {
+// IsFirstWrite reports whether changes are those of a folder without golden files.
+func (f Files) IsFirstWrite(changes []Change) bool {
 	return len(changes) == len(f.Texts) && !slices.ContainsFunc(changes, func(c Change) bool { return c.Old != "" })
 }
 
-// firstSide returns a text with our side of each merge conflict. No line of a golden file begins like a marker.
-func firstSide(text string) string {
+// keepOurSideOfConflicts returns a text with our side of each merge conflict. No line of a golden file begins like a marker.
+func keepOurSideOfConflicts(text string) string {
 	var out strings.Builder
 	other := false
 	for line := range strings.Lines(text) {
@@ -78,17 +78,17 @@ func firstSide(text string) string {
 	return out.String()
 }
 
-// listed matches a line of Machines: the file of the kind, and the variables.
-var listed = regexp.MustCompile(`(?m)^([\w.-]+\.txt):((?: \w+=\S*)+)$`)
+// machineLinePattern matches a line of Machines: the file of the kind, and the variables.
+var machineLinePattern = regexp.MustCompile(`(?m)^([\w.-]+\.txt):((?: \w+=\S*)+)$`)
 
-// members reads the control planes and pools back from golden files, and if asked the other nodes.
-func members(texts map[string]string, withWorkers bool) (all []diff.Member, err error) {
-	kinds := map[string]sections{}
+// parseMembers reads the control planes and pools back from golden files, and if asked the other nodes.
+func parseMembers(texts map[string]string, withWorkers bool) (all []diff.Member, err error) {
+	groups := map[string]sectionMap{}
 	for name, text := range texts {
-		kinds[name] = parse(text)
+		groups[name] = parseSections(text)
 	}
-	planes := 0
-	for _, line := range listed.FindAllStringSubmatch(texts[Machines], -1) {
+	controlPlanes := 0
+	for _, line := range machineLinePattern.FindAllStringSubmatch(texts[MachinesFile], -1) {
 		kind := line[1]
 		role, _, _ := strings.Cut(kind, ".")
 		if role == "worker" && !withWorkers {
@@ -99,7 +99,7 @@ func members(texts map[string]string, withWorkers bool) (all []diff.Member, err 
 			name, value, _ := strings.Cut(pair, "=")
 			values[name] = value
 		}
-		files := filesOf(values, kind, kinds)
+		files := reconstructMachineFiles(values, kind, groups)
 		m := diff.Member{Name: values["name"], Pool: role == "pool", Architecture: values["architecture"],
 			Files: slices.Sorted(maps.Keys(files))}
 		m.Read = func(name string) ([]byte, error) {
@@ -110,9 +110,9 @@ func members(texts map[string]string, withWorkers bool) (all []diff.Member, err 
 			return []byte(text), nil
 		}
 		if m.Pool {
-			m.Labels, err = labelsIn(files[plan.GrantFile])
+			m.Labels, err = parseGrantLabels(files[plan.GrantFile])
 		} else if role != "worker" {
-			planes++
+			controlPlanes++
 			err = m.CheckControlPlane()
 		}
 		if err != nil {
@@ -120,15 +120,15 @@ func members(texts map[string]string, withWorkers bool) (all []diff.Member, err 
 		}
 		all = append(all, m)
 	}
-	if planes == 0 {
-		return nil, errors.New(Machines + " lists no control plane")
+	if controlPlanes == 0 {
+		return nil, errors.New(MachinesFile + " lists no control plane")
 	}
 	return all, nil
 }
 
-// parse is the reverse of sections.String.
-func parse(text string) sections {
-	all := sections{}
+// parseSections is the reverse of sections.String.
+func parseSections(text string) sectionMap {
+	all := sectionMap{}
 	title := ""
 	var body strings.Builder
 	for line := range strings.Lines(text) {
@@ -144,26 +144,26 @@ func parse(text string) sections {
 	return all
 }
 
-// fileTitle matches the title of a machine's file in a kind's text. Its groups are the machines that differ, the title
+// fileTitlePattern matches the title of a machine's file in a kind's text. Its groups are the machines that differ, the title
 // itself, the path, and the file that shows the section, which only earlier releases wrote. It also matches the
 // snippets, which have no path.
-var fileTitle = regexp.MustCompile(`^(?:on ([^:]+): )?(file (/.*) \([0-7]{4}[^()]*\)|snippets)(?:: as in (\S+))?$`)
+var fileTitlePattern = regexp.MustCompile(`^(?:on ([^:]+): )?(file (/.*) \([0-7]{4}[^()]*\)|snippets)(?:: as in (\S+))?$`)
 
-// filesOf is the reverse of kind.text for one machine. It returns the contents of its files by their paths. Those of a
+// reconstructMachineFiles is the reverse of kind.format for one machine. It returns the contents of its files by their paths. Those of a
 // redacted file are empty.
-func filesOf(values map[string]string, kind string, kinds map[string]sections) map[string]string {
+func reconstructMachineFiles(values map[string]string, kind string, groups map[string]sectionMap) map[string]string {
 	paths := map[string]string{}
-	usual := sections{}
-	own := sections{}
-	for title, text := range kinds[kind] {
-		found := fileTitle.FindStringSubmatch(title)
+	base := sectionMap{}
+	own := sectionMap{}
+	for title, text := range groups[kind] {
+		found := fileTitlePattern.FindStringSubmatch(title)
 		switch {
 		case found == nil:
 			continue
 		case found[4] != "":
-			usual[found[2]] = kinds[found[4]][found[2]]
+			base[found[2]] = groups[found[4]][found[2]]
 		case found[1] == "":
-			usual[found[2]] = text
+			base[found[2]] = text
 		case slices.Contains(strings.Split(found[1], ", "), values["name"]):
 			own[found[2]] = text
 		default:
@@ -174,10 +174,10 @@ func filesOf(values map[string]string, kind string, kinds map[string]sections) m
 	files := map[string]string{}
 	snippets := ""
 	for title, path := range paths {
-		if own[title] == absent {
+		if own[title] == absentMarker {
 			continue
 		}
-		text := unescape(patched(usual[title], own[title]), values)
+		text := unescape(applyDelta(base[title], own[title]), values)
 		if path == "" {
 			snippets = text
 			continue
@@ -206,15 +206,15 @@ func snippetsDigest(section string) string {
 	return plan.ShortDigest(string(readable))
 }
 
-// patched is the reverse of difference.
-func patched(usual, difference string) string {
-	lines := slices.Collect(strings.Lines(usual))
+// applyDelta is the reverse of difference.
+func applyDelta(base, difference string) string {
+	lines := slices.Collect(strings.Lines(base))
 	var out strings.Builder
 	at := 0
 	for line := range strings.Lines(difference) {
 		switch line[0] {
 		case '@':
-			for at < len(lines) && place(lines, at) != line {
+			for at < len(lines) && formatDeltaAnchor(lines, at) != line {
 				out.WriteString(lines[at])
 				at++
 			}
@@ -227,12 +227,12 @@ func patched(usual, difference string) string {
 	return out.String() + strings.Join(lines[at:], "")
 }
 
-var placeholder = regexp.MustCompile(`<<no line feed>>\n|<<(?:[a-z0-9 ]+|base64 of [^<>\n]+|U\+[0-9A-F]{4})>>`)
+var placeholderPattern = regexp.MustCompile(`<<no line feed>>\n|<<(?:[a-z0-9 ]+|base64 of [^<>\n]+|U\+[0-9A-F]{4})>>`)
 
-// unescape is the reverse of escape and of withVariables. The digest of the rendezvous is not known, and comes back as
+// unescape is the reverse of escape and of replaceValuesWithVariables. The digest of the rendezvous is not known, and comes back as
 // zeros, which bash and the other parsers take as they take the real one.
 func unescape(text string, values map[string]string) string {
-	return placeholder.ReplaceAllStringFunc(text, func(found string) string {
+	return placeholderPattern.ReplaceAllStringFunc(text, func(found string) string {
 		name := strings.Trim(found, "<>\n")
 		if value, isVariable := values[name]; isVariable {
 			return value
@@ -256,8 +256,8 @@ func unescape(text string, values map[string]string) string {
 	})
 }
 
-// labelsIn returns the labels in what credential has made of a grant, or nil if there is no grant.
-func labelsIn(grant string) (map[string]string, error) {
+// parseGrantLabels returns the labels in what credential has made of a grant, or nil if there is no grant.
+func parseGrantLabels(grant string) (map[string]string, error) {
 	if grant == "" {
 		return nil, nil
 	}

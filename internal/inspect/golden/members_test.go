@@ -119,7 +119,7 @@ func TestDangers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			want := diff.Warnings(out, manifest, rendered(t, c.is, generate.ForTests()).Machines, nil)
+			want := diff.BreakingChangesSinceRender(out, manifest, rendered(t, c.is, generate.ForTests()).Machines, nil)
 			if len(want) > 1 || (len(want) == 0) != (c.want == "") || !regexp.MustCompile(c.want).MatchString(strings.Join(want, "")) {
 				t.Errorf("the output folder gives %q, want %q", want, c.want)
 			}
@@ -136,7 +136,7 @@ func TestDangers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if difference := cmp.Diff(want, now.Dangers(changes, nil)); difference != "" {
+			if difference := cmp.Diff(want, now.BreakingChanges(changes, nil)); difference != "" {
 				t.Errorf("golden files give other warnings (-want +got):\n%s", difference)
 			}
 		})
@@ -149,11 +149,11 @@ func TestMembersHaveThePlannedFiles(t *testing.T) {
 		`  files: [{path: /etc/a, contents: "a \n\n<<name>>\r\nk8s\n\n"}, {path: /etc/c, contents: "no end"}]` + "\n"
 	result := rendered(t, odd+threePlanes+"    - {name: d, role: control-plane, address: 10.0.0.5, files: [{path: /etc/d, contents: d}]}\n",
 		usual())
-	files, err := Of(result)
+	files, err := FromResult(result)
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := members(files.Texts, true)
+	all, err := parseMembers(files.Texts, true)
 	if err != nil || len(all) != 5 {
 		t.Fatal(len(all), err)
 	}
@@ -187,7 +187,7 @@ func TestDangersOfDamagedFiles(t *testing.T) {
 	} {
 		name := c.kind + ".debian12-containerd.txt"
 		text := files.Texts[name]
-		got := files.Dangers([]Change{{name, strings.ReplaceAll(text, c.old, c.damaged), text}}, nil)
+		got := files.BreakingChanges([]Change{{name, strings.ReplaceAll(text, c.old, c.damaged), text}}, nil)
 		if len(got) != 1 || !strings.Contains(got[0], c.want) {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
@@ -196,9 +196,10 @@ func TestDangersOfDamagedFiles(t *testing.T) {
 
 func TestDangersAfterAMergeConflict(t *testing.T) {
 	was, is := of(t, onePlane, nil, usual()), of(t, strings.Replace(onePlane, "k8s", "cp", 1), nil, usual())
-	conflict := "<<<<<<< HEAD\n" + was.Texts[Machines] + "=======\n" + is.Texts[Machines] + ">>>>>>> other\n"
-	if got := is.Dangers([]Change{{Machines, conflict, is.Texts[Machines]}}, nil); len(got) != 1 || !strings.Contains(got[0],
-		"second cluster") {
+	conflict := "<<<<<<< HEAD\n" + was.Texts[MachinesFile] + "=======\n" + is.Texts[MachinesFile] + ">>>>>>> other\n"
+	if got := is.BreakingChanges([]Change{{MachinesFile, conflict, is.Texts[MachinesFile]}}, nil); len(got) != 1 ||
+		!strings.Contains(got[0],
+			"second cluster") {
 		t.Errorf("got %q", got)
 	}
 }

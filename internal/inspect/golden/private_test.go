@@ -103,7 +103,7 @@ func (s privatePart) render(t *testing.T, old, with string) (files Files, r *gen
 	}
 	r, err := generate.From(generate.Source{Name: s.file, Text: []byte(text), ReadFile: read}, options, problems)
 	if err == nil && !problems.Failed() {
-		files, err = Of(r)
+		files, err = FromResult(r)
 	}
 	if err != nil {
 		t.Fatalf("%s, %s: %v", s.file, s.part.At.Path, err)
@@ -176,7 +176,7 @@ func TestPlaceholdersWorkTogether(t *testing.T) {
 		if err != nil || problems.Failed() {
 			t.Fatal(err, slices.DeleteFunc(problems.Sorted(), func(p problem.Problem) bool { return p.Severity != problem.Error }))
 		}
-		if _, err := Of(r); err != nil {
+		if _, err := FromResult(r); err != nil {
 			t.Error(err)
 		}
 	})

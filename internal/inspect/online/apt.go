@@ -19,26 +19,26 @@ import (
 	"muster/internal/node"
 )
 
-// aptLine matches: deb [OPTIONS] URL SUITE COMPONENT...
-var aptLine = regexp.MustCompile(`^\s*deb\s+(?:\[([^]]*)]\s*)?(\S+)\s+(\S+)([^#]*)`)
+// aptSourceLinePattern matches: deb [OPTIONS] URL SUITE COMPONENT...
+var aptSourceLinePattern = regexp.MustCompile(`^\s*deb\s+(?:\[([^]]*)]\s*)?(\S+)\s+(\S+)([^#]*)`)
 
-func (m *machine) aptSources() (all []*source) {
-	for _, f := range m.filesIn("/etc/apt/sources.list") {
+func (m *machineCheck) aptSources() (all []*packageSource) {
+	for _, f := range m.filesWithPrefix("/etc/apt/sources.list") {
 		if path.Ext(f.Path) != ".list" {
 			continue
 		}
 		for line := range strings.Lines(string(f.Contents)) {
-			found := aptLine.FindStringSubmatch(line)
+			found := aptSourceLinePattern.FindStringSubmatch(line)
 			if found == nil {
 				continue
 			}
 			architecture := strings.NewReplacer("$(ARCH)", m.Target.Architecture.V)
 			options := strings.Fields(found[1])
-			s := &source{at: m.placeOf(found[2]), written: found[2], url: architecture.Replace(found[2]),
+			s := &packageSource{at: m.positionInSpec(found[2]), rawURL: found[2], url: architecture.Replace(found[2]),
 				suite: architecture.Replace(found[3]), components: strings.Fields(found[4]),
 				signed: !slices.Contains(options, "trusted=yes")}
 			s.url = m.withAptLogin(s.url)
-			if slices.Contains(m.ownFiles(f.Path), f.Path) {
+			if slices.Contains(m.userFilePaths(f.Path), f.Path) {
 				s.at = f.At
 			}
 			for _, option := range options {
@@ -52,30 +52,30 @@ func (m *machine) aptSources() (all []*source) {
 	return all
 }
 
-// aptLogins is the file of apt_auth.conf(5), and the beginning of its folder's name.
-const aptLogins = "/etc/apt/auth.conf"
+// aptAuthConfPath is the file of apt_auth.conf(5), and the beginning of its folder's name.
+const aptAuthConfPath = "/etc/apt/auth.conf"
 
 // withAptLogin adds the first login that fits a URL. One without a scheme is only for https.
-func (m *machine) withAptLogin(address string) string {
-	files := m.filesIn(aptLogins)
+func (m *machineCheck) withAptLogin(address string) string {
+	files := m.filesWithPrefix(aptAuthConfPath)
 	slices.SortFunc(files, func(a, b node.File) int { return strings.Compare(a.Path, b.Path) })
 	for _, f := range files {
 		words := strings.Fields(string(f.Contents))
 		for i, word := range words {
-			if word != "machine" || !isLoginFor(item(words, i+1), address) {
+			if word != "machine" || !authEntryMatchesURL(itemOrEmpty(words, i+1), address) {
 				continue
 			}
 			values := map[string]string{}
 			for at := i + 2; at < len(words) && words[at] != "machine"; at += 2 {
-				values[words[at]] = item(words, at+1)
+				values[words[at]] = itemOrEmpty(words, at+1)
 			}
-			return withLogin(address, values["login"], values["password"])
+			return addLoginToURL(address, values["login"], values["password"])
 		}
 	}
 	return address
 }
 
-func isLoginFor(machine, address string) bool {
+func authEntryMatchesURL(machine, address string) bool {
 	if !strings.Contains(machine, "://") {
 		machine = "https://" + machine
 	}
@@ -88,53 +88,53 @@ func isLoginFor(machine, address string) bool {
 	return isServer && strings.HasPrefix(u.Path+"/", entry.Path)
 }
 
-// release is the index of an apt source.
-type release struct {
+// aptReleaseIndex is the index of an apt source.
+type aptReleaseIndex struct {
 	text, signature []byte
 	// lists are by their paths from the index.
-	lists      map[string]listed
+	lists      map[string]aptIndexEntry
 	byHash     bool
 	validUntil time.Time
 }
 
-type listed struct {
+type aptIndexEntry struct {
 	digest, algorithm string
 	size              int64
 }
 
-func (m *machine) readApt(ctx context.Context, s *source, keys map[string]*keyFile) error {
-	folder := below(s.url, "dists/"+escaped(s.suite))
+func (m *machineCheck) readAptSource(ctx context.Context, s *packageSource, keys map[string]*keyFile) error {
+	dirURL := joinURL(s.url, "dists/"+escapePackagePath(s.suite))
 	lists := []string{"Packages"}
 	if strings.HasSuffix(s.suite, "/") {
-		folder = below(s.url, escaped(s.suite))
+		dirURL = joinURL(s.url, escapePackagePath(s.suite))
 	} else {
 		lists = nil
 		for _, component := range s.components {
 			lists = append(lists, component+"/binary-"+m.Target.Architecture.V+"/Packages", component+"/binary-all/Packages")
 		}
 	}
-	index, err := m.release(ctx, folder, s.signed)
-	if errors.Is(err, errMissing) && !s.signed {
-		return m.readWithoutRelease(ctx, s, folder, lists)
+	index, err := m.fetchAptRelease(ctx, dirURL, s.signed)
+	if errors.Is(err, errNotFound) && !s.signed {
+		return m.readListsWithoutRelease(ctx, s, dirURL, lists)
 	}
 	if err != nil {
 		return err
 	}
-	m.judgeRelease(s, index, keys)
+	m.verifyAptRelease(s, index, keys)
 	if len(index.lists) == 0 {
-		return m.readWithoutRelease(ctx, s, folder, lists)
+		return m.readListsWithoutRelease(ctx, s, dirURL, lists)
 	}
 	for _, list := range lists {
-		packages, err := m.readListed(ctx, folder, list, index)
+		packages, err := m.readIndexedPackageList(ctx, dirURL, list, index)
 		if err != nil {
 			return err
 		}
-		m.addDebs(s, packages)
+		m.addDebsForArchitecture(s, packages)
 	}
 	return nil
 }
 
-func (m *machine) addDebs(s *source, packages []pkg) {
+func (m *machineCheck) addDebsForArchitecture(s *packageSource, packages []packageEntry) {
 	for _, p := range packages {
 		if p.architecture == m.Target.Architecture.V || p.architecture == "all" {
 			s.packages = append(s.packages, p)
@@ -142,45 +142,45 @@ func (m *machine) addDebs(s *source, packages []pkg) {
 	}
 }
 
-// release reads InRelease, or else Release and Release.gpg. Like apt it goes on after any refusal.
-func (m *machine) release(ctx context.Context, folder string, signed bool) (index release, err error) {
-	data, err := m.get(ctx, m.route, below(folder, "InRelease"), documentSize)
-	if isSilence(err) {
+// fetchAptRelease reads InRelease, or else Release and Release.gpg. Like apt it goes on after any refusal.
+func (m *machineCheck) fetchAptRelease(ctx context.Context, dirURL string, signed bool) (index aptReleaseIndex, err error) {
+	data, err := m.fetchFile(ctx, m.route, joinURL(dirURL, "InRelease"), maxMetadataSize)
+	if isNoAnswer(err) {
 		return index, err
 	}
 	if err == nil {
 		block, _ := clearsign.Decode(data)
 		if block == nil {
-			return index, doubtf("its InRelease is no signed text")
+			return index, inconclusiveErrorf("its InRelease is no signed text")
 		}
-		index = parseRelease(block.Bytes)
+		index = parseAptRelease(block.Bytes)
 		index.signature, _ = io.ReadAll(block.ArmoredSignature.Body) // what is cut off does not verify
 		return index, nil
 	}
-	data, err = m.get(ctx, m.route, below(folder, "Release"), documentSize)
+	data, err = m.fetchFile(ctx, m.route, joinURL(dirURL, "Release"), maxMetadataSize)
 	if err != nil {
 		return index, fmt.Errorf("its InRelease or Release: %w", err)
 	}
-	index = parseRelease(data)
+	index = parseAptRelease(data)
 	if !signed {
 		return index, nil
 	}
-	index.signature, err = m.get(ctx, m.route, below(folder, "Release.gpg"), documentSize)
+	index.signature, err = m.fetchFile(ctx, m.route, joinURL(dirURL, "Release.gpg"), maxMetadataSize)
 	if err != nil {
 		return index, fmt.Errorf("its signature, InRelease or Release.gpg: %w", err)
 	}
 	return index, nil
 }
 
-func parseRelease(text []byte) release {
-	index := release{text: text, lists: map[string]listed{}}
+func parseAptRelease(text []byte) aptReleaseIndex {
+	index := aptReleaseIndex{text: text, lists: map[string]aptIndexEntry{}}
 	var field string
 	for line := range strings.Lines(string(text)) {
 		if line[0] == ' ' {
 			words := strings.Fields(line)
 			if len(words) == 3 && (field == "SHA256" || field == "SHA512") && index.lists[words[2]].algorithm != "SHA512" {
 				size, _ := strconv.ParseInt(words[1], 10, 64) // the request has a limit too
-				index.lists[words[2]] = listed{digest: words[0], algorithm: field, size: size}
+				index.lists[words[2]] = aptIndexEntry{digest: words[0], algorithm: field, size: size}
 			}
 			continue
 		}
@@ -198,34 +198,36 @@ func parseRelease(text []byte) release {
 	return index
 }
 
-// judgeRelease sets the source's refusal if apt would not take its index.
-func (m *machine) judgeRelease(s *source, index release, keys map[string]*keyFile) {
+// verifyAptRelease sets the source's refusal if apt would not take its index.
+func (m *machineCheck) verifyAptRelease(s *packageSource, index aptReleaseIndex, keys map[string]*keyFile) {
 	if !index.validUntil.IsZero() && m.Now.After(index.validUntil) {
-		s.refusal = doubtf("its index was valid until %s, so apt refuses it if the machine's clock is set", day(index.validUntil))
-		s.instead = "update the mirror"
+		s.refusal = inconclusiveErrorf("its index was valid until %s, so apt refuses it if the machine's clock is set",
+			formatDate(index.validUntil))
+		s.advice = "update the mirror"
 	}
 	if !s.signed {
 		return
 	}
-	files := keysAt(s.keys, keys)
+	files := lookUpKeyFiles(s.keys, keys)
 	if len(files) == 0 || slices.Contains(files, nil) {
-		m.cannotCheck(s.at, "the signature of %s, because its key is not under gpgKeys", s.name())
+		m.reportNotChecked(s.at, "the signature of %s, because its key is not under gpgKeys", s.description())
 		return
 	}
-	if err := m.verifyWith(files, index.text, index.signature); err != nil {
+	if err := m.verifyWithKeyFiles(files, index.text, index.signature); err != nil {
 		s.refusal = err
-		s.instead = renewKey
+		s.advice = adviceRenewKey
 	}
 }
 
-// endings are the compressions of a list, the fastest to read first.
-var endings = []string{".gz", ".xz", ".zst", ".bz2", ""}
+// compressionSuffixes are the compressions of a list, the fastest to read first.
+var compressionSuffixes = []string{".gz", ".xz", ".zst", ".bz2", ""}
 
-// readListed reads the first form of a list that the index names and the server has. A list that the index does not name
+// readIndexedPackageList reads the first form of a list that the index names and the server has. A list that the index does not name
 // is empty.
-func (m *machine) readListed(ctx context.Context, folder, list string, index release) (packages []pkg, err error) {
-	for _, ending := range endings {
-		name := list + ending
+func (m *machineCheck) readIndexedPackageList(ctx context.Context, dirURL, list string, index aptReleaseIndex) (packages []packageEntry,
+	err error) {
+	for _, suffix := range compressionSuffixes {
+		name := list + suffix
 		file, isListed := index.lists[name]
 		if !isListed {
 			continue
@@ -239,11 +241,11 @@ func (m *machine) readListed(ctx context.Context, folder, list string, index rel
 			paths = []string{path.Join(path.Dir(name), "by-hash", file.algorithm, file.digest), name}
 		}
 		for _, at := range paths {
-			packages, failure := m.readList(ctx, below(folder, at), name, file.digest, parsePackages)
-			if failure == nil || isSilence(failure) {
+			packages, failure := m.fetchPackageList(ctx, joinURL(dirURL, at), name, file.digest, parseAptPackages)
+			if failure == nil || isNoAnswer(failure) {
 				return packages, failure
 			}
-			if err == nil || errors.Is(err, errMissing) { // an index also names forms that no server has
+			if err == nil || errors.Is(err, errNotFound) { // an index also names forms that no server has
 				err = failure
 			}
 		}
@@ -251,17 +253,17 @@ func (m *machine) readListed(ctx context.Context, folder, list string, index rel
 	return nil, err
 }
 
-// readWithoutRelease looks for the lists of a source that has no index, which apt takes if it checks no signatures.
-func (m *machine) readWithoutRelease(ctx context.Context, s *source, folder string, lists []string) (err error) {
+// readListsWithoutRelease looks for the lists of a source that has no index, which apt takes if it checks no signatures.
+func (m *machineCheck) readListsWithoutRelease(ctx context.Context, s *packageSource, dirURL string, lists []string) (err error) {
 	for _, list := range lists {
 		if strings.Contains(list, "/binary-all/") {
 			continue
 		}
-		for _, ending := range endings {
-			var packages []pkg
-			packages, err = m.readList(ctx, below(folder, list+ending), list+ending, "", parsePackages)
-			m.addDebs(s, packages)
-			if !errors.Is(err, errMissing) {
+		for _, suffix := range compressionSuffixes {
+			var packages []packageEntry
+			packages, err = m.fetchPackageList(ctx, joinURL(dirURL, list+suffix), list+suffix, "", parseAptPackages)
+			m.addDebsForArchitecture(s, packages)
+			if !errors.Is(err, errNotFound) {
 				break
 			}
 		}
@@ -272,10 +274,10 @@ func (m *machine) readWithoutRelease(ctx context.Context, s *source, folder stri
 	return nil
 }
 
-func parsePackages(from io.Reader) (all []pkg, err error) {
+func parseAptPackages(from io.Reader) (all []packageEntry, err error) {
 	lines := bufio.NewScanner(from)
-	lines.Buffer(nil, documentSize)
-	var p pkg
+	lines.Buffer(nil, maxMetadataSize)
+	var p packageEntry
 	for more := true; more; {
 		more = lines.Scan()
 		field, value, _ := strings.Cut(lines.Text(), ":")
@@ -285,7 +287,7 @@ func parsePackages(from io.Reader) (all []pkg, err error) {
 			if p.name != "" {
 				all = append(all, p)
 			}
-			p = pkg{}
+			p = packageEntry{}
 		case "Package":
 			p.name = value
 		case "Version":
@@ -305,16 +307,16 @@ func parsePackages(from io.Reader) (all []pkg, err error) {
 }
 
 // matchesDeb knows NAME, NAME:ARCHITECTURE, NAME=VERSION and NAME/RELEASE.
-func matchesDeb(p pkg, written string) bool {
+func matchesDeb(p packageEntry, written string) bool {
 	name, version, hasVersion := strings.Cut(written, "=")
 	name, _, _ = strings.Cut(name, "/")
 	name, _, _ = strings.Cut(name, ":")
 	if hasVersion {
-		return p.name == name && fits(version, p.version)
+		return p.name == name && matchesGlob(version, p.version)
 	}
 	return p.name == name || slices.Contains(p.provides, name)
 }
 
-func (m *machine) checkDeb(ctx context.Context, o offer, _ map[string]*keyFile) error {
-	return m.exists(ctx, m.route, below(o.from.url, escaped(o.path)))
+func (m *machineCheck) checkDeb(ctx context.Context, o packageCandidate, _ map[string]*keyFile) error {
+	return m.checkURLExists(ctx, m.route, joinURL(o.from.url, escapePackagePath(o.path)))
 }

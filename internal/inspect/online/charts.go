@@ -22,48 +22,49 @@ import (
 )
 
 // checkCharts is for the charts that Helm pulls.
-func (m *machine) checkCharts(ctx context.Context) {
-	each(m.Addons, func(a plan.Addon) { m.checkChart(ctx, a) })
+func (m *machineCheck) checkCharts(ctx context.Context) {
+	forEachParallel(m.Addons, func(a plan.Addon) { m.checkChart(ctx, a) })
 }
 
 // checkChart reports each source that fails before one has the chart, as checkImage does.
-func (m *machine) checkChart(ctx context.Context, a plan.Addon) {
-	g := gap{m.placeOfAddon(a), harmful, "the chart " + a.Chart.DigestKey(), "correct its name, version or digest, or copy it there"}
+func (m *machineCheck) checkChart(ctx context.Context, a plan.Addon) {
+	g := finding{m.addonPosition(a), impactDegraded, "the chart " + a.Chart.DigestKey(),
+		"correct its name, version or digest, or copy it there"}
 	if slices.ContainsFunc(m.result.Cluster.Spec.CNI.Releases(), func(r spec.HelmRelease) bool { return r.Named == a.Chart }) {
-		g.weight = fatal
+		g.impact = impactFatal
 	}
 	var refusals []string
 	for _, source := range a.Sources {
 		digest, err := m.chartDigest(ctx, source)
 		if err == nil && digest == a.SHA256 {
-			m.found(goodFile, a.Chart.DigestKey())
-			g.weight = likely
-			g.instead = "the machines will pull it from " + source.Server + ", if they reach that"
+			m.recordVerified(artifactFile, a.Chart.DigestKey())
+			g.impact = impactUncertain
+			g.advice = "the machines will pull it from " + source.Server + ", if they reach that"
 			break
 		}
 		switch {
 		case err == nil:
 			refusals = append(refusals, fmt.Sprintf("at %s its SHA-256 is %s, and not %s", source.Server, digest, a.SHA256))
 		case errors.Is(err, errTooLarge):
-			m.cannotCheck(g.at, "%s: %v", g.what, err)
-		case isSilence(err):
-			m.failed(g, err)
+			m.reportNotChecked(g.at, "%s: %v", g.subject, err)
+		case isNoAnswer(err):
+			m.reportFailure(g, err)
 		default:
 			refusals = append(refusals, err.Error())
 		}
-		if isUnknown(err) {
-			g.weight = likely
+		if isInconclusive(err) {
+			g.impact = impactUncertain
 		}
 	}
 	if len(refusals) > 0 {
-		m.failed(g, errors.New(strings.Join(refusals, ", and ")))
+		m.reportFailure(g, errors.New(strings.Join(refusals, ", and ")))
 	}
 }
 
 // ChartDigest returns the SHA-256 of the file that helm pull saves. It asks the chart's publisher, and then the mirrors,
 // with the CAs and logins of a control plane. mirror is the one that has answered, or "". The spec may have errors.
 func (c Checker) ChartDigest(ctx context.Context, read *generate.Result, chart spec.ChartRef) (digest, mirror string, err error) {
-	m, err := c.unplanned(read)
+	m, err := c.newControlPlaneCheck(read)
 	if err != nil {
 		return "", "", err
 	}
@@ -73,21 +74,21 @@ func (c Checker) ChartDigest(ctx context.Context, read *generate.Result, chart s
 	last := len(sources) - 1
 	var refusals []string
 	for _, source := range slices.Concat(sources[last:], sources[:last]) {
-		if err := m.readsFilesOf(source.Server); err != nil {
+		if err := m.checkCredentialFilesReadable(source.Server); err != nil {
 			return "", "", err
 		}
 		digest, err := m.chartDigest(ctx, source)
 		if err == nil {
 			return digest, source.Mirror, nil
 		}
-		if none, is := errors.AsType[*silence](err); is && none.instead != "" {
-			err = fmt.Errorf("%w: %s", err, none.instead)
+		if noAnswer, is := errors.AsType[*noAnswerError](err); is && noAnswer.advice != "" {
+			err = fmt.Errorf("%w: %s", err, noAnswer.advice)
 		}
 		refusals = append(refusals, err.Error())
 	}
 	site := read.Cluster.Spec.AirGapped
 	if address := site.ChartMirrorURL(chart, m.Target.System.Hosts.Items); address != "" {
-		digest, err := m.digestOfPacked(ctx, request{route: m.route, url: address})
+		digest, err := m.hashChartArchive(ctx, httpRequest{route: m.route, url: address})
 		if err == nil {
 			return digest, site.Mirror.V, nil
 		}
@@ -96,15 +97,16 @@ func (c Checker) ChartDigest(ctx context.Context, read *generate.Result, chart s
 	return "", "", errors.New(strings.Join(refusals, ", and "))
 }
 
-// unplanned returns the first control plane of a spec without plans. It takes this computer's proxy, and not the spec's.
-func (c Checker) unplanned(read *generate.Result) (*machine, error) {
+// newControlPlaneCheck returns the first control plane of a spec without plans. It takes this computer's proxy, and not the spec's.
+func (c Checker) newControlPlaneCheck(read *generate.Result) (*machineCheck, error) {
 	targets := read.Cluster.Targets()
 	first := slices.IndexFunc(targets, spec.Target.IsControlPlane)
 	if first < 0 {
 		return nil, errors.New("the spec has no control plane, whose registries settings are needed to reach it")
 	}
-	m := (&run{Checker: c, result: read, pins: true}).machine(Boot{Machine: plan.Machine{Target: targets[first]}})
-	m.route = route{hosts: m.route.hosts, ofGen: true}
+	m := (&checkRun{Checker: c, result: read,
+		isPinning: true}).newMachineCheck(BootingMachine{Machine: plan.Machine{Target: targets[first]}})
+	m.route = networkSettings{hosts: m.route.hosts, isGenRequest: true}
 	for _, name := range decode.Strings(m.Target.TrustedCAs) {
 		data, err := read.Input.ReadFile(name)
 		if err != nil {
@@ -116,8 +118,8 @@ func (c Checker) unplanned(read *generate.Result) (*machine, error) {
 	return m, nil
 }
 
-// readsFilesOf returns an error if the CA or password of a server cannot be read.
-func (m *machine) readsFilesOf(server string) error {
+// checkCredentialFilesReadable returns an error if the CA or password of a server cannot be read.
+func (m *machineCheck) checkCredentialFilesReadable(server string) error {
 	_, settings, _ := m.Target.FindRegistryByURL(server)
 	for _, name := range []spec.Value[string]{settings.CA, settings.Password.Source} {
 		if !name.Set {
@@ -130,38 +132,38 @@ func (m *machine) readsFilesOf(server string) error {
 	return nil
 }
 
-func (m *machine) chartDigest(ctx context.Context, source spec.ChartSource) (string, error) {
+func (m *machineCheck) chartDigest(ctx context.Context, source spec.ChartSource) (string, error) {
 	server, err := url.Parse(source.Server)
 	if err != nil {
 		return "", errors.New("its server's URL cannot be read")
 	}
-	e := m.endpoint(*server)
-	if err := e.unaskable(); err != nil {
+	e := m.newRegistryEndpoint(*server)
+	if err := e.checkCredentialsAvailable(); err != nil {
 		return "", err
 	}
 	e.route.insecure = source.Insecure
 	if source.Repo != "" {
-		return m.digestInRepository(ctx, e, source.ChartRef)
+		return m.chartDigestFromRepository(ctx, e, source.ChartRef)
 	}
 	e.url += "/v2"
-	e.orHTTP = source.Insecure && source.Mirror == ""
-	return m.digestInRegistry(ctx, e, source.ChartRef)
+	e.allowHTTPFallback = source.Insecure && source.Mirror == ""
+	return m.chartDigestFromRegistry(ctx, e, source.ChartRef)
 }
 
-// chartLayers are the media types of the layer that is the packed chart. Source: pkg/registry of Helm 4.2.
-var chartLayers = []string{"application/vnd.cncf.helm.chart.content.v1.tar+gzip", "application/tar+gzip"}
+// chartLayerMediaTypes are the media types of the layer that is the packed chart. Source: pkg/registry of Helm 4.2.
+var chartLayerMediaTypes = []string{"application/vnd.cncf.helm.chart.content.v1.tar+gzip", "application/tar+gzip"}
 
-var layerDigest = regexp.MustCompile(`^sha256:([0-9a-f]{64})$`)
+var layerDigestPattern = regexp.MustCompile(`^sha256:([0-9a-f]{64})$`)
 
-func (m *machine) digestInRegistry(ctx context.Context, e endpoint, chart spec.ChartRef) (string, error) {
+func (m *machineCheck) chartDigestFromRegistry(ctx context.Context, e registryEndpoint, chart spec.ChartRef) (string, error) {
 	_, repository, tag := chart.OCIReference()
-	manifest, err := m.firstDocument(ctx, &e, repository, "manifests/"+tag)
-	if errors.Is(err, errMissing) {
+	manifest, err := m.fetchMetadataWithHTTPFallback(ctx, &e, repository, "manifests/"+tag)
+	if errors.Is(err, errNotFound) {
 		other, hadV := strings.CutPrefix(tag, "v")
 		if !hadV {
 			other = "v" + tag
 		}
-		if m.hasManifest(ctx, e, repository, other) == nil {
+		if m.checkManifestExists(ctx, e, repository, other) == nil {
 			return "", fmt.Errorf("%s calls this version %s", e.host(), strings.ReplaceAll(other, "_", "+"))
 		}
 	}
@@ -170,7 +172,7 @@ func (m *machine) digestInRegistry(ctx context.Context, e endpoint, chart spec.C
 	}
 	digests := manifest.chartDigests()
 	for _, listed := range manifest.Manifests { // the tag is an OCI index
-		child, err := m.document(ctx, e, repository, "manifests/"+listed.Digest)
+		child, err := m.fetchOCIMetadata(ctx, e, repository, "manifests/"+listed.Digest)
 		if err != nil {
 			return "", err
 		}
@@ -186,28 +188,28 @@ func (m *machine) digestInRegistry(ctx context.Context, e endpoint, chart spec.C
 	return "", fmt.Errorf("%s has several charts under this tag, and Helm may pull any of them", e.host())
 }
 
-func (d document) chartDigests() (digests []string) {
+func (d ociMetadata) chartDigests() (digests []string) {
 	for _, layer := range d.Layers {
-		found := layerDigest.FindStringSubmatch(layer.Digest)
-		if found != nil && slices.Contains(chartLayers, layer.MediaType) {
+		found := layerDigestPattern.FindStringSubmatch(layer.Digest)
+		if found != nil && slices.Contains(chartLayerMediaTypes, layer.MediaType) {
 			digests = append(digests, found[1])
 		}
 	}
 	return digests
 }
 
-// digestInRepository hashes the download, because the digests in an index are sometimes wrong, and Helm ignores that.
-func (m *machine) digestInRepository(ctx context.Context, e endpoint, chart spec.ChartRef) (string, error) {
-	q := request{route: e.route, url: below(e.url, "index.yaml"), authorization: e.login, limit: 4 * m.List}
-	text, err := m.whole(ctx, q)
+// chartDigestFromRepository hashes the download, because the digests in an index are sometimes wrong, and Helm ignores that.
+func (m *machineCheck) chartDigestFromRepository(ctx context.Context, e registryEndpoint, chart spec.ChartRef) (string, error) {
+	q := httpRequest{route: e.route, url: joinURL(e.url, "index.yaml"), authorization: e.login, limit: 4 * m.List}
+	text, err := m.fetchFullBody(ctx, q)
 	if err != nil {
 		return "", fmt.Errorf("its index.yaml: %w", err)
 	}
 	index, err := decode.ParseHelmIndex(text)
 	if err != nil {
-		return "", doubtf("%s: %v", q.url, err)
+		return "", inconclusiveErrorf("%s: %v", q.url, err)
 	}
-	listed, err := listedURL(index[chart.Chart], chart.Version)
+	listed, err := findChartURLInIndex(index[chart.Chart], chart.Version)
 	if err != nil {
 		return "", fmt.Errorf("%s %w", q.url, err)
 	}
@@ -225,11 +227,11 @@ func (m *machine) digestInRepository(ctx context.Context, e endpoint, chart spec
 	if address.Scheme != base.Scheme || address.Host != base.Host {
 		q.authorization = ""
 	}
-	return m.digestOfPacked(ctx, q)
+	return m.hashChartArchive(ctx, q)
 }
 
-// listedURL chooses as Helm does: the same text, or else the same version with another v or build.
-func listedURL(entries []decode.HelmIndexEntry, version string) (string, error) {
+// findChartURLInIndex chooses as Helm does: the same text, or else the same version with another v or build.
+func findChartURLInIndex(entries []decode.HelmIndexEntry, version string) (string, error) {
 	if len(entries) == 0 {
 		return "", errors.New("has no chart of this name")
 	}
@@ -246,9 +248,9 @@ func listedURL(entries []decode.HelmIndexEntry, version string) (string, error) 
 	return entries[i].URLs[0], nil
 }
 
-func (m *machine) digestOfPacked(ctx context.Context, q request) (string, error) {
+func (m *machineCheck) hashChartArchive(ctx context.Context, q httpRequest) (string, error) {
 	q.limit = m.List
-	packed, err := m.whole(ctx, q)
+	packed, err := m.fetchFullBody(ctx, q)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", urltext.Hide(q.url), err)
 	}

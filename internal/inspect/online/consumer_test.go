@@ -110,14 +110,14 @@ gpg --homedir merged --no-autostart --export >merged.gpg`)
 
 func (x *tools) compare(what, copies string) (verdicts []bool) {
 	x.t.Helper()
-	merged := key{fingerprint: x.fingerprint}
+	merged := mergedKey{fingerprint: x.fingerprint}
 	for name := range strings.FieldsSeq(copies) {
-		entities, err := readKeys(x.read(name + ".asc"))
+		entities, err := parsePublicKeys(x.read(name + ".asc"))
 		must(x.t, err)
 		merged.copies = append(merged.copies, entities...)
 	}
 	for _, v := range []profiles.Verifier{profiles.GPGV, profiles.SQV} {
-		err := verify(x.read("Release"), x.read("Release.gpg"), []key{merged}, []profiles.Verifier{v}, time.Now())
+		err := verifySignature(x.read("Release"), x.read("Release.gpg"), []mergedKey{merged}, []profiles.Verifier{v}, time.Now())
 		accepts := x.accepts(v, copies)
 		if accepts != (err == nil) {
 			x.t.Errorf("%s, key %s: %s accepts: %v, and gen says: %v", what, copies, v, accepts, err)
@@ -142,7 +142,7 @@ func TestVerdictsOfRealVerifiers(t *testing.T) {
 	}
 
 	// No gpg writes version 3 any more.
-	private, err := readKeys([]byte(x.run("at 0 --export-secret-keys")))
+	private, err := parsePublicKeys([]byte(x.run("at 0 --export-secret-keys")))
 	must(t, err)
 	hashed := binary.BigEndian.AppendUint32([]byte{0}, uint32(time.Now().Unix()-60))
 	sum := sha256.Sum256(append(x.read("Release"), hashed...))

@@ -62,8 +62,8 @@ func TestCopiesOfKeysAsTheScriptFetchesThem(t *testing.T) {
 		}
 
 		earlier := len(s.Requests())
-		f := &keyFile{key: key{fingerprint: s.Kubernetes.Fingerprint()}, url: written}
-		newRun(s.checker, result, &problem.List{}, false).controlPlane.fetchCopies(t.Context(), f)
+		f := &keyFile{mergedKey: mergedKey{fingerprint: s.Kubernetes.Fingerprint()}, url: written}
+		newCheckRun(s.checker, result, &problem.List{}, false).controlPlane.fetchKeyCopies(t.Context(), f)
 		for _, r := range s.Requests()[earlier:] {
 			got = append(got, r.URL)
 		}

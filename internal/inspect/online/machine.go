@@ -14,22 +14,22 @@ import (
 	"muster/internal/spec"
 )
 
-// machine is the check of one machine.
-type machine struct {
-	*run
-	Boot
+// machineCheck is the check of one machine.
+type machineCheck struct {
+	*checkRun
+	BootingMachine
 	settings map[string][]string
-	route    route
+	route    networkSettings
 }
 
-func (r *run) machine(boot Boot) *machine {
-	m := &machine{run: r, Boot: boot, settings: boot.Variables()}
-	m.route = m.ownRoute()
+func (r *checkRun) newMachineCheck(boot BootingMachine) *machineCheck {
+	m := &machineCheck{checkRun: r, BootingMachine: boot, settings: boot.Variables()}
+	m.route = m.buildNetworkSettings()
 	return m
 }
 
-// kind is the same for machines whose checks would be the same, as most workers of a large cluster.
-func (m *machine) kind() string {
+// deduplicationKey is the same for machines whose checks would be the same, as most workers of a large cluster.
+func (m *machineCheck) deduplicationKey() string {
 	t := m.Target
 	sum := sha256.New()
 	add := func(values ...any) {
@@ -37,72 +37,74 @@ func (m *machine) kind() string {
 			_, _ = fmt.Fprintf(sum, "%q\n", fmt.Sprint(value)) // a hash takes everything
 		}
 	}
-	add(t.Role.V, t.Profile.V, t.Architecture.V, t.Platform.V, t.Packages.Preinstalled.V, m.OwnImage, m.runsOwnCode(), m.route)
-	add(decode.Strings(t.Packages.Extra), mirror.StaticImages(m.Machine), mirror.ImagesDoubt(m.Machine), m.servedFiles())
+	add(t.Role.V, t.Profile.V, t.Architecture.V, t.Platform.V, t.Packages.Preinstalled.V, m.OwnImage, m.runsUserCode(), m.route)
+	add(decode.Strings(t.Packages.Extra), mirror.StaticImages(m.Machine), mirror.ImagesDoubt(m.Machine), m.uploadedFileURLs())
 	for _, name := range slices.Sorted(maps.Keys(m.settings)) {
-		if hasPrefix(name, "KEY_", "PACKAGES_", "SOURCES_") || isURLs(name) || slices.Contains(digestSettings, name) {
+		if hasAnyPrefix(name, "KEY_", "PACKAGES_", "SOURCES_") || isURLSetting(name) || slices.Contains(digestSettingNames, name) {
 			add(name, m.settings[name])
 		}
 	}
 	for _, f := range m.Config.Files {
-		if hasPrefix(f.Path, slices.Concat(packageFolders, mirror.RuntimeFolders)...) {
+		if hasAnyPrefix(f.Path, slices.Concat(packageManagerPaths, mirror.RuntimeFolders)...) {
 			add(f.Path, string(f.Contents))
 		}
 	}
 	return string(sum.Sum(nil))
 }
 
-// packageFolders have the settings of package managers.
-var packageFolders = []string{"/etc/apt/", "/etc/yum", "/etc/dnf/"}
+// packageManagerPaths have the settings of package managers.
+var packageManagerPaths = []string{"/etc/apt/", "/etc/yum", "/etc/dnf/"}
 
-// runsOwnCode reports whether the spec has commands or units that can change what the machine fetches, or from where.
+// runsUserCode reports whether the spec has commands or units that can change what the machine fetches, or from where.
 // Most units only make the machine trust a CA, but gen cannot tell.
-func (m *machine) runsOwnCode() bool {
+func (m *machineCheck) runsUserCode() bool {
 	isWritten := func(u spec.Unit) bool { return u.Known() } // gen up adds units of its own
 	return len(m.Target.Commands.BeforeKubeadm()) > 0 || slices.ContainsFunc(m.Target.Units.Items, isWritten)
 }
 
-// ownFiles returns the files of the spec whose paths begin in one of some ways.
-func (m *machine) ownFiles(beginnings ...string) (paths []string) {
+// userFilePaths returns the files of the spec whose paths begin in one of some ways.
+func (m *machineCheck) userFilePaths(prefixes ...string) (paths []string) {
 	for _, f := range m.Target.Files.Items {
-		if hasPrefix(f.Path.V, beginnings...) {
+		if hasAnyPrefix(f.Path.V, prefixes...) {
 			paths = append(paths, f.Path.V)
 		}
 	}
 	return paths
 }
 
-func (m *machine) filesIn(beginnings ...string) []node.File {
-	return slices.DeleteFunc(slices.Clone(m.Config.Files), func(f node.File) bool { return !hasPrefix(f.Path, beginnings...) })
+func (m *machineCheck) filesWithPrefix(prefixes ...string) []node.File {
+	return slices.DeleteFunc(slices.Clone(m.Config.Files), func(f node.File) bool { return !hasAnyPrefix(f.Path, prefixes...) })
 }
 
-func hasPrefix(text string, beginnings ...string) bool {
-	return slices.ContainsFunc(beginnings, func(beginning string) bool { return strings.HasPrefix(text, beginning) })
+func hasAnyPrefix(text string, prefixes ...string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(text, prefix) })
 }
 
-func (m *machine) setting(name string) string { return item(m.settings[name], 0) }
+func (m *machineCheck) setting(name string) string { return itemOrEmpty(m.settings[name], 0) }
 
-// item returns an item of a list, or "".
-func item(list []string, i int) string {
+// itemOrEmpty returns an item of a list, or "".
+func itemOrEmpty(list []string, i int) string {
 	if i >= len(list) {
 		return ""
 	}
 	return list[i]
 }
 
-// placeOf returns where the spec writes a URL or name. If it does not, the version or the profile has caused it.
-func (m *machine) placeOf(text string) problem.At {
-	if at, written := m.places[text]; written {
+// positionInSpec returns where the spec writes a URL or name. If it does not, the version or the profile has caused it.
+func (m *machineCheck) positionInSpec(text string) problem.At {
+	if at, written := m.positions[text]; written {
 		return at
 	}
 	if strings.Contains(text, fmt.Sprintf("1.%d", m.Version.Minor)) {
-		return m.versionAt()
+		return m.versionPosition()
 	}
-	return m.profileAt()
+	return m.profilePosition()
 }
 
-func (m *machine) profileAt() problem.At { return m.Target.Profile.At.Or(m.result.Cluster.Spec.At) }
+func (m *machineCheck) profilePosition() problem.At {
+	return m.Target.Profile.At.Or(m.result.Cluster.Spec.At)
+}
 
-func (m *machine) versionAt() problem.At {
-	return m.result.Cluster.Spec.Kubernetes.Version.At.Or(m.profileAt())
+func (m *machineCheck) versionPosition() problem.At {
+	return m.result.Cluster.Spec.Kubernetes.Version.At.Or(m.profilePosition())
 }

@@ -33,14 +33,14 @@ type Limits struct {
 	List int64
 }
 
-// Thorough is for people who have asked for the check. Quick is for those who wait for something else.
+// ThoroughLimits is for people who have asked for the check. Quick is for those who wait for something else.
 var (
-	Thorough = Limits{Answer: 20 * time.Second, Whole: 5 * time.Minute, Again: 2 * time.Second, List: 16 << 20}
-	Quick    = Limits{Answer: 4 * time.Second, Whole: 15 * time.Second, List: 2 << 20}
+	ThoroughLimits = Limits{Answer: 20 * time.Second, Whole: 5 * time.Minute, Again: 2 * time.Second, List: 16 << 20}
+	QuickLimits    = Limits{Answer: 4 * time.Second, Whole: 15 * time.Second, List: 2 << 20}
 )
 
-// atOnce is the number of requests that one server gets at the same time.
-const atOnce = 6
+// maxRequestsPerHost is the number of requests that one server gets at the same time.
+const maxRequestsPerHost = 6
 
 // Network is how this computer reaches servers. The zero value connects directly, and trusts the system's CAs.
 type Network struct {
@@ -63,73 +63,74 @@ type Checker struct {
 // Summary counts what was found to be in order, and the notices and warnings of what was not checked.
 type Summary struct{ Keys, Sources, Packages, Images, Files, Unchecked int }
 
-// Spec checks everything for all machines of a spec.
-func (c Checker) Spec(ctx context.Context, result *generate.Result, problems *problem.List) Summary {
-	var all []Boot
+// CheckSpec checks everything for all machines of a spec.
+func (c Checker) CheckSpec(ctx context.Context, result *generate.Result, problems *problem.List) Summary {
+	var all []BootingMachine
 	for _, m := range result.Machines {
-		all = append(all, Boot{Machine: m})
+		all = append(all, BootingMachine{Machine: m})
 	}
-	return newRun(c, result, problems, false).check(ctx, all)
+	return newCheckRun(c, result, problems, false).checkMachines(ctx, all)
 }
 
-// Boot is a machine that is about to boot for the first time.
-type Boot struct {
+// BootingMachine is a machine that is about to boot for the first time.
+type BootingMachine struct {
 	plan.Machine
 	// OwnImage is true unless the machine is known to boot a publisher's image. Any other may have what is missing.
 	OwnImage bool
 }
 
-// BeforeBoot checks what some machines fetch, without the cloud image and the files that gen writes for a web server. It
+// CheckBeforeBoot checks what some machines fetch, without the cloud image and the files that gen writes for a web server. It
 // reports an error only if a machine is certain not to become Ready, and no notices.
-func (c Checker) BeforeBoot(ctx context.Context, result *generate.Result, machines []Boot, problems *problem.List) {
-	newRun(c, result, problems, true).check(ctx, machines)
+func (c Checker) CheckBeforeBoot(ctx context.Context, result *generate.Result, machines []BootingMachine, problems *problem.List) {
+	newCheckRun(c, result, problems, true).checkMachines(ctx, machines)
 }
 
-// run is one check.
-type run struct {
+// checkRun is one check.
+type checkRun struct {
 	Checker
-	*report
-	result *generate.Result
-	places mirror.Places
-	// inside has the names and IP addresses of the cluster's own machines.
-	inside map[string]bool
+	*findingCollector
+	result    *generate.Result
+	positions mirror.Places
+	// clusterHosts has the names and IP addresses of the cluster's own machines.
+	clusterHosts map[string]bool
 	// controlPlane is the first one. It stands for the one that installs the add-ons.
-	controlPlane *machine
-	// everywhere and ofControlPlanes are the cluster's container images.
-	everywhere, ofControlPlanes []mirror.Image
+	controlPlane *machineCheck
+	// allNodeImages and controlPlaneImages are the cluster's container images.
+	allNodeImages, controlPlaneImages []mirror.Image
 
-	// pins is true if answers are trusted, and not compared with a digest.
-	pins bool
+	// isPinning is true if answers are trusted, and not compared with a digest.
+	isPinning bool
 
-	// results has what once has made.
-	results       sync.Map
-	counting      sync.Mutex
+	// resultCache has what once has made.
+	resultCache   sync.Map
+	progressMutex sync.Mutex
 	started, done int
 }
 
-func newRun(c Checker, result *generate.Result, problems *problem.List, beforeBoot bool) *run {
-	r := &run{Checker: c, report: newReport(problems, beforeBoot), result: result, places: mirror.PlacesOf(result.Cluster),
-		inside: ownHosts(result.Cluster)}
+func newCheckRun(c Checker, result *generate.Result, problems *problem.List, beforeBoot bool) *checkRun {
+	r := &checkRun{Checker: c, findingCollector: newFindingCollector(problems, beforeBoot), result: result,
+		positions:    mirror.PlacesOf(result.Cluster),
+		clusterHosts: collectClusterHosts(result.Cluster)}
 	first := slices.IndexFunc(result.Machines, func(m plan.Machine) bool { return m.Target.IsControlPlane() }) // a spec has one
-	r.controlPlane = r.machine(Boot{Machine: result.Machines[first]})
-	r.everywhere, r.ofControlPlanes = mirror.SharedImages(result.Machines[first])
+	r.controlPlane = r.newMachineCheck(BootingMachine{Machine: result.Machines[first]})
+	r.allNodeImages, r.controlPlaneImages = mirror.SharedImages(result.Machines[first])
 	return r
 }
 
-func (r *run) check(ctx context.Context, machines []Boot) Summary {
+func (r *checkRun) checkMachines(ctx context.Context, machines []BootingMachine) Summary {
 	ctx, cancel := context.WithTimeout(ctx, r.Whole)
 	defer cancel()
-	var all []*machine
+	var all []*machineCheck
 	seen := map[string]bool{}
 	for _, boot := range machines {
-		m := r.machine(boot)
-		if kind := m.kind(); !seen[kind] {
+		m := r.newMachineCheck(boot)
+		if kind := m.deduplicationKey(); !seen[kind] {
 			seen[kind] = true
 			all = append(all, m)
 		}
 	}
-	each(all, func(m *machine) {
-		together(
+	forEachParallel(all, func(m *machineCheck) {
+		runInParallel(
 			func() { m.checkPackages(ctx) },
 			func() { m.checkImages(ctx, m.images()) },
 			func() { m.checkImages(ctx, r.controlPlane.imagesOfFetchedManifests(ctx)) },
@@ -141,8 +142,8 @@ func (r *run) check(ctx context.Context, machines []Boot) Summary {
 	return r.finish()
 }
 
-// ownHosts returns the hosts that lead to the cluster itself. A rehearsal must not take the real cluster's answers.
-func ownHosts(cluster *spec.Cluster) map[string]bool {
+// collectClusterHosts returns the hosts that lead to the cluster itself. A rehearsal must not take the real cluster's answers.
+func collectClusterHosts(cluster *spec.Cluster) map[string]bool {
 	hosts := map[string]bool{"localhost": true}
 	if vip := cluster.Spec.Kubernetes.VirtualIP; vip.Set {
 		hosts[vip.V.Parsed.String()] = true
@@ -159,14 +160,14 @@ func ownHosts(cluster *spec.Cluster) map[string]bool {
 	return hosts
 }
 
-// once returns what get returns, and calls it only once for each key. Machines share their answers that way.
-func once[T any](r *run, key any, get func() (T, error)) (T, error) {
-	shared, _ := r.results.LoadOrStore(key, sync.OnceValues(get))
+// memoize returns what get returns, and calls it only once for each key. Machines share their answers that way.
+func memoize[T any](r *checkRun, key any, get func() (T, error)) (T, error) {
+	shared, _ := r.resultCache.LoadOrStore(key, sync.OnceValues(get))
 	return shared.(func() (T, error))()
 }
 
-// each calls do for all items at the same time, and waits.
-func each[T any](items []T, do func(T)) {
+// forEachParallel calls do for all items at the same time, and waits.
+func forEachParallel[T any](items []T, do func(T)) {
 	var running sync.WaitGroup
 	for _, item := range items {
 		running.Go(func() {
@@ -177,12 +178,12 @@ func each[T any](items []T, do func(T)) {
 	running.Wait()
 }
 
-func together(jobs ...func()) { each(jobs, func(job func()) { job() }) }
+func runInParallel(jobs ...func()) { forEachParallel(jobs, func(job func()) { job() }) }
 
-// count adds to the requests that have started and that are done.
-func (r *run) count(started, done int) {
-	r.counting.Lock()
-	defer r.counting.Unlock()
+// updateProgress adds to the requests that have started and that are done.
+func (r *checkRun) updateProgress(started, done int) {
+	r.progressMutex.Lock()
+	defer r.progressMutex.Unlock()
 	r.started += started
 	r.done += done
 	if r.Progress != nil {

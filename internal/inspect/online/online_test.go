@@ -172,7 +172,7 @@ func TestSilentNetwork(t *testing.T) {
 	s.beforeBoot(s.render(flatcar, "v1.37.3", "  manifests: [./pods.yaml]"), false).are(
 		`warning: .*from dl.k8s.io \(nothing came for 200ms`,
 		`warning: .*from github.com`, `warning: .*from registry.k8s.io`, `warning: .*from ghcr.io .* and 97 more$`)
-	if dials.Load() > 4*atOnce {
+	if dials.Load() > 4*maxRequestsPerHost {
 		t.Errorf("%d connections were tried", dials.Load())
 	}
 }
@@ -406,12 +406,12 @@ func TestFilesThatPeopleUpload(t *testing.T) {
 // Without a network no spec has an error, and none passes.
 func TestGoldenSpecsWithoutNetwork(t *testing.T) {
 	nowhere := publishertest.New(t)
-	checker := Checker{Limits: Quick, Network: Network{Dial: nowhere.Dial, Roots: nowhere.Roots()}, Now: today}
+	checker := Checker{Limits: QuickLimits, Network: Network{Dial: nowhere.Dial, Roots: nowhere.Roots()}, Now: today}
 	for _, name := range sample.OneIn(3, goldenSpecs(t)) {
 		var ofSpec, problems problem.List
 		result, err := generate.FromFile(name, generate.ForTests(), &ofSpec)
 		must(t, err)
-		summary := checker.Spec(t.Context(), result, &problems)
+		summary := checker.CheckSpec(t.Context(), result, &problems)
 		if problems.Failed() || problems.Count(problem.Warning) == 0 || summary != (Summary{Unchecked: summary.Unchecked}) {
 			t.Errorf("%s: %+v %v", name, summary, problems.Sorted())
 		}
@@ -421,7 +421,7 @@ func TestGoldenSpecsWithoutNetwork(t *testing.T) {
 			}
 		}
 		for _, m := range result.Machines {
-			compareWithPlan(t, name, newRun(checker, result, &problems, false).machine(Boot{Machine: m}))
+			compareWithPlan(t, name, newCheckRun(checker, result, &problems, false).newMachineCheck(BootingMachine{Machine: m}))
 		}
 	}
 }

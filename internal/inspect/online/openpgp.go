@@ -19,14 +19,14 @@ import (
 	"muster/profiles"
 )
 
-// key is all copies of an OpenPGP key, merged as gpg --import merges them.
-type key struct {
+// mergedKey is all copies of an OpenPGP key, merged as gpg --import merges them.
+type mergedKey struct {
 	fingerprint string
 	copies      []*openpgp.Entity
 }
 
-// readKeys returns the keys in a file, which may have several blocks of armor.
-func readKeys(data []byte) (all []*openpgp.Entity, err error) {
+// parsePublicKeys returns the keys in a file, which may have several blocks of armor.
+func parsePublicKeys(data []byte) (all []*openpgp.Entity, err error) {
 	const begin = "-----BEGIN PGP PUBLIC KEY BLOCK-----"
 	blocks := bytes.Split(data, []byte(begin))
 	if len(blocks) == 1 {
@@ -40,42 +40,44 @@ func readKeys(data []byte) (all []*openpgp.Entity, err error) {
 	return all, err
 }
 
-func fingerprintOf(e *openpgp.Entity) string { return fmt.Sprintf("%X", e.PrimaryKey.Fingerprint) }
+func formatFingerprint(e *openpgp.Entity) string { return fmt.Sprintf("%X", e.PrimaryKey.Fingerprint) }
 
-// binding is a self-signature. until is zero if it lets the key live for ever.
-type binding struct{ made, until time.Time }
+// selfSignature is a self-signature. until is zero if it lets the key live for ever.
+type selfSignature struct{ created, expires time.Time }
 
-func (b binding) expiredAt(t time.Time) bool { return !b.until.IsZero() && t.After(b.until) }
+func (b selfSignature) isExpiredAt(t time.Time) bool {
+	return !b.expires.IsZero() && t.After(b.expires)
+}
 
-// bindings are sorted by the time at which they were made. There is at least one.
-type bindings []binding
+// selfSignatures are sorted by the time at which they were made. There is at least one.
+type selfSignatures []selfSignature
 
-func bindingsOf(public *packet.PublicKey, signatures []*packet.Signature) (all bindings) {
+func newSelfSignatures(public *packet.PublicKey, signatures []*packet.Signature) (all selfSignatures) {
 	for _, s := range signatures {
-		b := binding{made: s.CreationTime}
+		b := selfSignature{created: s.CreationTime}
 		if s.KeyLifetimeSecs != nil && *s.KeyLifetimeSecs > 0 {
-			b.until = public.CreationTime.Add(time.Duration(*s.KeyLifetimeSecs) * time.Second)
+			b.expires = public.CreationTime.Add(time.Duration(*s.KeyLifetimeSecs) * time.Second)
 		}
 		all = append(all, b)
 	}
-	slices.SortStableFunc(all, func(a, b binding) int { return a.made.Compare(b.made) })
+	slices.SortStableFunc(all, func(a, b selfSignature) int { return a.created.Compare(b.created) })
 	return all
 }
 
-func (all bindings) newest() binding { return all[len(all)-1] }
+func (all selfSignatures) newest() selfSignature { return all[len(all)-1] }
 
-// at returns the binding that was the newest at a time.
-func (all bindings) at(t time.Time) (binding, bool) {
+// newestAt returns the binding that was the newest at a time.
+func (all selfSignatures) newestAt(t time.Time) (selfSignature, bool) {
 	for _, b := range slices.Backward(all) {
-		if !b.made.After(t) {
+		if !b.created.After(t) {
 			return b, true
 		}
 	}
-	return binding{}, false
+	return selfSignature{}, false
 }
 
-// primary returns the self-signatures of all copies.
-func (k key) primary() bindings {
+// primarySelfSignatures returns the self-signatures of all copies.
+func (k mergedKey) primarySelfSignatures() selfSignatures {
 	var signatures []*packet.Signature
 	for _, e := range k.copies {
 		if e.SelfSignature != nil {
@@ -90,20 +92,20 @@ func (k key) primary() bindings {
 		}
 	}
 	if len(signatures) == 0 {
-		return bindings{{made: k.copies[0].PrimaryKey.CreationTime}}
+		return selfSignatures{{created: k.copies[0].PrimaryKey.CreationTime}}
 	}
-	return bindingsOf(k.copies[0].PrimaryKey, signatures)
+	return newSelfSignatures(k.copies[0].PrimaryKey, signatures)
 }
 
-// signer is the part of a key that has made a signature.
-type signer struct {
+// signingKey is the part of a key that has made a signature.
+type signingKey struct {
 	public *packet.PublicKey
 	// chain has the bindings of the primary key, and those of the subkey if that has signed.
-	chain   []bindings
+	chain   []selfSignatures
 	revoked bool
 }
 
-func (k key) signer(id uint64) (s signer, found bool) {
+func (k mergedKey) findSigningKey(id uint64) (s signingKey, found bool) {
 	var ofSubkey []*packet.Signature
 	for _, e := range k.copies {
 		s.revoked = s.revoked || len(e.Revocations) > 0
@@ -121,24 +123,24 @@ func (k key) signer(id uint64) (s signer, found bool) {
 	if s.public == nil {
 		return s, false
 	}
-	s.chain = []bindings{k.primary()}
+	s.chain = []selfSignatures{k.primarySelfSignatures()}
 	if len(ofSubkey) > 0 {
-		s.chain = append(s.chain, bindingsOf(s.public, ofSubkey))
+		s.chain = append(s.chain, newSelfSignatures(s.public, ofSubkey))
 	}
 	return s, true
 }
 
-// signature is one of version 3, 4 or 6.
-type signature struct {
+// detachedSignature is one of version 3, 4 or 6.
+type detachedSignature struct {
 	issuer uint64
 	made   time.Time
-	// outdated says why Debian's policy for Sequoia refuses it, or is empty.
-	outdated string
-	verify   func(public *packet.PublicKey, signed []byte) error
+	// outdatedReason says why Debian's policy for Sequoia refuses it, or is empty.
+	outdatedReason string
+	verify         func(public *packet.PublicKey, signed []byte) error
 }
 
-// readSignatures reads detached signatures, with armor or without.
-func readSignatures(data []byte) (all []signature, err error) {
+// parseSignatures reads detached signatures, with armor or without.
+func parseSignatures(data []byte) (all []detachedSignature, err error) {
 	var from io.Reader = bytes.NewReader(data)
 	if block, err := armor.Decode(bytes.NewReader(data)); err == nil {
 		from = block.Body
@@ -148,65 +150,66 @@ func readSignatures(data []byte) (all []signature, err error) {
 		if err != nil {
 			break
 		}
-		if s, isOld := version3(raw.Contents); isOld {
+		if s, isOld := parseV3Signature(raw.Contents); isOld {
 			all = append(all, s)
 			continue
 		}
 		parsed, _ := raw.Parse() // another signature may do
 		if s, is := parsed.(*packet.Signature); is && s.IssuerKeyId != nil {
-			all = append(all, signatureOf(s))
+			all = append(all, newDetachedSignature(s))
 		}
 	}
 	if len(all) == 0 {
-		return nil, doubtf("gen cannot read its signature")
+		return nil, inconclusiveErrorf("gen cannot read its signature")
 	}
 	return all, nil
 }
 
-func signatureOf(s *packet.Signature) signature {
-	found := signature{issuer: *s.IssuerKeyId, made: s.CreationTime, verify: func(public *packet.PublicKey, signed []byte) error {
+func newDetachedSignature(s *packet.Signature) detachedSignature {
+	found := detachedSignature{issuer: *s.IssuerKeyId, made: s.CreationTime, verify: func(public *packet.PublicKey, signed []byte) error {
 		sum, err := s.PrepareVerify()
 		if err != nil {
-			return doubtf("gen cannot verify its signature: %w", err)
+			return inconclusiveErrorf("gen cannot verify its signature: %w", err)
 		}
-		write(sum, s.SigType, signed)
+		hashSignedData(sum, s.SigType, signed)
 		return public.VerifySignature(sum, s)
 	}}
 	if s.Hash == crypto.SHA1 {
-		found.outdated = "uses SHA-1"
+		found.outdatedReason = "uses SHA-1"
 	}
 	return found
 }
 
-func write(sum hash.Hash, kind packet.SignatureType, signed []byte) {
+func hashSignedData(sum hash.Hash, kind packet.SignatureType, signed []byte) {
 	if kind == packet.SigTypeText {
 		sum = openpgp.NewCanonicalTextHash(sum)
 	}
 	sum.Write(signed)
 }
 
-// hashes has the algorithms of RFC 4880, 9.4.
-var hashes = map[byte]crypto.Hash{2: crypto.SHA1, 8: crypto.SHA256, 9: crypto.SHA384, 10: crypto.SHA512}
+// openPGPHashAlgorithms has the algorithms of RFC 4880, 9.4.
+var openPGPHashAlgorithms = map[byte]crypto.Hash{2: crypto.SHA1, 8: crypto.SHA256, 9: crypto.SHA384, 10: crypto.SHA512}
 
-// version3 reads an RSA signature of RFC 4880, 5.2.2, which the library has dropped. The older repositories of
+// parseV3Signature reads an RSA signature of RFC 4880, 5.2.2, which the library has dropped. The older repositories of
 // pkgs.k8s.io have these, and so do many rpm packages.
-func version3(body []byte) (signature, bool) {
+func parseV3Signature(body []byte) (detachedSignature, bool) {
 	const atType, atTime, atIssuer, atAlgorithm, atHash, atNumber = 2, 3, 7, 15, 16, 21
-	if len(body) <= atNumber || body[0] != 3 || body[atAlgorithm] != byte(packet.PubKeyAlgoRSA) || !hashes[body[atHash]].Available() {
-		return signature{}, false
+	if len(body) <= atNumber || body[0] != 3 || body[atAlgorithm] != byte(packet.PubKeyAlgoRSA) ||
+		!openPGPHashAlgorithms[body[atHash]].Available() {
+		return detachedSignature{}, false
 	}
-	return signature{
+	return detachedSignature{
 		issuer: binary.BigEndian.Uint64(body[atIssuer:]), made: time.Unix(int64(binary.BigEndian.Uint32(body[atTime:])), 0),
-		outdated: "has the format of version 3",
+		outdatedReason: "has the format of version 3",
 		verify: func(public *packet.PublicKey, signed []byte) error {
 			number := body[atNumber:]
 			rsaKey, is := public.PublicKey.(*rsa.PublicKey)
 			if !is || len(number) > rsaKey.Size() {
 				return rsa.ErrVerification
 			}
-			algorithm := hashes[body[atHash]]
+			algorithm := openPGPHashAlgorithms[body[atHash]]
 			sum := algorithm.New()
-			write(sum, packet.SignatureType(body[atType]), signed)
+			hashSignedData(sum, packet.SignatureType(body[atType]), signed)
 			sum.Write(body[atType:atIssuer])
 			padded := append(make([]byte, rsaKey.Size()-len(number)), number...)
 			return rsa.VerifyPKCS1v15(rsaKey, algorithm, sum.Sum(nil), padded)
@@ -214,18 +217,18 @@ func version3(body []byte) (signature, bool) {
 	}, true
 }
 
-// errOtherKey is for a signature of a key that the machine was not given.
-var errOtherKey = errors.New("is not among gpgKeys")
+// errUnknownSigningKey is for a signature of a key that the machine was not given.
+var errUnknownSigningKey = errors.New("is not among gpgKeys")
 
-// verify returns nil if all verifiers accept one of the signatures, and a doubt if only some do.
-func verify(signed, signatureFile []byte, keys []key, verifiers []profiles.Verifier, now time.Time) error {
-	signatures, err := readSignatures(signatureFile)
+// verifySignature returns nil if all verifiers accept one of the signatures, and a doubt if only some do.
+func verifySignature(signed, signatureFile []byte, keys []mergedKey, verifiers []profiles.Verifier, now time.Time) error {
+	signatures, err := parseSignatures(signatureFile)
 	if err != nil {
 		return err
 	}
 	var refusals []error
 	for _, v := range verifiers {
-		if err := verifyAs(v, signed, signatures, keys, now); err != nil {
+		if err := verifyWithVerifier(v, signed, signatures, keys, now); err != nil {
 			refusals = append(refusals, err)
 		}
 	}
@@ -235,25 +238,25 @@ func verify(signed, signatureFile []byte, keys []key, verifiers []profiles.Verif
 	case len(verifiers):
 		return refusals[0]
 	}
-	return doubt{refusals[0]}
+	return inconclusiveError{refusals[0]}
 }
 
-func verifyAs(v profiles.Verifier, signed []byte, signatures []signature, keys []key, now time.Time) error {
-	refusal := fmt.Errorf("it is signed by the key %016X, which %w", signatures[0].issuer, errOtherKey)
+func verifyWithVerifier(v profiles.Verifier, signed []byte, signatures []detachedSignature, keys []mergedKey, now time.Time) error {
+	refusal := fmt.Errorf("it is signed by the key %016X, which %w", signatures[0].issuer, errUnknownSigningKey)
 	for _, s := range signatures {
 		for _, k := range keys {
-			by, found := k.signer(s.issuer)
+			by, found := k.findSigningKey(s.issuer)
 			if !found {
 				continue
 			}
 			err := s.verify(by.public, signed)
-			if isUnknown(err) {
+			if isInconclusive(err) {
 				return err
 			}
 			if err != nil {
 				return errors.New("its signature does not fit its contents")
 			}
-			refusal = judge(v, k.fingerprint, by, s, now)
+			refusal = checkVerifierPolicy(v, k.fingerprint, by, s, now)
 			if refusal == nil {
 				return nil
 			}
@@ -262,13 +265,13 @@ func verifyAs(v profiles.Verifier, signed []byte, signatures []signature, keys [
 	return refusal
 }
 
-// judge says why a verifier refuses a correct signature, or returns nil. profiles/verifiers.txt has the rules in words.
-func judge(v profiles.Verifier, fingerprint string, by signer, s signature, now time.Time) error {
+// checkVerifierPolicy says why a verifier refuses a correct signature, or returns nil. profiles/verifiers.txt has the rules in words.
+func checkVerifierPolicy(v profiles.Verifier, fingerprint string, by signingKey, s detachedSignature, now time.Time) error {
 	if v == profiles.RPM {
 		return nil
 	}
 	if by.revoked {
-		return doubtf("the key %s is revoked, so %s may refuse it", fingerprint, v)
+		return inconclusiveErrorf("the key %s is revoked, so %s may refuse it", fingerprint, v)
 	}
 	for _, all := range by.chain {
 		b := all.newest()
@@ -278,20 +281,21 @@ func judge(v profiles.Verifier, fingerprint string, by signer, s signature, now 
 			when = now
 		case profiles.SQV:
 			var bound bool
-			b, bound = all.at(s.made)
+			b, bound = all.newestAt(s.made)
 			if !bound {
 				return fmt.Errorf("it was signed on %s, and the oldest copy of the key %s is from %s, so %s refuses it",
-					day(s.made), fingerprint, day(all[0].made), v)
+					formatDate(s.made), fingerprint, formatDate(all[0].created), v)
 			}
 		}
-		if b.expiredAt(when) {
-			return fmt.Errorf("the key %s expired on %s, so %s refuses the signature of %s", fingerprint, day(b.until), v, day(s.made))
+		if b.isExpiredAt(when) {
+			return fmt.Errorf("the key %s expired on %s, so %s refuses the signature of %s", fingerprint, formatDate(b.expires), v,
+				formatDate(s.made))
 		}
 	}
-	if v == profiles.SQV && s.outdated != "" {
-		return doubtf("its signature %s, which %s refuses under Debian's policy", s.outdated, v)
+	if v == profiles.SQV && s.outdatedReason != "" {
+		return inconclusiveErrorf("its signature %s, which %s refuses under Debian's policy", s.outdatedReason, v)
 	}
 	return nil
 }
 
-func day(t time.Time) string { return t.UTC().Format(time.DateOnly) }
+func formatDate(t time.Time) string { return t.UTC().Format(time.DateOnly) }

@@ -21,11 +21,11 @@ import (
 	"muster/internal/decode"
 )
 
-// source is a package source of a machine, and what its server has said.
-type source struct {
+// packageSource is a package source of a machine, and what its server has said.
+type packageSource struct {
 	at problem.At
-	// written is the URL as the machine's file has it, and url has the values of its variables, and its login.
-	written, url string
+	// rawURL is the URL as the machine's file has it, and url has the values of its variables, and its login.
+	rawURL, url string
 	// suite and components are for apt.
 	suite      string
 	components []string
@@ -33,67 +33,67 @@ type source struct {
 	keys   []string
 	signed bool
 
-	packages []pkg
+	packages []packageEntry
 	// refusal says why the machine cannot use it. Its packages may be known nevertheless.
 	refusal error
-	instead string
-	// unread is true if it may have more packages.
-	unread bool
+	advice  string
+	// incomplete is true if it may have more packages.
+	incomplete bool
 }
 
-func (s *source) name() string {
+func (s *packageSource) description() string {
 	return "the package source " + strings.TrimSpace(urltext.Hide(s.url)+" "+strings.Trim(s.suite, "./"))
 }
 
-// pkg is a package in a list.
-type pkg struct {
+// packageEntry is a package in a list.
+type packageEntry struct {
 	name, version, architecture string
 	// epoch and release are for rpm.
 	epoch, release string
 	provides       []string
 	// path leads from the source's URL to the file. Its first headers bytes have an rpm's signature and what that signs.
-	path    string
-	headers int64
+	path       string
+	headerSize int64
 }
 
-// offer is a package at a source.
-type offer struct {
-	pkg
-	from *source
+// packageCandidate is a package at a source.
+type packageCandidate struct {
+	packageEntry
+	from *packageSource
 }
 
-// manager is what differs between apt and yum.
-type manager struct {
+// packageManager is what differs between apt and yum.
+type packageManager struct {
 	// sources returns those in the machine's files.
-	sources func(*machine) []*source
+	sources func(*machineCheck) []*packageSource
 	// read fills in the packages. Its error is that of the whole source.
-	read func(*machine, context.Context, *source, map[string]*keyFile) error
+	read func(*machineCheck, context.Context, *packageSource, map[string]*keyFile) error
 	// matches reports whether a package is one that the manager takes for what a spec or profile writes.
-	matches func(p pkg, written string) bool
+	matches func(p packageEntry, written string) bool
 	// check looks at the package's file.
-	check func(*machine, context.Context, offer, map[string]*keyFile) error
+	check func(*machineCheck, context.Context, packageCandidate, map[string]*keyFile) error
 }
 
-var managers = map[string]manager{
-	"apt": {(*machine).aptSources, (*machine).readApt, matchesDeb, (*machine).checkDeb},
-	"yum": {(*machine).yumSources, (*machine).readYum, matchesRPM, (*machine).checkRPM},
+var packageManagers = map[string]packageManager{
+	"apt": {(*machineCheck).aptSources, (*machineCheck).readAptSource, matchesDeb, (*machineCheck).checkDeb},
+	"yum": {(*machineCheck).yumSources, (*machineCheck).readYumSource, matchesRPM, (*machineCheck).checkRPM},
 }
 
 // packageCheck is the check of one machine's packages.
 type packageCheck struct {
-	*machine
-	manager
+	*machineCheck
+	packageManager
 	keys map[string]*keyFile
-	all  []*source
+	all  []*packageSource
 }
 
-func (m *machine) checkPackages(ctx context.Context) {
-	manager, has := managers[m.Profile.Packages.Manager.V]
+func (m *machineCheck) checkPackages(ctx context.Context) {
+	manager, has := packageManagers[m.Profile.Packages.Manager.V]
 	if !has || m.Target.Packages.Preinstalled.V {
 		return
 	}
-	c := packageCheck{machine: m, manager: manager, keys: m.keyFiles(ctx), all: manager.sources(m)}
-	each(c.all, func(s *source) { c.readSource(ctx, s) })
+	c := packageCheck{machineCheck: m, packageManager: manager, keys: m.fetchKeyFiles(ctx), all: manager.sources(m)}
+	forEachParallel(c.all, func(s *packageSource) { c.readSource(ctx, s) })
 	var wanted []string
 	for _, list := range []string{"PACKAGES_BASE", "PACKAGES_RUNTIME", "PACKAGES_KUBERNETES", "PACKAGES_EXTRA"} {
 		wanted = append(wanted, m.settings[list]...)
@@ -101,9 +101,11 @@ func (m *machine) checkPackages(ctx context.Context) {
 	for _, s := range c.all {
 		c.reportSource(s, wanted)
 	}
-	each(wanted, func(written string) { c.checkPackage(ctx, written) })
+	forEachParallel(wanted, func(written string) { c.checkPackage(ctx, written) })
 
-	elsewhere := slices.DeleteFunc(wanted, func(written string) bool { return len(c.offers(written)) > 0 || c.isExpected(written) })
+	elsewhere := slices.DeleteFunc(wanted, func(written string) bool {
+		return len(c.findCandidates(written)) > 0 || c.isExpectedInKnownSources(written)
+	})
 	for _, name := range decode.Strings(m.Target.Packages.Extra) {
 		if strings.HasPrefix(name, "@") {
 			elsewhere = append(elsewhere, name)
@@ -111,63 +113,63 @@ func (m *machine) checkPackages(ctx context.Context) {
 	}
 	if len(elsewhere) > 0 {
 		slices.Sort(elsewhere)
-		m.cannotCheck(m.profileAt(), "%s, because gen does not know the package sources of the machine's image",
+		m.reportNotChecked(m.profilePosition(), "%s, because gen does not know the package sources of the machine's image",
 			strings.Join(slices.Compact(elsewhere), ", "))
 	}
 }
 
-func (c packageCheck) readSource(ctx context.Context, s *source) {
-	if strings.Contains(urltext.Hide(s.url), "$") || !hasPrefix(s.url, "http://", "https://") {
-		s.unread = true
-		c.cannotCheck(s.at, "%s, because only the machine knows where that is", s.name())
+func (c packageCheck) readSource(ctx context.Context, s *packageSource) {
+	if strings.Contains(urltext.Hide(s.url), "$") || !hasAnyPrefix(s.url, "http://", "https://") {
+		s.incomplete = true
+		c.reportNotChecked(s.at, "%s, because only the machine knows where that is", s.description())
 		return
 	}
-	err := c.read(c.machine, ctx, s, c.keys)
+	err := c.read(c.machineCheck, ctx, s, c.keys)
 	switch {
 	case errors.Is(err, errTooLarge):
-		s.unread = true
-		c.cannotCheck(s.at, "the packages in %s, because their list has more than %d MiB", s.name(), c.List>>20)
-	case isUnknown(err):
-		s.unread = true
-		c.failed(gap{s.at, likely, s.name(), ""}, err)
+		s.incomplete = true
+		c.reportNotChecked(s.at, "the packages in %s, because their list has more than %d MiB", s.description(), c.List>>20)
+	case isInconclusive(err):
+		s.incomplete = true
+		c.reportFailure(finding{s.at, impactUncertain, s.description(), ""}, err)
 	case err != nil:
 		s.refusal = err
-		s.instead = "correct its URL or the version of Kubernetes, or fill the mirror"
+		s.advice = "correct its URL or the version of Kubernetes, or fill the mirror"
 	case s.refusal == nil:
-		c.found(goodSource, s.name())
+		c.recordVerified(artifactSource, s.description())
 	}
 }
 
 // reportSource reports why the machine cannot use a source. apt goes on without it, unless Kubernetes is only there.
-func (c packageCheck) reportSource(s *source, wanted []string) {
-	if s.refusal != nil && !errors.Is(s.refusal, errNoKeys) {
-		g := gap{s.at, harmful, s.name(), s.instead}
+func (c packageCheck) reportSource(s *packageSource, wanted []string) {
+	if s.refusal != nil && !errors.Is(s.refusal, errKeyUnavailable) {
+		g := finding{s.at, impactDegraded, s.description(), s.advice}
 		for _, written := range c.settings["PACKAGES_KUBERNETES"] {
-			offers := c.offers(written)
-			isHere := slices.ContainsFunc(offers, func(o offer) bool { return o.from == s })
-			if (isHere || len(offers) == 0) && !slices.ContainsFunc(offers, offer.isUsable) && c.knowsSources() {
-				g.weight = fatal
+			offers := c.findCandidates(written)
+			isHere := slices.ContainsFunc(offers, func(o packageCandidate) bool { return o.from == s })
+			if (isHere || len(offers) == 0) && !slices.ContainsFunc(offers, packageCandidate.isUsable) && c.hasReadAllSources() {
+				g.impact = impactFatal
 			}
 		}
-		c.failed(g, s.refusal)
+		c.reportFailure(g, s.refusal)
 	}
-	if s.refusal != nil || s.unread || !c.isVendors(s) {
+	if s.refusal != nil || s.incomplete || !c.isVendorSource(s) {
 		return
 	}
 	for _, written := range wanted {
 		name, _ := c.Profile.Packages.NameOf(written)
-		if slices.ContainsFunc(s.packages, func(p pkg) bool { return c.matches(p, name) }) {
+		if slices.ContainsFunc(s.packages, func(p packageEntry) bool { return c.matches(p, name) }) {
 			return
 		}
 	}
-	c.lacks(gap{s.at, likely, s.name() + " has none of the machine's packages for " + c.Target.Architecture.V,
+	c.reportFinding(finding{s.at, impactUncertain, s.description() + " has none of the machine's packages for " + c.Target.Architecture.V,
 		"they may have moved: add a source with the same name under packages.repositories"})
 }
 
-// isVendors reports whether the profile has a source for the sake of its own packages, and not as a part of the system.
-func (c packageCheck) isVendors(s *source) bool {
+// isVendorSource reports whether the profile has a source for the sake of its own packages, and not as a part of the system.
+func (c packageCheck) isVendorSource(s *packageSource) bool {
 	for _, r := range c.Profile.Packages.Repositories.Items {
-		if c.Version.Fill(r.BaseURL.V) == s.written {
+		if c.Version.Fill(r.BaseURL.V) == s.rawURL {
 			return !r.File.Set && !c.Profile.IsImageSource(r.Name.V)
 		}
 	}
@@ -175,113 +177,118 @@ func (c packageCheck) isVendors(s *source) bool {
 }
 
 // isUsable is also true if gen does not know whether the machine can use the source.
-func (o offer) isUsable() bool { return o.from.refusal == nil || isUnknown(o.from.refusal) }
+func (o packageCandidate) isUsable() bool {
+	return o.from.refusal == nil || isInconclusive(o.from.refusal)
+}
 
-func (c packageCheck) offers(written string) (all []offer) {
+func (c packageCheck) findCandidates(written string) (all []packageCandidate) {
 	for _, s := range c.all {
 		for _, p := range s.packages {
 			if c.matches(p, written) {
-				all = append(all, offer{p, s})
+				all = append(all, packageCandidate{p, s})
 			}
 		}
 	}
 	return all
 }
 
-// knowsSources reports whether gen has read all sources that the spec gives the machine.
-func (c packageCheck) knowsSources() bool {
-	own := slices.DeleteFunc(c.ownFiles(packageFolders...), func(file string) bool {
-		return hasPrefix(file, "/etc/apt/keyrings/", "/etc/apt/trusted.gpg.d/", aptLogins)
+// hasReadAllSources reports whether gen has read all sources that the spec gives the machine.
+func (c packageCheck) hasReadAllSources() bool {
+	own := slices.DeleteFunc(c.userFilePaths(packageManagerPaths...), func(file string) bool {
+		return hasAnyPrefix(file, "/etc/apt/keyrings/", "/etc/apt/trusted.gpg.d/", aptAuthConfPath)
 	})
-	return len(own) == 0 && !slices.ContainsFunc(c.all, func(s *source) bool { return s.unread })
+	return len(own) == 0 && !slices.ContainsFunc(c.all, func(s *packageSource) bool { return s.incomplete })
 }
 
-// isOnlyHere reports whether no source of the image can have a package: they are switched off, or it is one of Kubernetes.
-func (c packageCheck) isOnlyHere(written string) bool {
+// isOnlyInConfiguredSources reports whether no source of the image can have a package: they are switched off, or it is one of Kubernetes.
+func (c packageCheck) isOnlyInConfiguredSources(written string) bool {
 	if strings.HasPrefix(written, "/") { // a file, for which yum reads other lists
 		return false
 	}
 	return len(c.settings["SOURCES_OFF"]) > 0 || (len(c.all) > 0 && slices.Contains(c.settings["PACKAGES_KUBERNETES"], written))
 }
 
-// isExpected reports whether a package should be in the sources that gen knows.
-func (c packageCheck) isExpected(written string) bool {
+// isExpectedInKnownSources reports whether a package should be in the sources that gen knows.
+func (c packageCheck) isExpectedInKnownSources(written string) bool {
 	name, _ := c.Profile.Packages.NameOf(written)
-	return c.isOnlyHere(written) || len(c.offers(name)) > 0
+	return c.isOnlyInConfiguredSources(written) || len(c.findCandidates(name)) > 0
 }
 
 func (c packageCheck) checkPackage(ctx context.Context, written string) {
 	_, hasVersion := c.Profile.Packages.NameOf(written)
-	g := gap{c.placeOfPackage(written), likely, "the package " + written, "fill the mirror, or use an available version"}
+	g := finding{c.packagePosition(written), impactUncertain, "the package " + written, "fill the mirror, or use an available version"}
 	switch {
-	case slices.Contains(c.settings["PACKAGES_KUBERNETES"], written) && c.knowsSources():
-		g.weight = fatal
-	case c.isOnlyHere(written) && hasVersion && c.knowsSources():
-		g.weight = harmful // the image may have it installed
+	case slices.Contains(c.settings["PACKAGES_KUBERNETES"], written) && c.hasReadAllSources():
+		g.impact = impactFatal
+	case c.isOnlyInConfiguredSources(written) && hasVersion && c.hasReadAllSources():
+		g.impact = impactDegraded // the image may have it installed
 	}
-	offers := c.offers(written)
+	offers := c.findCandidates(written)
 	if len(offers) == 0 {
-		c.reportMissing(written, g)
+		c.reportMissingPackage(written, g)
 		return
 	}
-	offers = slices.DeleteFunc(offers, func(o offer) bool { return !o.isUsable() && !errors.Is(o.from.refusal, errNoKeys) })
+	offers = slices.DeleteFunc(offers, func(o packageCandidate) bool {
+		return !o.isUsable() &&
+			!errors.Is(o.from.refusal, errKeyUnavailable)
+	})
 	if len(offers) == 0 { // that is reported with the sources
 		return
 	}
 	if len(offers) > 1 { // the machine may take another one
-		g.weight = min(g.weight, harmful)
+		g.impact = min(g.impact, impactDegraded)
 	}
-	slices.SortStableFunc(offers, func(a, b offer) int { return compareOffers(a.pkg, b.pkg) })
+	slices.SortStableFunc(offers, func(a, b packageCandidate) int { return comparePackageVersions(a.packageEntry, b.packageEntry) })
 	newest := offers[len(offers)-1]
-	switch err := c.manager.check(c.machine, ctx, newest, c.keys); {
-	case errors.Is(err, errNoKeys):
+	switch err := c.packageManager.check(c.machineCheck, ctx, newest, c.keys); {
+	case errors.Is(err, errKeyUnavailable):
 	case err != nil:
-		g.what += " in " + newest.from.name()
-		g.instead = renewKey
-		if errors.Is(err, errMissing) {
-			g.instead = "it is in the source's list, so copy its file to the mirror"
+		g.subject += " in " + newest.from.description()
+		g.advice = adviceRenewKey
+		if errors.Is(err, errNotFound) {
+			g.advice = "it is in the source's list, so copy its file to the mirror"
 		}
-		c.failed(g, err)
+		c.reportFailure(g, err)
 	default:
-		c.found(goodPackage, written+" "+c.Target.Architecture.V)
+		c.recordVerified(artifactPackage, written+" "+c.Target.Architecture.V)
 	}
 }
 
-func (c packageCheck) reportMissing(written string, g gap) {
+func (c packageCheck) reportMissingPackage(written string, g finding) {
 	name, _ := c.Profile.Packages.NameOf(written)
-	others := c.offers(name)
-	isSilent := func(s *source) bool { return len(s.packages) == 0 && (s.unread || s.refusal != nil) }
-	if !c.isExpected(written) || (len(others) == 0 && slices.ContainsFunc(c.all, isSilent)) {
+	others := c.findCandidates(name)
+	isSilent := func(s *packageSource) bool { return len(s.packages) == 0 && (s.incomplete || s.refusal != nil) }
+	if !c.isExpectedInKnownSources(written) || (len(others) == 0 && slices.ContainsFunc(c.all, isSilent)) {
 		return // a notice or the source's own problem says so
 	}
-	g.what = fmt.Sprintf("no package source that gen has read has %s for %s", written, c.Target.Architecture.V)
+	g.subject = fmt.Sprintf("no package source that gen has read has %s for %s", written, c.Target.Architecture.V)
 	if len(others) == 0 {
-		g.instead = "correct its name, or add it or its source, unless the machine's image has it"
-		c.lacks(g)
+		g.advice = "correct its name, or add it or its source, unless the machine's image has it"
+		c.reportFinding(g)
 		return
 	}
-	newest := slices.MaxFunc(others, func(a, b offer) int { return compareOffers(a.pkg, b.pkg) })
-	g.what += fmt.Sprintf("; the newest version in %s is %s", urltext.Hide(newest.from.url), newest.version)
-	g.instead = "use an available version"
-	c.lacks(g)
+	newest := slices.MaxFunc(others, func(a, b packageCandidate) int { return comparePackageVersions(a.packageEntry, b.packageEntry) })
+	g.subject += fmt.Sprintf("; the newest version in %s is %s", urltext.Hide(newest.from.url), newest.version)
+	g.advice = "use an available version"
+	c.reportFinding(g)
 }
 
-func (m *machine) placeOfPackage(written string) problem.At {
+func (m *machineCheck) packagePosition(written string) problem.At {
 	for _, extra := range m.Target.Packages.Extra.Items {
 		if extra.V == written {
 			return extra.At
 		}
 	}
 	if slices.Contains(m.settings["PACKAGES_KUBERNETES"], written) {
-		return m.versionAt()
+		return m.versionPosition()
 	}
-	return m.profileAt()
+	return m.profilePosition()
 }
 
-// compareOffers orders packages by the numbers in their versions. That is not exactly the order of dpkg or rpm, and only
+// comparePackageVersions orders packages by the numbers in their versions. That is not exactly the order of dpkg or rpm, and only
 // chooses the one to look at or to name.
-func compareOffers(a, b pkg) int {
-	numbers := func(p pkg) []string {
+func comparePackageVersions(a, b packageEntry) int {
+	numbers := func(p packageEntry) []string {
 		return strings.FieldsFunc(p.version+"-"+p.release, func(r rune) bool { return r < '0' || r > '9' })
 	}
 	return slices.CompareFunc(numbers(a), numbers(b), func(x, y string) int {
@@ -292,52 +299,53 @@ func compareOffers(a, b pkg) int {
 	})
 }
 
-// listKey names a parsed list of packages.
-type listKey struct {
-	route route
+// packageListCacheKey names a parsed list of packages.
+type packageListCacheKey struct {
+	route networkSettings
 	url   string
 }
 
-// unpackedSize is more than any real list has.
-const unpackedSize = 1 << 30
+// maxDecompressedListSize is more than any real list has.
+const maxDecompressedListSize = 1 << 30
 
-// readList fetches a list of packages. name has the ending of its compression. digest may be empty.
-func (m *machine) readList(ctx context.Context, address, name, digest string, parse func(io.Reader) ([]pkg, error)) ([]pkg, error) {
-	return once(m.run, listKey{m.route, address}, func() ([]pkg, error) {
-		data, err := m.get(ctx, m.route, address, m.List)
+// fetchPackageList fetches a list of packages. name has the ending of its compression. digest may be empty.
+func (m *machineCheck) fetchPackageList(ctx context.Context, address, name, digest string,
+	parse func(io.Reader) ([]packageEntry, error)) ([]packageEntry, error) {
+	return memoize(m.checkRun, packageListCacheKey{m.route, address}, func() ([]packageEntry, error) {
+		data, err := m.fetchFile(ctx, m.route, address, m.List)
 		if err != nil {
 			return nil, fmt.Errorf("its list %s: %w", name, err)
 		}
 		if digest != "" && !hasDigest(data, digest) {
-			return nil, doubtf("its list %s does not have the digest in its index, as while a mirror is being updated", name)
+			return nil, inconclusiveErrorf("its list %s does not have the digest in its index, as while a mirror is being updated", name)
 		}
-		text, err := unpack(name, bytes.NewReader(data))
+		text, err := newDecompressor(name, bytes.NewReader(data))
 		if err != nil {
-			return nil, doubtf("gen cannot unpack its list %s: %w", name, err)
+			return nil, inconclusiveErrorf("gen cannot unpack its list %s: %w", name, err)
 		}
 		defer func() { _ = text.Close() }() // it was only read
-		packages, err := parse(io.LimitReader(whileAlive{ctx, text}, unpackedSize))
+		packages, err := parse(io.LimitReader(contextReader{ctx, text}, maxDecompressedListSize))
 		if err != nil {
-			return nil, doubtf("gen cannot read its list %s: %w", name, err)
+			return nil, inconclusiveErrorf("gen cannot read its list %s: %w", name, err)
 		}
 		return packages, nil
 	})
 }
 
-// whileAlive ends a long reading with the check's time.
-type whileAlive struct {
+// contextReader ends a long reading with the check's time.
+type contextReader struct {
 	ctx  context.Context
 	from io.Reader
 }
 
-func (r whileAlive) Read(p []byte) (int, error) {
+func (r contextReader) Read(p []byte) (int, error) {
 	if err := r.ctx.Err(); err != nil {
 		return 0, err
 	}
 	return r.from.Read(p)
 }
 
-func unpack(name string, from io.Reader) (io.ReadCloser, error) {
+func newDecompressor(name string, from io.Reader) (io.ReadCloser, error) {
 	switch path.Ext(name) {
 	case ".gz":
 		return gzip.NewReader(from)
@@ -356,7 +364,7 @@ func unpack(name string, from io.Reader) (io.ReadCloser, error) {
 	return io.NopCloser(from), nil
 }
 
-func withLogin(address, user, password string) string {
+func addLoginToURL(address, user, password string) string {
 	u, err := url.Parse(address)
 	if err != nil || u.User != nil || user == "" {
 		return address
@@ -365,15 +373,15 @@ func withLogin(address, user, password string) string {
 	return u.String()
 }
 
-func keysAt(paths []string, keys map[string]*keyFile) (files []*keyFile) {
+func lookUpKeyFiles(paths []string, keys map[string]*keyFile) (files []*keyFile) {
 	for _, file := range paths {
 		files = append(files, keys[file])
 	}
 	return files
 }
 
-// fits reports whether a text fits a pattern of the shell.
-func fits(pattern, text string) bool {
+// matchesGlob reports whether a text fits a pattern of the shell.
+func matchesGlob(pattern, text string) bool {
 	matches, _ := path.Match(pattern, text) // a wrong pattern fits nothing
 	return matches
 }

@@ -242,14 +242,14 @@ func FuzzAnswers(f *testing.F) {
 		f.Add(data[:len(data)/2])
 	}
 	f.Fuzz(func(_ *testing.T, data []byte) {
-		parseRelease(data)
-		_, _ = parsePackages(bytes.NewReader(data))
-		_, _ = parsePrimary(bytes.NewReader(data))
-		_, _, _ = signedHeader(data)
-		_, _ = readSignatures(data)
-		keys, _ := readKeys(data)
+		parseAptRelease(data)
+		_, _ = parseAptPackages(bytes.NewReader(data))
+		_, _ = parsePrimaryXML(bytes.NewReader(data))
+		_, _, _ = extractRPMHeaderAndSignature(data)
+		_, _ = parseSignatures(data)
+		keys, _ := parsePublicKeys(data)
 		if len(keys) > 0 {
-			key{copies: keys}.primary().newest()
+			mergedKey{copies: keys}.primarySelfSignatures().newest()
 		}
 	})
 }

@@ -24,10 +24,10 @@ func goldenSpecs(t *testing.T) []string {
 var hostOfContainerd = regexp.MustCompile(`(?m)^\[host\."(.*)"]`)
 
 // compareWithPlan demands that the check asks for all that gen list prints, at the mirrors that containerd's files have.
-func compareWithPlan(t *testing.T, name string, m *machine) {
+func compareWithPlan(t *testing.T, name string, m *machineCheck) {
 	list := mirror.Of(m.Version, []plan.Machine{m.Machine}, m.result.Machines)
 	for _, address := range list.URLs {
-		isFile := slices.ContainsFunc(m.files(), func(f file) bool { return f.url == address })
+		isFile := slices.ContainsFunc(m.remoteFiles(), func(f remoteFile) bool { return f.url == address })
 		if !isFile && !slices.Contains(m.settings["KEY_URLS"], address) {
 			t.Errorf("%s: nothing asks for %s", name, address)
 		}
@@ -38,16 +38,16 @@ func compareWithPlan(t *testing.T, name string, m *machine) {
 		}
 	}
 	for _, address := range list.Sources {
-		sources := managers[m.Profile.Packages.Manager.V].sources(m)
-		if !slices.ContainsFunc(sources, func(s *source) bool { return s.written == address }) {
+		sources := packageManagers[m.Profile.Packages.Manager.V].sources(m)
+		if !slices.ContainsFunc(sources, func(s *packageSource) bool { return s.rawURL == address }) {
 			t.Errorf("%s: nothing asks %s", name, address)
 		}
 	}
-	for _, f := range m.filesIn(spec.RegistryFolder) {
-		if path.Base(f.Path) != "hosts.toml" || len(m.ownFiles(f.Path)) > 0 {
+	for _, f := range m.filesWithPrefix(spec.RegistryFolder) {
+		if path.Base(f.Path) != "hosts.toml" || len(m.userFilePaths(f.Path)) > 0 {
 			continue
 		}
-		endpoints := m.endpoints(path.Base(path.Dir(f.Path)))
+		endpoints := m.registryEndpoints(path.Base(path.Dir(f.Path)))
 		hosts := hostOfContainerd.FindAllStringSubmatch(string(f.Contents), -1)
 		for i, e := range endpoints[:len(endpoints)-1] {
 			if i >= len(hosts) || strings.TrimSuffix(hosts[i][1], "/v2") != strings.TrimSuffix(e.url, "/v2") {

@@ -15,46 +15,46 @@ import (
 )
 
 const (
-	manifestTypes = "application/vnd.oci.image.index.v1+json, application/vnd.docker.distribution.manifest.list.v2+json, " +
+	manifestMediaTypes = "application/vnd.oci.image.index.v1+json, application/vnd.docker.distribution.manifest.list.v2+json, " +
 		"application/vnd.oci.image.manifest.v1+json, application/vnd.docker.distribution.manifest.v2+json"
-	// documentSize is the limit of the distribution specification for a manifest.
-	documentSize = 4 << 20
+	// maxMetadataSize is the limit of the distribution specification for a manifest.
+	maxMetadataSize = 4 << 20
 )
 
-type platform struct{ OS, Architecture string }
+type imagePlatform struct{ OS, Architecture string }
 
-// document has the fields of an index, of a manifest, and of an image's configuration.
-type document struct {
-	platform
+// ociMetadata has the fields of an index, of a manifest, and of an image's configuration.
+type ociMetadata struct {
+	imagePlatform
 	Manifests []struct {
 		Digest   string
-		Platform *platform
+		Platform *imagePlatform
 	}
 	Config struct{ Digest string }
 	Layers []struct{ MediaType, Digest string }
 }
 
-// unaskable returns an error if the endpoint's password or CA is not at hand.
-func (e endpoint) unaskable() error {
-	if e.withheld == "" {
+// checkCredentialsAvailable returns an error if the endpoint's password or CA is not at hand.
+func (e registryEndpoint) checkCredentialsAvailable() error {
+	if e.withheldFile == "" {
 		return nil
 	}
-	return &silence{host: e.host(), why: "it was not asked, because " + e.withheld + " is missing"}
+	return &noAnswerError{host: e.host(), reason: "it was not asked, because " + e.withheldFile + " is missing"}
 }
 
-// firstDocument turns an insecure endpoint to plain HTTP if it does not answer with TLS.
-func (r *run) firstDocument(ctx context.Context, e *endpoint, repository, path string) (document, error) {
-	d, err := r.document(ctx, *e, repository, path)
-	if !isSilence(err) || !e.orHTTP {
+// fetchMetadataWithHTTPFallback turns an insecure endpoint to plain HTTP if it does not answer with TLS.
+func (r *checkRun) fetchMetadataWithHTTPFallback(ctx context.Context, e *registryEndpoint, repository, path string) (ociMetadata, error) {
+	d, err := r.fetchOCIMetadata(ctx, *e, repository, path)
+	if !isNoAnswer(err) || !e.allowHTTPFallback {
 		return d, err
 	}
 	e.url = "http" + strings.TrimPrefix(e.url, "https")
-	return r.document(ctx, *e, repository, path)
+	return r.fetchOCIMetadata(ctx, *e, repository, path)
 }
 
-// resolve checks that an endpoint has an image for the machine's architecture. It reads no layer.
-func (m *machine) resolve(ctx context.Context, e endpoint, name reference.Named) error {
-	if err := e.unaskable(); err != nil {
+// resolveImage checks that an endpoint has an image for the machine's architecture. It reads no layer.
+func (m *machineCheck) resolveImage(ctx context.Context, e registryEndpoint, name reference.Named) error {
+	if err := e.checkCredentialsAvailable(); err != nil {
 		return err
 	}
 	var version string
@@ -65,16 +65,16 @@ func (m *machine) resolve(ctx context.Context, e endpoint, name reference.Named)
 		version = name.Tag()
 	}
 	repository := reference.Path(name)
-	top, err := m.firstDocument(ctx, &e, repository, "manifests/"+version)
+	top, err := m.fetchMetadataWithHTTPFallback(ctx, &e, repository, "manifests/"+version)
 	if err != nil {
 		return err
 	}
-	wanted := platform{"linux", m.Target.Architecture.V}
+	wanted := imagePlatform{"linux", m.Target.Architecture.V}
 	var others []string
 	for _, listed := range top.Manifests {
 		if listed.Platform == nil || *listed.Platform == wanted {
 			// A mirror that was filled for one architecture may have the whole index nevertheless.
-			if err := m.hasManifest(ctx, e, repository, listed.Digest); err != nil {
+			if err := m.checkManifestExists(ctx, e, repository, listed.Digest); err != nil {
 				return fmt.Errorf("its manifest for %s: %w", wanted.Architecture, err)
 			}
 			return nil
@@ -85,9 +85,9 @@ func (m *machine) resolve(ctx context.Context, e endpoint, name reference.Named)
 	}
 	if len(top.Manifests) == 0 {
 		if top.Config.Digest == "" {
-			return doubtf("%s answers with a manifest that gen cannot read", e.host())
+			return inconclusiveErrorf("%s answers with a manifest that gen cannot read", e.host())
 		}
-		config, err := m.document(ctx, e, repository, "blobs/"+top.Config.Digest)
+		config, err := m.fetchOCIMetadata(ctx, e, repository, "blobs/"+top.Config.Digest)
 		if err != nil {
 			return err
 		}
@@ -101,51 +101,53 @@ func (m *machine) resolve(ctx context.Context, e endpoint, name reference.Named)
 		wanted.Architecture)
 }
 
-// hasManifest asks with HEAD, because Docker Hub counts a GET of an architecture's manifest as a pull. Only a GET gives
+// checkManifestExists asks with HEAD, because Docker Hub counts a GET of an architecture's manifest as a pull. Only a GET gives
 // the reason of a refusal, and not every server takes HEAD.
-func (r *run) hasManifest(ctx context.Context, e endpoint, repository, digest string) error {
-	a, err := r.askRegistry(ctx, e, http.MethodHead, repository, "manifests/"+digest)
+func (r *checkRun) checkManifestExists(ctx context.Context, e registryEndpoint, repository, digest string) error {
+	a, err := r.sendRegistryRequest(ctx, e, http.MethodHead, repository, "manifests/"+digest)
 	if err == nil && a.status == http.StatusOK {
 		return nil
 	}
-	_, err = r.document(ctx, e, repository, "manifests/"+digest)
+	_, err = r.fetchOCIMetadata(ctx, e, repository, "manifests/"+digest)
 	return err
 }
 
-// askRegistry sends a request with the authentication that the registry asks for.
-func (r *run) askRegistry(ctx context.Context, e endpoint, method, repository, path string) (answer, error) {
-	q := request{route: e.route, method: method, url: e.url + "/" + repository + "/" + path, accept: manifestTypes, limit: documentSize}
+// sendRegistryRequest sends a request with the authentication that the registry asks for.
+func (r *checkRun) sendRegistryRequest(ctx context.Context, e registryEndpoint, method, repository, path string) (httpResponse, error) {
+	q := httpRequest{route: e.route, method: method, url: e.url + "/" + repository + "/" + path, accept: manifestMediaTypes,
+		limit: maxMetadataSize}
 	if e.namespace != "" {
 		q.url += "?ns=" + url.QueryEscape(e.namespace)
 	}
-	a, err := r.ask(ctx, q)
+	a, err := r.sendCached(ctx, q)
 	if err != nil || a.status != http.StatusUnauthorized {
 		return a, err
 	}
-	return r.answerChallenge(ctx, e, q, a, repository)
+	return r.retryWithAuthentication(ctx, e, q, a, repository)
 }
 
-// document gets a manifest or blob.
-func (r *run) document(ctx context.Context, e endpoint, repository, path string) (d document, err error) {
-	a, err := r.askRegistry(ctx, e, http.MethodGet, repository, path)
+// fetchOCIMetadata gets a manifest or blob.
+func (r *checkRun) fetchOCIMetadata(ctx context.Context, e registryEndpoint, repository, path string) (d ociMetadata, err error) {
+	a, err := r.sendRegistryRequest(ctx, e, http.MethodGet, repository, path)
 	if err != nil {
 		return d, err
 	}
-	if err := cmp.Or(denial(e, a), a.err(), a.portal()); err != nil {
+	if err := cmp.Or(accessDeniedError(e, a), a.statusError(), a.captivePortalError()); err != nil {
 		return d, err
 	}
 	if json.Unmarshal(a.body, &d) != nil {
-		return d, doubtf("%s does not answer as a registry does", a.host)
+		return d, inconclusiveErrorf("%s does not answer as a registry does", a.host)
 	}
 	return d, nil
 }
 
-var challengeParameter = regexp.MustCompile(`(\w+)=(?:"([^"]*)"|([^\s,]+))`)
+var authChallengeParamPattern = regexp.MustCompile(`(\w+)=(?:"([^"]*)"|([^\s,]+))`)
 
-// answerChallenge repeats a request with the login, or with a token. It returns the refusal of a server
+// retryWithAuthentication repeats a request with the login, or with a token. It returns the refusal of a server
 // that gives no token.
-func (r *run) answerChallenge(ctx context.Context, e endpoint, q request, refusal answer, repository string) (answer, error) {
-	if refusal.elsewhere { // the login is not for that host, nor for a token server that it names
+func (r *checkRun) retryWithAuthentication(ctx context.Context, e registryEndpoint, q httpRequest, refusal httpResponse,
+	repository string) (httpResponse, error) {
+	if refusal.redirectedAway { // the login is not for that host, nor for a token server that it names
 		e.login = ""
 		q.url = refusal.url
 	}
@@ -153,18 +155,18 @@ func (r *run) answerChallenge(ctx context.Context, e endpoint, q request, refusa
 	bearer := slices.IndexFunc(challenges, func(c string) bool { return strings.HasPrefix(strings.ToLower(c), "bearer ") })
 	if bearer < 0 {
 		q.authorization = e.login
-		return r.ask(ctx, q)
+		return r.sendCached(ctx, q)
 	}
 	parameters := map[string]string{"scope": "repository:" + repository + ":pull"}
-	for _, found := range challengeParameter.FindAllStringSubmatch(challenges[bearer], -1) {
+	for _, found := range authChallengeParamPattern.FindAllStringSubmatch(challenges[bearer], -1) {
 		parameters[strings.ToLower(found[1])] = found[2] + found[3]
 	}
 	realm, err := url.Parse(parameters["realm"])
 	if err != nil || realm.Host == "" {
-		return answer{}, doubtf("%s names no server for its tokens", refusal.host)
+		return httpResponse{}, inconclusiveErrorf("%s names no server for its tokens", refusal.host)
 	}
 	if e.login != "" && realm.Scheme != "https" && strings.HasPrefix(e.url, "https:") {
-		return answer{}, doubtf("%s wants its login without TLS, so gen has not sent it", refusal.host)
+		return httpResponse{}, inconclusiveErrorf("%s wants its login without TLS, so gen has not sent it", refusal.host)
 	}
 	query := realm.Query()
 	query["scope"] = strings.Fields(parameters["scope"])
@@ -172,7 +174,7 @@ func (r *run) answerChallenge(ctx context.Context, e endpoint, q request, refusa
 		query.Set("service", service)
 	}
 	realm.RawQuery = query.Encode()
-	a, err := r.ask(ctx, request{route: e.route, url: realm.String(), authorization: e.login, limit: smallFile})
+	a, err := r.sendCached(ctx, httpRequest{route: e.route, url: realm.String(), authorization: e.login, limit: maxSmallFileSize})
 	if err != nil {
 		return a, err
 	}
@@ -184,21 +186,21 @@ func (r *run) answerChallenge(ctx context.Context, e endpoint, q request, refusa
 		Access string `json:"access_token"`
 	}
 	if a.status != http.StatusOK || json.Unmarshal(a.body, &tokens) != nil || tokens.Token+tokens.Access == "" {
-		return a, doubtf("%s gives no token (%s)", a.host, a.statusText())
+		return a, inconclusiveErrorf("%s gives no token (%s)", a.host, a.statusText())
 	}
 	q.authorization = "Bearer " + cmp.Or(tokens.Token, tokens.Access)
-	return r.ask(ctx, q)
+	return r.sendCached(ctx, q)
 }
 
-// denial returns an error if the registry itself refuses, and not a proxy or firewall before it. Docker Hub and ghcr.io
+// accessDeniedError returns an error if the registry itself refuses, and not a proxy or firewall before it. Docker Hub and ghcr.io
 // answer so for a name that does not exist.
-func denial(e endpoint, a answer) error {
+func accessDeniedError(e registryEndpoint, a httpResponse) error {
 	var reply struct{ Errors []struct{ Code string } }
 	_ = json.Unmarshal(a.body, &reply) // any other text has no errors
 	switch {
 	case a.status != http.StatusUnauthorized && (a.status != http.StatusForbidden || len(reply.Errors) == 0):
 		return nil
-	case e.login == "" || a.elsewhere:
+	case e.login == "" || a.redirectedAway:
 		return fmt.Errorf("%s does not have it, or wants a login under registries", e.host())
 	}
 	return fmt.Errorf("%s refuses the login, or does not have it", e.host())

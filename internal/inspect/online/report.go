@@ -10,147 +10,150 @@ import (
 	"muster/internal/base/problem"
 )
 
-// weight is what a gap means for a machine.
-type weight int
+// findingImpact is what a gap means for a machine.
+type findingImpact int
 
 const (
-	// likely is a gap that something unknown to gen may fill.
-	likely weight = iota
-	// harmful is a gap with which the machine can still become Ready.
-	harmful
-	// fatal is a gap that keeps a machine with a publisher's image from becoming Ready.
-	fatal
+	// impactUncertain is a gap that something unknown to gen may fill.
+	impactUncertain findingImpact = iota
+	// impactDegraded is a gap with which the machine can still become Ready.
+	impactDegraded
+	// impactFatal is a gap that keeps a machine with a publisher's image from becoming Ready.
+	impactFatal
 )
 
-// gap is something that a machine will not get.
-type gap struct {
-	at            problem.At
-	weight        weight
-	what, instead string
+// finding is something that a machine will not get.
+type finding struct {
+	at              problem.At
+	impact          findingImpact
+	subject, advice string
 }
 
-// report collects what a run finds. Its methods may be called from many goroutines.
-type report struct {
+// findingCollector collects what a run finds. Its methods may be called from many goroutines.
+type findingCollector struct {
 	problems   *problem.List
 	beforeBoot bool
 
-	access sync.Mutex
-	// gaps has the severity of each gap, which is the worst of all machines.
-	gaps map[problem.Problem]problem.Severity
-	// silent has what was not checked, by the host that gave no answer.
-	silent map[string]map[string]unanswered
-	// good has the names of what is in order, by their kind.
-	good    map[kind]map[string]bool
-	notices map[problem.Problem]bool
+	mutex sync.Mutex
+	// findings has the severity of each gap, which is the worst of all machines.
+	findings map[problem.Problem]problem.Severity
+	// uncheckedByHost has what was not checked, by the host that gave no answer.
+	uncheckedByHost map[string]map[string]uncheckedItem
+	// verified has the names of what is in order, by their kind.
+	verified map[artifactKind]map[string]bool
+	notices  map[problem.Problem]bool
 }
 
-type unanswered struct {
+type uncheckedItem struct {
 	at problem.At
-	*silence
+	*noAnswerError
 }
 
-type kind int
+type artifactKind int
 
 const (
-	goodKey kind = iota
-	goodSource
-	goodPackage
-	goodImage
-	goodFile
+	artifactKey artifactKind = iota
+	artifactSource
+	artifactPackage
+	artifactImage
+	artifactFile
 )
 
-func newReport(problems *problem.List, beforeBoot bool) *report {
-	return &report{problems: problems, beforeBoot: beforeBoot, gaps: map[problem.Problem]problem.Severity{},
-		silent: map[string]map[string]unanswered{}, good: map[kind]map[string]bool{}, notices: map[problem.Problem]bool{}}
+func newFindingCollector(problems *problem.List, beforeBoot bool) *findingCollector {
+	return &findingCollector{problems: problems, beforeBoot: beforeBoot, findings: map[problem.Problem]problem.Severity{},
+		uncheckedByHost: map[string]map[string]uncheckedItem{}, verified: map[artifactKind]map[string]bool{},
+		notices: map[problem.Problem]bool{}}
 }
 
-func (r *report) found(k kind, name string) {
-	r.access.Lock()
-	defer r.access.Unlock()
-	if r.good[k] == nil {
-		r.good[k] = map[string]bool{}
+func (r *findingCollector) recordVerified(k artifactKind, name string) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if r.verified[k] == nil {
+		r.verified[k] = map[string]bool{}
 	}
-	r.good[k][name] = true
+	r.verified[k][name] = true
 }
 
-// cannotCheck tells of something that no server could be asked for.
-func (r *report) cannotCheck(at problem.At, format string, args ...any) {
-	r.access.Lock()
-	defer r.access.Unlock()
+// reportNotChecked tells of something that no server could be asked for.
+func (r *findingCollector) reportNotChecked(at problem.At, format string, args ...any) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
 	r.notices[problem.Problem{Severity: problem.Notice, At: at, Message: "not checked: " + fmt.Sprintf(format, args...)}] = true
 }
 
-// lacks reports a gap of a machine.
-func (m *machine) lacks(g gap) {
+// reportFinding reports a gap of a machine.
+func (m *machineCheck) reportFinding(g finding) {
 	severity := problem.Error
-	isCertain := g.weight == fatal && !m.OwnImage && !m.runsOwnCode()
-	if g.weight == likely || (m.beforeBoot && !isCertain) {
+	isCertain := g.impact == impactFatal && !m.OwnImage && !m.runsUserCode()
+	if g.impact == impactUncertain || (m.beforeBoot && !isCertain) {
 		severity = problem.Warning
 	}
-	p := problem.Problem{At: g.at, Message: g.what, Instead: g.instead}
-	m.access.Lock()
-	defer m.access.Unlock()
-	if before, known := m.gaps[p]; !known || severity < before {
-		m.gaps[p] = severity
+	p := problem.Problem{At: g.at, Message: g.subject, Instead: g.advice}
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	if before, known := m.findings[p]; !known || severity < before {
+		m.findings[p] = severity
 	}
 }
 
-// failed reports that asking for g.what has ended with err, which may be no answer at all.
-func (m *machine) failed(g gap, err error) {
-	var none *silence
-	if errors.As(err, &none) {
-		m.noAnswer(g.at, g.what, none)
+// reportFailure reports that asking for g.what has ended with err, which may be no answer at all.
+func (m *machineCheck) reportFailure(g finding, err error) {
+	var noAnswer *noAnswerError
+	if errors.As(err, &noAnswer) {
+		m.recordNoAnswer(g.at, g.subject, noAnswer)
 		return
 	}
-	if errors.As(err, new(doubt)) {
-		g.weight = likely
+	if errors.As(err, new(inconclusiveError)) {
+		g.impact = impactUncertain
 	}
-	g.what += ": " + err.Error()
-	m.lacks(g)
+	g.subject += ": " + err.Error()
+	m.reportFinding(g)
 }
 
-// doubt is an answer that the machines need not get too, or that gen cannot read.
-type doubt struct{ error }
+// inconclusiveError is an answer that the machines need not get too, or that gen cannot read.
+type inconclusiveError struct{ error }
 
-func (d doubt) Unwrap() error { return d.error }
+func (d inconclusiveError) Unwrap() error { return d.error }
 
-func doubtf(format string, args ...any) error { return doubt{fmt.Errorf(format, args...)} }
+func inconclusiveErrorf(format string, args ...any) error {
+	return inconclusiveError{fmt.Errorf(format, args...)}
+}
 
-// isUnknown reports whether an error leaves open what the machines will get.
-func isUnknown(err error) bool { return isSilence(err) || errors.As(err, new(doubt)) }
+// isInconclusive reports whether an error leaves open what the machines will get.
+func isInconclusive(err error) bool { return isNoAnswer(err) || errors.As(err, new(inconclusiveError)) }
 
-func isSilence(err error) bool { return errors.As(err, new(*silence)) }
+func isNoAnswer(err error) bool { return errors.As(err, new(*noAnswerError)) }
 
-func (r *report) noAnswer(at problem.At, what string, none *silence) {
-	if none.inside {
-		r.cannotCheck(at, "%s, because only the machines reach %s", what, none.host)
+func (r *findingCollector) recordNoAnswer(at problem.At, what string, none *noAnswerError) {
+	if none.isClusterHost {
+		r.reportNotChecked(at, "%s, because only the machines reach %s", what, none.host)
 		return
 	}
-	r.access.Lock()
-	defer r.access.Unlock()
-	if r.silent[none.host] == nil {
-		r.silent[none.host] = map[string]unanswered{}
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if r.uncheckedByHost[none.host] == nil {
+		r.uncheckedByHost[none.host] = map[string]uncheckedItem{}
 	}
-	r.silent[none.host][what] = unanswered{at, none}
+	r.uncheckedByHost[none.host][what] = uncheckedItem{at, none}
 }
 
 // finish writes the problems, with one warning for each host that gave no answer.
-func (r *report) finish() Summary {
-	for p, severity := range r.gaps {
+func (r *findingCollector) finish() Summary {
+	for p, severity := range r.findings {
 		p.Severity = severity
 		r.problems.Add(p)
 	}
-	for host, things := range r.silent {
+	for host, things := range r.uncheckedByHost {
 		names := slices.Sorted(maps.Keys(things))
 		first := things[names[0]]
-		r.problems.Warnf(first.at, first.instead, "no answer from %s (%s), so gen has not checked %s",
-			host, first.why, problem.Names(names))
+		r.problems.Warnf(first.at, first.advice, "no answer from %s (%s), so gen has not checked %s",
+			host, first.reason, problem.Names(names))
 	}
 	if !r.beforeBoot {
 		for p := range r.notices {
 			r.problems.Add(p)
 		}
 	}
-	return Summary{Keys: len(r.good[goodKey]), Sources: len(r.good[goodSource]), Packages: len(r.good[goodPackage]),
-		Images: len(r.good[goodImage]), Files: len(r.good[goodFile]), Unchecked: len(r.silent) + len(r.notices)}
+	return Summary{Keys: len(r.verified[artifactKey]), Sources: len(r.verified[artifactSource]), Packages: len(r.verified[artifactPackage]),
+		Images: len(r.verified[artifactImage]), Files: len(r.verified[artifactFile]), Unchecked: len(r.uncheckedByHost) + len(r.notices)}
 }

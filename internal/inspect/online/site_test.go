@@ -51,7 +51,7 @@ type site struct {
 
 func newSite(t *testing.T) *site {
 	s := &site{Publishers: publishertest.NewPublishers(t, 35, 37), t: t, folder: t.TempDir()}
-	s.checker = Checker{Limits: Thorough, Network: Network{Dial: s.Dial, Roots: s.Roots()}, Now: today}
+	s.checker = Checker{Limits: ThoroughLimits, Network: Network{Dial: s.Dial, Roots: s.Roots()}, Now: today}
 	s.checker.Answer = time.Minute
 	s.checker.Again = time.Millisecond
 	return s
@@ -107,7 +107,7 @@ func (s *site) lines(problems *problem.List) found {
 
 func (s *site) ask(result *generate.Result) found {
 	var problems problem.List
-	s.summary = s.checker.Spec(s.t.Context(), result, &problems)
+	s.summary = s.checker.CheckSpec(s.t.Context(), result, &problems)
 	return s.lines(&problems)
 }
 
@@ -118,11 +118,11 @@ func (s *site) check(profile, version, more string) found {
 
 func (s *site) beforeBoot(result *generate.Result, ownImage bool) found {
 	var problems problem.List
-	var machines []Boot
+	var machines []BootingMachine
 	for _, m := range result.Machines {
-		machines = append(machines, Boot{m, ownImage})
+		machines = append(machines, BootingMachine{m, ownImage})
 	}
-	s.checker.BeforeBoot(s.t.Context(), result, machines, &problems)
+	s.checker.CheckBeforeBoot(s.t.Context(), result, machines, &problems)
 	return s.lines(&problems)
 }
 

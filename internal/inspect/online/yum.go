@@ -15,10 +15,10 @@ import (
 	"muster/internal/plan/mirror"
 )
 
-func (m *machine) yumSources() (all []*source) {
+func (m *machineCheck) yumSources() (all []*packageSource) {
 	architecture := mirror.RPMArchitectures[m.Target.Architecture.V]
 	variables := strings.NewReplacer("$basearch", architecture, "${basearch}", architecture, "$arch", architecture, "${arch}", architecture)
-	for _, f := range m.filesIn("/etc/yum.repos.d/") {
+	for _, f := range m.filesWithPrefix("/etc/yum.repos.d/") {
 		for section := range strings.SplitSeq(string(f.Contents), "\n[") {
 			values := map[string]string{}
 			for line := range strings.Lines(section) {
@@ -29,10 +29,11 @@ func (m *machine) yumSources() (all []*source) {
 			if written == "" || values["enabled"] == "0" {
 				continue
 			}
-			s := &source{at: m.placeOf(written), written: written, url: variables.Replace(written), signed: values["gpgcheck"] == "1",
-				keys: strings.Fields(strings.ReplaceAll(values["gpgkey"], "file://", ""))}
-			s.url = withLogin(s.url, values["username"], values["password"])
-			if slices.Contains(m.ownFiles(f.Path), f.Path) {
+			s := &packageSource{at: m.positionInSpec(written), rawURL: written, url: variables.Replace(written),
+				signed: values["gpgcheck"] == "1",
+				keys:   strings.Fields(strings.ReplaceAll(values["gpgkey"], "file://", ""))}
+			s.url = addLoginToURL(s.url, values["username"], values["password"])
+			if slices.Contains(m.userFilePaths(f.Path), f.Path) {
 				s.at = f.At
 			}
 			all = append(all, s)
@@ -41,30 +42,30 @@ func (m *machine) yumSources() (all []*source) {
 	return all
 }
 
-type location struct {
+type yumLocation struct {
 	Href string `xml:"href,attr"`
 }
 
 // repomd is the index of a yum source.
 type repomd struct {
 	Data []struct {
-		Type     string   `xml:"type,attr"`
-		Checksum string   `xml:"checksum"`
-		Location location `xml:"location"`
-		Size     int64    `xml:"size"`
+		Type     string      `xml:"type,attr"`
+		Checksum string      `xml:"checksum"`
+		Location yumLocation `xml:"location"`
+		Size     int64       `xml:"size"`
 	} `xml:"data"`
 }
 
-func (m *machine) readYum(ctx context.Context, s *source, keys map[string]*keyFile) error {
-	text, err := m.get(ctx, m.route, below(s.url, "repodata/repomd.xml"), documentSize)
+func (m *machineCheck) readYumSource(ctx context.Context, s *packageSource, keys map[string]*keyFile) error {
+	text, err := m.fetchFile(ctx, m.route, joinURL(s.url, "repodata/repomd.xml"), maxMetadataSize)
 	if err != nil {
 		return fmt.Errorf("its repodata/repomd.xml: %w", err)
 	}
 	var index repomd
 	if err := xml.Unmarshal(text, &index); err != nil {
-		return doubtf("gen cannot read its repomd.xml: %w", err)
+		return inconclusiveErrorf("gen cannot read its repomd.xml: %w", err)
 	}
-	m.checkRepomd(ctx, s, text, keysAt(s.keys, keys))
+	m.checkRepomdSignature(ctx, s, text, lookUpKeyFiles(s.keys, keys))
 	for _, list := range index.Data {
 		if list.Type != "primary" {
 			continue
@@ -76,7 +77,7 @@ func (m *machine) readYum(ctx context.Context, s *source, keys map[string]*keyFi
 		if len(digest) != 64 && len(digest) != 128 { // old sources have SHA-1
 			digest = ""
 		}
-		packages, err := m.readList(ctx, below(s.url, list.Location.Href), list.Location.Href, digest, parsePrimary)
+		packages, err := m.fetchPackageList(ctx, joinURL(s.url, list.Location.Href), list.Location.Href, digest, parsePrimaryXML)
 		for _, p := range packages {
 			if p.architecture == mirror.RPMArchitectures[m.Target.Architecture.V] || p.architecture == "noarch" {
 				s.packages = append(s.packages, p)
@@ -84,29 +85,30 @@ func (m *machine) readYum(ctx context.Context, s *source, keys map[string]*keyFi
 		}
 		return err
 	}
-	return doubtf("its repomd.xml names no list of packages")
+	return inconclusiveErrorf("its repomd.xml names no list of packages")
 }
 
-// checkRepomd looks at the signature of the index. The machines check only those of the packages, because mirrors often
+// checkRepomdSignature looks at the signature of the index. The machines check only those of the packages, because mirrors often
 // have none for the index, or an old one. So one that does not fit is a notice.
-func (m *machine) checkRepomd(ctx context.Context, s *source, text []byte, keys []*keyFile) {
+func (m *machineCheck) checkRepomdSignature(ctx context.Context, s *packageSource, text []byte, keys []*keyFile) {
 	if !s.signed {
 		return
 	}
-	signature, err := m.get(ctx, m.route, below(s.url, "repodata/repomd.xml.asc"), documentSize)
-	if isSilence(err) {
-		m.failed(gap{at: s.at, what: "the signature of " + s.name()}, err)
+	signature, err := m.fetchFile(ctx, m.route, joinURL(s.url, "repodata/repomd.xml.asc"), maxMetadataSize)
+	if isNoAnswer(err) {
+		m.reportFailure(finding{at: s.at, subject: "the signature of " + s.description()}, err)
 	}
 	if err != nil {
 		return
 	}
-	if err := m.verifyWith(keys, text, signature); err != nil && !errors.Is(err, errNoKeys) {
-		m.cannotCheck(s.at, "whether the repomd.xml of %s is authentic: %v; the machines verify only the packages", s.name(), err)
+	if err := m.verifyWithKeyFiles(keys, text, signature); err != nil && !errors.Is(err, errKeyUnavailable) {
+		m.reportNotChecked(s.at, "whether the repomd.xml of %s is authentic: %v; the machines verify only the packages", s.description(),
+			err)
 	}
 }
 
-// primaryPackage is a package in primary.xml.
-type primaryPackage struct {
+// primaryXMLPackage is a package in primary.xml.
+type primaryXMLPackage struct {
 	Name    string `xml:"name"`
 	Arch    string `xml:"arch"`
 	Version struct {
@@ -114,7 +116,7 @@ type primaryPackage struct {
 		Version string `xml:"ver,attr"`
 		Release string `xml:"rel,attr"`
 	} `xml:"version"`
-	Location location `xml:"location"`
+	Location yumLocation `xml:"location"`
 	Headers  struct {
 		End int64 `xml:"end,attr"`
 	} `xml:"format>header-range"`
@@ -124,7 +126,7 @@ type primaryPackage struct {
 	Files []string `xml:"format>file"`
 }
 
-func parsePrimary(from io.Reader) (all []pkg, err error) {
+func parsePrimaryXML(from io.Reader) (all []packageEntry, err error) {
 	for decoder := xml.NewDecoder(from); ; {
 		token, err := decoder.Token()
 		if err == io.EOF {
@@ -137,12 +139,13 @@ func parsePrimary(from io.Reader) (all []pkg, err error) {
 		if !is || start.Name.Local != "package" {
 			continue
 		}
-		var listed primaryPackage
+		var listed primaryXMLPackage
 		if err := decoder.DecodeElement(&listed, &start); err != nil {
 			return nil, err
 		}
-		p := pkg{name: listed.Name, architecture: listed.Arch, epoch: cmp.Or(listed.Version.Epoch, "0"), version: listed.Version.Version,
-			release: listed.Version.Release, path: listed.Location.Href, headers: listed.Headers.End, provides: listed.Files}
+		p := packageEntry{name: listed.Name, architecture: listed.Arch, epoch: cmp.Or(listed.Version.Epoch, "0"),
+			version: listed.Version.Version,
+			release: listed.Version.Release, path: listed.Location.Href, headerSize: listed.Headers.End, provides: listed.Files}
 		for _, provided := range listed.Provides {
 			p.provides = append(p.provides, provided.Name)
 		}
@@ -151,7 +154,7 @@ func parsePrimary(from io.Reader) (all []pkg, err error) {
 }
 
 // matchesRPM knows the forms of find_missing in templates/scripts/yum.sh.
-func matchesRPM(p pkg, written string) bool {
+func matchesRPM(p packageEntry, written string) bool {
 	if slices.Contains(p.provides, written) {
 		return true
 	}
@@ -161,7 +164,8 @@ func matchesRPM(p pkg, written string) bool {
 	for _, version := range []string{"", "-" + p.version, "-" + p.version + "-" + p.release, "-" + p.epoch + ":" + p.version,
 		"-" + p.epoch + ":" + p.version + "-" + p.release} {
 		form := p.name + version
-		if fits(written, form) || fits(written, form+"."+p.architecture) || fits(written, p.epoch+":"+form+"."+p.architecture) {
+		if matchesGlob(written, form) || matchesGlob(written, form+"."+p.architecture) ||
+			matchesGlob(written, p.epoch+":"+form+"."+p.architecture) {
 			return true
 		}
 	}
@@ -170,63 +174,63 @@ func matchesRPM(p pkg, written string) bool {
 
 // checkRPM reads the headers at the beginning of a package, and judges their signature. rpm takes that of any key
 // that the machine has imported.
-func (m *machine) checkRPM(ctx context.Context, o offer, keys map[string]*keyFile) error {
-	address := below(o.from.url, escaped(o.path))
+func (m *machineCheck) checkRPM(ctx context.Context, o packageCandidate, keys map[string]*keyFile) error {
+	address := joinURL(o.from.url, escapePackagePath(o.path))
 	if !o.from.signed {
-		return m.exists(ctx, m.route, address)
+		return m.checkURLExists(ctx, m.route, address)
 	}
-	a, err := m.beginning(ctx, m.route, address, min(cmp.Or(max(o.headers, 0), smallFile), documentSize))
-	if err := cmp.Or(err, a.portal()); err != nil {
+	a, err := m.fetchPrefix(ctx, m.route, address, min(cmp.Or(max(o.headerSize, 0), maxSmallFileSize), maxMetadataSize))
+	if err := cmp.Or(err, a.captivePortalError()); err != nil {
 		return err
 	}
-	header, signature, err := signedHeader(a.body)
+	header, signature, err := extractRPMHeaderAndSignature(a.body)
 	if err != nil {
 		return err
 	}
-	files := keysAt(slices.Concat(slices.Sorted(maps.Keys(keys)), o.from.keys), keys)
+	files := lookUpKeyFiles(slices.Concat(slices.Sorted(maps.Keys(keys)), o.from.keys), keys)
 	if len(o.from.keys) == 0 {
 		files = append(files, nil)
 	}
-	return m.verifyWith(files, header, signature)
+	return m.verifyWithKeyFiles(files, header, signature)
 }
 
 // The parts of an rpm file, and tags of its signature header, as "RPM V4 Package format" of rpm's manual has them.
 const (
-	leadSize, introSize, entrySize = 96, 16, 16
-	headerMagic                    = "\x8e\xad\xe8\x01"
-	tagDSA, tagRSA                 = 267, 268
+	rpmLeadSize, rpmHeaderIntroSize, rpmIndexEntrySize = 96, 16, 16
+	rpmHeaderMagic                                     = "\x8e\xad\xe8\x01"
+	rpmTagDSA, rpmTagRSA                               = 267, 268
 )
 
-// signedHeader returns the main header of a package, and its OpenPGP signature.
-func signedHeader(file []byte) (header, signature []byte, err error) {
-	unreadable := doubtf("gen cannot read its headers")
-	first, entries := headerAt(file, leadSize)
+// extractRPMHeaderAndSignature returns the main header of a package, and its OpenPGP signature.
+func extractRPMHeaderAndSignature(file []byte) (header, signature []byte, err error) {
+	unreadable := inconclusiveErrorf("gen cannot read its headers")
+	first, entries := readRPMHeader(file, rpmLeadSize)
 	if first == nil {
 		return nil, nil, unreadable
 	}
-	header, _ = headerAt(file, leadSize+(len(first)+7)/8*8)
+	header, _ = readRPMHeader(file, rpmLeadSize+(len(first)+7)/8*8)
 	if header == nil {
 		return nil, nil, unreadable
 	}
-	store := first[introSize+entries*entrySize:]
-	for entry := range slices.Chunk(first[introSize:introSize+entries*entrySize], entrySize) {
+	store := first[rpmHeaderIntroSize+entries*rpmIndexEntrySize:]
+	for entry := range slices.Chunk(first[rpmHeaderIntroSize:rpmHeaderIntroSize+entries*rpmIndexEntrySize], rpmIndexEntrySize) {
 		tag := binary.BigEndian.Uint32(entry)
 		begin := int64(binary.BigEndian.Uint32(entry[8:]))
 		end := begin + int64(binary.BigEndian.Uint32(entry[12:]))
-		if (tag == tagRSA || tag == tagDSA) && end <= int64(len(store)) {
+		if (tag == rpmTagRSA || tag == rpmTagDSA) && end <= int64(len(store)) {
 			return header, store[begin:end], nil
 		}
 	}
-	return nil, nil, doubtf("its header has no signature that gen knows")
+	return nil, nil, inconclusiveErrorf("its header has no signature that gen knows")
 }
 
-// headerAt returns a whole header and the number of its entries, or nil.
-func headerAt(file []byte, at int) (header []byte, entries int) {
-	if at+introSize > len(file) || string(file[at:at+len(headerMagic)]) != headerMagic {
+// readRPMHeader returns a whole header and the number of its entries, or nil.
+func readRPMHeader(file []byte, at int) (header []byte, entries int) {
+	if at+rpmHeaderIntroSize > len(file) || string(file[at:at+len(rpmHeaderMagic)]) != rpmHeaderMagic {
 		return nil, 0
 	}
 	count := int64(binary.BigEndian.Uint32(file[at+8:]))
-	size := introSize + count*entrySize + int64(binary.BigEndian.Uint32(file[at+12:]))
+	size := rpmHeaderIntroSize + count*rpmIndexEntrySize + int64(binary.BigEndian.Uint32(file[at+12:]))
 	if size > int64(len(file)-at) {
 		return nil, 0
 	}

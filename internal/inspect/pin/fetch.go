@@ -27,29 +27,29 @@ type Fetcher struct {
 	Progress func(done, all int)
 }
 
-// Usual has the limits of gen pin. An archive of all images of a cluster has some gigabytes.
-var Usual = Fetcher{Client: download.UsualClient, Size: 32 << 30, AtOnce: 4}
+// DefaultFetcher has the limits of gen pin. An archive of all images of a cluster has some gigabytes.
+var DefaultFetcher = Fetcher{Client: download.UsualClient, Size: 32 << 30, AtOnce: 4}
 
-// Found is the answer for one URL.
-type Found struct {
+// DigestResult is the answer for one URL.
+type DigestResult struct {
 	Digest string
 	Err    error
 }
 
-// Digests fetches each URL once.
-func (f Fetcher) Digests(ctx context.Context, urls []string) map[string]Found {
-	found := map[string]Found{}
-	var access sync.Mutex
+// FetchDigests fetches each URL once.
+func (f Fetcher) FetchDigests(ctx context.Context, urls []string) map[string]DigestResult {
+	found := map[string]DigestResult{}
+	var mutex sync.Mutex
 	var fetching errgroup.Group
 	fetching.SetLimit(f.AtOnce)
 	urls = slices.Compact(slices.Sorted(slices.Values(urls)))
 	for _, u := range urls {
 		fetching.Go(func() error {
 			defer panics.Catch()
-			digest, err := f.digest(ctx, u)
-			access.Lock()
-			defer access.Unlock()
-			found[u] = Found{digest, err}
+			digest, err := f.fetchDigest(ctx, u)
+			mutex.Lock()
+			defer mutex.Unlock()
+			found[u] = DigestResult{digest, err}
 			if f.Progress != nil {
 				f.Progress(len(found), len(urls))
 			}
@@ -60,7 +60,7 @@ func (f Fetcher) Digests(ctx context.Context, urls []string) map[string]Found {
 	return found
 }
 
-func (f Fetcher) digest(ctx context.Context, address string) (string, error) {
+func (f Fetcher) fetchDigest(ctx context.Context, address string) (string, error) {
 	body, err := f.Open(ctx, download.Request{URL: address})
 	if err != nil {
 		return "", err

@@ -16,54 +16,54 @@ import (
 	"muster/internal/spec"
 )
 
-// Missing is a digest that a spec lacks.
-type Missing struct {
+// MissingDigest is a digest that a spec lacks.
+type MissingDigest struct {
 	// At is the place of the URL in the spec, with the path of the key to write.
 	At  problem.At
 	URL string
 	// Kind says how the digest is written.
-	Kind Kind
+	Kind DigestSyntax
 	// Chart is known for a chart from a registry or repository. URL is then its key in kubernetes.digests.
 	Chart spec.ChartRef
 	// Outdated are the keys in kubernetes.digests for other versions of it, which the spec does not use.
 	Outdated []string
-	// field is the key that the URL has next to sha256.
-	field string
+	// urlKey is the key that the URL has next to sha256.
+	urlKey string
 }
 
-// Kind says how a digest is written.
-type Kind int
+// DigestSyntax says how a digest is written.
+type DigestSyntax int
 
 // The kinds.
 const (
-	Key      Kind = iota // sha256: DIGEST, next to the URL
-	Manifest             // {url: URL, sha256: DIGEST}, in place of the URL
-	Chart                // {chart: URL, sha256: DIGEST}, in place of the URL
-	Program              // "URL": DIGEST, in kubernetes.digests
+	SyntaxSHA256Key       DigestSyntax = iota // sha256: DIGEST, next to the URL
+	SyntaxManifestMapping                     // {url: URL, sha256: DIGEST}, in place of the URL
+	SyntaxChartMapping                        // {chart: URL, sha256: DIGEST}, in place of the URL
+	SyntaxDigestsEntry                        // "URL": DIGEST, in kubernetes.digests
 )
 
-// Of returns the digests that a spec lacks, in the order of the file. The spec may have errors.
-func Of(read *generate.Result) []Missing {
-	var all []Missing
+// FindMissingDigests returns the digests that a spec lacks, in the order of the file. The spec may have errors.
+func FindMissingDigests(read *generate.Result) []MissingDigest {
+	var all []MissingDigest
 	decode.Walk(read.Cluster, func(part decode.Part) bool {
 		if part.IsBlock() {
-			if m, lacks := ofBlock(part); lacks {
+			if m, lacks := findMissingInBlock(part); lacks {
 				all = append(all, m)
 			}
 		}
 		return true
 	})
-	all = append(all, ofDigests(read)...)
-	slices.SortStableFunc(all, func(a, b Missing) int {
+	all = append(all, findMissingDigestsEntries(read)...)
+	slices.SortStableFunc(all, func(a, b MissingDigest) int {
 		return cmp.Or(cmp.Compare(a.At.Line, b.At.Line), cmp.Compare(a.At.Column, b.At.Column))
 	})
 	return all
 }
 
-// ofBlock looks at a block that has a key sha256 next to a key with a URL.
-func ofBlock(part decode.Part) (Missing, bool) {
+// findMissingInBlock looks at a block that has a key sha256 next to a key with a URL.
+func findMissingInBlock(part decode.Part) (MissingDigest, bool) {
 	if _, ours := part.Value.(*spec.Rendezvous); ours { // gen knows the digest of its own program
-		return Missing{}, false
+		return MissingDigest{}, false
 	}
 	block := reflect.ValueOf(part.Value).Elem()
 	field := func(name string) spec.Value[string] {
@@ -74,70 +74,70 @@ func ofBlock(part decode.Part) (Missing, bool) {
 		return spec.Value[string]{}
 	}
 	if _, has := block.Type().FieldByName("SHA256"); !has || field("SHA256").Known() {
-		return Missing{}, false
+		return MissingDigest{}, false
 	}
 	for _, name := range []string{"URL", "Chart", "Source", "File"} {
 		source := field(name)
 		if !source.Known() || (!strings.HasPrefix(source.V, "http://") && !strings.HasPrefix(source.V, "https://")) {
 			continue
 		}
-		m := Missing{At: source.At, URL: source.V, field: strings.ToLower(name)}
+		m := MissingDigest{At: source.At, URL: source.V, urlKey: strings.ToLower(name)}
 		m.At.Path = decode.JoinPath(part.At.Path, "sha256")
 		switch alone := source.Line == part.At.Line && source.Column == part.At.Column; {
 		case name == "File":
-			m.Kind, m.At.Path = Manifest, part.At.Path
-			m.field = "url"
+			m.Kind, m.At.Path = SyntaxManifestMapping, part.At.Path
+			m.urlKey = "url"
 		case name == "Chart" && alone:
-			m.Kind, m.At.Path = Chart, part.At.Path
+			m.Kind, m.At.Path = SyntaxChartMapping, part.At.Path
 		}
 		return m, true
 	}
-	return Missing{}, false
+	return MissingDigest{}, false
 }
 
-// keyed is something whose digest can be in kubernetes.digests.
-type keyed struct {
-	Missing
-	known bool
+// digestsEntry is something whose digest can be in kubernetes.digests.
+type digestsEntry struct {
+	MissingDigest
+	hasDigest bool
 }
 
-var anyVersion = regexp.MustCompile(`v?[0-9]+\.[0-9]+\.[0-9]+(-(alpha|beta|rc)\.[0-9]+)?`)
+var versionPattern = regexp.MustCompile(`v?[0-9]+\.[0-9]+\.[0-9]+(-(alpha|beta|rc)\.[0-9]+)?`)
 
-// withoutVersion is the same for all versions of a chart or a program.
-func withoutVersion(key string) string {
+// stripVersion is the same for all versions of a chart or a program.
+func stripVersion(key string) string {
 	if colon := strings.LastIndexByte(key, ':'); colon > strings.LastIndexByte(key, '/') {
 		return key[:colon]
 	}
-	return anyVersion.ReplaceAllString(key, "")
+	return versionPattern.ReplaceAllString(key, "")
 }
 
-// ofDigests returns what kubernetes.digests lacks.
-func ofDigests(read *generate.Result) (all []Missing) {
-	used := programs(read)
+// findMissingDigestsEntries returns what kubernetes.digests lacks.
+func findMissingDigestsEntries(read *generate.Result) (all []MissingDigest) {
+	used := downloadedBinaries(read)
 	for _, r := range read.Cluster.Spec.AllReleases() {
 		if r.DigestKey() != "" && (!r.Named.Known() || r.Named.IsWellFormed()) {
-			used = append(used, keyed{Missing{At: r.VersionAt, URL: r.DigestKey(), Chart: r.Named}, r.SHA256 != ""})
+			used = append(used, digestsEntry{MissingDigest{At: r.VersionAt, URL: r.DigestKey(), Chart: r.Named}, r.SHA256 != ""})
 		}
 	}
-	firstUse := func(key string) int { return slices.IndexFunc(used, func(k keyed) bool { return k.URL == key }) }
+	firstUse := func(key string) int { return slices.IndexFunc(used, func(k digestsEntry) bool { return k.URL == key }) }
 	for i, k := range used {
-		if k.known || firstUse(k.URL) != i {
+		if k.hasDigest || firstUse(k.URL) != i {
 			continue
 		}
-		k.Kind = Program
+		k.Kind = SyntaxDigestsEntry
 		k.At.Path = decode.JoinPath("spec.kubernetes.digests", k.URL)
 		for _, e := range read.Cluster.Spec.Kubernetes.Digests.Entries {
-			if firstUse(e.Key) < 0 && withoutVersion(e.Key) == withoutVersion(k.URL) {
+			if firstUse(e.Key) < 0 && stripVersion(e.Key) == stripVersion(k.URL) {
 				k.Outdated = append(k.Outdated, e.Key)
 			}
 		}
-		all = append(all, k.Missing)
+		all = append(all, k.MissingDigest)
 	}
 	return all
 }
 
-// programs returns the programs that machines fetch.
-func programs(read *generate.Result) (all []keyed) {
+// downloadedBinaries returns the programs that machines fetch.
+func downloadedBinaries(read *generate.Result) (all []digestsEntry) {
 	kubernetes := read.Cluster.Spec.Kubernetes
 	version, err := kube.Parse(kubernetes.Version.V)
 	if err != nil {
@@ -163,37 +163,37 @@ func programs(read *generate.Result) (all []keyed) {
 				continue
 			}
 			seen[program.URL] = true
-			all = append(all, keyed{Missing{At: at, URL: program.URL}, given || program.OrInRelease().Digest != ""})
+			all = append(all, digestsEntry{MissingDigest{At: at, URL: program.URL}, given || program.OrInRelease().Digest != ""})
 		}
 	}
 	return all
 }
 
 // Line is what to write into the spec.
-func (m Missing) Line(digest string) string {
-	digest = quoted(digest)
+func (m MissingDigest) Line(digest string) string {
+	digest = quoteIfNeeded(digest)
 	switch m.Kind {
-	case Manifest:
-		return "{url: " + quoted(urltext.HideLogins(m.URL)) + ", sha256: " + digest + "}"
-	case Chart:
-		return "{chart: " + quoted(urltext.HideLogins(m.URL)) + ", sha256: " + digest + "}"
-	case Program:
+	case SyntaxManifestMapping:
+		return "{url: " + quoteIfNeeded(urltext.HideLogins(m.URL)) + ", sha256: " + digest + "}"
+	case SyntaxChartMapping:
+		return "{chart: " + quoteIfNeeded(urltext.HideLogins(m.URL)) + ", sha256: " + digest + "}"
+	case SyntaxDigestsEntry:
 		return `"` + m.URL + `": ` + digest
 	default:
 		return "sha256: " + digest
 	}
 }
 
-// WriteInto returns a file of the spec with the digest. At has to be a place in that file.
-func (m Missing) WriteInto(file []byte, digest string) ([]byte, error) {
-	if m.Kind == Program {
+// InsertIntoSpec returns a file of the spec with the digest. At has to be a place in that file.
+func (m MissingDigest) InsertIntoSpec(file []byte, digest string) ([]byte, error) {
+	if m.Kind == SyntaxDigestsEntry {
 		return decode.SetNestedString(file, []string{"spec", "kubernetes", "digests", m.URL}, digest, m.Outdated)
 	}
-	return decode.AddSiblingEntry(file, strings.TrimSuffix(m.At.Path, ".sha256"), [2]string{m.field, m.URL}, [2]string{"sha256", digest})
+	return decode.AddSiblingEntry(file, strings.TrimSuffix(m.At.Path, ".sha256"), [2]string{m.urlKey, m.URL}, [2]string{"sha256", digest})
 }
 
-// quoted returns a text with quotes if YAML would not read it as a text inside braces. A digest may look like a number.
-func quoted(text string) string {
+// quoteIfNeeded returns a text with quotes if YAML would not read it as a text inside braces. A digest may look like a number.
+func quoteIfNeeded(text string) string {
 	if strings.Trim(text, "0123456789e") == "" || strings.ContainsAny(text, "{}[],#\"' ") {
 		return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
 	}

@@ -57,12 +57,12 @@ func TestOf(t *testing.T) {
 			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			read, err := generate.Read(file, &problem.List{})
+			read, err := generate.ReadSpec(file, &problem.List{})
 			if err != nil {
 				t.Fatal(err)
 			}
 			var got []string
-			for _, m := range pin.Of(read) {
+			for _, m := range pin.FindMissingDigests(read) {
 				got = append(got, fmt.Sprintf("%d:%d: %s: %s", m.At.Line, m.At.Column, m.At.Path, m.Line(digest)))
 			}
 			if all := strings.Join(got, "\n"); all != c.want {
@@ -82,14 +82,14 @@ func TestPrograms(t *testing.T) {
 			t.Fatal(err)
 		}
 		var problems problem.List
-		result, err := generate.Read(file, &problems)
+		result, err := generate.ReadSpec(file, &problems)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return result, &problems
 	}
 	before, problems := read("")
-	missing := pin.Of(before)
+	missing := pin.FindMissingDigests(before)
 	if len(missing) < 3 || !problems.Failed() {
 		t.Fatalf("%d programs lack a digest, and the spec has errors: %v", len(missing), problems.Failed())
 	}
@@ -98,7 +98,7 @@ func TestPrograms(t *testing.T) {
 		lines = append(lines, m.Line(strings.Repeat("ab", 32)))
 	}
 	after, problems := read(strings.Join(lines, ", "))
-	if left := pin.Of(after); len(left) > 0 || problems.Failed() {
+	if left := pin.FindMissingDigests(after); len(left) > 0 || problems.Failed() {
 		t.Errorf("with all digests, %v are missing, and the problems are %v", left, problems.Sorted())
 	}
 }
@@ -108,7 +108,7 @@ func TestDigits(t *testing.T) {
 	for digest, want := range map[string]string{strings.Repeat("1", 64): `"` + strings.Repeat("1", 64) + `"`,
 		"1e" + strings.Repeat("1", 62): `"1e` + strings.Repeat("1", 62) + `"`,
 		"a" + strings.Repeat("1", 63):  "a" + strings.Repeat("1", 63)} {
-		if got := (pin.Missing{}).Line(digest); got != "sha256: "+want {
+		if got := (pin.MissingDigest{}).Line(digest); got != "sha256: "+want {
 			t.Errorf("%s, want %s", got, want)
 		}
 	}
@@ -171,7 +171,7 @@ func TestDigests(t *testing.T) {
 		urls = append(urls, u)
 	}
 	fetcher := pin.Fetcher{Client: download.Client{Answer: time.Second, Least: 500}, Size: 1000, AtOnce: 3}
-	found := fetcher.Digests(context.Background(), urls)
+	found := fetcher.FetchDigests(context.Background(), urls)
 	for u, text := range want {
 		got := found[u].Digest
 		if found[u].Err != nil {
@@ -202,7 +202,7 @@ func TestRedirectKeepsTLS(t *testing.T) {
 	}
 	t.Setenv("SSL_CERT_FILE", ca)
 	stays, leaves := secure.URL+"/stays", secure.URL+"/leaves"
-	found := pin.Usual.Digests(t.Context(), []string{stays, leaves})
+	found := pin.DefaultFetcher.FetchDigests(t.Context(), []string{stays, leaves})
 	if found[stays].Err != nil || found[leaves].Digest != "" || !strings.Contains(fmt.Sprint(found[leaves].Err), "without TLS") {
 		t.Errorf("found %v", found)
 	}
@@ -229,11 +229,11 @@ func TestVersionsOfCharts(t *testing.T) {
 		}
 		write()
 		var before, after problem.List
-		read, err := generate.Read(file, &before)
+		read, err := generate.ReadSpec(file, &before)
 		if err != nil || before.Failed() != (want != "") {
 			t.Fatalf("%s without digests: %v, %v", cni, err, before.Sorted())
 		}
-		for _, m := range pin.Of(read) {
+		for _, m := range pin.FindMissingDigests(read) {
 			lines = append(lines, m.Line(digest))
 		}
 		write()

@@ -17,20 +17,20 @@ import (
 	"muster/internal/render"
 )
 
-// bootFiles are the files of a machine's folder that it boots with.
-var bootFiles = []string{render.UserData, render.IgnitionConfig, render.MetaData, render.NetworkConfig}
+// bootFileNames are the files of a machine's folder that it boots with.
+var bootFileNames = []string{render.UserData, render.IgnitionConfig, render.MetaData, render.NetworkConfig}
 
-// LargestFile is in bytes. It has room for the largest binary in base64.
-const LargestFile = 256 << 20
+// MaxFileSize is in bytes. It has room for the largest binary in base64.
+const MaxFileSize = 256 << 20
 
-// ReadFolder returns the files that a machine boots with, and nothing if folder is none, or is not a machine's.
-func ReadFolder(folder string) (files []render.File, err error) {
-	for _, name := range bootFiles {
-		name = filepath.Join(folder, name)
+// ReadMachineDir returns the files that a machine boots with, and nothing if folder is none, or is not a machine's.
+func ReadMachineDir(dir string) (files []render.File, err error) {
+	for _, name := range bootFileNames {
+		name = filepath.Join(dir, name)
 		if _, err := os.Stat(name); err != nil {
 			continue
 		}
-		data, err := decode.ReadFile(name, LargestFile)
+		data, err := decode.ReadFile(name, MaxFileSize)
 		if err != nil {
 			return nil, err
 		}
@@ -39,33 +39,33 @@ func ReadFolder(folder string) (files []render.File, err error) {
 	return files, nil
 }
 
-// Stored returns a boot config that was read from files. What it fetches may be in the folder files next to them.
-func Stored(files []render.File) BootConfig {
+// FromFiles returns a boot config that was read from files. What it fetches may be in the folder files next to them.
+func FromFiles(files []render.File) BootConfig {
 	fetched := func(onMachine string) ([]byte, error) {
 		below := filepath.FromSlash(layout.Embedded(path.Clean("/" + onMachine)))
-		return decode.ReadFile(filepath.Join(filepath.Dir(files[0].Name), below), LargestFile)
+		return decode.ReadFile(filepath.Join(filepath.Dir(files[0].Name), below), MaxFileSize)
 	}
-	return BootConfig{files: files, fetched: fetched}
+	return BootConfig{files: files, readFetchedFile: fetched}
 }
 
-// Choice is some files of a machine in the tree of a result.
-type Choice struct {
+// FileSelection is some files of a machine in the tree of a result.
+type FileSelection struct {
 	Machine plan.Machine
 	paths   []string
 }
 
-// Choose returns the files that a machine boots with.
-func Choose(m plan.Machine) Choice {
-	c := Choice{Machine: m}
-	for _, file := range bootFiles {
+// SelectBootFiles returns the files that a machine boots with.
+func SelectBootFiles(m plan.Machine) FileSelection {
+	c := FileSelection{Machine: m}
+	for _, file := range bootFileNames {
 		c.paths = append(c.paths, m.Folder()+"/"+file)
 	}
 	return c
 }
 
-// Find reports whether a result has the very same files for one of its machines.
-func Find(result *generate.Result, files []render.File) (c Choice, found bool) {
-	folder := ""
+// FindIdenticalFiles reports whether a result has the very same files for one of its machines.
+func FindIdenticalFiles(result *generate.Result, files []render.File) (c FileSelection, found bool) {
+	dir := ""
 	for _, wanted := range files {
 		data := wanted.Data
 		if decoded, err := base64.StdEncoding.AppendDecode(nil, bytes.TrimSpace(data)); err == nil {
@@ -73,33 +73,33 @@ func Find(result *generate.Result, files []render.File) (c Choice, found bool) {
 		}
 		i := slices.IndexFunc(result.Tree, func(f outdir.File) bool {
 			_, embedded := layout.PathOnMachine(f.Path)
-			owner := ownerOf(f)
-			return !embedded && owner != "" && (folder == "" || owner == folder) && int(f.Size()) == len(data) &&
+			owner := machineDirOf(f)
+			return !embedded && owner != "" && (dir == "" || owner == dir) && int(f.Size()) == len(data) &&
 				bytes.Equal(f.Bytes(), data)
 		})
 		if i < 0 {
-			return Choice{}, false
+			return FileSelection{}, false
 		}
-		folder = ownerOf(result.Tree[i])
+		dir = machineDirOf(result.Tree[i])
 		c.paths = append(c.paths, result.Tree[i].Path)
 	}
-	c.Machine = result.Machines[slices.IndexFunc(result.Machines, func(m plan.Machine) bool { return m.Folder() == folder })]
+	c.Machine = result.Machines[slices.IndexFunc(result.Machines, func(m plan.Machine) bool { return m.Folder() == dir })]
 	return c, true
 }
 
-func ownerOf(f outdir.File) (folder string) {
-	folder, _ = layout.SplitMachineDir(strings.TrimPrefix(f.Path, layout.PXEDir+"/"))
-	return folder
+func machineDirOf(f outdir.File) (dir string) {
+	dir, _ = layout.SplitMachineDir(strings.TrimPrefix(f.Path, layout.PXEDir+"/"))
+	return dir
 }
 
-// In returns the files as a result has them.
-func (c Choice) In(result *generate.Result) (b BootConfig) {
+// BootConfigFrom returns the files as a result has them.
+func (c FileSelection) BootConfigFrom(result *generate.Result) (b BootConfig) {
 	for _, name := range c.paths {
 		if i := slices.IndexFunc(result.Tree, func(f outdir.File) bool { return f.Path == name }); i >= 0 {
 			b.files = append(b.files, render.File{Name: name, Data: result.Tree[i].Bytes()})
 		}
 	}
-	b.fetched = func(onMachine string) ([]byte, error) {
+	b.readFetchedFile = func(onMachine string) ([]byte, error) {
 		return result.File(c.Machine, layout.Embedded(onMachine)).Bytes(), nil
 	}
 	return b

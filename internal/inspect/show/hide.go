@@ -9,16 +9,16 @@ import (
 	"muster/internal/render/cloudinit"
 )
 
-// withoutSecrets returns the text of a file without credentials, and without what looks like a secret.
-func withoutSecrets(f node.File) string {
+// redactFileText returns the text of a file without credentials, and without what looks like a secret.
+func redactFileText(f node.File) string {
 	if f.Path == node.SnippetPart {
 		return string(cloudinit.ReadableSnippet(redact.Snippet(f.Contents)))
 	}
-	return redact.Guess(string(redact.Credentials(f.Path, f.Contents)))
+	return redact.RenderedText(string(redact.Credentials(f.Path, f.Contents)))
 }
 
-// masked hides everything in the parts of a boot config that the parts of its redacted render lack.
-func masked(parts, redacted []Part) []Part {
+// maskParts hides everything in the parts of a boot config that the parts of its redacted render lack.
+func maskParts(parts, redacted []Part) []Part {
 	type key struct{ in, name string }
 	byName := map[key]Part{}
 	for _, p := range redacted {
@@ -37,8 +37,8 @@ func masked(parts, redacted []Part) []Part {
 			p.Binary = nil
 			p.Hidden = true
 		}
-		if mask := redact.NewMask(p.Text, public.Text); mask.Hides() {
-			p.Text = mask.Text(p.Text)
+		if mask := redact.NewMask(p.Text, public.Text); mask.HasPrivateLines() {
+			p.Text = mask.ApplyToText(p.Text)
 			p.Redacted = true
 		}
 		parts[i] = p
@@ -46,8 +46,8 @@ func masked(parts, redacted []Part) []Part {
 	return parts
 }
 
-// Only returns the boot config with everything masked, except for the files at some paths on the machine.
-func (b BootConfig) Only(public []string) BootConfig {
-	b.onlyFiles = func(onMachine string) bool { return slices.Contains(public, onMachine) }
+// MaskAllExcept returns the boot config with everything masked, except for the files at some paths on the machine.
+func (b BootConfig) MaskAllExcept(public []string) BootConfig {
+	b.isPublicFile = func(onMachine string) bool { return slices.Contains(public, onMachine) }
 	return b
 }

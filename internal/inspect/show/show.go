@@ -35,8 +35,8 @@ type Part struct {
 	Mode  string `json:"mode,omitempty"`
 	Owner string `json:"owner,omitempty"`
 	// Text is empty for a binary, and for a file that is hidden.
-	Text   string  `json:"text,omitempty"`
-	Binary *Binary `json:"binary,omitempty"`
+	Text   string      `json:"text,omitempty"`
+	Binary *BinaryInfo `json:"binary,omitempty"`
 	// Hidden is true if the file is secret as a whole. Redacted is true if Text has placeholders for secrets.
 	Hidden   bool `json:"hidden,omitempty"`
 	Redacted bool `json:"redacted,omitempty"`
@@ -47,8 +47,8 @@ type Part struct {
 	Commented bool `json:"commented,omitempty"`
 }
 
-// Binary names contents that are no text.
-type Binary struct {
+// BinaryInfo names contents that are no text.
+type BinaryInfo struct {
 	Size   int    `json:"size"` // in bytes
 	SHA256 string `json:"sha256"`
 }
@@ -59,25 +59,25 @@ type BootConfig struct {
 	Reveal bool
 	// Public is the redacted render of the same files, or nil if no spec renders them.
 	Public *BootConfig
-	// onlyFiles may be nil. Otherwise all parts are masked, except for the files that it returns true for.
-	onlyFiles func(onMachine string) bool
-	files     []render.File
-	// fetched reads the copy of a file that the machine fetches.
-	fetched func(onMachine string) ([]byte, error)
+	// isPublicFile may be nil. Otherwise all parts are masked, except for the files that it returns true for.
+	isPublicFile func(onMachine string) bool
+	files        []render.File
+	// readFetchedFile reads the copy of a file that the machine fetches.
+	readFetchedFile func(onMachine string) ([]byte, error)
 }
 
 // Parts returns the parts of all files.
 func (b BootConfig) Parts() (all []Part, err error) {
 	for _, f := range b.files {
-		found, err := b.of(filepath.Base(f.Name), f.Data)
+		found, err := b.splitIntoParts(filepath.Base(f.Name), f.Data)
 		if err != nil {
 			return nil, fmt.Errorf("%s cannot be shown: %w", f.Name, err)
 		}
 		all = append(all, found...)
 	}
-	if b.onlyFiles != nil && !b.Reveal {
-		public := slices.DeleteFunc(slices.Clone(all), func(p Part) bool { return !b.onlyFiles(p.Name) })
-		return masked(all, public), nil
+	if b.isPublicFile != nil && !b.Reveal {
+		public := slices.DeleteFunc(slices.Clone(all), func(p Part) bool { return !b.isPublicFile(p.Name) })
+		return maskParts(all, public), nil
 	}
 	if b.Public == nil {
 		return all, nil
@@ -86,17 +86,17 @@ func (b BootConfig) Parts() (all []Part, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return masked(all, public), nil
+	return maskParts(all, public), nil
 }
 
-// of returns the parts of user-data, an Ignition config, meta-data, network-config or a seed ISO. Only the two files next to
+// splitIntoParts returns the parts of user-data, an Ignition config, meta-data, network-config or a seed ISO. Only the two files next to
 // user-data are known by their name.
-func (b BootConfig) of(name string, data []byte) ([]Part, error) {
+func (b BootConfig) splitIntoParts(name string, data []byte) ([]Part, error) {
 	switch {
 	case iso.IsImage(data):
-		return b.ofSeed(data)
+		return b.seedISOParts(data)
 	case name == render.MetaData, name == render.NetworkConfig:
-		return []Part{b.partOf(node.File{Path: name, Contents: data})}, nil
+		return []Part{b.newPart(node.File{Path: name, Contents: data})}, nil
 	}
 	files, err := render.Unpack(data)
 	if err != nil {
@@ -104,16 +104,16 @@ func (b BootConfig) of(name string, data []byte) ([]Part, error) {
 	}
 	var all []Part
 	for _, f := range files {
-		all = append(all, b.withInstalled(f)...)
+		all = append(all, b.expandNestedBootConfig(f)...)
 		if f.Path == plan.FetchList {
-			all = append(all, b.ofFetched(f.Contents)...)
+			all = append(all, b.fetchedFileParts(f.Contents)...)
 		}
 	}
 	return all, nil
 }
 
-// ofFetched returns the files of a plan.FetchList. Like the machine it takes only a file with the listed digest.
-func (b BootConfig) ofFetched(list []byte) (all []Part) {
+// fetchedFileParts returns the files of a plan.FetchList. Like the machine it takes only a file with the listed digest.
+func (b BootConfig) fetchedFileParts(list []byte) (all []Part) {
 	for line := range strings.Lines(string(list)) {
 		digest, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		octal, name, _ := strings.Cut(rest, " ")
@@ -122,10 +122,10 @@ func (b BootConfig) ofFetched(list []byte) (all []Part) {
 			continue
 		}
 		f := node.File{Path: name, Mode: fs.FileMode(mode)}
-		f.Contents, err = b.fetched(name)
+		f.Contents, err = b.readFetchedFile(name)
 		p := Part{Name: name, Mode: octal, Owner: "root:root", Missing: true}
 		if err == nil && plan.Digest(f) == digest {
-			p = b.partOf(f)
+			p = b.newPart(f)
 		}
 		p.Fetched = true
 		all = append(all, p)
@@ -133,7 +133,7 @@ func (b BootConfig) ofFetched(list []byte) (all []Part) {
 	return all
 }
 
-func (b BootConfig) ofSeed(image []byte) ([]Part, error) {
+func (b BootConfig) seedISOParts(image []byte) ([]Part, error) {
 	files, err := iso.ReadRootFiles(image)
 	if err != nil {
 		return nil, err
@@ -142,30 +142,30 @@ func (b BootConfig) ofSeed(image []byte) ([]Part, error) {
 	if i < 0 {
 		return nil, fmt.Errorf("the ISO image has no %s", render.UserData)
 	}
-	all, err := b.of(render.UserData, files[i].Data)
+	all, err := b.splitIntoParts(render.UserData, files[i].Data)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", render.UserData, err)
 	}
 	for _, f := range slices.Delete(files, i, i+1) {
-		all = append(all, b.partOf(node.File{Path: f.Name, Contents: f.Data}))
+		all = append(all, b.newPart(node.File{Path: f.Name, Contents: f.Data}))
 	}
 	return all, nil
 }
 
-// withInstalled returns the part for a file. For a boot config that an installing system carries, it returns the parts of that.
-func (b BootConfig) withInstalled(f node.File) []Part {
+// expandNestedBootConfig returns the part for a file. For a boot config that an installing system carries, it returns the parts of that.
+func (b BootConfig) expandNestedBootConfig(f node.File) []Part {
 	if path.Dir(f.Path) == netboot.InstallFolder {
-		if inner, err := b.of(path.Base(f.Path), f.Contents); err == nil { // a profile may put other files there
+		if inner, err := b.splitIntoParts(path.Base(f.Path), f.Contents); err == nil { // a profile may put other files there
 			for i := range inner {
 				inner[i].In = f.Path
 			}
 			return inner
 		}
 	}
-	return []Part{b.partOf(f)}
+	return []Part{b.newPart(f)}
 }
 
-func (b BootConfig) partOf(f node.File) Part {
+func (b BootConfig) newPart(f node.File) Part {
 	commented := templates.Commented(f.Contents)
 	p := Part{Name: f.Path, Commented: len(commented) != len(f.Contents)}
 	f.Contents = commented
@@ -177,11 +177,11 @@ func (b BootConfig) partOf(f node.File) Part {
 	switch {
 	case p.Hidden: // its size and digest would help to guess a short password
 	case !payload.IsText(f.Contents):
-		p.Binary = &Binary{Size: len(f.Contents), SHA256: fmt.Sprintf("%x", sha256.Sum256(f.Contents))}
+		p.Binary = &BinaryInfo{Size: len(f.Contents), SHA256: fmt.Sprintf("%x", sha256.Sum256(f.Contents))}
 	case b.Reveal || len(templates.FormsOf(f.Contents).Compact) < len(f.Contents): // the second has only our templates
 		p.Text = string(f.Contents)
 	default:
-		p.Text = withoutSecrets(f)
+		p.Text = redactFileText(f)
 		p.Redacted = strings.Contains(p.Text, redact.Mark)
 	}
 	return p

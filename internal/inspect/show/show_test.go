@@ -45,7 +45,7 @@ func TestOurScriptsAreNotAltered(t *testing.T) {
 		}
 	}
 	for line := range lines {
-		if got := withoutSecrets(node.File{Contents: []byte(line)}); got != line {
+		if got := redactFileText(node.File{Contents: []byte(line)}); got != line {
 			t.Errorf("ourCode lacks a part of this line:\n%s\n%s", line, got)
 		}
 	}
@@ -53,7 +53,7 @@ func TestOurScriptsAreNotAltered(t *testing.T) {
 
 func TestSecretInEditedScriptIsHidden(t *testing.T) {
 	script := string(templates.RenewCertificates())
-	got := withoutSecrets(node.File{Path: "/renew-certificates.sh", Contents: []byte(script + "TOKEN=only-for-tests\n")})
+	got := redactFileText(node.File{Path: "/renew-certificates.sh", Contents: []byte(script + "TOKEN=only-for-tests\n")})
 	if diff := cmp.Diff(script+"TOKEN=REDACTED\n", got); diff != "" {
 		t.Error(diff)
 	}

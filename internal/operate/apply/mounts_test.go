@@ -186,7 +186,8 @@ func TestMountChangesInReviews(t *testing.T) {
 		{"100Gi", "102400Mi", "^$"},
 	} {
 		after := specWith(t, strings.Replace(base, test.old, test.with, 1))
-		forecast := change.PredictUnapplied(diff.Planned(before.Machines), diff.Planned(after.Machines), after.Machines, after.Input, nil)
+		forecast := change.PredictUnapplied(diff.MembersFromPlans(before.Machines), diff.MembersFromPlans(after.Machines), after.Machines,
+			after.Input, nil)
 		lines := forecast.Others
 		for _, line := range forecast.Breaking {
 			lines = append(lines, "BREAKING "+line)

@@ -17,9 +17,10 @@ import (
 // same advice. TestDangers in package golden shows that golden files and out/ give what the plans give.
 func sameVerdict(t *testing.T, what string, before, after *generate.Result, p *session.Plan) (warnings []string) {
 	t.Helper()
-	warnings = slices.DeleteFunc(diff.Dangers(diff.Planned(before.Machines), diff.Planned(after.Machines), nil), func(text string) bool {
-		return !strings.Contains(text, "a running cluster does not support")
-	})
+	warnings = slices.DeleteFunc(diff.BreakingChanges(diff.MembersFromPlans(before.Machines), diff.MembersFromPlans(after.Machines), nil),
+		func(text string) bool {
+			return !strings.Contains(text, "a running cluster does not support")
+		})
 	if refused := verdictOf(p) == "refused"; refused != (len(warnings) > 0) {
 		t.Errorf("%s: gen apply refuses %v, and the other commands warn of %q", what, p.Refusals, warnings)
 	}
@@ -44,7 +45,8 @@ func sameLeftovers(t *testing.T, what string, before, after *generate.Result, p 
 			want = append(want, l.Text)
 		}
 	}
-	forecast := change.PredictUnapplied(diff.Planned(before.Machines), diff.Planned(after.Machines), after.Machines, after.Input, nil)
+	forecast := change.PredictUnapplied(diff.MembersFromPlans(before.Machines), diff.MembersFromPlans(after.Machines), after.Machines,
+		after.Input, nil)
 	for _, line := range slices.Concat(forecast.Breaking, forecast.Others) {
 		_, text, _ := strings.Cut(line, ": ")
 		got = append(got, text)

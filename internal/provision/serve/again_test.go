@@ -141,7 +141,7 @@ func TestDHCPOnTheNICThatHasBooted(t *testing.T) {
 		"centos7-docker": true, "al2023-containerd": true,
 	} {
 		result := resultOf(t, strings.Replace(withoutNetwork, "debian13-containerd", profile, 1))
-		seed, err := result.ServedSeed(result.Machines[0])
+		seed, err := result.ServedSeedISO(result.Machines[0])
 		must(t, err)
 		config := regexp.MustCompile(`version: 2\nethernets:[^\x00]*`).Find(seed.Bytes())
 		has(t, string(config), `macaddress: "`+macOf(cp), "dhcp4: true")

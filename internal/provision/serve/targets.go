@@ -68,7 +68,7 @@ type target struct {
 	seed  outdir.File
 	// All others boot through iPXE. Their files are below the secret ticket, because their systems fetch through any NIC.
 	ticket string
-	boot   netboot.Served
+	boot   netboot.MachineFiles
 	assets map[string]asset
 }
 
@@ -142,13 +142,13 @@ func New(options Options, problems *problem.List) (*Server, error) {
 func (s *Server) prepare(t *target, problems *problem.List) (err error) {
 	t.otherDigest = sync.OnceValue(func() string { return s.digestInOtherForm(t.Machine) })
 	if !t.Config.Pool && t.Profile.Format.V == render.CloudInit {
-		t.seed, err = s.Result.ServedSeed(t.Machine)
+		t.seed, err = s.Result.ServedSeedISO(t.Machine)
 		t.digest = digestOf(t.seed)
 		return err
 	}
 	t.digest = digestOf(s.Result.File(t.Machine, render.IgnitionConfig))
 	t.ticket = s.Bundle.NetbootURLToken(s.Result.Cluster.Metadata.Name.V, t.Folder(), t.mac())
-	t.boot, err = generate.Served(t.Machine, s.Link.url("/"+t.ticket), problems)
+	t.boot, err = generate.RenderNetbootFiles(t.Machine, s.Link.url("/"+t.ticket), problems)
 	return err
 }
 
@@ -157,7 +157,7 @@ func (s *Server) digestInOtherForm(m plan.Machine) string {
 	if m.Profile.Format.V == render.CloudInit && m.Config.Network == nil { // as in ServedSeed
 		m.Config = m.WithDHCPByMAC()
 	}
-	other, err := s.Result.InOtherForm(m)
+	other, err := s.Result.EncodeWithOppositePacking(m)
 	if err != nil {
 		return ""
 	}

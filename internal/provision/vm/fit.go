@@ -81,7 +81,7 @@ func Fit(r *generate.Result, problems *problem.List) *Request {
 			}
 		}
 		n.Digest = digestOfConfig(n.bootConfig)
-		n.inOtherForm = func() (outdir.File, error) { return r.InOtherForm(m) }
+		n.inOtherForm = func() (outdir.File, error) { return r.EncodeWithOppositePacking(m) }
 		if i := slices.IndexFunc(t.Users.Items, func(u spec.User) bool { return len(u.SSHAuthorizedKeys.Items) > 0 }); i >= 0 {
 			n.User = t.Users.Items[i].Name.V
 		}

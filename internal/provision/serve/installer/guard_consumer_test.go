@@ -105,7 +105,7 @@ func (m *loopMachine) shell(commands string) string {
 
 // run reports whether the guard lets the unit go on.
 func (m *loopMachine) run(words ...string) bool {
-	command := exec.Command("bash", append([]string{"-c", netboot.Guard(), "guard"}, words...)...)
+	command := exec.Command("bash", append([]string{"-c", netboot.GuardScript(), "guard"}, words...)...)
 	chosen, _ := os.ReadFile(m.root + "/run/muster-guard")
 	command.Env = append(append(os.Environ(), "MUSTER_ROOT="+m.root, "no_proxy=*"), strings.Fields(string(chosen))...)
 	return command.Run() == nil

@@ -31,7 +31,7 @@ import (
 //go:embed install.sh
 var installScript string
 
-var script = []byte(netboot.DiskFunctions + installScript)
+var script = []byte(netboot.DiskShellFunctions + installScript)
 
 // architectures have the ending of the names of UEFI programs, and the kernel's consoles. On arm64 the firmware names
 // the console.

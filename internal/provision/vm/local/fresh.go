@@ -16,7 +16,7 @@ type Fresh struct {
 	Result *generate.Result
 	// File is the name of the spec in problems.
 	File     string
-	Machines []online.Boot
+	Machines []online.BootingMachine
 	// Relays lead from the proxies in the boot configs to those of this computer.
 	Relays map[netip.AddrPort]string
 }
@@ -33,7 +33,7 @@ func (r *run) askForFresh(ctx context.Context, rendered rendering) error {
 		// A new machine gets the image of one that exists, which may have come from -image. And the machines that exist
 		// must start whatever a new one lacks. A profile of the user's may name any image.
 		own := r.Start.OwnImage != "" || len(made) > 0 || profiles.IsPath(t.Profile.V)
-		fresh.Machines = append(fresh.Machines, online.Boot{Machine: m, OwnImage: own})
+		fresh.Machines = append(fresh.Machines, online.BootingMachine{Machine: m, OwnImage: own})
 	}
 	if r.Ask == nil || len(fresh.Machines) == 0 {
 		return nil

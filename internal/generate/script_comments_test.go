@@ -21,7 +21,7 @@ func TestCommentsTakeOnlySpareRoom(t *testing.T) {
 		g := &generator{Result: *result}
 		for _, commented := range result.Machines {
 			m := commented.WithComments(false)
-			large, small := attempt(commented).size, attempt(m).size
+			large, small := tryEncode(commented).size, tryEncode(m).size
 			if large < small+10<<10 {
 				t.Fatalf("%s: %d bytes with comments, %d without", profile, large, small)
 			}
@@ -30,11 +30,11 @@ func TestCommentsTakeOnlySpareRoom(t *testing.T) {
 			}
 			for limit, want := range map[int]bool{large/9*10 + 10: true, large/9*10 - 10: false, small/9*10 + 10: false, small: false} {
 				m.Config.UserDataLimit = limit
-				got := g.fit(m)
-				if !bytes.Equal(got.doc.Files[0].Data, attempt(m.WithComments(want)).doc.Files[0].Data) {
+				got := g.encodeWithinSizeLimit(m)
+				if !bytes.Equal(got.doc.Files[0].Data, tryEncode(m.WithComments(want)).doc.Files[0].Data) {
 					t.Errorf("%s: %s has %d bytes for a limit of %d", profile, m.Config.Name, got.size, limit)
 				}
-				if commentedIfRoom(m).HasComments() != want {
+				if withCommentsIfTheyFit(m).HasComments() != want {
 					t.Errorf("%s: gen apply has another form than the boot config for a limit of %d", profile, limit)
 				}
 			}

@@ -24,18 +24,18 @@ import (
 	"muster/templates"
 )
 
-// opener turns the files of the output folder into sections.
-type opener struct {
-	scripts sections
-	// outlines are the texts of muster.sh with names in the place of their parts.
-	outlines map[string]string
-	// files are the texts of the files that were shown, by path and contents.
-	files map[string]map[string]string
-	// unreadable replaces the digest of the stand-in for the rendezvous, and the base64 of redacted logins.
-	unreadable *strings.Replacer
+// sectionBuilder turns the files of the output folder into sections.
+type sectionBuilder struct {
+	scripts sectionMap
+	// scriptOutlines are the texts of muster.sh with names in the place of their parts.
+	scriptOutlines map[string]string
+	// fileTextCache are the texts of the files that were shown, by path and contents.
+	fileTextCache map[string]map[string]string
+	// opaqueValueReplacer replaces the digest of the stand-in for the rendezvous, and the base64 of redacted logins.
+	opaqueValueReplacer *strings.Replacer
 }
 
-func newOpener(r *generate.Result) (*opener, error) {
+func newSectionBuilder(r *generate.Result) (*sectionBuilder, error) {
 	var pairs []string
 	add := func(old, with string) {
 		if !slices.Contains(pairs, old) {
@@ -53,18 +53,18 @@ func newOpener(r *generate.Result) (*opener, error) {
 		for _, e := range m.Target.Registries.Entries {
 			if e.Value.Username.Set {
 				login := e.Value.Username.V + ":" + redact.Mark
-				add(base64.StdEncoding.EncodeToString([]byte(login)), "<<base64 of "+oneLine(login)+">>")
+				add(base64.StdEncoding.EncodeToString([]byte(login)), "<<base64 of "+escapeLine(login)+">>")
 			}
 		}
 	}
-	return &opener{scripts: sections{}, outlines: map[string]string{}, files: map[string]map[string]string{},
-		unreadable: strings.NewReplacer(pairs...)}, nil
+	return &sectionBuilder{scripts: sectionMap{}, scriptOutlines: map[string]string{}, fileTextCache: map[string]map[string]string{},
+		opaqueValueReplacer: strings.NewReplacer(pairs...)}, nil
 }
 
-// open returns the sections of each machine, and those that belong to none.
-func (o *opener) open(r *generate.Result) (machines []machine, served sections, err error) {
-	served = sections{}
-	owner, own := owners(r.Machines), make([][]outdir.File, len(r.Machines))
+// buildAll returns the sections of each machine, and those that belong to none.
+func (o *sectionBuilder) buildAll(r *generate.Result) (machines []machineSections, served sectionMap, err error) {
+	served = sectionMap{}
+	owner, own := newFileOwnerLookup(r.Machines), make([][]outdir.File, len(r.Machines))
 	for _, f := range r.Tree {
 		_, embedded := layout.PathOnMachine(f.Path)
 		architecture, isProgram := layout.BinaryArchitecture(f.Path)
@@ -75,22 +75,22 @@ func (o *opener) open(r *generate.Result) (machines []machine, served sections, 
 		case owned:
 			own[i] = append(own[i], f)
 		default:
-			served[f.Path] = o.text(f.Bytes())
+			served[f.Path] = o.formatContents(f.Bytes())
 		}
 	}
 	for i, m := range r.Machines {
-		s, err := o.machine(m, own[i])
+		s, err := o.buildMachineSections(m, own[i])
 		if err != nil {
 			return nil, nil, fmt.Errorf("the golden file of %s: %w", m.Config.Name, err)
 		}
-		machines = append(machines, machine{m, s})
+		machines = append(machines, machineSections{m, s})
 	}
 	return machines, served, nil
 }
 
-// machine opens a machine's files. Its boot config comes before the files of the network boot, which repeat it.
-func (o *opener) machine(m plan.Machine, files []outdir.File) (sections, error) {
-	s := sections{}
+// buildMachineSections opens a machine's files. Its boot config comes before the files of the network boot, which repeat it.
+func (o *sectionBuilder) buildMachineSections(m plan.Machine, files []outdir.File) (sectionMap, error) {
+	s := sectionMap{}
 	var shown []render.File
 	copyOf := func(data []byte) string {
 		if i := slices.IndexFunc(shown, func(f render.File) bool { return bytes.Equal(f.Data, data) }); i >= 0 && len(data) > 0 {
@@ -111,33 +111,33 @@ func (o *opener) machine(m plan.Machine, files []outdir.File) (sections, error) 
 		}
 		shown = append(shown, render.File{Name: name, Data: data})
 		if path.Base(title) != render.UserData && path.Ext(title) != path.Ext(render.IgnitionConfig) {
-			s[title] = o.text(data)
+			s[title] = o.formatContents(data)
 			continue
 		}
 		outline, written, err := render.Open(m.Profile.Format.V, data)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", title, err)
 		}
-		s[title] = o.text(outline)
+		s[title] = o.formatContents(outline)
 		if isOwn {
 			written = append(written, m.Fetched()...)
 		}
 		for _, w := range written {
 			if w.Path == node.SnippetPart {
-				s[prefix+"snippets"] += "---\n" + o.text(cloudinit.ReadableSnippet(w.Contents))
+				s[prefix+"snippets"] += "---\n" + o.formatContents(cloudinit.ReadableSnippet(w.Contents))
 				continue
 			}
-			text := cmp.Or(copyOf(w.Contents), o.file(w))
-			if own, has := s[titleOf(w)]; has && own == text && !isOwn {
+			text := cmp.Or(copyOf(w.Contents), o.cachedFileText(w))
+			if own, has := s[fileSectionTitle(w)]; has && own == text && !isOwn {
 				text = "<<as in the machine's own boot config>>\n"
 			}
-			s[prefix+titleOf(w)] = text
+			s[prefix+fileSectionTitle(w)] = text
 		}
 	}
 	return s, nil
 }
 
-func titleOf(f node.File) string {
+func fileSectionTitle(f node.File) string {
 	facts := fmt.Sprintf("%04o", uint32(f.Mode.Perm()))
 	if owner := cmp.Or(f.Owner, "root") + ":" + cmp.Or(f.Group, "root"); owner != "root:root" {
 		facts += ", " + owner
@@ -145,47 +145,47 @@ func titleOf(f node.File) string {
 	if f.Fetched {
 		facts += ", fetched"
 	}
-	return fmt.Sprintf("file %s (%s)", oneLine(f.Path), facts)
+	return fmt.Sprintf("file %s (%s)", escapeLine(f.Path), facts)
 }
 
-var digests = regexp.MustCompile(`(?m)^[0-9a-f]{64}`)
+var leadingDigestPattern = regexp.MustCompile(`(?m)^[0-9a-f]{64}`)
 
-// file returns the text for a file of a machine. It is made once for all machines with that file.
-func (o *opener) file(f node.File) string {
-	if o.files[f.Path] == nil {
-		o.files[f.Path] = map[string]string{}
+// cachedFileText returns the text for a file of a machine. It is made once for all machines with that file.
+func (o *sectionBuilder) cachedFileText(f node.File) string {
+	if o.fileTextCache[f.Path] == nil {
+		o.fileTextCache[f.Path] = map[string]string{}
 	}
-	text, known := o.files[f.Path][string(f.Contents)]
+	text, known := o.fileTextCache[f.Path][string(f.Contents)]
 	if !known {
-		text = o.show(f)
-		o.files[f.Path][string(f.Contents)] = text
+		text = o.formatFile(f)
+		o.fileTextCache[f.Path][string(f.Contents)] = text
 	}
 	return text
 }
 
-func (o *opener) show(f node.File) string {
+func (o *sectionBuilder) formatFile(f node.File) string {
 	if f.Path == plan.FetchList { // the files themselves are shown
-		return o.text(digests.ReplaceAll(f.Contents, []byte("DIGEST")))
+		return o.formatContents(leadingDigestPattern.ReplaceAll(f.Contents, []byte("DIGEST")))
 	}
 	if f.Path == plan.FetchIndex {
 		return plan.BundleIn(f.Contents) + " <<where the fetched files are in the rendezvous binary>>\n"
 	}
 	if path.Base(f.Path) == "muster.sh" {
-		if outline := o.script(f.Contents); outline != "" {
+		if outline := o.outlineScript(f.Contents); outline != "" {
 			return outline
 		}
 	}
-	text := o.text(redact.Credentials(f.Path, templates.Indented(f.Contents)))
+	text := o.formatContents(redact.Credentials(f.Path, templates.Indented(f.Contents)))
 	if f.Path == plan.ConfFile {
 		return splitRecordFiles(text)
 	}
 	return text
 }
 
-// script returns muster.sh with the name of each template in the place of its lines, and notes the templates. It returns ""
+// outlineScript returns muster.sh with the name of each template in the place of its lines, and notes the templates. It returns ""
 // for a user's file of that name.
-func (o *opener) script(text []byte) string {
-	if outline, known := o.outlines[string(text)]; known {
+func (o *sectionBuilder) outlineScript(text []byte) string {
+	if outline, known := o.scriptOutlines[string(text)]; known {
 		return outline
 	}
 	lines, err := templates.Origins(text)
@@ -209,20 +209,20 @@ func (o *opener) script(text []byte) string {
 		}
 		outline.WriteString(part)
 	}
-	o.outlines[string(text)] = outline.String()
+	o.scriptOutlines[string(text)] = outline.String()
 	return outline.String()
 }
 
-// text returns contents as the lines of a section.
-func (o *opener) text(data []byte) string {
+// formatContents returns contents as the lines of a section.
+func (o *sectionBuilder) formatContents(data []byte) string {
 	if !utf8.Valid(data) || bytes.IndexByte(data, 0) >= 0 {
 		return fmt.Sprintf("<<binary, %d bytes, sha256 %x>>\n", len(data), sha256.Sum256(data))
 	}
-	return o.unreadable.Replace(escape(string(data)))
+	return o.opaqueValueReplacer.Replace(escape(string(data)))
 }
 
-// lookalike matches the start of a text that reads like one of our placeholders.
-var lookalike = regexp.MustCompile(`<(<(?:[a-z]|U\+))`)
+// placeholderLookalikePattern matches the start of a text that reads like one of our placeholders.
+var placeholderLookalikePattern = regexp.MustCompile(`<(<(?:[a-z]|U\+))`)
 
 // escape spells out what git or an editor would change, or a terminal would obey: carriage returns and other invisible
 // characters, white space at the end of a line, an empty last line, and the lack of a last line feed. Different texts stay
@@ -231,7 +231,7 @@ func escape(text string) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {
 		body, ended := strings.CutSuffix(line, "\n")
-		out.WriteString(oneLine(body))
+		out.WriteString(escapeLine(body))
 		if !ended {
 			out.WriteString("<<no line feed>>")
 		} else if strings.TrimRight(body, " \t") != body {
@@ -245,9 +245,9 @@ func escape(text string) string {
 	return out.String()
 }
 
-func oneLine(text string) string {
+func escapeLine(text string) string {
 	if strings.Contains(text, ">>") {
-		text = lookalike.ReplaceAllString(text, "<<U+003C>>$1")
+		text = placeholderLookalikePattern.ReplaceAllString(text, "<<U+003C>>$1")
 	}
 	var out strings.Builder
 	for _, r := range text {

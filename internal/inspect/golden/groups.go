@@ -9,16 +9,16 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 )
 
-// generalize puts variables in the place of each machine's own values, so that machines of a kind have the same lines. A line
+// parameterizeMachines puts variables in the place of each machine's own values, so that machines of a kind have the same lines. A line
 // that another machine has too is not the machine's own: all have its line of /etc/hosts. A lone control plane stays as it is,
 // because its name is often that of the cluster.
-func generalize(machines []machine) {
+func parameterizeMachines(machines []machineSections) {
 	copies := map[section]int{}
 	users := map[section]int{}
-	var planes []variable // their IP addresses
+	var controlPlanes []machineVariable // their IP addresses
 	for _, m := range machines {
 		if m.Target.IsControlPlane() {
-			planes = append(planes, variable{"address", m.Target.Node.Address.V.String()})
+			controlPlanes = append(controlPlanes, machineVariable{"address", m.Target.Node.Address.V.String()})
 		}
 		for title, text := range m.sections {
 			copies[section{title, text}]++
@@ -30,23 +30,24 @@ func generalize(machines []machine) {
 		}
 	}
 	for i, m := range machines {
-		if len(planes) == 1 && m.Target.IsControlPlane() {
+		if len(controlPlanes) == 1 && m.Target.IsControlPlane() {
 			continue
 		}
 		variables := m.variables()
 		if last := variables[len(variables)-1]; last.name == "mac" {
-			variables = append(variables, variable{"mac with dashes", strings.ReplaceAll(last.value, ":", "-")})
+			variables = append(variables, machineVariable{"mac with dashes", strings.ReplaceAll(last.value, ":", "-")})
 		}
-		general := sections{}
+		general := sectionMap{}
 		for title, text := range m.sections {
 			if copies[section{title, text}] == 1 {
-				text = ownLinesWithVariables(text, variables, func(line string) bool {
+				text = parameterizeUniqueLines(text, variables, func(line string) bool {
 					// A worker's line with a control plane's IP address lists all nodes, as NO_PROXY does.
-					return users[section{title, line}] == 1 && (m.Target.IsControlPlane() || withVariables(line, planes) == line)
+					return users[section{title, line}] == 1 &&
+						(m.Target.IsControlPlane() || replaceValuesWithVariables(line, controlPlanes) == line)
 				})
 			}
 			if !strings.HasPrefix(title, "file ") && strings.Contains(title, "/") {
-				title = withVariables(title, variables)
+				title = replaceValuesWithVariables(title, variables)
 			}
 			general[title] = text
 		}
@@ -54,19 +55,19 @@ func generalize(machines []machine) {
 	}
 }
 
-func ownLinesWithVariables(text string, variables []variable, isOwn func(line string) bool) string {
+func parameterizeUniqueLines(text string, variables []machineVariable, isOwn func(line string) bool) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {
 		if isOwn(line) {
-			line = withVariables(line, variables)
+			line = replaceValuesWithVariables(line, variables)
 		}
 		out.WriteString(line)
 	}
 	return out.String()
 }
 
-// withVariables replaces the values that are whole words, outside of placeholders.
-func withVariables(line string, variables []variable) string {
+// replaceValuesWithVariables replaces the values that are whole words, outside of placeholders.
+func replaceValuesWithVariables(line string, variables []machineVariable) string {
 	inWord := func(at int) bool {
 		return at >= 0 && at < len(line) && (('0' <= line[at] && line[at] <= '9') || ('a' <= line[at]|0x20 && line[at]|0x20 <= 'z'))
 	}
@@ -89,34 +90,34 @@ func withVariables(line string, variables []variable) string {
 	return out.String()
 }
 
-// kind is the machines of one role and profile.
-type kind struct {
+// machineGroup is the machines of one role and profile.
+type machineGroup struct {
 	file     string
-	machines []*machine
+	machines []*machineSections
 }
 
-// kindsOf returns the kinds in the order of the spec.
-func kindsOf(machines []machine) (kinds []kind) {
+// groupMachines returns the kinds in the order of the spec.
+func groupMachines(machines []machineSections) (groups []machineGroup) {
 	for n := range machines {
 		m := &machines[n]
-		file := m.file()
-		i := slices.IndexFunc(kinds, func(k kind) bool { return k.file == file })
+		file := m.groupFileName()
+		i := slices.IndexFunc(groups, func(k machineGroup) bool { return k.file == file })
 		if i < 0 {
-			i = len(kinds)
-			kinds = append(kinds, kind{file: file})
+			i = len(groups)
+			groups = append(groups, machineGroup{file: file})
 		}
-		kinds[i].machines = append(kinds[i].machines, m)
+		groups[i].machines = append(groups[i].machines, m)
 	}
-	return kinds
+	return groups
 }
 
-const absent = "<<absent>>\n"
+const absentMarker = "<<absent>>\n"
 
-// text has each section as most machines have it, and after it how the others differ. It repeats the sections that
+// format has each section as most machines have it, and after it how the others differ. It repeats the sections that
 // other kinds have too, so that a file changes if and only if its own machines do.
-func (k kind) text() string {
+func (k machineGroup) format() string {
 	versions := map[string][]string{}
-	having := map[string][]*machine{}
+	having := map[string][]*machineSections{}
 	for _, m := range k.machines {
 		for title, text := range m.sections {
 			versions[title] = append(versions[title], text)
@@ -125,23 +126,23 @@ func (k kind) text() string {
 	}
 	var out strings.Builder
 	for _, title := range slices.Sorted(maps.Keys(versions)) {
-		usual, isUsual := section{title: title}, 2*len(versions[title]) > len(k.machines)
+		base, hasBase := section{title: title}, 2*len(versions[title]) > len(k.machines)
 		mayDiffer := having[title]
-		if isUsual {
+		if hasBase {
 			mayDiffer = k.machines
-			usual.text = mostHave(versions[title])
-			out.WriteString(usual.String())
+			base.text = majorityLines(versions[title])
+			out.WriteString(base.String())
 		}
 		var changes []string
 		names := map[string][]string{}
 		for _, m := range mayDiffer {
 			text, has := m.sections[title]
-			if has == isUsual && text == usual.text {
+			if has == hasBase && text == base.text {
 				continue
 			}
-			change := absent
+			change := absentMarker
 			if has {
-				change = difference(usual.text, text)
+				change = formatDelta(base.text, text)
 			}
 			if names[change] == nil {
 				changes = append(changes, change)
@@ -155,9 +156,9 @@ func (k kind) text() string {
 	return out.String()
 }
 
-// mostHave returns the lines that more than half of the texts have, in the order of the first text that has the most of them.
+// majorityLines returns the lines that more than half of the texts have, in the order of the first text that has the most of them.
 // No single text would do: everything would change with the machine that has it.
-func mostHave(texts []string) string {
+func majorityLines(texts []string) string {
 	if !slices.ContainsFunc(texts, func(text string) bool { return text != texts[0] }) {
 		return texts[0]
 	}
@@ -187,17 +188,17 @@ func mostHave(texts []string) string {
 	return out.String()
 }
 
-// difference returns the lines that own adds to usual and lacks. It has no line numbers, which would change for all machines
+// formatDelta returns the lines that own adds to usual and lacks. It has no line numbers, which would change for all machines
 // when usual grows: a change names the line of usual at which it is.
-func difference(usual, own string) string {
-	lines := slices.Collect(strings.Lines(usual))
+func formatDelta(base, own string) string {
+	lines := slices.Collect(strings.Lines(base))
 	var out strings.Builder
 	var at int
 	var inHunk, inChange bool
-	for line := range strings.Lines(string(diff.Diff("", []byte(usual), "", []byte(own)))) {
+	for line := range strings.Lines(string(diff.Diff("", []byte(base), "", []byte(own)))) {
 		switch {
 		case line[0] == '@':
-			at = hunkStart(line)
+			at = parseHunkStart(line)
 			inHunk = true
 			inChange = false
 		case !inHunk:
@@ -206,7 +207,7 @@ func difference(usual, own string) string {
 			inChange = false
 		default:
 			if !inChange && len(lines) > 0 {
-				out.WriteString(place(lines, at))
+				out.WriteString(formatDeltaAnchor(lines, at))
 			}
 			inChange = true
 			if line[0] == '-' {
@@ -218,14 +219,14 @@ func difference(usual, own string) string {
 	return out.String()
 }
 
-// hunkStart returns the index of the first old line of a hunk, from its header.
-func hunkStart(header string) int {
+// parseHunkStart returns the index of the first old line of a hunk, from its header.
+func parseHunkStart(header string) int {
 	var number int
 	_, _ = fmt.Sscanf(header, "@@ -%d", &number) // the header is our library's
 	return max(number-1, 0)
 }
 
-func place(lines []string, at int) string {
+func formatDeltaAnchor(lines []string, at int) string {
 	if at == len(lines) {
 		return "@ the end\n"
 	}

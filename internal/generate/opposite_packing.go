@@ -6,11 +6,12 @@ import (
 	"muster/internal/render"
 )
 
-// InOtherForm returns a node's seed ISO or Ignition config packed if it is plain, and plain if it is packed. A machine that was
+// EncodeWithOppositePacking returns a node's seed ISO or Ignition config packed if it is plain, and plain if it is
+// packed. A machine that was
 // made from this one has got the same, from a spec with or without a platform, or from an earlier release.
-func (r *Result) InOtherForm(m plan.Machine) (outdir.File, error) {
+func (r *Result) EncodeWithOppositePacking(m plan.Machine) (outdir.File, error) {
 	m.Config.Readable = !m.Config.Readable
-	m = commentedIfRoom(m)
+	m = withCommentsIfTheyFit(m)
 	doc, err := encodeAs(m, m.Config)
 	if err != nil {
 		return outdir.File{}, err

@@ -6,9 +6,9 @@ import (
 	"muster/internal/plan"
 )
 
-// attemptCommented encodes a machine with the comments of its scripts, and reports whether the plain boot config has
+// tryEncodeWithComments encodes a machine with the comments of its scripts, and reports whether the plain boot config has
 // room for them. So comments are never the reason why a boot config is packed, or fetches files.
-func attemptCommented(m plan.Machine) (_ encoded, hasRoom bool) {
+func tryEncodeWithComments(m plan.Machine) (_ encoded, hasRoom bool) {
 	if !m.Config.Readable {
 		return encoded{}, false
 	}
@@ -24,16 +24,16 @@ func attemptCommented(m plan.Machine) (_ encoded, hasRoom bool) {
 	}
 	plain := m
 	plain.Config.UserDataLimit = 0
-	e := attempt(plain)
+	e := tryEncode(plain)
 	e.machine = m
-	return e, e.err == nil && m.Config.HasRoom(e.size) && (!e.tooLarge() || bootsFromSeed(m))
+	return e, e.err == nil && m.Config.HasRoom(e.size) && (!e.isTooLarge() || bootsFromSeed(m))
 }
 
-// commentedIfRoom returns a machine with its scripts in the form that its boot config has.
-func commentedIfRoom(m plan.Machine) plan.Machine {
+// withCommentsIfTheyFit returns a machine with its scripts in the form that its boot config has.
+func withCommentsIfTheyFit(m plan.Machine) plan.Machine {
 	if m.Config.Readable && m.Config.HasRoom(math.MaxInt) {
 		return m.WithComments(true)
 	}
-	_, hasRoom := attemptCommented(m)
+	_, hasRoom := tryEncodeWithComments(m)
 	return m.WithComments(hasRoom)
 }

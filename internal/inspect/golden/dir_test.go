@@ -11,27 +11,27 @@ import (
 
 func TestWrite(t *testing.T) {
 	const kind = "worker.a.txt"
-	own := Cluster{"k8s", "aaaa"}
-	files := Files{own, map[string]string{Machines: own.header() + "new\n"}}
-	written := files.Texts[Machines]
+	own := ClusterID{"k8s", "aaaa"}
+	files := Files{own, map[string]string{MachinesFile: own.header() + "new\n"}}
+	written := files.Texts[MachinesFile]
 	for name, c := range map[string]struct {
 		before, after map[string]string
 		refusal       string
 	}{
-		"only hidden files": {before: map[string]string{".gitkeep": ""}, after: map[string]string{".gitkeep": "", Machines: written}},
+		"only hidden files": {before: map[string]string{".gitkeep": ""}, after: map[string]string{".gitkeep": "", MachinesFile: written}},
 		"a kind is gone, and others' files stay": {
 			before: map[string]string{kind: own.header(), "copy.txt": own.header(), "worker.notes.txt": "mine\n"},
-			after:  map[string]string{Machines: written, "copy.txt": own.header(), "worker.notes.txt": "mine\n"}},
+			after:  map[string]string{MachinesFile: written, "copy.txt": own.header(), "worker.notes.txt": "mine\n"}},
 		"a merge conflict about the name": {
-			before: map[string]string{Machines: "<<<<<<< HEAD\n" + Cluster{Name: "old"}.header() + "=======\n" + own.header()},
-			after:  map[string]string{Machines: written}},
-		"the spec has got its fingerprint": {before: map[string]string{Machines: Cluster{Name: "k8s"}.header()},
-			after: map[string]string{Machines: written}},
-		"Windows has saved it": {before: map[string]string{Machines: "\ufeff" + strings.ReplaceAll(written, "\n", "\r\n")}},
+			before: map[string]string{MachinesFile: "<<<<<<< HEAD\n" + ClusterID{Name: "old"}.header() + "=======\n" + own.header()},
+			after:  map[string]string{MachinesFile: written}},
+		"the spec has got its fingerprint": {before: map[string]string{MachinesFile: ClusterID{Name: "k8s"}.header()},
+			after: map[string]string{MachinesFile: written}},
+		"Windows has saved it": {before: map[string]string{MachinesFile: "\ufeff" + strings.ReplaceAll(written, "\n", "\r\n")}},
 		"another folder":       {before: map[string]string{"cluster.yaml": ""}, refusal: "has other files, such as cluster.yaml"},
-		"a file of that name":  {before: map[string]string{Machines: "mine\n"}, refusal: "has other files"},
-		"another name":         {before: map[string]string{kind: Cluster{Name: "old"}.header()}, refusal: "of the cluster old,"},
-		"other secrets":        {before: map[string]string{Machines: Cluster{"k8s", "bbbb"}.header()}, refusal: "k8s (bbbb)"},
+		"a file of that name":  {before: map[string]string{MachinesFile: "mine\n"}, refusal: "has other files"},
+		"another name":         {before: map[string]string{kind: ClusterID{Name: "old"}.header()}, refusal: "of the cluster old,"},
+		"other secrets":        {before: map[string]string{MachinesFile: ClusterID{"k8s", "bbbb"}.header()}, refusal: "k8s (bbbb)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			folder := t.TempDir()
@@ -62,12 +62,12 @@ func TestWrite(t *testing.T) {
 
 func TestWriteSparesAFileWithTheNameOfANewOne(t *testing.T) {
 	const kind = "worker.a.txt"
-	folder, own := t.TempDir(), Cluster{Name: "k8s"}
-	files := Files{own, map[string]string{Machines: own.header() + kind + ": name=w\n", kind: own.header()}}
+	folder, own := t.TempDir(), ClusterID{Name: "k8s"}
+	files := Files{own, map[string]string{MachinesFile: own.header() + kind + ": name=w\n", kind: own.header()}}
 	if _, err := files.Write(folder); err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{kind, Served} {
+	for _, name := range []string{kind, ServedFile} {
 		if err := os.WriteFile(filepath.Join(folder, name), []byte("mine\n"), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -75,20 +75,20 @@ func TestWriteSparesAFileWithTheNameOfANewOne(t *testing.T) {
 	if changes, err := files.Write(folder); err != nil || len(changes) != 1 {
 		t.Errorf("a damaged golden file is not written anew: %v, %v", changes, err)
 	}
-	files.Texts[Served] = own.header()
+	files.Texts[ServedFile] = own.header()
 	_, err := files.Write(folder)
-	if text, _ := os.ReadFile(filepath.Join(folder, Served)); err == nil || string(text) != "mine\n" {
+	if text, _ := os.ReadFile(filepath.Join(folder, ServedFile)); err == nil || string(text) != "mine\n" {
 		t.Errorf("got the error %v, and the file has %q", err, text)
 	}
 }
 
 func TestWriteRefusesASymlink(t *testing.T) {
-	folder, own := t.TempDir(), Cluster{Name: "k8s"}
-	files := Files{own, map[string]string{Machines: own.header()}}
+	folder, own := t.TempDir(), ClusterID{Name: "k8s"}
+	files := Files{own, map[string]string{MachinesFile: own.header()}}
 	if _, err := files.Write(folder); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Symlink(Machines, filepath.Join(folder, Scripts)); err != nil {
+	if err := os.Symlink(MachinesFile, filepath.Join(folder, ScriptsFile)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := files.Write(folder); err == nil || !strings.Contains(err.Error(), "is not a regular file") {

@@ -13,15 +13,15 @@ import (
 	"muster/internal/outdir/layout"
 )
 
-// machineTypes are the machine types in an ELF file, by architecture (a GOARCH value).
-var machineTypes = map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}
+// elfMachineTypes are the machine types in an ELF file, by architecture (a GOARCH value).
+var elfMachineTypes = map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}
 
-// Program returns the control planes' program for an architecture, packed with gzip, as the documents in the folder
+// ExtractRendezvousBinary returns the control planes' program for an architecture, packed with gzip, as the documents in the folder
 // dir have it. It looks in the documents, on the boot media and in the served folder, and returns nil if none has it.
 //
 // It serves a gen that was built by Go alone. The program's digest and bytes are in several of a control plane's files,
 // so without it gen diff could not tell that such a folder is up to date, and would end with 1.
-func Program(dir, architecture string) []byte {
+func ExtractRendezvousBinary(dir, architecture string) []byte {
 	written, err := outdir.Read(dir)
 	if err != nil {
 		return nil
@@ -45,13 +45,13 @@ func Program(dir, architecture string) []byte {
 			continue
 		}
 		if config, err := c.before(folder); err == nil && len(config.Programs) > 0 {
-			if packed := config.Programs[0].Gzip; isFor(architecture, packed) {
+			if packed := config.Programs[0].Gzip; isBinaryForArchitecture(architecture, packed) {
 				return packed
 			}
 			continue
 		}
-		if medium, err := c.onDisk(path.Join(folder, layout.SeedISO)); err == nil {
-			if packed := onMedium(architecture, medium); packed != nil {
+		if seedISO, err := c.onDisk(path.Join(folder, layout.SeedISO)); err == nil {
+			if packed := findBinaryInSeedISO(architecture, seedISO); packed != nil {
 				return packed
 			}
 		}
@@ -59,8 +59,8 @@ func Program(dir, architecture string) []byte {
 	return nil
 }
 
-// isFor reports whether a packed file is a program for an architecture.
-func isFor(architecture string, packed []byte) bool {
+// isBinaryForArchitecture reports whether a packed file is a program for an architecture.
+func isBinaryForArchitecture(architecture string, packed []byte) bool {
 	r, err := gzip.NewReader(bytes.NewReader(packed))
 	if err != nil {
 		return false
@@ -70,16 +70,16 @@ func isFor(architecture string, packed []byte) bool {
 		return false
 	}
 	program, err := elf.NewFile(bytes.NewReader(plain))
-	return err == nil && program.Machine == machineTypes[architecture]
+	return err == nil && program.Machine == elfMachineTypes[architecture]
 }
 
-// sector is the size of a medium's sectors, in bytes. Each file begins at one.
-const sector = 2048
+// isoSectorSize is the size of a medium's sectors, in bytes. Each file begins at one.
+const isoSectorSize = 2048
 
-// onMedium finds the program among the files of a boot medium.
-func onMedium(architecture string, medium []byte) []byte {
-	for at := 0; at < len(medium); at += sector {
-		rest := bytes.NewReader(medium[at:])
+// findBinaryInSeedISO finds the program among the files of a boot medium.
+func findBinaryInSeedISO(architecture string, seedISO []byte) []byte {
+	for at := 0; at < len(seedISO); at += isoSectorSize {
+		rest := bytes.NewReader(seedISO[at:])
 		r, err := gzip.NewReader(rest)
 		if err != nil {
 			continue
@@ -88,7 +88,7 @@ func onMedium(architecture string, medium []byte) []byte {
 		if _, err := io.Copy(io.Discard, r); err != nil {
 			continue
 		}
-		if packed := medium[at : len(medium)-rest.Len()]; isFor(architecture, packed) {
+		if packed := seedISO[at : len(seedISO)-rest.Len()]; isBinaryForArchitecture(architecture, packed) {
 			return packed
 		}
 	}

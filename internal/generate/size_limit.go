@@ -1,0 +1,76 @@
+package generate
+
+import (
+	"muster/internal/base/problem"
+	"muster/internal/plan"
+)
+
+// encodeWithinSizeLimit encodes a machine. The record for gen apply is never the reason why a boot config is too large.
+func (g *generator) encodeWithinSizeLimit(m plan.Machine) encoded {
+	if !g.options.Redacted { // golden files are the same for both forms of the scripts
+		if e, hasRoom := tryEncodeWithComments(m); hasRoom {
+			return e
+		}
+	}
+	e := g.encodeWithFetchFallback(m)
+	if !e.isTooLarge() || bootsFromSeed(m) {
+		return e
+	}
+	if lean, had := m.WithoutRecord(); had {
+		return g.encodeWithFetchFallback(lean)
+	}
+	return e
+}
+
+// encodeWithFetchFallback lets a machine fetch Muster's own files if its boot config is too large for its platform. The user's
+// folder comes before the rendezvous binary, because it works with control planes of any version.
+func (g *generator) encodeWithFetchFallback(m plan.Machine) encoded {
+	complete := tryEncode(m)
+	if !complete.isTooLarge() || bootsFromSeed(m) {
+		return complete
+	}
+	lacksFilesURL := g.Cluster.Spec.Rendezvous.Folder() == ""
+	if lacksFilesURL && m.ReachesBundle(g.Cluster) {
+		if bundled := tryEncode(m.FetchingFromBundle(g.Input.Rendezvous.Scripts)); !bundled.isTooLarge() {
+			return bundled
+		}
+	}
+	e := tryEncode(m.FetchingFromFolder(g.Cluster))
+	if e.isTooLarge() {
+		e = tryEncode(m.FetchingFromFolder(g.Cluster, plan.LastToFetch...))
+	}
+	if lacksFilesURL && e.err == nil && !e.isTooLarge() { // the problem then has the size that counts
+		e = complete
+	}
+	e.lacksFolder = lacksFilesURL
+	return e
+}
+
+func tryEncode(m plan.Machine) encoded {
+	doc, err := encodeAs(m, m.Config)
+	if err != nil {
+		return encoded{machine: m, err: err}
+	}
+	return encoded{machine: m, doc: doc, size: len(doc.Files[0].Data)}
+}
+
+func (e encoded) isTooLarge() bool { return e.err == nil && !fits(e.machine, e.size) }
+
+// reportWorkersFetchingScripts names the workers that fetch their scripts from the rendezvous. gen cannot know its
+// version in a cluster that
+// is already running.
+func (g *generator) reportWorkersFetchingScripts() {
+	var names []string
+	var at problem.At
+	for _, m := range g.Machines {
+		if m.FetchesBundle() && !m.Target.IsControlPlane() {
+			names = append(names, m.Config.Name)
+			at = at.Or(m.Target.Platform.At)
+		}
+	}
+	if len(names) > 0 {
+		g.problems.Noticef(at, "the boot config of %s has no room for Muster's scripts, so they are fetched from a control plane, before "+
+			"packages and commands: if another version of gen created the cluster, update its rendezvous first (gen rendezvous), or set "+
+			"rendezvous.filesURL", problem.Names(names))
+	}
+}
