@@ -87,7 +87,7 @@ func (cmd *applyCommand) run(c *cobra.Command, args []string) error {
 }
 
 func (cmd *applyCommand) applySpec(ctx context.Context) error {
-	r, err := cmd.cluster.connect(local.Unnamed)
+	r, err := cmd.cluster.connect(local.Unspecified)
 	if err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (cmd *applyCommand) applySpec(ctx context.Context) error {
 	if err := errors.Join(err, cmd.ui.printResult(plan)); err != nil {
 		return fmt.Errorf("%w\ngen: stopped in %s", err, place)
 	}
-	if err := cmd.running.NoteApplied(ctx, config, plan); err != nil {
+	if err := cmd.running.RecordApplied(ctx, config, plan); err != nil {
 		cmd.ui.infof("warning: gen up will keep reporting that the boot configs have changed: %v", err)
 	}
 	if !cmd.Common.DryRun && len(plan.Changes) > 0 {

@@ -34,7 +34,7 @@ type applyFlags struct {
 	backupFlag, kubeconfig, server string
 	acceptUnknown                  []string
 	backupFlagSet                  bool
-	running                        local.Running
+	running                        local.RunningCluster
 }
 
 // addSharedFlags gets the help of -timeout.
@@ -136,7 +136,7 @@ func (a *applyFlags) renderForApply(ctx context.Context, r *operate.Cluster) (er
 // backupDir keeps a rehearsal's backup from becoming the newest one among those of the real cluster.
 func (a *applyFlags) backupDir() string {
 	if a.running.Machines != nil && !a.backupFlagSet {
-		return a.running.Machines.Backups()
+		return a.running.Machines.BackupsDir()
 	}
 	return a.proc.path(a.backupFlag)
 }

@@ -172,5 +172,5 @@ func (cmd *backupCommand) connectOffline() (*operate.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	return operate.Connect(result.Cluster, local.Secrets(machines, bundle), cmd.cluster.operateOptions())
+	return operate.Connect(result.Cluster, local.SecretsForVMs(machines, bundle), cmd.cluster.operateOptions())
 }

@@ -22,7 +22,7 @@ import (
 type clusterTarget struct {
 	// local and real are the flags.
 	local, real bool
-	chosen      local.Target
+	chosen      local.ClusterKind
 	// cluster is the name in the spec, when that has been read.
 	cluster string
 	// doneMessage names the cluster in the last line of a command that has changed it.
@@ -63,24 +63,24 @@ func (cn *clusterConnector) addClusterFlags(c *cobra.Command) {
 }
 
 // targetFromFlags returns the cluster that the flags name.
-func (cn *clusterConnector) targetFromFlags() (local.Target, error) {
+func (cn *clusterConnector) targetFromFlags() (local.ClusterKind, error) {
 	named := cn.files.target.real || len(cn.files.via) > 0
 	switch {
 	case cn.files.target.local && named:
-		return local.Unnamed, wrongUsage(
+		return local.Unspecified, wrongUsage(
 			"-local is for the virtual machines, and -real and -via are for the real cluster: use only one of them")
 	case cn.files.target.local:
 		return local.Virtual, nil
 	case named:
 		return local.Real, nil
 	}
-	return local.Unnamed, nil
+	return local.Unspecified, nil
 }
 
 // chooseCluster reads the spec and its secrets, and decides which cluster the command is about. If that can be either, a flag
 // has to name it. A command that was released without this rule passes the cluster that it took then as released, so
-// scripts go on with a warning. Every other one passes local.Unnamed. The machines are nil for the real cluster.
-func (cn *clusterConnector) chooseCluster(fallback local.Target) (*generate.Result, *vm.Cluster, error) {
+// scripts go on with a warning. Every other one passes local.Unspecified. The machines are nil for the real cluster.
+func (cn *clusterConnector) chooseCluster(fallback local.ClusterKind) (*generate.Result, *vm.Cluster, error) {
 	named, err := cn.targetFromFlags()
 	if err != nil {
 		return nil, nil, err
@@ -100,52 +100,52 @@ func (cn *clusterConnector) chooseCluster(fallback local.Target) (*generate.Resu
 	if err != nil { // without a home folder there are none
 		return result, nil, nil
 	}
-	cn.files.target.chosen, err = local.Choose(result.Cluster, bundle, machines, named)
-	if errors.Is(err, local.ErrUnnamed) && fallback != local.Unnamed {
+	cn.files.target.chosen, err = local.SelectCluster(result.Cluster, bundle, machines, named)
+	if errors.Is(err, local.ErrAmbiguousCluster) && fallback != local.Unspecified {
 		cn.warnAmbiguousTarget(fallback)
 		named = fallback
-		cn.files.target.chosen, err = local.Choose(result.Cluster, bundle, machines, named)
+		cn.files.target.chosen, err = local.SelectCluster(result.Cluster, bundle, machines, named)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
 	if cn.files.target.chosen == local.Virtual {
-		if named == local.Unnamed {
+		if named == local.Unspecified {
 			cn.ui.info("asking the virtual machines of gen up; -real means the real cluster")
 		}
 		return result, machines, nil
 	}
-	if named == local.Unnamed && fallback == local.Unnamed && cn.wereCreatedFromSpec(machines) {
-		return nil, nil, local.ErrUnnamed
+	if named == local.Unspecified && fallback == local.Unspecified && cn.wereCreatedFromSpec(machines) {
+		return nil, nil, local.ErrAmbiguousCluster
 	}
-	if named == local.Unnamed && machines.Exists() {
+	if named == local.Unspecified && machines.Exists() {
 		cn.ui.info("this is about the real cluster; -local means the virtual machines of gen up")
 	}
 	return result, nil, nil
 }
 
-// adviceChooseCluster follows local.ErrUnnamed.
+// adviceChooseCluster follows local.ErrAmbiguousCluster.
 const adviceChooseCluster = "add -real for the real cluster, or -local for the virtual machines"
 
-func (cn *clusterConnector) warnAmbiguousTarget(taken local.Target) {
+func (cn *clusterConnector) warnAmbiguousTarget(taken local.ClusterKind) {
 	goesOn := "this is about the virtual machines"
 	if taken == local.Real {
 		goesOn = "this is about the real cluster"
 	}
-	cn.ui.infof("warning: %v: %s. Without either, %s", local.ErrUnnamed, adviceChooseCluster, goesOn)
+	cn.ui.infof("warning: %v: %s. Without either, %s", local.ErrAmbiguousCluster, adviceChooseCluster, goesOn)
 }
 
 // wereCreatedFromSpec reports whether virtual machines of this name were made from this spec, whatever their secrets are. A further -spec
 // may have given them secrets of their own.
 func (cn *clusterConnector) wereCreatedFromSpec(machines *vm.Cluster) bool {
 	own := cn.proc.splitSpecList(cn.files.absoluteSpecList())
-	return machines.Spec() != "" && slices.Contains(cn.proc.splitSpecList(machines.Spec()), own[len(own)-1])
+	return machines.SpecPath() != "" && slices.Contains(cn.proc.splitSpecList(machines.SpecPath()), own[len(own)-1])
 }
 
 // connect returns the cluster that a command is about. It opens no connection yet.
-func (cn *clusterConnector) connect(fallback local.Target) (*operate.Cluster, error) {
+func (cn *clusterConnector) connect(fallback local.ClusterKind) (*operate.Cluster, error) {
 	result, machines, err := cn.chooseCluster(fallback)
-	if errors.Is(err, local.ErrUnnamed) {
+	if errors.Is(err, local.ErrAmbiguousCluster) {
 		return nil, wrongUsage("%v: %s", err, adviceChooseCluster)
 	}
 	if err != nil {
@@ -155,12 +155,12 @@ func (cn *clusterConnector) connect(fallback local.Target) (*operate.Cluster, er
 	if err != nil || machines == nil {
 		return r, err
 	}
-	local.WarnIfShared(machines)
+	local.WarnIfSecretsShared(machines)
 	return r, nil
 }
 
 // connectForChange is connect for a command whose last line names the cluster.
-func (cn *clusterConnector) connectForChange(fallback local.Target) (*operate.Cluster, error) {
+func (cn *clusterConnector) connectForChange(fallback local.ClusterKind) (*operate.Cluster, error) {
 	r, err := cn.connect(fallback)
 	if err == nil {
 		cn.files.target.doneMessage = "done in " + r.Place()
@@ -174,7 +174,7 @@ func (cn *clusterConnector) explainBackupOwner(r *operate.Cluster, path string, 
 	if err != nil || !errors.Is(failure, backup.ErrWrongKey) {
 		return failure
 	}
-	switch local.OwnerOf(path, r.Cluster, bundle) {
+	switch local.FindBackupOwner(path, r.Cluster, bundle) {
 	case local.Virtual:
 		return fmt.Errorf("%s is a backup of the virtual machines of gen up, not of the real cluster: %s recreates them from it", path,
 			cn.hints.command("up", "-restore", path))
@@ -205,8 +205,8 @@ func (cn *clusterConnector) connectTo(result *generate.Result, machines *vm.Clus
 }
 
 // renderInputs returns what a connected cluster is rendered from.
-func (cn *clusterConnector) renderInputs(r *operate.Cluster) (running local.Running, err error) {
-	running = local.Running{Project: cn.files.project(), Secrets: r.Bundle()}
+func (cn *clusterConnector) renderInputs(r *operate.Cluster) (running local.RunningCluster, err error) {
+	running = local.RunningCluster{Project: cn.files.project(), Secrets: r.Bundle()}
 	if r.IsLocal() {
 		running.Machines, err = cn.findVMCluster(r.Metadata.Name.V)
 	}
@@ -250,7 +250,7 @@ func (cn *clusterConnector) addTimeoutFlag(c *cobra.Command) {
 }
 
 func (cn *clusterConnector) findVMCluster(name string) (*vm.Cluster, error) {
-	machines, err := vm.Find(name)
+	machines, err := vm.FindCluster(name)
 	if err != nil {
 		return nil, err
 	}

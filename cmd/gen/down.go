@@ -13,7 +13,7 @@ import (
 
 type downCommand struct {
 	*services
-	stop vm.Stop
+	stop vm.DownOptions
 	name string
 }
 
@@ -35,7 +35,8 @@ If the spec is invalid, or the spec or secrets file is missing, select the clust
 	cmd.ui.addFormatFlag(c)
 	c.Flags().BoolVar(&cmd.stop.Delete, "delete", false, "delete the machines with their disks")
 	c.Flags().StringVar(&cmd.name, "cluster", "", "the cluster's metadata.name, in place of a spec")
-	c.Flags().DurationVar(&cmd.stop.Patience, "timeout", vm.UsualPatience, "cut the power of machines that still run after this time")
+	c.Flags().DurationVar(&cmd.stop.Patience, "timeout", vm.DefaultShutdownTimeout,
+		"cut the power of machines that still run after this time")
 	return c
 }
 
@@ -96,7 +97,7 @@ func (cmd *downCommand) machinesToStop(name string) (machines *vm.Cluster, secre
 		return nil, "", err
 	}
 	// For hints: the spec in this folder may be another cluster's.
-	cmd.files.setSpecFiles(cmd.proc.splitSpecList(cmp.Or(machines.Spec(), "FILE")))
+	cmd.files.setSpecFiles(cmd.proc.splitSpecList(cmp.Or(machines.SpecPath(), "FILE")))
 	cmd.files.specFlagSet = true
 	return machines, "", nil
 }

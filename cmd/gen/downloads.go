@@ -7,7 +7,7 @@ import (
 
 // newDownloadCache is the user's cache, with a progress bar.
 func newDownloadCache(s *services) (*download.Cache, error) {
-	dir, err := download.UsualFolder()
+	dir, err := download.DefaultCacheDir()
 	return &download.Cache{Folder: dir, Progress: s.ui.bar.bytes, Notice: func(text string) {
 		s.ui.bar.clear()
 		s.ui.info(terminal.Masked(text))

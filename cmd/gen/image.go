@@ -61,7 +61,7 @@ func (cmd *imageCommand) writeImageScripts(dir string, result *generate.Result, 
 	if err != nil {
 		return err
 	}
-	scripts, without, err := bake.Scripts(machines, result.Machines)
+	scripts, without, err := bake.GenerateScripts(machines, result.Machines)
 	if err != nil {
 		return err
 	}

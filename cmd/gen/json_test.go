@@ -46,7 +46,7 @@ func TestJSONOfStoppedServe(t *testing.T) {
 	var stdout strings.Builder
 	cmd := serveCommand{services: newServices(printingTo(&stdout, io.Discard))}
 	cmd.ui.resultAsJSON = true
-	err := cmd.reportServeResult(serve.Stopped{Pending: []string{"w1"}})
+	err := cmd.reportServeResult(serve.StoppedError{Pending: []string{"w1"}})
 	if err == nil || !strings.Contains(stdout.String(), `"w1"`) || !strings.Contains(stdout.String(), `"stopped": true`) {
 		t.Error(stdout.String(), err)
 	}

@@ -94,7 +94,7 @@ func (cmd *kubeconfigCommand) revokeAccess(ctx context.Context, a kubeconfigFlag
 	if err != nil {
 		return err
 	}
-	r, err := cmd.cluster.connectForChange(local.Unnamed)
+	r, err := cmd.cluster.connectForChange(local.Unspecified)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 func main() {
-	vm.ServeIfAsked()
+	vm.RunNetworkProcessIfRequested()
 	askForLargePages()
 	lowerGCPercent()
 	runAndExit(newServices(currentProcessEnv()))

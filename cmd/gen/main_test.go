@@ -24,7 +24,7 @@ var update = flag.Bool("update", false, "rewrite what the scripts expect")
 
 func TestMain(m *testing.M) {
 	qemutest.RunIfAsked()
-	vm.ServeIfAsked()
+	vm.RunNetworkProcessIfRequested()
 	testscript.Main(isolatedTests{m}, map[string]func(){
 		"gen":        func() { runAndExit(newServices(released(""))) },
 		"gen-v1.2.0": func() { runAndExit(newServices(released("v1.2.0"))) },

@@ -38,7 +38,7 @@ func newOnlineChecker(s *services, limits online.Limits) online.Checker {
 }
 
 // checkDownloadsBeforeBoot asks the servers for the downloads of new machines.
-func (cmd *upCommand) checkDownloadsBeforeBoot(ctx context.Context, fresh local.Fresh) error {
+func (cmd *upCommand) checkDownloadsBeforeBoot(ctx context.Context, fresh local.NewMachines) error {
 	if cmd.noOnlineCheck {
 		return nil
 	}

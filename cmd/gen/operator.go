@@ -88,7 +88,7 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the rendezvous refused
 }
 
 func (cmd *revokeCommand) run(c *cobra.Command, args []string) error {
-	return cmd.cluster.about(args, local.Unnamed, func(r *operate.Cluster) error {
+	return cmd.cluster.about(args, local.Unspecified, func(r *operate.Cluster) error {
 		meant, all, err := r.Revoke(c.Context(), args[0])
 		if err != nil {
 			return err
@@ -117,7 +117,7 @@ func (cn *clusterConnector) listRevoked(r *operate.Cluster, add, remove []string
 }
 
 // about connects for a command about one node or one pool.
-func (cn *clusterConnector) about(args []string, usual local.Target, do func(*operate.Cluster) error) error {
+func (cn *clusterConnector) about(args []string, usual local.ClusterKind, do func(*operate.Cluster) error) error {
 	if len(args) == 0 {
 		return wrongUsage("name a node or pool")
 	}

@@ -34,7 +34,7 @@ type processEnv struct {
 
 func currentProcessEnv() *processEnv {
 	return &processEnv{getenv: os.Getenv, stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr, release: version.Current(), now: time.Now,
-		rendezvousBinary: project.BuiltinRendezvousBinary, host: vm.ThisHost(), dial: new(net.Dialer).DialContext}
+		rendezvousBinary: project.BuiltinRendezvousBinary, host: vm.CurrentHost(), dial: new(net.Dialer).DialContext}
 }
 
 // path resolves a file name from the command line or the environment. It keeps a trailing separator, which marks a directory.

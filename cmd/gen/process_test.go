@@ -26,7 +26,7 @@ type isolatedTests struct{ *testing.M }
 func (m isolatedTests) Run() int {
 	empty, err := os.MkdirTemp("", "gen")
 	for name, value := range map[string]string{
-		vm.StateVariable: filepath.Join(empty, "state"), download.FolderVariable: filepath.Join(empty, "cache"),
+		vm.StateDirEnvVar: filepath.Join(empty, "state"), download.CacheDirEnvVar: filepath.Join(empty, "cache"),
 		"KUBECONFIG": "", "SUDO_UID": "", "GIT_CONFIG_GLOBAL": os.DevNull,
 	} {
 		err = errors.Join(err, os.Setenv(name, value))

@@ -40,7 +40,7 @@ func (cmd *pruneCommand) run(_ *cobra.Command, ids []string) error {
 	if err != nil {
 		return err
 	}
-	do := vm.Images
+	do := vm.ListCachedImages
 	if cmd.delete {
 		do = vm.Prune
 	}
@@ -66,20 +66,20 @@ func (cmd *pruneCommand) printImages(dir string, images []vm.CachedImage, ids []
 	for _, i := range images {
 		sizes[i.State] += i.Bytes
 		state := strings.TrimSuffix(i.State+": "+i.Reason, ": ")
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", i.ID, terminal.Masked(cmp.Or(i.Name, "-")), vm.Bytes(i.Bytes), terminal.Masked(state))
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", i.ID, terminal.Masked(cmp.Or(i.Name, "-")), vm.FormatBytes(i.Bytes), terminal.Masked(state))
 	}
 	_ = table.Flush() // a Buffer never fails
 	if _, err := text.WriteTo(cmd.ui.listing); err != nil {
 		return err
 	}
-	if _, some := sizes[vm.Unsure]; some {
+	if _, some := sizes[vm.ImageMaybeUsed]; some {
 		cmd.ui.info(executableName() + " prune -delete ID deletes an image that is marked unsure")
 	}
-	if size, some := sizes[vm.Unused]; some {
-		cmd.ui.infof("%s frees %s", cmd.hints.command(append([]string{"prune", "-delete"}, ids...)...), vm.Bytes(size))
+	if size, some := sizes[vm.ImageUnused]; some {
+		cmd.ui.infof("%s frees %s", cmd.hints.command(append([]string{"prune", "-delete"}, ids...)...), vm.FormatBytes(size))
 	}
-	if size, some := sizes[vm.Deleted]; some {
-		cmd.ui.infof("freed %s in %s", vm.Bytes(size), dir)
+	if size, some := sizes[vm.ImageDeleted]; some {
+		cmd.ui.infof("freed %s in %s", vm.FormatBytes(size), dir)
 		return nil
 	}
 	cmd.ui.info("nothing was deleted in " + dir)

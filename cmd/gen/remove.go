@@ -72,7 +72,7 @@ func trimNodePrefix(name string) string {
 }
 
 func (cmd *removeCommand) removeNode(ctx context.Context, request remove.Removal) error {
-	r, err := cmd.cluster.connect(local.Unnamed)
+	r, err := cmd.cluster.connect(local.Unspecified)
 	if err != nil {
 		return err
 	}

@@ -130,8 +130,8 @@ func (cmd *restoreCommand) printMachinesToBoot(result *generate.Result) {
 
 // connectToRestore returns the real cluster. The virtual machines are restored by gen up, which makes them.
 func (cmd *restoreCommand) connectToRestore(file, signer string) (*operate.Cluster, error) {
-	result, machines, err := cmd.cluster.chooseCluster(local.Unnamed)
-	if errors.Is(err, local.ErrUnnamed) || machines != nil {
+	result, machines, err := cmd.cluster.chooseCluster(local.Unspecified)
+	if errors.Is(err, local.ErrAmbiguousCluster) || machines != nil {
 		words := []string{file}
 		if cmd.files.out != cmd.proc.path(defaultOutDir) {
 			words = append(words, "-out", cmd.files.out)

@@ -55,7 +55,7 @@ func (cmd *applyCommand) rotateSecrets(ctx context.Context, c *cobra.Command) er
 		return err
 	}
 	var both operate.Rotation
-	if both.New, err = cmd.cluster.connect(local.Unnamed); err != nil {
+	if both.New, err = cmd.cluster.connect(local.Unspecified); err != nil {
 		return err
 	}
 	defer both.New.Close()

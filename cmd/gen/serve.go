@@ -28,7 +28,7 @@ type serveCommand struct {
 
 func newServeCommand(s *services) *cobra.Command {
 	cmd := &serveCommand{services: s}
-	cmd.server.Archive = debian.Archive{Apt: debian.AptFolder, Template: debian.AptTemplate}
+	cmd.server.Archive = debian.Archive{Apt: debian.AptConfigDir, Template: debian.AptTemplatePath}
 	c := &cobra.Command{
 		Use:   "serve -spec cluster.yaml [-reinstall NODE] [-keep]",
 		Short: "Install blank machines by PXE network boot",
@@ -60,7 +60,7 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 stopped before the clu
 }
 
 func (cmd *serveCommand) run(c *cobra.Command, _ []string) error {
-	user, err := serve.ActAsUser()
+	user, err := serve.SwitchToSudoUser()
 	if err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (cmd *serveCommand) install(ctx context.Context, run *serve.Command, from s
 	if cmd.ui.resultAsJSON {
 		table = cmd.ui.stderr
 	}
-	screen := &serve.Screen{LiveText: terminal.LiveText{Out: table, Size: terminal.Size(table)}, Now: cmd.proc.now}
+	screen := &serve.StatusPrinter{LiveText: terminal.LiveText{Out: table, Size: terminal.Size(table)}, Now: cmd.proc.now}
 	run.Show = screen.Show
 	err = run.Run(ctx)
 	cmd.ui.bar.clear()
@@ -123,7 +123,7 @@ func (cmd *serveCommand) writeOutputForServe(ctx context.Context, restore backup
 }
 
 func (cmd *serveCommand) reportServeResult(err error) error {
-	var stopped serve.Stopped
+	var stopped serve.StoppedError
 	switch {
 	case err == nil:
 		cmd.ui.successf("every node is Ready")

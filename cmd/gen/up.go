@@ -21,7 +21,7 @@ import (
 
 // upFlags are the flags of gen up.
 type upFlags struct {
-	local.Config
+	local.UpConfig
 	memory, cpus, disk, forwards []string
 }
 
@@ -117,7 +117,7 @@ func (cmd *upCommand) run(c *cobra.Command, _ []string) error {
 		}
 		return osimage.Get(ctx, cache, p, architecture, own)
 	}
-	ready, err := local.Up(ctx, cmd.buildUpConfig(cmd.flags.Config, c.Flags().Changed("timeout")))
+	ready, err := local.Up(ctx, cmd.buildUpConfig(cmd.flags.UpConfig, c.Flags().Changed("timeout")))
 	cmd.ui.bar.clear()
 	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("interrupted. Started machines keep running: %s resumes, and %s stops them", cmd.hints.command("up"),
@@ -131,7 +131,7 @@ func (cmd *upCommand) run(c *cobra.Command, _ []string) error {
 		"context": ready.Saved.Context})
 }
 
-func (cmd *upCommand) reportReady(ready local.Ready) {
+func (cmd *upCommand) reportReady(ready local.UpResult) {
 	cmd.ui.successf("%s is Ready: %s", ready.Name, pluralize(ready.Nodes, "node"))
 	local := cmd.proc.kubectlCommandLine(ready.Kubeconfig, ready.Saved) + " get nodes"
 	if ready.KubectlNode == "" {
@@ -167,7 +167,7 @@ func (cmd *upCommand) findOrCreateSpec(c *cobra.Command) error {
 }
 
 // buildUpConfig adds this computer and the messages to the flags.
-func (cmd *upCommand) buildUpConfig(config local.Config, timeoutNamed bool) local.Config {
+func (cmd *upCommand) buildUpConfig(config local.UpConfig, timeoutNamed bool) local.UpConfig {
 	config.Project = cmd.files.project()
 	config.Options = cmd.cluster.operateOptions()
 	config.Ask = cmd.checkDownloadsBeforeBoot

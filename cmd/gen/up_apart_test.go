@@ -36,7 +36,7 @@ func inOwnNetwork(t *testing.T, address string) bool {
 	return inOwnProcess(t, ownNetwork(address)...)
 }
 
-func stateFile(name string) string { return filepath.Join(os.Getenv(vm.StateVariable), "k8s", name) }
+func stateFile(name string) string { return filepath.Join(os.Getenv(vm.StateDirEnvVar), "k8s", name) }
 
 // filesIn returns the names and contents of all files below a folder.
 func (d *desk) filesIn(folder string) string {
@@ -348,8 +348,8 @@ func TestRehearsalKeepsItsBackupsApart(t *testing.T) {
 	machines := &vm.Cluster{Folder: "/state/k8s"}
 	for want, a := range map[string]applyFlags{
 		".":                  {backupFlag: "."},
-		"/state/k8s/backups": {backupFlag: ".", running: local.Running{Machines: machines}},
-		"mine":               {backupFlag: "mine", backupFlagSet: true, running: local.Running{Machines: machines}},
+		"/state/k8s/backups": {backupFlag: ".", running: local.RunningCluster{Machines: machines}},
+		"mine":               {backupFlag: "mine", backupFlagSet: true, running: local.RunningCluster{Machines: machines}},
 	} {
 		a.services = newServices(released(""))
 		if got := a.backupDir(); got != want {

@@ -31,7 +31,7 @@ gen down -cluster NAME stops a cluster, and deletes it with -delete.`,
 }
 
 func (cmd *clustersCommand) run(*cobra.Command, []string) error {
-	all, err := vm.List()
+	all, err := vm.ListClusters()
 	if err != nil {
 		return err
 	}
@@ -41,9 +41,9 @@ func (cmd *clustersCommand) run(*cobra.Command, []string) error {
 	return cmd.printClusters(all)
 }
 
-func (cmd *clustersCommand) printClusters(all []vm.Usage) error {
+func (cmd *clustersCommand) printClusters(all []vm.ClusterUsage) error {
 	if len(all) == 0 {
-		dir, _ := vm.StateFolder() // it was just read
+		dir, _ := vm.StateDir() // it was just read
 		cmd.ui.infof("%s has no clusters: %s up creates one", dir, executableName())
 		return nil
 	}
@@ -52,8 +52,8 @@ func (cmd *clustersCommand) printClusters(all []vm.Usage) error {
 	fmt.Fprintln(table, "CLUSTER\tMACHINES\tCPUS\tMEMORY\tDISK\tSPEC")
 	for _, c := range all {
 		fmt.Fprintf(table, "%s\t%s\t%d\t%s\t%s\t%s\n", terminal.Masked(c.Name), summarizeVMStates(c.Machines), c.CPUs,
-			vm.Bytes(c.MemoryBytes),
-			vm.Bytes(c.DiskBytes), terminal.Masked(c.Spec))
+			vm.FormatBytes(c.MemoryBytes),
+			vm.FormatBytes(c.DiskBytes), terminal.Masked(c.Spec))
 	}
 	_ = table.Flush() // a Buffer never fails
 	_, err := text.WriteTo(cmd.ui.listing)

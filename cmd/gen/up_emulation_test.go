@@ -12,7 +12,7 @@ import (
 )
 
 func hasEmulationSettings(d *desk, node string) bool {
-	file := filepath.Join(os.Getenv(vm.StateVariable), "k8s/boot-configs/nodes", node, "files/etc/muster/kubeadm-join.yaml")
+	file := filepath.Join(os.Getenv(vm.StateDirEnvVar), "k8s/boot-configs/nodes", node, "files/etc/muster/kubeadm-join.yaml")
 	return strings.Contains(d.read(file), "timeouts:") || strings.Contains(d.read(file), "NumCPU")
 }
 

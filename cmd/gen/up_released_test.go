@@ -36,7 +36,7 @@ func copyReleasedUp(t *testing.T) string {
 // withReleasedMachines is withMachines for the machines cp1 and w1 of a035e59e, which are off.
 func withReleasedMachines(t *testing.T) (*desk, func(code int, pattern string, args ...string) string) {
 	d, gen := withMachinesAt(t, deskIn(t, copyReleasedUp(t)))
-	d.must(os.Rename("state/k8s", filepath.Join(os.Getenv(vm.StateVariable), "k8s")))
+	d.must(os.Rename("state/k8s", filepath.Join(os.Getenv(vm.StateDirEnvVar), "k8s")))
 	return d, gen
 }
 
@@ -45,7 +45,7 @@ func TestUpKeepsMachinesOfRelease(t *testing.T) {
 		return
 	}
 	d, gen := withReleasedMachines(t)
-	folder := filepath.Join(os.Getenv(vm.StateVariable), "k8s")
+	folder := filepath.Join(os.Getenv(vm.StateDirEnvVar), "k8s")
 	seed := d.read(folder + "/machines/cp1/seed.iso")
 	gen(3, `older gen created these .* real cluster's credentials.* down -delete && \S+ up\n`+
 		`.*started cp1.*started w1 at 10.0.0.2: 2 CPUs, 1 GiB`, "up", "-timeout", "1ms")

@@ -43,7 +43,7 @@ func (d *desk) becomeLocal() {
 func withMachinesAt(t *testing.T, d *desk) (*desk, func(code int, pattern string, args ...string) string) {
 	state, err := os.MkdirTemp("", "up") // the name of a test would make the sockets' paths too long
 	d.must(err)
-	t.Setenv(vm.StateVariable, state)
+	t.Setenv(vm.StateDirEnvVar, state)
 	t.Setenv("MUSTER_CACHE", d.dir+"/cache")
 	t.Chdir(d.dir)
 	d.process.dir = ""

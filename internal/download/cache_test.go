@@ -164,7 +164,7 @@ func TestTheNextRunGoesOn(t *testing.T) {
 		switch {
 		case n == 0:
 			cut(w, content[:1000])
-		case n <= tries:
+		case n <= maxRetries:
 			w.WriteHeader(http.StatusBadGateway)
 		default:
 			whole(n, w, r)
@@ -180,7 +180,7 @@ func TestTheNextRunGoesOn(t *testing.T) {
 	}
 	path, err := cache.File(t.Context(), address, sum256(content))
 	isFile(t, path, err, content)
-	s.wasAsked(t, append([]string{""}, slices.Repeat([]string{"bytes=1000-"}, tries+1)...)...)
+	s.wasAsked(t, append([]string{""}, slices.Repeat([]string{"bytes=1000-"}, maxRetries+1)...)...)
 }
 
 func TestARunThatWasKilledWithAWholePart(t *testing.T) {
@@ -219,14 +219,14 @@ func TestAnIndexWithoutItsServer(t *testing.T) {
 		if i == 4 {
 			s.Close()
 		}
-		if got, err := cache.Index(t.Context(), s.URL+"/SHA256SUMS"); string(got) != want || (err == nil) != (want != "") {
+		if got, err := cache.FetchIndex(t.Context(), s.URL+"/SHA256SUMS"); string(got) != want || (err == nil) != (want != "") {
 			t.Errorf("call %d: %q, %v; want %q", i, got, err, want)
 		}
 	}
 	if len(notices) != 2 || !strings.Contains(notices[1], "no answer") || !strings.Contains(notices[1], "taking its copy of 20") {
 		t.Errorf("the notices are %q", notices)
 	}
-	_, err := cache.Index(t.Context(), s.URL+"/other/SHA256SUMS")
+	_, err := cache.FetchIndex(t.Context(), s.URL+"/other/SHA256SUMS")
 	fails(t, err, "no answer")
 }
 
@@ -247,13 +247,13 @@ func TestAFolderInPlaceOfTheNetwork(t *testing.T) {
 	source := Source{URL: s.URL + "/13/os.img", Checksums: s.URL + "/13/SHA256SUMS"}
 	write(t, filepath.Join(cache.From, "SHA256SUMS"), []byte("of another system"))
 	write(t, filepath.Join(cache.From, "127.0.0.1/13/SHA256SUMS"), []byte(sum256(content)+"  os.img\n"))
-	_, _, err := cache.Get(t.Context(), source)
+	_, _, err := cache.FetchSource(t.Context(), source)
 	fails(t, err, "put it at "+filepath.Join(cache.From, "os.img"))
 	write(t, filepath.Join(cache.From, "os.img"), content[1:])
-	_, _, err = cache.Get(t.Context(), source)
+	_, _, err = cache.FetchSource(t.Context(), source)
 	fails(t, err, "its digest is wrong")
 	write(t, filepath.Join(cache.From, "os.img"), content)
-	path, _, err := cache.Get(t.Context(), source)
+	path, _, err := cache.FetchSource(t.Context(), source)
 	isFile(t, path, err, content)
 	s.wasAsked(t)
 }
@@ -261,15 +261,15 @@ func TestAFolderInPlaceOfTheNetwork(t *testing.T) {
 func TestANewReleaseLeavesTheOldFile(t *testing.T) {
 	s := serve(t, func(n int, w http.ResponseWriter, r *http.Request) {
 		release := content[n/2:]
-		if Name(r.URL.Path) == "SHA256SUMS" {
+		if URLBaseName(r.URL.Path) == "SHA256SUMS" {
 			fmt.Fprintln(w, sum256(release), "*os.img")
 		} else {
 			_, _ = w.Write(release)
 		}
 	})
 	cache, source := &Cache{Folder: t.TempDir()}, Source{URL: s.URL + "/os.img", Checksums: s.URL + "/SHA256SUMS"}
-	old, _, errOld := cache.Get(t.Context(), source)
-	newer, _, err := cache.Get(t.Context(), source)
+	old, _, errOld := cache.FetchSource(t.Context(), source)
+	newer, _, err := cache.FetchSource(t.Context(), source)
 	isFile(t, old, errOld, content)
 	isFile(t, newer, err, content[1:])
 }

@@ -25,30 +25,30 @@ type Source struct {
 	SHA256 string
 }
 
-// Get returns the path of what a source has today, and the file's own name.
-func (c *Cache) Get(ctx context.Context, s Source) (path, name string, err error) {
-	found := listed{url: s.URL, digest: s.SHA256}
+// FetchSource returns the path of what a source has today, and the file's own name.
+func (c *Cache) FetchSource(ctx context.Context, s Source) (path, name string, err error) {
+	found := checksumEntry{url: s.URL, digest: s.SHA256}
 	if s.SHA256 == "" {
-		list, err := c.Index(ctx, s.Checksums)
+		list, err := c.FetchIndex(ctx, s.Checksums)
 		if err != nil {
 			return "", "", err
 		}
-		if found, err = s.find(list); err != nil {
+		if found, err = s.findChecksumEntry(list); err != nil {
 			return "", "", err
 		}
 	}
 	path, err = c.File(ctx, found.url, found.digest)
-	return path, Name(found.url), err
+	return path, URLBaseName(found.url), err
 }
 
-// listed is one file of a list. Only stream metadata has its URL.
-type listed struct{ name, url, digest string }
+// checksumEntry is one file of a list. Only stream metadata has its URL.
+type checksumEntry struct{ name, url, digest string }
 
-func (s Source) find(list []byte) (listed, error) {
-	pattern := Name(s.URL)
+func (s Source) findChecksumEntry(list []byte) (checksumEntry, error) {
+	pattern := URLBaseName(s.URL)
 	wild := strings.Contains(pattern, "*")
-	all := parseList(list)
-	found := map[string]listed{}
+	all := parseChecksumList(list)
+	found := map[string]checksumEntry{}
 	for name, l := range all {
 		matches, _ := path.Match(strings.NewReplacer(`[`, `\[`, `?`, `\?`, `\`, `\\`).Replace(pattern), name) // that is well formed
 		// The list of a single file may call "latest" by its version.
@@ -59,9 +59,10 @@ func (s Source) find(list []byte) (listed, error) {
 	names := slices.Sorted(maps.Keys(found))
 	switch {
 	case len(names) == 0:
-		return listed{}, fmt.Errorf("%s has no SHA-256 or SHA-512 digest of %s", urltext.Hide(s.Checksums), pattern)
+		return checksumEntry{}, fmt.Errorf("%s has no SHA-256 or SHA-512 digest of %s", urltext.Hide(s.Checksums), pattern)
 	case len(names) > 1:
-		return listed{}, fmt.Errorf("%s has several files like %s: %q and %q", urltext.Hide(s.Checksums), pattern, names[0], names[1])
+		return checksumEntry{}, fmt.Errorf("%s has several files like %s: %q and %q", urltext.Hide(s.Checksums), pattern, names[0],
+			names[1])
 	}
 	l := found[names[0]]
 	switch {
@@ -75,43 +76,43 @@ func (s Source) find(list []byte) (listed, error) {
 }
 
 var (
-	plainLine  = regexp.MustCompile(`^([0-9a-fA-F]+)\s+\*?(\S.*)$`)
-	taggedLine = regexp.MustCompile(`^SHA2?-?(?:256|512) ?\((.+)\) ?= ?([0-9a-fA-F]+)$`)
+	checksumLinePattern       = regexp.MustCompile(`^([0-9a-fA-F]+)\s+\*?(\S.*)$`)
+	taggedChecksumLinePattern = regexp.MustCompile(`^SHA2?-?(?:256|512) ?\((.+)\) ?= ?([0-9a-fA-F]+)$`)
 )
 
-// parseList returns the files of a list by their last names. It passes over other digests, comments and signatures.
-func parseList(list []byte) map[string]listed {
-	all := map[string]listed{}
-	add := func(l listed) {
-		if hashOf(l.digest) != nil {
+// parseChecksumList returns the files of a list by their last names. It passes over other digests, comments and signatures.
+func parseChecksumList(list []byte) map[string]checksumEntry {
+	all := map[string]checksumEntry{}
+	add := func(l checksumEntry) {
+		if newHashForDigest(l.digest) != nil {
 			all[l.name] = l
 		}
 	}
 	list = decode.ToUTF8(list)
 	var stream any
 	if json.Unmarshal(list, &stream) == nil {
-		eachArtifact(stream, add)
+		walkStreamArtifacts(stream, add)
 		return all
 	}
 	for line := range strings.Lines(strings.TrimPrefix(string(list), "\ufeff")) {
 		line = strings.TrimSpace(line)
-		if m := plainLine.FindStringSubmatch(line); m != nil {
-			add(listed{name: path.Base(m[2]), digest: m[1]})
-		} else if m := taggedLine.FindStringSubmatch(line); m != nil {
-			add(listed{name: path.Base(m[1]), digest: m[2]})
+		if m := checksumLinePattern.FindStringSubmatch(line); m != nil {
+			add(checksumEntry{name: path.Base(m[2]), digest: m[1]})
+		} else if m := taggedChecksumLinePattern.FindStringSubmatch(line); m != nil {
+			add(checksumEntry{name: path.Base(m[1]), digest: m[2]})
 		}
 	}
 	return all
 }
 
-func eachArtifact(value any, add func(listed)) {
+func walkStreamArtifacts(value any, add func(checksumEntry)) {
 	object, _ := value.(map[string]any)
 	location, _ := object["location"].(string)
 	digest, _ := object["sha256"].(string)
 	if location != "" {
-		add(listed{name: Name(location), url: location, digest: digest})
+		add(checksumEntry{name: URLBaseName(location), url: location, digest: digest})
 	}
 	for _, key := range slices.Sorted(maps.Keys(object)) {
-		eachArtifact(object[key], add)
+		walkStreamArtifacts(object[key], add)
 	}
 }

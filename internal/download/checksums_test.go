@@ -36,7 +36,7 @@ var digests = strings.NewReplacer("RIGHT", sum256(content), "WRONG", sum256(nil)
 func TestListsOfChecksums(t *testing.T) {
 	for _, c := range lists {
 		t.Run(c.what, func(t *testing.T) {
-			got, err := Source{URL: folder + c.file, Checksums: folder + c.checksums}.find([]byte(digests.Replace(c.list)))
+			got, err := Source{URL: folder + c.file, Checksums: folder + c.checksums}.findChecksumEntry([]byte(digests.Replace(c.list)))
 			if !strings.HasPrefix(c.want, "https:") {
 				fails(t, err, c.want)
 			} else if err != nil || got.url != c.want || got.digest != sum256(content) {
@@ -51,7 +51,8 @@ func FuzzListOfChecksums(f *testing.F) {
 		f.Add(c.file, []byte(digests.Replace(c.list)))
 	}
 	f.Fuzz(func(t *testing.T, file string, list []byte) {
-		if got, err := (Source{URL: folder + file, Checksums: folder + "SUMS"}).find(list); err == nil && hashOf(got.digest) == nil {
+		if got, err := (Source{URL: folder + file, Checksums: folder + "SUMS"}).findChecksumEntry(list); err == nil &&
+			newHashForDigest(got.digest) == nil {
 			t.Errorf("found %+v, which has no digest", got)
 		}
 	})

@@ -21,8 +21,8 @@ type Client struct {
 	Least  int
 }
 
-// UsualClient gives up below 1,000 bytes a second, as machines do.
-var UsualClient = Client{Answer: 30 * time.Second, Least: 30_000}
+// DefaultClient gives up below 1,000 bytes a second, as machines do.
+var DefaultClient = Client{Answer: 30 * time.Second, Least: 30_000}
 
 // Request is what a Client asks for.
 type Request struct {
@@ -38,13 +38,13 @@ type Body struct {
 	// From is the place of its first byte in the file. Size is that of the whole file, or 0 if the server does not say it.
 	From, Size int64
 
-	ctx     context.Context
-	client  Client
-	from    io.Reader
-	stalled *time.Timer
-	end     func()
-	came    int64
-	lately  int
+	ctx             context.Context
+	client          Client
+	source          io.Reader
+	stallTimer      *time.Timer
+	release         func()
+	bytesRead       int64
+	bytesSinceReset int
 }
 
 var (
@@ -61,15 +61,15 @@ func (c Client) Open(outer context.Context, r Request) (*Body, error) {
 		ResponseHeaderTimeout: c.Answer, DisableKeepAlives: true, DisableCompression: true, // a digest is that of the file as it is sent
 	}
 	ctx, cancel := context.WithCancelCause(outer)
-	response, err := ask(ctx, &http.Client{Transport: transport, CheckRedirect: r.checkRedirect}, r)
+	response, err := sendRequest(ctx, &http.Client{Transport: transport, CheckRedirect: r.checkRedirect}, r)
 	if err != nil {
 		cancel(nil)
 		return nil, err
 	}
-	b := &Body{Size: max(response.ContentLength, 0), ctx: ctx, client: c, from: response.Body,
-		stalled: time.AfterFunc(c.Answer, func() { cancel(errStalled) })}
-	b.end = func() {
-		b.stalled.Stop()
+	b := &Body{Size: max(response.ContentLength, 0), ctx: ctx, client: c, source: response.Body,
+		stallTimer: time.AfterFunc(c.Answer, func() { cancel(errStalled) })}
+	b.release = func() {
+		b.stallTimer.Stop()
 		_ = response.Body.Close() // it was only read
 		cancel(nil)
 	}
@@ -83,39 +83,39 @@ func (c Client) Open(outer context.Context, r Request) (*Body, error) {
 		}
 		fallthrough
 	case r.From > 0 && status == http.StatusRequestedRangeNotSatisfiable:
-		b.end()
+		b.release()
 		return c.Open(outer, Request{URL: r.URL, Checked: r.Checked})
 	case status >= http.StatusInternalServerError:
-		err = outOfOrder(response.Status)
+		err = serverUnavailableError(response.Status)
 	case status == http.StatusNotFound || status == http.StatusGone:
-		err = gone(response.Status)
+		err = notFoundError(response.Status)
 	case status != http.StatusOK:
 		err = fmt.Errorf("the server answers %s", response.Status)
-	case kind == "text/html" && !strings.HasPrefix(path.Ext(Name(r.URL)), ".htm"):
+	case kind == "text/html" && !strings.HasPrefix(path.Ext(URLBaseName(r.URL)), ".htm"):
 		err = errors.New("the server returns a web page: use the URL of the file itself")
 	default:
 		return b, nil
 	}
-	b.end()
+	b.release()
 	return nil, err
 }
 
-// outOfOrder is the status of a server, or of a proxy, that cannot answer now.
-type outOfOrder string
+// serverUnavailableError is the status of a server, or of a proxy, that cannot answer now.
+type serverUnavailableError string
 
-func (s outOfOrder) Error() string      { return "the server answers " + string(s) }
-func (outOfOrder) Is(target error) bool { return target == errNoAnswer }
+func (s serverUnavailableError) Error() string      { return "the server answers " + string(s) }
+func (serverUnavailableError) Is(target error) bool { return target == errNoAnswer }
 
-// ErrGone is the cause if a server says that it does not have a file.
-var ErrGone = errors.New("the server does not have the file")
+// ErrNotFound is the cause if a server says that it does not have a file.
+var ErrNotFound = errors.New("the server does not have the file")
 
-// gone is the status of such a server.
-type gone string
+// notFoundError is the status of such a server.
+type notFoundError string
 
-func (s gone) Error() string      { return "the server answers " + string(s) }
-func (gone) Is(target error) bool { return target == ErrGone }
+func (s notFoundError) Error() string      { return "the server answers " + string(s) }
+func (notFoundError) Is(target error) bool { return target == ErrNotFound }
 
-func ask(ctx context.Context, client *http.Client, r Request) (*http.Response, error) {
+func sendRequest(ctx context.Context, client *http.Client, r Request) (*http.Response, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, r.URL, nil)
 	if err != nil {
 		return nil, errors.New("this is not a URL")
@@ -144,32 +144,32 @@ func (r Request) checkRedirect(next *http.Request, before []*http.Request) error
 }
 
 func (b *Body) Read(p []byte) (int, error) {
-	n, err := b.from.Read(p)
-	b.came += int64(n)
-	if b.lately += n; n > 0 && b.lately >= b.client.Least {
-		b.lately = 0
-		b.stalled.Reset(b.client.Answer)
+	n, err := b.source.Read(p)
+	b.bytesRead += int64(n)
+	if b.bytesSinceReset += n; n > 0 && b.bytesSinceReset >= b.client.Least {
+		b.bytesSinceReset = 0
+		b.stallTimer.Reset(b.client.Answer)
 	}
 	switch {
 	case err == nil || err == io.EOF:
 		return n, err
 	case errors.Is(context.Cause(b.ctx), errStalled):
-		return n, broken{fmt.Errorf("%w after %d bytes, for %s", errStalled, b.From+b.came, b.client.Answer)}
+		return n, interruptedError{fmt.Errorf("%w after %d bytes, for %s", errStalled, b.From+b.bytesRead, b.client.Answer)}
 	}
-	return n, broken{fmt.Errorf("only %d bytes came: %w", b.From+b.came, err)}
+	return n, interruptedError{fmt.Errorf("only %d bytes came: %w", b.From+b.bytesRead, err)}
 }
 
-// broken is the error of a download that has begun.
-type broken struct{ error }
+// interruptedError is the error of a download that has begun.
+type interruptedError struct{ error }
 
 // Close ends the download.
 func (b *Body) Close() error {
-	b.end()
+	b.release()
 	return nil
 }
 
-// Name returns the last name in the path of a URL.
-func Name(address string) string {
+// URLBaseName returns the last name in the path of a URL.
+func URLBaseName(address string) string {
 	if u, err := url.Parse(address); err == nil {
 		address = u.Path
 	}

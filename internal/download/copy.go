@@ -16,15 +16,15 @@ import (
 	"github.com/ulikunitz/xz"
 )
 
-// Own returns the path of a copy of the user's file, which stays as it is when that file changes.
-func (c *Cache) Own(ctx context.Context, name string) (string, error) {
-	file, size, err := openRegular(name)
+// ImportFile returns the path of a copy of the user's file, which stays as it is when that file changes.
+func (c *Cache) ImportFile(ctx context.Context, name string) (string, error) {
+	file, size, err := openRegularFile(name)
 	if err != nil {
 		return "", err
 	}
 	defer func() { _ = file.Close() }()
 	short := filepath.Base(name)
-	digest, err := c.digest(ctx, file, short, sha256.New())
+	digest, err := c.computeDigest(ctx, file, short, sha256.New())
 	if err != nil {
 		return "", err
 	}
@@ -32,20 +32,20 @@ func (c *Cache) Own(ctx context.Context, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return c.keep(ctx, digest, origin, func(part *os.File) error {
-		if err := writeFrom(part, 0, c.counted(ctx, file, "copying "+short, 0, size)); err != nil {
-			return discard(part, err)
+	return c.ensureCached(ctx, digest, origin, func(part *os.File) error {
+		if err := writeSparse(part, 0, c.newProgressReader(ctx, file, "copying "+short, 0, size)); err != nil {
+			return truncateOnError(part, err)
 		}
-		err := c.check(ctx, part, short, digest)
-		if errors.Is(err, errDigest) {
+		err := c.verifyDigest(ctx, part, short, digest)
+		if errors.Is(err, errDigestMismatch) {
 			err = fmt.Errorf("%s has changed while it was read: stop what writes to it", name)
 		}
-		return discard(part, err)
+		return truncateOnError(part, err)
 	})
 }
 
-// packers are known by the first bytes of their files.
-var packers = []struct {
+// decompressors are known by the first bytes of their files.
+var decompressors = []struct {
 	magic string
 	open  func(io.Reader) (io.Reader, error)
 }{
@@ -54,9 +54,9 @@ var packers = []struct {
 	{"BZh", func(r io.Reader) (io.Reader, error) { return bzip2.NewReader(r), nil }},
 }
 
-// Unpacked returns the path of what a kept file of xz, gzip or bzip2 holds. Of any other file it returns its own path.
-func (c *Cache) Unpacked(ctx context.Context, path string) (string, error) {
-	file, size, err := openRegular(path)
+// Decompress returns the path of what a kept file of xz, gzip or bzip2 holds. Of any other file it returns its own path.
+func (c *Cache) Decompress(ctx context.Context, path string) (string, error) {
+	file, size, err := openRegularFile(path)
 	if err != nil {
 		return "", err
 	}
@@ -65,17 +65,17 @@ func (c *Cache) Unpacked(ctx context.Context, path string) (string, error) {
 	if _, err := file.ReadAt(head, 0); err != nil && err != io.EOF {
 		return "", err
 	}
-	for _, packer := range packers {
+	for _, packer := range decompressors {
 		if !bytes.HasPrefix(head, []byte(packer.magic)) {
 			continue
 		}
-		return c.keep(ctx, filepath.Base(path)+unpackedEnding, "an unpacked file", func(part *os.File) error {
-			unpacked, err := packer.open(bufio.NewReaderSize(c.counted(ctx, file, "unpacking", 0, size), 1<<20))
+		return c.ensureCached(ctx, filepath.Base(path)+unpackedSuffix, "an unpacked file", func(part *os.File) error {
+			unpacked, err := packer.open(bufio.NewReaderSize(c.newProgressReader(ctx, file, "unpacking", 0, size), 1<<20))
 			if err != nil {
-				return discard(part, fmt.Errorf("cannot unpack it: %w", err))
+				return truncateOnError(part, fmt.Errorf("cannot unpack it: %w", err))
 			}
-			if err := writeFrom(part, 0, unpacked); err != nil {
-				return discard(part, fmt.Errorf("cannot unpack it: %w", err))
+			if err := writeSparse(part, 0, unpacked); err != nil {
+				return truncateOnError(part, fmt.Errorf("cannot unpack it: %w", err))
 			}
 			return nil
 		})
@@ -83,16 +83,16 @@ func (c *Cache) Unpacked(ctx context.Context, path string) (string, error) {
 	return path, nil
 }
 
-// discard empties a part after an error, if no later run can go on with it.
-func discard(part *os.File, err error) error {
+// truncateOnError empties a part after an error, if no later run can go on with it.
+func truncateOnError(part *os.File, err error) error {
 	if err != nil {
 		return errors.Join(err, part.Truncate(0))
 	}
 	return nil
 }
 
-// openRegular looks before it opens, because opening a pipe would wait.
-func openRegular(name string) (*os.File, int64, error) {
+// openRegularFile looks before it opens, because opening a pipe would wait.
+func openRegularFile(name string) (*os.File, int64, error) {
 	info, err := os.Stat(name)
 	if err != nil {
 		return nil, 0, err
@@ -104,18 +104,18 @@ func openRegular(name string) (*os.File, int64, error) {
 	return file, info.Size(), err
 }
 
-// writeFrom replaces the end of a file. Zeros become holes, because a raw image is mostly empty. After an error the file
+// writeSparse replaces the end of a file. Zeros become holes, because a raw image is mostly empty. After an error the file
 // ends with the last byte that came.
-func writeFrom(file *os.File, at int64, from io.Reader) error {
+func writeSparse(file *os.File, at int64, from io.Reader) error {
 	if err := file.Truncate(at); err != nil {
 		return err
 	}
 	block, zeros := make([]byte, 64<<10), make([]byte, 64<<10)
-	for at <= maxFile {
+	for at <= maxFileSize {
 		n, err := from.Read(block)
 		if !bytes.Equal(block[:n], zeros[:n]) {
 			if _, err := file.WriteAt(block[:n], at); err != nil {
-				return fmt.Errorf("%w; free up disk space, or specify another directory with %s", err, FolderVariable)
+				return fmt.Errorf("%w; free up disk space, or specify another directory with %s", err, CacheDirEnvVar)
 			}
 		}
 		at += int64(n)
@@ -126,12 +126,12 @@ func writeFrom(file *os.File, at int64, from io.Reader) error {
 			return errors.Join(err, file.Truncate(at))
 		}
 	}
-	return discard(file, fmt.Errorf("it is larger than %d GiB", maxFile>>30))
+	return truncateOnError(file, fmt.Errorf("it is larger than %d GiB", maxFileSize>>30))
 }
 
-// counted reports the progress of reading, and ends it with ctx.
-func (c *Cache) counted(ctx context.Context, from io.Reader, name string, done, all int64) io.Reader {
-	return reader(func(p []byte) (int, error) {
+// newProgressReader reports the progress of reading, and ends it with ctx.
+func (c *Cache) newProgressReader(ctx context.Context, from io.Reader, name string, done, all int64) io.Reader {
+	return readerFunc(func(p []byte) (int, error) {
 		if err := ctx.Err(); err != nil {
 			return 0, err
 		}
@@ -144,6 +144,6 @@ func (c *Cache) counted(ctx context.Context, from io.Reader, name string, done, 
 	})
 }
 
-type reader func([]byte) (int, error)
+type readerFunc func([]byte) (int, error)
 
-func (r reader) Read(p []byte) (int, error) { return r(p) }
+func (r readerFunc) Read(p []byte) (int, error) { return r(p) }

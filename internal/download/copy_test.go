@@ -14,9 +14,9 @@ import (
 func TestACopyStaysWhenTheFileChanges(t *testing.T) {
 	cache := &Cache{Folder: t.TempDir()}
 	file := write(t, filepath.Join(t.TempDir(), "os.img"), content)
-	old, errOld := cache.Own(t.Context(), file)
+	old, errOld := cache.ImportFile(t.Context(), file)
 	write(t, file, content[1:])
-	newer, err := cache.Own(t.Context(), file)
+	newer, err := cache.ImportFile(t.Context(), file)
 	isFile(t, old, errOld, content)
 	isFile(t, newer, err, content[1:])
 
@@ -26,9 +26,9 @@ func TestACopyStaysWhenTheFileChanges(t *testing.T) {
 			write(t, file, content[3:])
 		}
 	}
-	_, err = cache.Own(t.Context(), file)
+	_, err = cache.ImportFile(t.Context(), file)
 	fails(t, err, "has changed while it was read")
-	_, err = cache.Own(t.Context(), os.DevNull)
+	_, err = cache.ImportFile(t.Context(), os.DevNull)
 	fails(t, err, "is not a regular file")
 	if all := cache.has("*/*"); len(all) != 2 {
 		t.Errorf("the cache has %q", all)
@@ -49,9 +49,9 @@ func TestUnpacked(t *testing.T) {
 		{byXZ.Bytes()[:byXZ.Len()/2], nil}, {byGzip.Bytes()[:byGzip.Len()-1], nil},
 	} {
 		cache := &Cache{Folder: t.TempDir()}
-		path, err := cache.Own(t.Context(), write(t, filepath.Join(t.TempDir(), "os"), c.packed))
+		path, err := cache.ImportFile(t.Context(), write(t, filepath.Join(t.TempDir(), "os"), c.packed))
 		isFile(t, path, err, c.packed)
-		path, err = cache.Unpacked(t.Context(), path)
+		path, err = cache.Decompress(t.Context(), path)
 		if c.want != nil {
 			isFile(t, path, err, c.want)
 			continue

@@ -10,14 +10,14 @@ import (
 	"time"
 )
 
-func init() { pauseStep = 5 * time.Millisecond }
+func init() { retryBackoffStep = 5 * time.Millisecond }
 
 // When Wi-Fi or a VPN drops, the download breaks, and for a moment no new connection can be made either.
 func TestDownloadOutlastsShortOutage(t *testing.T) {
 	var back atomic.Int64
 	s := serve(t, func(n int, w http.ResponseWriter, r *http.Request) {
 		if n == 0 {
-			back.Store(time.Now().Add(20 * pauseStep).UnixNano())
+			back.Store(time.Now().Add(20 * retryBackoffStep).UnixNano())
 			cut(w, content[:300_000])
 		}
 		if time.Now().UnixNano() < back.Load() {
@@ -46,7 +46,7 @@ func lastGoodImage(t *testing.T, without string) {
 		}
 	})
 	c, source := &Cache{Folder: t.TempDir()}, Source{URL: s.URL + "/os.img", Checksums: s.URL + "/SHA256SUMS"}
-	path, _, err := c.GetOrLast(t.Context(), source)
+	path, _, err := c.FetchSourceWithFallback(t.Context(), source)
 	isFile(t, path, err, content)
 	digest.Store(sum256([]byte("a new release")))
 	if err := os.RemoveAll(c.Folder + "/" + without); err != nil {
@@ -55,7 +55,7 @@ func lastGoodImage(t *testing.T, without string) {
 	for _, cause := range []string{"its digest is wrong", "no answer"} {
 		var said string
 		c.Notice = func(text string) { said = text }
-		path, _, err = c.GetOrLast(t.Context(), source)
+		path, _, err = c.FetchSourceWithFallback(t.Context(), source)
 		isFile(t, path, err, content)
 		if !strings.Contains(said, cause) || !strings.Contains(said, "taking the os.img that an earlier run") {
 			t.Errorf("the notice is %q", said)
@@ -63,7 +63,7 @@ func lastGoodImage(t *testing.T, without string) {
 		s.Close()
 	}
 	source.SHA256 = sum256([]byte("a pinned release"))
-	_, _, err = c.GetOrLast(t.Context(), source)
+	_, _, err = c.FetchSourceWithFallback(t.Context(), source)
 	fails(t, err, "no answer")
 }
 
@@ -88,7 +88,7 @@ func TestListsOfPublishers(t *testing.T) {
 		if c.want == "" {
 			c.want = c.file
 		}
-		got, err := Source{URL: folder + c.file, Checksums: folder + c.checksums}.find([]byte(digests.Replace(c.list)))
+		got, err := Source{URL: folder + c.file, Checksums: folder + c.checksums}.findChecksumEntry([]byte(digests.Replace(c.list)))
 		if err != nil || got.url != folder+c.want || !strings.HasPrefix(got.digest, sum256(content)) {
 			t.Errorf("%s: %+v, %v", c.file, got, err)
 		}

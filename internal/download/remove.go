@@ -18,43 +18,43 @@ import (
 
 // The folder notes/DIGEST says where a kept file came from, and has a file for each symbolic link to it.
 const (
-	originNote = "origin"
-	linkNote   = "link-"
+	originFileName = "origin"
+	linkFilePrefix = "link-"
 
-	unpackedEnding = ".unpacked"
+	unpackedSuffix = ".unpacked"
 )
 
-// notesOf takes the path of a kept file.
-func notesOf(path string) string {
-	return filepath.Join(path, "../../notes", strings.TrimSuffix(filepath.Base(path), unpackedEnding))
+// metadataDir takes the path of a kept file.
+func metadataDir(path string) string {
+	return filepath.Join(path, "../../notes", strings.TrimSuffix(filepath.Base(path), unpackedSuffix))
 }
 
-// NoteLink records that a symbolic link leads to a kept file, which the file itself does not show.
-func NoteLink(path, link string) error {
+// RegisterSymlink records that a symbolic link leads to a kept file, which the file itself does not show.
+func RegisterSymlink(path, link string) error {
 	if filepath.Base(filepath.Dir(path)) != "files" { // it is in no cache
 		return nil
 	}
-	return durable.Replace(filepath.Join(notesOf(path), linkNote+keyOf(link)), []byte(link))
+	return durable.Replace(filepath.Join(metadataDir(path), linkFilePrefix+sha256Hex(link)), []byte(link))
 }
 
-// ForgetLink undoes NoteLink.
-func ForgetLink(path, link string) {
-	_ = os.Remove(filepath.Join(notesOf(path), linkNote+keyOf(link))) // a note that stays only keeps the file
+// UnregisterSymlink undoes RegisterSymlink.
+func UnregisterSymlink(path, link string) {
+	_ = os.Remove(filepath.Join(metadataDir(path), linkFilePrefix+sha256Hex(link))) // a note that stays only keeps the file
 }
 
 func (c *Cache) newLock() *flock.Flock {
 	return flock.New(filepath.Join(c.Folder, "lock"), flock.SetPermissions(0o644))
 }
 
-// hold keeps other runs from removing files until Close.
-func (c *Cache) hold(ctx context.Context) error {
+// acquireSharedLock keeps other runs from removing files until Close.
+func (c *Cache) acquireSharedLock(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.lock != nil {
 		return nil
 	}
 	if err := os.MkdirAll(c.Folder, 0o700); err != nil {
-		return fmt.Errorf("%w; specify another download directory with %s", err, FolderVariable)
+		return fmt.Errorf("%w; specify another download directory with %s", err, CacheDirEnvVar)
 	}
 	lock := c.newLock()
 	_, err := lock.TryRLockContext(ctx, 100*time.Millisecond)
@@ -75,8 +75,8 @@ func (c *Cache) Close() {
 	}
 }
 
-// Alone calls do while no other run uses the cache, and fails if one does.
-func (c *Cache) Alone(do func() error) error {
+// WithExclusiveLock calls do while no other run uses the cache, and fails if one does.
+func (c *Cache) WithExclusiveLock(do func() error) error {
 	if err := os.MkdirAll(c.Folder, 0o700); err != nil {
 		return err
 	}
@@ -100,21 +100,21 @@ type Entry struct {
 	Origin string
 	// Files are the whole file and what was unpacked from it. Parts are unfinished ones.
 	Files, Parts []string
-	// Links are those of NoteLink.
+	// Links are those of RegisterSymlink.
 	Links []string
 }
 
 // Entries returns the cache's own files, and none of another name.
 func (c *Cache) Entries() (all []*Entry, err error) {
 	byDigest := map[string]*Entry{}
-	for _, folder := range []string{"files", "partial"} {
-		files, err := os.ReadDir(filepath.Join(c.Folder, folder))
+	for _, dir := range []string{"files", "partial"} {
+		files, err := os.ReadDir(filepath.Join(c.Folder, dir))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
 		for _, file := range files {
-			digest := strings.TrimSuffix(file.Name(), unpackedEnding)
-			if hashOf(digest) == nil || !file.Type().IsRegular() {
+			digest := strings.TrimSuffix(file.Name(), unpackedSuffix)
+			if newHashForDigest(digest) == nil || !file.Type().IsRegular() {
 				continue
 			}
 			e := byDigest[digest]
@@ -123,8 +123,8 @@ func (c *Cache) Entries() (all []*Entry, err error) {
 				byDigest[digest] = e
 				all = append(all, e)
 			}
-			path := filepath.Join(c.Folder, folder, file.Name())
-			if folder == "files" {
+			path := filepath.Join(c.Folder, dir, file.Name())
+			if dir == "files" {
 				e.Files = append(e.Files, path)
 			} else {
 				e.Parts = append(e.Parts, path)
@@ -132,26 +132,26 @@ func (c *Cache) Entries() (all []*Entry, err error) {
 		}
 	}
 	for _, e := range all {
-		if err := e.readNotes(filepath.Join(c.Folder, "notes", e.Digest)); err != nil {
+		if err := e.readMetadata(filepath.Join(c.Folder, "notes", e.Digest)); err != nil {
 			return nil, err
 		}
 	}
 	return all, nil
 }
 
-func (e *Entry) readNotes(folder string) error {
-	notes, err := os.ReadDir(folder)
+func (e *Entry) readMetadata(dir string) error {
+	notes, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	for _, note := range notes {
-		text, err := os.ReadFile(filepath.Join(folder, note.Name()))
+		text, err := os.ReadFile(filepath.Join(dir, note.Name()))
 		switch {
 		case err != nil:
 			return err
-		case note.Name() == originNote:
+		case note.Name() == originFileName:
 			e.Origin = string(text)
-		case strings.HasPrefix(note.Name(), linkNote):
+		case strings.HasPrefix(note.Name(), linkFilePrefix):
 			e.Links = append(e.Links, string(text))
 		}
 	}

@@ -11,48 +11,48 @@ import (
 	"strings"
 )
 
-// AptFolder has the settings of this computer's apt.
-const AptFolder = "/etc/apt"
+// AptConfigDir has the settings of this computer's apt.
+const AptConfigDir = "/etc/apt"
 
-// AptTemplate describes Debian's archive for add-apt-repository. Ubuntu has it too, in the package python-apt-common.
-const AptTemplate = "/usr/share/python-apt/templates/Debian.info"
+// AptTemplatePath describes Debian's archive for add-apt-repository. Ubuntu has it too, in the package python-apt-common.
+const AptTemplatePath = "/usr/share/python-apt/templates/Debian.info"
 
-// templateMirror returns the first URL of Debian's main archive in such a file, if there is one.
-func templateMirror(file string) ([]string, error) {
-	lines, err := readLines(file)
+// readTemplateMirror returns the first URL of Debian's main archive in such a file, if there is one.
+func readTemplateMirror(file string) ([]string, error) {
+	lines, err := readUncommentedLines(file)
 	for _, line := range lines {
 		mirror, found := strings.CutPrefix(strings.TrimRight(line, "/"), "BaseURI: ")
-		if found && rank(mirror) == 0 {
+		if found && mirrorRank(mirror) == 0 {
 			return []string{mirror}, nil
 		}
 	}
 	return nil, err
 }
 
-// source is an entry of sources.list(5).
-type source struct{ uris, suites, components []string }
+// aptSource is an entry of sources.list(5).
+type aptSource struct{ uris, suites, components []string }
 
-// aptMirrors returns the URLs in the sources of apt that look like Debian's archive, the likeliest first. Only the
+// findAptMirrors returns the URLs in the sources of apt that look like Debian's archive, the likeliest first. Only the
 // signature proves that one is. The error names the files that could not be read.
-func aptMirrors(folder string) (mirrors []string, unread error) {
-	if folder == "" {
+func findAptMirrors(dir string) (mirrors []string, errRead error) {
+	if dir == "" {
 		return nil, nil
 	}
-	files := []string{filepath.Join(folder, "sources.list")}
-	parts := filepath.Join(folder, "sources.list.d")
+	files := []string{filepath.Join(dir, "sources.list")}
+	parts := filepath.Join(dir, "sources.list.d")
 	entries, err := os.ReadDir(parts)
 	if !errors.Is(err, fs.ErrNotExist) {
-		unread = err
+		errRead = err
 	}
 	for _, entry := range entries {
 		files = append(files, filepath.Join(parts, entry.Name()))
 	}
 	for _, file := range files {
-		sources, err := readSources(file)
-		unread = errors.Join(unread, err)
+		sources, err := readAptSources(file)
+		errRead = errors.Join(errRead, err)
 		for _, s := range sources {
-			found, err := s.mirrors()
-			unread = errors.Join(unread, err)
+			found, err := s.candidateMirrors()
+			errRead = errors.Join(errRead, err)
 			for _, mirror := range found {
 				if !slices.Contains(mirrors, mirror) {
 					mirrors = append(mirrors, mirror)
@@ -61,11 +61,11 @@ func aptMirrors(folder string) (mirrors []string, unread error) {
 		}
 	}
 	// Debian's mirrors have the archive at /debian, and others mostly have theirs below a folder.
-	slices.SortStableFunc(mirrors, func(a, b string) int { return cmp.Compare(rank(a), rank(b)) })
-	return mirrors, unread
+	slices.SortStableFunc(mirrors, func(a, b string) int { return cmp.Compare(mirrorRank(a), mirrorRank(b)) })
+	return mirrors, errRead
 }
 
-func rank(mirror string) int {
+func mirrorRank(mirror string) int {
 	u, err := url.Parse(mirror)
 	if err == nil && u.Path == "/debian" {
 		return 0
@@ -73,8 +73,8 @@ func rank(mirror string) int {
 	return 1
 }
 
-// readLines returns the lines of a file without comments. A file that is not there has none.
-func readLines(file string) (lines []string, err error) {
+// readUncommentedLines returns the lines of a file without comments. A file that is not there has none.
+func readUncommentedLines(file string) (lines []string, err error) {
 	data, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -89,20 +89,20 @@ func readLines(file string) (lines []string, err error) {
 	return lines, err
 }
 
-func readSources(file string) ([]source, error) {
+func readAptSources(file string) ([]aptSource, error) {
 	ending := filepath.Ext(file)
 	if ending != ".list" && ending != ".sources" {
 		return nil, nil
 	}
-	lines, err := readLines(file)
+	lines, err := readUncommentedLines(file)
 	if ending == ".list" {
-		return oneLineSources(lines), err
+		return parseOneLineSources(lines), err
 	}
-	return deb822Sources(lines), err
+	return parseDeb822Sources(lines), err
 }
 
-// oneLineSources reads: deb [OPTIONS] URI SUITE COMPONENT...
-func oneLineSources(lines []string) (sources []source) {
+// parseOneLineSources reads: deb [OPTIONS] URI SUITE COMPONENT...
+func parseOneLineSources(lines []string) (sources []aptSource) {
 	for _, line := range lines {
 		words := strings.Fields(line)
 		if len(words) < 4 || words[0] != "deb" {
@@ -114,20 +114,20 @@ func oneLineSources(lines []string) (sources []source) {
 			words = strings.Fields(rest)
 		}
 		if len(words) >= 3 {
-			sources = append(sources, source{words[:1], words[1:2], words[2:]})
+			sources = append(sources, aptSource{words[:1], words[1:2], words[2:]})
 		}
 	}
 	return sources
 }
 
-func deb822Sources(lines []string) (sources []source) {
+func parseDeb822Sources(lines []string) (sources []aptSource) {
 	fields, key := map[string][]string{}, ""
 	for _, line := range append(lines, "") {
 		switch {
 		case line == "":
 			enabled := strings.ToLower(strings.Join(fields["enabled"], " "))
 			if slices.Contains(fields["types"], "deb") && !slices.Contains([]string{"no", "false", "off", "0"}, enabled) {
-				sources = append(sources, source{fields["uris"], fields["suites"], fields["components"]})
+				sources = append(sources, aptSource{fields["uris"], fields["suites"], fields["components"]})
 			}
 			fields = map[string][]string{}
 		case line[0] == ' ', line[0] == '\t':
@@ -143,15 +143,15 @@ func deb822Sources(lines []string) (sources []source) {
 
 var codenames = []string{"buster", "bullseye", "bookworm", suite, "forky", "duke", "sid"}
 
-// mirrors returns the URLs of a source that can be Debian's archive. Many other archives have a suite "stable" too.
-func (s source) mirrors() (mirrors []string, unread error) {
+// candidateMirrors returns the URLs of a source that can be Debian's archive. Many other archives have a suite "stable" too.
+func (s aptSource) candidateMirrors() (mirrors []string, errRead error) {
 	if !slices.Contains(s.components, "main") {
 		return nil, nil
 	}
 	hasCodename := slices.ContainsFunc(s.suites, func(name string) bool { return slices.Contains(codenames, name) })
 	for _, uri := range s.uris {
-		urls, err := resolve(uri)
-		unread = errors.Join(unread, err)
+		urls, err := expandMirrorList(uri)
+		errRead = errors.Join(errRead, err)
 		for _, mirror := range urls {
 			mirror = strings.TrimRight(mirror, "/")
 			isHTTP := strings.HasPrefix(mirror, "http://") || strings.HasPrefix(mirror, "https://")
@@ -160,16 +160,16 @@ func (s source) mirrors() (mirrors []string, unread error) {
 			}
 		}
 	}
-	return mirrors, unread
+	return mirrors, errRead
 }
 
-// resolve returns the URI itself, or the URIs in the list of apt-transport-mirror(1) that it names.
-func resolve(uri string) (uris []string, err error) {
+// expandMirrorList returns the URI itself, or the URIs in the list of apt-transport-mirror(1) that it names.
+func expandMirrorList(uri string) (uris []string, err error) {
 	file, isList := strings.CutPrefix(uri, "mirror+file:")
 	if !isList {
 		return []string{uri}, nil
 	}
-	lines, err := readLines(filepath.Clean(file))
+	lines, err := readUncommentedLines(filepath.Clean(file))
 	for _, line := range lines {
 		words := strings.Fields(line)
 		if len(words) > 0 {

@@ -24,7 +24,7 @@ func TestFiles(t *testing.T) {
 	m := mirror(t)
 	check := func(pattern, want string) {
 		t.Helper()
-		files, err := m.Archive.Files(t.Context(), "amd64", "ipxe", pattern)
+		files, err := m.Archive.ExtractFiles(t.Context(), "amd64", "ipxe", pattern)
 		if got := fmt.Sprintf("%s", files); got != want || err != nil {
 			t.Fatalf("got %s and %v, want %s", got, err, want)
 		}
@@ -77,7 +77,8 @@ func TestOnlyWhatIsSignedCounts(t *testing.T) {
 	} {
 		m := mirror(t)
 		c.change(m)
-		if files, err := m.Archive.Files(t.Context(), "amd64", "ipxe", ".*"); !strings.Contains(fmt.Sprint(err), c.want) || files != nil {
+		if files, err := m.Archive.ExtractFiles(t.Context(), "amd64", "ipxe", ".*"); !strings.Contains(fmt.Sprint(err), c.want) ||
+			files != nil {
 			t.Errorf("%s: got %s and %v, want %q", c.name, files, err, c.want)
 		}
 	}
@@ -86,7 +87,7 @@ func TestOnlyWhatIsSignedCounts(t *testing.T) {
 func TestWhatIsMissing(t *testing.T) {
 	m := mirror(t)
 	for name, want := range map[string]string{"y": "has no package y for amd64", "ipxe": "package ipxe has no file a.efi"} {
-		if _, err := m.Archive.Files(t.Context(), "amd64", name, "a.efi"); !strings.Contains(fmt.Sprint(err), want) {
+		if _, err := m.Archive.ExtractFiles(t.Context(), "amd64", name, "a.efi"); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
@@ -101,7 +102,7 @@ func TestListByItsDigest(t *testing.T) {
 			m.Files[fmt.Sprintf("dists/trixie/main/binary-amd64/by-hash/SHA256/%x", sha256.Sum256(list.Data))] = list
 			m.Files[debiantest.List] = m.Files["pool/ipxe.deb"]
 		}
-		if _, err := m.Archive.Files(t.Context(), "amd64", "ipxe", ".*"); err != nil {
+		if _, err := m.Archive.ExtractFiles(t.Context(), "amd64", "ipxe", ".*"); err != nil {
 			t.Errorf("while the mirror is updated (%t): %v", updating, err)
 		}
 	}

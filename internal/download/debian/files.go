@@ -20,23 +20,23 @@ import (
 	"muster/internal/base/durable"
 )
 
-// Files returns the regular files of a package whose whole path, such as usr/lib/ipxe/undionly.kpxe, matches a regular
+// ExtractFiles returns the regular files of a package whose whole path, such as usr/lib/ipxe/undionly.kpxe, matches a regular
 // expression. It is an error if there is none. Unpacking is slow, so the result is kept in the cache.
-func (a *Archive) Files(ctx context.Context, architecture, name, pattern string) (map[string][]byte, error) {
-	address, digest, err := a.find(ctx, architecture, name)
+func (a *Archive) ExtractFiles(ctx context.Context, architecture, name, pattern string) (map[string][]byte, error) {
+	address, digest, err := a.findPackage(ctx, architecture, name)
 	if err != nil {
 		return nil, err
 	}
 	kept := filepath.Join(a.Cache.Folder, "packages", fmt.Sprintf("%x", sha256.Sum256([]byte(digest+pattern))))
-	files, err := readKept(kept)
+	files, err := readCachedFiles(kept)
 	if err == nil {
 		return files, nil
 	}
-	deb, err := a.file(ctx, address, digest)
+	deb, err := a.fetchFile(ctx, address, digest)
 	if err != nil {
 		return nil, err
 	}
-	files, err = a.unpack(ctx, deb, name, regexp.MustCompile("^(?:"+pattern+")$"))
+	files, err = a.unpackDeb(ctx, deb, name, regexp.MustCompile("^(?:"+pattern+")$"))
 	if err != nil {
 		return nil, fmt.Errorf("cannot unpack Debian's package %s: %w", name, err)
 	}
@@ -46,7 +46,7 @@ func (a *Archive) Files(ctx context.Context, architecture, name, pattern string)
 	return files, durable.Write(kept, func(file *os.File) error { return gob.NewEncoder(file).Encode(files) })
 }
 
-func readKept(name string) (files map[string][]byte, err error) {
+func readCachedFiles(name string) (files map[string][]byte, err error) {
 	file, err := os.Open(name)
 	if err != nil {
 		return nil, err
@@ -56,13 +56,13 @@ func readKept(name string) (files map[string][]byte, err error) {
 	return files, err
 }
 
-func (a *Archive) unpack(ctx context.Context, deb, name string, wanted *regexp.Regexp) (map[string][]byte, error) {
+func (a *Archive) unpackDeb(ctx context.Context, deb, name string, wanted *regexp.Regexp) (map[string][]byte, error) {
 	file, err := os.Open(deb)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = file.Close() }()
-	packed, err := member(file, "data.tar.xz")
+	packed, err := findArMember(file, "data.tar.xz")
 	if err != nil {
 		return nil, err
 	}
@@ -94,8 +94,8 @@ func (a *Archive) unpack(ctx context.Context, deb, name string, wanted *regexp.R
 	return nil, ctx.Err()
 }
 
-// member finds a file in an archive of ar, as deb(5) describes it.
-func member(file io.ReaderAt, name string) (*io.SectionReader, error) {
+// findArMember finds a file in an archive of ar, as deb(5) describes it.
+func findArMember(file io.ReaderAt, name string) (*io.SectionReader, error) {
 	header := make([]byte, 60)
 	for at := int64(len("!<arch>\n")); ; {
 		_, errRead := file.ReadAt(header, at)

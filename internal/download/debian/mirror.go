@@ -13,30 +13,30 @@ import (
 	"muster/internal/base/urltext"
 )
 
-const nameAMirror = "name a mirror of Debian with -mirror URL; Debian lists its mirrors at https://www.debian.org/mirror/list"
+const mirrorFlagHint = "name a mirror of Debian with -mirror URL; Debian lists its mirrors at https://www.debian.org/mirror/list"
 
-// mirrors returns the mirrors to try. The error names what could not be read.
-func (a *Archive) mirrors() ([]string, error) {
+// candidateMirrors returns the mirrors to try. The error names what could not be read.
+func (a *Archive) candidateMirrors() ([]string, error) {
 	switch {
 	case a.Mirror != "":
 		return []string{a.Mirror}, nil
 	case a.Cache.From != "":
-		return []string{mirrorIn(a.Cache.From)}, nil
+		return []string{offlineMirrorURL(a.Cache.From)}, nil
 	}
-	mirrors, unread := aptMirrors(a.Apt)
-	if len(mirrors) > 0 || unread != nil {
-		return mirrors, unread
+	mirrors, errRead := findAptMirrors(a.Apt)
+	if len(mirrors) > 0 || errRead != nil {
+		return mirrors, errRead
 	}
-	return templateMirror(a.Template)
+	return readTemplateMirror(a.Template)
 }
 
-// mirrorIn returns a URL by which the cache finds the archive in a folder that takes the place of the network. The
+// offlineMirrorURL returns a URL by which the cache finds the archive in a folder that takes the place of the network. The
 // folder has it as HOST/PATH of any mirror, or has the files by their last names.
-func mirrorIn(folder string) string {
+func offlineMirrorURL(dir string) string {
 	for _, pattern := range []string{"", "*/", "*/*/", "*/*/*/", "*/*/*/*/"} {
-		found, _ := fs.Glob(os.DirFS(folder), pattern+inRelease) // the pattern is valid
+		found, _ := fs.Glob(os.DirFS(dir), pattern+inReleasePath) // the pattern is valid
 		if len(found) > 0 {
-			return "/" + strings.TrimSuffix(found[0], inRelease)
+			return "/" + strings.TrimSuffix(found[0], inReleasePath)
 		}
 	}
 	return "/"
@@ -44,29 +44,29 @@ func mirrorIn(folder string) string {
 
 // Check fails if there is neither a mirror nor the index of an earlier run. It does not use the network.
 func (a *Archive) Check() error {
-	mirrors, unread := a.mirrors()
+	mirrors, errRead := a.candidateMirrors()
 	if len(mirrors) > 0 {
 		return nil
 	}
-	kept, _, err := a.keptRelease()
+	kept, _, err := a.findCachedRelease()
 	if err != nil || kept != nil {
 		return err
 	}
-	return errors.Join(errNoMirror, unread)
+	return errors.Join(errNoMirror, errRead)
 }
 
-var errNoMirror = errors.New("the installer comes from Debian's archive, which this computer's apt sources do not have: " + nameAMirror)
+var errNoMirror = errors.New("the installer comes from Debian's archive, which this computer's apt sources do not have: " + mirrorFlagHint)
 
-// open finds the index at the first mirror that has it, or else in the cache. A mirror that people have named has no
+// loadReleaseIndex finds the index at the first mirror that has it, or else in the cache. A mirror that people have named has no
 // substitute.
-func (a *Archive) open(ctx context.Context) error {
-	mirrors, _ := a.mirrors() // Check has told what cannot be read, if that matters
+func (a *Archive) loadReleaseIndex(ctx context.Context) error {
+	mirrors, _ := a.candidateMirrors() // Check has told what cannot be read, if that matters
 	var failures []error
 	for _, mirror := range mirrors {
-		signed, err := a.release(ctx, mirror)
+		signed, err := a.fetchInRelease(ctx, mirror)
 		if err == nil {
-			a.mirror = mirror
-			a.signed = signed
+			a.activeMirror = mirror
+			a.releaseIndex = signed
 			return nil
 		}
 		if a.Mirror != "" || ctx.Err() != nil {
@@ -74,7 +74,7 @@ func (a *Archive) open(ctx context.Context) error {
 		}
 		failures = append(failures, err)
 	}
-	kept, date, err := a.keptRelease()
+	kept, date, err := a.findCachedRelease()
 	switch {
 	case err != nil:
 		return err
@@ -83,7 +83,7 @@ func (a *Archive) open(ctx context.Context) error {
 	case kept == nil && a.Cache.From != "":
 		return failures[0]
 	case kept == nil:
-		return fmt.Errorf("no archive in this computer's apt sources has Debian 13: %s\n%w", nameAMirror, errors.Join(failures...))
+		return fmt.Errorf("no archive in this computer's apt sources has Debian 13: %s\n%w", mirrorFlagHint, errors.Join(failures...))
 	}
 	cause := "this computer's apt sources have no archive of Debian"
 	if failures != nil {
@@ -93,18 +93,18 @@ func (a *Archive) open(ctx context.Context) error {
 		a.Cache.Notice(fmt.Sprintf("%s; taking Debian's files of %s from the cache, and -mirror URL gets newer ones", cause,
 			date.Format(time.DateOnly)))
 	}
-	a.signed = kept
+	a.releaseIndex = kept
 	return nil
 }
 
-// keptRelease returns the signed part of the newest InRelease in the cache that has a list of packages with it, or nil.
+// findCachedRelease returns the signed part of the newest InRelease in the cache that has a list of packages with it, or nil.
 // It may be from any mirror.
-func (a *Archive) keptRelease() (signed []byte, date time.Time, err error) {
-	ring, err := a.keyring()
+func (a *Archive) findCachedRelease() (signed []byte, date time.Time, err error) {
+	ring, err := a.loadKeyring()
 	if err != nil {
 		return nil, date, err
 	}
-	indexes, err := a.Cache.Indexes()
+	indexes, err := a.Cache.ListIndexes()
 	if err != nil {
 		return nil, date, err
 	}
@@ -113,11 +113,11 @@ func (a *Archive) keptRelease() (signed []byte, date time.Time, err error) {
 		if err != nil {
 			return nil, date, err
 		}
-		signed, err := a.verify(ring, data, filepath.Base(index.Path))
+		signed, err := a.verifyInRelease(ring, data, filepath.Base(index.Path))
 		if err != nil {
 			continue // the cache has the checksums of images too
 		}
-		for _, listed := range lists(`[^/]+`).FindAllSubmatch(signed, -1) {
+		for _, listed := range packageListPattern(`[^/]+`).FindAllSubmatch(signed, -1) {
 			if a.Cache.Has(string(listed[1])) {
 				return signed, index.ModTime(), nil
 			}
@@ -126,20 +126,20 @@ func (a *Archive) keptRelease() (signed []byte, date time.Time, err error) {
 	return nil, date, nil
 }
 
-// file returns the path in the cache of a file of the archive.
-func (a *Archive) file(ctx context.Context, path, digest string) (string, error) {
-	if a.mirror == "" && !a.Cache.Has(digest) {
-		return "", fmt.Errorf("the cache lacks %s: %s", path, nameAMirror)
+// fetchFile returns the path in the cache of a file of the archive.
+func (a *Archive) fetchFile(ctx context.Context, path, digest string) (string, error) {
+	if a.activeMirror == "" && !a.Cache.Has(digest) {
+		return "", fmt.Errorf("the cache lacks %s: %s", path, mirrorFlagHint)
 	}
-	return a.Cache.File(ctx, below(a.mirror, path), digest)
+	return a.Cache.File(ctx, joinURL(a.activeMirror, path), digest)
 }
 
-// name is what messages call the archive.
-func (a *Archive) name() string {
-	if a.mirror == "" {
+// displayName is what messages call the archive.
+func (a *Archive) displayName() string {
+	if a.activeMirror == "" {
 		return "the index in the cache"
 	}
-	return urltext.Hide(below(a.mirror, ""))
+	return urltext.Hide(joinURL(a.activeMirror, ""))
 }
 
-func below(mirror, path string) string { return strings.TrimRight(mirror, "/") + "/" + path }
+func joinURL(mirror, path string) string { return strings.TrimRight(mirror, "/") + "/" + path }

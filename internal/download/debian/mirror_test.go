@@ -33,7 +33,7 @@ func fetch(t *testing.T, a *debian.Archive, name string) error {
 	if err != nil {
 		return err
 	}
-	_, err = a.Files(t.Context(), "amd64", name, ".*")
+	_, err = a.ExtractFiles(t.Context(), "amd64", name, ".*")
 	return err
 }
 

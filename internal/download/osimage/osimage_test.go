@@ -84,7 +84,7 @@ func TestEveryCurrentProfileNamesItsImages(t *testing.T) {
 			if (!strings.Contains(address, architecture) && !strings.Contains(address, machine)) || !isOf(name, address) {
 				t.Errorf("%s on %s has the image %q", name, architecture, address)
 			}
-			list := []byte(digest + "  " + download.Name(address))
+			list := []byte(digest + "  " + download.URLBaseName(address))
 			if strings.HasSuffix(source.Checksums.V, ".json") {
 				list, _ = json.Marshal(map[string]string{"location": address, "sha256": digest})
 			}
@@ -96,7 +96,7 @@ func TestEveryCurrentProfileNamesItsImages(t *testing.T) {
 				write(t, filepath.Join(cache.From, u.Host, u.Path), data)
 			}
 			got, err := Get(t.Context(), cache, p, architecture, "")
-			if want := (Image{got.Path, Raw, download.Name(address), 1 << 20}); err != nil || got != want {
+			if want := (Image{got.Path, Raw, download.URLBaseName(address), 1 << 20}); err != nil || got != want {
 				t.Errorf("%s on %s: %+v, %v", name, architecture, got, err)
 			}
 		}
@@ -110,7 +110,7 @@ func isOf(profile, address string) bool {
 		system = "rocky" + system[2:]
 	}
 	plain := strings.NewReplacer("-", "", ".", "", "linux", "", "stream", "", "genericcloud", "", "fedora-coreos", "fcos")
-	return strings.Contains(plain.Replace(strings.ToLower(download.Name(address))), system)
+	return strings.Contains(plain.Replace(strings.ToLower(download.URLBaseName(address))), system)
 }
 
 func TestTheImageOfAProfileThatExtendsAnAlias(t *testing.T) {

@@ -203,7 +203,7 @@ func (r *checkRun) cloudImageURL(ctx context.Context, s download.Source) (string
 	}
 	list, err := r.fetchFile(ctx, networkSettings{isGenRequest: true}, s.Checksums, maxManifestSize)
 	if err != nil {
-		return "", fmt.Errorf("its checksums %s: %w", download.Name(s.Checksums), err)
+		return "", fmt.Errorf("its checksums %s: %w", download.URLBaseName(s.Checksums), err)
 	}
-	return s.In(list)
+	return s.ResolveURL(list)
 }

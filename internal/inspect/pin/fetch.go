@@ -28,7 +28,7 @@ type Fetcher struct {
 }
 
 // DefaultFetcher has the limits of gen pin. An archive of all images of a cluster has some gigabytes.
-var DefaultFetcher = Fetcher{Client: download.UsualClient, Size: 32 << 30, AtOnce: 4}
+var DefaultFetcher = Fetcher{Client: download.DefaultClient, Size: 32 << 30, AtOnce: 4}
 
 // DigestResult is the answer for one URL.
 type DigestResult struct {

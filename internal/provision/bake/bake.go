@@ -25,10 +25,10 @@ type Script struct {
 	Notes []string
 }
 
-// Scripts returns a script for each profile and architecture of some machines. all are the machines of the whole
+// GenerateScripts returns a script for each profile and architecture of some machines. all are the machines of the whole
 // cluster. without are the profiles that get none, because they use Ignition.
-func Scripts(machines, all []plan.Machine) (scripts []Script, without []string, err error) {
-	for _, group := range groups(machines) {
+func GenerateScripts(machines, all []plan.Machine) (scripts []Script, without []string, err error) {
+	for _, group := range groupByProfileAndArch(machines) {
 		first := group[0]
 		name := first.Target.Profile.V
 		if first.Profile.Format.V != "cloud-init" {
@@ -48,8 +48,8 @@ func Scripts(machines, all []plan.Machine) (scripts []Script, without []string, 
 		for _, m := range group {
 			s.Machines = append(s.Machines, m.Config.Name)
 		}
-		i := imageOf(group, mirror.Of(first.Version, group, all).Images)
-		s.Text, err = i.script()
+		i := newImageBuilder(group, mirror.Of(first.Version, group, all).Images)
+		s.Text, err = i.renderScript()
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", s.Name, err)
 		}
@@ -59,8 +59,8 @@ func Scripts(machines, all []plan.Machine) (scripts []Script, without []string, 
 	return scripts, without, nil
 }
 
-// groups returns the machines by profile and architecture, in the order of the spec.
-func groups(machines []plan.Machine) (all [][]plan.Machine) {
+// groupByProfileAndArch returns the machines by profile and architecture, in the order of the spec.
+func groupByProfileAndArch(machines []plan.Machine) (all [][]plan.Machine) {
 	for _, m := range machines {
 		i := slices.IndexFunc(all, func(group []plan.Machine) bool {
 			return group[0].Target.Profile.V == m.Target.Profile.V && group[0].Target.Architecture.V == m.Target.Architecture.V

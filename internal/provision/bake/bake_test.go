@@ -60,7 +60,7 @@ func scriptsOf(t *testing.T, spec string) ([]Script, []string) {
 	if err != nil || problems.Failed() {
 		t.Fatal(err, problems.Sorted())
 	}
-	scripts, without, err := Scripts(result.Machines, result.Machines)
+	scripts, without, err := GenerateScripts(result.Machines, result.Machines)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,8 +127,9 @@ func TestSecrets(t *testing.T) {
 
 // A login goes only to its own host, also if two hosts look alike in the name of a variable.
 func TestVariablesOfSimilarHosts(t *testing.T) {
-	var i image
-	if got := []string{i.login("a-b.c"), i.login("a.b.c"), i.login("a-b.c:443")}; got[0] == got[1] || got[0] != got[2] {
+	var i imageBuilder
+	if got := []string{i.declareLoginVariable("a-b.c"), i.declareLoginVariable("a.b.c"),
+		i.declareLoginVariable("a-b.c:443")}; got[0] == got[1] || got[0] != got[2] {
 		t.Errorf("the variables are %v", got)
 	}
 }
@@ -174,8 +175,8 @@ func TestWhatGoesIntoAnImage(t *testing.T) {
 
 func TestWriteReplacesOnlyItsOwnFiles(t *testing.T) {
 	folder := t.TempDir()
-	scripts := []Script{{Name: "a.sh", Text: []byte(beginning + "new")}, {Name: "b.sh", Text: []byte(beginning + "new")}}
-	for old, replaced := range map[string]bool{"#!/bin/bash\n# mine\n": false, strings.ReplaceAll(beginning, "\n", "\r\n"): true} {
+	scripts := []Script{{Name: "a.sh", Text: []byte(scriptHeader + "new")}, {Name: "b.sh", Text: []byte(scriptHeader + "new")}}
+	for old, replaced := range map[string]bool{"#!/bin/bash\n# mine\n": false, strings.ReplaceAll(scriptHeader, "\n", "\r\n"): true} {
 		if err := os.WriteFile(filepath.Join(folder, "b.sh"), []byte(old), 0o644); err != nil {
 			t.Fatal(err)
 		}
@@ -209,7 +210,7 @@ func TestTextOfAProfileStaysText(t *testing.T) {
 			t.Errorf("%s: %v %v", setting, err, problems.Sorted())
 			continue
 		}
-		scripts, _, err := Scripts(result.Machines, result.Machines)
+		scripts, _, err := GenerateScripts(result.Machines, result.Machines)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -14,57 +14,59 @@ import (
 	"muster/internal/spec"
 )
 
-// image is what goes into one image.
-type image struct {
-	// model is the machine whose package sources, proxy and registries the script uses.
-	model    plan.Machine
-	settings map[string][]string
-	files    []node.File
-	// secrets are the variables that the script reads from its environment, each with its meaning.
-	secrets, notes []string
+// imageBuilder is what goes into one image.
+type imageBuilder struct {
+	// referenceMachine is the machine whose package sources, proxy and registries the script uses.
+	referenceMachine plan.Machine
+	settings         map[string][]string
+	files            []node.File
+	// secretVariables are the variables that the script reads from its environment, each with its meaning.
+	secretVariables, notes []string
 }
 
-// imageOf returns the image for machines of one profile and architecture. pull are their container images.
-func imageOf(machines []plan.Machine, pull []string) *image {
+// newImageBuilder returns the image for machines of one profile and architecture. pull are their container images.
+func newImageBuilder(machines []plan.Machine, pull []string) *imageBuilder {
 	installing := slices.DeleteFunc(slices.Clone(machines), func(m plan.Machine) bool { return m.Target.Packages.Preinstalled.V })
 	candidates := slices.Concat(installing, machines)
-	i := &image{model: candidates[max(0, slices.IndexFunc(installing, func(m plan.Machine) bool { return m.Target.IsControlPlane() }))]}
-	i.settings = i.model.Variables()
-	i.settings["ARCHITECTURE"] = []string{i.model.Target.Architecture.V}
-	for _, h := range i.model.Target.System.Hosts.Items {
+	i := &imageBuilder{referenceMachine: candidates[max(0,
+		slices.IndexFunc(installing, func(m plan.Machine) bool { return m.Target.IsControlPlane() }))]}
+	i.settings = i.referenceMachine.Variables()
+	i.settings["ARCHITECTURE"] = []string{i.referenceMachine.Target.Architecture.V}
+	for _, h := range i.referenceMachine.Target.System.Hosts.Items {
 		i.settings["HOSTS"] = append(i.settings["HOSTS"], h.Address.V.String()+" "+strings.Join(decode.Strings(h.Names), " "))
 	}
-	i.choosePackages(installing)
-	i.chooseModules(installing)
-	i.chooseFiles()
+	i.selectPackages(installing)
+	i.selectKernelModules(installing)
+	i.selectFiles()
 	i.settings["NEEDED_IMAGES"] = pull
-	if !i.pulls() {
-		i.note("the machines pull their container images at the first boot, because the script pulls none for %s", i.model.Runtime.Name)
+	if !i.pullsContainerImages() {
+		i.addNotef("the machines pull their container images at the first boot, because the script pulls none for %s",
+			i.referenceMachine.Runtime.Name)
 		return i
 	}
-	i.chooseArchives(machines)
+	i.selectPreloadArchives(machines)
 	return i
 }
 
-// pulls reports whether the image gets container images. CRI-O's would be wiped at the first boot.
-func (i *image) pulls() bool { return i.model.Runtime.Name != "crio" }
+// pullsContainerImages reports whether the image gets container images. CRI-O's would be wiped at the first boot.
+func (i *imageBuilder) pullsContainerImages() bool { return i.referenceMachine.Runtime.Name != "crio" }
 
-func (i *image) note(format string, args ...any) {
+func (i *imageBuilder) addNotef(format string, args ...any) {
 	i.notes = append(i.notes, fmt.Sprintf(format, args...))
 }
 
-// packageLists are the settings with packages.
-var packageLists = []string{"PACKAGES_BASE", "PACKAGES_RUNTIME", "PACKAGES_KUBERNETES", "PACKAGES_EXTRA"}
+// packageSettingNames are the settings with packages.
+var packageSettingNames = []string{"PACKAGES_BASE", "PACKAGES_RUNTIME", "PACKAGES_KUBERNETES", "PACKAGES_EXTRA"}
 
-// choosePackages keeps the packages that all machines install. Another one could start a service on machines that
+// selectPackages keeps the packages that all machines install. Another one could start a service on machines that
 // never asked for it, or conflict with theirs. keepalived is an exception: it does nothing without its configuration.
-func (i *image) choosePackages(machines []plan.Machine) {
+func (i *imageBuilder) selectPackages(machines []plan.Machine) {
 	wanted := map[string]int{}
 	var later []string
 	for _, m := range machines {
 		settings := m.Variables()
 		var own []string
-		for _, list := range packageLists {
+		for _, list := range packageSettingNames {
 			own = append(own, settings[list]...)
 		}
 		slices.Sort(own)
@@ -73,13 +75,13 @@ func (i *image) choosePackages(machines []plan.Machine) {
 		}
 		later = append(append(later, own...), decode.Strings(m.Target.Packages.Extra)...)
 	}
-	for _, list := range packageLists {
+	for _, list := range packageSettingNames {
 		i.settings[list] = slices.DeleteFunc(i.settings[list], func(name string) bool {
 			return wanted[name] < len(machines) && name != "keepalived"
 		})
 	}
-	i.chooseRuntime(machines)
-	for _, list := range packageLists {
+	i.selectRuntimePackages(machines)
+	for _, list := range packageSettingNames {
 		later = slices.DeleteFunc(later, func(name string) bool { return name == "" || slices.Contains(i.settings[list], name) })
 	}
 	for n, name := range later {
@@ -89,52 +91,53 @@ func (i *image) choosePackages(machines []plan.Machine) {
 	}
 	slices.Sort(later)
 	if len(later) > 0 {
-		i.note("the first boot installs %s: the image has only the packages that all its machines install by name",
+		i.addNotef("the first boot installs %s: the image has only the packages that all its machines install by name",
 			strings.Join(slices.Compact(later), ", "))
 	}
 }
 
-// chooseRuntime takes the profile's runtime if the machines have different ones, because the script needs one to pull.
-func (i *image) chooseRuntime(machines []plan.Machine) {
-	p := i.model.Profile.Packages
+// selectRuntimePackages takes the profile's runtime if the machines have different ones, because the script needs one to pull.
+func (i *imageBuilder) selectRuntimePackages(machines []plan.Machine) {
+	p := i.referenceMachine.Profile.Packages
 	chosenBy := func(m plan.Machine) []string {
 		_, chosen := p.RuntimeWith(decode.Strings(m.Target.Packages.Extra))
 		return slices.Sorted(slices.Values(chosen))
 	}
-	if !slices.ContainsFunc(machines, func(m plan.Machine) bool { return !slices.Equal(chosenBy(m), chosenBy(i.model)) }) {
+	if !slices.ContainsFunc(machines, func(m plan.Machine) bool { return !slices.Equal(chosenBy(m), chosenBy(i.referenceMachine)) }) {
 		return
 	}
 	kept, chosen := p.RuntimeWith(i.settings["PACKAGES_EXTRA"])
 	for n, name := range kept {
-		kept[n] = i.model.Version.Fill(name)
+		kept[n] = i.referenceMachine.Version.Fill(name)
 	}
 	i.settings["PACKAGES_RUNTIME"] = append(kept, chosen...)
 	i.settings["PACKAGES_HOLD"] = decode.Strings(p.Hold)
 }
 
-// chooseModules takes the kernel modules of all machines. Their package does nothing on a machine that loads none of them.
-func (i *image) chooseModules(machines []plan.Machine) {
+// selectKernelModules takes the kernel modules of all machines. Their package does nothing on a machine that loads none of them.
+func (i *imageBuilder) selectKernelModules(machines []plan.Machine) {
 	var modules []string
 	for _, m := range machines {
 		modules = append(modules, decode.Strings(m.Target.System.Modules)...)
 	}
 	slices.Sort(modules)
 	i.settings["MODULES"] = slices.Compact(modules)
-	if p := i.model.Profile.Packages; len(modules) > 0 && p.Manager.V == "apt" && p.KernelModules.Set {
+	if p := i.referenceMachine.Profile.Packages; len(modules) > 0 && p.Manager.V == "apt" && p.KernelModules.Set {
 		i.settings["EXTRA_MODULES"] = []string{p.KernelModules.V}
 	}
 }
 
-// chooseArchives takes the archives of images.preload of all machines, unless the first boot puts them in place.
-func (i *image) chooseArchives(machines []plan.Machine) {
+// selectPreloadArchives takes the archives of images.preload of all machines, unless the first boot puts them in place.
+func (i *imageBuilder) selectPreloadArchives(machines []plan.Machine) {
 	var paths, urls, digests, later, hidden []string
 	for _, m := range machines {
-		if slices.ContainsFunc(m.Target.System.Mounts.Items, func(f spec.FileSystem) bool { return below(dataRoot(m), f.Path.V) }) {
+		if slices.ContainsFunc(m.Target.System.Mounts.Items,
+			func(f spec.FileSystem) bool { return isUnderAnyDir(runtimeDataRoot(m), f.Path.V) }) {
 			hidden = append(hidden, m.Config.Name)
 		}
 		for _, a := range m.Target.Images.Preload.Items {
 			switch {
-			case a.Path.Set && isUsers(m, a.Path.V):
+			case a.Path.Set && isUserFile(m, a.Path.V):
 				later = append(later, a.Path.V)
 			case !slices.Contains(digests, a.SHA256.V):
 				paths = append(paths, a.Path.V)
@@ -148,31 +151,31 @@ func (i *image) chooseArchives(machines []plan.Machine) {
 	i.settings["IMAGE_SHA256"] = digests
 	slices.Sort(later)
 	if len(later) > 0 {
-		i.note("the first boot loads %s, which the spec's files bring", strings.Join(slices.Compact(later), ", "))
+		i.addNotef("the first boot loads %s, which the spec's files bring", strings.Join(slices.Compact(later), ", "))
 	}
 	if len(hidden) > 0 {
-		i.note("on %s a mount hides the baked container images, so the first boot fetches them again", strings.Join(hidden, ", "))
+		i.addNotef("on %s a mount hides the baked container images, so the first boot fetches them again", strings.Join(hidden, ", "))
 	}
 }
 
 // Folders with files that the script needs.
 var (
-	packageFolders  = []string{"/etc/apt", "/etc/yum.repos.d", "/etc/dnf", "/etc/yum", "/etc/yum.conf", "/etc/pki/rpm-gpg"}
-	registryFolders = []string{spec.RegistryFolder, "/etc/docker/certs.d"}
-	trustFolders    = []string{"/usr/local/share/ca-certificates", "/etc/pki/ca-trust/source/anchors"}
+	packageConfigPaths = []string{"/etc/apt", "/etc/yum.repos.d", "/etc/dnf", "/etc/yum", "/etc/yum.conf", "/etc/pki/rpm-gpg"}
+	registryConfigDirs = []string{spec.RegistryFolder, "/etc/docker/certs.d"}
+	caTrustDirs        = []string{"/usr/local/share/ca-certificates", "/etc/pki/ca-trust/source/anchors"}
 )
 
-// publicKeys matches a file with nothing but public keys of OpenPGP.
-var publicKeys = regexp.MustCompile(`^\s*(-----BEGIN PGP PUBLIC KEY BLOCK-----\s+((Version|Comment): .*\s+)*[A-Za-z0-9+/=\s]+` +
+// pgpPublicKeysPattern matches a file with nothing but public keys of OpenPGP.
+var pgpPublicKeysPattern = regexp.MustCompile(`^\s*(-----BEGIN PGP PUBLIC KEY BLOCK-----\s+((Version|Comment): .*\s+)*[A-Za-z0-9+/=\s]+` +
 	`-----END PGP PUBLIC KEY BLOCK-----\s*)+$`)
 
-// chooseFiles takes Muster's own files for package sources and registries. Of the user's files it takes only
+// selectFiles takes Muster's own files for package sources and registries. Of the user's files it takes only
 // certificates and public keys, because any other may have a secret.
-func (i *image) chooseFiles() {
+func (i *imageBuilder) selectFiles() {
 	var left []string
-	for _, f := range i.model.Config.Files {
-		switch trusted := below(f.Path, trustFolders...); {
-		case !trusted && !below(f.Path, packageFolders...) && !below(f.Path, registryFolders...):
+	for _, f := range i.referenceMachine.Config.Files {
+		switch trusted := isUnderAnyDir(f.Path, caTrustDirs...); {
+		case !trusted && !isUnderAnyDir(f.Path, packageConfigPaths...) && !isUnderAnyDir(f.Path, registryConfigDirs...):
 		case trusted || path.Ext(f.Path) == ".crt":
 			f.Contents, _, _ = spec.ExtractCertificates(f.Contents)
 			if f.Contents == nil {
@@ -183,31 +186,31 @@ func (i *image) chooseFiles() {
 			if trusted {
 				i.settings["TRUSTS"] = []string{"yes"}
 			}
-		case publicKeys.Match(f.Contents):
+		case pgpPublicKeysPattern.Match(f.Contents):
 			i.files = append(i.files, f)
-		case isUsers(i.model, f.Path) || (f.Secret && path.Base(f.Path) != "hosts.toml"):
+		case isUserFile(i.referenceMachine, f.Path) || (f.Secret && path.Base(f.Path) != "hosts.toml"):
 			left = append(left, f.Path)
 		default:
 			i.files = append(i.files, f)
 		}
 	}
 	for _, file := range i.settings["DOWNLOAD_PATHS"] {
-		if below(file, slices.Concat(packageFolders, registryFolders, trustFolders)...) {
+		if isUnderAnyDir(file, slices.Concat(packageConfigPaths, registryConfigDirs, caTrustDirs)...) {
 			left = append(left, file)
 		}
 	}
 	if len(left) > 0 {
-		i.note("your files may be secret, and are left out. If the script needs %s, set MUSTER_FILES to a folder that has them below it",
+		i.addNotef("your files may be secret, and are left out. If the script needs %s, set MUSTER_FILES to a folder that has them below it",
 			strings.Join(left, ", "))
 	}
 }
 
-// isUsers reports whether a file is one of the spec's files.
-func isUsers(m plan.Machine, file string) bool {
+// isUserFile reports whether a file is one of the spec's files.
+func isUserFile(m plan.Machine, file string) bool {
 	return slices.ContainsFunc(m.Target.Files.Items, func(f spec.File) bool { return f.Path.V == file })
 }
 
-// below reports whether a path is one of some folders, or in one.
-func below(file string, folders ...string) bool {
-	return slices.ContainsFunc(folders, func(folder string) bool { return strings.HasPrefix(file+"/", path.Clean(folder)+"/") })
+// isUnderAnyDir reports whether a path is one of some folders, or in one.
+func isUnderAnyDir(file string, dirs ...string) bool {
+	return slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(file+"/", path.Clean(dir)+"/") })
 }

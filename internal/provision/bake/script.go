@@ -10,44 +10,44 @@ import (
 	"muster/templates"
 )
 
-// beginning is the same in all scripts, and shows that gen has written a file.
-const beginning = "#!/bin/bash\n# gen image made this script. "
+// scriptHeader is the same in all scripts, and shows that gen has written a file.
+const scriptHeader = "#!/bin/bash\n# gen image made this script. "
 
-// ofFirstBoot are the settings of node.conf that the script's steps read. Others, such as the spec's commands, may have secrets.
-var ofFirstBoot = []string{"ARCHITECTURE", "BINARY_DIGESTS[]", "BINARY_EXTRACT[]", "BINARY_PATHS[]", "BINARY_URLS[]", "BIN_DIR",
+// firstBootSettingNames are the settings of node.conf that the script's steps read. Others, such as the spec's commands, may have secrets.
+var firstBootSettingNames = []string{"ARCHITECTURE", "BINARY_DIGESTS[]", "BINARY_EXTRACT[]", "BINARY_PATHS[]", "BINARY_URLS[]", "BIN_DIR",
 	"IMAGE_PATHS[]", "IMAGE_SHA256[]", "IMAGE_URLS[]", "KERNEL_MODULES", "KEY_FILES[]", "KEY_FINGERPRINTS[]", "KEY_URLS[]",
 	"KUBERNETES_VERSION", "PACKAGES_BASE[]", "PACKAGES_EXTRA[]", "PACKAGES_HOLD[]", "PACKAGES_KUBERNETES[]", "PACKAGES_RUNTIME[]",
 	"NEEDED_IMAGES[]", "RUNTIME", "RUNTIME_SERVICE", "SOURCES_KEPT[]", "SOURCES_OFF[]", "TIME_SERVICE", "TIME_OTHERS[]", "TIME_PACKAGE",
 	"EXTRA_MODULES", "MODULES[]", "OS_RELEASES[]"}
 
-// script returns the text of the script.
-func (i *image) script() ([]byte, error) {
-	if i.pulls() {
+// renderScript returns the text of the script.
+func (i *imageBuilder) renderScript() ([]byte, error) {
+	if i.pullsContainerImages() {
 		if err := i.configureRuntime(); err != nil {
 			return nil, err
 		}
 	}
-	proxy := i.assignments("HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY")
+	proxy := i.renderAssignments("HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY")
 	files := ""
 	for _, f := range i.files {
 		text := string(f.Contents)
 		if path.Base(f.Path) == "hosts.toml" {
-			text = withoutHeaders(text)
+			text = redactAuthHeaders(text)
 		}
-		word := i.word(text)
+		word := i.quoteWithoutSecrets(text)
 		mode := "644"
 		if word != shell.QuoteIfNeeded(text) { // it gets a secret
 			mode = "600"
 		}
 		files += "lend " + shell.QuoteIfNeeded(f.Path) + " " + mode + " " + word + "\n"
 	}
-	settings := i.assignments(slices.Concat(ofFirstBoot, templates.ImageVariables)...) + "SECRETS=("
-	for _, s := range i.secrets {
+	settings := i.renderAssignments(slices.Concat(firstBootSettingNames, templates.ImageVariables)...) + "SECRETS=("
+	for _, s := range i.secretVariables {
 		name, meaning, _ := strings.Cut(s, " ")
-		i.note("a secret is left out. If the script needs it, set %s to %s", name, meaning)
+		i.addNotef("a secret is left out. If the script needs it, set %s to %s", name, meaning)
 		settings += "\n" + shell.Quote(s)
 	}
-	steps, err := templates.ImageScript(i.steps())
+	steps, err := templates.ImageScript(i.requiredSteps())
 	// %q keeps the profile's name in the line of its comment.
 	return fmt.Appendf(nil, `%sIt has no secret.
 # Run it as root in a blank machine or chroot, which becomes an image for %q: see docs/images.md.
@@ -62,16 +62,16 @@ proxy_settings() {
 files() {
 %s:
 }
-%s`, beginning, i.model.Profile.Name.V, settings, proxy, files, steps), err
+%s`, scriptHeader, i.referenceMachine.Profile.Name.V, settings, proxy, files, steps), err
 }
 
-// assignments returns a line for each setting. Empty ones are there too, because the environment may have their names.
-func (i *image) assignments(names ...string) (text string) {
+// renderAssignments returns a line for each setting. Empty ones are there too, because the environment may have their names.
+func (i *imageBuilder) renderAssignments(names ...string) (text string) {
 	for _, name := range names {
 		name, isArray := strings.CutSuffix(name, "[]")
 		var words []string
 		for _, value := range i.settings[name] {
-			words = append(words, i.word(value))
+			words = append(words, i.quoteWithoutSecrets(value))
 		}
 		if isArray {
 			text += name + "=(" + strings.Join(words, " ") + ")\n"
@@ -82,11 +82,11 @@ func (i *image) assignments(names ...string) (text string) {
 	return text
 }
 
-// steps returns the steps that the image needs.
-func (i *image) steps() []templates.Step {
+// requiredSteps returns the steps that the image needs.
+func (i *imageBuilder) requiredSteps() []templates.Step {
 	has := func(setting string) bool { return len(i.settings[setting]) > 0 }
-	manager := i.model.Profile.Packages.Manager.V
-	if i.model.Target.Packages.Preinstalled.V {
+	manager := i.referenceMachine.Profile.Packages.Manager.V
+	if i.referenceMachine.Target.Packages.Preinstalled.V {
 		manager = ""
 	}
 	conditions := map[string]bool{
@@ -96,9 +96,9 @@ func (i *image) steps() []templates.Step {
 		"prepare/kernel-modules": manager == "yum" && has("KERNEL_MODULES"),
 		"prepare/packages-yum":   manager == "yum",
 		"prepare/binaries":       has("BINARY_PATHS"),
-		"image/runtime":          i.pulls(),
-		"prepare/images":         i.pulls() && has("IMAGE_SHA256"),
-		"image/pull":             i.pulls(),
+		"image/runtime":          i.pullsContainerImages(),
+		"prepare/images":         i.pullsContainerImages() && has("IMAGE_SHA256"),
+		"image/pull":             i.pullsContainerImages(),
 	}
 	return slices.DeleteFunc(slices.Clone(templates.ImageSteps), func(s templates.Step) bool {
 		needed, conditional := conditions[s.ID()]

@@ -10,25 +10,25 @@ import (
 	"muster/internal/base/shell"
 )
 
-// basicMark stands in a text for the login at a host, as basic authentication has it.
-func basicMark(host string) string { return "@@" + host + "@@" }
+// basicAuthPlaceholder stands in a text for the login at a host, as basic authentication has it.
+func basicAuthPlaceholder(host string) string { return "@@" + host + "@@" }
 
 var (
-	// secret matches a basicMark, a URL with a login, or a URL with a query, which may be a signature.
-	secret = regexp.MustCompile(`@@([^@\s]+)@@|\b([a-z][a-z0-9]*://)([^/?\s]*@)?([^/?\s"'@]+)([^?\s"]*)(\?[^\s"]*)?`)
-	// header matches a host of containerd's hosts.toml, up to the login in its header.
-	header     = regexp.MustCompile(`(\[host\."\w+://([^/"]+)[^\n]*\n(?:  .*\n)*?  header = \{Authorization = "Basic )[^"]*`)
-	notInNames = regexp.MustCompile(`[^A-Z0-9]`)
+	// secretPattern matches a basicAuthPlaceholder, a URL with a login, or a URL with a query, which may be a signature.
+	secretPattern = regexp.MustCompile(`@@([^@\s]+)@@|\b([a-z][a-z0-9]*://)([^/?\s]*@)?([^/?\s"'@]+)([^?\s"]*)(\?[^\s"]*)?`)
+	// authHeaderPattern matches a host of containerd's hosts.toml, up to the login in its header.
+	authHeaderPattern         = regexp.MustCompile(`(\[host\."\w+://([^/"]+)[^\n]*\n(?:  .*\n)*?  header = \{Authorization = "Basic )[^"]*`)
+	invalidEnvNameCharPattern = regexp.MustCompile(`[^A-Z0-9]`)
 )
 
-// withoutHeaders returns a hosts.toml with a basicMark for each login.
-func withoutHeaders(text string) string {
-	return header.ReplaceAllString(text, "${1}"+basicMark("${2}"))
+// redactAuthHeaders returns a hosts.toml with a basicAuthPlaceholder for each login.
+func redactAuthHeaders(text string) string {
+	return authHeaderPattern.ReplaceAllString(text, "${1}"+basicAuthPlaceholder("${2}"))
 }
 
-// word returns a text as one word of bash. The script takes the secrets in it from its environment. Every value and file
+// quoteWithoutSecrets returns a text as one word of bash. The script takes the secrets in it from its environment. Every value and file
 // passes through here.
-func (i *image) word(text string) string {
+func (i *imageBuilder) quoteWithoutSecrets(text string) string {
 	var b strings.Builder
 	plain := ""
 	add := func(code string) {
@@ -39,11 +39,11 @@ func (i *image) word(text string) string {
 		plain = ""
 	}
 	for {
-		at := secret.FindStringSubmatchIndex(text)
+		at := secretPattern.FindStringSubmatchIndex(text)
 		if at == nil {
 			break
 		}
-		part := secret.FindStringSubmatch(text)
+		part := secretPattern.FindStringSubmatch(text)
 		marked := part[1]
 		scheme := part[2]
 		login := part[3]
@@ -53,17 +53,17 @@ func (i *image) word(text string) string {
 		plain += text[:at[0]] + scheme
 		text = text[at[1]:]
 		if marked != "" {
-			add(`"$(basic ` + i.login(marked) + `)"`)
+			add(`"$(basic ` + i.declareLoginVariable(marked) + `)"`)
 		}
 		if login != "" {
-			add(`"$(in_url ` + i.login(host) + `)"`)
+			add(`"$(in_url ` + i.declareLoginVariable(host) + `)"`)
 		}
 		plain += host + file
 		if query == "" || file == "/pks/lookup" { // a key server's query names a public key
 			plain += query
 			continue
 		}
-		name := i.variable("MUSTER_QUERY_", path.Base(host+file), "what follows the ? of "+scheme+host+file)
+		name := i.declareSecretVariable("MUSTER_QUERY_", path.Base(host+file), "what follows the ? of "+scheme+host+file)
 		add(`"${` + name + `:+?$` + name + `}"`)
 	}
 	plain += text
@@ -74,24 +74,24 @@ func (i *image) word(text string) string {
 	return b.String()
 }
 
-// login returns the variable with the login at a host.
-func (i *image) login(host string) string {
+// declareLoginVariable returns the variable with the login at a host.
+func (i *imageBuilder) declareLoginVariable(host string) string {
 	host = strings.TrimSuffix(host, ":443")
 	if host == "registry-1.docker.io" {
 		host = "docker.io"
 	}
-	return i.variable("MUSTER_LOGIN_", host, "USER:PASSWORD for "+host)
+	return i.declareSecretVariable("MUSTER_LOGIN_", host, "USER:PASSWORD for "+host)
 }
 
-// variable returns the name of a variable for a secret. Different meanings get different names, or else a login could
+// declareSecretVariable returns the name of a variable for a secret. Different meanings get different names, or else a login could
 // be sent to another host.
-func (i *image) variable(prefix, subject, meaning string) string {
-	base := prefix + notInNames.ReplaceAllString(strings.ToUpper(subject), "_")
+func (i *imageBuilder) declareSecretVariable(prefix, subject, meaning string) string {
+	base := prefix + invalidEnvNameCharPattern.ReplaceAllString(strings.ToUpper(subject), "_")
 	for n, name := 2, base; ; n, name = n+1, fmt.Sprintf("%s_%d", base, n) {
-		if !slices.ContainsFunc(i.secrets, func(known string) bool { return strings.HasPrefix(known, name+" ") }) {
-			i.secrets = append(i.secrets, name+" "+meaning)
+		if !slices.ContainsFunc(i.secretVariables, func(known string) bool { return strings.HasPrefix(known, name+" ") }) {
+			i.secretVariables = append(i.secretVariables, name+" "+meaning)
 		}
-		if slices.Contains(i.secrets, name+" "+meaning) {
+		if slices.Contains(i.secretVariables, name+" "+meaning) {
 			return name
 		}
 	}

@@ -13,17 +13,17 @@ import (
 )
 
 // Write writes scripts into a folder. It replaces only files that it has written, and else writes nothing.
-func Write(folder string, scripts []Script) error {
+func Write(dir string, scripts []Script) error {
 	for _, s := range scripts {
-		if err := replaceable(filepath.Join(folder, s.Name)); err != nil {
+		if err := checkReplaceable(filepath.Join(dir, s.Name)); err != nil {
 			return err
 		}
 	}
-	if err := os.MkdirAll(folder, 0o755); err != nil {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
 	for _, s := range scripts {
-		err := durable.Write(filepath.Join(folder, s.Name), func(file *os.File) error {
+		err := durable.Write(filepath.Join(dir, s.Name), func(file *os.File) error {
 			_, err := file.Write(s.Text)
 			return errors.Join(err, file.Chmod(0o755))
 		})
@@ -34,8 +34,8 @@ func Write(folder string, scripts []Script) error {
 	return nil
 }
 
-// replaceable returns an error unless a file is missing, or is a script of gen. git may have changed its line ends.
-func replaceable(name string) error {
+// checkReplaceable returns an error unless a file is missing, or is a script of gen. git may have changed its line ends.
+func checkReplaceable(name string) error {
 	info, err := os.Lstat(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -49,8 +49,8 @@ func replaceable(name string) error {
 			return err
 		}
 		defer file.Close()
-		text, err := io.ReadAll(io.LimitReader(file, int64(len(beginning))+1))
-		if err != nil || strings.HasPrefix(strings.ReplaceAll(string(text), "\r", ""), beginning) {
+		text, err := io.ReadAll(io.LimitReader(file, int64(len(scriptHeader))+1))
+		if err != nil || strings.HasPrefix(strings.ReplaceAll(string(text), "\r", ""), scriptHeader) {
 			return err
 		}
 	}

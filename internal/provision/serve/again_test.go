@@ -38,9 +38,9 @@ func TestSameCommandAfterAStop(t *testing.T) {
 	s, first, second := installedPair(t)
 	must(t, s.start(reinstall("cp", "w1")))
 	must(t, first.install())
-	has(t, s.Pending(), "[w1]")
+	has(t, s.PendingReinstalls(), "[w1]")
 	must(t, s.start())
-	has(t, s.status(true).Notices, "`gen serve -reinstall w1` resumes")
+	has(t, s.buildStatus(true).Notices, "`gen serve -reinstall w1` resumes")
 	if !s.bootsDisk(w1) {
 		t.Error("the request holds in a run that does not name the node")
 	}
@@ -50,7 +50,7 @@ func TestSameCommandAfterAStop(t *testing.T) {
 			t.Fatal("the node that the stopped run has reinstalled is erased a second time")
 		}
 	}
-	has(t, s.status(true).Notices, "cp is not erased again", "`gen serve -reinstall cp` erases it once more")
+	has(t, s.buildStatus(true).Notices, "cp is not erased again", "`gen serve -reinstall cp` erases it once more")
 
 	must(t, second.write()) // and gen is stopped before the machine says so
 	must(t, s.start())
@@ -58,8 +58,8 @@ func TestSameCommandAfterAStop(t *testing.T) {
 	_, answer := second.report()
 	has(t, answer, "\nrestart\n")
 	must(t, s.start(reinstall("cp", "w1")))
-	if s.Pending() != nil {
-		t.Errorf("erased again: %q", s.Pending())
+	if s.PendingReinstalls() != nil {
+		t.Errorf("erased again: %q", s.PendingReinstalls())
 	}
 	must(t, s.start(reinstall("cp")))
 	must(t, first.install())
@@ -85,7 +85,7 @@ func TestNewRequestForTheSameNode(t *testing.T) {
 		if !s.bootsDisk(w1) {
 			t.Fatalf("before %s the same command erases it again", c.name)
 		}
-		has(t, s.status(true).Notices, "start and stop gen serve without -reinstall")
+		has(t, s.buildStatus(true).Notices, "start and stop gen serve without -reinstall")
 		c.between()
 		must(t, s.start(reinstall("w1")))
 		must(t, m.install())
@@ -105,10 +105,10 @@ func TestInstalledFromAnEarlierSpec(t *testing.T) {
 		t.Errorf("with the spec of the disk: %+v", s.rowOf("cp"))
 	}
 
-	s.see(readyView("cp"))
+	s.updateFromClusterView(readyView("cp"))
 	s.cluster.view = unanswered
 	must(t, s.start(withSpec(t, head)))
-	now := s.status(true)
+	now := s.buildStatus(true)
 	has(t, now.Notices, "changes no node that has joined: cp")
 	if strings.Contains(fmt.Sprint(now), "-reinstall") {
 		t.Errorf("people are told to erase a node that has joined: %+v", now)
@@ -118,7 +118,7 @@ func TestInstalledFromAnEarlierSpec(t *testing.T) {
 func TestIgnitionFromAnEarlierSpec(t *testing.T) {
 	s := newSite(t, flatcar)
 	s.mu.Lock()
-	written := s.begin(s.machines[0], installer.Disk{Device: "/dev/sda"}, false) && s.finish(s.machines[0])
+	written := s.recordInstallStart(s.machines[0], installer.Disk{Device: "/dev/sda"}, false) && s.markInstalled(s.machines[0])
 	s.mu.Unlock()
 	must(t, s.start(func(o *Options) { o.Link.Port++ }))
 	if !written || s.rowOf("cp").Trouble != "" {
@@ -154,7 +154,7 @@ func TestDHCPOnTheNICThatHasBooted(t *testing.T) {
 const bios, uefi = false, true
 
 func (s *site) isAnswered(ip string, byUEFI bool) bool {
-	return s.bootFile(macOf(ip), firmware{architecture: "amd64", uefi: byUEFI}, false) != ""
+	return s.selectBootFile(macOf(ip), firmware{architecture: "amd64", uefi: byUEFI}, false) != ""
 }
 
 func TestInstalledMachinesStartTheirOwnSystem(t *testing.T) {
@@ -162,7 +162,7 @@ func TestInstalledMachinesStartTheirOwnSystem(t *testing.T) {
 	if !s.isAnswered(cp, uefi) || s.isAnswered(cp, bios) {
 		t.Error("GRUB starts a system that was just written, and PXELINUX does not")
 	}
-	s.see(readyView("cp"))
+	s.updateFromClusterView(readyView("cp"))
 	if s.isAnswered(cp, uefi) {
 		t.Error("a node that has joined gets Debian's shim")
 	}
@@ -194,13 +194,13 @@ func TestRefusedMachineRestarts(t *testing.T) {
 	for _, want := range []string{"\nwait\n", "\nwait\n", "\nrestart\n"} {
 		_, answer := m.report()
 		has(t, answer, want)
-		s.now = s.now.Add(mostRefused * 2 / 3)
+		s.now = s.now.Add(refusalTimeout * 2 / 3)
 	}
 	if s.isAnswered(cp, uefi) {
 		t.Error("it boots the installer again")
 	}
 	has(t, s.rowOf("cp"), "is not blank", "has restarted")
-	s.now = s.now.Add(staysAway)
+	s.now = s.now.Add(ignoreAfterRefusalPeriod)
 	if !s.isAnswered(cp, uefi) {
 		t.Error("it is never answered again")
 	}
@@ -244,9 +244,9 @@ func TestReinstallNextToAnotherCluster(t *testing.T) {
 
 func TestPageHasTheNotices(t *testing.T) {
 	s := newSite(t, flatcar)
-	has(t, s.status(true).Notices, "-pool burst=PREFIX")
+	has(t, s.buildStatus(true).Notices, "-pool burst=PREFIX")
 	has(t, s.page("127.0.0.1", "/").Body.String(), "-pool burst=PREFIX")
-	if s.status(true).Notices != nil {
+	if s.buildStatus(true).Notices != nil {
 		t.Error("the terminal gets a notice twice")
 	}
 }

@@ -43,18 +43,18 @@ var (
 	ErrInterrupted = errors.New("interrupted; the next gen serve resumes the downloads")
 )
 
-// Stopped says that the context has ended while machines were answered.
-type Stopped struct {
+// StoppedError says that the context has ended while machines were answered.
+type StoppedError struct {
 	// Keep is true if the run does not end by itself. Pending are the nodes of -reinstall that are not done.
 	Keep    bool
 	Pending []string
 }
 
-func (Stopped) Error() string { return "stopped before the cluster was Ready" }
+func (StoppedError) Error() string { return "stopped before the cluster was Ready" }
 
 // Run returns nil when every node is Ready.
 func (c *Command) Run(ctx context.Context) error {
-	err := c.render(ctx)
+	err := c.renderAndResolveOptions(ctx)
 	if err != nil {
 		return err
 	}
@@ -64,7 +64,7 @@ func (c *Command) Run(ctx context.Context) error {
 	}
 	defer cluster.Close()
 	c.Cluster = cluster
-	ports, err := Open(c.Link)
+	ports, err := OpenPorts(c.Link)
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("%w (%v)", ErrNotRoot, err)
 	}
@@ -72,28 +72,28 @@ func (c *Command) Run(ctx context.Context) error {
 		return err
 	}
 	defer ports.Close()
-	server, err := c.server(ctx)
+	server, err := c.prepareServer(ctx)
 	if err != nil {
 		return err
 	}
 	if os.Geteuid() == 0 {
-		server.notice("gen stays root while it answers the network; with sudo from an ordinary user it gives root up")
+		server.noticef("gen stays root while it answers the network; with sudo from an ordinary user it gives root up")
 	}
 	c.Answering(c.Link, "http://"+ports.Page.Addr().String())
 	err = server.Run(ctx, ports, c.Show)
 	if errors.Is(err, context.Canceled) {
-		return Stopped{Keep: server.Keep, Pending: server.Pending()}
+		return StoppedError{Keep: server.Keep, Pending: server.PendingReinstalls()}
 	}
 	return err
 }
 
-// render writes the output folder, unless the run cannot succeed, and finds all that depends on the spec.
-func (c *Command) render(ctx context.Context) (err error) {
+// renderAndResolveOptions writes the output folder, unless the run cannot succeed, and finds all that depends on the spec.
+func (c *Command) renderAndResolveOptions(ctx context.Context) (err error) {
 	if c.Port == 0 {
-		return wrongUsage("-port is a number from 1 to 65535")
+		return usageErrorf("-port is a number from 1 to 65535")
 	}
 	if len(c.Reinstall) > 0 {
-		err = demandSecrets(c.Project)
+		err = requireExistingSecrets(c.Project)
 		if err != nil {
 			return err
 		}
@@ -119,7 +119,7 @@ func (c *Command) render(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	state, err := vm.Find(c.Result.Cluster.Metadata.Name.V)
+	state, err := vm.FindCluster(c.Result.Cluster.Metadata.Name.V)
 	if err != nil {
 		return err
 	}
@@ -127,8 +127,8 @@ func (c *Command) render(ctx context.Context) (err error) {
 	return nil
 }
 
-// server returns a server that has all that machines will ask for.
-func (c *Command) server(ctx context.Context) (server *Server, err error) {
+// prepareServer returns a server that has all that machines will ask for.
+func (c *Command) prepareServer(ctx context.Context) (server *Server, err error) {
 	_, err = c.Report(func(problems *problem.List) (_ *generate.Result, err error) {
 		problems.File = c.Project.Spec
 		server, err = New(c.Options, problems)

@@ -17,8 +17,8 @@ type firmware struct {
 	uefi, http   bool
 }
 
-// firmwares are by the values of DHCP's option 93. RFC 4578 swapped 7 and 9, so machines send either.
-var firmwares = map[iana.Arch]firmware{
+// firmwareByClientArch are by the values of DHCP's option 93. RFC 4578 swapped 7 and 9, so machines send either.
+var firmwareByClientArch = map[iana.Arch]firmware{
 	0: {"amd64", false, false}, 7: {"amd64", true, false}, 9: {"amd64", true, false}, 11: {"arm64", true, false},
 	16: {"amd64", true, true}, 19: {"arm64", true, true},
 }
@@ -33,14 +33,14 @@ func (f firmware) String() string {
 	return f.architecture + ", BIOS"
 }
 
-// stranger is a machine that wants to boot from the network, and is not in the spec.
-type stranger struct {
+// unknownMachine is a machine that wants to boot from the network, and is not in the spec.
+type unknownMachine struct {
 	mac      string
 	firmware firmware
-	heard    time.Time
+	lastSeen time.Time
 }
 
-const mostStrangers = 100
+const maxUnknownMachines = 100
 
 // serveDHCP answers on port 67, or if direct on port 4011, where firmware asks once more when it has its IP address.
 func (s *Server) serveDHCP(port net.PacketConn, direct bool) error {
@@ -75,8 +75,8 @@ func (s *Server) answerDHCP(packet []byte, direct bool) []byte {
 	if request.MessageType() != asks || (class != "PXEClient" && class != "HTTPClient") {
 		return nil
 	}
-	f := firmwares[append(request.ClientArch(), 0)[0]]
-	file := s.bootFile(request.ClientHWAddr.String(), f, isIPXE(request))
+	f := firmwareByClientArch[append(request.ClientArch(), 0)[0]]
+	file := s.selectBootFile(request.ClientHWAddr.String(), f, isCapableIPXE(request))
 	if file == "" {
 		return nil
 	}
@@ -98,44 +98,45 @@ func (s *Server) answerDHCP(packet []byte, direct bool) []byte {
 	return answer.ToBytes()
 }
 
-// leavesAlone reports whether a machine gets no answer, so that its firmware goes on to its disk as it does without gen.
+// shouldIgnoreBootRequest reports whether a machine gets no answer, so that its firmware goes on to its disk as it does without gen.
 // Debian's shim could revoke the boot loader of a node that works, and some BIOSes hang when PXELINUX returns to them. So
 // gen's boot loaders start only a system that this run has written, and so has checked. The caller holds the lock.
-func (s *Server) leavesAlone(m *machine, f firmware) bool {
-	if m.due() {
-		return !m.sentAway.IsZero() && s.Now().Sub(m.sentAway) < staysAway
+func (s *Server) shouldIgnoreBootRequest(m *trackedMachine, f firmware) bool {
+	if m.needsInstall() {
+		return !m.sentToDiskAt.IsZero() && s.Now().Sub(m.sentToDiskAt) < ignoreAfterRefusalPeriod
 	}
-	if m.fresh && !m.Joined && (f.uefi || m.usesIPXE()) {
+	if m.installedThisRun && !m.Joined && (f.uefi || m.usesIPXE()) {
 		return false
 	}
 	m.detail = "it asked for a network boot, and was left to start its disk; " + s.reinstallAdvice(m)
 	return true
 }
 
-// isIPXE reports whether an iPXE asks that can fetch a kernel by HTTP and start it. That of some NICs cannot.
-func isIPXE(request *dhcpv4.DHCPv4) bool {
+// isCapableIPXE reports whether an iPXE asks that can fetch a kernel by HTTP and start it. That of some NICs cannot.
+func isCapableIPXE(request *dhcpv4.DHCPv4) bool {
 	const hasHTTP, hasBzImage, hasEFI = 19, 24, 36
 	features := dhcpv4.Options{}
 	_ = features.FromBytes(request.Options.Get(dhcpv4.OptionEtherboot)) // what it could read counts
 	return features[hasHTTP] != nil && (features[hasBzImage] != nil || features[hasEFI] != nil)
 }
 
-// bootFile returns what a machine boots first, or "" if it gets no answer.
-func (s *Server) bootFile(mac string, f firmware, ipxe bool) string {
+// selectBootFile returns what a machine boots first, or "" if it gets no answer.
+func (s *Server) selectBootFile(mac string, f firmware, ipxe bool) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	m := s.find(mac)
+	m := s.findMachineByMAC(mac)
 	if m == nil {
-		i := slices.IndexFunc(s.strangers, func(known stranger) bool { return known.mac == mac })
+		i := slices.IndexFunc(s.unknownMachines, func(known unknownMachine) bool { return known.mac == mac })
 		if i >= 0 {
-			s.strangers[i].heard = s.Now()
+			s.unknownMachines[i].lastSeen = s.Now()
 		} else {
-			s.strangers = append(s.strangers[max(0, len(s.strangers)+1-mostStrangers):], stranger{mac, f, s.Now()})
+			s.unknownMachines = append(s.unknownMachines[max(0, len(s.unknownMachines)+1-maxUnknownMachines):],
+				unknownMachine{mac, f, s.Now()})
 		}
 		return ""
 	}
 	if f.architecture != m.architecture() {
-		m.stop(fmt.Sprintf("it has %s, and the spec says %s", f, m.architecture()), "give it that architecture in the spec")
+		m.setBlocker(fmt.Sprintf("it has %s, and the spec says %s", f, m.architecture()), "give it that architecture in the spec")
 		if f.architecture == "" {
 			m.advice = "switch its firmware to 64-bit UEFI or to BIOS"
 		}
@@ -144,17 +145,17 @@ func (s *Server) bootFile(mac string, f firmware, ipxe bool) string {
 	if m.hardware == "" {
 		m.hardware = f.String()
 	}
-	if s.leavesAlone(m, f) {
+	if s.shouldIgnoreBootRequest(m, f) {
 		return ""
 	}
-	m.reach(offered, s.Now())
+	m.advanceToPhase(phaseBootOffered, s.Now())
 	switch {
 	case !m.usesIPXE():
 		return s.loaders[f.architecture].BootFile(f.uefi)
 	case ipxe:
-		return ipxeScript
+		return ipxeScriptName
 	case f.uefi:
-		return ipxeUEFI[f.architecture]
+		return ipxeUEFIPaths[f.architecture]
 	}
-	return ipxeBIOS
+	return ipxeBIOSPath
 }

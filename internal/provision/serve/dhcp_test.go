@@ -63,11 +63,11 @@ func TestDHCP(t *testing.T) {
 		{"unknown", s, discover(unknown, 7), false, ""},
 		{"another architecture", s, discover(w1, 7), false, ""},
 		{"32-bit UEFI", s, discover(cp, 6), false, ""},
-		{"Flatcar", f, discover(cp, 7), false, "OFFER PXEClient " + ipxeUEFI["amd64"]},
-		{"a pool", f, discover(member, 0), false, "OFFER PXEClient " + ipxeBIOS + bios},
+		{"Flatcar", f, discover(cp, 7), false, "OFFER PXEClient " + ipxeUEFIPaths["amd64"]},
+		{"a pool", f, discover(member, 0), false, "OFFER PXEClient " + ipxeBIOSPath + bios},
 		{"not of the pool", f, discover(unknown, 0), false, ""},
 		{"iPXE", f, discover(cp, 7, option(175, "\x13\x01\x01\x24\x01\x01")), false, "OFFER PXEClient muster.ipxe"},
-		{"iPXE without HTTP", f, discover(cp, 0, option(175, "\x18\x01\x01")), false, "OFFER PXEClient " + ipxeBIOS + bios},
+		{"iPXE without HTTP", f, discover(cp, 0, option(175, "\x18\x01\x01")), false, "OFFER PXEClient " + ipxeBIOSPath + bios},
 	} {
 		got := ""
 		if packet := c.site.answerDHCP(c.packet, c.direct); packet != nil {
@@ -97,7 +97,7 @@ func TestUnknownMachines(t *testing.T) {
 	s.answerDHCP(discover(unknown, 7), false)
 	s.answerDHCP(discover(unknown, 7), false)
 	s.answerDHCP(discover(member, 11), false)
-	listed := s.status(false).Strangers
+	listed := s.buildStatus(false).Strangers
 	if len(listed) != 2 {
 		t.Fatal(listed)
 	}
@@ -109,7 +109,8 @@ func TestUnknownMachines(t *testing.T) {
 	for i := range 250 {
 		s.answerDHCP(discover(fmt.Sprint("127.0.5.", i), 0), false)
 	}
-	if listed = s.status(false).Strangers; len(listed) != mostStrangers || listed[mostStrangers-1].MAC != macOf("127.0.5.249") {
+	if listed = s.buildStatus(false).Strangers; len(listed) != maxUnknownMachines ||
+		listed[maxUnknownMachines-1].MAC != macOf("127.0.5.249") {
 		t.Errorf("%d machines are listed, the last is %v", len(listed), listed[len(listed)-1])
 	}
 }
@@ -122,8 +123,8 @@ func FuzzDHCP(f *testing.F) {
 	f.Add(discover(unknown, 0, dhcpv4.WithHwAddr(net.HardwareAddr{1})), false)
 	f.Fuzz(func(t *testing.T, packet []byte, direct bool) {
 		answer := s.answerDHCP(packet, direct)
-		for _, x := range s.strangers {
-			s.lineFor(x)
+		for _, x := range s.unknownMachines {
+			s.suggestNodeEntry(x)
 		}
 		if answer == nil {
 			return

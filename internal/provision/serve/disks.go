@@ -12,10 +12,10 @@ import (
 	"muster/profiles"
 )
 
-// job is what the decision about a machine's disks has to know.
-func (s *Server) job(m *machine, r record) installer.Job {
+// newInstallJob is what the decision about a machine's disks has to know.
+func (s *Server) newInstallJob(m *trackedMachine, r installRecord) installer.Job {
 	job := installer.Job{Cluster: s.Bundle.OriginFingerprint(), Node: m.name, MAC: m.mac, Disk: m.Target.Node.Disk.V,
-		Installed: r.Installed, Begun: r.Begun, Reinstall: r.Reinstall, Known: r.knownDisk(), Hints: s.Hints.Quoted}
+		Installed: r.Installed, Begun: r.InstallStarted, Reinstall: r.ReinstallID, Known: r.erasableDisk(), Hints: s.Hints.Quoted}
 	if m.usesIPXE() {
 		job.Labels = decode.Strings(m.Profile.PXE.Install.Labels)
 	} else {
@@ -37,8 +37,8 @@ func (s *Server) job(m *machine, r record) installer.Job {
 	return job
 }
 
-// etcdMount returns the mount point of a disk that has etcd's data, or "".
-func (m *machine) etcdMount() string {
+// etcdMountPoint returns the mount point of a disk that has etcd's data, or "".
+func (m *trackedMachine) etcdMountPoint() string {
 	for _, f := range m.Target.System.Mounts.Items {
 		if strings.HasPrefix("/var/lib/etcd/", f.Path.V+"/") && f.FSType.V != "tmpfs" {
 			return f.Path.V
@@ -47,31 +47,31 @@ func (m *machine) etcdMount() string {
 	return ""
 }
 
-// noteDisk records the disk of a decision that is Offered or Finished. The caller holds the lock.
-func (s *Server) noteDisk(m *machine, d installer.Decision) bool {
-	r := *m.record
+// recordDisk records the disk of a decision that is Offered or Finished. The caller holds the lock.
+func (s *Server) recordDisk(m *trackedMachine, d installer.Decision) bool {
+	r := *m.installRecord
 	if d.Offered {
-		r.Offered = d.Disk.Identity()
+		r.OfferedDisk = d.Disk.Identity()
 	} else {
 		r.Disk = d.Disk.Identity()
 	}
-	return s.store(m, r)
+	return s.updateRecord(m, r)
 }
 
-// knownDisk is the one that -reinstall may erase. Advice counts only as long as the node has had no system.
-func (r record) knownDisk() installer.Identity {
-	if r.Begun || r.Installed {
+// erasableDisk is the one that -reinstall may erase. Advice counts only as long as the node has had no system.
+func (r installRecord) erasableDisk() installer.DiskIdentity {
+	if r.InstallStarted || r.Installed {
 		return r.Disk
 	}
-	return r.Offered
+	return r.OfferedDisk
 }
 
-func (s *Server) reinstallCommand(m *machine) string {
+func (s *Server) reinstallCommand(m *trackedMachine) string {
 	return s.Hints.Quoted("serve", "-reinstall", m.name)
 }
 
 // reinstallAdvice is for an installed machine that is not in the installer. The caller holds the lock.
-func (s *Server) reinstallAdvice(m *machine) string {
+func (s *Server) reinstallAdvice(m *trackedMachine) string {
 	disk := "the disk that has its system"
 	if m.Disk.Serial != "" {
 		disk += " (serial " + m.Disk.Serial + ")"
@@ -85,29 +85,29 @@ func (s *Server) reinstallAdvice(m *machine) string {
 	return fmt.Sprintf("%s installs it anew, and erases %s", s.reinstallCommand(m), disk)
 }
 
-// serveEvent hears how a system's own installer has ended. The text of a failure is a cause and a way out.
-func (s *Server) serveEvent(w http.ResponseWriter, r *http.Request, m *machine, event string) {
+// serveInstallerEvent hears how a system's own installer has ended. The text of a failure is a cause and a way out.
+func (s *Server) serveInstallerEvent(w http.ResponseWriter, r *http.Request, m *trackedMachine, event string) {
 	body, err := io.ReadAll(io.LimitReader(r.Body, 1000))
-	if err != nil || !s.hear(m, event, strings.ReplaceAll(string(body), m.ticket, "...")) {
+	if err != nil || !s.handleInstallerEvent(m, event, strings.ReplaceAll(string(body), m.ticket, "...")) {
 		http.Error(w, "ask again", http.StatusConflict)
 		return
 	}
 	serveData(w, r, []byte("ok"), true)
 }
 
-func (s *Server) hear(m *machine, event, text string) (heard bool) {
+func (s *Server) handleInstallerEvent(m *trackedMachine, event, text string) (accepted bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch event {
 	case "written":
-		return s.finish(m)
+		return s.markInstalled(m)
 	case "failed":
-		m.reach(checking, s.Now())
-		trouble, advice, _ := strings.Cut(text, "\n")
-		m.stop(trouble, advice)
+		m.advanceToPhase(phaseCheckingDisks, s.Now())
+		blocker, advice, _ := strings.Cut(text, "\n")
+		m.setBlocker(blocker, advice)
 		return true
 	case "asking":
-		m.stop("it runs the script of an older gen, which chooses disks itself", "restart the machine")
+		m.setBlocker("it runs the script of an older gen, which chooses disks itself", "restart the machine")
 	}
 	return false
 }

@@ -10,7 +10,7 @@ import (
 // guarded returns a machine whose system has its own installer, and makes its calls below its ticket.
 func (s *site) guarded(ip, base string) *blankMachine {
 	return &blankMachine{ip: ip, ask: func(from, path string, body ...string) (int, string) {
-		return s.ask(from, base+strings.TrimPrefix(path, calls), body...)
+		return s.ask(from, base+strings.TrimPrefix(path, installerURLPath), body...)
 	}}
 }
 
@@ -51,7 +51,7 @@ func TestOnlyTheDiskOfTheAdviceIsErased(t *testing.T) {
 func TestAdviceEndsWhenTheNodeHasJoined(t *testing.T) {
 	s := newSite(t, head+worker)
 	has(t, s.machine(w1).withSerial("CEPH").write(), "-reinstall w1` erases")
-	s.see(readyView("cp", "w1"))
+	s.updateFromClusterView(readyView("cp", "w1"))
 	must(t, s.start(reinstall("w1")))
 	has(t, s.machine(w1).withSerial("CEPH").write(), "nothing shows")
 }
@@ -82,7 +82,7 @@ func TestSelectorsAndRootSizeReachTheDecision(t *testing.T) {
 		"system: {mounts: [{path: /a, label: a, diskSelector: {transport: sata}, fsType: ext4, format: true}]}": "matches the mount /a",
 	} {
 		s := newSite(t, head+strings.Replace(worker, "}", ", "+fields+"}", 1))
-		_, answer := s.ask(w1, calls+"/report", report)
+		_, answer := s.ask(w1, installerURLPath+"/report", report)
 		has(t, answer, want)
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"muster/profiles"
 )
 
-// downloads lists for people all that Fetch gets.
-func (s *Server) downloads() (all []string) {
+// describeDownloads lists for people all that Fetch gets.
+func (s *Server) describeDownloads() (all []string) {
 	add := func(source profiles.ImageSource) {
 		for _, address := range []string{source.URL.V, source.Checksums.V} {
 			if address != "" {
@@ -19,7 +19,7 @@ func (s *Server) downloads() (all []string) {
 		}
 	}
 	for _, t := range s.targets {
-		packages := installer.Packages(t.architecture())
+		packages := installer.DescribePackages(t.architecture())
 		if t.usesIPXE() {
 			packages = []string{"ipxe"}
 			sources, _ := t.Profile.PXE.Downloads.Get(t.architecture())
@@ -31,7 +31,7 @@ func (s *Server) downloads() (all []string) {
 			source, _ := t.Profile.Image.Sources.Get(t.architecture())
 			add(source)
 		}
-		all = append(all, debian.Needs(t.architecture(), packages)...)
+		all = append(all, debian.DescribeRequiredFiles(t.architecture(), packages)...)
 	}
 	slices.Sort(all)
 	return slices.Compact(all)

@@ -21,81 +21,81 @@ import (
 )
 
 const (
-	// ipxeScript is the name at which each machine finds its own script.
-	ipxeScript = "muster.ipxe"
-	// ipxeToDisk starts the first disk under BIOS, and under UEFI any disk that has a boot loader.
-	ipxeToDisk = "#!ipxe\necho muster: this machine is installed, and starts from its disk\n" +
+	// ipxeScriptName is the name at which each machine finds its own script.
+	ipxeScriptName = "muster.ipxe"
+	// ipxeLocalBootScript starts the first disk under BIOS, and under UEFI any disk that has a boot loader.
+	ipxeLocalBootScript = "#!ipxe\necho muster: this machine is installed, and starts from its disk\n" +
 		"iseq ${platform} efi && set drive 0 || set drive 0x80\nsanboot --no-describe --drive ${drive} || exit 1\n"
-	// calls is the folder of the installer's requests.
-	calls = "/installer"
+	// installerURLPath is the folder of the installer's requests.
+	installerURLPath = "/installer"
 )
 
-// machineAt returns the machine that has an IP address on the link, or nil.
-func (s *Server) machineAt(peer netip.Addr) *machine {
+// findMachineByIP returns the machine that has an IP address on the link, or nil.
+func (s *Server) findMachineByIP(peer netip.Addr) *trackedMachine {
 	mac := s.Link.Neighbour(peer)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	m := s.find(mac)
+	m := s.findMachineByMAC(mac)
 	if m != nil {
 		m.address = peer
 	}
 	return m
 }
 
-// bootData returns a boot loader, its config, or the installer's kernel or initrd. A machine gets only its own config.
-func (s *Server) bootData(m *machine, name string) (data []byte, found bool) {
+// loadBootFile returns a boot loader, its config, or the installer's kernel or initrd. A machine gets only its own config.
+func (s *Server) loadBootFile(m *trackedMachine, name string) (data []byte, found bool) {
 	s.mu.Lock()
-	due := m.due()
+	due := m.needsInstall()
 	s.mu.Unlock()
-	reached := loaded
-	name = cleaned(name)
+	reached := phaseLoaderFetched
+	name = cleanRequestPath(name)
 	switch {
 	case !m.usesIPXE():
 		if path.Base(name) == "linux" {
-			reached = starting
+			reached = phaseKernelFetched
 		}
-		data, found = s.loaders[m.architecture()].File(name, func(mac net.HardwareAddr) (installer.Boot, bool) {
-			reached = configured
+		data, found = s.loaders[m.architecture()].File(name, func(mac net.HardwareAddr) (installer.BootOptions, bool) {
+			reached = phaseLoaderConfigFetched
 			seed := installer.SeedID(s.Bundle.OriginFingerprint(), m.name)
-			return installer.Boot{URL: s.Link.url(calls), Disk: !due, SeedID: seed}, mac.String() == m.mac
+			return installer.BootOptions{URL: s.Link.url(installerURLPath), Disk: !due, SeedID: seed}, mac.String() == m.mac
 		})
-	case name != ipxeScript:
+	case name != ipxeScriptName:
 		data, found = s.ipxe[name]
 	case due:
 		data, found = m.boot.Script, true
-		reached = configured
+		reached = phaseLoaderConfigFetched
 	default:
-		data, found = []byte(ipxeToDisk), true
-		reached = configured
+		data, found = []byte(ipxeLocalBootScript), true
+		reached = phaseLoaderConfigFetched
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if found {
-		m.reach(reached, s.Now())
+		m.advanceToPhase(reached, s.Now())
 	}
-	if found && !due && reached == configured {
+	if found && !due && reached == phaseLoaderConfigFetched {
 		m.detail = "it booted from the network and was sent to its disk; " + s.reinstallAdvice(m)
 	}
 	return data, found
 }
 
-// cleaned returns a name without slashes at its beginning. shim asks for //grubx64.efi.
-func cleaned(name string) string { return path.Clean("/" + name)[1:] }
+// cleanRequestPath returns a name without slashes at its beginning. shim asks for //grubx64.efi.
+func cleanRequestPath(name string) string { return path.Clean("/" + name)[1:] }
 
-func (s *Server) tftpServer() *tftp.Server {
+func (s *Server) newTFTPServer() *tftp.Server {
 	return tftp.NewServer(func(name string, transfer io.ReaderFrom) error {
 		defer panics.Catch()
 		from := transfer.(tftp.OutgoingTransfer).RemoteAddr()
 		peer := from.AddrPort().Addr().Unmap()
-		defer s.count(peer, -1)
-		if !s.count(peer, 1) {
+		defer s.trackConnection(peer, -1)
+		if !s.trackConnection(peer, 1) {
 			return errors.New("too many transfers at once")
 		}
-		m := s.machineAt(peer)
+		m := s.findMachineByIP(peer)
 		if m == nil {
 			return errors.New("no node of the spec has this machine's mac")
 		}
-		data, found := s.bootData(m, name)
+		data, found := s.loadBootFile(m, name)
 		if !found {
 			return os.ErrNotExist
 		}
@@ -105,25 +105,25 @@ func (s *Server) tftpServer() *tftp.Server {
 }
 
 func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
-	name, peer := cleaned(r.URL.Path), addressOf(r.RemoteAddr)
+	name, peer := cleanRequestPath(r.URL.Path), parsePeerIP(r.RemoteAddr)
 	first, rest, _ := strings.Cut(name, "/")
-	r.Body = http.MaxBytesReader(w, r.Body, installer.MaxReport)
-	m := s.machineAt(peer)
+	r.Body = http.MaxBytesReader(w, r.Body, installer.MaxReportSize)
+	m := s.findMachineByIP(peer)
 	for _, t := range s.targets {
 		if t.usesIPXE() && subtle.ConstantTimeCompare([]byte(first), []byte(t.ticket)) == 1 && s.Link.Address.Contains(peer) {
-			s.serveTicket(w, r, t, m, rest)
+			s.serveIPXERequest(w, r, t, m, rest)
 			return
 		}
 	}
 	switch {
 	case m == nil:
 		http.Error(w, "no node of the spec has this machine's mac", http.StatusForbidden)
-	case name == calls[1:]+"/report" && r.Method == http.MethodPost && !m.usesIPXE():
+	case name == installerURLPath[1:]+"/report" && r.Method == http.MethodPost && !m.usesIPXE():
 		s.serveReport(w, r, m)
-	case first == calls[1:]:
+	case first == installerURLPath[1:]:
 		s.servePiece(w, r, m, rest)
 	default:
-		data, found := s.bootData(m, name)
+		data, found := s.loadBootFile(m, name)
 		serveData(w, r, data, found)
 	}
 }
@@ -140,39 +140,39 @@ func serveData(w http.ResponseWriter, r *http.Request, data []byte, found bool) 
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(data))
 }
 
-// release matches the folder that profiles call VERSION: a system's installer asks for the release that it runs on.
-var release = regexp.MustCompile(`/[0-9][0-9.]*/`)
+// versionDirPattern matches the folder that profiles call VERSION: a system's installer asks for the release that it runs on.
+var versionDirPattern = regexp.MustCompile(`/[0-9][0-9.]*/`)
 
-// serveTicket answers a system that iPXE has started. m is the machine that asks, if its NIC is known.
-func (s *Server) serveTicket(w http.ResponseWriter, r *http.Request, t *target, m *machine, name string) {
+// serveIPXERequest answers a system that iPXE has started. m is the machine that asks, if its NIC is known.
+func (s *Server) serveIPXERequest(w http.ResponseWriter, r *http.Request, t *bootTarget, m *trackedMachine, name string) {
 	s.mu.Lock()
 	if !t.Config.Pool {
 		m = s.byMAC[t.mac()]
-	} else if m == nil || m.target != t {
-		m = &machine{target: t, record: &record{}}
+	} else if m == nil || m.bootTarget != t {
+		m = &trackedMachine{bootTarget: t, installRecord: &installRecord{}}
 	}
 	below, isAsset := strings.CutPrefix(name, "assets/")
-	document, isDocument := t.boot.Documents[name]
-	isDocument = isDocument && m.due()
+	bootConfig, isBootConfig := t.boot.Documents[name]
+	isBootConfig = isBootConfig && m.needsInstall()
 	switch {
-	case isAsset && m.phase < starting:
-		m.reach(starting, s.Now())
-	case isDocument && t.Config.Pool:
-		m.reach(running, s.Now())
-	case isDocument:
-		m.reach(checking, s.Now())
-		fetched := *m.record
-		fetched.Fetched = m.digest
-		isDocument = s.store(m, fetched)
+	case isAsset && m.phase < phaseKernelFetched:
+		m.advanceToPhase(phaseKernelFetched, s.Now())
+	case isBootConfig && t.Config.Pool:
+		m.advanceToPhase(phaseRunning, s.Now())
+	case isBootConfig:
+		m.advanceToPhase(phaseCheckingDisks, s.Now())
+		fetched := *m.installRecord
+		fetched.FetchedDigest = m.digest
+		isBootConfig = s.updateRecord(m, fetched)
 	}
 	s.mu.Unlock()
 	a, found := t.assets[below]
 	if !found {
-		a, found = t.assets[release.ReplaceAllString(below, "/VERSION/")]
+		a, found = t.assets[versionDirPattern.ReplaceAllString(below, "/VERSION/")]
 	}
 	switch event, isEvent := strings.CutPrefix(name, "tell/"); {
 	case isEvent && r.Method == http.MethodPost && !t.Config.Pool:
-		s.serveEvent(w, r, m, event)
+		s.serveInstallerEvent(w, r, m, event)
 	case name == "report" && r.Method == http.MethodPost && !t.Config.Pool:
 		s.serveReport(w, r, m)
 	case strings.HasPrefix(name, "piece/"):
@@ -182,6 +182,6 @@ func (s *Server) serveTicket(w http.ResponseWriter, r *http.Request, t *target, 
 	case isAsset:
 		serveData(w, r, a.data, found)
 	default:
-		serveData(w, r, document, isDocument)
+		serveData(w, r, bootConfig, isBootConfig)
 	}
 }

@@ -18,10 +18,10 @@ func TestAnotherFormIsNoEarlierConfig(t *testing.T) {
 		plain := strings.Replace(packed, "\nspec:\n", "\nspec:\n  platform: metal\n", 1)
 		s := newSite(t, packed)
 		s.mu.Lock()
-		written := s.begin(s.machines[0], installer.Disk{Device: "/dev/sda"}, false) && s.finish(s.machines[0])
+		written := s.recordInstallStart(s.machines[0], installer.Disk{Device: "/dev/sda"}, false) && s.markInstalled(s.machines[0])
 		s.mu.Unlock()
 		must(t, s.start(withSpec(t, plain)))
-		if m := s.machines[0]; !written || m.Written == m.digest {
+		if m := s.machines[0]; !written || m.WrittenDigest == m.digest {
 			t.Fatalf("%s: the disk does not have another form", name)
 		}
 		if row := s.rowOf("cp"); row.Trouble != "" {

@@ -12,7 +12,7 @@ import (
 )
 
 // serveReport tells the installer what to do with the machine that it has found.
-func (s *Server) serveReport(w http.ResponseWriter, r *http.Request, m *machine) {
+func (s *Server) serveReport(w http.ResponseWriter, r *http.Request, m *trackedMachine) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		http.Error(w, "the report is too large, or broke off", http.StatusBadRequest)
@@ -20,55 +20,55 @@ func (s *Server) serveReport(w http.ResponseWriter, r *http.Request, m *machine)
 	}
 	report, err := installer.ParseReport(body)
 	s.mu.Lock()
-	before := *m.record
+	before := *m.installRecord
 	if err != nil {
-		m.stop("its report cannot be read: "+err.Error(), "restart the machine, so that it boots this gen's installer")
+		m.setBlocker("its report cannot be read: "+err.Error(), "restart the machine, so that it boots this gen's installer")
 	}
 	s.mu.Unlock()
 	if err != nil {
 		http.Error(w, "the report cannot be read", http.StatusBadRequest)
 		return
 	}
-	decision := installer.Decide(s.job(m, before), report)
-	if decision.Plan != nil && s.hasEarlierConfig(m) {
+	decision := installer.Decide(s.newInstallJob(m, before), report)
+	if decision.Plan != nil && s.hasFetchedStaleConfig(m) {
 		serveData(w, r, []byte("say nothing was written; restarting, because the boot config has changed\nrestart\nend\n"), true)
 		return
 	}
 	if decision.Plan != nil {
 		refusal := s.checkRestore(m)
 		if refusal == nil {
-			refusal = s.leave(r.Context(), m, decision)
+			refusal = s.removeFromCluster(r.Context(), m, decision)
 		}
 		if refusal != nil {
 			decision = installer.Decision{Refusal: refusal}
 		}
 	}
-	if !s.decided(m, before, report, decision) {
+	if !s.recordDecision(m, before, report, decision) {
 		http.Error(w, "ask again", http.StatusServiceUnavailable)
 		return
 	}
-	if decision.Refusal != nil && s.sendsAway(m) {
+	if decision.Refusal != nil && s.shouldRestartAfterRefusal(m) {
 		serveData(w, r, []byte("say nothing was written; restarting, so that this machine starts its own system\nrestart\nend\n"), true)
 		return
 	}
-	serveData(w, r, decision.Answer(), true)
+	serveData(w, r, decision.ResponseBody(), true)
 }
 
-// hasEarlierConfig reports whether a system's own installer would write a boot config that it has fetched before the
+// hasFetchedStaleConfig reports whether a system's own installer would write a boot config that it has fetched before the
 // spec changed. Its disk would be chosen by the mounts of one spec, and formatted by those of another.
-func (s *Server) hasEarlierConfig(m *machine) bool {
+func (s *Server) hasFetchedStaleConfig(m *trackedMachine) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !m.usesIPXE() || m.Fetched == "" || m.hasConfig(m.Fetched) {
+	if !m.usesIPXE() || m.FetchedDigest == "" || m.matchesConfigDigest(m.FetchedDigest) {
 		return false
 	}
-	s.notice("%s restarts, because its installer has an earlier boot config: let it boot from the network again", m.name)
+	s.noticef("%s restarts, because its installer has an earlier boot config: let it boot from the network again", m.name)
 	return true
 }
 
 // checkRestore refuses a control plane if a restore has begun since this run rendered its boot config. With that
 // config it would make an empty cluster, or wait for another backup.
-func (s *Server) checkRestore(m *machine) *installer.Refusal {
+func (s *Server) checkRestore(m *trackedMachine) *installer.Refusal {
 	if !m.Target.IsControlPlane() {
 		return nil
 	}
@@ -85,28 +85,28 @@ func (s *Server) checkRestore(m *machine) *installer.Refusal {
 	}
 }
 
-// A machine that is refused for mostRefused restarts, because it may be a server that is needed. For staysAway it gets no
+// A machine that is refused for refusalTimeout restarts, because it may be a server that is needed. For ignoreAfterRefusalPeriod it gets no
 // answer, so that its firmware goes on to its disk.
-const mostRefused, staysAway = 15 * time.Minute, 15 * time.Minute
+const refusalTimeout, ignoreAfterRefusalPeriod = 15 * time.Minute, 15 * time.Minute
 
-// sendsAway notes a refusal, and reports whether the machine has waited long enough.
-func (s *Server) sendsAway(m *machine) bool {
+// shouldRestartAfterRefusal notes a refusal, and reports whether the machine has waited long enough.
+func (s *Server) shouldRestartAfterRefusal(m *trackedMachine) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if m.refused.IsZero() {
-		m.refused = s.Now()
+	if m.refusedSince.IsZero() {
+		m.refusedSince = s.Now()
 	}
-	if s.Now().Sub(m.refused) < mostRefused {
+	if s.Now().Sub(m.refusedSince) < refusalTimeout {
 		return false
 	}
-	m.refused = time.Time{}
-	m.sentAway = s.Now()
+	m.refusedSince = time.Time{}
+	m.sentToDiskAt = s.Now()
 	m.detail = "it was refused for 15 minutes, and has restarted; when the cause is gone, start gen serve again and restart the machine"
 	return true
 }
 
-// decided records a decision, and reports whether the machine may hear it.
-func (s *Server) decided(m *machine, before record, report *installer.Report, d installer.Decision) bool {
+// recordDecision records a decision, and reports whether the machine may hear it.
+func (s *Server) recordDecision(m *trackedMachine, before installRecord, report *installer.Report, d installer.Decision) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	m.hardware = firmware{architecture: m.architecture(), uefi: report.UEFI}.String()
@@ -117,57 +117,57 @@ func (s *Server) decided(m *machine, before record, report *installer.Report, d 
 		m.hardware = fmt.Sprintf("%.60s, %s", report.Product, m.hardware)
 	}
 	switch {
-	case *m.record != before:
+	case *m.installRecord != before:
 		return false
 	case d.Finished:
-		return s.noteDisk(m, d) && s.finish(m)
-	case d.Offered && !s.noteDisk(m, d):
+		return s.recordDisk(m, d) && s.markInstalled(m)
+	case d.Offered && !s.recordDisk(m, d):
 		return false
 	case d.Refusal != nil:
-		m.reach(checking, s.Now())
+		m.advanceToPhase(phaseCheckingDisks, s.Now())
 		m.plan = nil
-		m.stop(d.Refusal.Details(), d.Refusal.WayOut)
+		m.setBlocker(d.Refusal.Details(), d.Refusal.WayOut)
 		return true
-	case !s.begin(m, d.Disk, d.Erases):
+	case !s.recordInstallStart(m, d.Disk, d.Erases):
 		return false
 	}
 	if doubt := report.CheckProcessor(m.Profile.Image.CPULevel.V); doubt != nil {
-		s.notice("%s starts only if its image is a build for older processors: %s", m.name, doubt.Cause)
+		s.noticef("%s starts only if its image is a build for older processors: %s", m.name, doubt.Cause)
 	}
 	m.plan = d.Plan
 	return true
 }
 
-// begin records that a disk is about to be written. The caller holds the lock.
-func (s *Server) begin(m *machine, disk installer.Disk, erases bool) bool {
-	r := *m.record
-	r.Left = m.left || (r.Begun && r.Left)
+// recordInstallStart records that a disk is about to be written. The caller holds the lock.
+func (s *Server) recordInstallStart(m *trackedMachine, disk installer.Disk, erases bool) bool {
+	r := *m.installRecord
+	r.PreviousNodeRemoved = m.leftCluster || (r.InstallStarted && r.PreviousNodeRemoved)
 	r.Installed = false
 	r.Joined = false
-	r.Begun = true
-	r.Written = m.digest
+	r.InstallStarted = true
+	r.WrittenDigest = m.digest
 	r.Disk = disk.Identity()
-	r.Offered = installer.Identity{}
-	if !m.due() || !s.store(m, r) {
+	r.OfferedDisk = installer.DiskIdentity{}
+	if !m.needsInstall() || !s.updateRecord(m, r) {
 		return false
 	}
 	if erases {
-		s.notice("%s: erasing %s", m.name, s.job(m, r).ToErase(disk))
+		s.noticef("%s: erasing %s", m.name, s.newInstallJob(m, r).DescribeErasure(disk))
 	}
-	m.reach(writing, s.Now())
+	m.advanceToPhase(phaseWritingDisk, s.Now())
 	m.detail = disk.String()
-	m.stop("", "")
+	m.setBlocker("", "")
 	address := m.Target.Node.Address.V.Parsed
 	_, static := m.Target.StaticAddress()
 	if !static && address.IsValid() && m.address.IsValid() && address != m.address {
-		s.notice("%s has got %s by DHCP, and the cluster will look for it at %s: reserve that address for %s at your DHCP server",
+		s.noticef("%s has got %s by DHCP, and the cluster will look for it at %s: reserve that address for %s at your DHCP server",
 			m.name, m.address, address, m.mac)
 	}
 	return true
 }
 
 // servePiece sends a part of the disk. One part has the user-data, so only the newest plan of this machine counts.
-func (s *Server) servePiece(w http.ResponseWriter, r *http.Request, m *machine, name string) {
+func (s *Server) servePiece(w http.ResponseWriter, r *http.Request, m *trackedMachine, name string) {
 	s.mu.Lock()
 	plan := m.plan
 	s.mu.Unlock()
@@ -181,7 +181,7 @@ func (s *Server) servePiece(w http.ResponseWriter, r *http.Request, m *machine, 
 		http.NotFound(w, r)
 		return
 	}
-	piece, size, found := plan.Piece(n)
+	piece, size, found := plan.OpenPiece(n)
 	if !found {
 		http.NotFound(w, r)
 		return
@@ -189,7 +189,7 @@ func (s *Server) servePiece(w http.ResponseWriter, r *http.Request, m *machine, 
 	s.mu.Lock()
 	m.percent = plan.Percent(n)
 	m.zerosAhead = plan.ZerosAfter(n)
-	m.moved = s.Now()
+	m.lastProgress = s.Now()
 	s.mu.Unlock()
 	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
 	_, _ = io.Copy(w, piece) // the machine checks each piece, and reports what it did not get

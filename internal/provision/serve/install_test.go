@@ -102,15 +102,15 @@ func TestReinstall(t *testing.T) {
 	}
 	must(t, s.start(reinstall("w1")))
 	must(t, m.install())
-	has(t, s.status(true).Notices, "w1: erasing /dev/sda (Disk, serial S1, 20 GiB)")
+	has(t, s.buildStatus(true).Notices, "w1: erasing /dev/sda (Disk, serial S1, 20 GiB)")
 	if !s.bootsDisk(w1) || m.write() == nil || s.cluster.reopened != nil {
 		t.Error("one request erases twice, or reopens a node that never joined")
 	}
 
 	must(t, s.start())
 	must(t, s.start(reinstall("w1")))
-	s.see(readyView("cp", "w1"))
-	if s.bootsDisk(w1) || s.status(false).Done {
+	s.updateFromClusterView(readyView("cp", "w1"))
+	if s.bootsDisk(w1) || s.buildStatus(false).Done {
 		t.Error("the old system counts for the new one")
 	}
 	must(t, s.start())
@@ -121,7 +121,7 @@ func TestReinstall(t *testing.T) {
 	must(t, s.start(reinstall("w1")))
 	s.cluster.view = readyView("cp", "w1")
 	must(t, m.write())
-	s.see(readyView("cp", "w1")) // asked before the node was taken out
+	s.updateFromClusterView(readyView("cp", "w1")) // asked before the node was taken out
 	has(t, s.cluster.reopened, "[w1 true]")
 	if s.bootsDisk(w1) {
 		t.Error("a node that is being written counts as installed")
@@ -137,17 +137,17 @@ func TestReinstallThatWasCutOff(t *testing.T) {
 	s.cluster.refusal = errors.New("no quorum")
 	s.cluster.view = readyView("cp", "w1")
 	s.machine(w1).report()
-	has(t, s.status(true).Notices, "w1 cannot join again until `gen reopen w1` succeeds: no quorum")
+	has(t, s.buildStatus(true).Notices, "w1 cannot join again until `gen reopen w1` succeeds: no quorum")
 	must(t, s.start())
 	view := readyView("cp", "w1")
 	view.ControlPlanes[0].Ready["w1"] = false
 	s.now = s.now.Add(time.Hour)
-	s.see(view)
+	s.updateFromClusterView(view)
 	if s.bootsDisk(w1) {
 		t.Error("the machine is sent to its half-written disk")
 	}
 	s.now = s.now.Add(time.Hour)
-	s.see(readyView("cp", "w1"))
+	s.updateFromClusterView(readyView("cp", "w1"))
 	if !s.bootsDisk(w1) {
 		t.Error("a node that has come up without its last report is not installed")
 	}
@@ -169,7 +169,7 @@ func TestJoinedNodesAreInstalled(t *testing.T) {
 	s := newSite(t, head+worker)
 	view := readyView()
 	view.Nodes = []rendezvous.Node{{Name: "cp", Closed: true}}
-	s.see(view)
+	s.updateFromClusterView(view)
 	if !s.bootsDisk(cp) || s.bootsDisk(w1) {
 		t.Error("the nodes' state does not follow the rendezvous")
 	}
@@ -177,7 +177,7 @@ func TestJoinedNodesAreInstalled(t *testing.T) {
 
 func TestDecisionThatIsOutOfDate(t *testing.T) {
 	s := newSite(t, head, reinstall("cp"))
-	if s.decided(s.machines[0], record{}, &installer.Report{}, installer.Decision{Finished: true}) || s.bootsDisk(cp) {
+	if s.recordDecision(s.machines[0], installRecord{}, &installer.Report{}, installer.Decision{Finished: true}) || s.bootsDisk(cp) {
 		t.Error("a decision about an earlier state counts")
 	}
 }
@@ -213,10 +213,10 @@ func TestState(t *testing.T) {
 func TestAddressByDHCP(t *testing.T) {
 	s := newSite(t, regexp.MustCompile(`  network:.*\n`).ReplaceAllString(head, ""))
 	s.machine(cp).report()
-	has(t, s.status(true).Notices, "cp has got 127.0.0.2 by DHCP, and the cluster will look for it at 192.168.31.130")
+	has(t, s.buildStatus(true).Notices, "cp has got 127.0.0.2 by DHCP, and the cluster will look for it at 192.168.31.130")
 	s = newSite(t, head)
 	s.machine(cp).report()
-	if s.status(true).Notices != nil {
+	if s.buildStatus(true).Notices != nil {
 		t.Error("a static address needs no reservation")
 	}
 }
@@ -304,18 +304,19 @@ func TestPools(t *testing.T) {
 			t.Errorf("the pool's config: %d", code)
 		}
 	}
-	s.see(readyView("burst-52-54-00-00-01-07"))
+	s.updateFromClusterView(readyView("burst-52-54-00-00-01-07"))
 	has(t, s.rowOf("burst-52-54-00-00-01-07"), "Ready:true")
 	s.refuses(member, s.base(member)+"/tell/written", "")
-	s.targets[1].prefixes = []string{"02"}
-	for i := range mostShown {
-		if s.bootFile(fmt.Sprintf("02:00:00:00:%02x:%02x", i>>8, i&255), firmwares[0], true) == "" || len(s.machines) > mostShown {
+	s.targets[1].macPrefixes = []string{"02"}
+	for i := range maxStatusEntries {
+		if s.selectBootFile(fmt.Sprintf("02:00:00:00:%02x:%02x", i>>8, i&255), firmwareByClientArch[0], true) == "" ||
+			len(s.machines) > maxStatusEntries {
 			t.Fatalf("machine %d gets no answer, or takes memory", i)
 		}
 	}
 	s = newSite(t, flatcar)
 	s.refuses(member, "/muster.ipxe")
-	has(t, s.status(true).Notices, "-pool burst=PREFIX")
+	has(t, s.buildStatus(true).Notices, "-pool burst=PREFIX")
 }
 
 func TestRefusedAtTheStart(t *testing.T) {
@@ -391,10 +392,10 @@ func FuzzRequests(f *testing.F) {
 
 func TestWarningOfARevokedImage(t *testing.T) {
 	s := newSite(t, head)
-	if notices := s.status(true).Notices; notices != nil {
+	if notices := s.buildStatus(true).Notices; notices != nil {
 		t.Error(notices)
 	}
 	s.loaders["amd64"] = fakeLoaders{revokes: "its GRUB"}
-	must(t, s.takeStock(t.Context()))
-	has(t, s.status(true).Notices, "shim revokes its GRUB")
+	must(t, s.initFromCluster(t.Context()))
+	has(t, s.buildStatus(true).Notices, "shim revokes its GRUB")
 }

@@ -38,7 +38,7 @@ func FindLink(name string, port uint16, cluster *spec.Cluster) (Link, error) {
 		for _, address := range addresses {
 			prefix, err := netip.ParsePrefix(address.String())
 			if err == nil && prefix.Addr().Is4() && i.Flags&net.FlagUp != 0 && i.Flags&net.FlagBroadcast != 0 {
-				links = append(links, Link{i.Name, prefix, port, func(ip netip.Addr) string { return neighbour(i.Name, ip) }})
+				links = append(links, Link{i.Name, prefix, port, func(ip netip.Addr) string { return lookupNeighborMAC(i.Name, ip) }})
 			}
 		}
 	}
@@ -63,13 +63,13 @@ func chooseLink(links []Link, name string, cluster *spec.Cluster) (Link, error) 
 	case len(links) == 0:
 		return Link{}, fmt.Errorf("no interface is up with an IPv4 address: connect this computer to the machines' network")
 	case len(named) == 0:
-		return Link{}, wrongUsage("-interface: %q is not up with an IPv4 address; %s", name, has)
+		return Link{}, usageErrorf("-interface: %q is not up with an IPv4 address; %s", name, has)
 	case name != "":
 		return append(near, named...)[0], nil
 	case len(near) == 0:
-		return Link{}, wrongUsage("no interface is in the network of the spec's nodes: name the machines' one with -interface; %s", has)
+		return Link{}, usageErrorf("no interface is in the network of the spec's nodes: name the machines' one with -interface; %s", has)
 	case near[0].Name != near[len(near)-1].Name:
-		return Link{}, wrongUsage("several interfaces are in the network of the spec's nodes: name one with -interface; %s", has)
+		return Link{}, usageErrorf("several interfaces are in the network of the spec's nodes: name one with -interface; %s", has)
 	}
 	return near[0], nil
 }

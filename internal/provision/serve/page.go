@@ -12,7 +12,7 @@ import (
 //go:embed page
 var pageFiles embed.FS
 
-var page = template.Must(template.New("index.html").Funcs(template.FuncMap{"stages": func() []string { return stages }}).
+var pageTemplate = template.Must(template.New("index.html").Funcs(template.FuncMap{"stages": func() []string { return stageNames }}).
 	ParseFS(pageFiles, "page/index.html"))
 
 // servePage answers only under the names of this computer, so that no web site can read the page by giving its own name
@@ -27,18 +27,18 @@ func (s *Server) servePage(w http.ResponseWriter, r *http.Request) {
 		http.ServeFileFS(w, r, pageFiles, "page"+r.URL.Path)
 	case r.URL.Path == "/":
 		s.mu.Lock()
-		s.watched = time.Now()
+		s.lastPageRequest = time.Now()
 		s.mu.Unlock()
-		_ = page.Execute(w, s.status(false)) // the browser has gone
+		_ = pageTemplate.Execute(w, s.buildStatus(false)) // the browser has gone
 	default:
 		http.NotFound(w, r)
 	}
 }
 
-// letPageSee gives an open page, which asks every second, the time to show the end.
-func (s *Server) letPageSee(ctx context.Context) {
+// waitForPageRefresh gives an open page, which asks every second, the time to show the end.
+func (s *Server) waitForPageRefresh(ctx context.Context) {
 	s.mu.Lock()
-	watched := s.watched
+	watched := s.lastPageRequest
 	s.mu.Unlock()
 	sleep(ctx, time.Until(watched.Add(3*time.Second)))
 }

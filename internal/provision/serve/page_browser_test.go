@@ -40,7 +40,7 @@ func TestPageInBrowser(t *testing.T) {
 			injected.Add(1)
 		case "/":
 			if n := asked.Add(1); n == 2 {
-				s.see(readyView("cp", "w1"))
+				s.updateFromClusterView(readyView("cp", "w1"))
 				s.ask("127.0.0.6", "/installer/report", "<img src=/injected>\nend\n")
 				s.answerDHCP(discover(member, 0), false)
 			} else if n > 2 {

@@ -13,9 +13,9 @@ import (
 	"syscall"
 )
 
-// ActAsUser makes gen the user who ran sudo, so that it reads and writes that user's files. Only Open takes root back.
+// SwitchToSudoUser makes gen the user who ran sudo, so that it reads and writes that user's files. Only Open takes root back.
 // It returns the user's name, or "" if gen stays who it is.
-func ActAsUser() (string, error) {
+func SwitchToSudoUser() (string, error) {
 	uid, errUser := strconv.Atoi(os.Getenv("SUDO_UID"))
 	gid, errGroup := strconv.Atoi(os.Getenv("SUDO_GID"))
 	if os.Geteuid() != 0 || errUser != nil || errGroup != nil || uid == 0 {
@@ -42,8 +42,8 @@ func ActAsUser() (string, error) {
 	return name, nil
 }
 
-// Open opens the ports, and then gives root up for good if ActAsUser has put it aside.
-func Open(l Link) (*Ports, error) {
+// OpenPorts opens the ports, and then gives root up for good if ActAsUser has put it aside.
+func OpenPorts(l Link) (*Ports, error) {
 	uid := os.Geteuid()
 	_ = syscall.Setresuid(-1, 0, -1) // without sudo this fails, and a capability may do
 	ports := &Ports{}
@@ -62,36 +62,36 @@ func (p *Ports) open(l Link) (err error) {
 	const otherPort = "name another port with -port"
 	at := func(port uint16) string { return netip.AddrPortFrom(l.Address.Addr(), port).String() }
 	ctx := context.Background()
-	alone := onDevice(l.Name, false)
+	alone := listenConfigForDevice(l.Name, false)
 	// This socket gets only broadcasts, so it takes nothing away from a DHCP server on this computer.
-	p.DHCP, err = onDevice(l.Name, true).ListenPacket(ctx, "udp4", "255.255.255.255:67")
+	p.DHCP, err = listenConfigForDevice(l.Name, true).ListenPacket(ctx, "udp4", "255.255.255.255:67")
 	if err != nil {
-		return ifInUse(err, stopOther)
+		return addHintIfPortInUse(err, stopOther)
 	}
 	p.PXE, err = alone.ListenPacket(ctx, "udp4", at(4011))
 	if err != nil {
-		return ifInUse(err, stopOther)
+		return addHintIfPortInUse(err, stopOther)
 	}
 	p.TFTP, err = alone.ListenPacket(ctx, "udp4", at(69))
 	if err != nil {
-		return ifInUse(err, stopOther)
+		return addHintIfPortInUse(err, stopOther)
 	}
 	p.HTTP, err = alone.Listen(ctx, "tcp4", at(l.Port))
 	if err != nil {
-		return ifInUse(err, otherPort)
+		return addHintIfPortInUse(err, otherPort)
 	}
 	p.Page, err = net.Listen("tcp4", fmt.Sprintf("127.0.0.1:%d", l.Port))
-	return ifInUse(err, otherPort)
+	return addHintIfPortInUse(err, otherPort)
 }
 
-func ifInUse(err error, wayOut string) error {
+func addHintIfPortInUse(err error, fix string) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return fmt.Errorf("%w: %s", err, wayOut)
+		return fmt.Errorf("%w: %s", err, fix)
 	}
 	return err
 }
 
-func onDevice(name string, shared bool) *net.ListenConfig {
+func listenConfigForDevice(name string, shared bool) *net.ListenConfig {
 	set := func(fd int) error {
 		err := syscall.BindToDevice(fd, name)
 		if err != nil || !shared {
@@ -106,13 +106,13 @@ func onDevice(name string, shared bool) *net.ListenConfig {
 	}}
 }
 
-func neighbour(device string, ip netip.Addr) string {
+func lookupNeighborMAC(device string, ip netip.Addr) string {
 	table, _ := os.ReadFile("/proc/net/arp") // then no machine is known
-	return inARPTable(string(table), device, ip)
+	return findMACInARPTable(string(table), device, ip)
 }
 
-// inARPTable finds an IP address in the text of /proc/net/arp.
-func inARPTable(table, device string, ip netip.Addr) string {
+// findMACInARPTable finds an IP address in the text of /proc/net/arp.
+func findMACInARPTable(table, device string, ip netip.Addr) string {
 	const incomplete = "0x0"
 	wanted := ip.String()
 	for line := range strings.Lines(table) {

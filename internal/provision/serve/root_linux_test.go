@@ -54,9 +54,9 @@ func TestOpenGivesRootUp(t *testing.T) {
 	if !inOwnNetwork(t, "SUDO_UID=4711", "SUDO_GID=4711", "SUDO_USER=reader") {
 		return
 	}
-	_, err := ActAsUser()
+	_, err := SwitchToSudoUser()
 	must(t, err)
-	ports, err := Open(loopback)
+	ports, err := OpenPorts(loopback)
 	must(t, err)
 	defer ports.Close()
 	threads, err := filepath.Glob("/proc/self/task/*/status")
@@ -78,7 +78,7 @@ func TestPortsAreBoundToTheInterface(t *testing.T) {
 	if !inOwnNetwork(t) {
 		return
 	}
-	ports, err := Open(loopback)
+	ports, err := OpenPorts(loopback)
 	must(t, err)
 	defer ports.Close()
 	for name, port := range map[string]any{"DHCP": ports.DHCP, "PXE": ports.PXE, "TFTP": ports.TFTP, "HTTP": ports.HTTP} {
@@ -91,6 +91,6 @@ func TestPortsAreBoundToTheInterface(t *testing.T) {
 			}
 		}))
 	}
-	_, err = Open(loopback)
+	_, err = OpenPorts(loopback)
 	has(t, err, "stop the program that has this port")
 }

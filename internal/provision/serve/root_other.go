@@ -7,13 +7,13 @@ import (
 	"net/netip"
 )
 
-var errSystem = errors.New("gen serve runs only on Linux: use a Linux computer in the machines' network, or a virtual machine " +
+var errUnsupportedOS = errors.New("gen serve runs only on Linux: use a Linux computer in the machines' network, or a virtual machine " +
 	"that is bridged to it")
 
-// ActAsUser says that this system cannot serve.
-func ActAsUser() (string, error) { return "", errSystem }
+// SwitchToSudoUser says that this system cannot serve.
+func SwitchToSudoUser() (string, error) { return "", errUnsupportedOS }
 
-// Open says that this system cannot serve.
-func Open(Link) (*Ports, error) { return nil, errSystem }
+// OpenPorts says that this system cannot serve.
+func OpenPorts(Link) (*Ports, error) { return nil, errUnsupportedOS }
 
-func neighbour(string, netip.Addr) string { return "" }
+func lookupNeighborMAC(string, netip.Addr) string { return "" }

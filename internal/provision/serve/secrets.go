@@ -17,14 +17,14 @@ import (
 
 // With other secrets than the cluster's, -reinstall would erase a node for a cluster that does not exist.
 
-const nameTheSecrets = "name the cluster's own secrets with -secrets, or keep " + project.SecretsEnvVar + " with sudo -E"
+const secretsFlagHint = "name the cluster's own secrets with -secrets, or keep " + project.SecretsEnvVar + " with sudo -E"
 
-// demandSecrets refuses -reinstall before a run has made secrets, which would let the same command pass the next time.
-func demandSecrets(p *project.Project) error {
+// requireExistingSecrets refuses -reinstall before a run has made secrets, which would let the same command pass the next time.
+func requireExistingSecrets(p *project.Project) error {
 	_, err := p.Bundle(&spec.Cluster{})
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("-reinstall creates no new secrets, and %s is missing: %s. Only for a new cluster, create them first with %s",
-			p.SecretsDisplayName(), nameTheSecrets, p.Hints.Command("secrets"))
+			p.SecretsDisplayName(), secretsFlagHint, p.Hints.Command("secrets"))
 	}
 	return err
 }
@@ -35,10 +35,10 @@ func (s *Server) checkSecrets(view status.ClusterView) error {
 	if len(s.Reinstall) == 0 || s.Result.Cluster.Spec.SecretsFingerprint.Set {
 		return nil
 	}
-	wayOut := fmt.Sprintf("%s. Only if the machines are to leave that cluster for this one, add secretsFingerprint: %q to the spec",
-		nameTheSecrets, s.Bundle.Fingerprint())
+	fix := fmt.Sprintf("%s. Only if the machines are to leave that cluster for this one, add secretsFingerprint: %q to the spec",
+		secretsFlagHint, s.Bundle.Fingerprint())
 	if errors.As(view.Failure, new(x509.UnknownAuthorityError)) {
-		return fmt.Errorf("-reinstall: the control planes that answer have other secrets than this run: %s", wayOut)
+		return fmt.Errorf("-reinstall: the control planes that answer have other secrets than this run: %s", fix)
 	}
 	entries, err := os.ReadDir(s.State)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -46,7 +46,7 @@ func (s *Server) checkSecrets(view status.ClusterView) error {
 	}
 	for _, entry := range entries {
 		file := filepath.Join(s.State, entry.Name())
-		if file == s.stateFile || !strings.HasPrefix(entry.Name(), statePrefix) || !strings.HasSuffix(file, stateSuffix) {
+		if file == s.stateFile || !strings.HasPrefix(entry.Name(), stateFilePrefix) || !strings.HasSuffix(file, stateFileSuffix) {
 			continue
 		}
 		records, err := readRecords(file)
@@ -54,17 +54,17 @@ func (s *Server) checkSecrets(view status.ClusterView) error {
 			return err
 		}
 		for _, m := range s.machines {
-			if slices.Contains(s.Reinstall, m.name) && hasInstalled(records, m.mac) && !m.Joined {
+			if slices.Contains(s.Reinstall, m.name) && isMACInstalled(records, m.mac) && !m.Joined {
 				return fmt.Errorf("-reinstall: %s was installed with other secrets than this run has, according to %s: %s", m.name, file,
-					wayOut)
+					fix)
 			}
 		}
 	}
 	return nil
 }
 
-// hasInstalled reports whether a machine is installed, as whichever node.
-func hasInstalled(records map[string]record, mac string) bool {
+// isMACInstalled reports whether a machine is installed, as whichever node.
+func isMACInstalled(records map[string]installRecord, mac string) bool {
 	for key, r := range records {
 		if r.Installed && strings.HasSuffix(key, " "+mac) {
 			return true

@@ -19,8 +19,8 @@ import (
 	"muster/internal/operate/status"
 )
 
-// Cluster is the running cluster, as operate reaches it.
-type Cluster interface {
+// ClusterClient is the running cluster, as operate reaches it.
+type ClusterClient interface {
 	Look(ctx context.Context) status.ClusterView
 	Reopen(ctx context.Context, name string, force bool) (operate.Subject, error)
 }
@@ -29,22 +29,22 @@ type Cluster interface {
 type Server struct {
 	Options
 	// targets are the nodes and the served pools, in the order of the spec. They do not change after Fetch.
-	targets   []*target
+	targets   []*bootTarget
 	stateFile string
 	// loaders are by architecture, and ipxe by file name.
-	loaders map[string]loaders
+	loaders map[string]installerFiles
 	ipxe    map[string][]byte
 
-	mu        sync.Mutex
-	machines  []*machine
-	byMAC     map[string]*machine
-	strangers []stranger
-	records   map[string]*record
-	view      status.ClusterView
-	notices   []string
-	drained   int                // how many notices the terminal has got
-	busy      map[netip.Addr]int // transfers and connections
-	watched   time.Time          // when a browser asked last
+	mu              sync.Mutex
+	machines        []*trackedMachine
+	byMAC           map[string]*trackedMachine
+	unknownMachines []unknownMachine
+	records         map[string]*installRecord
+	view            status.ClusterView
+	notices         []string
+	printedNotices  int                // how many notices the terminal has got
+	connectionsByIP map[netip.Addr]int // transfers and connections
+	lastPageRequest time.Time          // when a browser asked last
 }
 
 // Ports are the open sockets. Only root can open the first three.
@@ -71,9 +71,9 @@ func (s *Server) Run(outer context.Context, ports *Ports, show func(Status)) err
 			cancel(fmt.Errorf("%s has stopped: %w", what, serve()))
 		}()
 	}
-	files := s.webServer(s.serveHTTP)
-	page := s.webServer(s.servePage)
-	tftp := s.tftpServer()
+	files := s.newHTTPServer(s.serveHTTP)
+	page := s.newHTTPServer(s.servePage)
+	tftp := s.newTFTPServer()
 	defer func() {
 		cancel(nil)
 		_, _ = files.Close(), page.Close() // they end all connections
@@ -88,13 +88,13 @@ func (s *Server) Run(outer context.Context, ports *Ports, show func(Status)) err
 	start("TFTP", func() error { return tftp.Serve(ports.TFTP) })
 	start("HTTP", func() error { return files.Serve(ports.HTTP) })
 	start("the page", func() error { return page.Serve(ports.Page) })
-	start("asking the cluster", func() error { return s.follow(ctx) })
+	start("asking the cluster", func() error { return s.pollCluster(ctx) })
 	for {
-		now := s.status(true)
+		now := s.buildStatus(true)
 		show(now)
 		if now.Done && !s.Keep {
-			s.letPageSee(ctx)
-			return s.endRequests()
+			s.waitForPageRefresh(ctx)
+			return s.clearFinishedReinstalls()
 		}
 		if !sleep(ctx, operate.AskEvery/4) {
 			return cmp.Or(outer.Err(), context.Cause(ctx))
@@ -102,10 +102,10 @@ func (s *Server) Run(outer context.Context, ports *Ports, show func(Status)) err
 	}
 }
 
-// follow asks the rendezvous how far the machines are.
-func (s *Server) follow(ctx context.Context) error {
+// pollCluster asks the rendezvous how far the machines are.
+func (s *Server) pollCluster(ctx context.Context) error {
 	for {
-		s.see(s.Cluster.Look(ctx))
+		s.updateFromClusterView(s.Cluster.Look(ctx))
 		if !sleep(ctx, operate.AskEvery) {
 			return ctx.Err()
 		}
@@ -121,38 +121,38 @@ func sleep(ctx context.Context, d time.Duration) (slept bool) {
 	}
 }
 
-// mostAtOnce limits the transfers and connections of one IP address. A machine that lost power leaves some behind.
-const mostAtOnce = 32
+// maxConnectionsPerIP limits the transfers and connections of one IP address. A machine that lost power leaves some behind.
+const maxConnectionsPerIP = 32
 
-// count counts a transfer or connection in or out, and reports whether its address is within the limit.
-func (s *Server) count(peer netip.Addr, change int) bool {
+// trackConnection counts a transfer or connection in or out, and reports whether its address is within the limit.
+func (s *Server) trackConnection(peer netip.Addr, change int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.busy[peer] += change
-	if s.busy[peer] == 0 {
-		delete(s.busy, peer)
+	s.connectionsByIP[peer] += change
+	if s.connectionsByIP[peer] == 0 {
+		delete(s.connectionsByIP, peer)
 	}
-	return s.busy[peer] <= mostAtOnce
+	return s.connectionsByIP[peer] <= maxConnectionsPerIP
 }
 
-// webServer has no limit for writing: GRUB opens all initrds at once, and leaves the later ones unread for minutes.
-func (s *Server) webServer(handle http.HandlerFunc) *http.Server {
+// newHTTPServer has no limit for writing: GRUB opens all initrds at once, and leaves the later ones unread for minutes.
+func (s *Server) newHTTPServer(handle http.HandlerFunc) *http.Server {
 	return &http.Server{
 		Handler: handle, ReadTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10,
 		ConnState: func(c net.Conn, state http.ConnState) {
-			peer := addressOf(c.RemoteAddr().String())
+			peer := parsePeerIP(c.RemoteAddr().String())
 			switch {
-			case state == http.StateNew && !s.count(peer, 1):
+			case state == http.StateNew && !s.trackConnection(peer, 1):
 				_ = c.Close() // the server then counts it out
 			case state == http.StateClosed:
-				s.count(peer, -1)
+				s.trackConnection(peer, -1)
 			}
 		},
 	}
 }
 
-// addressOf reads IP:PORT.
-func addressOf(text string) netip.Addr {
+// parsePeerIP reads IP:PORT.
+func parsePeerIP(text string) netip.Addr {
 	peer, _ := netip.ParseAddrPort(text) // no machine has the zero address
 	return peer.Addr().Unmap()
 }

@@ -210,14 +210,14 @@ func TestBadPacketsAndSlowClients(t *testing.T) {
 	defer stalled.Close()
 	fmt.Fprint(stalled, "GET /initrd HTTP/1.0\r\n\r\n")
 	var last net.Conn
-	for range mostAtOnce {
+	for range maxConnectionsPerIP {
 		last, err = r.dial(w1)
 		must(t, err)
 		defer last.Close()
 	}
 	_ = last.SetReadDeadline(time.Now().Add(time.Minute))
 	if _, err := last.Read(make([]byte, 1)); err != io.EOF {
-		t.Errorf("one machine has more than %d connections: %v", mostAtOnce, err)
+		t.Errorf("one machine has more than %d connections: %v", maxConnectionsPerIP, err)
 	}
 	got, _ = r.tftp(w1, read("shim.efi"))
 	has(t, got, "too many")

@@ -147,7 +147,7 @@ func (s *site) start(change ...func(*Options)) error {
 	}
 	s.Server = server
 	s.loaders["amd64"], s.loaders["arm64"] = fakeLoaders{}, fakeLoaders{}
-	s.ipxe = map[string][]byte{ipxeBIOS: []byte("iPXE"), ipxeUEFI["amd64"]: []byte("iPXE")}
+	s.ipxe = map[string][]byte{ipxeBIOSPath: []byte("iPXE"), ipxeUEFIPaths["amd64"]: []byte("iPXE")}
 	return s.Fetch(s.t.Context(), &debian.Archive{Cache: &download.Cache{Folder: s.t.TempDir(), From: s.from}})
 }
 
@@ -185,7 +185,7 @@ func (fakeLoaders) BootFile(uefi bool) string {
 	return "pxelinux.0"
 }
 
-func (fakeLoaders) File(name string, boot func(net.HardwareAddr) (installer.Boot, bool)) ([]byte, bool) {
+func (fakeLoaders) File(name string, boot func(net.HardwareAddr) (installer.BootOptions, bool)) ([]byte, bool) {
 	if mac, err := net.ParseMAC(path.Base(name)); err == nil {
 		b, known := boot(mac)
 		return fmt.Appendf(nil, "%s disk=%t", b.URL, b.Disk), known
@@ -306,15 +306,15 @@ func (m *blankMachine) install() error {
 	return nil
 }
 
-func (s *site) rowOf(name string) Row {
+func (s *site) rowOf(name string) MachineStatus {
 	s.t.Helper()
-	for _, row := range s.status(false).Rows {
+	for _, row := range s.buildStatus(false).Rows {
 		if row.Name == name {
 			return row
 		}
 	}
 	s.t.Fatalf("there is no row %s", name)
-	return Row{}
+	return MachineStatus{}
 }
 
 // bootsDisk reports whether the config of a machine's boot loader starts its disk.

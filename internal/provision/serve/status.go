@@ -16,8 +16,8 @@ import (
 // Status is what people see. It has no secrets, and no character that a terminal would obey.
 type Status struct {
 	Cluster, Link string
-	Rows          []Row
-	Strangers     []Stranger
+	Rows          []MachineStatus
+	Strangers     []UnknownMachineStatus
 	// Ready counts the rows that are, and Done is true if every node of the spec is.
 	Ready int
 	Done  bool
@@ -25,8 +25,8 @@ type Status struct {
 	Notices []string
 }
 
-// Row is one machine.
-type Row struct {
+// MachineStatus is one machine.
+type MachineStatus struct {
 	Name, Role, MAC, Address, Hardware string
 	// Stage counts the stages that it has passed, and Percent says how much of its disk is written.
 	Stage, Percent                       int
@@ -34,48 +34,48 @@ type Row struct {
 	Ready                                bool
 }
 
-// Stranger is an unknown machine, with its line for the spec.
-type Stranger struct{ MAC, Firmware, Since, Line string }
+// UnknownMachineStatus is an unknown machine, with its line for the spec.
+type UnknownMachineStatus struct{ MAC, Firmware, Since, Line string }
 
-// stages are what the page shows of each machine.
-var stages = []string{"DHCP", "Boot loader", "Installer", "Disk", "First boot", "Ready"}
+// stageNames are what the page shows of each machine.
+var stageNames = []string{"DHCP", "Boot loader", "Installer", "Disk", "First boot", "Ready"}
 
-// phases say what a machine does, and what it means if it gets no further for a time.
-var phases = map[phase]struct {
+// phaseDescriptions say what a machine does, and what it means if it gets no further for a time.
+var phaseDescriptions = map[bootPhase]struct {
 	stage           int
 	step            string
 	patience        time.Duration
 	trouble, advice string
 }{
-	off: {0, "not heard of yet", 5 * time.Minute, "no DHCP request has come from {mac}",
+	phaseNotSeen: {0, "not heard of yet", 5 * time.Minute, "no DHCP request has come from {mac}",
 		"let it boot from the network with that NIC, in the VLAN of {link}; let UDP port 67 through this computer's firewall"},
-	offered: {1, "was told what to boot", 45 * time.Second, "it has not fetched its boot loader",
+	phaseBootOffered: {1, "was told what to boot", 45 * time.Second, "it has not fetched its boot loader",
 		"see that the router gives it an IP address and names no boot file, that DHCP snooping trusts this computer, and that " +
 			"this computer's firewall lets UDP ports 69 and 4011 and TCP port {port} through"},
-	loaded: {1, "starts its boot loader", 90 * time.Second, "its boot loader has not asked for its config",
+	phaseLoaderFetched: {1, "starts its boot loader", 90 * time.Second, "its boot loader has not asked for its config",
 		"{loader}; remove the boot file (next-server, filename) from the router's DHCP settings"},
-	configured: {2, "loads the installer", 45 * time.Second, "its boot loader has not asked for the kernel",
+	phaseLoaderConfigFetched: {2, "loads the installer", 45 * time.Second, "its boot loader has not asked for the kernel",
 		"let TCP port {port} through this computer's firewall"},
-	starting: {2, "loads the installer", 10 * time.Minute, "its system has not called",
+	phaseKernelFetched: {2, "loads the installer", 10 * time.Minute, "its system has not called",
 		"see its console: it may lack memory, or a driver or firmware for its NIC; let TCP port {port} through this computer's firewall"},
-	checking: {3, "checks its disks", 5 * time.Minute, "it has fallen silent", "see its console, or restart it"},
-	writing: {3, "writes its disk", 3 * time.Minute, "it has fallen silent",
+	phaseCheckingDisks: {3, "checks its disks", 5 * time.Minute, "it has fallen silent", "see its console, or restart it"},
+	phaseWritingDisk: {3, "writes its disk", 3 * time.Minute, "it has fallen silent",
 		"check its power and network; the install continues when it boots from the network again"},
-	running: {stage: 4, step: "starts its system"},
+	phaseRunning: {stage: 4, step: "starts its system"},
 }
 
-// slowestDisk is in bytes a second. The installer reads a part of a disk, writes it and reads it again, also on an SD card.
-const slowestDisk = 1 << 20
+// minDiskBytesPerSecond is in bytes a second. The installer reads a part of a disk, writes it and reads it again, also on an SD card.
+const minDiskBytesPerSecond = 1 << 20
 
-// status returns what there is to see. With drain it has only the new notices.
-func (s *Server) status(drain bool) Status {
+// buildStatus returns what there is to see. With drain it has only the new notices.
+func (s *Server) buildStatus(drain bool) Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	all := Status{Cluster: s.Result.Cluster.Metadata.Name.V, Link: s.Link.String(), Done: true}
-	for i, joined := range s.view.Machines(s.names()) {
-		row := s.row(s.machines[i], joined)
+	for i, joined := range s.view.Machines(s.machineNames()) {
+		row := s.buildMachineStatus(s.machines[i], joined)
 		for _, text := range []*string{&row.Hardware, &row.Step, &row.Detail, &row.Trouble, &row.Advice} {
-			*text = plain(*text)
+			*text = sanitizeLine(*text)
 		}
 		all.Rows = append(all.Rows, row)
 		if row.Ready {
@@ -84,45 +84,49 @@ func (s *Server) status(drain bool) Status {
 			all.Done = false
 		}
 	}
-	for _, x := range s.strangers {
-		all.Strangers = append(all.Strangers, Stranger{x.mac, x.firmware.String(), rendezvous.Age(s.Now(), x.heard), s.lineFor(x)})
+	for _, x := range s.unknownMachines {
+		all.Strangers = append(all.Strangers,
+			UnknownMachineStatus{x.mac, x.firmware.String(), rendezvous.Age(s.Now(), x.lastSeen), s.suggestNodeEntry(x)})
 	}
 	notices := s.notices
 	if drain {
-		notices = notices[s.drained:]
-		s.drained = len(s.notices)
+		notices = notices[s.printedNotices:]
+		s.printedNotices = len(s.notices)
 	}
 	for _, line := range notices {
-		all.Notices = append(all.Notices, plain(line))
+		all.Notices = append(all.Notices, sanitizeLine(line))
 	}
 	return all
 }
 
-func plain(text string) string { return terminal.Masked(strings.Join(strings.Fields(text), " ")) }
+func sanitizeLine(text string) string {
+	return terminal.Masked(strings.Join(strings.Fields(text), " "))
+}
 
-func (s *Server) row(m *machine, joined status.MachineProgress) Row {
-	p := phases[m.phase]
-	row := Row{Name: m.name, Role: m.Target.Role.V, MAC: m.mac, Hardware: m.hardware, Stage: p.stage, Percent: m.percent, Step: p.step,
-		Since: rendezvous.Age(s.Now(), m.since), Detail: m.detail, Trouble: m.trouble, Advice: m.advice}
+func (s *Server) buildMachineStatus(m *trackedMachine, joined status.MachineProgress) MachineStatus {
+	p := phaseDescriptions[m.phase]
+	row := MachineStatus{Name: m.name, Role: m.Target.Role.V, MAC: m.mac, Hardware: m.hardware, Stage: p.stage, Percent: m.percent,
+		Step:  p.step,
+		Since: rendezvous.Age(s.Now(), m.phaseStart), Detail: m.detail, Trouble: m.blocker, Advice: m.advice}
 	if m.address.IsValid() {
 		row.Address = m.address.String()
 	}
-	if m.phase == running && !m.Config.Pool { // the installer's address is gone
+	if m.phase == phaseRunning && !m.Config.Pool { // the installer's address is gone
 		row.Address = m.Target.Node.Address.V.String()
 	}
-	p.patience += time.Duration(m.zerosAhead/slowestDisk) * time.Second
-	if m.phase == writing && m.usesIPXE() { // it tells no progress
+	p.patience += time.Duration(m.zerosAhead/minDiskBytesPerSecond) * time.Second
+	if m.phase == phaseWritingDisk && m.usesIPXE() { // it tells no progress
 		p.patience = 30 * time.Minute
 	}
 	silent := joined.Step == "" || joined.Step == status.StepNoContact
 	switch {
-	case joined.Ready && m.phase == running:
+	case joined.Ready && m.phase == phaseRunning:
 		row.Ready = true
-		row.Stage = len(stages)
+		row.Stage = len(stageNames)
 		row.Step = "Ready"
 		row.Since, row.Detail = "", ""
-	case !silent && (m.phase == running || m.mac == ""):
-		row.Stage = phases[running].stage
+	case !silent && (m.phase == phaseRunning || m.mac == ""):
+		row.Stage = phaseDescriptions[phaseRunning].stage
 		row.Step = joined.Step
 		row.Since = cmp.Or(joined.Since, row.Since)
 		row.Detail = ""
@@ -138,11 +142,11 @@ func (s *Server) row(m *machine, joined status.MachineProgress) Row {
 		row.Detail = "it has no mac in the spec, so it is not installed from here"
 	case row.Trouble != "":
 		row.Step = "blocked"
-	case m.phase == running:
-		if s.Now().Sub(m.moved) > 15*time.Minute && (m.Target.IsControlPlane() || s.view.Failure == nil) {
+	case m.phase == phaseRunning:
+		if s.Now().Sub(m.lastProgress) > 15*time.Minute && (m.Target.IsControlPlane() || s.view.Failure == nil) {
 			row.Trouble, row.Advice = "it has not called the rendezvous", "see its console; "+s.reinstallAdvice(m)
 		}
-	case s.Now().Sub(m.moved) > p.patience:
+	case s.Now().Sub(m.lastProgress) > p.patience:
 		loader := "with Secure Boot, configure the firmware to trust Microsoft's third-party UEFI CA"
 		if m.usesIPXE() {
 			loader = "disable Secure Boot, which rejects iPXE"
@@ -150,21 +154,21 @@ func (s *Server) row(m *machine, joined status.MachineProgress) Row {
 		words := strings.NewReplacer("{mac}", m.mac, "{link}", s.Link.Name, "{port}", fmt.Sprint(s.Link.Port), "{loader}", loader)
 		row.Trouble, row.Advice = words.Replace(p.trouble), words.Replace(p.advice)
 	}
-	if m.phase == running && m.outdated() {
+	if m.phase == phaseRunning && m.isUnjoinedWithStaleConfig() {
 		row.Trouble = "its disk has an earlier boot config: the spec or gen has changed since it was installed, and it has not joined"
 		row.Advice = "if it needs the change, " + s.reinstallAdvice(m)
 		if joined.Error != "" {
 			row.Trouble = joined.Error + "; " + row.Trouble
 		}
 	}
-	if m.phase == off && m.Reinstall != "" {
+	if m.phase == phaseNotSeen && m.ReinstallID != "" {
 		row.Detail = "its disk is erased when it boots from the network"
 	}
 	return row
 }
 
-// lineFor returns an item of the spec's nodes.
-func (s *Server) lineFor(x stranger) string {
+// suggestNodeEntry returns an item of the spec's nodes.
+func (s *Server) suggestNodeEntry(x unknownMachine) string {
 	line := fmt.Sprintf("- {name: node-%s, role: worker, mac: %q", strings.ReplaceAll(x.mac[9:], ":", ""), x.mac)
 	if x.firmware.architecture != "" && x.firmware.architecture != s.machines[0].architecture() {
 		line += ", architecture: " + x.firmware.architecture
@@ -175,8 +179,8 @@ func (s *Server) lineFor(x stranger) string {
 	return line + "}"
 }
 
-// Screen shows one Status after the other. On a terminal it redraws a table, and elsewhere it prints a line for each change.
-type Screen struct {
+// StatusPrinter shows one Status after the other. On a terminal it redraws a table, and elsewhere it prints a line for each change.
+type StatusPrinter struct {
 	terminal.LiveText
 	Now func() time.Time
 
@@ -184,14 +188,14 @@ type Screen struct {
 }
 
 // Show shows a Status.
-func (s *Screen) Show(now Status) {
+func (s *StatusPrinter) Show(now Status) {
 	for _, line := range now.Notices {
 		s.Erase()
 		fmt.Fprintln(s.Out, "gen:", line)
 	}
 	if s.Size != nil {
 		_, lines := s.Size()
-		s.Draw(now.table(lines))
+		s.Draw(now.renderTable(lines))
 		return
 	}
 	seen := map[string]string{}
@@ -203,39 +207,39 @@ func (s *Screen) Show(now Status) {
 	}
 	for _, r := range now.Rows {
 		r.Percent -= r.Percent % 25
-		parts := slices.DeleteFunc([]string{r.Doing(), r.Detail, r.trouble()}, func(part string) bool { return part == "" })
+		parts := slices.DeleteFunc([]string{r.Doing(), r.Detail, r.problemWithAdvice()}, func(part string) bool { return part == "" })
 		changed(r.Name, strings.Join(parts, "; "))
 	}
 	for _, x := range now.Strangers {
-		changed(x.MAC, x.text())
+		changed(x.MAC, x.message())
 	}
 	s.last = seen
 }
 
 // Doing is the step, with its percentage.
-func (r Row) Doing() string {
-	if r.Percent > 0 && r.Step == phases[writing].step {
+func (r MachineStatus) Doing() string {
+	if r.Percent > 0 && r.Step == phaseDescriptions[phaseWritingDisk].step {
 		return fmt.Sprintf("%s, %d%%", r.Step, r.Percent)
 	}
 	return r.Step
 }
 
-func (r Row) trouble() string {
+func (r MachineStatus) problemWithAdvice() string {
 	if r.Advice == "" {
 		return r.Trouble
 	}
 	return r.Trouble + "; what to do: " + r.Advice
 }
 
-func (x Stranger) text() string {
+func (x UnknownMachineStatus) message() string {
 	return fmt.Sprintf("unknown machine (%s); to install it, add this to the nodes and restart gen serve: %s", x.Firmware, x.Line)
 }
 
-// table leaves room for troubles and unknown machines. If there are too many rows for that, those that are Ready go first.
-func (all Status) table(lines int) string {
+// renderTable leaves room for troubles and unknown machines. If there are too many rows for that, those that are Ready go first.
+func (all Status) renderTable(lines int) string {
 	rows := all.Rows
 	if len(rows) > lines/2 {
-		rows = slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.Ready })
+		rows = slices.DeleteFunc(slices.Clone(rows), func(r MachineStatus) bool { return r.Ready })
 		rows = rows[:min(len(rows), lines/2)]
 	}
 	var text strings.Builder
@@ -251,11 +255,11 @@ func (all Status) table(lines int) string {
 	}
 	for _, r := range all.Rows {
 		if r.Trouble != "" {
-			fmt.Fprintf(&text, "%s: %s\n", r.Name, r.trouble())
+			fmt.Fprintf(&text, "%s: %s\n", r.Name, r.problemWithAdvice())
 		}
 	}
 	for _, x := range slices.Backward(all.Strangers) {
-		fmt.Fprintf(&text, "%s: %s\n", x.MAC, x.text())
+		fmt.Fprintf(&text, "%s: %s\n", x.MAC, x.message())
 	}
 	return text.String()
 }

@@ -35,13 +35,13 @@ func TestWhereItStopped(t *testing.T) {
 			t.Errorf("too early: %+v", s.rowOf("cp"))
 		}
 		s.now = s.now.Add(20 * time.Minute)
-		if s.machines[0].phase < checking && s.machines[0].phase > off {
+		if s.machines[0].phase < phaseCheckingDisks && s.machines[0].phase > phaseNotSeen {
 			asks() // firmware tries again and again
 		}
 		has(t, s.rowOf("cp"), c.want)
 	}
 	s = newSite(t, flatcar)
-	s.ask(cp, "/"+ipxeUEFI["amd64"])
+	s.ask(cp, "/"+ipxeUEFIPaths["amd64"])
 	s.now = s.now.Add(time.Hour)
 	has(t, s.rowOf("cp"), "disable Secure Boot")
 }
@@ -91,16 +91,16 @@ func busySite(t testing.TB) *site {
 	view := readyView("cp")
 	view.Store.UID, view.Init.Committed = "store", &rendezvous.Commit{Node: "cp"}
 	view.Nodes = append(view.Nodes, rendezvous.Node{Name: "w1", Step: "kubeadm join"})
-	s.see(view)
+	s.updateFromClusterView(view)
 	return s
 }
 
 func TestScreen(t *testing.T) {
 	s := busySite(t)
 	var out strings.Builder
-	screen := &Screen{LiveText: terminal.LiveText{Out: &out}, Now: s.Now}
-	screen.Show(s.status(true))
-	screen.Show(s.status(true))
+	screen := &StatusPrinter{LiveText: terminal.LiveText{Out: &out}, Now: s.Now}
+	screen.Show(s.buildStatus(true))
+	screen.Show(s.buildStatus(true))
 	lines := strings.Split(out.String(), "\n")
 	if len(lines) != 7 {
 		t.Fatal(out.String())
@@ -112,7 +112,7 @@ func TestScreen(t *testing.T) {
 	for lines, want := range map[int]string{24: "\ncp    52:54:00:00:00:02  Ready", 8: "and 1 more\nw3: /dev/sda"} {
 		out.Reset()
 		screen.Size = func() (int, int) { return 200, lines + 1 }
-		screen.Show(s.status(true))
+		screen.Show(s.buildStatus(true))
 		has(t, out.String(), "cluster k8s: 1 of 5 Ready\n", want)
 	}
 }
@@ -175,10 +175,10 @@ func FuzzARPTable(f *testing.F) {
 10.0.0.1         0x1         0x2         52:54:00:00:00:04     *        eth0
 `
 	ip := netip.MustParseAddr("10.0.0.1")
-	has(f, inARPTable(table, "eth0", ip), "52:54:00:00:00:04")
+	has(f, findMACInARPTable(table, "eth0", ip), "52:54:00:00:00:04")
 	f.Add(table)
 	f.Fuzz(func(t *testing.T, table string) {
-		if mac := inARPTable(table, "eth0", ip); mac != "" && !strings.Contains(table, "eth0") {
+		if mac := findMACInARPTable(table, "eth0", ip); mac != "" && !strings.Contains(table, "eth0") {
 			t.Fatal(mac)
 		}
 	})

@@ -38,7 +38,7 @@ func TestFileSystemsOnServers(t *testing.T) {
 	} {
 		var f spec.FileSystem
 		f.Device.V, f.FSType.V, _ = strings.Cut(line, " ")
-		if isRemote(f) != want {
+		if isRemoteFileSystem(f) != want {
 			t.Errorf("%s is on a server: %v", line, !want)
 		}
 	}
@@ -63,9 +63,9 @@ func TestMountUnitsOfServersAreLeftOut(t *testing.T) {
 	}
 	cluster.Spec.ControlPlane.Units.Items = []spec.Unit{unit("data.mount", "[Mount]\nWhat=LABEL=data")}
 	cluster.Spec.Worker.Units.Items = []spec.Unit{unit("data.mount", "[Mount]\nWhat=nas:/data\nType=nfs"), changed}
-	LeaveOutStorage(&cluster, new(problem.List))
+	RemoveRealStorage(&cluster, new(problem.List))
 	var left []string
-	for _, scope := range scopesOf(&cluster) {
+	for _, scope := range allScopes(&cluster) {
 		for _, u := range scope.Units.Items {
 			left = append(left, u.Name.V)
 		}
@@ -81,7 +81,7 @@ func TestStorageServersAreReachedOnlyOnRequest(t *testing.T) {
 	if !slices.Contains(d.network(w).Closed, nfs) {
 		t.Error("pods and commands reach NFS servers")
 	}
-	config, err := d.find("k8s").config(w, nil) // with a state that is not Derived
+	config, err := d.find("k8s").buildNetworkConfig(w, nil) // with a state that is not Derived
 	must(t, err)
 	if len(config.Closed) > 0 {
 		t.Error("machines of an earlier release lose their mounts")
@@ -96,8 +96,8 @@ func TestStorageServersAreReachedOnlyOnRequest(t *testing.T) {
 
 // network returns what the next gen up would tell the gateway.
 func (d *desk) network(w *Request) vmnet.Config {
-	s := &starting{Cluster: d.find("k8s"), Start: d.start, wish: w, emulators: map[string]emulator{}}
-	config, err := s.check(d.t.Context())
+	s := &upOperation{Cluster: d.find("k8s"), UpOptions: d.start, request: w, emulators: map[string]qemuInstallation{}}
+	config, err := s.preflight(d.t.Context())
 	must(d.t, err)
 	return config
 }
@@ -122,9 +122,9 @@ func TestFormerAddressesStayInside(t *testing.T) {
 	d := newDesk(t)
 	d.mustUp(wish(t, static+"\nkubernetes: {virtualIP: 192.0.2.100, controlPlaneEndpoint: old.example.com, "+
 		"networking: {serviceSubnet: 172.20.0.0/16}}", cp, cp2, cp3))
-	d.down(Stop{Nodes: []string{"cp2", "cp3"}, Delete: true})
+	d.down(DownOptions{Nodes: []string{"cp2", "cp3"}, Delete: true})
 	d.mustUp(wish(t, static+"\nkubernetes: {controlPlaneEndpoint: \"198.51.100.9:6443\"}", cp))
-	d.down(Stop{})
+	d.down(DownOptions{})
 	config := d.network(wish(t, static, cp))
 	d.staysInside(config, "192.0.2.21", "192.0.2.22", "192.0.2.100", "172.20.0.1")
 	says(t, config.Names, "old.example.com")
@@ -137,14 +137,14 @@ func TestAddressStaysInsideThatEarlierReleaseHasNotNoted(t *testing.T) {
 	d.mustUp(wish(t, static, cp, w1))
 	d.state.Inside = nil
 	must(t, durable.WriteJSON(d.path(clusterFile), d.state))
-	d.down(Stop{Nodes: []string{"w1"}, Delete: true})
+	d.down(DownOptions{Nodes: []string{"w1"}, Delete: true})
 	d.staysInside(d.network(wish(t, static, cp)), "192.0.2.12")
 }
 
 func TestBootConfigsOfOtherSecretsAreRefused(t *testing.T) {
 	guests.Install(t)
 	d := newDesk(t)
-	says(t, d.up(wish(t, static, cp), func(s *Start) { s.SharedSecrets = true }), "just created or deleted the machines")
+	says(t, d.up(wish(t, static, cp), func(s *UpOptions) { s.SharedSecrets = true }), "just created or deleted the machines")
 	d.leavesNothing()
 }
 
@@ -160,11 +160,11 @@ func TestFilesOfUserStay(t *testing.T) {
 			d := newDesk(t)
 			const text = `{"contexts": [{"name": "prod"}]}`
 			d.write("state/k8s/"+name, text)
-			d.down(Stop{Delete: true})
+			d.down(DownOptions{Delete: true})
 			if said := d.up(w); strings.Contains(said, "which has unknown contents") != refused {
 				t.Error(said)
 			}
-			d.down(Stop{Delete: true})
+			d.down(DownOptions{Delete: true})
 			if left, err := os.ReadFile(d.path(name)); string(left) != text {
 				t.Errorf("the file has %q (%v)", left, err)
 			}
@@ -181,7 +181,7 @@ func TestConsoleAndSSHNeedAMachine(t *testing.T) {
 }
 
 func TestBackupCommandStaysOnlyWhereItWas(t *testing.T) {
-	with := Machine{Role: "control-plane", RealStorage: []string{backupCommand}}
+	with := Machine{Role: "control-plane", RealStorage: []string{backupCommandKey}}
 	without := Machine{Role: "control-plane"}
 	mounting := Machine{Role: "worker", RealStorage: []string{"192.0.2.50:/export"}}
 	for _, c := range []struct {
@@ -194,8 +194,8 @@ func TestBackupCommandStaysOnlyWhereItWas(t *testing.T) {
 		{[]Machine{without, mounting}, "^$"},
 	} {
 		cluster := wish(t, static, cp).cluster
-		cluster.Spec.Backup.Command = valueOf("rclone copy {} s3:backups")
-		KeepStorage(cluster, c.made, new(problem.List))
+		cluster.Spec.Backup.Command = newSpecValue("rclone copy {} s3:backups")
+		MatchExistingStorage(cluster, c.made, new(problem.List))
 		says(t, cluster.Spec.Backup.Command.V, c.want)
 	}
 }

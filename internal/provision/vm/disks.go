@@ -11,15 +11,15 @@ import (
 )
 
 var (
-	// virtioDisk has the serial, of which virtio keeps 20 characters.
-	virtioDisk = regexp.MustCompile(`^/dev/disk/by-id/virtio-([A-Za-z0-9_.-]{1,20})$`)
-	localDisk  = regexp.MustCompile(`^(/dev/|(PART)?(LABEL|UUID)=)`)
+	// virtioDiskPattern has the serial, of which virtio keeps 20 characters.
+	virtioDiskPattern  = regexp.MustCompile(`^/dev/disk/by-id/virtio-([A-Za-z0-9_.-]{1,20})$`)
+	localDevicePattern = regexp.MustCompile(`^(/dev/|(PART)?(LABEL|UUID)=)`)
 )
 
-// FitSelectors changes a spec so that virtio disks can match the selectors of its mounts: each asks only for one size
+// AdaptDiskSelectors changes a spec so that virtio disks can match the selectors of its mounts: each asks only for one size
 // within its limits. QEMU cannot imitate every model on every bus. The data partition becomes such a disk too.
-func FitSelectors(cluster *spec.Cluster, problems *problem.List) {
-	for _, scope := range scopesOf(cluster) {
+func AdaptDiskSelectors(cluster *spec.Cluster, problems *problem.List) {
+	for _, scope := range allScopes(cluster) {
 		if scope.RootSize.Set {
 			problems.Noticef(scope.RootSize.At, "gen up does not create the partition %s: its mount gets a dedicated disk",
 				spec.DataPartition)
@@ -33,7 +33,7 @@ func FitSelectors(cluster *spec.Cluster, problems *problem.List) {
 				continue
 			}
 			match := f.DiskSelector.Matcher()
-			mib := max(min(usualDisk, match.MaxSize>>20), (match.MinSize+1<<20-1)>>20, 1)
+			mib := max(min(defaultDiskMiB, match.MaxSize>>20), (match.MinSize+1<<20-1)>>20, 1)
 			size := spec.Value[string]{At: f.DiskSelector.At, V: fmt.Sprintf("%dMi", mib), Set: true}
 			f.DiskSelector = spec.DiskSelector{At: size.At, MinSize: size, MaxSize: size}
 			problems.Noticef(size.At, "gen up gives %s a blank virtio disk of %s, and selects it by that size alone", f.Path.V, size.V)
@@ -41,37 +41,37 @@ func FitSelectors(cluster *spec.Cluster, problems *problem.List) {
 	}
 }
 
-// fitDisks gives the machine a blank disk for each mount that formats one, and for each that commands.beforeMounts name.
-func (n *wished) fitDisks(problems *problem.List) {
+// configureDisks gives the machine a blank disk for each mount that formats one, and for each that commands.beforeMounts name.
+func (n *requestedNode) configureDisks(problems *problem.List) {
 	commands := n.plan.Target.Commands.BeforeMounts
 	for _, disk := range plan.DisksInCommands(commands.Items) {
-		if found := virtioDisk.FindStringSubmatch(disk); found != nil {
+		if found := virtioDiskPattern.FindStringSubmatch(disk); found != nil {
 			n.addDisk(found[1])
 		} else {
 			problems.Warnf(commands.At, "use /dev/disk/by-id/virtio-NAME, for which it creates a blank disk",
 				"a machine of gen up may not have %s", disk)
 		}
 	}
-	n.sizes = map[string]int64{}
+	n.diskSizes = map[string]int64{}
 	for i, mount := range n.plan.Target.System.Mounts.Items {
-		found := virtioDisk.FindStringSubmatch(mount.Device.V)
+		found := virtioDiskPattern.FindStringSubmatch(mount.Device.V)
 		switch {
 		case mount.DiskSelector.Known():
 			serial := fmt.Sprint("muster-selected-", i)
 			n.addDisk(serial)
-			n.sizes[serial] = mount.DiskSelector.Matcher().MinSize
+			n.diskSizes[serial] = mount.DiskSelector.Matcher().MinSize
 		case found != nil && mount.Format.V:
 			n.addDisk(found[1])
 		case found != nil && slices.Contains(n.Serials, found[1]):
 		case len(commands.Items) > 0 && len(plan.DisksInCommands([]spec.Value[string]{mount.Device})) == 0: // they may make it
-		case localDisk.MatchString(mount.Device.V):
+		case localDevicePattern.MatchString(mount.Device.V):
 			problems.Errorf(mount.Device.At, "use /dev/disk/by-id/virtio-NAME and format: true, for which it creates a blank disk",
 				"a machine of gen up has no file system on %s", mount.Device.V)
 		}
 	}
 }
 
-func (n *wished) addDisk(serial string) {
+func (n *requestedNode) addDisk(serial string) {
 	if !slices.Contains(n.Serials, serial) {
 		n.Serials = append(n.Serials, serial)
 	}

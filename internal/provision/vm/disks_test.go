@@ -23,7 +23,7 @@ system:
 	d.mustUp(w)
 	for serial, size := range map[string]int64{"muster-selected-0": 953675 << 20, "muster-selected-1": 953 << 20,
 		"muster-data": 20 << 30, "lvm": 20 << 30} {
-		says(t, d.read("cp", dataFile(serial)), fmt.Sprint(" ", size, "$"))
+		says(t, d.read("cp", dataDiskFileName(serial)), fmt.Sprint(" ", size, "$"))
 		says(t, d.starts("cp")[0], "serial="+serial)
 	}
 	says(t, w.nodes[0].plan.Variables().Text("MOUNTS_SELECTED"), `^muster-disk-a ext4 1000000716800 1000000716800 [^"]*"\.\*"`)

@@ -13,14 +13,14 @@ import (
 	"muster/internal/download"
 )
 
-// UsualPatience is how long machines may take to shut down. systemd waits 90 seconds for a service that does not end.
-const UsualPatience = 3 * time.Minute
+// DefaultShutdownTimeout is how long machines may take to shut down. systemd waits 90 seconds for a service that does not end.
+const DefaultShutdownTimeout = 3 * time.Minute
 
-// pressEvery is the pause between two presses of the power button, which a machine ignores while it boots.
-const pressEvery = 5 * time.Second
+// powerButtonInterval is the pause between two presses of the power button, which a machine ignores while it boots.
+const powerButtonInterval = 5 * time.Second
 
-// Stop says which machines are stopped, and how.
-type Stop struct {
+// DownOptions says which machines are stopped, and how.
+type DownOptions struct {
 	// Secrets is the fingerprint of the cluster's secrets. It is empty if the user has named the cluster itself.
 	Secrets string
 	// Nodes are all if there is none.
@@ -30,7 +30,7 @@ type Stop struct {
 }
 
 // Down stops machines, and the network after the last one. It returns their names, and whether machines are left.
-func (c *Cluster) Down(ctx context.Context, s Stop) (nodes []string, left bool, err error) {
+func (c *Cluster) Down(ctx context.Context, s DownOptions) (nodes []string, left bool, err error) {
 	if _, err := os.Stat(c.Folder); errors.Is(err, os.ErrNotExist) {
 		return nil, false, nil
 	}
@@ -39,7 +39,7 @@ func (c *Cluster) Down(ctx context.Context, s Stop) (nodes []string, left bool, 
 		return nil, false, err
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
-	nodes, err = c.named(s)
+	nodes, err = c.selectNodesToStop(s)
 	if err != nil {
 		return nil, false, err
 	}
@@ -51,89 +51,89 @@ func (c *Cluster) Down(ctx context.Context, s Stop) (nodes []string, left bool, 
 	}
 	if s.Delete {
 		for _, name := range nodes {
-			if err := c.delete(name); err != nil {
+			if err := c.deleteMachine(name); err != nil {
 				return nil, false, err
 			}
 		}
 	}
-	rest, err := c.Nodes()
+	rest, err := c.NodeNames()
 	return nodes, len(rest) > 0, err
 }
 
-// named returns the machines that are to be stopped. It refuses those of other secrets, and names that no machine has.
-func (c *Cluster) named(s Stop) ([]string, error) {
+// selectNodesToStop returns the machines that are to be stopped. It refuses those of other secrets, and names that no machine has.
+func (c *Cluster) selectNodesToStop(s DownOptions) ([]string, error) {
 	if s.Secrets != "" {
 		if err := c.Load(s.Secrets); err != nil {
 			return nil, err
 		}
 	}
 	if len(s.Nodes) == 0 {
-		return c.Nodes()
+		return c.NodeNames()
 	}
 	for _, name := range s.Nodes {
-		if err := c.exists(name); err != nil {
+		if err := c.checkMachineExists(name); err != nil {
 			return nil, err
 		}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(s.Nodes))), nil
 }
 
-// delete removes a machine, which goes whole or not at all.
-func (c *Cluster) delete(name string) error {
-	s, written := c.saved()
-	m, err := c.machine(name)
-	if written && err == nil && s.keepInside(m.Address) { // earlier releases have not noted it
+// deleteMachine removes a machine, which goes whole or not at all.
+func (c *Cluster) deleteMachine(name string) error {
+	s, written := c.readSavedState()
+	m, err := c.readMachine(name)
+	if written && err == nil && s.addInternalAddress(m.Address) { // earlier releases have not noted it
 		if err := durable.WriteJSON(c.path(clusterFile), s); err != nil {
 			return err
 		}
 	}
-	image, _ := os.Readlink(c.file(name, imageFile)) // empty for a hard link
-	trash := c.path(machinesFolder, unfinished)
+	image, _ := os.Readlink(c.machinePath(name, imageFile)) // empty for a hard link
+	trash := c.path(machinesDir, stagingDir)
 	if err := os.RemoveAll(trash); err != nil {
 		return err
 	}
-	if err := os.Rename(c.path(machinesFolder, name), trash); err != nil {
+	if err := os.Rename(c.path(machinesDir, name), trash); err != nil {
 		return err
 	}
 	if image != "" {
-		download.ForgetLink(image, c.file(name, imageFile))
+		download.UnregisterSymlink(image, c.machinePath(name, imageFile))
 	}
 	return os.RemoveAll(trash)
 }
 
 // shutDown presses the power button of machines, and cuts the power of those that still run after some time.
-func (c *Cluster) shutDown(ctx context.Context, nodes []string, patience time.Duration) (err error) {
-	if on := c.running(nodes); len(on) > 0 && patience > 0 {
+func (c *Cluster) shutDown(ctx context.Context, nodes []string, timeout time.Duration) (err error) {
+	if on := c.filterRunning(nodes); len(on) > 0 && timeout > 0 {
 		c.Say("shutting down " + problem.Names(on))
-		for begin, pressed := time.Now(), (time.Time{}); len(on) > 0 && time.Since(begin) < patience; on = c.running(on) {
-			if time.Since(pressed) > pressEvery {
-				if err := c.resume(on); err != nil {
-					return c.keptOn(on, err)
+		for begin, pressed := time.Now(), (time.Time{}); len(on) > 0 && time.Since(begin) < timeout; on = c.filterRunning(on) {
+			if time.Since(pressed) > powerButtonInterval {
+				if err := c.resumePausedMachines(on); err != nil {
+					return c.newStillRunningError(on, err)
 				}
 				for _, name := range on {
-					_ = order(c.file(name, qmpSocket), "system_powerdown") // it is pressed again
+					_ = runQMPCommands(c.machinePath(name, qmpSocket), "system_powerdown") // it is pressed again
 				}
 				pressed = time.Now()
 			}
-			time.Sleep(poll)
+			time.Sleep(pollInterval)
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
 		}
 		if i := slices.IndexFunc(on, c.isPaused); i >= 0 {
-			return c.keptOn(on, c.whyPaused(on[i]))
+			return c.newStillRunningError(on, c.newPausedError(on[i]))
 		}
 		if len(on) > 0 {
-			c.Say(fmt.Sprintf("cutting the power of %s after %s", problem.Names(on), patience))
+			c.Say(fmt.Sprintf("cutting the power of %s after %s", problem.Names(on), timeout))
 		}
 	}
 	for _, name := range nodes {
-		err = errors.Join(err, stop(c.file(name, ""), qmpSocket, consoleSocket))
+		err = errors.Join(err, stopAndCleanUp(c.machinePath(name, ""), qmpSocket, consoleSocket))
 	}
 	return err
 }
 
-func (c *Cluster) keptOn(nodes []string, paused error) error {
+func (c *Cluster) newStillRunningError(nodes []string, paused error) error {
 	return fmt.Errorf("%w\nIt stays on, because its last writes are not on the disk. %s cuts the power, and loses them", paused,
 		c.Command(append([]string{"down", "-timeout", "0"}, nodes...)...))
 }

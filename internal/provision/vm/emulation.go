@@ -8,31 +8,31 @@ import (
 	"muster/internal/spec"
 )
 
-// translationMemory is what QEMU takes in addition to an emulated machine's own memory, in MiB: see tb-size.
-const translationMemory = 2048
+// translationBufferMiB is what QEMU takes in addition to an emulated machine's own memory, in MiB: see tb-size.
+const translationBufferMiB = 2048
 
-// Emulated reports whether the boot configs need the settings for emulated CPUs. Most of these are the whole cluster's,
+// NeedsEmulationSettings reports whether the boot configs need the settings for emulated CPUs. Most of these are the whole cluster's,
 // so its first machines decide for all later ones.
-func Emulated(cluster *spec.Cluster, made []Machine, h Host) bool {
-	if len(made) > 0 {
-		return MadeForEmulation(made)
+func NeedsEmulationSettings(cluster *spec.Cluster, existing []Machine, h Host) bool {
+	if len(existing) > 0 {
+		return HasEmulationSettings(existing)
 	}
-	_, unaccelerated := h.accelerator()
+	_, unaccelerated := h.detectAccelerator()
 	return unaccelerated != nil || slices.ContainsFunc(cluster.Targets(), func(t spec.Target) bool {
 		return t.Node != nil && cmp.Or(t.Architecture.V, "amd64") != h.Architecture
 	})
 }
 
-// MadeForEmulation reports whether the machines have these settings.
-func MadeForEmulation(made []Machine) bool {
-	return slices.ContainsFunc(made, func(m Machine) bool { return m.Emulated })
+// HasEmulationSettings reports whether the machines have these settings.
+func HasEmulationSettings(existing []Machine) bool {
+	return slices.ContainsFunc(existing, func(m Machine) bool { return m.Emulated })
 }
 
 // emulatedMachines returns those that run after this start, and have no accelerator.
-func (s *starting) emulatedMachines() (all []*Machine) {
+func (s *upOperation) emulatedMachines() (all []*Machine) {
 	for _, m := range s.machines {
-		runs := slices.Contains(s.off, m) || slices.Contains(s.on, m.Name)
-		if runs && s.emulators[m.Architecture].whySlow != "" {
+		runs := slices.Contains(s.toStart, m) || slices.Contains(s.runningNames, m.Name)
+		if runs && s.emulators[m.Architecture].emulationReason != "" {
 			all = append(all, m)
 		}
 	}
@@ -46,13 +46,13 @@ func countCPUs(machines []*Machine) (count int) {
 	return count
 }
 
-// shareCPUs takes the second CPU from new machines, from workers first, until the host has a real CPU for each emulated
+// reduceEmulatedCPUs takes the second CPU from new machines, from workers first, until the host has a real CPU for each emulated
 // one. Emulated CPUs that share a real one spend most of their time waiting for each other.
-func (s *starting) shareCPUs() {
+func (s *upOperation) reduceEmulatedCPUs() {
 	emulated := s.emulatedMachines()
 	for _, role := range []string{"worker", spec.ControlPlane} {
 		for _, m := range slices.Backward(emulated) {
-			if m.Role != role || !slices.Contains(s.fresh, m) || s.CPUs.of(m) > 0 {
+			if m.Role != role || !slices.Contains(s.toCreate, m) || s.CPUs.forMachine(m) > 0 {
 				continue
 			}
 			if countCPUs(emulated) > s.Host.CPUs && !m.needsTwoCPUs() {
@@ -65,21 +65,21 @@ func (s *starting) shareCPUs() {
 // needsTwoCPUs reports whether kubeadm refuses the machine with one CPU.
 func (m *Machine) needsTwoCPUs() bool { return m.Role == spec.ControlPlane && !m.Emulated }
 
-// warnOfSmallHost gets the memory that the machines to be started need, in MiB.
-func (s *starting) warnOfSmallHost(memory int) {
+// warnIfHostTooSmall gets the memory that the machines to be started need, in MiB.
+func (s *upOperation) warnIfHostTooSmall(memory int) {
 	emulated := s.emulatedMachines()
-	if len(s.off) == 0 || len(emulated) == 0 {
+	if len(s.toStart) == 0 || len(emulated) == 0 {
 		return
 	}
 	needed := 0
 	for _, m := range emulated {
 		least := 1
 		if m.Role == spec.ControlPlane {
-			least = usualCPUs
+			least = defaultCPUs
 		}
 		needed += max(m.CPUs, least)
-		if slices.Contains(s.off, m) {
-			memory += translationMemory
+		if slices.Contains(s.toStart, m) {
+			memory += translationBufferMiB
 		}
 	}
 	if needed > s.Host.CPUs {
@@ -87,8 +87,8 @@ func (s *starting) warnOfSmallHost(memory int) {
 			"They may take hours, or never be Ready. Use a computer with KVM, or fewer nodes: gen init -single writes a spec with one",
 			needed, s.Host.CPUs))
 	}
-	if free := s.Host.freeMemory(); free > 0 && memory > free {
+	if free := s.Host.freeMemoryMiB(); free > 0 && memory > free {
 		s.Say(fmt.Sprintf("warning: with QEMU's own memory the emulated machines can use %s, and this computer has %s for them: close "+
-			"other programs, or remove nodes from the spec", mebibytes(memory), mebibytes(free)))
+			"other programs, or remove nodes from the spec", formatMiBAsGiB(memory), formatMiBAsGiB(free)))
 	}
 }

@@ -37,7 +37,7 @@ func withGuests(t *testing.T) *desk {
 	return d
 }
 
-func (d *desk) boot(w *Request, changes ...func(*Start)) {
+func (d *desk) boot(w *Request, changes ...func(*UpOptions)) {
 	d.t.Helper()
 	d.mustUp(w, changes...)
 	for _, n := range w.nodes {
@@ -45,7 +45,7 @@ func (d *desk) boot(w *Request, changes ...func(*Start)) {
 			if step, failure := d.Doing(n.Name); step == "tiny: done (0 s)" {
 				break
 			} else if failure != "" || time.Since(begin) > 5*time.Minute {
-				d.t.Fatalf("%s does not boot:\n%s", n.Name, d.shown(n.Name, 4096))
+				d.t.Fatalf("%s does not boot:\n%s", n.Name, d.readConsoleTail(n.Name, 4096))
 			}
 		}
 	}
@@ -84,7 +84,7 @@ func TestGuestsShareANetwork(t *testing.T) {
 	w := wish(t, static+"\nkubernetes: {virtualIP: 192.0.2.100, controlPlaneEndpoint: k8s.example.com}\n"+
 		"controlPlane: {system: {mounts: [{path: /var/lib/etcd, device: /dev/disk/by-id/virtio-etcd, fsType: ext4, format: true}]}}",
 		cp, "{name: w1, role: worker, address: 192.0.2.12, network: {interface: ens192}}")
-	d.boot(w, forward(Forward{8081, 80, "192.0.2.100"}))
+	d.boot(w, forward(PortForward{8081, 80, "192.0.2.100"}))
 	d.in("cp", nicName, "^enp1s0\n$")
 	d.in("w1", nicName, "^ens192\n$")
 	d.in("cp", "cat /sys/block/vdb/serial; dd if=/dev/vdc bs=8 skip=4101 count=1", "(?i)^etcdcidata")
@@ -109,17 +109,17 @@ func TestGuestsShareANetwork(t *testing.T) {
 	d.in("w1", take, "^$")
 	says(t, page(), "^w1\n$")
 
-	paused := d.pid(d.file("w1", pidFile))
+	paused := d.pid(d.machinePath("w1", pidFile))
 	must(t, syscall.Kill(paused, syscall.SIGSTOP))
 	d.in("cp", "ping -q -c 40 -i 0.01 -W 1 -s 60000 192.0.2.12 >/dev/null; wget -qO- http://198.51.100.7:8080/", "^outside$")
 	must(t, syscall.Kill(paused, syscall.SIGCONT))
 
 	d.in("w1", "echo kept >/disk/note", "^$")
-	says(t, d.down(Stop{Patience: UsualPatience}), "^shutting down cp and w1\n$")
-	says(t, d.shown("w1", 4096), "Power down")
+	says(t, d.down(DownOptions{Patience: DefaultShutdownTimeout}), "^shutting down cp and w1\n$")
+	says(t, d.readConsoleTail("w1", 4096), "Power down")
 	d.boot(w)
 	d.in("w1", "cat /disk/note", "^kept\n$")
-	d.down(Stop{Delete: true})
+	d.down(DownOptions{Delete: true})
 	says(t, answer(8081), "^closed$")
 	d.leavesNothing()
 }
@@ -129,13 +129,13 @@ func TestGuestsGetIgnitionConfigsAndNICNames(t *testing.T) {
 		t.Run(nic, func(t *testing.T) {
 			d := withGuests(t)
 			w := wish(t, "profile: fcos-containerd\n"+strings.Replace(static, "enp1s0", nic, 1), cp)
-			w.nodes[0].bootConfig = append(w.nodes[0].bootConfig, make([]byte, fwCfgRoom)...)
+			w.nodes[0].bootConfig = append(w.nodes[0].bootConfig, make([]byte, maxFwCfgSize)...)
 			d.boot(w)
 			d.in("cp", nicName, "^"+nic+"\n$")
 			d.in("cp", `cd /sys/firmware/qemu_fw_cfg/by_name/opt && cmp */config/raw &&
 				wget -qO- $(grep -o 'http[^"]*' com.coreos/config/raw) | sha512sum`,
 				fmt.Sprintf("^%x ", sha512.Sum512(w.nodes[0].bootConfig)))
-			says(t, d.down(Stop{Patience: UsualPatience}), "^shutting down cp\n$")
+			says(t, d.down(DownOptions{Patience: DefaultShutdownTimeout}), "^shutting down cp\n$")
 		})
 	}
 }
@@ -143,7 +143,7 @@ func TestGuestsGetIgnitionConfigsAndNICNames(t *testing.T) {
 func TestGuestOnALaptop(t *testing.T) {
 	d, w := withGuests(t), wish(t, static, cp)
 	freeSpace = availableBytes
-	t.Setenv(StateVariable, "small")
+	t.Setenv(StateDirEnvVar, "small")
 	d.Cluster = d.find("k8s")
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, "proxy for ", r.Host) }))
 	defer proxy.Close()
@@ -160,8 +160,8 @@ func TestGuestOnALaptop(t *testing.T) {
 		t.Fatal("the full disk is not noticed")
 	}
 	says(t, d.up(w), "error: cp is paused")
-	says(t, fmt.Sprint(d.Down(t.Context(), Stop{Patience: UsualPatience})), "It stays on")
-	says(t, fmt.Sprint(List()), "cp paused")
+	says(t, fmt.Sprint(d.Down(t.Context(), DownOptions{Patience: DefaultShutdownTimeout})), "It stays on")
+	says(t, fmt.Sprint(ListClusters()), "cp paused")
 	time.Sleep(15 * time.Second) // its clock stands still, as while the host sleeps
 	must(t, os.Remove("small/filler"))
 	says(t, d.mustUp(w), "has resumed")
@@ -177,7 +177,7 @@ func TestGuestOfArm64(t *testing.T) {
 			d.start.Memory = Sizes{"": 512}
 			d.boot(wish(t, "architecture: arm64\n"+strings.Replace(static, "enp1s0", nic, 1), cp))
 			d.in("cp", "uname -m; "+nicName, "^aarch64\n"+nic+"\n$")
-			says(t, d.down(Stop{Patience: UsualPatience}), "^shutting down cp\n$")
+			says(t, d.down(DownOptions{Patience: DefaultShutdownTimeout}), "^shutting down cp\n$")
 		})
 	}
 }

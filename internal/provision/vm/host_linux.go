@@ -18,18 +18,18 @@ import (
 const kvmCreateVM = 0xae01
 
 var (
-	virtualisation = regexp.MustCompile(`(?m)^flags\s*:.* (vmx|svm)\b`)
-	memAvailable   = regexp.MustCompile(`(?m)^MemAvailable: +(\d+) kB`)
+	virtualisationFlagPattern = regexp.MustCompile(`(?m)^flags\s*:.* (vmx|svm)\b`)
+	memAvailablePattern       = regexp.MustCompile(`(?m)^MemAvailable: +(\d+) kB`)
 )
 
-func (h Host) proc(name string) []byte {
+func (h Host) readProcFile(name string) []byte {
 	text, _ := decode.ReadFile(filepath.Join(h.Root, "proc", name), 16<<20) // without it nothing is concluded
 	return text
 }
 
-// accelerator returns kvm if it works. That the device exists says nothing: containers have one without a driver.
-func (h Host) accelerator() (string, error) {
-	if cpu := h.proc("cpuinfo"); h.Architecture == "amd64" && len(cpu) > 0 && !virtualisation.Match(cpu) {
+// detectAccelerator returns kvm if it works. That the device exists says nothing: containers have one without a driver.
+func (h Host) detectAccelerator() (string, error) {
+	if cpu := h.readProcFile("cpuinfo"); h.Architecture == "amd64" && len(cpu) > 0 && !virtualisationFlagPattern.Match(cpu) {
 		return "", errors.New("the processor offers no virtualisation for KVM; enable VT-x or AMD-V in the firmware, or nested " +
 			"virtualisation in the hypervisor")
 	}
@@ -49,9 +49,9 @@ func (h Host) accelerator() (string, error) {
 	return "kvm", unix.Close(machine)
 }
 
-// freeMemory is in MiB, and 0 if it is not known.
-func (h Host) freeMemory() int {
-	found := memAvailable.FindSubmatch(h.proc("meminfo"))
+// freeMemoryMiB is in MiB, and 0 if it is not known.
+func (h Host) freeMemoryMiB() int {
+	found := memAvailablePattern.FindSubmatch(h.readProcFile("meminfo"))
 	if found == nil {
 		return 0
 	}

@@ -33,9 +33,9 @@ func TestLittleSpace(t *testing.T) {
 func TestPausedMachine(t *testing.T) {
 	guests.Install(t)
 	d, w := newDesk(t), wish(t, static, cp)
-	pause := func() { must(t, os.WriteFile(d.file("cp", qemutest.Paused), nil, 0o600)) }
+	pause := func() { must(t, os.WriteFile(d.machinePath("cp", qemutest.Paused), nil, 0o600)) }
 	staysOn := func(patience time.Duration) {
-		_, _, err := d.Down(t.Context(), Stop{Patience: patience})
+		_, _, err := d.Down(t.Context(), DownOptions{Patience: patience})
 		says(t, err, "cp is paused.*gen down -timeout 0 cp cuts the power")
 		says(t, d.Paused("cp"), "is full")
 	}
@@ -50,14 +50,14 @@ func TestPausedMachine(t *testing.T) {
 	says(t, d.mustUp(w), "cp was paused by a full disk, and has resumed")
 	must(t, d.Paused("cp"))
 	pause()
-	says(t, d.down(Stop{Patience: time.Minute}), "has resumed\n$")
+	says(t, d.down(DownOptions{Patience: time.Minute}), "has resumed\n$")
 	says(t, d.read("cp", consoleLog), "Power down")
 
 	qemutest.QEMU{Deaf: true}.Install(t) // as if the disk ran full again
 	d.mustUp(w)
 	pause()
 	staysOn(time.Millisecond)
-	d.down(Stop{})
+	d.down(DownOptions{})
 	says(t, d.Started("cp").IsZero(), "true")
 }
 
@@ -88,7 +88,7 @@ func TestProxyOfHost(t *testing.T) {
 		setProxy(t, c.variables)
 		cluster := wish(t, c.lines, cp, c.node).cluster
 		p := HostProxy(cluster)
-		PassProxyOn(cluster, nil, p)
+		AddProxyToSpec(cluster, nil, p)
 		got := cluster.Targets()[0].System.Proxy
 		says(t, fmt.Sprintf("%s|%s|%s|%s|%v|%s", got.HTTP.V, got.HTTPS.V, decode.Strings(got.No), p, p.Relays, p.warnings), c.want)
 	}
@@ -105,11 +105,11 @@ func TestMachineKeepsItsProxy(t *testing.T) {
 	d, w := newDesk(t), wish(t, static, cp)
 	port, _ := listen(t, 0)
 	setProxy(t, fmt.Sprint("HTTPS_PROXY=127.0.0.1:", port))
-	says(t, d.mustUp(w, func(s *Start) { s.Proxy = HostProxy(w.cluster) }), "new machines use the proxy 127.0.0.1")
+	says(t, d.mustUp(w, func(s *UpOptions) { s.Proxy = HostProxy(w.cluster) }), "new machines use the proxy 127.0.0.1")
 	says(t, d.mustUp(w), "cp got the proxy 127.0.0.1.* would now get no proxy")
-	m, err := d.machine("cp")
+	m, err := d.readMachine("cp")
 	must(t, err)
-	config, err := d.config(w, []*Machine{&m})
+	config, err := d.buildNetworkConfig(w, []*Machine{&m})
 	must(t, err)
 	says(t, config.Relays, fmt.Sprintf(`^map\[192.0.0.254:%d:127.0.0.1:%[1]d\]$`, port))
 
@@ -118,7 +118,7 @@ func TestMachineKeepsItsProxy(t *testing.T) {
 		`system: {proxy: {https: "http://own.test"}}`: "^.http://own.test http://own.test.$",
 	} {
 		cluster := wish(t, lines, cp, w1).cluster
-		PassProxyOn(cluster, []Machine{m}, Proxy{HTTPS: "http://new.test"})
+		AddProxyToSpec(cluster, []Machine{m}, Proxy{HTTPS: "http://new.test"})
 		nodes := cluster.Targets()
 		says(t, []string{nodes[0].System.Proxy.HTTPS.V, nodes[1].System.Proxy.HTTPS.V}, want)
 	}
@@ -132,12 +132,12 @@ func TestKubectlBySSH(t *testing.T) {
 		user + ", kubeconfig: true}]": "^cp kubectl\n",
 		user + ", kubeconfig: true}]\nprofile: flatcar-containerd": "^cp /opt/bin/kubectl\n",
 	} {
-		says(t, fmt.Sprintln(wish(t, lines, w1, cp).Kubectl()), want)
+		says(t, fmt.Sprintln(wish(t, lines, w1, cp).FindKubectlNode()), want)
 	}
 }
 
 func TestSpecOfOtherArchitecture(t *testing.T) {
 	must(t, os.Remove(guests.Install(t)+"/qemu-system-x86_64"))
-	said := newDesk(t).up(wish(t, static, cp), func(s *Start) { s.Host.Architecture = "arm64" })
+	said := newDesk(t).up(wish(t, static, cp), func(s *UpOptions) { s.Host.Architecture = "arm64" })
 	says(t, said, "error: the spec is for amd64, and this computer is arm64: set architecture: arm64")
 }

@@ -11,11 +11,11 @@ import (
 	"muster/internal/spec"
 )
 
-// Usage is what a cluster takes of this computer.
-type Usage struct {
-	Name   string `json:"name"`
-	Folder string `json:"folder"`
-	Spec   string `json:"spec"`
+// ClusterUsage is what a cluster takes of this computer.
+type ClusterUsage struct {
+	Name string `json:"name"`
+	Dir  string `json:"folder"`
+	Spec string `json:"spec"`
 	// CPUs and MemoryBytes are those of the machines that are not off.
 	CPUs        int   `json:"cpus"`
 	MemoryBytes int64 `json:"memoryBytes"`
@@ -34,9 +34,9 @@ type MachineUsage struct {
 	DiskBytes   int64  `json:"diskBytes"`
 }
 
-// eachCluster visits the clusters that have machines. A folder that cannot be read is an error.
-func eachCluster(visit func(c *Cluster, nodes []string) error) error {
-	root, err := StateFolder()
+// forEachCluster visits the clusters that have machines. A folder that cannot be read is an error.
+func forEachCluster(visit func(c *Cluster, nodes []string) error) error {
+	root, err := StateDir()
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func eachCluster(visit func(c *Cluster, nodes []string) error) error {
 	}
 	for _, entry := range entries {
 		c := &Cluster{Name: entry.Name(), Folder: filepath.Join(root, entry.Name())}
-		nodes, err := c.Nodes()
+		nodes, err := c.NodeNames()
 		mayBeCluster := !errors.Is(err, syscall.ENOTDIR) && spec.Patterns["dnsLabel"].Validate(c.Name) == "" // as lost+found is not
 		if err != nil && mayBeCluster {
 			return err
@@ -61,17 +61,17 @@ func eachCluster(visit func(c *Cluster, nodes []string) error) error {
 	return nil
 }
 
-// List returns all clusters in StateFolder. It writes nothing, so it works on a full disk.
-func List() ([]Usage, error) {
-	all := []Usage{}
-	err := eachCluster(func(c *Cluster, nodes []string) error {
-		size, err := sizeOf(c.Folder)
+// ListClusters returns all clusters in StateDir. It writes nothing, so it works on a full disk.
+func ListClusters() ([]ClusterUsage, error) {
+	all := []ClusterUsage{}
+	err := forEachCluster(func(c *Cluster, nodes []string) error {
+		size, err := diskUsage(c.Folder)
 		if err != nil {
 			return err
 		}
-		u := Usage{Name: c.Name, Folder: c.Folder, Spec: c.Spec(), DiskBytes: size}
+		u := ClusterUsage{Name: c.Name, Dir: c.Folder, Spec: c.SpecPath(), DiskBytes: size}
 		for _, name := range nodes {
-			m, err := c.usageOf(name)
+			m, err := c.machineUsage(name)
 			if err != nil {
 				return err
 			}
@@ -87,9 +87,9 @@ func List() ([]Usage, error) {
 	return all, err
 }
 
-func (c *Cluster) usageOf(node string) (MachineUsage, error) {
+func (c *Cluster) machineUsage(node string) (MachineUsage, error) {
 	var m Machine
-	err := durable.ReadJSON(c.file(node, machineFile), &m)
+	err := durable.ReadJSON(c.machinePath(node, machineFile), &m)
 	u := MachineUsage{Name: node, State: "running", Image: m.Image.Name, CPUs: m.CPUs, MemoryBytes: int64(m.Memory) << 20}
 	switch {
 	case err != nil || m.Name != node:
@@ -99,18 +99,18 @@ func (c *Cluster) usageOf(node string) (MachineUsage, error) {
 	case c.isPaused(node):
 		u.State = "paused"
 	}
-	u.DiskBytes, err = sizeOf(c.file(node, ""))
+	u.DiskBytes, err = diskUsage(c.machinePath(node, ""))
 	return u, err
 }
 
-// sizeOf leaves out images, and files that go while it counts.
-func sizeOf(folder string) (size int64, err error) {
-	err = filepath.Walk(folder+string(filepath.Separator), func(_ string, info fs.FileInfo, err error) error {
+// diskUsage leaves out images, and files that go while it counts.
+func diskUsage(dir string) (size int64, err error) {
+	err = filepath.Walk(dir+string(filepath.Separator), func(_ string, info fs.FileInfo, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}
 		if err == nil && info.Name() != imageFile {
-			size += allocated(info)
+			size += allocatedBytes(info)
 		}
 		return err
 	})

@@ -30,36 +30,37 @@ func (c *Cluster) SSH(login string, more []string) error {
 	if err != nil {
 		return errors.New("ssh is not in PATH: install OpenSSH's client, which is openssh-client in Debian")
 	}
-	return become(binary, args)
+	return replaceProcess(binary, args)
 }
 
 func (c *Cluster) sshArguments(login string, more []string) ([]string, error) {
 	at := strings.LastIndex(login, "@")
-	m, err := c.machine(login[at+1:])
+	m, err := c.readMachine(login[at+1:])
 	user := cmp.Or(login[:max(at, 0)], m.User)
 	switch {
 	case err != nil:
 		return nil, err
-	case c.Started(m.Name).IsZero() || !c.Reachable():
+	case c.Started(m.Name).IsZero() || !c.IsNetworkRunning():
 		return nil, fmt.Errorf("%s is off, or has no network: %s starts it", m.Name, c.Command("up"))
 	case c.isPaused(m.Name):
-		return nil, c.whyPaused(m.Name)
+		return nil, c.newPausedError(m.Name)
 	case user == "":
 		return nil, fmt.Errorf("%s was created without a user who has an SSH key: add one under users in the spec and recreate the "+
 			"machine, or use USER@%[1]s", m.Name)
 	}
 	// The machine has a known_hosts of its own, because the next one at this port has another key.
-	known := strconv.Quote(strings.ReplaceAll(c.file(m.Name, "known_hosts"), "%", "%%"))
-	return append([]string{"ssh", "-p", strconv.Itoa(int(c.local(sshPort + m.Name).Port())), "-l", user, "-o", "HostKeyAlias=" + m.Name,
+	known := strconv.Quote(strings.ReplaceAll(c.machinePath(m.Name, "known_hosts"), "%", "%%"))
+	return append([]string{"ssh", "-p", strconv.Itoa(int(c.forwardedAddress(sshPortKeyPrefix + m.Name).Port())), "-l", user, "-o",
+		"HostKeyAlias=" + m.Name,
 		"-o", "UserKnownHostsFile=" + known, "-o", "StrictHostKeyChecking=accept-new", "127.0.0.1"}, more...), nil
 }
 
-// Kubectl returns a control plane on which the user of SSH can run kubectl, and the command. Both may be empty.
-func (w *Request) Kubectl() (node, command string) {
+// FindKubectlNode returns a control plane on which the user of SSH can run kubectl, and the command. Both may be empty.
+func (w *Request) FindKubectlNode() (node, command string) {
 	for _, n := range w.nodes {
 		command = "kubectl"
-		if folder := n.plan.Profile.Paths.Bin.V; strings.HasPrefix(folder, "/opt/") { // which only a login shell searches
-			command = folder + "/kubectl"
+		if dir := n.plan.Profile.Paths.Bin.V; strings.HasPrefix(dir, "/opt/") { // which only a login shell searches
+			command = dir + "/kubectl"
 		}
 		for _, u := range n.plan.Target.Users.Items {
 			if n.plan.Target.IsControlPlane() && u.Name.V == n.User && u.Kubeconfig.V {
@@ -70,34 +71,35 @@ func (w *Request) Kubectl() (node, command string) {
 	return "", ""
 }
 
-// leave is Ctrl+], as in virsh and telnet.
-const leave = 0x1d
+// consoleEscapeKey is Ctrl+], as in virsh and telnet.
+const consoleEscapeKey = 0x1d
 
 // Console connects a terminal to a machine's serial console. Without a terminal, or if the machine is off, it prints
 // what the console has shown since the last start.
 func (c *Cluster) Console(node string, in *os.File, out io.Writer) error {
-	if err := c.exists(node); err != nil {
+	if err := c.checkMachineExists(node); err != nil {
 		return err
 	}
 	if err := c.Paused(node); err != nil {
 		c.Say(err.Error())
 	}
 	if c.Started(node).IsZero() || !terminal.Shows(in) || !terminal.Shows(out) {
-		_, err := io.WriteString(out, c.shown(node, 16<<20))
+		_, err := io.WriteString(out, c.readConsoleTail(node, 16<<20))
 		return err
 	}
-	only, err := durable.Lock(c.file(node, consoleLog)) // QEMU would keep a second terminal waiting without a word
+	only, err := durable.Lock(c.machinePath(node, consoleLog)) // QEMU would keep a second terminal waiting without a word
 	if err != nil {
-		return fmt.Errorf("another terminal has the console of %s: leave it there with Ctrl+], or read %s", node, c.file(node, consoleLog))
+		return fmt.Errorf("another terminal has the console of %s: leave it there with Ctrl+], or read %s", node,
+			c.machinePath(node, consoleLog))
 	}
 	defer only.Close()
-	console, err := net.Dial("unix", c.file(node, consoleSocket))
+	console, err := net.Dial("unix", c.machinePath(node, consoleSocket))
 	if err != nil {
 		return err
 	}
 	defer console.Close()
 	c.Say("this is the console of " + node + "; Ctrl+] leaves it")
-	fmt.Fprint(out, c.shown(node, 8<<10))
+	fmt.Fprint(out, c.readConsoleTail(node, 8<<10))
 	cooked, err := term.MakeRaw(int(in.Fd()))
 	if err != nil {
 		return err
@@ -107,7 +109,7 @@ func (c *Cluster) Console(node string, in *os.File, out io.Writer) error {
 		defer console.Close()
 		for keys := make([]byte, 1024); ; {
 			n, err := in.Read(keys)
-			typed, _, left := bytes.Cut(keys[:n], []byte{leave})
+			typed, _, left := bytes.Cut(keys[:n], []byte{consoleEscapeKey})
 			if _, errWrite := console.Write(typed); left || err != nil || errWrite != nil {
 				return
 			}
@@ -118,12 +120,13 @@ func (c *Cluster) Console(node string, in *os.File, out io.Writer) error {
 	return term.Restore(int(in.Fd()), cooked)
 }
 
-// escapes are a terminal's control sequences. Some of those in a log would clear the screen, or make a terminal type.
-var escapes = regexp.MustCompile(`\x1b(\[[0-?]*[ -/]*[@-~]|[\]P][^\x07\x1b\n]*(\x07|\x1b\\)?|[ -/]*[0-~])|[\x00-\x08\x0b-\x1f]`)
+// controlSequencePattern are a terminal's control sequences. Some of those in a log would clear the screen, or make a terminal type.
+var controlSequencePattern = regexp.MustCompile(
+	`\x1b(\[[0-?]*[ -/]*[@-~]|[\]P][^\x07\x1b\n]*(\x07|\x1b\\)?|[ -/]*[0-~])|[\x00-\x08\x0b-\x1f]`)
 
-// shown returns the end of a console's log as plain text.
-func (c *Cluster) shown(node string, most int64) string {
-	log, err := os.Open(c.file(node, consoleLog))
+// readConsoleTail returns the end of a console's log as plain text.
+func (c *Cluster) readConsoleTail(node string, most int64) string {
+	log, err := os.Open(c.machinePath(node, consoleLog))
 	if err != nil {
 		return ""
 	}
@@ -133,31 +136,32 @@ func (c *Cluster) shown(node string, most int64) string {
 	if size > most {
 		_, text, _ = bytes.Cut(text, []byte("\n"))
 	}
-	lines := strings.Split(escapes.ReplaceAllString(string(text), ""), "\n")
+	lines := strings.Split(controlSequencePattern.ReplaceAllString(string(text), ""), "\n")
 	for i := range lines {
 		lines[i] = terminal.Masked(lines[i])
 	}
 	return strings.Join(lines, "\n")
 }
 
-// dead are lines after which a machine does nothing more by itself.
-var dead = regexp.MustCompile(`Kernel panic - .*|You are in emergency mode|Entering emergency mode|UEFI Interactive Shell`)
+// fatalBootErrorPattern are lines after which a machine does nothing more by itself.
+var fatalBootErrorPattern = regexp.MustCompile(`Kernel panic - .*|You are in emergency mode|Entering emergency mode|UEFI Interactive Shell`)
 
-// stepWidth leaves room for the other columns of a table.
-const stepWidth = 60
+// maxStepWidth leaves room for the other columns of a table.
+const maxStepWidth = 60
 
 // Doing returns the last step of the first boot on a machine's console, and a failure that the machine has not got
 // over yet. Both may be empty.
 func (c *Cluster) Doing(node string) (step, failure string) {
-	for line := range strings.Lines(c.shown(node, 64<<10)) {
+	for line := range strings.Lines(c.readConsoleTail(node, 64<<10)) {
 		line, whole := strings.CutSuffix(line, "\n")
 		_, said, own := strings.Cut(line, "muster: ")
 		output, isOutput := strings.CutPrefix(said, "  | ")
 		switch {
-		case !own && dead.MatchString(line):
-			failure = dead.FindString(line) + "; what to do: see " + c.Command("console", node) + ". On a busy computer systemd " +
+		case !own && fatalBootErrorPattern.MatchString(line):
+			failure = fatalBootErrorPattern.FindString(line) + "; what to do: see " + c.Command("console", node) +
+				". On a busy computer systemd " +
 				"may have given up on a disk: press Enter there, or run " + c.Command("down", node) + " and start again"
-		case !own && strings.Contains(line, " login: ") && dead.MatchString(failure):
+		case !own && strings.Contains(line, " login: ") && fatalBootErrorPattern.MatchString(failure):
 			failure = ""
 		case !own || !whole || strings.HasPrefix(said, node+": "): // the login screen repeats a step
 		case strings.Contains(said, ": FAILED at try "):
@@ -175,8 +179,8 @@ func (c *Cluster) Doing(node string) (step, failure string) {
 			}
 		}
 	}
-	if letters := []rune(step); len(letters) > stepWidth {
-		step = string(letters[:stepWidth-1]) + "…"
+	if letters := []rune(step); len(letters) > maxStepWidth {
+		step = string(letters[:maxStepWidth-1]) + "…"
 	}
 	return step, failure
 }

@@ -21,32 +21,32 @@ import (
 )
 
 const (
-	// networkArgument makes gen the process that holds a network. The folder follows.
-	networkArgument = "--network-of-up"
+	// networkProcessFlag makes gen the process that holds a network. The folder follows.
+	networkProcessFlag = "--network-of-up"
 
 	networkLog    = "log"
 	controlSocket = "control"
 	switchSocket  = "switch"
 )
 
-// ServeIfAsked never returns if Up has started this process to hold a network. main has to call it.
-func ServeIfAsked() {
-	if len(os.Args) == 3 && os.Args[1] == networkArgument {
-		fmt.Fprintln(os.Stderr, serve(os.Args[2]))
+// RunNetworkProcessIfRequested never returns if Up has started this process to hold a network. main has to call it.
+func RunNetworkProcessIfRequested() {
+	if len(os.Args) == 3 && os.Args[1] == networkProcessFlag {
+		fmt.Fprintln(os.Stderr, serveNetwork(os.Args[2]))
 		os.Exit(1)
 	}
 }
 
-// serve takes a vmnet.Config from each connection to the socket control, and answers with the text of an error. Each
+// serveNetwork takes a vmnet.Config from each connection to the socket control, and answers with the text of an error. Each
 // connection to the socket switch is a guest.
-func serve(folder string) error {
-	pid, err := holdPIDFile(filepath.Join(folder, pidFile))
+func serveNetwork(dir string) error {
+	pid, err := lockPIDFile(filepath.Join(dir, pidFile))
 	if err != nil {
 		return err
 	}
 	defer pid.Close()
-	guests, errGuests := net.Listen("unix", filepath.Join(folder, switchSocket))
-	control, errControl := net.Listen("unix", filepath.Join(folder, controlSocket))
+	guests, errGuests := net.Listen("unix", filepath.Join(dir, switchSocket))
+	control, errControl := net.Listen("unix", filepath.Join(dir, controlSocket))
 	if err := errors.Join(errGuests, errControl); err != nil {
 		return err
 	}
@@ -84,15 +84,15 @@ func serve(folder string) error {
 	}
 }
 
-// applyNetwork starts the network if it does not run, and gives it a config.
-func (c *Cluster) applyNetwork(config vmnet.Config) error {
-	folder, socket := c.path(networkFolder), c.path(networkFolder, controlSocket)
-	if !c.Reachable() {
+// applyNetworkConfig starts the network if it does not run, and gives it a config.
+func (c *Cluster) applyNetworkConfig(config vmnet.Config) error {
+	dir, socket := c.path(networkDir), c.path(networkDir, controlSocket)
+	if !c.IsNetworkRunning() {
 		self, err := os.Executable()
-		if err := errors.Join(err, c.stopNetwork(), os.MkdirAll(folder, 0o700)); err != nil {
+		if err := errors.Join(err, c.stopNetwork(), os.MkdirAll(dir, 0o700)); err != nil {
 			return err
 		}
-		err = launch(exec.Command(self, networkArgument, folder), folder, networkLog, func() error {
+		err = startDetached(exec.Command(self, networkProcessFlag, dir), dir, networkLog, func() error {
 			control, err := net.Dial("unix", socket)
 			if err != nil {
 				return err
@@ -103,7 +103,7 @@ func (c *Cluster) applyNetwork(config vmnet.Config) error {
 			return fmt.Errorf("the network does not start: %w", err)
 		}
 	}
-	answer, err := sendConfig(socket, config)
+	answer, err := sendNetworkConfig(socket, config)
 	if err != nil {
 		return fmt.Errorf("the network does not answer (%w): run %s, and try again", err, c.Command("down"))
 	}
@@ -113,8 +113,8 @@ func (c *Cluster) applyNetwork(config vmnet.Config) error {
 	return nil
 }
 
-// sendConfig returns the network's answer, which is empty if it has taken the config.
-func sendConfig(socket string, config vmnet.Config) (answer string, err error) {
+// sendNetworkConfig returns the network's answer, which is empty if it has taken the config.
+func sendNetworkConfig(socket string, config vmnet.Config) (answer string, err error) {
 	control, err := net.Dial("unix", socket)
 	if err != nil {
 		return "", err
@@ -131,32 +131,32 @@ func sendConfig(socket string, config vmnet.Config) (answer string, err error) {
 }
 
 func (c *Cluster) stopNetwork() error {
-	return stop(c.path(networkFolder), controlSocket, switchSocket)
+	return stopAndCleanUp(c.path(networkDir), controlSocket, switchSocket)
 }
 
-// stop ends the process of a folder if it runs, and removes the sockets that it leaves when it is killed.
-func stop(folder string, sockets ...string) error {
-	if err := end(filepath.Join(folder, pidFile)); err != nil {
+// stopAndCleanUp ends the process of a folder if it runs, and removes the sockets that it leaves when it is killed.
+func stopAndCleanUp(dir string, sockets ...string) error {
+	if err := terminateProcess(filepath.Join(dir, pidFile)); err != nil {
 		return err
 	}
 	for _, name := range append(sockets, pidFile) {
-		_ = os.Remove(filepath.Join(folder, name)) // it need not be there
+		_ = os.Remove(filepath.Join(dir, name)) // it need not be there
 	}
 	return nil
 }
 
-// launch starts a process that outlives gen, and waits until ready says so. If it fails, the process has ended, and
+// startDetached starts a process that outlives gen, and waits until ready says so. If it fails, the process has ended, and
 // the error has its output.
-func launch(process *exec.Cmd, folder, logName string, ready func() error) error {
-	log, err := os.OpenFile(filepath.Join(folder, logName), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+func startDetached(process *exec.Cmd, dir, logName string, ready func() error) error {
+	log, err := os.OpenFile(filepath.Join(dir, logName), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
 	defer log.Close()
-	process.Dir = folder
+	process.Dir = dir
 	process.Stdout = log
 	process.Stderr = log
-	detach(process)
+	detachFromTerminal(process)
 	if err := process.Start(); err != nil {
 		return err
 	}
@@ -172,7 +172,7 @@ func launch(process *exec.Cmd, folder, logName string, ready func() error) error
 			return fmt.Errorf("%v: %s", err, terminal.Masked(strings.Join(strings.Fields(string(said)), " ")))
 		case <-giveUp:
 			_ = process.Process.Kill() // the next round tells
-		case <-time.After(poll):
+		case <-time.After(pollInterval):
 		}
 	}
 	return nil

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// holdPIDFile does what QEMU's -pidfile does. The lock ends with the process, or when the result is closed.
-func holdPIDFile(path string) (*os.File, error) {
+// lockPIDFile does what QEMU's -pidfile does. The lock ends with the process, or when the result is closed.
+func lockPIDFile(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
@@ -28,9 +28,9 @@ func holdPIDFile(path string) (*os.File, error) {
 	return f, err
 }
 
-// holder asks the kernel which process has the lock on a pid file. pid is not positive for a process that this one
+// pidFileLockHolder asks the kernel which process has the lock on a pid file. pid is not positive for a process that this one
 // cannot see. If the kernel does not answer, the file counts as held.
-func holder(f *os.File) (pid int, held bool) {
+func pidFileLockHolder(f *os.File) (pid int, held bool) {
 	lock := unix.Flock_t{Type: unix.F_WRLCK}
 	if unix.FcntlFlock(f.Fd(), unix.F_GETLK, &lock) != nil {
 		return 0, true
@@ -38,20 +38,20 @@ func holder(f *os.File) (pid int, held bool) {
 	return int(lock.Pid), lock.Type != unix.F_UNLCK
 }
 
-// runs reports whether the process of a pid file runs. A file that cannot be opened counts as held, so that
+// isProcessRunning reports whether the process of a pid file runs. A file that cannot be opened counts as held, so that
 // nothing starts a second time; end returns its error.
-func runs(path string) bool {
+func isProcessRunning(path string) bool {
 	f, err := os.Open(path)
 	if err != nil {
 		return !errors.Is(err, fs.ErrNotExist)
 	}
 	defer f.Close()
-	_, held := holder(f)
+	_, held := pidFileLockHolder(f)
 	return held
 }
 
-// end ends the process of a pid file. It never reads the number in the file, which another process may have by now.
-func end(path string) error {
+// terminateProcess ends the process of a pid file. It never reads the number in the file, which another process may have by now.
+func terminateProcess(path string) error {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -60,8 +60,8 @@ func end(path string) error {
 	}
 	defer f.Close()
 	for _, signal := range []unix.Signal{unix.SIGTERM, unix.SIGKILL} {
-		for begin, sent := time.Now(), false; time.Since(begin) < 10*time.Second; time.Sleep(poll) {
-			switch pid, held := holder(f); {
+		for begin, sent := time.Now(), false; time.Since(begin) < 10*time.Second; time.Sleep(pollInterval) {
+			switch pid, held := pidFileLockHolder(f); {
 			case !held:
 				return nil
 			case pid <= 0:
@@ -75,8 +75,8 @@ func end(path string) error {
 	return fmt.Errorf("the process of %s does not end", path)
 }
 
-// detach keeps a process from the signals of gen's terminal.
-func detach(c *exec.Cmd) { c.SysProcAttr = &syscall.SysProcAttr{Setsid: true} }
+// detachFromTerminal keeps a process from the signals of gen's terminal.
+func detachFromTerminal(c *exec.Cmd) { c.SysProcAttr = &syscall.SysProcAttr{Setsid: true} }
 
-// become replaces gen by another binary.
-func become(binary string, args []string) error { return unix.Exec(binary, args, os.Environ()) }
+// replaceProcess replaces gen by another binary.
+func replaceProcess(binary string, args []string) error { return unix.Exec(binary, args, os.Environ()) }

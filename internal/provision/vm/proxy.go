@@ -29,36 +29,36 @@ type Proxy struct {
 	warnings []string
 }
 
-func proxyVariable(name string) string {
+func getProxyEnv(name string) string {
 	return strings.TrimSpace(cmp.Or(os.Getenv(name), os.Getenv(strings.ToLower(name))))
 }
 
-func namesProxy(cluster *spec.Cluster) bool {
+func specHasProxy(cluster *spec.Cluster) bool {
 	named := func(m *spec.Machine) bool { return m.System.Proxy.HTTP.Set || m.System.Proxy.HTTPS.Set }
-	return slices.ContainsFunc(scopesOf(cluster), named)
+	return slices.ContainsFunc(allScopes(cluster), named)
 }
 
-// PassProxyOn writes proxies into a spec that names none. A node whose machine is made keeps the one that it has got,
+// AddProxyToSpec writes proxies into a spec that names none. A node whose machine is made keeps the one that it has got,
 // whatever today's environment says.
-func PassProxyOn(cluster *spec.Cluster, made []Machine, forNew Proxy) {
-	if namesProxy(cluster) {
+func AddProxyToSpec(cluster *spec.Cluster, existing []Machine, forNew Proxy) {
+	if specHasProxy(cluster) {
 		return
 	}
 	for i := range cluster.Spec.Nodes.Items {
 		node := &cluster.Spec.Nodes.Items[i]
 		p := forNew
-		if at := slices.IndexFunc(made, func(m Machine) bool { return m.Name == node.Name.V }); at >= 0 {
-			p = made[at].Proxy
+		if at := slices.IndexFunc(existing, func(m Machine) bool { return m.Name == node.Name.V }); at >= 0 {
+			p = existing[at].Proxy
 		}
 		to := &node.System.Proxy
 		if p.HTTP != "" {
-			to.HTTP = valueOf(p.HTTP)
+			to.HTTP = newSpecValue(p.HTTP)
 		}
 		if p.HTTPS != "" {
-			to.HTTPS = valueOf(p.HTTPS)
+			to.HTTPS = newSpecValue(p.HTTPS)
 		}
 		for _, entry := range p.No {
-			to.No.Items = append(to.No.Items, valueOf(entry))
+			to.No.Items = append(to.No.Items, newSpecValue(entry))
 			to.No.Set = true
 		}
 	}
@@ -67,13 +67,13 @@ func PassProxyOn(cluster *spec.Cluster, made []Machine, forNew Proxy) {
 // HostProxy returns the proxy of the environment, for a spec that names none. The addresses of real machines are
 // reached without it, so that the gateway can keep them inside.
 func HostProxy(cluster *spec.Cluster, realAddresses ...netip.Addr) Proxy {
-	direct := strings.Fields(strings.ReplaceAll(proxyVariable("NO_PROXY"), ",", " "))
-	if namesProxy(cluster) || slices.Contains(direct, "*") {
+	direct := strings.Fields(strings.ReplaceAll(getProxyEnv("NO_PROXY"), ",", " "))
+	if specHasProxy(cluster) || slices.Contains(direct, "*") {
 		return Proxy{}
 	}
 	p := Proxy{Relays: map[netip.AddrPort]string{}}
-	p.take("HTTP_PROXY", &p.HTTP)
-	p.take("HTTPS_PROXY", &p.HTTPS)
+	p.parseEnvVar("HTTP_PROXY", &p.HTTP)
+	p.parseEnvVar("HTTPS_PROXY", &p.HTTPS)
 	if len(p.Servers) == 0 {
 		return p
 	}
@@ -82,7 +82,7 @@ func HostProxy(cluster *spec.Cluster, realAddresses ...netip.Addr) Proxy {
 			direct = append(direct, address.String())
 		}
 	}
-	for _, entry := range append(direct, leasedNetworks(cluster)...) {
+	for _, entry := range append(direct, dhcpNodeSubnets(cluster)...) {
 		if spec.Patterns["pastProxy"].Validate(entry) != "" {
 			p.warnings = append(p.warnings, fmt.Sprintf("%q of NO_PROXY, which is no name, IP address or network", entry))
 			continue
@@ -92,8 +92,8 @@ func HostProxy(cluster *spec.Cluster, realAddresses ...netip.Addr) Proxy {
 	return p
 }
 
-func (p *Proxy) take(variable string, to *string) {
-	text := proxyVariable(variable)
+func (p *Proxy) parseEnvVar(variable string, to *string) {
+	text := getProxyEnv(variable)
 	if text == "" {
 		return
 	}
@@ -132,8 +132,8 @@ func needsRelay(server string) bool {
 	return strings.EqualFold(server, "localhost") || strings.EqualFold(server, own)
 }
 
-// leasedNetworks returns where nodes without an address will be, because API servers must reach them without the proxy.
-func leasedNetworks(cluster *spec.Cluster) []string {
+// dhcpNodeSubnets returns where nodes without an address will be, because API servers must reach them without the proxy.
+func dhcpNodeSubnets(cluster *spec.Cluster) []string {
 	if !slices.ContainsFunc(cluster.Spec.Nodes.Items, func(n spec.Node) bool { return !n.Address.Set }) {
 		return nil
 	}
@@ -142,7 +142,7 @@ func leasedNetworks(cluster *spec.Cluster) []string {
 		if own, static := t.StaticAddress(); static {
 			return []string{own.Masked().String()}
 		}
-		n := wished{Machine: Machine{Address: t.Node.Address.V.Parsed}}
+		n := requestedNode{Machine: Machine{Address: t.Node.Address.V.Parsed}}
 		n.plan.Target = t
 		w.nodes = append(w.nodes, n)
 	}
@@ -156,15 +156,15 @@ func (p Proxy) String() string {
 	return "the proxy " + strings.Join(p.Servers, " and ")
 }
 
-// tellProxy says what new machines get, and which machines were made in other surroundings.
-func (s *starting) tellProxy() {
+// reportProxySettings says what new machines get, and which machines were made in other surroundings.
+func (s *upOperation) reportProxySettings() {
 	for _, m := range s.machines {
 		if !slices.Equal(m.Proxy.Servers, s.Proxy.Servers) {
 			s.Say(fmt.Sprintf("warning: %s got %s from this computer, and would now get %s; if its downloads fail, recreate it after %s",
 				m.Name, m.Proxy, s.Proxy, s.Command("down", "-delete", m.Name)))
 		}
 	}
-	if len(s.fresh) == 0 {
+	if len(s.toCreate) == 0 {
 		return
 	}
 	for _, text := range s.Proxy.warnings {

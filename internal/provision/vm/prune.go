@@ -15,10 +15,10 @@ import (
 
 // The states of a CachedImage.
 const (
-	Used    = "used"
-	Unsure  = "unsure"
-	Unused  = "unused"
-	Deleted = "deleted"
+	ImageUsed      = "used"
+	ImageMaybeUsed = "unsure"
+	ImageUnused    = "unused"
+	ImageDeleted   = "deleted"
 )
 
 // CachedImage is a disk image in the cache, or a download that was not finished.
@@ -33,32 +33,32 @@ type CachedImage struct {
 	entry *download.Entry
 }
 
-// backing is the image that a machine's disk rests on.
-type backing struct {
+// backingImage is the image that a machine's disk rests on.
+type backingImage struct {
 	machine string
 	image   fs.FileInfo
 }
 
-func backings() (all []backing, err error) {
-	err = eachCluster(func(c *Cluster, nodes []string) error {
+func listBackingImages() (all []backingImage, err error) {
+	err = forEachCluster(func(c *Cluster, nodes []string) error {
 		for _, node := range nodes {
-			image, err := os.Stat(c.file(node, imageFile))
+			image, err := os.Stat(c.machinePath(node, imageFile))
 			if errors.Is(err, fs.ErrNotExist) {
 				continue
 			}
 			if err != nil {
 				return err
 			}
-			all = append(all, backing{c.Name + "/" + node, image})
+			all = append(all, backingImage{c.Name + "/" + node, image})
 		}
 		return nil
 	})
 	return all, err
 }
 
-// Images returns the images of a cache, or those with the ids. The installers of gen serve are none.
-func Images(cache *download.Cache, ids []string) ([]CachedImage, error) {
-	disks, err := backings()
+// ListCachedImages returns the images of a cache, or those with the ids. The installers of gen serve are none.
+func ListCachedImages(cache *download.Cache, ids []string) ([]CachedImage, error) {
+	disks, err := listBackingImages()
 	if err != nil {
 		return nil, fmt.Errorf("cannot tell which images the machines need: %w", err)
 	}
@@ -72,7 +72,7 @@ func Images(cache *download.Cache, ids []string) ([]CachedImage, error) {
 		if (len(e.Files) > 0 && !slices.ContainsFunc(e.Files, osimage.IsImage)) || (len(ids) > 0 && !slices.Contains(ids, image.ID)) {
 			continue
 		}
-		if err := image.describe(disks); err != nil {
+		if err := image.fillDetails(disks); err != nil {
 			return nil, err
 		}
 		all = append(all, image)
@@ -85,28 +85,28 @@ func Images(cache *download.Cache, ids []string) ([]CachedImage, error) {
 	return all, nil
 }
 
-func (i *CachedImage) describe(disks []backing) error {
+func (i *CachedImage) fillDetails(disks []backingImage) error {
 	var files []fs.FileInfo
 	for _, path := range slices.Concat(i.entry.Files, i.entry.Parts) {
 		info, err := os.Stat(path)
 		if err != nil {
 			return err
 		}
-		i.Bytes += allocated(info)
+		i.Bytes += allocatedBytes(info)
 		files = append(files, info)
 	}
 	if len(i.entry.Files) == 0 {
 		i.Name = "an unfinished download"
-		i.State = Unused
+		i.State = ImageUnused
 		return nil
 	}
 	_, i.Name = filepath.Split(i.entry.Origin)
-	i.State, i.Reason = judge(i.entry, files, disks)
+	i.State, i.Reason = classifyImageUse(i.entry, files, disks)
 	return nil
 }
 
-// judge says whether an image is needed. Machines can be in any folder that StateVariable ever named.
-func judge(e *download.Entry, files []fs.FileInfo, disks []backing) (state, reason string) {
+// classifyImageUse says whether an image is needed. Machines can be in any folder that StateDirEnvVar ever named.
+func classifyImageUse(e *download.Entry, files []fs.FileInfo, disks []backingImage) (state, reason string) {
 	isThis := func(other fs.FileInfo) bool {
 		return slices.ContainsFunc(files, func(file fs.FileInfo) bool { return os.SameFile(file, other) })
 	}
@@ -117,48 +117,48 @@ func judge(e *download.Entry, files []fs.FileInfo, disks []backing) (state, reas
 		}
 	}
 	if len(users) > 0 {
-		return Used, "by " + strings.Join(users, ", ")
+		return ImageUsed, "by " + strings.Join(users, ", ")
 	}
 	for _, link := range e.Links {
 		if target, err := os.Stat(link); err == nil && isThis(target) {
-			return Used, "by " + filepath.Dir(link)
+			return ImageUsed, "by " + filepath.Dir(link)
 		}
 	}
 	switch _, err := os.Stat(e.Origin); {
 	case slices.ContainsFunc(files, hasHardLinks):
-		return Used, "by a hard link in another directory"
+		return ImageUsed, "by a hard link in another directory"
 	case len(e.Links) > 0:
-		return Unsure, filepath.Dir(e.Links[0]) + " used it, and may be moved or unplugged"
+		return ImageMaybeUsed, filepath.Dir(e.Links[0]) + " used it, and may be moved or unplugged"
 	case e.Origin == "":
-		return Unsure, "an older gen stored it, so machines in another " + StateVariable + " may use it"
+		return ImageMaybeUsed, "an older gen stored it, so machines in another " + StateDirEnvVar + " may use it"
 	case filepath.IsAbs(e.Origin) && err != nil:
-		return Unsure, "it may be the last copy of " + e.Origin
+		return ImageMaybeUsed, "it may be the last copy of " + e.Origin
 	}
-	return Unused, ""
+	return ImageUnused, ""
 }
 
 // Prune deletes the images that are Unused. With ids it deletes only those, also if they are Unsure.
 func Prune(cache *download.Cache, ids []string) (images []CachedImage, err error) {
-	err = cache.Alone(func() error {
-		images, err = Images(cache, ids)
+	err = cache.WithExclusiveLock(func() error {
+		images, err = ListCachedImages(cache, ids)
 		if err != nil {
 			return err
 		}
 		for _, image := range images {
-			if len(ids) > 0 && image.State == Used {
+			if len(ids) > 0 && image.State == ImageUsed {
 				return fmt.Errorf("%s is used %s, so nothing was deleted: delete the machines first, with the -delete flag of gen down",
 					image.ID,
 					image.Reason)
 			}
 		}
 		for i, image := range images {
-			if len(ids) == 0 && image.State != Unused {
+			if len(ids) == 0 && image.State != ImageUnused {
 				continue
 			}
 			if err := cache.Remove(image.entry); err != nil {
 				return err
 			}
-			images[i].State = Deleted
+			images[i].State = ImageDeleted
 			images[i].Reason = ""
 		}
 		return nil

@@ -41,7 +41,7 @@ func newShelf(t *testing.T) *shelf {
 func (s *shelf) store(name, text string) string {
 	defer s.cache.Close()
 	s.write(name, text)
-	path, err := s.cache.Own(s.t.Context(), filepath.Join(s.root, name))
+	path, err := s.cache.ImportFile(s.t.Context(), filepath.Join(s.root, name))
 	must(s.t, err)
 	return path
 }
@@ -50,7 +50,7 @@ func (s *shelf) store(name, text string) string {
 func (s *shelf) prunes(want string, ids ...string) {
 	s.t.Helper()
 	says(s.t, fmt.Sprint(Prune(s.cache, ids)), want)
-	if _, err := os.Stat(s.image); (err != nil) != (want == Deleted) {
+	if _, err := os.Stat(s.image); (err != nil) != (want == ImageDeleted) {
 		s.t.Fatalf("after %q the image is: %v", want, err)
 	}
 }
@@ -65,18 +65,18 @@ func TestPruneKeepsImagesOfDisks(t *testing.T) {
 			defer func() { hardLink = os.Link }()
 			s := newShelf(t)
 			s.mustUp(wish(t, static, cp))
-			s.down(Stop{})
-			must(t, os.WriteFile(s.file("cp", machineFile), []byte("{"), 0o600))
-			says(t, fmt.Sprint(List()), "cp damaged")
+			s.down(DownOptions{})
+			must(t, os.WriteFile(s.machinePath("cp", machineFile), []byte("{"), 0o600))
+			says(t, fmt.Sprint(ListClusters()), "cp damaged")
 			s.prunes("used by k8s/cp")
 			s.prunes("nothing was deleted", s.id)
-			t.Setenv(StateVariable, s.root+"/other")
+			t.Setenv(StateDirEnvVar, s.root+"/other")
 			s.prunes(elsewhere)
 			must(t, os.Rename(s.root+"/state", s.root+"/unplugged"))
 			s.prunes("hard link|unsure .*may be moved")
 			must(t, os.Rename(s.root+"/unplugged", s.root+"/state"))
-			s.down(Stop{Delete: true})
-			s.prunes(Deleted)
+			s.down(DownOptions{Delete: true})
+			s.prunes(ImageDeleted)
 		})
 	}
 }
@@ -90,13 +90,13 @@ func TestPruneKeepsWhatItIsUnsureOf(t *testing.T) {
 	s.prunes("unsure an older gen")
 	s.prunes(`no image with the ID ""`, s.id, "")
 	other := s.store("other.raw", bootSector+"other")
-	s.prunes(Deleted, s.id)
+	s.prunes(ImageDeleted, s.id)
 	must(t, os.Remove(other))
 }
 
 func TestPruneKeepsImageOfAStickThatIsGone(t *testing.T) {
 	s := newShelf(t)
-	s.prunes(Deleted)
+	s.prunes(ImageDeleted)
 	s.cache.From = s.root
 	_, err := s.cache.File(t.Context(), "https://images.test/own.raw", filepath.Base(s.image))
 	must(t, err)
@@ -108,7 +108,7 @@ func TestPruneKeepsImageOfAStickThatIsGone(t *testing.T) {
 func TestPruneStopsAtOtherRunsAndUnreadableClusters(t *testing.T) {
 	s := newShelf(t)
 	other := &download.Cache{Folder: s.cache.Folder}
-	_, err := other.Own(t.Context(), s.root+"/own.raw")
+	_, err := other.ImportFile(t.Context(), s.root+"/own.raw")
 	must(t, err)
 	s.prunes("gen serve is using")
 	other.Close()
@@ -116,7 +116,7 @@ func TestPruneStopsAtOtherRunsAndUnreadableClusters(t *testing.T) {
 	must(t, os.Symlink("loop", s.root+"/state/loop"))
 	s.prunes("cannot tell which images")
 	must(t, os.Remove(s.root+"/state/loop"))
-	s.prunes(Deleted)
+	s.prunes(ImageDeleted)
 }
 
 func TestPruneDeletesOnlyImages(t *testing.T) {
@@ -125,7 +125,7 @@ func TestPruneDeletesOnlyImages(t *testing.T) {
 	stay := []string{s.store("a.deb", "!<arch>"), s.store("vmlinuz", bootSector+"..HdrS"), s.root + "/cache/files/mine.raw"}
 	s.write("cache/files/"+filepath.Base(s.store("os.xz", "packed"))+".unpacked", bootSector)
 	s.write("cache/partial/"+strings.Repeat("0", 64), "half")
-	s.prunes(Deleted)
+	s.prunes(ImageDeleted)
 	for _, path := range append(stay, s.root+"/own.raw") {
 		must(t, os.Remove(path))
 	}

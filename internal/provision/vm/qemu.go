@@ -11,12 +11,12 @@ import (
 	"time"
 )
 
-// guestSocket is the descriptor at which QEMU gets its connection to the switch. Before 7.2 it cannot connect by
+// switchSocketFD is the descriptor at which QEMU gets its connection to the switch. Before 7.2 it cannot connect by
 // itself.
-const guestSocket = "3"
+const switchSocketFD = "3"
 
-// arguments returns QEMU's command line. QEMU runs in the machine's folder, so no path has a comma to escape.
-func (e emulator) arguments(cluster string, m Machine) []string {
+// commandLine returns QEMU's command line. QEMU runs in the machine's folder, so no path has a comma to escape.
+func (e qemuInstallation) commandLine(cluster string, m Machine) []string {
 	board := "q35"
 	cpu := "host"
 	accelerator := e.accelerator
@@ -36,24 +36,24 @@ func (e emulator) arguments(cluster string, m Machine) []string {
 	if accelerator == "tcg" {
 		// A control plane's translated code does not fit into less, and QEMU drops all of it when the buffer is full. Only
 		// the used part takes memory.
-		accelerator += ",tb-size=" + strconv.Itoa(translationMemory)
+		accelerator += ",tb-size=" + strconv.Itoa(translationBufferMiB)
 	}
 	args := []string{"-name", cluster + "." + m.Name, "-uuid", m.UUID, "-pidfile", pidFile, "-nodefaults", "-no-user-config",
 		"-display", "none", "-machine", board, "-accel", accelerator, "-cpu", cpu, "-smp", strconv.Itoa(m.CPUs),
 		"-m", strconv.Itoa(m.Memory), "-qmp", "unix:" + qmpSocket + ",server=on,wait=off",
 		"-chardev", "socket,id=console,path=" + consoleSocket + ",server=on,wait=off,logfile=" + consoleLog, "-serial", "chardev:console",
-		"-netdev", "socket,id=lan,fd=" + guestSocket}
+		"-netdev", "socket,id=lan,fd=" + switchSocketFD}
 	if e.firmware != "" {
 		args = append(args, "-bios", e.firmware)
 	}
-	bus, place, _ := placeOf(m.NIC, m.Architecture)
+	bus, place, _ := nicPCIPlacement(m.NIC, m.Architecture)
 	args = append(append(args, bus...), "-device", "virtio-net-pci,netdev=lan,romfile=,mac="+m.MAC+place)
 	disk := func(id, drive, device string) {
 		args = append(args, "-drive", "if=none,id="+id+","+drive, "-device", "virtio-blk-pci,drive="+id+device)
 	}
 	disk("root", "format=qcow2,discard=unmap,file="+diskFile, ",bootindex=0")
 	for i, serial := range m.Serials {
-		disk("data"+strconv.Itoa(i), "format=qcow2,discard=unmap,file="+dataFile(serial), ",serial="+serial)
+		disk("data"+strconv.Itoa(i), "format=qcow2,discard=unmap,file="+dataDiskFileName(serial), ",serial="+serial)
 	}
 	if m.Ignition { // upstream's Ignition reads the first key, and Flatcar's the second
 		args = append(args, "-fw_cfg", "name=opt/com.coreos/config,file="+fwCfgFile,
@@ -67,17 +67,18 @@ func (e emulator) arguments(cluster string, m Machine) []string {
 	return append(args, "-device", "virtio-rng-pci")
 }
 
-func dataFile(serial string) string { return "disk-" + serial + ".qcow2" }
+func dataDiskFileName(serial string) string { return "disk-" + serial + ".qcow2" }
 
-var predictable = regexp.MustCompile(`^en(?:p([1-9]|1[0-6])s0|p0s([1-9]|[12][0-9]|30)|s([1-9][0-9]{0,2})|o([1-9][0-9]{0,2}))$`)
+var predictableNICNamePattern = regexp.MustCompile(
+	`^en(?:p([1-9]|1[0-6])s0|p0s([1-9]|[12][0-9]|30)|s([1-9][0-9]{0,2})|o([1-9][0-9]{0,2}))$`)
 
-// placeOf returns where a NIC has to be so that systemd gives it a name (systemd.net-naming-scheme(7)): the arguments
+// nicPCIPlacement returns where a NIC has to be so that systemd gives it a name (systemd.net-naming-scheme(7)): the arguments
 // for its bus, and the end of its own. Without a name it is where libvirt puts it.
-func placeOf(name, architecture string) (bus []string, place string, possible bool) {
+func nicPCIPlacement(name, architecture string) (bus []string, place string, possible bool) {
 	if name == "" {
 		name = "enp1s0"
 	}
-	found := predictable.FindStringSubmatch(name)
+	found := predictableNICNamePattern.FindStringSubmatch(name)
 	if found == nil {
 		return nil, "", false
 	}
@@ -112,24 +113,24 @@ func placeOf(name, architecture string) (bus []string, place string, possible bo
 	return bus, place, true
 }
 
-// order gives commands to the QEMU at a QMP socket. Without any it only makes sure that QEMU has set its machine up.
-func order(socket string, commands ...string) error {
-	_, err := ask(socket, commands...)
+// runQMPCommands gives commands to the QEMU at a QMP socket. Without any it only makes sure that QEMU has set its machine up.
+func runQMPCommands(socket string, commands ...string) error {
+	_, err := queryQMP(socket, commands...)
 	return err
 }
 
-// runState returns QEMU's word for what a machine does, or "" if it does not answer.
-func runState(socket string) string {
+// queryRunState returns QEMU's word for what a machine does, or "" if it does not answer.
+func queryRunState(socket string) string {
 	var state struct{ Status string }
-	answer, err := ask(socket, "query-status")
+	answer, err := queryQMP(socket, "query-status")
 	if err != nil || json.Unmarshal(answer, &state) != nil {
 		return ""
 	}
 	return state.Status
 }
 
-// ask returns the answer to the last command.
-func ask(socket string, commands ...string) (last json.RawMessage, err error) {
+// queryQMP returns the answer to the last command.
+func queryQMP(socket string, commands ...string) (last json.RawMessage, err error) {
 	monitor, err := net.DialTimeout("unix", socket, time.Second)
 	if err != nil {
 		return nil, err

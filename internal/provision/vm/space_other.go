@@ -5,5 +5,5 @@ package vm
 import "io/fs"
 
 func availableBytes(string) (free int64, known bool) { return 0, false }
-func allocated(info fs.FileInfo) int64               { return info.Size() }
+func allocatedBytes(info fs.FileInfo) int64          { return info.Size() }
 func hasHardLinks(fs.FileInfo) bool                  { return false }

@@ -8,9 +8,9 @@ import (
 )
 
 // availableBytes returns what this user may still write below a folder.
-func availableBytes(folder string) (free int64, known bool) {
+func availableBytes(dir string) (free int64, known bool) {
 	var s syscall.Statfs_t
-	if err := syscall.Statfs(folder, &s); err != nil || s.Blocks == 0 {
+	if err := syscall.Statfs(dir, &s); err != nil || s.Blocks == 0 {
 		return 0, false
 	}
 	if syscall.Geteuid() == 0 {
@@ -19,7 +19,7 @@ func availableBytes(folder string) (free int64, known bool) {
 	return int64(s.Bavail) * int64(s.Bsize), true
 }
 
-// allocated returns the size of a file without its holes.
-func allocated(info fs.FileInfo) int64 { return info.Sys().(*syscall.Stat_t).Blocks * 512 }
+// allocatedBytes returns the size of a file without its holes.
+func allocatedBytes(info fs.FileInfo) int64 { return info.Sys().(*syscall.Stat_t).Blocks * 512 }
 
 func hasHardLinks(info fs.FileInfo) bool { return info.Sys().(*syscall.Stat_t).Nlink > 1 }

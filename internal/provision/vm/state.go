@@ -34,16 +34,16 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-// StateVariable names the folder that has a folder for each cluster.
-const StateVariable = "MUSTER_STATE"
+// StateDirEnvVar names the folder that has a folder for each cluster.
+const StateDirEnvVar = "MUSTER_STATE"
 
 const (
 	clusterFile    = "cluster.json"
 	kubeconfigFile = "kubeconfig"
-	networkFolder  = "network"
-	machinesFolder = "machines"
-	configsFolder  = "boot-configs"
-	backupsFolder  = "backups"
+	networkDir     = "network"
+	machinesDir    = "machines"
+	bootConfigsDir = "boot-configs"
+	backupsDir     = "backups"
 	restoreFile    = "restoring.age"
 
 	machineFile   = "machine.json"
@@ -59,8 +59,8 @@ const (
 	qmpSocket     = "qmp"
 )
 
-// poll is the pause between two looks at a process.
-const poll = 50 * time.Millisecond
+// pollInterval is the pause between two looks at a process.
+const pollInterval = 50 * time.Millisecond
 
 // Machine is what a virtual machine was made as. Only Memory, CPUs and Applied change afterwards.
 type Machine struct {
@@ -94,8 +94,8 @@ type Machine struct {
 	Memory, CPUs int
 }
 
-// state is cluster.json.
-type state struct {
+// clusterState is cluster.json.
+type clusterState struct {
 	// Secrets is the fingerprint of the spec's secrets, and Spec the file that the machines were last started from.
 	Secrets, Spec string
 	// Derived is true if the machines have secrets of their own. Those of earlier releases have the spec's.
@@ -106,16 +106,16 @@ type state struct {
 	Gateway     netip.Addr
 	// Ports are those on 127.0.0.1 that gen has chosen, by their purpose.
 	Ports    map[string]uint16
-	Forwards []Forward
+	Forwards []PortForward
 	// Inside are all addresses that the cluster ever had, and Endpoints its controlPlaneEndpoints. Machines keep them in
 	// their boot configs, and on the host's network they lead to real machines.
 	Inside    []netip.Prefix
 	Endpoints []string
-	Restore   Restore `json:",omitzero"`
+	Restore   RestoreInfo `json:",omitzero"`
 }
 
-// Restore says from which backup the cluster was made.
-type Restore struct {
+// RestoreInfo says from which backup the cluster was made.
+type RestoreInfo struct {
 	// Source is the digest of the user's file, and Mark describes its copy in the cluster's folder.
 	Source string
 	Mark   backup.RestoreMarker
@@ -128,24 +128,24 @@ type Cluster struct {
 	Say     func(text string)
 	Command hint.Formatter
 
-	state state
+	state clusterState
 }
 
-// StateFolder returns the folder that has a folder for each cluster.
-func StateFolder() (string, error) {
-	if root := os.Getenv(StateVariable); root != "" {
+// StateDir returns the folder that has a folder for each cluster.
+func StateDir() (string, error) {
+	if root := os.Getenv(StateDirEnvVar); root != "" {
 		return filepath.Abs(root)
 	}
 	home, err := os.UserHomeDir()
 	if err != nil && os.Getenv("XDG_STATE_HOME") == "" {
-		return "", fmt.Errorf("you have no home directory: set %s to a directory for virtual machines", StateVariable)
+		return "", fmt.Errorf("you have no home directory: set %s to a directory for virtual machines", StateDirEnvVar)
 	}
 	return filepath.Abs(filepath.Join(cmp.Or(os.Getenv("XDG_STATE_HOME"), filepath.Join(home, ".local", "state")), "muster"))
 }
 
-// Find returns the cluster with a name. It reads nothing.
-func Find(name string) (*Cluster, error) {
-	root, err := StateFolder()
+// FindCluster returns the cluster with a name. It reads nothing.
+func FindCluster(name string) (*Cluster, error) {
+	root, err := StateDir()
 	if err != nil {
 		return nil, err
 	}
@@ -159,61 +159,61 @@ func (c *Cluster) path(names ...string) string {
 	return filepath.Join(append([]string{c.Folder}, names...)...)
 }
 
-func (c *Cluster) file(node, name string) string { return c.path(machinesFolder, node, name) }
+func (c *Cluster) machinePath(node, name string) string { return c.path(machinesDir, node, name) }
 
-// Kubeconfig is the file that gen up writes. It is not in ~/.kube, which may have that of real machines of the spec.
-func (c *Cluster) Kubeconfig() string { return c.path(kubeconfigFile) }
+// KubeconfigPath is the file that gen up writes. It is not in ~/.kube, which may have that of real machines of the spec.
+func (c *Cluster) KubeconfigPath() string { return c.path(kubeconfigFile) }
 
-// BootConfigs is the folder into which gen up renders.
-func (c *Cluster) BootConfigs() string { return c.path(configsFolder) }
+// BootConfigsDir is the folder into which gen up renders.
+func (c *Cluster) BootConfigsDir() string { return c.path(bootConfigsDir) }
 
-// Backups is the folder for the backups of gen apply. They have the same names as those of the real cluster.
-func (c *Cluster) Backups() string { return c.path(backupsFolder) }
+// BackupsDir is the folder for the backups of gen apply. They have the same names as those of the real cluster.
+func (c *Cluster) BackupsDir() string { return c.path(backupsDir) }
 
-// RestoreFile is the backup that the control planes get. It is there until EndRestore.
-func (c *Cluster) RestoreFile() string { return c.path(restoreFile) }
+// RestoreFilePath is the backup that the control planes get. It is there until EndRestore.
+func (c *Cluster) RestoreFilePath() string { return c.path(restoreFile) }
 
-// Restore returns the zero value unless Load has found machines that were made from a backup.
-func (c *Cluster) Restore() (r Restore, unfinished bool) {
-	_, err := os.Stat(c.RestoreFile())
-	return c.state.Restore, c.state.Restore != Restore{} && !errors.Is(err, fs.ErrNotExist)
+// RestoreStatus returns the zero value unless Load has found machines that were made from a backup.
+func (c *Cluster) RestoreStatus() (r RestoreInfo, unfinished bool) {
+	_, err := os.Stat(c.RestoreFilePath())
+	return c.state.Restore, c.state.Restore != RestoreInfo{} && !errors.Is(err, fs.ErrNotExist)
 }
 
 // EndRestore removes the copy of the backup.
 func (c *Cluster) EndRestore() error {
-	if err := os.Remove(c.RestoreFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(c.RestoreFilePath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	_ = os.Remove(c.Folder) // it is empty only if no machine was made
 	return nil
 }
 
-// Spec returns the file that the machines were last started from, or "" if that is not known.
-func (c *Cluster) Spec() string {
-	s, _ := c.saved()
+// SpecPath returns the file that the machines were last started from, or "" if that is not known.
+func (c *Cluster) SpecPath() string {
+	s, _ := c.readSavedState()
 	return s.Spec
 }
 
-// Nodes returns the names of the machines that exist.
-func (c *Cluster) Nodes() (names []string, err error) {
-	entries, err := os.ReadDir(c.path(machinesFolder))
+// NodeNames returns the names of the machines that exist.
+func (c *Cluster) NodeNames() (names []string, err error) {
+	entries, err := os.ReadDir(c.path(machinesDir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	for _, e := range entries {
-		if e.IsDir() && !strings.HasPrefix(e.Name(), ".") && c.isMachine(e.Name()) {
+		if e.IsDir() && !strings.HasPrefix(e.Name(), ".") && c.isMachineDir(e.Name()) {
 			names = append(names, e.Name())
 		}
 	}
 	return names, err
 }
 
-// isMachine tells a machine, which may be damaged, from a folder of the user. Every machine is made with three files,
+// isMachineDir tells a machine, which may be damaged, from a folder of the user. Every machine is made with three files,
 // and one alone may be a coincidence.
-func (c *Cluster) isMachine(name string) bool {
+func (c *Cluster) isMachineDir(name string) bool {
 	found := 0
 	for _, file := range []string{machineFile, diskFile, imageFile} {
-		if _, err := os.Lstat(c.file(name, file)); !errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Lstat(c.machinePath(name, file)); !errors.Is(err, fs.ErrNotExist) {
 			found++
 		}
 	}
@@ -225,39 +225,39 @@ var ErrOtherSecrets = errors.New("other secrets")
 
 // Load reads the state, and refuses machines that were not made with the secrets of this fingerprint.
 func (c *Cluster) Load(fingerprint string) error {
-	c.state = state{}
-	nodes, err := c.Nodes()
+	c.state = clusterState{}
+	nodes, err := c.NodeNames()
 	if err != nil || len(nodes) == 0 {
 		return err
 	}
 	way := c.Command("down", "-cluster", c.Name, "-delete") + " deletes them with their disks"
-	var s state
+	var s clusterState
 	if err := durable.ReadJSON(c.path(clusterFile), &s); err != nil || s.Secrets == "" {
 		return fmt.Errorf("cannot tell which cluster the virtual machines in %s belong to (%w): %s", c.Folder,
 			cmp.Or(err, errors.New(clusterFile+" is missing")), way)
 	}
 	if s.Secrets != fingerprint {
 		return fmt.Errorf("this computer has virtual machines of a cluster %s with %w, created from %s. To keep both, give this one "+
-			"another metadata.name, or set %s to another directory. Otherwise %s", c.Name, ErrOtherSecrets, s.Spec, StateVariable, way)
+			"another metadata.name, or set %s to another directory. Otherwise %s", c.Name, ErrOtherSecrets, s.Spec, StateDirEnvVar, way)
 	}
 	c.state = s
 	return nil
 }
 
-// machine reads what a machine was made as.
-func (c *Cluster) machine(name string) (m Machine, err error) {
-	if err := c.exists(name); err != nil {
+// readMachine reads what a machine was made as.
+func (c *Cluster) readMachine(name string) (m Machine, err error) {
+	if err := c.checkMachineExists(name); err != nil {
 		return m, err
 	}
-	if err := durable.ReadJSON(c.file(name, machineFile), &m); err != nil || m.Name != name {
+	if err := durable.ReadJSON(c.machinePath(name, machineFile), &m); err != nil || m.Name != name {
 		return m, fmt.Errorf("the virtual machine %s is damaged (%w): %s deletes it with its disk", name,
 			cmp.Or(err, errors.New(machineFile+" is missing")), c.Command("down", "-delete", name))
 	}
 	return m, nil
 }
 
-func (c *Cluster) exists(name string) error {
-	nodes, err := c.Nodes()
+func (c *Cluster) checkMachineExists(name string) error {
+	nodes, err := c.NodeNames()
 	switch {
 	case err != nil || slices.Contains(nodes, name):
 		return err
@@ -269,14 +269,14 @@ func (c *Cluster) exists(name string) error {
 
 // Started returns when a machine was switched on, or the zero time if it is off.
 func (c *Cluster) Started(node string) time.Time {
-	if info, err := os.Stat(c.file(node, pidFile)); err == nil && runs(c.file(node, pidFile)) {
+	if info, err := os.Stat(c.machinePath(node, pidFile)); err == nil && isProcessRunning(c.machinePath(node, pidFile)) {
 		return info.ModTime()
 	}
 	return time.Time{}
 }
 
-func (c *Cluster) running(nodes []string) []string {
-	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return !runs(c.file(node, pidFile)) })
+func (c *Cluster) filterRunning(nodes []string) []string {
+	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return !isProcessRunning(c.machinePath(node, pidFile)) })
 }
 
 // Exists reports whether Load has found machines.
@@ -285,36 +285,36 @@ func (c *Cluster) Exists() bool { return c.state.Secrets != "" }
 // SharesSecrets reports whether Load has found machines of an earlier release, which have the real cluster's secrets.
 func (c *Cluster) SharesSecrets() bool { return c.Exists() && !c.state.Derived }
 
-// Reachable reports whether the forwarded ports are open.
-func (c *Cluster) Reachable() bool { return runs(c.path(networkFolder, pidFile)) }
+// IsNetworkRunning reports whether the forwarded ports are open.
+func (c *Cluster) IsNetworkRunning() bool { return isProcessRunning(c.path(networkDir, pidFile)) }
 
 // API is HOST:PORT at which this computer reaches an API server.
-func (c *Cluster) API() string { return c.local(apiPort).String() }
+func (c *Cluster) API() string { return c.forwardedAddress(apiPortKey).String() }
 
 // Rendezvous is HOST:PORT at which this computer reaches the rendezvous of a control plane. It is empty for a node
 // that gen up has not seen.
 func (c *Cluster) Rendezvous(node string) string {
-	if at := c.local(rendezvousPort + node); at.Port() != 0 {
+	if at := c.forwardedAddress(rendezvousPortKeyPrefix + node); at.Port() != 0 {
 		return at.String()
 	}
 	return ""
 }
 
-func (c *Cluster) local(purpose string) netip.AddrPort {
+func (c *Cluster) forwardedAddress(purpose string) netip.AddrPort {
 	return netip.AddrPortFrom(vmnet.Loopback, c.state.Ports[purpose])
 }
 
 // lock makes the folder, and waits until no other gen changes the cluster. unlock removes what serves no machine.
 func (c *Cluster) lock(ctx context.Context) (unlock func() error, err error) {
-	for said := false; ctx.Err() == nil; time.Sleep(poll) {
+	for said := false; ctx.Err() == nil; time.Sleep(pollInterval) {
 		if err := os.MkdirAll(c.Folder, 0o700); err != nil {
-			return nil, fmt.Errorf("%w: set %s to a writable directory on a disk with free space", err, StateVariable)
+			return nil, fmt.Errorf("%w: set %s to a writable directory on a disk with free space", err, StateDirEnvVar)
 		}
-		folder, err := durable.Lock(c.Folder)
+		dir, err := durable.Lock(c.Folder)
 		switch {
 		case err == nil:
-			nodes, _ := c.Nodes() // the caller reads them again, and reports an error
-			return func() error { return errors.Join(c.tidy(len(nodes) > 0), folder.Close()) }, nil
+			nodes, _ := c.NodeNames() // the caller reads them again, and reports an error
+			return func() error { return errors.Join(c.cleanUpUnusedState(len(nodes) > 0), dir.Close()) }, nil
 		case !errors.Is(err, durable.ErrLocked) && !errors.Is(err, fs.ErrNotExist):
 			return nil, err
 		case !said:
@@ -327,12 +327,12 @@ func (c *Cluster) lock(ctx context.Context) (unlock func() error, err error) {
 
 // Machines returns what the virtual machines were made as.
 func (c *Cluster) Machines() (all []Machine, err error) {
-	names, err := c.Nodes()
+	names, err := c.NodeNames()
 	if err != nil {
 		return nil, err
 	}
 	for _, name := range names {
-		m, err := c.machine(name)
+		m, err := c.readMachine(name)
 		if err != nil {
 			return nil, err
 		}
@@ -341,24 +341,24 @@ func (c *Cluster) Machines() (all []Machine, err error) {
 	return all, nil
 }
 
-// NoteApplied keeps Up from saying that the boot configs of these machines have changed.
-func (c *Cluster) NoteApplied(ctx context.Context, w *Request, agrees func(Machine) bool) (err error) {
+// RecordApplied keeps Up from saying that the boot configs of these machines have changed.
+func (c *Cluster) RecordApplied(ctx context.Context, w *Request, agrees func(Machine) bool) (err error) {
 	unlock, err := c.lock(ctx)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
-	made, err := c.Machines()
+	existing, err := c.Machines()
 	if err != nil {
 		return err
 	}
-	for _, m := range made {
-		n := w.node(m.Name)
+	for _, m := range existing {
+		n := w.findNode(m.Name)
 		if n == nil || !agrees(m) {
 			continue
 		}
 		m.Applied = n.Digest
-		if err := durable.WriteJSON(c.file(m.Name, machineFile), m); err != nil {
+		if err := durable.WriteJSON(c.machinePath(m.Name, machineFile), m); err != nil {
 			return err
 		}
 	}

@@ -26,81 +26,81 @@ var storagePorts = []uint16{
 	2379,  // etcd
 }
 
-const backupCommand = "backup.command"
+const backupCommandKey = "backup.command"
 
-// KeepStorage leaves as much of the real cluster's storage in a spec as machines were made with. All control planes
+// MatchExistingStorage leaves as much of the real cluster's storage in a spec as machines were made with. All control planes
 // share backup.command, so it stays only if each of them has it.
-func KeepStorage(cluster *spec.Cluster, made []Machine, problems *problem.List) {
+func MatchExistingStorage(cluster *spec.Cluster, existing []Machine, problems *problem.List) {
 	lacksCommand := func(m Machine) bool {
-		return m.Role == spec.ControlPlane && !slices.Contains(m.RealStorage, backupCommand)
+		return m.Role == spec.ControlPlane && !slices.Contains(m.RealStorage, backupCommandKey)
 	}
-	if slices.ContainsFunc(made, lacksCommand) {
-		leaveOutBackupCommand(cluster, problems)
+	if slices.ContainsFunc(existing, lacksCommand) {
+		removeBackupCommand(cluster, problems)
 	}
-	if !slices.ContainsFunc(made, func(m Machine) bool { return len(m.RealStorage) > 0 }) {
-		LeaveOutStorage(cluster, problems)
+	if !slices.ContainsFunc(existing, func(m Machine) bool { return len(m.RealStorage) > 0 }) {
+		RemoveRealStorage(cluster, problems)
 	}
 }
 
-func leaveOutBackupCommand(cluster *spec.Cluster, problems *problem.List) {
+func removeBackupCommand(cluster *spec.Cluster, problems *problem.List) {
 	if command := cluster.Spec.Backup.Command; command.Set {
 		problems.Noticef(command.At, "gen up leaves backup.command out, because it writes to the real backups; -real-storage keeps it")
 		cluster.Spec.Backup.Command = spec.Value[string]{}
 	}
 }
 
-// LeaveOutStorage takes out of a spec what would make virtual machines write to the real cluster's storage.
-func LeaveOutStorage(cluster *spec.Cluster, problems *problem.List) {
-	leaveOutBackupCommand(cluster, problems)
-	for _, scope := range scopesOf(cluster) {
+// RemoveRealStorage takes out of a spec what would make virtual machines write to the real cluster's storage.
+func RemoveRealStorage(cluster *spec.Cluster, problems *problem.List) {
+	removeBackupCommand(cluster, problems)
+	for _, scope := range allScopes(cluster) {
 		mounts := &scope.System.Mounts
 		mounts.Items = slices.DeleteFunc(mounts.Items, func(f spec.FileSystem) bool {
-			if !isRemote(f) {
+			if !isRemoteFileSystem(f) {
 				return false
 			}
 			problems.Noticef(f.Device.At, "gen up does not mount %s, which real machines use, so %s is on the machine's own disk; "+
-				"-real-storage mounts it", serverOf(f), f.Path.V)
+				"-real-storage mounts it", redactedDevice(f), f.Path.V)
 			return true
 		})
 	}
-	leaveOutMountUnits(cluster, problems)
+	removeRemoteMountUnits(cluster, problems)
 }
 
-// leaveOutMountUnits takes out the units that mount a server, with their automounts and the entries that only enable or
+// removeRemoteMountUnits takes out the units that mount a server, with their automounts and the entries that only enable or
 // change them.
-func leaveOutMountUnits(cluster *spec.Cluster, problems *problem.List) {
+func removeRemoteMountUnits(cluster *spec.Cluster, problems *problem.List) {
 	gone := map[string]bool{}
-	for _, scope := range scopesOf(cluster) {
+	for _, scope := range allScopes(cluster) {
 		scope.Units.Items = slices.DeleteFunc(scope.Units.Items, func(u spec.Unit) bool {
 			name, isMount := strings.CutSuffix(u.Name.V, ".mount")
-			f := fileSystemOf(u)
-			if !isMount || f.Device.V == "" || !isRemote(f) {
+			f := parseMountUnit(u)
+			if !isMount || f.Device.V == "" || !isRemoteFileSystem(f) {
 				return false
 			}
 			problems.Noticef(u.Name.At, "gen up does not mount %s, which real machines use, so it leaves %s out; -real-storage keeps it",
-				serverOf(f), u.Name.V)
+				redactedDevice(f), u.Name.V)
 			gone[name+".mount"] = true
 			gone[name+".automount"] = true
 			return true
 		})
 	}
-	for _, scope := range scopesOf(cluster) {
+	for _, scope := range allScopes(cluster) {
 		scope.Units.Items = slices.DeleteFunc(scope.Units.Items, func(u spec.Unit) bool {
-			return gone[u.Name.V] && fileSystemOf(u).Device.V == ""
+			return gone[u.Name.V] && parseMountUnit(u).Device.V == ""
 		})
 	}
 }
 
-var mountSetting = regexp.MustCompile(`(?m)^[ \t]*(What|Type)[ \t]*=(.*)$`)
+var mountSettingPattern = regexp.MustCompile(`(?m)^[ \t]*(What|Type)[ \t]*=(.*)$`)
 
-// fileSystemOf returns the device and the type that a mount unit and its drop-ins name.
-func fileSystemOf(u spec.Unit) (f spec.FileSystem) {
+// parseMountUnit returns the device and the type that a mount unit and its drop-ins name.
+func parseMountUnit(u spec.Unit) (f spec.FileSystem) {
 	text := u.Contents.V
 	for _, dropIn := range u.DropIns.Items {
 		text += "\n" + dropIn.Contents.V
 	}
 	settings := map[string]string{}
-	for _, found := range mountSetting.FindAllStringSubmatch(text, -1) {
+	for _, found := range mountSettingPattern.FindAllStringSubmatch(text, -1) {
 		settings[found[1]] = strings.TrimSpace(found[2])
 	}
 	f.Device.V = settings["What"]
@@ -108,7 +108,7 @@ func fileSystemOf(u spec.Unit) (f spec.FileSystem) {
 	return f
 }
 
-func scopesOf(cluster *spec.Cluster) []*spec.Machine {
+func allScopes(cluster *spec.Cluster) []*spec.Machine {
 	s := &cluster.Spec
 	all := []*spec.Machine{&s.Machine, &s.ControlPlane.Machine, &s.Worker.Machine}
 	for i := range s.Nodes.Items {
@@ -120,15 +120,16 @@ func scopesOf(cluster *spec.Cluster) []*spec.Machine {
 	return all
 }
 
-// ownTypes are the kinds of file systems that have their data in the machine, whatever their device is called.
-var ownTypes = []string{"tmpfs", "ramfs", "hugetlbfs", "bpf", "cgroup", "cgroup2", "debugfs", "tracefs", "configfs", "securityfs",
+// localFileSystemTypes are the kinds of file systems that have their data in the machine, whatever their device is called.
+var localFileSystemTypes = []string{"tmpfs", "ramfs", "hugetlbfs", "bpf", "cgroup", "cgroup2", "debugfs", "tracefs", "configfs",
+	"securityfs",
 	"binfmt_misc", "proc", "sysfs", "devpts", "mqueue", "nfsd", "rpc_pipefs", "overlay"}
 
-// isRemote reports whether a file system may be on a server. There are too many kinds of those to list, so every kind
+// isRemoteFileSystem reports whether a file system may be on a server. There are too many kinds of those to list, so every kind
 // counts that is not known to be in the machine.
-func isRemote(f spec.FileSystem) bool {
+func isRemoteFileSystem(f spec.FileSystem) bool {
 	switch device := f.Device.V; {
-	case f.DiskSelector.Known(), slices.Contains(ownTypes, f.FSType.V), localDisk.MatchString(device):
+	case f.DiskSelector.Known(), slices.Contains(localFileSystemTypes, f.FSType.V), localDevicePattern.MatchString(device):
 		return false
 	case strings.HasPrefix(device, "//"), !strings.HasPrefix(device, "/"):
 		return true
@@ -137,26 +138,26 @@ func isRemote(f spec.FileSystem) bool {
 	return !slices.Contains([]string{"none", "bind", "auto", "ext4", "xfs", "btrfs", "vfat", "squashfs", "erofs", "iso9660"}, f.FSType.V)
 }
 
-// serverOf returns the device of a remote file system without a login.
-func serverOf(f spec.FileSystem) string { return urltext.HideLogins(f.Device.V) }
+// redactedDevice returns the device of a remote file system without a login.
+func redactedDevice(f spec.FileSystem) string { return urltext.HideLogins(f.Device.V) }
 
-// fitStorage notes what a machine shares with the real ones because LeaveOutStorage was not called.
-func (n *wished) fitStorage(cluster *spec.Cluster, problems *problem.List) {
+// recordRealStorage notes what a machine shares with the real ones because RemoveRealStorage was not called.
+func (n *requestedNode) recordRealStorage(cluster *spec.Cluster, problems *problem.List) {
 	if command := cluster.Spec.Backup.Command; command.Set && n.Role == spec.ControlPlane {
 		problems.Noticef(command.At, "the virtual machines run backup.command, so their backups go where the real ones are")
-		n.RealStorage = append(n.RealStorage, backupCommand)
+		n.RealStorage = append(n.RealStorage, backupCommandKey)
 	}
 	for _, f := range n.plan.Target.System.Mounts.Items {
-		if isRemote(f) {
-			problems.Noticef(f.Device.At, "the virtual machines mount %s, as the real ones do", serverOf(f))
-			n.RealStorage = append(n.RealStorage, serverOf(f))
+		if isRemoteFileSystem(f) {
+			problems.Noticef(f.Device.At, "the virtual machines mount %s, as the real ones do", redactedDevice(f))
+			n.RealStorage = append(n.RealStorage, redactedDevice(f))
 		}
 	}
 }
 
-// NoticeOwnCode gives one notice for all that gen cannot see into. Every file counts, because too many programs run what
+// WarnAboutUserCode gives one notice for all that gen cannot see into. Every file counts, because too many programs run what
 // they find in a folder.
-func NoticeOwnCode(cluster *spec.Cluster, problems *problem.List) {
+func WarnAboutUserCode(cluster *spec.Cluster, problems *problem.List) {
 	var keys []string
 	var first problem.At
 	note := func(key string, count int, at problem.At) {
@@ -165,9 +166,9 @@ func NoticeOwnCode(cluster *spec.Cluster, problems *problem.List) {
 			first = first.Or(at)
 		}
 	}
-	for _, scope := range scopesOf(cluster) {
+	for _, scope := range allScopes(cluster) {
 		note("commands", len(scope.Commands.All()), scope.Commands.At)
-		units := slices.DeleteFunc(slices.Clone(scope.Units.Items), func(u spec.Unit) bool { return u.Name.V == clockUnit })
+		units := slices.DeleteFunc(slices.Clone(scope.Units.Items), func(u spec.Unit) bool { return u.Name.V == clockUnitName })
 		note("units", len(units), scope.Units.At)
 		for _, f := range scope.Files.Items {
 			if f.Path.At != f.Mode.At { // the files that gen adds have one place for both
@@ -191,8 +192,8 @@ func NoticeOwnCode(cluster *spec.Cluster, problems *problem.List) {
 	}
 }
 
-// warnOfStorage names what a machine shares with the real ones since an earlier run.
-func (s *starting) warnOfStorage(m *Machine) {
+// warnAboutRealStorage names what a machine shares with the real ones since an earlier run.
+func (s *upOperation) warnAboutRealStorage(m *Machine) {
 	s.Say(fmt.Sprintf("warning: %s was created with -real-storage, and keeps using %s; after %s it is created without", m.Name,
 		strings.Join(m.RealStorage, ", "), s.Command("down", "-delete", m.Name)))
 }

@@ -19,8 +19,8 @@ func ownCodeIn(t *testing.T, settings string) string {
 		t.Fatal(problems.Sorted())
 	}
 	c.Default(spec.Facts{})
-	FollowHostClock(&c)
-	NoticeOwnCode(&c, &problems)
+	AddClockSyncService(&c)
+	WarnAboutUserCode(&c, &problems)
 	return fmt.Sprint(problems.Sorted())
 }
 
@@ -52,7 +52,7 @@ func TestSnippetsGetAWarning(t *testing.T) {
 	var c spec.Cluster
 	c.Spec.Worker.Butane.Items = []spec.Snippet{{}}
 	var problems problem.List
-	NoticeOwnCode(&c, &problems)
+	WarnAboutUserCode(&c, &problems)
 	if problems.Count(problem.Warning) != 1 {
 		t.Error(problems.Sorted())
 	}

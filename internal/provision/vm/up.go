@@ -28,21 +28,21 @@ import (
 // Sizes of a machine unless the user names others, in MiB. kubeadm demands two processors and 1700 MB of a control
 // plane.
 const (
-	usualCPUs          = 2
-	controlPlaneMemory = 3072
-	workerMemory       = 2048
-	kubeadmMemory      = 1900 // of which the kernel keeps a part
-	usualDisk          = 20 << 10
+	defaultCPUs                  = 2
+	defaultControlPlaneMemoryMiB = 3072
+	defaultWorkerMemoryMiB       = 2048
+	minControlPlaneMemoryMiB     = 1900 // of which the kernel keeps a part
+	defaultDiskMiB               = 20 << 10
 )
 
-// longestSocket is the length of a socket's path that macOS takes. Linux takes four bytes more.
-const longestSocket = 103
+// maxSocketPathLength is the length of a socket's path that macOS takes. Linux takes four bytes more.
+const maxSocketPathLength = 103
 
-// unfinished is the folder in which a machine is made, and in which it is deleted.
-const unfinished = ".new"
+// stagingDir is the folder in which a machine is made, and in which it is deleted.
+const stagingDir = ".new"
 
-// Start says how machines are started.
-type Start struct {
+// UpOptions says how machines are started.
+type UpOptions struct {
 	Host Host
 	// Secrets is the fingerprint of the spec's secrets, and Spec the spec's file.
 	Secrets, Spec string
@@ -50,102 +50,102 @@ type Start struct {
 	SharedSecrets bool
 	// RealStorage opens the ports of storage servers for good.
 	RealStorage bool
-	// Proxy is what PassProxyOn has written into the boot configs of new machines.
+	// Proxy is what AddProxyToSpec has written into the boot configs of new machines.
 	Proxy Proxy
 	// RealAddresses are those of real machines, which the spec may lack.
 	RealAddresses []netip.Addr
 	// Restoring is set while a restore is not finished. Only control planes are made and started then.
-	Restoring Restore
+	Restoring RestoreInfo
 	// Store writes the boot configs into a folder. It is called when nothing is refused any more.
-	Store func(folder string) error
+	Store func(dir string) error
 	// Machines keep Memory and CPUs for later starts. Disk is for new ones.
 	Memory, CPUs, Disk Sizes
 	// Forwards replace those of the last start, unless they are nil.
-	Forwards []Forward
+	Forwards []PortForward
 	// OwnImage is the user's file for new machines, or empty. Image returns it, or else the profile's official image.
 	OwnImage string
-	Image    func(ctx context.Context, p *profiles.Profile, architecture, ownFile string) (osimage.Image, error)
+	Image    func(ctx context.Context, p *profiles.Profile, architecture, userFile string) (osimage.Image, error)
 }
 
-// starting is one run of Up.
-type starting struct {
+// upOperation is one run of Up.
+type upOperation struct {
 	*Cluster
-	Start
-	wish *Request
+	UpOptions
+	request *Request
 	// machines are all that exist or are about to. fresh are to be made, and off are to be started, the fresh ones
 	// too.
-	machines, fresh, off []*Machine
-	// on are the names of machines that run. They are stranded if they have lost their network.
-	on, stranded []string
-	emulators    map[string]emulator
+	machines, toCreate, toStart []*Machine
+	// runningNames are the names of machines that run. They are stranded if they have lost their network.
+	runningNames, disconnectedNames []string
+	emulators                       map[string]qemuInstallation
 }
 
 // Up makes and starts what is missing of a cluster, and does not wait for it. It checks everything before it fetches,
 // makes or starts anything. emulated is true if machines have no accelerator.
-func (c *Cluster) Up(ctx context.Context, w *Request, start Start) (emulated bool, err error) {
+func (c *Cluster) Up(ctx context.Context, w *Request, start UpOptions) (emulated bool, err error) {
 	unlock, err := c.lock(ctx)
 	if err != nil {
 		return false, err
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
-	s := &starting{Cluster: c, Start: start, wish: w, emulators: map[string]emulator{}}
+	s := &upOperation{Cluster: c, UpOptions: start, request: w, emulators: map[string]qemuInstallation{}}
 	if err := s.run(ctx); err != nil {
 		return false, err
 	}
 	for _, e := range s.emulators {
-		if e.whySlow != "" {
+		if e.emulationReason != "" {
 			return true, nil
 		}
 	}
 	return false, nil
 }
 
-func (s *starting) run(ctx context.Context) error {
-	config, err := s.check(ctx)
+func (s *upOperation) run(ctx context.Context) error {
+	config, err := s.preflight(ctx)
 	if err != nil {
 		return err
 	}
-	if err := s.resume(s.on); err != nil {
+	if err := s.resumePausedMachines(s.runningNames); err != nil {
 		return err
 	}
-	s.tellProxy()
-	s.warnOfSpace()
+	s.reportProxySettings()
+	s.warnIfLowOnDiskSpace()
 	if err := s.fetchImages(ctx); err != nil {
 		return err
 	}
-	if err := s.checkSpace(); err != nil { // the images may have taken it
+	if err := s.checkDiskSpace(); err != nil { // the images may have taken it
 		return err
 	}
 	if err := durable.WriteJSON(s.path(clusterFile), s.state); err != nil {
 		return err
 	}
-	if err := s.Store(s.BootConfigs()); err != nil {
+	if err := s.Store(s.BootConfigsDir()); err != nil {
 		return err
 	}
-	if len(s.stranded) > 0 {
-		s.Say("the process with the network has ended, so these machines have to restart: " + problem.Names(s.stranded))
-		if err := s.shutDown(ctx, s.stranded, UsualPatience); err != nil {
+	if len(s.disconnectedNames) > 0 {
+		s.Say("the process with the network has ended, so these machines have to restart: " + problem.Names(s.disconnectedNames))
+		if err := s.shutDown(ctx, s.disconnectedNames, DefaultShutdownTimeout); err != nil {
 			return err
 		}
 	}
-	if err := s.applyNetwork(config); err != nil {
+	if err := s.applyNetworkConfig(config); err != nil {
 		return err
 	}
-	if s.Restoring != (Restore{}) { // a worker cannot join while the backup's Node has its name
+	if s.Restoring != (RestoreInfo{}) { // a worker cannot join while the backup's Node has its name
 		isWorker := func(m *Machine) bool { return m.Role != spec.ControlPlane }
 		s.machines = slices.DeleteFunc(s.machines, isWorker)
-		s.off = slices.DeleteFunc(s.off, isWorker)
+		s.toStart = slices.DeleteFunc(s.toStart, isWorker)
 	}
 	for _, m := range s.machines {
-		if err := s.save(ctx, m); err != nil {
+		if err := s.createOrUpdateMachine(ctx, m); err != nil {
 			return err
 		}
 	}
-	for _, m := range s.off {
+	for _, m := range s.toStart {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if err := s.boot(m); err != nil {
+		if err := s.bootMachine(m); err != nil {
 			return err
 		}
 	}
@@ -155,28 +155,29 @@ func (s *starting) run(ctx context.Context) error {
 	return nil
 }
 
-// save makes a new machine, or keeps the sizes of one that exists.
-func (s *starting) save(ctx context.Context, m *Machine) error {
-	if slices.Contains(s.fresh, m) {
-		return s.create(ctx, m)
+// createOrUpdateMachine makes a new machine, or keeps the sizes of one that exists.
+func (s *upOperation) createOrUpdateMachine(ctx context.Context, m *Machine) error {
+	if slices.Contains(s.toCreate, m) {
+		return s.createMachine(ctx, m)
 	}
-	return durable.WriteJSON(s.file(m.Name, machineFile), m)
+	return durable.WriteJSON(s.machinePath(m.Name, machineFile), m)
 }
 
-// check decides what is to be done, and changes nothing.
-func (s *starting) check(ctx context.Context) (config vmnet.Config, err error) {
-	if err := cmp.Or(s.Load(s.Secrets), s.Memory.check(s.wish), s.CPUs.check(s.wish), s.Disk.check(s.wish)); err != nil {
+// preflight decides what is to be done, and changes nothing.
+func (s *upOperation) preflight(ctx context.Context) (config vmnet.Config, err error) {
+	if err := cmp.Or(s.Load(s.Secrets), s.Memory.checkNames(s.request), s.CPUs.checkNames(s.request),
+		s.Disk.checkNames(s.request)); err != nil {
 		return config, err
 	}
 	if s.SharesSecrets() != s.SharedSecrets {
 		return config, fmt.Errorf("another gen has just created or deleted the machines: run %s again", s.Command("up"))
 	}
 	var open []uint16
-	if s.Reachable() {
-		open = s.state.ports()
+	if s.IsNetworkRunning() {
+		open = s.state.hostPorts()
 	}
 	s.state.Secrets = s.Secrets
-	s.state.Spec = s.Start.Spec
+	s.state.Spec = s.UpOptions.Spec
 	s.state.Derived = !s.SharedSecrets
 	s.state.RealStorage = s.state.RealStorage || s.RealStorage
 	s.state.Restore = cmp.Or(s.Restoring, s.state.Restore)
@@ -186,69 +187,69 @@ func (s *starting) check(ctx context.Context) (config vmnet.Config, err error) {
 	if s.Forwards != nil {
 		s.state.Forwards = s.Forwards
 	}
-	if err := s.compare(); err != nil {
+	if err := s.compareWithSpec(); err != nil {
 		return config, err
 	}
-	if err := s.checkFolder(); err != nil {
+	if err := s.checkStateDirConflicts(); err != nil {
 		return config, err
 	}
 	if err := s.checkHost(ctx); err != nil {
 		return config, err
 	}
-	if err := s.chooseNetwork(s.wish, s.machines); err != nil {
+	if err := s.assignAddresses(s.request, s.machines); err != nil {
 		return config, err
 	}
-	if err := s.choosePorts(s.wish, open); err != nil {
+	if err := s.assignHostPorts(s.request, open); err != nil {
 		return config, err
 	}
-	s.state.remember(s.wish, s.machines, s.RealAddresses)
-	return s.config(s.wish, s.machines)
+	s.state.recordAddresses(s.request, s.machines, s.RealAddresses)
+	return s.buildNetworkConfig(s.request, s.machines)
 }
 
-// checkFolder refuses to replace the user's files, which the cluster's folder may have.
-func (s *starting) checkFolder() error {
+// checkStateDirConflicts refuses to replace the user's files, which the cluster's folder may have.
+func (s *upOperation) checkStateDirConflicts() error {
 	var needed []string
-	if _, written := s.saved(); !written {
-		needed = append(needed, s.path(clusterFile), s.path(networkFolder), s.BootConfigs())
+	if _, written := s.readSavedState(); !written {
+		needed = append(needed, s.path(clusterFile), s.path(networkDir), s.BootConfigsDir())
 	}
-	for _, m := range s.fresh {
-		needed = append(needed, s.file(m.Name, ""))
+	for _, m := range s.toCreate {
+		needed = append(needed, s.machinePath(m.Name, ""))
 	}
 	for _, path := range needed {
 		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("gen up needs the path %s, which has unknown contents: move that elsewhere, or set %s to another directory",
-				path, StateVariable)
+				path, StateDirEnvVar)
 		}
 	}
 	return nil
 }
 
-// compare sorts the machines that exist and the nodes of the spec.
-func (s *starting) compare() error {
-	names, err := s.Nodes()
+// compareWithSpec sorts the machines that exist and the nodes of the spec.
+func (s *upOperation) compareWithSpec() error {
+	names, err := s.NodeNames()
 	if err != nil {
 		return err
 	}
-	s.on = s.running(names)
-	if !s.Reachable() {
-		s.stranded = s.on
+	s.runningNames = s.filterRunning(names)
+	if !s.IsNetworkRunning() {
+		s.disconnectedNames = s.runningNames
 	}
 	var changed []string
 	for _, name := range names {
-		m, err := s.machine(name)
+		m, err := s.readMachine(name)
 		if err != nil {
 			return err
 		}
 		s.machines = append(s.machines, &m)
-		switch n := s.wish.node(name); {
+		switch n := s.request.findNode(name); {
 		case n == nil:
 			s.Say(fmt.Sprintf("%s is not in the spec, so it is not started; %s deletes it", name, s.Command("down", "-delete", name)))
 		case n.Role != m.Role || n.Architecture != m.Architecture || cmp.Or(n.Address, m.Address) != m.Address:
 			return fmt.Errorf("%s was created as a %s for %s at %s, and the spec has changed: revert that change, or delete the machine "+
 				"with %s", name, m.Role, m.Architecture, m.Address, s.Command("down", "-delete", name))
 		case len(m.RealStorage) > 0 && len(n.RealStorage) == 0:
-			s.warnOfStorage(&m)
-		case n.Restored == m.Restored && !n.hasConfig(cmp.Or(m.Applied, m.Digest)):
+			s.warnAboutRealStorage(&m)
+		case n.Restored == m.Restored && !n.matchesConfigDigest(cmp.Or(m.Applied, m.Digest)):
 			changed = append(changed, name)
 		}
 	}
@@ -256,25 +257,25 @@ func (s *starting) compare() error {
 		s.Say(fmt.Sprintf("the boot config of %s has changed, but a machine reads it only at its first boot; %s updates it, and after %s "+
 			"it is recreated", problem.Names(changed), s.Command("apply"), s.Command("down", "-delete", "NODE")))
 	}
-	for _, n := range s.wish.nodes {
+	for _, n := range s.request.nodes {
 		i := slices.IndexFunc(s.machines, func(m *Machine) bool { return m.Name == n.Name })
 		m := &n.Machine
 		if i >= 0 {
 			m = s.machines[i]
 		} else {
 			m.Proxy = s.Proxy
-			m.CPUs = usualCPUs
-			m.Memory = workerMemory
+			m.CPUs = defaultCPUs
+			m.Memory = defaultWorkerMemoryMiB
 			if m.Role == spec.ControlPlane {
-				m.Memory = controlPlaneMemory
+				m.Memory = defaultControlPlaneMemoryMiB
 			}
 			s.machines = append(s.machines, m)
-			s.fresh = append(s.fresh, m)
+			s.toCreate = append(s.toCreate, m)
 		}
 		was := *m
-		m.Memory, m.CPUs = cmp.Or(s.Memory.of(m), m.Memory), cmp.Or(s.CPUs.of(m), m.CPUs)
-		if !runs(s.file(m.Name, pidFile)) || slices.Contains(s.stranded, m.Name) {
-			s.off = append(s.off, m)
+		m.Memory, m.CPUs = cmp.Or(s.Memory.forMachine(m), m.Memory), cmp.Or(s.CPUs.forMachine(m), m.CPUs)
+		if !isProcessRunning(s.machinePath(m.Name, pidFile)) || slices.Contains(s.disconnectedNames, m.Name) {
+			s.toStart = append(s.toStart, m)
 		} else if was.Memory != m.Memory || was.CPUs != m.CPUs {
 			s.Say(fmt.Sprintf("%s runs, and gets its new size after %s", m.Name, s.Command("down", m.Name)))
 		}
@@ -283,111 +284,112 @@ func (s *starting) compare() error {
 }
 
 // checkHost refuses what this computer cannot run.
-func (s *starting) checkHost(ctx context.Context) (err error) {
+func (s *upOperation) checkHost(ctx context.Context) (err error) {
 	needed := 0
-	for _, n := range s.wish.nodes {
-		if socket := s.file(n.Name, consoleSocket); len(socket) > longestSocket {
+	for _, n := range s.request.nodes {
+		if socket := s.machinePath(n.Name, consoleSocket); len(socket) > maxSocketPathLength {
 			return fmt.Errorf("%s is longer than the %d bytes that a socket's path may have: set %s to a shorter directory", socket,
-				longestSocket, StateVariable)
+				maxSocketPathLength, StateDirEnvVar)
 		}
 		if _, known := s.emulators[n.Architecture]; known {
 			continue
 		}
-		if s.emulators[n.Architecture], err = s.Host.emulator(ctx, n.Architecture); err != nil {
+		if s.emulators[n.Architecture], err = s.Host.findQEMU(ctx, n.Architecture); err != nil {
 			return err
 		}
-		if why := s.emulators[n.Architecture].whySlow; why != "" && len(s.off) > 0 {
+		if why := s.emulators[n.Architecture].emulationReason; why != "" && len(s.toStart) > 0 {
 			s.Say(fmt.Sprintf("warning: QEMU has to emulate %s, which is many times slower, because %s", n.Architecture, why))
 		}
 	}
-	s.shareCPUs()
-	for _, m := range s.off {
-		if !slices.Contains(s.stranded, m.Name) { // which gives its memory back first
+	s.reduceEmulatedCPUs()
+	for _, m := range s.toStart {
+		if !slices.Contains(s.disconnectedNames, m.Name) { // which gives its memory back first
 			needed += m.Memory
 		}
-		tooSmall := (m.Role == spec.ControlPlane && m.Memory < kubeadmMemory) || (m.needsTwoCPUs() && m.CPUs < 2)
-		if tooSmall && slices.Contains(s.fresh, m) {
+		tooSmall := (m.Role == spec.ControlPlane && m.Memory < minControlPlaneMemoryMiB) || (m.needsTwoCPUs() && m.CPUs < 2)
+		if tooSmall && slices.Contains(s.toCreate, m) {
 			s.Say(fmt.Sprintf("warning: kubeadm refuses a control plane with less than 2G or 2 CPUs, such as %s", m.Name))
 		}
 	}
-	if free := s.Host.freeMemory(); free > 0 && needed > free {
+	if free := s.Host.freeMemoryMiB(); free > 0 && needed > free {
 		return fmt.Errorf("the machines need %s of memory, and this computer has %s for them: close other programs, remove nodes from the "+
-			"spec, or add -memory control-plane=2G,worker=1G", mebibytes(needed), mebibytes(free))
+			"spec, or add -memory control-plane=2G,worker=1G", formatMiBAsGiB(needed), formatMiBAsGiB(free))
 	}
-	s.warnOfSmallHost(needed)
-	return s.checkSpace()
+	s.warnIfHostTooSmall(needed)
+	return s.checkDiskSpace()
 }
 
 // fetchImages gives each new machine its image. Without OwnImage that is the image of another machine of its kind.
-func (s *starting) fetchImages(ctx context.Context) (err error) {
+func (s *upOperation) fetchImages(ctx context.Context) (err error) {
 	alike := func(a, b *Machine) bool { return a.Profile == b.Profile && a.Architecture == b.Architecture }
 	from := s.machines
 	if s.OwnImage != "" {
-		from = s.fresh
-		if len(s.fresh) == 0 {
+		from = s.toCreate
+		if len(s.toCreate) == 0 {
 			s.Say("-image is for new machines, and all machines have their disks")
 		}
-		if i := slices.IndexFunc(s.fresh, func(m *Machine) bool { return !alike(m, s.fresh[0]) }); i >= 0 {
+		if i := slices.IndexFunc(s.toCreate, func(m *Machine) bool { return !alike(m, s.toCreate[0]) }); i >= 0 {
 			return fmt.Errorf("-image names one image, and %s and %s differ in profile or architecture: start one kind first, and then "+
-				"add the other to the spec", s.fresh[0].Name, s.fresh[i].Name)
+				"add the other to the spec", s.toCreate[0].Name, s.toCreate[i].Name)
 		}
 	}
-	for _, m := range s.fresh {
+	for _, m := range s.toCreate {
 		for _, other := range from {
 			if !alike(m, other) || other.Image.Path == "" {
 				continue
 			}
 			m.Image = other.Image
-			if !slices.Contains(s.fresh, other) {
-				m.Image.Path, _ = filepath.EvalSymlinks(s.file(other.Name, imageFile)) // empty if it is gone
+			if !slices.Contains(s.toCreate, other) {
+				m.Image.Path, _ = filepath.EvalSymlinks(s.machinePath(other.Name, imageFile)) // empty if it is gone
 			}
 		}
 		if m.Image.Path == "" {
-			if m.Image, err = s.Image(ctx, s.wish.node(m.Name).plan.Profile, m.Architecture, s.OwnImage); err != nil {
+			if m.Image, err = s.Image(ctx, s.request.findNode(m.Name).plan.Profile, m.Architecture, s.OwnImage); err != nil {
 				return err
 			}
 		}
-		if size := s.Disk.of(m); size > 0 && int64(size)<<20 < m.Image.Size {
-			return fmt.Errorf("%s has a disk of %s: set -disk to at least that size", m.Image.Name, mebibytes(int(m.Image.Size>>20)+103))
+		if size := s.Disk.forMachine(m); size > 0 && int64(size)<<20 < m.Image.Size {
+			return fmt.Errorf("%s has a disk of %s: set -disk to at least that size", m.Image.Name,
+				formatMiBAsGiB(int(m.Image.Size>>20)+103))
 		}
 	}
 	return nil
 }
 
-// fwCfgRoom is the size up to which an Ignition config is in fw_cfg itself. The time to read that grows with the
+// maxFwCfgSize is the size up to which an Ignition config is in fw_cfg itself. The time to read that grows with the
 // square of the size, so a larger one comes from the gateway.
-const fwCfgRoom = 64 << 10
+const maxFwCfgSize = 64 << 10
 
-// create makes a machine, which appears whole or not at all.
-func (s *starting) create(ctx context.Context, m *Machine) error {
+// createMachine makes a machine, which appears whole or not at all.
+func (s *upOperation) createMachine(ctx context.Context, m *Machine) error {
 	id := make([]byte, 16)
 	_, _ = rand.Read(id) // it never fails
 	m.UUID = fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
-	in := func(name string) string { return s.file(unfinished, name) }
+	in := func(name string) string { return s.machinePath(stagingDir, name) }
 	image, err := filepath.Abs(m.Image.Path)
 	if err := errors.Join(err, os.RemoveAll(in("")), durable.WriteJSON(in(machineFile), m)); err != nil {
 		return err
 	}
 	if hardLink(image, in(imageFile)) != nil { // with a hard link the disk outlives the cache
-		s.noteLink(m.Name, image)
+		s.registerImageSymlink(m.Name, image)
 		err = os.Symlink(image, in(imageFile))
 	}
-	config := s.wish.node(m.Name).bootConfig
+	config := s.request.findNode(m.Name).bootConfig
 	files := map[string][]byte{seedFile: config}
 	if m.Ignition {
 		files = map[string][]byte{ignitionFile: config, fwCfgFile: config}
-		if len(config) > fwCfgRoom {
+		if len(config) > maxFwCfgSize {
 			files[fwCfgFile] = fmt.Appendf(nil, `{"ignition":{"version":"3.0.0","config":{"replace":{"source":"http://%s:%d/%s",`+
-				`"verification":{"hash":"sha512-%[3]s"}}}}}`, s.state.Gateway, vmnet.FilePort, m.Digest)
+				`"verification":{"hash":"sha512-%[3]s"}}}}}`, s.state.Gateway, vmnet.FileServerPort, m.Digest)
 		}
 	}
 	for name, contents := range files {
 		err = errors.Join(err, durable.Replace(in(name), contents))
 	}
-	size := max(int64(cmp.Or(s.Disk.of(m), usualDisk))<<20, m.Image.Size)
+	size := max(int64(cmp.Or(s.Disk.forMachine(m), defaultDiskMiB))<<20, m.Image.Size)
 	sizes := map[string]int64{diskFile: size}
 	for _, serial := range m.Serials {
-		sizes[dataFile(serial)] = cmp.Or(s.wish.node(m.Name).sizes[serial], size)
+		sizes[dataDiskFileName(serial)] = cmp.Or(s.request.findNode(m.Name).diskSizes[serial], size)
 	}
 	for name, size := range sizes {
 		args := []string{"create", "-q", "-f", "qcow2"}
@@ -403,35 +405,35 @@ func (s *starting) create(ctx context.Context, m *Machine) error {
 	if err != nil {
 		return err
 	}
-	return durable.Rename(in(""), s.file(m.Name, ""))
+	return durable.Rename(in(""), s.machinePath(m.Name, ""))
 }
 
 // hardLink is replaced by tests, which have one file system.
 var hardLink = os.Link
 
-// noteLink tells the cache that a machine has a symbolic link to an image.
-func (s *starting) noteLink(node, image string) {
-	if err := download.NoteLink(image, s.file(node, imageFile)); err != nil {
+// registerImageSymlink tells the cache that a machine has a symbolic link to an image.
+func (s *upOperation) registerImageSymlink(node, image string) {
+	if err := download.RegisterSymlink(image, s.machinePath(node, imageFile)); err != nil {
 		s.Say(fmt.Sprintf("warning: the cache cannot note that %s needs its image (%v): run gen prune only with this %s", node, err,
-			StateVariable))
+			StateDirEnvVar))
 	}
 }
 
-// boot starts QEMU, and returns when the machine is on.
-func (s *starting) boot(m *Machine) error {
-	folder, log := s.file(m.Name, ""), s.file(m.Name, consoleLog)
-	if _, err := os.Stat(s.file(m.Name, imageFile)); err != nil {
+// bootMachine starts QEMU, and returns when the machine is on.
+func (s *upOperation) bootMachine(m *Machine) error {
+	dir, log := s.machinePath(m.Name, ""), s.machinePath(m.Name, consoleLog)
+	if _, err := os.Stat(s.machinePath(m.Name, imageFile)); err != nil {
 		return fmt.Errorf("the disk of %s rests on %s, which is gone: put it back, or delete the machine with %s", m.Name, m.Image.Path,
 			s.Command("down", "-delete", m.Name))
 	}
-	if image, err := os.Readlink(s.file(m.Name, imageFile)); err == nil && !slices.Contains(s.fresh, m) {
-		s.noteLink(m.Name, image) // an earlier release may have made it, or it may have moved
+	if image, err := os.Readlink(s.machinePath(m.Name, imageFile)); err == nil && !slices.Contains(s.toCreate, m) {
+		s.registerImageSymlink(m.Name, image) // an earlier release may have made it, or it may have moved
 	}
 	_ = os.Rename(log, log+".1") // a new machine has none
-	if err := errors.Join(stop(folder, qmpSocket, consoleSocket), os.WriteFile(log, nil, 0o600)); err != nil {
+	if err := errors.Join(stopAndCleanUp(dir, qmpSocket, consoleSocket), os.WriteFile(log, nil, 0o600)); err != nil {
 		return err
 	}
-	cable, err := net.DialTimeout("unix", s.path(networkFolder, switchSocket), time.Minute)
+	cable, err := net.DialTimeout("unix", s.path(networkDir, switchSocket), time.Minute)
 	if err != nil {
 		return err
 	}
@@ -442,15 +444,15 @@ func (s *starting) boot(m *Machine) error {
 	}
 	defer plug.Close()
 	e := s.emulators[m.Architecture]
-	qemu := exec.Command(e.binary, e.arguments(s.Name, *m)...)
+	qemu := exec.Command(e.binary, e.commandLine(s.Name, *m)...)
 	qemu.ExtraFiles = []*os.File{plug}
-	if err := launch(qemu, folder, qemuLog, func() error { return order(s.file(m.Name, qmpSocket)) }); err != nil {
+	if err := startDetached(qemu, dir, qemuLog, func() error { return runQMPCommands(s.machinePath(m.Name, qmpSocket)) }); err != nil {
 		return fmt.Errorf("QEMU does not start %s: %w", m.Name, err)
 	}
 	cpus := fmt.Sprintf("%d CPUs", m.CPUs)
 	if m.CPUs == 1 {
 		cpus = "1 CPU"
 	}
-	s.Say(fmt.Sprintf("started %s at %s: %s, %s, %s", m.Name, m.Address, cpus, mebibytes(m.Memory), m.Image.Name))
+	s.Say(fmt.Sprintf("started %s at %s: %s, %s, %s", m.Name, m.Address, cpus, formatMiBAsGiB(m.Memory), m.Image.Name))
 	return nil
 }

@@ -47,8 +47,8 @@ func listen(t *testing.T, port uint16) (uint16, func() error) {
 	return l.Addr().(*net.TCPAddr).AddrPort().Port(), l.Close
 }
 
-func forward(f ...Forward) func(*Start) {
-	return func(s *Start) { s.Forwards = append([]Forward{}, f...) }
+func forward(f ...PortForward) func(*UpOptions) {
+	return func(s *UpOptions) { s.Forwards = append([]PortForward{}, f...) }
 }
 
 func (d *desk) starts(node string) []string {
@@ -61,20 +61,20 @@ func TestDailyUse(t *testing.T) {
 	one, two := wish(t, static, cp), wish(t, static, cp, w1)
 	says(t, d.mustUp(one), `warning: QEMU has to emulate amd64.*started cp at 192.0.2.11: 2 CPUs, 3 GiB, debian.qcow2`)
 	says(t, d.read("cp", diskFile), `-b image -F qcow2 \S+ 21474836480$`)
-	must(t, os.WriteFile(d.file("cp", diskFile), []byte("work"), 0o600))
+	must(t, os.WriteFile(d.machinePath("cp", diskFile), []byte("work"), 0o600))
 	seed := d.read("cp", seedFile)
 	must(t, os.RemoveAll(filepath.Join(d.start.Host.Root, "cache")))
 
 	web, free := listen(t, 0)
 	must(t, free())
-	said := d.mustUp(two, forward(Forward{web, 22, "w1"}), func(s *Start) { s.Memory = Sizes{"": 4096, "worker": 1536} })
+	said := d.mustUp(two, forward(PortForward{web, 22, "w1"}), func(s *UpOptions) { s.Memory = Sizes{"": 4096, "worker": 1536} })
 	says(t, said, `boot config of cp has changed.*cp runs, and gets its new size.*started w1 at 192.0.2.12: 2 CPUs, 1.5 GiB`)
 	if len(d.starts("cp")) != 1 || d.fetched != 1 || d.read("w1", imageFile) != "an image" {
 		t.Errorf("cp was started %d times, and %d images were fetched", len(d.starts("cp")), d.fetched)
 	}
 	ports := maps.Clone(d.state.Ports)
 	reached := func() string {
-		return fmt.Sprint(answer(ports[sshPort+"cp"]), " ", answer(ports[sshPort+"w1"]), " ", answer(web))
+		return fmt.Sprint(answer(ports[sshPortKeyPrefix+"cp"]), " ", answer(ports[sshPortKeyPrefix+"w1"]), " ", answer(web))
 	}
 	says(t, reached(), "^cp w1 w1$")
 	must(t, filepath.WalkDir(d.Folder, func(path string, e fs.DirEntry, _ error) error {
@@ -84,7 +84,7 @@ func TestDailyUse(t *testing.T) {
 		return nil
 	}))
 
-	says(t, d.down(Stop{Secrets: "ours", Patience: time.Minute}), "^shutting down cp and w1\n$")
+	says(t, d.down(DownOptions{Secrets: "ours", Patience: time.Minute}), "^shutting down cp and w1\n$")
 	says(t, d.read("cp", consoleLog), "Power down")
 	says(t, reached(), "^closed closed closed$")
 
@@ -99,11 +99,11 @@ func TestDailyUse(t *testing.T) {
 
 	says(t, d.mustUp(one, forward()), "w1 is not in the spec.*gen down -delete w1")
 	says(t, reached(), "^cp w1 closed$")
-	d.down(Stop{Nodes: []string{"w1"}, Delete: true})
-	says(t, answer(ports[sshPort+"cp"])+d.read("cp", diskFile), "^cpwork$")
+	d.down(DownOptions{Nodes: []string{"w1"}, Delete: true})
+	says(t, answer(ports[sshPortKeyPrefix+"cp"])+d.read("cp", diskFile), "^cpwork$")
 
 	d.write("state/k8s/kubeconfig.0123abcd", "")
-	d.down(Stop{Secrets: "ours", Delete: true})
+	d.down(DownOptions{Secrets: "ours", Delete: true})
 	says(t, reached(), "^closed closed closed$")
 	d.leavesNothing()
 }
@@ -125,9 +125,10 @@ func TestRefusesBeforeAnythingStarts(t *testing.T) {
 		{"arm64 needs UEFI firmware.*qemu-efi-aarch64", arm, nil},
 		{"need 5 GiB of memory, and this computer has 3.8 GiB", plain,
 			func(d *desk) { d.write("proc/meminfo", "MemAvailable:  4000000 kB") }},
-		{"cannot be forwarded .*address already in use", plain, func(d *desk) { d.start.Forwards = []Forward{{taken, 80, ""}} }},
-		{"already used by a forward", plain, func(d *desk) { d.start.Forwards = []Forward{{19080, 80, ""}, {19080, 81, ""}} }},
-		{"cannot be forwarded to 10.0.0.1: specify a node", plain, func(d *desk) { d.start.Forwards = []Forward{{19080, 80, "10.0.0.1"}} }},
+		{"cannot be forwarded .*address already in use", plain, func(d *desk) { d.start.Forwards = []PortForward{{taken, 80, ""}} }},
+		{"already used by a forward", plain, func(d *desk) { d.start.Forwards = []PortForward{{19080, 80, ""}, {19080, 81, ""}} }},
+		{"cannot be forwarded to 10.0.0.1: specify a node", plain,
+			func(d *desk) { d.start.Forwards = []PortForward{{19080, 80, "10.0.0.1"}} }},
 		{`"w2" in -memory, -cpus or -disk is neither`, plain, func(d *desk) { d.start.CPUs = Sizes{"w2": 1} }},
 		{"set MUSTER_STATE to a shorter directory", plain, func(d *desk) { d.Cluster = d.find(strings.Repeat("k", 70)) }},
 		{"cp and w1 differ in profile or architecture", wish(t, static+"\nworker: {profile: ubuntu2404-containerd}\n"+
@@ -155,16 +156,16 @@ func TestRefusesBeforeAnythingStarts(t *testing.T) {
 func TestFailures(t *testing.T) {
 	qemutest.QEMU{Failure: "qemu: cannot set up guest memory"}.Install(t)
 	d, w := newDesk(t), wish(t, static, cp)
-	says(t, d.up(w, func(s *Start) { s.Disk = Sizes{"": 1024} }), "debian.qcow2 has a disk of 3.1 GiB: set -disk to at least that")
+	says(t, d.up(w, func(s *UpOptions) { s.Disk = Sizes{"": 1024} }), "debian.qcow2 has a disk of 3.1 GiB: set -disk to at least that")
 	d.leavesNothing()
 	says(t, d.up(w), "QEMU does not start cp: exit status 1: qemu: cannot set up guest memory")
-	if d.Reachable() {
+	if d.IsNetworkRunning() {
 		t.Error("the network runs without a machine")
 	}
 	qemutest.QEMU{Deaf: true}.Install(t)
 	d.mustUp(w)
-	says(t, d.down(Stop{Patience: time.Millisecond}), "cutting the power of cp after 1ms")
-	must(t, os.Remove(d.file("cp", imageFile)))
+	says(t, d.down(DownOptions{Patience: time.Millisecond}), "cutting the power of cp after 1ms")
+	must(t, os.Remove(d.machinePath("cp", imageFile)))
 	says(t, d.up(w), "rests on .*cache/image, which is gone")
 }
 
@@ -172,41 +173,41 @@ func TestNeverReplacesOrDeletesWhatIsNotNamed(t *testing.T) {
 	guests.Install(t)
 	d, w := newDesk(t), wish(t, static, cp, w1)
 	d.mustUp(w)
-	must(t, os.WriteFile(d.file("w1", diskFile), []byte("work"), 0o600))
-	down := func(s Stop) error {
+	must(t, os.WriteFile(d.machinePath("w1", diskFile), []byte("work"), 0o600))
+	down := func(s DownOptions) error {
 		s.Delete = true
 		_, _, err := d.Down(t.Context(), s)
 		return err
 	}
 	others := "other secrets, created from /k8s/cluster.yaml.*gen down -cluster k8s -delete"
-	says(t, d.up(w, func(s *Start) { s.Secrets = "theirs" }), others)
-	says(t, down(Stop{Secrets: "theirs"}), others)
-	says(t, down(Stop{Nodes: []string{"w1", ".."}}), `there is no virtual machine "\.\.": name one of cp, w1`)
+	says(t, d.up(w, func(s *UpOptions) { s.Secrets = "theirs" }), others)
+	says(t, down(DownOptions{Secrets: "theirs"}), others)
+	says(t, down(DownOptions{Nodes: []string{"w1", ".."}}), `there is no virtual machine "\.\.": name one of cp, w1`)
 	says(t, d.up(wish(t, static, cp, strings.Replace(w1, ".12", ".13", 1))), "w1 was created as a worker for amd64 at 192.0.2.12")
 	says(t, d.up(wish(t, static, cp, strings.Replace(w1, "w1", "w2", 1))), "w1 and w2 would both have 192.0.2.12")
 	says(t, d.up(wish(t, strings.Replace(static, "24", "23", 1), cp, w1)), "another network than its machines")
-	for _, file := range []string{d.file("w1", machineFile), d.path(clusterFile)} {
+	for _, file := range []string{d.machinePath("w1", machineFile), d.path(clusterFile)} {
 		must(t, os.WriteFile(file, []byte("{"), 0o600))
 		says(t, d.up(w), "cannot be read.*-delete")
 		must(t, os.Remove(file))
 		says(t, d.up(w), "is missing.*-delete")
 	}
-	says(t, down(Stop{Secrets: "ours"}), "cannot tell which cluster")
-	if d.read("w1", diskFile) != "work" || len(d.running([]string{"cp", "w1"})) != 2 {
+	says(t, down(DownOptions{Secrets: "ours"}), "cannot tell which cluster")
+	if d.read("w1", diskFile) != "work" || len(d.filterRunning([]string{"cp", "w1"})) != 2 {
 		t.Error("a machine was touched")
 	}
 	must(t, os.WriteFile(d.path("cluster.secrets"), nil, 0o600))
-	must(t, down(Stop{}))
+	must(t, down(DownOptions{}))
 	must(t, os.Remove(d.path("cluster.secrets")))
 	for _, name := range []string{"", ".", "..", "a/b", "/"} {
-		_, err := Find(name)
+		_, err := FindCluster(name)
 		says(t, err, "not a cluster")
 	}
 }
 
 func (d *desk) kill(file string) {
 	must(d.t, syscall.Kill(d.pid(file), syscall.SIGKILL))
-	if !eventually(func() bool { return !runs(file) }) {
+	if !eventually(func() bool { return !isProcessRunning(file) }) {
 		d.t.Fatal(file + " stays locked")
 	}
 }
@@ -217,10 +218,10 @@ func TestStaleStateEndsNoOtherProcess(t *testing.T) {
 	must(t, bystander.Start())
 	guests.Install(t)
 	d, w := newDesk(t), wish(t, static, cp)
-	for _, next := range []func(){func() { d.mustUp(w) }, func() { d.down(Stop{Patience: time.Minute}) },
-		func() { d.down(Stop{Delete: true}) }} {
+	for _, next := range []func(){func() { d.mustUp(w) }, func() { d.down(DownOptions{Patience: time.Minute}) },
+		func() { d.down(DownOptions{Delete: true}) }} {
 		d.mustUp(w)
-		for _, file := range []string{d.file("cp", pidFile), d.path(networkFolder, pidFile)} {
+		for _, file := range []string{d.machinePath("cp", pidFile), d.path(networkDir, pidFile)} {
 			d.kill(file)
 			must(t, os.WriteFile(file, fmt.Appendln(nil, bystander.Process.Pid), 0o600))
 		}
@@ -235,9 +236,9 @@ func TestMachinesRestartWhenTheirNetworkWasKilled(t *testing.T) {
 	guests.Install(t)
 	d, w := newDesk(t), wish(t, static, cp)
 	d.mustUp(w)
-	d.kill(d.path(networkFolder, pidFile))
+	d.kill(d.path(networkDir, pidFile))
 	says(t, d.mustUp(w), "have to restart: cp\nshutting down cp\nstarted cp")
-	says(t, answer(d.state.Ports[sshPort+"cp"]), "^cp$")
+	says(t, answer(d.state.Ports[sshPortKeyPrefix+"cp"]), "^cp$")
 }
 
 func TestTwoRunsAtOnceStartOneCluster(t *testing.T) {
@@ -262,21 +263,21 @@ func TestPortsOfTwoClusters(t *testing.T) {
 	guests.Install(t)
 	d := newDesk(t)
 	d.mustUp(wish(t, static, cp))
-	d.down(Stop{Patience: time.Minute})
-	first := d.state.ports()
+	d.down(DownOptions{Patience: time.Minute})
+	first := d.state.hostPorts()
 	var other *Cluster // one that begins at the same port
-	for i := 0; other == nil || other.firstPort() != d.firstPort(); i++ {
-		other, _ = Find(fmt.Sprint("k", i))
+	for i := 0; other == nil || other.firstCandidatePort() != d.firstCandidatePort(); i++ {
+		other, _ = FindCluster(fmt.Sprint("k", i))
 	}
 	other = d.find(other.Name)
 	_, err := other.Up(t.Context(), wish(t, static, cp), d.start)
 	must(t, err)
-	if slices.ContainsFunc(other.state.ports(), func(port uint16) bool { return slices.Contains(first, port) }) {
+	if slices.ContainsFunc(other.state.hostPorts(), func(port uint16) bool { return slices.Contains(first, port) }) {
 		t.Errorf("%v takes one of %v", other.state.Ports, first)
 	}
-	listen(t, d.state.Ports[sshPort+"cp"])
+	listen(t, d.state.Ports[sshPortKeyPrefix+"cp"])
 	says(t, d.mustUp(wish(t, static, cp)), `port \d+ is taken, so SSH on cp is now at \d+\nstarted`)
-	says(t, answer(d.state.Ports[sshPort+"cp"])+answer(other.state.Ports[sshPort+"cp"]), "^cpcp$")
+	says(t, answer(d.state.Ports[sshPortKeyPrefix+"cp"])+answer(other.state.Ports[sshPortKeyPrefix+"cp"]), "^cpcp$")
 }
 
 func TestInterruptedDownloadLeavesNothing(t *testing.T) {
@@ -298,7 +299,7 @@ func TestLargeIgnitionConfigComesFromGateway(t *testing.T) {
 	guests.Install(t)
 	d := newDesk(t)
 	w := wish(t, "profile: flatcar-containerd", cp, w1)
-	w.nodes[0].bootConfig, w.nodes[1].bootConfig = make([]byte, fwCfgRoom+1), []byte("small")
+	w.nodes[0].bootConfig, w.nodes[1].bootConfig = make([]byte, maxFwCfgSize+1), []byte("small")
 	d.mustUp(w)
 	var pointer struct {
 		Ignition struct {
@@ -322,10 +323,10 @@ func TestSSHArguments(t *testing.T) {
 	const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+"
 	d.mustUp(wish(t, static+"\ncontrolPlane: {users: [{name: nokey}, {name: ops, sshAuthorizedKeys: ["+key+"]}]}", cp, w1))
 	ssh := func(login string) string { return fmt.Sprint(d.sshArguments(login, []string{"uptime"})) }
-	says(t, ssh("cp"), fmt.Sprintf(`-p %d -l ops .*cp/known_hosts.* 127.0.0.1 uptime\]`, d.state.Ports[sshPort+"cp"]))
+	says(t, ssh("cp"), fmt.Sprintf(`-p %d -l ops .*cp/known_hosts.* 127.0.0.1 uptime\]`, d.state.Ports[sshPortKeyPrefix+"cp"]))
 	says(t, ssh("debian@w1"), "-l debian ")
 	says(t, ssh("w1"), "w1 was created without a user who has an SSH key")
-	d.down(Stop{Nodes: []string{"cp"}})
+	d.down(DownOptions{Nodes: []string{"cp"}})
 	says(t, ssh("cp"), "cp is off")
 }
 
@@ -368,8 +369,8 @@ func TestEmulatedMachinesOnFewCPUs(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(c.host, c.asked, c.fitted), func(t *testing.T) {
 			w := wish(t, static, cp, w1)
-			w.node("cp").Emulated = c.fitted
-			said := newDesk(t).mustUp(w, func(s *Start) { s.Host.CPUs, s.CPUs = c.host, c.asked })
+			w.findNode("cp").Emulated = c.fitted
+			said := newDesk(t).mustUp(w, func(s *UpOptions) { s.Host.CPUs, s.CPUs = c.host, c.asked })
 			says(t, said, `started cp at \S+ `+c.plane+`.*started w1 at \S+ `+c.worker)
 			if strings.Contains(said, "this computer is too small") != c.warns {
 				t.Errorf("want a warning: %t\n%s", c.warns, said)
@@ -384,7 +385,7 @@ func TestAppliedBootConfigHasNotChanged(t *testing.T) {
 	first := wish(t, static, cp, w1)
 	second := wish(t, static+"\nsystem: {timezone: Europe/Paris}", cp, w1)
 	d.mustUp(first)
-	must(t, d.NoteApplied(t.Context(), second, func(m Machine) bool { return m.Name == "cp" }))
+	must(t, d.RecordApplied(t.Context(), second, func(m Machine) bool { return m.Name == "cp" }))
 	says(t, d.mustUp(second), "boot config of w1 has changed.*gen apply")
 	says(t, d.mustUp(first), "boot config of cp has changed")
 }

@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) {
 	qemutest.RunIfAsked()
-	ServeIfAsked()
+	RunNetworkProcessIfRequested()
 	os.Exit(m.Run())
 }
 
@@ -56,12 +56,12 @@ func fit(t *testing.T, lines string, nodes ...string) (*Request, string) {
 		"\n  nodes: [" + strings.Join(nodes, ", ") + "]\n"
 	var problems, own problem.List
 	options := generate.ForTests()
-	options.Edit = FitSelectors
+	options.Edit = AdaptDiskSelectors
 	result, err := generate.From(generate.Source{Name: "cluster.yaml", Text: []byte(text)}, options, &problems)
 	if err != nil || problems.Failed() {
 		t.Fatalf("%v %v\n%s", err, problems.Sorted(), text)
 	}
-	w, said := Fit(result, &own), ""
+	w, said := NewRequest(result, &own), ""
 	for _, p := range own.Sorted() {
 		said += fmt.Sprintf("%s: %s; %s\n", p.Severity, p.Message, p.Instead)
 	}
@@ -81,7 +81,7 @@ func wish(t *testing.T, lines string, nodes ...string) *Request {
 type desk struct {
 	*Cluster
 	t       *testing.T
-	start   Start
+	start   UpOptions
 	fetched int
 
 	mu   sync.Mutex
@@ -92,8 +92,8 @@ func newDesk(t *testing.T) *desk {
 	root, err := os.MkdirTemp("", "vm") // the name of a test would make the sockets' paths too long
 	must(t, err)
 	t.Cleanup(func() { must(t, os.RemoveAll(root)) })
-	t.Setenv(StateVariable, filepath.Join(root, "state"))
-	d := &desk{t: t, start: Start{Host: Host{"linux", "amd64", root, 8}, Secrets: "ours", Spec: "/k8s/cluster.yaml"}}
+	t.Setenv(StateDirEnvVar, filepath.Join(root, "state"))
+	d := &desk{t: t, start: UpOptions{Host: Host{"linux", "amd64", root, 8}, Secrets: "ours", Spec: "/k8s/cluster.yaml"}}
 	setFreeSpace(t, 1<<40)
 	d.start.Store = func(string) error { return nil }
 	d.write("cache/image", "an image")
@@ -113,14 +113,14 @@ func (d *desk) write(name, text string) {
 
 func (d *desk) read(node, name string) string {
 	d.t.Helper()
-	text, err := os.ReadFile(d.file(node, name))
+	text, err := os.ReadFile(d.machinePath(node, name))
 	must(d.t, err)
 	return string(text)
 }
 
 // find returns a cluster as another run of gen has it.
 func (d *desk) find(name string) *Cluster {
-	c, err := Find(name)
+	c, err := FindCluster(name)
 	must(d.t, err)
 	c.Command = func(words ...string) string { return "gen " + strings.Join(words, " ") }
 	c.Say = func(text string) {
@@ -129,14 +129,14 @@ func (d *desk) find(name string) *Cluster {
 		d.said += text + "\n"
 	}
 	d.t.Cleanup(func() {
-		_, _, err := c.Down(context.Background(), Stop{Delete: true})
+		_, _, err := c.Down(context.Background(), DownOptions{Delete: true})
 		must(d.t, err)
 	})
 	return c
 }
 
 // up returns what was said, with the error at its end.
-func (d *desk) up(w *Request, changes ...func(*Start)) string {
+func (d *desk) up(w *Request, changes ...func(*UpOptions)) string {
 	start := d.start
 	for _, change := range changes {
 		change(&start)
@@ -146,7 +146,7 @@ func (d *desk) up(w *Request, changes ...func(*Start)) string {
 	return fmt.Sprintf("%serror: %v", d.said, err)
 }
 
-func (d *desk) mustUp(w *Request, changes ...func(*Start)) string {
+func (d *desk) mustUp(w *Request, changes ...func(*UpOptions)) string {
 	d.t.Helper()
 	said := d.up(w, changes...)
 	if !strings.HasSuffix(said, "error: <nil>") {
@@ -155,7 +155,7 @@ func (d *desk) mustUp(w *Request, changes ...func(*Start)) string {
 	return said
 }
 
-func (d *desk) down(s Stop) string {
+func (d *desk) down(s DownOptions) string {
 	d.t.Helper()
 	d.said = ""
 	_, _, err := d.Down(d.t.Context(), s)
@@ -168,7 +168,7 @@ func (d *desk) pid(file string) int {
 	f, err := os.Open(file)
 	must(d.t, err)
 	defer f.Close()
-	pid, held := holder(f)
+	pid, held := pidFileLockHolder(f)
 	if !held || pid <= 0 {
 		d.t.Fatalf("nothing holds %s", file)
 	}
@@ -199,7 +199,7 @@ func runsOn(cwd string) bool {
 }
 
 func eventually(holds func() bool) bool {
-	for begin := time.Now(); time.Since(begin) < time.Minute; time.Sleep(poll) {
+	for begin := time.Now(); time.Since(begin) < time.Minute; time.Sleep(pollInterval) {
 		if holds() {
 			return true
 		}

@@ -208,9 +208,11 @@ func TestGRUBFindsTheNodesDisk(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t)
-			config := installer.Folder + "amd64/grub/grub.cfg"
-			script, _ := must(fetch(t.Context(), "amd64")).File(installer.Folder+"amd64/grub/machine/"+mac,
-				func(net.HardwareAddr) (installer.Boot, bool) { return installer.Boot{Disk: true, SeedID: own}, true })
+			config := installer.BootDir + "amd64/grub/grub.cfg"
+			script, _ := must(fetch(t.Context(), "amd64")).File(installer.BootDir+"amd64/grub/machine/"+mac,
+				func(net.HardwareAddr) (installer.BootOptions, bool) {
+					return installer.BootOptions{Disk: true, SeedID: own}, true
+				})
 			first := s.image()
 			first.ESP[config] = script
 			machine := s.uefi(false) + drive("first", first.Write(t)) + " -device virtio-blk-pci,drive=first,bootindex=1"

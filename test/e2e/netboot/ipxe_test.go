@@ -20,8 +20,8 @@ import (
 // its command line. The machine is the node, or one of the pool.
 func (s *site) serveFlatcar(nodeMAC string, more ...string) {
 	s.t.Helper()
-	kernel, _ := must(fetch(s.t.Context(), "amd64")).File(installer.Folder+"amd64/linux",
-		func(net.HardwareAddr) (b installer.Boot, known bool) { return })
+	kernel, _ := must(fetch(s.t.Context(), "amd64")).File(installer.BootDir+"amd64/linux",
+		func(net.HardwareAddr) (b installer.BootOptions, known bool) { return })
 	write := func(name string, data []byte) { must(0, os.WriteFile(s.folder+"/"+name, data, 0o600)) }
 	for name, data := range map[string][]byte{"pxe.vmlinuz": kernel, "pxe_image.cpio.gz": make([]byte, 4096),
 		"image.bin.bz2": nil, "image.bin.bz2.sig": nil} {

@@ -50,7 +50,7 @@ func runInside() error {
 		}
 	}
 	archive := &debian.Archive{Cache: &download.Cache{Folder: *folder + "/cache"}, Mirror: *mirror}
-	if _, err := archive.Files(context.Background(), "amd64", "ipxe", ".*kpxe"); err != nil {
+	if _, err := archive.ExtractFiles(context.Background(), "amd64", "ipxe", ".*kpxe"); err != nil {
 		return err
 	}
 	runtime.LockOSThread() // the child is killed when the thread that started it ends
@@ -61,7 +61,7 @@ func runInside() error {
 	return child.Run()
 }
 
-func fetch(ctx context.Context, architecture string) (*installer.System, error) {
+func fetch(ctx context.Context, architecture string) (*installer.NetbootFiles, error) {
 	return installer.Fetch(ctx, &debian.Archive{Cache: &download.Cache{Folder: *folder + "/cache"}, Mirror: *mirror}, architecture)
 }
 
@@ -225,12 +225,13 @@ func (s *site) image() tinyimage.Image {
 		ending = "aa64"
 	}
 	file := func(name string) []byte {
-		data, _ := system.File(installer.Folder+s.architecture+"/"+name, func(net.HardwareAddr) (b installer.Boot, known bool) { return })
+		data, _ := system.File(installer.BootDir+s.architecture+"/"+name,
+			func(net.HardwareAddr) (b installer.BootOptions, known bool) { return })
 		return data
 	}
 	return tinyimage.Image{BIOS: true, FAT: 16, ESP: map[string][]byte{
-		"EFI/BOOT/BOOT" + ending + ".EFI":                    file("bootnet" + ending + ".efi"),
-		"EFI/BOOT/grub" + ending + ".efi":                    file("grub" + ending + ".efi"),
-		installer.Folder + s.architecture + "/grub/grub.cfg": []byte("echo " + startedByUEFI + "\nreboot\n"),
+		"EFI/BOOT/BOOT" + ending + ".EFI":                     file("bootnet" + ending + ".efi"),
+		"EFI/BOOT/grub" + ending + ".efi":                     file("grub" + ending + ".efi"),
+		installer.BootDir + s.architecture + "/grub/grub.cfg": []byte("echo " + startedByUEFI + "\nreboot\n"),
 	}}
 }

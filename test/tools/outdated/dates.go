@@ -20,11 +20,11 @@ type deadline struct {
 }
 
 func deadlines() ([]deadline, error) {
-	keys, err := debian.Keys()
+	keys, err := debian.BuiltinKeys()
 	if err != nil {
 		return nil, err
 	}
-	all := []deadline{{"the support of the Debian release that gen serve installs with", debian.SupportEnds}}
+	all := []deadline{{"the support of the Debian release that gen serve installs with", debian.EndOfSupport}}
 	for _, key := range keys {
 		if !key.Expires.IsZero() {
 			all = append(all, deadline{key.String() + " in internal/download/debian/keys.asc", key.Expires})

@@ -68,20 +68,20 @@ func jobOf(image *Image) Job {
 	return j
 }
 
-func apply(t *testing.T, p *Plan, n int, path string) {
+func apply(t *testing.T, p *WritePlan, n int, path string) {
 	t.Helper()
 	data := make([]byte, p.pieces[n].size)
-	if body, _, ok := p.Piece(n); ok {
+	if body, _, ok := p.OpenPiece(n); ok {
 		data = must(io.ReadAll(body))
 	}
-	tinyimage.Patch(t, path, p.pieces[n].at, data)
+	tinyimage.Patch(t, path, p.pieces[n].offset, data)
 }
 
 // inScript runs commands after the functions of install.sh, with BusyBox's programs and GNU's wget, as the initrd has them.
 func inScript(t *testing.T, commands string) string {
 	t.Helper()
 	work := t.TempDir()
-	functions, found := strings.CutSuffix(string(script), "\nmain\n")
+	functions, found := strings.CutSuffix(string(initScript), "\nmain\n")
 	if !found {
 		t.Fatal("the script does not end with main")
 	}
@@ -118,7 +118,7 @@ func TestWrittenDisks(t *testing.T) {
 		seedPart int
 	}{
 		{"raw, and a disk with no room to spare", tinyimage.Image{}, nil, 10 * mib, 2},
-		{"qcow2, and an odd size", tinyimage.Image{RootLast: true}, []string{"-c"}, 20<<30 + 3*sector, 4},
+		{"qcow2, and an odd size", tinyimage.Image{RootLast: true}, []string{"-c"}, 20<<30 + 3*sectorSize, 4},
 		{"qcow2 with zstd, and over 2 TiB", tinyimage.Image{}, []string{"-c", "-o", "compression_type=zstd"}, 3 << 40, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -143,7 +143,7 @@ func TestWrittenDisks(t *testing.T) {
 			if seed == nil || strings.Contains(dump, "PMBR") {
 				t.Fatal(dump)
 			}
-			at := int64(must(strconv.Atoi(seed[1]))) * sector
+			at := int64(must(strconv.Atoi(seed[1]))) * sectorSize
 			label := tinyimage.Run(t, "blkid", "-p", "-O", fmt.Sprint(at), "-S", fmt.Sprint(mib), "-o", "value", "-s", "LABEL", target)
 			if label != "cidata\n" || c.size-at >= 3*mib || !bytes.Equal(part(t, target, at, int64(len(j.Seed))), j.Seed) {
 				t.Errorf("at %d of %d is no seed, but %q", at, c.size, label)
@@ -190,7 +190,7 @@ func TestImageWithMBR(t *testing.T) {
 		tinyimage.Run(t, "sh", "-c", `echo "$1" | sfdisk --quiet --no-reread --no-tell-kernel "$0"`, path, lines)
 	}
 	partition(raw, "start=2048, bootable")
-	tinyimage.Patch(t, raw, 0, noise(atDiskSignature))
+	tinyimage.Patch(t, raw, 0, noise(mbrSignatureOffset))
 	j, target := jobOf(must(open(t, raw))), tinyimage.Sparse(t, 3<<40)
 	p := Decide(j, look(t, target)).Plan
 	for n := range p.pieces {
@@ -199,7 +199,7 @@ func TestImageWithMBR(t *testing.T) {
 	const seedAt = 1<<32 - 4096
 	if dump := tinyimage.Run(t, "sfdisk", "--dump", target); !matches(dump, fmt.Sprint("*4096, type=83, bootable\n*", seedAt,
 		",* 2048, *")) ||
-		!bytes.Equal(part(t, target, seedAt*sector, int64(len(j.Seed))), j.Seed) {
+		!bytes.Equal(part(t, target, seedAt*sectorSize, int64(len(j.Seed))), j.Seed) {
 		t.Errorf("the seed is not at the end of what an MBR counts:\n%s", dump)
 	}
 	for _, c := range [][2]string{
@@ -214,7 +214,7 @@ func TestImageWithMBR(t *testing.T) {
 }
 
 func TestWhatIsBlank(t *testing.T) {
-	const size = 2<<30 + 3*sector
+	const size = 2<<30 + 3*sectorSize
 	data := func(at int64) func(string) { return func(path string) { tinyimage.Patch(t, path, at, []byte{1}) } }
 	for want, prepare := range map[string]func(path string){
 		"is blank":                              func(path string) { tinyimage.Patch(t, path, 0, bytes.Repeat([]byte{0xff}, 2*mib)) },
@@ -231,7 +231,7 @@ func TestWhatIsBlank(t *testing.T) {
 	} {
 		path := tinyimage.Sparse(t, size)
 		prepare(path)
-		if got := look(t, path).Disks[0].state(); !matches(got, want) {
+		if got := look(t, path).Disks[0].describeContents(); !matches(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -261,7 +261,7 @@ func TestScriptTakesOnlyWholeAnswers(t *testing.T) {
 		case n == 1:
 			must(io.WriteString(w, "restart\n"))
 		case n == 3 && r.URL.Path == "/report" && string(must(io.ReadAll(r.Body))) == "lines\n":
-			must(w.Write(Wait("not *yet*")))
+			must(w.Write(WaitResponse("not *yet*")))
 		default:
 			http.Error(w, "end", http.StatusBadRequest)
 		}
@@ -288,7 +288,7 @@ func TestScriptWrites(t *testing.T) {
 	follow := func(target string, changed int, before string) string {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			n := must(strconv.Atoi(path.Base(r.URL.Path)))
-			body, _, _ := d.Plan.Piece(n)
+			body, _, _ := d.Plan.OpenPiece(n)
 			data := must(io.ReadAll(body))
 			if n == changed {
 				data[100]++
@@ -297,7 +297,7 @@ func TestScriptWrites(t *testing.T) {
 		}))
 		defer server.Close()
 		return inScript(t, fmt.Sprintf("url=%s\n%s\nfollow <<'E' || echo \"stopped: $failed\"\n%sE",
-			server.URL, before, strings.Replace(string(d.Answer()), "disk /dev/sda", "disk "+target, 1)))
+			server.URL, before, strings.Replace(string(d.ResponseBody()), "disk /dev/sda", "disk "+target, 1)))
 	}
 	target, want := used(), used()
 	for n := range d.Plan.pieces {
@@ -307,11 +307,12 @@ func TestScriptWrites(t *testing.T) {
 		!bytes.Equal(must(os.ReadFile(target)), must(os.ReadFile(want))) {
 		t.Errorf("the disk is not as planned:\n%s", out)
 	}
-	if !isZero(part(t, target, size-oldSignatures, 5*mib)) {
+	if !isZero(part(t, target, size-tailWipeSize, 5*mib)) {
 		t.Error("the end of the disk has old data")
 	}
 	for _, changed := range []int{3, len(d.Plan.pieces) - 1} {
-		if out := follow(target, changed, ""); !strings.HasSuffix(out, "stopped:") || !bytes.Equal(part(t, target, 0, blockSize), mark) {
+		if out := follow(target, changed, ""); !strings.HasSuffix(out, "stopped:") ||
+			!bytes.Equal(part(t, target, 0, blockSize), inProgressMarker) {
 			t.Errorf("with piece %d changed on its way:\n%s", changed, out)
 		}
 	}
@@ -332,21 +333,21 @@ func program(sbat string, signed bool) []byte {
 	}
 	const at = 50_000
 	for _, header := range []any{pe.FileHeader{Machine: pe.IMAGE_FILE_MACHINE_AMD64, NumberOfSections: 1, SizeOfOptionalHeader: 240},
-		optional, pe.SectionHeader32{Name: [8]byte{'.', 's', 'b', 'a', 't'}, PointerToRawData: at, SizeOfRawData: sector}} {
+		optional, pe.SectionHeader32{Name: [8]byte{'.', 's', 'b', 'a', 't'}, PointerToRawData: at, SizeOfRawData: sectorSize}} {
 		must(0, binary.Write(out, le, header))
 	}
-	return append(padded(out.Bytes(), at), padded([]byte(sbat), sector)...)
+	return append(padToMultiple(out.Bytes(), at), padToMultiple([]byte(sbat), sectorSize)...)
 }
 
 func TestBootLoadersOfAnImage(t *testing.T) {
 	shim, grub := program("sbat,1,SBAT\nshim,4,UEFI shim\n", true), program("grub,4,FSF\ngrub.almalinux,2,Alma\n", false)
-	both := func(first, second string) []loader {
-		return []loader{{first, true, map[string]int{"sbat": 1, "shim": 4}}, {second, false, map[string]int{"grub": 4,
+	both := func(first, second string) []efiLoader {
+		return []efiLoader{{first, true, map[string]int{"sbat": 1, "shim": 4}}, {second, false, map[string]int{"grub": 4,
 			"grub.almalinux": 2}}}
 	}
 	for _, c := range []struct {
 		image tinyimage.Image
-		want  []loader
+		want  []efiLoader
 	}{
 		{tinyimage.Image{FAT: 12, ESP: map[string][]byte{"EFI/BOOT/BOOTX64.EFI": shim, "EFI/BOOT/grubx64.efi": grub, "EFI/note": grub}},
 			both(`\EFI\boot\bootx64.efi`, `\EFI\boot\grubx64.efi`)},
@@ -369,7 +370,8 @@ func TestImagesThatCannotBeInstalled(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
-	for want, at := range map[string]int64{"its partition table is damaged or*": sector, "its partition table is damaged*": 2*sector + 32,
+	for want, at := range map[string]int64{"its partition table is damaged or*": sectorSize,
+		"its partition table is damaged*":          2*sectorSize + 32,
 		"its EFI system partition cannot be read*": 2*mib + 11} {
 		raw := tinyimage.Image{}.Write(t)
 		tinyimage.Patch(t, raw, at, make([]byte, 4))

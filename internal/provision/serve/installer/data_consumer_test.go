@@ -13,7 +13,7 @@ import (
 
 // A reinstall with another image and a larger seed is cut off after each piece, after people have changed the disk.
 func TestReinstallKeepsData(t *testing.T) {
-	const rootSize, size, sfdisk = 16 * mib, 41*mib + 3*sector, `sfdisk -q --no-reread --no-tell-kernel "$0" `
+	const rootSize, size, sfdisk = 16 * mib, 41*mib + 3*sectorSize, `sfdisk -q --no-reread --no-tell-kernel "$0" `
 	const zero = `dd if=/dev/zero of="$0" conv=notrunc `
 	first := jobOf(must(open(t, tinyimage.Image{BIOS: true}.Write(t))))
 	first.RootSize, first.Disk = rootSize, sdaByID
@@ -40,9 +40,9 @@ func TestReinstallKeepsData(t *testing.T) {
 		if !isZero(part(t, target, rootSize, 16*mib)) { // the recipes of docs/disk-recipes.md ask for that much
 			t.Error("a new data partition has old contents")
 		}
-		data, _ := look(t, target).Disks[0].entry("muster-data")
+		data, _ := look(t, target).Disks[0].findPartition("muster-data")
 		tinyimage.Run(t, "sh", "-ec", change, target)
-		if changed, found := look(t, target).Disks[0].entry("muster-data"); found {
+		if changed, found := look(t, target).Disks[0].findPartition("muster-data"); found {
 			data = changed
 		}
 		contents := noise(int(data.end() - rootSize))
@@ -67,7 +67,7 @@ func TestReinstallKeepsData(t *testing.T) {
 			}
 			d = Decide(again, r)
 		}
-		kept, _ := d.Disk.entry("muster-data")
+		kept, _ := d.Disk.findPartition("muster-data")
 		kept.number = data.number
 		if !d.Finished || kept != data || !bytes.Equal(contents, part(t, target, rootSize, int64(len(contents)))) {
 			t.Errorf("after %s the data are not kept: %s", change, outcome(d))

@@ -12,11 +12,13 @@ const testRootSize = 10 << 30
 func withRootSize(j *Job) { j.RootSize = testRootSize }
 
 // entryOf returns an entry of the disk's table: 1 is the ESP, 2 the seed, and 3 the data.
-func entryOf(d *Disk, number int) []byte { return d.head[2*sector+(number-1)*entrySize:][:entrySize] }
+func entryOf(d *Disk, number int) []byte {
+	return d.head[2*sectorSize+(number-1)*gptEntrySize:][:gptEntrySize]
+}
 
 // addPartition puts a partition of the user into the disk's table, from one sector to another.
 func addPartition(d *Disk, first, last uint64) {
-	copy(entryOf(d, 4), le.AppendUint64(le.AppendUint64([]byte(linuxType+"0123456789abcdeF"), first), last))
+	copy(entryOf(d, 4), le.AppendUint64(le.AppendUint64([]byte(linuxTypeGUID+"0123456789abcdeF"), first), last))
 }
 
 // guardCase changes a job and the first disk of a report. Its outcome depends on a single condition.
@@ -35,7 +37,7 @@ func checkGuards(t *testing.T, setUp func(*Job), cases []guardCase) {
 			c.change(&j, &r.Disks[0])
 		}
 		d := Decide(j, r)
-		if got := outcome(d) + "\n" + string(d.Answer()); !matches(got, c.want+"*") {
+		if got := outcome(d) + "\n" + string(d.ResponseBody()); !matches(got, c.want+"*") {
 			t.Errorf("%s:\ngot  %s\nwant %s", c.name, got, c.want)
 		}
 	}
@@ -51,9 +53,9 @@ func TestWhichDataPartitionIsZeroed(t *testing.T) {
 	} {
 		j, d := testJob(), parsed(t, report).Disks[0]
 		withRootSize(&j)
-		zeroed := slices.ContainsFunc(newPlan(j, d).pieces, func(p piece) bool { return p.at == testRootSize })
-		if said := j.ToErase(d); zeroed != want || (said == sdaText) != want {
-			t.Errorf("a disk that %s: zeroed is %t, and gen says that it erases %s", d.state(), zeroed, said)
+		zeroed := slices.ContainsFunc(newImagePlan(j, d).pieces, func(p diskPiece) bool { return p.offset == testRootSize })
+		if said := j.DescribeErasure(d); zeroed != want || (said == sdaText) != want {
+			t.Errorf("a disk that %s: zeroed is %t, and gen says that it erases %s", d.describeContents(), zeroed, said)
 		}
 	}
 }
@@ -62,13 +64,13 @@ func TestGuardsOfTheDataPartition(t *testing.T) {
 	limited, whole := installed("sda", withRootSize), installed("sda", nil)
 	const holdsData = "holds FS_LABEL_ENC a\nholds PART_ENTRY_NAME muster-data\n"
 	const noRoom, mounted = "rootSize needs a usual GPT", "*is never written"
-	eraseHeader := func(_ *Job, d *Disk) { clear(d.head[:2*sector]) }
+	eraseHeader := func(_ *Job, d *Disk) { clear(d.head[:2*sectorSize]) }
 	mountsA := func(j *Job, _ *Disk) { j.Mounts = []string{"LABEL=a"} }
 	entries := func(count uint32) func(*Job, *Disk) {
-		return func(j *Job, _ *Disk) { le.PutUint32(j.Image.head[sector+atEntryCount:], count) }
+		return func(j *Job, _ *Disk) { le.PutUint32(j.Image.head[sectorSize+entryCountOffset:], count) }
 	}
 	cutOff := func(_ *Job, d *Disk) {
-		copy(d.head, keepingMark)
+		copy(d.head, keepDataMarker)
 		d.signature = ""
 	}
 	checkGuards(t, func(j *Job) {
@@ -82,19 +84,19 @@ func TestGuardsOfTheDataPartition(t *testing.T) {
 		{"the entry is left", limited, eraseHeader, "erases"},
 		{"it ends before its start", limited, func(_ *Job, d *Disk) { le.PutUint64(entryOf(d, 3)[40:], 1) }, "muster-data does not fit"},
 		{"it reaches into the backup table", limited, func(_ *Job, d *Disk) {
-			le.PutUint64(entryOf(d, 3)[40:], uint64(d.Size/sector-backupSectors))
+			le.PutUint64(entryOf(d, 3)[40:], uint64(d.Size/sectorSize-gptBackupSectors))
 		}, "muster-data does not fit"},
 		{"damaged entries", whole, func(_ *Job, d *Disk) { clear(entryOf(d, 2)) }, "*is damaged, and may have had muster-data"},
 		{"a partition after the seed", limited + "holds PART_ENTRY_UUID 1\n", func(_ *Job, d *Disk) {
 			clear(entryOf(d, 3))
-			addPartition(d, testRootSize/sector, testRootSize/sector+1)
+			addPartition(d, testRootSize/sectorSize, testRootSize/sectorSize+1)
 		}, "only muster-data is kept, and partition 4"},
-		{"a partition that reaches into it", limited, func(_ *Job, d *Disk) { addPartition(d, 8192, testRootSize/sector) },
+		{"a partition that reaches into it", limited, func(_ *Job, d *Disk) { addPartition(d, 8192, testRootSize/sectorSize) },
 			"only muster-data is kept, and partition 4"},
 		{"no seed", limited, func(_ *Job, d *Disk) { clear(entryOf(d, 2)) }, "erases"},
 		{"an added partition without rootSize", limited, func(j *Job, d *Disk) {
 			j.RootSize = 0
-			copy(entryOf(d, 3)[56:], wide("mine"))
+			copy(entryOf(d, 3)[56:], encodeUTF16("mine"))
 		}, "erases"},
 		{"the advice to erase", limited, func(j *Job, _ *Disk) {
 			j.Node = "n2"
@@ -120,7 +122,7 @@ func TestGuardsOfTheDataPartition(t *testing.T) {
 		{"a full table", disk("sda"), entries(2), noRoom},
 		{"a huge table", disk("sda"), entries(1024), noRoom},
 		{"no GPT", disk("sda"), func(j *Job, _ *Disk) { clear(j.Image.head) }, noRoom},
-		{"entries elsewhere", disk("sda"), func(j *Job, _ *Disk) { j.Image.head[sector+atEntriesLBA] = 64 }, noRoom},
+		{"entries elsewhere", disk("sda"), func(j *Job, _ *Disk) { j.Image.head[sectorSize+entriesLBAOffset] = 64 }, noRoom},
 	})
 }
 
@@ -150,10 +152,10 @@ func TestGuardsOfAReinstall(t *testing.T) {
 		{"another disk in the port", other, all(byPort, begun), unproven},
 		{"only offered before", other, all(byPort, func(j *Job, _ *Disk) { j.Installed = false }), "erases"},
 		{"the node's GUID, and the user's partitions", installed("sda", nil), func(_ *Job, d *Disk) {
-			clear(d.head[2*sector:])
+			clear(d.head[2*sectorSize:])
 			addPartition(d, 2048, 4095)
 		}, unproven},
-		{"no disk was recorded", other, all(byPort, func(j *Job, _ *Disk) { j.Known = Identity{} }), "erases"},
+		{"no disk was recorded", other, all(byPort, func(j *Job, _ *Disk) { j.Known = DiskIdentity{} }), "erases"},
 		{"it has no other name", other, all(byPort, func(_ *Job, d *Disk) { d.Links = []string{port} }), "erases"},
 		{"its serial is not unique", other + data("sdb", "xfs", "serial other"), byPort, "erases"},
 		{"named by its ID", other, func(j *Job, _ *Disk) { j.Disk = sdaByID }, "erases"},
@@ -168,7 +170,7 @@ func TestGuardsOfAReinstall(t *testing.T) {
 		{"a rival in a SAN", disk("sdb") + remains + "shared yes\n", nil, "*take it out, or remove"},
 		{"two systems", remains + data("sdb", "gpt", "holds FS_LABEL_ENC cidata"), nil, "*take it out, or remove"},
 		{"a rival with only the node's GUID", installed("sda", nil) + disk("sdb"), func(j *Job, d *Disk) {
-			clear(d.head[2*sector:])
+			clear(d.head[2*sectorSize:])
 			j.Disk = "/dev/sdb"
 		}, "*has an earlier installation"},
 	})
@@ -190,12 +192,12 @@ func TestGuardsOfMounts(t *testing.T) {
 		{"one of two members, by a kernel's name", lvm + data("sdb", "LVM2_member"), mounts("LABEL=a"), hidden},
 		{"a selector's volume is not in LVM", lvm, mounts("PARTLABEL=muster-disk-a"), offered},
 		{"but may be unreadable", disk("sda", "content unreadable 0"), mounts("PARTLABEL=muster-disk-a"), hidden},
-		{"a marked disk hides nothing", disk("sda", "content unreadable 9", headLine(mark)), mounts("LABEL=a"), "writes"},
+		{"a marked disk hides nothing", disk("sda", "content unreadable 9", headLine(inProgressMarker)), mounts("LABEL=a"), "writes"},
 	})
 }
 
 func TestGuardsOfNotes(t *testing.T) {
-	noted := func(text string) func(*Job, *Disk) { return func(_ *Job, d *Disk) { d.note = []byte(text) } }
+	noted := func(text string) func(*Job, *Disk) { return func(_ *Job, d *Disk) { d.handoverNote = []byte(text) } }
 	used := disk("sda", "content data 0")
 	const kept = "*is not blank"
 	checkGuards(t, func(j *Job) {

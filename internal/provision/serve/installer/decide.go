@@ -36,7 +36,7 @@ type Job struct {
 	// Begun says that a disk has been written for the node, and was not finished.
 	Begun bool
 	// Known is the disk of the last decision that had a plan, was Finished or was Offered. It may be zero.
-	Known Identity
+	Known DiskIdentity
 	// Reinstall allows erasing a disk. It is a random text that stays the same until a decision is Finished, so that
 	// one request erases no installation that it has made itself.
 	Reinstall string
@@ -49,14 +49,14 @@ type Refusal struct {
 	disks []string
 }
 
-func refuse(wayOut, format string, args ...any) *Refusal {
-	return &Refusal{Cause: fmt.Sprintf(format, args...), WayOut: wayOut}
+func newRefusal(fix, format string, args ...any) *Refusal {
+	return &Refusal{Cause: fmt.Sprintf(format, args...), WayOut: fix}
 }
 
 // Decision has one of Refusal, Plan and Finished.
 type Decision struct {
 	Refusal *Refusal
-	Plan    *Plan
+	Plan    *WritePlan
 	// Finished says that Disk has the whole installation of the node. The answer restarts the machine.
 	Finished bool
 	Disk     Disk
@@ -67,165 +67,167 @@ type Decision struct {
 	lines   []string
 }
 
-// Answer returns the body for the call report.
-func (d Decision) Answer() []byte {
+// ResponseBody returns the body for the call report.
+func (d Decision) ResponseBody() []byte {
 	if d.Refusal != nil {
 		var listed []byte
 		for _, disk := range d.Refusal.disks {
-			listed = fmt.Appendln(listed, say(disk))
+			listed = fmt.Appendln(listed, consoleMessage(disk))
 		}
-		return append(listed, Wait(d.Refusal.Cause+"; "+d.Refusal.WayOut)...)
+		return append(listed, WaitResponse(d.Refusal.Cause+"; "+d.Refusal.WayOut)...)
 	}
 	return []byte(strings.Join(d.lines, "\n") + "\nend\n")
 }
 
-// Wait returns an answer that the machine shows on its console before it reports again.
-func Wait(text string) []byte { return []byte(say(text) + "\nwait\nend\n") }
+// WaitResponse returns an answer that the machine shows on its console before it reports again.
+func WaitResponse(text string) []byte { return []byte(consoleMessage(text) + "\nwait\nend\n") }
 
-// say cuts a text to what a line of the kernel's log holds.
-func say(text string) string { return "say " + printable(text, 900) }
+// consoleMessage cuts a text to what a line of the kernel's log holds.
+func consoleMessage(text string) string { return "say " + sanitizeLine(text, 900) }
 
 // Decide says what a machine does next.
 func Decide(j Job, r *Report) Decision {
-	if r.failed != "" {
-		return Decision{Refusal: refuse("replace the disk or check its cable, and restart the machine", "%s", r.failed)}
+	if r.writeFailure != "" {
+		return Decision{Refusal: newRefusal("replace the disk or check its cable, and restart the machine", "%s", r.writeFailure)}
 	}
-	disks := j.recognize(r.Disks)
+	disks := j.normalizeDisks(r.Disks)
 	for _, d := range disks {
-		if node, request := j.isOn(d); node && (request || j.Reinstall == "") {
-			return finished(j, r, d)
+		if node, request := j.detectInstallation(d); node && (request || j.Reinstall == "") {
+			return newFinishedDecision(j, r, d)
 		}
 	}
 	if j.Installed && j.Reinstall == "" {
-		return Decision{Refusal: j.refuseInstalled(r, disks)}
+		return Decision{Refusal: j.refuseInstalledNode(r, disks)}
 	}
-	disk, refusal := j.pick(r, disks)
+	disk, refusal := j.selectAndCheckDisk(r, disks)
 	if refusal != nil {
 		return Decision{Refusal: refusal}
 	}
 	switch {
-	case disk.free(), j.Reinstall != "" && j.isMeant(disk, disks):
-	case j.isMeant(disk, disks):
-		return Decision{Refusal: j.adviseErasing(disk)}
-	case j.Reinstall == "" && !j.Begun && isUnique(disk, disks) && !j.missesKernelName(disks):
-		return Decision{Refusal: j.adviseErasing(disk), Disk: disk, Offered: true}
+	case disk.isFree(), j.Reinstall != "" && j.isReinstallTarget(disk, disks):
+	case j.isReinstallTarget(disk, disks):
+		return Decision{Refusal: j.refuseWithEraseAdvice(disk)}
+	case j.Reinstall == "" && !j.Begun && hasUniqueIdentity(disk, disks) && !j.hasMissingKernelDevice(disks):
+		return Decision{Refusal: j.refuseWithEraseAdvice(disk), Disk: disk, Offered: true}
 	default:
-		return Decision{Refusal: j.demandName(disk)}
+		return Decision{Refusal: j.refuseUnidentifiedDisk(disk)}
 	}
-	d := Decision{Disk: disk, Erases: !disk.free()}
+	d := Decision{Disk: disk, Erases: !disk.isFree()}
 	if j.Image == nil {
-		d.Plan = handOver(j, disk)
+		d.Plan = newHandoverPlan(j, disk)
 	} else {
-		d.Plan = newPlan(j, disk)
+		d.Plan = newImagePlan(j, disk)
 	}
-	d.lines = append([]string{say(fmt.Sprintf("installing %s on %s", j.Node, disk))}, d.Plan.lines(disk)...)
+	d.lines = append([]string{consoleMessage(fmt.Sprintf("installing %s on %s", j.Node, disk))}, d.Plan.scriptCommands(disk)...)
 	return d
 }
 
-// pick finds the disk and checks all but whether it is blank, so that nobody gives data up for a disk that is useless.
-func (j Job) pick(r *Report, disks []Disk) (Disk, *Refusal) {
-	disk, refusal := j.choose(disks)
+// selectAndCheckDisk finds the disk and checks all but whether it is blank, so that nobody gives data up for a disk that is useless.
+func (j Job) selectAndCheckDisk(r *Report, disks []Disk) (Disk, *Refusal) {
+	disk, refusal := j.selectDisk(disks)
 	if refusal != nil {
 		return Disk{}, refusal
 	}
-	if disk.protected {
-		return Disk{}, refuse(anotherDisk, "%s is write-protected", disk)
+	if disk.writeProtected {
+		return Disk{}, newRefusal(anotherDiskHint, "%s is write-protected", disk)
 	}
-	return disk, cmp.Or(j.checkData(disk), j.checkMounts(disk, disks), j.checkFit(r, disk), j.checkRootSize(disk),
-		j.checkRivals(disk, disks))
+	return disk, cmp.Or(j.checkDataPartition(disk), j.checkMounts(disk, disks), j.checkCompatibility(r, disk), j.checkRootSize(disk),
+		j.checkBootConflicts(disk, disks))
 }
 
-// refuseInstalled says what a request to reinstall would do to the disks that are left.
-func (j Job) refuseInstalled(r *Report, disks []Disk) *Refusal {
+// refuseInstalledNode says what a request to reinstall would do to the disks that are left.
+func (j Job) refuseInstalledNode(r *Report, disks []Disk) *Refusal {
 	lost := j.Node + " was installed, and no disk of this machine has it"
-	disk, refusal := j.pick(r, disks)
+	disk, refusal := j.selectAndCheckDisk(r, disks)
 	switch {
 	case refusal != nil:
-	case disk.free():
-		return refuse(fmt.Sprintf("%s installs it again on %s, which %s", j.reinstall(), disk, disk.state()), "%s", lost)
-	case j.isMeant(disk, disks):
-		refusal = j.adviseErasing(disk)
+	case disk.isFree():
+		return newRefusal(fmt.Sprintf("%s installs it again on %s, which %s", j.reinstallCommand(), disk, disk.describeContents()), "%s",
+			lost)
+	case j.isReinstallTarget(disk, disks):
+		refusal = j.refuseWithEraseAdvice(disk)
 	default:
-		refusal = j.demandName(disk)
+		refusal = j.refuseUnidentifiedDisk(disk)
 	}
 	refusal.Cause = lost + "; " + refusal.Cause
 	return refusal
 }
 
-func (j Job) reinstall() string { return j.Hints.Command("serve", "-reinstall", j.Node) }
+func (j Job) reinstallCommand() string { return j.Hints.Command("serve", "-reinstall", j.Node) }
 
-func finished(j Job, r *Report, disk Disk) Decision {
+func newFinishedDecision(j Job, r *Report, disk Disk) Decision {
 	d := Decision{Finished: true, Disk: disk}
-	t, _ := readTable(disk.head)
-	if esp, found := t.esp(); found && r.UEFI && j.Image != nil && len(j.Image.loaders) > 0 {
-		d.lines = bootEntry(r, esp, j.Image.loaders[0].path)
+	t, _ := parseGPT(disk.head)
+	if esp, found := t.findESP(); found && r.UEFI && j.Image != nil && len(j.Image.loaders) > 0 {
+		d.lines = bootEntryCommands(r, esp, j.Image.loaders[0].path)
 	}
-	d.lines = append(d.lines, say(fmt.Sprintf("%s is installed on %s; restarting", j.Node, disk)), "restart")
+	d.lines = append(d.lines, consoleMessage(fmt.Sprintf("%s is installed on %s; restarting", j.Node, disk)), "restart")
 	return d
 }
 
-// checkFit finds out whether the system would run on the machine and the disk. A system's own installer knows that
+// checkCompatibility finds out whether the system would run on the machine and the disk. A system's own installer knows that
 // itself.
-func (j Job) checkFit(r *Report, d Disk) *Refusal {
+func (j Job) checkCompatibility(r *Report, d Disk) *Refusal {
 	i := j.Image
-	if i == nil && d.Size < 2*noteFromEnd {
-		return refuse(anotherDisk, "%s is too small for a system", d)
+	if i == nil && d.Size < 2*handoverNoteOffsetFromEnd {
+		return newRefusal(anotherDiskHint, "%s is too small for a system", d)
 	}
 	if i == nil {
 		return nil
 	}
-	if refusal := j.checkMachine(r); refusal != nil {
+	if refusal := j.checkImageBootsOnMachine(r); refusal != nil {
 		return refusal
 	}
 	switch {
-	case d.sector != sector:
-		return refuse(anotherDisk+", or format this one with sectors of 512 bytes (nvme format, sg_format)",
-			"%s has sectors of %d bytes, and %s boots only with 512", d, d.sector, i.name)
-	case d.Size < j.room():
-		return refuse(anotherDisk, "%s is too small: %s needs %d MiB", d, i.name, j.room()/mib)
-	case i.drivers.lack(d.driver):
-		return refuse(fullKernel+", or "+anotherDisk, "%s lacks the driver %s, which %s needs", i.name, d.driver, d)
+	case d.sectorSize != sectorSize:
+		return newRefusal(anotherDiskHint+", or format this one with sectors of 512 bytes (nvme format, sg_format)",
+			"%s has sectors of %d bytes, and %s boots only with 512", d, d.sectorSize, i.name)
+	case d.Size < j.minDiskSize():
+		return newRefusal(anotherDiskHint, "%s is too small: %s needs %d MiB", d, i.name, j.minDiskSize()/mib)
+	case i.drivers.isMissing(d.driver):
+		return newRefusal(fullKernelHint+", or "+anotherDiskHint, "%s lacks the driver %s, which %s needs", i.name, d.driver, d)
 	}
 	return nil
 }
 
-// checkMachine finds out whether the image would boot and reach the network.
-func (j Job) checkMachine(r *Report) *Refusal {
+// checkImageBootsOnMachine finds out whether the image would boot and reach the network.
+func (j Job) checkImageBootsOnMachine(r *Report) *Refusal {
 	i := j.Image
 	switch {
 	case r.Architecture != i.architecture:
-		return refuse("write architecture: "+r.Architecture+" for this node", "the machine is %s, and %s is for %s",
+		return newRefusal("write architecture: "+r.Architecture+" for this node", "the machine is %s, and %s is for %s",
 			r.Architecture, i.name, i.architecture)
 	case !i.bios && len(i.loaders) == 0:
-		return refuse("take the system's cloud image for "+i.architecture, "%s has no boot loader for %s", i.name, i.architecture)
+		return newRefusal("take the system's cloud image for "+i.architecture, "%s has no boot loader for %s", i.name, i.architecture)
 	case r.UEFI && len(i.loaders) == 0:
-		return refuse("switch the firmware to BIOS (legacy) boot, or take another image", "%s has no boot loader for UEFI", i.name)
+		return newRefusal("switch the firmware to BIOS (legacy) boot, or take another image", "%s has no boot loader for UEFI", i.name)
 	case !r.UEFI && !i.bios:
-		return refuse("switch the firmware to UEFI, or take another image", "%s has no boot loader for BIOS", i.name)
+		return newRefusal("switch the firmware to UEFI, or take another image", "%s has no boot loader for BIOS", i.name)
 	}
 	if r.SecureBoot {
 		const wayOut = "take a newer image or another profile, or switch Secure Boot off"
-		level := generations(r.variables["SbatLevelRT"])
+		level := parseSBATGenerations(r.uefiVariables["SbatLevelRT"])
 		for _, l := range i.loaders {
 			if !l.signed {
-				return refuse(wayOut, "Secure Boot would refuse %s of %s, which is not signed", l.path, i.name)
+				return newRefusal(wayOut, "Secure Boot would refuse %s of %s, which is not signed", l.path, i.name)
 			}
-			component := l.revokedBy(level)
+			component := l.revokedComponent(level)
 			if component != "" {
-				return refuse(wayOut, "Secure Boot would refuse %s of %s, which is revoked: it has SBAT generation %s,%d, "+
+				return newRefusal(wayOut, "Secure Boot would refuse %s of %s, which is revoked: it has SBAT generation %s,%d, "+
 					"and this machine demands %d", l.path, i.name, component, l.generations[component], level[component])
 			}
 		}
 	}
 	for _, nic := range r.NICs {
-		if strings.EqualFold(nic.MAC, j.MAC) && i.drivers.lack(nic.Driver) {
-			return refuse(fullKernel+", or another NIC", "%s lacks the driver %s, which the NIC %s needs", i.name, nic.Driver, nic.MAC)
+		if strings.EqualFold(nic.MAC, j.MAC) && i.drivers.isMissing(nic.Driver) {
+			return newRefusal(fullKernelHint+", or another NIC", "%s lacks the driver %s, which the NIC %s needs", i.name, nic.Driver,
+				nic.MAC)
 		}
 	}
 	return r.CheckProcessor(j.CPULevel)
 }
 
 const (
-	fullKernel  = "take a system whose image has all drivers, such as Debian's generic one"
-	anotherDisk = "name another disk in the spec"
+	fullKernelHint  = "take a system whose image has all drivers, such as Debian's generic one"
+	anotherDiskHint = "name another disk in the spec"
 )

@@ -18,15 +18,16 @@ const testMAC = "52:54:00:12:34:00"
 func testImage() *Image {
 	head := make([]byte, mib)
 	head[100] = 1
-	copy(head[sector-2:], "\x55\xaaEFI PART")
-	le.PutUint64(head[sector+atEntriesLBA:], 2)
-	le.PutUint32(head[sector+atEntryCount:], 128)
-	le.PutUint32(head[sector+atEntrySize:], entrySize)
-	copy(head[2*sector:], le.AppendUint64(le.AppendUint64([]byte(espType+"0123456789abcdef"), 2048), 4095))
-	return &Image{gpt: true, name: "os.qcow2", architecture: "amd64", head: head, end: 2 * mib, body: []piece{zeros(mib, mib)}, bios: true,
-		loaders: []loader{{`\EFI\os\shimx64.efi`, true, map[string]int{"shim": 4}}, {`\EFI\os\grubx64.efi`, true,
+	copy(head[sectorSize-2:], "\x55\xaaEFI PART")
+	le.PutUint64(head[sectorSize+entriesLBAOffset:], 2)
+	le.PutUint32(head[sectorSize+entryCountOffset:], 128)
+	le.PutUint32(head[sectorSize+entrySizeOffset:], gptEntrySize)
+	copy(head[2*sectorSize:], le.AppendUint64(le.AppendUint64([]byte(espTypeGUID+"0123456789abcdef"), 2048), 4095))
+	return &Image{gpt: true, name: "os.qcow2", architecture: "amd64", head: head, end: 2 * mib, body: []diskPiece{newZeroPiece(mib, mib)},
+		bios: true,
+		loaders: []efiLoader{{`\EFI\os\shimx64.efi`, true, map[string]int{"shim": 4}}, {`\EFI\os\grubx64.efi`, true,
 			map[string]int{"grub": 4}}},
-		drivers: drivers{map[string]bool{"e1000e": true, "ahci": true, "nvme": true}, map[string]bool{"virtio_net": true}}}
+		drivers: driverIndex{map[string]bool{"e1000e": true, "ahci": true, "nvme": true}, map[string]bool{"virtio_net": true}}}
 }
 
 func testJob() Job {
@@ -67,8 +68,8 @@ func installed(name string, change func(*Job)) string {
 	if change != nil {
 		change(&j)
 	}
-	p := newPlan(j, Disk{Size: 20 << 30})
-	body, _, _ := p.Piece(len(p.pieces) - 1)
+	p := newImagePlan(j, Disk{Size: 20 << 30})
+	body, _, _ := p.OpenPiece(len(p.pieces) - 1)
 	head, _ := io.ReadAll(body)
 	return disk(name, "signature gpt", "content data 0", headLine(head))
 }
@@ -92,7 +93,7 @@ func TestDecide(t *testing.T) {
 		return disk(name, append(more, "signature LVM2_member", "content data 0")...)
 	}
 	cut := func(name string, more ...string) string {
-		return disk(name, append(more, "content data 0", headLine(mark))...)
+		return disk(name, append(more, "content data 0", headLine(inProgressMarker))...)
 	}
 	named := func(name string) func(*Job) { return func(j *Job) { j.Disk = name } }
 	again := func(name string) func(*Job) {
@@ -102,7 +103,7 @@ func TestDecide(t *testing.T) {
 		}
 	}
 	known := func(then func(*Job)) func(*Job) {
-		return func(j *Job) { j.Known = Identity{"sda1", 20 << 30}; then(j) }
+		return func(j *Job) { j.Known = DiskIdentity{"sda1", 20 << 30}; then(j) }
 	}
 	mounts := func(device string, then func(*Job)) func(*Job) {
 		return func(j *Job) { j.Mounts = []string{device}; then(j) }
@@ -166,7 +167,7 @@ func TestDecide(t *testing.T) {
 		{"reinstall and a mount by label", used("sda"), mounts("LABEL=data", again("")), "*nothing shows that it is*"},
 		{"reinstall after names have changed", used("sda") + used("sdb"), again("/dev/sda"), "*nothing shows that it is*"},
 		{"reinstall by ID", used("sda") + used("sdb"), again(byID), "erases /dev/sda"},
-		{"reinstall next to the old system", disk("sda") + installed("sdb", func(j *Job) { j.Image.head[2*sector+16]++ }), again(byID),
+		{"reinstall next to the old system", disk("sda") + installed("sdb", func(j *Job) { j.Image.head[2*sectorSize+16]++ }), again(byID),
 			"/dev/sdb * has an earlier installation*"},
 		{"reinstall, cut off", cut("sda") + used("sdb"), again(""), "writes /dev/sda"},
 		{"reinstall, written and not reported", installed("sda", again("")), again(""), "finished /dev/sda"},
@@ -197,7 +198,7 @@ func TestDecide(t *testing.T) {
 			if got := outcome(d); !matches(got, c.want) {
 				t.Errorf("got  %s\nwant %s", got, c.want)
 			}
-			if answer := string(d.Answer()); d.Refusal != nil && !matches(answer, "say "+d.Refusal.Cause+"; *\nwait\nend\n") {
+			if answer := string(d.ResponseBody()); d.Refusal != nil && !matches(answer, "say "+d.Refusal.Cause+"; *\nwait\nend\n") {
 				t.Errorf("the answer to a refusal is %q", answer)
 			}
 		})
@@ -219,18 +220,18 @@ func TestWhatStaysOnDisks(t *testing.T) {
 	if got := hex.EncodeToString(testJob().diskGUID()); got != "3280fe5d955c198ca3b0c44298fc1c14" {
 		t.Errorf("the disk's GUID is %s", got)
 	}
-	got := string(bytes.TrimRight(mark, "\x00"))
+	got := string(bytes.TrimRight(inProgressMarker, "\x00"))
 	if got != "Muster is writing this disk. It has no data, and gen serve writes it again.\n" {
 		t.Errorf("the mark is %q", got)
 	}
-	if receiptStart != "Muster wrote this disk.\n" {
-		t.Errorf("the receipt begins with %q", receiptStart)
+	if mbrTrailerMagic != "Muster wrote this disk.\n" {
+		t.Errorf("the receipt begins with %q", mbrTrailerMagic)
 	}
 }
 
 func TestBootEntry(t *testing.T) {
 	others := variable("Boot0000", "\x01\x00\x00\x00\x04\x00disk") + variable("Boot0001", "\x01\x00\x00\x00\x04\x00network")
-	ours := variable("Boot0007", "\x01\x00\x00\x00\x04\x00"+string(wide(entryName)))
+	ours := variable("Boot0007", "\x01\x00\x00\x00\x04\x00"+string(encodeUTF16(bootEntryName)))
 	for _, c := range []struct{ name, variables, order, wantEntry, wantOrder string }{
 		{"disk first", others, "\x00\x00\x01\x00", "Boot0002", "020000000100"},
 		{"network first", others, "\x01\x00\x00\x00", "Boot0002", "010002000000"},
@@ -240,7 +241,7 @@ func TestBootEntry(t *testing.T) {
 	} {
 		r := parsed(t, "uefi yes\n"+c.variables+variable("BootOrder", c.order)+variable("BootCurrent", "\x01\x00")+installed("sda", nil))
 		set := map[string][]byte{}
-		for line := range strings.Lines(string(Decide(testJob(), r).Answer())) {
+		for line := range strings.Lines(string(Decide(testJob(), r).ResponseBody())) {
 			if words := strings.Fields(line); words[0] == "variable" {
 				data, _ := base64.StdEncoding.DecodeString(words[2])
 				set[words[1]] = data[4:]
@@ -249,7 +250,7 @@ func TestBootEntry(t *testing.T) {
 		if got := hex.EncodeToString(set["BootOrder"]); got != c.wantOrder {
 			t.Errorf("%s: the order is %s, want %s", c.name, got, c.wantOrder)
 		}
-		if !bytes.Contains(set[c.wantEntry], wide(`\EFI\os\shimx64.efi`)) || fmt.Sprintf("Boot%04X",
+		if !bytes.Contains(set[c.wantEntry], encodeUTF16(`\EFI\os\shimx64.efi`)) || fmt.Sprintf("Boot%04X",
 			le.Uint16(set["BootNext"])) != c.wantEntry {
 			t.Errorf("%s: %s is not the next entry: %q", c.name, c.wantEntry, set)
 		}
@@ -263,7 +264,7 @@ func TestWrongReports(t *testing.T) {
 		reportText(disk("sda", "size -512")), reportText(disk("sda", "size 513")), reportText(disk("sda", "sector 0")),
 		reportText(disk("sda", "holds COLOR red")),
 		reportText(disk("sda", "head ?")), reportText(disk("sda") + disk("sda")), reportText(disk("../etc/passwd")),
-		reportText("product " + strings.Repeat("x", MaxReport) + "\n"),
+		reportText("product " + strings.Repeat("x", MaxReportSize) + "\n"),
 	} {
 		if _, err := ParseReport(text); err == nil {
 			t.Errorf("this is taken: %.200q", text)
@@ -282,12 +283,13 @@ func FuzzReport(f *testing.F) {
 		shown := fmt.Sprint(err)
 		if err == nil {
 			d := Decide(j, r)
-			if d.Plan != nil && (!d.Disk.free() || slices.ContainsFunc(d.Plan.pieces, func(p piece) bool {
-				return p.at < 0 || p.at+p.size > d.Disk.Size
+			if d.Plan != nil && (!d.Disk.isFree() || slices.ContainsFunc(d.Plan.pieces, func(p diskPiece) bool {
+				return p.offset < 0 || p.offset+p.size > d.Disk.Size
 			})) {
 				t.Errorf("%s would be written", d.Disk)
 			}
-			shown = fmt.Sprint(r.Product, r.NICs, r.Disks, *cmp.Or(d.Refusal, &Refusal{}), strings.ReplaceAll(string(d.Answer()), "\n", ""))
+			shown = fmt.Sprint(r.Product, r.NICs, r.Disks, *cmp.Or(d.Refusal, &Refusal{}),
+				strings.ReplaceAll(string(d.ResponseBody()), "\n", ""))
 		}
 		if strings.ContainsFunc(shown, func(r rune) bool { return r < ' ' || r > '~' }) {
 			t.Errorf("this is shown: %q", shown)
@@ -296,24 +298,24 @@ func FuzzReport(f *testing.F) {
 }
 
 func TestDriversOfAnImage(t *testing.T) {
-	d := drivers{map[string]bool{}, map[string]bool{}}
+	d := driverIndex{map[string]bool{}, map[string]bool{}}
 	d.scan([]byte("\x0d\x01e1000e.ko.zst\x00\x09\x00pigb.ko.xz\x01 \x0f\x01xhci-pci.ko\x00kernel/drivers/net/r8169.ko\n"))
-	if d.lack("r8169") {
+	if d.isMissing("r8169") {
 		t.Error("without a list of built-in drivers nothing is known")
 	}
 	d.scan([]byte("\x00virtio_net.file=drivers/net/virtio_net\x00"))
 	for name, want := range map[string]bool{"e1000e": false, "igb": false, "xhci_pci": false, "virtio_net": false, "": false,
 		"r8169": true, "e1000": true} {
-		if d.lack(name) != want {
+		if d.isMissing(name) != want {
 			t.Errorf("lack(%q) is not %v", name, want)
 		}
 	}
 }
 
 func FuzzBootLoaders(f *testing.F) {
-	boot := make([]byte, 4*sector)
+	boot := make([]byte, 4*sectorSize)
 	copy(boot[11:], "\x00\x02\x01\x01\x00\x01\x10\x00\x04\x00\xf8\x01\x00")
-	copy(boot[2*sector:], "EFI        \x10\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x02\x00")
+	copy(boot[2*sectorSize:], "EFI        \x10\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x02\x00")
 	f.Add(boot)
-	f.Fuzz(func(_ *testing.T, esp []byte) { _, _ = readLoaders(bytes.NewReader(esp), "x64") })
+	f.Fuzz(func(_ *testing.T, esp []byte) { _, _ = readEFILoaders(bytes.NewReader(esp), "x64") })
 }

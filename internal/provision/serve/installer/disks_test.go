@@ -8,7 +8,7 @@ import (
 
 const sdaText, sdaByID = "/dev/sda (M, serial sda1, 20 GiB)", "/dev/disk/by-id/ata-M_sda1"
 
-var sdaIdentity = Identity{"sda1", 20 << 30}
+var sdaIdentity = DiskIdentity{"sda1", 20 << 30}
 
 // data returns the lines of a disk with a signature.
 func data(name, signature string, more ...string) string {
@@ -27,7 +27,7 @@ func decideForAll(t *testing.T, job Job, report, want string) {
 	t.Helper()
 	job.Cluster, job.Node = "k8s", "n1"
 	job.Image, job.Seed = testImage(), testJob().Seed
-	job.Image.names = []string{"LABEL=root"}
+	job.Image.fileSystemTags = []string{"LABEL=root"}
 	for kind, j := range map[string]Job{"cloud-init": job, "own installer": withOwnInstaller(job)} {
 		if got := outcome(Decide(j, parsed(t, report))); !matches(got, want) {
 			t.Errorf("%s:\ngot  %s\nwant %s", kind, got, want)
@@ -38,14 +38,14 @@ func decideForAll(t *testing.T, job Job, report, want string) {
 func TestReinstallNeedsProof(t *testing.T) {
 	const unproven = "*nothing shows that it is the system disk of n1 => connect a blank disk; or, only if *, write disk: " +
 		sdaByID + " and *"
-	ceph, dead := data("sda", "ceph_bluestore"), Identity{"dead", 20 << 30}
+	ceph, dead := data("sda", "ceph_bluestore"), DiskIdentity{"dead", 20 << 30}
 	remains, again := data("sda", "gpt", "holds FS_LABEL_ENC root"), Job{Installed: true, Known: sdaIdentity, Reinstall: "r"}
 	const port = "/dev/disk/by-path/pci-0000:00:1f.2-ata-1"
 	inPort := data("sda", "xfs", "link "+port)
 	without := func(partitions ...int) string {
 		head := parsed(t, installed("sda", nil)).Disks[0].head
 		for _, n := range partitions {
-			clear(head[2*sector+n*entrySize:][:entrySize])
+			clear(head[2*sectorSize+n*gptEntrySize:][:gptEntrySize])
 		}
 		return data("sda", "gpt", headLine(head), "holds FS_TYPE xfs")
 	}
@@ -61,7 +61,7 @@ func TestReinstallNeedsProof(t *testing.T) {
 		{"the data disk has got its name", ceph, Job{Disk: "/dev/sda", Known: dead, Reinstall: "r"}, unproven},
 		{"a counter below /dev/disk", data("sda", "xfs", "link /dev/disk/by-diskseq/1"),
 			Job{Disk: "/dev/disk/by-diskseq/1", Reinstall: "r"}, unproven},
-		{"another namespace with the same serial", ceph, Job{Known: Identity{"sda1", 30 << 30}, Reinstall: "r"}, unproven},
+		{"another namespace with the same serial", ceph, Job{Known: DiskIdentity{"sda1", 30 << 30}, Reinstall: "r"}, unproven},
 		{"two disks with one serial", ceph + data("sdb", "xfs", "serial sda1"),
 			Job{Disk: "/dev/sda", Known: sdaIdentity, Reinstall: "r"}, unproven},
 		{"no serial", data("sda", "xfs", "serial "), Job{Reinstall: "r"}, unproven},
@@ -153,7 +153,7 @@ func TestNoSecondSystemInAMachine(t *testing.T) {
 	const erase, takeOut = " => take it out, or write disk: /dev/disk/by-id/ata-M_sdb1 and erase *", " => take it out, or remove *"
 	// Each build of an image has other partition GUIDs.
 	strangers := func(name string) string {
-		return installed(name, func(j *Job) { j.Cluster = "last year's"; j.Image.head[2*sector+16]++ })
+		return installed(name, func(j *Job) { j.Cluster = "last year's"; j.Image.head[2*sectorSize+16]++ })
 	}
 	root := data("sdb", "gpt", "holds FS_LABEL_ENC root")
 	for _, c := range []struct {
@@ -176,7 +176,7 @@ func TestNoSecondSystemInAMachine(t *testing.T) {
 
 func TestNotesOfOwnInstallers(t *testing.T) {
 	note := func(text string) string {
-		return "note " + base64.StdEncoding.EncodeToString(padded([]byte(text), sector))
+		return "note " + base64.StdEncoding.EncodeToString(padToMultiple([]byte(text), sectorSize))
 	}
 	system := func(text string) string { return data("sda", "gpt", "holds FS_LABEL_ENC boot", note(text)) }
 	request := Job{Reinstall: "r"}.requestID()
@@ -198,7 +198,7 @@ func TestNotesOfOwnInstallers(t *testing.T) {
 		{"and it is reinstalled", system("written k8s n1") + data("sdb", "xfs"), Job{Installed: true, Reinstall: "r"}, "erases /dev/sda"},
 		{"the first release was cut off", cut, Job{Begun: true}, "writes /dev/sda"},
 		{"and the record has gone on", cut, Job{}, "*is not blank*"},
-		{"and another disk was begun since", cut, Job{Begun: true, Known: Identity{"other", 1}}, "*is not blank*"},
+		{"and another disk was begun since", cut, Job{Begun: true, Known: DiskIdentity{"other", 1}}, "*is not blank*"},
 	} {
 		c.job.Cluster, c.job.Node = "k8s", "n1"
 		if got := outcome(Decide(withOwnInstaller(c.job), parsed(t, c.report))); !matches(got, c.want) {
@@ -210,8 +210,8 @@ func TestNotesOfOwnInstallers(t *testing.T) {
 func TestSeedIDIsTheSameForEveryRequest(t *testing.T) {
 	for _, request := range []string{"", "r"} {
 		d := parsed(t, installed("sda", func(j *Job) { j.Reinstall = request })).Disks[0]
-		seed := partitionsOf(d.head)[1]
-		if got := guidText([]byte(seed.guid)); got != SeedID("k8s", "n1") || strings.Count(got, "-") != 4 {
+		seed := parsePartitions(d.head)[1]
+		if got := formatGUID([]byte(seed.guid)); got != SeedID("k8s", "n1") || strings.Count(got, "-") != 4 {
 			t.Errorf("with the request %q the seed is %s", request, got)
 		}
 	}

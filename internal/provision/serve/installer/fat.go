@@ -8,8 +8,8 @@ import (
 	"unicode/utf16"
 )
 
-// fat reads an EFI system partition, by Microsoft's FAT specification of 2005.
-type fat struct {
+// fatReader reads an EFI system partition, by Microsoft's FAT specification of 2005.
+type fatReader struct {
 	from io.ReaderAt
 	// bits is the width of an entry of table: 12, 16 or 32.
 	bits              int64
@@ -19,17 +19,17 @@ type fat struct {
 
 type fatEntry struct {
 	name          string
-	folder        bool
+	isDir         bool
 	cluster, size int64
 }
 
-// maxFATRead limits a table, a folder or a boot loader.
-const maxFATRead = 64 << 20
+// maxFATReadSize limits a table, a folder or a boot loader.
+const maxFATReadSize = 64 << 20
 
-var errFAT = errors.New("it has no whole FAT file system")
+var errInvalidFAT = errors.New("it has no whole FAT file system")
 
-func openFAT(from io.ReaderAt) (*fat, error) {
-	boot, err := readAt(from, 0, sector)
+func openFAT(from io.ReaderAt) (*fatReader, error) {
+	boot, err := readAt(from, 0, sectorSize)
 	if err != nil {
 		return nil, err
 	}
@@ -42,16 +42,16 @@ func openFAT(from io.ReaderAt) (*fat, error) {
 	unit, rootSize := int64(le.Uint16(boot[11:])), int64(le.Uint16(boot[17:]))*32
 	tableAt, tableSize := int64(le.Uint16(boot[14:]))*unit, number(22, 36)*unit
 	rootAt := tableAt + int64(boot[16])*tableSize
-	f := &fat{from: from, bits: 16, data: rootAt + rootSize, clusterSize: int64(boot[13]) * unit}
-	if f.clusterSize < sector || tableSize > maxFATRead {
-		return nil, errFAT
+	f := &fatReader{from: from, bits: 16, data: rootAt + rootSize, clusterSize: int64(boot[13]) * unit}
+	if f.clusterSize < sectorSize || tableSize > maxFATReadSize {
+		return nil, errInvalidFAT
 	}
 	if f.table, err = readAt(from, tableAt, tableSize); err != nil {
 		return nil, err
 	}
 	if rootSize == 0 {
 		f.bits = 32
-		f.root, err = f.read(int64(le.Uint32(boot[44:])))
+		f.root, err = f.readClusterChain(int64(le.Uint32(boot[44:])))
 		return f, err
 	}
 	if (number(19, 32)*unit-f.data)/f.clusterSize < 4085 {
@@ -61,12 +61,12 @@ func openFAT(from io.ReaderAt) (*fat, error) {
 	return f, err
 }
 
-// read returns a chain of clusters.
-func (f *fat) read(cluster int64) (all []byte, err error) {
+// readClusterChain returns a chain of clusters.
+func (f *fatReader) readClusterChain(cluster int64) (all []byte, err error) {
 	for mask := int64(1)<<min(f.bits, 28) - 1; cluster >= 2 && cluster < mask-7; {
 		at := cluster * f.bits / 8
-		if at+(f.bits+7)/8 > int64(len(f.table)) || len(all) > maxFATRead {
-			return nil, errFAT
+		if at+(f.bits+7)/8 > int64(len(f.table)) || len(all) > maxFATReadSize {
+			return nil, errInvalidFAT
 		}
 		data, err := readAt(f.from, f.data+(cluster-2)*f.clusterSize, f.clusterSize)
 		if err != nil {
@@ -80,10 +80,10 @@ func (f *fat) read(cluster int64) (all []byte, err error) {
 	return all, nil
 }
 
-// fatEntries lists the bytes of a folder, with names in lower case.
-func fatEntries(folder []byte) (all []fatEntry) {
+// parseFATDirectory lists the bytes of a folder, with names in lower case.
+func parseFATDirectory(dir []byte) (all []fatEntry) {
 	var long []uint16
-	for e := range slices.Chunk(folder, 32) {
+	for e := range slices.Chunk(dir, 32) {
 		switch {
 		case len(e) < 32 || e[0] == 0:
 			return all
@@ -107,12 +107,12 @@ func fatEntries(folder []byte) (all []fatEntry) {
 	return all
 }
 
-// open returns the bytes of a file or folder in a folder, or nil if it is not there.
-func (f *fat) open(folder []byte, name string) ([]byte, error) {
-	for _, e := range fatEntries(folder) {
+// readEntry returns the bytes of a file or folder in a folder, or nil if it is not there.
+func (f *fatReader) readEntry(dir []byte, name string) ([]byte, error) {
+	for _, e := range parseFATDirectory(dir) {
 		if e.name == name {
-			data, err := f.read(e.cluster)
-			if !e.folder {
+			data, err := f.readClusterChain(e.cluster)
+			if !e.isDir {
 				data = data[:min(int64(len(data)), e.size)]
 			}
 			return data, err

@@ -89,9 +89,9 @@ func (m *loopMachine) answer(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	case last == "report":
 		m.decision = Decide(m.job, must(ParseReport(body)))
-		must(w.Write(m.decision.Answer()))
+		must(w.Write(m.decision.ResponseBody()))
 	case strings.Contains(r.URL.Path, "/piece/"):
-		piece, _, _ := m.decision.Plan.Piece(must(strconv.Atoi(last)))
+		piece, _, _ := m.decision.Plan.OpenPiece(must(strconv.Atoi(last)))
 		must(io.Copy(w, piece))
 	default:
 		m.told += fmt.Sprintf("%s: %s\n", last, body)
@@ -126,7 +126,7 @@ func TestBothScriptsOnRealDisks(t *testing.T) {
 	erase := func(mounts ...string) func(*Job) {
 		return func(j *Job) {
 			j.Reinstall, j.Mounts = "request", mounts
-			j.Known = Identity{"a", 160 * mib}
+			j.Known = DiskIdentity{"a", 160 * mib}
 		}
 	}
 	for _, c := range []struct {
@@ -278,7 +278,7 @@ func TestLabelsOfAnImage(t *testing.T) {
 	tinyimage.Run(t, "mkfs.ext4", "-q", "-O", "^has_journal", "-L", "cloudimg-rootfs", root)
 	image := must(open(t, tinyimage.Image{BIOS: true, RootMiB: 2, Root: must(os.ReadFile(root))}.Write(t)))
 	id := strings.TrimSpace(tinyimage.Run(t, "blkid", "-p", "-o", "value", "-s", "UUID", root))
-	if got := strings.Join(image.names, " "); got != "UUID="+id+" LABEL=cloudimg-rootfs" {
+	if got := strings.Join(image.fileSystemTags, " "); got != "UUID="+id+" LABEL=cloudimg-rootfs" {
 		t.Errorf("got %s", got)
 	}
 }
@@ -304,7 +304,7 @@ func TestGuardRestartsWhenGenIsGone(t *testing.T) {
 		t.Error("a refused machine does not restart 15 minutes after the last answer")
 	}
 	m.job.Reinstall = "request"
-	m.job.Known = Identity{"a", 160 * mib}
+	m.job.Known = DiskIdentity{"a", 160 * mib}
 	if restarts(2000, false) || restarts(9000, true) {
 		t.Error("it restarts with a disk that is begun")
 	}

@@ -32,11 +32,11 @@ connect`)
 // glibc's loader is what refuses a processor, and it says which levels this one has.
 func TestLevelsAreThoseOfGlibc(t *testing.T) {
 	r := must(ParseReport([]byte(inScript(t, "BLOCK=$WORK; report 2>/dev/null") + "\n")))
-	if (len(r.flags) > 0) != (runtime.GOARCH == "amd64") {
-		t.Fatalf("the flags of %s are %q", runtime.GOARCH, r.flags)
+	if (len(r.cpuFlags) > 0) != (runtime.GOARCH == "amd64") {
+		t.Fatalf("the flags of %s are %q", runtime.GOARCH, r.cpuFlags)
 	}
 	help := tinyimage.Run(t, "ld.so", "--help")
-	for level := range cpuLevels {
+	for level := range cpuFlagsByLevel {
 		if refusal := r.CheckProcessor(level); (refusal != nil) != strings.Contains(help, level+"\n") {
 			t.Errorf("%s: got %v, and glibc says:\n%s", level, refusal, help)
 		}

@@ -23,15 +23,15 @@ type Image struct {
 	disk               io.ReaderAt
 	// head is the first MiB. body is the rest, up to end, where the last partition ends.
 	head []byte
-	body []piece
+	body []diskPiece
 	end  int64
 	gpt  bool
-	// names are the labels and UUIDs of its file systems, as fstab has them.
-	names []string
+	// fileSystemTags are the labels and UUIDs of its file systems, as fstab has them.
+	fileSystemTags []string
 
 	bios    bool
-	loaders []loader
-	drivers drivers
+	loaders []efiLoader
+	drivers driverIndex
 }
 
 func init() {
@@ -65,7 +65,7 @@ func (i *Image) read(ctx context.Context, from osimage.Image) error {
 		}
 		i.disk = disk
 	}
-	if err := i.readTable(from.Size); err != nil {
+	if err := i.readPartitionTable(from.Size); err != nil {
 		return err
 	}
 	return i.readBody(ctx)
@@ -86,32 +86,33 @@ func openQCOW2(file io.ReaderAt) (io.ReaderAt, error) {
 // Close ends the use of the image and of all its plans.
 func (i *Image) Close() error { return i.file.Close() }
 
-func (i *Image) readTable(size int64) (err error) {
+func (i *Image) readPartitionTable(size int64) (err error) {
 	if i.head, err = readAt(i.disk, 0, mib); err != nil {
 		return err
 	}
-	if len(partitionsOf(i.head)) == 0 {
+	if len(parsePartitions(i.head)) == 0 {
 		return errors.New("it has no partitions: take the system's cloud image")
 	}
-	t, gpt := readTable(i.head)
+	t, gpt := parseGPT(i.head)
 	damaged := errors.New("its partition table is damaged or full: get the image again, or take another")
-	if (!gpt && freeRecord(i.head) == nil) ||
-		(gpt && (crc32.ChecksumIEEE(t.entries) != le.Uint32(t.header[atEntriesCRC:]) || t.freeEntry() == nil)) {
+	if (!gpt && findFreeMBRRecord(i.head) == nil) ||
+		(gpt && (crc32.ChecksumIEEE(t.entries) != le.Uint32(t.header[entriesCRCOffset:]) || t.freeEntry() == nil)) {
 		return damaged
 	}
 	i.gpt, i.end = gpt, mib
-	for _, p := range partitionsOf(i.head) {
-		if p.first > p.last || p.last >= uint64(size/sector) {
+	for _, p := range parsePartitions(i.head) {
+		if p.first > p.last || p.last >= uint64(size/sectorSize) {
 			return damaged
 		}
-		i.end = max(i.end, int64(p.last+1)*sector)
-		i.names = append(i.names, fileSystemNames(io.NewSectionReader(i.disk, int64(p.first)*sector, int64(p.last-p.first+1)*sector))...)
+		i.end = max(i.end, int64(p.last+1)*sectorSize)
+		i.fileSystemTags = append(i.fileSystemTags,
+			readFileSystemTags(io.NewSectionReader(i.disk, int64(p.first)*sectorSize, int64(p.last-p.first+1)*sectorSize))...)
 	}
 	// parted puts 75 bytes of code that boots nothing into a new MBR.
 	i.bios = i.architecture == "amd64" && !isZero(i.head[80:440])
-	if esp, found := t.esp(); found {
-		part := io.NewSectionReader(i.disk, int64(esp.first)*sector, int64(esp.last-esp.first+1)*sector)
-		if i.loaders, err = readLoaders(part, architectures[i.architecture].efi); err != nil {
+	if esp, found := t.findESP(); found {
+		part := io.NewSectionReader(i.disk, int64(esp.first)*sectorSize, int64(esp.last-esp.first+1)*sectorSize)
+		if i.loaders, err = readEFILoaders(part, architectures[i.architecture].efi); err != nil {
 			return fmt.Errorf("its EFI system partition cannot be read: %w; get the image again, or take another", err)
 		}
 	}
@@ -119,19 +120,19 @@ func (i *Image) readTable(size int64) (err error) {
 }
 
 func (i *Image) readBody(ctx context.Context) error {
-	i.drivers = drivers{map[string]bool{}, map[string]bool{}}
-	buffer := make([]byte, maxPiece)
-	for at := int64(mib); at < i.end && ctx.Err() == nil; at += maxPiece {
-		data := buffer[:min(maxPiece, i.end-at)]
+	i.drivers = driverIndex{map[string]bool{}, map[string]bool{}}
+	buffer := make([]byte, maxPieceSize)
+	for at := int64(mib); at < i.end && ctx.Err() == nil; at += maxPieceSize {
+		data := buffer[:min(maxPieceSize, i.end-at)]
 		if _, err := io.ReadFull(io.NewSectionReader(i.disk, at, int64(len(data))), data); err != nil {
 			return fmt.Errorf("it cannot be read at %d MiB: %w; get it again", at/mib, err)
 		}
 		if isZero(data) {
-			i.body = append(i.body, zeros(at, int64(len(data))))
+			i.body = append(i.body, newZeroPiece(at, int64(len(data))))
 			continue
 		}
 		i.drivers.scan(data)
-		i.body = append(i.body, piece{at, int64(len(data)), md5.Sum(data), i.disk, at})
+		i.body = append(i.body, diskPiece{at, int64(len(data)), md5.Sum(data), i.disk, at})
 	}
 	return ctx.Err()
 }

@@ -7,34 +7,34 @@ import (
 
 // Images of old systems, such as CentOS 7, have only an MBR, and boot only by BIOS.
 const (
-	atDiskSignature, atRecords, recordSize = 440, 446, 16
-	// mbrLimit is how far an MBR can count.
-	mbrLimit = 1 << 32 * sector
-	// receiptStart begins the last sector of such a disk, which goes on with what a GPT has as its GUID, and with the
+	mbrSignatureOffset, mbrRecordsOffset, mbrRecordSize = 440, 446, 16
+	// maxMBRDiskSize is how far an MBR can count.
+	maxMBRDiskSize = 1 << 32 * sectorSize
+	// mbrTrailerMagic begins the last sector of such a disk, which goes on with what a GPT has as its GUID, and with the
 	// seed's first sector. Later releases have to know it too.
-	receiptStart = "Muster wrote this disk.\n"
+	mbrTrailerMagic = "Muster wrote this disk.\n"
 )
 
-// partitionsOf returns the partitions of a GPT or an MBR.
-func partitionsOf(head []byte) (all []partition) {
-	t, found := readTable(head)
-	if found || len(head) < sector || string(head[sector-2:sector]) != "\x55\xaa" {
+// parsePartitions returns the partitions of a GPT or an MBR.
+func parsePartitions(head []byte) (all []partition) {
+	t, found := parseGPT(head)
+	if found || len(head) < sectorSize || string(head[sectorSize-2:sectorSize]) != "\x55\xaa" {
 		return t.partitions()
 	}
 	for n := range 4 {
-		record := head[atRecords+n*recordSize:]
+		record := head[mbrRecordsOffset+n*mbrRecordSize:]
 		first := uint64(le.Uint32(record[8:]))
 		if record[4] != 0 {
-			all = append(all, partition{n + 1, string(record[4:5]), string(head[atDiskSignature:][:4]), first,
+			all = append(all, partition{n + 1, string(record[4:5]), string(head[mbrSignatureOffset:][:4]), first,
 				first + uint64(le.Uint32(record[12:])) - 1, ""})
 		}
 	}
 	return all
 }
 
-// freeRecord returns nil if the MBR is full, or only protects a GPT.
-func freeRecord(head []byte) (free []byte) {
-	for record := range slices.Chunk(head[atRecords:sector-2], recordSize) {
+// findFreeMBRRecord returns nil if the MBR is full, or only protects a GPT.
+func findFreeMBRRecord(head []byte) (free []byte) {
+	for record := range slices.Chunk(head[mbrRecordsOffset:sectorSize-2], mbrRecordSize) {
 		if record[4] == 0xee {
 			return nil
 		} else if record[4] == 0 && free == nil {
@@ -44,22 +44,22 @@ func freeRecord(head []byte) (free []byte) {
 	return free
 }
 
-// fitMBR is fitTable for an image without a GPT.
-func fitMBR(imageHead, diskGUID []byte, seed partition) (head, tail []byte) {
+// addSeedToMBR is resizeGPT for an image without a GPT.
+func addSeedToMBR(imageHead, diskGUID []byte, seed partition) (head, tail []byte) {
 	const linuxByLBA = "\x00\xfe\xff\xff\x83\xfe\xff\xff"
 	head, tail = bytes.Clone(imageHead), make([]byte, mib)
-	copy(freeRecord(head), le.AppendUint32(le.AppendUint32([]byte(linuxByLBA), uint32(seed.first)), uint32(seed.last-seed.first+1)))
-	copy(tail[mib-sector:], le.AppendUint64(append([]byte(receiptStart), diskGUID...), seed.first))
+	copy(findFreeMBRRecord(head), le.AppendUint32(le.AppendUint32([]byte(linuxByLBA), uint32(seed.first)), uint32(seed.last-seed.first+1)))
+	copy(tail[mib-sectorSize:], le.AppendUint64(append([]byte(mbrTrailerMagic), diskGUID...), seed.first))
 	return head, tail
 }
 
 // guid returns that of the disk's GPT or receipt. A receipt counts as long as the MBR has the seed's partition.
 func (d Disk) guid() []byte {
-	if t, found := readTable(d.head); found {
-		return t.header[atDiskGUID:][:16]
+	if t, found := parseGPT(d.head); found {
+		return t.header[diskGUIDOffset:][:16]
 	}
-	if rest, found := bytes.CutPrefix(d.tail, []byte(receiptStart)); found && len(rest) >= 24 &&
-		slices.ContainsFunc(partitionsOf(d.head), func(p partition) bool { return p.first == le.Uint64(rest[16:]) }) {
+	if rest, found := bytes.CutPrefix(d.tail, []byte(mbrTrailerMagic)); found && len(rest) >= 24 &&
+		slices.ContainsFunc(parsePartitions(d.head), func(p partition) bool { return p.first == le.Uint64(rest[16:]) }) {
 		return rest[:16]
 	}
 	return nil

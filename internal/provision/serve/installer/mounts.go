@@ -11,47 +11,47 @@ import (
 )
 
 var (
-	// escape matches a byte as fstab writes it, or as udev does.
-	escape = regexp.MustCompile(`\\([0-3][0-7]{2}|x[0-9a-fA-F]{2})`)
-	// linkByContent matches the links that udev makes of fstab's tags.
-	linkByContent = regexp.MustCompile(`^/dev/disk/by-(label|uuid|partlabel|partuuid)/(.*)$`)
-	tagged        = regexp.MustCompile(`^(LABEL|UUID|PARTLABEL|PARTUUID|ID)="?(.*?)"?$`)
-	// partitionEnding follows a link of the whole disk.
-	partitionEnding = regexp.MustCompile(`-part([0-9]+|/.*)$`)
-	// stacked matches the devices of LVM, LUKS, RAID and bcache, which the installer does not start.
-	stacked = regexp.MustCompile(`^/dev/(disk/by-id/(dm|md|lvm)-|(md|dm-|bcache)[0-9]|[^/]+/[^/]+$)`)
-	// container matches the signatures of their members.
-	container = regexp.MustCompile(`^TYPE=(LVM2_member|crypto_LUKS|bcache|\w+_raid_member)$`)
+	// escapedBytePattern matches a byte as fstab writes it, or as udev does.
+	escapedBytePattern = regexp.MustCompile(`\\([0-3][0-7]{2}|x[0-9a-fA-F]{2})`)
+	// tagLinkPattern matches the links that udev makes of fstab's tags.
+	tagLinkPattern  = regexp.MustCompile(`^/dev/disk/by-(label|uuid|partlabel|partuuid)/(.*)$`)
+	fstabTagPattern = regexp.MustCompile(`^(LABEL|UUID|PARTLABEL|PARTUUID|ID)="?(.*?)"?$`)
+	// partitionSuffixPattern follows a link of the whole disk.
+	partitionSuffixPattern = regexp.MustCompile(`-part([0-9]+|/.*)$`)
+	// stackedDevicePattern matches the devices of LVM, LUKS, RAID and bcache, which the installer does not start.
+	stackedDevicePattern = regexp.MustCompile(`^/dev/(disk/by-id/(dm|md|lvm)-|(md|dm-|bcache)[0-9]|[^/]+/[^/]+$)`)
+	// containerSignaturePattern matches the signatures of their members.
+	containerSignaturePattern = regexp.MustCompile(`^TYPE=(LVM2_member|crypto_LUKS|bcache|\w+_raid_member)$`)
 )
 
 func unescape(text string) string {
-	return escape.ReplaceAllStringFunc(text, func(code string) string {
+	return escapedBytePattern.ReplaceAllStringFunc(text, func(code string) string {
 		b, _ := strconv.ParseUint("0"+code[1:], 0, 8) // the pattern takes only bytes
 		return string([]byte{byte(b)})
 	})
 }
 
-// canonical returns a mount's device as TAG=NAME, or as a clean path.
-func canonical(device string) string {
-	if found := tagged.FindStringSubmatch(device); found != nil && found[1] == "ID" {
+// canonicalDevice returns a mount's device as TAG=NAME, or as a clean path.
+func canonicalDevice(device string) string {
+	if found := fstabTagPattern.FindStringSubmatch(device); found != nil && found[1] == "ID" {
 		return "/dev/disk/by-id/" + found[2]
 	} else if found != nil {
 		return found[1] + "=" + unescape(found[2])
 	}
 	device = path.Clean(device)
-	if found := linkByContent.FindStringSubmatch(device); found != nil {
+	if found := tagLinkPattern.FindStringSubmatch(device); found != nil {
 		return strings.ToUpper(found[1]) + "=" + unescape(found[2])
 	}
 	return device
 }
 
-// names reports whether a canonical device is the disk, one of its partitions, or a file system on them.
-func (d Disk) names(device string) bool {
+// containsDevice reports whether a canonical device is the disk, one of its partitions, or a file system on them.
+func (d Disk) containsDevice(device string) bool {
 	has := func(name string) bool {
-		return slices.ContainsFunc(d.holds, func(held string) bool { return strings.EqualFold(held, name) })
+		return slices.ContainsFunc(d.contentTags, func(held string) bool { return strings.EqualFold(held, name) })
 	}
 	pool, _, _ := strings.Cut(device, "/")
-	return d.is(device) || d.is(partitionEnding.ReplaceAllString(device, "")) || d.hasPartition(device) ||
+	return d.hasName(device) || d.hasName(partitionSuffixPattern.ReplaceAllString(device, "")) || d.hasPartition(device) ||
 		has(device) || (has("TYPE=zfs_member") && has("LABEL="+pool))
 }
 
@@ -65,63 +65,64 @@ func (d Disk) hasPartition(device string) bool {
 	return found && number != "" && strings.Trim(number, "0123456789") == ""
 }
 
-// hasSerialOf is for links that the installed system has and the installer lacks, such as scsi-SATA_MODEL_SERIAL.
-func (d Disk) hasSerialOf(device string) bool {
-	link := partitionEnding.ReplaceAllString(device, "")
+// matchesSerialInLink is for links that the installed system has and the installer lacks, such as scsi-SATA_MODEL_SERIAL.
+func (d Disk) matchesSerialInLink(device string) bool {
+	link := partitionSuffixPattern.ReplaceAllString(device, "")
 	link = strings.TrimSuffix(link, "_1") // the first namespace of NVMe
 	return d.Serial != "" && strings.HasPrefix(link, "/dev/disk/by-id/") &&
 		(strings.HasSuffix(link, "_"+d.Serial) || strings.HasSuffix(link, "-"+d.Serial))
 }
 
-func isFound(device string, all []Disk) bool {
-	return slices.ContainsFunc(all, func(d Disk) bool { return d.names(device) })
+func isDeviceOnAnyDisk(device string, all []Disk) bool {
+	return slices.ContainsFunc(all, func(d Disk) bool { return d.containsDevice(device) })
 }
 
-// missesKernelName reports whether a mount has a kernel's name that no disk has now. When the system's disk has died,
+// hasMissingKernelDevice reports whether a mount has a kernel's name that no disk has now. When the system's disk has died,
 // the disk of that mount has got another.
-func (j Job) missesKernelName(all []Disk) bool {
+func (j Job) hasMissingKernelDevice(all []Disk) bool {
 	return slices.ContainsFunc(j.Mounts, func(mount string) bool {
-		device := canonical(mount)
-		return kernelName.MatchString(device) && !isFound(device, all)
+		device := canonicalDevice(mount)
+		return kernelNamePattern.MatchString(device) && !isDeviceOnAnyDisk(device, all)
 	})
 }
 
-// mountOf returns a mount that names the disk, or nothing.
-func (j Job) mountOf(d Disk, all []Disk) string {
+// findMountOnDisk returns a mount that names the disk, or nothing.
+func (j Job) findMountOnDisk(d Disk, all []Disk) string {
 	for _, mount := range j.Mounts {
-		device := canonical(mount)
-		if d.names(device) || (!isFound(device, all) && d.hasSerialOf(device)) {
+		device := canonicalDevice(mount)
+		if d.containsDevice(device) || (!isDeviceOnAnyDisk(device, all) && d.matchesSerialInLink(device)) {
 			return mount
 		}
 	}
 	return ""
 }
 
-// mayHide reports whether a disk can have file systems that the installer does not see.
-func (d Disk) mayHide() bool {
-	return !d.free() && (d.content == "unreadable" || d.signature == "several signatures" ||
-		slices.ContainsFunc(d.holds, container.MatchString))
+// mayHideFileSystems reports whether a disk can have file systems that the installer does not see.
+func (d Disk) mayHideFileSystems() bool {
+	return !d.isFree() && (d.content == "unreadable" || d.signature == "several signatures" ||
+		slices.ContainsFunc(d.contentTags, containerSignaturePattern.MatchString))
 }
 
 // checkMounts refuses a disk that a mount names, or that may hide a mount which is found nowhere. If other disks may
 // hide it as well, only the owner can tell, by naming the system's disk.
 func (j Job) checkMounts(d Disk, all []Disk) *Refusal {
-	if mount := j.mountOf(d, all); mount != "" {
-		return refuse("give the system and the mount a disk each, both by their names below /dev/disk/by-id",
-			"%s is never written, because the spec mounts it as %s", d, printable(mount, 200))
+	if mount := j.findMountOnDisk(d, all); mount != "" {
+		return newRefusal("give the system and the mount a disk each, both by their names below /dev/disk/by-id",
+			"%s is never written, because the spec mounts it as %s", d, sanitizeLine(mount, 200))
 	}
-	if !d.mayHide() || (lastingName.MatchString(j.Disk) && len(filter(all, Disk.mayHide)) > 1) {
+	if !d.mayHideFileSystems() || (persistentNamePattern.MatchString(j.Disk) && len(filterDisks(all, Disk.mayHideFileSystems)) > 1) {
 		return nil
 	}
 	for _, mount := range j.Mounts {
-		device := canonical(mount)
+		device := canonicalDevice(mount)
 		isOwnPartition := device == "PARTLABEL="+spec.DataPartition || strings.HasPrefix(device, "PARTLABEL="+spec.VolumePrefix)
 		if isOwnPartition && d.content != "unreadable" { // it is never inside LVM, LUKS or RAID
 			continue
 		}
-		if (tagged.MatchString(device) || stacked.MatchString(device)) && !isFound(device, all) {
-			return refuse("name the system's disk by its ID, and connect the disk of that mount or take the mount out of the spec",
-				"%s is not written, because the spec mounts %s, which may be on it: it %s", d, printable(mount, 200), d.state())
+		if (fstabTagPattern.MatchString(device) || stackedDevicePattern.MatchString(device)) && !isDeviceOnAnyDisk(device, all) {
+			return newRefusal("name the system's disk by its ID, and connect the disk of that mount or take the mount out of the spec",
+				"%s is not written, because the spec mounts %s, which may be on it: it %s", d, sanitizeLine(mount, 200),
+				d.describeContents())
 		}
 	}
 	return nil

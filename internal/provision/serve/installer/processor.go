@@ -6,18 +6,19 @@ import (
 	"strings"
 )
 
-const flagsOfV2 = "cx16 lahf_lm popcnt pni sse4_1 sse4_2 ssse3"
+const x86V2Flags = "cx16 lahf_lm popcnt pni sse4_1 sse4_2 ssse3"
 
-// cpuLevels are the levels of the x86-64 psABI, in the words of /proc/cpuinfo: pni is SSE3, and abm is LZCNT.
-var cpuLevels = map[string]string{
-	"x86-64-v2": flagsOfV2,
-	"x86-64-v3": flagsOfV2 + " abm avx avx2 bmi1 bmi2 f16c fma movbe xsave",
+// cpuFlagsByLevel are the levels of the x86-64 psABI, in the words of /proc/cpuinfo: pni is SSE3, and abm is LZCNT.
+var cpuFlagsByLevel = map[string]string{
+	"x86-64-v2": x86V2Flags,
+	"x86-64-v3": x86V2Flags + " abm avx avx2 bmi1 bmi2 f16c fma movbe xsave",
 }
 
 // CheckProcessor refuses a processor that is known to be below a level. The level may be empty.
 func (r *Report) CheckProcessor(level string) *Refusal {
-	lacking := slices.DeleteFunc(strings.Fields(cpuLevels[level]), func(flag string) bool { return slices.Contains(r.flags, flag) })
-	if len(r.flags) == 0 || len(lacking) == 0 {
+	lacking := slices.DeleteFunc(strings.Fields(cpuFlagsByLevel[level]),
+		func(flag string) bool { return slices.Contains(r.cpuFlags, flag) })
+	if len(r.cpuFlags) == 0 || len(lacking) == 0 {
 		return nil
 	}
 	return &Refusal{

@@ -22,7 +22,7 @@ func TestReinstallKeepsDataOfReleases(t *testing.T) {
 	job.Reinstall = "a later request"
 	for _, image := range images {
 		t.Run(filepath.Base(image), func(t *testing.T) {
-			before, _ := look(t, image).Disks[0].entry(spec.DataPartition)
+			before, _ := look(t, image).Disks[0].findPartition(spec.DataPartition)
 			data := part(t, image, before.start(), before.end()-before.start())
 			if !bytes.HasPrefix(data, []byte("data of a user.")) {
 				t.Fatal("the data partition was not found")
@@ -36,7 +36,7 @@ func TestReinstallKeepsDataOfReleases(t *testing.T) {
 				apply(t, decision.Plan, n, image)
 			}
 
-			after, _ := look(t, image).Disks[0].entry(spec.DataPartition)
+			after, _ := look(t, image).Disks[0].findPartition(spec.DataPartition)
 			if after.guid != before.guid || !bytes.Equal(data, part(t, image, after.start(), after.end()-after.start())) {
 				t.Errorf("the data partition has changed: it was %+v and is %+v", before, after)
 			}

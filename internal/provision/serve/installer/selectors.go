@@ -5,52 +5,54 @@ import (
 	"strings"
 )
 
-// selects reports whether selectors have a say in the choice of the system's disk.
-func (j Job) selects() bool { return j.Disk == "" && (j.Selector != nil || len(j.Volumes) > 0) }
+// usesDiskSelectors reports whether selectors have a say in the choice of the system's disk.
+func (j Job) usesDiskSelectors() bool {
+	return j.Disk == "" && (j.Selector != nil || len(j.Volumes) > 0)
+}
 
-// volumesFor returns the mounts that have no disk yet, and whose selectors match this one.
-func (j Job) volumesFor(d Disk, all []Disk) (paths []string) {
+// unassignedMountsMatching returns the mounts that have no disk yet, and whose selectors match this one.
+func (j Job) unassignedMountsMatching(d Disk, all []Disk) (paths []string) {
 	for _, v := range j.Volumes {
-		if v.DiskSelector.Matcher().Matches(d.Size, d.kind) && !isFound(v.FstabSource(), all) {
+		if v.DiskSelector.Matcher().Matches(d.Size, d.kind) && !isDeviceOnAnyDisk(v.FstabSource(), all) {
 			paths = append(paths, v.Path.V)
 		}
 	}
 	return paths
 }
 
-// isFirstOfEquals reports whether the free disks are all alike, and one more than the mounts need. Then it does not
+// isFirstOfIdenticalDisks reports whether the free disks are all alike, and one more than the mounts need. Then it does not
 // matter which gets the system, and a BIOS most likely boots the first.
-func (j Job) isFirstOfEquals(d Disk, free, all []Disk) bool {
-	alike := filter(free, func(other Disk) bool { return other.Size == d.Size && other.kind == d.kind })
-	return len(alike) == len(free) && len(free) == len(j.volumesFor(d, all))+1 && free[0].Device == d.Device
+func (j Job) isFirstOfIdenticalDisks(d Disk, free, all []Disk) bool {
+	alike := filterDisks(free, func(other Disk) bool { return other.Size == d.Size && other.kind == d.kind })
+	return len(alike) == len(free) && len(free) == len(j.unassignedMountsMatching(d, all))+1 && free[0].Device == d.Device
 }
 
-// chooseBySelectors returns a free disk, or one that has had the node's system. That selectors leave only one disk says
+// selectDiskBySelectors returns a free disk, or one that has had the node's system. That selectors leave only one disk says
 // nothing about its data, so no other disk is chosen, and none is offered for erasing.
-func (j Job) chooseBySelectors(fixed, all []Disk) (Disk, *Refusal) {
-	matching := filter(fixed, func(d Disk) bool { return j.Selector == nil || j.Selector.Matches(d.Size, d.kind) })
-	spare := func(d Disk) bool { return d.free() && len(j.volumesFor(d, all)) == 0 }
-	former := func(d Disk) bool { return (j.Installed || j.Begun) && j.isKnown(d, all) && j.hasRemains(d) }
-	surplus := func(d Disk) bool { return j.isFirstOfEquals(d, filter(matching, Disk.free), all) }
-	refusal := refuse("connect a blank disk, correct the selectors, or write a disk's name as disk of "+j.Node,
+func (j Job) selectDiskBySelectors(fixed, all []Disk) (Disk, *Refusal) {
+	matching := filterDisks(fixed, func(d Disk) bool { return j.Selector == nil || j.Selector.Matches(d.Size, d.kind) })
+	spare := func(d Disk) bool { return d.isFree() && len(j.unassignedMountsMatching(d, all)) == 0 }
+	former := func(d Disk) bool { return (j.Installed || j.Begun) && j.isKnownDisk(d, all) && j.hasOSRemnants(d) }
+	surplus := func(d Disk) bool { return j.isFirstOfIdenticalDisks(d, filterDisks(matching, Disk.isFree), all) }
+	refusal := newRefusal("connect a blank disk, correct the selectors, or write a disk's name as disk of "+j.Node,
 		"the selectors leave no blank, fixed disk for the system")
-	for _, keep := range []func(Disk) bool{j.hasNode, Disk.marked, spare, former, surplus} {
-		candidates := filter(matching, keep)
+	for _, keep := range []func(Disk) bool{j.isInstalledOn, Disk.hasInterruptedInstall, spare, former, surplus} {
+		candidates := filterDisks(matching, keep)
 		if len(candidates) == 1 {
 			return candidates[0], nil
 		}
 		if len(candidates) > 1 {
-			refusal = refuse("write a narrower diskSelector, or a disk's name as disk of "+j.Node,
+			refusal = newRefusal("write a narrower diskSelector, or a disk's name as disk of "+j.Node,
 				"the selectors leave %d disks for the system", len(candidates))
 			break
 		}
 	}
 	for _, d := range all {
-		text := fmt.Sprintf("%s (size: %dM, %s) %s", d.Name(), d.Size/1e6, d.kind, d.condition())
-		if mounts := j.volumesFor(d, all); len(mounts) > 0 && d.free() {
+		text := fmt.Sprintf("%s (size: %dM, %s) %s", d.Name(), d.Size/1e6, d.kind, d.describeContentsAndKind())
+		if mounts := j.unassignedMountsMatching(d, all); len(mounts) > 0 && d.isFree() {
 			text += ", and matches the mount " + mounts[0]
 		}
-		if j.mountOf(d, all) != "" {
+		if j.findMountOnDisk(d, all) != "" {
 			text += ", and the spec names it"
 		}
 		refusal.disks = append(refusal.disks, text)

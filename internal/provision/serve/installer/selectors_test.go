@@ -50,8 +50,8 @@ func TestSelectors(t *testing.T) {
 			if !matches(outcome(d), c.want) || d.Offered {
 				t.Errorf("%s: %s; offered: %t", c.name, outcome(d), d.Offered)
 			}
-			if strings.HasPrefix(c.want, "the selectors") && strings.Count(string(d.Answer()), "(size: 21474M, ") != len(r.Disks) {
-				t.Errorf("%s: a disk is not listed:\n%s", c.name, d.Answer())
+			if strings.HasPrefix(c.want, "the selectors") && strings.Count(string(d.ResponseBody()), "(size: 21474M, ") != len(r.Disks) {
+				t.Errorf("%s: a disk is not listed:\n%s", c.name, d.ResponseBody())
 			}
 		}
 	}

@@ -1,8 +1,8 @@
 // Package installer writes the cloud image of any cloud-init system to a machine that has booted from the network.
 //
 // The machine runs the kernel and initrd of Debian's installer, and a second initrd with disk drivers and install.sh.
-// That script makes two calls below Boot.URL. POST report has what ParseReport reads, and gets Decision.Answer or Wait.
-// GET piece/ID/N gets Plan.Piece. After the last piece, and after any failure, the script reports again. All that
+// That script makes two calls below Boot.URL. POST report has what ParseReport reads, and gets Decision.ResponseBody or Wait.
+// GET piece/ID/N gets Plan.OpenPiece. After the last piece, and after any failure, the script reports again. All that
 // Decide has to know about earlier tries is on the disk, so the script and the server may stop at any moment.
 //
 // A system with an installer of its own makes the same calls from netboot's guard, so Decide chooses all disks.
@@ -31,7 +31,7 @@ import (
 //go:embed install.sh
 var installScript string
 
-var script = []byte(netboot.DiskShellFunctions + installScript)
+var initScript = []byte(netboot.DiskShellFunctions + installScript)
 
 // architectures have the ending of the names of UEFI programs, and the kernel's consoles. On arm64 the firmware names
 // the console.
@@ -40,43 +40,43 @@ var architectures = map[string]struct{ machine, efi, consoles string }{
 	"arm64": {"aarch64", "aa64", ""},
 }
 
-// diskModules are the drivers of local disks with all that they need; Debian's initrd has only those for USB and MMC.
+// diskModulesPattern are the drivers of local disks with all that they need; Debian's initrd has only those for USB and MMC.
 // Fibre Channel and iSCSI are left out, because other machines may use such disks.
-const diskModules = `(drivers/(ata/.*|nvme/(common/.*|host/nvme(-core)?)|block/(virtio_blk|xen-blkfront|mtip32xx/.*)|ufs/.*` +
+const diskModulesPattern = `(drivers/(ata/.*|nvme/(common/.*|host/nvme(-core)?)|block/(virtio_blk|xen-blkfront|mtip32xx/.*)|ufs/.*` +
 	`|message/fusion/mpt(base|sas|scsih|spi)|pci/controller/vmd|virtio/virtio_mmio` +
 	`|scsi/((aacraid|arcmsr|esas2r|isci|libsas|megaraid|mpi3mr|mpt3sas|mvsas|pm8001|smartpqi|sym53c8xx_2)/.*|3w-.*|hpsa|hptiop|mvumi` +
 	`|hisi_sas/.*|stex|raid_class|scsi_transport_(fc|sas|spi)|hv_storvsc|virtio_scsi|vmw_pvscsi|xen-scsifront)))\.ko(\.xz)?`
 
-// System is what machines of one architecture boot.
-type System struct {
+// NetbootFiles is what machines of one architecture boot.
+type NetbootFiles struct {
 	architecture string
 	files        map[string][]byte
-	// run differs each time that the server starts.
-	run string
+	// runID differs each time that the server starts.
+	runID string
 }
 
-func netbootPackage(architecture string) string {
+func netbootPackageName(architecture string) string {
 	return fmt.Sprintf("debian-installer-13-netboot-%s", architecture)
 }
 
-// Packages names for people what Fetch takes. Only the first package knows the release of the second.
-func Packages(architecture string) []string {
-	return []string{netbootPackage(architecture), "linux-image-RELEASE-" + architecture + ", with the kernel of the netboot package"}
+// DescribePackages names for people what Fetch takes. Only the first package knows the release of the second.
+func DescribePackages(architecture string) []string {
+	return []string{netbootPackageName(architecture), "linux-image-RELEASE-" + architecture + ", with the kernel of the netboot package"}
 }
 
 // Fetch gets the boot loaders, the kernel and its modules. It takes them from packages, which every mirror has.
-func Fetch(ctx context.Context, archive *debian.Archive, architecture string) (*System, error) {
+func Fetch(ctx context.Context, archive *debian.Archive, architecture string) (*NetbootFiles, error) {
 	facts, known := architectures[architecture]
 	if !known {
 		return nil, fmt.Errorf("there is no installer for %s, only for amd64 and arm64", architecture)
 	}
-	name := netbootPackage(architecture)
-	files, err := archive.Files(ctx, architecture, name,
+	name := netbootPackageName(architecture)
+	files, err := archive.ExtractFiles(ctx, architecture, name,
 		`.*/text/debian-installer/\w+/(linux|initrd\.gz|\w+\.efi|pxelinux\.0|boot-screens/ldlinux\.c32)`)
 	if err != nil {
 		return nil, err
 	}
-	s := &System{architecture, map[string][]byte{}, rand.Text()}
+	s := &NetbootFiles{architecture, map[string][]byte{}, rand.Text()}
 	for name, data := range files {
 		s.files[path.Base(name)] = data
 	}
@@ -85,11 +85,12 @@ func Fetch(ctx context.Context, archive *debian.Archive, architecture string) (*
 			return nil, fmt.Errorf("Debian's package %s has no %s: look for a newer gen", name, needed)
 		}
 	}
-	release, err := kernelRelease(s.files["initrd.gz"])
+	release, err := findKernelRelease(s.files["initrd.gz"])
 	if err != nil {
 		return nil, fmt.Errorf("the initrd of Debian's package %s: %w", name, err)
 	}
-	modules, err := archive.Files(ctx, architecture, "linux-image-"+release, `boot/vmlinuz-.*|usr/lib/modules/[^/]+/kernel/`+diskModules)
+	modules, err := archive.ExtractFiles(ctx, architecture, "linux-image-"+release,
+		`boot/vmlinuz-.*|usr/lib/modules/[^/]+/kernel/`+diskModulesPattern)
 	if err != nil {
 		return nil, err
 	}
@@ -99,15 +100,15 @@ func Fetch(ctx context.Context, archive *debian.Archive, architecture string) (*
 			"name another mirror, or try again when this one is up to date", name, release)
 	}
 	delete(modules, "boot/vmlinuz-"+release)
-	modules["muster"] = script
-	s.files["muster.cpio"] = cpio(modules)
+	modules["muster"] = initScript
+	s.files["muster.cpio"] = buildCPIOArchive(modules)
 	// The kernel finds a second archive only at a multiple of four bytes.
 	s.files["initrd.gz"] = append(s.files["initrd.gz"], make([]byte, -len(s.files["initrd.gz"])&3)...)
 	return s, nil
 }
 
-// kernelRelease finds the kernel whose modules an initrd has.
-func kernelRelease(initrd []byte) (string, error) {
+// findKernelRelease finds the kernel whose modules an initrd has.
+func findKernelRelease(initrd []byte) (string, error) {
 	unpacked, err := gzip.NewReader(bytes.NewReader(initrd))
 	if err != nil {
 		return "", err
@@ -119,8 +120,8 @@ func kernelRelease(initrd []byte) (string, error) {
 	return "", errors.Join(errors.New("it has no modules"), err)
 }
 
-// cpio returns an archive of files and their folders, as the kernel's buffer-format.rst describes it.
-func cpio(files map[string][]byte) []byte {
+// buildCPIOArchive returns an archive of files and their folders, as the kernel's buffer-format.rst describes it.
+func buildCPIOArchive(files map[string][]byte) []byte {
 	var out []byte
 	add := func(name string, mode int, data []byte) {
 		out = fmt.Appendf(out, "070701%08x%08x%016x%08x%08x%08x%032x%08x%08x%s\x00", 0, mode, 0, 1, 0, len(data), 0, len(name)+1, 0, name)

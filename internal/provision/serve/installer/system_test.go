@@ -18,7 +18,7 @@ import (
 const testModules = "usr/lib/modules/6.12.1+deb13-amd64/kernel"
 
 // fetched uses a mirror whose kernel package has that kernel.
-func fetched(t *testing.T, kernel string) (*System, error) {
+func fetched(t *testing.T, kernel string) (*NetbootFiles, error) {
 	var initrd bytes.Buffer
 	w := gzip.NewWriter(&initrd)
 	_, _ = io.WriteString(w, "usr/lib/modules\x00"+testModules+"\x00")
@@ -40,8 +40,8 @@ func TestBootFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	file := func(name string) string {
-		data, found := s.File(name, func(mac net.HardwareAddr) (Boot, bool) {
-			return Boot{URL: "http://10.0.0.1:7480/installer", Disk: mac[5] == 1, SeedID: "its-seed"}, mac[5] < 2
+		data, found := s.File(name, func(mac net.HardwareAddr) (BootOptions, bool) {
+			return BootOptions{URL: "http://10.0.0.1:7480/installer", Disk: mac[5] == 1, SeedID: "its-seed"}, mac[5] < 2
 		})
 		if !found {
 			return "not found"
@@ -102,8 +102,8 @@ func shimWith(t *testing.T, automatic, latest string) []byte {
 			t.Fatal(err)
 		}
 	}
-	program := append(padded(out.Bytes(), namesAt), "\x0f\x00\x00\x00.sbatlevel\x00"...)
-	return append(padded(program, sectionAt), section...)
+	program := append(padToMultiple(out.Bytes(), namesAt), "\x0f\x00\x00\x00.sbatlevel\x00"...)
+	return append(padToMultiple(program, sectionAt), section...)
 }
 
 func TestShimRevokesAnImage(t *testing.T) {
@@ -112,7 +112,7 @@ func TestShimRevokesAnImage(t *testing.T) {
 		"sbat,1,2025021800\nshim,4\ngrub,5\n": `\EFI\os\grubx64.efi of os.qcow2, which has SBAT generation grub,4 and needs 5`,
 	} {
 		shim := shimWith(t, automatic, "sbat,1,2030010100\ngrub,9\n")
-		s := &System{architecture: "amd64", files: map[string][]byte{"bootnetx64.efi": shim}}
+		s := &NetbootFiles{architecture: "amd64", files: map[string][]byte{"bootnetx64.efi": shim}}
 		if got := s.Revokes(testImage()); got != want {
 			t.Errorf("with %q: got %q, want %q", automatic, got, want)
 		}

@@ -13,40 +13,40 @@ import (
 	"strings"
 )
 
-// loader is a UEFI program of an image.
-type loader struct {
+// efiLoader is a UEFI program of an image.
+type efiLoader struct {
 	path   string
 	signed bool
 	// generations are those of its section .sbat, by component. See SBAT.md of shim.
 	generations map[string]int
 }
 
-// readLoaders returns the program that the firmware has to start, and the GRUB next to it. That is a system's own shim
+// readEFILoaders returns the program that the firmware has to start, and the GRUB next to it. That is a system's own shim
 // if there is one. It returns nothing if the partition has no program for the architecture.
-func readLoaders(esp io.ReaderAt, ending string) (loaders []loader, err error) {
+func readEFILoaders(esp io.ReaderAt, ending string) (loaders []efiLoader, err error) {
 	f, err := openFAT(esp)
 	if err != nil {
 		return nil, err
 	}
-	efi, err := f.open(f.root, "efi")
+	efi, err := f.readEntry(f.root, "efi")
 	if err != nil {
 		return nil, err
 	}
 	for _, first := range []string{"shim", "boot", "grub"} {
-		for _, entry := range slices.DeleteFunc(fatEntries(efi), func(e fatEntry) bool { return !e.folder }) {
-			folder, err := f.open(efi, entry.name)
+		for _, entry := range slices.DeleteFunc(parseFATDirectory(efi), func(e fatEntry) bool { return !e.isDir }) {
+			dir, err := f.readEntry(efi, entry.name)
 			if err != nil {
 				return nil, err
 			}
 			for _, name := range slices.Compact([]string{first + ending + ".efi", "grub" + ending + ".efi"}) {
-				data, err := f.open(folder, name)
+				data, err := f.readEntry(dir, name)
 				if err != nil {
 					return nil, err
 				}
 				if data == nil {
 					break
 				}
-				loaders = append(loaders, readLoader(`\EFI\`+entry.name+`\`+name, data))
+				loaders = append(loaders, parseEFILoader(`\EFI\`+entry.name+`\`+name, data))
 			}
 			if loaders != nil {
 				return loaders, nil
@@ -56,8 +56,8 @@ func readLoaders(esp io.ReaderAt, ending string) (loaders []loader, err error) {
 	return nil, nil
 }
 
-func readLoader(path string, data []byte) loader {
-	l := loader{path: path}
+func parseEFILoader(path string, data []byte) efiLoader {
+	l := efiLoader{path: path}
 	file, err := pe.NewFile(bytes.NewReader(data))
 	if err != nil {
 		// debug/pe refuses some programs that firmware starts. What is not known is no reason for a refusal.
@@ -69,13 +69,13 @@ func readLoader(path string, data []byte) loader {
 	}
 	if section := file.Section(".sbat"); section != nil {
 		text, _ := section.Data()
-		l.generations = generations(text)
+		l.generations = parseSBATGenerations(text)
 	}
 	return l
 }
 
-// generations reads lines that begin with a component and its generation.
-func generations(text []byte) map[string]int {
+// parseSBATGenerations reads lines that begin with a component and its generation.
+func parseSBATGenerations(text []byte) map[string]int {
 	all := map[string]int{}
 	for line := range strings.Lines(strings.ReplaceAll(string(text), "\x00", "")) {
 		fields := append(strings.Split(strings.TrimSpace(line), ","), "")
@@ -86,21 +86,21 @@ func generations(text []byte) map[string]int {
 	return all
 }
 
-const entryName = "Muster"
+const bootEntryName = "Muster"
 
-// bootEntry returns the lines that give the firmware an entry for the disk, and start that next. It becomes the first,
+// bootEntryCommands returns the lines that give the firmware an entry for the disk, and start that next. It becomes the first,
 // unless the machine boots from the network first: that order stays, so that reinstalling needs no visit.
-func bootEntry(r *Report, esp partition, path string) (lines []string) {
+func bootEntryCommands(r *Report, esp partition, path string) (lines []string) {
 	const active, hardDrive, filePath, end = 1, "\x04\x01\x2a\x00", "\x04\x04", "\x7f\xff\x04\x00"
 	device := le.AppendUint64(le.AppendUint64(le.AppendUint32([]byte(hardDrive), uint32(esp.number)), esp.first), esp.last-esp.first+1)
 	device = append(device, esp.guid+"\x02\x02"+filePath...)
-	device = append(append(le.AppendUint16(device, uint16(4+len(wide(path)))), wide(path)...), end...)
-	option := slices.Concat(le.AppendUint16(le.AppendUint32(nil, active), uint16(len(device))), wide(entryName), device)
+	device = append(append(le.AppendUint16(device, uint16(4+len(encodeUTF16(path)))), encodeUTF16(path)...), end...)
+	option := slices.Concat(le.AppendUint16(le.AppendUint32(nil, active), uint16(len(device))), encodeUTF16(bootEntryName), device)
 
 	number := -1
 	for n := range 0x1000 {
-		old, taken := r.variables[fmt.Sprintf("Boot%04X", n)]
-		if bytes.HasPrefix(old[min(len(old), 6):], wide(entryName)) {
+		old, taken := r.uefiVariables[fmt.Sprintf("Boot%04X", n)]
+		if bytes.HasPrefix(old[min(len(old), 6):], encodeUTF16(bootEntryName)) {
 			number = n
 			break
 		}
@@ -112,10 +112,10 @@ func bootEntry(r *Report, esp partition, path string) (lines []string) {
 		return nil
 	}
 	own := le.AppendUint16(nil, uint16(number))
-	old := r.variables["BootOrder"]
+	old := r.uefiVariables["BootOrder"]
 	order := slices.DeleteFunc(slices.Collect(slices.Chunk(old, 2)), func(n []byte) bool { return bytes.Equal(n, own) })
 	place := 0
-	if len(order) > 0 && bytes.HasPrefix(old, order[0]) && bytes.Equal(order[0], r.variables["BootCurrent"]) {
+	if len(order) > 0 && bytes.HasPrefix(old, order[0]) && bytes.Equal(order[0], r.uefiVariables["BootCurrent"]) {
 		place = 1
 	}
 	set := func(name string, value []byte) string {
@@ -130,9 +130,9 @@ func bootEntry(r *Report, esp partition, path string) (lines []string) {
 	return lines
 }
 
-// shimLevel returns the generations that a shim makes its machine demand, or nil if it names none. The section has a
+// parseShimSBATLevel returns the generations that a shim makes its machine demand, or nil if it names none. The section has a
 // version, and then the offsets of two texts, of which shim applies the first by itself. See sbat_var.S of shim 16.1.
-func shimLevel(shim []byte) map[string]int {
+func parseShimSBATLevel(shim []byte) map[string]int {
 	file, err := pe.NewFile(bytes.NewReader(shim))
 	if err != nil {
 		return nil
@@ -147,11 +147,11 @@ func shimLevel(shim []byte) map[string]int {
 	}
 	at := min(4+uint64(le.Uint32(data[4:])), uint64(len(data)))
 	text, _, _ := bytes.Cut(data[at:], []byte{0})
-	return generations(text)
+	return parseSBATGenerations(text)
 }
 
-// revokedBy returns a component of which the loader has a lower generation than the level, or nothing.
-func (l loader) revokedBy(level map[string]int) string {
+// revokedComponent returns a component of which the loader has a lower generation than the level, or nothing.
+func (l efiLoader) revokedComponent(level map[string]int) string {
 	for _, component := range slices.Sorted(maps.Keys(l.generations)) {
 		if l.generations[component] < level[component] {
 			return component
@@ -162,10 +162,10 @@ func (l loader) revokedBy(level map[string]int) string {
 
 // Revokes names a boot loader of the image that no machine with Secure Boot starts after it has run the installer's
 // shim, or returns nothing.
-func (s *System) Revokes(i *Image) string {
-	level := shimLevel(s.files[path.Base(s.BootFile(true))])
+func (s *NetbootFiles) Revokes(i *Image) string {
+	level := parseShimSBATLevel(s.files[path.Base(s.BootFile(true))])
 	for _, l := range i.loaders {
-		component := l.revokedBy(level)
+		component := l.revokedComponent(level)
 		if component != "" {
 			return fmt.Sprintf("%s of %s, which has SBAT generation %s,%d and needs %d", l.path, i.name, component,
 				l.generations[component], level[component])

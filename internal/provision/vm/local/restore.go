@@ -16,9 +16,9 @@ import (
 	"muster/internal/spec"
 )
 
-// restoreIfAsked makes the control planes from the user's backup, or goes on with a restore that was interrupted.
-func (r *run) restoreIfAsked(ctx context.Context) error {
-	restore, unfinished := r.machines.Restore()
+// restoreIfRequested makes the control planes from the user's backup, or goes on with a restore that was interrupted.
+func (r *upRun) restoreIfRequested(ctx context.Context) error {
+	restore, unfinished := r.machines.RestoreStatus()
 	if r.Backup == "" && !unfinished {
 		mark, err := r.Project.ReadRestoreMarker() // one that cannot be read is of a restore too
 		if !r.machines.Exists() && (err != nil || mark != (backup.RestoreMarker{})) {
@@ -31,7 +31,7 @@ func (r *run) restoreIfAsked(ctx context.Context) error {
 		return project.UsageError("a restore reads the spec several times: name its file")
 	}
 	if r.Backup != "" {
-		source, err := r.adoptBackup(ctx, restore.Source)
+		source, err := r.importBackup(ctx, restore.Source)
 		if err != nil {
 			return err
 		}
@@ -41,19 +41,19 @@ func (r *run) restoreIfAsked(ctx context.Context) error {
 		r.machines.Say("these machines were restored from " + r.Backup + " already")
 		return nil
 	}
-	err := r.restore(ctx, restore)
-	if nodes, failure := r.machines.Nodes(); err == nil || (failure == nil && len(nodes) == 0) {
+	err := r.restoreControlPlanes(ctx, restore)
+	if nodes, failure := r.machines.NodeNames(); err == nil || (failure == nil && len(nodes) == 0) {
 		return errors.Join(err, r.machines.EndRestore())
 	}
 	return err
 }
 
-// adoptBackup checks the user's backup, and returns its digest. For new machines it writes their own copy. Machines that
+// importBackup checks the user's backup, and returns its digest. For new machines it writes their own copy. Machines that
 // exist have to be made from the backup with the digest begun.
-func (r *run) adoptBackup(ctx context.Context, begun string) (digest string, err error) {
+func (r *upRun) importBackup(ctx context.Context, begun string) (digest string, err error) {
 	bundle := r.bundle.DeriveForLocalVMs()
 	options := r.Options
-	if OwnerOf(r.Backup, r.cluster, r.bundle) != Virtual {
+	if FindBackupOwner(r.Backup, r.cluster, r.bundle) != Virtual {
 		bundle = r.bundle
 		options.Hints = func(words ...string) string { return r.Options.Hints.Command(append(words, "-real")...) }
 	}
@@ -75,7 +75,7 @@ func (r *run) adoptBackup(ctx context.Context, begun string) (digest string, err
 		return begun, nil
 	}
 	r.machines.Say(fmt.Sprintf("%s is good: %s", r.Backup, b))
-	if _, err := owner.BeginRestore(ctx, r.restoring(b, new(rendering))); err != nil {
+	if _, err := owner.BeginRestore(ctx, r.newRestoreOptions(b, new(renderedSpec))); err != nil {
 		return "", err
 	}
 	r.machines.Say("warning: the virtual cluster gets new CAs, but it has the backup's Secrets and runs its pods. " +
@@ -93,11 +93,11 @@ func (r *run) adoptBackup(ctx context.Context, begun string) (digest string, err
 		return "", err
 	}
 	defer own.Close()
-	return b.Digest(), own.Adopt(owner, b, r.machines.RestoreFile())
+	return b.Digest(), own.Adopt(owner, b, r.machines.RestoreFilePath())
 }
 
-// restoring returns a restore that renders into made, and writes nothing.
-func (r *run) restoring(b operate.Backup, made *rendering) operate.Restoring {
+// newRestoreOptions returns a restore that renders into made, and writes nothing.
+func (r *upRun) newRestoreOptions(b operate.Backup, made *renderedSpec) operate.Restoring {
 	write := func(ctx context.Context, mark *backup.RestoreMarker, check func(*generate.Result) error) (_ *generate.Result, err error) {
 		if made.result != nil {
 			return made.result, nil
@@ -111,27 +111,27 @@ func (r *run) restoring(b operate.Backup, made *rendering) operate.Restoring {
 	return operate.Restoring{Backup: b, Write: write, Boot: func(*generate.Result) {}, Say: r.machines.Say}
 }
 
-// restore boots the control planes, sends them their copy of the backup, and makes room for blank workers.
-func (r *run) restore(ctx context.Context, restore vm.Restore) error {
+// restoreControlPlanes boots the control planes, sends them their copy of the backup, and makes room for blank workers.
+func (r *upRun) restoreControlPlanes(ctx context.Context, restore vm.RestoreInfo) error {
 	own, err := operate.Connect(r.cluster, r.bundle.DeriveForLocalVMs(), r.Options) // only for its keys
 	if err != nil {
 		return err
 	}
 	defer own.Close()
-	b, err := own.OpenBackup(r.machines.RestoreFile(), "")
+	b, err := own.OpenBackup(r.machines.RestoreFilePath(), "")
 	if err != nil {
 		return err
 	}
 	defer b.Close()
-	var made rendering
-	with := r.restoring(b, &made)
+	var made renderedSpec
+	with := r.newRestoreOptions(b, &made)
 	with.Begun = restore.Mark
 	restore.Mark, err = own.BeginRestore(ctx, with)
 	if err != nil {
 		return err
 	}
 	with.Begun = restore.Mark
-	with.Waiting, err = r.start(ctx, made, restore)
+	with.Waiting, err = r.startMachines(ctx, made, restore)
 	if err != nil {
 		return err
 	}

@@ -14,8 +14,8 @@ import (
 	"muster/internal/spec"
 )
 
-// Running is the cluster of a spec that a command is about.
-type Running struct {
+// RunningCluster is the cluster of a spec that a command is about.
+type RunningCluster struct {
 	Project *project.Project
 	// Machines are nil for the real cluster. Secrets are their own.
 	Machines *vm.Cluster
@@ -25,12 +25,12 @@ type Running struct {
 // Render renders in memory. Virtual machines get their own secrets and Up's edits of the spec. They get the real
 // cluster's storage and the host's proxy only as Up has given them these. It says what it leaves out, because no plan
 // will show that.
-func (r Running) Render(ctx context.Context, problems *problem.List) (*generate.Result, error) {
+func (r RunningCluster) Render(ctx context.Context, problems *problem.List) (*generate.Result, error) {
 	if r.Machines == nil {
 		return r.Project.RenderForRunningCluster(ctx, problems)
 	}
 	var notices problem.List
-	virtual, err := asRunning(r.Machines, r.Secrets, &notices)
+	virtual, err := renderOptionsForExistingVMs(r.Machines, r.Secrets, &notices)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +42,7 @@ func (r Running) Render(ctx context.Context, problems *problem.List) (*generate.
 }
 
 // BootDigests returns those of the spec's boot configs, by node or pool. It says nothing.
-func (r Running) BootDigests(ctx context.Context) (map[string]string, error) {
+func (r RunningCluster) BootDigests(ctx context.Context) (map[string]string, error) {
 	result, err := r.plan(ctx)
 	if err != nil {
 		return nil, err
@@ -54,12 +54,12 @@ func (r Running) BootDigests(ctx context.Context) (map[string]string, error) {
 	return digests, nil
 }
 
-func (r Running) plan(ctx context.Context) (*generate.Result, error) {
+func (r RunningCluster) plan(ctx context.Context) (*generate.Result, error) {
 	unsaid := new(problem.List)
 	if r.Machines == nil {
 		return r.Project.PlanForRunningCluster(ctx, unsaid)
 	}
-	virtual, err := asRunning(r.Machines, r.Secrets, new(problem.List))
+	virtual, err := renderOptionsForExistingVMs(r.Machines, r.Secrets, new(problem.List))
 	if err != nil {
 		return nil, err
 	}
@@ -68,33 +68,33 @@ func (r Running) plan(ctx context.Context) (*generate.Result, error) {
 	return result, err
 }
 
-// NoteApplied tells gen up which virtual machines have the whole spec after a run. A node that is not in the cluster has
+// RecordApplied tells gen up which virtual machines have the whole spec after a run. A node that is not in the cluster has
 // a warning and no change.
-func (r Running) NoteApplied(ctx context.Context, run apply.Config, plan *session.Plan) error {
+func (r RunningCluster) RecordApplied(ctx context.Context, run apply.Config, plan *session.Plan) error {
 	if r.Machines == nil || run.Common.DryRun || len(plan.NotApplied) > 0 {
 		return nil
 	}
-	return r.Machines.NoteApplied(ctx, vm.Fit(run.Spec, new(problem.List)), func(m vm.Machine) bool {
+	return r.Machines.RecordApplied(ctx, vm.NewRequest(run.Spec, new(problem.List)), func(m vm.Machine) bool {
 		about := func(line session.Line) bool { return line.Machine == m.Name }
 		chosen := len(run.Names) == 0 || slices.Contains(run.Names, m.Name)
 		return chosen && (slices.ContainsFunc(plan.Changes, about) || !slices.ContainsFunc(plan.Warnings, about))
 	})
 }
 
-// asRunning returns how the spec was changed for the virtual machines that exist.
-func asRunning(machines *vm.Cluster, own *secrets.Bundle, notices *problem.List) (project.LocalOptions, error) {
+// renderOptionsForExistingVMs returns how the spec was changed for the virtual machines that exist.
+func renderOptionsForExistingVMs(machines *vm.Cluster, own *secrets.Bundle, notices *problem.List) (project.LocalOptions, error) {
 	made, err := machines.Machines()
 	if err != nil {
 		return project.LocalOptions{}, err
 	}
 	edit := func(cluster *spec.Cluster, _ *problem.List) {
-		vm.FollowHostClock(cluster)
-		vm.FitSelectors(cluster, notices)
-		vm.PassProxyOn(cluster, made, vm.Proxy{})
-		vm.KeepStorage(cluster, made, notices)
-		vm.NoticeOwnCode(cluster, notices)
+		vm.AddClockSyncService(cluster)
+		vm.AdaptDiskSelectors(cluster, notices)
+		vm.AddProxyToSpec(cluster, made, vm.Proxy{})
+		vm.MatchExistingStorage(cluster, made, notices)
+		vm.WarnAboutUserCode(cluster, notices)
 	}
 	virtual := project.LocalOptions{Edit: edit, Secrets: func(*secrets.Bundle) (*secrets.Bundle, error) { return own, nil }}
-	virtual.Emulated = func(*spec.Cluster) bool { return vm.MadeForEmulation(made) }
+	virtual.Emulated = func(*spec.Cluster) bool { return vm.HasEmulationSettings(made) }
 	return virtual, nil
 }

@@ -15,22 +15,22 @@ import (
 	"muster/internal/spec"
 )
 
-// Target is one of the two clusters of a spec.
-type Target int
+// ClusterKind is one of the two clusters of a spec.
+type ClusterKind int
 
 // The targets.
 const (
-	Unnamed Target = iota
+	Unspecified ClusterKind = iota
 	Virtual
 	Real
 )
 
-// ErrUnnamed says that a command may be about either cluster.
-var ErrUnnamed = errors.New("this spec has virtual machines of gen up, and may have real ones too")
+// ErrAmbiguousCluster says that a command may be about either cluster.
+var ErrAmbiguousCluster = errors.New("this spec has virtual machines of gen up, and may have real ones too")
 
-// Choose returns the cluster that a command is about, and loads the machines. named is what the user has said. They
+// SelectCluster returns the cluster that a command is about, and loads the machines. named is what the user has said. They
 // have to say it if the spec has virtual machines and may have real ones. Whether the machines run never matters.
-func Choose(cluster *spec.Cluster, bundle *secrets.Bundle, machines *vm.Cluster, named Target) (Target, error) {
+func SelectCluster(cluster *spec.Cluster, bundle *secrets.Bundle, machines *vm.Cluster, named ClusterKind) (ClusterKind, error) {
 	if named == Real {
 		return Real, nil
 	}
@@ -43,7 +43,7 @@ func Choose(cluster *spec.Cluster, bundle *secrets.Bundle, machines *vm.Cluster,
 	case hasOnlyExampleAddresses(cluster):
 		return Virtual, err
 	}
-	return Unnamed, ErrUnnamed
+	return Unspecified, ErrAmbiguousCluster
 }
 
 // hasOnlyExampleAddresses reports whether a spec can have no real cluster, as that of gen init.
@@ -53,16 +53,16 @@ func hasOnlyExampleAddresses(cluster *spec.Cluster) bool {
 
 // HasMachines reports whether this computer may have virtual machines of a cluster with a name.
 func HasMachines(name string) bool {
-	machines, err := vm.Find(name)
+	machines, err := vm.FindCluster(name)
 	if err != nil {
 		return false
 	}
-	nodes, err := machines.Nodes()
+	nodes, err := machines.NodeNames()
 	return err != nil || len(nodes) > 0
 }
 
-// Secrets returns the secrets of machines that were loaded, or of those that gen up would make.
-func Secrets(machines *vm.Cluster, bundle *secrets.Bundle) *secrets.Bundle {
+// SecretsForVMs returns the secrets of machines that were loaded, or of those that gen up would make.
+func SecretsForVMs(machines *vm.Cluster, bundle *secrets.Bundle) *secrets.Bundle {
 	if machines.SharesSecrets() {
 		return bundle
 	}
@@ -74,16 +74,16 @@ func Connect(cluster *spec.Cluster, bundle *secrets.Bundle, machines *vm.Cluster
 	if !machines.Exists() {
 		return nil, fmt.Errorf("%s has no virtual machines on this computer: %s creates them", machines.Name, machines.Command("up"))
 	}
-	if !machines.Reachable() {
+	if !machines.IsNetworkRunning() {
 		return nil, fmt.Errorf("the virtual machines of %s are off: %s starts them. For the real cluster add -real", machines.Name,
 			machines.Command("up"))
 	}
 	options.Local = machines
-	return operate.Connect(cluster, Secrets(machines, bundle), options)
+	return operate.Connect(cluster, SecretsForVMs(machines, bundle), options)
 }
 
-// WarnIfShared says what machines of an earlier release have in common with the real cluster.
-func WarnIfShared(machines *vm.Cluster) {
+// WarnIfSecretsShared says what machines of an earlier release have in common with the real cluster.
+func WarnIfSecretsShared(machines *vm.Cluster) {
 	if !machines.SharesSecrets() {
 		return
 	}
@@ -92,17 +92,17 @@ func WarnIfShared(machines *vm.Cluster) {
 		"with their disks and start again: %s && %s", machines.Command("down", "-delete"), machines.Command("up")))
 }
 
-// OwnerOf returns the cluster whose key opens a backup, or Unnamed if it is neither's.
-func OwnerOf(path string, cluster *spec.Cluster, bundle *secrets.Bundle) Target {
-	for target, secrets := range map[Target]*secrets.Bundle{Real: bundle, Virtual: bundle.DeriveForLocalVMs()} {
-		if opens(path, cluster.Metadata.Name.V, secrets) {
+// FindBackupOwner returns the cluster whose key opens a backup, or Unnamed if it is neither's.
+func FindBackupOwner(path string, cluster *spec.Cluster, bundle *secrets.Bundle) ClusterKind {
+	for target, secrets := range map[ClusterKind]*secrets.Bundle{Real: bundle, Virtual: bundle.DeriveForLocalVMs()} {
+		if canDecryptBackup(path, cluster.Metadata.Name.V, secrets) {
 			return target
 		}
 	}
-	return Unnamed
+	return Unspecified
 }
 
-func opens(path, cluster string, bundle *secrets.Bundle) bool {
+func canDecryptBackup(path, cluster string, bundle *secrets.Bundle) bool {
 	authority, err := bundle.Authority(cluster)
 	if err != nil {
 		return false

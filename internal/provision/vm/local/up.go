@@ -17,11 +17,11 @@ import (
 	"muster/internal/spec"
 )
 
-// Config is what Up needs from its caller.
-type Config struct {
+// UpConfig is what Up needs from its caller.
+type UpConfig struct {
 	Project *project.Project
 	// Start has the user's choices. Up adds what follows from the spec and its secrets.
-	Start vm.Start
+	Start vm.UpOptions
 	// RealStorage keeps backup.command and network mounts in the boot configs of new machines, and lets all machines
 	// reach storage servers.
 	RealStorage bool
@@ -38,15 +38,15 @@ type Config struct {
 	// NewSecrets is called if the spec had no secrets yet or asked for their fingerprint, and Stored when boot configs
 	// were written into a folder.
 	NewSecrets func(project.SecretsInfo)
-	Stored     func(result *generate.Result, folder string)
+	Stored     func(result *generate.Result, dir string)
 	// Ask is called before new machines are made, if it is set. Its error ends Up.
-	Ask func(context.Context, Fresh) error
+	Ask func(context.Context, NewMachines) error
 	// Waiting says how the machines are followed.
 	Waiting func(emulated bool) operate.Waiting
 }
 
-// Ready describes a cluster whose nodes are all Ready.
-type Ready struct {
+// UpResult describes a cluster whose nodes are all Ready.
+type UpResult struct {
 	Name  string
 	Nodes int
 	// Kubeconfig is the file, and Saved its entry for the cluster.
@@ -56,9 +56,9 @@ type Ready struct {
 	Version, KubectlNode, Kubectl string
 }
 
-// run is one call of Up.
-type run struct {
-	Config
+// upRun is one call of Up.
+type upRun struct {
+	UpConfig
 	cluster  *spec.Cluster
 	machines *vm.Cluster
 	// bundle has the spec's secrets, which are those of the real cluster.
@@ -67,67 +67,68 @@ type run struct {
 	realAddresses []netip.Addr
 }
 
-// rendering is the spec as virtual machines.
-type rendering struct {
-	result *generate.Result
-	wish   *vm.Request
+// renderedSpec is the spec as virtual machines.
+type renderedSpec struct {
+	result  *generate.Result
+	request *vm.Request
 	// file is the name of the spec in problems.
 	file string
 }
 
 // Up renders the spec for virtual machines, starts them, waits until all are Ready, and writes a kubeconfig. Of the
 // real cluster's files it only reads the output folder, and makes the secrets if there are none.
-func Up(ctx context.Context, config Config) (Ready, error) {
-	r := &run{Config: config}
+func Up(ctx context.Context, config UpConfig) (UpResult, error) {
+	r := &upRun{UpConfig: config}
 	ordinary, err := r.render(ctx, nil)
 	if err != nil {
-		return Ready{}, err
+		return UpResult{}, err
 	}
 	r.bundle, err = r.Project.Bundle(r.cluster)
 	if err != nil {
-		return Ready{}, err
+		return UpResult{}, err
 	}
 	if err := r.machines.Load(r.bundle.Fingerprint()); err != nil {
-		return Ready{}, err
+		return UpResult{}, err
 	}
-	WarnIfShared(r.machines)
-	if err := r.askForFresh(ctx, ordinary); err != nil {
-		return Ready{}, err
+	WarnIfSecretsShared(r.machines)
+	if err := r.checkNewMachines(ctx, ordinary); err != nil {
+		return UpResult{}, err
 	}
-	if err := r.restoreIfAsked(ctx); err != nil {
-		return Ready{}, err
+	if err := r.restoreIfRequested(ctx); err != nil {
+		return UpResult{}, err
 	}
-	waiting, err := r.start(ctx, ordinary, vm.Restore{})
+	waiting, err := r.startMachines(ctx, ordinary, vm.RestoreInfo{})
 	if err != nil {
-		return Ready{}, err
+		return UpResult{}, err
 	}
 	cluster, err := Connect(r.cluster, r.bundle, r.machines, r.Options)
 	if err != nil {
-		return Ready{}, err
+		return UpResult{}, err
 	}
 	defer cluster.Close()
 	entry, err := cluster.WaitUsable(ctx, waiting, vm.KubeconfigUser)
 	if err != nil {
-		return Ready{}, fmt.Errorf("%w\nThe machines keep running: %s shows one, and %s stops them", err,
+		return UpResult{}, fmt.Errorf("%w\nThe machines keep running: %s shows one, and %s stops them", err,
 			r.machines.Command("console", "NODE"), r.machines.Command("down"))
 	}
-	ready := Ready{Name: r.machines.Name, Nodes: len(r.cluster.Spec.Nodes.Items), Kubeconfig: r.machines.Kubeconfig()}
+	ready := UpResult{Name: r.machines.Name, Nodes: len(r.cluster.Spec.Nodes.Items), Kubeconfig: r.machines.KubeconfigPath()}
 	ready.Version = r.cluster.Spec.Kubernetes.Version.V
-	ready.KubectlNode, ready.Kubectl = ordinary.wish.Kubectl()
+	ready.KubectlNode, ready.Kubectl = ordinary.request.FindKubectlNode()
 	merge := errors.Is(kubeconfig.Check(ready.Kubeconfig, entry.Name, false), kubeconfig.ErrOthers)
 	ready.Saved, err = kubeconfig.Save(ready.Kubeconfig, entry, merge)
 	return ready, err
 }
 
 // render makes the boot configs in memory. With a mark the control planes wait for that backup.
-func (r *run) render(ctx context.Context, mark *backup.RestoreMarker) (made rendering, err error) {
-	local := project.LocalOptions{Edit: r.edit, Emulated: r.emulated, Secrets: r.secrets, Restore: mark, NewCluster: r.Backup == ""}
+func (r *upRun) render(ctx context.Context, mark *backup.RestoreMarker) (made renderedSpec, err error) {
+	local := project.LocalOptions{Edit: r.adaptSpec, Emulated: r.needsEmulationSettings, Secrets: r.resolveSecrets, Restore: mark,
+		NewCluster: r.Backup == ""}
 	var kept project.SecretsInfo
 	made.result, err = r.Report(func(problems *problem.List) (result *generate.Result, err error) {
 		result, kept, err = r.Project.RenderLocal(ctx, local, problems)
 		made.file = problems.File
 		if err == nil {
-			made.wish = vm.Fit(result, problems)
+			made.request = vm.NewRequest(result, problems)
 		}
 		return result, err
 	})
@@ -137,10 +138,10 @@ func (r *run) render(ctx context.Context, mark *backup.RestoreMarker) (made rend
 	return made, err
 }
 
-func (r *run) edit(cluster *spec.Cluster, problems *problem.List) {
+func (r *upRun) adaptSpec(cluster *spec.Cluster, problems *problem.List) {
 	r.cluster = cluster
-	vm.FollowHostClock(cluster)
-	vm.FitSelectors(cluster, problems)
+	vm.AddClockSyncService(cluster)
+	vm.AdaptDiskSelectors(cluster, problems)
 	var err error
 	r.realAddresses, err = r.Project.RealClusterAddresses(cluster.Metadata.Name.V)
 	if err != nil {
@@ -149,18 +150,18 @@ func (r *run) edit(cluster *spec.Cluster, problems *problem.List) {
 	if !r.NoHostProxy {
 		r.Start.Proxy = vm.HostProxy(cluster, r.realAddresses...)
 	}
-	vm.PassProxyOn(cluster, r.made(), r.Start.Proxy)
+	vm.AddProxyToSpec(cluster, r.existingMachines(), r.Start.Proxy)
 	if !r.RealStorage {
-		vm.LeaveOutStorage(cluster, problems)
+		vm.RemoveRealStorage(cluster, problems)
 	}
 }
 
-func (r *run) emulated(cluster *spec.Cluster) bool {
-	return vm.Emulated(cluster, r.made(), r.Start.Host)
+func (r *upRun) needsEmulationSettings(cluster *spec.Cluster) bool {
+	return vm.NeedsEmulationSettings(cluster, r.existingMachines(), r.Start.Host)
 }
 
-// made returns the machines that exist. Up reads them again before it changes anything, and reports errors then.
-func (r *run) made() []vm.Machine {
+// existingMachines returns the machines that exist. Up reads them again before it changes anything, and reports errors then.
+func (r *upRun) existingMachines() []vm.Machine {
 	machines, err := r.Find(r.cluster.Metadata.Name.V)
 	if err != nil {
 		return nil
@@ -169,31 +170,31 @@ func (r *run) made() []vm.Machine {
 	return made
 }
 
-// secrets finds the machines, because a node that is added to those of an earlier release needs their secrets.
-func (r *run) secrets(bundle *secrets.Bundle) (_ *secrets.Bundle, err error) {
+// resolveSecrets finds the machines, because a node that is added to those of an earlier release needs their secrets.
+func (r *upRun) resolveSecrets(bundle *secrets.Bundle) (_ *secrets.Bundle, err error) {
 	r.machines, err = r.Find(r.cluster.Metadata.Name.V)
 	if err != nil {
 		return nil, err
 	}
 	_ = r.machines.Load(bundle.Fingerprint()) // Up loads them again, after the spec has had its say about the secrets
 	r.Start.SharedSecrets = r.machines.SharesSecrets()
-	return Secrets(r.machines, bundle), nil
+	return SecretsForVMs(r.machines, bundle), nil
 }
 
-// start makes and starts what is missing, and does not wait for it.
-func (r *run) start(ctx context.Context, made rendering, restoring vm.Restore) (operate.Waiting, error) {
+// startMachines makes and starts what is missing, and does not wait for it.
+func (r *upRun) startMachines(ctx context.Context, made renderedSpec, restoring vm.RestoreInfo) (operate.Waiting, error) {
 	start := r.Start
 	start.Secrets = r.bundle.Fingerprint()
 	start.RealAddresses = append(start.RealAddresses, r.realAddresses...)
 	start.RealStorage = r.RealStorage
 	start.Restoring = restoring
-	start.Store = func(folder string) error {
-		if err := r.Project.StoreLocal(ctx, made.result, folder); err != nil {
+	start.Store = func(dir string) error {
+		if err := r.Project.StoreLocal(ctx, made.result, dir); err != nil {
 			return err
 		}
-		r.Stored(made.result, folder)
+		r.Stored(made.result, dir)
 		return nil
 	}
-	emulated, err := r.machines.Up(ctx, made.wish, start)
+	emulated, err := r.machines.Up(ctx, made.request, start)
 	return r.Waiting(emulated), err
 }

@@ -20,13 +20,13 @@ func (n *Network) serveDNS(address netip.Addr) error {
 	if err := errors.Join(errUDP, errTCP); err != nil {
 		return err
 	}
-	background((&dns.Server{PacketConn: packets, Handler: n.answerDNS(dns.MinMsgSize)}).ActivateAndServe)
-	background((&dns.Server{Listener: streams, Handler: n.answerDNS(dns.MaxMsgSize)}).ActivateAndServe)
+	serveInBackground((&dns.Server{PacketConn: packets, Handler: n.newDNSHandler(dns.MinMsgSize)}).ActivateAndServe)
+	serveInBackground((&dns.Server{Listener: streams, Handler: n.newDNSHandler(dns.MaxMsgSize)}).ActivateAndServe)
 	return nil
 }
 
-// answerDNS tells a name that does not exist from a resolver that fails, because clients try only the latter again.
-func (n *Network) answerDNS(room uint16) dns.HandlerFunc {
+// newDNSHandler tells a name that does not exist from a resolver that fails, because clients try only the latter again.
+func (n *Network) newDNSHandler(room uint16) dns.HandlerFunc {
 	return func(client dns.ResponseWriter, query *dns.Msg) {
 		defer panics.Catch()
 		if len(query.Question) != 1 {
@@ -34,7 +34,7 @@ func (n *Network) answerDNS(room uint16) dns.HandlerFunc {
 		}
 		reply := new(dns.Msg).SetReply(query)
 		reply.RecursionAvailable = true
-		records, err := n.lookUp(context.Background(), query.Question[0])
+		records, err := n.resolveQuestion(context.Background(), query.Question[0])
 		var failure *net.DNSError
 		switch {
 		case err == nil:
@@ -53,52 +53,52 @@ func (n *Network) answerDNS(room uint16) dns.HandlerFunc {
 	}
 }
 
-// lookUp asks the host's resolver, which knows /etc/hosts and the domains of a VPN. It finds no IPv6 addresses, because
+// resolveQuestion asks the host's resolver, which knows /etc/hosts and the domains of a VPN. It finds no IPv6 addresses, because
 // guests could not reach them.
-func (n *Network) lookUp(ctx context.Context, q dns.Question) ([]dns.RR, error) {
+func (n *Network) resolveQuestion(ctx context.Context, q dns.Question) ([]dns.RR, error) {
 	head := dns.RR_Header{Name: q.Name, Rrtype: q.Qtype, Class: dns.ClassINET}
 	switch q.Qtype {
 	case dns.TypeA:
-		found, err := n.addressesOf(ctx, q.Name)
-		return records(found, func(a netip.Addr) dns.RR { return &dns.A{Hdr: head, A: a.AsSlice()} }), err
+		found, err := n.lookupIPv4(ctx, q.Name)
+		return toResourceRecords(found, func(a netip.Addr) dns.RR { return &dns.A{Hdr: head, A: a.AsSlice()} }), err
 	case dns.TypeCNAME:
 		found, err := n.resolver.LookupCNAME(ctx, q.Name)
 		return []dns.RR{&dns.CNAME{Hdr: head, Target: found}}, err
 	case dns.TypeMX:
 		found, err := n.resolver.LookupMX(ctx, q.Name)
-		return records(found, func(r *net.MX) dns.RR { return &dns.MX{Hdr: head, Preference: r.Pref, Mx: r.Host} }), err
+		return toResourceRecords(found, func(r *net.MX) dns.RR { return &dns.MX{Hdr: head, Preference: r.Pref, Mx: r.Host} }), err
 	case dns.TypeNS:
 		found, err := n.resolver.LookupNS(ctx, q.Name)
-		return records(found, func(r *net.NS) dns.RR { return &dns.NS{Hdr: head, Ns: r.Host} }), err
+		return toResourceRecords(found, func(r *net.NS) dns.RR { return &dns.NS{Hdr: head, Ns: r.Host} }), err
 	case dns.TypeSRV:
 		_, found, err := n.resolver.LookupSRV(ctx, "", "", q.Name)
-		return records(found, func(r *net.SRV) dns.RR {
+		return toResourceRecords(found, func(r *net.SRV) dns.RR {
 			return &dns.SRV{Hdr: head, Priority: r.Priority, Weight: r.Weight, Port: r.Port, Target: r.Target}
 		}), err
 	case dns.TypeTXT:
 		found, err := n.resolver.LookupTXT(ctx, q.Name)
-		return records(found, func(text string) dns.RR { return &dns.TXT{Hdr: head, Txt: txtStrings(text)} }), err
+		return toResourceRecords(found, func(text string) dns.RR { return &dns.TXT{Hdr: head, Txt: splitTXTRecord(text)} }), err
 	}
 	return nil, nil
 }
 
-func (n *Network) addressesOf(ctx context.Context, name string) ([]netip.Addr, error) {
-	if address, known := n.current().Names[strings.ToLower(strings.TrimSuffix(name, "."))]; known {
+func (n *Network) lookupIPv4(ctx context.Context, name string) ([]netip.Addr, error) {
+	if address, known := n.currentConfig().Names[strings.ToLower(strings.TrimSuffix(name, "."))]; known {
 		return []netip.Addr{address}, nil
 	}
 	found, err := n.resolver.LookupNetIP(ctx, "ip", name)
 	return slices.DeleteFunc(found, func(a netip.Addr) bool { return !a.Unmap().Is4() }), err
 }
 
-func records[T any](found []T, record func(T) dns.RR) (all []dns.RR) {
+func toResourceRecords[T any](found []T, record func(T) dns.RR) (all []dns.RR) {
 	for _, one := range found {
 		all = append(all, record(one))
 	}
 	return all
 }
 
-// txtStrings cuts a text to the length that DNS allows. The library takes a backslash for an escape.
-func txtStrings(text string) (all []string) {
+// splitTXTRecord cuts a text to the length that DNS allows. The library takes a backslash for an escape.
+func splitTXTRecord(text string) (all []string) {
 	for piece := range slices.Chunk([]byte(text), 255) {
 		all = append(all, strings.ReplaceAll(string(piece), `\`, `\\`))
 	}

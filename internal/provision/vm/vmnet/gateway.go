@@ -26,12 +26,12 @@ import (
 )
 
 const (
-	nic      = 1
-	mtu      = 1500
-	dhcpPort = 67
+	gatewayNICID = 1
+	mtu          = 1500
+	dhcpPort     = 67
 )
 
-var gatewayMAC = mac{0x5a, 0x94, 0xef, 0xe4, 0x0c, 0xdd}
+var gatewayMAC = macAddress{0x5a, 0x94, 0xef, 0xe4, 0x0c, 0xdd}
 
 // Config is what the gateway knows about its guests.
 type Config struct {
@@ -54,56 +54,59 @@ type Config struct {
 	Forwards map[netip.AddrPort][]netip.AddrPort
 	// Relays pass a guest's TCP connections on to another HOST:PORT, which may be on the host's loopback.
 	Relays map[netip.AddrPort]string `json:",omitempty"`
-	// Files are the host's files that the gateway serves at FilePort, by the URL's path.
+	// Files are the host's files that the gateway serves at FileServerPort, by the URL's path.
 	Files map[string]string
 }
 
 // Network is a switch and its gateway. To the host, the guests' TCP and UDP are connections of this process.
 type Network struct {
-	ethernet ethernet
-	own      port
-	link     *tap.LinkEndpoint
-	stack    *stack.Stack
-	pool     *tap.IPPool
+	ethernet    ethernetSwitch
+	gatewayPort switchPort
+	link        *tap.LinkEndpoint
+	stack       *stack.Stack
+	pool        *tap.IPPool
 	// resolver and dialHost are the host's network.
 	resolver *net.Resolver
 	dialHost func(network, address string, timeout time.Duration) (net.Conn, error)
 
-	mu        sync.Mutex
-	config    Config
-	announced map[netip.Addr]bool // by a guest's ARP
-	serving   map[netip.Addr]bool
-	listeners map[netip.AddrPort]net.Listener
+	mu           sync.Mutex
+	config       Config
+	announced    map[netip.Addr]bool // by a guest's ARP
+	dnsAddresses map[netip.Addr]bool
+	listeners    map[netip.AddrPort]net.Listener
 }
 
 // New starts a network. It forwards no port until Apply is called.
 func New(subnet netip.Prefix, gateway netip.Addr) (n *Network, err error) {
-	n = &Network{ethernet: ethernet{ports: map[port]bool{}, learned: map[mac]port{}}, config: Config{Subnet: subnet, Gateway: gateway},
-		announced: map[netip.Addr]bool{}, serving: map[netip.Addr]bool{}, listeners: map[netip.AddrPort]net.Listener{},
+	n = &Network{ethernet: ethernetSwitch{ports: map[switchPort]bool{}, learned: map[macAddress]switchPort{}},
+		config:    Config{Subnet: subnet, Gateway: gateway},
+		announced: map[netip.Addr]bool{}, dnsAddresses: map[netip.Addr]bool{}, listeners: map[netip.AddrPort]net.Listener{},
 		resolver: net.DefaultResolver, dialHost: net.DialTimeout}
 	ownMAC := net.HardwareAddr(gatewayMAC[:]).String()
 	if n.link, err = tap.NewLinkEndpoint(false, mtu, ownMAC, gateway.String(), nil); err != nil {
 		return nil, err
 	}
-	n.link.Connect(uplink{n})
+	n.link.Connect(gatewayUplink{n})
 	n.stack = stack.New(stack.Options{NetworkProtocols: []stack.NetworkProtocolFactory{ipv4.NewProtocol, arp.NewProtocol},
 		TransportProtocols: []stack.TransportProtocolFactory{tcp.NewProtocol, udp.NewProtocol, icmp.NewProtocol4}})
 	address, sack := tcpip.AddrFrom4(gateway.As4()).WithPrefix(), tcpip.TCPSACKEnabled(true)
 	for _, err := range []tcpip.Error{
-		n.stack.CreateNIC(nic, n.link),
-		n.stack.AddProtocolAddress(nic, tcpip.ProtocolAddress{Protocol: ipv4.ProtocolNumber, AddressWithPrefix: address},
+		n.stack.CreateNIC(gatewayNICID, n.link),
+		n.stack.AddProtocolAddress(gatewayNICID, tcpip.ProtocolAddress{Protocol: ipv4.ProtocolNumber, AddressWithPrefix: address},
 			stack.AddressProperties{}),
-		n.stack.SetSpoofing(nic, true), n.stack.SetPromiscuousMode(nic, true), // it answers for the whole world
+		n.stack.SetSpoofing(gatewayNICID, true), n.stack.SetPromiscuousMode(gatewayNICID, true), // it answers for the whole world
 		n.stack.SetTransportProtocolOption(tcp.ProtocolNumber, &sack),
 	} {
 		if err != nil {
 			return nil, errors.New(err.String())
 		}
 	}
-	n.stack.SetRouteTable([]tcpip.Route{{Destination: header.IPv4EmptySubnet, NIC: nic}})
-	n.stack.SetTransportProtocolHandler(tcp.ProtocolNumber, tcp.NewForwarder(n.stack, 0, mostPending, n.connectOutside).HandlePacket)
-	n.stack.SetTransportProtocolHandler(udp.ProtocolNumber, n.withTime(forwarder.UDP(n.stack, nil, new(sync.Mutex), false).HandlePacket))
-	n.own = n.ethernet.plug(n.receive)
+	n.stack.SetRouteTable([]tcpip.Route{{Destination: header.IPv4EmptySubnet, NIC: gatewayNICID}})
+	n.stack.SetTransportProtocolHandler(tcp.ProtocolNumber,
+		tcp.NewForwarder(n.stack, 0, maxPendingConnections, n.forwardOutboundTCP).HandlePacket)
+	n.stack.SetTransportProtocolHandler(udp.ProtocolNumber,
+		n.interceptNTP(forwarder.UDP(n.stack, nil, new(sync.Mutex), false).HandlePacket))
+	n.gatewayPort = n.ethernet.addPort(n.receiveFrame)
 
 	n.pool = tap.NewIPPool(&net.IPNet{IP: subnet.Addr().AsSlice(), Mask: net.CIDRMask(subnet.Bits(), 32)})
 	n.pool.Reserve(gateway.AsSlice(), ownMAC)
@@ -111,7 +114,7 @@ func New(subnet netip.Prefix, gateway netip.Addr) (n *Network, err error) {
 	if err != nil {
 		return nil, err
 	}
-	background(leases.Serve)
+	serveInBackground(leases.Serve)
 	return n, n.serveFiles()
 }
 
@@ -121,14 +124,14 @@ func (n *Network) Apply(c Config) error {
 	defer n.mu.Unlock()
 	c.Subnet, c.Gateway = n.config.Subnet, n.config.Gateway
 	for _, address := range append(slices.Clone(c.Servers), c.Gateway) {
-		if !n.serving[address] {
+		if !n.dnsAddresses[address] {
 			if err := n.serveDNS(address); err != nil {
 				return err
 			}
-			n.serving[address] = true
+			n.dnsAddresses[address] = true
 		}
 	}
-	err := n.listen(c.Forwards)
+	err := n.openForwardedPorts(c.Forwards)
 	if err == nil {
 		n.config = c
 		for hardware, address := range c.Leases {
@@ -145,20 +148,20 @@ func (n *Network) Apply(c Config) error {
 	return err
 }
 
-// uplink takes the gateway's frames to the switch.
-type uplink struct{ *Network }
+// gatewayUplink takes the gateway's frames to the switch.
+type gatewayUplink struct{ *Network }
 
-func (u uplink) DeliverNetworkPacket(_ tcpip.NetworkProtocolNumber, packet *stack.PacketBuffer) {
+func (u gatewayUplink) DeliverNetworkPacket(_ tcpip.NetworkProtocolNumber, packet *stack.PacketBuffer) {
 	view := packet.ToView()
 	defer view.Release()
-	u.ethernet.send(u.own, view.ToSlice())
+	u.ethernet.forwardFrame(u.gatewayPort, view.ToSlice())
 }
 
-// receive takes a frame from the switch to the gateway.
-func (n *Network) receive(frame []byte) {
-	ethernet, payload := header.Ethernet(frame), frame[headerSize:]
+// receiveFrame takes a frame from the switch to the gateway.
+func (n *Network) receiveFrame(frame []byte) {
+	ethernet, payload := header.Ethernet(frame), frame[ethernetHeaderSize:]
 	broadcast := ethernet.DestinationAddress() == header.EthernetBroadcastAddress
-	if !broadcast && mac(frame[:6]) != gatewayMAC {
+	if !broadcast && macAddress(frame[:6]) != gatewayMAC {
 		return
 	}
 	switch ip := header.IPv4(payload); {
@@ -171,7 +174,7 @@ func (n *Network) receive(frame []byte) {
 			header.UDP(ip.Payload()).DestinationPort() != dhcpPort {
 			return
 		}
-	case !n.isOutside(netip.AddrFrom4(ip.DestinationAddress().As4())), n.isForClosedPort(ip):
+	case !n.isHandledByGateway(netip.AddrFrom4(ip.DestinationAddress().As4())), n.isForClosedPort(ip):
 		return
 	}
 	packet := stack.NewPacketBuffer(stack.PacketBufferOptions{Payload: buffer.MakeWithData(payload)})
@@ -179,9 +182,9 @@ func (n *Network) receive(frame []byte) {
 	n.link.DeliverNetworkPacket(ethernet.Type(), packet)
 }
 
-// isOutside reports whether the gateway takes packets for an address. It takes none for the host's loopback, which
+// isHandledByGateway reports whether the gateway takes packets for an address. It takes none for the host's loopback, which
 // 0.0.0.0 reaches too.
-func (n *Network) isOutside(address netip.Addr) bool {
+func (n *Network) isHandledByGateway(address netip.Addr) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, leased := range n.config.Leases {
@@ -202,7 +205,7 @@ func (n *Network) isForClosedPort(ip header.IPv4) bool {
 	if ip.FragmentOffset() != 0 || len(ip.Payload()) < header.UDPMinimumSize {
 		return false
 	}
-	return slices.Contains(n.current().Closed, header.UDP(ip.Payload()).DestinationPort())
+	return slices.Contains(n.currentConfig().Closed, header.UDP(ip.Payload()).DestinationPort())
 }
 
 // proxyARP answers for addresses that no guest has, so that guests reach a mirror or a nameserver in their own subnet.
@@ -213,22 +216,23 @@ func (n *Network) proxyARP(request header.ARP) {
 	n.announced[sender] = true
 	own := wanted == n.config.Gateway // the stack answers that
 	n.mu.Unlock()
-	if request.Op() != header.ARPRequest || sender.IsUnspecified() || own || !n.isOutside(wanted) {
+	if request.Op() != header.ARPRequest || sender.IsUnspecified() || own || !n.isHandledByGateway(wanted) {
 		return
 	}
 	asker := request.HardwareAddressSender()
-	n.ethernet.send(n.own, slices.Concat(asker, gatewayMAC[:], []byte{0x08, 0x06}, request[:6], []byte{0, byte(header.ARPReply)},
-		gatewayMAC[:], wanted.AsSlice(), asker, sender.AsSlice()))
+	n.ethernet.forwardFrame(n.gatewayPort,
+		slices.Concat(asker, gatewayMAC[:], []byte{0x08, 0x06}, request[:6], []byte{0, byte(header.ARPReply)},
+			gatewayMAC[:], wanted.AsSlice(), asker, sender.AsSlice()))
 }
 
-// background runs a server for as long as the process does.
-func background(serve func() error) {
+// serveInBackground runs a server for as long as the process does.
+func serveInBackground(serve func() error) {
 	go func() {
 		defer panics.Catch()
 		_ = serve() // it returns when its socket is closed
 	}()
 }
 
-func full(at netip.AddrPort) tcpip.FullAddress {
-	return tcpip.FullAddress{NIC: nic, Addr: tcpip.AddrFrom4(at.Addr().As4()), Port: at.Port()}
+func toFullAddress(at netip.AddrPort) tcpip.FullAddress {
+	return tcpip.FullAddress{NIC: gatewayNICID, Addr: tcpip.AddrFrom4(at.Addr().As4()), Port: at.Port()}
 }

@@ -16,7 +16,7 @@ import (
 func TestTimeAtEveryAddress(t *testing.T) {
 	n := start(t, Config{Servers: []netip.Addr{ip("192.0.2.53")}})
 	passedOn := make(chan int, 10)
-	n.stack.SetTransportProtocolHandler(udp.ProtocolNumber, n.withTime(func(_ stack.TransportEndpointID, p *stack.PacketBuffer) bool {
+	n.stack.SetTransportProtocolHandler(udp.ProtocolNumber, n.interceptNTP(func(_ stack.TransportEndpointID, p *stack.PacketBuffer) bool {
 		passedOn <- p.Data().Size()
 		return true
 	}))
@@ -29,7 +29,7 @@ func TestTimeAtEveryAddress(t *testing.T) {
 		before := time.Now().Unix()
 		_, err = c.Write(request)
 		must(t, err)
-		answer := make([]byte, ntpSize)
+		answer := make([]byte, ntpPacketSize)
 		_, err = c.Read(answer)
 		must(t, err)
 		now := int64(binary.BigEndian.Uint32(answer[40:]) - 2208988800)
@@ -59,7 +59,7 @@ func TestTimeOfTheGateway(t *testing.T) {
 	c, err := g.Dial(t.Context(), "udp", gateway.String()+":123")
 	must(t, err)
 	must(t, c.SetDeadline(time.Now().Add(time.Minute)))
-	packet := make([]byte, ntpSize)
+	packet := make([]byte, ntpPacketSize)
 	_, err = c.Write(packet)
 	must(t, err)
 	_, err = c.Read(packet)

@@ -16,29 +16,29 @@ import (
 )
 
 const (
-	headerSize = 14
-	// largestFrame is the size of QEMU's buffer for one frame.
-	largestFrame = 4096 + 65536
-	// queueLength holds a whole TCP window of Linux.
-	queueLength = 4096
+	ethernetHeaderSize = 14
+	// maxFrameSize is the size of QEMU's buffer for one frame.
+	maxFrameSize = 4096 + 65536
+	// portQueueLength holds a whole TCP window of Linux.
+	portQueueLength = 4096
 )
 
-type mac [6]byte
+type macAddress [6]byte
 
-// port is the queue of the frames that go out of it.
-type port chan []byte
+// switchPort is the queue of the frames that go out of it.
+type switchPort chan []byte
 
-// ethernet is a learning switch. The one of gvisor-tap-vsock drops multicast, which IPv6 needs, and stalls for all
+// ethernetSwitch is a learning switch. The one of gvisor-tap-vsock drops multicast, which IPv6 needs, and stalls for all
 // guests when one does not read.
-type ethernet struct {
+type ethernetSwitch struct {
 	mu      sync.Mutex
-	ports   map[port]bool
-	learned map[mac]port
+	ports   map[switchPort]bool
+	learned map[macAddress]switchPort
 }
 
-// plug adds a port. One goroutine hands its frames to deliver.
-func (s *ethernet) plug(deliver func(frame []byte)) port {
-	p := make(port, queueLength)
+// addPort adds a port. One goroutine hands its frames to deliver.
+func (s *ethernetSwitch) addPort(deliver func(frame []byte)) switchPort {
+	p := make(switchPort, portQueueLength)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.ports[p] = true
@@ -51,21 +51,21 @@ func (s *ethernet) plug(deliver func(frame []byte)) port {
 	return p
 }
 
-func (s *ethernet) unplug(p port) {
+func (s *ethernetSwitch) removePort(p switchPort) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.ports, p)
 	close(p)
 }
 
-// send passes on a frame that came in at a port, and never waits. The frame must not be changed afterwards.
-func (s *ethernet) send(from port, frame []byte) {
+// forwardFrame passes on a frame that came in at a port, and never waits. The frame must not be changed afterwards.
+func (s *ethernetSwitch) forwardFrame(from switchPort, frame []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if source := mac(frame[6:12]); source[0]&1 == 0 { // so that no multicast address is ever learned
+	if source := macAddress(frame[6:12]); source[0]&1 == 0 { // so that no multicast address is ever learned
 		s.learned[source] = from
 	}
-	only := s.learned[mac(frame[:6])]
+	only := s.learned[macAddress(frame[:6])]
 	for p := range s.ports {
 		if p != from && (p == only || !s.ports[only]) {
 			select {
@@ -77,10 +77,10 @@ func (s *ethernet) send(from port, frame []byte) {
 }
 
 // Serve makes each connection a port of the switch, until the listener is closed.
-func (n *Network) Serve(guests net.Listener) { _ = accept(guests, n.attach) }
+func (n *Network) Serve(guests net.Listener) { _ = acceptConnections(guests, n.serveGuest) }
 
-// accept handles each connection in a goroutine of its own.
-func accept(listener net.Listener, handle func(net.Conn)) error {
+// acceptConnections handles each connection in a goroutine of its own.
+func acceptConnections(listener net.Listener, handle func(net.Conn)) error {
 	for {
 		connection, err := listener.Accept()
 		if errors.Is(err, syscall.EMFILE) { // guests have many connections at the moment
@@ -96,25 +96,25 @@ func accept(listener net.Listener, handle func(net.Conn)) error {
 	}
 }
 
-// attach speaks the protocol of QEMU's -netdev socket: each frame follows its length, which has four bytes.
-func (n *Network) attach(guest net.Conn) {
+// serveGuest speaks the protocol of QEMU's -netdev socket: each frame follows its length, which has four bytes.
+func (n *Network) serveGuest(guest net.Conn) {
 	defer guest.Close()
-	p := n.ethernet.plug(func(frame []byte) {
+	p := n.ethernet.addPort(func(frame []byte) {
 		buffers := net.Buffers{binary.BigEndian.AppendUint32(nil, uint32(len(frame))), frame}
 		_, _ = buffers.WriteTo(guest) // the reader notices the end
 	})
-	defer n.ethernet.unplug(p)
-	for in := bufio.NewReaderSize(guest, largestFrame); ; {
+	defer n.ethernet.removePort(p)
+	for in := bufio.NewReaderSize(guest, maxFrameSize); ; {
 		var size uint32
-		if binary.Read(in, binary.BigEndian, &size) != nil || size > largestFrame {
+		if binary.Read(in, binary.BigEndian, &size) != nil || size > maxFrameSize {
 			return
 		}
 		frame := make([]byte, size)
 		if _, err := io.ReadFull(in, frame); err != nil {
 			return
 		}
-		if size >= headerSize {
-			n.ethernet.send(p, frame)
+		if size >= ethernetHeaderSize {
+			n.ethernet.forwardFrame(p, frame)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func cable(t *testing.T, n *Network) net.Conn {
 	ours, theirs := net.Pipe()
 	t.Cleanup(func() { ours.Close() })
 	must(t, ours.SetDeadline(time.Now().Add(time.Minute)))
-	go n.attach(theirs)
+	go n.serveGuest(theirs)
 	must(t, qemutest.Send(ours, nil))
 	return ours
 }
@@ -96,7 +96,7 @@ func TestPausedGuestStallsNoOther(t *testing.T) {
 	paused := cable(t, n)
 	must(t, qemutest.Send(paused, frame(broadcast, macOf(3), "")))
 	gets(t, b, frame(broadcast, macOf(3), ""))
-	for range 2 * queueLength {
+	for range 2 * portQueueLength {
 		must(t, qemutest.Send(a, frame(macOf(3), macOf(1), "for the paused one")))
 	}
 	must(t, qemutest.Send(a, frame(macOf(2), macOf(1), "still")))
@@ -105,7 +105,7 @@ func TestPausedGuestStallsNoOther(t *testing.T) {
 
 func TestFrameThatIsTooLongEndsItsPort(t *testing.T) {
 	c := cable(t, start(t, Config{}))
-	must(t, binary.Write(c, binary.BigEndian, uint32(largestFrame+1)))
+	must(t, binary.Write(c, binary.BigEndian, uint32(maxFrameSize+1)))
 	if _, err := qemutest.Receive(c); err != io.EOF {
 		t.Error(err)
 	}
@@ -193,7 +193,7 @@ func TestGatewayServes(t *testing.T) {
 	}
 	client := http.Client{Transport: &http.Transport{DialContext: g.Dial}}
 	for path, want := range map[string]string{"/digest": "a config", "/": "404 page not found\n"} {
-		response, err := client.Get(fmt.Sprintf("http://%s:%d%s", gateway, FilePort, path))
+		response, err := client.Get(fmt.Sprintf("http://%s:%d%s", gateway, FileServerPort, path))
 		must(t, err)
 		if got, _ := io.ReadAll(response.Body); string(got) != want {
 			t.Errorf("%s: %q", path, got)
@@ -203,13 +203,13 @@ func TestGatewayServes(t *testing.T) {
 
 // The ports are the gateway's own, so no packet leaves the test.
 func TestGatewayTakesNothingForClosedPorts(t *testing.T) {
-	g, _ := guest(t, start(t, Config{Closed: []uint16{FilePort, 123}}), 11)
+	g, _ := guest(t, start(t, Config{Closed: []uint16{FileServerPort, 123}}), 11)
 	open, err := g.Dial(t.Context(), "tcp", "192.0.2.1:53")
 	must(t, err)
 	open.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
-	if _, err := g.Dial(ctx, "tcp", fmt.Sprintf("%s:%d", gateway, FilePort)); err == nil {
+	if _, err := g.Dial(ctx, "tcp", fmt.Sprintf("%s:%d", gateway, FileServerPort)); err == nil {
 		t.Error("a closed TCP port answers")
 	}
 	c, err := g.Dial(t.Context(), "udp", "192.0.2.1:123")
@@ -234,7 +234,7 @@ func TestGatewayStandsInOnlyForOutside(t *testing.T) {
 	}
 	reply, err := qemutest.Receive(c)
 	must(t, err)
-	if got := header.ARP(reply[headerSize:]).ProtocolAddressSender(); !bytes.Equal(got, []byte{192, 0, 2, 9}) {
+	if got := header.ARP(reply[ethernetHeaderSize:]).ProtocolAddressSender(); !bytes.Equal(got, []byte{192, 0, 2, 9}) {
 		t.Errorf("the gateway answers for %v", got)
 	}
 	// The gateway answers a ping by itself, so none leaves the test.
@@ -243,7 +243,7 @@ func TestGatewayStandsInOnlyForOutside(t *testing.T) {
 		packet := header.IPv4(slices.Concat([]byte{0x45, 0, 0, 28, 0, 0, 0, 0, 64, 1, 0, 0}, own.AsSlice(), ip(to).AsSlice(), echo))
 		packet.SetChecksum(^packet.CalculateChecksum())
 		must(t, qemutest.Send(c, slices.Concat(gatewayMAC[:], macOf(11), []byte{8, 0}, packet)))
-		if n.isOutside(ip(to)) != (to == "198.51.100.7") {
+		if n.isHandledByGateway(ip(to)) != (to == "198.51.100.7") {
 			t.Errorf("%s is on the wrong side", to)
 		}
 	}
@@ -251,7 +251,7 @@ func TestGatewayStandsInOnlyForOutside(t *testing.T) {
 		reply, err = qemutest.Receive(c)
 		must(t, err)
 	}
-	if from := header.IPv4(reply[headerSize:]).SourceAddress().String(); from != "198.51.100.7" {
+	if from := header.IPv4(reply[ethernetHeaderSize:]).SourceAddress().String(); from != "198.51.100.7" {
 		t.Errorf("the gateway takes packets for %s", from)
 	}
 }

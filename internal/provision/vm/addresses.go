@@ -22,21 +22,21 @@ import (
 
 // The purposes of ports. A node's name follows the last two.
 const (
-	apiPort        = "the API server"
-	sshPort        = "SSH on "
-	rendezvousPort = "the rendezvous on "
+	apiPortKey              = "the API server"
+	sshPortKeyPrefix        = "SSH on "
+	rendezvousPortKeyPrefix = "the rendezvous on "
 )
 
-// chooseNetwork sets the subnet and the gateway, which never change under machines, and gives an address to each
+// assignAddresses sets the subnet and the gateway, which never change under machines, and gives an address to each
 // machine that has none.
-func (c *Cluster) chooseNetwork(w *Request, machines []*Machine) error {
+func (c *Cluster) assignAddresses(w *Request, machines []*Machine) error {
 	s, used := &c.state, w.addresses()
 	for _, m := range machines {
 		used = append(used, m.Address)
 	}
 	if !s.Subnet.IsValid() {
 		s.Subnet = cmp.Or(w.subnet, w.subnetForDHCP())
-		s.Gateway = cmp.Or(w.gateway, freeAddress(s.Subnet, used))
+		s.Gateway = cmp.Or(w.gateway, highestFreeAddress(s.Subnet, used))
 	}
 	if cmp.Or(w.subnet, s.Subnet) != s.Subnet || cmp.Or(w.gateway, s.Gateway) != s.Gateway {
 		return fmt.Errorf("the spec has another network than its machines, which were created for %s with the gateway %s: revert that "+
@@ -49,7 +49,7 @@ func (c *Cluster) chooseNetwork(w *Request, machines []*Machine) error {
 	}
 	owners := map[netip.Addr]string{s.Gateway: "the gateway"}
 	for _, m := range machines {
-		m.Address = cmp.Or(m.Address, freeAddress(s.Subnet, append(used, s.Gateway)))
+		m.Address = cmp.Or(m.Address, highestFreeAddress(s.Subnet, append(used, s.Gateway)))
 		switch other := owners[m.Address]; {
 		case !m.Address.IsValid() || !s.Gateway.IsValid():
 			return fmt.Errorf("%s has no free IP address for %s and a gateway: use a shorter prefixLength", s.Subnet, m.Name)
@@ -86,8 +86,8 @@ func (w *Request) subnetForDHCP() netip.Prefix {
 	}
 }
 
-// freeAddress returns the highest address that is not used, because people number their nodes upwards.
-func freeAddress(subnet netip.Prefix, used []netip.Addr) netip.Addr {
+// highestFreeAddress returns the highest address that is not used, because people number their nodes upwards.
+func highestFreeAddress(subnet netip.Prefix, used []netip.Addr) netip.Addr {
 	last := binary.BigEndian.Uint32(subnet.Addr().AsSlice()) | ^uint32(0)>>subnet.Bits()
 	broadcast, _ := netip.AddrFromSlice(binary.BigEndian.AppendUint32(nil, last))
 	for a := broadcast.Prev(); subnet.Addr().Less(a); a = a.Prev() {
@@ -98,9 +98,9 @@ func freeAddress(subnet netip.Prefix, used []netip.Addr) netip.Addr {
 	return netip.Addr{}
 }
 
-// choosePorts gives a port of 127.0.0.1 to each purpose. A port stays the same from one start to the next, so that
+// assignHostPorts gives a port of 127.0.0.1 to each purpose. A port stays the same from one start to the next, so that
 // kubeconfigs keep working. open are those that the cluster's network has now.
-func (c *Cluster) choosePorts(w *Request, open []uint16) error {
+func (c *Cluster) assignHostPorts(w *Request, open []uint16) error {
 	usable := func(port uint16) error {
 		if slices.Contains(open, port) {
 			return nil
@@ -114,7 +114,7 @@ func (c *Cluster) choosePorts(w *Request, open []uint16) error {
 	s := &c.state
 	var wanted []uint16
 	for _, f := range s.Forwards {
-		if purpose := keyOf(s.Ports, f.Port); purpose != "" || slices.Contains(wanted, f.Port) {
+		if purpose := findPortKey(s.Ports, f.Port); purpose != "" || slices.Contains(wanted, f.Port) {
 			return fmt.Errorf("port %d is already used by %s: choose another one in -forward", f.Port, cmp.Or(purpose, "a forward"))
 		} else if err := usable(f.Port); err != nil {
 			return fmt.Errorf("port %d cannot be forwarded (%w): choose a free port from 1024 in -forward, or use -forward none",
@@ -122,15 +122,15 @@ func (c *Cluster) choosePorts(w *Request, open []uint16) error {
 		}
 		wanted = append(wanted, f.Port)
 	}
-	purposes := []string{apiPort}
+	purposes := []string{apiPortKey}
 	for _, n := range w.nodes {
-		purposes = append(purposes, sshPort+n.Name)
+		purposes = append(purposes, sshPortKeyPrefix+n.Name)
 		if n.Role == spec.ControlPlane {
-			purposes = append(purposes, rendezvousPort+n.Name)
+			purposes = append(purposes, rendezvousPortKeyPrefix+n.Name)
 		}
 	}
-	reserved := slices.Concat(wanted, s.ports(), c.portsOfOthers())
-	next := c.firstPort()
+	reserved := slices.Concat(wanted, s.hostPorts(), c.otherClustersPorts())
+	next := c.firstCandidatePort()
 	for _, purpose := range purposes {
 		old := s.Ports[purpose]
 		if old != 0 && usable(old) == nil {
@@ -150,12 +150,12 @@ func (c *Cluster) choosePorts(w *Request, open []uint16) error {
 	return nil
 }
 
-// firstPort is below the ports that systems hand out. It differs for most clusters, which may start at the same time.
-func (c *Cluster) firstPort() uint16 {
+// firstCandidatePort is below the ports that systems hand out. It differs for most clusters, which may start at the same time.
+func (c *Cluster) firstCandidatePort() uint16 {
 	return uint16(20000 + crc32.ChecksumIEEE([]byte(c.Folder))%100*100)
 }
 
-func keyOf(ports map[string]uint16, port uint16) string {
+func findPortKey(ports map[string]uint16, port uint16) string {
 	for purpose, p := range ports {
 		if p == port {
 			return purpose
@@ -164,7 +164,7 @@ func keyOf(ports map[string]uint16, port uint16) string {
 	return ""
 }
 
-func (s state) ports() []uint16 {
+func (s clusterState) hostPorts() []uint16 {
 	all := slices.Collect(maps.Values(s.Ports))
 	for _, f := range s.Forwards {
 		all = append(all, f.Port)
@@ -172,19 +172,19 @@ func (s state) ports() []uint16 {
 	return all
 }
 
-// portsOfOthers returns the ports that other clusters want back when they start.
-func (c *Cluster) portsOfOthers() (all []uint16) {
+// otherClustersPorts returns the ports that other clusters want back when they start.
+func (c *Cluster) otherClustersPorts() (all []uint16) {
 	others, _ := os.ReadDir(filepath.Dir(c.Folder)) // what cannot be read only costs a cluster its port
 	for _, other := range others {
-		var s state
+		var s clusterState
 		_ = durable.ReadJSON(c.path("..", other.Name(), clusterFile), &s)
-		all = append(all, s.ports()...)
+		all = append(all, s.hostPorts()...)
 	}
 	return all
 }
 
-// remember adds today's addresses to all that the cluster ever had.
-func (s *state) remember(w *Request, machines []*Machine, others []netip.Addr) {
+// recordAddresses adds today's addresses to all that the cluster ever had.
+func (s *clusterState) recordAddresses(w *Request, machines []*Machine, others []netip.Addr) {
 	k := w.cluster.Spec.Kubernetes
 	for _, subnet := range []netip.Prefix{k.Networking.PodSubnet.V.Parsed, k.Networking.ServiceSubnet.V.Parsed} {
 		if !slices.Contains(s.Inside, subnet) {
@@ -192,18 +192,18 @@ func (s *state) remember(w *Request, machines []*Machine, others []netip.Addr) {
 		}
 	}
 	for _, address := range slices.Concat(w.addresses(), others) {
-		s.keepInside(address)
+		s.addInternalAddress(address)
 	}
 	for _, m := range machines {
-		s.keepInside(m.Address)
+		s.addInternalAddress(m.Address)
 	}
 	if !slices.Contains(s.Endpoints, k.ControlPlaneEndpoint.V) {
 		s.Endpoints = append(s.Endpoints, k.ControlPlaneEndpoint.V)
 	}
 }
 
-// keepInside reports whether the address is new.
-func (s *state) keepInside(address netip.Addr) bool {
+// addInternalAddress reports whether the address is new.
+func (s *clusterState) addInternalAddress(address netip.Addr) bool {
 	alone := netip.PrefixFrom(address, address.BitLen())
 	if slices.Contains(s.Inside, alone) {
 		return false
@@ -212,8 +212,8 @@ func (s *state) keepInside(address netip.Addr) bool {
 	return true
 }
 
-// config tells the network about all machines that exist or are about to.
-func (c *Cluster) config(w *Request, machines []*Machine) (vmnet.Config, error) {
+// buildNetworkConfig tells the network about all machines that exist or are about to.
+func (c *Cluster) buildNetworkConfig(w *Request, machines []*Machine) (vmnet.Config, error) {
 	k := w.cluster.Spec.Kubernetes
 	config := vmnet.Config{Subnet: c.state.Subnet, Gateway: c.state.Gateway, Leases: map[string]netip.Addr{}, Files: map[string]string{},
 		Forwards: map[netip.AddrPort][]netip.AddrPort{}, Names: map[string]netip.Addr{}, Inside: c.state.Inside,
@@ -227,9 +227,9 @@ func (c *Cluster) config(w *Request, machines []*Machine) (vmnet.Config, error) 
 		maps.Copy(config.Relays, m.Proxy.Relays)
 		config.Leases[m.MAC] = m.Address
 		config.Servers = append(config.Servers, m.Servers...)
-		config.Forwards[c.local(sshPort+m.Name)] = w.sshAddresses(m)
+		config.Forwards[c.forwardedAddress(sshPortKeyPrefix+m.Name)] = w.sshAddresses(m)
 		if m.Ignition {
-			config.Files["/"+m.Digest] = c.file(m.Name, ignitionFile)
+			config.Files["/"+m.Digest] = c.machinePath(m.Name, ignitionFile)
 		}
 	}
 	var api []netip.AddrPort
@@ -237,15 +237,16 @@ func (c *Cluster) config(w *Request, machines []*Machine) (vmnet.Config, error) 
 		at := func(port int) netip.AddrPort { return netip.AddrPortFrom(n.Address, uint16(port)) }
 		if n.Role == spec.ControlPlane {
 			api = append(api, at(n.plan.Target.Kubernetes.APIServer.BindPort.V))
-			config.Forwards[c.local(rendezvousPort+n.Name)] = []netip.AddrPort{at(w.cluster.Spec.Rendezvous.Port.V)}
+			config.Forwards[c.forwardedAddress(rendezvousPortKeyPrefix+n.Name)] = []netip.AddrPort{at(w.cluster.Spec.Rendezvous.Port.V)}
 		}
 	}
-	config.Forwards[c.local(apiPort)] = api
+	config.Forwards[c.forwardedAddress(apiPortKey)] = api
 	if k.VirtualIP.Set { // it is where an API server is healthy
-		config.Forwards[c.local(apiPort)] = append([]netip.AddrPort{netip.AddrPortFrom(k.VirtualIP.V.Parsed, api[0].Port())}, api...)
+		config.Forwards[c.forwardedAddress(apiPortKey)] = append([]netip.AddrPort{netip.AddrPortFrom(k.VirtualIP.V.Parsed, api[0].Port())},
+			api...)
 	}
 	for _, endpoint := range c.state.Endpoints {
-		w.standInForEndpoint(&config, endpoint, api)
+		w.emulateControlPlaneEndpoint(&config, endpoint, api)
 	}
 	for _, f := range c.state.Forwards {
 		at := netip.AddrPortFrom(vmnet.Loopback, f.Port)
@@ -265,9 +266,9 @@ func (c *Cluster) config(w *Request, machines []*Machine) (vmnet.Config, error) 
 	return config, nil
 }
 
-// standInForEndpoint lets the gateway be the DNS record and the load balancer of a controlPlaneEndpoint. The real ones
+// emulateControlPlaneEndpoint lets the gateway be the DNS record and the load balancer of a controlPlaneEndpoint. The real ones
 // lead to real machines.
-func (w *Request) standInForEndpoint(config *vmnet.Config, endpoint string, api []netip.AddrPort) {
+func (w *Request) emulateControlPlaneEndpoint(config *vmnet.Config, endpoint string, api []netip.AddrPort) {
 	k := w.cluster.Spec.Kubernetes
 	host, portText, _ := net.SplitHostPort(endpoint) // defaulted and validated
 	port, _ := strconv.ParseUint(portText, 10, 16)

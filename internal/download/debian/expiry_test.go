@@ -19,7 +19,7 @@ func TestExpiredKey(t *testing.T) {
 	} {
 		m := mirror(t)
 		m.Archive.Now = func() time.Time { return time.Now().AddDate(years, 0, 0) }
-		_, err := m.Archive.Files(t.Context(), "amd64", "ipxe", ".*")
+		_, err := m.Archive.ExtractFiles(t.Context(), "amd64", "ipxe", ".*")
 		if !regexp.MustCompile(want).MatchString(fmt.Sprint(err)) {
 			t.Errorf("in %d years: got %v, want %s", years, err, want)
 		}
@@ -34,8 +34,8 @@ func TestSuiteThatIsGone(t *testing.T) {
 	} {
 		m := mirror(t)
 		delete(m.Files, debiantest.InRelease)
-		m.Archive.Now = func() time.Time { return debian.SupportEnds.AddDate(0, 0, days) }
-		if _, err := m.Archive.Files(t.Context(), "amd64", "ipxe", ".*"); !strings.Contains(fmt.Sprint(err), want) {
+		m.Archive.Now = func() time.Time { return debian.EndOfSupport.AddDate(0, 0, days) }
+		if _, err := m.Archive.ExtractFiles(t.Context(), "amd64", "ipxe", ".*"); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
@@ -43,7 +43,7 @@ func TestSuiteThatIsGone(t *testing.T) {
 
 // The dates are those that gpg --show-keys prints.
 func TestDatesOfDebiansKeys(t *testing.T) {
-	keys, err := debian.Keys()
+	keys, err := debian.BuiltinKeys()
 	var dates []string
 	for _, key := range keys {
 		dates = append(dates, key.Expires.Format(time.DateOnly))

@@ -18,16 +18,16 @@ import (
 // Limits for connections that no server has answered yet. gvisor-tap-vsock 0.8.9 allows ten and has no timeout, so
 // there a few servers behind a VPN that is off would stop all other connections.
 const (
-	mostPending = 2048
-	outsideDial = 30 * time.Second
+	maxPendingConnections = 2048
+	outboundDialTimeout   = 30 * time.Second
 )
 
-// connectOutside makes a guest's TCP connection one of this process. Only what isOutside lets through comes here.
-func (n *Network) connectOutside(request *tcp.ForwarderRequest) {
+// forwardOutboundTCP makes a guest's TCP connection one of this process. Only what isHandledByGateway lets through comes here.
+func (n *Network) forwardOutboundTCP(request *tcp.ForwarderRequest) {
 	defer panics.Catch()
 	id := request.ID()
 	to := netip.AddrPortFrom(netip.AddrFrom4(id.LocalAddress.As4()), id.LocalPort)
-	server, err := n.dialHost("tcp", cmp.Or(n.current().Relays[to], to.String()), outsideDial)
+	server, err := n.dialHost("tcp", cmp.Or(n.currentConfig().Relays[to], to.String()), outboundDialTimeout)
 	if err != nil {
 		request.Complete(true)
 		return

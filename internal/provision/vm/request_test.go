@@ -51,8 +51,8 @@ kubernetes: {networking: {podSubnet: "10.244.0.0/16,fd00:1::/56", serviceSubnet:
 func configOf(t *testing.T, w *Request) (*desk, vmnet.Config) {
 	t.Helper()
 	d := newDesk(t)
-	s := &starting{Cluster: d.Cluster, Start: d.start, wish: w, emulators: map[string]emulator{"amd64": {}}}
-	config, err := s.check(t.Context())
+	s := &upOperation{Cluster: d.Cluster, UpOptions: d.start, request: w, emulators: map[string]qemuInstallation{"amd64": {}}}
+	config, err := s.preflight(t.Context())
 	must(t, err)
 	return d, config
 }
@@ -88,7 +88,7 @@ func TestEndpoint(t *testing.T) {
 				balancers = append(balancers, at)
 			}
 		}
-		says(t, fmt.Sprint(c.Names, balancers, c.Forwards[d.local(apiPort)]), want)
+		says(t, fmt.Sprint(c.Names, balancers, c.Forwards[d.forwardedAddress(apiPortKey)]), want)
 	}
 }
 
@@ -109,7 +109,7 @@ func TestCommandLines(t *testing.T) {
 		{"tcg", "arm64", "F", "virt,gic-version=max -accel tcg,tb-size=2048 -cpu max,pauth-impdef=on,sve=off" + after + "-bios F "},
 	} {
 		m.Architecture = c.architecture
-		got := strings.Join(emulator{accelerator: c.accelerator, firmware: c.firmware}.arguments("k8s", m), " ")
+		got := strings.Join(qemuInstallation{accelerator: c.accelerator, firmware: c.firmware}.commandLine("k8s", m), " ")
 		screen := ""
 		if c.architecture == "amd64" {
 			screen = "-device VGA "
@@ -125,9 +125,9 @@ func TestWhyKVMDoesNotWork(t *testing.T) {
 	qemutest.QEMU{Version: "10.0.3"}.Install(t)
 	d := newDesk(t)
 	why := func(architecture string) string {
-		e, err := d.start.Host.emulator(t.Context(), architecture)
+		e, err := d.start.Host.findQEMU(t.Context(), architecture)
 		must(t, err)
-		return e.accelerator + ": " + e.whySlow + e.firmware
+		return e.accelerator + ": " + e.emulationReason + e.firmware
 	}
 	d.write("proc/cpuinfo", "flags\t\t: fpu vmx sse\n")
 	says(t, why("amd64"), "^tcg: KVM is not there")
@@ -140,7 +140,7 @@ func TestWhyKVMDoesNotWork(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(homebrew, "edk2-aarch64-code.fd"), nil, 0o600))
 	says(t, why("arm64"), "^tcg: this computer is amd64; set architecture: amd64.*edk2-aarch64-code.fd$")
 	t.Setenv("PATH", "")
-	_, err := Host{"darwin", "arm64", d.start.Host.Root, 8}.emulator(t.Context(), "arm64")
+	_, err := Host{"darwin", "arm64", d.start.Host.Root, 8}.findQEMU(t.Context(), "arm64")
 	says(t, err, "qemu-system-aarch64 is not in PATH: run brew install qemu")
 }
 

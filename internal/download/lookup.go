@@ -15,20 +15,20 @@ func (c *Cache) Has(digest string) bool {
 	return err == nil
 }
 
-// KeptIndex is the last copy of a file of Index. Its URL is not known.
-type KeptIndex struct {
+// CachedIndex is the last copy of a file of Index. Its URL is not known.
+type CachedIndex struct {
 	Path string
 	fs.FileInfo
 }
 
-// Indexes returns the copies of all indexes, the newest first.
-func (c *Cache) Indexes() ([]KeptIndex, error) {
-	folder := filepath.Join(c.Folder, "indexes")
-	entries, err := os.ReadDir(folder)
+// ListIndexes returns the copies of all indexes, the newest first.
+func (c *Cache) ListIndexes() ([]CachedIndex, error) {
+	dir := filepath.Join(c.Folder, "indexes")
+	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	var all []KeptIndex
+	var all []CachedIndex
 	for _, entry := range entries {
 		if strings.HasPrefix(entry.Name(), ".") { // another run is writing it
 			continue
@@ -37,8 +37,8 @@ func (c *Cache) Indexes() ([]KeptIndex, error) {
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, KeptIndex{filepath.Join(folder, entry.Name()), info})
+		all = append(all, CachedIndex{filepath.Join(dir, entry.Name()), info})
 	}
-	slices.SortFunc(all, func(a, b KeptIndex) int { return b.ModTime().Compare(a.ModTime()) })
+	slices.SortFunc(all, func(a, b CachedIndex) int { return b.ModTime().Compare(a.ModTime()) })
 	return all, nil
 }

@@ -11,8 +11,8 @@ import (
 	"muster/profiles"
 )
 
-// Fresh describes the machines that Up is about to make.
-type Fresh struct {
+// NewMachines describes the machines that Up is about to make.
+type NewMachines struct {
 	Result *generate.Result
 	// File is the name of the spec in problems.
 	File     string
@@ -21,10 +21,10 @@ type Fresh struct {
 	Relays map[netip.AddrPort]string
 }
 
-// askForFresh calls Ask, unless all machines exist. These have fetched what they need, or go on trying by themselves.
-func (r *run) askForFresh(ctx context.Context, rendered rendering) error {
-	made := r.made()
-	fresh := Fresh{Result: rendered.result, File: rendered.file, Relays: r.Start.Proxy.Relays}
+// checkNewMachines calls Ask, unless all machines exist. These have fetched what they need, or go on trying by themselves.
+func (r *upRun) checkNewMachines(ctx context.Context, rendered renderedSpec) error {
+	made := r.existingMachines()
+	fresh := NewMachines{Result: rendered.result, File: rendered.file, Relays: r.Start.Proxy.Relays}
 	for _, m := range rendered.result.Machines {
 		t := m.Target
 		if t.Node == nil || slices.ContainsFunc(made, func(other vm.Machine) bool { return other.Name == t.Name.V }) {

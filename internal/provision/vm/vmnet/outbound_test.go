@@ -18,8 +18,8 @@ func TestSilentServersStallNoOtherConnection(t *testing.T) {
 	server, err := net.Listen("tcp4", "127.0.0.1:0")
 	must(t, err)
 	defer server.Close()
-	background(func() error {
-		return accept(server, func(c net.Conn) {
+	serveInBackground(func() error {
+		return acceptConnections(server, func(c net.Conn) {
 			fmt.Fprint(c, "the proxy")
 			c.Close()
 		})
@@ -27,7 +27,7 @@ func TestSilentServersStallNoOtherConnection(t *testing.T) {
 	n := start(t, Config{Relays: map[netip.AddrPort]string{netip.MustParseAddrPort("198.51.100.7:3128"): server.Addr().String()}})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	pending := make(chan string, mostPending)
+	pending := make(chan string, maxPendingConnections)
 	n.dialHost = func(network, address string, _ time.Duration) (net.Conn, error) {
 		if address == server.Addr().String() {
 			return net.Dial(network, address)
@@ -56,7 +56,7 @@ func TestAnswersOfHostsResolver(t *testing.T) {
 	upstream, err := net.ListenPacket("udp4", "127.0.0.1:0")
 	must(t, err)
 	defer upstream.Close()
-	background((&dns.Server{PacketConn: upstream, Handler: dns.HandlerFunc(func(w dns.ResponseWriter, query *dns.Msg) {
+	serveInBackground((&dns.Server{PacketConn: upstream, Handler: dns.HandlerFunc(func(w dns.ResponseWriter, query *dns.Msg) {
 		reply := new(dns.Msg).SetReply(query)
 		reply.RecursionAvailable = true
 		switch q := query.Question[0]; {

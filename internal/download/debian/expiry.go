@@ -8,39 +8,39 @@ import (
 	"github.com/ProtonMail/go-crypto/openpgp/packet"
 )
 
-// SupportEnds is the end of the suite's long term support, after which Debian moves it to oldReleases.
-var SupportEnds = time.Date(2030, time.June, 30, 0, 0, 0, 0, time.UTC)
+// EndOfSupport is the end of the suite's long term support, after which Debian moves it to oldReleasesURL.
+var EndOfSupport = time.Date(2030, time.June, 30, 0, 0, 0, 0, time.UTC)
 
-const oldReleases = "https://archive.debian.org/debian"
+const oldReleasesURL = "https://archive.debian.org/debian"
 
-// Key is a key that signs an archive.
-type Key struct {
+// SigningKey is a key that signs an archive.
+type SigningKey struct {
 	Fingerprint, Name string
 	// Expires is zero for a key that does not expire.
 	Expires time.Time
 }
 
-func (k Key) String() string { return fmt.Sprintf("the key %s (%s)", k.Fingerprint, k.Name) }
+func (k SigningKey) String() string { return fmt.Sprintf("the key %s (%s)", k.Fingerprint, k.Name) }
 
 // Expired reports whether the key has expired at a time.
-func (k Key) Expired(at time.Time) bool { return !k.Expires.IsZero() && at.After(k.Expires) }
+func (k SigningKey) Expired(at time.Time) bool { return !k.Expires.IsZero() && at.After(k.Expires) }
 
-// Keys returns the keys of Debian that are built in.
-func Keys() ([]Key, error) {
+// BuiltinKeys returns the keys of Debian that are built in.
+func BuiltinKeys() ([]SigningKey, error) {
 	ring, err := readKeyring("")
 	if err != nil {
 		return nil, err
 	}
-	var all []Key
+	var all []SigningKey
 	for _, entity := range ring {
-		all = append(all, keyOf(entity))
+		all = append(all, newSigningKey(entity))
 	}
 	return all, nil
 }
 
-// keyOf describes a key. It expires with the first of its parts that can sign.
-func keyOf(entity *openpgp.Entity) Key {
-	key := Key{Fingerprint: fmt.Sprintf("%X", entity.PrimaryKey.Fingerprint)}
+// newSigningKey describes a key. It expires with the first of its parts that can sign.
+func newSigningKey(entity *openpgp.Entity) SigningKey {
+	key := SigningKey{Fingerprint: fmt.Sprintf("%X", entity.PrimaryKey.Fingerprint)}
 	limit := func(part *packet.PublicKey, binding *packet.Signature) {
 		if binding == nil || binding.KeyLifetimeSecs == nil || *binding.KeyLifetimeSecs == 0 {
 			return

@@ -23,44 +23,44 @@ import (
 // Request is a rendered spec as virtual machines.
 type Request struct {
 	cluster *spec.Cluster
-	nodes   []wished
+	nodes   []requestedNode
 	// subnet and gateway are not valid if the spec leaves them to DHCP.
 	subnet  netip.Prefix
 	gateway netip.Addr
 }
 
-// wished is a node. It has no Address if the spec has none, and no UUID, Image, Memory and CPUs.
-type wished struct {
+// requestedNode is a node. It has no Address if the spec has none, and no UUID, Image, Memory and CPUs.
+type requestedNode struct {
 	Machine
 	plan       plan.Machine
 	bootConfig []byte
-	// sizes are those of the disks that selectors ask for, by their serials.
-	sizes map[string]int64
-	// inOtherForm returns the boot config packed if it is plain, and plain if it is packed.
-	inOtherForm func() (outdir.File, error)
+	// diskSizes are those of the disks that selectors ask for, by their serials.
+	diskSizes map[string]int64
+	// alternateBootConfig returns the boot config packed if it is plain, and plain if it is packed.
+	alternateBootConfig func() (outdir.File, error)
 }
 
-// hasConfig reports whether a digest is that of the node's boot config, in either form.
-func (n *wished) hasConfig(digest string) bool {
+// matchesConfigDigest reports whether a digest is that of the node's boot config, in either form.
+func (n *requestedNode) matchesConfigDigest(digest string) bool {
 	if digest == n.Digest {
 		return true
 	}
-	other, err := n.inOtherForm() // no machine was made from a form that cannot be written
-	return err == nil && digest == digestOfConfig(other.Bytes())
+	other, err := n.alternateBootConfig() // no machine was made from a form that cannot be written
+	return err == nil && digest == bootConfigDigest(other.Bytes())
 }
 
-func digestOfConfig(bootConfig []byte) string {
+func bootConfigDigest(bootConfig []byte) string {
 	digest := sha512.Sum512(bootConfig)
 	return hex.EncodeToString(digest[:])
 }
 
-// Fit turns the nodes of a spec into virtual machines, and adds to problems what keeps them from running here.
-func Fit(r *generate.Result, problems *problem.List) *Request {
+// NewRequest turns the nodes of a spec into virtual machines, and adds to problems what keeps them from running here.
+func NewRequest(r *generate.Result, problems *problem.List) *Request {
 	w := &Request{cluster: r.Cluster}
 	if dry := r.Cluster.Spec.Kubernetes.DryRun; dry.V {
 		problems.Errorf(dry.At, "remove it", "with dryRun the machines of gen up would never be Ready")
 	}
-	NoticeOwnCode(r.Cluster, problems)
+	WarnAboutUserCode(r.Cluster, problems)
 	for _, m := range r.Machines {
 		t := m.Target
 		if t.Node == nil {
@@ -68,7 +68,7 @@ func Fit(r *generate.Result, problems *problem.List) *Request {
 			continue
 		}
 		derived := sha256.Sum256([]byte(r.Cluster.Metadata.Name.V + "/" + t.Name.V))
-		n := wished{plan: m, Machine: Machine{Name: t.Name.V, Role: t.Role.V, Profile: t.Profile.V, Address: t.Node.Address.V.Parsed,
+		n := requestedNode{plan: m, Machine: Machine{Name: t.Name.V, Role: t.Role.V, Profile: t.Profile.V, Address: t.Node.Address.V.Parsed,
 			Architecture: cmp.Or(t.Architecture.V, "amd64"), Ignition: m.Profile.Format.V == render.Ignition,
 			MAC: cmp.Or(t.Node.MAC.V, net.HardwareAddr(append([]byte{0x52, 0x54}, derived[:4]...)).String())}}
 		name := layout.SeedISO
@@ -80,8 +80,8 @@ func Fit(r *generate.Result, problems *problem.List) *Request {
 				n.bootConfig = f.Bytes()
 			}
 		}
-		n.Digest = digestOfConfig(n.bootConfig)
-		n.inOtherForm = func() (outdir.File, error) { return r.EncodeWithOppositePacking(m) }
+		n.Digest = bootConfigDigest(n.bootConfig)
+		n.alternateBootConfig = func() (outdir.File, error) { return r.EncodeWithOppositePacking(m) }
 		if i := slices.IndexFunc(t.Users.Items, func(u spec.User) bool { return len(u.SSHAuthorizedKeys.Items) > 0 }); i >= 0 {
 			n.User = t.Users.Items[i].Name.V
 		}
@@ -94,12 +94,12 @@ func Fit(r *generate.Result, problems *problem.List) *Request {
 			problems.Errorf(t.Name.At, "use a static network, and add each node's IPv6 address after its IPv4 address",
 				"under gen up no router gives %s an IPv6 address", t.Name.V)
 		}
-		n.fitNIC(problems)
-		n.fitDisks(problems)
-		n.fitStorage(r.Cluster, problems)
+		n.configureNIC(problems)
+		n.configureDisks(problems)
+		n.recordRealStorage(r.Cluster, problems)
 		n.Restored = r.Input.Restore != nil && t.IsControlPlane()
 		n.Emulated = r.Input.Emulated
-		w.fitSubnet(t, problems)
+		w.configureSubnet(t, problems)
 		w.nodes = append(w.nodes, n)
 	}
 	for _, n := range w.nodes {
@@ -111,7 +111,7 @@ func Fit(r *generate.Result, problems *problem.List) *Request {
 	return w
 }
 
-func (n *wished) fitNIC(problems *problem.List) {
+func (n *requestedNode) configureNIC(problems *problem.List) {
 	t := n.plan.Target
 	if network := t.Network; len(network.Ethernets.Entries)+len(network.VLANs.Entries)+len(network.Bonds.Entries) > 0 {
 		problems.Errorf(network.Ethernets.At.Or(network.VLANs.At).Or(network.Bonds.At), "use a copy of the spec without ethernets, vlans "+
@@ -119,7 +119,7 @@ func (n *wished) fitNIC(problems *problem.List) {
 		return
 	}
 	name := t.Network.Interface
-	switch _, _, possible := placeOf(name.V, n.Architecture); {
+	switch _, _, possible := nicPCIPlacement(name.V, n.Architecture); {
 	case t.Node.MAC.Set, name.V == n.plan.Profile.NetworkCard.V: // the place does not matter
 	case possible:
 		n.NIC = name.V
@@ -131,8 +131,8 @@ func (n *wished) fitNIC(problems *problem.List) {
 	}
 }
 
-// fitSubnet takes the subnet and the gateway from the first nodes that have them.
-func (w *Request) fitSubnet(t spec.Target, problems *problem.List) {
+// configureSubnet takes the subnet and the gateway from the first nodes that have them.
+func (w *Request) configureSubnet(t spec.Target, problems *problem.List) {
 	own, static := t.StaticAddress()
 	if !static {
 		return
@@ -148,13 +148,13 @@ func (w *Request) fitSubnet(t spec.Target, problems *problem.List) {
 // addresses returns those that the spec gives to nodes and to the VIP.
 func (w *Request) addresses() (all []netip.Addr) {
 	for _, n := range w.nodes {
-		all = append(append(all, n.Address), hostsOf(decode.Parsed(n.plan.Target.Network.Addresses))...)
+		all = append(append(all, n.Address), prefixAddresses(decode.Parsed(n.plan.Target.Network.Addresses))...)
 	}
 	all = append(all, w.cluster.Spec.Kubernetes.VirtualIP.V.Parsed)
 	return slices.DeleteFunc(all, func(a netip.Addr) bool { return !a.IsValid() })
 }
 
-func hostsOf(prefixes []netip.Prefix) (all []netip.Addr) {
+func prefixAddresses(prefixes []netip.Prefix) (all []netip.Addr) {
 	for _, p := range prefixes {
 		all = append(all, p.Addr())
 	}

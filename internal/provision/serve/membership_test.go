@@ -53,7 +53,7 @@ func TestControlPlaneIsErasedOnlyAfterItHasLeft(t *testing.T) {
 	} {
 		s, machines := installedPlanes(t, 2)
 		must(t, s.start(reinstall("cp2")))
-		has(t, s.status(true).Notices, "`gen reopen -force cp2` just before")
+		has(t, s.buildStatus(true).Notices, "`gen reopen -force cp2` just before")
 		s.cluster.view = c.view
 		s.cluster.refusal = c.refusal
 		if machines[1].write() == nil {
@@ -88,7 +88,7 @@ func TestBlankDiskOfControlPlaneNeedsNoAnswer(t *testing.T) {
 	s.cluster.view = unanswered
 	must(t, s.start(reinstall("cp2")))
 	must(t, s.machine(cp2).install())
-	has(t, s.status(true).Notices, "cp2 cannot join again until `gen reopen cp2` succeeds")
+	has(t, s.buildStatus(true).Notices, "cp2 cannot join again until `gen reopen cp2` succeeds")
 }
 
 func TestNamingAllControlPlanes(t *testing.T) {
@@ -98,7 +98,7 @@ func TestNamingAllControlPlanes(t *testing.T) {
 		for _, m := range machines {
 			must(t, s.start(reinstall(names...)))
 			if m == machines[0] {
-				has(t, s.status(true).Notices, "the data of their cluster is erased", "`gen backup FILE`")
+				has(t, s.buildStatus(true).Notices, "the data of their cluster is erased", "`gen backup FILE`")
 			}
 			must(t, m.install())
 		}
@@ -114,7 +114,7 @@ func TestNamingAllControlPlanes(t *testing.T) {
 	s.cluster.view = readyView("cp", "cp2", "cp3")
 	must(t, s.start(reinstall("cp", "cp2", "cp3")))
 	must(t, machines[0].install())
-	s.see(s.cluster.view)
+	s.updateFromClusterView(s.cluster.view)
 	s.cluster.view = unanswered
 	if machines[1].write() == nil {
 		t.Error("a cluster whose control planes are replaced one by one loses its quorum")
@@ -171,7 +171,7 @@ func TestControlPlaneThatTheSpecCallsAnotherThing(t *testing.T) {
 			}
 			return s.ask(from, path, body...)
 		}
-		s.see(planesView("cp", "cp2"))
+		s.updateFromClusterView(planesView("cp", "cp2"))
 		s.Result = resultOf(t, strings.Replace(withPlanes(2), "name: cp2, role: control-plane", c.line, 1))
 		s.cluster.refusal = errors.New("cannot remove")
 		for _, s.cluster.view = range []status.ClusterView{unanswered, planesView("cp", "cp2")} {
@@ -179,7 +179,7 @@ func TestControlPlaneThatTheSpecCallsAnotherThing(t *testing.T) {
 			has(t, machines[1].write(), c.want)
 		}
 
-		s.see(planesView("cp"))
+		s.updateFromClusterView(planesView("cp"))
 		s.cluster.view = planesView("cp")
 		must(t, machines[1].install())
 	}
@@ -224,10 +224,10 @@ func TestUnknownRoleCountsAsControlPlane(t *testing.T) {
 func TestReinstallWarnsOfAKeptEtcdDisk(t *testing.T) {
 	const mount = "  controlPlane: {system: {mounts: [{path: /var/lib/etcd, device: LABEL=etcd, fsType: ext4}]}}\n"
 	s := newSite(t, withPlanes(1)+mount, reinstall("cp"))
-	has(t, s.status(true).Notices, "does not erase the mount /var/lib/etcd of cp")
+	has(t, s.buildStatus(true).Notices, "does not erase the mount /var/lib/etcd of cp")
 	for _, other := range []string{"/var/lib/et, device: LABEL=a, fsType: ext4", "/var/lib/etcd, device: tmpfs, fsType: tmpfs"} {
 		s := newSite(t, withPlanes(1)+"  controlPlane: {system: {mounts: [{path: "+other+"}]}}\n", reinstall("cp"))
-		if found := s.controlPlanes()[0].etcdMount(); found != "" {
+		if found := s.controlPlanes()[0].etcdMountPoint(); found != "" {
 			t.Errorf("gen warns of %s", found)
 		}
 	}

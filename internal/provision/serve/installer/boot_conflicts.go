@@ -1,0 +1,98 @@
+package installer
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+)
+
+// seedLabel is the label by which cloud-init finds a seed, in either letter case, and the name of its partition.
+const seedLabel = "cidata"
+
+// describeBootConflict says what on a disk the machine could take in place of a part of the new system, or nothing.
+func (j Job) describeBootConflict(d Disk) string {
+	switch {
+	case j.isInstalledOn(d), j.Image != nil && j.Image.sharesPartitionGUIDs(d):
+		return "an earlier installation"
+	case d.hasSeed():
+		return "an earlier installation or a seed ISO (" + seedLabel + ")"
+	case j.RootSize > 0 && d.hasDataPartition():
+		return "the data partition of an earlier installation"
+	}
+	for _, name := range j.bootFileSystemTags() {
+		if slices.Contains(d.contentTags, name) {
+			return "a file system with " + sanitizeLine(name, 100)
+		}
+	}
+	return ""
+}
+
+// bootFileSystemTags are the names by which the system may look for its own file systems.
+func (j Job) bootFileSystemTags() (names []string) {
+	if j.Image != nil {
+		return j.Image.fileSystemTags
+	}
+	for _, label := range j.Labels {
+		names = append(names, "LABEL="+label)
+	}
+	return names
+}
+
+func (d Disk) hasSeed() bool {
+	return slices.ContainsFunc(d.contentTags, func(name string) bool { return strings.EqualFold(name, "LABEL="+seedLabel) }) ||
+		slices.ContainsFunc(parsePartitions(d.head), func(p partition) bool { return p.name == seedLabel })
+}
+
+// sharesPartitionGUIDs reports whether a disk has a copy of the image. Kernels find their root by IDs that both would have.
+func (i *Image) sharesPartitionGUIDs(d Disk) bool {
+	return slices.ContainsFunc(parsePartitions(d.head), func(theirs partition) bool {
+		return slices.ContainsFunc(parsePartitions(i.head), func(ours partition) bool { return ours.guid == theirs.guid })
+	})
+}
+
+// checkBootConflicts refuses a disk while another one has a system, or a part of one, that the machine could start.
+func (j Job) checkBootConflicts(d Disk, all []Disk) *Refusal {
+	rivals := filterDisks(all, func(other Disk) bool { return other.Device != d.Device && j.describeBootConflict(other) != "" })
+	if len(rivals) == 0 {
+		return nil
+	}
+	rival := rivals[0]
+	fix := "take it out, or remove or relabel that from a live system"
+	// Installing on the rival helps only if it is the last, and must not cost a mount its disk.
+	if len(rivals) == 1 && j.describeBootConflict(d) == "" && !rival.removable && !rival.shared && j.findMountOnDisk(rival, all) == "" {
+		fix = "take it out, or " + j.nameAndEraseHint(rival)
+	}
+	return newRefusal(fix, "%s has %s, which the machine could start in place of the one on %s", rival, j.describeBootConflict(rival),
+		d.Device)
+}
+
+// superblockLayouts say where file systems have their label and UUID, as in libblkid's superblocks of util-linux 2.38.
+var superblockLayouts = []struct {
+	magic                               string
+	magicAt, labelAt, labelSize, uuidAt int64
+}{
+	{"\x53\xef", 0x438, 0x478, 16, 0x468},        // ext2 to ext4
+	{"XFSB", 0, 108, 12, 32},                     // XFS
+	{"_BHRfS_M", 0x10040, 0x1012b, 256, 0x10020}, // Btrfs
+}
+
+// readFileSystemTags returns the label and the UUID of a partition's file system. An ESP is left out: firmware finds
+// it by its partition, and disks of all systems have one with the same few labels.
+func readFileSystemTags(partition io.ReaderAt) (names []string) {
+	start := make([]byte, 0x11000)
+	_, _ = partition.ReadAt(start, 0) // a partition may be shorter, and readBody finds what cannot be read
+	for _, s := range superblockLayouts {
+		if !bytes.HasPrefix(start[s.magicAt:], []byte(s.magic)) {
+			continue
+		}
+		id := start[s.uuidAt:]
+		names = append(names, fmt.Sprintf("UUID=%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:16]))
+		label, _, _ := bytes.Cut(start[s.labelAt:][:s.labelSize], []byte{0})
+		if len(label) > 0 {
+			names = append(names, "LABEL="+string(label))
+		}
+	}
+	return names
+}

@@ -1,0 +1,191 @@
+package serve
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"muster/internal/operate/status"
+	"muster/internal/provision/serve/installer"
+	"muster/internal/rendezvous"
+	"muster/internal/secrets/credential"
+)
+
+// removeFromCluster takes a node whose disk is about to be written out of the cluster, or else the rendezvous would refuse the new
+// system. It refuses to erase a control plane that may still be a member, whose disk may be the only way back to quorum.
+func (s *Server) removeFromCluster(ctx context.Context, m *trackedMachine, d installer.Decision) *installer.Refusal {
+	s.mu.Lock()
+	before := *m.installRecord
+	s.mu.Unlock()
+	if before.ReinstallID == "" || (before.InstallStarted && before.PreviousNodeRemoved) {
+		return nil
+	}
+	view := s.Cluster.Look(ctx)
+	refusal := s.checkDiskOfOtherControlPlane(m, d, view)
+	if refusal != nil {
+		return refusal
+	}
+	node := findRendezvousNode(view, m.name)
+	isControlPlane := m.Target.IsControlPlane() || before.ControlPlaneMember || isControlPlaneMember(node)
+	hasSystem := s.newInstallJob(m, before).IsNodeInstalledOn(m.name, d.Disk)
+	if view.Failure != nil && before.mayBeControlPlane() && hasSystem {
+		isControlPlane = true
+	}
+	wasIn := node.Closed || node.Machine != ""
+	var err error
+	switch {
+	case view.Failure != nil:
+		err = fmt.Errorf("the cluster does not answer: %w", view.Failure)
+	case wasIn && node.Revoked: // reopening would take that back
+		err = fmt.Errorf("the credential of %s is revoked", m.name)
+	case wasIn:
+		_, err = s.Cluster.Reopen(ctx, m.name, true)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m.leftCluster = err == nil
+	switch {
+	case err == nil && wasIn:
+		s.noticef("%s is taken out of the cluster, and may join again", m.name)
+	case err == nil:
+	case isControlPlane && s.reinstallsAllControlPlanes(view, !m.Installed && !m.Joined && !hasSystem):
+	case isControlPlane && d.Erases:
+		return &installer.Refusal{
+			Cause: fmt.Sprintf("its disk is not erased, because %s may still be a member of etcd: %v", m.name, err),
+			WayOut: fmt.Sprintf("stop gen serve, and let the control planes start from their disks. When the cluster answers, run "+
+				"%s, and then this command again. Only to give up the cluster with all its data, name every "+
+				"control plane with -reinstall", s.Hints.Quoted("reopen", "-force", m.name)),
+		}
+	case wasIn || before.Installed || before.InstallStarted:
+		s.noticef("%s cannot join again until %s succeeds: %v", m.name, s.Hints.Quoted("reopen", m.name), err)
+	}
+	return nil
+}
+
+// reinstallsAllControlPlanes reports whether the command names every control plane that can have the cluster's data, so that there
+// is no quorum to keep. isNew is true for a disk that has had no system of this cluster. The caller holds the lock.
+func (s *Server) reinstallsAllControlPlanes(view status.ClusterView, isNew bool) bool {
+	controlPlanes := s.controlPlanes()
+	for _, other := range controlPlanes {
+		named := slices.Contains(s.Reinstall, other.name)
+		switch {
+		case other.isReinstalled() && other.PreviousNodeRemoved && other.Joined:
+			return false // the control planes are replaced one by one, and the cluster lives on
+		case named:
+		case isNew && other.WrittenDigest != "" && !other.Joined:
+			// This is a first installation, in which the other one waits for this one.
+		default:
+			return false
+		}
+	}
+	return !slices.ContainsFunc(view.Nodes, func(n rendezvous.Node) bool {
+		inSpec := slices.ContainsFunc(controlPlanes, func(p *trackedMachine) bool { return p.name == n.Name })
+		return isControlPlaneMember(n) && !inSpec
+	})
+}
+
+func isControlPlaneMember(n rendezvous.Node) bool {
+	return n.Role == credential.ControlPlane && n.Closed && !n.Revoked
+}
+
+// recordControlPlaneMembers records which nodes are control planes, for the time when the cluster has no quorum to say it. It
+// includes those that the spec no longer has. The caller holds the lock.
+func (s *Server) recordControlPlaneMembers(view status.ClusterView) {
+	if view.Failure != nil {
+		return
+	}
+	changed := false
+	for key, r := range s.records {
+		name, _, _ := strings.Cut(key, " ")
+		member := isControlPlaneMember(findRendezvousNode(view, name))
+		mayJoin := slices.ContainsFunc(s.controlPlanes(), func(controlPlane *trackedMachine) bool { return controlPlane.name == name })
+		notControlPlane := !member && !mayJoin
+		changed = changed || r.ControlPlaneMember != member || r.NotControlPlane != notControlPlane
+		r.ControlPlaneMember = member
+		r.NotControlPlane = notControlPlane
+	}
+	if !changed {
+		return
+	}
+	err := s.saveRecords()
+	if err != nil {
+		s.noticef("gen cannot note which nodes are control planes: %v", err)
+	}
+}
+
+// possibleControlPlaneNames returns the control planes that the cluster has, or without an answer those that it may have. The caller
+// holds the lock.
+func (s *Server) possibleControlPlaneNames(view status.ClusterView) (names []string) {
+	for _, n := range view.Nodes {
+		if isControlPlaneMember(n) {
+			names = append(names, n.Name)
+		}
+	}
+	if view.Failure == nil {
+		return names
+	}
+	for key, r := range s.records {
+		if r.mayBeControlPlane() {
+			name, _, _ := strings.Cut(key, " ")
+			names = append(names, name)
+		}
+	}
+	for _, controlPlane := range s.controlPlanes() {
+		names = append(names, controlPlane.name)
+	}
+	return names
+}
+
+// checkDiskOfOtherControlPlane refuses to erase the system of a control plane under another name, as after a node was renamed
+// or two MAC addresses were swapped. That control plane would not be taken out of the cluster.
+func (s *Server) checkDiskOfOtherControlPlane(m *trackedMachine, d installer.Decision, view status.ClusterView) *installer.Refusal {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !d.Erases || s.reinstallsAllControlPlanes(view, false) {
+		return nil
+	}
+	job := s.newInstallJob(m, *m.installRecord)
+	for _, name := range s.possibleControlPlaneNames(view) {
+		moved := slices.ContainsFunc(s.machines,
+			func(other *trackedMachine) bool { return other.name == name && other.WrittenDigest != "" })
+		if name == m.name || moved || !job.IsNodeInstalledOn(name, d.Disk) {
+			continue
+		}
+		return &installer.Refusal{
+			Cause: fmt.Sprintf("%s is not erased, because it has the system of the control plane %s, which may still be a member of etcd",
+				d.Disk, name),
+			WayOut: fmt.Sprintf("check the mac of %s. If this machine is to stop being %s, remove that node first, as docs/nodes.md says "+
+				`under "Remove a control plane"; if %[2]s runs on another machine now, fill this disk with zeros from a live system`,
+				m.name, name),
+		}
+	}
+	return nil
+}
+
+func (s *Server) controlPlanes() []*trackedMachine {
+	return slices.DeleteFunc(slices.Clone(s.machines), func(m *trackedMachine) bool { return !m.Target.IsControlPlane() })
+}
+
+// warnAboutControlPlaneReinstall says what -reinstall means for the cluster, while the machines still run. The caller holds the lock.
+func (s *Server) warnAboutControlPlaneReinstall() {
+	controlPlanes := s.controlPlanes()
+	requested := slices.DeleteFunc(slices.Clone(controlPlanes), func(m *trackedMachine) bool { return m.ReinstallID == "" })
+	for _, m := range requested {
+		if mount := m.etcdMountPoint(); mount != "" {
+			s.noticef("-reinstall does not erase the mount %s of %s, and kubeadm refuses the old etcd data on it: "+
+				`see docs/bare-metal.md, "Reinstall a node that has data disks"`, mount, m.name)
+		}
+	}
+	switch {
+	case len(requested) == 0:
+	case len(requested) == len(controlPlanes):
+		s.noticef("-reinstall names every control plane, so the data of their cluster is erased with them, and its workers have to be "+
+			"reinstalled too. To keep the data, run %s before they boot", s.Hints.Quoted("backup", "FILE"))
+	case len(controlPlanes) == 2:
+		s.noticef("one of two control planes has no quorum: if %s is in the cluster, run %s just before you "+
+			"restart it, or its disk is not erased", requested[0].name, s.Hints.Quoted("reopen", "-force", requested[0].name))
+	case len(requested) > 1:
+		s.noticef("restart one control plane at a time, and wait until it is Ready: without quorum none is erased")
+	}
+}
