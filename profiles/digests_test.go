@@ -17,14 +17,14 @@ import (
 // TestDigestList: a line that is written in another way would be a program without a digest.
 func TestDigestList(t *testing.T) {
 	line := regexp.MustCompile(`^([0-9a-f]{64}|[0-9a-f]{128})  https://[^ ]+\n$`)
-	lines := slices.Collect(strings.Lines(digestList))
+	lines := slices.Collect(strings.Lines(digestsFile))
 	for _, l := range lines {
 		if !line.MatchString(l) {
 			t.Errorf("the line %q is not as sha256sum or sha512sum writes it", l)
 		}
 	}
-	if len(lines) < 30 || len(digests()) != len(lines) {
-		t.Errorf("%d lines have %d addresses", len(lines), len(digests()))
+	if len(lines) < 30 || len(digestsByURL()) != len(lines) {
+		t.Errorf("%d lines have %d addresses", len(lines), len(digestsByURL()))
 	}
 }
 
@@ -43,26 +43,26 @@ func TestReleasedDigests(t *testing.T) {
 		return p
 	}
 	released, now := read("testdata/released-flatcar.yaml"), read("flatcar-containerd.yaml")
-	if len(released.Pinned()) != 4 {
-		t.Errorf("the released profile has digests of %v", released.Pinned())
+	if len(released.PinnedVersions()) != 4 {
+		t.Errorf("the released profile has digests of %v", released.PinnedVersions())
 	}
-	for _, text := range released.Pinned() {
+	for _, text := range released.PinnedVersions() {
 		version, err := kube.Parse(text)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, architecture := range []string{"amd64", "arm64"} {
-			want, _ := released.Fetched(version, architecture)
-			got, complete := now.Fetched(version, architecture)
+			want, _ := released.BinaryDownloads(version, architecture)
+			got, complete := now.BinaryDownloads(version, architecture)
 			if !complete || len(want) != 5 || !slices.Equal(got, want) {
 				t.Errorf("%s for %s fetches\n%v\nwant\n%v", text, architecture, got, want)
 			}
 		}
-		if !slices.Contains(now.Pinned(), text) {
-			t.Errorf("%s is not among %v", text, now.Pinned())
+		if !slices.Contains(now.PinnedVersions(), text) {
+			t.Errorf("%s is not among %v", text, now.PinnedVersions())
 		}
 	}
-	if _, complete := released.Fetched(kube.Version{Major: 1, Minor: 35, Patch: 1}, "amd64"); complete {
+	if _, complete := released.BinaryDownloads(kube.Version{Major: 1, Minor: 35, Patch: 1}, "amd64"); complete {
 		t.Error("a profile has programs of a version that it does not list")
 	}
 }
@@ -72,16 +72,19 @@ func TestDigestOfProfile(t *testing.T) {
 	const known = "https://dl.k8s.io/release/v1.36.4/bin/linux/amd64/kubeadm"
 	own := strings.Repeat("a", 64)
 	for more, want := range map[string]string{
-		"programs: [{path: /a, sources: {amd64: {url: " + known + "}}}]":                                                digests()[known],
-		"programs: [{path: /a, sources: {amd64: {url: " + known + ", sha256: " + own + "}}}]":                           own,
-		"binaries: {v1.36.4: [{path: /a, sources: {amd64: {url: " + known + "}}}]}":                                     digests()[known],
-		"programs: [{path: /a, sources: {amd64: {url: \"" + strings.Replace(known, "1.36.4", "{version}", 1) + "\"}}}]": digests()[known],
+		"programs: [{path: /a, sources: {amd64: {url: " + known +
+			"}}}]": digestsByURL()[known],
+		"programs: [{path: /a, sources: {amd64: {url: " + known + ", sha256: " + own + "}}}]": own,
+		"binaries: {v1.36.4: [{path: /a, sources: {amd64: {url: " + known +
+			"}}}]}": digestsByURL()[known],
+		"programs: [{path: /a, sources: {amd64: {url: \"" + strings.Replace(known, "1.36.4", "{version}", 1) +
+			"\"}}}]": digestsByURL()[known],
 	} {
 		var problems problem.List
 		p := Read([]byte("extends: debian12-containerd\nname: mine\n"+more+"\n"), "mine.yaml", &problems)
 		p.Check(&problems)
-		programs, complete := p.Fetched(kube.Version{Major: 1, Minor: 36, Patch: 4}, "amd64")
-		if found := problems.Sorted(); len(found) > 0 || !complete || !slices.Equal(programs, []Program{{"/a", "", known, want}}) {
+		programs, complete := p.BinaryDownloads(kube.Version{Major: 1, Minor: 36, Patch: 4}, "amd64")
+		if found := problems.Sorted(); len(found) > 0 || !complete || !slices.Equal(programs, []BinaryDownload{{"/a", "", known, want}}) {
 			t.Errorf("%s: it fetches %v; problems are %v", more, programs, found)
 		}
 	}
@@ -92,14 +95,16 @@ func TestOrInRelease(t *testing.T) {
 	const program = "https://dl.k8s.io/release/v1.37.0/bin/linux/amd64/kubelet"
 	const archive = "https://dl.k8s.io/v1.37.0/kubernetes-node-linux-amd64.tar.gz"
 	unknown := strings.Replace(program, "v1.37.0", "v1.37.99", 1)
-	for _, c := range []struct{ had, want Program }{
-		{Program{"/a/kubelet", "", program, ""}, Program{"/a", "kubernetes/node/bin/kubelet", archive, digests()[archive]}},
-		{Program{"/a/other", "", program, ""}, Program{"/a/other", "", program, ""}},
-		{Program{"/a", "", program, "given"}, Program{"/a", "", program, "given"}},
-		{Program{"/a", "", unknown, ""}, Program{"/a", "", unknown, ""}},
-		{Program{"/a", Whole, "https://example.com/a.tgz", ""}, Program{"/a", Whole, "https://example.com/a.tgz", ""}},
+	for _, c := range []struct{ had, want BinaryDownload }{
+		{BinaryDownload{"/a/kubelet", "", program, ""},
+			BinaryDownload{"/a", "kubernetes/node/bin/kubelet", archive, digestsByURL()[archive]}},
+		{BinaryDownload{"/a/other", "", program, ""}, BinaryDownload{"/a/other", "", program, ""}},
+		{BinaryDownload{"/a", "", program, "given"}, BinaryDownload{"/a", "", program, "given"}},
+		{BinaryDownload{"/a", "", unknown, ""}, BinaryDownload{"/a", "", unknown, ""}},
+		{BinaryDownload{"/a", ExtractAll, "https://example.com/a.tgz", ""},
+			BinaryDownload{"/a", ExtractAll, "https://example.com/a.tgz", ""}},
 	} {
-		if got := c.had.OrInRelease(); got != c.want || digests()[archive] == "" {
+		if got := c.had.OrFromReleaseArchive(); got != c.want || digestsByURL()[archive] == "" {
 			t.Errorf("%v is fetched as %v, want %v", c.had, got, c.want)
 		}
 	}
@@ -107,8 +112,8 @@ func TestOrInRelease(t *testing.T) {
 
 // TestWithoutDigests: of each minor version that a profile fits, the newest patch is looked at.
 func TestWithoutDigests(t *testing.T) {
-	known := digests()["https://dl.k8s.io/release/v1.36.4/bin/linux/arm64/kubelet"]
-	got := WithoutDigests([]string{"k8s.io/kubernetes", "v1.33.99", "v1.35.98", "v1.35.99", "v1.36.4", "v1.99.1"})
+	known := digestsByURL()["https://dl.k8s.io/release/v1.36.4/bin/linux/arm64/kubelet"]
+	got := ReportMissingDigests([]string{"k8s.io/kubernetes", "v1.33.99", "v1.35.98", "v1.35.99", "v1.36.4", "v1.99.1"})
 	const later = ": make digests adds them, if a later release lists them already"
 	want := []string{"fcos-containerd has no digests of v1.35.99" + later,
 		"flatcar-containerd has no digests of v1.35.99" + later}

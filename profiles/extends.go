@@ -19,8 +19,8 @@ func (u Unit) MergeKey() string { return u.Name.V }
 // MergeKey makes package sources add up by name.
 func (r Repository) MergeKey() string { return r.Name.V }
 
-// Text is a profile as one text, with everything that it extends.
-type Text struct {
+// MergedYAML is a profile as one text, with everything that it extends.
+type MergedYAML struct {
 	Data []byte
 	// Files are the files that it was made of, by the name that problems are reported under.
 	Files map[string][]byte
@@ -37,48 +37,48 @@ type Text struct {
 }
 
 // Origin is where a place of the text was written.
-func (t *Text) Origin(at decode.At) decode.Origin {
+func (t *MergedYAML) Origin(at decode.At) decode.Origin {
 	if t.overlaid == nil || !at.Known() {
 		return decode.Origin{File: t.file, At: at}
 	}
 	return t.overlaid.Origin(at)
 }
 
-// header is what a file says about itself before anything else is read.
-type header struct {
+// fileHeader is what a file says about itself before anything else is read.
+type fileHeader struct {
 	decode.At
 	Extends text       `yaml:"extends"`
 	Aliases list[text] `yaml:"aliases"`
 }
 
-// headerOf reads a file's header. Whatever is wrong in the file is reported when all of it is read.
-func headerOf(data []byte) header {
-	var h header
+// parseHeader reads a file's header. Whatever is wrong in the file is reported when all of it is read.
+func parseHeader(data []byte) fileHeader {
+	var h fileHeader
 	decode.Some(&h, data)
 	return h
 }
 
 // Resolve merges a profile with those that it extends. It returns nil after it reported an error, as far as that can be told without
 // the merged text: Parse finds the others.
-func Resolve(data []byte, file string, problems *problem.List) *Text {
+func Resolve(data []byte, file string, problems *problem.List) *MergedYAML {
 	return ResolveWith(decode.ReadFile, data, file, problems)
 }
 
 // ResolveWith is Resolve for files that read returns.
-func ResolveWith(read decode.ReadFunc, data []byte, file string, problems *problem.List) *Text {
-	t := &Text{Data: data, Files: map[string][]byte{file: data}, file: file, builtin: map[string]bool{}}
+func ResolveWith(read decode.ReadFunc, data []byte, file string, problems *problem.List) *MergedYAML {
+	t := &MergedYAML{Data: data, Files: map[string][]byte{file: data}, file: file, builtin: map[string]bool{}}
 	layers := []decode.File{{Name: file, Text: data}}
 	found := true
 	for {
 		last := &layers[len(layers)-1]
-		h := headerOf(last.Text)
+		h := parseHeader(last.Text)
 		if len(layers) == 1 {
 			t.extends = h.Extends.At
 		}
 		if last.Part = h.Extends.Known(); !last.Part {
 			break
 		}
-		next, ok := base(read, h.Extends, last.Name, layers, problems)
+		next, ok := readBaseProfile(read, h.Extends, last.Name, layers, problems)
 		if found = ok; !found {
 			break
 		}
@@ -98,12 +98,12 @@ func ResolveWith(read decode.ReadFunc, data []byte, file string, problems *probl
 		return nil
 	}
 	t.Data = t.overlaid.Text
-	t.lineage = lineageOf(layers)
+	t.lineage = sameOSLineage(layers)
 	return t
 }
 
-// base reads the profile that another one extends.
-func base(read decode.ReadFunc, extends text, file string, above []decode.File, problems *problem.List) (decode.File, bool) {
+// readBaseProfile reads the profile that another one extends.
+func readBaseProfile(read decode.ReadFunc, extends text, file string, above []decode.File, problems *problem.List) (decode.File, bool) {
 	refuse := func(instead, format string, args ...any) (decode.File, bool) {
 		own := problem.List{File: file}
 		own.Errorf(extends.At, instead, format, args...)
@@ -116,7 +116,7 @@ func base(read decode.ReadFunc, extends text, file string, above []decode.File, 
 	name := extends.V
 	next, data, err := Find(name)
 	if IsPath(name) {
-		next = Beside(file, name)
+		next = ResolveRelativePath(file, name)
 		data, err = read(next, decode.MaxSize)
 	}
 	advice, path := LooksLikePath(name)
@@ -135,22 +135,22 @@ func base(read decode.ReadFunc, extends text, file string, above []decode.File, 
 	case path:
 		return refuse(advice, "a profile's path starts with ./, ../ or /")
 	default:
-		return refuse(Instead(name, AllNames()), "there is no profile %q", name)
+		return refuse(UnknownNameAdvice(name, AllNames()), "there is no profile %q", name)
 	}
 }
 
 // Parse reads the text and holds it to rules. Problems are reported where the mistakes were written.
-func (t *Text) Parse(problems *problem.List, rules ...func(*Profile, *problem.List)) *Profile {
+func (t *MergedYAML) Parse(problems *problem.List, rules ...func(*Profile, *problem.List)) *Profile {
 	own := problem.List{File: t.file}
 	p := &Profile{}
 	decode.Into(p, t.Data, &own)
 	p.lineage = t.lineage
-	p.calledBy(t.alias, func(s ImageSource) bool { return !t.builtin[t.Origin(s.URL.At).File] })
-	p.hold(rules, &own)
+	p.applyAliasImage(t.alias, func(s ImageSource) bool { return !t.builtin[t.Origin(s.URL.At).File] })
+	p.applyRules(rules, &own)
 	for _, found := range own.Sorted() {
 		origin := t.Origin(found.At)
 		if t.builtin[origin.File] { // where nobody can mend what does not fit the user's own file
-			at := t.nearest(found.Path)
+			at := t.nearestPosition(found.Path)
 			origin = decode.Origin{File: t.file, At: decode.At{Path: found.Path, Line: at.Line, Column: at.Column}}
 		}
 		found.File, found.At = origin.File, origin.At
@@ -159,15 +159,15 @@ func (t *Text) Parse(problems *problem.List, rules ...func(*Profile, *problem.Li
 	return p
 }
 
-// nearest returns the place of the smallest part around a path that the profile's own file has, or else of extends.
-func (t *Text) nearest(path string) decode.At {
+// nearestPosition returns the place of the smallest part around a path that the profile's own file has, or else of extends.
+func (t *MergedYAML) nearestPosition(path string) decode.At {
 	own, places := &Profile{}, map[string]decode.At{}
 	decode.IntoPart(own, t.Files[t.file], &problem.List{})
 	decode.Walk(own, func(part decode.Part) bool {
 		places[part.At.Path] = part.At
 		return true
 	})
-	if item := listItem.FindStringIndex(path); item != nil { // it has another number there
+	if item := listIndexPattern.FindStringIndex(path); item != nil { // it has another number there
 		path = path[:item[0]]
 	}
 	for ; path != ""; path = decode.ParentPath(path) {
@@ -178,22 +178,23 @@ func (t *Text) nearest(path string) decode.At {
 	return t.extends
 }
 
-var listItem = regexp.MustCompile(`\[[0-9]`)
+var listIndexPattern = regexp.MustCompile(`\[[0-9]`)
 
-// ParseAlone holds to rules what a file says itself, without the profiles that it extends: so much can be told if they cannot be merged.
-func ParseAlone(data []byte, file string, problems *problem.List, rules ...func(*Profile, *problem.List)) {
+// CheckWithoutBase holds to rules what a file says itself, without the profiles that it extends: so much can be told
+// if they cannot be merged.
+func CheckWithoutBase(data []byte, file string, problems *problem.List, rules ...func(*Profile, *problem.List)) {
 	own := problem.List{File: file}
 	p := &Profile{}
 	decode.IntoPart(p, data, &own)
-	p.hold(rules, &own)
+	p.applyRules(rules, &own)
 	for _, found := range own.Sorted() {
 		problems.Add(found)
 	}
 }
 
-// hold applies the rules. They are silent about values that could not be read; a file that is no profile has none.
-func (p *Profile) hold(rules []func(*Profile, *problem.List), problems *problem.List) {
-	p.moveRuntimeService(problems)
+// applyRules applies the rules. They are silent about values that could not be read; a file that is no profile has none.
+func (p *Profile) applyRules(rules []func(*Profile, *problem.List), problems *problem.List) {
+	p.migrateRuntimeService(problems)
 	if !p.Known() || (!p.Name.Known() && !p.Extends.Known() && !p.Format.Known()) {
 		return
 	}

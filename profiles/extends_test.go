@@ -12,7 +12,7 @@ import (
 )
 
 // resolved reads mine.yaml among some files, and returns its text with the problems, one a line.
-func resolved(t *testing.T, files map[string]string) (*Profile, *Text, string) {
+func resolved(t *testing.T, files map[string]string) (*Profile, *MergedYAML, string) {
 	t.Helper()
 	t.Chdir(t.TempDir())
 	for name, text := range files {
@@ -133,7 +133,7 @@ func TestExtendsReportsAtTheLine(t *testing.T) {
 		"no name": {"extends: [a]\n", "", "mine.yaml:1:10: extends: a string is expected here, not a list; use, for example, extends: " +
 			"debian12-containerd"},
 		"an unknown key, and an unknown profile": {"extends: suse\nmodulse: []\n", "",
-			`mine.yaml:1:10: extends: there is no profile "suse"; ` + Instead("suse", AllNames()) +
+			`mine.yaml:1:10: extends: there is no profile "suse"; ` + UnknownNameAdvice("suse", AllNames()) +
 				"\nmine.yaml:2:1: modulse: unknown key; did you mean modules?"},
 		"a mistake in the other file": {"extends: ./other.yaml\n", head + "runtime: dokcer\n",
 			`other.yaml:3:10: runtime: "dokcer" is not known here; did you mean docker? It may be containerd, docker, crio`},
@@ -236,7 +236,7 @@ func TestFind(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		count += len(headerOf(data).Aliases.Items)
+		count += len(parseHeader(data).Aliases.Items)
 	}
 	if all := AllNames(); len(all) != count {
 		t.Errorf("%d names for %d: one stands for two profiles", len(all), count)

@@ -30,11 +30,13 @@ type ImageSource struct {
 	SHA256 text `yaml:"sha256" pattern:"digest" example:"b967f1fa0e36621c402d38bb560eb4a943954d5cf5a00e5150842f6f5da73455"`
 }
 
-// CalledBy gives a profile the image of the name by which a spec has found it: Alma's for alma9-containerd.
-func (p *Profile) CalledBy(name string) { p.calledBy(name, func(ImageSource) bool { return false }) }
+// UseAliasImage gives a profile the image of the name by which a spec has found it: Alma's for alma9-containerd.
+func (p *Profile) UseAliasImage(name string) {
+	p.applyAliasImage(name, func(ImageSource) bool { return false })
+}
 
-// calledBy keeps the sources that are the user's own.
-func (p *Profile) calledBy(name string, own func(ImageSource) bool) {
+// applyAliasImage keeps the sources that are the user's own.
+func (p *Profile) applyAliasImage(name string, own func(ImageSource) bool) {
 	for _, alias := range p.Image.Aliases.Entries {
 		if !strings.HasPrefix(name, alias.Key) {
 			continue

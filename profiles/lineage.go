@@ -6,9 +6,9 @@ import (
 	"muster/internal/decode"
 )
 
-// lineageOf returns the names of the profiles in layers, of which each extends the one before it, that are for the same operating
+// sameOSLineage returns the names of the profiles in layers, of which each extends the one before it, that are for the same operating
 // system as the last one. Ubuntu's profile extends Debian's, and is for another system.
-func lineageOf(layers []decode.File) (names []string) {
+func sameOSLineage(layers []decode.File) (names []string) {
 	var releases []string
 	var variant string
 	for _, layer := range layers {

@@ -23,29 +23,29 @@ func LooksLikePath(profile string) (advice string, looks bool) {
 	return "use ./" + profile, strings.Contains(profile, "/") || strings.HasSuffix(profile, ".yaml")
 }
 
-// system finds the name of the operating system at the start of a profile's name.
-var system = regexp.MustCompile(`^[a-z]*`)
+// osNamePattern finds the name of the operating system at the start of a profile's name.
+var osNamePattern = regexp.MustCompile(`^[a-z]*`)
 
-// notInNames finds characters that a profile's name does not have in its part for the operating system.
-var notInNames = regexp.MustCompile(`[^a-z0-9]`)
+// nonAlphanumericPattern finds characters that a profile's name does not have in its part for the operating system.
+var nonAlphanumericPattern = regexp.MustCompile(`[^a-z0-9]`)
 
-// Instead returns the advice for a name that no built-in profile has.
-func Instead(name string, names []string) string {
+// UnknownNameAdvice returns the advice for a name that no built-in profile has.
+func UnknownNameAdvice(name string, names []string) string {
 	near := problem.Nearest(name, names)
 	if near != "" && problem.Distance(name, near) <= 2 { // a typing error
 		return "did you mean " + near + "?"
 	}
 	const own = "for another OS create mine.yaml, with extends: %s and what differs, and select it with " +
 		"profile: ./mine.yaml; see docs/profile.md"
-	called := system.FindString(strings.ToLower(name))
-	related := slices.DeleteFunc(slices.Clone(names), func(n string) bool { return called == "" || system.FindString(n) != called })
+	called := osNamePattern.FindString(strings.ToLower(name))
+	related := slices.DeleteFunc(slices.Clone(names), func(n string) bool { return called == "" || osNamePattern.FindString(n) != called })
 	if len(related) == 0 && near != "" {
 		related = []string{near}
 	}
 	if len(related) == 0 {
 		return "gen profiles lists all names; " + fmt.Sprintf(own, "NAME")
 	}
-	letters := notInNames.ReplaceAllString(strings.ToLower(name), "") // ubuntu-24.04 is ubuntu2404
+	letters := nonAlphanumericPattern.ReplaceAllString(strings.ToLower(name), "") // ubuntu-24.04 is ubuntu2404
 	closer := slices.DeleteFunc(slices.Clone(related), func(n string) bool { return !strings.HasPrefix(n, letters) })
 	if len(closer) > 0 {
 		related = closer
@@ -55,8 +55,8 @@ func Instead(name string, names []string) string {
 	return "did you mean " + meant + "? Or " + fmt.Sprintf(own, related[0])
 }
 
-// Beside returns the path of a file that a spec or profile names, as seen from the current folder.
-func Beside(file, name string) string {
+// ResolveRelativePath returns the path of a file that a spec or profile names, as seen from the current folder.
+func ResolveRelativePath(file, name string) string {
 	if filepath.IsAbs(name) {
 		return name
 	}

@@ -8,13 +8,13 @@ import (
 	"muster/internal/decode"
 )
 
-// rpmVersion finds the version in NAME-VERSION, which may have an epoch or be a pattern.
-var rpmVersion = regexp.MustCompile(`-([0-9]+([.:*].*)?|\{.*)$`)
+// rpmVersionPattern finds the version in NAME-VERSION, which may have an epoch or be a pattern.
+var rpmVersionPattern = regexp.MustCompile(`-([0-9]+([.:*].*)?|\{.*)$`)
 
-// NameOf returns the name of a package as a spec or the profile writes it, and whether a version follows the name.
-func (p Packages) NameOf(written string) (name string, hasVersion bool) {
+// ParseName returns the name of a package as a spec or the profile writes it, and whether a version follows the name.
+func (p Packages) ParseName(written string) (name string, hasVersion bool) {
 	if p.Manager.V == "yum" {
-		name = rpmVersion.ReplaceAllString(written, "")
+		name = rpmVersionPattern.ReplaceAllString(written, "")
 		return name, name != written
 	}
 	if end := strings.IndexAny(written, "=/:"); end >= 0 {
@@ -23,21 +23,21 @@ func (p Packages) NameOf(written string) (name string, hasVersion bool) {
 	return written, false
 }
 
-// replaces reports whether a package of a spec takes the place of one of Runtime: as another version of it, or as one of
+// replacesRuntimePackage reports whether a package of a spec takes the place of one of Runtime: as another version of it, or as one of
 // Replacements.
-func (p Packages) replaces(extra, own string) bool {
-	name, _ := p.NameOf(extra)
-	ownName, _ := p.NameOf(own)
+func (p Packages) replacesRuntimePackage(extra, own string) bool {
+	name, _ := p.ParseName(extra)
+	ownName, _ := p.ParseName(own)
 	replaced, _ := p.Replacements.Get(name)
 	return (name == ownName && extra != name) || slices.Contains(decode.Strings(replaced), ownName)
 }
 
-// RuntimeWith returns the runtime's packages for a machine with extra packages: those of the profile that stay, and
+// RuntimePackagesWith returns the runtime's packages for a machine with extra packages: those of the profile that stay, and
 // those of extra that replace the others.
-func (p Packages) RuntimeWith(extra []string) (kept, chosen []string) {
+func (p Packages) RuntimePackagesWith(extra []string) (kept, chosen []string) {
 	kept = decode.Strings(p.Runtime)
 	for _, written := range extra {
-		replaced := func(own string) bool { return p.replaces(written, own) }
+		replaced := func(own string) bool { return p.replacesRuntimePackage(written, own) }
 		if slices.ContainsFunc(decode.Strings(p.Runtime), replaced) {
 			kept = slices.DeleteFunc(kept, replaced)
 			chosen = append(chosen, written)
@@ -50,7 +50,7 @@ func (p Packages) RuntimeWith(extra []string) (kept, chosen []string) {
 // its packages.
 func (p *Profile) RuntimeVersionWith(extra list[text]) string {
 	own := p.Packages.Runtime.Items
-	if len(own) > 0 && slices.ContainsFunc(extra.Items, func(e text) bool { return p.Packages.replaces(e.V, own[0].V) }) {
+	if len(own) > 0 && slices.ContainsFunc(extra.Items, func(e text) bool { return p.Packages.replacesRuntimePackage(e.V, own[0].V) }) {
 		return ""
 	}
 	return p.RuntimeVersion.V

@@ -443,7 +443,7 @@ func (p *Profile) Newest() (newest kube.Version) {
 		}
 		return newest
 	}
-	for _, text := range p.Pinned() {
+	for _, text := range p.PinnedVersions() {
 		if v, err := kube.Parse(text); err == nil && v.Compare(newest) > 0 {
 			newest = v
 		}
@@ -544,7 +544,7 @@ var files = sync.OnceValue(func() map[string]string {
 		file := name + ".yaml"
 		all[name] = file
 		data, _ := Builtin.ReadFile(file) // it is there
-		for _, alias := range headerOf(data).Aliases.Items {
+		for _, alias := range parseHeader(data).Aliases.Items {
 			all[alias.V] = file
 		}
 	}

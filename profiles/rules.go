@@ -13,8 +13,9 @@ import (
 
 // Check reports with what no machine of the profile would come up. The comments of the rules are in docs/profile.md.
 func (p *Profile) Check(problems *problem.List) {
-	for _, rule := range []func(*Profile, *problem.List){ruleRange, ruleButane, rulePath, rulePackageVersion, rulePlaceholder, ruleSource,
-		ruleReadOnly} {
+	for _, rule := range []func(*Profile, *problem.List){ruleVersionRange, ruleButane, ruleAbsolutePaths, rulePackageVersion,
+		rulePlaceholder, ruleBinarySource,
+		ruleReadOnlyPaths} {
 		rule(p, problems)
 	}
 }
@@ -22,17 +23,18 @@ func (p *Profile) Check(problems *problem.List) {
 // CheckAll reports also what only some specs would meet, for people who write a profile.
 func (p *Profile) CheckAll(problems *problem.List) {
 	p.Check(problems)
-	for _, rule := range []func(*Profile, *problem.List){ruleDefaultVersion, ruleConfigVersion, ruleInstallsKubernetes, ruleCRIDockerd,
-		ruleForwarding, ruleArchitecture, ruleClock, ruleHold} {
+	for _, rule := range []func(*Profile, *problem.List){ruleDefaultVersion, ruleContainerdConfigVersion, ruleInstallsKubernetes,
+		ruleCRIDockerd,
+		ruleIPForwarding, ruleArchitecture, ruleTimeService, rulePackageHold} {
 		rule(p, problems)
 	}
 }
 
-// minorOf finds the minor version in what people write for one.
-var minorOf = regexp.MustCompile(`^v?(1\.[0-9]+)(\.[0-9x]+)?$`)
+// minorVersionPattern finds the minor version in what people write for one.
+var minorVersionPattern = regexp.MustCompile(`^v?(1\.[0-9]+)(\.[0-9x]+)?$`)
 
 // Rule: min and max of kubernetes are minor versions, and min is not the newer one.
-func ruleRange(p *Profile, problems *problem.List) {
+func ruleVersionRange(p *Profile, problems *problem.List) {
 	oldest, newest := p.Kubernetes.Min, p.Kubernetes.Max
 	readable := true
 	for _, v := range []text{oldest, newest} {
@@ -41,7 +43,7 @@ func ruleRange(p *Profile, problems *problem.List) {
 		}
 		readable = false
 		instead := fmt.Sprintf(`use MAJOR.MINOR, "1.%d" to "1.%d"`, kube.OldestMinor, kube.NewestMinor)
-		if m := minorOf.FindStringSubmatch(v.V); m != nil && kube.MinorOf(m[1]) > 0 {
+		if m := minorVersionPattern.FindStringSubmatch(v.V); m != nil && kube.MinorOf(m[1]) > 0 {
 			instead = fmt.Sprintf("use %q", m[1])
 		}
 		problems.Errorf(v.At, instead, "%q is not a minor version that this gen supports", v.V)
@@ -59,16 +61,17 @@ func ruleButane(p *Profile, problems *problem.List) {
 	}
 }
 
-// Forms has the expressions of the forms that only profiles have, for the JSON Schema. The others are those of package spec.
-var Forms = map[string]string{"programFolder": programFolder.String(), "digest": digest.String(), "minorVersion": `^1\.[0-9]{1,2}$`}
+// SchemaPatterns has the expressions of the forms that only profiles have, for the JSON Schema. The others are those of package spec.
+var SchemaPatterns = map[string]string{"programFolder": binaryDirPattern.String(), "digest": sha256Pattern.String(),
+	"minorVersion": `^1\.[0-9]{1,2}$`}
 
-// programFolder is a path that a unit and a script take without quotes.
-var programFolder = regexp.MustCompile(`^(/[A-Za-z0-9._-]+)+$`)
+// binaryDirPattern is a path that a unit and a script take without quotes.
+var binaryDirPattern = regexp.MustCompile(`^(/[A-Za-z0-9._-]+)+$`)
 
 // Rule: paths are absolute. The folders paths.scripts and paths.bin have only letters, digits, and . _ - / in them.
-func rulePath(p *Profile, problems *problem.List) {
+func ruleAbsolutePaths(p *Profile, problems *problem.List) {
 	for _, v := range []text{p.Paths.Scripts, p.Paths.Bin} {
-		if v.Set && !programFolder.MatchString(v.V) {
+		if v.Set && !binaryDirPattern.MatchString(v.V) {
 			problems.Errorf(v.At, "use an absolute path of letters, digits, and . _ - /", "%q is not a directory for binaries", v.V)
 		}
 	}
@@ -76,7 +79,7 @@ func rulePath(p *Profile, problems *problem.List) {
 	for _, other := range p.Time.Others.Entries {
 		all = append(all, other.Value.Config)
 	}
-	for _, b := range p.allPrograms() {
+	for _, b := range p.allBinaries() {
 		all = append(all, b.Path)
 	}
 	for _, v := range all {
@@ -87,27 +90,27 @@ func rulePath(p *Profile, problems *problem.List) {
 }
 
 // Rule: no folder or file that muster writes is in one of paths.readOnly (a warning).
-func ruleReadOnly(p *Profile, problems *problem.List) {
+func ruleReadOnlyPaths(p *Profile, problems *problem.List) {
 	written := []text{p.Paths.Scripts, p.Paths.Bin, p.Paths.KubeletEnvironment, p.Paths.IPVSModules, p.Paths.CNIBin, p.Time.Config}
-	for _, b := range p.allPrograms() {
+	for _, b := range p.allBinaries() {
 		written = append(written, b.Path)
 	}
 	for _, f := range p.Files.Items {
 		written = append(written, f.Path)
 	}
 	for _, v := range written {
-		for _, folder := range p.Paths.ReadOnly.Items {
-			if v.Set && folder.Set && strings.HasPrefix(v.V+"/", folder.V+"/") {
+		for _, dir := range p.Paths.ReadOnly.Items {
+			if v.Set && dir.Set && strings.HasPrefix(v.V+"/", dir.V+"/") {
 				problems.Warnf(v.At, "use a path below /opt or /etc", "nothing can be written to %s, because %s is read-only", v.V,
-					folder.V)
+					dir.V)
 				break
 			}
 		}
 	}
 }
 
-// allPrograms are the programs that are fetched for any version.
-func (p *Profile) allPrograms() []Binary {
+// allBinaries are the programs that are fetched for any version.
+func (p *Profile) allBinaries() []Binary {
 	all := slices.Clone(p.Programs.Items)
 	for _, version := range p.Binaries.Entries {
 		all = append(all, version.Value.Items...)
@@ -129,7 +132,7 @@ func rulePackageVersion(p *Profile, problems *problem.List) {
 	}
 }
 
-var placeholder = regexp.MustCompile(`\{[^{}]*\}`)
+var placeholderPattern = regexp.MustCompile(`\{[^{}]*\}`)
 
 // Rule: in packages and addresses only {version} and {minor} stand for something.
 func rulePlaceholder(p *Profile, problems *problem.List) {
@@ -140,13 +143,13 @@ func rulePlaceholder(p *Profile, problems *problem.List) {
 			all = append(all, key.URL)
 		}
 	}
-	for _, b := range p.allPrograms() {
+	for _, b := range p.allBinaries() {
 		for _, source := range b.Sources.Entries {
 			all = append(all, source.Value.URL)
 		}
 	}
 	for _, v := range all {
-		for _, found := range placeholder.FindAllString(v.V, -1) {
+		for _, found := range placeholderPattern.FindAllString(v.V, -1) {
 			if found != "{version}" && found != "{minor}" {
 				problems.Errorf(v.At, "use {version} for MAJOR.MINOR.PATCH, or {minor} for MAJOR.MINOR", "%s stands for nothing here",
 					found)
@@ -157,25 +160,25 @@ func rulePlaceholder(p *Profile, problems *problem.List) {
 }
 
 var (
-	webAddress = regexp.MustCompile(`(?i)^https?://[^\s/]+/\S+$`)
-	digest     = regexp.MustCompile(`^[0-9A-Fa-f]{64}$`)
+	httpURLPattern = regexp.MustCompile(`(?i)^https?://[^\s/]+/\S+$`)
+	sha256Pattern  = regexp.MustCompile(`^[0-9A-Fa-f]{64}$`)
 )
 
 // Rule: a program that is fetched has an http or https address, and the SHA-256 of the file there, unless muster knows it.
-func ruleSource(p *Profile, problems *problem.List) {
-	for _, b := range p.allPrograms() {
+func ruleBinarySource(p *Profile, problems *problem.List) {
+	for _, b := range p.allBinaries() {
 		for _, source := range b.Sources.Entries {
-			if url := source.Value.URL; url.Set && !webAddress.MatchString(url.V) {
+			if url := source.Value.URL; url.Set && !httpURLPattern.MatchString(url.V) {
 				problems.Errorf(url.At, "use a URL such as https://dl.k8s.io/release/v1.34.4/bin/linux/amd64/kubeadm",
 					"this is not an http or https URL of a file")
 			}
-			if sum := source.Value.SHA256; sum.Set && !digest.MatchString(sum.V) {
+			if sum := source.Value.SHA256; sum.Set && !sha256Pattern.MatchString(sum.V) {
 				problems.Errorf(sum.At, "use the 64 hexadecimal digits that sha256sum prints for the file",
 					"%d characters are not a SHA-256", len(sum.V))
 			}
 			url := source.Value.URL
-			known := b.program(source.Value, kube.Version{}).OrInRelease().Digest != ""
-			if url.Set && !source.Value.SHA256.Known() && !known && !placeholder.MatchString(url.V) {
+			known := b.resolveDownload(source.Value, kube.Version{}).OrFromReleaseArchive().Digest != ""
+			if url.Set && !source.Value.SHA256.Known() && !known && !placeholderPattern.MatchString(url.V) {
 				problems.Errorf(problem.At{Path: source.Value.Path + ".sha256", Line: source.Value.Line, Column: source.Value.Column},
 					"use the 64 hexadecimal digits that sha256sum prints for the file",
 					"is missing, and Muster does not know the digest of %s", url.V)
@@ -186,30 +189,31 @@ func ruleSource(p *Profile, problems *problem.List) {
 
 // Rule: kubernetes.default is a version that the profile fits.
 func ruleDefaultVersion(p *Profile, problems *problem.List) {
-	says := p.Kubernetes
-	version, err := kube.Parse(says.Default.V)
+	versions := p.Kubernetes
+	version, err := kube.Parse(versions.Default.V)
 	for _, e := range p.Binaries.Entries {
-		if _, err := kube.Parse(e.Key); err != nil && e.Key != everyVersion {
+		if _, err := kube.Parse(e.Key); err != nil && e.Key != anyVersionKey {
 			problems.Errorf(e.At, "", "%v", err)
 			return
 		}
 	}
-	pinned := p.Pinned()
-	switch oldest, newest := kube.MinorOf(says.Min.V), kube.MinorOf(says.Max.V); {
-	case !says.Default.Set:
+	pinned := p.PinnedVersions()
+	switch oldest, newest := kube.MinorOf(versions.Min.V), kube.MinorOf(versions.Max.V); {
+	case !versions.Default.Set:
 	case err != nil:
-		problems.Errorf(says.Default.At, "", "%v", err)
+		problems.Errorf(versions.Default.At, "", "%v", err)
 	case oldest > 0 && newest >= oldest && !version.Between(oldest, newest):
-		problems.Errorf(says.Default.At, "use a version from min to max, or change these", "%s is not within %s to %s", says.Default.V,
-			says.Min.V, says.Max.V)
-	case len(pinned) > 0 && !slices.Contains(pinned, says.Default.V):
-		problems.Errorf(says.Default.At, "use one of "+strings.Join(pinned, ", ")+", or add its binaries",
-			"there are no binaries of %s", says.Default.V)
+		problems.Errorf(versions.Default.At, "use a version from min to max, or change these", "%s is not within %s to %s",
+			versions.Default.V,
+			versions.Min.V, versions.Max.V)
+	case len(pinned) > 0 && !slices.Contains(pinned, versions.Default.V):
+		problems.Errorf(versions.Default.At, "use one of "+strings.Join(pinned, ", ")+", or add its binaries",
+			"there are no binaries of %s", versions.Default.V)
 	}
 }
 
 // Rule: containerd.configVersion is 2 or 3.
-func ruleConfigVersion(p *Profile, problems *problem.List) {
+func ruleContainerdConfigVersion(p *Profile, problems *problem.List) {
 	if v := p.Containerd.ConfigVersion; v.Set && v.V != 2 && v.V != 3 {
 		problems.Errorf(v.At, "use 2 for containerd 1.x and 2.0, or 3 for 2.1 and later",
 			"Muster does not support version %d of containerd's configuration", v.V)
@@ -243,7 +247,7 @@ func ruleCRIDockerd(p *Profile, problems *problem.List) {
 }
 
 // Rule: sysctl has net.ipv4.ip_forward: "1", without which kubeadm refuses a machine.
-func ruleForwarding(p *Profile, problems *problem.List) {
+func ruleIPForwarding(p *Profile, problems *problem.List) {
 	const key = "net.ipv4.ip_forward"
 	if value, there := p.Sysctl.Get(key); p.Sysctl.Set && ((!there && !p.Extends.Known()) || value.V == "0") {
 		at := value.At
@@ -254,17 +258,18 @@ func ruleForwarding(p *Profile, problems *problem.List) {
 	}
 }
 
-// architectures are those of machines, with other names that people know them by.
-var architectures = map[string]string{"amd64": "", "arm64": "", "x86_64": "amd64", "x86-64": "amd64", "aarch64": "arm64", "armv8": "arm64"}
+// architectureAliases are those of machines, with other names that people know them by.
+var architectureAliases = map[string]string{"amd64": "", "arm64": "", "x86_64": "amd64", "x86-64": "amd64", "aarch64": "arm64",
+	"armv8": "arm64"}
 
 // Rule: architectures are called amd64 and arm64.
 func ruleArchitecture(p *Profile, problems *problem.List) {
 	check := func(at problem.At, name string) {
-		switch usual, known := architectures[name]; {
+		switch canonical, known := architectureAliases[name]; {
 		case !known:
 			problems.Errorf(at, "use amd64 or arm64", "%q is not an architecture that Muster supports", name)
-		case usual != "":
-			problems.Errorf(at, "use "+usual, "%s has another name here", name)
+		case canonical != "":
+			problems.Errorf(at, "use "+canonical, "%s has another name here", name)
 		}
 	}
 	for _, v := range p.Packages.Architectures.Items {
@@ -272,7 +277,7 @@ func ruleArchitecture(p *Profile, problems *problem.List) {
 			check(v.At, v.V)
 		}
 	}
-	for _, b := range p.allPrograms() {
+	for _, b := range p.allBinaries() {
 		for _, source := range b.Sources.Entries {
 			check(source.At, source.Key)
 		}
@@ -280,7 +285,7 @@ func ruleArchitecture(p *Profile, problems *problem.List) {
 }
 
 // Rule: kind and config of a time service come together.
-func ruleClock(p *Profile, problems *problem.List) {
+func ruleTimeService(p *Profile, problems *problem.List) {
 	services := []TimeService{p.Time.TimeService}
 	for _, other := range p.Time.Others.Entries {
 		services = append(services, other.Value)
@@ -300,7 +305,7 @@ func ruleClock(p *Profile, problems *problem.List) {
 }
 
 // Rule: hold is for apt, and exclude of a repository for yum.
-func ruleHold(p *Profile, problems *problem.List) {
+func rulePackageHold(p *Profile, problems *problem.List) {
 	switch hold := p.Packages.Hold; p.Packages.Manager.V {
 	case "yum":
 		if len(hold.Items) > 0 {

@@ -24,8 +24,8 @@ type Runtime struct {
 	Needs list[text] `yaml:"needs" example:"[docker.socket, containerd.service]"`
 }
 
-// moveRuntimeService reads runtimeService as runtime.service.
-func (p *Profile) moveRuntimeService(problems *problem.List) {
+// migrateRuntimeService reads runtimeService as runtime.service.
+func (p *Profile) migrateRuntimeService(problems *problem.List) {
 	if p.Runtime.Service.Known() && p.RuntimeService.Known() {
 		problems.Errorf(p.RuntimeService.At, "keep one of the two", "runtime.service says already which unit the runtime is")
 		return

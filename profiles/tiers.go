@@ -7,12 +7,12 @@ import (
 )
 
 //go:embed tiers.txt
-var tiers string
+var tiersFile string
 
-// listedAs returns the profiles on those lines of tiers.txt that begin with the word.
-func listedAs(word string) []string {
+// profilesInTier returns the profiles on those lines of tiers.txt that begin with the word.
+func profilesInTier(word string) []string {
 	var names []string
-	for line := range strings.Lines(tiers) {
+	for line := range strings.Lines(tiersFile) {
 		if rest, found := strings.CutPrefix(line, word+" "); found {
 			names = append(names, strings.Fields(rest)...)
 		}
@@ -21,28 +21,28 @@ func listedAs(word string) []string {
 }
 
 // Recommended is the profile that the manual and the menu of gen init recommend for new clusters.
-var Recommended = listedAs("recommended")[0]
+var Recommended = profilesInTier("recommended")[0]
 
-// Tier says how well a built-in profile is tested. test/docs compares the tiers with docs/support.md.
-type Tier int
+// SupportTier says how well a built-in profile is tested. test/docs compares the tiers with docs/support.md.
+type SupportTier int
 
 // The tiers of the support matrix.
 const (
-	Tested Tier = iota + 1
+	Tested SupportTier = iota + 1
 	PartlyTested
 	NotTested
 )
 
-func (t Tier) String() string {
+func (t SupportTier) String() string {
 	return [...]string{Tested: "tested", PartlyTested: "partly tested", NotTested: "not tested"}[t]
 }
 
 // TierOf returns the tier of a built-in profile.
-func TierOf(name string) Tier {
+func TierOf(name string) SupportTier {
 	switch {
-	case slices.Contains(listedAs("tested"), name):
+	case slices.Contains(profilesInTier("tested"), name):
 		return Tested
-	case slices.Contains(listedAs("partly"), name):
+	case slices.Contains(profilesInTier("partly"), name):
 		return PartlyTested
 	}
 	return NotTested

@@ -9,30 +9,30 @@ import (
 )
 
 //go:embed verifiers.txt
-var verifiers string
+var verifiersFile string
 
-// Verifier is a program that checks the signatures of package lists or packages. verifiers.txt describes each.
-type Verifier string
+// SignatureVerifier is a program that checks the signatures of package lists or packages. verifiers.txt describes each.
+type SignatureVerifier string
 
 // The verifiers.
 const (
-	GPGV       Verifier = "gpgv"
-	SQV        Verifier = "sqv"
-	RPM        Verifier = "rpm"
-	RPMSequoia Verifier = "rpm-sequoia"
+	GPGV       SignatureVerifier = "gpgv"
+	SQV        SignatureVerifier = "sqv"
+	RPM        SignatureVerifier = "rpm"
+	RPMSequoia SignatureVerifier = "rpm-sequoia"
 )
 
-var verifiersOf = map[string][]Verifier{"apt": {GPGV, SQV}, "yum": {RPM, RPMSequoia}}
+var verifiersByPackageManager = map[string][]SignatureVerifier{"apt": {GPGV, SQV}, "yum": {RPM, RPMSequoia}}
 
 // Verifiers returns those that the profile's machines may have.
-func (p *Profile) Verifiers() []Verifier {
-	possible := verifiersOf[p.Packages.Manager.V]
-	var known []Verifier
-	for line := range strings.Lines(verifiers) {
+func (p *Profile) Verifiers() []SignatureVerifier {
+	possible := verifiersByPackageManager[p.Packages.Manager.V]
+	var known []SignatureVerifier
+	for line := range strings.Lines(verifiersFile) {
 		release, name, _ := strings.Cut(strings.TrimSpace(line), " ")
-		fits := slices.Contains(decode.Strings(p.OSReleases), release) && slices.Contains(possible, Verifier(name))
-		if fits && !slices.Contains(known, Verifier(name)) {
-			known = append(known, Verifier(name))
+		fits := slices.Contains(decode.Strings(p.OSReleases), release) && slices.Contains(possible, SignatureVerifier(name))
+		if fits && !slices.Contains(known, SignatureVerifier(name)) {
+			known = append(known, SignatureVerifier(name))
 		}
 	}
 	if len(known) == 0 {

@@ -13,7 +13,7 @@ func newRunningRack(t *testing.T, conf string) *rack {
 	job, err := ApplyScript("apt")
 	must(t, err)
 	r.write("apply.sh", string(job), 0o644)
-	r.write("calls.sh", string(ApplyCalls())+string(MountCalls())+"plan_mounts", 0o644)
+	r.write("calls.sh", string(ApplyCalls())+string(PlanMountsScript())+"plan_mounts", 0o644)
 	r.write("usr/bin/plan", "#!/bin/bash\nbash /calls.sh | cut -d' ' -f1 | base64 -d | tee /plan", 0o755)
 	r.write("usr/bin/job", `#!/bin/bash
 mkdir -p /run/muster /var/lib/muster/apply/job; cd /var/lib/muster/apply

@@ -13,24 +13,32 @@ func ApplyScript(manager string) ([]byte, error) {
 		steps = append(steps, s.Step)
 	}
 	lines, err := defining(steps)
-	return textOf(slices.Concat(declaring(slices.Concat(Variables, JobVariables)), lines, codeOf("scripts/cluster.sh"),
-		codeOf("scripts/originals.sh"), codeOf("scripts/updates.sh"), codeOf("scripts/removal.sh"), codeOf("scripts/job.sh"),
-		codeOf("scripts/room.sh"), codeOf("scripts/minor-lists.sh"), codeOf("scripts/shorthands.sh"), codeOf("scripts/apply.sh"))), err
+	return textOf(slices.Concat(declareVariables(slices.Concat(Variables, JobVariables)), lines, compactTemplateLines("scripts/cluster.sh"),
+		compactTemplateLines("scripts/originals.sh"), compactTemplateLines("scripts/updates.sh"),
+		compactTemplateLines("scripts/removal.sh"), compactTemplateLines("scripts/job.sh"),
+		compactTemplateLines("scripts/room.sh"), compactTemplateLines("scripts/minor-lists.sh"),
+		compactTemplateLines("scripts/shorthands.sh"), compactTemplateLines("scripts/apply.sh"))), err
 }
 
 // ApplyCalls returns the functions that gen apply calls on a machine through its pod.
 func ApplyCalls() []byte {
-	return textOf(slices.Concat(declaring(slices.Concat(Variables, CallVariables)),
-		codeOf("scripts/lib.sh"), codeOf("scripts/record.sh"), codeOf("scripts/cluster.sh"), codeOf("scripts/originals.sh"),
-		codeOf("scripts/addon-calls.sh"), codeOf("scripts/packages.sh"), codeOf("scripts/apt.sh"),
-		codeOf("scripts/cri.sh"), codeOf("scripts/keys.sh"), codeOf("scripts/yum.sh"), codeOf("scripts/missing-downloads.sh"),
-		codeOf("scripts/updates.sh"), codeOf("scripts/list-updates.sh"), codeOf("scripts/reboot.sh"),
-		codeOf("scripts/room.sh"), codeOf("scripts/old-kernels.sh"), codeOf("scripts/readers.sh"), codeOf("scripts/shorthands.sh"),
-		codeOf("scripts/minor-lists.sh"), codeOf("scripts/read-disks.sh"), codeOf("scripts/calls.sh")))
+	return textOf(slices.Concat(declareVariables(slices.Concat(Variables, CallVariables)),
+		compactTemplateLines("scripts/lib.sh"), compactTemplateLines("scripts/record.sh"), compactTemplateLines("scripts/cluster.sh"),
+		compactTemplateLines("scripts/originals.sh"),
+		compactTemplateLines("scripts/addon-calls.sh"), compactTemplateLines("scripts/packages.sh"), compactTemplateLines("scripts/apt.sh"),
+		compactTemplateLines("scripts/cri.sh"), compactTemplateLines("scripts/keys.sh"), compactTemplateLines("scripts/yum.sh"),
+		compactTemplateLines("scripts/missing-downloads.sh"),
+		compactTemplateLines("scripts/updates.sh"), compactTemplateLines("scripts/list-updates.sh"),
+		compactTemplateLines("scripts/reboot.sh"),
+		compactTemplateLines("scripts/room.sh"), compactTemplateLines("scripts/old-kernels.sh"), compactTemplateLines("scripts/readers.sh"),
+		compactTemplateLines("scripts/shorthands.sh"),
+		compactTemplateLines("scripts/minor-lists.sh"), compactTemplateLines("scripts/read-disks.sh"),
+		compactTemplateLines("scripts/calls.sh")))
 }
 
-// RenderChart returns the call render_chart, which needs ApplyCalls. It is sent only when a plan needs it.
-func RenderChart() []byte {
-	return textOf(slices.Concat(codeOf("scripts/fetch.sh"), codeOf("scripts/addons.sh"), codeOf("scripts/crds.sh"),
-		codeOf("scripts/render-chart.sh")))
+// RenderChartScript returns the call render_chart, which needs ApplyCalls. It is sent only when a plan needs it.
+func RenderChartScript() []byte {
+	return textOf(slices.Concat(compactTemplateLines("scripts/fetch.sh"), compactTemplateLines("scripts/addons.sh"),
+		compactTemplateLines("scripts/crds.sh"),
+		compactTemplateLines("scripts/render-chart.sh")))
 }

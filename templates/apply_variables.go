@@ -40,9 +40,9 @@ var CallVariables = []string{
 	"manager", "packages[]", "urls[]", "images[]", "source_paths[]", "source_texts[]", "disk_floor",
 }
 
-// declaring returns lines that make variables empty, because node.conf and gen leave out empty ones. From there on,
+// declareVariables returns lines that make variables empty, because node.conf and gen leave out empty ones. From there on,
 // any other variable has to be set before it is read.
-func declaring(variables []string) []Line {
+func declareVariables(variables []string) []Line {
 	var assignments []string
 	for _, v := range variables {
 		if name, isArray := strings.CutSuffix(v, "[]"); isArray {
@@ -52,5 +52,5 @@ func declaring(variables []string) []Line {
 		}
 	}
 	lines := []Line{{Text: "# shellcheck disable=SC2034"}, {Text: strings.Join(assignments, " ")}}
-	return append(lines, codeOf("scripts/strict.sh")...)
+	return append(lines, compactTemplateLines("scripts/strict.sh")...)
 }

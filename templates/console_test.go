@@ -35,7 +35,7 @@ func TestEveryConsoleShowsTheFetch(t *testing.T) {
 func TestEveryConsoleShowsMissingNICs(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, nil, "NICS=(ens18)\n")
-	m.write("srv/nics.sh", string(MissingNICs()), 0o644)
+	m.write("srv/nics.sh", string(MissingNICsScript()), 0o644)
 	m.mustShell(severalConsoles + `MUSTER_MINUTE=0.1 timeout 60 bash /srv/nics.sh &
 		while [[ ! -s /dev/console ]] && kill -0 $!; do sleep 0.05; done
 		ip link add ens18 type veth

@@ -6,18 +6,22 @@ import (
 	"strings"
 )
 
-// FetchScripts returns the script that fetches the other scripts, if a boot config has no room for them.
-func FetchScripts() []byte { return []byte(Uncommented(string(embedded("scripts/fetch-scripts.sh")))) }
+// FetcherScript returns the script that fetches the other scripts, if a boot config has no room for them.
+func FetcherScript() []byte {
+	return []byte(StripComments(string(embedded("scripts/fetch-scripts.sh"))))
+}
 
-// FetchBundle returns what FetchScripts needs next to it, as fetch-bundle.sh, if there is no folder to fetch from.
-func FetchBundle() []byte { return []byte(Uncommented(string(embedded("scripts/fetch-bundle.sh")))) }
+// BundleFetcherScript returns what FetcherScript needs next to it, as fetch-bundle.sh, if there is no folder to fetch from.
+func BundleFetcherScript() []byte {
+	return []byte(StripComments(string(embedded("scripts/fetch-bundle.sh"))))
+}
 
-// Fetched is a file that exists when FetchScripts has fetched everything.
-const Fetched = "/var/lib/muster/fetched"
+// FetchDoneFile is a file that exists when FetcherScript has fetched everything.
+const FetchDoneFile = "/var/lib/muster/fetched"
 
-// Uncommented returns one of Muster's scripts or units without indentation and lines of comment. Each line keeps its
+// StripComments returns one of Muster's scripts or units without indentation and lines of comment. Each line keeps its
 // number, for gen explain.
-func Uncommented(text string) string {
+func StripComments(text string) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {
 		line = strings.TrimLeft(line, " ")
@@ -32,8 +36,8 @@ func Uncommented(text string) string {
 	return out.String()
 }
 
-// IsUnit reports whether a unit is one of Units.
-func IsUnit(name string) bool { return units.Lookup(name) != nil }
+// IsBuiltinUnit reports whether a unit is one of Units.
+func IsBuiltinUnit(name string) bool { return units.Lookup(name) != nil }
 
 // AllScripts returns a text from which the scripts of any machine can be cut: muster.sh with all steps, and each script
 // that runs by itself.
@@ -42,7 +46,7 @@ func AllScripts() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	all = append(all, RenewCertificates()...)
+	all = append(all, RenewCertificatesScript()...)
 	err = fs.WalkDir(FS, "scripts", func(file string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err

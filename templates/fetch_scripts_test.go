@@ -11,7 +11,7 @@ import (
 
 // fetching makes a machine that fetches two files. The script takes the place of muster.sh, which exercises run.
 func fetching(m *machine) {
-	m.write(scriptsFolder+"/muster.sh", string(FetchScripts()), 0o755)
+	m.write(scriptsFolder+"/muster.sh", string(FetcherScript()), 0o755)
 	m.write("etc/muster/fetch.list", digest("script")+" 0755 /opt/new folder/a.sh\n"+digest("manifest")+" 0644 /etc/muster/b.yaml\n", 0o644)
 	m.outside("www/files/"+digest("script"), "script")
 	m.outside("www/files/"+digest("manifest"), "manifest")
@@ -20,7 +20,7 @@ func fetching(m *machine) {
 func hasFetched(t *testing.T, m *machine) {
 	t.Helper()
 	if m.read("opt/new folder/a.sh") != "script" || m.mode("opt/new folder/a.sh") != 0o755 || m.read("etc/muster/b.yaml") != "manifest" ||
-		m.mode("etc/muster/b.yaml") != 0o644 || !m.exists(Fetched) {
+		m.mode("etc/muster/b.yaml") != 0o644 || !m.exists(FetchDoneFile) {
 		t.Error("the files are not as the list says, or the note is missing")
 	}
 }
@@ -53,7 +53,7 @@ func TestFetchScriptsWaitsForTheUpload(t *testing.T) {
 		": the file has another digest"
 	p := m.start([]string{"MUSTER_RETRY=1"}, "/bin/bash", runner)
 	p.waitFor(t, missing, wrong, "what to do: serve out/rendezvous/")
-	if m.exists("etc/muster/b.yaml") || m.exists(Fetched) {
+	if m.exists("etc/muster/b.yaml") || m.exists(FetchDoneFile) {
 		t.Error("a wrong file was taken")
 	}
 	m.outside("www/files/"+digest("script"), "script")
@@ -104,7 +104,7 @@ const testBundle = "fest, script, mani"
 // bundled makes a machine that cuts the two files from a bundle.
 func bundled(m *machine) {
 	fetching(m)
-	m.write(scriptsFolder+"/fetch-bundle.sh", string(FetchBundle()), 0o644)
+	m.write(scriptsFolder+"/fetch-bundle.sh", string(BundleFetcherScript()), 0o644)
 	m.write("etc/muster/fetch.index", digest(testBundle)+" 18\n"+digest("script")+" 6+6\n"+digest("manifest")+" 14+4 0+4\n", 0o644)
 	m.outside("www/rendezvous", "the binary"+testBundle)
 }

@@ -139,7 +139,7 @@ delete_leftover_hooks() { :; }; revision_states() { echo `+states+`; }; clear_fa
 }
 
 func TestGuardsOfTheRenewal(t *testing.T) {
-	functions, _, found := strings.Cut(intoFolder.Replace(string(RenewCertificates())), "\ncase ${1:-} in")
+	functions, _, found := strings.Cut(intoFolder.Replace(string(RenewCertificatesScript())), "\ncase ${1:-} in")
 	if !found {
 		t.Fatal("the end of the functions is not found")
 	}

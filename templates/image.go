@@ -25,7 +25,7 @@ var ImageVariables = []string{"DATA_ROOT", "HOSTS[]", "RUNTIME_SETTINGS", "DOCKE
 func ImageScript(steps []Step) ([]byte, error) {
 	lines, err := defining(steps)
 	for _, file := range []string{"scripts/image/erased.sh", "scripts/image/in-use.sh", "scripts/image.sh"} {
-		lines = append(lines, codeOf(file)...)
+		lines = append(lines, compactTemplateLines(file)...)
 	}
 	return textOf(lines), err
 }

@@ -6,17 +6,17 @@ import (
 	"strings"
 )
 
-// Indented returns the compact form of one of Muster's scripts with the indentation of its templates. It has the same
+// RestoreIndentation returns the compact form of one of Muster's scripts with the indentation of its templates. It has the same
 // lines as that form. Any other text stays as it is.
-func Indented(script []byte) []byte {
-	commented := Commented(script)
+func RestoreIndentation(script []byte) []byte {
+	commented := RestoreComments(script)
 	if bytes.Equal(commented, script) {
 		return script
 	}
 	source := strings.Split(string(commented), "\n")
 	var out []byte
 	for line := range strings.Lines(string(script)) {
-		i := slices.IndexFunc(source, func(original string) bool { return code(original) == strings.TrimSuffix(line, "\n") })
+		i := slices.IndexFunc(source, func(original string) bool { return compactLine(original) == strings.TrimSuffix(line, "\n") })
 		if i >= 0 { // the header is in no template
 			indentation := len(source[i]) - len(strings.TrimLeft(source[i], " \t"))
 			out = append(out, source[i][:indentation]...)

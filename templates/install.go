@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// installParts are the files of install.sh, after the one that checks its integrity.
-var installParts = []string{"contents", "checks", "ssh", "logins", "workloads", "preview", "ledger", "users", "main"}
+// installScriptParts are the files of install.sh, after the one that checks its integrity.
+var installScriptParts = []string{"contents", "checks", "ssh", "logins", "workloads", "preview", "ledger", "users", "main"}
 
-// installBorrows are the functions that install.sh shares with the steps.
-var installBorrows = []struct {
+// installSharedFunctions are the functions that install.sh shares with the steps.
+var installSharedFunctions = []struct {
 	file      string
 	functions []string
 }{
@@ -23,17 +23,17 @@ var installBorrows = []struct {
 	{"scripts/image/in-use.sh", []string{"signs_of_containers", "signs_in_processes", "callers", "inherited"}},
 }
 
-// InstallCode returns the code of install.sh, which is the same for all nodes. It checks the script's integrity and
+// InstallScriptCode returns the code of install.sh, which is the same for all nodes. It checks the script's integrity and
 // defines the function main, but does not call it.
-func InstallCode() ([]byte, error) {
-	lines := sourceOf("scripts/install/integrity.sh")
-	for _, part := range installParts {
-		lines = append(lines, sectionOf("scripts/install/"+part+".sh")...)
+func InstallScriptCode() ([]byte, error) {
+	lines := templateLines("scripts/install/integrity.sh")
+	for _, part := range installScriptParts {
+		lines = append(lines, templateSection("scripts/install/"+part+".sh")...)
 	}
-	for _, borrowed := range installBorrows {
+	for _, borrowed := range installSharedFunctions {
 		lines = append(lines, Line{}, Line{Text: "# ---- from " + borrowed.file})
 		for _, name := range borrowed.functions {
-			function, err := functionOf(borrowed.file, name)
+			function, err := extractShellFunction(borrowed.file, name)
 			if err != nil {
 				return nil, err
 			}
@@ -43,9 +43,9 @@ func InstallCode() ([]byte, error) {
 	return textOf(lines), nil
 }
 
-// functionOf returns the definition of a shell function in a template, with the comment above it.
-func functionOf(file, name string) ([]Line, error) {
-	lines := sourceOf(file)
+// extractShellFunction returns the definition of a shell function in a template, with the comment above it.
+func extractShellFunction(file, name string) ([]Line, error) {
+	lines := templateLines(file)
 	first := slices.IndexFunc(lines, func(l Line) bool { return strings.HasPrefix(l.Text, name+"() ") })
 	if first < 0 {
 		return nil, fmt.Errorf("%s has no function %s", file, name)

@@ -13,7 +13,7 @@ import (
 
 func TestInstallCodeDoesNotCallMain(t *testing.T) {
 	t.Parallel()
-	code, err := InstallCode()
+	code, err := InstallScriptCode()
 	must(t, err)
 	if bytes.Count(code, []byte("\nmain")) != 1 || !bytes.Contains(code, []byte("\nmain() {\n")) {
 		t.Error("the code must define main, and leave the call to the encoder")
@@ -28,7 +28,7 @@ func TestInstallMatchesNetworksLikeGo(t *testing.T) {
 		"0:2:3::/48", "2001:db8:1:2:3:4:5:0/128", "fe80::/10"}
 	script := "set -e\n"
 	for _, name := range []string{"bits", "in_networks"} {
-		function, err := functionOf("scripts/install/ssh.sh", name)
+		function, err := extractShellFunction("scripts/install/ssh.sh", name)
 		must(t, err)
 		script += string(textOf(function))
 	}

@@ -78,7 +78,7 @@ ip -4 route`), 0o755))
 func TestMissingNICs(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, nil, "NICS=(ens18 enp1s0 ens9 02:00:00:00:00:02 02:00:00:00:00:09)\n")
-	m.write("srv/nics.sh", string(MissingNICs()), 0o644)
+	m.write("srv/nics.sh", string(MissingNICsScript()), 0o644)
 	m.mustShell(`ip link add enp1s0 address 02:00:00:00:00:01 type veth peer name enp2s0 address 02:00:00:00:00:02
 		ip link property add dev enp2s0 altname ens9
 		MUSTER_MINUTE=0.1 timeout 30 bash /srv/nics.sh &

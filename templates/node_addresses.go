@@ -1,4 +1,4 @@
 package templates
 
-// NodeAddresses returns the script that finds a machine's addresses of IPv4 and IPv6.
-func NodeAddresses() []byte { return embedded("scripts/node-addresses.sh") }
+// NodeAddressesScript returns the script that finds a machine's addresses of IPv4 and IPv6.
+func NodeAddressesScript() []byte { return embedded("scripts/node-addresses.sh") }

@@ -31,7 +31,7 @@ cat $flags`
 func TestNodeAddressesWithNetworkManager(t *testing.T) {
 	t.Parallel()
 	folder := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(folder, "node-addresses.sh"), NodeAddresses(), 0o755))
+	must(t, os.WriteFile(filepath.Join(folder, "node-addresses.sh"), NodeAddressesScript(), 0o755))
 	const static = "address1=fd00::5/64\n"
 	for _, c := range []struct{ ipv6, given, router, want string }{
 		{"method=ignore", "", "yes", "and fd00::ff:fe00:5\nauto, default via fe80::ff:fe00:1\n"},
@@ -50,7 +50,7 @@ func TestNodeAddressesWithNetworkManager(t *testing.T) {
 func TestNodeAddresses(t *testing.T) {
 	t.Parallel()
 	script := filepath.Join(t.TempDir(), "node-addresses.sh")
-	must(t, os.WriteFile(script, NodeAddresses(), 0o755))
+	must(t, os.WriteFile(script, NodeAddressesScript(), 0o755))
 	const (
 		add       = "\nip address add dev lan0 "
 		public    = add + "2001:db8::5/64 nodad"

@@ -1,5 +1,5 @@
 package templates
 
-// NameDropIn makes the kubelet keep its node's name. The scripts write it, because only the machine knows the name of a
+// NodeNameDropIn makes the kubelet keep its node's name. The scripts write it, because only the machine knows the name of a
 // pool's node. Machines of earlier releases lack it.
-const NameDropIn = "/etc/systemd/system/kubelet.service.d/12-muster-name.conf"
+const NodeNameDropIn = "/etc/systemd/system/kubelet.service.d/12-muster-name.conf"

@@ -15,7 +15,7 @@ func (m *machine) flagsAtStart(flags string) string {
 	m.t.Helper()
 	m.write(kubeletFlags, `KUBELET_KUBEADM_ARGS="`+flags+"\"\n", 0o644)
 	out, err := m.run(nil, "/bin/bash", "-ec", `sed -n 's/^ExecStartPre=-//p' $0 $0 | sh -e; . /$1; echo -n $KUBELET_KUBEADM_ARGS`,
-		NameDropIn, kubeletFlags)
+		NodeNameDropIn, kubeletFlags)
 	must(m.t, err)
 	return out
 }
@@ -40,7 +40,7 @@ func TestMachineOfAPoolKeepsItsName(t *testing.T) {
 	workerMachine(m)
 	const renaming = `kubeadm() { hostname third; command kubeadm "$@"; }`
 	m.write("etc/muster/node.conf", strings.Replace(baseConf, "NODE_NAME=node1 ", "", 1)+renaming, 0o600)
-	m.write(NameDropIn, "--hostname-override=first\n", 0o644)
+	m.write(NodeNameDropIn, "--hostname-override=first\n", 0o644)
 	if out, err := m.run(nil, "/bin/bash", "-ec", "hostname Node1; bash $0 bootstrap", runner); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

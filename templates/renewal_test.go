@@ -122,7 +122,7 @@ func agedPlane(t *testing.T, layer string, life, left time.Duration) *machine {
 	must(t, err)
 	m.outside("bin/kubectl", string(kubectl))
 	m.outside("cluster/name", "k8s\n")
-	m.write(renewalScript, string(RenewCertificates()), 0o755)
+	m.write(renewalScript, string(RenewCertificatesScript()), 0o755)
 	m.write(SetUp, "done\n", 0o644)
 	for _, ca := range []string{"ca", "front-proxy-ca", "etcd/ca"} {
 		certificate, key := certify(t, ca, nil, 40*365*day, 35*365*day) // dates from 2050 on have another form

@@ -168,25 +168,25 @@ func (s Step) label() string { return s.Phase + "_" + s.Name }
 // join returns muster.sh without its first lines.
 func join(steps []Step) ([]Line, error) {
 	lines, err := definitions(steps)
-	return append(lines, sectionOf("scripts/main.sh")...), err
+	return append(lines, templateSection("scripts/main.sh")...), err
 }
 
 // defining returns the definitions in the compact form.
 func defining(steps []Step) ([]Line, error) {
 	lines, err := definitions(steps)
-	return compact(lines), err
+	return compactLines(lines), err
 }
 
 // definitions returns the lines that define the steps, and all functions that are needed to run them.
 func definitions(steps []Step) (lines []Line, err error) {
 	for _, file := range librariesOf(steps) {
-		lines = append(lines, sectionOf(file)...)
+		lines = append(lines, templateSection(file)...)
 	}
 	lines = append(lines, Line{}, Line{Text: "# ---- The steps of this machine, in the order in which they run."},
 		Line{Text: "define_step() {"}, Line{Text: "case $1 in"})
 	var labels []string
 	for _, s := range steps {
-		source := sourceOf("scripts/" + s.ID() + ".sh")
+		source := templateLines("scripts/" + s.ID() + ".sh")
 		if source == nil {
 			return nil, fmt.Errorf("there is no step %s", s.ID())
 		}
@@ -196,7 +196,7 @@ func definitions(steps []Step) (lines []Line, err error) {
 		labels = append(labels, s.label())
 	}
 	lines = append(lines, Line{Text: "esac"}, Line{Text: "}"}, Line{Text: stepList + strings.Join(labels, " ") + ")"})
-	return append(lines, sectionOf("scripts/runner.sh")...), nil
+	return append(lines, templateSection("scripts/runner.sh")...), nil
 }
 
 // pullingSteps pull container images in the background.

@@ -92,7 +92,7 @@ func sourceFiles(t *testing.T) map[string][]byte {
 func TestScriptLosesOnlyComments(t *testing.T) {
 	t.Parallel()
 	for name, text := range sourceFiles(t) {
-		short := textOf(codeOf(strings.Replace(strings.Replace(name, "_", "/", 1), "_", "/", strings.Count(name, "_")-1)))
+		short := textOf(compactTemplateLines(strings.Replace(strings.Replace(name, "_", "/", 1), "_", "/", strings.Count(name, "_")-1)))
 		if want, got := canonical(t, string(text)), canonical(t, string(short)); want != got {
 			t.Errorf("%s lost more than comments:\n%s", name, cmp.Diff(want, got))
 		}
@@ -115,7 +115,7 @@ func TestOrigins(t *testing.T) {
 	for _, steps := range [][]Step{Steps, Steps[len(Steps)/2:], Steps[:1]} {
 		script, err := Script(steps)
 		must(t, err)
-		lines, err := Origins(script)
+		lines, err := LineOrigins(script)
 		must(t, err)
 		files, joining := map[string]bool{}, 0
 		for _, l := range lines {
@@ -139,7 +139,7 @@ func TestOrigins(t *testing.T) {
 			}
 		}
 	}
-	if _, err := Origins([]byte("#!/bin/bash\nSTEPS=(verify_done)\n")); err == nil {
+	if _, err := LineOrigins([]byte("#!/bin/bash\nSTEPS=(verify_done)\n")); err == nil {
 		t.Error("a script of other templates was accepted")
 	}
 }

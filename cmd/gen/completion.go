@@ -119,7 +119,7 @@ func completeProfiles(_ *cobra.Command, args []string, _ string) ([]cobra.Comple
 	if err != nil || len(args) > 1 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	if pinned := p.Pinned(); len(pinned) > 0 {
+	if pinned := p.PinnedVersions(); len(pinned) > 0 {
 		return pinned, cobra.ShellCompDirectiveNoFileComp
 	}
 	offered = append(offered, cobra.CompletionWithDesc(p.Kubernetes.Default.V, "the profile's default"))

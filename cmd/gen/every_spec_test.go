@@ -136,7 +136,7 @@ func TestNewScriptsAreANotice(t *testing.T) {
 	r := newTrial(t, "../../examples/terraform/aws", "out", "golden", "cluster.secrets", ".terraform")
 	r.edit(`rendezvous: {url: "https://files.example.com/rendezvous?X-Amz-Signature=only-for-tests"}`)
 	r.take(trialStep{command: strictRender}, trialStep{command: strictGolden})
-	bundle := plan.BundleIn(r.read(filepath.Join(r.folder, "out/pools/burst/files", plan.FetchIndex)))
+	bundle := plan.BundleDigestFromIndex(r.read(filepath.Join(r.folder, "out/pools/burst/files", plan.FetchIndex)))
 	for _, pattern := range []string{"golden/*", "out/*/*/files" + plan.FetchIndex} {
 		files, err := filepath.Glob(filepath.Join(r.folder, pattern))
 		r.must(err)

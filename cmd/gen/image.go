@@ -89,7 +89,7 @@ func (cmd *imageCommand) writeImageScripts(dir string, result *generate.Result, 
 	if len(without) > 0 {
 		infof("%v", ignition)
 	}
-	found := mirror.Of(machines[0].Version, machines, result.Machines)
+	found := mirror.ListDownloads(machines[0].Version, machines, result.Machines)
 	for _, chart := range found.Charts {
 		infof("to bake the images of the chart %s too, run the script with their names in MUSTER_PULL. When gen has written %s, this "+
 			"shows them:\n  %s", chart.Name, cmd.files.defaultRenderDir(), cmd.files.helmTemplateCommand(chart, result.Machines))

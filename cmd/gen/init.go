@@ -219,7 +219,7 @@ func (cmd *initCommand) askForProfile(in *bufio.Scanner) string {
 		case 1:
 			return meant[0]
 		case 0:
-			fmt.Fprintf(cmd.ui.details, "There is no profile %q; %s\n", answer, profiles.Instead(answer, profiles.AllNames()))
+			fmt.Fprintf(cmd.ui.details, "There is no profile %q; %s\n", answer, profiles.UnknownNameAdvice(answer, profiles.AllNames()))
 		default:
 			fmt.Fprintf(cmd.ui.details, "That can be %s\n", strings.Join(meant, " or "))
 		}

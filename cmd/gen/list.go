@@ -88,7 +88,7 @@ func (cmd *listCommand) run(c *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	found := mirror.Of(version, machines, result.Machines)
+	found := mirror.ListDownloads(version, machines, result.Machines)
 	if cmd.withMirror {
 		cmd.reportUnlistedDownloads(args[0], found, result, version)
 		return cmd.printMirrorCopies(args[0], result, machines)
@@ -141,7 +141,7 @@ func selectMachines(all []plan.Machine, names []string) ([]plan.Machine, error) 
 }
 
 // reportUnlistedDownloads says what a mirror needs in addition to a list.
-func (cmd *listCommand) reportUnlistedDownloads(what string, found mirror.List, r *generate.Result, version kube.Version) {
+func (cmd *listCommand) reportUnlistedDownloads(what string, found mirror.DownloadList, r *generate.Result, version kube.Version) {
 	infof := cmd.files.newRedactingPrintf(r)
 	switch what {
 	case "packages":

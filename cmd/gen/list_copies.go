@@ -13,16 +13,16 @@ import (
 
 // printMirrorCopies prints a list with -mirror. Standard output has only what can be copied as it is printed.
 func (cmd *listCommand) printMirrorCopies(what string, r *generate.Result, machines []plan.Machine) error {
-	var copies []mirror.Copy
+	var copies []mirror.Artifact
 	switch what {
 	case "images":
-		copies = mirror.ImageCopies(r.Cluster, machines, r.Machines)
+		copies = mirror.ImageArtifacts(r.Cluster, machines, r.Machines)
 	case "packages":
-		copies = mirror.SourceCopies(r.Cluster, machines)
+		copies = mirror.PackageSourceArtifacts(r.Cluster, machines)
 	case "charts":
-		copies = mirror.ChartCopies(machines)
+		copies = mirror.ChartArtifacts(machines)
 	case "urls":
-		copies = mirror.FileCopies(r.Cluster, machines)
+		copies = mirror.FileArtifacts(r.Cluster, machines)
 	}
 	objects := []jsonObject{}
 	var lines, others []string
@@ -66,7 +66,7 @@ func (cmd *listCommand) printMirrorCopies(what string, r *generate.Result, machi
 }
 
 // describePackageSources says where the packages of a list come from.
-func describePackageSources(found mirror.List) string {
+func describePackageSources(found mirror.DownloadList) string {
 	origins := found.Sources
 	if found.UsesImageSources {
 		origins = append([]string{"the sources of the machines' image"}, origins...)

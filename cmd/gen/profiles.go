@@ -69,7 +69,7 @@ func (cmd *profilesCommand) encodeProfiles() error {
 			return err
 		}
 		versions := jsonObject{"min": p.Kubernetes.Min.V, "max": p.Kubernetes.Max.V, "default": p.Kubernetes.Default.V,
-			"newest": p.Newest().String(), "supportedUntil": p.Newest().EndOfLifeDate(), "init": p.Suggested().String()}
+			"newest": p.Newest().String(), "supportedUntil": p.Newest().EndOfLifeDate(), "init": p.SuggestedKubernetesVersion().String()}
 		one := jsonObject{"name": name, "format": p.Format.V, "runtime": p.Runtime.Name.V, "kubernetes": versions,
 			"description": p.Description.V}
 		if name != p.Name.V {
@@ -99,7 +99,7 @@ func (cmd *profilesCommand) listProfiles() error {
 			description = "an alias of " + p.Name.V
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s-%s\t%s\t%s\t%s\t%s\n", name, p.Format.V, p.Runtime.Name.V, p.Kubernetes.Min.V, p.Kubernetes.Max.V,
-			p.Kubernetes.Default.V, p.Suggested(), p.Suggested().EndOfLifeDate(), description)
+			p.Kubernetes.Default.V, p.SuggestedKubernetesVersion(), p.SuggestedKubernetesVersion().EndOfLifeDate(), description)
 	}
 	return w.Flush()
 }
@@ -119,8 +119,9 @@ func (cmd *profilesCommand) listBriefly() error {
 			aliases = append(aliases, name)
 			continue
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s-%s\t%s\t%s\n", name, p.Format.V, p.Kubernetes.Min.V, p.Kubernetes.Max.V, p.Suggested(),
-			p.Suggested().EndOfLifeDate())
+		fmt.Fprintf(table, "%s\t%s\t%s-%s\t%s\t%s\n", name, p.Format.V, p.Kubernetes.Min.V, p.Kubernetes.Max.V,
+			p.SuggestedKubernetesVersion(),
+			p.SuggestedKubernetesVersion().EndOfLifeDate())
 	}
 	_ = table.Flush() // a Buffer never fails
 	fmt.Fprintf(&text, "\nAliases: %s\n", strings.Join(aliases, ", "))
@@ -135,7 +136,7 @@ func builtinProfile(name string) (*profiles.Profile, []byte, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		advice, path := profiles.LooksLikePath(name)
 		if !path {
-			advice = profiles.Instead(name, profiles.AllNames())
+			advice = profiles.UnknownNameAdvice(name, profiles.AllNames())
 		}
 		return nil, nil, wrongUsage("there is no profile %q; %s", name, advice)
 	}
@@ -187,9 +188,9 @@ func (cmd *profilesCommand) showProfile(name, text string) error {
 		if !version.Fits(kube.MinorOf(p.Kubernetes.Min.V), kube.MinorOf(p.Kubernetes.Max.V)) {
 			return wrongUsage("%s fits Kubernetes %s to %s, not %s", name, p.Kubernetes.Min.V, p.Kubernetes.Max.V, text)
 		}
-		if pinned := p.Pinned(); len(pinned) > 0 && !slices.Contains(pinned, text) {
+		if pinned := p.PinnedVersions(); len(pinned) > 0 && !slices.Contains(pinned, text) {
 			more := ""
-			if _, known := p.Fetched(version, "amd64"); known { // only the digests are missing
+			if _, known := p.BinaryDownloads(version, "amd64"); known { // only the digests are missing
 				more = "; a spec can give others with kubernetes.digests"
 			}
 			return wrongUsage("%s has no digests of %s; the newest version that it has them of is %s%s", name, text,

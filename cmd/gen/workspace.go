@@ -115,7 +115,7 @@ func (ws *workspace) helmTemplateCommand(chart plan.Addon, machines []plan.Machi
 	}
 	source := shell.QuoteIfNeeded(chart.URL)
 	if chart.Chart.Known() {
-		source = chart.ForHelm()
+		source = chart.HelmArguments()
 	} else if chart.URL == "" {
 		source = local(chart.File)
 	}

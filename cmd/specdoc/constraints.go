@@ -52,10 +52,10 @@ func constraintOf(tag reflect.StructTag) (c constraint, err error) {
 // expression is the regular expression of a form of the spec or of profiles; there is none for no name.
 func expression(name string) (string, error) {
 	form, known := spec.Patterns[name]
-	if !known && profiles.Forms[name] == "" && name != "" {
+	if !known && profiles.SchemaPatterns[name] == "" && name != "" {
 		return "", fmt.Errorf("its tag names the form %s, which there is not", name)
 	}
-	return cmp.Or(form.Expression, profiles.Forms[name]), nil
+	return cmp.Or(form.Expression, profiles.SchemaPatterns[name]), nil
 }
 
 // choice is what a block's keys have to be together.

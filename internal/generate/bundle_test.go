@@ -63,7 +63,7 @@ spec:
 			}
 		}
 		for _, f := range m.Config.Files {
-			if f.Template != "" && !strings.HasPrefix(f.Template, "scripts/fetch-") && !bytes.Equal(cut[plan.Digest(f)], f.Contents) {
+			if f.Template != "" && !strings.HasPrefix(f.Template, "scripts/fetch-") && !bytes.Equal(cut[plan.FileDigest(f)], f.Contents) {
 				t.Errorf("%s does not get %s from the bundle", m.Config.Name, f.Path)
 			}
 		}

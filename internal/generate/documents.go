@@ -153,7 +153,7 @@ func (g *generator) filesOf(m plan.Machine, doc render.Document) ([]outdir.File,
 
 // installScript encodes a machine that is already installed.
 func installScript(m plan.Machine) ([]byte, error) {
-	code, err := templates.InstallCode()
+	code, err := templates.InstallScriptCode()
 	if err != nil {
 		return nil, err
 	}

@@ -97,7 +97,7 @@ func TestEveryProfileFitsEC2(t *testing.T) {
 					t.Errorf("%s has %d bytes", m.Config.Name, size)
 				}
 				if i == 0 || i == 3 {
-					t.Logf("%s: %d bytes, %d fetched files", m.Config.Name, size, len(m.Fetched()))
+					t.Logf("%s: %d bytes, %d fetched files", m.Config.Name, size, len(m.FetchedFiles()))
 				}
 			}
 		})
@@ -166,7 +166,7 @@ func TestWhatFitsIsComplete(t *testing.T) {
 	for platform, size := range map[string]int{"openstack": 100, "none": 100_000, "proxmox": 1<<20 - 10_000} {
 		result, tree := mustRun(t, padded("debian12-containerd", platform, size))
 		for name := range tree {
-			if layout.IsFetchedByDigest(name) || strings.Contains(name, "fetch") || len(result.Machines[0].Fetched()) > 0 {
+			if layout.IsFetchedByDigest(name) || strings.Contains(name, "fetch") || len(result.Machines[0].FetchedFiles()) > 0 {
 				t.Fatalf("%s: the machine fetches files: %s", platform, name)
 			}
 		}

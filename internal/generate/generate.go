@@ -40,7 +40,7 @@ type Result struct {
 	// Sources are the files that were read, by the name that problems show. The printer quotes them.
 	Sources map[string][]byte
 	// Profiles are the texts of the profiles, by their name in the spec.
-	Profiles map[string]*profiles.Text
+	Profiles map[string]*profiles.MergedYAML
 	// FilesRead and FilesWithheld are the other files that the spec names, by their names there: those that the run has
 	// read, and those that it did without.
 	FilesRead, FilesWithheld []string
@@ -171,7 +171,7 @@ func read(source Source, options Options, beside bool, problems *problem.List) *
 	g := &generator{
 		path: path, read: source.ReadFile, problems: problems, options: options, programs: map[string]node.Program{},
 		snippets: &snippet.Set{},
-		Result:   Result{Cluster: &spec.Cluster{}, Sources: map[string][]byte{path: data}, Profiles: map[string]*profiles.Text{}},
+		Result:   Result{Cluster: &spec.Cluster{}, Sources: map[string][]byte{path: data}, Profiles: map[string]*profiles.MergedYAML{}},
 	}
 	decode.Into(g.Cluster, data, problems)
 	g.accepted = g.Cluster.ApplyAcceptList(problems)
@@ -257,7 +257,7 @@ func (g *generator) profile(name spec.Value[string]) *profiles.Profile {
 	data = decode.ToUTF8(data)
 	p, text := readProfile(g.read, data, file, g.problems, (*profiles.Profile).Check)
 	if p != nil {
-		p.CalledBy(name.V)
+		p.UseAliasImage(name.V)
 	}
 	if text != nil {
 		g.Profiles[name.V] = text

@@ -350,7 +350,7 @@ func (b *base) checked(text string, loaded map[string]*profiles.Profile) *genera
 	problems := &problem.List{File: filepath.Join(b.folder, "cluster.yaml")}
 	g := &generator{
 		path: problems.File, read: decode.ReadFile, problems: problems, options: ForTests(), programs: map[string]node.Program{},
-		Result: Result{Cluster: &spec.Cluster{}, Sources: map[string][]byte{}, Profiles: map[string]*profiles.Text{}},
+		Result: Result{Cluster: &spec.Cluster{}, Sources: map[string][]byte{}, Profiles: map[string]*profiles.MergedYAML{}},
 	}
 	decode.Into(g.Cluster, []byte(text), problems)
 	if loaded == nil {

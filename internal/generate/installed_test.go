@@ -68,7 +68,7 @@ func TestOnlyInstalledNodesGetAScript(t *testing.T) {
 
 func TestInstallScriptHasThePlan(t *testing.T) {
 	r := renderMixed(t)
-	code, err := templates.InstallCode()
+	code, err := templates.InstallScriptCode()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -99,7 +99,7 @@ func (o *oversize) smaller(r spec.Rendezvous) string {
 			"/ of the output directory there")
 	}
 	// A machine that would fit if it had a folder to fetch from is still the complete one.
-	if i := slices.IndexFunc(o.machines, func(m plan.Machine) bool { return len(m.Fetched()) > 0 || bootsFromSeed(m) }); i >= 0 {
+	if i := slices.IndexFunc(o.machines, func(m plan.Machine) bool { return len(m.FetchedFiles()) > 0 || bootsFromSeed(m) }); i >= 0 {
 		ways = append(ways, "move large files and manifests to a URL (source with sha256), or remove something: the largest parts "+
 			"are "+largestParts(o.machines[i]))
 	}

@@ -40,7 +40,7 @@ func CheckProfile(name string, stdin *os.File, problems *problem.List) (*Result,
 // readProfile reads a profile with those that it extends. It applies the spec's rules to what a spec can say too, and
 // the profile's own rules. It returns nil if there is an error.
 func readProfile(read decode.ReadFunc, data []byte, file string, problems *problem.List,
-	check func(*profiles.Profile, *problem.List)) (*profiles.Profile, *profiles.Text) {
+	check func(*profiles.Profile, *problem.List)) (*profiles.Profile, *profiles.MergedYAML) {
 	var own problem.List
 	rules := []func(*profiles.Profile, *problem.List){check, plan.CheckRuntime, checkButane,
 		func(p *profiles.Profile, found *problem.List) { spec.ValidateProfile(inSpec(p), found) }}
@@ -49,7 +49,7 @@ func readProfile(read decode.ReadFunc, data []byte, file string, problems *probl
 	if text != nil {
 		p = text.Parse(&own, rules...)
 	} else {
-		profiles.ParseAlone(data, file, &own, rules...)
+		profiles.CheckWithoutBase(data, file, &own, rules...)
 	}
 	for _, found := range own.Sorted() {
 		problems.Add(found)

@@ -19,7 +19,7 @@ func (g *generator) alignWithOriginalPlans(originals []plan.Machine) {
 		if _, hasRecord := original.WithoutRecord(); !hasRecord {
 			m, _ = m.WithoutRecord()
 		}
-		m = m.WithComments(original.HasComments()).FetchingLike(original, g.Cluster)
+		m = m.WithComments(original.HasComments()).WithSameFetchAs(original, g.Cluster)
 		m.Config.UserDataLimit = 0
 		g.Machines[i] = m
 	}

@@ -26,7 +26,7 @@ func WithScripts(program []byte) ([]byte, error) {
 }
 
 var compressedBundle = sync.OnceValues(func() ([]byte, error) {
-	bundle, err := plan.NewBundle()
+	bundle, err := plan.NewScriptBundle()
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +39,7 @@ func (g *generator) rendezvous() (plan.Rendezvous, error) {
 	if err != nil {
 		return plan.Rendezvous{}, err
 	}
-	scripts, err := plan.NewBundle()
+	scripts, err := plan.NewScriptBundle()
 	if err != nil {
 		return plan.Rendezvous{}, err
 	}

@@ -30,14 +30,14 @@ func (g *generator) encodeWithFetchFallback(m plan.Machine) encoded {
 		return complete
 	}
 	lacksFilesURL := g.Cluster.Spec.Rendezvous.Folder() == ""
-	if lacksFilesURL && m.ReachesBundle(g.Cluster) {
-		if bundled := tryEncode(m.FetchingFromBundle(g.Input.Rendezvous.Scripts)); !bundled.isTooLarge() {
+	if lacksFilesURL && m.CanFetchBundle(g.Cluster) {
+		if bundled := tryEncode(m.WithFetchFromBundle(g.Input.Rendezvous.Scripts)); !bundled.isTooLarge() {
 			return bundled
 		}
 	}
-	e := tryEncode(m.FetchingFromFolder(g.Cluster))
+	e := tryEncode(m.WithFetchFromFilesURL(g.Cluster))
 	if e.isTooLarge() {
-		e = tryEncode(m.FetchingFromFolder(g.Cluster, plan.LastToFetch...))
+		e = tryEncode(m.WithFetchFromFilesURL(g.Cluster, plan.LastResortFetchFiles...))
 	}
 	if lacksFilesURL && e.err == nil && !e.isTooLarge() { // the problem then has the size that counts
 		e = complete

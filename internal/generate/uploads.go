@@ -38,7 +38,7 @@ func (r *Result) Uploads() []Upload {
 func (r *Result) ScriptFetchReason() string {
 	var names, platforms []string
 	for _, m := range r.Machines {
-		if len(m.Fetched()) == 0 || m.FetchesBundle() {
+		if len(m.FetchedFiles()) == 0 || m.FetchesBundle() {
 			continue
 		}
 		names = append(names, m.Config.Name)
@@ -59,8 +59,8 @@ func (g *generator) addFetchedFiles() {
 		if m.FetchesBundle() {
 			continue
 		}
-		for _, f := range m.Fetched() {
-			if name := layout.FetchedFilePath(plan.Digest(f)); !added[name] {
+		for _, f := range m.FetchedFiles() {
+			if name := layout.FetchedFilePath(plan.FileDigest(f)); !added[name] {
 				added[name] = true
 				g.add(name, f.Contents)
 			}

@@ -22,7 +22,7 @@ func (c *Cluster) wanted() health.CheckOptions {
 	cluster, _ := k.Patches.Get("ClusterConfiguration")
 	init, _ := k.Patches.Get("InitConfiguration")
 	skipped, _ := init.Below("skipPhases").V.([]any)
-	addons := plan.AddonsOfKubeadm(cluster.V, skipped)
+	addons := plan.EnabledKubeadmAddons(cluster.V, skipped)
 	w := health.CheckOptions{DNS: slices.Contains(addons, "dns")}
 	switch {
 	case cni.UsesFlannel():

@@ -31,7 +31,7 @@ func (c *Cluster) Expected() status.ExpectedCluster {
 	}
 	e.VirtualIP = c.wanted().VirtualIP
 	for _, t := range c.Targets() {
-		if plan.KeepsRecord(c.Cluster, t) {
+		if plan.WritesRecordAtFirstBoot(c.Cluster, t) {
 			e.Digested = append(e.Digested, t.Name.V)
 		}
 	}

@@ -28,8 +28,8 @@ type Addon struct {
 	DefaultNamespace string
 }
 
-// ForHelm returns the arguments of Helm that name Chart, as a shell reads them.
-func (a Addon) ForHelm() string {
+// HelmArguments returns the arguments of Helm that name Chart, as a shell reads them.
+func (a Addon) HelmArguments() string {
 	words := append([]string{a.Chart.Chart}, a.Chart.HelmFlags()...)
 	for i, word := range words {
 		words[i] = shell.QuoteIfNeeded(word)
@@ -47,7 +47,7 @@ func (a Addon) chartKey() string {
 // planAddons gives control planes the charts of the pod network, and the add-ons. The machine that ran kubeadm init
 // installs them.
 func (m *machine) planAddons() {
-	m.leaveInterfaces()
+	m.markCNIInterfacesUnmanaged()
 	if !m.IsControlPlane() {
 		return
 	}
@@ -56,24 +56,24 @@ func (m *machine) planAddons() {
 	network := s.CNIReleases()
 	for i, release := range network {
 		if !release.Chart.Known() {
-			release.Chart.V = m.onMirror(release.Chart.V)
+			release.Chart.V = m.airGapMirrorURL(release.Chart.V)
 		}
 		if i == len(network)-1 { // the others only define kinds
-			release.Values = spec.Free{At: release.At, V: m.chart.all(), Set: true}
+			release.Values = spec.Free{At: release.At, V: m.chart.merged(), Set: true}
 		}
-		all = append(all, m.addChart(len(all), release))
+		all = append(all, m.addChartAddon(len(all), release))
 	}
 	ofNetwork := len(network)
 	for _, manifest := range s.Manifests.Items {
-		a := m.manifest(len(all), manifest)
+		a := m.addManifestAddon(len(all), manifest)
 		a.DefaultNamespace = manifest.Namespace.V
 		all = append(all, a)
 	}
 	for _, release := range s.AddonReleases() {
-		all = append(all, m.addChart(len(all), release))
+		all = append(all, m.addChartAddon(len(all), release))
 	}
 	if ofNetwork > 0 {
-		file := m.addNamespaces(namespacesOf(network)...)
+		file := m.addPrivilegedNamespaces(releaseNamespaces(network)...)
 		all, ofNetwork = append([]Addon{{Name: path.Base(file), File: file}}, all...), ofNetwork+1
 	}
 	m.addons = append(m.addons, all...)
@@ -86,7 +86,7 @@ func (m *machine) planAddons() {
 	if len(network)+len(s.Charts.Items) > 0 {
 		url, sha256 := s.Helm.DownloadSource(m.Architecture.V)
 		if !s.Helm.URL.Set {
-			url = m.onMirror(url)
+			url = m.airGapMirrorURL(url)
 		}
 		m.conf.set("HELM_URL", url)
 		m.conf.set("HELM_SHA256", sha256)
@@ -115,8 +115,8 @@ func (m *machine) setAddonVariables(all []Addon) {
 	setIfUsed("ADDON_DEFAULT_NAMESPACES", column(func(a Addon) string { return a.DefaultNamespace }))
 }
 
-// namespacesOf returns the namespaces of charts, and that of kube-proxy.
-func namespacesOf(releases []spec.HelmRelease) []string {
+// releaseNamespaces returns the namespaces of charts, and that of kube-proxy.
+func releaseNamespaces(releases []spec.HelmRelease) []string {
 	names := []string{"kube-system"}
 	for _, r := range releases {
 		if !slices.Contains(names, r.Namespace) {
@@ -126,9 +126,9 @@ func namespacesOf(releases []spec.HelmRelease) []string {
 	return names
 }
 
-// leaveInterfaces keeps networkd and NetworkManager away from the interfaces and routing rules of Cilium and Calico.
+// markCNIInterfacesUnmanaged keeps networkd and NetworkManager away from the interfaces and routing rules of Cilium and Calico.
 // Each of the two services reads its own files. Profiles do the same for flannel.
-func (m *machine) leaveInterfaces() {
+func (m *machine) markCNIInterfacesUnmanaged() {
 	var name string
 	var interfaces []string
 	switch cni := m.Cluster.Spec.CNI; {
@@ -151,21 +151,21 @@ func (m *machine) leaveInterfaces() {
 		"[keyfile]\nunmanaged-devices+=interface-name:"+strings.Join(interfaces, ";interface-name:")+"\n", at)
 }
 
-// addonsFolder is the folder of manifests and charts of add-ons.
-const addonsFolder = "addons"
+// addonsDir is the folder of manifests and charts of add-ons.
+const addonsDir = "addons"
 
-func (m *machine) manifest(i int, manifest spec.Manifest) Addon {
+func (m *machine) addManifestAddon(i int, manifest spec.Manifest) Addon {
 	file := fmt.Sprintf("%02d.yaml", i)
 	if manifest.URL.Set {
-		return Addon{Name: manifest.URL.V, File: path.Join(manifests, addonsFolder, file), URL: manifest.URL.V, SHA256: manifest.SHA256.V}
+		return Addon{Name: manifest.URL.V, File: path.Join(manifests, addonsDir, file), URL: manifest.URL.V, SHA256: manifest.SHA256.V}
 	}
-	return Addon{Name: path.Base(manifest.File.V), File: m.addBeside(file, manifest.File)}
+	return Addon{Name: path.Base(manifest.File.V), File: m.copyAddonFile(file, manifest.File)}
 }
 
-func (m *machine) addChart(i int, release spec.HelmRelease) Addon {
+func (m *machine) addChartAddon(i int, release spec.HelmRelease) Addon {
 	a := Addon{Name: release.Name, Namespace: release.Namespace}
 	file := fmt.Sprintf("%02d.tgz", i)
-	a.File = path.Join(manifests, addonsFolder, file)
+	a.File = path.Join(manifests, addonsDir, file)
 	switch {
 	case release.Named.Known():
 		a.Chart = release.Named
@@ -178,7 +178,7 @@ func (m *machine) addChart(i int, release spec.HelmRelease) Addon {
 		a.URL = release.Chart.V
 		a.SHA256 = release.SHA256
 	default:
-		a.File = m.addBeside(file, release.Chart)
+		a.File = m.copyAddonFile(file, release.Chart)
 	}
 	if !release.Values.Set {
 		return a
@@ -187,16 +187,16 @@ func (m *machine) addChart(i int, release spec.HelmRelease) Addon {
 	if err != nil {
 		m.problems.Errorf(release.Values.At, "", "the values cannot be written: %v", err)
 	}
-	a.Values = m.addManifest(node.File{Path: path.Join(addonsFolder, fmt.Sprintf("%02d.values.yaml", i)), Mode: 0o600,
+	a.Values = m.addManifest(node.File{Path: path.Join(addonsDir, fmt.Sprintf("%02d.values.yaml", i)), Mode: 0o600,
 		Contents: text, At: release.At})
 	return a
 }
 
-// addBeside copies a file next to the spec to the machine. Only root can read it there, because it may have secrets.
-func (m *machine) addBeside(name string, source spec.Value[string]) string {
+// copyAddonFile copies a file next to the spec to the machine. Only root can read it there, because it may have secrets.
+func (m *machine) copyAddonFile(name string, source spec.Value[string]) string {
 	data, err := m.ReadFile(source.V)
 	if err != nil {
 		m.problems.Errorf(source.At, "name a file next to the spec", "%s cannot be read: %v", source.V, err)
 	}
-	return m.addManifest(node.File{Path: path.Join(addonsFolder, name), Mode: 0o600, Contents: data, Source: source.V, At: source.At})
+	return m.addManifest(node.File{Path: path.Join(addonsDir, name), Mode: 0o600, Contents: data, Source: source.V, At: source.At})
 }

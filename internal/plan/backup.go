@@ -24,9 +24,9 @@ func (m *machine) planBackups() {
 	}
 	settings := backup.Settings{Recipient: identity.Recipient().String(), EveryHours: b.EveryHours.V, Keep: b.Keep.V}
 	if b.Command.Set {
-		settings.Command = m.commandPrelude() + m.requireMounts(b.Command.V) + nameBackup(b.Command.V) + b.Command.V
+		settings.Command = m.backupCommandPrelude() + m.mountCheckScript(b.Command.V) + backupVariableExport(b.Command.V) + b.Command.V
 	}
-	m.addJSON(node.File{Path: backup.SettingsPath, Mode: 0o600, At: b.At}, settings)
+	m.addJSONFile(node.File{Path: backup.SettingsPath, Mode: 0o600, At: b.At}, settings)
 	m.addUnit(node.Unit{Name: "muster-backup.service", At: b.At, Contents: fmt.Sprintf(`[Unit]
 After=muster-prepare.service
 %s
@@ -36,7 +36,7 @@ User=root
 %s
 ExecStart=%s backup --due
 LimitCORE=0
-`, m.wantMounts(), afterFirstBoot, m.programPath())})
+`, m.mountDependencyLines(), waitForFirstBootLine, m.programPath())})
 	m.addUnit(node.Unit{Name: "muster-backup.timer", At: b.At, Enabled: new(true), Contents: `[Timer]
 OnActiveSec=2min
 OnCalendar=hourly
@@ -46,16 +46,16 @@ WantedBy=timers.target
 `})
 }
 
-// nameBackup sets $BACKUP for a command that names it. It does so by {}, which the rendezvous of every release replaces.
-func nameBackup(command string) string {
+// backupVariableExport sets $BACKUP for a command that names it. It does so by {}, which the rendezvous of every release replaces.
+func backupVariableExport(command string) string {
 	if strings.Contains(command, "$BACKUP") || strings.Contains(command, "${BACKUP") {
 		return "export BACKUP={}\n"
 	}
 	return ""
 }
 
-// commandPrelude gives the spec's command for backups the programs and the proxy that its other commands have.
-func (m *machine) commandPrelude() (lines string) {
+// backupCommandPrelude gives the spec's command for backups the programs and the proxy that its other commands have.
+func (m *machine) backupCommandPrelude() (lines string) {
 	if bin := m.profile.Paths.Bin; bin.Set {
 		lines += "PATH=" + shell.QuoteIfNeeded(bin.V) + ":$PATH\n"
 	}
@@ -66,8 +66,8 @@ func (m *machine) commandPrelude() (lines string) {
 	return lines
 }
 
-// addJSON adds a file with a value for the rendezvous.
-func (m *machine) addJSON(f node.File, value any) {
+// addJSONFile adds a file with a value for the rendezvous.
+func (m *machine) addJSONFile(f node.File, value any) {
 	var text strings.Builder
 	encoder := json.NewEncoder(&text)
 	encoder.SetIndent("", "  ")

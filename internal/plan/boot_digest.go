@@ -11,30 +11,30 @@ import (
 // The keys of a record that BootDigest leaves out, and the exceptions. A difference in the others means that gen apply
 // has work to do. The step bootstrap/boot-digest has the same patterns.
 var (
-	notDigested = anyOf(
+	bootDigestExcludePattern = compileGlobs(
 		// These change with a newer gen or a further node, or only the first boot uses them.
 		"*muster*", "*keepalived*", "/etc/hosts",
 		// cloud-init or the system may change these before the record is written.
 		"/run/*", "/tmp/*", "*/authorized_keys", "/etc/ssh/sshd_config", "/etc/hostname", "/etc/resolv.conf", "/etc/fstab",
 		"/etc/apt/sources.list", "/etc/apt/*.sources",
 		"/etc/systemd/network*", "/etc/NetworkManager/*", "/etc/netplan/*", "/etc/network/*", "/etc/sysconfig/network-scripts/*")
-	digestedAnyway = anyOf(joinFile, "/etc/muster/patches/*", "/etc/muster/time/*", "/etc/sudoers.d/*")
+	bootDigestIncludePattern = compileGlobs(joinFile, "/etc/muster/patches/*", "/etc/muster/time/*", "/etc/sudoers.d/*")
 )
 
-// digestedVariables have the settings of a spec that are in no other file than the ConfFile.
-var digestedVariables = []string{"KUBERNETES_VERSION", "PACKAGES_EXTRA", "MODULES", "TIMEZONE", "OFFLOAD", "FIREWALL_PORTS",
+// bootDigestVariables have the settings of a spec that are in no other file than the ConfFile.
+var bootDigestVariables = []string{"KUBERNETES_VERSION", "PACKAGES_EXTRA", "MODULES", "TIMEZONE", "OFFLOAD", "FIREWALL_PORTS",
 	"DOWNLOAD_PATHS", "DOWNLOAD_SHA256", "IMAGE_SHA256"}
 
-// anyOf matches whole texts as the shell's case does: a * is any text.
-func anyOf(patterns ...string) *regexp.Regexp {
+// compileGlobs matches whole texts as the shell's case does: a * is any text.
+func compileGlobs(patterns ...string) *regexp.Regexp {
 	for i, pattern := range patterns {
 		patterns[i] = strings.ReplaceAll(regexp.QuoteMeta(pattern), `\*`, ".*")
 	}
 	return regexp.MustCompile("^(?:" + strings.Join(patterns, "|") + ")$")
 }
 
-func isDigested(key string) bool {
-	return key != "/etc/muster/patches/README" && (digestedAnyway.MatchString(key) || !notDigested.MatchString(key))
+func isInBootDigest(key string) bool {
+	return key != "/etc/muster/patches/README" && (bootDigestIncludePattern.MatchString(key) || !bootDigestExcludePattern.MatchString(key))
 }
 
 // BootDigest returns what the first boot computes from its record, and writes on its Node. Nodes keep it, so later
@@ -46,8 +46,8 @@ func (m Machine) BootDigest(cluster *spec.Cluster) string {
 		files = append(files, u.Files()...)
 	}
 	for _, f := range files {
-		if isDigested(f.Path) { // the others may be large
-			parts[f.Path] = Digest(f)
+		if isInBootDigest(f.Path) { // the others may be large
+			parts[f.Path] = FileDigest(f)
 		}
 	}
 	var lines []string
@@ -55,12 +55,12 @@ func (m Machine) BootDigest(cluster *spec.Cluster) string {
 		if strings.HasPrefix(key, "/") {
 			value, _, _ = strings.Cut(value, ":") // a link's fact goes on like a file's mode and owner
 		}
-		if isDigested(key) {
+		if isInBootDigest(key) {
 			lines = append(lines, value+" "+key)
 		}
 	}
 	variables := m.Variables()
-	for _, name := range digestedVariables {
+	for _, name := range bootDigestVariables {
 		lines = append(lines, variables.Text(name)+" "+name)
 	}
 	slices.Sort(lines)

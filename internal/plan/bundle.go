@@ -11,32 +11,32 @@ import (
 	"muster/templates"
 )
 
-// Bundle has the scripts that gen appends to the rendezvous binary. It does not depend on the spec, so a running control
+// ScriptBundle has the scripts that gen appends to the rendezvous binary. It does not depend on the spec, so a running control
 // plane also has the steps of a worker that is added later.
-type Bundle struct {
-	Text   []byte
-	digest string
-	cut    payload.Cache[string]
+type ScriptBundle struct {
+	Text       []byte
+	digest     string
+	rangeCache payload.Cache[string]
 }
 
-// NewBundle returns the bundle of this gen.
-func NewBundle() (*Bundle, error) {
+// NewScriptBundle returns the bundle of this gen.
+func NewScriptBundle() (*ScriptBundle, error) {
 	scripts, err := templates.AllScripts()
 	if err != nil {
 		return nil, err
 	}
 	text := bundle.New(scripts)
-	return &Bundle{Text: text, digest: bundle.Digest(text)}, nil
+	return &ScriptBundle{Text: text, digest: bundle.Digest(text)}, nil
 }
 
-// pieces returns the parts of the bundle that make up a script, as words OFFSET+LENGTH. It returns "" if they would save no
+// byteRanges returns the parts of the bundle that make up a script, as words OFFSET+LENGTH. It returns "" if they would save no
 // room, as for a script with values of the spec.
-func (b *Bundle) pieces(script []byte) string {
-	pieces, _ := b.cut.Get(script, func() (string, error) {
+func (b *ScriptBundle) byteRanges(script []byte) string {
+	pieces, _ := b.rangeCache.Get(script, func() (string, error) {
 		var words []string
 		for rest := script; len(rest) > 0; {
 			length := sort.Search(len(rest), func(i int) bool { return !bytes.Contains(b.Text, rest[:i+1]) })
-			if length == 0 || len(words) > len(script)/shortestPiece {
+			if length == 0 || len(words) > len(script)/minAverageRangeBytes {
 				return "", nil
 			}
 			words = append(words, fmt.Sprintf("%d+%d", bytes.Index(b.Text, rest[:length]), length))
@@ -47,11 +47,11 @@ func (b *Bundle) pieces(script []byte) string {
 	return pieces
 }
 
-// shortestPiece is the average length in bytes from which pieces are worth their words.
-const shortestPiece = 32
+// minAverageRangeBytes is the average length in bytes from which pieces are worth their words.
+const minAverageRangeBytes = 32
 
-// BundleIn returns the digest of the bundle that the text of a FetchIndex names.
-func BundleIn(index []byte) string {
+// BundleDigestFromIndex returns the digest of the bundle that the text of a FetchIndex names.
+func BundleDigestFromIndex(index []byte) string {
 	digest, _, _ := strings.Cut(string(index), " ")
 	return digest
 }

@@ -30,13 +30,13 @@ func (m *machine) planChartPulls(addons []Addon) {
 	if !slices.ContainsFunc(addons, func(a Addon) bool { return len(a.Sources) > 0 }) {
 		return
 	}
-	registries := m.knownRegistries()
+	registries := m.configuredRegistries()
 	logins := slices.Clone(registries) // the index of a repository may lead to any of them
 	var indexes, cas, arguments []string
 	var repositories []any
 	for i, a := range addons {
 		for _, source := range a.Sources {
-			r, _ := m.registryAt(registries, source.Server)
+			r, _ := m.findRegistryByURL(registries, source.Server)
 			ca := m.addChartCA(r, cas)
 			if source.Repo != "" {
 				alias := fmt.Sprint("repo", i)
@@ -47,7 +47,7 @@ func (m *machine) planChartPulls(addons []Addon) {
 				r.name, _, _ = source.OCIReference() // Helm does not know that port 443 may be left out
 				logins = append(logins, r)
 			}
-			for _, words := range pullArguments(source) {
+			for _, words := range helmPullArguments(source) {
 				indexes = append(indexes, strconv.Itoa(i))
 				cas = append(cas, ca)
 				arguments = append(arguments, words)
@@ -57,14 +57,14 @@ func (m *machine) planChartPulls(addons []Addon) {
 	m.conf.setList("HELM_PULL_ADDONS", indexes)
 	m.conf.setList("HELM_PULL_ARGS", arguments)
 	m.conf.setList("HELM_PULL_CAS", cas)
-	if text := loginFile(logins, nameForDocker); text != nil {
-		m.addManifest(node.File{Path: path.Join(addonsFolder, "logins.json"), Mode: 0o600, Contents: text, At: m.Registries.At})
+	if text := dockerAuthJSON(logins, dockerAuthKey); text != nil {
+		m.addManifest(node.File{Path: path.Join(addonsDir, "logins.json"), Mode: 0o600, Contents: text, At: m.Registries.At})
 	}
 	m.addChartRepositories(repositories)
 }
 
-// pullArguments returns those of helm pull for each try at a source. No word has a blank.
-func pullArguments(source spec.ChartSource) []string {
+// helmPullArguments returns those of helm pull for each try at a source. No word has a blank.
+func helmPullArguments(source spec.ChartSource) []string {
 	chart := source.Chart + " --version " + source.Version
 	const unverified, plain = " --insecure-skip-tls-verify", " --plain-http"
 	switch {
@@ -83,7 +83,7 @@ func (m *machine) addChartCA(r registry, written []string) string {
 	if r.ca == nil {
 		return ""
 	}
-	file := caFile(path.Join(manifests, addonsFolder), r)
+	file := registryCAPath(path.Join(manifests, addonsDir), r)
 	if !slices.Contains(written, file) {
 		m.addFile(node.File{Path: file, Mode: 0o644, Contents: r.ca, At: r.at})
 	}
@@ -100,5 +100,5 @@ func (m *machine) addChartRepositories(repositories []any) {
 	if err != nil {
 		m.problems.Errorf(at, "", "Helm's repositories cannot be written: %v", err)
 	}
-	m.addManifest(node.File{Path: path.Join(addonsFolder, "repositories.yaml"), Mode: 0o600, Contents: text, At: at})
+	m.addManifest(node.File{Path: path.Join(addonsDir, "repositories.yaml"), Mode: 0o600, Contents: text, At: at})
 }

@@ -13,64 +13,64 @@ import (
 )
 
 const (
-	ciliumHost = "k8sServiceHost"
-	ciliumPort = "k8sServicePort"
+	ciliumAPIHostKey = "k8sServiceHost"
+	ciliumAPIPortKey = "k8sServicePort"
 )
 
-// text returns the chart's value below some keys, or "" if it has none.
-func (v chartValues) text(keys ...string) string {
+// getString returns the chart's value below some keys, or "" if it has none.
+func (v chartValues) getString(keys ...string) string {
 	if value := v.get(keys...); value != nil {
 		return fmt.Sprint(value)
 	}
 	return ""
 }
 
-// require is set for a value without which Cilium does not start. It also replaces an empty value, which a copy of the
+// setRequired is set for a value without which Cilium does not start. It also replaces an empty value, which a copy of the
 // chart's default values has.
-func (v *chartValues) require(value any, key string) {
-	if v.has(key) && v.text(key) == "" {
-		v.own.V = decode.Patch(v.own.V, object{key: nil})
+func (v *chartValues) setRequired(value any, key string) {
+	if v.isSetByUser(key) && v.getString(key) == "" {
+		v.user.V = decode.Patch(v.user.V, object{key: nil})
 	}
 	v.set(value, key)
 }
 
-// deriveCiliumAPI tells Cilium where the API server is. With kube-proxy, an empty host works too: Cilium then uses the
+// deriveCiliumAPIEndpoint tells Cilium where the API server is. With kube-proxy, an empty host works too: Cilium then uses the
 // Service "kubernetes".
-func (s *shared) deriveCiliumAPI() {
+func (s *shared) deriveCiliumAPIEndpoint() {
 	v := &s.chart
-	hasOtherWay := v.text("k8sServiceHostRef", "name") != "" || v.text("k8s", "apiServerURLs") != "" ||
-		v.text("kubeConfigPath") != "" || strings.Contains(v.text("extraEnv"), "KUBERNETES_SERVICE_HOST")
+	hasOtherWay := v.getString("k8sServiceHostRef", "name") != "" || v.getString("k8s", "apiServerURLs") != "" ||
+		v.getString("kubeConfigPath") != "" || strings.Contains(v.getString("extraEnv"), "KUBERNETES_SERVICE_HOST")
 	switch {
-	case s.withoutProxyProgram() && !hasOtherWay:
-		v.require(s.names.endpointHost, ciliumHost)
-		v.set(s.names.endpointPort, ciliumPort)
-	case !v.has("k8sServiceHostRef"): // the chart refuses both
-		v.set(s.names.endpointHost, ciliumHost)
-		v.set(s.names.endpointPort, ciliumPort)
+	case s.isKubeProxyDisabled() && !hasOtherWay:
+		v.setRequired(s.names.endpointHost, ciliumAPIHostKey)
+		v.set(s.names.endpointPort, ciliumAPIPortKey)
+	case !v.isSetByUser("k8sServiceHostRef"): // the chart refuses both
+		v.set(s.names.endpointHost, ciliumAPIHostKey)
+		v.set(s.names.endpointPort, ciliumAPIPortKey)
 	}
-	if host := v.text(ciliumHost); host != "" && host != "auto" { // with auto, the chart reads the ConfigMap cluster-info
-		v.require(s.names.endpointPort, ciliumPort)
-		s.checkCiliumAPI(strings.ToLower(strings.Trim(host, "[]")), v.text(ciliumPort))
+	if host := v.getString(ciliumAPIHostKey); host != "" && host != "auto" { // with auto, the chart reads the ConfigMap cluster-info
+		v.setRequired(s.names.endpointPort, ciliumAPIPortKey)
+		s.checkCiliumAPIEndpoint(strings.ToLower(strings.Trim(host, "[]")), v.getString(ciliumAPIPortKey))
 	}
 }
 
-// checkCiliumAPI reports an API host or port that the spec does not have. Messages quote neither, because the values may
+// checkCiliumAPIEndpoint reports an API host or port that the spec does not have. Messages quote neither, because the values may
 // be private.
-func (s *shared) checkCiliumAPI(host, port string) {
-	const fix = "remove " + ciliumHost + " and " + ciliumPort + ": Muster sets them to the control plane endpoint"
+func (s *shared) checkCiliumAPIEndpoint(host, port string) {
+	const fix = "remove " + ciliumAPIHostKey + " and " + ciliumAPIPortKey + ": Muster sets them to the control plane endpoint"
 	k := &s.Cluster.Spec.Kubernetes
 	isEndpoint := strings.EqualFold(host, s.names.endpointHost) || (k.VirtualIP.Set && host == k.VirtualIP.V.String())
 	if isEndpoint && port == s.names.endpointPort {
 		return
 	}
-	at := s.chart.own.Place(ciliumPort)
-	if s.chart.has(ciliumHost) && !isEndpoint {
-		at = s.chart.own.Place(ciliumHost)
+	at := s.chart.user.Place(ciliumAPIPortKey)
+	if s.chart.isSetByUser(ciliumAPIHostKey) && !isEndpoint {
+		at = s.chart.user.Place(ciliumAPIHostKey)
 	}
 	isControlPlanes := isEndpoint && (s.names.endpointIsOurs || k.VirtualIP.Set)
 	isMachine := false
 	for _, t := range s.targets {
-		if !loopback(host) && !hasHost(t, host) && !(isControlPlanes && t.IsControlPlane()) {
+		if !isLoopbackHost(host) && !nodeHasNameOrIP(t, host) && !(isControlPlanes && t.IsControlPlane()) {
 			continue
 		}
 		isMachine = true
@@ -82,7 +82,7 @@ func (s *shared) checkCiliumAPI(host, port string) {
 	}
 	address, _ := netip.ParseAddr(host) // a name is in no subnet
 	switch isService := k.Networking.ServiceSubnet.V.Parsed.Contains(address) || strings.HasPrefix(host, "kubernetes.default"); {
-	case isService && s.withoutProxyProgram():
+	case isService && s.isKubeProxyDisabled():
 		s.problems.Warnf(at, fix, "Cilium cannot reach the API server through a Service, because the cluster has no kube-proxy")
 	case isService, isMachine, !isEndpoint && slices.Contains(decode.Strings(k.APIServer.CertSANs), host):
 	default:
@@ -91,8 +91,8 @@ func (s *shared) checkCiliumAPI(host, port string) {
 	}
 }
 
-// hasHost reports whether a name or an IP address belongs to a node.
-func hasHost(t spec.Target, host string) bool {
+// nodeHasNameOrIP reports whether a name or an IP address belongs to a node.
+func nodeHasNameOrIP(t spec.Target, host string) bool {
 	n := t.Node
 	return n != nil && slices.Contains(append(decode.Strings(n.Aliases), n.Name.V, n.Address.V.String(), n.Address.V.IPv6.String()), host)
 }

@@ -33,7 +33,7 @@ func TestCiliumAPI(t *testing.T) {
 				severities += p.Severity.String()
 			}
 		}
-		if got := fmt.Sprintf("%v:%v", values[ciliumHost], values[ciliumPort]); got != c.want || severities != c.problem {
+		if got := fmt.Sprintf("%v:%v", values[ciliumAPIHostKey], values[ciliumAPIPortKey]); got != c.want || severities != c.problem {
 			t.Errorf("%+v: got %s, %v", c, got, problems)
 		}
 	}

@@ -16,7 +16,7 @@ func (m *machine) clock() (service profiles.TimeService, install string) {
 	service, install = m.profile.Time.TimeService, m.profile.Time.Package.V
 	chosen := false
 	for _, extra := range m.Packages.Extra.Items {
-		name, _ := m.profile.Packages.NameOf(extra.V)
+		name, _ := m.profile.Packages.ParseName(extra.V)
 		other, sets := m.profile.Time.Others.Get(name)
 		switch {
 		case !sets:

@@ -5,9 +5,9 @@ import (
 	"muster/profiles"
 )
 
-// planCloud lets a cloud's controller find the machine's server: by its ID, and for a pool by its name too.
-func (m *machine) planCloud() {
-	if m.asksProviderID() {
+// planCloudProvider lets a cloud's controller find the machine's server: by its ID, and for a pool by its name too.
+func (m *machine) planCloudProvider() {
+	if m.needsProviderIDFromMetadata() {
 		m.conf.set("CLOUD", m.Platform.V)
 	}
 	m.config.PreferFQDN = PreferFQDN(m.Target, m.profile)
@@ -24,8 +24,8 @@ func PreferFQDN(t spec.Target, profile *profiles.Profile) *bool {
 	return nil
 }
 
-// asksProviderID reports whether the first boot takes the kubelet's providerID from the platform's metadata.
-func (m *machine) asksProviderID() bool {
+// needsProviderIDFromMetadata reports whether the first boot takes the kubelet's providerID from the platform's metadata.
+func (m *machine) needsProviderIDFromMetadata() bool {
 	if !m.HasCloudProvider() || !spec.Platforms[m.Platform.V].GivesProviderID {
 		return false
 	}

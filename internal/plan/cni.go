@@ -20,8 +20,8 @@ func (m *machine) planCNI() {
 	m.checkPluginImage()
 	var files []string
 	if m.IsControlPlane() {
-		if limitsPods(m.Cluster) && len(m.Cluster.Spec.CNI.Releases()) == 0 && !m.Cluster.Spec.CNI.None.Known() {
-			files = append(files, m.addNamespaces("kube-system"))
+		if hasAdmissionConfig(m.Cluster) && len(m.Cluster.Spec.CNI.Releases()) == 0 && !m.Cluster.Spec.CNI.None.Known() {
+			files = append(files, m.addPrivilegedNamespaces("kube-system"))
 		}
 		if f := m.Cluster.Spec.CNI.Flannel; f.Version.Set {
 			text, err := yamltext.Marshal(m.flannel()...)
@@ -55,7 +55,7 @@ func (m *machine) planCNI() {
 		image = m.Cluster.Spec.Check.Nginx.Image.V
 	}
 	m.conf.set("NGINX_IMAGE", image)
-	if image != "" && limitsPods(m.Cluster) { // nginx runs as root, which other namespaces may forbid
+	if image != "" && hasAdmissionConfig(m.Cluster) { // nginx runs as root, which other namespaces may forbid
 		m.conf.set("NGINX_NAMESPACE", "kube-system")
 	}
 }
@@ -111,7 +111,7 @@ func (m *machine) flannel() []any {
 	config["labels"] = flannelLabels()
 	return []any{
 		object{"apiVersion": "v1", "kind": "Namespace", "metadata": object{"name": "kube-flannel",
-			"labels": privileged()}},
+			"labels": privilegedPodSecurityLabel()}},
 		cluster("ClusterRole", object{"rules": []any{
 			object{"apiGroups": []any{""}, "resources": []any{"pods"}, "verbs": []any{"get"}},
 			object{"apiGroups": []any{""}, "resources": []any{"nodes"}, "verbs": []any{"get", "list", "watch"}},
@@ -235,7 +235,7 @@ func (m *machine) flannelDaemonSet() object {
 			host("xtables-lock", "/run/xtables.lock", "FileOrCreate"),
 		},
 	}
-	if m.anyConfines() { // it writes into folders of the machine
+	if m.anyMachineConfinesContainers() { // it writes into folders of the machine
 		pod["securityContext"] = object{"seLinuxOptions": object{"type": "spc_t"}}
 	}
 	if m.version.ForbidsCriticalPods() {

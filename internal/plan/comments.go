@@ -15,10 +15,10 @@ func (m Machine) WithComments(commented bool) Machine {
 	m.commented = commented
 	m.Config.Files = slices.Clone(m.Config.Files)
 	for i, f := range m.Config.Files {
-		if f.Template == "" || isDigested(f.Path) {
+		if f.Template == "" || isInBootDigest(f.Path) {
 			continue
 		}
-		forms := templates.FormsOf(f.Contents)
+		forms := templates.VariantsOf(f.Contents)
 		m.Config.Files[i].Contents = forms.Compact
 		if commented {
 			m.Config.Files[i].Contents = forms.Commented

@@ -13,30 +13,30 @@ import (
 	"muster/templates"
 )
 
-// crioRegistries is a file that CRI-O reads in addition to those of packages.
-const crioRegistries = "/etc/containers/registries.conf.d/muster.conf"
+// crioRegistriesFile is a file that CRI-O reads in addition to those of packages.
+const crioRegistriesFile = "/etc/containers/registries.conf.d/muster.conf"
 
-// crioLogins has the logins of registries. CRI-O uses them for each pull for which the kubelet sends none, and for mirrors.
-const crioLogins = "/etc/crio/registry-logins.json"
+// crioAuthFile has the logins of registries. CRI-O uses them for each pull for which the kubelet sends none, and for mirrors.
+const crioAuthFile = "/etc/crio/registry-logins.json"
 
 // planCRIO writes a file that CRI-O merges over the one of its package, which has the paths of the package's
 // programs. Source of the keys: docs/crio.conf.5.md of CRI-O 1.37.
 func (m *machine) planCRIO() {
 	image := map[string]any{"pause_image": m.version.PauseImage(m.imageRepository())}
-	registries := m.knownRegistries()
-	if logins := loginFile(registries, func(r registry) string { return r.name }); logins != nil {
-		image["global_auth_file"] = crioLogins
-		m.addFile(node.File{Path: crioLogins, Mode: 0o600, Contents: logins, At: m.Registries.At})
+	registries := m.configuredRegistries()
+	if logins := dockerAuthJSON(registries, func(r registry) string { return r.name }); logins != nil {
+		image["global_auth_file"] = crioAuthFile
+		m.addFile(node.File{Path: crioAuthFile, Mode: 0o600, Contents: logins, At: m.Registries.At})
 	}
-	m.addCAs("/etc/containers/certs.d", registries)
-	config := m.patchRuntime("crio", map[string]any{"crio": map[string]any{
+	m.addRegistryCAs("/etc/containers/certs.d", registries)
+	config := m.patchRuntimeConfig("crio", map[string]any{"crio": map[string]any{
 		"image":   image,
 		"runtime": map[string]any{"cgroup_manager": "systemd"},
 		"network": map[string]any{"network_dir": "/etc/cni/net.d", "plugin_dirs": []any{m.profile.Paths.CNIBin.V}},
 	}}, m.CRIO.Config)
-	m.addTOML(m.runtime.Config, config, m.CRIO.Config.At.Or(m.CRIO.At))
-	if settings := m.crioRegistriesOf(registries); len(settings) > 0 {
-		m.addTOML(crioRegistries, map[string]any{"registry": settings}, m.CRIO.At.Or(m.Registries.At))
+	m.addTOMLFile(m.runtime.Config, config, m.CRIO.Config.At.Or(m.CRIO.At))
+	if settings := m.crioRegistryEntries(registries); len(settings) > 0 {
+		m.addTOMLFile(crioRegistriesFile, map[string]any{"registry": settings}, m.CRIO.At.Or(m.Registries.At))
 	}
 	// After a power cut some layers of images may have empty files, and CRI-O does not notice. Until the machine is
 	// set up, crio wipe therefore removes the images. Later the operator decides.
@@ -44,8 +44,8 @@ func (m *machine) planCRIO() {
 		"ExecStartPre=/bin/sh -c '[ -e " + templates.SetUp + " ] || crio wipe'\n"}}})
 }
 
-// crioRegistriesOf returns the registries of the spec in the form of containers-registries.conf(5).
-func (m *machine) crioRegistriesOf(registries []registry) (settings []any) {
+// crioRegistryEntries returns the registries of the spec in the form of containers-registries.conf(5).
+func (m *machine) crioRegistryEntries(registries []registry) (settings []any) {
 	add := func(name string, mirrors []string, insecure bool) {
 		entry := map[string]any{"location": name}
 		if insecure {
@@ -59,7 +59,7 @@ func (m *machine) crioRegistriesOf(registries []registry) (settings []any) {
 		}
 	}
 	lists := m.CRIO.RegistryLists
-	listed := m.mirrorsOf(lists)
+	listed := m.runtimeMirrorURLs(lists)
 	hub := slices.IndexFunc(registries, func(r registry) bool { return r.name == spec.DockerHub })
 	if hub < 0 {
 		add(spec.DockerHub, listed, false)
@@ -85,15 +85,15 @@ func (m *machine) crioMirrors(urls []string, registries []registry) (mirrors []a
 			host, _, _ := strings.Cut(location, "/")
 			location = host + "/" + repository
 		}
-		r, _ := m.registryAt(registries, mirror)
+		r, _ := m.findRegistryByURL(registries, mirror)
 		mirrors = append(mirrors, map[string]any{"location": strings.TrimSuffix(location, "/v2"),
-			"insecure": scheme == "http" || r.insecure || uncheckedRegistry(m.CRIO.RegistryLists, mirror)})
+			"insecure": scheme == "http" || r.insecure || isInsecureRegistry(m.CRIO.RegistryLists, mirror)})
 	}
 	return mirrors
 }
 
-// addTOML adds a TOML file that everybody can read.
-func (m *machine) addTOML(path string, value any, at problem.At) {
+// addTOMLFile adds a TOML file that everybody can read.
+func (m *machine) addTOMLFile(path string, value any, at problem.At) {
 	text, err := toml.Marshal(value)
 	if err != nil {
 		m.problems.Errorf(at, "use values that TOML supports: no nulls in lists, and one type per list", "%s cannot be written: %v",

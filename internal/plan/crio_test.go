@@ -59,7 +59,7 @@ func TestCRIO(t *testing.T) {
 		t.Errorf("the configuration differs (-want +got):\n%s", diff)
 	}
 	var registries registriesConfig
-	strictly(t, contentsOf(t, machines[0], crioRegistries), &registries)
+	strictly(t, contentsOf(t, machines[0], crioRegistriesFile), &registries)
 	if diff := cmp.Diff(registriesConfig{[]registryEndpoint{
 		{Location: "docker.io", Mirrors: []registryEndpoint{
 			{Location: "m.example.com:5000", Insecure: true}, {Location: "harbor.example.com/hub"}}},

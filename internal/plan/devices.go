@@ -11,11 +11,11 @@ import (
 )
 
 var (
-	// mountUnit matches the name of a unit that uses a device, and the path of its file or drop-in.
-	mountUnit    = regexp.MustCompile(`\.(mount|swap)(\.d/[^/]+)?$`)
-	mountSetting = regexp.MustCompile(`(?m)^[ \t]*(What|Options)[ \t]*=(.*)$`)
-	// localDevice leaves out servers, and the folders of bind mounts.
-	localDevice = regexp.MustCompile(`^(/dev/|(PART)?(UUID|LABEL)=)`)
+	// mountUnitPattern matches the name of a unit that uses a device, and the path of its file or drop-in.
+	mountUnitPattern    = regexp.MustCompile(`\.(mount|swap)(\.d/[^/]+)?$`)
+	mountSettingPattern = regexp.MustCompile(`(?m)^[ \t]*(What|Options)[ \t]*=(.*)$`)
+	// localDevicePattern leaves out servers, and the folders of bind mounts.
+	localDevicePattern = regexp.MustCompile(`^(/dev/|(PART)?(UUID|LABEL)=)`)
 )
 
 // MountedDevices returns the devices that the spec mounts on a machine: with system.mounts, with a unit, or through
@@ -32,7 +32,7 @@ func (m Machine) MountedDevices() (devices []string) {
 		}
 	}
 	for _, u := range m.Config.Units {
-		if !mountUnit.MatchString(u.Name) || !isUsersUnit(m, u.Name) {
+		if !mountUnitPattern.MatchString(u.Name) || !isUserDefinedUnit(m, u.Name) {
 			continue
 		}
 		devices = append(devices, devicesInUnit(u.Contents)...)
@@ -42,7 +42,7 @@ func (m Machine) MountedDevices() (devices []string) {
 	}
 	for _, f := range m.Config.Files {
 		switch {
-		case mountUnit.MatchString(f.Path):
+		case mountUnitPattern.MatchString(f.Path):
 			devices = append(devices, devicesInUnit(string(f.Contents))...)
 		case f.Path == "/etc/crypttab":
 			devices = append(devices, devicesInCrypttab(string(f.Contents))...)
@@ -53,13 +53,13 @@ func (m Machine) MountedDevices() (devices []string) {
 	return devices
 }
 
-// diskPath matches the names of real disks and their partitions.
-var diskPath = regexp.MustCompile(`/dev/(disk/by-(id|path)/[-\w.:+]+|(sd|vd|xvd)[a-z]+[0-9]*|nvme[0-9]+n[0-9p]+)`)
+// diskPathPattern matches the names of real disks and their partitions.
+var diskPathPattern = regexp.MustCompile(`/dev/(disk/by-(id|path)/[-\w.:+]+|(sd|vd|xvd)[a-z]+[0-9]*|nvme[0-9]+n[0-9p]+)`)
 
 // DisksInCommands returns the disks and partitions that commands name.
 func DisksInCommands(commands []spec.Value[string]) (disks []string) {
 	for _, command := range commands {
-		disks = append(disks, diskPath.FindAllString(command.V, -1)...)
+		disks = append(disks, diskPathPattern.FindAllString(command.V, -1)...)
 	}
 	return disks
 }
@@ -79,9 +79,9 @@ func IsOnDisk(device, disk string) bool {
 	return device != disk && strings.TrimRight(device, digits) == disk
 }
 
-// isUsersUnit reports whether the spec or the profile writes a unit or one of its drop-ins. Plans make units of files in systemd's
+// isUserDefinedUnit reports whether the spec or the profile writes a unit or one of its drop-ins. Plans make units of files in systemd's
 // folder.
-func isUsersUnit(m Machine, name string) bool {
+func isUserDefinedUnit(m Machine, name string) bool {
 	isOfUnit := func(file string) bool { return strings.Contains(file, "/"+name) }
 	return slices.ContainsFunc(m.Target.Units.Items, func(u spec.Unit) bool { return u.Name.V == name }) ||
 		slices.ContainsFunc(m.Target.Files.Items, func(f spec.File) bool { return isOfUnit(f.Path.V) }) ||
@@ -99,11 +99,11 @@ func devicesInOptions(options []string) (devices []string) {
 }
 
 func devicesInUnit(text string) (devices []string) {
-	for _, found := range mountSetting.FindAllStringSubmatch(text, -1) {
+	for _, found := range mountSettingPattern.FindAllStringSubmatch(text, -1) {
 		value := strings.TrimSpace(found[2])
 		if found[1] == "Options" {
 			devices = append(devices, devicesInOptions(strings.Split(value, ","))...)
-		} else if localDevice.MatchString(value) {
+		} else if localDevicePattern.MatchString(value) {
 			devices = append(devices, value)
 		}
 	}
@@ -113,25 +113,25 @@ func devicesInUnit(text string) (devices []string) {
 func devicesInCrypttab(text string) (devices []string) {
 	for line := range strings.Lines(text) {
 		fields := strings.Fields(line)
-		if len(fields) > 1 && !strings.HasPrefix(fields[0], "#") && localDevice.MatchString(fields[1]) {
+		if len(fields) > 1 && !strings.HasPrefix(fields[0], "#") && localDevicePattern.MatchString(fields[1]) {
 			devices = append(devices, fields[1])
 		}
 	}
 	return devices
 }
 
-// systemFolders are where an image mounts its own file systems.
-var systemFolders = []string{"/", "/usr", "/boot", "/boot/efi", "/efi"}
+// osMountPoints are where an image mounts its own file systems.
+var osMountPoints = []string{"/", "/usr", "/boot", "/boot/efi", "/efi"}
 
 // devicesInFstab leaves out the image's own file systems, which a whole fstab has to list too.
 func devicesInFstab(text string) (devices []string) {
 	var own []string
 	for line := range strings.Lines(text) {
 		fields := strings.Fields(line)
-		if len(fields) < 2 || !localDevice.MatchString(fields[0]) {
+		if len(fields) < 2 || !localDevicePattern.MatchString(fields[0]) {
 			continue
 		}
-		if slices.Contains(systemFolders, fields[1]) {
+		if slices.Contains(osMountPoints, fields[1]) {
 			own = append(own, fields[0])
 		}
 		devices = append(devices, fields[0])

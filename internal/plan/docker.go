@@ -11,8 +11,8 @@ import (
 	"muster/internal/node"
 )
 
-// SizedLogs are Docker's log drivers whose options limit the size of the logs.
-var SizedLogs = []string{"json-file", "local"}
+// SizeLimitedLogDrivers are Docker's log drivers whose options limit the size of the logs.
+var SizeLimitedLogDrivers = []string{"json-file", "local"}
 
 // planDocker writes daemon.json, and the CAs and logins of registries.
 func (m *machine) planDocker() {
@@ -22,8 +22,8 @@ func (m *machine) planDocker() {
 		"log-opts":       map[string]any{"max-size": "100m"},
 		"storage-driver": "overlay2",
 	}
-	mirrors, insecure := m.mirrorsOf(m.Docker.RegistryLists), decode.Strings(m.Docker.InsecureRegistries)
-	registries := m.knownRegistries()
+	mirrors, insecure := m.runtimeMirrorURLs(m.Docker.RegistryLists), decode.Strings(m.Docker.InsecureRegistries)
+	registries := m.configuredRegistries()
 	for _, r := range registries {
 		mirrors = append(mirrors, r.mirrors...) // of Docker Hub: the rules refuse others
 		if r.insecure {
@@ -33,7 +33,7 @@ func (m *machine) planDocker() {
 	for i, mirror := range mirrors {
 		mirrors[i] = strings.TrimSuffix(mirror, "/v2") // which Docker adds
 	}
-	if m.confines(m.Target) {
+	if m.confinesContainers(m.Target) {
 		daemon["selinux-enabled"] = true
 	}
 	if len(mirrors) > 0 {
@@ -43,10 +43,10 @@ func (m *machine) planDocker() {
 		daemon["insecure-registries"] = insecure
 	}
 	settings, _ := m.Docker.Daemon.V.(map[string]any)
-	if driver, _ := settings["log-driver"].(string); driver != "" && !slices.Contains(SizedLogs, driver) {
+	if driver, _ := settings["log-driver"].(string); driver != "" && !slices.Contains(SizeLimitedLogDrivers, driver) {
 		delete(daemon, "log-opts") // Docker does not start with an option that the driver does not know
 	}
-	merged := m.patchRuntime("dockerd", daemon, m.Docker.Daemon)
+	merged := m.patchRuntimeConfig("dockerd", daemon, m.Docker.Daemon)
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
@@ -56,31 +56,31 @@ func (m *machine) planDocker() {
 		return
 	}
 	m.addText(m.runtime.Config, b.String(), m.Docker.At)
-	m.addCAs("/etc/docker/certs.d", registries)
+	m.addRegistryCAs("/etc/docker/certs.d", registries)
 	m.addDockerLogins(registries)
 }
 
-// kubeletLogins is where the kubelet looks for logins, which it sends to the container runtime with its pulls.
-const kubeletLogins = "/var/lib/kubelet/config.json"
+// kubeletAuthFile is where the kubelet looks for logins, which it sends to the container runtime with its pulls.
+const kubeletAuthFile = "/var/lib/kubelet/config.json"
 
 // addDockerLogins lets everybody who pulls images with Docker use the kubelet's file with logins, because Docker itself keeps
 // none. kubeadm sends none either, so a command pulls its images before it runs. cri-dockerd pulls the pause image, and looks
 // for a login in its working folder (NewDockerKeyring in core/sandbox_helpers.go of cri-dockerd 0.3).
 func (m *machine) addDockerLogins(registries []registry) {
-	logins := loginFile(registries, nameForDocker)
+	logins := dockerAuthJSON(registries, dockerAuthKey)
 	if logins == nil {
 		return
 	}
-	m.addFile(node.File{Path: kubeletLogins, Mode: 0o600, Contents: logins, At: m.Registries.At})
-	folder := path.Dir(kubeletLogins)
+	m.addFile(node.File{Path: kubeletAuthFile, Mode: 0o600, Contents: logins, At: m.Registries.At})
+	dir := path.Dir(kubeletAuthFile)
 	for _, unit := range m.runtime.services() {
 		if strings.HasPrefix(unit, "cri-docker") {
 			m.addUnit(node.Unit{Name: unit, DropIns: []node.DropIn{{Name: "10-muster-logins.conf",
-				Contents: "[Service]\nWorkingDirectory=" + folder + "\n"}}})
+				Contents: "[Service]\nWorkingDirectory=" + dir + "\n"}}})
 		}
 	}
 	if m.IsControlPlane() {
 		m.commandsBefore = append(m.commandsBefore, "set -o pipefail; kubeadm config images list --config "+InitFile+
-			" | xargs -n 1 docker --config "+folder+" pull -q")
+			" | xargs -n 1 docker --config "+dir+" pull -q")
 	}
 }

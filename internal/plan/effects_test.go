@@ -65,7 +65,7 @@ func TestAnchorsAmongTheFiles(t *testing.T) {
 
 	block, _ := pem.Decode([]byte(ca))
 	der := &machine{profile: m.Profile}
-	der.addAnchors(block.Bytes, m.Config.At)
+	der.addTrustAnchors(block.Bytes, m.Config.At)
 	if len(der.config.Files) != 1 || string(der.config.Files[0].Contents) != ca {
 		t.Errorf("DER has become %v", der.config.Files)
 	}
@@ -73,8 +73,8 @@ func TestAnchorsAmongTheFiles(t *testing.T) {
 
 func TestCAsAreTrustedBeforeScriptsAreFetched(t *testing.T) {
 	trusting := fmt.Sprintf("  files: [{path: /usr/local/share/ca-certificates/a.crt, contents: %q}]", testCA(t, "one"))
-	for more, want := range map[string]string{trusting: trustBeforeFetch + "ExecStartPre=/bin/bash", "": "!update-ca"} {
-		m := plannedWith(t, "debian12-containerd", more).fetching(func(f node.File) bool { return f.Template != "" })
+	for more, want := range map[string]string{trusting: updateCATrustLine + "ExecStartPre=/bin/bash", "": "!update-ca"} {
+		m := plannedWith(t, "debian12-containerd", more).withFetchedFiles(func(f node.File) bool { return f.Template != "" })
 		wantIn(t, fmt.Sprint(m.Config.Units), want)
 	}
 }
@@ -108,8 +108,8 @@ func TestSSHPortsAreLikePort22(t *testing.T) {
 		}
 		for _, port := range want {
 			dropped := fmt.Sprintf("fib daddr type local tcp dport %d drop", port)
-			wantIn(t, fileOf(nftables, firewallFile), fmt.Sprintf("    tcp dport %d accept", port), dropped)
-			wantIn(t, fileOf(firewalld, firewallFile), dropped)
+			wantIn(t, fileOf(nftables, nftablesFile), fmt.Sprintf("    tcp dport %d accept", port), dropped)
+			wantIn(t, fileOf(firewalld, nftablesFile), dropped)
 			wantIn(t, fileOf(firewalld, ConfFile), fmt.Sprintf("%d/tcp", port))
 		}
 	}

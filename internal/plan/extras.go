@@ -70,10 +70,10 @@ func (m *machine) addExtraFiles() {
 				m.problems.Errorf(f.Source.At, "name a file next to the spec", "the file cannot be read: %v", err)
 				continue
 			}
-			m.addOwnFile(node.File{Path: f.Path.V, Mode: mode(f.Mode.V), Owner: owner, Group: group, Contents: data,
+			m.addSpecFile(node.File{Path: f.Path.V, Mode: mode(f.Mode.V), Owner: owner, Group: group, Contents: data,
 				Source: f.Source.V, At: f.Path.At})
 		default:
-			m.addOwnFile(node.File{Path: f.Path.V, Mode: mode(f.Mode.V), Owner: owner, Group: group, Contents: []byte(f.Contents.V),
+			m.addSpecFile(node.File{Path: f.Path.V, Mode: mode(f.Mode.V), Owner: owner, Group: group, Contents: []byte(f.Contents.V),
 				At: f.Path.At})
 		}
 	}
@@ -147,7 +147,7 @@ func ifSet(v spec.Value[bool]) *bool {
 func (m *machine) addExtraUnits() {
 	for _, u := range m.Units.Items {
 		m.addUnit(node.Unit{Name: u.Name.V, Contents: u.Contents.V, Enabled: ifSet(u.Enabled), Mask: u.Mask.V, At: u.At,
-			DropIns: dropInsOf(u)})
+			DropIns: unitDropIns(u)})
 	}
 }
 
@@ -189,7 +189,7 @@ func (m *machine) planCommands() {
 		units := " '" + strings.Join(m.enabledLast, "' '") + "'"
 		m.commandsBefore = append(m.commandsBefore, "systemctl enable"+units+" && systemctl start --no-block"+units)
 	}
-	m.planMountedFolders()
+	m.planHostPathDirs()
 	m.commandsBefore = append(m.commandsBefore, decode.Strings(m.Commands.Before)...)
 	m.conf.setList("COMMANDS_BEFORE", m.commandsBefore)
 	// The rendezvous labels workers, and a dry run has no cluster.

@@ -21,36 +21,36 @@ const FetchList = etcFolder + "/fetch.list"
 // FetchIndex says where the files of FetchList are in the Bundle. Only machines that fetch the bundle have it.
 const FetchIndex = etcFolder + "/fetch.index"
 
-// LastToFetch are files without a secret that nothing reads before the first step. They describe the cluster, so they are
+// LastResortFetchFiles are files without a secret that nothing reads before the first step. They describe the cluster, so they are
 // fetched only if a boot config fits in no other way. Their room makes up for what boot configs have gained since the
 // first release that fetched scripts.
-var LastToFetch = []string{SysctlFile, CAFile, certificateFile}
+var LastResortFetchFiles = []string{SysctlFile, CAFile, certificateFile}
 
-// Digest returns the name under which a fetched file is served: its SHA-256.
-func Digest(f node.File) string {
+// FileDigest returns the name under which a fetched file is served: its SHA-256.
+func FileDigest(f node.File) string {
 	sum := sha256.Sum256(f.Contents)
 	return hex.EncodeToString(sum[:])
 }
 
-// Fetched returns the files that the machine fetches. A machine as Build plans it has none.
-func (m Machine) Fetched() []node.File {
+// FetchedFiles returns the files that the machine fetches. A machine as Build plans it has none.
+func (m Machine) FetchedFiles() []node.File {
 	return slices.DeleteFunc(slices.Clone(m.Config.Files), func(f node.File) bool { return !f.Fetched })
 }
 
 // FetchesBundle reports whether the machine cuts the files that it fetches from the Bundle. Nobody has to serve them then.
 func (m Machine) FetchesBundle() bool { return m.bundle != nil }
 
-// ReachesBundle reports whether the machine can get the Bundle: a worker from the rendezvous, and a control plane from
+// CanFetchBundle reports whether the machine can get the Bundle: a worker from the rendezvous, and a control plane from
 // rendezvous.url.
-func (m Machine) ReachesBundle(c *spec.Cluster) bool {
+func (m Machine) CanFetchBundle(c *spec.Cluster) bool {
 	return !c.Spec.Kubernetes.DryRun.V && (!m.Target.IsControlPlane() || c.Spec.Rendezvous.Delivery.V == "url")
 }
 
-// FetchingFromFolder returns a copy of the machine that fetches Muster's own files from the cluster's folder of served
+// WithFetchFromFilesURL returns a copy of the machine that fetches Muster's own files from the cluster's folder of served
 // files: the scripts, and flannel's manifest. They have no secret, and nothing of the user's files. more are the
 // paths of further files to fetch.
-func (m Machine) FetchingFromFolder(c *spec.Cluster, more ...string) Machine {
-	m = m.fetching(func(f node.File) bool {
+func (m Machine) WithFetchFromFilesURL(c *spec.Cluster, more ...string) Machine {
+	m = m.withFetchedFiles(func(f node.File) bool {
 		return f.Template != "" || f.Path == manifests+"/flannel.yaml" || slices.Contains(more, f.Path)
 	})
 	for i, f := range m.Config.Files {
@@ -62,69 +62,69 @@ func (m Machine) FetchingFromFolder(c *spec.Cluster, more ...string) Machine {
 	return m
 }
 
-// FetchingFromBundle returns a copy of the machine that cuts its scripts from the bundle.
-func (m Machine) FetchingFromBundle(b *Bundle) Machine {
-	m = m.fetching(func(f node.File) bool { return f.Template != "" && b.pieces(f.Contents) != "" })
+// WithFetchFromBundle returns a copy of the machine that cuts its scripts from the bundle.
+func (m Machine) WithFetchFromBundle(b *ScriptBundle) Machine {
+	m = m.withFetchedFiles(func(f node.File) bool { return f.Template != "" && b.byteRanges(f.Contents) != "" })
 	m.bundle = b
 	index := fmt.Appendf(nil, "%s %d\n", b.digest, len(b.Text))
-	for _, f := range m.Fetched() {
-		index = fmt.Appendf(index, "%s %s\n", Digest(f), b.pieces(f.Contents))
+	for _, f := range m.FetchedFiles() {
+		index = fmt.Appendf(index, "%s %s\n", FileDigest(f), b.byteRanges(f.Contents))
 	}
 	m.Config.Files = append(m.Config.Files,
 		node.File{Path: FetchIndex, Mode: 0o644, Contents: index},
-		node.File{Path: path.Join(m.Profile.Paths.Scripts.V, "fetch-bundle.sh"), Mode: 0o644, Contents: templates.FetchBundle(),
+		node.File{Path: path.Join(m.Profile.Paths.Scripts.V, "fetch-bundle.sh"), Mode: 0o644, Contents: templates.BundleFetcherScript(),
 			Template: "scripts/fetch-bundle.sh"})
 	return m
 }
 
-// FetchingLike returns a copy of the machine that fetches the same files as another plan of it, in the same way.
-func (m Machine) FetchingLike(other Machine, c *spec.Cluster) Machine {
+// WithSameFetchAs returns a copy of the machine that fetches the same files as another plan of it, in the same way.
+func (m Machine) WithSameFetchAs(other Machine, c *spec.Cluster) Machine {
 	var paths []string
-	for _, f := range other.Fetched() {
+	for _, f := range other.FetchedFiles() {
 		paths = append(paths, f.Path)
 	}
 	switch {
 	case other.FetchesBundle():
-		return m.FetchingFromBundle(other.bundle)
+		return m.WithFetchFromBundle(other.bundle)
 	case len(paths) > 0:
-		return m.FetchingFromFolder(c, paths...)
+		return m.WithFetchFromFilesURL(c, paths...)
 	default:
 		return m
 	}
 }
 
-// fetching returns a copy of the machine that fetches some files. Muster's units lose their comments, which take room too.
+// withFetchedFiles returns a copy of the machine that fetches some files. Muster's units lose their comments, which take room too.
 //
 // muster-prepare.service fetches them, and no unit of its own. So whatever the spec or the image orders before that
 // unit, such as a VPN, counts for the fetch too. muster-modules.service does not wait
 // for the fetch, because it may bring up a part of the network, and because the container runtime would then wait for
 // the network at every boot. At the first boot its work is done after the fetch.
-func (m Machine) fetching(fetched func(node.File) bool) Machine {
+func (m Machine) withFetchedFiles(fetched func(node.File) bool) Machine {
 	scripts := m.Profile.Paths.Scripts.V
 	runner, fetcher := path.Join(scripts, "muster.sh"), path.Join(scripts, "fetch-scripts.sh")
 	files, list := slices.Clone(m.Config.Files), ""
 	for i, f := range files {
 		if fetched(f) && f.Template != templates.MissingNICsTemplate {
 			files[i].Fetched = true
-			list += fmt.Sprintf("%s %04o %s\n", Digest(f), f.Mode.Perm(), f.Path)
+			list += fmt.Sprintf("%s %04o %s\n", FileDigest(f), f.Mode.Perm(), f.Path)
 		}
 	}
 	m.Config.Files = append(files,
-		node.File{Path: fetcher, Mode: 0o755, Contents: templates.FetchScripts(), Template: "scripts/fetch-scripts.sh"},
+		node.File{Path: fetcher, Mode: 0o755, Contents: templates.FetcherScript(), Template: "scripts/fetch-scripts.sh"},
 		node.File{Path: FetchList, Mode: 0o644, Contents: []byte(list)})
 
 	modules := "/bin/bash " + runner + " modules"
 	dropIns := map[string]string{
-		"muster-modules.service": "ExecStart=\nExecStart=/bin/sh -c '[ ! -e " + templates.Fetched + " ] || exec " + modules + "'\n",
+		"muster-modules.service": "ExecStart=\nExecStart=/bin/sh -c '[ ! -e " + templates.FetchDoneFile + " ] || exec " + modules + "'\n",
 		"muster-prepare.service": "ExecStartPre=/bin/bash " + fetcher + "\nExecStartPre=-" + modules + "\n",
 	}
 	if m.trusts {
-		dropIns["muster-prepare.service"] = trustBeforeFetch + dropIns["muster-prepare.service"]
+		dropIns["muster-prepare.service"] = updateCATrustLine + dropIns["muster-prepare.service"]
 	}
 	m.Config.Units = slices.Clone(m.Config.Units)
 	for i, u := range m.Config.Units {
-		if templates.IsUnit(u.Name) {
-			m.Config.Units[i].Contents = templates.Uncommented(u.Contents)
+		if templates.IsBuiltinUnit(u.Name) {
+			m.Config.Units[i].Contents = templates.StripComments(u.Contents)
 		}
 		if lines, changed := dropIns[u.Name]; changed {
 			m.Config.Units[i].DropIns = append(slices.Clip(u.DropIns),
@@ -134,8 +134,8 @@ func (m Machine) fetching(fetched func(node.File) bool) Machine {
 	return m
 }
 
-// FetchedPaths returns the digests in the text of a FetchList, by the paths of their files.
-func FetchedPaths(list []byte) map[string]string {
+// ParseFetchList returns the digests in the text of a FetchList, by the paths of their files.
+func ParseFetchList(list []byte) map[string]string {
 	digests := map[string]string{}
 	for line := range strings.Lines(string(list)) {
 		if words := strings.SplitN(strings.TrimSuffix(line, "\n"), " ", 3); len(words) == 3 {

@@ -16,7 +16,7 @@ import (
 // people can log in. The runtime and the kubelet then stay off if their own data are on that disk, and do not begin anew in the empty
 // folder below it.
 func (m *machine) planFileSystems() {
-	mounts := inMountOrder(m.System.Mounts.Items)
+	mounts := sortInMountOrder(m.System.Mounts.Items)
 	if len(mounts) == 0 {
 		return
 	}
@@ -24,34 +24,35 @@ func (m *machine) planFileSystems() {
 	for _, f := range mounts {
 		options := append(decode.Strings(f.Options), "nofail", "x-systemd.before=kubelet.service")
 		check := 0
-		if !hasOption(f, "bind", "rbind") && (strings.HasPrefix(f.Device.V, "/dev/") || strings.Contains(f.FstabSource(), "=")) {
+		if !hasMountOption(f, "bind", "rbind") && (strings.HasPrefix(f.Device.V, "/dev/") || strings.Contains(f.FstabSource(), "=")) {
 			check = 2 // by fsck, after the root file system
 		}
-		folder := strings.ReplaceAll(f.Path.V, `\`, `\134`)
-		lines = append(lines, fmt.Sprintf("%s %s %s %s 0 %d", f.FstabSource(), folder, f.FSType.V, strings.Join(options, ","), check))
+		dir := strings.ReplaceAll(f.Path.V, `\`, `\134`)
+		lines = append(lines, fmt.Sprintf("%s %s %s %s 0 %d", f.FstabSource(), dir, f.FSType.V, strings.Join(options, ","), check))
 		if f.Format.V && f.Device.Set {
 			blank = append(blank, f.Device.V)
 		}
 	}
 	m.conf.setList("MOUNTS", lines)
 	m.conf.setList("MOUNTS_FORMAT", blank)
-	needs := func(service, folders string) {
+	needs := func(service, dirs string) {
 		m.addUnit(node.Unit{Name: service, At: m.System.Mounts.At,
-			DropIns: []node.DropIn{{Name: "20-muster-mounts.conf", Contents: "[Unit]\nRequiresMountsFor=" + folders + "\n"}}})
+			DropIns: []node.DropIn{{Name: "20-muster-mounts.conf", Contents: "[Unit]\nRequiresMountsFor=" + dirs + "\n"}}})
 	}
 	needs("kubelet.service", "/var/lib/kubelet /var/lib/etcd")
 	for _, service := range m.runtime.services() {
-		needs(service, strings.Join(append([]string{"/var/lib/containerd /var/lib/docker /var/lib/containers"}, m.runtimeRoots()...), " "))
+		needs(service, strings.Join(append([]string{"/var/lib/containerd /var/lib/docker /var/lib/containers"},
+			m.customRuntimeDataDirs()...), " "))
 	}
 }
 
-func hasOption(f spec.FileSystem, options ...string) bool {
+func hasMountOption(f spec.FileSystem, options ...string) bool {
 	return slices.ContainsFunc(decode.Strings(f.Options), func(option string) bool { return slices.Contains(options, option) })
 }
 
-// inMountOrder returns file systems by path, and bind mounts last. But each one comes after those that have its
+// sortInMountOrder returns file systems by path, and bind mounts last. But each one comes after those that have its
 // folder, or the folder or image that it mounts.
-func inMountOrder(mounts []spec.FileSystem) (ordered []spec.FileSystem) {
+func sortInMountOrder(mounts []spec.FileSystem) (ordered []spec.FileSystem) {
 	mounts = slices.SortedFunc(slices.Values(mounts), func(a, b spec.FileSystem) int { return strings.Compare(a.Path.V, b.Path.V) })
 	seen := map[string]bool{}
 	var add func(spec.FileSystem)
@@ -69,7 +70,7 @@ func inMountOrder(mounts []spec.FileSystem) (ordered []spec.FileSystem) {
 	}
 	for _, binds := range []bool{false, true} {
 		for _, f := range mounts {
-			if hasOption(f, "bind", "rbind") == binds {
+			if hasMountOption(f, "bind", "rbind") == binds {
 				add(f)
 			}
 		}
@@ -77,16 +78,16 @@ func inMountOrder(mounts []spec.FileSystem) (ordered []spec.FileSystem) {
 	return ordered
 }
 
-// mountedAtBoot returns the file systems that are meant to be there all the time.
-func (m *machine) mountedAtBoot() []spec.FileSystem {
-	return slices.DeleteFunc(inMountOrder(m.System.Mounts.Items), func(f spec.FileSystem) bool { return hasOption(f, "noauto") })
+// bootTimeMounts returns the file systems that are meant to be there all the time.
+func (m *machine) bootTimeMounts() []spec.FileSystem {
+	return slices.DeleteFunc(sortInMountOrder(m.System.Mounts.Items), func(f spec.FileSystem) bool { return hasMountOption(f, "noauto") })
 }
 
-// wantMounts returns lines for a unit's [Unit], with which each of its starts tries again to mount what is missing.
+// mountDependencyLines returns lines for a unit's [Unit], with which each of its starts tries again to mount what is missing.
 // The unit also runs if that fails.
-func (m *machine) wantMounts() string {
+func (m *machine) mountDependencyLines() string {
 	var units []string
-	for _, f := range m.mountedAtBoot() {
+	for _, f := range m.bootTimeMounts() {
 		units = append(units, spec.EscapeSystemdPath(f.Path.V)+".mount")
 	}
 	if len(units) == 0 {
@@ -95,10 +96,10 @@ func (m *machine) wantMounts() string {
 	return fmt.Sprintf("Wants=%[1]s\nAfter=%[1]s\n", strings.Join(units, " "))
 }
 
-// requireMounts returns lines of bash that fail unless the file systems that a command names are mounted. They try to
+// mountCheckScript returns lines of bash that fail unless the file systems that a command names are mounted. They try to
 // mount them first, because systemd has another name for a mount whose path has a link, such as /mnt on Fedora CoreOS.
-func (m *machine) requireMounts(command string) (lines string) {
-	for _, f := range m.mountedAtBoot() {
+func (m *machine) mountCheckScript(command string) (lines string) {
+	for _, f := range m.bootTimeMounts() {
 		if regexp.MustCompile(`(^|[\s"'=>])` + regexp.QuoteMeta(f.Path.V) + `($|[\s"'/;&|)])`).MatchString(command) {
 			lines += fmt.Sprintf("mountpoint -q %[1]s || { mount %[1]s && mountpoint -q %[1]s; } ||\n"+
 				"  { echo %[1]s is not mounted >&2; exit 1; }\n", shell.QuoteIfNeeded(f.Path.V))
@@ -107,8 +108,8 @@ func (m *machine) requireMounts(command string) (lines string) {
 	return lines
 }
 
-// runtimeRoots returns the folders to which the spec moves the runtime's data.
-func (m *machine) runtimeRoots() []string {
+// customRuntimeDataDirs returns the folders to which the spec moves the runtime's data.
+func (m *machine) customRuntimeDataDirs() []string {
 	var roots []string
 	for _, value := range []any{decode.Inside(m.Containerd.Config.V, "root"), decode.Inside(m.Docker.Daemon.V, "data-root"),
 		decode.Inside(m.CRIO.Config.V, "crio", "root")} {

@@ -14,22 +14,23 @@ import (
 	"muster/internal/spec"
 )
 
-// firewall returns what happens to the firewall: disabled, ports or keep.
-func (m *machine) firewall() string { return or(m.System.Firewall, m.profile.Defaults.Firewall).V }
+// firewallMode returns what happens to the firewall: disabled, ports or keep.
+func (m *machine) firewallMode() string { return or(m.System.Firewall, m.profile.Defaults.Firewall).V }
 
-// letIntoPods lets in what others send to the addresses of pods. With kube-proxy firewalld sees that a packet went to the port of a
+// allowTrafficToPodsScript lets in what others send to the addresses of pods. With kube-proxy firewalld sees that a
+// packet went to the port of a
 // service, and lets it through. It does not see that if the pod network takes the place of kube-proxy. The last part of the policy shows
 // that it is whole.
-const letIntoPods = `firewall-cmd --quiet --policy=muster --query-egress-zone=trusted && exit
+const allowTrafficToPodsScript = `firewall-cmd --quiet --policy=muster --query-egress-zone=trusted && exit
 firewall-cmd --quiet --permanent --new-policy=muster
 for part in set-target=ACCEPT add-ingress-zone=ANY add-egress-zone=trusted; do
   firewall-cmd --quiet --permanent --policy=muster --$part || exit
 done
 firewall-cmd --quiet --reload`
 
-// letIPv6BetweenPods switches off firewalld's test of the way back for IPv6 packets. With br_netfilter that test drops the packets
+// disableIPv6RPFilterScript switches off firewalld's test of the way back for IPv6 packets. With br_netfilter that test drops the packets
 // between pods on one bridge. Source: issue 1235 of firewalld.
-const letIPv6BetweenPods = `sed -i --follow-symlinks -e '$a IPv6_rpfilter=no' -e '/^IPv6_rpfilter=/d' /etc/firewalld/firewalld.conf &&
+const disableIPv6RPFilterScript = `sed -i --follow-symlinks -e '$a IPv6_rpfilter=no' -e '/^IPv6_rpfilter=/d' /etc/firewalld/firewalld.conf &&
   firewall-cmd --quiet --reload`
 
 // planFirewall notes what the scripts do with the firewall (S3).
@@ -37,52 +38,53 @@ func (m *machine) planFirewall() {
 	for key, list := range map[string]spec.List[spec.Value[string]]{
 		"firewallPorts": m.System.FirewallPorts, "firewallTrusted": m.System.FirewallTrusted, "firewallFrom": m.System.FirewallFrom,
 	} {
-		if m.firewall() != "ports" && len(list.Items) > 0 {
+		if m.firewallMode() != "ports" && len(list.Items) > 0 {
 			m.problems.Warnf(list.At, "set firewall: ports as well, or remove "+key, "Muster opens no ports with firewall: %s",
-				m.firewall())
+				m.firewallMode())
 		}
 	}
-	if m.stopsFirewalls() {
+	if m.disablesImageFirewalls() {
 		m.conf.setList("FIREWALL_SERVICES", decode.Strings(m.profile.Firewall.Services))
 	}
 	if m.firewallManager() == "firewalld" {
-		m.planFirewalld(m.openings())
+		m.planFirewalld(m.firewallAllowList())
 	}
-	if m.loadsTable() {
+	if m.needsNftablesTable() {
 		m.planNftables()
 	}
 }
 
-// loadsTable reports whether the machine has muster's table for nftables. Next to firewalld it is only for
+// needsNftablesTable reports whether the machine has muster's table for nftables. Next to firewalld it is only for
 // firewallFrom: firewalld lets in every packet whose destination kube-proxy has changed, before it looks at any rule.
-func (m *machine) loadsTable() bool {
+func (m *machine) needsNftablesTable() bool {
 	return m.firewallManager() == "nftables" || (m.firewallManager() == "firewalld" && len(m.System.FirewallFrom.Items) > 0)
 }
 
 // firewallManager returns the program that lets only the cluster's ports in, or "" if the machine needs none.
 func (m *machine) firewallManager() string {
-	if m.firewall() != "ports" {
+	if m.firewallMode() != "ports" {
 		return ""
 	}
 	return m.profile.Firewall.Manager.V
 }
 
-// stopsFirewalls reports whether the image's firewalls are switched off. Next to muster's own table they would still drop packets.
-func (m *machine) stopsFirewalls() bool {
-	return m.firewall() == "disabled" || m.firewallManager() == "nftables"
+// disablesImageFirewalls reports whether the image's firewalls are switched off. Next to muster's own table they would still drop packets.
+func (m *machine) disablesImageFirewalls() bool {
+	return m.firewallMode() == "disabled" || m.firewallManager() == "nftables"
 }
 
-// openings are what a firewall lets in besides port 22: ports as PORT/PROTOCOL, whole protocols, and everything from some networks.
-type openings struct{ ports, protocols, sources []string }
+// firewallAllowList are what a firewall lets in besides port 22: ports as PORT/PROTOCOL, whole protocols, and
+// everything from some networks.
+type firewallAllowList struct{ ports, protocols, sources []string }
 
-func (m *machine) openings() openings {
-	o := openings{sources: m.ownNetworks()}
+func (m *machine) firewallAllowList() firewallAllowList {
+	o := firewallAllowList{sources: m.ownNetworks()}
 	open := m.firewallPorts()
 	if trusted := decode.Strings(m.System.FirewallTrusted); len(trusted) > 0 {
-		open, o.sources = m.portsForPeople(), append(o.sources, trusted...)
+		open, o.sources = m.userFacingPorts(), append(o.sources, trusted...)
 	}
 	seen := map[string]bool{}
-	for _, opening := range slices.Concat(m.sshOpenings(), open, decode.Strings(m.System.FirewallPorts)) {
+	for _, opening := range slices.Concat(m.sshFirewallPorts(), open, decode.Strings(m.System.FirewallPorts)) {
 		switch {
 		case seen[opening]:
 		case strings.Contains(opening, "/"):
@@ -95,20 +97,20 @@ func (m *machine) openings() openings {
 	return o
 }
 
-func (m *machine) planFirewalld(o openings) {
+func (m *machine) planFirewalld(o firewallAllowList) {
 	m.conf.setList("FIREWALL_PORTS", o.ports)
 	m.conf.setList("FIREWALL_PROTOCOLS", o.protocols)
 	m.conf.setList("FIREWALL_SOURCES", o.sources)
 	var rules []string
-	for _, sender := range m.vrrpSenders() {
-		rules = append(rules, fmt.Sprintf("rule family=ipv4 source address=%s protocol value=%s accept", sender, vrrp))
+	for _, sender := range m.vrrpPeerIPs() {
+		rules = append(rules, fmt.Sprintf("rule family=ipv4 source address=%s protocol value=%s accept", sender, vrrpProtocolNumber))
 	}
 	m.conf.setList("FIREWALL_RULES", rules)
 	if m.Cluster.DualStack() {
-		m.commandsBefore = append(m.commandsBefore, letIPv6BetweenPods)
+		m.commandsBefore = append(m.commandsBefore, disableIPv6RPFilterScript)
 	}
-	if m.cniServesServices() {
-		m.commandsBefore = append(m.commandsBefore, letIntoPods)
+	if m.cniHandlesServices() {
+		m.commandsBefore = append(m.commandsBefore, allowTrafficToPodsScript)
 	}
 	m.checkFirewalldWithEnvoy()
 }
@@ -120,18 +122,18 @@ func (m *machine) checkFirewalldWithEnvoy() {
 		return
 	}
 	for _, feature := range []string{"ingressController", "gatewayAPI"} {
-		if m.chart.on(feature, "enabled") {
-			m.problems.Add(problem.Problem{Severity: problem.Notice, At: m.chart.own.Place(feature, "enabled"),
+		if m.chart.isTrue(feature, "enabled") {
+			m.problems.Add(problem.Problem{Severity: problem.Notice, At: m.chart.user.Place(feature, "enabled"),
 				Message: "firewalld blocks traffic from untrusted networks to Cilium's Envoy",
 				Instead: "add the listeners' ports to system.firewallPorts, such as [80/tcp, 443/tcp]"})
 		}
 	}
 }
 
-// portsForPeople returns those of firewallPorts that are not only for the cluster's machines: the ports of services, of the API, and
+// userFacingPorts returns those of firewallPorts that are not only for the cluster's machines: the ports of services, of the API, and
 // of gen's commands.
-func (m *machine) portsForPeople() []string {
-	ports := []string{m.nodePorts() + "/tcp", m.nodePorts() + "/udp"}
+func (m *machine) userFacingPorts() []string {
+	ports := []string{m.nodePortRange() + "/tcp", m.nodePortRange() + "/udp"}
 	if m.IsControlPlane() {
 		for _, port := range []int{m.Kubernetes.APIServer.BindPort.V, m.Cluster.Spec.Rendezvous.Port.V} {
 			ports = append(ports, fmt.Sprintf("%d/tcp", port))
@@ -144,11 +146,11 @@ func (m *machine) portsForPeople() []string {
 // protocols without ports. Source: kubernetes.io, "Ports and Protocols". flannel's vxlan uses 8472/udp, and wireguard
 // 51820/udp.
 func (m *machine) firewallPorts() []string {
-	kubelet, services := "10250", m.nodePorts()
+	kubelet, services := "10250", m.nodePortRange()
 	if port := m.Cluster.KubeletSetting(m.Target, "port"); port.V != nil {
 		kubelet = fmt.Sprint(port.V)
 	}
-	ports := slices.Concat([]string{kubelet + "/tcp"}, m.proxyPorts("healthzBindAddress", "0.0.0.0", "10256"),
+	ports := slices.Concat([]string{kubelet + "/tcp"}, m.kubeProxyPorts("healthzBindAddress", "0.0.0.0", "10256"),
 		[]string{services + "/tcp", services + "/udp"})
 	if m.IsControlPlane() {
 		r := m.Cluster.Spec.Rendezvous
@@ -156,7 +158,7 @@ func (m *machine) firewallPorts() []string {
 			fmt.Sprintf("%d/tcp", r.Port.V), fmt.Sprintf("%d/tcp", r.RaftPort.V))
 		ports = append(ports, m.etcdMetricsPorts()...)
 	}
-	ports = append(ports, m.proxyPorts("metricsBindAddress", "127.0.0.1", "10249")...)
+	ports = append(ports, m.kubeProxyPorts("metricsBindAddress", "127.0.0.1", "10249")...)
 	if f := m.Cluster.Spec.CNI.Flannel; f.Version.Set {
 		switch f.Backend.V {
 		case "vxlan":
@@ -174,8 +176,8 @@ func (m *machine) firewallPorts() []string {
 	return ports
 }
 
-// nodePorts returns the range of the ports of services, which kube-apiserver reads as FIRST-LAST or FIRST+MORE.
-func (m *machine) nodePorts() string {
+// nodePortRange returns the range of the ports of services, which kube-apiserver reads as FIRST-LAST or FIRST+MORE.
+func (m *machine) nodePortRange() string {
 	text, set := m.Cluster.Spec.Kubernetes.APIServer.ExtraArgs.Get("service-node-port-range")
 	if !set {
 		return "30000-32767"
@@ -189,9 +191,9 @@ func (m *machine) nodePorts() string {
 	return fmt.Sprintf("%d-%d", from, from+size)
 }
 
-// proxyPorts returns the port of an address at which kube-proxy listens, if other machines reach it. host and port are the usual
+// kubeProxyPorts returns the port of an address at which kube-proxy listens, if other machines reach it. host and port are the usual
 // ones. kube-proxy takes an address without a port too.
-func (m *machine) proxyPorts(key, host, port string) []string {
+func (m *machine) kubeProxyPorts(key, host, port string) []string {
 	patch, _ := m.Kubernetes.Patches.Get("KubeProxyConfiguration")
 	value := decode.Inside(patch.V, key)
 	if text, _ := value.(string); text != "" {
@@ -200,7 +202,7 @@ func (m *machine) proxyPorts(key, host, port string) []string {
 			host, port = own, at
 		}
 	}
-	if loopback(host) {
+	if isLoopbackHost(host) {
 		return nil
 	}
 	return []string{port + "/tcp"}
@@ -211,15 +213,15 @@ func (m *machine) etcdMetricsPorts() []string {
 	urls, _ := m.Cluster.Spec.Kubernetes.Etcd.ExtraArgs.Get("listen-metrics-urls")
 	var ports []string
 	for _, text := range strings.Split(urls.V, ",") {
-		if at, err := url.Parse(strings.TrimSpace(text)); err == nil && at.Port() != "" && !loopback(at.Hostname()) {
+		if at, err := url.Parse(strings.TrimSpace(text)); err == nil && at.Port() != "" && !isLoopbackHost(at.Hostname()) {
 			ports = append(ports, at.Port()+"/tcp")
 		}
 	}
 	return ports
 }
 
-// loopback reports whether only the machine itself reaches a host.
-func loopback(host string) bool {
+// isLoopbackHost reports whether only the machine itself reaches a host.
+func isLoopbackHost(host string) bool {
 	address, err := netip.ParseAddr(host)
 	return host == "localhost" || (err == nil && address.IsLoopback())
 }

@@ -17,169 +17,181 @@ import (
 
 // Keys of Settings, and their beginnings.
 const (
-	ofCluster     = "ClusterConfiguration."
-	ofAPIServer   = ofCluster + "apiServer.extraArgs."
-	ofControllers = ofCluster + "controllerManager.extraArgs."
-	ofEtcd        = ofCluster + "etcd.local.extraArgs."
+	clusterConfigPrefix         = "ClusterConfiguration."
+	apiServerFlagPrefix         = clusterConfigPrefix + "apiServer.extraArgs."
+	controllerManagerFlagPrefix = clusterConfigPrefix + "controllerManager.extraArgs."
+	etcdFlagPrefix              = clusterConfigPrefix + "etcd.local.extraArgs."
 
-	dryRun           = "var:DRY_RUN"
-	hardening        = "var:HARDENING_SCRIPT"
-	endpoint         = "var:ENDPOINT"
-	podSubnet        = ofCluster + "networking.podSubnet"
-	serviceSubnet    = ofCluster + "networking.serviceSubnet"
-	dnsDomain        = ofCluster + "networking.dnsDomain"
-	certificatesDir  = ofCluster + "certificatesDir"
-	etcdFolder       = ofCluster + "etcd.local.dataDir"
-	etcdEndpoints    = ofCluster + "etcd.external.endpoints"
-	issuers          = ofAPIServer + "service-account-issuer"
-	audiences        = ofAPIServer + "api-audiences"
-	verifyingKeys    = ofAPIServer + "service-account-key-file"
-	signingKey       = ofAPIServer + "service-account-signing-key-file"
-	legacySigningKey = ofControllers + "service-account-private-key-file"
-	clusterDomain    = "KubeletConfiguration.clusterDomain"
-	proxyMode        = "KubeProxyConfiguration.mode"
-	proxyCIDR        = "KubeProxyConfiguration.clusterCIDR"
+	dryRunKey               = "var:DRY_RUN"
+	hardeningKey            = "var:HARDENING_SCRIPT"
+	endpointKey             = "var:ENDPOINT"
+	podSubnetKey            = clusterConfigPrefix + "networking.podSubnet"
+	serviceSubnetKey        = clusterConfigPrefix + "networking.serviceSubnet"
+	dnsDomainKey            = clusterConfigPrefix + "networking.dnsDomain"
+	certificatesDirKey      = clusterConfigPrefix + "certificatesDir"
+	etcdDataDirKey          = clusterConfigPrefix + "etcd.local.dataDir"
+	etcdEndpointsKey        = clusterConfigPrefix + "etcd.external.endpoints"
+	issuersKey              = apiServerFlagPrefix + "service-account-issuer"
+	audiencesKey            = apiServerFlagPrefix + "api-audiences"
+	verifyingKeyFileKey     = apiServerFlagPrefix + "service-account-key-file"
+	signingKeyFileKey       = apiServerFlagPrefix + "service-account-signing-key-file"
+	legacySigningKeyFileKey = controllerManagerFlagPrefix + "service-account-private-key-file"
+	clusterDomainKey        = "KubeletConfiguration.clusterDomain"
+	proxyModeKey            = "KubeProxyConfiguration.mode"
+	proxyCIDRKey            = "KubeProxyConfiguration.clusterCIDR"
 )
 
 // Advice that several refusals share.
 const (
-	asItWas = "restore the previous value, or create a new cluster"
-	// MovePlanes is the advice for control planes that get other IP addresses.
-	MovePlanes = `restore the previous value, or replace one machine at a time (see "Replace a control plane" in docs/nodes.md). ` +
+	restoreValueAdvice = "restore the previous value, or create a new cluster"
+	// MoveControlPlanesAdvice is the advice for control planes that get other IP addresses.
+	MoveControlPlanesAdvice = `restore the previous value, or replace one machine at a time (see "Replace a control plane" in docs/nodes.md). ` +
 		`If all of them move, take a backup and restore it on blank machines (see "Restore" in docs/backup.md)`
-	// RotateKeys is the advice for files with the cluster's keys.
-	RotateKeys = "rotate them manually, as the Kubernetes documentation describes"
+	// RotateKeysAdvice is the advice for files with the cluster's keys.
+	RotateKeysAdvice = "rotate them manually, as the Kubernetes documentation describes"
 
-	lostTokens = "the tokens of all pods become invalid, also those of kube-proxy, CoreDNS and the CNI plugin"
-	sameKeys   = "restore the previous keys, or " + RotateKeys
+	invalidTokensReason = "the tokens of all pods become invalid, also those of kube-proxy, CoreDNS and the CNI plugin"
+	restoreKeysAdvice   = "restore the previous keys, or " + RotateKeysAdvice
 )
 
-// fixedSetting is something that a cluster gets when it is made, and that it cannot change while it runs.
-type fixedSetting struct {
+// immutableSetting is something that a cluster gets when it is made, and that it cannot change while it runs.
+type immutableSetting struct {
 	// keys are patterns of keys in Settings. Only the first one that changes is reported.
 	keys []string
 	// name is what messages call it. Without a name they have the last element of the key.
 	name string
-	// manual is its entry in the manual's list, unless another row's covers it.
-	manual string
-	why    string
-	// advice gets the old value. If it is nil, the advice is asItWas.
+	// manualEntry is its entry in the manual's list, unless another row's covers it.
+	manualEntry string
+	reason      string
+	// advice gets the old value. If it is nil, the advice is restoreValueAdvice.
 	advice func(was string) string
-	// follows are keys of earlier rows whose change brings this one along. Their refusal says enough.
-	follows []string
-	// harmless reports whether the cluster can take this change of a key. It may be nil.
-	harmless func(was, is Settings, key string) bool
+	// derivedFrom are keys of earlier rows whose change brings this one along. Their refusal says enough.
+	derivedFrom []string
+	// isSafeChange reports whether the cluster can take this change of a key. It may be nil.
+	isSafeChange func(was, is ControlPlaneSettings, key string) bool
 }
 
-func words(keys ...string) []string { return keys }
+func keyList(keys ...string) []string { return keys }
 
-func always(advice string) func(string) string { return func(string) string { return advice } }
+func constantAdvice(advice string) func(string) string { return func(string) string { return advice } }
 
-// fixedSettings is the one table of the values that a running cluster cannot change. gen apply refuses what it lists, and
+// immutableSettings is the one table of the values that a running cluster cannot change. gen apply refuses what it lists, and
 // gen diff, render and golden warn of the same in the same words.
-var fixedSettings = []fixedSetting{
-	{keys: words("var:CLUSTER"), name: "metadata.name", manual: "`metadata.name`",
-		why: "the credentials of its machines have the old name"},
-	{keys: words(dryRun), name: "dryRun", manual: "`dryRun`", why: "machines with such boot configs join no cluster",
-		advice:   always("remove the line, or give the dry run a separate -out"),
-		harmless: func(_, is Settings, key string) bool { return is.value(key) == "false" }},
-	{keys: words(endpoint, ofCluster+"controlPlaneEndpoint"), name: "the endpoint", manual: "`controlPlaneEndpoint`",
-		why: "it sends new machines to the old one, where they may not find it", harmless: inDryRun,
+var immutableSettings = []immutableSetting{
+	{keys: keyList("var:CLUSTER"), name: "metadata.name", manualEntry: "`metadata.name`",
+		reason: "the credentials of its machines have the old name"},
+	{keys: keyList(dryRunKey), name: "dryRun", manualEntry: "`dryRun`", reason: "machines with such boot configs join no cluster",
+		advice:       constantAdvice("remove the line, or give the dry run a separate -out"),
+		isSafeChange: func(_, is ControlPlaneSettings, key string) bool { return is.valueOrDefault(key) == "false" }},
+	{keys: keyList(endpointKey, clusterConfigPrefix+"controlPlaneEndpoint"), name: "the endpoint", manualEntry: "`controlPlaneEndpoint`",
+		reason: "it sends new machines to the old one, where they may not find it", isSafeChange: isEitherDryRun,
 		advice: func(was string) string {
-			return "set " + endpointInSpec(was) + " in spec.kubernetes, or change the cluster first (kubeadm-config, the API " +
+			return "set " + specFieldsForEndpoint(was) + " in spec.kubernetes, or change the cluster first (kubeadm-config, the API " +
 				"servers' certificates, admin.conf, kube-proxy, the CNI plugin)"
 		}},
-	{keys: words("virtualIP"), manual: "`virtualIP`", follows: words(endpoint), harmless: inDryRun,
-		why: "its control planes keep the address that they have"},
-	{keys: words(ofCluster + "clusterName"), manual: "`clusterName`", follows: words(endpoint), harmless: inDryRun,
-		why: "its kubeconfigs keep the old name"},
-	{keys: words(AdvertiseAddress), name: "the address of a control plane", manual: "a control plane's address",
-		why: "etcd and its certificates keep the old one", advice: always(MovePlanes), harmless: onOneSideOnly},
-	{keys: words(BindPort), name: "apiServer.bindPort", manual: "the ports of the API and the rendezvous", follows: words(endpoint),
-		why: "its API servers keep the old port", harmless: onOneSideOnly},
-	{keys: words(ofAPIServer + "secure-port"), why: "its kubeconfigs and probes keep the old port"},
-	{keys: words(RendezvousPort), name: "the rendezvous' port", harmless: onOneSideOnly,
-		why: "its control planes do not listen there, so neither new machines nor gen status reach them", advice: portAdvice},
-	{keys: words(RaftPort), name: "the rendezvous' raftPort", harmless: onOneSideOnly,
-		why:    "the members of the store keep the old port, so a new control plane does not reach them",
+	{keys: keyList("virtualIP"), manualEntry: "`virtualIP`", derivedFrom: keyList(endpointKey), isSafeChange: isEitherDryRun,
+		reason: "its control planes keep the address that they have"},
+	{keys: keyList(clusterConfigPrefix + "clusterName"), manualEntry: "`clusterName`", derivedFrom: keyList(endpointKey),
+		isSafeChange: isEitherDryRun,
+		reason:       "its kubeconfigs keep the old name"},
+	{keys: keyList(AdvertiseAddressKey), name: "the address of a control plane", manualEntry: "a control plane's address",
+		reason: "etcd and its certificates keep the old one", advice: constantAdvice(MoveControlPlanesAdvice), isSafeChange: isEitherUnset},
+	{keys: keyList(BindPortKey), name: "apiServer.bindPort", manualEntry: "the ports of the API and the rendezvous",
+		derivedFrom: keyList(endpointKey),
+		reason:      "its API servers keep the old port", isSafeChange: isEitherUnset},
+	{keys: keyList(apiServerFlagPrefix + "secure-port"), reason: "its kubeconfigs and probes keep the old port"},
+	{keys: keyList(RendezvousPortKey), name: "the rendezvous' port", isSafeChange: isEitherUnset,
+		reason: "its control planes do not listen there, so neither new machines nor gen status reach them", advice: rendezvousPortAdvice},
+	{keys: keyList(RaftPortKey), name: "the rendezvous' raftPort", isSafeChange: isEitherUnset,
+		reason: "the members of the store keep the old port, so a new control plane does not reach them",
 		advice: func(was string) string { return "set rendezvous: {raftPort: " + was + "}" }},
 
-	{keys: words(podSubnet, ofCluster+"*.extraArgs.cluster-cidr", proxyCIDR), manual: "`networking`: subnets and DNS domain",
-		why: "its nodes keep their parts of the old network"},
-	{keys: words(ofControllers + "node-cidr-mask-size*"), manual: "`node-cidr-mask-size`", follows: words(podSubnet),
-		why: "its nodes keep their parts of the network"},
-	{keys: words(serviceSubnet, ofCluster+"*.extraArgs.service-cluster-ip-range"),
-		why: "its Services and its API certificate keep the old addresses"},
-	{keys: words(dnsDomain, clusterDomain), why: "its kubelets and its API certificate keep the old domain"},
-	{keys: words(proxyMode), name: "proxy.mode", manual: "`proxy.mode` to or from `none`, or with Calico",
-		why: "gen apply only moves kube-proxy from ipvs or iptables to nftables, and back", advice: writeProxyMode,
-		harmless: func(was, is Settings, key string) bool { return ProxyCleansUp(was[key], is[key]) }},
-	{keys: words(ofCluster + "proxy.disabled"), name: "proxy.disabled", follows: words(proxyMode),
-		why:    "kube-proxy is installed only when a cluster is created, and never removed",
-		advice: always("restore the previous proxy.mode")},
-	{keys: words(ofCluster + "dns.disabled"), name: "dns.disabled", manual: "`dns.disabled`",
-		why: "CoreDNS is installed only when a cluster is created, and never removed"},
+	{keys: keyList(podSubnetKey, clusterConfigPrefix+"*.extraArgs.cluster-cidr", proxyCIDRKey),
+		manualEntry: "`networking`: subnets and DNS domain",
+		reason:      "its nodes keep their parts of the old network"},
+	{keys: keyList(controllerManagerFlagPrefix + "node-cidr-mask-size*"), manualEntry: "`node-cidr-mask-size`",
+		derivedFrom: keyList(podSubnetKey),
+		reason:      "its nodes keep their parts of the network"},
+	{keys: keyList(serviceSubnetKey, clusterConfigPrefix+"*.extraArgs.service-cluster-ip-range"),
+		reason: "its Services and its API certificate keep the old addresses"},
+	{keys: keyList(dnsDomainKey, clusterDomainKey), reason: "its kubelets and its API certificate keep the old domain"},
+	{keys: keyList(proxyModeKey), name: "proxy.mode", manualEntry: "`proxy.mode` to or from `none`, or with Calico",
+		reason: "gen apply only moves kube-proxy from ipvs or iptables to nftables, and back", advice: setProxyModeAdvice,
+		isSafeChange: func(was, is ControlPlaneSettings, key string) bool { return ProxyCleansUpOldMode(was[key], is[key]) }},
+	{keys: keyList(clusterConfigPrefix + "proxy.disabled"), name: "proxy.disabled", derivedFrom: keyList(proxyModeKey),
+		reason: "kube-proxy is installed only when a cluster is created, and never removed",
+		advice: constantAdvice("restore the previous proxy.mode")},
+	{keys: keyList(clusterConfigPrefix + "dns.disabled"), name: "dns.disabled", manualEntry: "`dns.disabled`",
+		reason: "CoreDNS is installed only when a cluster is created, and never removed"},
 
-	{keys: words(certificatesDir, "var:CERTIFICATES_DIR"), name: "certificatesDir", manual: "`certificatesDir`",
-		why: "kubeadm on a new control plane looks in the old directory",
-		harmless: func(was, is Settings, key string) bool {
-			return path.Clean(was.value(key)) == path.Clean(is.value(key))
+	{keys: keyList(certificatesDirKey, "var:CERTIFICATES_DIR"), name: "certificatesDir", manualEntry: "`certificatesDir`",
+		reason: "kubeadm on a new control plane looks in the old directory",
+		isSafeChange: func(was, is ControlPlaneSettings, key string) bool {
+			return path.Clean(was.valueOrDefault(key)) == path.Clean(is.valueOrDefault(key))
 		}},
-	{keys: words(ofCluster + "encryptionAlgorithm"), manual: "`encryptionAlgorithm`", why: "its CAs keep their keys"},
-	{keys: words(hardening), name: "hardening", manual: "adding `hardening`",
-		why:      "only a first boot applies all of its settings, so it is not hardened",
-		advice:   always("remove the line, or create a new cluster"),
-		harmless: func(was, is Settings, key string) bool { return was[key] != "" || is[key] == "" }},
-	{keys: words(ofAPIServer + "encryption-provider-config"), manual: "`encryptSecrets`", follows: words(hardening),
-		why:    "its Secrets stay as they are stored, and its API servers have to agree on the keys",
-		advice: always("restore encryptSecrets and that flag, or first change the cluster manually, as the Kubernetes docs describe")},
+	{keys: keyList(clusterConfigPrefix + "encryptionAlgorithm"), manualEntry: "`encryptionAlgorithm`", reason: "its CAs keep their keys"},
+	{keys: keyList(hardeningKey), name: "hardening", manualEntry: "adding `hardening`",
+		reason:       "only a first boot applies all of its settings, so it is not hardened",
+		advice:       constantAdvice("remove the line, or create a new cluster"),
+		isSafeChange: func(was, is ControlPlaneSettings, key string) bool { return was[key] != "" || is[key] == "" }},
+	{keys: keyList(apiServerFlagPrefix + "encryption-provider-config"), manualEntry: "`encryptSecrets`", derivedFrom: keyList(hardeningKey),
+		reason: "its Secrets stay as they are stored, and its API servers have to agree on the keys",
+		advice: constantAdvice("restore encryptSecrets and that flag, or first change the cluster manually, as the Kubernetes docs describe")},
 
-	{keys: words(etcdEndpoints), name: "etcd.external.endpoints", manual: "etcd's data directory, external endpoints or key prefix",
-		why: "its data stay where they are", harmless: overlap},
-	{keys: words(etcdFolder, ofEtcd+"data-dir", ofEtcd+"wal-dir"), follows: words(etcdEndpoints), why: "its data stay where they are"},
-	{keys: words(ofAPIServer+"etcd-prefix", ofAPIServer+"etcd-servers*"), why: "its API servers would not find its data"},
-	{keys: words(ofEtcd+"name", ofEtcd+"force-new-cluster"), why: "etcd would lose its members"},
-	{keys: words("KubeletConfiguration.cgroupDriver"), manual: "`cgroupDriver`", why: "its pods run in the cgroups of the old driver"},
-	{keys: words("KubeletConfiguration.staticPodPath"), manual: "`staticPodPath`", why: "its kubelets would stop the control plane"},
+	{keys: keyList(etcdEndpointsKey), name: "etcd.external.endpoints",
+		manualEntry: "etcd's data directory, external endpoints or key prefix",
+		reason:      "its data stay where they are", isSafeChange: hasCommonListItem},
+	{keys: keyList(etcdDataDirKey, etcdFlagPrefix+"data-dir", etcdFlagPrefix+"wal-dir"), derivedFrom: keyList(etcdEndpointsKey),
+		reason: "its data stay where they are"},
+	{keys: keyList(apiServerFlagPrefix+"etcd-prefix", apiServerFlagPrefix+"etcd-servers*"),
+		reason: "its API servers would not find its data"},
+	{keys: keyList(etcdFlagPrefix+"name", etcdFlagPrefix+"force-new-cluster"), reason: "etcd would lose its members"},
+	{keys: keyList("KubeletConfiguration.cgroupDriver"), manualEntry: "`cgroupDriver`",
+		reason: "its pods run in the cgroups of the old driver"},
+	{keys: keyList("KubeletConfiguration.staticPodPath"), manualEntry: "`staticPodPath`",
+		reason: "its kubelets would stop the control plane"},
 
 	// kube-apiserver signs with its first issuer, and accepts all of them. It accepts a token that has one of its audiences.
-	{keys: words(issuers), manual: "service account keys; removing their issuer or audience",
-		why:    lostTokens,
-		advice: always("restore the previous value, and put the new issuer before it with a kubeadm patch for kube-apiserver"),
-		harmless: func(was, is Settings, key string) bool {
-			return slices.Contains(strings.Split(is.value(key), ","), firstOf(was.value(key)))
+	{keys: keyList(issuersKey), manualEntry: "service account keys; removing their issuer or audience",
+		reason: invalidTokensReason,
+		advice: constantAdvice("restore the previous value, and put the new issuer before it with a kubeadm patch for kube-apiserver"),
+		isSafeChange: func(was, is ControlPlaneSettings, key string) bool {
+			return slices.Contains(strings.Split(is.valueOrDefault(key), ","), firstListItem(was.valueOrDefault(key)))
 		}},
-	{keys: words(audiences), why: lostTokens, harmless: overlap,
-		advice: func(was string) string { return "keep " + firstOf(was) + " in the list" }},
-	{keys: words(verifyingKeys, signingKey, legacySigningKey), follows: words(certificatesDir), why: lostTokens, advice: always(sameKeys)},
+	{keys: keyList(audiencesKey), reason: invalidTokensReason, isSafeChange: hasCommonListItem,
+		advice: func(was string) string { return "keep " + firstListItem(was) + " in the list" }},
+	{keys: keyList(verifyingKeyFileKey, signingKeyFileKey, legacySigningKeyFileKey), derivedFrom: keyList(certificatesDirKey),
+		reason: invalidTokensReason, advice: constantAdvice(restoreKeysAdvice)},
 }
 
-func inDryRun(was, is Settings, _ string) bool {
-	return was.value(dryRun) != "false" || is.value(dryRun) != "false"
+func isEitherDryRun(was, is ControlPlaneSettings, _ string) bool {
+	return was.valueOrDefault(dryRunKey) != "false" || is.valueOrDefault(dryRunKey) != "false"
 }
 
-// onOneSideOnly is for what only control planes of a real cluster have.
-func onOneSideOnly(was, is Settings, key string) bool { return was[key] == "" || is[key] == "" }
-
-// overlap reports whether a list keeps one of its items.
-func overlap(was, is Settings, key string) bool {
-	kept := strings.Split(is.value(key), ",")
-	return slices.ContainsFunc(strings.Split(was.value(key), ","), func(item string) bool { return slices.Contains(kept, item) })
+// isEitherUnset is for what only control planes of a real cluster have.
+func isEitherUnset(was, is ControlPlaneSettings, key string) bool {
+	return was[key] == "" || is[key] == ""
 }
 
-func firstOf(list string) string {
+// hasCommonListItem reports whether a list keeps one of its items.
+func hasCommonListItem(was, is ControlPlaneSettings, key string) bool {
+	kept := strings.Split(is.valueOrDefault(key), ",")
+	return slices.ContainsFunc(strings.Split(was.valueOrDefault(key), ","), func(item string) bool { return slices.Contains(kept, item) })
+}
+
+func firstListItem(list string) string {
 	first, _, _ := strings.Cut(list, ",")
 	return first
 }
 
-func portAdvice(was string) string {
+func rendezvousPortAdvice(was string) string {
 	return fmt.Sprintf("set rendezvous: {port: %s}, or change the port in %s on each of them first, and restart muster-rendezvous there",
 		was, config.Path)
 }
 
-// endpointInSpec returns what a spec has to say to get an endpoint. Muster's own name is in /etc/hosts only if it follows
+// specFieldsForEndpoint returns what a spec has to say to get an endpoint. Muster's own name is in /etc/hosts only if it follows
 // from the cluster's name.
-func endpointInSpec(endpoint string) string {
+func specFieldsForEndpoint(endpoint string) string {
 	host, port, _ := strings.Cut(endpoint, ":")
 	name := strings.TrimSuffix(strings.TrimPrefix(host, "api."), ".muster")
 	if host == spec.OwnEndpointHost(name) {
@@ -188,32 +200,32 @@ func endpointInSpec(endpoint string) string {
 	return fmt.Sprintf("controlPlaneEndpoint: %q", endpoint)
 }
 
-// Refusals returns a message for each change of a fixed setting: what has changed, why a running cluster cannot take
+// ImmutableSettingRefusals returns a message for each change of a fixed setting: what has changed, why a running cluster cannot take
 // that, and after the first semicolon what to do.
-func Refusals(was, is Settings) (all []string) {
+func ImmutableSettingRefusals(was, is ControlPlaneSettings) (all []string) {
 	either := maps.Clone(was)
 	maps.Copy(either, is)
 	// A default that follows another setting is no change of its own.
 	changed := slices.DeleteFunc(slices.Sorted(maps.Keys(either)), func(key string) bool {
-		return was[key] == is[key] || was.value(key) == is.value(key)
+		return was[key] == is[key] || was.valueOrDefault(key) == is.valueOrDefault(key)
 	})
 	var refused []string
-	for _, row := range fixedSettings {
+	for _, row := range immutableSettings {
 		key := row.refusedKey(changed, was, is)
-		if key == "" || slices.ContainsFunc(row.follows, func(key string) bool { return slices.Contains(refused, key) }) {
+		if key == "" || slices.ContainsFunc(row.derivedFrom, func(key string) bool { return slices.Contains(refused, key) }) {
 			continue
 		}
 		refused = append(refused, key)
-		all = append(all, row.refusal(key, was.value(key), is.value(key)))
+		all = append(all, row.refusalMessage(key, was.valueOrDefault(key), is.valueOrDefault(key)))
 	}
 	return all
 }
 
-func (f fixedSetting) refusedKey(changed []string, was, is Settings) string {
+func (f immutableSetting) refusedKey(changed []string, was, is ControlPlaneSettings) string {
 	for _, pattern := range f.keys {
 		for _, key := range changed {
 			matches, _ := path.Match(pattern, key) // the table's patterns are valid
-			if matches && (f.harmless == nil || !f.harmless(was, is, key)) {
+			if matches && (f.isSafeChange == nil || !f.isSafeChange(was, is, key)) {
 				return key
 			}
 		}
@@ -221,25 +233,25 @@ func (f fixedSetting) refusedKey(changed []string, was, is Settings) string {
 	return ""
 }
 
-func (f fixedSetting) refusal(key, was, is string) string {
-	advice := asItWas
+func (f immutableSetting) refusalMessage(key, was, is string) string {
+	advice := restoreValueAdvice
 	if f.advice != nil {
 		advice = f.advice(was)
 	}
-	if key == hardening { // its value is the path of a script
+	if key == hardeningKey { // its value is the path of a script
 		is = "cis"
 	}
-	return refusal(cmp.Or(f.name, key[strings.LastIndex(key, ".")+1:]), was, is, f.why, advice)
+	return formatRefusal(cmp.Or(f.name, key[strings.LastIndex(key, ".")+1:]), was, is, f.reason, advice)
 }
 
-func refusal(what, was, is, why, advice string) string {
+func formatRefusal(what, was, is, why, advice string) string {
 	text := fmt.Sprintf("%s was %s and is %s now, which a running cluster does not support: %s; %s", what, cmp.Or(was, "none"),
 		cmp.Or(is, "none"), why, advice)
 	return urltext.HideLogins(text)
 }
 
-// CNIRefusals returns a message if the CNI plugin or its backend is another one, or if pods would get other IP addresses.
-func CNIRefusals(was, is Immutable) []string {
+// CNIChangeRefusals returns a message if the CNI plugin or its backend is another one, or if pods would get other IP addresses.
+func CNIChangeRefusals(was, is ImmutableConfig) []string {
 	inBoth := func(name string) bool { return slices.Contains(is.CNI, name) }
 	name := func(workloads []string) string {
 		return strings.Replace(problem.Names(workloads), "kube-flannel-ds", "flannel", 1)
@@ -247,42 +259,42 @@ func CNIRefusals(was, is Immutable) []string {
 	switch {
 	case was.CNIUnknown || is.CNIUnknown || len(was.CNI)+len(is.CNI) == 0:
 	case !slices.ContainsFunc(was.CNI, inBoth):
-		return []string{refusal("the CNI plugin", name(was.CNI), name(is.CNI), "nothing removes the plugin that it has, and a "+
-			"second one would cut its pods off", asItWas)}
+		return []string{formatRefusal("the CNI plugin", name(was.CNI), name(is.CNI), "nothing removes the plugin that it has, and a "+
+			"second one would cut its pods off", restoreValueAdvice)}
 	case was.Backend != "" && is.Backend != "" && was.Backend != is.Backend:
-		return []string{refusal("flannel's backend", was.Backend, is.Backend, "nodes with different backends do not reach each "+
-			"other's pods", asItWas)}
+		return []string{formatRefusal("flannel's backend", was.Backend, is.Backend, "nodes with different backends do not reach each "+
+			"other's pods", restoreValueAdvice)}
 	}
-	return ipamRefusals(was, is)
+	return ipamChangeRefusals(was, is)
 }
 
-// VersionRefusals returns a message if control planes with versions from oldest to newest cannot get the next one.
-func VersionRefusals(oldest, newest, next kube.Version) []string {
+// VersionChangeRefusals returns a message if control planes with versions from oldest to newest cannot get the next one.
+func VersionChangeRefusals(oldest, newest, next kube.Version) []string {
 	switch {
 	case newest.Compare(next) > 0:
 		return []string{fmt.Sprintf("kubernetes.version: a running cluster does not support a downgrade from %s to %s; set version: %s "+
 			"again, or restore a backup (docs/backup.md)", newest, next, newest)}
 	case next.Minor > oldest.Minor+1:
-		return []string{refusal("Kubernetes", oldest.String(), next.String(), "kubeadm skips no minor version",
+		return []string{formatRefusal("Kubernetes", oldest.String(), next.String(), "kubeadm skips no minor version",
 			fmt.Sprintf("upgrade to %d.%d first: see docs/upgrade.md", oldest.Major, oldest.Minor+1))}
 	}
 	return nil
 }
 
-// sharedKeys are the flags whose files have to be the same on all control planes, with what happens otherwise.
-var sharedKeys = map[string]string{
+// keyMismatchEffects are the flags whose files have to be the same on all control planes, with what happens otherwise.
+var keyMismatchEffects = map[string]string{
 	"encryption-provider-config":       "the two cannot read each other's encrypted Secrets",
 	"service-account-key-file":         "the two refuse each other's tokens of service accounts",
 	"service-account-signing-key-file": "the two refuse each other's tokens of service accounts",
 	"service-account-private-key-file": "the two refuse each other's tokens of service accounts",
 }
 
-// HarmOfOtherKey says what happens if two control planes have different files at the path, or "" if it has no keys.
-func (n RequiredPath) HarmOfOtherKey() string { return sharedKeys[n.Flag] }
+// KeyMismatchEffect says what happens if two control planes have different files at the path, or "" if it has no keys.
+func (n RequiredPath) KeyMismatchEffect() string { return keyMismatchEffects[n.Flag] }
 
-// FixedParts returns the parts of a machine's record that have fixed settings.
-func FixedParts() (parts []string) {
-	for _, row := range fixedSettings {
+// ImmutableRecordParts returns the parts of a machine's record that have fixed settings.
+func ImmutableRecordParts() (parts []string) {
+	for _, row := range immutableSettings {
 		for _, key := range row.keys {
 			part, _, _ := strings.Cut(key, ".")
 			if !strings.HasSuffix(part, "Configuration") && !slices.Contains(parts, part) {
@@ -293,12 +305,12 @@ func FixedParts() (parts []string) {
 	return parts
 }
 
-// FixedInManual returns the first column of the manual's table of immutable settings.
-func FixedInManual() []string {
+// ImmutableSettingsManualEntries returns the first column of the manual's table of immutable settings.
+func ImmutableSettingsManualEntries() []string {
 	var entries []string
-	for _, row := range fixedSettings {
-		if row.manual != "" {
-			entries = append(entries, row.manual)
+	for _, row := range immutableSettings {
+		if row.manualEntry != "" {
+			entries = append(entries, row.manualEntry)
 		}
 	}
 	return append(entries, "another CNI plugin or backend",

@@ -19,27 +19,27 @@ func (m *machine) pinnedPackages() []string {
 	}
 	extra, _ := m.extraPackages()
 	return slices.DeleteFunc(extra, func(written string) bool {
-		name, hasVersion := p.NameOf(written)
+		name, hasVersion := p.ParseName(written)
 		return !hasVersion || slices.Contains(held, name)
 	})
 }
 
-// mainOfYum matches yum's configuration up to the place for more excluded packages: the end of their line in [main], or
+// yumMainSectionPattern matches yum's configuration up to the place for more excluded packages: the end of their line in [main], or
 // else the section's title.
-var mainOfYum = regexp.MustCompile(`(?m)^\[main\].*((?:\n(?:[^\[\n].*)?)*?\nexclude(?:pkgs)?[ \t]*=.*)?`)
+var yumMainSectionPattern = regexp.MustCompile(`(?m)^\[main\].*((?:\n(?:[^\[\n].*)?)*?\nexclude(?:pkgs)?[ \t]*=.*)?`)
 
-// withHolds returns the contents of a file of the spec. If it is yum's configuration, it gets the names that the step
+// withYumExcludes returns the contents of a file of the spec. If it is yum's configuration, it gets the names that the step
 // holds-yum would add. gen apply would take these for an edit by hand.
-func (m *machine) withHolds(f node.File) []byte {
+func (m *machine) withYumExcludes(f node.File) []byte {
 	if f.Path != "/etc/dnf/dnf.conf" && f.Path != "/etc/yum.conf" {
 		return f.Contents
 	}
 	var names []string
 	for _, written := range m.pinnedPackages() {
-		name, _ := m.profile.Packages.NameOf(written)
+		name, _ := m.profile.Packages.ParseName(written)
 		names = append(names, name)
 	}
-	found := mainOfYum.FindSubmatchIndex(f.Contents)
+	found := yumMainSectionPattern.FindSubmatchIndex(f.Contents)
 	if len(names) == 0 || found == nil {
 		return f.Contents
 	}

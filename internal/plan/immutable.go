@@ -15,9 +15,9 @@ import (
 	"muster/internal/kube"
 )
 
-// Immutable is what a cluster gets when it is made, and cannot change by a new manifest or a new machine. Its single values
+// ImmutableConfig is what a cluster gets when it is made, and cannot change by a new manifest or a new machine. Its single values
 // are in Settings.
-type Immutable struct {
+type ImmutableConfig struct {
 	Version kube.Version
 	// Needs are the files and folders that the control plane's components read on each control plane. One that joins takes
 	// these paths from the cluster, and the contents from its own boot config.
@@ -45,8 +45,8 @@ type RequiredPath struct {
 	Path string
 }
 
-// readNeeded reads a file that the machine has to have. The error names it by its path on the machine.
-func readNeeded(read func(onMachine string) ([]byte, error), file string) ([]byte, error) {
+// readRequiredFile reads a file that the machine has to have. The error names it by its path on the machine.
+func readRequiredFile(read func(onMachine string) ([]byte, error), file string) ([]byte, error) {
 	text, err := read(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, errors.New(file + " is missing")
@@ -57,9 +57,9 @@ func readNeeded(read func(onMachine string) ([]byte, error), file string) ([]byt
 	return text, nil
 }
 
-// readControlPlane returns the variables of a control plane, and its configurations of kubeadm.
-func readControlPlane(read func(onMachine string) ([]byte, error)) (Variables, []map[string]any, error) {
-	text, err := readNeeded(read, ConfFile)
+// readControlPlaneFiles returns the variables of a control plane, and its configurations of kubeadm.
+func readControlPlaneFiles(read func(onMachine string) ([]byte, error)) (Variables, []map[string]any, error) {
+	text, err := readRequiredFile(read, ConfFile)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -67,7 +67,7 @@ func readControlPlane(read func(onMachine string) ([]byte, error)) (Variables, [
 	if err != nil {
 		return nil, nil, err
 	}
-	text, err = readNeeded(read, InitFile)
+	text, err = readRequiredFile(read, InitFile)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -78,9 +78,9 @@ func readControlPlane(read func(onMachine string) ([]byte, error)) (Variables, [
 	return conf, documents, nil
 }
 
-// ImmutableOf reads it from the files of a control plane, which any release may have written.
-func ImmutableOf(read func(onMachine string) ([]byte, error)) (l Immutable, err error) {
-	conf, documents, err := readControlPlane(read)
+// ReadImmutableConfig reads it from the files of a control plane, which any release may have written.
+func ReadImmutableConfig(read func(onMachine string) ([]byte, error)) (l ImmutableConfig, err error) {
+	conf, documents, err := readControlPlaneFiles(read)
 	if err != nil {
 		return l, err
 	}
@@ -90,7 +90,7 @@ func ImmutableOf(read func(onMachine string) ([]byte, error)) (l Immutable, err 
 	}
 	for _, object := range documents {
 		if object["kind"] == "ClusterConfiguration" {
-			l.addConfiguration(decode.Free{V: object})
+			l.addClusterConfiguration(decode.Free{V: object})
 		}
 	}
 	names := conf["ADDON_NAMES"]
@@ -102,26 +102,26 @@ func ImmutableOf(read func(onMachine string) ([]byte, error)) (l Immutable, err 
 		l.ValuesFile = values[charts-1]
 		text, _ := read(l.ValuesFile) // gen apply asks a machine only for the file of the spec's plugin
 		for _, document := range decode.Objects(text) {
-			l.UseValues(document)
+			l.SetIPAMFromValues(document)
 		}
 	}
 	for _, file := range conf["MANIFESTS"] {
-		text, err := readNeeded(read, path.Clean(file))
+		text, err := readRequiredFile(read, path.Clean(file))
 		if err != nil {
 			return l, err
 		}
 		objects := decode.Objects(text)
 		l.CNIUnknown = l.CNIUnknown || len(objects) == 0
 		for _, object := range objects {
-			l.addObject(decode.Free{V: object})
+			l.addCNIObject(decode.Free{V: object})
 		}
 	}
 	slices.Sort(l.CNI)
 	return l, nil
 }
 
-// addConfiguration takes what a ClusterConfiguration says.
-func (l *Immutable) addConfiguration(c decode.Free) {
+// addClusterConfiguration takes what a ClusterConfiguration says.
+func (l *ImmutableConfig) addClusterConfiguration(c decode.Free) {
 	l.PodSubnet = c.Text("networking", "podSubnet")
 	for _, key := range []string{"caFile", "certFile", "keyFile"} {
 		if file := c.Text("etcd", "external", key); file != "" {
@@ -129,18 +129,18 @@ func (l *Immutable) addConfiguration(c decode.Free) {
 		}
 	}
 	for _, component := range []string{"apiServer", "controllerManager", "scheduler"} {
-		l.addComponent(component, c.Below(component))
+		l.addComponentPaths(component, c.Below(component))
 	}
 }
 
-// addComponent takes the paths in a component's flags, and the volumes without which the kubelet does not start it.
-func (l *Immutable) addComponent(component string, block decode.Free) {
+// addComponentPaths takes the paths in a component's flags, and the volumes without which the kubelet does not start it.
+func (l *ImmutableConfig) addComponentPaths(component string, block decode.Free) {
 	volumes := block.Below("extraVolumes").Items()
-	for _, flag := range flagsIn(block.Below("extraArgs")) {
+	for _, flag := range parseExtraArgs(block.Below("extraArgs")) {
 		files, _, _ := strings.Cut(flag.value, ":") // as in CERTIFICATE,KEY:NAMES
 		for file := range strings.SplitSeq(files, ",") {
 			if path.IsAbs(file) {
-				l.Needs = append(l.Needs, RequiredPath{component, flag.name, onHost(path.Clean(file), volumes)})
+				l.Needs = append(l.Needs, RequiredPath{component, flag.name, resolveHostPath(path.Clean(file), volumes)})
 			}
 		}
 	}
@@ -153,8 +153,8 @@ func (l *Immutable) addComponent(component string, block decode.Free) {
 
 type componentFlag struct{ name, value string }
 
-// flagsIn returns the entries of extraArgs, which is a list from kubeadm's v1beta4 on, and a map before.
-func flagsIn(args decode.Free) (flags []componentFlag) {
+// parseExtraArgs returns the entries of extraArgs, which is a list from kubeadm's v1beta4 on, and a map before.
+func parseExtraArgs(args decode.Free) (flags []componentFlag) {
 	for _, item := range args.Items() {
 		flags = append(flags, componentFlag{item.Text("name"), item.Text("value")})
 	}
@@ -165,8 +165,8 @@ func flagsIn(args decode.Free) (flags []componentFlag) {
 	return flags
 }
 
-// onHost returns the path on the machine of a file in a component's container.
-func onHost(file string, volumes []decode.Free) string {
+// resolveHostPath returns the path on the machine of a file in a component's container.
+func resolveHostPath(file string, volumes []decode.Free) string {
 	for _, volume := range volumes {
 		if below, inside := strings.CutPrefix(file+"/", path.Clean(volume.Text("mountPath"))+"/"); inside {
 			return path.Join(volume.Text("hostPath"), below)
@@ -175,12 +175,12 @@ func onHost(file string, volumes []decode.Free) string {
 	return file
 }
 
-// addObject takes what an object in a manifest of the CNI plugin says.
-func (l *Immutable) addObject(o decode.Free) {
+// addCNIObject takes what an object in a manifest of the CNI plugin says.
+func (l *ImmutableConfig) addCNIObject(o decode.Free) {
 	switch o.Text("kind") {
 	case "List":
 		for _, item := range o.Below("items").Items() {
-			l.addObject(item)
+			l.addCNIObject(item)
 		}
 	case "DaemonSet", "Deployment":
 		l.CNI = append(l.CNI, o.Text("metadata", "name"))

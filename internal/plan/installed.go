@@ -9,29 +9,29 @@ import (
 	"muster/internal/spec"
 )
 
-// installation returns what install.sh checks and announces, or nil for a machine that gets no such script.
-func (m *machine) installation() *node.Installation {
+// installScriptSettings returns what install.sh checks and announces, or nil for a machine that gets no such script.
+func (m *machine) installScriptSettings() *node.Installation {
 	if !m.IsInstalled() {
 		return nil
 	}
-	open := m.openings()
+	open := m.firewallAllowList()
 	return &node.Installation{
 		Addresses:       m.Node.Address.V.Parts(),
 		Architecture:    m.Architecture.V,
 		OSReleases:      decode.Strings(m.profile.OSReleases),
 		FirewallManager: m.firewallManager(),
-		OpenPorts:       portsOf("tcp", open.ports),
-		OpenUDPPorts:    portsOf("udp", open.ports),
-		PublicPorts:     portsOf("tcp", decode.Strings(m.System.FirewallPorts)),
+		OpenPorts:       portsForProtocol("tcp", open.ports),
+		OpenUDPPorts:    portsForProtocol("udp", open.ports),
+		PublicPorts:     portsForProtocol("tcp", decode.Strings(m.System.FirewallPorts)),
 		TrustedNetworks: open.sources,
 		AllowedNetworks: decode.Strings(m.System.FirewallFrom),
-		RemovesRules:    m.removesImageRules(),
+		RemovesRules:    m.removesImageIPTablesRules(),
 		DisablesSwap:    m.System.Swap.V == "disabled",
 	}
 }
 
-// portsOf returns the ports and ranges of one protocol in a list of PORT/PROTOCOL.
-func portsOf(protocol string, openings []string) (ports []string) {
+// portsForProtocol returns the ports and ranges of one protocol in a list of PORT/PROTOCOL.
+func portsForProtocol(protocol string, openings []string) (ports []string) {
 	for _, opening := range openings {
 		if port, matches := strings.CutSuffix(opening, "/"+protocol); matches {
 			ports = append(ports, port)

@@ -27,8 +27,8 @@ type AddressPool struct {
 	NodeBits string
 }
 
-// UseValues sets IPAM from the Helm values of the CNI plugin's chart.
-func (l *Immutable) UseValues(values map[string]any) {
+// SetIPAMFromValues sets IPAM from the Helm values of the CNI plugin's chart.
+func (l *ImmutableConfig) SetIPAMFromValues(values map[string]any) {
 	switch {
 	case slices.Contains(l.CNI, "cilium"):
 		l.IPAM = ciliumChartIPAM(decode.Free{V: values})
@@ -37,16 +37,16 @@ func (l *Immutable) UseValues(values map[string]any) {
 	}
 }
 
-// scalar returns a string, number or boolean as text. It is empty if the value is not set.
-func scalar(f decode.Free, keys ...string) string {
+// scalarText returns a string, number or boolean as text. It is empty if the value is not set.
+func scalarText(f decode.Free, keys ...string) string {
 	if value := decode.Inside(f.V, keys...); value != nil {
 		return fmt.Sprint(value)
 	}
 	return ""
 }
 
-// listText returns a list of strings with spaces between them. Cilium's chart also takes such a text.
-func listText(f decode.Free) string {
+// spaceSeparatedText returns a list of strings with spaces between them. Cilium's chart also takes such a text.
+func spaceSeparatedText(f decode.Free) string {
 	texts := []string{f.Text()}
 	for _, item := range f.Items() {
 		texts = append(texts, item.Text())
@@ -54,7 +54,7 @@ func listText(f decode.Free) string {
 	return strings.TrimSpace(strings.Join(texts, " "))
 }
 
-func poolsIn(cidrs, nodeBits string) (pools []AddressPool) {
+func parseAddressPools(cidrs, nodeBits string) (pools []AddressPool) {
 	for text := range strings.FieldsSeq(strings.ReplaceAll(cidrs, ",", " ")) {
 		cidr, _ := netip.ParsePrefix(text) // see AddressPool.CIDR
 		pools = append(pools, AddressPool{cidr.Masked(), nodeBits})
@@ -67,13 +67,13 @@ func poolsIn(cidrs, nodeBits string) (pools []AddressPool) {
 func ciliumChartIPAM(values decode.Free) IPAM {
 	operator := values.Below("ipam", "operator")
 	config := map[string]any{
-		"ipam":                        scalar(values, "ipam", "mode"),
-		"enable-ipv4":                 scalar(values, "ipv4", "enabled"),
-		"enable-ipv6":                 cmp.Or(scalar(values, "ipv6", "enabled"), "false"),
-		"cluster-pool-ipv4-cidr":      cmp.Or(listText(operator.Below("clusterPoolIPv4PodCIDRList")), "10.0.0.0/8"),
-		"cluster-pool-ipv6-cidr":      cmp.Or(listText(operator.Below("clusterPoolIPv6PodCIDRList")), "fd00::/104"),
-		"cluster-pool-ipv4-mask-size": scalar(operator, "clusterPoolIPv4MaskSize"),
-		"cluster-pool-ipv6-mask-size": cmp.Or(scalar(operator, "clusterPoolIPv6MaskSize"), "120"),
+		"ipam":                        scalarText(values, "ipam", "mode"),
+		"enable-ipv4":                 scalarText(values, "ipv4", "enabled"),
+		"enable-ipv6":                 cmp.Or(scalarText(values, "ipv6", "enabled"), "false"),
+		"cluster-pool-ipv4-cidr":      cmp.Or(spaceSeparatedText(operator.Below("clusterPoolIPv4PodCIDRList")), "10.0.0.0/8"),
+		"cluster-pool-ipv6-cidr":      cmp.Or(spaceSeparatedText(operator.Below("clusterPoolIPv6PodCIDRList")), "fd00::/104"),
+		"cluster-pool-ipv4-mask-size": scalarText(operator, "clusterPoolIPv4MaskSize"),
+		"cluster-pool-ipv6-mask-size": cmp.Or(scalarText(operator, "clusterPoolIPv6MaskSize"), "120"),
 	}
 	extra, _ := values.Below("extraConfig").V.(map[string]any)
 	maps.Copy(config, extra)
@@ -86,7 +86,7 @@ func ciliumChartIPAM(values decode.Free) IPAM {
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		for _, family := range []string{"ipv4", "ipv6"} {
 			pool := created.Below(name, family)
-			ipam.Pools = append(ipam.Pools, poolsIn(listText(pool.Below("cidrs")), scalar(pool, "maskSize"))...)
+			ipam.Pools = append(ipam.Pools, parseAddressPools(spaceSeparatedText(pool.Below("cidrs")), scalarText(pool, "maskSize"))...)
 		}
 	}
 	return ipam
@@ -94,16 +94,17 @@ func ciliumChartIPAM(values decode.Free) IPAM {
 
 // ciliumIPAM reads the data of the ConfigMap cilium-config.
 func ciliumIPAM(config decode.Free) IPAM {
-	ipam := IPAM{Plugin: "Cilium", Mode: cmp.Or(scalar(config, "ipam"), "cluster-pool")}
+	ipam := IPAM{Plugin: "Cilium", Mode: cmp.Or(scalarText(config, "ipam"), "cluster-pool")}
 	if ipam.Mode != "cluster-pool" {
 		return ipam
 	}
-	if scalar(config, "enable-ipv4") != "false" {
-		ipam.Pools = poolsIn(scalar(config, "cluster-pool-ipv4-cidr"), cmp.Or(scalar(config, "cluster-pool-ipv4-mask-size"), "24"))
+	if scalarText(config, "enable-ipv4") != "false" {
+		ipam.Pools = parseAddressPools(scalarText(config, "cluster-pool-ipv4-cidr"),
+			cmp.Or(scalarText(config, "cluster-pool-ipv4-mask-size"), "24"))
 	}
-	if scalar(config, "enable-ipv6") != "false" {
-		nodeBits := cmp.Or(scalar(config, "cluster-pool-ipv6-mask-size"), "112")
-		ipam.Pools = append(ipam.Pools, poolsIn(scalar(config, "cluster-pool-ipv6-cidr"), nodeBits)...)
+	if scalarText(config, "enable-ipv6") != "false" {
+		nodeBits := cmp.Or(scalarText(config, "cluster-pool-ipv6-mask-size"), "112")
+		ipam.Pools = append(ipam.Pools, parseAddressPools(scalarText(config, "cluster-pool-ipv6-cidr"), nodeBits)...)
 	}
 	return ipam
 }
@@ -114,12 +115,12 @@ func calicoIPAM(installation decode.Free, podSubnet string) IPAM {
 	ipam := IPAM{Plugin: "Calico", Mode: mode}
 	listed := installation.Below("calicoNetwork", "ipPools")
 	if listed.V == nil {
-		ipam.Pools = poolsIn(podSubnet, "")
+		ipam.Pools = parseAddressPools(podSubnet, "")
 	}
 	for _, pool := range listed.Items() {
-		ipam.Pools = append(ipam.Pools, poolsIn(pool.Text("cidr"), scalar(pool, "blockSize"))...)
+		ipam.Pools = append(ipam.Pools, parseAddressPools(pool.Text("cidr"), scalarText(pool, "blockSize"))...)
 	}
-	return ipam.withCalicoBlocks()
+	return ipam.withDefaultCalicoBlockSizes()
 }
 
 // calicoNodeIPAM reads the variables of the DaemonSet calico-node in Calico's own manifest. It creates its pools only once.
@@ -135,18 +136,18 @@ func calicoNodeIPAM(daemonSet decode.Free, podSubnet string) IPAM {
 		ipam.Mode = "HostLocal"
 	}
 	ipam.Pools = slices.Concat(
-		poolsIn(cmp.Or(variables["CALICO_IPV4POOL_CIDR"], firstOf(podSubnet)), variables["CALICO_IPV4POOL_BLOCK_SIZE"]),
-		poolsIn(variables["CALICO_IPV6POOL_CIDR"], variables["CALICO_IPV6POOL_BLOCK_SIZE"]))
-	return ipam.withCalicoBlocks()
+		parseAddressPools(cmp.Or(variables["CALICO_IPV4POOL_CIDR"], firstListItem(podSubnet)), variables["CALICO_IPV4POOL_BLOCK_SIZE"]),
+		parseAddressPools(variables["CALICO_IPV6POOL_CIDR"], variables["CALICO_IPV6POOL_BLOCK_SIZE"]))
+	return ipam.withDefaultCalicoBlockSizes()
 }
 
-func (ipam IPAM) withCalicoBlocks() IPAM {
+func (ipam IPAM) withDefaultCalicoBlockSizes() IPAM {
 	for i, pool := range ipam.Pools {
-		usual := "26"
+		defaultValue := "26"
 		if pool.CIDR.Addr().Is6() {
-			usual = "122"
+			defaultValue = "122"
 		}
-		ipam.Pools[i].NodeBits = cmp.Or(pool.NodeBits, usual)
+		ipam.Pools[i].NodeBits = cmp.Or(pool.NodeBits, defaultValue)
 	}
 	return ipam
 }
@@ -156,15 +157,16 @@ func isRedacted(text string) bool {
 	return strings.ToLower(text) != text && strings.ToUpper(text) == text
 }
 
-// ipamRefusals returns a message if the IPAM mode changes, and one for each pool that is removed or resized.
-func ipamRefusals(before, now Immutable) (all []string) {
+// ipamChangeRefusals returns a message if the IPAM mode changes, and one for each pool that is removed or resized.
+func ipamChangeRefusals(before, now ImmutableConfig) (all []string) {
 	const keepPools = "restore the previous value: a running cluster can only get additional pools"
 	was, is := before.IPAM, now.IPAM
 	switch {
 	case was.Plugin == "" || was.Plugin != is.Plugin || isRedacted(was.Mode) || isRedacted(is.Mode):
 		return nil
 	case was.Mode != is.Mode:
-		return []string{refusal(was.Plugin+"'s IPAM mode", was.Mode, is.Mode, "its pods keep the IP addresses of the old mode", asItWas)}
+		return []string{formatRefusal(was.Plugin+"'s IPAM mode", was.Mode, is.Mode, "its pods keep the IP addresses of the old mode",
+			restoreValueAdvice)}
 	case slices.ContainsFunc(is.Pools, func(p AddressPool) bool { return !p.CIDR.IsValid() }):
 		return nil
 	}
@@ -178,10 +180,10 @@ func ipamRefusals(before, now Immutable) (all []string) {
 		switch {
 		case !old.CIDR.IsValid(), followsSubnet: // podSubnet has its own refusal
 		case i < 0:
-			all = append(all, refusal(was.Plugin+"'s pool", old.CIDR.String(), strings.Join(cidrs, ", "),
+			all = append(all, formatRefusal(was.Plugin+"'s pool", old.CIDR.String(), strings.Join(cidrs, ", "),
 				"its nodes keep their ranges of the old pool", keepPools))
 		case old.NodeBits != is.Pools[i].NodeBits && !isRedacted(old.NodeBits) && !isRedacted(is.Pools[i].NodeBits):
-			all = append(all, refusal("the size of a node's range in "+was.Plugin+"'s pool "+cidrs[i], "/"+old.NodeBits,
+			all = append(all, formatRefusal("the size of a node's range in "+was.Plugin+"'s pool "+cidrs[i], "/"+old.NodeBits,
 				"/"+is.Pools[i].NodeBits, "its nodes keep their ranges", keepPools))
 		}
 	}

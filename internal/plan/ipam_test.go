@@ -14,10 +14,10 @@ func TestIPAMInManifests(t *testing.T) {
 		calicoNode   = `{apiVersion: apps/v1, kind: DaemonSet, metadata: {name: calico-node},
   spec: {template: {spec: {containers: [{env: [%s]}]}}}}`
 	)
-	read := func(manifest, settings string) Immutable {
-		l := Immutable{PodSubnet: "10.244.0.0/16", CNI: []string{"plugin"}}
+	read := func(manifest, settings string) ImmutableConfig {
+		l := ImmutableConfig{PodSubnet: "10.244.0.0/16", CNI: []string{"plugin"}}
 		for _, o := range decode.Objects(fmt.Appendf(nil, manifest, settings)) {
-			l.addObject(decode.Free{V: o})
+			l.addCNIObject(decode.Free{V: o})
 		}
 		return l
 	}
@@ -36,7 +36,7 @@ func TestIPAMInManifests(t *testing.T) {
 		{calicoNode, "{name: CALICO_IPV4POOL_CIDR, value: 192.168.0.0/16}", "", true},
 		{calicoNode, "", "{name: CALICO_IPV4POOL_BLOCK_SIZE, value: '24'}", true},
 	} {
-		refusals := CNIRefusals(read(test.manifest, test.was), read(test.manifest, test.is))
+		refusals := CNIChangeRefusals(read(test.manifest, test.was), read(test.manifest, test.is))
 		if test.refused != (len(refusals) > 0) {
 			t.Errorf("from %q to %q: %q", test.was, test.is, refusals)
 		}

@@ -15,58 +15,58 @@ import (
 // keepNodeRestriction keeps the admission plugin that kubeadm enables.
 func keepNodeRestriction(args map[string]string) {
 	const flag, plugin = "enable-admission-plugins", "NodeRestriction"
-	if !mentions(args["disable-admission-plugins"], plugin) {
-		keepEntry(args, flag, plugin)
+	if !listHasEntry(args["disable-admission-plugins"], plugin) {
+		ensureFlagListEntry(args, flag, plugin)
 	} else if _, written := args[flag]; !written {
 		args[flag] = "" // the API server does not start with a plugin in both lists
 	}
 }
 
-// keepTokenControllers keeps the controllers of bootstrap tokens, which "*" does not include.
-func keepTokenControllers(args map[string]string) {
-	keepEntry(args, "controllers", "bootstrapsigner", "bootstrap-signer-controller")
-	keepEntry(args, "controllers", "tokencleaner", "token-cleaner-controller")
+// keepBootstrapTokenControllers keeps the controllers of bootstrap tokens, which "*" does not include.
+func keepBootstrapTokenControllers(args map[string]string) {
+	ensureFlagListEntry(args, "controllers", "bootstrapsigner", "bootstrap-signer-controller")
+	ensureFlagListEntry(args, "controllers", "tokencleaner", "token-cleaner-controller")
 }
 
-// keepCorruptionCheck keeps the feature gate with which etcd checks its data when it starts. etcd refuses the gate next
+// keepEtcdCorruptionCheck keeps the feature gate with which etcd checks its data when it starts. etcd refuses the gate next
 // to the older flag for the same check, which kubeadm writes for versions of etcd without feature gates.
-func (m *machine) keepCorruptionCheck(args map[string]string) {
+func (m *machine) keepEtcdCorruptionCheck(args map[string]string) {
 	if _, byFlag := args["experimental-initial-corrupt-check"]; !byFlag && m.version.HasFlag("etcd", "feature-gates") {
-		keepEntry(args, "feature-gates", "InitialCorruptCheck=true")
+		ensureFlagListEntry(args, "feature-gates", "InitialCorruptCheck=true")
 	}
 }
 
-// keepEntry adds an entry to the list of a flag that is written, unless the list mentions it by one of its names.
-func keepEntry(args map[string]string, flag, entry string, otherNames ...string) {
+// ensureFlagListEntry adds an entry to the list of a flag that is written, unless the list mentions it by one of its names.
+func ensureFlagListEntry(args map[string]string, flag, entry string, otherNames ...string) {
 	list, written := args[flag]
-	if written && !mentions(list, entryName(entry)) && !mentions(list, otherNames...) {
+	if written && !listHasEntry(list, listEntryName(entry)) && !listHasEntry(list, otherNames...) {
 		args[flag] = strings.TrimPrefix(strings.TrimSuffix(list, ",")+","+entry, ",")
 	}
 }
 
-// mentions reports whether a list with commas has an entry with one of the names.
-func mentions(list string, names ...string) bool {
-	return slices.ContainsFunc(strings.Split(list, ","), func(entry string) bool { return slices.Contains(names, entryName(entry)) })
+// listHasEntry reports whether a list with commas has an entry with one of the names.
+func listHasEntry(list string, names ...string) bool {
+	return slices.ContainsFunc(strings.Split(list, ","), func(entry string) bool { return slices.Contains(names, listEntryName(entry)) })
 }
 
-// entryName returns the NAME of NAME, -NAME, NAME=VALUE and NAME<VALUE.
-func entryName(entry string) string {
+// listEntryName returns the NAME of NAME, -NAME, NAME=VALUE and NAME<VALUE.
+func listEntryName(entry string) string {
 	if end := strings.IndexAny(entry, "=<"); end >= 0 {
 		entry = entry[:end]
 	}
 	return strings.Trim(entry, " -")
 }
 
-// defaultThresholds are the kubelet's own evictionHard. Source: pkg/kubelet/eviction/defaults_linux.go.
-var defaultThresholds = map[string]string{
+// defaultEvictionThresholds are the kubelet's own evictionHard. Source: pkg/kubelet/eviction/defaults_linux.go.
+var defaultEvictionThresholds = map[string]string{
 	"memory.available": "100Mi",
 	"nodefs.available": "10%", "nodefs.inodesFree": "5%",
 	"imagefs.available": "15%", "imagefs.inodesFree": "5%",
 }
 
-// keptThresholds returns the default thresholds that all of these machines keep.
-func (s *shared) keptThresholds(targets ...spec.Target) map[string]string {
-	kept := maps.Clone(defaultThresholds)
+// applicableEvictionDefaults returns the default thresholds that all of these machines keep.
+func (s *shared) applicableEvictionDefaults(targets ...spec.Target) map[string]string {
+	kept := maps.Clone(defaultEvictionThresholds)
 	for _, t := range targets {
 		if s.Cluster.KubeletSetting(t, "mergeDefaultEvictionSettings").V == false {
 			return nil
@@ -79,14 +79,14 @@ func (s *shared) keptThresholds(targets ...spec.Target) map[string]string {
 	return kept
 }
 
-// missingThresholds returns a patch with the thresholds that a KubeletConfiguration would lose on these machines.
-func (s *shared) missingThresholds(config any, targets ...spec.Target) object {
+// missingEvictionThresholds returns a patch with the thresholds that a KubeletConfiguration would lose on these machines.
+func (s *shared) missingEvictionThresholds(config any, targets ...spec.Target) object {
 	written, _ := decode.Inside(config, "evictionHard").(object)
 	if len(written) == 0 {
 		return nil
 	}
 	missing := object{}
-	for signal, threshold := range s.keptThresholds(targets...) {
+	for signal, threshold := range s.applicableEvictionDefaults(targets...) {
 		if written[signal] == nil {
 			missing[signal] = threshold
 		}
@@ -97,14 +97,14 @@ func (s *shared) missingThresholds(config any, targets ...spec.Target) object {
 	return object{"evictionHard": missing}
 }
 
-// keepThresholds completes the kubelet's flag. An empty one switches all thresholds off.
-func (m *machine) keepThresholds(args map[string]string) {
+// keepEvictionThresholds completes the kubelet's flag. An empty one switches all thresholds off.
+func (m *machine) keepEvictionThresholds(args map[string]string) {
 	const flag = "eviction-hard"
 	if args[flag] == "" {
 		return
 	}
-	kept := m.keptThresholds(m.Target)
+	kept := m.applicableEvictionDefaults(m.Target)
 	for _, signal := range slices.Sorted(maps.Keys(kept)) {
-		keepEntry(args, flag, signal+"<"+kept[signal])
+		ensureFlagListEntry(args, flag, signal+"<"+kept[signal])
 	}
 }

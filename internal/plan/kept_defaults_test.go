@@ -79,12 +79,12 @@ func planeWithSettings(t *testing.T, settings string) Machine {
 func plannedFlag(t *testing.T, m Machine, block, flag string) string {
 	t.Helper()
 	objects := objectsOf(t, m, InitFile)
-	args := itemsAt(objects["ClusterConfiguration"], block, "extraArgs")
+	args := nestedList(objects["ClusterConfiguration"], block, "extraArgs")
 	switch block {
 	case "etcd":
-		args = itemsAt(objects["ClusterConfiguration"], "etcd", "local", "extraArgs")
+		args = nestedList(objects["ClusterConfiguration"], "etcd", "local", "extraArgs")
 	case "kubelet":
-		args = itemsAt(objects["InitConfiguration"], "nodeRegistration", "kubeletExtraArgs")
+		args = nestedList(objects["InitConfiguration"], "nodeRegistration", "kubeletExtraArgs")
 	}
 	for _, arg := range args {
 		if decode.Inside(arg, "name") == flag {
@@ -99,7 +99,7 @@ func plannedKubelet(t *testing.T, m Machine, field string) string {
 	t.Helper()
 	var config any = objectsOf(t, m, InitFile)["KubeletConfiguration"]
 	for _, f := range m.Config.Files {
-		if f.Path == ownPatches+"/"+kubeletPatch {
+		if f.Path == ownPatches+"/"+kubeletPatchFile {
 			var patch object
 			if err := yaml.Unmarshal(f.Contents, &patch); err != nil {
 				t.Fatal(err)

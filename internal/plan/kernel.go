@@ -33,7 +33,7 @@ func (m *machine) planKernel() {
 		}
 	}
 	// kube-proxy sets up connection tracking when it starts, and fails if the kernel has none. The script for ipvs loads it.
-	if !m.withoutProxyProgram() && !m.usesIPVS() {
+	if !m.isKubeProxyDisabled() && !m.usesIPVS() {
 		add("nf_conntrack")
 	}
 	m.addText(modulesFile, strings.Join(modules, "\n")+"\n", m.System.Modules.At)
@@ -52,7 +52,7 @@ func (m *machine) neededModules() []string {
 	case m.Cluster.Spec.Kubernetes.Proxy.Mode.V == "nftables":
 		needed = append(needed, "nf_tables")
 	}
-	if m.loadsTable() {
+	if m.needsNftablesTable() {
 		needed = append(needed, "nf_tables")
 	}
 	tunnels := map[string]string{"8472/udp": "vxlan", "4789/udp": "vxlan", "6081/udp": "geneve", "51820/udp": "wireguard",

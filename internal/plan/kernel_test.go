@@ -96,7 +96,7 @@ func TestKernelWithoutIPv6(t *testing.T) {
 func TestArgumentsComeLast(t *testing.T) {
 	machines, _ := planned(t, small+"  system: {kernelArguments: [transparent_hugepage=never]}\n")
 	folder := t.TempDir()
-	files := map[string]string{filepath.Base(grubArguments): fileOf(machines[0], grubArguments)}
+	files := map[string]string{filepath.Base(grubDropInFile): fileOf(machines[0], grubDropInFile)}
 	for _, name := range []string{"50-cloudimg-settings.cfg", "99-vendor.cfg", "hetzner.cfg", "kdump-tools.cfg", "xen.cfg"} {
 		files[name] = "GRUB_CMDLINE_LINUX_DEFAULT=console=ttyS0\n"
 	}

@@ -44,7 +44,7 @@ func (m *machine) planKubeadm() {
 	if m.IsControlPlane() {
 		init = InitFile
 		documents := []object{m.initConfiguration(), m.clusterConfiguration(), m.kubelet}
-		if !m.withoutProxyProgram() {
+		if !m.isKubeProxyDisabled() {
 			documents = append(documents, m.proxyConfiguration())
 		} else if !m.version.SkipsPhasesInConfig() && m.Restore == nil { // planRestore skips more
 			m.conf.setList("INIT_FLAGS", []string{"--skip-phases=" + proxyPhase})
@@ -65,10 +65,10 @@ func (m *machine) addDocument(path string, objects ...object) {
 	var all []any
 	for _, o := range objects {
 		kind := o["kind"].(string)
-		patched, own := m.patched(m.withEmulation(o))
-		patched = m.withRestore(m.withMounts(m.withPatchFolder(patched, kind), kind), kind)
+		patched, own := m.patched(m.withEmulationSettings(o))
+		patched = m.withRestoreSettings(m.withExtraVolumes(m.withKubeadmPatchDir(patched, kind), kind), kind)
 		if kind != "KubeletConfiguration" { // planKubeletConfig has all of that
-			m.noteDocument(readerOf(kind), path, patched, own)
+			m.recordComponentConfig(readerOf(kind), path, patched, own)
 		}
 		all = append(all, patched)
 	}
@@ -107,7 +107,7 @@ func (m *machine) initConfiguration() object {
 	o["bootstrapTokens"] = []any{object{"ttl": k.BootstrapToken.TTL.V.String(), "description": templates.InitTokenDescription}}
 	o["nodeRegistration"] = m.nodeRegistration()
 	o["localAPIEndpoint"] = m.localAPIEndpoint()
-	if m.withoutProxyProgram() && m.version.SkipsPhasesInConfig() && !m.version.ProxyInConfig() {
+	if m.isKubeProxyDisabled() && m.version.SkipsPhasesInConfig() && !m.version.ProxyInConfig() {
 		o["skipPhases"] = []any{proxyPhase}
 	}
 	m.setDryRun(o)
@@ -172,7 +172,7 @@ func (m *machine) nodeRegistration() object {
 	for _, e := range kubelet.ExtraArgs.Entries {
 		args[e.Key] = e.Value.V
 	}
-	m.keepThresholds(args)
+	m.keepEvictionThresholds(args)
 	if len(args) > 0 {
 		o["kubeletExtraArgs"] = m.args(args)
 	}
@@ -260,7 +260,7 @@ func (m *machine) clusterConfiguration() object {
 	o["clusterName"] = k.ClusterName.V
 	o["controlPlaneEndpoint"] = k.ControlPlaneEndpoint.V
 	o["certificatesDir"] = k.CertificatesDir.V
-	if m.withoutProxyProgram() && m.version.ProxyInConfig() {
+	if m.isKubeProxyDisabled() && m.version.ProxyInConfig() {
 		o["proxy"] = object{"disabled": true}
 	}
 	if k.ImageRepository.Set {
@@ -286,20 +286,20 @@ func (m *machine) clusterConfiguration() object {
 		api["certSANs"] = sans
 	}
 	etcdArgs := argsOf(k.Etcd.ExtraArgs)
-	m.keepCorruptionCheck(etcdArgs)
+	m.keepEtcdCorruptionCheck(etcdArgs)
 	etcd := m.component(etcdArgs)
 	etcd["dataDir"] = "/var/lib/etcd"
 	o["etcd"] = object{"local": etcd}
 	setUnlessEmpty(o, "apiServer", api)
 	managerArgs := argsOf(k.ControllerManager.ExtraArgs)
 	maps.Copy(managerArgs, m.controllerManagerArgs)
-	keepTokenControllers(managerArgs)
+	keepBootstrapTokenControllers(managerArgs)
 	m.raiseBurst(managerArgs)
-	m.lengthenLeases(managerArgs)
-	m.lengthenGracePeriod(managerArgs)
+	m.extendLeaderElectionLeases(managerArgs)
+	m.extendNodeMonitorGracePeriod(managerArgs)
 	setUnlessEmpty(o, "controllerManager", m.component(managerArgs))
 	schedulerArgs := argsOf(k.Scheduler.ExtraArgs)
-	m.lengthenLeases(schedulerArgs)
+	m.extendLeaderElectionLeases(schedulerArgs)
 	setUnlessEmpty(o, "scheduler", m.component(schedulerArgs))
 	return o
 }

@@ -6,11 +6,11 @@ import (
 	"muster/internal/decode"
 )
 
-// AddonsOfKubeadm returns the keys of a ClusterConfiguration, dns and proxy, whose add-on neither it nor the skipPhases
+// EnabledKubeadmAddons returns the keys of a ClusterConfiguration, dns and proxy, whose add-on neither it nor the skipPhases
 // of kubeadm init switch off. Source: manageSkippedAddons in cmd/kubeadm/app/cmd/init.go of 1.35.12.
-func AddonsOfKubeadm(cluster any, skipPhases []any) (keys []string) {
+func EnabledKubeadmAddons(cluster any, skipPhases []any) (keys []string) {
 	for _, addon := range []struct{ key, phase string }{{"dns", "addon/coredns"}, {"proxy", proxyPhase}} {
-		skipped := slices.Contains(skipPhases, any(addonPhase)) || slices.Contains(skipPhases, any(addon.phase))
+		skipped := slices.Contains(skipPhases, any(kubeadmAddonPhase)) || slices.Contains(skipPhases, any(addon.phase))
 		if !skipped && decode.Inside(cluster, addon.key, "disabled") != true {
 			keys = append(keys, addon.key)
 		}

@@ -259,7 +259,7 @@ func TestKubeletConfig(t *testing.T) {
 			}
 			whole := ""
 			if want[name] != "" {
-				whole = folder + "/" + kubeletPatch + "\n" + want[name]
+				whole = folder + "/" + kubeletPatchFile + "\n" + want[name]
 			}
 			if got != whole {
 				t.Errorf("%s: %s has %q, want %q", version, name, got, whole)
@@ -270,7 +270,7 @@ func TestKubeletConfig(t *testing.T) {
 			}
 			merges := slices.ContainsFunc(m.Config.Units, func(u node.Unit) bool {
 				return u.Name == "kubelet.service" && len(u.DropIns) == 1 &&
-					strings.Contains(u.DropIns[0].Contents, folder+"/"+kubeletPatch)
+					strings.Contains(u.DropIns[0].Contents, folder+"/"+kubeletPatchFile)
 			})
 			if merges != (!byKubeadm && whole != "") {
 				t.Errorf("%s: the unit of %s merges the configuration: %t", version, name, merges)

@@ -13,26 +13,26 @@ import (
 	"muster/templates"
 )
 
-// kubeletPatch is the file name by which kubeadm finds a merge patch of KubeletConfiguration.
-const kubeletPatch = "kubeletconfiguration+merge.yaml"
+// kubeletPatchFile is the file name by which kubeadm finds a merge patch of KubeletConfiguration.
+const kubeletPatchFile = "kubeletconfiguration+merge.yaml"
 
-// planSharedKubelet makes the KubeletConfiguration of the cluster.
-func (s *shared) planSharedKubelet() {
+// planSharedKubeletConfig makes the KubeletConfiguration of the cluster.
+func (s *shared) planSharedKubeletConfig() {
 	s.kubelet = object{"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration", "cgroupDriver": "systemd"}
 	if slices.ContainsFunc(s.targets, func(t spec.Target) bool { return t.System.Swap.V == "keep" }) {
 		s.kubelet["failSwapOn"] = false
 	}
 	patch, _ := s.Cluster.Spec.Kubernetes.Patches.Get("KubeletConfiguration")
-	maps.Copy(s.kubelet, s.missingThresholds(patch.V, s.targets...))
+	maps.Copy(s.kubelet, s.missingEvictionThresholds(patch.V, s.targets...))
 	maps.Copy(s.kubelet, s.Cluster.HardenedKubeletConfig())
 }
 
-// kubeletFields returns the machine's own fields of KubeletConfiguration: kubelet.config, and the eviction thresholds that
+// kubeletConfigOverrides returns the machine's own fields of KubeletConfiguration: kubelet.config, and the eviction thresholds that
 // it would lose.
-func (m *machine) kubeletFields() object {
+func (m *machine) kubeletConfigOverrides() object {
 	shared, _ := m.patched(m.kubelet)
 	own := m.Kubernetes.Kubelet.ConfigFields()
-	missing := m.missingThresholds(decode.Patch(shared, own), m.Target)
+	missing := m.missingEvictionThresholds(decode.Patch(shared, own), m.Target)
 	return decode.Patch(own, missing).(object)
 }
 
@@ -41,49 +41,49 @@ func (m *machine) kubeletFields() object {
 func (m *machine) planKubeletConfig() {
 	config := m.Kubernetes.Kubelet
 	shared, patch := m.patched(m.kubelet)
-	fields := m.kubeletFields()
-	m.noteDocument("kubelet", "/var/lib/kubelet/config.yaml", decode.Patch(shared, fields), patch, config.Config)
+	fields := m.kubeletConfigOverrides()
+	m.recordComponentConfig("kubelet", "/var/lib/kubelet/config.yaml", decode.Patch(shared, fields), patch, config.Config)
 	if len(fields) == 0 {
 		return
 	}
 	text, err := yamltext.MarshalQuoted(fields)
 	if err != nil {
-		m.problems.Errorf(config.Config.At, "", "%s cannot be written: %v", kubeletPatch, err)
+		m.problems.Errorf(config.Config.At, "", "%s cannot be written: %v", kubeletPatchFile, err)
 		return
 	}
-	folders := []string{m.patchFolder("JoinConfiguration")}
+	dirs := []string{m.kubeadmPatchDir("JoinConfiguration")}
 	if m.IsControlPlane() {
-		folders = append(folders, m.patchFolder("InitConfiguration"))
+		dirs = append(dirs, m.kubeadmPatchDir("InitConfiguration"))
 	}
 	if !m.version.PatchesKubelet() {
-		folders = []string{ownPatches}
+		dirs = []string{ownPatches}
 		script := path.Join(m.profile.Paths.Scripts.V, "kubelet-config.sh")
 		m.addFile(node.File{Path: script, Mode: 0o755, Contents: templates.KubeletConfig(), Template: "scripts/kubelet-config.sh",
 			At: config.Config.At})
 		m.addUnit(node.Unit{Name: "kubelet.service", At: config.Config.At, DropIns: []node.DropIn{{Name: "20-muster-config.conf",
-			Contents: "[Service]\nExecStartPre=/bin/bash " + script + " " + path.Join(ownPatches, kubeletPatch) + "\n"}}})
+			Contents: "[Service]\nExecStartPre=/bin/bash " + script + " " + path.Join(ownPatches, kubeletPatchFile) + "\n"}}})
 	}
-	for _, folder := range slices.Compact(folders) {
-		m.addText(path.Join(folder, kubeletPatch), string(text), config.Config.At)
+	for _, dir := range slices.Compact(dirs) {
+		m.addText(path.Join(dir, kubeletPatchFile), string(text), config.Config.At)
 	}
 }
 
-// patchFolder returns the folder in which kubeadm looks for patches when it reads one of its documents: the one that
+// kubeadmPatchDir returns the folder in which kubeadm looks for patches when it reads one of its documents: the one that
 // the spec names, or muster's own.
-func (m *machine) patchFolder(kind string) string {
+func (m *machine) kubeadmPatchDir(kind string) string {
 	patch, _ := m.Kubernetes.Patches.Get(kind)
 	document, _ := decode.Patch(nil, patch.V).(object)
 	patches, _ := document["patches"].(object)
-	folder, _ := patches["directory"].(string)
-	return cmp.Or(folder, ownPatches)
+	dir, _ := patches["directory"].(string)
+	return cmp.Or(dir, ownPatches)
 }
 
-// withPatchFolder adds the folder with Muster's own patches to a document of kubeadm.
-func (m *machine) withPatchFolder(document any, kind string) any {
-	ofKubelet := m.version.PatchesKubelet() && len(m.kubeletFields()) > 0
-	hasPatches := ofKubelet || m.exemptsControlPlane() || m.patchesForEmulation()
+// withKubeadmPatchDir adds the folder with Muster's own patches to a document of kubeadm.
+func (m *machine) withKubeadmPatchDir(document any, kind string) any {
+	ofKubelet := m.version.PatchesKubelet() && len(m.kubeletConfigOverrides()) > 0
+	hasPatches := ofKubelet || m.needsUnconfinedStaticPods() || m.needsEmulationPatches()
 	if (kind != "InitConfiguration" && kind != "JoinConfiguration") || !hasPatches {
 		return document
 	}
-	return decode.Patch(document, object{"patches": object{"directory": m.patchFolder(kind)}})
+	return decode.Patch(document, object{"patches": object{"directory": m.kubeadmPatchDir(kind)}})
 }

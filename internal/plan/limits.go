@@ -7,21 +7,21 @@ import (
 	"muster/internal/node"
 )
 
-// openFiles is for the runtime's services, whose limit pods inherit. The unit of containerd 2 leaves it at 1,024, at which
+// openFilesLimitDropIn is for the runtime's services, whose limit pods inherit. The unit of containerd 2 leaves it at 1,024, at which
 // Envoy fails. Older units set no bound, and programs that close every possible file then hang. The name comes before
 // those of the user's drop-ins, so that these apply.
-var openFiles = node.DropIn{Name: "00-muster.conf", Contents: "[Service]\nLimitNOFILE=1048576\n"}
+var openFilesLimitDropIn = node.DropIn{Name: "00-muster.conf", Contents: "[Service]\nLimitNOFILE=1048576\n"}
 
-// planOpenFiles sets the limit of open files, except for a unit that the spec or the profile has with its own.
-func (m *machine) planOpenFiles() {
-	taken := func(d node.DropIn) bool { return d.Name == openFiles.Name }
+// planOpenFilesLimit sets the limit of open files, except for a unit that the spec or the profile has with its own.
+func (m *machine) planOpenFilesLimit() {
+	taken := func(d node.DropIn) bool { return d.Name == openFilesLimitDropIn.Name }
 	for _, service := range m.runtime.services() {
 		var known node.Unit
 		if i := slices.IndexFunc(m.config.Units, func(u node.Unit) bool { return u.Name == service }); i >= 0 {
 			known = m.config.Units[i]
 		}
 		if !known.Mask && !strings.Contains(known.Contents, "LimitNOFILE=") && !slices.ContainsFunc(known.DropIns, taken) {
-			m.addUnit(node.Unit{Name: service, DropIns: []node.DropIn{openFiles}, At: known.At})
+			m.addUnit(node.Unit{Name: service, DropIns: []node.DropIn{openFilesLimitDropIn}, At: known.At})
 		}
 	}
 }

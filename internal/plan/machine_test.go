@@ -80,7 +80,7 @@ func TestUncheckedMirrors(t *testing.T) {
 			t.Errorf("%v: containerd does not check the mirror: %v", c, got)
 		}
 		machines, _ = planned(t, strings.Replace(small, "debian12-containerd", "debian12-crio", 1)+"  crio: {"+settings)
-		_, mirror, _ := strings.Cut(fileOf(machines[0], crioRegistries), "[[registry.mirror]]")
+		_, mirror, _ := strings.Cut(fileOf(machines[0], crioRegistriesFile), "[[registry.mirror]]")
 		mirror, _, _ = strings.Cut(mirror, "[[registry]]")
 		if got := strings.Contains(mirror, "insecure = true"); got != c.want {
 			t.Errorf("%v: CRI-O does not check the mirror: %v\n%s", c, got, mirror)

@@ -23,7 +23,7 @@ func (m *machine) planMissingNICs(ethernets []node.Ethernet) {
 	}
 	m.conf.setList("NICS", nics)
 	script := path.Join(m.profile.Paths.Scripts.V, path.Base(templates.MissingNICsTemplate))
-	m.addFile(node.File{Path: script, Mode: 0o755, Contents: templates.MissingNICs(), Template: templates.MissingNICsTemplate})
+	m.addFile(node.File{Path: script, Mode: 0o755, Contents: templates.MissingNICsScript(), Template: templates.MissingNICsTemplate})
 	m.addUnit(node.Unit{Name: "muster-nics.service", Enabled: new(true),
 		Contents: "[Unit]\nDescription=Muster: report missing NICs\nConditionPathExists=!" + templates.SetUp + "\n\n" +
 			"[Service]\nExecStart=/bin/bash " + script + "\n\n[Install]\nWantedBy=multi-user.target\n"})

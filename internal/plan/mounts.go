@@ -9,9 +9,9 @@ import (
 	"muster/internal/spec"
 )
 
-// withMounts adds to ClusterConfiguration what the flags of control plane programs need mounted into their containers. The
+// withExtraVolumes adds to ClusterConfiguration what the flags of control plane programs need mounted into their containers. The
 // spec's own volumes stay.
-func (m *machine) withMounts(document any, kind string) any {
+func (m *machine) withExtraVolumes(document any, kind string) any {
 	if kind != "ClusterConfiguration" {
 		return document
 	}
@@ -20,7 +20,8 @@ func (m *machine) withMounts(document any, kind string) any {
 		volumes, _ := own.([]any)
 		volumes = slices.Clone(volumes)
 		for _, mount := range mounts {
-			volume := object{"name": volumeName(mount, volumes), "hostPath": mount.Path, "mountPath": mount.Path, "pathType": mount.Type}
+			volume := object{"name": uniqueVolumeName(mount, volumes), "hostPath": mount.Path, "mountPath": mount.Path,
+				"pathType": mount.Type}
 			if mount.ReadOnly {
 				volume["readOnly"] = true
 			}
@@ -31,8 +32,8 @@ func (m *machine) withMounts(document any, kind string) any {
 	return document
 }
 
-// volumeName returns a name that no other volume has. kubeadm itself has a volume "kubeconfig", which is also a flag.
-func volumeName(mount spec.Mount, volumes []any) string {
+// uniqueVolumeName returns a name that no other volume has. kubeadm itself has a volume "kubeconfig", which is also a flag.
+func uniqueVolumeName(mount spec.Mount, volumes []any) string {
 	name := "muster-" + mount.Flag
 	for i := 2; ; i++ {
 		if !slices.ContainsFunc(volumes, func(known any) bool { v := decode.Inside(known, "name"); return v == name }) {
@@ -42,9 +43,9 @@ func volumeName(mount spec.Mount, volumes []any) string {
 	}
 }
 
-// planMountedFolders makes the folders into which control plane programs write. The kubelet would make them too, but everybody
+// planHostPathDirs makes the folders into which control plane programs write. The kubelet would make them too, but everybody
 // could read them then.
-func (m *machine) planMountedFolders() {
+func (m *machine) planHostPathDirs() {
 	if !m.IsControlPlane() {
 		return
 	}

@@ -8,18 +8,18 @@ import (
 	"muster/internal/node"
 )
 
-// placeNameservers moves the nameservers away from the node's own link if that link may have no route to them.
+// assignNameserversToLink moves the nameservers away from the node's own link if that link may have no route to them.
 // systemd-resolved sends a link's queries only through that link. If the spec does not determine one link for all
 // nameservers, they become global ones, for which the routing table decides. Listing them on several links would give
 // pods each nameserver several times.
-func (m *machine) placeNameservers(network *node.Network, own *node.Link) {
+func (m *machine) assignNameserversToLink(network *node.Network, own *node.Link) {
 	if m.profile.NetworkManager() { // these systems have a plain resolv.conf, which has no links
 		return
 	}
 	links := slices.DeleteFunc(network.Links(), func(l *node.Link) bool { return !l.DHCP4 && len(l.Addresses) == 0 })
 	var through []*node.Link
 	for _, server := range own.Nameservers {
-		candidates := linksToward(server, links)
+		candidates := candidateLinksTo(server, links)
 		if server.Is6() && server.IsLinkLocalUnicast() {
 			candidates = []*node.Link{own}
 		}
@@ -42,24 +42,24 @@ func (m *machine) placeNameservers(network *node.Network, own *node.Link) {
 	own.Search = nil
 }
 
-// linksToward returns the links through which the machine may route packets to an address. Subnets and routes from
+// candidateLinksTo returns the links through which the machine may route packets to an address. Subnets and routes from
 // DHCP and from IPv6 routers are unknown here, so only a static subnet rules them out.
-func linksToward(address netip.Addr, links []*node.Link) []*node.Link {
+func candidateLinksTo(address netip.Addr, links []*node.Link) []*node.Link {
 	longest := -1
 	for _, l := range links {
-		longest = max(longest, longestRoute(l, address))
+		longest = max(longest, longestRoutePrefix(l, address))
 	}
 	inSubnet := func(l *node.Link) bool { return longest >= 0 && longestPrefix(l.Addresses, address) == longest }
 	isLocal := slices.ContainsFunc(links, inSubnet)
 	return slices.DeleteFunc(slices.Clone(links), func(l *node.Link) bool {
 		learnsRoutes := (address.Is4() && l.DHCP4) || (address.Is6() && !l.Gateway6.IsValid())
-		hasBestRoute := longest >= 0 && longestRoute(l, address) == longest
+		hasBestRoute := longest >= 0 && longestRoutePrefix(l, address) == longest
 		return !hasBestRoute && (isLocal || !learnsRoutes)
 	})
 }
 
-// longestRoute returns the prefix length of a link's most specific static route to an address, or -1.
-func longestRoute(l *node.Link, address netip.Addr) int {
+// longestRoutePrefix returns the prefix length of a link's most specific static route to an address, or -1.
+func longestRoutePrefix(l *node.Link, address netip.Addr) int {
 	prefixes := slices.Clone(l.Addresses)
 	for _, r := range l.Routes {
 		prefixes = append(prefixes, r.To)

@@ -9,13 +9,14 @@ import (
 // namespacesFile is the manifest with the namespaces of the pod network.
 const namespacesFile = "namespaces.yaml"
 
-// addNamespaces writes a manifest that allows privileged pods in some namespaces, and returns its path. Pod networks and
+// addPrivilegedNamespaces writes a manifest that allows privileged pods in some namespaces, and returns its path. Pod networks and
 // kube-proxy need such pods, and the cluster may forbid them everywhere else, with a configuration of the admission plugin
 // PodSecurity. Helm would make a namespace without this label.
-func (m *machine) addNamespaces(names ...string) string {
+func (m *machine) addPrivilegedNamespaces(names ...string) string {
 	var all []any
 	for _, name := range names {
-		all = append(all, object{"apiVersion": "v1", "kind": "Namespace", "metadata": object{"name": name, "labels": privileged()}})
+		all = append(all, object{"apiVersion": "v1", "kind": "Namespace",
+			"metadata": object{"name": name, "labels": privilegedPodSecurityLabel()}})
 	}
 	text, err := yamltext.Marshal(all...)
 	if err != nil {
@@ -24,11 +25,13 @@ func (m *machine) addNamespaces(names ...string) string {
 	return m.addManifest(node.File{Path: namespacesFile, Mode: 0o644, Contents: text, At: m.Cluster.Spec.CNI.At})
 }
 
-// privileged returns the label of a namespace whose pods may do everything.
-func privileged() object { return object{"pod-security.kubernetes.io/enforce": "privileged"} }
+// privilegedPodSecurityLabel returns the label of a namespace whose pods may do everything.
+func privilegedPodSecurityLabel() object {
+	return object{"pod-security.kubernetes.io/enforce": "privileged"}
+}
 
-// limitsPods reports whether the spec configures what pods may do in the whole cluster.
-func limitsPods(c *spec.Cluster) bool {
+// hasAdmissionConfig reports whether the spec configures what pods may do in the whole cluster.
+func hasAdmissionConfig(c *spec.Cluster) bool {
 	_, configured := c.Spec.Kubernetes.APIServer.ExtraArgs.Get("admission-control-config-file")
 	return configured
 }

@@ -35,8 +35,8 @@ func (m *machine) planNetwork() {
 		placed := ownLink(network, link.Name)
 		placed.Addresses = append(placed.Addresses, own)
 	}
-	m.placeNameservers(network, ownLink(network, link.Name))
-	waitForNoRouter(network)
+	m.assignNameserversToLink(network, ownLink(network, link.Name))
+	skipRouterAdvertisementWait(network)
 	m.planNetworkd(network)
 	m.planNetworkManager(network)
 	m.planNICNames(network.Ethernets)

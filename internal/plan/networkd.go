@@ -24,22 +24,23 @@ func (m *machine) planNetworkd(network *node.Network) {
 	}
 	written := false
 	for i := range network.Ethernets {
-		card := &network.Ethernets[i]
-		routes := len(card.Routes)
-		if card.Gateway.IsValid() {
+		nic := &network.Ethernets[i]
+		routes := len(nic.Routes)
+		if nic.Gateway.IsValid() {
 			routes++
 		}
-		if len(card.Addresses) < 2 && routes < 2 {
-			if card.WithoutCarrier { // for all starts but the first: cloud-init writes this file when the network is online
-				m.addText("/etc/systemd/network/10-cloud-init-"+card.Name+".network.d/muster.conf", "[Network]\n"+withoutCarrier, card.At)
+		if len(nic.Addresses) < 2 && routes < 2 {
+			if nic.WithoutCarrier { // for all starts but the first: cloud-init writes this file when the network is online
+				m.addText("/etc/systemd/network/10-cloud-init-"+nic.Name+".network.d/muster.conf",
+					"[Network]\n"+configureWithoutCarrierLine, nic.At)
 			}
 			continue
 		}
-		m.addText("/etc/systemd/network/05-muster-"+card.Name+".network", networkdFile(*card), card.At)
-		card.Addresses = card.Addresses[:min(1, len(card.Addresses))]
-		card.Routes = defaultRoute(card.Link)
+		m.addText("/etc/systemd/network/05-muster-"+nic.Name+".network", networkdFile(*nic), nic.At)
+		nic.Addresses = nic.Addresses[:min(1, len(nic.Addresses))]
+		nic.Routes = defaultRoute(nic.Link)
 		written = true
-		card.Gateway6 = netip.Addr{} // its address is not the first
+		nic.Gateway6 = netip.Addr{} // its address is not the first
 	}
 	if written {
 		m.addUnit(node.Unit{Name: "muster-modules.service", DropIns: []node.DropIn{{Name: "10-muster-network.conf",
@@ -47,8 +48,8 @@ func (m *machine) planNetworkd(network *node.Network) {
 	}
 }
 
-// withoutCarrier is networkd's line for node.Link.WithoutCarrier.
-const withoutCarrier = "ConfigureWithoutCarrier=yes\n"
+// configureWithoutCarrierLine is networkd's line for node.Link.WithoutCarrier.
+const configureWithoutCarrierLine = "ConfigureWithoutCarrier=yes\n"
 
 // defaultRoute returns the route of an interface for all other networks, if it has one and no gateway.
 func defaultRoute(l node.Link) []node.Route {
@@ -61,38 +62,38 @@ func defaultRoute(l node.Link) []node.Route {
 }
 
 // networkdFile returns the .network file of a card. The card has its name already: see planNICNames.
-func networkdFile(card node.Ethernet) string {
+func networkdFile(nic node.Ethernet) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "[Match]\nName=%s\n", card.Name)
-	if card.MTU != 0 {
-		fmt.Fprintf(&b, "\n[Link]\nMTUBytes=%d\n", card.MTU)
+	fmt.Fprintf(&b, "[Match]\nName=%s\n", nic.Name)
+	if nic.MTU != 0 {
+		fmt.Fprintf(&b, "\n[Link]\nMTUBytes=%d\n", nic.MTU)
 	}
 	b.WriteString("\n[Network]\n")
-	if card.DHCP4 {
+	if nic.DHCP4 {
 		b.WriteString("DHCP=ipv4\n")
 	}
-	for _, address := range card.Addresses {
+	for _, address := range nic.Addresses {
 		fmt.Fprintf(&b, "Address=%s\n", address)
 	}
-	if card.Gateway.IsValid() {
-		fmt.Fprintf(&b, "Gateway=%s\n", card.Gateway)
+	if nic.Gateway.IsValid() {
+		fmt.Fprintf(&b, "Gateway=%s\n", nic.Gateway)
 	}
-	if card.Gateway6.IsValid() {
-		fmt.Fprintf(&b, "Gateway=%s\nIPv6AcceptRA=no\n", card.Gateway6)
+	if nic.Gateway6.IsValid() {
+		fmt.Fprintf(&b, "Gateway=%s\nIPv6AcceptRA=no\n", nic.Gateway6)
 	}
-	if card.WithoutCarrier {
-		b.WriteString(withoutCarrier)
+	if nic.WithoutCarrier {
+		b.WriteString(configureWithoutCarrierLine)
 	}
-	for _, server := range card.Nameservers {
+	for _, server := range nic.Nameservers {
 		fmt.Fprintf(&b, "DNS=%s\n", server)
 	}
-	if len(card.Search) > 0 {
-		fmt.Fprintf(&b, "Domains=%s\n", strings.Join(card.Search, " "))
+	if len(nic.Search) > 0 {
+		fmt.Fprintf(&b, "Domains=%s\n", strings.Join(nic.Search, " "))
 	}
-	if card.DHCPMetric != 0 {
-		fmt.Fprintf(&b, "\n[DHCPv4]\nRouteMetric=%d\n", card.DHCPMetric)
+	if nic.DHCPMetric != 0 {
+		fmt.Fprintf(&b, "\n[DHCPv4]\nRouteMetric=%d\n", nic.DHCPMetric)
 	}
-	for _, r := range card.Routes {
+	for _, r := range nic.Routes {
 		fmt.Fprintf(&b, "\n[Route]\nDestination=%s\nGateway=%s\n", r.To, r.Via)
 		if r.Metric != 0 {
 			fmt.Fprintf(&b, "Metric=%d\n", r.Metric)

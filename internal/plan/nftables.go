@@ -9,12 +9,12 @@ import (
 	"muster/internal/node"
 )
 
-// firewallFile has muster's table for nftables. The step prepare/firewall-table names it too.
-const firewallFile = etcFolder + "/firewall.nft"
+// nftablesFile has muster's table for nftables. The step prepare/firewall-table names it too.
+const nftablesFile = etcFolder + "/firewall.nft"
 
-// forEnvoy matches the packets that Cilium redirects to its proxy, for Ingress, the Gateway API and layer 7 policies.
+// envoyMarkMatch matches the packets that Cilium redirects to its proxy, for Ingress, the Gateway API and layer 7 policies.
 // They keep their destination, and are not tracked. Source: MARK_MAGIC_TO_PROXY in bpf/lib/common.h of Cilium 1.20.
-const forEnvoy = "meta mark & 0xf00 == 0x200"
+const envoyMarkMatch = "meta mark & 0xf00 == 0x200"
 
 // planNftables writes muster's table and the unit that loads it. It leaves all other tables alone, and does not filter
 // what the machine forwards: that is for kube-proxy and the pod network. The file's first two lines remove an earlier
@@ -26,14 +26,14 @@ func (m *machine) planNftables() {
 	}
 	b.WriteString("table inet muster\ndelete table inet muster\ntable inet muster {\n")
 	if len(m.System.FirewallFrom.Items) > 0 {
-		chain("prerouting", m.preroutingRules())
+		chain("prerouting", m.preroutingChainRules())
 	}
 	if m.firewallManager() == "nftables" {
-		chain("input", m.inputRules())
+		chain("input", m.inputChainRules())
 	}
 	b.WriteString("}\n")
 	at := m.System.Firewall.At
-	m.addText(firewallFile, b.String(), at)
+	m.addText(nftablesFile, b.String(), at)
 	// It starts before the network. nftables.service comes first, because its usual file removes all tables.
 	m.addUnit(node.Unit{Name: "muster-firewall.service", At: at, Contents: `[Unit]
 Description=Muster: let in only the cluster's ports
@@ -45,8 +45,8 @@ After=nftables.service
 [Service]
 Type=oneshot
 RemainAfterExit=yes
-ExecStart=/usr/sbin/nft -f ` + firewallFile + `
-ExecReload=/usr/sbin/nft -f ` + firewallFile + `
+ExecStart=/usr/sbin/nft -f ` + nftablesFile + `
+ExecReload=/usr/sbin/nft -f ` + nftablesFile + `
 ExecStop=-/usr/sbin/nft delete table inet muster
 
 [Install]
@@ -62,101 +62,102 @@ ExecStartPre=/bin/sh -c 'if systemctl is-failed --quiet muster-firewall; then ec
 `}}})
 }
 
-// inputRules drop what comes to the machine itself and is not among the openings. Port 546 is for DHCPv6. A packet
+// inputChainRules drop what comes to the machine itself and is not among the openings. Port 546 is for DHCPv6. A packet
 // whose destination was changed is for a service whose pod has hostNetwork.
-func (m *machine) inputRules() []string {
-	o, priority := m.openings(), 10
+func (m *machine) inputChainRules() []string {
+	o, priority := m.firewallAllowList(), 10
 	if m.usesIPVS() {
 		priority = 110 // the addresses of services are the machine's own then, and ipvs takes their packets away at 99
 	}
 	rules := []string{fmt.Sprintf("type filter hook input priority %d; policy drop;", priority)}
-	if senders := m.vrrpSenders(); len(senders) > 0 {
+	if senders := m.vrrpPeerIPs(); len(senders) > 0 {
 		// Neither pods nor trusted networks may talk to keepalived. The multicast address is left to other VRRP
 		// routers.
-		rules = append(rules, fmt.Sprintf("meta l4proto %s ip saddr { %s } accept", vrrp, strings.Join(senders, ", ")),
-			fmt.Sprintf("meta l4proto %s ip daddr != 224.0.0.18 drop", vrrp))
+		rules = append(rules, fmt.Sprintf("meta l4proto %s ip saddr { %s } accept", vrrpProtocolNumber, strings.Join(senders, ", ")),
+			fmt.Sprintf("meta l4proto %s ip daddr != 224.0.0.18 drop", vrrpProtocolNumber))
 	}
 	rules = append(rules, "ct state established,related accept", "ct status dnat accept", "iif lo accept",
 		"meta l4proto { icmp, ipv6-icmp } accept", "ip6 daddr fe80::/64 udp dport 546 accept", "tcp dport 22 accept")
 	if m.Cluster.Spec.CNI.Cilium.Known() {
-		rules = append(rules, forEnvoy+" accept")
+		rules = append(rules, envoyMarkMatch+" accept")
 	}
-	rules = slices.Concat(rules, byNetwork("saddr", o.sources, "accept"), byPort("", o.ports, "accept"))
+	rules = slices.Concat(rules, rulesForNetworks("saddr", o.sources, "accept"), rulesForPorts("", o.ports, "accept"))
 	for _, protocol := range o.protocols {
 		rules = append(rules, "meta l4proto "+protocol+" accept")
 	}
 	if m.usesIPVS() {
-		rules = append(rules, m.changedByIPVS()...)
+		rules = append(rules, m.ipvsHostNetworkRules()...)
 	}
 	return rules
 }
 
-// changedByIPVS lets in what ipvs has passed to a pod with hostNetwork on this machine. ipvs does not mark such a
+// ipvsHostNetworkRules lets in what ipvs has passed to a pod with hostNetwork on this machine. ipvs does not mark such a
 // connection as kube-proxy's other modes do. It began at a NodePort, or at another address than the machine's, which is
 // not known for a machine of a pool.
-func (m *machine) changedByIPVS() []string {
-	rules := []string{"meta l4proto { tcp, udp } ct original proto-dst " + m.nodePorts() + " accept"}
+func (m *machine) ipvsHostNetworkRules() []string {
+	rules := []string{"meta l4proto { tcp, udp } ct original proto-dst " + m.nodePortRange() + " accept"}
 	if m.Node != nil && m.Node.Address.Set {
 		for _, address := range m.Node.Address.V.Parts() {
-			rules = append(rules, fmt.Sprintf("%[1]s daddr %[2]s ct original %[1]s daddr != %[2]s accept", familyOf(address), address))
+			rules = append(rules, fmt.Sprintf("%[1]s daddr %[2]s ct original %[1]s daddr != %[2]s accept", nftAddressFamily(address),
+				address))
 		}
 	}
 	return rules
 }
 
-// preroutingRules keep SSH, the API, the rendezvous and NodePorts from all but firewallFrom and the trusted networks.
+// preroutingChainRules keep SSH, the API, the rendezvous and NodePorts from all but firewallFrom and the trusted networks.
 // They run after connection tracking (-200), and before kube-proxy changes the destination (-100): packets for
 // NodePorts never come to the chain input.
-func (m *machine) preroutingRules() []string {
+func (m *machine) preroutingChainRules() []string {
 	return slices.Concat(
 		[]string{"type filter hook prerouting priority -150; policy accept;", "ct state established,related accept", "iif lo accept"},
-		byNetwork("saddr", append(m.openings().sources, decode.Strings(m.System.FirewallFrom)...), "accept"),
+		rulesForNetworks("saddr", append(m.firewallAllowList().sources, decode.Strings(m.System.FirewallFrom)...), "accept"),
 		m.routedTrafficRules(),
-		byPort("", decode.Strings(m.System.FirewallPorts), "accept"),
-		byPort("fib daddr type local ", slices.Concat([]string{"22/tcp"}, m.sshOpenings(), m.portsForPeople()), "drop"))
+		rulesForPorts("", decode.Strings(m.System.FirewallPorts), "accept"),
+		rulesForPorts("fib daddr type local ", slices.Concat([]string{"22/tcp"}, m.sshFirewallPorts(), m.userFacingPorts()), "drop"))
 }
 
 // routedTrafficRules stop a neighbour that has added a route to the pod or Service subnet, for example to reach the API
 // through its Service.
 func (m *machine) routedTrafficRules() []string {
 	networking := m.Cluster.Spec.Kubernetes.Networking
-	if m.cniServesServices() {
+	if m.cniHandlesServices() {
 		// A packet for a LoadBalancer Service or a hostPort already has its pod's address, just like a routed packet.
-		return byNetwork("daddr", networking.ServiceSubnet.V.Parts(), "drop")
+		return rulesForNetworks("daddr", networking.ServiceSubnet.V.Parts(), "drop")
 	}
-	rules := byNetwork("daddr", m.ownNetworks(), "drop")
+	rules := rulesForNetworks("daddr", m.ownNetworks(), "drop")
 	if m.Cluster.Spec.CNI.Cilium.Known() {
 		// With a layer 7 policy, a packet that kube-proxy has sent to a pod passes this chain again on its way to Envoy.
-		return append(byNetwork("daddr", networking.PodSubnet.V.Parts(), forEnvoy+" accept"), rules...)
+		return append(rulesForNetworks("daddr", networking.PodSubnet.V.Parts(), envoyMarkMatch+" accept"), rules...)
 	}
 	return rules
 }
 
-// cniServesServices reports whether the CNI plugin can translate the addresses of Services, which eBPF programs do
+// cniHandlesServices reports whether the CNI plugin can translate the addresses of Services, which eBPF programs do
 // before netfilter sees a packet. Cilium and Calico can also do so next to kube-proxy.
-func (m *machine) cniServesServices() bool {
+func (m *machine) cniHandlesServices() bool {
 	cni := m.Cluster.Spec.CNI
 	switch {
-	case m.withoutProxyProgram():
+	case m.isKubeProxyDisabled():
 		return true
 	case cni.Cilium.Known():
-		return m.chart.on("kubeProxyReplacement")
+		return m.chart.isTrue("kubeProxyReplacement")
 	case cni.Calico.Known():
-		return m.chart.get(calicoNetwork("linuxDataplane")...) == "BPF"
+		return m.chart.get(calicoNetworkPath("linuxDataplane")...) == "BPF"
 	}
 	return false
 }
 
-// byNetwork returns a rule for each network. side is saddr or daddr, and action is the rest of the rule.
-func byNetwork(side string, networks []string, action string) (rules []string) {
+// rulesForNetworks returns a rule for each network. side is saddr or daddr, and action is the rest of the rule.
+func rulesForNetworks(side string, networks []string, action string) (rules []string) {
 	for _, network := range networks {
-		rules = append(rules, fmt.Sprintf("%s %s %s %s", familyOf(network), side, network, action))
+		rules = append(rules, fmt.Sprintf("%s %s %s %s", nftAddressFamily(network), side, network, action))
 	}
 	return rules
 }
 
-// byPort returns a rule for each PORT/PROTOCOL, which begins with a further condition.
-func byPort(condition string, ports []string, verdict string) (rules []string) {
+// rulesForPorts returns a rule for each PORT/PROTOCOL, which begins with a further condition.
+func rulesForPorts(condition string, ports []string, verdict string) (rules []string) {
 	for _, opening := range ports {
 		port, protocol, _ := strings.Cut(opening, "/")
 		rules = append(rules, fmt.Sprintf("%s%s dport %s %s", condition, protocol, port, verdict))
@@ -164,7 +165,7 @@ func byPort(condition string, ports []string, verdict string) (rules []string) {
 	return rules
 }
 
-func familyOf(address string) string {
+func nftAddressFamily(address string) string {
 	if strings.Contains(address, ":") {
 		return "ip6"
 	}

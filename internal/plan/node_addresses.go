@@ -26,7 +26,8 @@ func (m *machine) planNodeAddresses() {
 	command := func(mode string) string {
 		return strings.Join(append([]string{"/bin/bash", script, mode, m.names.controlPlanes[0].Address.V.String()}, given...), " ")
 	}
-	m.addFile(node.File{Path: script, Mode: 0o755, Contents: templates.NodeAddresses(), Template: "scripts/node-addresses.sh", At: at})
+	m.addFile(node.File{Path: script, Mode: 0o755, Contents: templates.NodeAddressesScript(), Template: "scripts/node-addresses.sh",
+		At: at})
 	m.commandsBefore = append(m.commandsBefore, command("wait"))
 	if m.IPv6Address().IsValid() {
 		return

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-const offloadRule = `ACTION=="add|move", SUBSYSTEM=="net", KERNEL=="%[1]s", RUN+="/usr/sbin/ethtool -K %[1]s%[2]s"` + "\n"
+const offloadUdevRule = `ACTION=="add|move", SUBSYSTEM=="net", KERNEL=="%[1]s", RUN+="/usr/sbin/ethtool -K %[1]s%[2]s"` + "\n"
 
 // planOffload lets udev call ethtool whenever an interface appears or gets its name. So it also holds for the interfaces of the pod
 // network, and with every program that sets up networks. The step prepare/offload does the same for those that are there already.
@@ -26,7 +26,7 @@ func (m *machine) planOffload() {
 		}
 		for _, name := range o.Interfaces.Items {
 			calls = append(calls, name.V+features)
-			fmt.Fprintf(&rules, offloadRule, name.V, features)
+			fmt.Fprintf(&rules, offloadUdevRule, name.V, features)
 		}
 	}
 	if len(calls) > 0 {

@@ -6,8 +6,8 @@ import (
 	"muster/internal/spec"
 )
 
-// planOriginals lets the first boot save what the image has at the paths of the spec's files and units.
-func (m *machine) planOriginals() {
+// planOriginalFileBackups lets the first boot save what the image has at the paths of the spec's files and units.
+func (m *machine) planOriginalFileBackups() {
 	for _, f := range m.Target.Files.Items {
 		m.config.Originals = append(m.config.Originals, f.Path.V)
 	}

@@ -64,7 +64,7 @@ func TestYumHoldsTheRuntime(t *testing.T) {
 func TestLimitsOfPods(t *testing.T) {
 	raised := func(m Machine) (files, inotify bool) {
 		for _, u := range m.Config.Units {
-			files = files || (u.Name == m.Runtime.Service && slices.Contains(u.DropIns, openFiles))
+			files = files || (u.Name == m.Runtime.Service && slices.Contains(u.DropIns, openFilesLimitDropIn))
 		}
 		return files, strings.Contains(fileOf(m, SysctlFile), "fs.inotify.max_user_instances = 8192\n")
 	}

@@ -146,17 +146,17 @@ func (m *machine) notePackages(install bool) {
 	if manager := m.firewallManager(); manager != "" && m.profile.Packages.Manager.Set {
 		base = append(base, manager)
 	}
-	if m.firewallManager() == "firewalld" && m.loadsTable() && m.profile.Packages.Manager.Set {
+	if m.firewallManager() == "firewalld" && m.needsNftablesTable() && m.profile.Packages.Manager.Set {
 		base = append(base, "nftables")
 	}
 	if m.installsSudo() {
 		base = append(base, "sudo")
 	}
 	if m.hasVirtualIP() && m.profile.Packages.Manager.Set {
-		base = append(base, keepalived)
+		base = append(base, keepalivedName)
 	}
 	extra, _ := m.extraPackages()
-	kept, chosen := p.RuntimeWith(extra)
+	kept, chosen := p.RuntimePackagesWith(extra)
 	hold := decode.Strings(p.Hold)
 	if p.Manager.V == "apt" {
 		hold = m.withHeldRuntime(hold)
@@ -187,9 +187,9 @@ func (m *machine) mayInstallModules() bool {
 func (m *machine) withHeldRuntime(names []string) []string {
 	p := m.profile.Packages
 	extra, _ := m.extraPackages()
-	_, chosen := p.RuntimeWith(extra)
+	_, chosen := p.RuntimePackagesWith(extra)
 	for _, written := range chosen {
-		if name, hasVersion := p.NameOf(written); hasVersion && !slices.Contains(names, name) {
+		if name, hasVersion := p.ParseName(written); hasVersion && !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}
@@ -200,7 +200,8 @@ func (m *machine) withHeldRuntime(names []string) []string {
 // The spec's files may bring one later, and a system without packages has keepalived in an extension.
 func (m *machine) notePrograms() {
 	var names []string
-	for name, needed := range map[string]bool{keepalived: m.hasVirtualIP() && m.profile.Packages.Manager.Set, "nft": m.loadsTable(),
+	for name, needed := range map[string]bool{keepalivedName: m.hasVirtualIP() &&
+		m.profile.Packages.Manager.Set, "nft": m.needsNftablesTable(),
 		"firewall-cmd": m.firewallManager() == "firewalld"} {
 		if needed && !slices.ContainsFunc(m.AllFiles(), func(f spec.File) bool { return path.Base(f.Path.V) == name }) {
 			names = append(names, name)
@@ -253,7 +254,7 @@ func (m *machine) repositories() []repository {
 	var out []repository
 	for _, r := range m.profile.Packages.Repositories.Items {
 		repo := repository{
-			name: r.Name.V, file: or(r.File, r.Name).V, url: m.onMirror(m.version.Fill(r.BaseURL.V)), suite: r.Suite.V,
+			name: r.Name.V, file: or(r.File, r.Name).V, url: m.airGapMirrorURL(m.version.Fill(r.BaseURL.V)), suite: r.Suite.V,
 			components: decode.Strings(r.Components), exclude: decode.Strings(r.Exclude), at: m.Packages.At,
 		}
 		if !ofProfile || slices.ContainsFunc(ofSpec, replaces(r)) {
@@ -265,7 +266,7 @@ func (m *machine) repositories() []repository {
 				"the sources of profile %s have no packages for %s", m.profile.Name.V, m.Architecture.V)
 		}
 		for _, k := range r.GPGKeys.Items {
-			repo.keys = append(repo.keys, m.key(len(repo.keys), repo.file, m.onMirror(m.version.Fill(k.URL.V)), k.Fingerprint.V))
+			repo.keys = append(repo.keys, m.key(len(repo.keys), repo.file, m.airGapMirrorURL(m.version.Fill(k.URL.V)), k.Fingerprint.V))
 		}
 		out = append(out, repo)
 	}
@@ -373,10 +374,10 @@ func keyFiles(r repository) []string {
 func (m *machine) planBinaries() {
 	m.conf.set("BIN_DIR", m.profile.Paths.Bin.V)
 	var paths, extract, urls, digests []string
-	programs, _ := m.profile.Fetched(m.version, m.Architecture.V) // the rules refuse a version without Kubernetes' programs
-	if extension := m.profile.Extension(m.Architecture.V); m.hasVirtualIP() && extension.URL != "" {
+	programs, _ := m.profile.BinaryDownloads(m.version, m.Architecture.V) // the rules refuse a version without Kubernetes' programs
+	if extension := m.profile.KeepalivedExtension(m.Architecture.V); m.hasVirtualIP() && extension.URL != "" {
 		if m.unpacksKeepalived() {
-			extension.Path = keepalivedImage
+			extension.Path = keepalivedSysextFile
 		}
 		programs = append(programs, extension)
 	}
@@ -391,9 +392,9 @@ func (m *machine) planBinaries() {
 		if given, ok := m.Cluster.Spec.Kubernetes.Digests.Get(p.URL); ok {
 			p.Digest = given.V
 		}
-		p = p.OrInRelease()
+		p = p.OrFromReleaseArchive()
 		paths, extract = append(paths, p.Path), append(extract, p.Extract)
-		urls, digests = append(urls, m.onMirror(p.URL)), append(digests, p.Digest)
+		urls, digests = append(urls, m.airGapMirrorURL(p.URL)), append(digests, p.Digest)
 	}
 	if len(paths) > 0 {
 		m.conf.set("ARCHITECTURE", m.Architecture.V)

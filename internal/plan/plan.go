@@ -74,7 +74,7 @@ type Machine struct {
 	// trusts is true if the machine adds CAs to those of its system.
 	trusts bool
 	// bundle is nil unless the machine cuts its scripts from it.
-	bundle *Bundle
+	bundle *ScriptBundle
 	// commented is true if the scripts have their comments.
 	commented bool
 }
@@ -101,8 +101,8 @@ func Build(in Input, problems *problem.List) []Machine {
 		Input: in, targets: targets, problems: problems, version: version, names: clusterNames(in.Cluster, targets), authority: authority,
 		controllerManagerArgs: controllerManagerArgs(in, targets, problems),
 	}
-	all.planNetworkChart()
-	all.planSharedKubelet()
+	all.planCNIChartValues()
+	all.planSharedKubeletConfig()
 	checkCNIBin(in, targets, problems)
 	if in.Only != nil {
 		targets = targets[*in.Only : *in.Only+1]
@@ -117,9 +117,9 @@ func Build(in Input, problems *problem.List) []Machine {
 			m := &machine{shared: all, Target: target, profile: profile, runtime: RuntimeOf(profile)}
 			config := m.build()
 			out[i] = Machine{Config: config, Target: target, Profile: m.profile, Addons: m.addons, Documents: m.documents,
-				Runtime: m.runtime, Version: version, NeededModules: m.neededModules(), SSHPorts: m.otherSSHPorts(),
-				StoppedFirewalls: m.stoppedFirewalls(), mirrorsSystem: m.mirrorsSystem, trusts: len(m.trustFiles) > 0}
-			out[i].Installation = m.installation()
+				Runtime: m.runtime, Version: version, NeededModules: m.neededModules(), SSHPorts: m.nonDefaultSSHPorts(),
+				StoppedFirewalls: m.disabledFirewallServices(), mirrorsSystem: m.mirrorsSystem, trusts: len(m.trustFiles) > 0}
+			out[i].Installation = m.installScriptSettings()
 			return nil
 		})
 	}
@@ -210,11 +210,11 @@ func (m *machine) build() node.Config {
 	m.conf = m.identity()
 	m.planHosts()
 	m.planKernel()
-	m.planArguments()
+	m.planKernelArguments()
 	m.planSystem()
 	m.planNetwork()
 	m.planOffload()
-	m.planCloud()
+	m.planCloudProvider()
 	m.planPackages()
 	m.planBinaries()
 	m.planRuntime()
@@ -223,32 +223,32 @@ func (m *machine) build() node.Config {
 	m.planKubeletConfig()
 	m.planHardening()
 	m.planVirtualIP()
-	m.planShutdown()
-	m.planRenewal()
+	m.planGracefulShutdown()
+	m.planCertificateRenewal()
 	m.planRendezvous()
 	m.planBackups()
 	m.planCNI()
 	m.planAddons()
 	m.planImages()
-	m.planPulls()
+	m.planImagePrePulls()
 	m.addUsers()
 	m.addProfileExtras()
 	m.addExtraFiles()
-	m.planTrust()
+	m.planTrustedCAs()
 	m.noteDownloads()
 	m.linkSysctlConf()
 	m.planRestore()
 	m.planEmulation()
-	m.planPatchFolders()
+	m.planKubeadmPatchDirs()
 	m.planFileSystems()
 	m.planSSHSocket()
 	m.addExtraUnits()
 	m.enableDefaultInstances()
-	m.planOpenFiles()
+	m.planOpenFilesLimit()
 	m.planLaterUnits()
 	m.planServiceRestarts()
 	m.planCommands()
-	m.planVolumes()
+	m.planDiskSelectors()
 	m.planSnippets()
 	m.planScripts()
 	m.planRecord()

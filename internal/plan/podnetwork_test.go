@@ -125,7 +125,7 @@ func TestNetworkMTU(t *testing.T) {
 			t.Errorf("%s: Cilium has the MTU %v, want %v", name, got, c.want)
 		}
 		values, _, _ = valuesOf(t, text+"  cni: {calico: {}}\n")
-		got := decode.Inside(values, calicoNetwork("mtu")...)
+		got := decode.Inside(values, calicoNetworkPath("mtu")...)
 		if number, set := c.want.(int); (set && got != number-50) || (!set && got != nil) {
 			t.Errorf("%s: Calico has the MTU %v, want %v less the header of VXLAN", name, got, c.want)
 		}

@@ -6,16 +6,16 @@ import (
 )
 
 // ProxyMode returns the mode of kube-proxy, or "" for a cluster without it.
-func (s Settings) ProxyMode() string { return s[proxyMode] }
+func (s ControlPlaneSettings) ProxyMode() string { return s[proxyModeKey] }
 
-// ProxyCleansUp reports whether a kube-proxy that starts in one mode removes the rules of another one.
+// ProxyCleansUpOldMode reports whether a kube-proxy that starts in one mode removes the rules of another one.
 // Source: platformCleanup in cmd/kube-proxy/app/server_linux.go.
-func ProxyCleansUp(was, is string) bool {
+func ProxyCleansUpOldMode(was, is string) bool {
 	return was != "" && is != "" && (was == "nftables") != (is == "nftables")
 }
 
-// ProxyMove is a change of kube-proxy's mode, with what may speak against it.
-type ProxyMove struct {
+// ProxyModeChange is a change of kube-proxy's mode, with what may speak against it.
+type ProxyModeChange struct {
 	From, To string
 	// Upgrades is true if the control plane gets another version too.
 	Upgrades bool
@@ -26,14 +26,14 @@ type ProxyMove struct {
 }
 
 // Refusals returns a message if this cluster cannot take a move that the table of fixed settings allows.
-func (m ProxyMove) Refusals() []string {
+func (m ProxyModeChange) Refusals() []string {
 	refuse := func(why, more string) []string {
-		return []string{refusal("proxy.mode", m.From, m.To, why, writeProxyMode(m.From)+more)}
+		return []string{formatRefusal("proxy.mode", m.From, m.To, why, setProxyModeAdvice(m.From)+more)}
 	}
 	switch {
-	case !ProxyCleansUp(m.From, m.To):
+	case !ProxyCleansUpOldMode(m.From, m.To):
 		return nil
-	case slices.ContainsFunc(m.Workloads, isCalico):
+	case slices.ContainsFunc(m.Workloads, isCalicoWorkload):
 		return refuse("Calico's dataplane has to change with it, which gen apply does not do", ", or follow docs/calico-nftables.md")
 	case m.Upgrades:
 		return refuse("an upgrade restarts kube-proxy without any check (the default changes with 1.35)",
@@ -44,10 +44,10 @@ func (m ProxyMove) Refusals() []string {
 	return nil
 }
 
-func isCalico(workload string) bool {
+func isCalicoWorkload(workload string) bool {
 	return slices.Contains([]string{"calico", "calico-node", "tigera-operator", "canal"}, workload)
 }
 
-func writeProxyMode(mode string) string {
+func setProxyModeAdvice(mode string) string {
 	return "set proxy: {mode: " + cmp.Or(mode, "none") + "} under kubernetes"
 }

@@ -10,19 +10,19 @@ import (
 	"muster/internal/spec"
 )
 
-// pullsAhead reports whether the machine pulls container images before kubeadm or the kubelet needs them. With
+// prePullsImages reports whether the machine pulls container images before kubeadm or the kubelet needs them. With
 // images.preload it probably has them. On EC2 a worker's boot config has no room for their names.
-func (m *machine) pullsAhead() bool {
+func (m *machine) prePullsImages() bool {
 	limit := spec.Platforms[m.Platform.V].UserDataLimit
 	tight := limit > 0 && limit <= 16<<10 && !m.IsControlPlane()
 	return !tight && len(m.Images.Preload.Items) == 0 && !m.Cluster.Spec.Kubernetes.DryRun.V
 }
 
-// planPulls lists the images that the machine cannot find out itself. A control plane asks kubeadm, and reads the CNI
+// planImagePrePulls lists the images that the machine cannot find out itself. A control plane asks kubeadm, and reads the CNI
 // plugin's objects. A worker asks the rendezvous for the CNI plugin's images, because a new version of the plugin must not
 // change the boot configs of workers.
-func (m *machine) planPulls() {
-	if !m.pullsAhead() {
+func (m *machine) planImagePrePulls() {
+	if !m.prePullsImages() {
 		return
 	}
 	if m.IsControlPlane() {
@@ -39,8 +39,8 @@ func (m *machine) planPulls() {
 	m.conf.setList("NEEDED_IMAGES", images)
 }
 
-// calicoChartVersion matches the version at the end of the name of Calico's chart, with its minor and patch numbers.
-var calicoChartVersion = regexp.MustCompile(`[-:]v?(3\.(\d{1,3})\.(\d{1,3}))(\.tgz)?$`)
+// calicoChartVersionPattern matches the version at the end of the name of Calico's chart, with its minor and patch numbers.
+var calicoChartVersionPattern = regexp.MustCompile(`[-:]v?(3\.(\d{1,3})\.(\d{1,3}))(\.tgz)?$`)
 
 // calicoImages returns the images that Calico's operator starts before the pod network works. It returns nil for another
 // plugin, for a release whose images are unknown, and for values that choose other images. Source: pkg/components of
@@ -50,12 +50,12 @@ func (m *machine) calicoImages() []string {
 	if !m.Cluster.Spec.CNI.Calico.Known() || len(releases) == 0 {
 		return nil
 	}
-	version := calicoChartVersion.FindStringSubmatch(releases[len(releases)-1].Chart.V)
-	if version == nil || m.chart.text("tigeraOperator", "version") != "" {
+	version := calicoChartVersionPattern.FindStringSubmatch(releases[len(releases)-1].Chart.V)
+	if version == nil || m.chart.getString("tigeraOperator", "version") != "" {
 		return nil
 	}
 	for _, key := range []string{"registry", "imagePath", "imagePrefix", "variant"} {
-		if m.chart.text("installation", key) != "" {
+		if m.chart.getString("installation", key) != "" {
 			return nil
 		}
 	}

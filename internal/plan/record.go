@@ -13,11 +13,11 @@ import (
 	"muster/internal/spec"
 )
 
-func (m *machine) keepsRecord() bool { return KeepsRecord(m.Cluster, m.Target) }
+func (m *machine) writesRecord() bool { return WritesRecordAtFirstBoot(m.Cluster, m.Target) }
 
-// KeepsRecord reports whether the first boot writes down what it was given, for gen apply. On EC2 user-data has no
+// WritesRecordAtFirstBoot reports whether the first boot writes down what it was given, for gen apply. On EC2 user-data has no
 // room for that, and the first gen apply writes the record.
-func KeepsRecord(cluster *spec.Cluster, target spec.Target) bool {
+func WritesRecordAtFirstBoot(cluster *spec.Cluster, target spec.Target) bool {
 	limit := spec.Platforms[target.Platform.V].UserDataLimit
 	version, _ := kube.Parse(cluster.Spec.Kubernetes.Version.V) // the rules refuse other texts
 	return (limit == 0 || limit > 16<<10) && version.SupportsGenApply() && !cluster.Spec.Kubernetes.DryRun.V
@@ -25,10 +25,10 @@ func KeepsRecord(cluster *spec.Cluster, target spec.Target) bool {
 
 // planRecord notes the paths of all files, whose digests the machine computes, and the facts.
 func (m *machine) planRecord() {
-	if !m.keepsRecord() {
+	if !m.writesRecord() {
 		return
 	}
-	m.planOriginals()
+	m.planOriginalFileBackups()
 	var paths, lines []string
 	for _, f := range m.config.Files {
 		paths = append(paths, f.Path)
@@ -44,12 +44,12 @@ func (m *machine) planRecord() {
 	}
 	m.conf.setList("RECORD_FILES", paths)
 	m.conf.setList("RECORD_FACTS", lines)
-	m.conf.setList("RECORD_MARKS", m.markNames())
+	m.conf.setList("RECORD_MARKS", m.labelAndTaintNames())
 }
 
-// markNames returns the names of the spec's labels and taints, as a record has them. The first boot writes them on its
+// labelAndTaintNames returns the names of the spec's labels and taints, as a record has them. The first boot writes them on its
 // Node, where they outlast the machine.
-func (m *machine) markNames() (names []string) {
+func (m *machine) labelAndTaintNames() (names []string) {
 	for _, label := range m.Labels.Entries {
 		names = append(names, "label:"+label.Key)
 	}
@@ -82,8 +82,8 @@ func (m Machine) Facts(c *spec.Cluster) map[string]string {
 	t := m.Target
 	facts := map[string]string{
 		"profile":         ShortDigest(m.Profile.Name.V),
-		"network":         digestOfValues(&t.Network),
-		"commands":        digestOfValues(&t.Commands),
+		"network":         digestOfSetFields(&t.Network),
+		"commands":        digestOfSetFields(&t.Commands),
 		"swap":            t.System.Swap.V,
 		"firewall":        t.System.Firewall.V,
 		"kernelArguments": ShortDigest(strings.Join(m.Config.KernelArguments, " ")),
@@ -109,11 +109,11 @@ func (m Machine) Facts(c *spec.Cluster) map[string]string {
 			facts["group:"+u.Name.V+":"+group] = "y"
 		}
 		for _, line := range u.AuthorizedKeys() {
-			facts[KeyFact(u.Name.V, line)] = ShortDigest(strings.TrimSpace(line))
+			facts[SSHKeyFactName(u.Name.V, line)] = ShortDigest(strings.TrimSpace(line))
 		}
 	}
 	for _, l := range m.Config.Symlinks {
-		facts[l.Path] = LinkFact(l.Target)
+		facts[l.Path] = SymlinkRecordValue(l.Target)
 	}
 	for _, u := range m.Config.Units {
 		facts["unit:"+u.Name] = unitState(u.Enabled, u.Mask)
@@ -140,11 +140,13 @@ func unitState(enabled *bool, masked bool) string {
 	return "disabled"
 }
 
-// KeyFact returns the name of the fact for a line of authorized_keys. Options and comments do not change it.
-func KeyFact(user, line string) string { return "key:" + user + ":" + ShortDigest(KeyIn(line)) }
+// SSHKeyFactName returns the name of the fact for a line of authorized_keys. Options and comments do not change it.
+func SSHKeyFactName(user, line string) string {
+	return "key:" + user + ":" + ShortDigest(ExtractPublicKey(line))
+}
 
-// KeyIn returns the encoded public key in a line of authorized_keys, or "".
-func KeyIn(line string) string {
+// ExtractPublicKey returns the encoded public key in a line of authorized_keys, or "".
+func ExtractPublicKey(line string) string {
 	for word := range strings.FieldsSeq(line) {
 		if strings.HasPrefix(word, "AAAA") && len(word) > 40 {
 			return word
@@ -161,8 +163,8 @@ func ShortDigest(text string) string {
 	return fmt.Sprintf("%.4x", sha256.Sum256([]byte(text)))
 }
 
-// digestOfValues does not depend on fields that are not set, nor on the order of keys.
-func digestOfValues(block any) string {
+// digestOfSetFields does not depend on fields that are not set, nor on the order of keys.
+func digestOfSetFields(block any) string {
 	values := map[string][]any{}
 	decode.Walk(block, func(p decode.Part) bool {
 		if value, set := p.Scalar(); set {
@@ -177,9 +179,9 @@ func digestOfValues(block any) string {
 	return ShortDigest(fmt.Sprint(values))
 }
 
-// NeedsOf returns the paths on control planes that a ClusterConfiguration names.
-func NeedsOf(configuration map[string]any) []RequiredPath {
-	var l Immutable
-	l.addConfiguration(decode.Free{V: configuration})
+// ListRequiredPaths returns the paths on control planes that a ClusterConfiguration names.
+func ListRequiredPaths(configuration map[string]any) []RequiredPath {
+	var l ImmutableConfig
+	l.addClusterConfiguration(decode.Free{V: configuration})
 	return l.Needs
 }

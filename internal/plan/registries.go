@@ -19,8 +19,8 @@ type registry struct {
 	name string
 	// mirrors are URLs at which the names of images are appended. ownMirrors is true if the spec has a list, also an
 	// empty one.
-	mirrors    []string
-	ownMirrors bool
+	mirrors          []string
+	overridesMirrors bool
 	// ca has certificates as PEM.
 	ca       []byte
 	insecure bool
@@ -29,13 +29,14 @@ type registry struct {
 	at       problem.At
 }
 
-// knownRegistries returns the registries of the spec, in its order.
-func (m *machine) knownRegistries() []registry {
+// configuredRegistries returns the registries of the spec, in its order.
+func (m *machine) configuredRegistries() []registry {
 	var all []registry
 	for _, e := range m.Registries.Entries {
-		r := registry{name: spec.NormalizeRegistryName(e.Key), ownMirrors: e.Value.Mirrors.Set, insecure: e.Value.Insecure.V, at: e.At}
+		r := registry{name: spec.NormalizeRegistryName(e.Key), overridesMirrors: e.Value.Mirrors.Set, insecure: e.Value.Insecure.V,
+			at: e.At}
 		for _, mirror := range decode.Strings(e.Value.Mirrors) {
-			r.mirrors = append(r.mirrors, m.asNamed(spec.ParseMirror(mirror).URL.String()))
+			r.mirrors = append(r.mirrors, m.normalizeRegistryURL(spec.ParseMirror(mirror).URL.String()))
 		}
 		if e.Value.CA.Set {
 			data, err := m.ReadFile(e.Value.CA.V)
@@ -50,21 +51,22 @@ func (m *machine) knownRegistries() []registry {
 	return all
 }
 
-// mirrorsOf returns the registryMirrors of a runtime. Only those of Nexus and Artifactory get another path.
-func (m *machine) mirrorsOf(lists spec.RegistryLists) []string {
+// runtimeMirrorURLs returns the registryMirrors of a runtime. Only those of Nexus and Artifactory get another path.
+func (m *machine) runtimeMirrorURLs(lists spec.RegistryLists) []string {
 	mirrors := decode.Strings(lists.RegistryMirrors)
 	for i := range mirrors {
 		if mirror := spec.ParseMirror(mirrors[i]); mirror.Repository != "" {
 			mirrors[i] = mirror.URL.String()
 		}
-		mirrors[i] = m.asNamed(mirrors[i])
+		mirrors[i] = m.normalizeRegistryURL(mirrors[i])
 	}
 	return mirrors
 }
 
-// asNamed returns a URL with the host as registries has it. Runtimes look for CAs and logins by this text, and do not know that
+// normalizeRegistryURL returns a URL with the host as registries has it. Runtimes look for CAs and logins by this
+// text, and do not know that
 // port 443 may be left out.
-func (m *machine) asNamed(address string) string {
+func (m *machine) normalizeRegistryURL(address string) string {
 	name, _, known := m.FindRegistryByURL(address)
 	u, err := url.Parse(address)
 	if !known || err != nil || name == spec.DockerHub {
@@ -77,18 +79,18 @@ func (m *machine) asNamed(address string) string {
 // hasLogin reports whether machines log in to the registry.
 func (r registry) hasLogin() bool { return r.username != "" }
 
-// basic returns the login as HTTP's basic authentication and the login files of runtimes have it.
-func (r registry) basic() string {
+// basicAuth returns the login as HTTP's basic authentication and the login files of runtimes have it.
+func (r registry) basicAuth() string {
 	return base64.StdEncoding.EncodeToString([]byte(r.username + ":" + r.password.Reveal()))
 }
 
-// loginFile returns the logins in the format of `docker login`, or nil if there are none. nameOf returns the name by which the
+// dockerAuthJSON returns the logins in the format of `docker login`, or nil if there are none. nameOf returns the name by which the
 // reader of the file looks for a registry.
-func loginFile(registries []registry, nameOf func(registry) string) []byte {
+func dockerAuthJSON(registries []registry, nameOf func(registry) string) []byte {
 	logins := map[string]any{}
 	for _, r := range registries {
 		if r.hasLogin() {
-			logins[nameOf(r)] = map[string]string{"auth": r.basic()}
+			logins[nameOf(r)] = map[string]string{"auth": r.basicAuth()}
 		}
 	}
 	if len(logins) == 0 {
@@ -101,27 +103,27 @@ func loginFile(registries []registry, nameOf func(registry) string) []byte {
 	return append(text, '\n')
 }
 
-// nameForDocker returns a registry's name as docker login writes it.
-func nameForDocker(r registry) string {
+// dockerAuthKey returns a registry's name as docker login writes it.
+func dockerAuthKey(r registry) string {
 	if r.name == spec.DockerHub {
 		return "https://index.docker.io/v1/"
 	}
 	return r.name
 }
 
-// addCAs writes the CA of each registry into a folder with the registry's name, where the runtime looks for it.
-func (m *machine) addCAs(folder string, registries []registry) {
+// addRegistryCAs writes the CA of each registry into a folder with the registry's name, where the runtime looks for it.
+func (m *machine) addRegistryCAs(dir string, registries []registry) {
 	for _, r := range registries {
 		if r.ca != nil {
-			m.addFile(node.File{Path: caFile(folder, r), Mode: 0o644, Contents: r.ca, At: r.at})
+			m.addFile(node.File{Path: registryCAPath(dir, r), Mode: 0o644, Contents: r.ca, At: r.at})
 		}
 	}
 }
 
-func caFile(folder string, r registry) string { return folder + "/" + r.name + "/ca.crt" }
+func registryCAPath(dir string, r registry) string { return dir + "/" + r.name + "/ca.crt" }
 
-// registryAt returns the registry of the spec at a URL.
-func (m *machine) registryAt(registries []registry, address string) (registry, bool) {
+// findRegistryByURL returns the registry of the spec at a URL.
+func (m *machine) findRegistryByURL(registries []registry, address string) (registry, bool) {
 	name, _, known := m.FindRegistryByURL(address)
 	i := slices.IndexFunc(registries, func(r registry) bool { return known && r.name == name })
 	if i < 0 {

@@ -117,7 +117,7 @@ func TestPullsWithDocker(t *testing.T) {
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}
-	files := filesBelow(machines[0], "/etc/docker", kubeletLogins)
+	files := filesBelow(machines[0], "/etc/docker", kubeletAuthFile)
 	servers := []consumer.RegistryServer{
 		{Name: "harbor.example.com", Address: "127.0.0.2:443", Logins: []string{"puller:only-for-tests"},
 			Images: []string{"k8s/pause:3.10.1"}},

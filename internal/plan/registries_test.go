@@ -145,7 +145,7 @@ func TestLoginsWithDocker(t *testing.T) {
 	if len(problems) > 0 {
 		t.Fatal(problems)
 	}
-	if logins := contentsOf(t, machines[0], kubeletLogins); !strings.Contains(logins, `"https://index.docker.io/v1/": {`) {
+	if logins := contentsOf(t, machines[0], kubeletAuthFile); !strings.Contains(logins, `"https://index.docker.io/v1/": {`) {
 		t.Errorf("the logins are\n%s", logins)
 	}
 	var drops []node.DropIn
@@ -166,7 +166,7 @@ func TestLoginsWithDocker(t *testing.T) {
 // TestOddLogins: a password with characters that mean something in TOML and JSON reaches each runtime unchanged.
 func TestOddLogins(t *testing.T) {
 	for _, password := range []string{`'`, `"`, `\`, `'\''`, `"""`, "a'''b", "$(id)", "#{}[]=", "{{.}}", "é世", "a:b:c", " a "} {
-		for profile, file := range map[string]string{"debian12-containerd": "/etc/containerd/config.toml", "debian12-crio": crioLogins} {
+		for profile, file := range map[string]string{"debian12-containerd": "/etc/containerd/config.toml", "debian12-crio": crioAuthFile} {
 			text := strings.Replace(small, "debian12-containerd", profile, 1) +
 				fmt.Sprintf("  registries: {harbor.example.com: {username: puller, password: %q}}\n", password)
 			machines, problems := planned(t, text)
@@ -220,7 +220,7 @@ func TestMirrorsOfProducts(t *testing.T) {
 	} {
 		for _, r := range []struct{ runtime, path, file, form string }{
 			{"containerd", c.containerd, "/etc/containerd/certs.d/docker.io/hosts.toml", `[host."https://cache.example.com%s"]`},
-			{"crio", c.crio, crioRegistries, "location = 'cache.example.com%s'"},
+			{"crio", c.crio, crioRegistriesFile, "location = 'cache.example.com%s'"},
 			{"docker", c.docker, "/etc/docker/daemon.json", `"https://cache.example.com%s"`},
 		} {
 			machines, _ := planned(t, strings.Replace(small, "debian12-containerd", "debian12-"+r.runtime, 1)+

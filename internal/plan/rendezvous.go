@@ -29,7 +29,7 @@ type Rendezvous struct {
 	// Program returns the rendezvous for an architecture (a GOARCH value), without a path or mode.
 	Program func(architecture string) (node.Program, error)
 	// Scripts are at the end of each Program.
-	Scripts *Bundle
+	Scripts *ScriptBundle
 }
 
 // Files of the rendezvous on machines. config.Path and config.Default have the same paths.
@@ -61,7 +61,7 @@ func FromSecrets(path string, line []byte) bool {
 const notBefore = "NOT_BEFORE"
 
 // planRendezvous gives the machine its credential (S18, S20). A control plane serves the rendezvous, and has a
-// certificate. A worker asks the rendezvous, and has a grant. With dryRun there is nothing to join.
+// certificate. A worker asks the rendezvous, and has a grant. With dryRunKey there is nothing to join.
 func (m *machine) planRendezvous() {
 	m.conf.set(notBefore, strconv.FormatInt(m.Rendezvous.Secrets.Created().Unix(), 10))
 	if m.Cluster.Spec.Kubernetes.DryRun.V {

@@ -7,36 +7,37 @@ import (
 	"muster/templates"
 )
 
-// renewal is the name of the service that renews certificates, and of its timer.
-const renewal = "muster-renew-certificates"
+// renewalUnitName is the name of the service that renews certificates, and of its timer.
+const renewalUnitName = "muster-renew-certificates"
 
-// afterFirstBoot is a line for the services of timers. It waits until the first boot has ended, so that the first backup has
+// waitForFirstBootLine is a line for the services of timers. It waits until the first boot has ended, so that the first backup has
 // the add-ons. But a step may fail for ever in a cluster that works, so it waits 15 minutes at most after kubeadm has ended.
-const afterFirstBoot = "ExecStartPre=/bin/sh -c 'until [ -e " + templates.SetUp + " ] || " +
+const waitForFirstBootLine = "ExecStartPre=/bin/sh -c 'until [ -e " + templates.SetUp + " ] || " +
 	"find /var/lib/muster/init.done /var/lib/muster/join.done -mmin +15 2>/dev/null | grep -q .; do sleep 5; done'"
 
-// planRenewal lets a control plane renew kubeadm's certificates before they end. The timer also fires soon after each start, so that a
+// planCertificateRenewal lets a control plane renew kubeadm's certificates before they end. The timer also fires soon
+// after each start, so that a
 // renewal goes on after a power cut. At the first boot that run waits for its end, and then learns which key the users'
 // copies of admin.conf have. The kubelet starts even if its drop-in fails.
-func (m *machine) planRenewal() {
+func (m *machine) planCertificateRenewal() {
 	k := m.Cluster.Spec.Kubernetes
 	if !k.RenewCertificates.V || !m.IsControlPlane() || k.DryRun.V {
 		return
 	}
 	at, script := k.RenewCertificates.At, path.Join(m.profile.Paths.Scripts.V, "renew-certificates.sh")
-	m.addFile(node.File{Path: script, Mode: 0o755, Contents: templates.RenewCertificates(), Template: templates.RenewalTemplate,
+	m.addFile(node.File{Path: script, Mode: 0o755, Contents: templates.RenewCertificatesScript(), Template: templates.RenewalTemplate,
 		At: at})
-	m.addUnit(node.Unit{Name: renewal + ".service", At: at, Contents: `[Unit]
+	m.addUnit(node.Unit{Name: renewalUnitName + ".service", At: at, Contents: `[Unit]
 Description=Muster: renew the certificates of this control plane if their end is near
 After=muster-prepare.service kubelet.service time-sync.target
 
 [Service]
 Type=oneshot
-` + afterFirstBoot + `
+` + waitForFirstBootLine + `
 ExecStart=/usr/bin/timeout 1h /bin/bash ` + script + `
 LimitCORE=0
 `})
-	m.addUnit(node.Unit{Name: renewal + ".timer", At: at, Enabled: new(true), Contents: `[Unit]
+	m.addUnit(node.Unit{Name: renewalUnitName + ".timer", At: at, Enabled: new(true), Contents: `[Unit]
 Description=Muster: look at the certificates of this control plane every hour
 
 [Timer]

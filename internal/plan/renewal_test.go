@@ -20,7 +20,7 @@ func TestRenewalIsByChoice(t *testing.T) {
 		for _, m := range machines {
 			timer := false
 			for _, u := range m.Config.Units {
-				timer = timer || (u.Name == renewal+".timer" && u.Enabled != nil && *u.Enabled)
+				timer = timer || (u.Name == renewalUnitName+".timer" && u.Enabled != nil && *u.Enabled)
 			}
 			script := fileOf(m, "/usr/local/lib/muster/renew-certificates.sh") != ""
 			if want := want && m.Target.IsControlPlane(); timer != want || script != want {
@@ -36,11 +36,11 @@ func TestTimersOutwaitAFirstBootThatIsStuck(t *testing.T) {
 	machines, _ := planned(t, small+"  kubernetes: {renewCertificates: true}\n")
 	services := 0
 	for _, u := range machines[0].Config.Units {
-		if u.Name != renewal+".service" && u.Name != "muster-backup.service" {
+		if u.Name != renewalUnitName+".service" && u.Name != "muster-backup.service" {
 			continue
 		}
 		services++
-		if !strings.Contains(u.Contents, afterFirstBoot) || strings.Contains(u.Contents, "muster-bootstrap") ||
+		if !strings.Contains(u.Contents, waitForFirstBootLine) || strings.Contains(u.Contents, "muster-bootstrap") ||
 			strings.Contains(u.Contents, "Condition") {
 			t.Errorf("%s depends on the end of the first boot:\n%s", u.Name, u.Contents)
 		}
@@ -58,7 +58,7 @@ func TestTimersOutwaitAFirstBootThatIsStuck(t *testing.T) {
 		if err := errors.Join(os.WriteFile(file, nil, 0o600), os.Chtimes(file, time.Time{}, time.Now().Add(-c.age))); err != nil {
 			t.Fatal(err)
 		}
-		line := strings.NewReplacer("ExecStartPre=", "", "/var/lib/muster", ".", "sleep 5", "exit 1").Replace(afterFirstBoot)
+		line := strings.NewReplacer("ExecStartPre=", "", "/var/lib/muster", ".", "sleep 5", "exit 1").Replace(waitForFirstBootLine)
 		wait := exec.Command("/bin/sh", "-c", line)
 		wait.Dir = filepath.Dir(file)
 		if err := wait.Run(); (err == nil) != c.begins {

@@ -12,9 +12,9 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-// addonPhase is the part of kubeadm init that installs CoreDNS and kube-proxy. A restore skips it, because it would
+// kubeadmAddonPhase is the part of kubeadm init that installs CoreDNS and kube-proxy. A restore skips it, because it would
 // undo what people have changed in them. kubeadm then disables both, which the step bootstrap/restored takes back.
-const addonPhase = "addon"
+const kubeadmAddonPhase = "addon"
 
 // planRestore marks the document of a control plane, so that it waits for the backup.
 func (m *machine) planRestore() {
@@ -23,10 +23,10 @@ func (m *machine) planRestore() {
 	}
 	mark := *m.Restore
 	mark.PeerURL = "https://" + net.JoinHostPort(m.localAPIEndpoint()["advertiseAddress"].(string), "2380") // as kubeadm makes it
-	mark.Encryption.Path = m.encryptionFile(mark.Encryption.Flag)
-	m.addJSON(node.File{Path: backup.RestoreMarkerPath, Mode: 0o644}, mark)
+	mark.Encryption.Path = m.encryptionConfigHostPath(mark.Encryption.Flag)
+	m.addJSONFile(node.File{Path: backup.RestoreMarkerPath, Mode: 0o644}, mark)
 	if !m.version.SkipsPhasesInConfig() {
-		m.conf.setList("INIT_FLAGS", []string{"--skip-phases=" + addonPhase})
+		m.conf.setList("INIT_FLAGS", []string{"--skip-phases=" + kubeadmAddonPhase})
 	}
 	if m.version.ProxyInConfig() { // older formats have no keys that disable add-ons
 		m.conf.setList("KUBEADM_ADDONS", m.restoredAddons())
@@ -43,16 +43,17 @@ func (m *machine) restoredAddons() []string {
 			}
 		}
 	}
-	skipped := itemsAt(byKind["InitConfiguration"], "skipPhases")
-	return AddonsOfKubeadm(byKind["ClusterConfiguration"], skipped[:max(len(skipped)-1, 0)]) // withRestore has added the last one
+	skipped := nestedList(byKind["InitConfiguration"], "skipPhases")
+	// WithRestoreSettings has added the last one.
+	return EnabledKubeadmAddons(byKind["ClusterConfiguration"], skipped[:max(len(skipped)-1, 0)])
 }
 
-// encryptionFlag matches the API server's flag in kubeadm's configuration, in a static pod and in a patch.
-var encryptionFlag = regexp.MustCompile(`encryption-provider-config[\s"',:=-]+(?:value["':\s]+)?(/[^\s"',\]}]+)`)
+// encryptionFlagPattern matches the API server's flag in kubeadm's configuration, in a static pod and in a patch.
+var encryptionFlagPattern = regexp.MustCompile(`encryption-provider-config[\s"',:=-]+(?:value["':\s]+)?(/[^\s"',\]}]+)`)
 
-// encryptionFile returns the file on the machine that the API server reads for this value of encryption-provider-config.
+// encryptionConfigHostPath returns the file on the machine that the API server reads for this value of encryption-provider-config.
 // It returns "" unless the machine's files give the flag this value.
-func (m *machine) encryptionFile(flag string) string {
+func (m *machine) encryptionConfigHostPath(flag string) string {
 	named := false
 	inner := ""
 	file := flag
@@ -65,19 +66,19 @@ func (m *machine) encryptionFile(flag string) string {
 		}
 	}
 	for _, f := range m.config.Files {
-		for _, match := range encryptionFlag.FindAllSubmatch(f.Contents, -1) {
+		for _, match := range encryptionFlagPattern.FindAllSubmatch(f.Contents, -1) {
 			named = named || string(match[1]) == flag
 		}
 		if f.Path != InitFile && !strings.HasPrefix(path.Base(f.Path), "kube-apiserver") { // the name of kubeadm's patches
 			continue
 		}
 		for _, o := range decode.Objects(f.Contents) {
-			for _, volume := range itemsAt(o, "apiServer", "extraVolumes") {
+			for _, volume := range nestedList(o, "apiServer", "extraVolumes") {
 				mount(decode.Inside(volume, "mountPath"), decode.Inside(volume, "hostPath"))
 			}
-			for _, container := range itemsAt(o, "spec", "containers") {
-				for _, use := range itemsAt(container, "volumeMounts") {
-					mount(decode.Inside(use, "mountPath"), hostPathOf(use, itemsAt(o, "spec", "volumes")))
+			for _, container := range nestedList(o, "spec", "containers") {
+				for _, use := range nestedList(container, "volumeMounts") {
+					mount(decode.Inside(use, "mountPath"), volumeMountHostPath(use, nestedList(o, "spec", "volumes")))
 				}
 			}
 		}
@@ -88,25 +89,25 @@ func (m *machine) encryptionFile(flag string) string {
 	return file
 }
 
-// hostPathOf returns what a container's volumeMount mounts of the machine, or "".
-func hostPathOf(use any, volumes []any) string {
+// volumeMountHostPath returns what a container's volumeMount mounts of the machine, or "".
+func volumeMountHostPath(use any, volumes []any) string {
 	name, _ := decode.Inside(use, "name").(string)
 	below, _ := decode.Inside(use, "subPath").(string)
 	for _, volume := range volumes {
-		if folder, ok := decode.Inside(volume, "hostPath", "path").(string); ok && decode.Inside(volume, "name") == name {
-			return path.Join(folder, below)
+		if dir, ok := decode.Inside(volume, "hostPath", "path").(string); ok && decode.Inside(volume, "name") == name {
+			return path.Join(dir, below)
 		}
 	}
 	return ""
 }
 
-func itemsAt(document any, keys ...string) []any {
+func nestedList(document any, keys ...string) []any {
 	items, _ := decode.Inside(document, keys...).([]any)
 	return items
 }
 
-// withRestore lets kubeadm init go on with restored data.
-func (m *machine) withRestore(document any, kind string) any {
+// withRestoreSettings lets kubeadm init go on with restored data.
+func (m *machine) withRestoreSettings(document any, kind string) any {
 	if m.Restore == nil || kind != "InitConfiguration" {
 		return document
 	}
@@ -116,7 +117,7 @@ func (m *machine) withRestore(document any, kind string) any {
 	}
 	if m.version.SkipsPhasesInConfig() {
 		skipped, _ := decode.Inside(document, "skipPhases").([]any)
-		patch["skipPhases"] = append(slices.Clone(skipped), addonPhase)
+		patch["skipPhases"] = append(slices.Clone(skipped), kubeadmAddonPhase)
 	}
 	return decode.Patch(document, patch)
 }

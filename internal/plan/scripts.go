@@ -58,25 +58,25 @@ func (m *machine) conditions() map[string]bool {
 	_, keepsAway := m.Labels.Get(excludingLabel)
 	arguments := m.profile.Format.V == "cloud-init" && len(m.System.KernelArguments.Items) > 0
 	conditions := map[string]bool{
-		"prepare/record":           m.keepsRecord(),
+		"prepare/record":           m.writesRecord(),
 		"prepare/passwords":        len(m.passwordUsers()) > 0,
 		"prepare/nic-names":        len(m.nicNames) > 0,
 		"prepare/network-manager":  len(m.networkSettings) > 0,
 		"prepare/swap":             m.System.Swap.V == "disabled",
-		"prepare/firewall":         m.stopsFirewalls() && len(m.profile.Firewall.Services.Items) > 0,
-		"prepare/firewall-rules":   m.removesImageRules(),
+		"prepare/firewall":         m.disablesImageFirewalls() && len(m.profile.Firewall.Services.Items) > 0,
+		"prepare/firewall-rules":   m.removesImageIPTablesRules(),
 		"prepare/firewall-ports":   m.firewallManager() == "firewalld",
-		"prepare/firewall-table":   m.loadsTable(),
+		"prepare/firewall-table":   m.needsNftablesTable(),
 		"prepare/offload":          len(m.System.Offload.Items) > 0,
 		"prepare/mounts":           len(m.System.Mounts.Items) > 0,
-		"prepare/volumes":          len(m.volumes()) > 0,
-		"prepare/volume-ids":       len(m.volumes()) > 0,
+		"prepare/volumes":          len(m.diskSelectorLines()) > 0,
+		"prepare/volume-ids":       len(m.diskSelectorLines()) > 0,
 		"prepare/selinux":          selinux != "",
 		"prepare/image-sources":    m.mirrorsSystem,
 		"prepare/kernel-modules":   installs && manager == "yum" && m.profile.Packages.KernelModules.Set,
 		"prepare/extra-modules":    m.mayInstallModules(),
 		"prepare/root-disk":        m.profile.Format.V == "cloud-init",
-		"prepare/provider-id":      m.asksProviderID(),
+		"prepare/provider-id":      m.needsProviderIDFromMetadata(),
 		"prepare/updates":          m.Packages.Upgrade.V,
 		"prepare/kernel-arguments": arguments,
 		"prepare/raspberry-pi":     arguments && m.Architecture.V == "arm64" && m.profile.BootLoader.V == "update-grub",
@@ -92,7 +92,7 @@ func (m *machine) conditions() map[string]bool {
 		"prepare/units-off":        len(m.disabledLater) > 0,
 		"prepare/units":            len(m.enabledLater) > 0,
 		"prepare/commands-before":  len(m.commandsBefore) > 0,
-		"prepare/pull-ahead":       m.pullsAhead() && !plane,
+		"prepare/pull-ahead":       m.prePullsImages() && !plane,
 		"bootstrap/commands-after": len(m.commandsAfter) > 0,
 		"prepare/rendezvous":       acts && plane && m.Cluster.Spec.Rendezvous.Delivery.V != "embed",
 		"bootstrap/address":        acts && m.Node != nil && m.Node.Address.Set,
@@ -108,16 +108,16 @@ func (m *machine) conditions() map[string]bool {
 		"bootstrap/network-charts": founds && len(m.Cluster.Spec.CNI.Releases()) > 0,
 		"bootstrap/addons":         founds && len(m.Cluster.Spec.Manifests.Items)+len(m.Cluster.Spec.Charts.Items) > 0,
 		"bootstrap/kubeconfig":     acts && plane,
-		"bootstrap/boot-digest":    m.keepsRecord(),
+		"bootstrap/boot-digest":    m.writesRecord(),
 		"bootstrap/hardening":      acts && m.Cluster.IsHardened(),
 		"verify/nodes":             acts && plane,
 		"verify/dns":               acts && plane,
 		"verify/kubelet":           acts && !plane,
 		"verify/nginx":             acts && plane && m.Cluster.Spec.Check.Nginx.Image.Set,
 	}
-	conditions["prepare/kubeadm-images"] = m.pullsAhead() && plane
-	conditions["prepare/manifest-images"] = m.pullsAhead() && conditions["bootstrap/cni"]
-	conditions["prepare/chart-images"] = m.pullsAhead() && conditions["bootstrap/network-charts"]
+	conditions["prepare/kubeadm-images"] = m.prePullsImages() && plane
+	conditions["prepare/manifest-images"] = m.prePullsImages() && conditions["bootstrap/cni"]
+	conditions["prepare/chart-images"] = m.prePullsImages() && conditions["bootstrap/network-charts"]
 	conditions["prepare/commands-before-mounts"] = len(m.Commands.BeforeMounts.Items) > 0
 	for name := range packageManagers {
 		conditions["prepare/holds-"+name] = manager == name && len(m.pinnedPackages()) > 0

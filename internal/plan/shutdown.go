@@ -8,10 +8,10 @@ import (
 	"muster/internal/decode"
 )
 
-// planShutdown lets systemd wait for the kubelet when the machine shuts down. The kubelet writes such a file itself, as
+// planGracefulShutdown lets systemd wait for the kubelet when the machine shuts down. The kubelet writes such a file itself, as
 // 99-kubelet.conf. On Debian and Ubuntu unattended-upgrades brings another one, which is read later and allows 30 seconds.
-func (m *machine) planShutdown() {
-	period := m.shutdownPeriod()
+func (m *machine) planGracefulShutdown() {
+	period := m.shutdownGracePeriod()
 	if period <= 0 || m.profile.Packages.Manager.V != "apt" {
 		return
 	}
@@ -19,8 +19,8 @@ func (m *machine) planShutdown() {
 		m.Kubernetes.Kubelet.At)
 }
 
-// shutdownPeriod returns how long the kubelet gives pods to end when the machine shuts down.
-func (m *machine) shutdownPeriod() time.Duration {
+// shutdownGracePeriod returns how long the kubelet gives pods to end when the machine shuts down.
+func (m *machine) shutdownGracePeriod() time.Duration {
 	text, _ := m.Cluster.KubeletSetting(m.Target, "shutdownGracePeriod").V.(string)
 	period, _ := time.ParseDuration(text) // the rules refuse other texts
 	steps, _ := m.Cluster.KubeletSetting(m.Target, "shutdownGracePeriodByPodPriority").V.([]any)

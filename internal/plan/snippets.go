@@ -44,13 +44,13 @@ func (m Machine) AllFiles() []node.File {
 		files = append(files, node.File{Path: f.Path.V, Contents: []byte(f.Contents.V), At: f.Path.At})
 	}
 	for _, u := range m.Target.FromSnippets.Units {
-		files = append(files, node.Unit{Name: u.Name.V, Contents: u.Contents.V, DropIns: dropInsOf(u), At: u.At}.Files()...)
+		files = append(files, node.Unit{Name: u.Name.V, Contents: u.Contents.V, DropIns: unitDropIns(u), At: u.At}.Files()...)
 	}
 	return files
 }
 
-// DisablesOtherSources reports whether the first boot disables the package sources of the image and of snippets.
-func (m Machine) DisablesOtherSources() bool { return m.mirrorsSystem }
+// DisablesOtherPackageSources reports whether the first boot disables the package sources of the image and of snippets.
+func (m Machine) DisablesOtherPackageSources() bool { return m.mirrorsSystem }
 
 // planSnippets follows all files. Snippets run before the first-boot steps, which fetch the keys of package sources. A source
 // without its key would make their apt-get update fail. The runtime's configuration is also written after them, because

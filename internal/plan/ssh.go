@@ -8,8 +8,8 @@ import (
 	"muster/internal/spec"
 )
 
-// otherSSHPorts returns the machine's SSH ports, without 22. Firewalls let that one in anyway.
-func (m *machine) otherSSHPorts() (ports []int) {
+// nonDefaultSSHPorts returns the machine's SSH ports, without 22. Firewalls let that one in anyway.
+func (m *machine) nonDefaultSSHPorts() (ports []int) {
 	add := func(port int) {
 		if port != 22 && !slices.Contains(ports, port) {
 			ports = append(ports, port)
@@ -24,9 +24,9 @@ func (m *machine) otherSSHPorts() (ports []int) {
 	return ports
 }
 
-// sshOpenings returns otherSSHPorts as PORT/PROTOCOL.
-func (m *machine) sshOpenings() (openings []string) {
-	for _, port := range m.otherSSHPorts() {
+// sshFirewallPorts returns nonDefaultSSHPorts as PORT/PROTOCOL.
+func (m *machine) sshFirewallPorts() (openings []string) {
+	for _, port := range m.nonDefaultSSHPorts() {
 		openings = append(openings, fmt.Sprintf("%d/tcp", port))
 	}
 	return openings

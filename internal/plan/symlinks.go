@@ -7,13 +7,13 @@ import (
 	"muster/internal/spec"
 )
 
-// LinkMode stands in a machine's record where a file has its mode.
-const LinkMode = "link"
+// SymlinkRecordMode stands in a machine's record where a file has its mode.
+const SymlinkRecordMode = "link"
 
-// LinkFact returns the value of a symbolic link in a machine's record. It has the form of a file's, with the target in
+// SymlinkRecordValue returns the value of a symbolic link in a machine's record. It has the form of a file's, with the target in
 // place of the contents.
-func LinkFact(target string) string {
-	return Digest(node.File{Contents: []byte(target + "\n")}) + ":" + LinkMode + ":root:root"
+func SymlinkRecordValue(target string) string {
+	return FileDigest(node.File{Contents: []byte(target + "\n")}) + ":" + SymlinkRecordMode + ":root:root"
 }
 
 // addSymlink adds a link to the machine, unless its path has a file already.

@@ -8,24 +8,24 @@ import (
 	"muster/internal/spec"
 )
 
-// addOwnFile adds a file of the spec.
-func (m *machine) addOwnFile(f node.File) {
-	f.Contents = m.withHolds(f)
-	if !m.addUnitFile(f) {
+// addSpecFile adds a file of the spec.
+func (m *machine) addSpecFile(f node.File) {
+	f.Contents = m.withYumExcludes(f)
+	if !m.tryAddFileAsUnit(f) {
 		m.addFile(f)
 	}
 }
 
-// addUnitFile adds a file of the spec in the folder of systemd's units as a unit or drop-in, because documents carry such
+// tryAddFileAsUnit adds a file of the spec in the folder of systemd's units as a unit or drop-in, because documents carry such
 // files as units. It returns false for all other files, and for one that only root may read.
-func (m *machine) addUnitFile(f node.File) bool {
+func (m *machine) tryAddFileAsUnit(f node.File) bool {
 	name, inside := strings.CutPrefix(f.Path, node.UnitFolder)
 	if !inside || f.Mode&0o004 == 0 || f.Owner+f.Group != "" {
 		return false
 	}
 	unit := node.Unit{Name: name, Contents: string(f.Contents), At: f.At}
-	if folder, dropIn, below := strings.Cut(name, "/"); below {
-		whole, isDropIn := strings.CutSuffix(folder, ".d")
+	if dir, dropIn, below := strings.Cut(name, "/"); below {
+		whole, isDropIn := strings.CutSuffix(dir, ".d")
 		if !isDropIn || !strings.Contains(whole, ".") || strings.Contains(dropIn, "/") { // such as a link in multi-user.target.wants
 			return false
 		}
@@ -35,7 +35,7 @@ func (m *machine) addUnitFile(f node.File) bool {
 		return slices.ContainsFunc(u.Files(), func(other node.File) bool { return other.Path == f.Path })
 	}
 	again := func(u spec.Unit) bool {
-		return written(node.Unit{Name: u.Name.V, Contents: u.Contents.V, DropIns: dropInsOf(u)})
+		return written(node.Unit{Name: u.Name.V, Contents: u.Contents.V, DropIns: unitDropIns(u)})
 	}
 	switch {
 	case slices.ContainsFunc(m.Units.Items, again):
@@ -49,7 +49,7 @@ func (m *machine) addUnitFile(f node.File) bool {
 	return true
 }
 
-func dropInsOf(u spec.Unit) (all []node.DropIn) {
+func unitDropIns(u spec.Unit) (all []node.DropIn) {
 	for _, d := range u.DropIns.Items {
 		all = append(all, node.DropIn{Name: d.Name.V, Contents: d.Contents.V})
 	}

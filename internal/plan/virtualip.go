@@ -12,15 +12,15 @@ import (
 	"muster/templates"
 )
 
-// keepalived is the program that moves kubernetes.virtualIP between the control planes, and its package.
+// keepalivedName is the program that moves kubernetes.virtualIP between the control planes, and its package.
 const (
-	keepalived = "keepalived"
-	// KeepalivedConfig names all control planes.
-	KeepalivedConfig = "/etc/keepalived/keepalived.conf"
-	// keepalivedCard is the part that says which network card has the machine's address. It is written at each start.
-	keepalivedCard = "/etc/keepalived/muster-card.conf"
-	// keepalivedImage is the system extension if it is unpacked, in a folder from which systemd takes none into use.
-	keepalivedImage = "/var/lib/muster/keepalived.raw"
+	keepalivedName = "keepalived"
+	// KeepalivedConfigFile names all control planes.
+	KeepalivedConfigFile = "/etc/keepalived/keepalived.conf"
+	// keepalivedNICFile is the part that says which network card has the machine's address. It is written at each start.
+	keepalivedNICFile = "/etc/keepalived/muster-card.conf"
+	// keepalivedSysextFile is the system extension if it is unpacked, in a folder from which systemd takes none into use.
+	keepalivedSysextFile = "/var/lib/muster/keepalived.raw"
 )
 
 // hasVirtualIP reports whether the machine may get kubernetes.virtualIP.
@@ -31,15 +31,15 @@ func (m *machine) hasVirtualIP() bool {
 // unpacksKeepalived reports whether keepalived is copied out of its system extension. The extension has no labels of
 // SELinux, and would lie over /usr/bin and /usr/lib, which confined programs then cannot enter.
 func (m *machine) unpacksKeepalived() bool {
-	return m.enforces(m.Target) && !m.profile.Packages.Manager.Set && !m.Packages.Preinstalled.V
+	return m.isSELinuxEnforcing(m.Target) && !m.profile.Packages.Manager.Set && !m.Packages.Preinstalled.V
 }
 
-// vrrp is the IP protocol of keepalived's messages. firewalld 0.6 knows it by its number only.
-const vrrp = "112"
+// vrrpProtocolNumber is the IP protocol of keepalived's messages. firewalld 0.6 knows it by its number only.
+const vrrpProtocolNumber = "112"
 
-// vrrpSenders returns the addresses from which the machine takes keepalived's messages, or none if it has no
+// vrrpPeerIPs returns the addresses from which the machine takes keepalived's messages, or none if it has no
 // keepalived.
-func (m *machine) vrrpSenders() []string {
+func (m *machine) vrrpPeerIPs() []string {
 	if !m.hasVirtualIP() {
 		return nil
 	}
@@ -50,10 +50,11 @@ func (m *machine) vrrpSenders() []string {
 	return senders
 }
 
-// oldKeepaliveds returns how many control planes have keepalived before 1.3.6. With version 3 of VRRP its checksums are not those of
+// countOldKeepalivedNodes returns how many control planes have keepalived before 1.3.6. With version 3 of VRRP its
+// checksums are not those of
 // later releases. And it computes each over the one before, so that only its first, third and fifth peer get a right one. Source:
 // vrrp_send_adv of 1.3.5.
-func (m *machine) oldKeepaliveds() (count int) {
+func (m *machine) countOldKeepalivedNodes() (count int) {
 	for _, t := range m.targets {
 		if t.IsControlPlane() && m.Profiles[t.Profile.V].LacksVRRP3.V {
 			count++
@@ -85,7 +86,7 @@ func (m *machine) planVirtualIP() {
 	}
 	// Without a peer keepalived would use multicast. Only the VIP's holder sends, so adverts to the VIP stay on the machine.
 	// The kubelet's firewall rule blocks those to 127.0.0.1, and keepalived 2 logs each one.
-	if len(peers) == 0 && m.oldKeepaliveds() == 0 {
+	if len(peers) == 0 && m.countOldKeepalivedNodes() == 0 {
 		peers = []string{k.VirtualIP.V.String()}
 	} else if len(peers) == 0 {
 		peers = []string{"127.0.0.1"}
@@ -93,7 +94,7 @@ func (m *machine) planVirtualIP() {
 	version := 3
 	interval := "0.5"
 	between := "\n    "
-	switch old := m.oldKeepaliveds(); {
+	switch old := m.countOldKeepalivedNodes(); {
 	case old == len(m.names.controlPlanes):
 		between += "127.0.0.1" + between // every second message has a wrong checksum, and goes to nobody
 	case old > 0:
@@ -134,19 +135,19 @@ vrrp_instance api {
     api
   }
 }
-`, version, check, keepalivedCard, priority, interval, m.Node.Address.V, strings.Join(peers, between), k.VirtualIP.V)
-	m.addText(KeepalivedConfig, text, k.VirtualIP.At)
+`, version, check, keepalivedNICFile, priority, interval, m.Node.Address.V, strings.Join(peers, between), k.VirtualIP.V)
+	m.addText(KeepalivedConfigFile, text, k.VirtualIP.At)
 	m.addFile(node.File{Path: script, Mode: 0o755, Contents: templates.VirtualIP(), Template: "scripts/virtual-ip.sh", At: k.VirtualIP.At})
-	start, arguments := "", []string{m.Node.Address.V.String(), keepalivedCard, k.VirtualIP.V.String()}
+	start, arguments := "", []string{m.Node.Address.V.String(), keepalivedNICFile, k.VirtualIP.V.String()}
 	if !m.profile.Packages.Manager.Set {
 		program := "/usr/bin/keepalived"
 		if m.unpacksKeepalived() {
-			program = path.Join(cmp.Or(m.profile.Paths.Bin.V, "/usr/local/bin"), keepalived)
-			arguments = append(arguments, keepalivedImage, program)
+			program = path.Join(cmp.Or(m.profile.Paths.Bin.V, "/usr/local/bin"), keepalivedName)
+			arguments = append(arguments, keepalivedSysextFile, program)
 		}
 		// The extension's own unit is for keepalived in the background, and a drop-in of the extension for any unit of this name.
 		start = "Type=simple\nExecStart=\nExecStart=" + program + " --dont-fork\n"
-		m.addUnit(node.Unit{Name: keepalived + ".service", At: k.VirtualIP.At, Contents: `[Unit]
+		m.addUnit(node.Unit{Name: keepalivedName + ".service", At: k.VirtualIP.At, Contents: `[Unit]
 Description=keepalived, which gives a control plane the address of the API
 Wants=network-online.target
 After=network-online.target
@@ -158,7 +159,7 @@ ExecReload=/bin/kill -HUP $MAINPID
 WantedBy=multi-user.target
 `})
 	}
-	m.addUnit(node.Unit{Name: keepalived + ".service", At: k.VirtualIP.At, DropIns: []node.DropIn{{
+	m.addUnit(node.Unit{Name: keepalivedName + ".service", At: k.VirtualIP.At, DropIns: []node.DropIn{{
 		Name: "20-muster.conf", Contents: fmt.Sprintf(`[Service]
 %sExecStartPre=/bin/bash %s start %s
 Restart=always

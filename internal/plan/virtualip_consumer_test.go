@@ -50,7 +50,7 @@ func hosts(t *testing.T, spec string, more int) []*host {
 	if os.Geteuid() != 0 {
 		t.Fatal("network namespaces need root: run the tests as root")
 	}
-	if _, err := exec.LookPath(keepalived); err != nil {
+	if _, err := exec.LookPath(keepalivedName); err != nil {
 		t.Fatal("keepalived is missing: run make test-deps")
 	}
 	bridge := fmt.Sprintf("muster-vip-%d", os.Getpid())
@@ -112,7 +112,7 @@ func (h *host) boot() {
 		mount -t tmpfs tmpfs /run
 		mount --bind "$0/etc/keepalived" /etc/keepalived
 		mount --bind "$0/usr/local" /usr/local
-		/bin/bash /usr/local/lib/muster/virtual-ip.sh start "$1" `+keepalivedCard+" "+virtualIP+`
+		/bin/bash /usr/local/lib/muster/virtual-ip.sh start "$1" `+keepalivedNICFile+" "+virtualIP+`
 		exec keepalived --dont-fork --log-console`, h.root, h.address)
 	h.daemon.Stdout, h.daemon.Stderr = log, log
 	h.daemon.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -325,7 +325,7 @@ func TestVirtualIPIgnoresStrangers(t *testing.T) {
 	all := hosts(t, virtualIPSpec(1), 1)
 	plane, stranger := all[0], all[1]
 	configure(t, []*host{stranger, stranger}, virtualIPSpec(2)) // it gets the files of cp2
-	run(t, "sed", "-i", "s/priority .*/priority 254/", filepath.Join(stranger.root, KeepalivedConfig))
+	run(t, "sed", "-i", "s/priority .*/priority 254/", filepath.Join(stranger.root, KeepalivedConfigFile))
 	plane.boot()
 	settled(t, all, "the control plane is on")
 	stranger.boot()
@@ -342,7 +342,7 @@ func TestVirtualIPIgnoresStrangers(t *testing.T) {
 func TestKeepalivedIsUnpacked(t *testing.T) {
 	h := hosts(t, virtualIPSpec(1), 0)[0]
 	machines, _ := planned(t, strings.Replace(virtualIPSpec(1), "debian12", "fcos", 1)+"  system: {selinux: enforcing}\n")
-	if conf := fileOf(machines[0], ConfFile); strings.Contains(conf, "/etc/extensions") || !strings.Contains(conf, keepalivedImage) {
+	if conf := fileOf(machines[0], ConfFile); strings.Contains(conf, "/etc/extensions") || !strings.Contains(conf, keepalivedSysextFile) {
 		t.Errorf("the extension is fetched to another place:\n%s", conf)
 	}
 	var commands []string
@@ -360,7 +360,7 @@ func TestKeepalivedIsUnpacked(t *testing.T) {
 		for folder in /opt /var/lib /etc/keepalived; do mount -t tmpfs tmpfs $folder; done
 		install -D "$0/usr/local/lib/muster/virtual-ip.sh" /opt/muster/virtual-ip.sh
 		install -D "$(command -v keepalived)" /var/lib/muster/extension/usr/bin/keepalived
-		mkfs.ext4 -q -d /var/lib/muster/extension `+keepalivedImage+` 16M
+		mkfs.ext4 -q -d /var/lib/muster/extension `+keepalivedSysextFile+` 16M
 		`+commands[2]+"\n"+commands[2]+"\n"+commands[1]+" --version", h.root)
 	if !strings.Contains(out, "Keepalived v") || !strings.HasPrefix(commands[1], "/opt/bin/") {
 		t.Errorf("%s: %s", commands[1], out)

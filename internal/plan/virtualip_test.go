@@ -24,7 +24,7 @@ spec:
 			"vrrp_version 2 ", "advert_int 1 ", "{ 10.0.0.2 10.0.0.3 10.0.0.4 }"},
 	} {
 		machines, _ := planned(t, text+more)
-		config := strings.Join(strings.Fields(fileOf(machines[0], KeepalivedConfig)), " ")
+		config := strings.Join(strings.Fields(fileOf(machines[0], KeepalivedConfigFile)), " ")
 		for _, want := range wanted {
 			if !strings.Contains(config, want) {
 				t.Errorf("there is no %q in %s", want, config)
@@ -40,7 +40,7 @@ func TestVirtualIPSettings(t *testing.T) {
 		machines, _ := planned(t, strings.Replace(threeMachines, "el9-containerd", profile, 1)+
 			"    - {name: cp2, role: control-plane, address: 10.0.0.4}\n  kubernetes: {virtualIP: 10.0.0.100}\n")
 		for _, want := range []string{`script "/usr/bin/bash /`, "\n  vrrp_check_unicast_src\n"} {
-			if config := fileOf(machines[0], KeepalivedConfig); !strings.Contains(config, want) {
+			if config := fileOf(machines[0], KeepalivedConfigFile); !strings.Contains(config, want) {
 				t.Errorf("%s: there is no %q in %s", profile, want, config)
 			}
 		}

@@ -8,9 +8,9 @@ import (
 	"muster/internal/spec"
 )
 
-// volumes returns a line of MOUNTS_SELECTED for each mount with a diskSelector.
-func (m *machine) volumes() (lines []string) {
-	for _, f := range inMountOrder(m.System.Mounts.Items) {
+// diskSelectorLines returns a line of MOUNTS_SELECTED for each mount with a diskSelector.
+func (m *machine) diskSelectorLines() (lines []string) {
+	for _, f := range sortInMountOrder(m.System.Mounts.Items) {
 		if f.DiskSelector.Known() {
 			match := f.DiskSelector.Matcher()
 			name := spec.VolumePrefix + f.Label.V
@@ -20,9 +20,9 @@ func (m *machine) volumes() (lines []string) {
 	return lines
 }
 
-// planVolumes notes the selectors of mounts, and the devices that they have to leave to other parts of the spec.
-func (m *machine) planVolumes() {
-	volumes := m.volumes()
+// planDiskSelectors notes the selectors of mounts, and the devices that they have to leave to other parts of the spec.
+func (m *machine) planDiskSelectors() {
+	volumes := m.diskSelectorLines()
 	if len(volumes) == 0 {
 		return
 	}
@@ -33,7 +33,7 @@ func (m *machine) planVolumes() {
 	m.conf.setList("MOUNTS_SELECTED", volumes)
 	m.conf.setList("MOUNTS_NAMED", slices.Compact(named))
 	var random []string
-	for _, f := range inMountOrder(m.System.Mounts.Items) {
+	for _, f := range sortInMountOrder(m.System.Mounts.Items) {
 		if f.AcceptRandomData.V {
 			random = append(random, spec.VolumePrefix+f.Label.V)
 		}

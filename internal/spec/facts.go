@@ -48,4 +48,4 @@ func (v *validator) profile(t Target) *profiles.Profile {
 }
 
 // Beside returns the path of a file that the spec names, as seen from the current folder.
-func Beside(spec, name string) string { return profiles.Beside(spec, name) }
+func Beside(spec, name string) string { return profiles.ResolveRelativePath(spec, name) }

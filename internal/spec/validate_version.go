@@ -25,15 +25,15 @@ func ruleVersion(v *validator) {
 	}
 	what, instead, _ := strings.Cut(err.Error(), ": ")
 	if profile := v.facts.Profiles[v.foundingProfile()].Profile; profile != nil {
-		spelled, pinned := kube.Spelled(version.V), profile.Pinned()
-		if tested := profile.Suggested(); strings.TrimLeft(version.V, "vV") == tested.MinorNumber() {
+		spelled, pinned := kube.Spelled(version.V), profile.PinnedVersions()
+		if tested := profile.SuggestedKubernetesVersion(); strings.TrimLeft(version.V, "vV") == tested.MinorNumber() {
 			spelled = tested.String() // the newest patch release may not have been booted
 		}
 		meant, unspelled := kube.Parse(spelled)
 		switch {
 		case read != kube.Version{}: // the text is a version, but an unknown one
 			instead = supportedVersionAdvice(profile)
-		case unspelled == nil && profile.Fits(meant) && (len(pinned) == 0 || slices.Contains(pinned, spelled)):
+		case unspelled == nil && profile.SupportsVersion(meant) && (len(pinned) == 0 || slices.Contains(pinned, spelled)):
 			instead = "use " + spelled
 		default:
 			instead = "use vMAJOR.MINOR.PATCH, such as " + profile.Kubernetes.Default.V
@@ -45,11 +45,11 @@ func ruleVersion(v *validator) {
 // Rule: The Kubernetes version fits each machine's profile.
 func ruleVersionOfProfile(v *validator, t Target) {
 	profile := v.profile(t)
-	if profile == noProfile || !v.versionKnown || profile.Fits(v.version) {
+	if profile == noProfile || !v.versionKnown || profile.SupportsVersion(v.version) {
 		return
 	}
 	at := v.Spec.Kubernetes.Version.At
-	if founding := v.facts.Profiles[v.foundingProfile()].Profile; founding != nil && founding.Fits(v.version) {
+	if founding := v.facts.Profiles[v.foundingProfile()].Profile; founding != nil && founding.SupportsVersion(v.version) {
 		at = t.Profile.At // the version fits the cluster, so this profile is the mistake
 	}
 	instead := supportedVersionAdvice(profile)
@@ -72,7 +72,7 @@ func supportedVersionAdvice(p *profiles.Profile) string {
 // profile with packages.
 func formatNewestPinnedVersions(p *profiles.Profile) string {
 	newest := map[int]kube.Version{}
-	for _, text := range p.Pinned() {
+	for _, text := range p.PinnedVersions() {
 		if version, err := kube.Parse(text); err == nil && version.Compare(newest[version.Minor]) > 0 {
 			newest[version.Minor] = version
 		}
@@ -95,13 +95,14 @@ func ruleVersionNew(v *validator) {
 // Rule: muster or kubernetes.digests has the digest of each program that a machine fetches.
 func ruleProgramDigests(v *validator, t Target) {
 	profile, at := v.profile(t), v.Spec.Kubernetes.Version.At
-	if !v.versionKnown || !profile.Fits(v.version) || t.Packages.Preinstalled.V || v.answered(at) {
+	if !v.versionKnown || !profile.SupportsVersion(v.version) || t.Packages.Preinstalled.V || v.answered(at) {
 		return
 	}
-	programs, complete := profile.Fetched(v.version, t.Architecture.V)
+	programs, complete := profile.BinaryDownloads(v.version, t.Architecture.V)
 	var missing, ways []string
 	for _, program := range programs {
-		if _, given := v.Spec.Kubernetes.Digests.Get(program.URL); !given && program.URL != "" && program.OrInRelease().Digest == "" {
+		if _, given := v.Spec.Kubernetes.Digests.Get(program.URL); !given && program.URL != "" &&
+			program.OrFromReleaseArchive().Digest == "" {
 			missing = append(missing, program.URL)
 		}
 	}
@@ -127,8 +128,8 @@ func ruleDigests(v *validator) {
 			continue
 		}
 		fetches := func(t Target) bool {
-			programs, _ := v.profile(t).Fetched(v.version, t.Architecture.V)
-			fetched := slices.ContainsFunc(programs, func(p profiles.Program) bool { return p.URL == e.Key })
+			programs, _ := v.profile(t).BinaryDownloads(v.version, t.Architecture.V)
+			fetched := slices.ContainsFunc(programs, func(p profiles.BinaryDownload) bool { return p.URL == e.Key })
 			return (fetched || v.downloadsKeepalivedFrom(t, e.Key)) && !t.Packages.Preinstalled.V
 		}
 		isChart := func(r HelmRelease) bool { return r.Chart.V == e.Key && !r.Chart.Known() }
@@ -149,7 +150,7 @@ func ruleSupported(v *validator) {
 	}
 	var all []kube.Version
 	for profile := range used {
-		version := profile.Suggested()
+		version := profile.SuggestedKubernetesVersion()
 		if !version.IsSupported(v.facts.Now) {
 			version = profile.Newest()
 		}

@@ -133,7 +133,7 @@ func ruleVirtualIPListens(v *validator) {
 
 // downloadsKeepalivedFrom reports whether a machine fetches keepalived from a URL.
 func (v *validator) downloadsKeepalivedFrom(t Target, url string) bool {
-	return v.Spec.Kubernetes.VirtualIP.Set && t.IsControlPlane() && v.profile(t).Extension(t.Architecture.V).URL == url
+	return v.Spec.Kubernetes.VirtualIP.Set && t.IsControlPlane() && v.profile(t).KeepalivedExtension(t.Architecture.V).URL == url
 }
 
 // Rule: With virtualIP each control plane gets keepalived: as a package, or as a system extension whose digest muster or
@@ -145,7 +145,7 @@ func ruleVirtualIPProgram(v *validator) {
 		if !address.Set || !t.IsControlPlane() || profile == noProfile || profile.Packages.Manager.Set || t.Packages.Preinstalled.V {
 			continue
 		}
-		extension := profile.Extension(t.Architecture.V)
+		extension := profile.KeepalivedExtension(t.Architecture.V)
 		if extension.URL == "" {
 			v.errorf(address.At, "use another profile for the control planes, or add keepalived in a custom profile",
 				"the profile %s has no keepalived for %s", t.Profile.V, t.Architecture.V)

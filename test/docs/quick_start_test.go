@@ -59,7 +59,7 @@ func TestFirstStepsUseOneSystemOfTier1(t *testing.T) {
 	if !listedInTier(t, names[0], 1) {
 		t.Errorf("%s is not in tier 1", names[0])
 	}
-	want := builtinProfile(t, names[0]).Suggested().String()
+	want := builtinProfile(t, names[0]).SuggestedKubernetesVersion().String()
 	if got := sortedSet(patchVersion.FindAllString(readme, -1)); len(got) != 1 || got[0] != want {
 		t.Errorf("the README has %v, and gen init writes %s", got, want)
 	}

@@ -114,7 +114,7 @@ func allPublishers(t *testing.T) (p *publishertest.Publishers, minors []int) {
 		}
 		var problems problem.List
 		profile := profiles.Resolve(data, file, &problems).Parse(&problems)
-		profile.CalledBy(name)
+		profile.UseAliasImage(name)
 		all = append(all, profile)
 		newest = max(newest, profile.Newest().Minor)
 	}

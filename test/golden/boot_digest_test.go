@@ -101,7 +101,8 @@ func TestBootDigestIgnoresFurtherNodes(t *testing.T) {
 
 func differing(a, b plan.Machine) (paths []string) {
 	for _, f := range a.Config.Files {
-		if !slices.ContainsFunc(b.Config.Files, func(g node.File) bool { return g.Path == f.Path && plan.Digest(g) == plan.Digest(f) }) {
+		if !slices.ContainsFunc(b.Config.Files,
+			func(g node.File) bool { return g.Path == f.Path && plan.FileDigest(g) == plan.FileDigest(f) }) {
 			paths = append(paths, f.Path)
 		}
 	}

@@ -189,7 +189,7 @@ func scripts(t *testing.T, m plan.Machine, files map[string][]byte) {
 	}
 	for name, script := range scripts {
 		if strings.HasPrefix(name, "fetch-") { // their boot configs have no room for shellcheck's directives
-			script = templates.Commented(script)
+			script = templates.RestoreComments(script)
 		}
 		once(t, func() { consumer.Shellcheck(t, map[string][]byte{name: script}) }, "shellcheck", name, script)
 	}

@@ -195,7 +195,7 @@ func pinned(t *testing.T, name string, result *generate.Result) map[string]strin
 			if hidden != nil {
 				kept["hidden.sha256"] += fmt.Sprintf("%.8x %s %s\n", sha256.Sum256(hidden), m.Folder(), f.Path)
 			}
-			if _, err := templates.Origins(f.Contents); path.Base(f.Path) == "muster.sh" && err != nil {
+			if _, err := templates.LineOrigins(f.Contents); path.Base(f.Path) == "muster.sh" && err != nil {
 				t.Errorf("muster.sh of %s: %v", m.Folder(), err)
 			}
 		}

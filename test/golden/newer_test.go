@@ -50,7 +50,7 @@ func TestNewerConsumers(t *testing.T) {
 					sudo.add(name+f.Path, f.Contents)
 				case path.Ext(f.Path) == ".nft":
 					nft.add(name+f.Path, f.Contents)
-				case f.Path == plan.KeepalivedConfig:
+				case f.Path == plan.KeepalivedConfigFile:
 					keepalived.add(name+f.Path, f.Contents)
 				case path.Base(f.Path) == "virtual-ip.sh":
 					ofKeepalived[f.Path] = f.Contents

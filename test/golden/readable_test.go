@@ -46,7 +46,7 @@ func TestGoldenFilesHaveEveryByte(t *testing.T) {
 				compared++
 				// The digest of a password's hash is that of its placeholder.
 				want := regexp.MustCompile(`(?m)^(NOT_BEFORE|RENDEZVOUS_SHA256)=.*|[0-9a-f]{8} password:|\?expires=\w+`)
-				contents := string(templates.Indented(f.Contents))
+				contents := string(templates.RestoreIndentation(f.Contents))
 				if f.Path == plan.ConfFile {
 					text[0] = recordFiles.ReplaceAllStringFunc(text[0], strings.NewReplacer("(\n  ", "(", "\n  ", " ", "\n)", ")").Replace)
 				}

@@ -45,7 +45,7 @@ func profile(t *testing.T, name string) *profiles.Profile {
 	if err != nil || problems.Failed() {
 		t.Fatal(name, err, problems.Sorted())
 	}
-	p.CalledBy(name)
+	p.UseAliasImage(name)
 	return p
 }
 

@@ -60,7 +60,7 @@ func ForMachine(m plan.Machine, doc render.Document, base string, encode Encode,
 }
 
 // DiskShellFunctions is the part of the scripts that is the same for all systems: it reports disks, and writes pieces.
-var DiskShellFunctions = diskScript + templates.DiskFacts()
+var DiskShellFunctions = diskScript + templates.DiskFunctionsScript()
 
 //go:embed disks.sh
 var diskScript string

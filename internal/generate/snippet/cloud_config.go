@@ -218,7 +218,7 @@ func (s *snippet) recordUsers() {
 		}
 	}
 	for _, line := range listItems(s.root, "ssh_authorized_keys") {
-		s.addResource("key:"+plan.KeyIn(line.Value), line)
+		s.addResource("key:"+plan.ExtractPublicKey(line.Value), line)
 	}
 }
 

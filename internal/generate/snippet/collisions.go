@@ -177,7 +177,7 @@ func (s *snippet) checkSettingCollisions(c *spec.Cluster, m plan.Machine) {
 			s.reportCollision(key, t.System.NTP.At, adviceKeepOne, "configures the time service too")
 		case name == "swap" && t.System.Swap.V == "disabled" && createsSwap(value):
 			s.reportCollision(key, t.System.Swap.At, "set system: {swap: keep}", "disables swap")
-		case name == "packages" && (c.Spec.AirGapped.Known() || t.System.Proxy.Known() || m.DisablesOtherSources()):
+		case name == "packages" && (c.Spec.AirGapped.Known() || t.System.Proxy.Known() || m.DisablesOtherPackageSources()):
 			s.warnf(key, "move them to packages.extra", "cloud-init installs these before Muster has set up the spec's proxy and mirrors")
 		}
 	}

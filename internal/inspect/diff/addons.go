@@ -36,7 +36,7 @@ func (c *comparison) addonCommands() []string {
 		if a.URL != "" {
 			source = shell.QuoteIfNeeded(urltext.Hide(a.URL))
 		} else if a.Chart.Known() {
-			source = a.ForHelm()
+			source = a.HelmArguments()
 		}
 		command := "kubectl apply -f " + source
 		if bytes.Contains(c.wanted[conf].Bytes(), []byte("--server-side")) {

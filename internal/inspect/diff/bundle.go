@@ -39,5 +39,5 @@ func (c clusterChange) scriptBundleWarnings() []string {
 // scriptBundleDigest returns the digest of the bundle that a machine fetches, or "".
 func scriptBundleDigest(m Member) string {
 	index, _ := m.Read(plan.FetchIndex) // most have none
-	return plan.BundleIn(index)
+	return plan.BundleDigestFromIndex(index)
 }

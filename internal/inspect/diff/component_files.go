@@ -66,7 +66,7 @@ func (c clusterChange) removedFileWarning(before, now []parsedControlPlane, need
 }
 
 func changedKeyWarning(before, now []parsedControlPlane, need plan.RequiredPath) string {
-	harm := need.HarmOfOtherKey()
+	harm := need.KeyMismatchEffect()
 	if harm == "" {
 		return ""
 	}
@@ -76,7 +76,7 @@ func changedKeyWarning(before, now []parsedControlPlane, need plan.RequiredPath)
 		is, _ := m.Read(need.Path)
 		if len(was) > 0 && len(is) > 0 && !hasEquivalentContents(was, is) {
 			return fmt.Sprintf("%s (%s) changes, but running control planes keep the old one: when another one joins, %s; restore the "+
-				"previous keys, or %s", need.Path, need.Flag, harm, plan.RotateKeys)
+				"previous keys, or %s", need.Path, need.Flag, harm, plan.RotateKeysAdvice)
 		}
 	}
 	return ""

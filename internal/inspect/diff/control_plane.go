@@ -11,17 +11,17 @@ import (
 // parsedControlPlane is a control plane whose files have been read.
 type parsedControlPlane struct {
 	Member
-	immutable plan.Immutable
-	settings  plan.Settings
+	immutable plan.ImmutableConfig
+	settings  plan.ControlPlaneSettings
 }
 
 func parseControlPlane(m Member) (p parsedControlPlane, err error) {
 	p.Member = m
-	p.immutable, err = plan.ImmutableOf(m.Read)
+	p.immutable, err = plan.ReadImmutableConfig(m.Read)
 	if err != nil {
 		return p, err
 	}
-	p.settings, err = plan.SettingsOf(m.Read)
+	p.settings, err = plan.ReadControlPlaneSettings(m.Read)
 	return p, err
 }
 

@@ -369,7 +369,7 @@ func (c *comparison) show(f *File, old, wanted []byte) error {
 		if c.policy.Redacted != nil || c.policy.OldValuesUnknown || c.hadPrivateText(f.Path) {
 			f.Old = nil
 		}
-	case f.Change == Changed && bytes.Equal(templates.FormsOf(old).Compact, templates.FormsOf(wanted).Compact):
+	case f.Change == Changed && bytes.Equal(templates.VariantsOf(old).Compact, templates.VariantsOf(wanted).Compact):
 		f.Note = "the same script in another form, with its comments or without"
 		f.onlyForm = true
 	default:

@@ -78,7 +78,7 @@ func (c *comparison) document(f *File) error {
 func inOneForm(cfg node.Config) node.Config {
 	cfg.Files = slices.SortedFunc(slices.Values(cfg.Files), func(a, b node.File) int { return strings.Compare(a.Path, b.Path) })
 	for i, f := range cfg.Files {
-		cfg.Files[i].Contents = templates.FormsOf(f.Contents).Compact
+		cfg.Files[i].Contents = templates.VariantsOf(f.Contents).Compact
 	}
 	return cfg
 }
@@ -98,14 +98,14 @@ func withFetched(cfg node.Config, folder string, read func(string) ([]byte, erro
 	if i < 0 {
 		return cfg
 	}
-	digests := plan.FetchedPaths(cfg.Files[i].Contents)
+	digests := plan.ParseFetchList(cfg.Files[i].Contents)
 	cfg.Files = slices.DeleteFunc(slices.Clone(cfg.Files), func(f node.File) bool {
 		return f.Path == plan.FetchList || f.Path == plan.FetchIndex
 	})
 	for _, name := range slices.Sorted(maps.Keys(digests)) {
 		data, err := read(folder + "/" + layout.Embedded(name))
 		f := node.File{Path: name, Contents: data}
-		if err != nil || plan.Digest(f) != digests[name] {
+		if err != nil || plan.FileDigest(f) != digests[name] {
 			f.Contents = []byte(digests[name])
 		}
 		cfg.Files = append(cfg.Files, f)

@@ -16,7 +16,7 @@ const upgradeDocPath = "docs/upgrade.md"
 
 // immutableSettings returns what the old and the new boot configs say about the things that a cluster keeps for good. ok is false
 // if there was no control plane that can be read.
-func (c clusterChange) immutableSettings() (was, is plan.Immutable, ok bool) {
+func (c clusterChange) immutableSettings() (was, is plan.ImmutableConfig, ok bool) {
 	before, now, ok := c.comparableControlPlanes()
 	if !ok {
 		return was, is, false
@@ -31,11 +31,11 @@ func (c clusterChange) unsupportedChangeWarnings() (all []string) {
 		return nil
 	}
 	was, is := before[0].immutable, now[0].immutable
-	move := plan.ProxyMove{From: before[0].settings.ProxyMode(), To: now[0].settings.ProxyMode(),
+	move := plan.ProxyModeChange{From: before[0].settings.ProxyMode(), To: now[0].settings.ProxyMode(),
 		Upgrades: was.Version != is.Version, Workloads: is.CNI}
 	return slices.Concat(immutableSettingWarnings(before, now), move.Refusals(), addressChangeWarnings(before, now),
-		plan.CNIRefusals(was, is),
-		plan.VersionRefusals(was.Version, was.Version, is.Version))
+		plan.CNIChangeRefusals(was, is),
+		plan.VersionChangeRefusals(was.Version, was.Version, is.Version))
 }
 
 // immutableSettingWarnings compares each control plane with its old self. A new one has to agree with the others in all but its
@@ -46,12 +46,12 @@ func immutableSettingWarnings(before, now []parsedControlPlane) (all []string) {
 		is := maps.Clone(m.settings)
 		old, kept := findOldControlPlane(before, m.Name)
 		if !kept {
-			delete(is, plan.BindPort)
+			delete(is, plan.BindPortKey)
 		}
 		if !kept || oldAddresses[m.Name] != addresses[m.Name] { // addressChangeWarnings names all that move in one warning
-			delete(is, plan.AdvertiseAddress)
+			delete(is, plan.AdvertiseAddressKey)
 		}
-		for _, refusal := range plan.Refusals(old.settings, is) {
+		for _, refusal := range plan.ImmutableSettingRefusals(old.settings, is) {
 			if !slices.Contains(all, refusal) {
 				all = append(all, refusal)
 			}
@@ -74,12 +74,12 @@ func addressChangeWarnings(before, after []parsedControlPlane) []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("the address of %s, which a running cluster does not support: etcd and its certificates keep the "+
-		"old one; %s", strings.Join(moves, ", that of "), plan.MovePlanes)}
+		"old one; %s", strings.Join(moves, ", that of "), plan.MoveControlPlanesAdvice)}
 }
 
 // controlPlaneAddresses returns the IP addresses of all control planes, by their names. A dry run has none.
 func (p parsedControlPlane) controlPlaneAddresses() map[string]string {
-	served, _ := plan.RendezvousOf(p.Read) // parseControlPlane has checked it, except in a dry run
+	served, _ := plan.ReadRendezvousConfig(p.Read) // parseControlPlane has checked it, except in a dry run
 	addresses := map[string]string{}
 	for _, plane := range served.ControlPlanes {
 		addresses[plane.Name] = plane.Address

@@ -45,7 +45,7 @@ func (c *comparison) isPrivateFile(name string, data []byte) bool {
 // setMaskedDiff sets the text of a file. It compares the real lines, so a changed secret appears as a changed line.
 func (c *comparison) setMaskedDiff(f *File, old, wanted []byte) {
 	f.Text = fileDiff(f, old, wanted)
-	forms := templates.FormsOf(wanted)
+	forms := templates.VariantsOf(wanted)
 	if c.policy.Reveal || len(forms.Compact) < len(forms.Commented) { // Muster's scripts contain nothing of the spec
 		return
 	}

@@ -62,9 +62,9 @@ func (c clusterChange) controlPlanesUnknownToKeepalived() (added []string) {
 	for _, m := range c.now.controlPlanes {
 		old, _ := findMember(c.before.controlPlanes, m.Name)
 		switch {
-		case old.hasFile(plan.KeepalivedConfig):
+		case old.hasFile(plan.KeepalivedConfigFile):
 			others = true
-		case m.hasFile(plan.KeepalivedConfig):
+		case m.hasFile(plan.KeepalivedConfigFile):
 			added = append(added, m.Name)
 		}
 	}

@@ -33,7 +33,7 @@ type Input struct {
 	// Sources are the files that were read: the spec and its profiles.
 	Sources map[string][]byte
 	// Profiles are the texts of the profiles, by the name that the spec gives them.
-	Profiles map[string]*profiles.Text
+	Profiles map[string]*profiles.MergedYAML
 	// Machines and Tree are what they came to.
 	Machines []plan.Machine
 	Tree     []outdir.File
@@ -219,8 +219,8 @@ func (e *explainer) explain(data []byte) error {
 // copyOf returns the first machine's copy of a file that machines fetch by its digest. It returns other names as they are.
 func (e *explainer) copyOf(name string) string {
 	for _, m := range e.Machines {
-		for _, f := range m.Fetched() {
-			if layout.FetchedFilePath(plan.Digest(f)) == name {
+		for _, f := range m.FetchedFiles() {
+			if layout.FetchedFilePath(plan.FileDigest(f)) == name {
 				return m.Folder() + "/" + layout.Embedded(f.Path)
 			}
 		}
@@ -233,7 +233,7 @@ func (e *explainer) fetchedFrom(f node.File) string {
 	if e.machine.FetchesBundle() {
 		return "the rendezvous binary carries it"
 	}
-	return layout.FetchedFilePath(plan.Digest(f))
+	return layout.FetchedFilePath(plan.FileDigest(f))
 }
 
 // place is a place in the spec.

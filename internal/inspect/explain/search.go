@@ -252,7 +252,7 @@ func (s *search) planned(round []int, way int) (data []byte, there bool, err err
 		index += len(cluster.Spec.Nodes.Items) - s.nodes()
 	}
 	m := s.Replan(cluster, s.profiles, index).WithComments(s.machine.HasComments())
-	return s.view(m.FetchingLike(s.machine, cluster))
+	return s.view(m.WithSameFetchAs(s.machine, cluster))
 }
 
 // nodes is the number of the machines that are no pools; those come first.

@@ -66,7 +66,7 @@ func (e *explainer) templates(f node.File, line int) error {
 // linesOf returns the lines of a file that is made of templates.
 func linesOf(f node.File) ([]templates.Line, error) {
 	if f.Template == joined || f.Template == templates.RenewalTemplate {
-		return templates.Origins(f.Contents)
+		return templates.LineOrigins(f.Contents)
 	}
 	lines := make([]templates.Line, countLines(f.Contents))
 	for i := range lines {

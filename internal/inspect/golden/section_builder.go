@@ -120,7 +120,7 @@ func (o *sectionBuilder) buildMachineSections(m plan.Machine, files []outdir.Fil
 		}
 		s[title] = o.formatContents(outline)
 		if isOwn {
-			written = append(written, m.Fetched()...)
+			written = append(written, m.FetchedFiles()...)
 		}
 		for _, w := range written {
 			if w.Path == node.SnippetPart {
@@ -168,14 +168,14 @@ func (o *sectionBuilder) formatFile(f node.File) string {
 		return o.formatContents(leadingDigestPattern.ReplaceAll(f.Contents, []byte("DIGEST")))
 	}
 	if f.Path == plan.FetchIndex {
-		return plan.BundleIn(f.Contents) + " <<where the fetched files are in the rendezvous binary>>\n"
+		return plan.BundleDigestFromIndex(f.Contents) + " <<where the fetched files are in the rendezvous binary>>\n"
 	}
 	if path.Base(f.Path) == "muster.sh" {
 		if outline := o.outlineScript(f.Contents); outline != "" {
 			return outline
 		}
 	}
-	text := o.formatContents(redact.Credentials(f.Path, templates.Indented(f.Contents)))
+	text := o.formatContents(redact.Credentials(f.Path, templates.RestoreIndentation(f.Contents)))
 	if f.Path == plan.ConfFile {
 		return splitRecordFiles(text)
 	}
@@ -188,11 +188,11 @@ func (o *sectionBuilder) outlineScript(text []byte) string {
 	if outline, known := o.scriptOutlines[string(text)]; known {
 		return outline
 	}
-	lines, err := templates.Origins(text)
+	lines, err := templates.LineOrigins(text)
 	if err != nil {
 		return ""
 	}
-	indented := strings.Split(string(templates.Indented(text)), "\n")
+	indented := strings.Split(string(templates.RestoreIndentation(text)), "\n")
 	for i := range lines {
 		lines[i].Text = indented[i]
 	}

@@ -91,7 +91,7 @@ func (x *tools) serve(s *site, folder string) {
 }
 
 // accepts asks the real gpgv or sqv about the file Release and its signature. It merges the copies as machines do.
-func (x *tools) accepts(v profiles.Verifier, copies string) bool {
+func (x *tools) accepts(v profiles.SignatureVerifier, copies string) bool {
 	x.run(`rm -rf merged && mkdir -m 700 merged
 for copy in ` + copies + `; do gpg --homedir merged --no-autostart --quiet --import "$copy.asc" || :; done
 gpg --homedir merged --no-autostart --export >merged.gpg`)
@@ -116,8 +116,8 @@ func (x *tools) compare(what, copies string) (verdicts []bool) {
 		must(x.t, err)
 		merged.copies = append(merged.copies, entities...)
 	}
-	for _, v := range []profiles.Verifier{profiles.GPGV, profiles.SQV} {
-		err := verifySignature(x.read("Release"), x.read("Release.gpg"), []mergedKey{merged}, []profiles.Verifier{v}, time.Now())
+	for _, v := range []profiles.SignatureVerifier{profiles.GPGV, profiles.SQV} {
+		err := verifySignature(x.read("Release"), x.read("Release.gpg"), []mergedKey{merged}, []profiles.SignatureVerifier{v}, time.Now())
 		accepts := x.accepts(v, copies)
 		if accepts != (err == nil) {
 			x.t.Errorf("%s, key %s: %s accepts: %v, and gen says: %v", what, copies, v, accepts, err)

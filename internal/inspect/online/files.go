@@ -25,7 +25,7 @@ const (
 	maxManifestSize  = 8 << 20
 )
 
-var digestSettingNames = slices.Collect(maps.Values(plan.DigestVariables))
+var digestSettingNames = slices.Collect(maps.Values(plan.DigestVariableByURLVariable))
 
 func isURLSetting(setting string) bool {
 	return strings.HasSuffix(setting, "_URL") || strings.HasSuffix(setting, "_URLS")
@@ -46,7 +46,8 @@ func (m *machineCheck) remoteFiles() (all []remoteFile) {
 			continue
 		}
 		for i, address := range urls {
-			f := remoteFile{url: address, digest: itemOrEmpty(m.settings[plan.DigestVariables[name]], i), limit: maxSmallFileSize,
+			f := remoteFile{url: address, digest: itemOrEmpty(m.settings[plan.DigestVariableByURLVariable[name]], i),
+				limit:  maxSmallFileSize,
 				impact: impactFatal}
 			if name == "ADDON_URLS" {
 				f.limit = maxManifestSize
@@ -116,8 +117,8 @@ func (m *machineCheck) uploadedFileURLs() (urls []string) {
 		urls = append(urls, address)
 	}
 	if dirURL := m.setting("FILES_URL"); dirURL != "" {
-		for _, f := range m.Fetched() {
-			urls = append(urls, joinURL(dirURL, plan.Digest(f)))
+		for _, f := range m.FetchedFiles() {
+			urls = append(urls, joinURL(dirURL, plan.FileDigest(f)))
 		}
 	}
 	return urls
@@ -160,7 +161,7 @@ func (m *machineCheck) imagesOfFetchedManifests(ctx context.Context) (images []m
 		if err == nil && text == nil {
 			m.reportNotChecked(m.positionInSpec(a.URL), "the container images of %s, because %v", urltext.Hide(a.URL), errTooLarge)
 		}
-		images = append(images, mirror.ImagesIn(text, m.positionInSpec(a.URL))...)
+		images = append(images, mirror.AddonManifestImages(text, m.positionInSpec(a.URL))...)
 	}
 	return images
 }

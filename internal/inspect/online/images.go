@@ -17,7 +17,7 @@ import (
 )
 
 func (m *machineCheck) images() []mirror.Image {
-	return mirror.ImagesOf(m.Machine, m.allNodeImages, m.controlPlaneImages)
+	return mirror.MachineImages(m.Machine, m.allNodeImages, m.controlPlaneImages)
 }
 
 func (m *machineCheck) checkImages(ctx context.Context, images []mirror.Image) {
@@ -40,7 +40,7 @@ func (m *machineCheck) checkImage(ctx context.Context, image mirror.Image) {
 		m.reportNotChecked(at, "whether kubeadm %s pulls %s, because this gen knows the tags only up to %s; "+
 			"compare it with: kubeadm config images list", m.Version, image.Name, kube.NewestWithKnownImageTags(m.Version.Minor))
 	}
-	if unless := mirror.ImagesDoubt(m.Machine); unless != "" {
+	if unless := mirror.AlternativeImageSource(m.Machine); unless != "" {
 		g.impact = impactUncertain
 		g.advice = "that does no harm if " + unless
 	}
@@ -89,7 +89,7 @@ func (m *machineCheck) reachableEndpoints(all []registryEndpoint) []registryEndp
 }
 
 func (m *machineCheck) imagePosition(image mirror.Image) problem.At {
-	return m.positions.OfImage(image.Name).Or(image.At).Or(m.positionInSpec(image.Name))
+	return m.positions.ImagePosition(image.Name).Or(image.At).Or(m.positionInSpec(image.Name))
 }
 
 // registryEndpoint is a URL at which a runtime looks for images.
@@ -118,7 +118,7 @@ func (e registryEndpoint) host() string {
 // registryEndpoints returns the mirrors of a registry in their order, and then the registry.
 func (m *machineCheck) registryEndpoints(registry string) (all []registryEndpoint) {
 	registry = spec.NormalizeRegistryName(registry)
-	for _, text := range mirror.OfRegistry(m.Machine, registry) {
+	for _, text := range mirror.RegistryMirrorURLs(m.Machine, registry) {
 		parsed := spec.ParseMirror(text)
 		address := *parsed.URL
 		switch {
@@ -145,7 +145,7 @@ func (m *machineCheck) registryEndpoints(registry string) (all []registryEndpoin
 func (m *machineCheck) newRegistryEndpoint(address url.URL) registryEndpoint {
 	e := registryEndpoint{url: address.String(), route: m.route}
 	_, settings, _ := m.Target.FindRegistryByURL(e.url)
-	for _, listed := range decode.Strings(mirror.RuntimeLists(m.Machine).InsecureRegistries) {
+	for _, listed := range decode.Strings(mirror.LegacyRegistryLists(m.Machine).InsecureRegistries) {
 		if strings.EqualFold(strings.TrimSuffix(listed, ":443"), strings.TrimSuffix(address.Host, ":443")) {
 			e.route.insecure = true
 		}

@@ -38,14 +38,14 @@ func (m *machineCheck) deduplicationKey() string {
 		}
 	}
 	add(t.Role.V, t.Profile.V, t.Architecture.V, t.Platform.V, t.Packages.Preinstalled.V, m.OwnImage, m.runsUserCode(), m.route)
-	add(decode.Strings(t.Packages.Extra), mirror.StaticImages(m.Machine), mirror.ImagesDoubt(m.Machine), m.uploadedFileURLs())
+	add(decode.Strings(t.Packages.Extra), mirror.StaticPodImages(m.Machine), mirror.AlternativeImageSource(m.Machine), m.uploadedFileURLs())
 	for _, name := range slices.Sorted(maps.Keys(m.settings)) {
 		if hasAnyPrefix(name, "KEY_", "PACKAGES_", "SOURCES_") || isURLSetting(name) || slices.Contains(digestSettingNames, name) {
 			add(name, m.settings[name])
 		}
 	}
 	for _, f := range m.Config.Files {
-		if hasAnyPrefix(f.Path, slices.Concat(packageManagerPaths, mirror.RuntimeFolders)...) {
+		if hasAnyPrefix(f.Path, slices.Concat(packageManagerPaths, mirror.RuntimeConfigPaths)...) {
 			add(f.Path, string(f.Contents))
 		}
 	}

@@ -90,7 +90,7 @@ type checkRun struct {
 	Checker
 	*findingCollector
 	result    *generate.Result
-	positions mirror.Places
+	positions mirror.SpecPositions
 	// clusterHosts has the names and IP addresses of the cluster's own machines.
 	clusterHosts map[string]bool
 	// controlPlane is the first one. It stands for the one that installs the add-ons.
@@ -109,11 +109,11 @@ type checkRun struct {
 
 func newCheckRun(c Checker, result *generate.Result, problems *problem.List, beforeBoot bool) *checkRun {
 	r := &checkRun{Checker: c, findingCollector: newFindingCollector(problems, beforeBoot), result: result,
-		positions:    mirror.PlacesOf(result.Cluster),
+		positions:    mirror.IndexSpecPositions(result.Cluster),
 		clusterHosts: collectClusterHosts(result.Cluster)}
 	first := slices.IndexFunc(result.Machines, func(m plan.Machine) bool { return m.Target.IsControlPlane() }) // a spec has one
 	r.controlPlane = r.newMachineCheck(BootingMachine{Machine: result.Machines[first]})
-	r.allNodeImages, r.controlPlaneImages = mirror.SharedImages(result.Machines[first])
+	r.allNodeImages, r.controlPlaneImages = mirror.ClusterImages(result.Machines[first])
 	return r
 }
 

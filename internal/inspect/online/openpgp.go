@@ -221,7 +221,7 @@ func parseV3Signature(body []byte) (detachedSignature, bool) {
 var errUnknownSigningKey = errors.New("is not among gpgKeys")
 
 // verifySignature returns nil if all verifiers accept one of the signatures, and a doubt if only some do.
-func verifySignature(signed, signatureFile []byte, keys []mergedKey, verifiers []profiles.Verifier, now time.Time) error {
+func verifySignature(signed, signatureFile []byte, keys []mergedKey, verifiers []profiles.SignatureVerifier, now time.Time) error {
 	signatures, err := parseSignatures(signatureFile)
 	if err != nil {
 		return err
@@ -241,7 +241,8 @@ func verifySignature(signed, signatureFile []byte, keys []mergedKey, verifiers [
 	return inconclusiveError{refusals[0]}
 }
 
-func verifyWithVerifier(v profiles.Verifier, signed []byte, signatures []detachedSignature, keys []mergedKey, now time.Time) error {
+func verifyWithVerifier(v profiles.SignatureVerifier, signed []byte, signatures []detachedSignature, keys []mergedKey,
+	now time.Time) error {
 	refusal := fmt.Errorf("it is signed by the key %016X, which %w", signatures[0].issuer, errUnknownSigningKey)
 	for _, s := range signatures {
 		for _, k := range keys {
@@ -266,7 +267,7 @@ func verifyWithVerifier(v profiles.Verifier, signed []byte, signatures []detache
 }
 
 // checkVerifierPolicy says why a verifier refuses a correct signature, or returns nil. profiles/verifiers.txt has the rules in words.
-func checkVerifierPolicy(v profiles.Verifier, fingerprint string, by signingKey, s detachedSignature, now time.Time) error {
+func checkVerifierPolicy(v profiles.SignatureVerifier, fingerprint string, by signingKey, s detachedSignature, now time.Time) error {
 	if v == profiles.RPM {
 		return nil
 	}

@@ -157,7 +157,7 @@ func (c packageCheck) reportSource(s *packageSource, wanted []string) {
 		return
 	}
 	for _, written := range wanted {
-		name, _ := c.Profile.Packages.NameOf(written)
+		name, _ := c.Profile.Packages.ParseName(written)
 		if slices.ContainsFunc(s.packages, func(p packageEntry) bool { return c.matches(p, name) }) {
 			return
 		}
@@ -210,12 +210,12 @@ func (c packageCheck) isOnlyInConfiguredSources(written string) bool {
 
 // isExpectedInKnownSources reports whether a package should be in the sources that gen knows.
 func (c packageCheck) isExpectedInKnownSources(written string) bool {
-	name, _ := c.Profile.Packages.NameOf(written)
+	name, _ := c.Profile.Packages.ParseName(written)
 	return c.isOnlyInConfiguredSources(written) || len(c.findCandidates(name)) > 0
 }
 
 func (c packageCheck) checkPackage(ctx context.Context, written string) {
-	_, hasVersion := c.Profile.Packages.NameOf(written)
+	_, hasVersion := c.Profile.Packages.ParseName(written)
 	g := finding{c.packagePosition(written), impactUncertain, "the package " + written, "fill the mirror, or use an available version"}
 	switch {
 	case slices.Contains(c.settings["PACKAGES_KUBERNETES"], written) && c.hasReadAllSources():
@@ -255,7 +255,7 @@ func (c packageCheck) checkPackage(ctx context.Context, written string) {
 }
 
 func (c packageCheck) reportMissingPackage(written string, g finding) {
-	name, _ := c.Profile.Packages.NameOf(written)
+	name, _ := c.Profile.Packages.ParseName(written)
 	others := c.findCandidates(name)
 	isSilent := func(s *packageSource) bool { return len(s.packages) == 0 && (s.incomplete || s.refusal != nil) }
 	if !c.isExpectedInKnownSources(written) || (len(others) == 0 && slices.ContainsFunc(c.all, isSilent)) {

@@ -25,7 +25,7 @@ var hostOfContainerd = regexp.MustCompile(`(?m)^\[host\."(.*)"]`)
 
 // compareWithPlan demands that the check asks for all that gen list prints, at the mirrors that containerd's files have.
 func compareWithPlan(t *testing.T, name string, m *machineCheck) {
-	list := mirror.Of(m.Version, []plan.Machine{m.Machine}, m.result.Machines)
+	list := mirror.ListDownloads(m.Version, []plan.Machine{m.Machine}, m.result.Machines)
 	for _, address := range list.URLs {
 		isFile := slices.ContainsFunc(m.remoteFiles(), func(f remoteFile) bool { return f.url == address })
 		if !isFile && !slices.Contains(m.settings["KEY_URLS"], address) {

@@ -153,9 +153,9 @@ func downloadedBinaries(read *generate.Result) (all []digestsEntry) {
 		if profile == nil || t.Packages.Preinstalled.V {
 			continue
 		}
-		fetched, _ := profile.Fetched(version, t.Architecture.V)
+		fetched, _ := profile.BinaryDownloads(version, t.Architecture.V)
 		if t.IsControlPlane() && kubernetes.VirtualIP.Set {
-			fetched = append(fetched, profile.Extension(t.Architecture.V))
+			fetched = append(fetched, profile.KeepalivedExtension(t.Architecture.V))
 		}
 		for _, program := range fetched {
 			_, given := kubernetes.Digests.Get(program.URL)
@@ -163,7 +163,7 @@ func downloadedBinaries(read *generate.Result) (all []digestsEntry) {
 				continue
 			}
 			seen[program.URL] = true
-			all = append(all, digestsEntry{MissingDigest{At: at, URL: program.URL}, given || program.OrInRelease().Digest != ""})
+			all = append(all, digestsEntry{MissingDigest{At: at, URL: program.URL}, given || program.OrFromReleaseArchive().Digest != ""})
 		}
 	}
 	return all

@@ -124,7 +124,7 @@ func (b BootConfig) fetchedFileParts(list []byte) (all []Part) {
 		f := node.File{Path: name, Mode: fs.FileMode(mode)}
 		f.Contents, err = b.readFetchedFile(name)
 		p := Part{Name: name, Mode: octal, Owner: "root:root", Missing: true}
-		if err == nil && plan.Digest(f) == digest {
+		if err == nil && plan.FileDigest(f) == digest {
 			p = b.newPart(f)
 		}
 		p.Fetched = true
@@ -166,7 +166,7 @@ func (b BootConfig) expandNestedBootConfig(f node.File) []Part {
 }
 
 func (b BootConfig) newPart(f node.File) Part {
-	commented := templates.Commented(f.Contents)
+	commented := templates.RestoreComments(f.Contents)
 	p := Part{Name: f.Path, Commented: len(commented) != len(f.Contents)}
 	f.Contents = commented
 	if path.IsAbs(f.Path) {
@@ -178,7 +178,7 @@ func (b BootConfig) newPart(f node.File) Part {
 	case p.Hidden: // its size and digest would help to guess a short password
 	case !payload.IsText(f.Contents):
 		p.Binary = &BinaryInfo{Size: len(f.Contents), SHA256: fmt.Sprintf("%x", sha256.Sum256(f.Contents))}
-	case b.Reveal || len(templates.FormsOf(f.Contents).Compact) < len(f.Contents): // the second has only our templates
+	case b.Reveal || len(templates.VariantsOf(f.Contents).Compact) < len(f.Contents): // the second has only our templates
 		p.Text = string(f.Contents)
 	default:
 		p.Text = redactFileText(f)

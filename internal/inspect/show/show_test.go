@@ -37,7 +37,7 @@ func TestOurScriptsAreNotAltered(t *testing.T) {
 	}
 	script, err := templates.Script(templates.Steps)
 	must(t, err)
-	scripts = append(scripts, templates.Commented(script), templates.Commented(templates.RenewCertificates()))
+	scripts = append(scripts, templates.RestoreComments(script), templates.RestoreComments(templates.RenewCertificatesScript()))
 	lines := map[string]bool{}
 	for _, script := range scripts {
 		for line := range strings.Lines(string(script)) {
@@ -52,7 +52,7 @@ func TestOurScriptsAreNotAltered(t *testing.T) {
 }
 
 func TestSecretInEditedScriptIsHidden(t *testing.T) {
-	script := string(templates.RenewCertificates())
+	script := string(templates.RenewCertificatesScript())
 	got := redactFileText(node.File{Path: "/renew-certificates.sh", Contents: []byte(script + "TOKEN=only-for-tests\n")})
 	if diff := cmp.Diff(script+"TOKEN=REDACTED\n", got); diff != "" {
 		t.Error(diff)

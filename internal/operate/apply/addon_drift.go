@@ -265,7 +265,7 @@ func (in *addonInspector) readFile(ctx context.Context, digest, url string) ([]b
 		return nil, err
 	}
 	text := []byte(seen["file"])
-	if plan.Digest(node.File{Contents: text}) != digest {
+	if plan.FileDigest(node.File{Contents: text}) != digest {
 		return nil, errNoFile
 	}
 	in.addonFiles[digest] = text

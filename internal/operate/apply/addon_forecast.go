@@ -34,7 +34,7 @@ func (in *addonInspector) forecastChart(ctx context.Context, a addon) chartForec
 	limit := in.Stretched(2 * time.Minute)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	call := fmt.Sprintf("%s\nrender_chart %s %d", templates.RenderChart(), a.item, len(files))
+	call := fmt.Sprintf("%s\nrender_chart %s %d", templates.RenderChartScript(), a.item, len(files))
 	seen, err := in.Call(ctx, in.founder().Node, limit, call, files)
 	if err != nil {
 		return chartForecast{failure: err}

@@ -82,7 +82,7 @@ func (s *clusterState) listAddons() []addon {
 		addonsOnDisk: s.addonsIn(founder.LiveConf, founder.OnDisk), inspections: map[string]inspection{}}
 	for file, f := range founder.Files {
 		if strings.HasPrefix(file, addonFolder) {
-			s.addonFiles[plan.Digest(f)] = f.Contents
+			s.addonFiles[plan.FileDigest(f)] = f.Contents
 		}
 	}
 	if len(s.record.Given)+len(s.record.Addons)+len(s.record.AddonStates) == 0 {
@@ -113,7 +113,7 @@ func withQuotedManifests(m *change.Machine) change.Record {
 		}
 		if quoted, err := yamltext.MarshalQuoted(objects...); err == nil {
 			f.Contents = quoted
-			parts[file] = plan.Digest(f)
+			parts[file] = plan.FileDigest(f)
 		}
 	}
 	return parts
@@ -142,7 +142,7 @@ func (p *clusterPlanner) checkCNI(founder *machine) {
 	if slices.Contains(p.Keep, "cni") {
 		return
 	}
-	was, err := plan.ImmutableOf(founder.Observed.Read)
+	was, err := plan.ReadImmutableConfig(founder.Observed.Read)
 	if err != nil {
 		p.plan.Warnings.Addf(code.DriftUnknown, founder.Name,
 			"%v, so gen cannot tell whether the spec has another CNI plugin or backend than the "+
@@ -150,9 +150,9 @@ func (p *clusterPlanner) checkCNI(founder *machine) {
 		return
 	}
 	if values := p.deployedCNIValues(); values != nil {
-		was.UseValues(values)
+		was.SetIPAMFromValues(values)
 	}
-	for _, why := range plan.CNIRefusals(was, founder.Immutable) {
+	for _, why := range plan.CNIChangeRefusals(was, founder.Immutable) {
 		p.plan.Refusals.Add(code.SettingImmutable, "", why+" (if you have changed it manually, add -keep cni)")
 	}
 }

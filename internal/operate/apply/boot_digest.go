@@ -13,7 +13,7 @@ import (
 func (r *request) hasOldBootDigest(m *machine) bool {
 	noted := m.Object.Metadata.Annotations[rendezvous.BootConfigAnnotation]
 	if noted == "" {
-		return plan.KeepsRecord(r.Spec.Cluster, m.Plan.Target)
+		return plan.WritesRecordAtFirstBoot(r.Spec.Cluster, m.Plan.Target)
 	}
 	return noted != rendezvous.BootConfigApplied && noted != m.Plan.BootDigest(r.Spec.Cluster)
 }

@@ -37,7 +37,7 @@ func (c *checker) checkVersions() {
 	}
 	oldest, newest := slices.MinFunc(running, kube.Version.Compare), slices.MaxFunc(running, kube.Version.Compare)
 	c.plan.Runs = oldest.String()
-	switch refusals := plan.VersionRefusals(oldest, newest, c.version); {
+	switch refusals := plan.VersionChangeRefusals(oldest, newest, c.version); {
 	case !oldest.SupportsGenApply():
 		c.plan.Refusals.Add(code.VersionUnsupported, "", `gen apply needs API servers of 1.31 or later: see docs/by-hand.md`)
 	case len(refusals) > 0:

@@ -55,7 +55,7 @@ func (j *job) addContainerd() {
 	j.Add("containerd_packages", j.newContainerd...)
 	var names []string
 	for _, written := range slices.Concat(change.Items(j.LastApplied["var:PACKAGES_RUNTIME"]), j.newContainerd) {
-		name, _ := j.Plan.Profile.Packages.NameOf(written)
+		name, _ := j.Plan.Profile.Packages.ParseName(written)
 		names = append(names, name)
 	}
 	slices.Sort(names)

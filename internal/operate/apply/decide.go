@@ -80,7 +80,7 @@ func (b *jobBuilder) isDisturbed(m *machine) bool {
 	}
 	return slices.ContainsFunc(b.machineJob(m).Steps, func(s templates.JobStep) bool {
 		onlyFetchesKeys := s == templates.StepPackages && len(m.addedPackages()) == 0
-		return s.Impact != templates.Quiet && !onlyFetchesKeys
+		return s.Impact != templates.ImpactNoRestart && !onlyFetchesKeys
 	})
 }
 
@@ -93,13 +93,13 @@ func (m *machine) getsEvictingTaint() bool {
 // decide finds a machine's work, and writes it into the plan.
 func (p *machinePlanner) decide(m *machine) {
 	if m.IsControlPlane {
-		p.plan.NotApplied.Add(code.ChangePostponed, m.Name, m.HoldBack(plan.NeedsOf(p.kubeadm.next.Value))...)
+		p.plan.NotApplied.Add(code.ChangePostponed, m.Name, m.HoldBack(plan.ListRequiredPaths(p.kubeadm.next.Value))...)
 		p.decideControlPlane(m)
 	}
 	m.newKubelet = m.Kubelet != p.version || m.lacks("kubelet", p.version)
 	m.kubeletConfig = m.newKubelet || m.Needs(change.KubeletConfig) || p.awaits(p.kubelet.kind, m)
 	m.newKubeadm = (m.runsKubeadm || m.kubeletConfig) && m.lacks("kubeadm", p.version)
-	m.pinsName = m.OnDisk[templates.NameDropIn] == ""
+	m.pinsName = m.OnDisk[templates.NodeNameDropIn] == ""
 	if m.Observed.Word("firewall") == "lost" {
 		p.plan.Warnings.Add(code.FirewallRulesMissing, m.Name, probe.LostFirewall)
 	}

@@ -118,7 +118,7 @@ func (m *machine) pullRequests(image string) [][]byte {
 	if !m.Needs(change.Runtime) || toml.Unmarshal(m.Files[m.Plan.Runtime.Config].Contents, &config) != nil {
 		return requests
 	}
-	for _, plugin := range []string{plan.CRIWhole, plan.CRIImages} {
+	for _, plugin := range []string{plan.CRIGRPCPlugin, plan.CRIImagesPlugin} {
 		hosts, _ := decode.Inside(config, "plugins", plugin, "registry", "configs").(object)
 		for _, host := range slices.Sorted(maps.Keys(hosts)) {
 			auth := decode.Free{V: hosts[host]}.Below("auth")

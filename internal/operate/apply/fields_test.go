@@ -226,7 +226,7 @@ func TestImmutableSettingsInManual(t *testing.T) {
 	for _, row := range regexp.MustCompile(`(?m)^\| (.+) \| .+ \|$`).FindAllStringSubmatch(table, -1) {
 		listed = append(listed, row[1])
 	}
-	if diff := cmp.Diff(listed, plan.FixedInManual()); diff != "" {
+	if diff := cmp.Diff(listed, plan.ImmutableSettingsManualEntries()); diff != "" {
 		t.Errorf("docs/changes.md needs a row with a reason for each immutable setting:\n%s", diff)
 	}
 }

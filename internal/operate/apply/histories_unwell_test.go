@@ -41,7 +41,7 @@ func (l *life) tryWithDeadPlane() {
 	for name, fresh := range l.anew().Machines {
 		has, wants := l.Machines[name].Answers[fake.KeysOf("admin")], fresh.Answers[fake.KeysOf("admin")]
 		for line := range strings.Lines(has) {
-			if l.Machines[name] != dead && !strings.Contains(wants, plan.KeyIn(line)) {
+			if l.Machines[name] != dead && !strings.Contains(wants, plan.ExtractPublicKey(line)) {
 				l.T.Errorf("%s keeps the key %s%s", name, line, said)
 			}
 		}

@@ -77,7 +77,7 @@ func (a kubeadmAddon) isKubeadms() bool {
 // which kubeadm disables both add-ons in all later upgrades. Releases up to 5a62eba5 left it so.
 func (p *clusterPlanner) enableAddons(next object, initFile []byte) object {
 	skipped, _ := change.Document(initFile, "InitConfiguration")["skipPhases"].([]any)
-	wanted := plan.AddonsOfKubeadm(p.kubeadm.want, skipped)
+	wanted := plan.EnabledKubeadmAddons(p.kubeadm.want, skipped)
 	disabled := pick.Where(p.kubeadmAddons, func(a kubeadmAddon) bool { return a.isDisabledIn(next) })
 	restored := len(disabled) == len(p.kubeadmAddons) && !slices.Contains(p.Keep, p.kubeadm.name)
 	for _, a := range disabled {

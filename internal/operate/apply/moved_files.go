@@ -13,7 +13,7 @@ import (
 // checkMovedFiles refuses a new URL or version with the digest of the old one. Machines know their files by digest, so
 // they would keep the old file, and a new machine would fail. The first machine with such a URL downloads it.
 func (in *preflight) checkMovedFiles(ctx context.Context) error {
-	var asked []plan.Moved
+	var asked []plan.MovedFile
 	for _, m := range in.machines {
 		for _, why := range plan.StaleChartDigests(m.LiveConf.List, m.Conf.List, in.Hints) {
 			in.plan.Refusals.Add(code.DigestMismatch, m.Name, why)
@@ -28,7 +28,7 @@ func (in *preflight) checkMovedFiles(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-func (in *preflight) checkMovedFile(ctx context.Context, m *machine, file plan.Moved) {
+func (in *preflight) checkMovedFile(ctx context.Context, m *machine, file plan.MovedFile) {
 	instead := "remove its digest from the spec, and run " + in.Hints.Command("pin", "-write")
 	name := fileIn(file.Source)
 	in.Progressf("  %s: comparing %s with its digest", m.Name, name)

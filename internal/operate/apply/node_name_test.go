@@ -10,7 +10,7 @@ func TestRunningNodesGetTheirNamesPinned(t *testing.T) {
 	const pool = "pools: [{name: burst, role: worker, maxNodes: 3}]"
 	c := start(t, pool)
 	for _, m := range c.Machines {
-		delete(m.Files, templates.NameDropIn)
+		delete(m.Files, templates.NodeNameDropIn)
 	}
 	says(t, c.to(Config{}, pool), "pin the node's name", "!not applied|drain|restarts", succeeds)
 	for name, m := range c.Machines {

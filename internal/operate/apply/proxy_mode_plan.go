@@ -30,7 +30,7 @@ func (c *cluster) awaitsProxyMode(m *machine) bool {
 func (p *machinePlanner) decideProxy(m *machine) {
 	mode := p.proxyMode()
 	isWanted := mode == change.ProxyModeIn(p.proxy.want)
-	m.movesProxy = p.awaitsProxyMode(m) || (isWanted && plan.ProxyCleansUp(m.FormerProxyMode(), mode))
+	m.movesProxy = p.awaitsProxyMode(m) || (isWanted && plan.ProxyCleansUpOldMode(m.FormerProxyMode(), mode))
 	restarts := p.awaitsProxyMode(m) || p.awaits(p.proxy.kind, m)
 	switch {
 	case m.movesProxy && restarts:
@@ -51,7 +51,7 @@ func (p *machinePlanner) decideProxy(m *machine) {
 func (in *preflight) checkProxyMode(ctx context.Context) error {
 	known := &checker{in.draft}
 	known.checkUnfinishedMove()
-	if !plan.ProxyCleansUp(in.provenProxyMode(), in.proxyMode()) {
+	if !plan.ProxyCleansUpOldMode(in.provenProxyMode(), in.proxyMode()) {
 		return nil
 	}
 	sets, err := kubeapi.List[kubeapi.DaemonSet](ctx, in.API, kubeapi.DaemonSets)
@@ -69,7 +69,7 @@ func (in *preflight) checkProxyMode(ctx context.Context) error {
 }
 
 func (c *checker) refuseProxyMove(daemonSets []string) (refused bool) {
-	refusals := plan.ProxyMove{From: c.provenProxyMode(), To: c.proxyMode(), ByDefault: !c.Spec.Cluster.NamesProxyMode(),
+	refusals := plan.ProxyModeChange{From: c.provenProxyMode(), To: c.proxyMode(), ByDefault: !c.Spec.Cluster.NamesProxyMode(),
 		Upgrades:  slices.ContainsFunc(c.comparedPlanes(), c.isBehind),
 		Workloads: slices.Concat(daemonSets, c.founder().Immutable.CNI)}.Refusals()
 	c.plan.Refusals.Add(code.ProxyModeUnsupported, "", refusals...)
@@ -86,7 +86,7 @@ func (c *checker) checkUnfinishedMove() {
 			runs := slices.ContainsFunc(c.readings,
 				func(n *nodeState) bool { return n.Name == name && n.trouble == nil && n.Object.Ready() })
 			switch {
-			case c.proxyMode() != c.provenProxyMode() && !plan.ProxyCleansUp(mode, c.proxyMode()):
+			case c.proxyMode() != c.provenProxyMode() && !plan.ProxyCleansUpOldMode(mode, c.proxyMode()):
 				c.plan.Refusals.Addf(code.ProxyModeUnsupported, name,
 					"its kube-proxy may still run in %s mode, whose rules would stay: "+finish, mode,
 					c.provenProxyMode(), c.Common.Hints.Command("remove", name))

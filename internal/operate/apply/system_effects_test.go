@@ -75,7 +75,7 @@ func TestLinksAreMadeChangedAndRemoved(t *testing.T) {
 func TestLinksReplaceNothingUnasked(t *testing.T) {
 	const patch = "files: [{path: /opt/x, link: /srv/x}]"
 	c := start(t)
-	c.Machines["w1"].Answers["links"] = plan.LinkFact("/srv/other") + " /opt/x\n"
+	c.Machines["w1"].Answers["links"] = plan.SymlinkRecordValue("/srv/other") + " /opt/x\n"
 	says(t, c.to(Config{}, patch), "/opt/x exists, and Muster has not written it")
 	c.Machines["w1"].Answers["links"] = "folder /opt/x\n"
 	says(t, c.to(Config{}, patch), "w1.*a directory is in the place of the link")
@@ -91,7 +91,7 @@ func TestLinkBecomesAFolderInTwoRuns(t *testing.T) {
 // cloud-init has written the file through a link of the image.
 func TestFileBehindALinkOfTheImageBecomesALink(t *testing.T) {
 	c := start(t, "files: [{path: /etc/rmt, contents: ours}]")
-	c.Machines["w1"].Answers["links"] = plan.LinkFact("/usr/sbin/rmt") + " /etc/rmt\n"
+	c.Machines["w1"].Answers["links"] = plan.SymlinkRecordValue("/usr/sbin/rmt") + " /etc/rmt\n"
 	says(t, c.to(Config{}, "files: [{path: /etc/rmt, link: /srv/rmt}]"), "!edited", succeeds)
 }
 

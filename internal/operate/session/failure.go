@@ -54,6 +54,6 @@ func IsUndone(err error) bool {
 
 func hasLastingStep(names []string) bool {
 	return slices.ContainsFunc(templates.ApplySteps, func(s templates.JobStep) bool {
-		return s.Impact == templates.Lasting && slices.Contains(names, s.Name)
+		return s.Impact == templates.ImpactIrreversible && slices.Contains(names, s.Name)
 	})
 }

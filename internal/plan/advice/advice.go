@@ -21,7 +21,7 @@ import (
 // rules check one machine each, in this order.
 var rules = slices.Concat(runtimeRules, containerdRules, containerdVersionRules, dockerRules, systemRules, kernelRules, firewallRules,
 	containerdDropInRules, diskRules, mountOrderRules, networkRules, sshAccessRules, immutableOSRules, airGapRules, sourceRules,
-	undoneRules)
+	revertedSnippetRules)
 
 // Check reports what keeps planned machines from coming up, or has no effect on them.
 func Check(cluster *spec.Cluster, machines []plan.Machine, problems *problem.List) {
@@ -47,12 +47,12 @@ type checker struct {
 	reported map[string]bool
 	// noticed has the paths with a notice, which must not hide a warning.
 	noticed map[string]bool
-	// site is nil until a machine of an air-gapped site is checked.
-	site *site
+	// airGap is nil until a machine of an air-gapped site is checked.
+	airGap *airGapChecker
 }
 
-// refuse reports an error: another program does not work with what is at the place.
-func (c *checker) refuse(at problem.At, instead, format string, args ...any) {
+// reportError reports an error: another program does not work with what is at the place.
+func (c *checker) reportError(at problem.At, instead, format string, args ...any) {
 	if !c.reported[at.Path] {
 		c.reported[at.Path] = true
 		c.problems.ProgramErrorf(at, instead, format, args...)
@@ -75,9 +75,9 @@ func (c *checker) notice(at problem.At, instead, format string, args ...any) {
 	}
 }
 
-// advise is warn for a mistake with which a machine can still work. In a snippet it is only a notice, because earlier
+// warnUnlessInSnippet is warn for a mistake with which a machine can still work. In a snippet it is only a notice, because earlier
 // releases accepted such snippets with -strict.
-func (c *checker) advise(at problem.At, instead, format string, args ...any) {
+func (c *checker) warnUnlessInSnippet(at problem.At, instead, format string, args ...any) {
 	if spec.IsInSnippet(at) {
 		c.notice(at, instead, format, args...)
 		return
@@ -85,8 +85,8 @@ func (c *checker) advise(at problem.At, instead, format string, args ...any) {
 	c.warn(at, instead, format, args...)
 }
 
-// contentsAt returns the text of one of a machine's files, or "".
-func contentsAt(m plan.Machine, file string) (text string) {
+// fileContents returns the text of one of a machine's files, or "".
+func fileContents(m plan.Machine, file string) (text string) {
 	for _, f := range m.AllFiles() {
 		if f.Path == file {
 			text += string(f.Contents) // snippets can append
@@ -95,8 +95,8 @@ func contentsAt(m plan.Machine, file string) (text string) {
 	return text
 }
 
-// document returns the configuration of a program, or an empty one if the machine has none.
-func document(m plan.Machine, program string) plan.ComponentConfig {
+// componentConfig returns the configuration of a program, or an empty one if the machine has none.
+func componentConfig(m plan.Machine, program string) plan.ComponentConfig {
 	i := slices.IndexFunc(m.Documents, func(d plan.ComponentConfig) bool { return d.Program == program })
 	if i < 0 {
 		return plan.ComponentConfig{}
@@ -104,14 +104,14 @@ func document(m plan.Machine, program string) plan.ComponentConfig {
 	return m.Documents[i]
 }
 
-// mappingIn returns a mapping inside a configuration, or nil.
-func mappingIn(value any, keys ...string) map[string]any {
+// nestedMap returns a mapping inside a configuration, or nil.
+func nestedMap(value any, keys ...string) map[string]any {
 	mapping, _ := decode.Inside(value, keys...).(map[string]any)
 	return mapping
 }
 
-// mentions reports whether a command before kubeadm or a unit has a text, such as the path of a file that it may write.
-func mentions(m plan.Machine, text string) bool {
+// commandOrUnitMentions reports whether a command before kubeadm or a unit has a text, such as the path of a file that it may write.
+func commandOrUnitMentions(m plan.Machine, text string) bool {
 	return slices.ContainsFunc(m.Target.CommandsBeforeKubeadm(), func(c spec.Value[string]) bool { return strings.Contains(c.V, text) }) ||
 		slices.ContainsFunc(m.Target.FromSnippets.Units, func(u spec.Unit) bool { return strings.Contains(u.Contents.V, text) }) ||
 		slices.ContainsFunc(m.Config.Units, func(u node.Unit) bool { return strings.Contains(u.Contents, text) })

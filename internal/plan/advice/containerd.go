@@ -19,12 +19,12 @@ import (
 var containerdRules = []func(*checker, plan.Machine){ruleContainerdKey, ruleContainerdSocket, rulePluginName,
 	rulePluginOfVersion, ruleRegistryTLS, ruleRuntimes}
 
-// criPlugin returns the plugin that has the runtimes.
-func criPlugin(config plan.ComponentConfig) string {
+// criRuntimePluginName returns the plugin that has the runtimes.
+func criRuntimePluginName(config plan.ComponentConfig) string {
 	if fmt.Sprint(decode.Inside(config.Own, "version")) == "3" {
-		return plan.CRIRuntime
+		return plan.CRIRuntimePlugin
 	}
-	return plan.CRIWhole
+	return plan.CRIGRPCPlugin
 }
 
 // containerdKeysFile has a line for each key of config.toml: the version of the file, the type of the value, and the
@@ -33,8 +33,8 @@ func criPlugin(config plan.ComponentConfig) string {
 //go:embed containerd-keys.txt
 var containerdKeysFile string
 
-// containerdKeys returns the types of the values, by the version of the file and the keys with spaces between them.
-var containerdKeys = sync.OnceValue(func() map[string]string {
+// containerdKeyTypes returns the types of the values, by the version of the file and the keys with spaces between them.
+var containerdKeyTypes = sync.OnceValue(func() map[string]string {
 	types := map[string]string{}
 	for line := range strings.Lines(containerdKeysFile) {
 		words := strings.Fields(line)
@@ -43,26 +43,27 @@ var containerdKeys = sync.OnceValue(func() map[string]string {
 	return types
 })
 
-// namedByUser are the last keys of mappings whose keys people choose.
-var namedByUser = []string{"plugins", "runtimes", "options", "configs", "mirrors", "headers", "stream_processors", "proxy_plugins",
+// freeFormTables are the last keys of mappings whose keys people choose.
+var freeFormTables = []string{"plugins", "runtimes", "options", "configs", "mirrors", "headers", "stream_processors", "proxy_plugins",
 	"timeouts", "runtime_config"}
 
 // Rule: The values in containerd.config have the types that containerd reads. Otherwise it does not start. A key that it
 // does not know has no effect (a warning).
 func ruleContainerdKey(c *checker, m plan.Machine) {
-	config := changed(m, "containerd")
+	config := patchedRuntimeConfig(m, "containerd")
 	version := fmt.Sprint(decode.Inside(config.Own, "version"))
 	var check func(value any, path []string)
 	check = func(value any, path []string) {
 		for key, inner := range spec.InOrder(value) {
 			below := append(slices.Clip(path), key)
 			parent := strings.Join(append([]string{version}, path...), " ")
-			right, known := containerdKeys()[parent+" "+key]
+			wantType, known := containerdKeyTypes()[parent+" "+key]
 			switch {
-			case known && typeName(inner) != right:
-				c.refuse(config.Where(below...), "use "+right, "%s is %s, and containerd does not start with it", key, typeName(inner))
-			case !known && (len(path) == 0 || !slices.Contains(namedByUser, path[len(path)-1])):
-				if near := meantKey(parent, key); near != "" {
+			case known && describeType(inner) != wantType:
+				c.reportError(config.Where(below...), "use "+wantType, "%s is %s, and containerd does not start with it", key,
+					describeType(inner))
+			case !known && (len(path) == 0 || !slices.Contains(freeFormTables, path[len(path)-1])):
+				if near := suggestContainerdKey(parent, key); near != "" {
 					c.warn(config.Where(below...), "did you mean "+near+"?", "containerd ignores the key %s", key)
 				}
 			default:
@@ -73,11 +74,11 @@ func ruleContainerdKey(c *checker, m plan.Machine) {
 	check(config.Value, nil)
 }
 
-// meantKey returns the key of a mapping that an unknown one probably means. It returns "" for a key that any other mapping has,
+// suggestContainerdKey returns the key of a mapping that an unknown one probably means. It returns "" for a key that any other mapping has,
 // because a later containerd may have it here too.
-func meantKey(mapping, unknown string) string {
+func suggestContainerdKey(mapping, unknown string) string {
 	var keys []string
-	for _, path := range slices.Sorted(maps.Keys(containerdKeys())) {
+	for _, path := range slices.Sorted(maps.Keys(containerdKeyTypes())) {
 		if strings.HasSuffix(path, " "+unknown) {
 			return ""
 		}
@@ -88,8 +89,8 @@ func meantKey(mapping, unknown string) string {
 	return problem.Nearest(unknown, keys)
 }
 
-// typeName returns the type of a value in the words of the tables.
-func typeName(value any) string {
+// describeType returns the type of a value in the words of the tables.
+func describeType(value any) string {
 	switch value.(type) {
 	case bool:
 		return "a boolean"
@@ -106,33 +107,33 @@ func typeName(value any) string {
 
 // Rule: containerd listens at the socket that the kubelet looks for. containerd.config has no other address.
 func ruleContainerdSocket(c *checker, m plan.Machine) {
-	config := changed(m, "containerd")
+	config := patchedRuntimeConfig(m, "containerd")
 	address, _ := decode.Inside(config.Value, "grpc", "address").(string)
-	join := document(m, "kubeadm") // the first document is JoinConfiguration
+	join := componentConfig(m, "kubeadm") // the first document is JoinConfiguration
 	socket, _ := decode.Inside(join.Value, "nodeRegistration", "criSocket").(string)
 	socket = strings.TrimPrefix(socket, "unix://")
 	if address == "" || strings.TrimPrefix(address, "/var") == strings.TrimPrefix(socket, "/var") ||
-		mentions(m, address) { // as a command that makes a link does
+		commandOrUnitMentions(m, address) { // as a command that makes a link does
 		return
 	}
-	c.refuse(config.Where("grpc", "address"), "remove it, or set kubernetes: {criSocket: unix://"+address+"} as well",
+	c.reportError(config.Where("grpc", "address"), "remove it, or set kubernetes: {criSocket: unix://"+address+"} as well",
 		"the kubelet of %s does not find containerd at this socket", m.Config.Name)
 }
 
-// longPluginName matches the full name of a plugin, which containerd's file needs from version 2 on.
-var longPluginName = regexp.MustCompile(`^[^.]+(\.[^.]+){3,}$`)
+// fullPluginNamePattern matches the full name of a plugin, which containerd's file needs from version 2 on.
+var fullPluginNamePattern = regexp.MustCompile(`^[^.]+(\.[^.]+){3,}$`)
 
 // Rule: containerd.config has the full names of plugins, also of those that it disables. With a short name containerd 1.x does
 // not start, and 2.x ignores the settings. It disables no plugin of CRI, without which the kubelet starts no pods.
 func rulePluginName(c *checker, m plan.Machine) {
-	config := changed(m, "containerd")
+	config := patchedRuntimeConfig(m, "containerd")
 	check := func(name string, at problem.At) {
 		instead := "use the full name, such as io.containerd.snapshotter.v1.btrfs"
 		if name == "cri" {
-			instead = "use " + criPlugin(config)
+			instead = "use " + criRuntimePluginName(config)
 		}
-		if !longPluginName.MatchString(name) {
-			c.refuse(at, instead, "containerd has no plugin %q", name)
+		if !fullPluginNamePattern.MatchString(name) {
+			c.reportError(at, instead, "containerd has no plugin %q", name)
 		}
 	}
 	for name := range spec.InOrder(config.Value, "plugins") {
@@ -141,37 +142,37 @@ func rulePluginName(c *checker, m plan.Machine) {
 	disabled, _ := decode.Inside(config.Value, "disabled_plugins").([]any)
 	for _, entry := range disabled {
 		name, at := fmt.Sprint(entry), config.Where("disabled_plugins")
-		if slices.Contains([]string{"cri", plan.CRIWhole, plan.CRIRuntime, plan.CRIImages}, name) {
-			c.refuse(at, "remove it", "without the plugin %s the kubelet starts no pods", name)
+		if slices.Contains([]string{"cri", plan.CRIGRPCPlugin, plan.CRIRuntimePlugin, plan.CRIImagesPlugin}, name) {
+			c.reportError(at, "remove it", "without the plugin %s the kubelet starts no pods", name)
 		}
 		check(name, at)
 	}
 }
 
-// streamingKeys are all keys of plan.CRIWhole in version 3 of the file. Source: ServerConfig in internal/cri/config of
+// criStreamingKeys are all keys of plan.CRIGRPCPlugin in version 3 of the file. Source: ServerConfig in internal/cri/config of
 // containerd 2.1.
-var streamingKeys = []string{"disable_tcp_service", "stream_server_address", "stream_server_port", "stream_idle_timeout",
+var criStreamingKeys = []string{"disable_tcp_service", "stream_server_address", "stream_server_port", "stream_idle_timeout",
 	"enable_tls_streaming", "x509_key_pair_streaming"}
 
 // Rule: containerd.config has the CRI plugins that the machine's containerd reads. containerd 1.x does not have those of
 // version 3 of the file. In version 3 the plugin of version 2 only configures streaming.
 func rulePluginOfVersion(c *checker, m plan.Machine) {
-	config := changed(m, "containerd")
-	if criPlugin(config) == plan.CRIWhole {
-		for _, name := range []string{plan.CRIRuntime, plan.CRIImages} {
+	config := patchedRuntimeConfig(m, "containerd")
+	if criRuntimePluginName(config) == plan.CRIGRPCPlugin {
+		for _, name := range []string{plan.CRIRuntimePlugin, plan.CRIImagesPlugin} {
 			// 2.x reads them in version 2 of the file too.
 			old := strings.HasPrefix(m.Profile.RuntimeVersionWith(m.Target.Packages.Extra), "1.")
 			if old && decode.Inside(config.Value, "plugins", name) != nil {
-				c.refuse(config.Where("plugins", name), "use "+plan.CRIWhole,
+				c.reportError(config.Where("plugins", name), "use "+plan.CRIGRPCPlugin,
 					"version 2 of containerd's file, which the profile writes, does not have the plugin %s", name)
 			}
 		}
 		return
 	}
-	for key := range spec.InOrder(config.Value, "plugins", plan.CRIWhole) {
-		if !slices.Contains(streamingKeys, key) {
-			c.refuse(config.Where("plugins", plan.CRIWhole, key),
-				"move it under "+plan.CRIRuntime+", or under "+plan.CRIImages+" if it is about images",
+	for key := range spec.InOrder(config.Value, "plugins", plan.CRIGRPCPlugin) {
+		if !slices.Contains(criStreamingKeys, key) {
+			c.reportError(config.Where("plugins", plan.CRIGRPCPlugin, key),
+				"move it under "+plan.CRIRuntimePlugin+", or under "+plan.CRIImagesPlugin+" if it is about images",
 				"version 3 of containerd's file, which the profile writes, ignores %s here", key)
 		}
 	}
@@ -180,12 +181,12 @@ func rulePluginOfVersion(c *checker, m plan.Machine) {
 // Rule: containerd.config has no tls for a registry. muster writes config_path, and with both containerd 1.x does not
 // start its CRI plugin, and 2.x ignores tls. A registry's auth is allowed.
 func ruleRegistryTLS(c *checker, m plan.Machine) {
-	config := changed(m, "containerd")
-	for _, plugin := range []string{plan.CRIWhole, plan.CRIImages} {
+	config := patchedRuntimeConfig(m, "containerd")
+	for _, plugin := range []string{plan.CRIGRPCPlugin, plan.CRIImagesPlugin} {
 		path := []string{"plugins", plugin, "registry", "configs"}
 		for registry, settings := range spec.InOrder(config.Value, path...) {
 			if decode.Inside(settings, "tls") != nil {
-				c.refuse(config.Where(append(path, registry, "tls")...), "remove it, and set ca or insecure under registries",
+				c.reportError(config.Where(append(path, registry, "tls")...), "remove it, and set ca or insecure under registries",
 					"containerd does not accept tls here")
 			}
 		}
@@ -196,25 +197,26 @@ func ruleRegistryTLS(c *checker, m plan.Machine) {
 // default_runtime_name is one of the runtimes. Otherwise the CRI plugin does not start. Files that containerd.config imports may have more
 // runtimes.
 func ruleRuntimes(c *checker, m plan.Machine) {
-	config := changed(m, "containerd")
-	path := []string{"plugins", criPlugin(config), "containerd"}
-	runtimes := mappingIn(config.Value, append(path, "runtimes")...)
+	config := patchedRuntimeConfig(m, "containerd")
+	path := []string{"plugins", criRuntimePluginName(config), "containerd"}
+	runtimes := nestedMap(config.Value, append(path, "runtimes")...)
 	for name := range spec.InOrder(runtimes) {
 		kind, typed := decode.Inside(runtimes[name], "runtime_type").(string)
 		at := config.Where(append(path, "runtimes", name)...)
 		switch {
 		case name == "runc": // muster's own, which the rules of runtime.go check
 		case !typed:
-			c.refuse(at, "add runtime_type: io.containerd.runc.v2 and options: {SystemdCgroup: true} to it",
+			c.reportError(at, "add runtime_type: io.containerd.runc.v2 and options: {SystemdCgroup: true} to it",
 				"containerd cannot start the runtime %s without its type", name)
 		case strings.HasPrefix(kind, "io.containerd.runc.") && decode.Inside(runtimes[name], "options", "SystemdCgroup") != true:
-			c.refuse(at, "add options: {SystemdCgroup: true} to it", "the runtime %s has another cgroup driver than the kubelet", name)
+			c.reportError(at, "add options: {SystemdCgroup: true} to it", "the runtime %s has another cgroup driver than the kubelet", name)
 		}
 	}
-	usual, _ := decode.Inside(config.Value, append(path, "default_runtime_name")...).(string)
-	if usual != "" && usual != "runc" && runtimes[usual] == nil && decode.Inside(config.Value, "imports") == nil {
-		c.refuse(config.Where(append(path, "default_runtime_name")...),
-			"next to it, add runtimes: {"+usual+": {runtime_type: io.containerd.runc.v2, options: {SystemdCgroup: true}}}, with "+
-				"the options that it needs", "containerd has no runtime %q", usual)
+	defaultRuntime, _ := decode.Inside(config.Value, append(path, "default_runtime_name")...).(string)
+	if defaultRuntime != "" && defaultRuntime != "runc" && runtimes[defaultRuntime] == nil &&
+		decode.Inside(config.Value, "imports") == nil {
+		c.reportError(config.Where(append(path, "default_runtime_name")...),
+			"next to it, add runtimes: {"+defaultRuntime+": {runtime_type: io.containerd.runc.v2, options: {SystemdCgroup: true}}}, with "+
+				"the options that it needs", "containerd has no runtime %q", defaultRuntime)
 	}
 }

@@ -12,8 +12,8 @@ import (
 // containerdVersionRules compare the versions of containerd and Kubernetes.
 var containerdVersionRules = []func(*checker, plan.Machine){ruleContainerd1}
 
-// packageOfContainerd1 matches a package of containerd with a version 1.x, as apt and yum take it.
-var packageOfContainerd1 = regexp.MustCompile(`^(moby-containerd|containerd|containerd\.io)[=-]([0-9]+:)?1\.`)
+// containerd1PackagePattern matches a package of containerd with a version 1.x, as apt and yum take it.
+var containerd1PackagePattern = regexp.MustCompile(`^(moby-containerd|containerd|containerd\.io)[=-]([0-9]+:)?1\.`)
 
 // Rule: Machines have containerd 2 from Kubernetes 1.38 on. The kubelet still starts with 1.x, without support (a warning).
 func ruleContainerd1(c *checker, m plan.Machine) {
@@ -22,7 +22,7 @@ func ruleContainerd1(c *checker, m plan.Machine) {
 	}
 	const what = "Kubernetes %s no longer supports containerd 1.x, which %s has"
 	extra := m.Target.Packages.Extra
-	isOld := func(name spec.Value[string]) bool { return packageOfContainerd1.MatchString(name.V) }
+	isOld := func(name spec.Value[string]) bool { return containerd1PackagePattern.MatchString(name.V) }
 	if i := slices.IndexFunc(extra.Items, isOld); i >= 0 {
 		c.warn(extra.Items[i].At, "use a version 2.x of containerd.io", what, m.Version.MinorNumber(), "this package")
 		return

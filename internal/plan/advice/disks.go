@@ -24,9 +24,9 @@ func ruleMountOfSystemDisk(c *checker, m plan.Machine) {
 		switch {
 		case f.Device.V == n.Disk.V:
 			c.warn(f.At, instead, "%s is also the disk of %s, and no installer writes to a disk that the spec mounts", n.Disk.V, n.Name.V)
-		case !plan.IsOnDisk(f.Device.V, n.Disk.V) || mayPartition(m):
+		case !plan.IsOnDisk(f.Device.V, n.Disk.V) || mayCreatePartitions(m):
 		case f.Format.V:
-			c.refuse(f.At, instead, "nothing creates the partition %s: the OS of %s uses that whole disk", f.Device.V, n.Name.V)
+			c.reportError(f.At, instead, "nothing creates the partition %s: the OS of %s uses that whole disk", f.Device.V, n.Name.V)
 		default:
 			c.warn(f.At, instead, "the partition %s exists only if the image has it: the OS of %s uses that whole disk",
 				f.Device.V, n.Name.V)
@@ -34,16 +34,17 @@ func ruleMountOfSystemDisk(c *checker, m plan.Machine) {
 	}
 }
 
-var partitioner = regexp.MustCompile(`\b(s?[fg]disk|parted|repart)\b`)
+var partitionToolPattern = regexp.MustCompile(`\b(s?[fg]disk|parted|repart)\b`)
 
-// mayPartition reports whether a command before the mounts, a unit, or a file that these may run or read, names a
+// mayCreatePartitions reports whether a command before the mounts, a unit, or a file that these may run or read, names a
 // program that makes partitions.
-func mayPartition(m plan.Machine) bool {
-	if slices.ContainsFunc(m.Target.CommandsBeforeMounts(), func(c spec.Value[string]) bool { return partitioner.MatchString(c.V) }) {
+func mayCreatePartitions(m plan.Machine) bool {
+	if slices.ContainsFunc(m.Target.CommandsBeforeMounts(),
+		func(c spec.Value[string]) bool { return partitionToolPattern.MatchString(c.V) }) {
 		return true
 	}
 	return slices.ContainsFunc(m.AllFiles(), func(f node.File) bool {
 		isMusters := f.Template != "" || strings.HasPrefix(f.Path, "/etc/muster/") // which has the commands
-		return !isMusters && (partitioner.MatchString(f.Path) || partitioner.Match(f.Contents))
+		return !isMusters && (partitionToolPattern.MatchString(f.Path) || partitionToolPattern.Match(f.Contents))
 	})
 }

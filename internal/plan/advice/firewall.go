@@ -10,10 +10,10 @@ import (
 var firewallRules = []func(*checker, plan.Machine){ruleOpenToAll, ruleNoTrustedNetworks}
 
 var (
-	// shared are the addresses behind a provider's own translation (RFC 6598). Nobody reaches them from outside.
-	shared = netip.MustParsePrefix("100.64.0.0/10")
-	// starting are the addresses that gen init writes. Another rule says that they have to be replaced.
-	starting = netip.MustParsePrefix("192.0.2.0/24")
+	// carrierGradeNATRange are the addresses behind a provider's own translation (RFC 6598). Nobody reaches them from outside.
+	carrierGradeNATRange = netip.MustParsePrefix("100.64.0.0/10")
+	// placeholderIPRange are the addresses that gen init writes. Another rule says that they have to be replaced.
+	placeholderIPRange = netip.MustParsePrefix("192.0.2.0/24")
 )
 
 // Rule: A machine with a public address does not switch its firewall off, unless the spec says so (a warning).
@@ -24,7 +24,7 @@ func ruleOpenToAll(c *checker, m plan.Machine) {
 	}
 	addresses := []netip.Addr{n.Address.V.Parsed, n.Address.V.IPv6}
 	public := slices.IndexFunc(addresses, func(a netip.Addr) bool {
-		return a.IsGlobalUnicast() && !a.IsPrivate() && !shared.Contains(a) && !starting.Contains(a)
+		return a.IsGlobalUnicast() && !a.IsPrivate() && !carrierGradeNATRange.Contains(a) && !placeholderIPRange.Contains(a)
 	})
 	if public < 0 {
 		return

@@ -19,7 +19,7 @@ var immutableOSRules = []func(*checker, plan.Machine){ruleEarlyDownload, ruleNoE
 
 // Rule: A machine without DHCP downloads nothing in its initramfs, where the static network is not yet set up (a notice).
 func ruleEarlyDownload(c *checker, m plan.Machine) {
-	if m.Profile.Format.V != "ignition" || hasEarlyNetwork(c, m) {
+	if m.Profile.Format.V != "ignition" || hasInitramfsNetwork(c, m) {
 		return
 	}
 	const (
@@ -31,17 +31,18 @@ func ruleEarlyDownload(c *checker, m plan.Machine) {
 			m.Config.Name, "this")
 	}
 	for _, f := range m.Target.AllFiles() {
-		if slices.Contains(decode.Strings(m.Profile.Paths.DownloadLists), f.Path.V) && listsDownload.MatchString(contentsAt(m, f.Path.V)) {
+		if slices.Contains(decode.Strings(m.Profile.Paths.DownloadLists), f.Path.V) &&
+			downloadEntryPattern.MatchString(fileContents(m, f.Path.V)) {
 			c.notice(f.Path.At, argument, problem, m.Config.Name, "what this file lists")
 		}
 	}
 }
 
-// listsDownload matches a line that is no comment, and does not remove an entry with a leading minus.
-var listsDownload = regexp.MustCompile(`(?m)^[ \t]*[^#\s-]`)
+// downloadEntryPattern matches a line that is no comment, and does not remove an entry with a leading minus.
+var downloadEntryPattern = regexp.MustCompile(`(?m)^[ \t]*[^#\s-]`)
 
-// hasEarlyNetwork reports whether the spec shows that the initramfs has a network. Clouds and network boots have DHCP.
-func hasEarlyNetwork(c *checker, m plan.Machine) bool {
+// hasInitramfsNetwork reports whether the spec shows that the initramfs has a network. Clouds and network boots have DHCP.
+func hasInitramfsNetwork(c *checker, m plan.Machine) bool {
 	if m.Config.Network == nil || spec.Platforms[m.Target.Platform.V].IsCloud() || c.cluster.Spec.PXE.Known() {
 		return true
 	}
@@ -53,7 +54,7 @@ func hasEarlyNetwork(c *checker, m plan.Machine) bool {
 // Rule: No program is in a directory that the OS mounts with noexec (a notice). A script that is passed to a shell works.
 func ruleNoExec(c *checker, m plan.Machine) {
 	for _, directory := range decode.Strings(m.Profile.Paths.NoExec) {
-		texts := strings.Join(textsOf(m), "\n")
+		texts := strings.Join(allSpecTexts(m), "\n")
 		for _, f := range m.Target.AllFiles() {
 			if f.Inside(directory) && !f.Link.Set && isExecuted(f, texts) {
 				c.notice(f.Path.At, "move it to /opt", "newer releases of %s mount %s with noexec, so this file cannot be executed",
@@ -63,8 +64,8 @@ func ruleNoExec(c *checker, m plan.Machine) {
 	}
 }
 
-// commandStart matches what precedes a program in a shell command, in a unit, and in a udev rule.
-const commandStart = `(?m)(?:^|[;&|({]|\b(?:sudo|exec|nohup|env|time|if|then|else|do|until|while|sh -e?c)\s|` +
+// commandPrefixPattern matches what precedes a program in a shell command, in a unit, and in a udev rule.
+const commandPrefixPattern = `(?m)(?:^|[;&|({]|\b(?:sudo|exec|nohup|env|time|if|then|else|do|until|while|sh -e?c)\s|` +
 	`\bExec\w+=[-@+!:]*|\b(?:RUN|PROGRAM)\+?==?)[ \t]*["']?`
 
 // isExecuted reports whether the texts run a file as a program. An executable file that no text mentions is assumed to
@@ -74,7 +75,7 @@ func isExecuted(f spec.File, texts string) bool {
 	if !strings.Contains(texts, f.Path.V) {
 		return mode&0o111 != 0 && !f.Inside("/etc/profile.d") && !f.Inside("/etc/systemd")
 	}
-	return regexp.MustCompile(commandStart + regexp.QuoteMeta(f.Path.V) + `(?:$|[\s;&|)"'])`).MatchString(texts)
+	return regexp.MustCompile(commandPrefixPattern + regexp.QuoteMeta(f.Path.V) + `(?:$|[\s;&|)"'])`).MatchString(texts)
 }
 
 // Rule: Nothing writes through a link that points into a read-only directory (a notice). A whole file replaces the link.
@@ -101,7 +102,7 @@ func ruleReadOnlyLink(c *checker, m plan.Machine) {
 			report(unit.Contents)
 		}
 		for _, f := range m.Target.AllFiles() {
-			report(spec.Value[string]{At: f.Path.At, V: contentsAt(m, f.Path.V)})
+			report(spec.Value[string]{At: f.Path.At, V: fileContents(m, f.Path.V)})
 		}
 	}
 }
@@ -127,7 +128,7 @@ func mountPoints(m plan.Machine) []spec.Value[string] {
 		points = append(points, mount.Path)
 	}
 	for _, unit := range m.Target.AllUnits() {
-		if found := mountFolder.FindStringSubmatch(unit.Contents.V); found != nil && path.Ext(unit.Name.V) == ".mount" {
+		if found := mountWherePattern.FindStringSubmatch(unit.Contents.V); found != nil && path.Ext(unit.Name.V) == ".mount" {
 			points = append(points, spec.Value[string]{At: unit.Name.At, V: path.Clean(found[1])})
 		}
 	}

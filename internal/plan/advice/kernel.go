@@ -18,20 +18,20 @@ import (
 var kernelRules = []func(*checker, plan.Machine){ruleForwardingStays, ruleModulesLoad, ruleRulesetStays, ruleCgroupVersion,
 	ruleNamingScheme, ruleAnnouncedAddress}
 
-// userCommand is a text of the spec or a snippet that does something on the machine.
-type userCommand struct {
+// userText is a text of the spec or a snippet that does something on the machine.
+type userText struct {
 	at   problem.At
 	text string
 	// file is the path on the machine, if it is a file. early is true for a command that runs before kubeadm.
-	file  string
-	early bool
+	file          string
+	beforeKubeadm bool
 	// isScript is true for a command, and for a file that is a script.
 	isScript bool
 }
 
-// sayings returns the contents of the machine's files and units, and its commands.
-func sayings(m plan.Machine) []userCommand {
-	var all []userCommand
+// collectUserTexts returns the contents of the machine's files and units, and its commands.
+func collectUserTexts(m plan.Machine) []userText {
+	var all []userText
 	for _, f := range m.Target.AllFiles() {
 		if !spec.IsInSnippet(f.At) && !slices.ContainsFunc(m.Config.Files,
 			func(planned node.File) bool { return planned.Path == f.Path.V }) {
@@ -39,45 +39,46 @@ func sayings(m plan.Machine) []userCommand {
 		}
 		text := f.Contents.V
 		if f.Source.Set {
-			text = contentsAt(m, f.Path.V)
+			text = fileContents(m, f.Path.V)
 		}
 		isScript := strings.HasPrefix(text, "#!") || path.Ext(f.Path.V) == ".sh"
-		all = append(all, userCommand{at: f.Contents.At.Or(f.Source.At), text: text, file: f.Path.V, isScript: isScript})
+		all = append(all, userText{at: f.Contents.At.Or(f.Source.At), text: text, file: f.Path.V, isScript: isScript})
 	}
 	for _, u := range m.Target.AllUnits() {
-		all = append(all, userCommand{at: u.Contents.At, text: u.Contents.V})
+		all = append(all, userText{at: u.Contents.At, text: u.Contents.V})
 		for _, d := range u.DropIns.Items {
-			all = append(all, userCommand{at: d.Contents.At, text: d.Contents.V})
+			all = append(all, userText{at: d.Contents.At, text: d.Contents.V})
 		}
 	}
 	for _, c := range m.Target.CommandsBeforeKubeadm() {
-		all = append(all, userCommand{at: c.At, text: c.V, early: true, isScript: true})
+		all = append(all, userText{at: c.At, text: c.V, beforeKubeadm: true, isScript: true})
 	}
 	for _, c := range m.Target.Commands.After.Items {
-		all = append(all, userCommand{at: c.At, text: c.V, isScript: true})
+		all = append(all, userText{at: c.At, text: c.V, isScript: true})
 	}
 	for i := range all {
-		all[i].text = comments.ReplaceAllString(all[i].text, "")
+		all[i].text = commentLinePattern.ReplaceAllString(all[i].text, "")
 	}
 	return all
 }
 
-// comments matches lines that no program reads.
-var comments = regexp.MustCompile(`(?m)^\s*[#;].*$`)
+// commentLinePattern matches lines that no program reads.
+var commentLinePattern = regexp.MustCompile(`(?m)^\s*[#;].*$`)
 
-// notForwarding finds settings with which the machine forwards no packets, or kube-proxy does not see those of pods.
-var notForwarding = regexp.MustCompile(`\bnet[./]ipv4[./](ip_forward|conf[./](all|default)[./]forwarding)\s*=\s*["']?0\b|` +
+// disableForwardingPattern finds settings with which the machine forwards no packets, or kube-proxy does not see those of pods.
+var disableForwardingPattern = regexp.MustCompile(`\bnet[./]ipv4[./](ip_forward|conf[./](all|default)[./]forwarding)\s*=\s*["']?0\b|` +
 	`\bnet[./]bridge[./]bridge-nf-call-ip6?tables\s*=\s*["']?0\b|\becho ["']?0["']? *> *"?/proc/sys/net/ipv4/ip_forward`)
 
 // Rule: No file, unit or command switches off the forwarding of packets. Muster switches it on again before kubeadm runs and
 // at each start, but not when somebody applies that file later (a warning).
 func ruleForwardingStays(c *checker, m plan.Machine) {
-	for _, s := range sayings(m) { // sysctl --system reads the files of this folder in the order of their names, and then sysctl.conf
+	// Sysctl --system reads the files of this folder in the order of their names, and then sysctl.conf.
+	for _, s := range collectUserTexts(m) {
 		overruled := path.Dir(s.file) == path.Dir(plan.SysctlFile) && s.file < plan.SysctlFile
-		if found := notForwarding.FindString(s.text); found != "" && !overruled {
+		if found := disableForwardingPattern.FindString(s.text); found != "" && !overruled {
 			report := c.warn
 			if s.isScript && !strings.Contains(s.text, ">") { // the setting does not reach a file
-				report = c.advise
+				report = c.warnUnlessInSnippet
 			}
 			report(s.at, "remove it", "pods reach nothing while the machine forwards no packets, as %q wants", found)
 		}
@@ -85,38 +86,39 @@ func ruleForwardingStays(c *checker, m plan.Machine) {
 }
 
 var (
-	// flushed finds commands that delete all rules of the machine. Without a chain, iptables deletes those of all chains.
-	flushed = regexp.MustCompile(`\bflush ruleset\b|\biptables(-nft|-legacy)?( +-w)?( +-t +\w+)? +(-F|--flush) *($|[;&|\n])`)
-	// loadsRules finds what loads the file of nftables.
-	loadsRules = regexp.MustCompile(`\bnft +(-f|--file)\b|\bnftables\b`)
+	// flushRulesetPattern finds commands that delete all rules of the machine. Without a chain, iptables deletes those of all chains.
+	flushRulesetPattern = regexp.MustCompile(`\bflush ruleset\b|\biptables(-nft|-legacy)?( +-w)?( +-t +\w+)? +(-F|--flush) *($|[;&|\n])`)
+	// loadNftablesPattern finds what loads the file of nftables.
+	loadNftablesPattern = regexp.MustCompile(`\bnft +(-f|--file)\b|\bnftables\b`)
 )
 
 // Rule: No file, unit or command deletes all rules of the firewall, because those of kube-proxy and of the pod network are among
 // them (a warning). Before kubeadm runs there are none.
 func ruleRulesetStays(c *checker, m plan.Machine) {
-	all := sayings(m)
-	loaded := slices.ContainsFunc(all, func(s userCommand) bool { return s.file == "" && loadsRules.MatchString(s.text) }) ||
+	all := collectUserTexts(m)
+	loaded := slices.ContainsFunc(all, func(s userText) bool { return s.file == "" && loadNftablesPattern.MatchString(s.text) }) ||
 		m.Target.System.Firewall.V == "keep" || slices.ContainsFunc(m.Target.AllUnits(), func(u spec.Unit) bool {
 		return u.Name.V == "nftables.service" && !u.Mask.V && (!u.Enabled.Set || u.Enabled.V)
 	})
 	for _, s := range all {
-		if found := flushed.FindString(s.text); found != "" && !s.early && (loaded || s.file != "/etc/nftables.conf") {
-			c.advise(s.at, "delete only your own tables or chains",
+		if found := flushRulesetPattern.FindString(s.text); found != "" && !s.beforeKubeadm && (loaded || s.file != "/etc/nftables.conf") {
+			c.warnUnlessInSnippet(s.at, "delete only your own tables or chains",
 				"%q also deletes the rules of kube-proxy and of the CNI plugin, and services stop", strings.TrimRight(found, " ;&|\n"))
 		}
 	}
 }
 
-// oldCgroups finds arguments of the kernel that bring back version 1 of cgroups.
-var oldCgroups = regexp.MustCompile(`\bsystemd\.unified_cgroup_hierarchy=(0|no|false|off)\b|\bsystemd\.legacy_systemd_cgroup_controller\b`)
+// cgroupV1ArgumentPattern finds arguments of the kernel that bring back version 1 of cgroups.
+var cgroupV1ArgumentPattern = regexp.MustCompile(
+	`\bsystemd\.unified_cgroup_hierarchy=(0|no|false|off)\b|\bsystemd\.legacy_systemd_cgroup_controller\b`)
 
 // Rule: The kernel has cgroups of version 2 from Kubernetes 1.35 on, unless the kubelet's failCgroupV1 is false (a warning).
 func ruleCgroupVersion(c *checker, m plan.Machine) {
-	if !m.Version.RefusesCgroupV1() || decode.Inside(document(m, "kubelet").Value, "failCgroupV1") == false {
+	if !m.Version.RefusesCgroupV1() || decode.Inside(componentConfig(m, "kubelet").Value, "failCgroupV1") == false {
 		return
 	}
-	for _, s := range sayings(m) {
-		if found := oldCgroups.FindString(s.text); found != "" {
+	for _, s := range collectUserTexts(m) {
+		if found := cgroupV1ArgumentPattern.FindString(s.text); found != "" {
 			c.warn(s.at, "remove it, or set kubernetes: {kubelet: {config: {failCgroupV1: false}}}",
 				"the kubelet does not start with cgroup v1, which %s enables", found)
 		}
@@ -124,9 +126,9 @@ func ruleCgroupVersion(c *checker, m plan.Machine) {
 }
 
 var (
-	// kernelName and udevName match the names of NICs with net.ifnames=0, and without it.
-	kernelName = regexp.MustCompile(`^eth[0-9]+$`)
-	udevName   = regexp.MustCompile(`^en([opsPXadcu][0-9]|x[0-9a-f]{12})`)
+	// kernelNICNamePattern and predictableNICNamePattern match the names of NICs with net.ifnames=0, and without it.
+	kernelNICNamePattern      = regexp.MustCompile(`^eth[0-9]+$`)
+	predictableNICNamePattern = regexp.MustCompile(`^en([opsPXadcu][0-9]|x[0-9a-f]{12})`)
 )
 
 // Rule: With net.ifnames in kernelArguments, a NIC is found by its mac, or by a name that it has before and after the
@@ -139,11 +141,11 @@ func ruleNamingScheme(c *checker, m plan.Machine) {
 	const instead = "set the node's mac and remove network.interface (match.macaddress for further NICs), or put the argument into the " +
 		"image"
 	off := slices.Contains([]string{"0", "no", "false", "off", "n", "f"}, argument.V)
-	offInImage := kernelName.MatchString(m.Profile.NetworkCard.V)
+	offInImage := kernelNICNamePattern.MatchString(m.Profile.NetworkCard.V)
 	for _, nic := range m.Config.Network.Ethernets {
-		byKernel := kernelName.MatchString(nic.Name)
+		byKernel := kernelNICNamePattern.MatchString(nic.Name)
 		switch {
-		case nic.MAC != "" || (!byKernel && !udevName.MatchString(nic.Name)):
+		case nic.MAC != "" || (!byKernel && !predictableNICNamePattern.MatchString(nic.Name)):
 		case byKernel != off:
 			c.warn(argument.At, instead, "with this argument %s has no NIC %s", m.Config.Name, nic.Name)
 		case m.Profile.Format.V == "cloud-init" && off != offInImage:
@@ -154,23 +156,23 @@ func ruleNamingScheme(c *checker, m plan.Machine) {
 }
 
 var (
-	// announces finds the configuration of keepalived and of kube-vip that moves an address by telling the other machines of the
-	// network. asksCloud finds what moves it by other means.
-	announces = regexp.MustCompile(`(?m)^\s*virtual_ipaddress\b|\bvip_arp\b`)
-	asksCloud = regexp.MustCompile(`\bnotify(_master)?\b`)
-	// deafClouds do not pass on such announcements.
-	deafClouds = []string{"ec2", "gce", "azure", "digitalocean", "hetzner"}
+	// arpVIPConfigPattern finds the configuration of keepalived and of kube-vip that moves an address by telling the other machines of the
+	// network. notifyScriptPattern finds what moves it by other means.
+	arpVIPConfigPattern = regexp.MustCompile(`(?m)^\s*virtual_ipaddress\b|\bvip_arp\b`)
+	notifyScriptPattern = regexp.MustCompile(`\bnotify(_master)?\b`)
+	// cloudsWithoutGratuitousARP do not pass on such announcements.
+	cloudsWithoutGratuitousARP = []string{"ec2", "gce", "azure", "digitalocean", "hetzner"}
 )
 
 // Rule: No address of keepalived or kube-vip moves between machines of a cloud that does not pass on their announcements (a
 // warning).
 func ruleAnnouncedAddress(c *checker, m plan.Machine) {
 	platform := m.Target.Platform.V
-	if !slices.Contains(deafClouds, platform) {
+	if !slices.Contains(cloudsWithoutGratuitousARP, platform) {
 		return
 	}
-	for _, s := range sayings(m) {
-		if announces.MatchString(s.text) && !asksCloud.MatchString(s.text) {
+	for _, s := range collectUserTexts(m) {
+		if arpVIPConfigPattern.MatchString(s.text) && !notifyScriptPattern.MatchString(s.text) {
 			c.warn(s.at, "use a cloud load balancer, or a script (notify_master) that moves the IP address with the cloud's API",
 				"the address does not move: %s does not pass on what keepalived and kube-vip announce", platform)
 		}

@@ -9,21 +9,21 @@ import (
 	"muster/internal/plan"
 )
 
-// blocksModule finds the lines of modprobe.d that run a command which loads nothing, or that make the name an alias of
+// blockedModulePattern finds the lines of modprobe.d that run a command which loads nothing, or that make the name an alias of
 // no module. "blacklist" does not keep modprobe from loading a module by its name. Source: modprobe.d(5).
-var blocksModule = regexp.MustCompile(`(?m)(?:^[ \t]*|["']|\\n)(install[ \t]+([\w-]+)[ \t]+(?:\S*/)?(?:false|true|exit)\b|` +
+var blockedModulePattern = regexp.MustCompile(`(?m)(?:^[ \t]*|["']|\\n)(install[ \t]+([\w-]+)[ \t]+(?:\S*/)?(?:false|true|exit)\b|` +
 	`alias[ \t]+([\w-]+)[ \t]+off\b)`)
 
 // Rule: No file of modprobe.d, command or argument of the kernel blocks a module that the machine needs. The first boot
 // then waits for ever, and a running machine fails at its next boot (a warning).
 func ruleModulesLoad(c *checker, m plan.Machine) {
-	for _, s := range sayings(m) {
+	for _, s := range collectUserTexts(m) {
 		isConfig := path.Base(path.Dir(s.file)) == "modprobe.d" && path.Ext(s.file) == ".conf"
 		if !isConfig && !strings.Contains(s.text, "modprobe.d/") {
 			continue
 		}
-		for _, found := range blocksModule.FindAllStringSubmatch(s.text, -1) {
-			if module := found[2] + found[3]; needsModule(m, module) {
+		for _, found := range blockedModulePattern.FindAllStringSubmatch(s.text, -1) {
+			if module := found[2] + found[3]; needsKernelModule(m, module) {
 				c.warn(s.at, "remove that line", "%s needs the module %s, which %q blocks", m.Config.Name, module, found[1])
 			}
 		}
@@ -31,25 +31,25 @@ func ruleModulesLoad(c *checker, m plan.Machine) {
 	for _, argument := range m.Target.System.KernelArguments.Items {
 		list, blocks := strings.CutPrefix(argument.V, "module_blacklist=")
 		for module := range strings.SplitSeq(list, ",") {
-			if blocks && needsModule(m, module) {
+			if blocks && needsKernelModule(m, module) {
 				c.warn(argument.At, "remove that name", "%s needs the module %s, which this argument blocks", m.Config.Name, module)
 			}
 		}
 	}
 }
 
-// dependencies are modules that others need, by these. Source: modules.dep of Linux 6.1.
-var dependencies = map[string][]string{
+// kernelModuleDependencies are modules that others need, by these. Source: modules.dep of Linux 6.1.
+var kernelModuleDependencies = map[string][]string{
 	"br_netfilter": {"bridge", "stp", "llc"},
 	"nf_conntrack": {"nf_defrag_ipv4", "nf_defrag_ipv6"},
 	"vxlan":        {"udp_tunnel", "ip6_udp_tunnel"},
 	"wireguard":    {"udp_tunnel", "ip6_udp_tunnel"},
 }
 
-// needsModule reports whether Muster loads a module, or whether kube-proxy or the CNI plugin has the kernel load it.
-func needsModule(m plan.Machine, module string) bool {
+// needsKernelModule reports whether Muster loads a module, or whether kube-proxy or the CNI plugin has the kernel load it.
+func needsKernelModule(m plan.Machine, module string) bool {
 	plain := strings.NewReplacer("-", "_").Replace
 	return slices.ContainsFunc(m.NeededModules, func(needed string) bool {
-		return plain(needed) == plain(module) || slices.Contains(dependencies[plain(needed)], plain(module))
+		return plain(needed) == plain(module) || slices.Contains(kernelModuleDependencies[plain(needed)], plain(module))
 	})
 }

@@ -16,7 +16,9 @@ var mountOrderRules = []func(*checker, plan.Machine){ruleMountAwaitsCommand}
 // when all is mounted (a warning).
 func ruleMountAwaitsCommand(c *checker, m plan.Machine) {
 	for _, f := range m.Target.System.Mounts.Items {
-		makes := func(command spec.Value[string]) bool { return mayMake(withScripts(m, command.V), f) }
+		makes := func(command spec.Value[string]) bool {
+			return mayCreateMountSource(commandWithReferencedFiles(m, command.V), f)
+		}
 		if !f.Device.Set || slices.ContainsFunc(m.Target.CommandsBeforeMounts(), makes) {
 			continue
 		}
@@ -28,43 +30,43 @@ func ruleMountAwaitsCommand(c *checker, m plan.Machine) {
 	}
 }
 
-// withScripts returns a command, and the contents of the spec's files that it names.
-func withScripts(m plan.Machine, command string) string {
+// commandWithReferencedFiles returns a command, and the contents of the spec's files that it names.
+func commandWithReferencedFiles(m plan.Machine, command string) string {
 	texts := []string{command}
 	for _, f := range m.Target.AllFiles() {
 		if strings.Contains(command, path.Base(f.Path.V)) {
-			texts = append(texts, contentsAt(m, f.Path.V))
+			texts = append(texts, fileContents(m, f.Path.V))
 		}
 	}
 	return strings.Join(texts, "\n")
 }
 
-// deviceMakers are kinds of devices, and the commands that make them. If the device's pattern has a group, the command
+// deviceCreationCommands are kinds of devices, and the commands that make them. If the device's pattern has a group, the command
 // has to have that word too.
-var deviceMakers = []struct{ device, command *regexp.Regexp }{
+var deviceCreationCommands = []struct{ device, command *regexp.Regexp }{
 	{regexp.MustCompile(`^/dev/(?:md|disk/by-id/md-)`), regexp.MustCompile(`\bmdadm\b.* (--create|--assemble|-[CA])`)},
 	{regexp.MustCompile(`^/dev/(?:[^/]+/|disk/by-id/dm-name-)(?:[^/]*-)?([^/-]+)$`),
 		regexp.MustCompile(`\b(lvcreate|dmsetup create|cryptdisks_start)\b|cryptsetup(@|.* (open|luksOpen|attach)\b)`)},
 	{regexp.MustCompile(`^/dev/loop`), regexp.MustCompile(`\blosetup\b`)},
 	{regexp.MustCompile(`^/dev/disk/by-path/ip-`), regexp.MustCompile(`\biscsiadm\b`)},
 	{regexp.MustCompile(`^(?:/dev/zvol/)?(\w[\w.-]*)(?:/.*)?$`), regexp.MustCompile(`\b(zpool|zfs) (create|import)\b`)},
-	{regexp.MustCompile(`^(/dev/.+?)(?:-part|p)?[0-9]+$`), partitioner},
-	{regexp.MustCompile(`^(?:PARTLABEL=|/dev/disk/by-partlabel/)(.+)`), partitioner},
-	{regexp.MustCompile(`^(?:LABEL=|UUID=|/dev/disk/by-(?:label|uuid)/)(.+)`), formatter},
+	{regexp.MustCompile(`^(/dev/.+?)(?:-part|p)?[0-9]+$`), partitionToolPattern},
+	{regexp.MustCompile(`^(?:PARTLABEL=|/dev/disk/by-partlabel/)(.+)`), partitionToolPattern},
+	{regexp.MustCompile(`^(?:LABEL=|UUID=|/dev/disk/by-(?:label|uuid)/)(.+)`), formatToolPattern},
 }
 
-var formatter = regexp.MustCompile(`\b(mkfs|mke2fs|e2label)\b`)
+var formatToolPattern = regexp.MustCompile(`\b(mkfs|mke2fs|e2label)\b`)
 
-// mayMake reports whether a text of bash seems to make what a mount needs.
-func mayMake(text string, f spec.FileSystem) bool {
+// mayCreateMountSource reports whether a text of bash seems to make what a mount needs.
+func mayCreateMountSource(text string, f spec.FileSystem) bool {
 	has := func(word string) bool {
 		return strings.Contains(text, word) && regexp.MustCompile(`(^|\W)`+regexp.QuoteMeta(word)+`($|[^\w/])`).MatchString(text)
 	}
-	for _, maker := range deviceMakers {
+	for _, maker := range deviceCreationCommands {
 		found := maker.device.FindStringSubmatch(f.Device.V)
 		if found != nil && maker.command.MatchString(text) && (len(found) == 1 || has(found[1])) {
 			return true
 		}
 	}
-	return !f.Format.V && formatter.MatchString(text) && has(f.Device.V)
+	return !f.Format.V && formatToolPattern.MatchString(text) && has(f.Device.V)
 }

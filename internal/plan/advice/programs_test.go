@@ -24,7 +24,7 @@ func TestContainerdKeys(t *testing.T) {
 	var list func(version string, settings map[string]any, path string)
 	list = func(version string, settings map[string]any, path string) {
 		for key, value := range settings {
-			kind := strings.TrimPrefix(typeName(value), "a ")
+			kind := strings.TrimPrefix(describeType(value), "a ")
 			lines = append(lines, version+" "+kind+path+" "+key+"\n")
 			if inner, is := value.(map[string]any); is {
 				list(version, inner, path+" "+key)
@@ -86,10 +86,10 @@ func TestDockerKeys(t *testing.T) {
 		"dns": {[]any{"1.1.1.1", "::1"}, []any{"1.1.1"}}, "mtu": {0, -1}, "max-concurrent-downloads": {0, -1},
 		"max-concurrent-uploads": {0, -1}, "max-download-attempts": {0, -1},
 	}
-	for key, form := range dockerForms {
+	for key, form := range dockerValueFormats {
 		for i, value := range examples[key] {
 			said := complaint(map[string]any{key: value, "userland-proxy": false})
-			if _, refuses := form.misfit(value); refuses != (i == 1) || refuses == strings.Contains(said, "configuration OK") {
+			if _, refuses := form.firstMismatch(value); refuses != (i == 1) || refuses == strings.Contains(said, "configuration OK") {
 				t.Errorf("%s: %v: the form refuses it: %t, and dockerd says %s", key, value, refuses, said)
 			}
 		}

@@ -13,12 +13,14 @@ import (
 // runtimeRules compare the configuration of the container runtime with the one that muster writes without the spec's patch.
 var runtimeRules = []func(*checker, plan.Machine){ruleRuntimeOwned, ruleRuntimeKept}
 
-// keyBlocks are the blocks of a runtime's configuration in which a reserved key may be.
-var keyBlocks = [][]string{nil, {"plugins", plan.CRIWhole}, {"plugins", plan.CRIRuntime}, {"plugins", plan.CRIImages}}
+// reservedKeyParents are the blocks of a runtime's configuration in which a reserved key may be.
+var reservedKeyParents = [][]string{nil, {"plugins", plan.CRIGRPCPlugin}, {"plugins", plan.CRIRuntimePlugin},
+	{"plugins", plan.CRIImagesPlugin}}
 
-// changed returns the configuration of a container runtime, or an empty one if the machine has another runtime or the spec does not
+// patchedRuntimeConfig returns the configuration of a container runtime, or an empty one if the machine has another
+// runtime or the spec does not
 // change it. What muster writes alone needs no check on every machine.
-func changed(m plan.Machine, runtime string) plan.ComponentConfig {
+func patchedRuntimeConfig(m plan.Machine, runtime string) plan.ComponentConfig {
 	i := slices.IndexFunc(m.Documents, func(d plan.ComponentConfig) bool { return d.Own != nil && d.Where().Known() })
 	if i < 0 || m.Runtime.Name != runtime {
 		return plan.ComponentConfig{}
@@ -29,14 +31,14 @@ func changed(m plan.Machine, runtime string) plan.ComponentConfig {
 // Rule: docker.daemon, containerd.config and crio.config do not change what muster writes from a field of the spec or the profile, or
 // the cgroup driver, which has to be the kubelet's. They may have the value that muster writes anyway.
 func ruleRuntimeOwned(c *checker, m plan.Machine) {
-	config := changed(m, m.Runtime.Name)
+	config := patchedRuntimeConfig(m, m.Runtime.Name)
 	if config.Own == nil {
 		return
 	}
 	for key, instead := range spec.Reserved(m.Runtime.Name + ":") {
 		keys := strings.Split(key, ".")
 		var own any
-		for _, block := range keyBlocks {
+		for _, block := range reservedKeyParents {
 			if value := decode.Inside(config.Own, slices.Concat(block, keys)...); value != nil {
 				own = value
 			}
@@ -44,37 +46,37 @@ func ruleRuntimeOwned(c *checker, m plan.Machine) {
 		if own == nil && m.Runtime.Name == "docker" { // its lists of registries take the place of fields that the spec does not have
 			continue
 		}
-		for _, block := range keyBlocks {
+		for _, block := range reservedKeyParents {
 			path := slices.Concat(block, keys)
 			value := decode.Inside(config.Value, path...)
-			if value != nil && fmt.Sprint(value) != fmt.Sprint(own) && (own != nil || !isEmpty(value)) {
-				c.refuse(config.Where(path...), instead, "%s is set by Muster", keys[len(keys)-1])
+			if value != nil && fmt.Sprint(value) != fmt.Sprint(own) && (own != nil || !isEmptyValue(value)) {
+				c.reportError(config.Where(path...), instead, "%s is set by Muster", keys[len(keys)-1])
 			}
 		}
 	}
 }
 
-// isEmpty reports whether a value means the same as none. A configuration that a program prints has many of them.
-func isEmpty(value any) bool {
+// isEmptyValue reports whether a value means the same as none. A configuration that a program prints has many of them.
+func isEmptyValue(value any) bool {
 	return slices.Contains([]string{"", "false", "[]", "map[]"}, fmt.Sprint(value))
 }
 
-// dockerDefaults are keys of muster's daemon.json without which Docker works too.
-var dockerDefaults = []string{"log-driver", "log-opts", "storage-driver"}
+// optionalDockerKeys are keys of muster's daemon.json without which Docker works too.
+var optionalDockerKeys = []string{"log-driver", "log-opts", "storage-driver"}
 
 // Rule: docker.daemon, containerd.config and crio.config remove nothing that muster writes and the kubelet needs.
 func ruleRuntimeKept(c *checker, m plan.Machine) {
-	config := changed(m, m.Runtime.Name)
+	config := patchedRuntimeConfig(m, m.Runtime.Name)
 	var check func(path []string)
 	check = func(path []string) {
 		for key := range spec.InOrder(config.Own, path...) {
 			below := append(slices.Clip(path), key)
 			switch {
-			case slices.Contains(dockerDefaults, key):
-			case mappingIn(config.Own, below...) != nil && mappingIn(config.Value, below...) == nil:
-				c.refuse(config.Where(below...), "add keys under it, or remove it", "this removes Muster's settings under %s", key)
+			case slices.Contains(optionalDockerKeys, key):
+			case nestedMap(config.Own, below...) != nil && nestedMap(config.Value, below...) == nil:
+				c.reportError(config.Where(below...), "add keys under it, or remove it", "this removes Muster's settings under %s", key)
 			case decode.Inside(config.Value, below...) == nil:
-				c.refuse(config.Where(below...), "set a value, or remove it", "this removes Muster's value of %s", key)
+				c.reportError(config.Where(below...), "set a value, or remove it", "this removes Muster's value of %s", key)
 			default:
 				check(below)
 			}

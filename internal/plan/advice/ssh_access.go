@@ -16,27 +16,27 @@ import (
 
 var sshAccessRules = []func(*checker, plan.Machine){ruleSSHAdmitsUsers}
 
-const sshdConfig = "/etc/ssh/sshd_config"
+const sshdConfigFile = "/etc/ssh/sshd_config"
 
 // Sources: sshd_config(5), and allowed_user in auth.c of OpenSSH 9.2. Keywords ignore letter case, and names do not.
 var (
-	sshdLine = regexp.MustCompile(`^(\w+)[ \t=]+(.*?)(?:[ \t]#.*)?$`)
-	// accessInCommand finds a setting in commands such as echo 'AllowUsers deploy' >>FILE.
-	accessInCommand = regexp.MustCompile(`(?i)((?:allow|deny)(?:users|groups))[ \t=]+([^'"\n>|;/\\]+)`)
+	sshdLinePattern = regexp.MustCompile(`^(\w+)[ \t=]+(.*?)(?:[ \t]#.*)?$`)
+	// sshAccessInCommandPattern finds a setting in commands such as echo 'AllowUsers deploy' >>FILE.
+	sshAccessInCommandPattern = regexp.MustCompile(`(?i)((?:allow|deny)(?:users|groups))[ \t=]+([^'"\n>|;/\\]+)`)
 )
 
-// accessList has the patterns of all lines with one keyword, such as AllowUsers, and the place of the first line.
-type accessList struct {
+// sshAccessList has the patterns of all lines with one keyword, such as AllowUsers, and the place of the first line.
+type sshAccessList struct {
 	patterns []string
 	at       problem.At
 }
 
-// sshAccess has the lists by their keywords, in lower case.
-type sshAccess map[string]*accessList
+// sshAccessLists has the lists by their keywords, in lower case.
+type sshAccessLists map[string]*sshAccessList
 
 // Rule: AllowUsers, AllowGroups, DenyUsers and DenyGroups of the SSH server lock out no user of the spec (a notice).
 func ruleSSHAdmitsUsers(c *checker, m plan.Machine) {
-	access := sshAccessOf(m)
+	access := parseSSHAccessLists(m)
 	for _, setting := range []struct{ keyword, instead string }{
 		{"DenyUsers", "remove the user from that setting"},
 		{"AllowUsers", "add the user to that setting, with a space between names"},
@@ -62,19 +62,19 @@ func ruleSSHAdmitsUsers(c *checker, m plan.Machine) {
 	}
 }
 
-func (l *accessList) locksOut(keyword string, user node.User, m plan.Machine) bool {
+func (l *sshAccessList) locksOut(keyword string, user node.User, m plan.Machine) bool {
 	switch keyword {
 	case "denyusers":
 		return l.matches(user.Name)
 	case "allowusers":
 		return !l.matches(user.Name)
 	case "denygroups":
-		return l.matches(groupsOf(user, m)...)
+		return l.matches(userGroups(user, m)...)
 	}
-	return !l.matches(groupsOf(user, m)...) && !mayJoinOtherGroups(user.Name, m)
+	return !l.matches(userGroups(user, m)...) && !mayJoinOtherGroups(user.Name, m)
 }
 
-func (l *accessList) matches(names ...string) bool {
+func (l *sshAccessList) matches(names ...string) bool {
 	for _, pattern := range l.patterns {
 		// sshd knows only * and ?, and the names have no slash.
 		literal := strings.NewReplacer(`\`, `\\`, "[", `\[`).Replace(pattern)
@@ -87,8 +87,8 @@ func (l *accessList) matches(names ...string) bool {
 	return false
 }
 
-// groupsOf returns the user's primary group, and the groups in the spec.
-func groupsOf(user node.User, m plan.Machine) []string {
+// userGroups returns the user's primary group, and the groups in the spec.
+func userGroups(user node.User, m plan.Machine) []string {
 	groups := []string{user.Name}
 	if user.NoOwnGroup {
 		groups = []string{"users"}
@@ -108,7 +108,7 @@ func mayJoinOtherGroups(user string, m plan.Machine) bool {
 	}
 	name := `\b` + regexp.QuoteMeta(user) + `\b`
 	joins := regexp.MustCompile(`\b(usermod|gpasswd|adduser|addgroup|groupmems|groupmod|groupadd)\b.*` + name)
-	if slices.ContainsFunc(textsOf(m), joins.MatchString) {
+	if slices.ContainsFunc(allSpecTexts(m), joins.MatchString) {
 		return true
 	}
 	return slices.ContainsFunc(m.Config.Snippets, func(s node.Snippet) bool {
@@ -119,43 +119,43 @@ func mayJoinOtherGroups(user string, m plan.Machine) bool {
 	})
 }
 
-// textsOf returns the commands, files and units of the spec and its snippets.
-func textsOf(m plan.Machine) []string {
-	return m.Target.AllTexts(func(f spec.File) string { return contentsAt(m, f.Path.V) })
+// allSpecTexts returns the commands, files and units of the spec and its snippets.
+func allSpecTexts(m plan.Machine) []string {
+	return m.Target.AllTexts(func(f spec.File) string { return fileContents(m, f.Path.V) })
 }
 
-// sshAccessOf reads the settings from the SSH server's files, and from commands that edit those files.
-func sshAccessOf(m plan.Machine) sshAccess {
-	access := sshAccess{}
+// parseSSHAccessLists reads the settings from the SSH server's files, and from commands that edit those files.
+func parseSSHAccessLists(m plan.Machine) sshAccessLists {
+	access := sshAccessLists{}
 	readsDropIns := !m.Profile.OldKernel() // OpenSSH 7.4 of CentOS 7 has no Include
 	for _, f := range m.Target.AllFiles() {
-		if f.Path.V == sshdConfig && !m.Target.FromSnippets.IsAppended(f) {
-			readsDropIns = strings.Contains(contentsAt(m, sshdConfig), "sshd_config.d")
+		if f.Path.V == sshdConfigFile && !m.Target.FromSnippets.IsAppended(f) {
+			readsDropIns = strings.Contains(fileContents(m, sshdConfigFile), "sshd_config.d")
 		}
 	}
 	for _, f := range m.Target.AllFiles() {
-		isDropIn := path.Dir(f.Path.V) == sshdConfig+".d" && path.Ext(f.Path.V) == ".conf"
-		if f.Path.V == sshdConfig || (isDropIn && readsDropIns) {
-			access.read(contentsAt(m, f.Path.V), f.Path.At)
+		isDropIn := path.Dir(f.Path.V) == sshdConfigFile+".d" && path.Ext(f.Path.V) == ".conf"
+		if f.Path.V == sshdConfigFile || (isDropIn && readsDropIns) {
+			access.addFromConfig(fileContents(m, f.Path.V), f.Path.At)
 		}
 	}
 	for _, command := range m.Target.AllCommands() {
-		if !strings.Contains(command.V, sshdConfig) {
+		if !strings.Contains(command.V, sshdConfigFile) {
 			continue
 		}
-		for _, found := range accessInCommand.FindAllStringSubmatch(command.V, -1) {
-			access.add(strings.ToLower(found[1]), found[2], command.At)
+		for _, found := range sshAccessInCommandPattern.FindAllStringSubmatch(command.V, -1) {
+			access.addPatterns(strings.ToLower(found[1]), found[2], command.At)
 		}
 	}
 	return access
 }
 
-// read adds the settings of one file. A Match block applies only to some logins: it may admit a user, and never
+// addFromConfig adds the settings of one file. A Match block applies only to some logins: it may admit a user, and never
 // locks one out for certain.
-func (a sshAccess) read(text string, at problem.At) {
+func (a sshAccessLists) addFromConfig(text string, at problem.At) {
 	inMatch := false
 	for line := range strings.Lines(text) {
-		found := sshdLine.FindStringSubmatch(strings.TrimSpace(line))
+		found := sshdLinePattern.FindStringSubmatch(strings.TrimSpace(line))
 		if found == nil {
 			continue
 		}
@@ -164,17 +164,17 @@ func (a sshAccess) read(text string, at problem.At) {
 		case keyword == "match":
 			inMatch = !strings.EqualFold(strings.TrimSpace(found[2]), "all")
 		case !inMatch:
-			a.add(keyword, found[2], at)
+			a.addPatterns(keyword, found[2], at)
 		case strings.HasPrefix(keyword, "allow"):
-			a.add(keyword, "*", at)
+			a.addPatterns(keyword, "*", at)
 		}
 	}
 }
 
-// add notes the patterns of a line. USER@HOST admits the user, but denies only some of the user's logins.
-func (a sshAccess) add(keyword, patterns string, at problem.At) {
+// addPatterns notes the patterns of a line. USER@HOST admits the user, but denies only some of the user's logins.
+func (a sshAccessLists) addPatterns(keyword, patterns string, at problem.At) {
 	if a[keyword] == nil {
-		a[keyword] = &accessList{at: at}
+		a[keyword] = &sshAccessList{at: at}
 	}
 	allows := strings.HasPrefix(keyword, "allow")
 	for word := range strings.FieldsSeq(patterns) {

@@ -17,8 +17,8 @@ import (
 var systemRules = []func(*checker, plan.Machine){ruleUnitNeeded, ruleMountOverSystem, ruleFileSystemHides,
 	ruleCommandStops, ruleCommandOverwrites}
 
-// nodeUnits returns the units without which a machine is no node.
-func nodeUnits(m plan.Machine) []string {
+// requiredNodeUnits returns the units without which a machine is no node.
+func requiredNodeUnits(m plan.Machine) []string {
 	return slices.Concat([]string{"kubelet.service", m.Runtime.Service}, m.Runtime.Needs)
 }
 
@@ -32,8 +32,8 @@ func ruleUnitNeeded(c *checker, m plan.Machine) {
 		}
 		switch {
 		case !unit.Mask.V && (unit.Enabled.V || !unit.Enabled.Set):
-		case slices.Contains(nodeUnits(m), name):
-			c.refuse(off, "remove it, and the unit too if it has no other settings",
+		case slices.Contains(requiredNodeUnits(m), name):
+			c.reportError(off, "remove it, and the unit too if it has no other settings",
 				"a node of the cluster does not come up without %s", name)
 		case slices.Contains(networkUnits(m), name):
 			c.warn(unit.Name.At, "remove it", "%s has no network or no DNS without %s after the next boot", m.Config.Name,
@@ -63,18 +63,18 @@ func networkUnits(m plan.Machine) []string {
 	}
 }
 
-// mountFolder finds the folder of a mount unit. It ignores one with a specifier (%), which only systemd can read.
-var mountFolder = regexp.MustCompile(`(?m)^\s*Where\s*=\s*(/[^%\n]*?)\s*$`)
+// mountWherePattern finds the folder of a mount unit. It ignores one with a specifier (%), which only systemd can read.
+var mountWherePattern = regexp.MustCompile(`(?m)^\s*Where\s*=\s*(/[^%\n]*?)\s*$`)
 
 // Rule: No unit mounts a disk over the system's own folders, or over those with muster's files, which it hides (a warning).
 func ruleMountOverSystem(c *checker, m plan.Machine) {
-	needed := systemFolders(m, m.Profile.Format.V == "cloud-init") // which starts the unit when the system already runs
+	needed := essentialDirs(m, m.Profile.Format.V == "cloud-init") // which starts the unit when the system already runs
 	for _, unit := range m.Target.AllUnits() {
-		folder := mountFolder.FindStringSubmatch(unit.Contents.V)
-		if folder == nil || path.Ext(unit.Name.V) != ".mount" || folder[1] == "/" {
+		dir := mountWherePattern.FindStringSubmatch(unit.Contents.V)
+		if dir == nil || path.Ext(unit.Name.V) != ".mount" || dir[1] == "/" {
 			continue
 		}
-		if hidden := firstInside(folder[1], needed); hidden != "" {
+		if hidden := firstPathUnder(dir[1], needed); hidden != "" {
 			c.warn(unit.Contents.At, "mount a directory below it, such as /var/lib/containerd, or put the disk into the image",
 				"this hides %s, without which %s does not come up", hidden, m.Config.Name)
 		}
@@ -87,7 +87,7 @@ func ruleFileSystemHides(c *checker, m plan.Machine) {
 	if len(m.Target.System.Mounts.Items) == 0 {
 		return
 	}
-	needed := append(systemFolders(m, true), "/run/muster", m.Profile.Paths.CNIBin.V, cmp.Or(m.Profile.Paths.Bin.V, "/usr/local/bin"))
+	needed := append(essentialDirs(m, true), "/run/muster", m.Profile.Paths.CNIBin.V, cmp.Or(m.Profile.Paths.Bin.V, "/usr/local/bin"))
 	for _, f := range m.Config.Files {
 		needed = append(needed, f.Path)
 	}
@@ -103,7 +103,7 @@ func ruleFileSystemHides(c *checker, m plan.Machine) {
 				c.warn(p.At, "create it with commands.before", "system.mounts mounts %s later, which hides this path", f.Path.V)
 			}
 		}
-		if hidden := firstInside(f.Path.V, needed); hidden != "" && !c.reported[f.Path.Path] {
+		if hidden := firstPathUnder(f.Path.V, needed); hidden != "" && !c.reported[f.Path.Path] {
 			c.reported[f.Path.Path] = true
 			c.problems.Errorf(f.Path.At, "mount it at an empty directory, such as /var/lib/containerd",
 				"this hides %s, which is there before the file system is mounted", hidden)
@@ -111,19 +111,19 @@ func ruleFileSystemHides(c *checker, m plan.Machine) {
 	}
 }
 
-// systemFolders returns folders that a machine needs. running adds those that get their files when the system runs.
-func systemFolders(m plan.Machine, running bool) []string {
-	folders := []string{"/usr/bin", "/etc/muster", m.Profile.Paths.Scripts.V}
+// essentialDirs returns folders that a machine needs. running adds those that get their files when the system runs.
+func essentialDirs(m plan.Machine, running bool) []string {
+	dirs := []string{"/usr/bin", "/etc/muster", m.Profile.Paths.Scripts.V}
 	if running {
-		folders = append(folders, "/var/lib/muster", "/var/lib/systemd")
+		dirs = append(dirs, "/var/lib/muster", "/var/lib/systemd")
 	}
-	return folders
+	return dirs
 }
 
-// firstInside returns the first of some paths that is a folder or is in it, or "".
-func firstInside(folder string, paths []string) string {
+// firstPathUnder returns the first of some paths that is a folder or is in it, or "".
+func firstPathUnder(dir string, paths []string) string {
 	for _, p := range paths {
-		if strings.HasPrefix(p+"/", path.Clean(folder)+"/") {
+		if strings.HasPrefix(p+"/", path.Clean(dir)+"/") {
 			return p
 		}
 	}
@@ -138,7 +138,7 @@ func ruleCommandStops(c *checker, m plan.Machine) {
 			if len(words) == 0 || (words[0] != "disable" && words[0] != "mask") {
 				continue
 			}
-			for _, unit := range slices.Concat(nodeUnits(m), networkUnits(m)) {
+			for _, unit := range slices.Concat(requiredNodeUnits(m), networkUnits(m)) {
 				if slices.Contains(words, unit) || slices.Contains(words, strings.TrimSuffix(unit, ".service")) {
 					c.warn(command.At, "remove it", "a node of the cluster does not come up without %s", unit)
 				}
@@ -148,12 +148,12 @@ func ruleCommandStops(c *checker, m plan.Machine) {
 }
 
 var (
-	// writesFile and editsFile find the file that a command changes.
-	writesFile   = regexp.MustCompile(`(?:>|\btee(?: +-a| --append)?) *(/[\w./-]+)`)
-	editsFile    = regexp.MustCompile(`\bsed +-i.* (/[\w./-]+)`)
-	absolutePath = regexp.MustCompile(`/[\w./-]+`)
-	// beforeTarget matches the part of a command before the file that it changes.
-	beforeTarget = regexp.MustCompile(`(>|\btee\b[^|;&]*|\b(sed|perl)\b.* -(\w*i|-in-place).*|` +
+	// writtenFilePattern and sedEditedFilePattern find the file that a command changes.
+	writtenFilePattern   = regexp.MustCompile(`(?:>|\btee(?: +-a| --append)?) *(/[\w./-]+)`)
+	sedEditedFilePattern = regexp.MustCompile(`\bsed +-i.* (/[\w./-]+)`)
+	absolutePathPattern  = regexp.MustCompile(`/[\w./-]+`)
+	// fileWritePrefixPattern matches the part of a command before the file that it changes.
+	fileWritePrefixPattern = regexp.MustCompile(`(>|\btee\b[^|;&]*|\b(sed|perl)\b.* -(\w*i|-in-place).*|` +
 		`\b(cp|mv|install|ln) ([^|;&]* )?[^-\s|;&][^\s|;&]* |\b(curl|wget)\b.* -\w*[oO]) *["']?$`)
 )
 
@@ -165,22 +165,22 @@ func ruleCommandOverwrites(c *checker, m plan.Machine) {
 	const replaces = "Muster has written %s on %s, and this replaces the file"
 	for _, s := range snippetTexts(m) {
 		switch {
-		case !changesConfig(s, config):
+		case !changesRuntimeConfig(s, config):
 		case s.isScript && m.Profile.Format.V == "cloud-init":
 			c.warn(s.at, fix, "this change has no effect, because Muster writes %s after the snippets have run", config)
 		case s.isScript || s.file == "":
-			c.advise(s.at, fix, replaces, config, m.Config.Name)
+			c.warnUnlessInSnippet(s.at, fix, replaces, config, m.Config.Name)
 		}
 	}
 	for _, command := range m.Target.AllCommands() {
-		written := filesIn(writesFile, command.V)
+		written := findFilePaths(writtenFilePattern, command.V)
 		if slices.Contains(written, config) {
 			c.warn(command.At, fix, replaces, config, m.Config.Name)
 		}
 		if !spec.IsInSnippet(command.At) {
 			continue
 		}
-		for _, file := range append(written, filesIn(editsFile, command.V)...) {
+		for _, file := range append(written, findFilePaths(sedEditedFilePattern, command.V)...) {
 			if slices.ContainsFunc(m.AllFiles(), func(f node.File) bool { return f.Path == file && !spec.IsInSnippet(f.At) }) {
 				c.warn(command.At, cmp.Or(spec.ManagedPathAdvice(file), "make the change in the spec, or use another file"),
 					"Muster manages %s, so the first boot or gen apply reverts this change", file)
@@ -189,21 +189,21 @@ func ruleCommandOverwrites(c *checker, m plan.Machine) {
 	}
 }
 
-func filesIn(pattern *regexp.Regexp, command string) (files []string) {
+func findFilePaths(pattern *regexp.Regexp, command string) (files []string) {
 	for _, found := range pattern.FindAllStringSubmatch(command, -1) {
 		files = append(files, found[1])
 	}
 	return files
 }
 
-// changesConfig reports whether a text seems to change the container runtime's configuration file.
-func changesConfig(s userCommand, config string) bool {
+// changesRuntimeConfig reports whether a text seems to change the container runtime's configuration file.
+func changesRuntimeConfig(s userText, config string) bool {
 	for _, line := range spec.JoinedLines(s.text, "#") {
-		for _, found := range absolutePath.FindAllStringIndex(line, -1) {
-			if line[found[0]:found[1]] == config && beforeTarget.MatchString(line[:found[0]]) {
+		for _, found := range absolutePathPattern.FindAllStringIndex(line, -1) {
+			if line[found[0]:found[1]] == config && fileWritePrefixPattern.MatchString(line[:found[0]]) {
 				return true
 			}
 		}
 	}
-	return s.runs("nvidia-ctk", "runtime")
+	return s.runsSubcommand("nvidia-ctk", "runtime")
 }

@@ -13,64 +13,65 @@ import (
 	"muster/internal/spec"
 )
 
-// undoneRules are about what a snippet sets up and Muster's steps, which run later, revert.
-var undoneRules = []func(*checker, plan.Machine){ruleFirewallUndone, ruleUnitUndone, ruleSettingUndone, ruleSysctlUndone}
+// revertedSnippetRules are about what a snippet sets up and Muster's steps, which run later, revert.
+var revertedSnippetRules = []func(*checker, plan.Machine){ruleFirewallUndone, ruleUnitUndone, ruleSettingUndone, ruleSysctlUndone}
 
 // snippetTexts returns the commands, files and units of a machine's snippets.
-func snippetTexts(m plan.Machine) []userCommand {
+func snippetTexts(m plan.Machine) []userText {
 	if len(m.Target.CloudConfig.Items)+len(m.Target.Butane.Items) == 0 {
 		return nil
 	}
-	return slices.DeleteFunc(sayings(m), func(s userCommand) bool { return !spec.IsInSnippet(s.at) })
+	return slices.DeleteFunc(collectUserTexts(m), func(s userText) bool { return !spec.IsInSnippet(s.at) })
 }
 
-var execSetting = regexp.MustCompile(`(?m)^\s*ExecStart\w*=[-+!:@]*(.*)`)
+var execStartPattern = regexp.MustCompile(`(?m)^\s*ExecStart\w*=[-+!:@]*(.*)`)
 
-// calls returns the arguments with which a command, a script or a unit runs a program.
-func (s userCommand) calls(program string) (calls [][]string) {
+// invocationArgs returns the arguments with which a command, a script or a unit runs a program.
+func (s userText) invocationArgs(program string) (calls [][]string) {
 	if !strings.Contains(s.text, program) {
 		return nil
 	}
 	if s.isScript {
 		return shell.FindCalls(s.text, program)
 	}
-	for _, line := range execSetting.FindAllStringSubmatch(s.text, -1) {
+	for _, line := range execStartPattern.FindAllStringSubmatch(s.text, -1) {
 		calls = append(calls, shell.FindCalls(line[1], program)...)
 	}
 	return calls
 }
 
-// runs reports whether a program is called with one of some first arguments.
-func (s userCommand) runs(program string, verbs ...string) bool {
-	return slices.ContainsFunc(s.calls(program), func(words []string) bool { return len(words) > 0 && slices.Contains(verbs, words[0]) })
+// runsSubcommand reports whether a program is called with one of some first arguments.
+func (s userText) runsSubcommand(program string, verbs ...string) bool {
+	return slices.ContainsFunc(s.invocationArgs(program),
+		func(words []string) bool { return len(words) > 0 && slices.Contains(verbs, words[0]) })
 }
 
-// starts reports whether a text starts or enables a unit.
-func (s userCommand) starts(unit string) bool {
+// startsUnit reports whether a text starts or enables a unit.
+func (s userText) startsUnit(unit string) bool {
 	isUnit := func(word string) bool { return word == unit || word+".service" == unit }
 	isVerb := func(word string) bool { return slices.Contains([]string{"enable", "start", "restart"}, word) }
-	return slices.ContainsFunc(slices.Concat(s.calls("systemctl"), s.calls("service")), func(words []string) bool {
+	return slices.ContainsFunc(slices.Concat(s.invocationArgs("systemctl"), s.invocationArgs("service")), func(words []string) bool {
 		return slices.ContainsFunc(words, isUnit) && slices.ContainsFunc(words, isVerb)
 	})
 }
 
-var ufwEnabled = regexp.MustCompile(`(?m)^ENABLED=["']?yes`)
+var ufwEnabledPattern = regexp.MustCompile(`(?m)^ENABLED=["']?yes`)
 
-// firewallSetup returns the place where snippets enable a firewall service, or else where they configure it.
-func firewallSetup(m plan.Machine, texts []userCommand, service string) spec.At {
+// findFirewallSetup returns the place where snippets enable a firewall service, or else where they configure it.
+func findFirewallSetup(m plan.Machine, texts []userText, service string) spec.At {
 	for _, unit := range m.Target.FromSnippets.Units {
 		if unit.Name.V == service && unit.Enabled.V {
 			return unit.Name.At
 		}
 	}
 	for _, s := range texts {
-		enablesUFW := s.runs("ufw", "enable") || (s.file == "/etc/ufw/ufw.conf" && ufwEnabled.MatchString(s.text))
-		if s.starts(service) || (service == "ufw.service" && enablesUFW) {
+		enablesUFW := s.runsSubcommand("ufw", "enable") || (s.file == "/etc/ufw/ufw.conf" && ufwEnabledPattern.MatchString(s.text))
+		if s.startsUnit(service) || (service == "ufw.service" && enablesUFW) {
 			return s.at
 		}
 	}
 	for _, s := range texts { // firewalld's package enables it
-		calls := slices.Concat(s.calls("firewall-cmd"), s.calls("firewall-offline-cmd"))
+		calls := slices.Concat(s.invocationArgs("firewall-cmd"), s.invocationArgs("firewall-offline-cmd"))
 		if service == "firewalld.service" && (len(calls) > 0 || strings.HasPrefix(s.file, "/etc/firewalld/")) {
 			return s.at
 		}
@@ -90,7 +91,7 @@ func ruleFirewallUndone(c *checker, m plan.Machine) {
 	texts := snippetTexts(m)
 	for _, service := range m.StoppedFirewalls {
 		const message = "Muster stops and disables %s after the snippets have run"
-		if at := firewallSetup(m, texts, service); at.Known() {
+		if at := findFirewallSetup(m, texts, service); at.Known() {
 			c.warn(at, fix, message, service)
 			continue
 		}
@@ -100,23 +101,23 @@ func ruleFirewallUndone(c *checker, m plan.Machine) {
 			}
 		}
 	}
-	saves := slices.ContainsFunc(texts, func(s userCommand) bool { return savesRules.MatchString(s.text) })
+	saves := slices.ContainsFunc(texts, func(s userText) bool { return iptablesSavePattern.MatchString(s.text) })
 	for _, s := range texts {
 		isSaved := strings.Contains(s.text, "*filter") || (s.isScript && saves)
-		if isSaved && m.RemovesRulesIn(s.text) {
+		if isSaved && m.RemovesIPTablesRulesIn(s.text) {
 			c.warn(s.at, fix, "Muster removes saved iptables rules that reject all traffic after the snippets have run")
 		}
 	}
 }
 
-var savesRules = regexp.MustCompile(`tables-save\b|(netfilter-persistent|tables) save\b`)
+var iptablesSavePattern = regexp.MustCompile(`tables-save\b|(netfilter-persistent|tables) save\b`)
 
 // Rule: No snippet starts a unit that Muster or the spec masks or disables (a warning).
 func ruleUnitUndone(c *checker, m plan.Machine) {
 	for _, s := range snippetTexts(m) {
 		for _, unit := range m.Config.Units {
 			isOff := unit.Mask || (unit.Enabled != nil && !*unit.Enabled)
-			if isOff && s.starts(unit.Name) {
+			if isOff && s.startsUnit(unit.Name) {
 				c.warn(s.at, "remove it, or set the unit's state under units", "Muster disables %s after the snippets have run", unit.Name)
 			}
 		}
@@ -124,8 +125,8 @@ func ruleUnitUndone(c *checker, m plan.Machine) {
 }
 
 var (
-	swapInFstab      = regexp.MustCompile(`(?m)^\s*\S+\s+\S+\s+swap\s`)
-	selinuxEnforcing = regexp.MustCompile(`(?m)^SELINUX=enforcing`)
+	fstabSwapPattern        = regexp.MustCompile(`(?m)^\s*\S+\s+\S+\s+swap\s`)
+	selinuxEnforcingPattern = regexp.MustCompile(`(?m)^SELINUX=enforcing`)
 )
 
 // Rule: No snippet adds swap, enforces SELinux or sets a time zone against the spec, or relies on cloud-init at later boots
@@ -137,14 +138,14 @@ func ruleSettingUndone(c *checker, m plan.Machine) {
 		return len(words) == 2 && words[0] == "set-timezone" && system.Timezone.Set && words[1] != system.Timezone.V
 	}
 	for _, s := range snippetTexts(m) {
-		enforces := s.runs("setenforce", "1", "Enforcing", "enforcing") ||
-			(s.file == "/etc/selinux/config" && selinuxEnforcing.MatchString(s.text))
+		enforces := s.runsSubcommand("setenforce", "1", "Enforcing", "enforcing") ||
+			(s.file == "/etc/selinux/config" && selinuxEnforcingPattern.MatchString(s.text))
 		switch {
-		case s.file == "/etc/fstab" && system.Swap.V == "disabled" && swapInFstab.MatchString(s.text):
+		case s.file == "/etc/fstab" && system.Swap.V == "disabled" && fstabSwapPattern.MatchString(s.text):
 			c.warn(s.at, "set system.swap to keep", "Muster disables swap after the snippets have run")
 		case enforces && selinux != "" && selinux != "enforcing":
 			c.warn(s.at, "set system.selinux to enforcing", "Muster sets SELinux to %s after the snippets have run", selinux)
-		case slices.ContainsFunc(s.calls("timedatectl"), setsOtherZone):
+		case slices.ContainsFunc(s.invocationArgs("timedatectl"), setsOtherZone):
 			c.warn(s.at, "remove it, or change system.timezone", "Muster sets the time zone to %s", system.Timezone.V)
 		}
 	}
@@ -161,11 +162,11 @@ func ruleSettingUndone(c *checker, m plan.Machine) {
 	}
 }
 
-var sysctlSetting = regexp.MustCompile(`(?m)^[ \t]*-?([\w./-]+)[ \t]*=(.*)`)
+var sysctlSettingPattern = regexp.MustCompile(`(?m)^[ \t]*-?([\w./-]+)[ \t]*=(.*)`)
 
-func sysctlsIn(text string) map[string]string {
+func parseSysctls(text string) map[string]string {
 	settings := map[string]string{}
-	for _, found := range sysctlSetting.FindAllStringSubmatch(text, -1) {
+	for _, found := range sysctlSettingPattern.FindAllStringSubmatch(text, -1) {
 		settings[strings.ReplaceAll(found[1], "/", ".")] = strings.Join(strings.Fields(found[2]), " ")
 	}
 	return settings
@@ -174,16 +175,16 @@ func sysctlsIn(text string) map[string]string {
 // Rule: No snippet sets a kernel parameter to which Muster gives another value (a notice).
 func ruleSysctlUndone(c *checker, m plan.Machine) {
 	for _, s := range snippetTexts(m) {
-		text := strings.Join(slices.Concat(s.calls("sysctl")...), "\n")
+		text := strings.Join(slices.Concat(s.invocationArgs("sysctl")...), "\n")
 		if s.file == "/etc/sysctl.conf" || path.Dir(s.file) == path.Dir(plan.SysctlFile) {
 			text = s.text
 		}
 		if text == "" {
 			continue
 		}
-		planned := sysctlsIn(contentsAt(m, plan.SysctlFile))
+		planned := parseSysctls(fileContents(m, plan.SysctlFile))
 		var overridden []string
-		for key, value := range sysctlsIn(text) {
+		for key, value := range parseSysctls(text) {
 			if own, isSet := planned[key]; isSet && own != value {
 				overridden = append(overridden, key)
 			}

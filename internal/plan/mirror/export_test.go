@@ -2,6 +2,6 @@ package mirror
 
 // The tests that render specs are in another package, because package generate imports this one.
 var (
-	IsServed = isServed
-	Contents = contents
+	IsServed = generatedFileURLVariables
+	Contents = fileContents
 )

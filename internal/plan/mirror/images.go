@@ -21,61 +21,64 @@ type Image struct {
 	Guessed bool
 }
 
-// SharedImages returns the images that a control plane makes every machine pull, and those for control planes alone.
-func SharedImages(controlPlane plan.Machine) (everywhere, ofControlPlanes []Image) {
+// ClusterImages returns the images that a control plane makes every machine pull, and those for control planes alone.
+func ClusterImages(controlPlane plan.Machine) (allNodeImages, controlPlaneImages []Image) {
 	settings := controlPlane.Variables()
 	of := controlPlane.Version.ImagesFor(clusterConfiguration(controlPlane))
 	ofKubeadm := func(names []string) []Image {
-		all := images(names, problem.At{}, false)
+		all := newImageList(names, problem.At{}, false)
 		for i, image := range all {
 			all[i].Guessed = slices.Contains(of.Guessed, image.Name)
 		}
 		return all
 	}
-	everywhere = ofKubeadm(of.Everywhere)
-	everywhere = append(everywhere, images(settings["NGINX_IMAGE"], problem.At{}, true)...)
+	allNodeImages = ofKubeadm(of.Everywhere)
+	allNodeImages = append(allNodeImages, newImageList(settings["NGINX_IMAGE"], problem.At{}, true)...)
 	for _, f := range controlPlane.Config.Files {
-		if isManifest(controlPlane, f) {
-			everywhere = append(everywhere, images(imagesIn(f.Contents), f.At, !slices.Contains(settings["MANIFESTS"], f.Path))...)
+		if isAddonManifest(controlPlane, f) {
+			allNodeImages = append(allNodeImages,
+				newImageList(containerImageNames(f.Contents), f.At, !slices.Contains(settings["MANIFESTS"], f.Path))...)
 		}
 	}
-	return everywhere, ofKubeadm(of.ControlPlane)
+	return allNodeImages, ofKubeadm(of.ControlPlane)
 }
 
-// ImagesOf returns all images that a machine may pull, given the two results of SharedImages.
-func ImagesOf(m plan.Machine, everywhere, ofControlPlanes []Image) []Image {
-	all := slices.Concat(everywhere, StaticImages(m))
+// MachineImages returns all images that a machine may pull, given the two results of ClusterImages.
+func MachineImages(m plan.Machine, allNodeImages, controlPlaneImages []Image) []Image {
+	all := slices.Concat(allNodeImages, StaticPodImages(m))
 	if m.Target.IsControlPlane() {
-		all = append(all, ofControlPlanes...)
+		all = append(all, controlPlaneImages...)
 	}
 	return all
 }
 
-// StaticImages returns the images of a machine's own static pods.
-func StaticImages(m plan.Machine) []Image {
+// StaticPodImages returns the images of a machine's own static pods.
+func StaticPodImages(m plan.Machine) []Image {
 	var ofSpec []string
 	var ofSnippets []Image
 	for _, f := range m.AllFiles() {
 		switch {
 		case !strings.HasPrefix(f.Path, "/etc/kubernetes/manifests/"):
 		case spec.IsInSnippet(f.At):
-			ofSnippets = append(ofSnippets, ImagesIn(f.Contents, f.At)...)
+			ofSnippets = append(ofSnippets, AddonManifestImages(f.Contents, f.At)...)
 		default:
-			ofSpec = append(ofSpec, imagesIn(f.Contents)...)
+			ofSpec = append(ofSpec, containerImageNames(f.Contents)...)
 		}
 	}
-	return append(images(ofSpec, m.Target.Files.At, true), ofSnippets...)
+	return append(newImageList(ofSpec, m.Target.Files.At, true), ofSnippets...)
 }
 
-// ImagesIn returns the images of an add-on's manifest.
-func ImagesIn(manifest []byte, at problem.At) []Image { return images(imagesIn(manifest), at, true) }
+// AddonManifestImages returns the images of an add-on's manifest.
+func AddonManifestImages(manifest []byte, at problem.At) []Image {
+	return newImageList(containerImageNames(manifest), at, true)
+}
 
-func isManifest(m plan.Machine, f node.File) bool {
+func isAddonManifest(m plan.Machine, f node.File) bool {
 	return slices.ContainsFunc(m.Addons, func(a plan.Addon) bool { return a.File == f.Path && a.Namespace == "" })
 }
 
-func images(names []string, at problem.At, ofAddon bool) (all []Image) {
-	unique := set{}
+func newImageList(names []string, at problem.At, ofAddon bool) (all []Image) {
+	unique := stringSet{}
 	unique.add(names...)
 	for _, name := range unique.sorted() {
 		all = append(all, Image{Name: name, At: at, OfAddon: ofAddon})

@@ -8,14 +8,14 @@ import (
 	"muster/internal/kube"
 )
 
-// minorInPath splits a URL at the last minor version in its path, as fetch_minors in templates/scripts/keys.sh does.
-var minorInPath = regexp.MustCompile(`^([^/]*//[^?#]*/v1\.)([1-9][0-9]{0,2})(/.*)$`)
+// minorVersionInURLPattern splits a URL at the last minor version in its path, as fetch_minors in templates/scripts/keys.sh does.
+var minorVersionInURLPattern = regexp.MustCompile(`^([^/]*//[^?#]*/v1\.)([1-9][0-9]{0,2})(/.*)$`)
 
-// copiesOfKey returns the URLs of a key that a mirror needs for a cluster: that of the cluster's minor version, whose
+// keyURLsPerMinorVersion returns the URLs of a key that a mirror needs for a cluster: that of the cluster's minor version, whose
 // copy fits the signature of its packages, and those up to the newest one, which has the latest extension. It leaves
 // out the versions between the cluster's and the URL's, because machines go on past these if they are missing.
-func copiesOfKey(url string, version kube.Version) []string {
-	parts := minorInPath.FindStringSubmatch(url)
+func keyURLsPerMinorVersion(url string, version kube.Version) []string {
+	parts := minorVersionInURLPattern.FindStringSubmatch(url)
 	if parts == nil {
 		return nil
 	}
@@ -31,7 +31,7 @@ func copiesOfKey(url string, version kube.Version) []string {
 	return urls
 }
 
-// withMinorOf returns the URL of a key with the minor version that another URL has in its path.
-func withMinorOf(url, other string) string {
-	return minorInPath.ReplaceAllString(url, "${1}"+minorInPath.FindStringSubmatch(other)[2]+"${3}")
+// replaceMinorVersion returns the URL of a key with the minor version that another URL has in its path.
+func replaceMinorVersion(url, other string) string {
+	return minorVersionInURLPattern.ReplaceAllString(url, "${1}"+minorVersionInURLPattern.FindStringSubmatch(other)[2]+"${3}")
 }

@@ -17,8 +17,8 @@ import (
 	"muster/internal/plan"
 )
 
-// List is what machines fetch. Each list is sorted, and has nothing twice.
-type List struct {
+// DownloadList is what machines fetch. Each list is sorted, and has nothing twice.
+type DownloadList struct {
 	// Images are the names of container images, as the machines ask for them.
 	Images []string
 	// Packages are what the machines give to apt or yum, which installs their dependencies too.
@@ -39,37 +39,37 @@ type List struct {
 	Manifests []string
 }
 
-// Of returns what some machines of a cluster fetch. all are the machines of the whole cluster.
-func Of(version kube.Version, machines, all []plan.Machine) List {
-	images := set{}
-	packages := set{}
-	urls := set{}
-	namedCharts := set{}
-	keyCopies := set{}
-	sources := set{}
-	manifests := set{}
+// ListDownloads returns what some machines of a cluster fetch. all are the machines of the whole cluster.
+func ListDownloads(version kube.Version, machines, all []plan.Machine) DownloadList {
+	images := stringSet{}
+	packages := stringSet{}
+	urls := stringSet{}
+	namedCharts := stringSet{}
+	keyCopies := stringSet{}
+	sources := stringSet{}
+	manifests := stringSet{}
 	charts := map[string]plan.Addon{}
 	usesImageSources := false
 	for _, m := range machines {
 		settings := m.Variables()
-		packages.add(packagesOf(m, settings)...)
+		packages.add(profilePackages(m, settings)...)
 		packages.add(slices.DeleteFunc(decode.Strings(m.Target.Packages.Extra), isURL)...)
-		urls.add(Files(m)...)
+		urls.add(FileURLs(m)...)
 		for _, a := range m.Addons {
 			if a.Chart.Known() {
-				namedCharts.add(a.ForHelm())
+				namedCharts.add(a.HelmArguments())
 			}
 		}
 		for _, url := range settings["KEY_URLS"] {
-			keyCopies.add(copiesOfKey(url, version)...)
+			keyCopies.add(keyURLsPerMinorVersion(url, version)...)
 		}
-		for _, source := range Sources(m) {
+		for _, source := range PackageSources(m) {
 			if !source.IsIndirect {
 				sources.add(source.URL)
 			}
 		}
-		usesImageSources = usesImageSources || KeepsImageSources(m)
-		for _, image := range StaticImages(m) {
+		usesImageSources = usesImageSources || UsesOSImageSources(m)
+		for _, image := range StaticPodImages(m) {
 			images.add(image.Name)
 		}
 	}
@@ -86,27 +86,27 @@ func Of(version kube.Version, machines, all []plan.Machine) List {
 			images.add(of.ControlPlane...)
 		}
 		for _, a := range m.Addons {
-			switch text := contents(m, a.File); {
+			switch text := fileContents(m, a.File); {
 			case a.Namespace != "":
 				charts[a.Name] = a
 			case text == nil:
 				manifests.add(a.URL)
 			default:
-				images.add(imagesIn(text)...)
+				images.add(containerImageNames(text)...)
 			}
 		}
 	}
 	maps.DeleteFunc(keyCopies, func(url string, _ bool) bool { return urls[url] })
-	return List{Images: images.sorted(), Packages: packages.sorted(), URLs: urls.sorted(), KeyCopies: keyCopies.sorted(),
+	return DownloadList{Images: images.sorted(), Packages: packages.sorted(), URLs: urls.sorted(), KeyCopies: keyCopies.sorted(),
 		Sources: sources.sorted(), UsesImageSources: usesImageSources, Manifests: manifests.sorted(), NamedCharts: namedCharts.sorted(),
 		Charts: slices.SortedFunc(maps.Values(charts), func(a, b plan.Addon) int { return strings.Compare(a.Name, b.Name) })}
 }
 
-// Files returns the URLs of the files that a machine fetches, without those that gen itself writes.
-func Files(m plan.Machine) []string {
-	urls := set{}
+// FileURLs returns the URLs of the files that a machine fetches, without those that gen itself writes.
+func FileURLs(m plan.Machine) []string {
+	urls := stringSet{}
 	for name, values := range m.Variables() {
-		if !isServed[name] && (strings.HasSuffix(name, "_URL") || strings.HasSuffix(name, "_URLS")) {
+		if !generatedFileURLVariables[name] && (strings.HasSuffix(name, "_URL") || strings.HasSuffix(name, "_URLS")) {
 			urls.add(values...)
 		}
 	}
@@ -120,13 +120,13 @@ func Files(m plan.Machine) []string {
 
 func isURL(text string) bool { return strings.Contains(text, "://") }
 
-// isServed has the settings with addresses of what gen itself writes.
-var isServed = map[string]bool{"RENDEZVOUS_URL": true, "FILES_URL": true}
+// generatedFileURLVariables has the settings with addresses of what gen itself writes.
+var generatedFileURLVariables = map[string]bool{"RENDEZVOUS_URL": true, "FILES_URL": true}
 
-// set has words that are not empty, and addresses that are on no image.
-type set map[string]bool
+// stringSet has words that are not empty, and addresses that are on no image.
+type stringSet map[string]bool
 
-func (s set) add(words ...string) {
+func (s stringSet) add(words ...string) {
 	for _, word := range words {
 		if word != "" && !strings.HasPrefix(word, "file://") {
 			s[word] = true
@@ -134,10 +134,10 @@ func (s set) add(words ...string) {
 	}
 }
 
-func (s set) sorted() []string { return slices.Sorted(maps.Keys(s)) }
+func (s stringSet) sorted() []string { return slices.Sorted(maps.Keys(s)) }
 
-// packagesOf returns the packages that a machine installs, without the spec's own.
-func packagesOf(m plan.Machine, settings map[string][]string) []string {
+// profilePackages returns the packages that a machine installs, without the spec's own.
+func profilePackages(m plan.Machine, settings map[string][]string) []string {
 	var all []string
 	for _, list := range []string{"PACKAGES_BASE", "PACKAGES_RUNTIME", "PACKAGES_KUBERNETES", "KERNEL_MODULES"} {
 		all = append(all, settings[list]...)
@@ -148,8 +148,8 @@ func packagesOf(m plan.Machine, settings map[string][]string) []string {
 	return all
 }
 
-// contents returns a file of a machine, or nil.
-func contents(m plan.Machine, path string) []byte {
+// fileContents returns a file of a machine, or nil.
+func fileContents(m plan.Machine, path string) []byte {
 	i := slices.IndexFunc(m.Config.Files, func(f node.File) bool { return f.Path == path })
 	if i < 0 {
 		return nil
@@ -159,7 +159,7 @@ func contents(m plan.Machine, path string) []byte {
 
 // clusterConfiguration returns what a control plane would give to kubeadm init.
 func clusterConfiguration(m plan.Machine) map[string]any {
-	for _, object := range decode.Objects(contents(m, plan.InitFile)) {
+	for _, object := range decode.Objects(fileContents(m, plan.InitFile)) {
 		if object["kind"] == "ClusterConfiguration" {
 			return object
 		}
@@ -167,14 +167,14 @@ func clusterConfiguration(m plan.Machine) map[string]any {
 	return nil
 }
 
-// imagesIn returns the images of a manifest's containers.
-func imagesIn(manifest []byte) (all []string) {
-	var look func(value any)
-	look = func(value any) {
+// containerImageNames returns the images of a manifest's containers.
+func containerImageNames(manifest []byte) (all []string) {
+	var walk func(value any)
+	walk = func(value any) {
 		switch value := value.(type) {
 		case []any:
 			for _, item := range value {
-				look(item)
+				walk(item)
 			}
 		case map[string]any:
 			for key, below := range value {
@@ -186,12 +186,12 @@ func imagesIn(manifest []byte) (all []string) {
 						all = append(all, image)
 					}
 				}
-				look(below)
+				walk(below)
 			}
 		}
 	}
 	for _, object := range decode.Objects(manifest) {
-		look(object)
+		walk(object)
 	}
 	return all
 }

@@ -42,7 +42,7 @@ func TestEveryAddress(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, m := range result.Machines {
-			list := mirror.Of(version, []plan.Machine{m}, result.Machines)
+			list := mirror.ListDownloads(version, []plan.Machine{m}, result.Machines)
 			for line := range strings.Lines(string(mirror.Contents(m, plan.ConfFile))) {
 				name, values, _ := strings.Cut(line, "=")
 				for _, url := range address.FindAllString(values, -1) {
@@ -99,7 +99,7 @@ metalink=https://g.example.com/?repo=g
 		"d https://d.example.com/ noble main universe", "d https://d.example.com/ noble-updates main universe",
 		"e https://e.example.com/ ", "e https://f.example.com/ ", "g https://g.example.com/?repo=g "}
 	var got []string
-	for _, s := range mirror.Sources(m) {
+	for _, s := range mirror.PackageSources(m) {
 		got = append(got, s.Name+" "+s.URL+" "+s.Suite)
 	}
 	if !slices.Equal(got, want) {
@@ -128,7 +128,7 @@ spec:
 	if err != nil || problems.Failed() {
 		t.Fatal(err, problems.Sorted())
 	}
-	list := mirror.Of(result.Machines[0].Version, result.Machines, result.Machines)
+	list := mirror.ListDownloads(result.Machines[0].Version, result.Machines, result.Machines)
 	if !slices.Contains(list.Packages, "nfs-utils") || !slices.Contains(list.Packages, "@development") || !slices.Contains(list.URLs, url) {
 		t.Errorf("the packages are %q, and the addresses %q", list.Packages, list.URLs)
 	}

@@ -10,11 +10,11 @@ import (
 	"muster/internal/spec"
 )
 
-// RuntimeFolders have the settings of container runtimes.
-var RuntimeFolders = []string{"/etc/containerd/", "/etc/docker/", "/etc/crio/", "/etc/containers/", "/var/lib/kubelet/config.json"}
+// RuntimeConfigPaths have the settings of container runtimes.
+var RuntimeConfigPaths = []string{"/etc/containerd/", "/etc/docker/", "/etc/crio/", "/etc/containers/", "/var/lib/kubelet/config.json"}
 
-// RuntimeLists returns the older settings of the machine's runtime for registries.
-func RuntimeLists(m plan.Machine) spec.RegistryLists {
+// LegacyRegistryLists returns the older settings of the machine's runtime for registries.
+func LegacyRegistryLists(m plan.Machine) spec.RegistryLists {
 	switch m.Runtime.Name {
 	case "docker":
 		return m.Target.Docker.RegistryLists
@@ -25,16 +25,16 @@ func RuntimeLists(m plan.Machine) spec.RegistryLists {
 	}
 }
 
-// OfRegistry returns the URLs of the mirrors that a machine asks before a registry, in their order.
-func OfRegistry(m plan.Machine, registry string) []string {
-	return m.Target.MirrorURLs(registry, decode.Strings(RuntimeLists(m).RegistryMirrors))
+// RegistryMirrorURLs returns the URLs of the mirrors that a machine asks before a registry, in their order.
+func RegistryMirrorURLs(m plan.Machine, registry string) []string {
+	return m.Target.MirrorURLs(registry, decode.Strings(LegacyRegistryLists(m).RegistryMirrors))
 }
 
-// ImagesDoubt says why the machine may get an image without the registries and their mirrors, or returns "".
-func ImagesDoubt(m plan.Machine) string {
+// AlternativeImageSource says why the machine may get an image without the registries and their mirrors, or returns "".
+func AlternativeImageSource(m plan.Machine) string {
 	t := m.Target
 	own := slices.IndexFunc(t.AllFiles(), func(f spec.File) bool {
-		return slices.ContainsFunc(RuntimeFolders, func(folder string) bool { return strings.HasPrefix(f.Path.V, folder) })
+		return slices.ContainsFunc(RuntimeConfigPaths, func(dir string) bool { return strings.HasPrefix(f.Path.V, dir) })
 	})
 	switch {
 	case len(t.Images.Preload.Items) > 0:

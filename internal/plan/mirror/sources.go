@@ -10,8 +10,8 @@ import (
 	"muster/internal/spec"
 )
 
-// Source is a package source in one of a machine's files.
-type Source struct {
+// PackageSource is a package source in one of a machine's files.
+type PackageSource struct {
 	// Name is that of its section for yum, and that of its file for apt.
 	Name string
 	// URL may have variables of the package manager. Suite is for apt, and has the components after the suite.
@@ -24,33 +24,33 @@ type Source struct {
 	signedBy, trusted string
 }
 
-// Sources returns the package sources in the machine's files for apt and yum. An image has others of its own.
-func Sources(m plan.Machine) (all []Source) {
+// PackageSources returns the package sources in the machine's files for apt and yum. An image has others of its own.
+func PackageSources(m plan.Machine) (all []PackageSource) {
 	for _, f := range m.AllFiles() {
-		if !spec.IsInSnippet(f.At) || !m.DisablesOtherSources() {
-			all = append(all, SourcesIn(f)...)
+		if !spec.IsInSnippet(f.At) || !m.DisablesOtherPackageSources() {
+			all = append(all, ParsePackageSources(f)...)
 		}
 	}
 	return all
 }
 
-// SourcesIn returns the package sources in a file.
-func SourcesIn(f node.File) []Source {
+// ParsePackageSources returns the package sources in a file.
+func ParsePackageSources(f node.File) []PackageSource {
 	switch isApt := strings.HasPrefix(f.Path, "/etc/apt/sources.list"); {
 	case isApt && path.Ext(f.Path) == ".list":
-		return aptLines(f)
+		return parseAptLines(f)
 	case isApt && path.Ext(f.Path) == ".sources":
-		return aptStanzas(f)
+		return parseAptStanzas(f)
 	case strings.HasPrefix(f.Path, "/etc/yum.repos.d/"):
-		return yumSections(f)
+		return parseYumSections(f)
 	}
 	return nil
 }
 
 // ConflictsWith reports whether apt rejects two files for having one repository with different options. apt reads files in
 // the order of their names, and only the first may lack signed-by. Source: the behaviour of apt 2.6.
-func (s Source) ConflictsWith(other Source) bool {
-	if s.File == other.File || s.release() != other.release() {
+func (s PackageSource) ConflictsWith(other PackageSource) bool {
+	if s.File == other.File || s.aptRepositoryID() != other.aptRepositoryID() {
 		return false
 	}
 	first := s
@@ -60,44 +60,45 @@ func (s Source) ConflictsWith(other Source) bool {
 	return s.trusted != other.trusted || (s.signedBy != other.signedBy && first.signedBy != "")
 }
 
-// release returns what identifies a repository for apt.
-func (s Source) release() [2]string {
+// aptRepositoryID returns what identifies a repository for apt.
+func (s PackageSource) aptRepositoryID() [2]string {
 	_, location, _ := strings.Cut(s.URL, ":")
 	suite, _, _ := strings.Cut(s.Suite, " ")
 	return [2]string{strings.TrimRight(location, "/"), suite}
 }
 
-// KeepsImageSources reports whether a machine that installs packages also uses the package sources of its image.
-func KeepsImageSources(m plan.Machine) bool {
-	return m.Profile.Packages.Manager.Set && !m.Target.Packages.Preinstalled.V && !m.DisablesOtherSources()
+// UsesOSImageSources reports whether a machine that installs packages also uses the package sources of its image.
+func UsesOSImageSources(m plan.Machine) bool {
+	return m.Profile.Packages.Manager.Set && !m.Target.Packages.Preinstalled.V && !m.DisablesOtherPackageSources()
 }
 
-// aptLine matches: deb [OPTIONS] URL SUITE COMPONENT...
-var aptLine = regexp.MustCompile(`^\s*deb\s+(?:\[([^]]*)]\s*)?(\S+)([^#]*)`)
+// aptLinePattern matches: deb [OPTIONS] URL SUITE COMPONENT...
+var aptLinePattern = regexp.MustCompile(`^\s*deb\s+(?:\[([^]]*)]\s*)?(\S+)([^#]*)`)
 
-func aptLines(f node.File) (all []Source) {
+func parseAptLines(f node.File) (all []PackageSource) {
 	name := strings.TrimSuffix(path.Base(f.Path), ".list")
 	for line := range strings.Lines(string(f.Contents)) {
-		if found := aptLine.FindStringSubmatch(line); found != nil {
-			options := fieldsOf(strings.Join(strings.Fields(found[1]), "\n"), "=")
-			all = append(all, Source{Name: name, URL: found[2], Suite: strings.Join(strings.Fields(found[3]), " "), File: f.Path,
+		if found := aptLinePattern.FindStringSubmatch(line); found != nil {
+			options := parseKeyValueLines(strings.Join(strings.Fields(found[1]), "\n"), "=")
+			all = append(all, PackageSource{Name: name, URL: found[2], Suite: strings.Join(strings.Fields(found[3]), " "), File: f.Path,
 				signedBy: options["signed-by"], trusted: options["trusted"]})
 		}
 	}
 	return all
 }
 
-// aptStanzas reads the deb822 form of sources.list(5).
-func aptStanzas(f node.File) (all []Source) {
+// parseAptStanzas reads the deb822 form of sources.list(5).
+func parseAptStanzas(f node.File) (all []PackageSource) {
 	name := strings.TrimSuffix(path.Base(f.Path), ".sources")
 	for stanza := range strings.SplitSeq(string(f.Contents), "\n\n") {
-		fields := fieldsOf(stanza, ":")
+		fields := parseKeyValueLines(stanza, ":")
 		if fields["enabled"] == "no" {
 			continue
 		}
 		for url := range strings.FieldsSeq(fields["uris"]) {
 			for suite := range strings.FieldsSeq(fields["suites"]) {
-				all = append(all, Source{Name: name, URL: url, Suite: strings.TrimSpace(suite + " " + fields["components"]), File: f.Path,
+				all = append(all, PackageSource{Name: name, URL: url, Suite: strings.TrimSpace(suite + " " + fields["components"]),
+					File:     f.Path,
 					signedBy: fields["signed-by"], trusted: fields["trusted"]})
 			}
 		}
@@ -105,24 +106,24 @@ func aptStanzas(f node.File) (all []Source) {
 	return all
 }
 
-func yumSections(f node.File) (all []Source) {
+func parseYumSections(f node.File) (all []PackageSource) {
 	for section := range strings.SplitSeq("\n"+string(f.Contents), "\n[") {
 		name, _, _ := strings.Cut(section, "]")
-		fields := fieldsOf(section, "=")
+		fields := parseKeyValueLines(section, "=")
 		if fields["enabled"] == "0" {
 			continue
 		}
 		for _, key := range []string{"baseurl", "mirrorlist", "metalink", "gpgkey"} {
 			for url := range strings.FieldsSeq(strings.ReplaceAll(fields[key], ",", " ")) {
-				all = append(all, Source{Name: name, URL: url, IsIndirect: key != "baseurl", File: f.Path})
+				all = append(all, PackageSource{Name: name, URL: url, IsIndirect: key != "baseurl", File: f.Path})
 			}
 		}
 	}
 	return all
 }
 
-// fieldsOf returns the values of lines like KEY=VALUE, by their keys in lower case. An indented line continues a value.
-func fieldsOf(text, separator string) map[string]string {
+// parseKeyValueLines returns the values of lines like KEY=VALUE, by their keys in lower case. An indented line continues a value.
+func parseKeyValueLines(text, separator string) map[string]string {
 	fields := map[string]string{}
 	key := ""
 	for line := range strings.Lines(text) {

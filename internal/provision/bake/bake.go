@@ -48,7 +48,7 @@ func GenerateScripts(machines, all []plan.Machine) (scripts []Script, without []
 		for _, m := range group {
 			s.Machines = append(s.Machines, m.Config.Name)
 		}
-		i := newImageBuilder(group, mirror.Of(first.Version, group, all).Images)
+		i := newImageBuilder(group, mirror.ListDownloads(first.Version, group, all).Images)
 		s.Text, err = i.renderScript()
 		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", s.Name, err)

@@ -100,13 +100,13 @@ func (i *imageBuilder) selectPackages(machines []plan.Machine) {
 func (i *imageBuilder) selectRuntimePackages(machines []plan.Machine) {
 	p := i.referenceMachine.Profile.Packages
 	chosenBy := func(m plan.Machine) []string {
-		_, chosen := p.RuntimeWith(decode.Strings(m.Target.Packages.Extra))
+		_, chosen := p.RuntimePackagesWith(decode.Strings(m.Target.Packages.Extra))
 		return slices.Sorted(slices.Values(chosen))
 	}
 	if !slices.ContainsFunc(machines, func(m plan.Machine) bool { return !slices.Equal(chosenBy(m), chosenBy(i.referenceMachine)) }) {
 		return
 	}
-	kept, chosen := p.RuntimeWith(i.settings["PACKAGES_EXTRA"])
+	kept, chosen := p.RuntimePackagesWith(i.settings["PACKAGES_EXTRA"])
 	for n, name := range kept {
 		kept[n] = i.referenceMachine.Version.Fill(name)
 	}

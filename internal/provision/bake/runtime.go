@@ -47,7 +47,7 @@ func (i *imageBuilder) configureRuntime() error {
 	i.settings["DATA_ROOT"] = []string{runtimeDataRoot(i.referenceMachine)}
 	if i.referenceMachine.Runtime.Name != "docker" {
 		plugins := map[string]any{}
-		for _, name := range []string{plan.CRIWhole, plan.CRIImages} {
+		for _, name := range []string{plan.CRIGRPCPlugin, plan.CRIImagesPlugin} {
 			if cri, _ := decode.Inside(config, "plugins", name).(map[string]any); cri["registry"] != nil {
 				plugins[name] = i.containerdImageSettings(cri)
 			}

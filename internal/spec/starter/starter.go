@@ -85,7 +85,7 @@ func RenderSpec(c Options) string {
 	if c.Schema != "" {
 		text = "# yaml-language-server: $schema=" + c.Schema + "\n" + text
 	}
-	text = versionLinePattern.ReplaceAllLiteralString(text, "    version: "+c.Profile.Suggested().String())
+	text = versionLinePattern.ReplaceAllLiteralString(text, "    version: "+c.Profile.SuggestedKubernetesVersion().String())
 	text = firewallLinePattern.ReplaceAllLiteralString(text, firewallComment(c.Profile))
 	if c.Platform != "" {
 		text = platformLinePattern.ReplaceAllLiteralString(text, "  platform: "+c.Platform+"\n"+c.rendezvousDeliveryLines())
@@ -137,7 +137,7 @@ func (c Options) rendezvousDeliveryLines() string {
 
 // vipComment leaves the comment about a VIP out where none can work, and adds what else it takes.
 func (c Options) vipComment(line string) string {
-	keepalived := c.Profile.Extension(cmp.Or(c.Architecture, "amd64"))
+	keepalived := c.Profile.KeepalivedExtension(cmp.Or(c.Architecture, "amd64"))
 	switch {
 	case spec.Platforms[c.Platform].IsCloud(): // its network does not let an address move
 		return ""

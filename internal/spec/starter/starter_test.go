@@ -110,7 +110,7 @@ func TestCommentsWork(t *testing.T) {
 				return commentSign.ReplaceAllString(lines, "$1")
 			})
 			if strings.Contains(key, "virtualIP") { // follow the comment, if there is one
-				pinned := `    digests: {"` + choices.Profile.Extension("amd64").URL + `": ` + strings.Repeat("a", 64) + "}"
+				pinned := `    digests: {"` + choices.Profile.KeepalivedExtension("amd64").URL + `": ` + strings.Repeat("a", 64) + "}"
 				text = regexp.MustCompile(`(?m)^.*gen pin prints.*`).ReplaceAllLiteralString(text, pinned)
 			}
 			var problems problem.List

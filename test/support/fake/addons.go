@@ -234,7 +234,8 @@ func (c *Cluster) callForAddons(m *Machine, function string, data []byte) change
 	switch function {
 	case "addon_file":
 		for file, f := range m.Files {
-			if strings.Contains(file, "/manifests/") && bytes.HasPrefix(data, []byte(plan.Digest(node.File{Contents: []byte(f.Text)}))) {
+			if strings.Contains(file, "/manifests/") &&
+				bytes.HasPrefix(data, []byte(plan.FileDigest(node.File{Contents: []byte(f.Text)}))) {
 				return change.Observed{"file": f.Text}
 			}
 		}

@@ -97,7 +97,7 @@ func (m *Machine) Describe(paths []string) string {
 		f := m.Files[path]
 		digest, known := knownDigests.Load(f.Text)
 		if !known {
-			digest = plan.Digest(node.File{Contents: []byte(f.Text)})
+			digest = plan.FileDigest(node.File{Contents: []byte(f.Text)})
 			knownDigests.Store(f.Text, digest)
 		}
 		fmt.Fprintf(&lines, "%s:%s %s\n", digest, f.Access, path)
@@ -161,7 +161,7 @@ func boot(t testing.TB, spec *generate.Result, p plan.Machine) *Machine {
 	delete(m.Files, plan.GrantFile)
 	m.Put(templates.SetUp, "done")
 	m.SetFlags(nil)
-	m.Put(templates.NameDropIn, "pinned")
+	m.Put(templates.NodeNameDropIn, "pinned")
 	join := decode.Free{V: change.Document(w.Files["/etc/muster/kubeadm-join.yaml"].Contents, "JoinConfiguration")}
 	for _, flag := range join.Below("nodeRegistration").Below("kubeletExtraArgs").Items() {
 		m.SetFlags(nil, "--"+flag.Text("name")+"="+flag.Text("value"))
@@ -300,7 +300,7 @@ func (m *Machine) run(t testing.TB, files map[string]string, conf change.Conf) {
 	}
 	m.Put(change.RecordFile, files["record"])
 	if has("node-name") {
-		m.Put(templates.NameDropIn, "pinned")
+		m.Put(templates.NodeNameDropIn, "pinned")
 	}
 	if has("kubelet-flags") {
 		m.SetFlags(conf.List("flags_dropped"), conf.List("flags_added")...)
@@ -309,7 +309,7 @@ func (m *Machine) run(t testing.TB, files map[string]string, conf change.Conf) {
 		m.Answers["groups:"+user] = cmp.Or(m.Answers["groups:"+user], user)
 		keys := slices.Collect(strings.Lines(m.Answers[KeysOf(user)]))
 		m.Answers[KeysOf(user)] = strings.Join(slices.DeleteFunc(keys, func(line string) bool {
-			return strings.Contains(files["keys/"+user+"/dropped"], plan.KeyIn(line))
+			return strings.Contains(files["keys/"+user+"/dropped"], plan.ExtractPublicKey(line))
 		}), "") + files["keys/"+user+"/added"]
 	}
 	m.changeAccountsAndUnits(files, conf)

@@ -33,7 +33,7 @@ func run() error {
 		return err
 	}
 	programs, unknown := newerPrograms(pins(), moduleVersions)
-	lines := slices.Concat(kube.FindNewerReleases(there), profiles.WithoutDigests(there), programs, near(all, time.Now()))
+	lines := slices.Concat(kube.FindNewerReleases(there), profiles.ReportMissingDigests(there), programs, near(all, time.Now()))
 	for _, line := range lines {
 		fmt.Println(line)
 	}

@@ -36,8 +36,8 @@ func pins() []pin {
 		{name: "Calico", version: calico, releases: "https://github.com/projectcalico/calico/releases"},
 	}
 	for _, profile := range builtinProfiles() {
-		programs, _ := profile.Fetched(profile.Newest(), "amd64")
-		for _, program := range append(programs, profile.Extension("amd64")) {
+		programs, _ := profile.BinaryDownloads(profile.Newest(), "amd64")
+		for _, program := range append(programs, profile.KeepalivedExtension("amd64")) {
 			url := fromGitHub.FindStringSubmatch(program.URL)
 			if url == nil || url[2] == "cri-tools" {
 				continue

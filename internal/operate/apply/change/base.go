@@ -139,8 +139,8 @@ func (m *Machine) Keys() (all []Key) {
 		}
 		user, file, _ := strings.Cut(rest, ":")
 		for line := range strings.Lines(m.Observed[name]) {
-			if line = strings.TrimSpace(line); plan.KeyIn(line) != "" && line[0] != '#' {
-				all = append(all, Key{user, file, line, plan.KeyFact(user, line)})
+			if line = strings.TrimSpace(line); plan.ExtractPublicKey(line) != "" && line[0] != '#' {
+				all = append(all, Key{user, file, line, plan.SSHKeyFactName(user, line)})
 			}
 		}
 	}
@@ -149,7 +149,7 @@ func (m *Machine) Keys() (all []Key) {
 
 // String names a key by its end and its comment.
 func (k Key) String() string {
-	key := plan.KeyIn(k.Line)
+	key := plan.ExtractPublicKey(k.Line)
 	_, comment, _ := strings.Cut(k.Line, key)
 	return fmt.Sprintf("SSH key ...%s%s of %s", key[max(len(key)-8, 0):], comment, k.User)
 }
@@ -164,7 +164,7 @@ func (m *Machine) KeysOf(part string) []Key {
 func (w *DesiredState) PlannedKey(part string) Key {
 	for _, u := range w.Plan.Config.Users {
 		for _, line := range slices.Backward(u.SSHAuthorizedKeys) {
-			if plan.KeyFact(u.Name, line) == part {
+			if plan.SSHKeyFactName(u.Name, line) == part {
 				return Key{User: u.Name, Line: strings.TrimSpace(line), Fact: part}
 			}
 		}

@@ -130,7 +130,7 @@ func (m *Machine) isUsers(file string) bool {
 func (m *Machine) isKey(file string) bool {
 	name := strings.TrimPrefix(strings.TrimSuffix(file, path.Ext(file)), m.CertificatesDir()+"/")
 	return slices.Contains([]string{"ca", "sa", "front-proxy-ca", "etcd/ca"}, name) ||
-		slices.ContainsFunc(m.Immutable.Needs, func(n plan.RequiredPath) bool { return n.Path == file && n.HarmOfOtherKey() != "" })
+		slices.ContainsFunc(m.Immutable.Needs, func(n plan.RequiredPath) bool { return n.Path == file && n.KeyMismatchEffect() != "" })
 }
 
 // CertificatesDir returns kubeadm's folder of certificates.

@@ -174,7 +174,7 @@ func (m *Machine) warn() {
 		case d.Is == "" && kind == "key":
 			for _, k := range m.Keys() {
 				if m.LastApplied[k.Fact] == "" && m.Desired[k.Fact] == "" &&
-					strings.HasSuffix(name, ":"+plan.ShortDigest(plan.KeyIn(k.Line))) {
+					strings.HasSuffix(name, ":"+plan.ShortDigest(plan.ExtractPublicKey(k.Line))) {
 					warn(code.Leftover, "the %s still logs in: Muster has not added it to %s", k, k.File)
 				}
 			}
@@ -187,9 +187,9 @@ func (m *Machine) warn() {
 
 // hasExtraPackage reports whether packages.extra has a package, with any version or without one.
 func (m *Machine) hasExtraPackage(written string) bool {
-	name, _ := m.Plan.Profile.Packages.NameOf(written)
+	name, _ := m.Plan.Profile.Packages.ParseName(written)
 	return slices.ContainsFunc(m.Conf.List("PACKAGES_EXTRA"), func(other string) bool {
-		otherName, _ := m.Plan.Profile.Packages.NameOf(other)
+		otherName, _ := m.Plan.Profile.Packages.ParseName(other)
 		return otherName == name
 	})
 }

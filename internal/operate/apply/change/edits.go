@@ -159,7 +159,7 @@ func (m *Machine) editOfKey(key, user string) edit {
 	planned, found := m.PlannedKey(key), m.KeysOf(key)
 	differs := func(k Key) bool { return !m.plansLine(k) }
 	switch i := slices.IndexFunc(found, differs); {
-	case !m.getsUser(user), m.unreadKeys(user) != "", plan.KeyIn(planned.Line) == "":
+	case !m.getsUser(user), m.unreadKeys(user) != "", plan.ExtractPublicKey(planned.Line) == "":
 	case len(found) == 0:
 		return edit{place: m.placeOfAccount(user, m.keyFile(user)), what: fmt.Sprintf("the %s was removed on the machine", planned)}
 	case i >= 0:
@@ -190,7 +190,7 @@ func (m *Machine) keyFile(user string) string {
 // addedKeys returns the keys with which the spec's users can log in although no spec had them.
 func (m *Machine) addedKeys() (all []edit) {
 	for _, k := range m.Keys() {
-		if m.isFromSnippet("key:" + plan.KeyIn(k.Line)) {
+		if m.isFromSnippet("key:" + plan.ExtractPublicKey(k.Line)) {
 			continue
 		}
 		unknownKey := "stranger:" + strings.TrimPrefix(k.Fact, "key:")

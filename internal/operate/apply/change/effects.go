@@ -139,7 +139,7 @@ var (
 		Fields: "the packages of Docker; where a runtime stores containers",
 		Does:   "drain the machine and change it manually, or replace it",
 		parts:  "var:PACKAGES_RUNTIME"}
-	keys = &Effect{Name: "keys", Class: NotApplied, Does: plan.RotateKeys,
+	keys = &Effect{Name: "keys", Class: NotApplied, Does: plan.RotateKeysAdvice,
 		Fields: "`files` with the cluster's CAs, or with keys of service accounts or of encryption at rest"}
 	unknown = &Effect{Name: "unknown", Class: NotApplied, Does: "gen apply does not know what this needs: " + replaceIt}
 )
@@ -153,7 +153,7 @@ var Effects = []*Effect{
 		parts: "/etc/muster/rendezvous/grant /etc/muster/rendezvous/node.* /etc/muster/rendezvous/ca.crt " +
 			"/etc/muster/rendezvous/restore* /etc/muster/fetch.* */fetch-scripts.sh */fetch-bundle.sh */20-muster-fetch.conf " +
 			"var:FILES_URL var:INIT_FLAGS *muster-nics* var:CLOUD var:UPDATES_WITH var:MOUNTS_*"},
-	{Name: "cluster", Class: Refused, parts: strings.Join(plan.FixedParts(), " "),
+	{Name: "cluster", Class: Refused, parts: strings.Join(plan.ImmutableRecordParts(), " "),
 		Fields: "[immutable settings](changes.md#immutable-settings)",
 		Does:   "restore the old value, or create a new cluster. `gen diff`, `render` and `golden` warn about it"},
 	{Name: "system", Class: NeedsNewMachine, Does: replaceIt,

@@ -16,7 +16,7 @@ func (w *DesiredState) inFormOf(seen Observed) *DesiredState {
 		if other.Template == "" || has == Describe(w.parts[other.Path]).Digest {
 			continue
 		}
-		if digest := plan.Digest(other); digest == has || digest == Describe(recorded[other.Path]).Digest {
+		if digest := plan.FileDigest(other); digest == has || digest == Describe(recorded[other.Path]).Digest {
 			w = w.with(other)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 // onDiskFolder is what the call look answers for a folder.
 const onDiskFolder = "folder"
 
-func isLink(value string) bool { return Describe(value).Mode == plan.LinkMode }
+func isLink(value string) bool { return Describe(value).Mode == plan.SymlinkRecordMode }
 
 // noteLinks describes a link as itself where the plan or the record has one. Elsewhere OnDisk has the file that a link
 // points to, because boot configs write through the links of an image.

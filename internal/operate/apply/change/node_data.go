@@ -44,8 +44,8 @@ func (m *Machine) etcdDirectories() []string {
 	if !m.Plan.Target.IsControlPlane() {
 		return nil
 	}
-	settings := plan.Settings{}
-	settings.AddConfiguration(Document(m.Files[plan.InitFile].Contents, "ClusterConfiguration"))
+	settings := plan.ControlPlaneSettings{}
+	settings.AddKubeadmConfig(Document(m.Files[plan.InitFile].Contents, "ClusterConfiguration"))
 	return settings.EtcdDirectories()
 }
 

@@ -14,8 +14,8 @@ func LeaveMode(mode string) string { return "leave " + mode }
 
 // ProxyModeIn returns the mode in a KubeProxyConfiguration, or "" if that is nil.
 func ProxyModeIn(configuration map[string]any) string {
-	settings := plan.Settings{}
-	settings.AddConfiguration(configuration)
+	settings := plan.ControlPlaneSettings{}
+	settings.AddKubeadmConfig(configuration)
 	return settings.ProxyMode()
 }
 

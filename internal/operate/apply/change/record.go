@@ -69,7 +69,7 @@ func valueOf(f node.File) string {
 			mode |= bit
 		}
 	}
-	return fmt.Sprintf("%s:%o:%s:%s", plan.Digest(f), uint32(mode), cmp.Or(f.Owner, "root"), cmp.Or(f.Group, "root"))
+	return fmt.Sprintf("%s:%o:%s:%s", plan.FileDigest(f), uint32(mode), cmp.Or(f.Owner, "root"), cmp.Or(f.Group, "root"))
 }
 
 // addConf adds the parts that a node.conf has.

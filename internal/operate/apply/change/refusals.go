@@ -10,10 +10,10 @@ import (
 
 // Refusals says which changes between two forms of one of kubeadm's configurations a running cluster cannot take.
 func Refusals(was, is map[string]any) []string {
-	before, after := plan.Settings{}, plan.Settings{}
-	before.AddConfiguration(was)
-	after.AddConfiguration(is)
-	return plan.Refusals(before, after)
+	before, after := plan.ControlPlaneSettings{}, plan.ControlPlaneSettings{}
+	before.AddKubeadmConfig(was)
+	after.AddKubeadmConfig(is)
+	return plan.ImmutableSettingRefusals(before, after)
 }
 
 // refuses reports whether the table of package plan refuses the change of a part. A machine with another role is
@@ -21,12 +21,13 @@ func Refusals(was, is map[string]any) []string {
 func (m *Machine) refuses(key string) bool {
 	changed := maps.Clone(m.LastApplied)
 	changed[key] = m.Desired[key]
-	return m.LastApplied["var:ROLE"] == m.Desired["var:ROLE"] && len(plan.Refusals(m.LastApplied.settings(), changed.settings())) > 0
+	return m.LastApplied["var:ROLE"] == m.Desired["var:ROLE"] &&
+		len(plan.ImmutableSettingRefusals(m.LastApplied.settings(), changed.settings())) > 0
 }
 
 // refusals explains the differences of the class Refused. keep is the name that -keep takes for them.
 func (m *Machine) refusals(keep string) (all []string) {
-	for _, text := range plan.Refusals(m.LastApplied.settings(), m.Desired.settings()) {
+	for _, text := range plan.ImmutableSettingRefusals(m.LastApplied.settings(), m.Desired.settings()) {
 		all = append(all, text+" (if you have changed it manually, add -keep "+keep+")")
 	}
 	return all
@@ -36,16 +37,16 @@ func (m *Machine) refusals(keep string) (all []string) {
 var endpointField = regexp.MustCompile(`(\w+):([^\s\]]+)`)
 
 // settings returns the fixed settings in a record.
-func (r Record) settings() plan.Settings {
-	s := plan.Settings{}
-	for _, part := range plan.FixedParts() {
+func (r Record) settings() plan.ControlPlaneSettings {
+	s := plan.ControlPlaneSettings{}
+	for _, part := range plan.ImmutableRecordParts() {
 		switch value := r[part]; {
 		case part == "apiEndpoint":
 			for _, field := range endpointField.FindAllStringSubmatch(value, -1) {
 				s[part+"."+field[1]] = field[2]
 			}
 		case part == "rendezvousPorts":
-			s[plan.RendezvousPort], s[plan.RaftPort], _ = strings.Cut(value, ",")
+			s[plan.RendezvousPortKey], s[plan.RaftPortKey], _ = strings.Cut(value, ",")
 		case strings.HasPrefix(part, "var:"):
 			s[part] = strings.Join(Items(value), " ")
 		default:

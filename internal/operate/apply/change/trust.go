@@ -18,7 +18,7 @@ var (
 // effectOnTrust returns nil for a part that does not change the system's CAs.
 func (m *Machine) effectOnTrust(key string) *Effect {
 	switch {
-	case key != "var:TRUST_FILES" && !(path.IsAbs(key) && plan.IsAnchor(m.Plan.Profile, key)):
+	case key != "var:TRUST_FILES" && !(path.IsAbs(key) && plan.IsTrustAnchor(m.Plan.Profile, key)):
 		return nil
 	case m.Plan.Runtime.Name == "docker":
 		return DockerTrust

@@ -36,7 +36,7 @@ type DesiredState struct {
 	// Files has the planned files with those of units and the rendezvous, but without node.conf.
 	Files map[string]node.File
 	// Immutable is empty for workers.
-	Immutable  plan.Immutable
+	Immutable  plan.ImmutableConfig
 	confText   []byte
 	program    string
 	hideValues bool
@@ -55,7 +55,7 @@ func Want(p plan.Machine, in plan.Input) (_ *DesiredState, err error) {
 		w.Files[f.Path] = f
 	}
 	if p.Target.IsControlPlane() {
-		w.Immutable, err = plan.ImmutableOf(func(file string) ([]byte, error) { return w.Files[file].Contents, nil })
+		w.Immutable, err = plan.ReadImmutableConfig(func(file string) ([]byte, error) { return w.Files[file].Contents, nil })
 		if err != nil {
 			return nil, err
 		}
@@ -107,7 +107,7 @@ func (w *DesiredState) Questions() map[string][]string {
 	var unitNames []string
 	texts := []string{RecordFile, founderFile, doneFile, templates.SetUp, flagsFile, KubeletFile, plan.ConfFile, plan.InitFile, joinFile,
 		w.Plan.Runtime.Config, APIServerFile, TimeServersFile, revokedFile, plan.SnippetsFile, crypttab, addonsFailed}
-	paths := append(slices.Sorted(maps.Values(w.TimeConfigs())), plan.ConfFile, templates.NameDropIn, plan.SnippetsFile)
+	paths := append(slices.Sorted(maps.Values(w.TimeConfigs())), plan.ConfFile, templates.NodeNameDropIn, plan.SnippetsFile)
 	if w.Immutable.ValuesFile != "" {
 		texts = append(texts, w.Immutable.ValuesFile)
 	}

@@ -6,14 +6,14 @@ import (
 	"muster/internal/decode"
 )
 
-// grubArguments is the last file that grub-mkconfig of Debian reads, also after those of images that have no number,
+// grubDropInFile is the last file that grub-mkconfig of Debian reads, also after those of images that have no number,
 // such as hetzner.cfg. GRUB_CMDLINE_LINUX_DEFAULT comes last on the kernel's command line, where it wins over the
 // image's own arguments.
-const grubArguments = "/etc/default/grub.d/zz-muster.cfg"
+const grubDropInFile = "/etc/default/grub.d/zz-muster.cfg"
 
-// planArguments gives the kernel its arguments. Ignition gives them to the boot loader and restarts the machine before anything else.
+// planKernelArguments gives the kernel its arguments. Ignition gives them to the boot loader and restarts the machine before anything else.
 // With cloud-init a step does.
-func (m *machine) planArguments() {
+func (m *machine) planKernelArguments() {
 	arguments := m.System.KernelArguments
 	switch {
 	case len(arguments.Items) == 0:
@@ -26,7 +26,7 @@ func (m *machine) planArguments() {
 		m.conf.setList("KERNEL_ARGUMENTS", decode.Strings(arguments))
 		m.conf.set("BOOT_LOADER", m.profile.BootLoader.V)
 		if m.profile.BootLoader.V == "update-grub" {
-			m.addText(grubArguments, "GRUB_CMDLINE_LINUX_DEFAULT=\"$GRUB_CMDLINE_LINUX_DEFAULT "+
+			m.addText(grubDropInFile, "GRUB_CMDLINE_LINUX_DEFAULT=\"$GRUB_CMDLINE_LINUX_DEFAULT "+
 				strings.Join(decode.Strings(arguments), " ")+"\"\n", arguments.At)
 		}
 	}

@@ -15,7 +15,7 @@ func (m *machine) planServiceRestarts() {
 		return
 	}
 	for _, f := range m.AllFiles() {
-		if !isURL(f.Source.V) && m.mayHaveReader(f.Path.V) {
+		if !isURL(f.Source.V) && m.mayNeedServiceRestart(f.Path.V) {
 			m.lateFiles = append(m.lateFiles, f.Path.V)
 		}
 	}
@@ -23,15 +23,15 @@ func (m *machine) planServiceRestarts() {
 		if u.Contents.V != "" || m.isStartedByMuster(u.Name.V) {
 			continue
 		}
-		for _, f := range (node.Unit{Name: u.Name.V, DropIns: dropInsOf(u)}).Files() {
+		for _, f := range (node.Unit{Name: u.Name.V, DropIns: unitDropIns(u)}).Files() {
 			m.lateFiles = append(m.lateFiles, f.Path)
 		}
 	}
 	m.conf.setList("LATE_FILES", m.lateFiles)
 }
 
-// mayHaveReader is false for the files whose readers Muster starts itself, and for those that a rule warns of.
-func (m *machine) mayHaveReader(file string) bool {
+// mayNeedServiceRestart is false for the files whose readers Muster starts itself, and for those that a rule warns of.
+func (m *machine) mayNeedServiceRestart(file string) bool {
 	if name, isUnit := strings.CutPrefix(file, node.UnitFolder); isUnit {
 		unit, _, isDropIn := strings.Cut(name, ".d/")
 		return isDropIn && !m.isStartedByMuster(unit)

@@ -25,7 +25,7 @@ func (m *machine) planNICNames(ethernets []node.Ethernet) {
 		switch renderer := m.profile.NetworkRenderer.V; {
 		case e.MAC == "":
 		case renderer == "networkd", renderer == "network-manager":
-			m.addFile(nameFile(e))
+			m.addFile(udevLinkFile(e))
 		case renderer == "netplan" && m.profile.NetworkInInitramfs.V:
 			ethernets[i].NamedLater = true
 			m.nicNames = append(m.nicNames, e.Name+" "+e.MAC)
@@ -34,8 +34,8 @@ func (m *machine) planNICNames(ethernets []node.Ethernet) {
 	m.conf.setList("NIC_NAMES", m.nicNames)
 }
 
-// nameFile tells udev the name of a NIC.
-func nameFile(e node.Ethernet) node.File {
+// udevLinkFile tells udev the name of a NIC.
+func udevLinkFile(e node.Ethernet) node.File {
 	return node.File{Path: "/etc/systemd/network/30-muster-" + e.Name + ".link", Mode: 0o644, At: e.At,
 		Contents: []byte("[Match]\nPermanentMACAddress=" + e.MAC + "\nKind=!*\n\n[Link]\nName=" + e.Name + "\n")}
 }
@@ -54,7 +54,7 @@ func (m Machine) WithDHCPByMAC() node.Config {
 	case cfg.Netplan, m.Profile.DeprecatesGateway.V && renderer != "networkd":
 		nic.NamedLater = true
 	case renderer == "networkd", renderer == "network-manager":
-		cfg.Files = append(slices.Clone(cfg.Files), nameFile(nic))
+		cfg.Files = append(slices.Clone(cfg.Files), udevLinkFile(nic))
 	}
 	cfg.Network = &node.Network{Ethernets: []node.Ethernet{nic}}
 	return cfg
@@ -81,7 +81,7 @@ func (m *machine) planNetworkManager(network *node.Network) {
 			}
 		}
 		for _, b := range network.Bonds {
-			if options := lostBondOptions(b); options != "" {
+			if options := bondOptionsForNmcli(b); options != "" {
 				set(b.Link, "+bond.options", options)
 			}
 		}
@@ -96,8 +96,8 @@ func (m *machine) planNetworkManager(network *node.Network) {
 	m.conf.setList("NETWORK_SETTINGS", m.networkSettings)
 }
 
-// lostBondOptions returns the options as nmcli takes them. It refuses lacp_rate for modes without LACP.
-func lostBondOptions(b node.Bond) string {
+// bondOptionsForNmcli returns the options as nmcli takes them. It refuses lacp_rate for modes without LACP.
+func bondOptionsForNmcli(b node.Bond) string {
 	var options []string
 	if b.LACPRate != "" && b.Mode == "802.3ad" {
 		options = append(options, "lacp_rate="+b.LACPRate)
@@ -108,9 +108,9 @@ func lostBondOptions(b node.Bond) string {
 	return strings.Join(options, ",")
 }
 
-// numberedVLAN finds the ID in the name of a VLAN, as the readers of ifcfg files do: make_vlan_setting in
+// vlanIDPattern finds the ID in the name of a VLAN, as the readers of ifcfg files do: make_vlan_setting in
 // nms-ifcfg-rh-reader.c of NetworkManager 1.52.
-var numberedVLAN = regexp.MustCompile(`^(?:vlan|[^.]*\.)([0-9]+)$`)
+var vlanIDPattern = regexp.MustCompile(`^(?:vlan|[^.]*\.)([0-9]+)$`)
 
 // checkVLANNames refuses a VLAN that would get another ID, or none. For systems with yum the renderer sysconfig writes
 // no VLAN_ID.
@@ -120,7 +120,7 @@ func (m *machine) checkVLANNames(vlans []node.VLAN) {
 	}
 	for _, v := range vlans {
 		id, has := 0, "has none"
-		if found := numberedVLAN.FindStringSubmatch(v.Name); found != nil {
+		if found := vlanIDPattern.FindStringSubmatch(v.Name); found != nil {
 			id, _ = strconv.Atoi(found[1]) // a name has at most 15 characters
 			has = fmt.Sprint("says ", id)
 		}

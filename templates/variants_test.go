@@ -18,18 +18,18 @@ func TestBothFormsAreTheSameToBash(t *testing.T) {
 		must(t, err)
 		return string(out)
 	}
-	for _, text := range [][]byte{script(t, stepNames()), RenewCertificates()} {
-		commented := FormsOf(text).Commented
+	for _, text := range [][]byte{script(t, stepNames()), RenewCertificatesScript()} {
+		commented := VariantsOf(text).Commented
 		if !bytes.Contains(commented, []byte("\n\n# load_conf FILE: ")) || !bytes.Contains(commented, []byte("\nload_conf() {\n  ")) {
 			t.Errorf("comments or indentation are missing:\n%.2000s", commented)
 		}
 		if diff := cmp.Diff(parsed(text), parsed(commented)); diff != "" {
 			t.Error(diff)
 		}
-		if !bytes.Equal(FormsOf(commented).Compact, text) {
+		if !bytes.Equal(VariantsOf(commented).Compact, text) {
 			t.Error("there is no way back to the compact form")
 		}
-		lines, err := Origins(commented)
+		lines, err := LineOrigins(commented)
 		must(t, err)
 		for _, l := range lines {
 			if strings.HasSuffix(l.Text, " ") || strings.ContainsFunc(l.Text, func(r rune) bool { return r < ' ' || r > '~' }) {
@@ -43,7 +43,7 @@ func TestBothFormsAreTheSameToBash(t *testing.T) {
 func TestEditedScriptHasOneForm(t *testing.T) {
 	t.Parallel()
 	edited := append(script(t, stepNames()), "reboot\n"...)
-	if forms := FormsOf(edited); !bytes.Equal(forms.Commented, edited) || !bytes.Equal(forms.Compact, edited) {
+	if forms := VariantsOf(edited); !bytes.Equal(forms.Commented, edited) || !bytes.Equal(forms.Compact, edited) {
 		t.Error("the edit is lost")
 	}
 }

@@ -22,8 +22,8 @@ type ComponentConfig struct {
 	Where func(keys ...string) problem.At
 }
 
-// noteDocument keeps a configuration for package advice. parts are the spec's own parts of it, the last of which wins.
-func (m *machine) noteDocument(program, path string, value any, parts ...spec.Free) {
+// recordComponentConfig keeps a configuration for package advice. parts are the spec's own parts of it, the last of which wins.
+func (m *machine) recordComponentConfig(program, path string, value any, parts ...spec.Free) {
 	where := func(keys ...string) problem.At {
 		for i := len(parts) - 1; i > 0; i-- {
 			full := parts[i].Path
@@ -39,8 +39,8 @@ func (m *machine) noteDocument(program, path string, value any, parts ...spec.Fr
 	m.documents = append(m.documents, ComponentConfig{Program: program, Path: path, Value: value, Where: where})
 }
 
-// patchRuntime returns the configuration of the container runtime with the spec's patch, and keeps both for package advice.
-func (m *machine) patchRuntime(program string, own map[string]any, patch spec.Free) any {
+// patchRuntimeConfig returns the configuration of the container runtime with the spec's patch, and keeps both for package advice.
+func (m *machine) patchRuntimeConfig(program string, own map[string]any, patch spec.Free) any {
 	value := any(own)
 	if patch.Set {
 		value = decode.Patch(own, patch.V)

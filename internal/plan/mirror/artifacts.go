@@ -12,8 +12,8 @@ import (
 	"muster/internal/spec"
 )
 
-// Copy is something that a mirror needs.
-type Copy struct {
+// Artifact is something that a mirror needs.
+type Artifact struct {
 	// From is where its publisher has it, and To where machines ask for it. From is empty if the spec has the only name
 	// that gen knows for it: it is on no mirror, or gen does not know its publisher.
 	From, To string
@@ -23,46 +23,46 @@ type Copy struct {
 	Repo, Version string
 }
 
-// copies has nothing twice.
-type copies map[Copy]bool
+// artifactSet has nothing twice.
+type artifactSet map[Artifact]bool
 
-func (c copies) add(from, to, suite string) {
+func (c artifactSet) add(from, to, suite string) {
 	if from == to {
 		from = ""
 	}
-	c[Copy{From: from, To: to, Suite: suite}] = true
+	c[Artifact{From: from, To: to, Suite: suite}] = true
 }
 
-func (c copies) sorted() []Copy {
-	return slices.SortedFunc(maps.Keys(c), func(a, b Copy) int {
+func (c artifactSet) sorted() []Artifact {
+	return slices.SortedFunc(maps.Keys(c), func(a, b Artifact) int {
 		return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To), cmp.Compare(a.Suite, b.Suite),
 			cmp.Compare(a.Version, b.Version))
 	})
 }
 
-// ImageCopies returns the container images of some machines. all are the machines of the whole cluster.
-func ImageCopies(cluster *spec.Cluster, machines, all []plan.Machine) []Copy {
+// ImageArtifacts returns the container images of some machines. all are the machines of the whole cluster.
+func ImageArtifacts(cluster *spec.Cluster, machines, all []plan.Machine) []Artifact {
 	controlPlane := all[slices.IndexFunc(all, func(m plan.Machine) bool { return m.Target.IsControlPlane() })] // a spec has one
-	everywhere, ofControlPlanes := SharedImages(controlPlane)
-	originals := originalImages(cluster, controlPlane)
-	found := copies{}
+	allNodeImages, controlPlaneImages := ClusterImages(controlPlane)
+	originals := upstreamImageNames(cluster, controlPlane)
+	found := artifactSet{}
 	for _, m := range machines {
-		for _, image := range ImagesOf(m, everywhere, ofControlPlanes) {
-			found.add(fullName(cmp.Or(originals[image.Name], image.Name)), pulledAs(m, image.Name), "")
+		for _, image := range MachineImages(m, allNodeImages, controlPlaneImages) {
+			found.add(normalizeImageName(cmp.Or(originals[image.Name], image.Name)), mirroredImageName(m, image.Name), "")
 		}
 	}
 	return found.sorted()
 }
 
-// originalImages returns the publishers' names of the images that a spec can rename, by the names in the cluster.
-func originalImages(cluster *spec.Cluster, controlPlane plan.Machine) map[string]string {
+// upstreamImageNames returns the publishers' names of the images that a spec can rename, by the names in the cluster.
+func upstreamImageNames(cluster *spec.Cluster, controlPlane plan.Machine) map[string]string {
 	configuration := clusterConfiguration(controlPlane)
 	own := controlPlane.Version.ImagesFor(configuration)
-	usual := controlPlane.Version.ImagesFor(withoutKey(configuration, "imageRepository"))
-	published := slices.Concat(usual.ControlPlane, usual.Everywhere)
+	defaults := controlPlane.Version.ImagesFor(withoutKey(configuration, "imageRepository"))
+	upstream := slices.Concat(defaults.ControlPlane, defaults.Everywhere)
 	originals := plan.FlannelOriginals(cluster.Spec.CNI.Flannel)
 	for i, name := range slices.Concat(own.ControlPlane, own.Everywhere) {
-		originals[name] = published[i]
+		originals[name] = upstream[i]
 	}
 	return originals
 }
@@ -79,8 +79,8 @@ func withoutKey(mapping map[string]any, unwanted string) map[string]any {
 	return kept
 }
 
-// fullName returns the name of an image with its registry, and with a tag or a digest but not both.
-func fullName(image string) string {
+// normalizeImageName returns the name of an image with its registry, and with a tag or a digest but not both.
+func normalizeImageName(image string) string {
 	name, err := reference.ParseDockerRef(image)
 	if err != nil {
 		return image
@@ -88,8 +88,8 @@ func fullName(image string) string {
 	return name.String()
 }
 
-// RegistryOf returns the registry in the name of an image. It returns "" for a text that is no such name.
-func RegistryOf(image string) string {
+// ImageRegistry returns the registry in the name of an image. It returns "" for a text that is no such name.
+func ImageRegistry(image string) string {
 	name, err := reference.ParseDockerRef(image)
 	if err != nil {
 		return ""
@@ -97,33 +97,33 @@ func RegistryOf(image string) string {
 	return spec.NormalizeRegistryName(reference.Domain(name))
 }
 
-// pulledAs returns the name of an image at the first place where a machine asks for it.
-func pulledAs(m plan.Machine, image string) string {
-	registry := RegistryOf(image)
-	mirrors := OfRegistry(m, registry)
+// mirroredImageName returns the name of an image at the first place where a machine asks for it.
+func mirroredImageName(m plan.Machine, image string) string {
+	registry := ImageRegistry(image)
+	mirrors := RegistryMirrorURLs(m, registry)
 	if registry == "" || len(mirrors) == 0 {
-		return fullName(image)
+		return normalizeImageName(image)
 	}
 	first := spec.ParseMirror(mirrors[0])
 	project, found := first.ProjectPath()
 	if !found { // no name of an image leads to this path
-		return fullName(image)
+		return normalizeImageName(image)
 	}
-	_, rest, _ := strings.Cut(fullName(image), "/")
+	_, rest, _ := strings.Cut(normalizeImageName(image), "/")
 	return first.URL.Host + project + "/" + rest
 }
 
-// ChartCopies returns the charts that some machines have from registries and repositories.
-func ChartCopies(machines []plan.Machine) []Copy {
-	found := copies{}
+// ChartArtifacts returns the charts that some machines have from registries and repositories.
+func ChartArtifacts(machines []plan.Machine) []Artifact {
+	found := artifactSet{}
 	for _, m := range machines {
 		for _, a := range m.Addons {
 			switch chart := a.Chart; {
 			case !chart.Known():
 			case a.URL != "":
-				found[Copy{From: chart.Chart, To: a.URL, Repo: chart.Repo, Version: chart.Version}] = true
+				found[Artifact{From: chart.Chart, To: a.URL, Repo: chart.Repo, Version: chart.Version}] = true
 			case a.Sources[0].Mirror != "":
-				found[Copy{From: chart.Chart, To: a.Sources[0].Chart, Version: chart.Version}] = true
+				found[Artifact{From: chart.Chart, To: a.Sources[0].Chart, Version: chart.Version}] = true
 			default:
 				found.add("", chart.DigestKey(), "")
 			}
@@ -132,15 +132,15 @@ func ChartCopies(machines []plan.Machine) []Copy {
 	return found.sorted()
 }
 
-// SourceCopies returns the package sources of some machines, with their architectures in place of the variables.
-func SourceCopies(cluster *spec.Cluster, machines []plan.Machine) []Copy {
-	found := copies{}
+// PackageSourceArtifacts returns the package sources of some machines, with their architectures in place of the variables.
+func PackageSourceArtifacts(cluster *spec.Cluster, machines []plan.Machine) []Artifact {
+	found := artifactSet{}
 	for _, m := range machines {
 		architecture := m.Target.Architecture.V
 		rpm := RPMArchitectures[architecture]
 		fill := strings.NewReplacer("$(ARCH)", architecture, "$basearch", rpm, "${basearch}", rpm).Replace
-		for _, s := range Sources(m) {
-			if s.IsIndirect || !isWeb(s.URL) {
+		for _, s := range PackageSources(m) {
+			if s.IsIndirect || !isHTTPURL(s.URL) {
 				continue
 			}
 			from, _ := cluster.Spec.AirGapped.UpstreamURL(s.URL)
@@ -158,22 +158,22 @@ func SourceCopies(cluster *spec.Cluster, machines []plan.Machine) []Copy {
 // RPMArchitectures has rpm's names of the architectures.
 var RPMArchitectures = map[string]string{"amd64": "x86_64", "arm64": "aarch64"}
 
-func isWeb(url string) bool {
+func isHTTPURL(url string) bool {
 	return strings.HasPrefix(url, "https://") || strings.HasPrefix(url, "http://")
 }
 
-// FileCopies returns the files of some machines. Several copies of a key may have one destination, which needs them
+// FileArtifacts returns the files of some machines. Several copies of a key may have one destination, which needs them
 // all.
-func FileCopies(cluster *spec.Cluster, machines []plan.Machine) []Copy {
-	found := copies{}
+func FileArtifacts(cluster *spec.Cluster, machines []plan.Machine) []Artifact {
+	found := artifactSet{}
 	for _, m := range machines {
 		settings := m.Variables()
-		originals := originalFiles(m, settings)
-		urls := slices.DeleteFunc(Files(m), func(url string) bool { // ChartCopies has these
+		originals := upstreamFileURLs(m, settings)
+		urls := slices.DeleteFunc(FileURLs(m), func(url string) bool { // ChartArtifacts has these
 			return slices.ContainsFunc(m.Addons, func(a plan.Addon) bool { return a.Chart.Known() && a.URL == url })
 		})
 		for _, url := range settings["KEY_URLS"] {
-			urls = append(urls, copiesOfKey(url, m.Version)...)
+			urls = append(urls, keyURLsPerMinorVersion(url, m.Version)...)
 		}
 		for _, url := range urls {
 			from := originals[url]
@@ -191,31 +191,31 @@ func FileCopies(cluster *spec.Cluster, machines []plan.Machine) []Copy {
 	return found.sorted()
 }
 
-// originalFiles returns the publishers' URLs of the files that gen recognizes by a digest or a fingerprint, by the
+// upstreamFileURLs returns the publishers' URLs of the files that gen recognizes by a digest or a fingerprint, by the
 // URLs on the machine.
-func originalFiles(m plan.Machine, settings map[string][]string) map[string][]string {
+func upstreamFileURLs(m plan.Machine, settings map[string][]string) map[string][]string {
 	originals := map[string][]string{}
 	if url, digest := (spec.Helm{}).DownloadSource(m.Target.Architecture.V); slices.Contains(settings["HELM_SHA256"], digest) {
 		originals[settings["HELM_URL"][0]] = []string{url}
 	}
-	published := map[string]string{}
+	upstream := map[string]string{}
 	for _, r := range m.Profile.Packages.Repositories.Items {
 		for _, key := range r.GPGKeys.Items {
-			published[key.Fingerprint.V] = m.Version.Fill(key.URL.V)
+			upstream[key.Fingerprint.V] = m.Version.Fill(key.URL.V)
 		}
 	}
 	for i, url := range settings["KEY_URLS"] {
-		original := published[settings["KEY_FINGERPRINTS"][i]]
-		if !isWeb(original) {
+		original := upstream[settings["KEY_FINGERPRINTS"][i]]
+		if !isHTTPURL(original) {
 			continue
 		}
-		ofMinors := copiesOfKey(url, m.Version)
+		ofMinors := keyURLsPerMinorVersion(url, m.Version)
 		if len(ofMinors) == 0 {
-			originals[url] = append(copiesOfKey(original, m.Version), original)
+			originals[url] = append(keyURLsPerMinorVersion(original, m.Version), original)
 			continue
 		}
 		for _, own := range append(ofMinors, url) {
-			originals[own] = []string{withMinorOf(original, own)}
+			originals[own] = []string{replaceMinorVersion(original, own)}
 		}
 	}
 	return originals
