@@ -68,7 +68,7 @@ applied; 2 wrong usage; 3 a change is refused, a machine failed, or any other er
 
 func (cmd *applyCommand) run(c *cobra.Command, args []string) error {
 	var err error
-	if cmd.MaxUnavailable, err = rolling.ParseLimit(cmd.maxUnavailable); err != nil {
+	if cmd.MaxUnavailable, err = rolling.ParseMaxUnavailable(cmd.maxUnavailable); err != nil {
 		return wrongUsage("-max-unavailable: %v", err)
 	}
 	if c.Flags().Changed("between") && strings.TrimSpace(cmd.Between) == "" {
@@ -113,7 +113,7 @@ func (cmd *applyCommand) applySpec(ctx context.Context) error {
 		if !r.IsLocal() {
 			cmd.ui.info("machines that boot later need boot configs of this spec, which " + cmd.hints.command("render") + " writes")
 		}
-		fmt.Fprint(cmd.ui.details, plan.Leftovers())
+		fmt.Fprint(cmd.ui.details, plan.FormatNotApplied())
 		if len(plan.RebootsDue) > 0 {
 			cmd.ui.warnf("a reboot is due on %s: run %s", problem.Names(plan.RebootsDue), cmd.hints.command("apply", "-reboot"))
 		}
@@ -127,7 +127,7 @@ func (cmd *applyCommand) applySpec(ctx context.Context) error {
 
 // addEnrollments goes on without an answer, because gen apply also works without the rendezvous.
 func (cmd *applyCommand) addEnrollments(ctx context.Context, r *operate.Cluster, config *apply.Config) {
-	enrolled, err := r.Enrolled(ctx)
+	enrolled, err := r.ReadEnrollment(ctx)
 	if err != nil && len(r.Spec.Pools.Items) > 0 {
 		cmd.ui.info("the rendezvous does not report the machines' pools, so gen uses the records on the machines")
 	}

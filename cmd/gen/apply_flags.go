@@ -46,13 +46,13 @@ func (a *applyFlags) addSharedFlags(flags *pflag.FlagSet, timeout string) {
 		"continue if this check has no result: "+knownCheckNames()+"; can be repeated")
 	flags.StringVar(&a.backupFlag, "backup", ".", "the directory for the backup; gen up's clusters use a separate one")
 	flags.BoolVar(&a.noBackup, "no-backup", false, "skip the backup, because you already have one")
-	flags.DurationVar(&a.Common.Timeout, "timeout", session.UsualTimeout, timeout)
+	flags.DurationVar(&a.Common.Timeout, "timeout", session.DefaultTimeout, timeout)
 	flags.StringVar(&a.server, "server", "", "reach the API here (default: the endpoint and the control planes)")
 }
 
 func knownCheckNames() string {
 	var names []string
-	for _, check := range session.Checks {
+	for _, check := range session.AllChecks {
 		names = append(names, string(check))
 	}
 	return strings.Join(names, ", ")
@@ -73,16 +73,16 @@ func (a *applyFlags) validateFlags(args []string) (err error) {
 		}
 	}
 	for _, name := range a.acceptUnknown {
-		if !slices.Contains(session.Checks, session.Check(name)) {
+		if !slices.Contains(session.AllChecks, session.CheckName(name)) {
 			return wrongUsage("-accept-unknown: there is no check %q; use one of %s", name, knownCheckNames())
 		}
-		a.Common.AcceptUnknown = append(a.Common.AcceptUnknown, session.Check(name))
+		a.Common.AcceptUnknown = append(a.Common.AcceptUnknown, session.CheckName(name))
 	}
 	if a.kubeconfig != "" { // it is for a cluster that may have no rendezvous, which makes the health report
 		a.Common.AcceptUnknown = append(a.Common.AcceptUnknown, session.CheckHealth)
 	}
 	if a.server != "" {
-		if _, a.server, err = operate.WithPort(a.server, spec.DefaultBindPort); err != nil {
+		if _, a.server, err = operate.ParseHostPort(a.server, spec.DefaultBindPort); err != nil {
 			return wrongUsage("-server: %v", err)
 		}
 	}
@@ -105,7 +105,7 @@ func (a *applyFlags) prepareRun(ctx context.Context, r *operate.Cluster) (config
 	if config, err = a.buildApplyConfig(r); err != nil {
 		return config, "", err
 	}
-	place = r.Place()
+	place = r.DescribeLocation()
 	if a.server != "" {
 		place += ", through the API at " + a.server
 	}
@@ -115,7 +115,7 @@ func (a *applyFlags) prepareRun(ctx context.Context, r *operate.Cluster) (config
 
 // revokeAccessIfAPIDown ends the rights of a run that could not reach the API to end them itself.
 func (a *applyFlags) revokeAccessIfAPIDown(ctx context.Context, r *operate.Cluster, config apply.Config, err error) error {
-	if errors.Is(err, session.ErrNoAPI) && a.kubeconfig == "" {
+	if errors.Is(err, session.ErrAPIUnreachable) && a.kubeconfig == "" {
 		return errors.Join(err, r.RevokeAccess(context.WithoutCancel(ctx), config.Common.User))
 	}
 	return err
@@ -150,16 +150,16 @@ func (a *applyFlags) buildApplyConfig(r *operate.Cluster) (apply.Config, error) 
 	if r.IsLocal() && a.kubeconfig+a.server != "" {
 		return a.Config, wrongUsage("-kubeconfig and -server are for the real cluster")
 	}
-	a.Common.User = session.NewUser()
+	a.Common.User = session.NewUserName()
 	a.By = apply.WhoApplies()
 	a.Release = a.proc.release
 	a.Common.Pause = time.Second
-	a.Salt = r.Salt()
+	a.Salt = r.DigestSalt()
 	a.Common.Hints = a.hints.format
 	a.Common.Progress = a.ui.details
 	a.Common.Findings = r.Findings
 	a.Common.Overview = r.Overview
-	a.Common.Login = func(ctx context.Context) (kubeapi.Access, error) { return a.login(ctx, r, a.kubeconfig) }
+	a.Common.Login = func(ctx context.Context) (kubeapi.ClientConfig, error) { return a.login(ctx, r, a.kubeconfig) }
 	a.Common.Show = func(plan *session.Plan) {
 		if a.ui.resultAsJSON {
 			fmt.Fprint(a.ui.details, plan)
@@ -197,7 +197,7 @@ func (a *applyFlags) reportBackup(ctx context.Context, r *operate.Cluster, b ope
 }
 
 // login uses the secrets if kubeconfig is empty.
-func (a *applyFlags) login(ctx context.Context, r *operate.Cluster, kubeconfig string) (access kubeapi.Access, err error) {
+func (a *applyFlags) login(ctx context.Context, r *operate.Cluster, kubeconfig string) (access kubeapi.ClientConfig, err error) {
 	if kubeconfig != "" {
 		access, err = kubeapi.FromKubeconfig(a.proc.path(kubeconfig), r.APIAddresses())
 		access.UserAgent = r.UserAgent()

@@ -115,7 +115,7 @@ func addSignerFlag(c *cobra.Command, name *string) {
 
 func (cmd *backupCommand) fetchBackup(ctx context.Context, r *operate.Cluster, path string, replace bool) error {
 	b, err := r.FetchBackup(ctx, path, replace)
-	if errors.Is(err, operate.ErrNoFile) {
+	if errors.Is(err, operate.ErrNotRegularFile) {
 		return usageError{err}
 	}
 	if err != nil {
@@ -144,7 +144,7 @@ func (cn *clusterConnector) openBackup(r *operate.Cluster, path, signer string) 
 	switch {
 	case err != nil:
 		return b, cn.explainBackupOwner(r, path, err)
-	case b.Suspect():
+	case b.IsSuspect():
 		cn.ui.printBackupSummary(path+" is whole, but its data may be damaged", b)
 	default:
 		cn.ui.printBackupSummary(path+" is good", b)

@@ -163,7 +163,7 @@ func (cn *clusterConnector) connect(fallback local.ClusterKind) (*operate.Cluste
 func (cn *clusterConnector) connectForChange(fallback local.ClusterKind) (*operate.Cluster, error) {
 	r, err := cn.connect(fallback)
 	if err == nil {
-		cn.files.target.doneMessage = "done in " + r.Place()
+		cn.files.target.doneMessage = "done in " + r.DescribeLocation()
 	}
 	return r, err
 }
@@ -198,7 +198,7 @@ func (cn *clusterConnector) connectTo(result *generate.Result, machines *vm.Clus
 		return local.Connect(result.Cluster, bundle, machines, cn.operateOptions())
 	}
 	r, err := operate.Connect(result.Cluster, bundle, cn.operateOptions())
-	if errors.Is(err, operate.ErrAddress) {
+	if errors.Is(err, operate.ErrInvalidAddress) {
 		return nil, wrongUsage("-via: %v", err)
 	}
 	return r, err
@@ -219,13 +219,13 @@ func (cn *clusterConnector) operateOptions() operate.Options {
 }
 
 // waitOptions shows machines on standard output, unless that is for JSON.
-func (cn *clusterConnector) waitOptions() operate.Waiting {
+func (cn *clusterConnector) waitOptions() operate.WaitOptions {
 	watch := &status.ProgressDisplay{Out: cn.ui.stdout}
 	if cn.ui.format == "json" {
 		watch.Out = cn.ui.stderr
 	}
 	watch.Size = terminal.Size(watch.Out)
-	return operate.Waiting{Watch: watch, Timeout: cn.timeout}
+	return operate.WaitOptions{Watch: watch, Timeout: cn.timeout}
 }
 
 // connectWithOldSecrets returns the same cluster with the secrets that it had before a rotation.

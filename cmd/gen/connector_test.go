@@ -32,7 +32,7 @@ import (
 	"muster/test/support/planetest"
 )
 
-func init() { operate.AskEvery = 10 * time.Millisecond }
+func init() { operate.PollInterval = 10 * time.Millisecond }
 
 // desk is the operator's computer. The control plane cp1 is a real rendezvous with a store in memory, and gen reaches it
 // with -via. Every address that gen connects to is one of this test.

@@ -121,7 +121,7 @@ func (cmd *kubeconfigCommand) issueKubeconfig(ctx context.Context, a kubeconfigF
 		return err
 	}
 	if a.server != "" {
-		if _, a.server, err = operate.WithPort(a.server, spec.DefaultBindPort); err != nil {
+		if _, a.server, err = operate.ParseHostPort(a.server, spec.DefaultBindPort); err != nil {
 			return wrongUsage("-server: %v", err)
 		}
 	}
@@ -140,12 +140,12 @@ func (cmd *kubeconfigCommand) issueKubeconfig(ctx context.Context, a kubeconfigF
 			return err
 		}
 	}
-	if err := kubeconfig.Check(a.file, r.ContextName(a.user)+suffix, a.merge); errors.Is(err, kubeconfig.ErrOthers) {
+	if err := kubeconfig.CheckCanSave(a.file, r.ContextName(a.user)+suffix, a.merge); errors.Is(err, kubeconfig.ErrHasOtherEntries) {
 		return fmt.Errorf("%w: add to it with -merge, or name another file", err)
 	} else if err != nil {
 		return err
 	}
-	entry, passedOver, err := r.Kubeconfig(ctx, a.user, a.server)
+	entry, passedOver, err := r.IssueKubeconfig(ctx, a.user, a.server)
 	if err != nil {
 		return err
 	}
@@ -184,7 +184,7 @@ func (p *processEnv) defaultKubeconfigPath(cluster string, merge bool) (string, 
 }
 
 // kubectlCommandLine returns kubectl with the flags that it needs to use the new context.
-func (p *processEnv) kubectlCommandLine(file string, saved kubeconfig.Saved) string {
+func (p *processEnv) kubectlCommandLine(file string, saved kubeconfig.SaveResult) string {
 	command := "kubectl"
 	if usual, _ := p.defaultKubeconfigPath("", true); file != usual || p.getenv("KUBECONFIG") != "" {
 		command += " --kubeconfig " + shell.QuoteIfNeeded(file)

@@ -48,16 +48,16 @@ func (cmd *reopenCommand) run(c *cobra.Command, args []string) error {
 			cmd.ui.info("boot it with a new boot config from " + cmd.hints.command("render") +
 				": an old one restores settings that the spec no longer has")
 		}
-		cmd.cluster.listRevoked(r, nil, []string{meant.Folder()})
+		cmd.cluster.listRevoked(r, nil, []string{meant.Dir()})
 		return cmd.cluster.printChange(r, jsonObject{"reopened": meant.Name})
 	})
 }
 
-func (cmd *reopenCommand) reopenNode(ctx context.Context, r *operate.Cluster, name string, force bool) (operate.Subject, error) {
+func (cmd *reopenCommand) reopenNode(ctx context.Context, r *operate.Cluster, name string, force bool) (operate.NodeOrPool, error) {
 	if force {
 		return r.Reopen(ctx, name, true)
 	}
-	return r.ReopenWhenSilent(ctx, name, func(limit time.Duration) {
+	return r.ReopenWhenNotReady(ctx, name, func(limit time.Duration) {
 		cmd.ui.infof("waiting up to %s for the kubelet of %s to stop reporting; its machine has to be off", limit, name)
 	})
 }

@@ -17,7 +17,7 @@ import (
 
 type removeCommand struct {
 	applyFlags
-	request remove.Removal
+	request remove.Request
 }
 
 func newRemoveCommand(s *services) *cobra.Command {
@@ -71,7 +71,7 @@ func trimNodePrefix(name string) string {
 	return name
 }
 
-func (cmd *removeCommand) removeNode(ctx context.Context, request remove.Removal) error {
+func (cmd *removeCommand) removeNode(ctx context.Context, request remove.Request) error {
 	r, err := cmd.cluster.connect(local.Unspecified)
 	if err != nil {
 		return err
@@ -81,7 +81,7 @@ func (cmd *removeCommand) removeNode(ctx context.Context, request remove.Removal
 	if err != nil {
 		return err
 	}
-	removal, revoked, err := r.Removal(ctx, request.Node)
+	removal, revoked, err := r.PrepareRemoval(ctx, request.Node)
 	if err != nil {
 		return err
 	}
@@ -94,13 +94,13 @@ func (cmd *removeCommand) removeNode(ctx context.Context, request remove.Removal
 		return cmd.revokeAccessIfAPIDown(ctx, r, config, err)
 	}
 	err = errors.Join(err, cmd.ui.printResult(plan))
-	if err != nil && !errors.Is(err, session.ErrAfterAllSteps) { // with that, the node is out
+	if err != nil && !errors.Is(err, session.ErrFinalCheckFailed) { // with that, the node is out
 		return fmt.Errorf("%w\ngen: stopped in %s", err, place)
 	}
 	if cmd.Common.DryRun {
 		return nil
 	}
-	if outcome.Fate == remove.Revoked {
+	if outcome.Fate == remove.NameRevoked {
 		cmd.cluster.listRevoked(r, append(revoked, layout.MachineDir(false, request.Node)), nil)
 	}
 	cmd.ui.successf("%s is removed from %s%s", request.Node, place, cmd.nextStepsAfterRemoval(r, outcome.Fate, request.Off))
@@ -113,14 +113,14 @@ func (cmd *removeCommand) removeNode(ctx context.Context, request remove.Removal
 }
 
 // nextStepsAfterRemoval says what is left to do.
-func (cmd *removeCommand) nextStepsAfterRemoval(r *operate.Cluster, fate remove.Fate, isOff bool) string {
+func (cmd *removeCommand) nextStepsAfterRemoval(r *operate.Cluster, fate remove.NameState, isOff bool) string {
 	blank := "boot a blank machine with a new boot config from " + cmd.hints.command("render")
 	switch {
-	case fate == remove.Freed && r.IsLocal():
+	case fate == remove.NameFreed && r.IsLocal():
 		return ""
-	case fate == remove.Freed:
+	case fate == remove.NameFreed:
 		return ". Wipe it, or in a cloud terminate its instance: until then that costs money, and its scaling group may not replace it"
-	case fate == remove.Revoked:
+	case fate == remove.NameRevoked:
 		return ". Wipe it. " + cmd.hints.command("apply") + " tells the other machines"
 	case r.IsLocal():
 		return ". You can replace it with a virtual machine that has a new disk"

@@ -93,7 +93,7 @@ func (cmd *restoreCommand) restoreFrom(ctx context.Context, r, owner *operate.Cl
 		return err
 	}
 	waiting := cmd.cluster.waitOptions()
-	with := operate.Restoring{Waiting: waiting, Backup: b, Begun: begun, Write: cmd.writer.writeRestore,
+	with := operate.RestoreOptions{WaitOptions: waiting, Backup: b, Begun: begun, Write: cmd.writer.writeRestore,
 		Boot: cmd.printMachinesToBoot, Say: func(line string) { waiting.Watch.PrintLine(cmd.ui.stderr, "gen: "+line) }}
 	if owner != r {
 		with.RevokeOld = func(ctx context.Context) error { return cmd.revokeOldCredentials(ctx, r, owner) }
@@ -103,7 +103,7 @@ func (cmd *restoreCommand) restoreFrom(ctx context.Context, r, owner *operate.Cl
 		return failure
 	}
 	if !b.ReplacesCAs() { // with new CAs every worker is cut off, and left already covers that
-		for _, line := range r.NotWorking(ctx) {
+		for _, line := range r.ProblemsAfterRestore(ctx) {
 			left = append(left, "check "+line)
 		}
 	}
@@ -148,7 +148,7 @@ func (cmd *restoreCommand) connectToRestore(file, signer string) (*operate.Clust
 	}
 	r, err := cmd.cluster.connectTo(result, nil)
 	if err == nil {
-		cmd.files.target.doneMessage = "done in " + r.Place()
+		cmd.files.target.doneMessage = "done in " + r.DescribeLocation()
 	}
 	return r, err
 }

@@ -27,7 +27,7 @@ func (cmd *restoreCommand) restoreReencryptedCopy(ctx context.Context, r, owner 
 		return err
 	}
 	cmd.ui.info("preparing a copy of the backup for the new control planes")
-	copied, err := r.Reissue(owner, b, out+"-restore", newCAs)
+	copied, err := r.ReissueBackup(owner, b, out+"-restore", newCAs)
 	if err != nil {
 		return err
 	}
@@ -42,8 +42,8 @@ func (cmd *restoreCommand) restoreReencryptedCopy(ctx context.Context, r, owner 
 // revokeOldCredentials repeats the revocation of a rotation in a cluster that was restored from a backup of old.
 func (cmd *restoreCommand) revokeOldCredentials(ctx context.Context, r, old *operate.Cluster) error {
 	const patience = 15 * time.Second // the control planes are Ready
-	user := session.NewUser()
-	login := func(ctx context.Context) (kubeapi.Access, error) {
+	user := session.NewUserName()
+	login := func(ctx context.Context) (kubeapi.ClientConfig, error) {
 		return r.Login(ctx, user, time.Minute, func(error) {})
 	}
 	api, err := kubeapi.New(ctx, login, patience, time.Second)
@@ -51,7 +51,7 @@ func (cmd *restoreCommand) revokeOldCredentials(ctx context.Context, r, old *ope
 		return err
 	}
 	restored := apply.Restored{API: api, User: user, Fingerprint: r.Bundle().Fingerprint(), CA: r.CA(), OldCA: old.CA(),
-		OldSalt: old.Salt(), Say: func(format string, args ...any) { cmd.ui.infof(format, args...) }}
+		OldSalt: old.DigestSalt(), Say: func(format string, args ...any) { cmd.ui.infof(format, args...) }}
 	failure := restored.FinishRotation(ctx)
 	if err := r.RevokeAccess(context.WithoutCancel(ctx), user); err != nil {
 		cmd.ui.infof("warning: the next gen apply deletes this run's ClusterRoleBinding: %v", err)

@@ -77,15 +77,15 @@ func (cmd *applyCommand) rotate(ctx context.Context, both operate.Rotation) erro
 		return err
 	}
 	config.Common.Findings = both.Findings
-	config.Common.Login = func(ctx context.Context) (kubeapi.Access, error) { return cmd.loginForRotation(ctx, both) }
+	config.Common.Login = func(ctx context.Context) (kubeapi.ClientConfig, error) { return cmd.loginForRotation(ctx, both) }
 	rotation := apply.Rotation{Verifier: both}
 	if both.Old != nil {
-		rotation.OldSalt = both.Old.Salt()
+		rotation.OldSalt = both.Old.DigestSalt()
 		rotation.OldIsEarlier = both.Old.Bundle().Created().Before(both.New.Bundle().Created())
 		rotation.OldCA = both.Old.CA()
 	}
 	plan, err := apply.Rotate(ctx, config, rotation)
-	if errors.Is(err, session.ErrNoAPI) && both.New.RevokeAccess(ctx, cmd.Common.User) != nil && both.Old != nil {
+	if errors.Is(err, session.ErrAPIUnreachable) && both.New.RevokeAccess(ctx, cmd.Common.User) != nil && both.Old != nil {
 		return cmd.revokeAccessIfAPIDown(ctx, both.Old, config, err)
 	}
 	if plan == nil {
@@ -108,7 +108,7 @@ func (cmd *applyCommand) rotate(ctx context.Context, both operate.Rotation) erro
 }
 
 // loginForRotation prefers the new secrets even to -kubeconfig, because the rotation revokes the files of gen kubeconfig.
-func (cmd *applyCommand) loginForRotation(ctx context.Context, both operate.Rotation) (kubeapi.Access, error) {
+func (cmd *applyCommand) loginForRotation(ctx context.Context, both operate.Rotation) (kubeapi.ClientConfig, error) {
 	access, errNew := cmd.login(ctx, both.New, "")
 	if cmd.kubeconfig != "" {
 		given, err := cmd.login(ctx, both.New, cmd.kubeconfig)

@@ -84,7 +84,7 @@ func TestRotationIsVerified(t *testing.T) {
 	for _, command := range []string{"kubeconfig", "status", "backup file", "revoke cp1", "reopen cp1"} {
 		d.gen(3, "other secrets than old.*retired, so get the current", append(strings.Fields(command), "-secrets", "old")...)
 	}
-	if !hmac.Equal(hmac.New(sha256.New, old.Salt()).Sum(nil), hmac.New(sha256.New, old.BackupKey().Reveal()).Sum(nil)) {
+	if !hmac.Equal(hmac.New(sha256.New, old.DigestSalt()).Sum(nil), hmac.New(sha256.New, old.BackupKey().Reveal()).Sum(nil)) {
 		t.Error("the salt does not give the digests of earlier releases")
 	}
 }

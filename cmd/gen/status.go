@@ -83,9 +83,9 @@ func (cmd *statusCommand) run(c *cobra.Command, _ []string) error {
 }
 
 func (cmd *statusCommand) showStatus(ctx context.Context, r *operate.Cluster) error {
-	view := r.Checked(ctx, r.Look)
+	view := r.ReadStatusWithChecks(ctx, r.Look)
 	if errors.As(view.Failure, new(*net.OpError)) && len(view.ControlPlanes)+len(view.OutdatedRendezvous) == 0 && !r.IsLocal() {
-		view.Failure = operate.Unreachable(view.Failure)
+		view.Failure = operate.NewUnreachableError(view.Failure)
 	}
 	if view.Failure != nil && cmd.ui.format == "json" {
 		return view.Failure
@@ -109,7 +109,7 @@ func (cmd *statusCommand) showStatus(ctx context.Context, r *operate.Cluster) er
 }
 
 func (cmd *statusCommand) checkStatus(ctx context.Context, r *operate.Cluster, withPods bool) error {
-	view := r.Checked(ctx, r.Survey)
+	view := r.ReadStatusWithChecks(ctx, r.ReadStatusInParallel)
 	if view.Failure != nil && len(view.ControlPlanes)+len(view.OutdatedRendezvous) == 0 {
 		return fmt.Errorf("no control plane answers:\n%s", strings.TrimSpace(cmp.Or(view.FormatHealthTable(), view.Summary())))
 	}
@@ -152,8 +152,8 @@ func (cmd *statusCommand) printCheckResult(r *operate.Cluster, view status.Clust
 // loadExpectedState adds the marks of the Nodes to the view, and returns what the spec expects. It plans the spec only if a Node
 // names its boot config. The rest of the status is worth showing without either.
 func (cmd *statusCommand) loadExpectedState(ctx context.Context, r *operate.Cluster, view *status.ClusterView) status.ExpectedCluster {
-	expected := r.Expected()
-	err := r.AddMarks(ctx, view)
+	expected := r.ExpectedStatus()
+	err := r.AddNodeMetadata(ctx, view)
 	hasDigest := func(m rendezvous.NodeMarks) bool {
 		return m.BootConfig != "" && m.BootConfig != rendezvous.BootConfigApplied
 	}
@@ -195,7 +195,7 @@ func (cmd *statusCommand) waitUntilAllReady(ctx context.Context, r *operate.Clus
 		return err
 	}
 	if cmd.ui.format == "json" {
-		view = r.Checked(ctx, func(context.Context) status.ClusterView { return view })
+		view = r.ReadStatusWithChecks(ctx, func(context.Context) status.ClusterView { return view })
 		expected := cmd.loadExpectedState(ctx, r, &view)
 		return cmd.printStatusJSON(r, view, expected)
 	}
@@ -227,7 +227,7 @@ func (cmd *statusCommand) connectForStatus(startsPods bool) (*operate.Cluster, e
 		return nil, err
 	}
 	r, err := operate.ConnectReader(result.Cluster, reader, cmd.cluster.operateOptions())
-	if errors.Is(err, operate.ErrAddress) {
+	if errors.Is(err, operate.ErrInvalidAddress) {
 		return nil, wrongUsage("-via: %v", err)
 	}
 	return r, err

@@ -19,23 +19,23 @@ import (
 func (cmd *statusCommand) runTestPods(ctx context.Context, r *operate.Cluster) ([]health.Finding, error) {
 	ctx, stop := cancelOnSignal(ctx)
 	defer stop()
-	config := session.Config{User: session.NewUser(), Timeout: 2 * session.UsualTimeout, Pause: time.Second, Progress: io.Discard,
+	config := session.Config{User: session.NewUserName(), Timeout: 2 * session.DefaultTimeout, Pause: time.Second, Progress: io.Discard,
 		Hints: cmd.hints.format}
 	hasLoggedIn := false
-	config.Login = func(ctx context.Context) (kubeapi.Access, error) {
+	config.Login = func(ctx context.Context) (kubeapi.ClientConfig, error) {
 		access, err := r.Login(ctx, config.User, 0, func(error) {})
 		hasLoggedIn = hasLoggedIn || err == nil
 		return access, err
 	}
-	cmd.ui.info("starting test pods in " + r.Place())
+	cmd.ui.info("starting test pods in " + r.DescribeLocation())
 	findings, err := probe.Run(ctx, config, r.Cluster)
-	if !hasLoggedIn || errors.Is(err, session.ErrNoAPI) {
+	if !hasLoggedIn || errors.Is(err, session.ErrAPIUnreachable) {
 		_ = r.RevokeAccess(context.WithoutCancel(ctx), config.User) // there may be no rights, and the next gen apply removes any
 	}
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	if errors.Is(err, session.ErrNoAPI) {
+	if errors.Is(err, session.ErrAPIUnreachable) {
 		err = errors.New("this computer does not reach the API at " + strings.Join(r.APIAddresses(), " or ") + "; open its port")
 	}
 	if err != nil {

@@ -189,7 +189,7 @@ func (cmd *upCommand) buildUpConfig(config local.UpConfig, timeoutNamed bool) lo
 		cmd.ui.bar.clear()
 		cmd.writer.reportUploads(result, dir)
 	}
-	config.Waiting = func(emulated bool) operate.Waiting {
+	config.Waiting = func(emulated bool) operate.WaitOptions {
 		waiting := cmd.cluster.waitOptions()
 		waiting.Emulated = emulated
 		if emulated && !timeoutNamed {

@@ -138,7 +138,7 @@ func TestUpEndsWhenMachineGoesOff(t *testing.T) {
 	defer r.Close()
 	gen(0, `powered off w1`, "down", "w1")
 	s.cluster.timeout = time.Second
-	if _, err := r.WaitUsable(t.Context(), s.cluster.waitOptions(), "alice"); err == nil ||
+	if _, err := r.WaitForLocalCluster(t.Context(), s.cluster.waitOptions(), "alice"); err == nil ||
 		!strings.Contains(err.Error(), "w1 has gone off") {
 		t.Error(err)
 	}

@@ -20,11 +20,12 @@ import (
 	"muster/internal/spec"
 )
 
-// Kubeconfig makes a person an administrator, and returns an entry for kubectl that was tried from this computer. server
+// IssueKubeconfig makes a person an administrator, and returns an entry for kubectl that was tried from this computer. server
 // is HOST:PORT of the API. If it is empty, the first address that works is taken, and passedOver says why earlier ones did not.
-func (c *Cluster) Kubeconfig(ctx context.Context, user, server string) (entry kubeconfig.Entry, passedOver []string, err error) {
+func (c *Cluster) IssueKubeconfig(ctx context.Context, user, server string) (entry kubeconfig.Entry, skipped []string, err error) {
 	entry.Name = c.ContextName(user)
-	if err := c.first(c.planes, "sign your key", func(p plane) error { return sign(ctx, p, user, &entry) }); err != nil {
+	if err := c.tryControlPlanes(c.clients, "sign your key",
+		func(p controlPlaneClient) error { return issueClientCertificate(ctx, p, user, &entry) }); err != nil {
 		return entry, nil, err
 	}
 	addresses := []string{server}
@@ -32,21 +33,21 @@ func (c *Cluster) Kubeconfig(ctx context.Context, user, server string) (entry ku
 		addresses = c.APIAddresses()
 	}
 	try := func(address string) (err error) {
-		entry.Server, err = kubeconfig.Reach(ctx, address, entry.CA)
+		entry.Server, err = kubeconfig.ProbeServer(ctx, address, entry.CA)
 		if err != nil {
 			return err
 		}
-		return entry.Try(ctx)
+		return entry.CheckAccess(ctx)
 	}
 	for _, address := range addresses {
 		err := try(address)
 		if err == nil {
-			return entry, passedOver, nil
+			return entry, skipped, nil
 		}
-		passedOver = append(passedOver, fmt.Sprintf("%s: %v", address, err))
+		skipped = append(skipped, fmt.Sprintf("%s: %v", address, err))
 	}
 	return entry, nil, fmt.Errorf("kubectl would not work from this computer, so no file is written:\n  %s\nOpen the port of the API "+
-		"for this computer, or name an address that it reaches with -server HOST:PORT", strings.Join(passedOver, "\n  "))
+		"for this computer, or name an address that it reaches with -server HOST:PORT", strings.Join(skipped, "\n  "))
 }
 
 // ContextName returns the name of a person's entry in a kubeconfig.
@@ -56,14 +57,14 @@ func (c *Cluster) ContextName(user string) string {
 
 // RevokeAccess deletes a person's ClusterRoleBinding.
 func (c *Cluster) RevokeAccess(ctx context.Context, user string) error {
-	return c.first(c.planes, "end the rights", func(p plane) error {
+	return c.tryControlPlanes(c.clients, "end the rights", func(p controlPlaneClient) error {
 		_, err := p.Access(ctx, rendezvous.AccessRequest{User: user, Revoke: true})
 		return err
 	})
 }
 
-// sign makes a key, and lets a control plane sign it. The key stays on this computer.
-func sign(ctx context.Context, p plane, name string, entry *kubeconfig.Entry) error {
+// issueClientCertificate makes a key, and lets a control plane sign it. The key stays on this computer.
+func issueClientCertificate(ctx context.Context, p controlPlaneClient, name string, entry *kubeconfig.Entry) error {
 	granted, err := p.Access(ctx, rendezvous.AccessRequest{User: name})
 	if err != nil {
 		return err
@@ -97,7 +98,7 @@ func (c *Cluster) APIAddresses() (all []string) {
 	if host, _, _ := net.SplitHostPort(k.ControlPlaneEndpoint.V); host != spec.OwnEndpointHost(k.ClusterName.V) {
 		all = append(all, k.ControlPlaneEndpoint.V)
 	}
-	for _, p := range c.planes {
+	for _, p := range c.clients {
 		for _, t := range c.Targets() {
 			address := net.JoinHostPort(p.host, strconv.Itoa(t.Kubernetes.APIServer.BindPort.V))
 			if t.IsControlPlane() && (p.node == nil || p.node.Name.V == t.Name.V) && !slices.Contains(all, address) {

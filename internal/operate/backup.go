@@ -41,7 +41,8 @@ type Backup struct {
 
 // String says what the backup is, and in further lines what tells it and its cluster from others.
 func (b Backup) String() string {
-	first := fmt.Sprintf("a backup of %s with Kubernetes %s, made by %s at %s (%s)", b.Cluster, b.Kubernetes, b.Node, moment(b.Time),
+	first := fmt.Sprintf("a backup of %s with Kubernetes %s, made by %s at %s (%s)", b.Cluster, b.Kubernetes, b.Node,
+		formatLocalTime(b.Time),
 		status.FormatSize(b.size))
 	if doubt := b.SuspectReason(); doubt != "" {
 		first += ". Its " + doubt
@@ -53,33 +54,34 @@ func (b Backup) String() string {
 	if len(b.Alarms) > 0 {
 		etcd += ", alarm " + strings.Join(b.Alarms, " ")
 	}
-	lines := []string{first, "  cluster:  " + b.origin(), "  etcd:     " + etcd, "  revoked:  " + b.revoked(), "  SHA-256:  " + b.sha256}
+	lines := []string{first, "  cluster:  " + b.describeOrigin(), "  etcd:     " + etcd, "  revoked:  " + b.describeRevoked(),
+		"  SHA-256:  " + b.sha256}
 	for i, line := range lines {
 		lines[i] = terminal.Masked(line)
 	}
 	return strings.Join(lines, "\n")
 }
 
-func moment(t time.Time) string { return t.Local().Format(time.DateTime + " MST") }
+func formatLocalTime(t time.Time) string { return t.Local().Format(time.DateTime + " MST") }
 
-// origin tells two clusters apart that were made from one spec. The spec may bring the CA, but kubeadm init always
+// describeOrigin tells two clusters apart that were made from one spec. The spec may bring the CA, but kubeadm init always
 // makes the key of service accounts.
-func (b Backup) origin() string {
+func (b Backup) describeOrigin() string {
 	ca := "no CA"
 	if block, _ := pem.Decode(b.PKI["ca.crt"].Reveal()); block != nil {
 		if certificate, err := x509.ParseCertificate(block.Bytes); err == nil {
-			ca = fmt.Sprintf("CA %.8x of %s", sha256.Sum256(block.Bytes), moment(certificate.NotBefore))
+			ca = fmt.Sprintf("CA %.8x of %s", sha256.Sum256(block.Bytes), formatLocalTime(certificate.NotBefore))
 		}
 	}
 	return fmt.Sprintf("%s, service account key %.8x", ca, sha256.Sum256(b.PKI["sa.pub"].Reveal()))
 }
 
-func (b Backup) sameCluster(other Backup) bool {
+func (b Backup) isSameCluster(other Backup) bool {
 	return slices.Equal(b.PKI["sa.pub"].Reveal(), other.PKI["sa.pub"].Reveal())
 }
 
-// restoreStep is less than a restore adds to the revision, and more than a cluster writes between two backups.
-const restoreStep = 500_000_000
+// restoreRevisionGap is less than a restore adds to the revision, and more than a cluster writes between two backups.
+const restoreRevisionGap = 500_000_000
 
 // precedesRestoreOf reports whether the cluster of a later backup was restored since this one. Their revisions then say
 // nothing about which has the later data. Earlier releases do not write etcd's cluster ID, so the step counts too.
@@ -87,13 +89,13 @@ func (b Backup) precedesRestoreOf(later Backup) bool {
 	if b.EtcdCluster != "" && later.EtcdCluster != "" && b.EtcdCluster != later.EtcdCluster {
 		return true
 	}
-	return later.Revision-b.Revision > restoreStep
+	return later.Revision-b.Revision > restoreRevisionGap
 }
 
-// Suspect reports whether the backup is whole, but may have wrong data.
-func (b Backup) Suspect() bool { return b.IsCorrupt() || b.ZeroedPages > 0 }
+// IsSuspect reports whether the backup is whole, but may have wrong data.
+func (b Backup) IsSuspect() bool { return b.IsCorrupt() || b.ZeroedPages > 0 }
 
-func (b Backup) revoked() string {
+func (b Backup) describeRevoked() string {
 	if b.Revoked == nil {
 		return "not recorded"
 	}
@@ -110,16 +112,16 @@ func (b Backup) revoked() string {
 	return problem.Names(names)
 }
 
-func (b Backup) reader() io.Reader { return io.NewSectionReader(b.file, 0, b.size) }
+func (b Backup) newReader() io.Reader { return io.NewSectionReader(b.file, 0, b.size) }
 
 // Close closes the file of a backup that OpenBackup has returned.
 func (b Backup) Close() error { return b.file.Close() }
 
-// clocksDiffer is how far two clocks may be apart without a warning.
-const clocksDiffer = 10 * time.Minute
+// maxClockSkew is how far two clocks may be apart without a warning.
+const maxClockSkew = 10 * time.Minute
 
-// checkBackup reads a whole backup. Nothing of it is written anywhere.
-func (c *Cluster) checkBackup(file *os.File) (b Backup, err error) {
+// verifyBackup reads a whole backup. Nothing of it is written anywhere.
+func (c *Cluster) verifyBackup(file *os.File) (b Backup, err error) {
 	identity, err := backup.ParseIdentity(c.BackupKey())
 	if err != nil {
 		return b, err
@@ -135,9 +137,9 @@ func (c *Cluster) checkBackup(file *os.File) (b Backup, err error) {
 	b.file = file
 	b.size = info.Size()
 	sum := sha256.New()
-	b.Contents, err = backup.Read(io.TeeReader(b.reader(), sum), identity, c.trust, io.Discard)
+	b.Contents, err = backup.Read(io.TeeReader(b.newReader(), sum), identity, c.trust, io.Discard)
 	b.sha256 = hex.EncodeToString(sum.Sum(nil))
-	if b.Time.Sub(c.options.Now()) > clocksDiffer {
+	if b.Time.Sub(c.options.Now()) > maxClockSkew {
 		b.Warnings = append(b.Warnings, "its time is in the future: the clock of "+b.Node+" or of this computer is wrong, or it is forged")
 	}
 	if b.ZeroedPages > 0 {
@@ -156,21 +158,21 @@ func (b Backup) CheckAlarms() error {
 		b.Path, b.SuspectReason())
 }
 
-// latestNextTo returns the path and the time of the cluster's latest backup in the folder of b. It is only for a
+// findLatestBackupInDir returns the path and the time of the cluster's latest backup in the folder of b. It is only for a
 // warning, so it passes over what it cannot read.
-func (c *Cluster) latestNextTo(b Backup) (path string, made time.Time) {
+func (c *Cluster) findLatestBackupInDir(b Backup) (path string, made time.Time) {
 	path, made = b.Path, b.Time
 	identity, err := backup.ParseIdentity(c.BackupKey())
 	if err != nil {
 		return path, made
 	}
-	folder := filepath.Dir(b.Path)
-	entries, _ := os.ReadDir(folder)
+	dir := filepath.Dir(b.Path)
+	entries, _ := os.ReadDir(dir)
 	for _, e := range entries {
 		if !e.Type().IsRegular() {
 			continue
 		}
-		file, err := os.Open(filepath.Join(folder, e.Name()))
+		file, err := os.Open(filepath.Join(dir, e.Name()))
 		if err != nil {
 			continue
 		}
@@ -190,9 +192,9 @@ func (c *Cluster) OpenBackup(path, signer string) (Backup, error) {
 	if err != nil {
 		return Backup{}, err
 	}
-	b, err := c.checkBackup(file)
+	b, err := c.verifyBackup(file)
 	switch {
-	case err == nil && (b.Node == signer || slices.Contains(c.planeNames(), b.Node)):
+	case err == nil && (b.Node == signer || slices.Contains(c.controlPlaneNames(), b.Node)):
 		return b, nil
 	case err == nil:
 		err = fmt.Errorf("its signer %s is not a control plane of the spec, and anyone with that machine's user-data can forge a backup "+

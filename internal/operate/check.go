@@ -16,8 +16,8 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-// wanted returns what a cluster of this spec needs in order to work.
-func (c *Cluster) wanted() health.CheckOptions {
+// healthRequirements returns what a cluster of this spec needs in order to work.
+func (c *Cluster) healthRequirements() health.CheckOptions {
 	k, cni := c.Spec.Kubernetes, c.Spec.CNI
 	cluster, _ := k.Patches.Get("ClusterConfiguration")
 	init, _ := k.Patches.Get("InitConfiguration")
@@ -44,14 +44,14 @@ func (c *Cluster) wanted() health.CheckOptions {
 	return w
 }
 
-// checkAll lets all control planes check the cluster at the same time.
-func (c *Cluster) checkAll(ctx context.Context, wanted health.CheckOptions) status.CheckResults {
+// runHealthChecks lets all control planes check the cluster at the same time.
+func (c *Cluster) runHealthChecks(ctx context.Context, wanted health.CheckOptions) status.CheckResults {
 	ctx, cancel := context.WithTimeout(ctx, health.CheckTimeout+3*time.Second)
 	defer cancel()
-	reports := make([]health.Report, len(c.planes))
-	failures := make([]error, len(c.planes))
+	reports := make([]health.Report, len(c.clients))
+	failures := make([]error, len(c.clients))
 	var asking sync.WaitGroup
-	for i, p := range c.planes {
+	for i, p := range c.clients {
 		asking.Go(func() {
 			defer panics.Catch()
 			reports[i], failures[i] = p.Check(ctx, wanted)
@@ -59,11 +59,11 @@ func (c *Cluster) checkAll(ctx context.Context, wanted health.CheckOptions) stat
 	}
 	asking.Wait()
 	checks := status.CheckResults{Failures: map[string]error{}}
-	for i, p := range c.planes {
+	for i, p := range c.clients {
 		switch {
 		case failures[i] == nil:
 			reports[i].FillMissingCodes()
-			formatFoundCommands(&reports[i], c.options.Hints)
+			formatCommandsInFindings(&reports[i], c.options.Hints)
 			checks.Reports = append(checks.Reports, reports[i])
 		case rendezvous.IsUnknownCall(failures[i]):
 			checks.Older = append(checks.Older, p.String())
@@ -76,7 +76,7 @@ func (c *Cluster) checkAll(ctx context.Context, wanted health.CheckOptions) stat
 
 // Findings returns what package health finds now. It fails unless a control plane has read everything.
 func (c *Cluster) Findings(ctx context.Context) ([]health.Finding, error) {
-	checks := c.checkAll(ctx, c.wanted())
+	checks := c.runHealthChecks(ctx, c.healthRequirements())
 	findings := health.Merge(checks.Reports)
 	for _, f := range findings {
 		if f.About == health.AboutReadError {
@@ -88,7 +88,7 @@ func (c *Cluster) Findings(ctx context.Context) ([]health.Finding, error) {
 
 // Overview returns the first one that a control plane gives, or nil.
 func (c *Cluster) Overview(ctx context.Context) *health.Overview {
-	for _, r := range c.checkAll(ctx, health.CheckOptions{OnlyOverview: true}).Reports {
+	for _, r := range c.runHealthChecks(ctx, health.CheckOptions{OnlyOverview: true}).Reports {
 		if r.Overview != nil {
 			return r.Overview
 		}
@@ -96,15 +96,15 @@ func (c *Cluster) Overview(ctx context.Context) *health.Overview {
 	return nil
 }
 
-// NotWorking gives a restored cluster a minute to settle, and returns a line for each problem that is left. It does not
+// ProblemsAfterRestore gives a restored cluster a minute to settle, and returns a line for each problem that is left. It does not
 // wait for dead nodes, which may have been lost too.
-func (c *Cluster) NotWorking(ctx context.Context) []string {
+func (c *Cluster) ProblemsAfterRestore(ctx context.Context) []string {
 	mayPass := func(f health.Finding) bool {
 		return f.Level == health.Starting || (f.Level == health.Broken && f.About != health.AboutNode)
 	}
 	findings, err := c.Findings(ctx)
-	for end := time.Now().Add(30 * AskEvery); slices.ContainsFunc(findings, mayPass) && time.Now().Before(end); {
-		time.Sleep(AskEvery)
+	for end := time.Now().Add(30 * PollInterval); slices.ContainsFunc(findings, mayPass) && time.Now().Before(end); {
+		time.Sleep(PollInterval)
 		findings, err = c.Findings(ctx)
 	}
 	var problems []status.Problem

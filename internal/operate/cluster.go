@@ -32,7 +32,7 @@ type Options struct {
 	// Via are HOST or HOST:PORT of the control planes. If it is empty, the spec's addresses are used.
 	Via []string
 	// Local takes the place of Via and of the spec's addresses, unless it is nil.
-	Local Local
+	Local LocalVMs
 	// Self is what to type to run gen, and Hints formats its commands about this cluster.
 	Self  string
 	Hints hint.Formatter
@@ -50,30 +50,30 @@ type Cluster struct {
 	bundle    *secrets.Bundle
 	authority *secrets.Authority
 	trust     backup.TrustAnchor
-	// any asks one control plane after the other, and planes ask one each.
-	any    *client.Client
-	planes []plane
+	// failoverClient asks one control plane after the other, and planes ask one each.
+	failoverClient *client.Client
+	clients        []controlPlaneClient
 }
 
-// plane is the rendezvous at one address.
-type plane struct {
+// controlPlaneClient is the rendezvous at one address.
+type controlPlaneClient struct {
 	*client.Client
 	// host is its address without the port. node is nil for an address of -via, unless the spec has only one control plane.
 	host string
 	node *spec.Node
-	// proven has the name in the certificate of the control plane, once that has answered.
-	proven *atomic.Pointer[string]
+	// certificateName has the name in the certificate of the control plane, once that has answered.
+	certificateName *atomic.Pointer[string]
 }
 
-func (p plane) String() string {
+func (p controlPlaneClient) String() string {
 	if p.node != nil {
 		return p.node.Name.V
 	}
 	return p.host
 }
 
-// ErrAddress is a part of the error for a text that is not HOST or HOST:PORT.
-var ErrAddress = errors.New("use HOST or HOST:PORT")
+// ErrInvalidAddress is a part of the error for a text that is not HOST or HOST:PORT.
+var ErrInvalidAddress = errors.New("use HOST or HOST:PORT")
 
 // Connect makes the operator's credential from the secrets. It opens no connection yet. The caller has to close the Cluster.
 func Connect(cluster *spec.Cluster, bundle *secrets.Bundle, options Options) (_ *Cluster, err error) {
@@ -85,19 +85,19 @@ func Connect(cluster *spec.Cluster, bundle *secrets.Bundle, options Options) (_ 
 	if err != nil {
 		return nil, err
 	}
-	return c.withClients(c.authority.Certificate(), pair)
+	return c.initClients(c.authority.Certificate(), pair)
 }
 
 // ConnectReader is Connect with a read-only credential. The Cluster is only good for reading the status.
 func ConnectReader(cluster *spec.Cluster, reader *secrets.ReaderCredential, options Options) (*Cluster, error) {
 	c := &Cluster{Cluster: cluster, options: options}
-	return c.withClients(reader.CA, reader.Pair)
+	return c.initClients(reader.CA, reader.Pair)
 }
 
 // IsReadOnly reports whether the Cluster is one of ConnectReader.
 func (c *Cluster) IsReadOnly() bool { return c.bundle == nil }
 
-func (c *Cluster) withClients(ca []byte, pair credential.KeyPair) (*Cluster, error) {
+func (c *Cluster) initClients(ca []byte, pair credential.KeyPair) (*Cluster, error) {
 	cfg, err := c.clientConfig(ca, pair)
 	if err != nil {
 		return nil, err
@@ -120,12 +120,12 @@ func (c *Cluster) withClients(ca []byte, pair credential.KeyPair) (*Cluster, err
 	}
 	for i, address := range addresses {
 		one := cfg
-		p := plane{proven: &atomic.Pointer[string]{}}
+		p := controlPlaneClient{certificateName: &atomic.Pointer[string]{}}
 		one.Accept = func(name string) error {
-			p.proven.Store(&name)
+			p.certificateName.Store(&name)
 			return cfg.Accept(name)
 		}
-		if p.host, address, err = WithPort(address, c.Spec.Rendezvous.Port.V); err != nil {
+		if p.host, address, err = ParseHostPort(address, c.Spec.Rendezvous.Port.V); err != nil {
 			return nil, err
 		}
 		if len(options.Via) == 0 || len(nodes) == 1 {
@@ -136,21 +136,21 @@ func (c *Cluster) withClients(ca []byte, pair credential.KeyPair) (*Cluster, err
 		if p.Client, err = client.New(one); err != nil {
 			return nil, err
 		}
-		c.planes = append(c.planes, p)
+		c.clients = append(c.clients, p)
 	}
-	c.any, err = client.New(cfg)
+	c.failoverClient, err = client.New(cfg)
 	return c, err
 }
 
-// WithPort reads HOST or HOST:PORT, and returns the host alone and with its port.
-func WithPort(address string, usual int) (host, whole string, err error) {
+// ParseHostPort reads HOST or HOST:PORT, and returns the host alone and with its port.
+func ParseHostPort(address string, defaultPort int) (host, whole string, err error) {
 	address = strings.TrimSuffix(strings.TrimPrefix(address, "https://"), "/")
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
-		host, port = strings.Trim(address, "[]"), strconv.Itoa(usual)
+		host, port = strings.Trim(address, "[]"), strconv.Itoa(defaultPort)
 	}
 	if number, err := strconv.ParseUint(port, 10, 16); err != nil || number == 0 || host == "" || strings.ContainsAny(host, "/@ ") {
-		return "", "", fmt.Errorf("%q is no address: %w", address, ErrAddress)
+		return "", "", fmt.Errorf("%q is no address: %w", address, ErrInvalidAddress)
 	}
 	return host, net.JoinHostPort(host, port), nil
 }
@@ -161,7 +161,7 @@ func (c *Cluster) clientConfig(ca []byte, pair credential.KeyPair) (cfg client.C
 	cfg.FormatRefusal = c.options.Hints.Relayed
 	cfg.Cluster = c.Metadata.Name.V
 	cfg.Accept = func(name string) error {
-		if !slices.Contains(c.planeNames(), name) {
+		if !slices.Contains(c.controlPlaneNames(), name) {
 			return fmt.Errorf("the control plane %s, which answers, is not in the spec", name)
 		}
 		return nil
@@ -180,13 +180,13 @@ func (c *Cluster) clientConfig(ca []byte, pair credential.KeyPair) (cfg client.C
 // IsLocal reports whether the cluster is that of gen up.
 func (c *Cluster) IsLocal() bool { return c.options.Local != nil }
 
-// Place tells the real cluster from that of gen up, for people.
-func (c *Cluster) Place() string {
+// DescribeLocation tells the real cluster from that of gen up, for people.
+func (c *Cluster) DescribeLocation() string {
 	if c.IsLocal() {
 		return "the virtual machines of gen up for " + c.Metadata.Name.V + ", not in the real cluster"
 	}
 	var hosts []string
-	for _, p := range c.planes {
+	for _, p := range c.clients {
 		hosts = append(hosts, p.host)
 	}
 	return "the real cluster " + c.Metadata.Name.V + " at " + strings.Join(hosts, ", ")
@@ -194,8 +194,8 @@ func (c *Cluster) Place() string {
 
 // Close closes idle connections.
 func (c *Cluster) Close() {
-	c.any.Close()
-	for _, p := range c.planes {
+	c.failoverClient.Close()
+	for _, p := range c.clients {
 		p.Close()
 	}
 }
@@ -207,39 +207,39 @@ func (c *Cluster) nodeNames() (names []string) {
 	return names
 }
 
-func (c *Cluster) planeNames() (names []string) {
+func (c *Cluster) controlPlaneNames() (names []string) {
 	for _, n := range c.ControlPlanes() {
 		names = append(names, n.Name.V)
 	}
 	return names
 }
 
-// answer is what one control plane said about its health.
-type answer struct {
-	plane
+// healthResponse is what one control plane said about its health.
+type healthResponse struct {
+	controlPlaneClient
 	health rendezvous.Health
 	err    error
 }
 
-// askAll asks all control planes at the same time.
-func (c *Cluster) askAll(ctx context.Context) []answer {
-	answers := make([]answer, len(c.planes))
+// queryAllHealth asks all control planes at the same time.
+func (c *Cluster) queryAllHealth(ctx context.Context) []healthResponse {
+	answers := make([]healthResponse, len(c.clients))
 	var asking sync.WaitGroup
-	for i, p := range c.planes {
+	for i, p := range c.clients {
 		asking.Go(func() {
 			defer panics.Catch()
 			health, err := p.Health(ctx)
-			answers[i] = answer{p, health, c.withCredentialAdvice(p.String(), err)}
+			answers[i] = healthResponse{p, health, c.withCredentialAdvice(p.String(), err)}
 		})
 	}
 	asking.Wait()
 	return answers
 }
 
-// first calls one control plane after the other, until one does it or refuses it for all. what is in words.
-func (c *Cluster) first(planes []plane, what string, do func(plane) error) error {
+// tryControlPlanes calls one control plane after the other, until one does it or refuses it for all. what is in words.
+func (c *Cluster) tryControlPlanes(planes []controlPlaneClient, what string, do func(controlPlaneClient) error) error {
 	var failures []string
-	var earlier []plane
+	var earlier []controlPlaneClient
 	answered := false
 	for _, p := range planes {
 		err := c.withCredentialAdvice(p.String(), do(p))
@@ -257,23 +257,23 @@ func (c *Cluster) first(planes []plane, what string, do func(plane) error) error
 		}
 	}
 	if len(earlier) > 0 {
-		failures = append(failures, "  "+c.bringProgram(earlier[0]))
+		failures = append(failures, "  "+c.rendezvousUpdateHint(earlier[0]))
 	} else if c.options.Local != nil {
 		failures = append(failures, c.options.Hints.Command("status")+" shows how far the virtual machines are")
 	} else if !answered {
-		return Unreachable(errors.New(strings.TrimSpace(strings.Join(failures, "\n"))))
+		return NewUnreachableError(errors.New(strings.TrimSpace(strings.Join(failures, "\n"))))
 	}
 	return fmt.Errorf("no control plane can %s:\n%s", what, strings.Join(failures, "\n"))
 }
 
-// Unreachable is the error for a real cluster of which no control plane accepts a connection.
-func Unreachable(causes error) error {
+// NewUnreachableError is the error for a real cluster of which no control plane accepts a connection.
+func NewUnreachableError(causes error) error {
 	return fmt.Errorf("cannot connect to any control plane:\n  %w\n"+
 		"If this computer reaches the control planes at other addresses than those of the spec, name them with -via", causes)
 }
 
-// bringProgram says how a control plane of an earlier release gets the program of this gen.
-func (c *Cluster) bringProgram(p plane) string {
+// rendezvousUpdateHint says how a control plane of an earlier release gets the program of this gen.
+func (c *Cluster) rendezvousUpdateHint(p controlPlaneClient) string {
 	architecture, login := "amd64", "root"
 	for _, t := range c.Targets() {
 		if t.IsControlPlane() && (p.node == nil || t.Name.V == p.node.Name.V) {

@@ -15,8 +15,8 @@ import (
 	"muster/internal/operate/status"
 )
 
-// Local is the virtual machines of gen up. This computer reaches them at forwarded ports, and can see their consoles.
-type Local interface {
+// LocalVMs is the virtual machines of gen up. This computer reaches them at forwarded ports, and can see their consoles.
+type LocalVMs interface {
 	// API and Rendezvous return HOST:PORT. The latter is empty for a node that has no port.
 	API() string
 	Rendezvous(node string) string
@@ -28,14 +28,14 @@ type Local interface {
 	Paused(node string) error
 }
 
-// errSilent replaces the error of a forwarded port, which takes each connection and closes it if the guest does not.
-var errSilent = errors.New("no control plane answers yet")
+// errNoControlPlaneAnswers replaces the error of a forwarded port, which takes each connection and closes it if the guest does not.
+var errNoControlPlaneAnswers = errors.New("no control plane answers yet")
 
-// addLocal adds to a view what this computer knows better than the cluster.
-func (c *Cluster) addLocal(view *status.ClusterView, answers []answer) {
+// addLocalVMState adds to a view what this computer knows better than the cluster.
+func (c *Cluster) addLocalVMState(view *status.ClusterView, answers []healthResponse) {
 	local, closed := c.options.Local, 0
 	for _, a := range answers {
-		if isClosed(a.err) {
+		if isNoResponseError(a.err) {
 			closed++
 			view.Silent[a.String()] = "connection refused"
 			if local.Started(a.String()).IsZero() {
@@ -44,7 +44,7 @@ func (c *Cluster) addLocal(view *status.ClusterView, answers []answer) {
 		}
 	}
 	if view.Failure != nil && closed == len(answers) {
-		view.Failure = errSilent
+		view.Failure = errNoControlPlaneAnswers
 	}
 	for i, n := range view.Nodes {
 		switch {
@@ -61,10 +61,10 @@ func (c *Cluster) addLocal(view *status.ClusterView, answers []answer) {
 			view.Nodes[i].Step, view.Nodes[i].Since = "restarted", local.Started(n.Name)
 		}
 	}
-	c.addPaused(view)
+	c.addPausedVMs(view)
 }
 
-func (c *Cluster) addPaused(view *status.ClusterView) {
+func (c *Cluster) addPausedVMs(view *status.ClusterView) {
 	for _, name := range c.nodeNames() {
 		paused := c.options.Local.Paused(name)
 		if paused == nil {
@@ -87,19 +87,19 @@ func (c *Cluster) addPaused(view *status.ClusterView) {
 	}
 }
 
-// isClosed reports whether a call failed without an answer, and not for example at a certificate.
-func isClosed(err error) bool {
+// isNoResponseError reports whether a call failed without an answer, and not for example at a certificate.
+func isNoResponseError(err error) bool {
 	var network net.Error
 	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) ||
 		(errors.As(err, &network) && network.Timeout())
 }
 
-// WaitUsable waits until every virtual machine is Ready, and returns an entry for kubectl. For a minute after a
+// WaitForLocalCluster waits until every virtual machine is Ready, and returns an entry for kubectl. For a minute after a
 // restart Kubernetes still says what a node was before, so a node counts only if its kubelet has reported since its
 // start.
-func (c *Cluster) WaitUsable(ctx context.Context, w Waiting, user string) (entry kubeconfig.Entry, err error) {
+func (c *Cluster) WaitForLocalCluster(ctx context.Context, w WaitOptions, user string) (entry kubeconfig.Entry, err error) {
 	names, local := c.nodeNames(), c.options.Local
-	_, err = c.follow(ctx, w, names, func(machines []status.MachineProgress) error {
+	_, err = c.watchUntilReady(ctx, w, names, func(machines []status.MachineProgress) error {
 		if i := slices.IndexFunc(names, func(name string) bool { return local.Started(name).IsZero() }); i >= 0 {
 			return fmt.Errorf("%s has gone off: %s shows its last lines, and %s starts it again", names[i],
 				c.options.Hints.Command("console", names[i]), c.options.Hints.Command("up"))
@@ -116,7 +116,7 @@ func (c *Cluster) WaitUsable(ctx context.Context, w Waiting, user string) (entry
 		var reported map[string]time.Time
 		if entry.Server.Address == "" {
 			var signed kubeconfig.Entry
-			if signed, _, failure = c.Kubeconfig(ctx, user, ""); failure == nil {
+			if signed, _, failure = c.IssueKubeconfig(ctx, user, ""); failure == nil {
 				entry = signed
 			}
 		}
@@ -134,6 +134,6 @@ func (c *Cluster) WaitUsable(ctx context.Context, w Waiting, user string) (entry
 			}
 		}
 		return nil
-	}, func([]answer) error { return nil })
+	}, func([]healthResponse) error { return nil })
 	return entry, err
 }

@@ -22,36 +22,36 @@ func (b Backup) Digest() string { return b.sha256 }
 
 // BeginRestore does the first steps of Restore: it checks the spec against the backup, and calls Write. It opens no
 // connection, so it works before the virtual machines exist. Restore goes on from the mark that it returns.
-func (c *Cluster) BeginRestore(ctx context.Context, with Restoring) (backup.RestoreMarker, error) {
-	r, err := c.newRestoration(with)
+func (c *Cluster) BeginRestore(ctx context.Context, with RestoreOptions) (backup.RestoreMarker, error) {
+	r, err := c.newRestoreRun(with)
 	if err != nil {
 		return backup.RestoreMarker{}, err
 	}
-	_, err = r.Write(ctx, &r.mark, r.checkEncryption)
-	return r.mark, err
+	_, err = r.Write(ctx, &r.marker, r.checkEncryption)
+	return r.marker, err
 }
 
-// Adopt writes a copy of a backup of the cluster from, which only c can restore. The copy has the same objects. It has
+// AdoptBackup writes a copy of a backup of the cluster from, which only c can restore. The copy has the same objects. It has
 // new CAs and a new key for service accounts, so that nothing that c issues is valid in the other cluster. It has none
 // of that cluster's addresses, so that a restore calls none of them.
-func (c *Cluster) Adopt(from *Cluster, b Backup, path string) error {
+func (c *Cluster) AdoptBackup(from *Cluster, b Backup, path string) error {
 	b.Endpoint = ""
 	b.Addresses = nil
-	return c.writeWithNewCAs(from, b, path)
+	return c.writeBackupWithNewCAs(from, b, path)
 }
 
-// writeWithNewCAs is writeCopy with new CAs and a new key for service accounts.
-func (c *Cluster) writeWithNewCAs(from *Cluster, b Backup, path string) error {
+// writeBackupWithNewCAs is writeBackupCopy with new CAs and a new key for service accounts.
+func (c *Cluster) writeBackupWithNewCAs(from *Cluster, b Backup, path string) error {
 	b.NewCAs = true
 	var err error
 	if b.PKI, err = newPKI(c.options.Now()); err != nil {
 		return err
 	}
-	return c.writeCopy(from, b, path)
+	return c.writeBackupCopy(from, b, path)
 }
 
-// writeCopy encrypts and signs a backup of the cluster from with the secrets of c.
-func (c *Cluster) writeCopy(from *Cluster, b Backup, path string) error {
+// writeBackupCopy encrypts and signs a backup of the cluster from with the secrets of c.
+func (c *Cluster) writeBackupCopy(from *Cluster, b Backup, path string) error {
 	theirs, err := backup.ParseIdentity(from.BackupKey())
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (c *Cluster) writeCopy(from *Cluster, b Backup, path string) error {
 		return err
 	}
 	contents := b.Contents
-	contents.Node = c.planeNames()[0]
+	contents.Node = c.controlPlaneNames()[0]
 	pair, err := c.authority.ControlPlane(contents.Node, nil)
 	if err != nil {
 		return err
@@ -71,15 +71,15 @@ func (c *Cluster) writeCopy(from *Cluster, b Backup, path string) error {
 		return err
 	}
 	// The snapshot is read twice, because its size comes first, and no disk may have it unencrypted.
-	var size counter
-	if _, err := backup.Read(b.reader(), theirs, from.trust, &size); err != nil {
+	var size byteCounter
+	if _, err := backup.Read(b.newReader(), theirs, from.trust, &size); err != nil {
 		return err
 	}
 	snapshot, into := io.Pipe()
 	defer snapshot.Close()
 	go func() {
 		defer panics.Catch()
-		_, err := backup.Read(b.reader(), theirs, from.trust, into)
+		_, err := backup.Read(b.newReader(), theirs, from.trust, into)
 		into.CloseWithError(err)
 	}()
 	return durable.Write(path, func(file *os.File) error {
@@ -87,11 +87,11 @@ func (c *Cluster) writeCopy(from *Cluster, b Backup, path string) error {
 	})
 }
 
-// counter counts the bytes that are written to it.
-type counter int64
+// byteCounter counts the bytes that are written to it.
+type byteCounter int64
 
-func (c *counter) Write(data []byte) (int, error) {
-	*c += counter(len(data))
+func (c *byteCounter) Write(data []byte) (int, error) {
+	*c += byteCounter(len(data))
 	return len(data), nil
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 type machinesSince struct {
-	Local
+	LocalVMs
 	start time.Time
 }
 
@@ -30,7 +30,7 @@ func TestStepsOfAnEarlierBootAreNotShown(t *testing.T) {
 	} {
 		n.Name = "n1"
 		view := status.ClusterView{StatusReport: rendezvous.StatusReport{Nodes: []rendezvous.Node{n}}}
-		c.addLocal(&view, nil)
+		c.addLocalVMState(&view, nil)
 		if view.Nodes[0].Step != want {
 			t.Errorf("%+v is shown as %q, want %q", n, view.Nodes[0].Step, want)
 		}

@@ -14,23 +14,24 @@ import (
 
 // Login makes a user an administrator, with a key that stays in memory. While a rendezvous answers and the API does
 // not, as when the only API server restarts, it calls waiting and tries again, up to the limit.
-func (c *Cluster) Login(ctx context.Context, user string, limit time.Duration, waiting func(cause error)) (kubeapi.Access, error) {
+func (c *Cluster) Login(ctx context.Context, user string, limit time.Duration, waiting func(cause error)) (kubeapi.ClientConfig, error) {
 	var entry kubeconfig.Entry
 	for end := time.Now().Add(limit); ; {
-		err := c.first(c.planes, "sign your key", func(p plane) error { return sign(ctx, p, user, &entry) })
+		err := c.tryControlPlanes(c.clients, "sign your key",
+			func(p controlPlaneClient) error { return issueClientCertificate(ctx, p, user, &entry) })
 		if err == nil {
 			break
 		}
-		if time.Now().After(end) || !slices.ContainsFunc(c.askAll(ctx), func(a answer) bool { return a.health.InCluster }) {
-			return kubeapi.Access{}, err
+		if time.Now().After(end) || !slices.ContainsFunc(c.queryAllHealth(ctx), func(a healthResponse) bool { return a.health.InCluster }) {
+			return kubeapi.ClientConfig{}, err
 		}
 		waiting(err)
 		if err := kubeapi.Sleep(ctx, 3*time.Second); err != nil {
-			return kubeapi.Access{}, err
+			return kubeapi.ClientConfig{}, err
 		}
 	}
 	pair, err := entry.Credential.TLS()
-	access := kubeapi.Access{Servers: c.APIAddresses(), TLS: kubeapi.Trusting(entry.CA), UserAgent: c.UserAgent()}
+	access := kubeapi.ClientConfig{Servers: c.APIAddresses(), TLS: kubeapi.NewTLSConfig(entry.CA), UserAgent: c.UserAgent()}
 	access.TLS.Certificates = []tls.Certificate{pair}
 	return access, err
 }
@@ -38,8 +39,8 @@ func (c *Cluster) Login(ctx context.Context, user string, limit time.Duration, w
 // Bundle returns the secrets that this cluster was made from. Those of gen up are not the spec's.
 func (c *Cluster) Bundle() *secrets.Bundle { return c.bundle }
 
-// Enrolled is what gen apply needs of the rendezvous' store.
-type Enrolled struct {
+// Enrollment is what gen apply needs of the rendezvous' store.
+type Enrollment struct {
 	// Pools has the pool of each machine that has joined with a pool's boot config.
 	Pools map[string]string
 	// Revoked are the names with which no machine can join.
@@ -48,10 +49,10 @@ type Enrolled struct {
 	Unadmitted []string
 }
 
-// Enrolled reads the store.
-func (c *Cluster) Enrolled(ctx context.Context) (Enrolled, error) {
-	report, err := c.any.Status(ctx)
-	enrolled := Enrolled{Pools: map[string]string{}}
+// ReadEnrollment reads the store.
+func (c *Cluster) ReadEnrollment(ctx context.Context) (Enrollment, error) {
+	report, err := c.failoverClient.Status(ctx)
+	enrolled := Enrollment{Pools: map[string]string{}}
 	for _, n := range report.Nodes {
 		if n.Pool != "" {
 			enrolled.Pools[n.Name] = n.Pool
@@ -60,8 +61,8 @@ func (c *Cluster) Enrolled(ctx context.Context) (Enrolled, error) {
 			enrolled.Revoked = append(enrolled.Revoked, n.Name)
 		}
 	}
-	for _, name := range c.planeNames() {
-		if report.Admitted.Excludes(name) && !slices.Contains(revokedIn(report), layout.MachineDir(false, name)) {
+	for _, name := range c.controlPlaneNames() {
+		if report.Admitted.Excludes(name) && !slices.Contains(listRevoked(report), layout.MachineDir(false, name)) {
 			enrolled.Unadmitted = append(enrolled.Unadmitted, name)
 		}
 	}
@@ -70,5 +71,5 @@ func (c *Cluster) Enrolled(ctx context.Context) (Enrolled, error) {
 
 // Admit lets a control plane join a cluster that was restored without it.
 func (c *Cluster) Admit(ctx context.Context, name string) error {
-	return c.any.Reopen(ctx, name, false)
+	return c.failoverClient.Reopen(ctx, name, false)
 }

@@ -8,15 +8,15 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// ReopenWhenSilent is Reopen without force. It gives Kubernetes the time that it needs to notice that a machine is off,
+// ReopenWhenNotReady is Reopen without force. It gives Kubernetes the time that it needs to notice that a machine is off,
 // which is 50 seconds at most by default. It calls waits before it waits.
-func (c *Cluster) ReopenWhenSilent(ctx context.Context, argument string, waits func(limit time.Duration)) (Subject, error) {
-	meant, _, err := c.find(ctx, argument)
+func (c *Cluster) ReopenWhenNotReady(ctx context.Context, argument string, waits func(limit time.Duration)) (NodeOrPool, error) {
+	meant, _, err := c.lookUpNodeOrPool(ctx, argument)
 	if err != nil {
 		return meant, err
 	}
 	isReady := func(h rendezvous.Health) bool { return !meant.Pool && h.Ready[meant.Name] }
-	limit := 35 * AskEvery
+	limit := 35 * PollInterval
 	end := time.Now().Add(limit)
 	for tries := 0; ; tries++ {
 		isLate := time.Now().After(end)
@@ -32,7 +32,7 @@ func (c *Cluster) ReopenWhenSilent(ctx context.Context, argument string, waits f
 		select {
 		case <-ctx.Done():
 			return meant, ctx.Err()
-		case <-time.After(AskEvery):
+		case <-time.After(PollInterval):
 		}
 	}
 }

@@ -8,16 +8,16 @@ import (
 	"os"
 )
 
-// Reissue returns a copy of a backup that c can restore, although from may have other secrets. With newCAs the copy has
+// ReissueBackup returns a copy of a backup that c can restore, although from may have other secrets. With newCAs the copy has
 // new Kubernetes CAs. Its path begins with prefix. Every copy has other bytes, and control planes wait for exactly one,
 // so an existing copy is reused. The caller closes it, and removes it after the restore.
-func (c *Cluster) Reissue(from *Cluster, b Backup, prefix string, newCAs bool) (Backup, error) {
-	write := c.writeCopy
+func (c *Cluster) ReissueBackup(from *Cluster, b Backup, prefix string, newCAs bool) (Backup, error) {
+	write := c.writeBackupCopy
 	if newCAs {
-		write = c.writeWithNewCAs
+		write = c.writeBackupWithNewCAs
 		prefix += "-new-cas"
 	}
-	id := sha256.Sum256(fmt.Appendln(nil, b.sha256, c.bundle.Fingerprint(), c.planeNames()[0]))
+	id := sha256.Sum256(fmt.Appendln(nil, b.sha256, c.bundle.Fingerprint(), c.controlPlaneNames()[0]))
 	path := fmt.Sprintf("%s-%.4x.tar.gz.age", prefix, id)
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		if err := write(from, b, path); err != nil {
@@ -35,8 +35,8 @@ type backupSource struct {
 	owner *Cluster
 }
 
-// original returns the backup that the user has named.
-func (r *restoration) original() backupSource {
+// originalBackup returns the backup that the user has named.
+func (r *restoreRun) originalBackup() backupSource {
 	if r.Backup.source != nil {
 		return *r.Backup.source
 	}
@@ -48,8 +48,8 @@ func (r *restoration) original() backupSource {
 // ReplacesCAs reports whether the backup is a copy that has new Kubernetes CAs.
 func (b Backup) ReplacesCAs() bool { return b.source != nil && b.NewCAs }
 
-// afterNewCAs lists what the user has to do after a restore with new CAs.
-func (r *restoration) afterNewCAs() []string {
+// nextStepsWithNewCAs lists what the user has to do after a restore with new CAs.
+func (r *restoreRun) nextStepsWithNewCAs() []string {
 	return []string{
 		"no old worker can reconnect. Shut each one down, run this, and boot it with a blank OS disk: " +
 			r.options.Hints.Command("reopen", "-force", "NAME"),
@@ -59,9 +59,9 @@ func (r *restoration) afterNewCAs() []string {
 	}
 }
 
-// keyCommand returns the command that prints the key of the original backup.
-func (r *restoration) keyCommand() string {
-	if owner := r.original().owner; owner != r.Cluster {
+// backupKeyCommand returns the command that prints the key of the original backup.
+func (r *restoreRun) backupKeyCommand() string {
+	if owner := r.originalBackup().owner; owner != r.Cluster {
 		return r.options.Hints.Command("backup", "-key", "-old-secrets", owner.options.Secrets)
 	}
 	return r.options.Hints.Command("backup", "-key")

@@ -12,9 +12,9 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// Removal returns the rendezvous' part in the removal of a node. revoked has the folders of all that are revoked so far.
-func (c *Cluster) Removal(ctx context.Context, name string) (removal remove.Removal, revoked []string, err error) {
-	report, err := c.readStore(ctx)
+// PrepareRemoval returns the rendezvous' part in the removal of a node. revoked has the folders of all that are revoked so far.
+func (c *Cluster) PrepareRemoval(ctx context.Context, name string) (removal remove.Request, revoked []string, err error) {
+	report, err := c.readStoreStatus(ctx)
 	if errors.As(err, new(x509.UnknownAuthorityError)) {
 		return removal, nil, err
 	}
@@ -27,15 +27,15 @@ func (c *Cluster) Removal(ctx context.Context, name string) (removal remove.Remo
 		removal.Known = true
 		removal.IsControlPlane = record.Role == credential.ControlPlane
 		removal.Revoked = record.Revoked
-		removal.Pool, removal.PoolUnknown = poolOf(record)
+		removal.Pool, removal.PoolUnknown = poolFromRecord(record)
 	}
-	removal.Readmits = !slices.ContainsFunc(c.askAll(ctx), isTooOldToReadmit)
-	removal.Rendezvous = leavingNode{c, name, report.Nodes}
-	return removal, revokedIn(report), nil
+	removal.Readmits = !slices.ContainsFunc(c.queryAllHealth(ctx), isTooOldToReadmit)
+	removal.Rendezvous = removalRendezvous{c, name, report.Nodes}
+	return removal, listRevoked(report), nil
 }
 
-// poolOf also knows the pool of a name that was freed, so that a repeated removal does not revoke it.
-func poolOf(record rendezvous.Node) (pool string, unknown bool) {
+// poolFromRecord also knows the pool of a name that was freed, so that a repeated removal does not revoke it.
+func poolFromRecord(record rendezvous.Node) (pool string, unknown bool) {
 	switch {
 	case record.Machine != "" || record.Reopened == 0 || record.Role != credential.Worker:
 		return record.Pool, false
@@ -45,37 +45,37 @@ func poolOf(record rendezvous.Node) (pool string, unknown bool) {
 	return *record.FormerPool, false
 }
 
-// leavingNode is the rendezvous as gen remove needs it.
-type leavingNode struct {
+// removalRendezvous is the rendezvous as gen remove needs it.
+type removalRendezvous struct {
 	cluster *Cluster
 	name    string
 	records []rendezvous.Node
 }
 
-func (l leavingNode) CheckStore(ctx context.Context) error {
-	if !isMember(l.name, l.records) {
+func (l removalRendezvous) CheckStore(ctx context.Context) error {
+	if !isStoreMember(l.name, l.records) {
 		return nil
 	}
-	return quorumWithout(l.name, l.records, l.cluster.sightAll(ctx))
+	return checkQuorumWithout(l.name, l.records, l.cluster.probeAllStores(ctx))
 }
 
-func (l leavingNode) Revoke(ctx context.Context) error {
-	return mayPass(l.cluster.any.RevokeNode(ctx, l.name))
+func (l removalRendezvous) Revoke(ctx context.Context) error {
+	return wrapIfBusy(l.cluster.failoverClient.RevokeNode(ctx, l.name))
 }
 
-func (l leavingNode) Reopen(ctx context.Context) error {
-	err := l.cluster.any.Reopen(ctx, l.name, true)
+func (l removalRendezvous) Reopen(ctx context.Context) error {
+	err := l.cluster.failoverClient.Reopen(ctx, l.name, true)
 	if rendezvous.CodeOf(err) == rendezvous.CodeNotFound { // it was joined by hand, so its name is open
 		return nil
 	}
-	return mayPass(err)
+	return wrapIfBusy(err)
 }
 
-func isTooOldToReadmit(a answer) bool {
+func isTooOldToReadmit(a healthResponse) bool {
 	return rendezvous.IsUnknownCall(a.err) || (a.err == nil && !a.health.Readmits)
 }
 
-func mayPass(err error) error {
+func wrapIfBusy(err error) error {
 	var refusal *rendezvous.Error
 	if errors.As(err, &refusal) && refusal.Code == rendezvous.CodeUnavailable {
 		return fmt.Errorf("%w: %w", remove.ErrBusy, err)

@@ -15,7 +15,7 @@ func TestPoolOfANameThatWasFreed(t *testing.T) {
 		record.Role = credential.Worker
 		record.Close(time.Now())
 		record.Reopen(time.Now())
-		if pool, unknown := poolOf(record); pool != before.Pool || unknown != (before.Machine == "") {
+		if pool, unknown := poolFromRecord(record); pool != before.Pool || unknown != (before.Machine == "") {
 			t.Errorf("%+v: the pool is %q, unknown: %v", before, pool, unknown)
 		}
 	}

@@ -25,9 +25,9 @@ import (
 	"muster/internal/spec"
 )
 
-// Restoring is what a restore needs from its caller.
-type Restoring struct {
-	Waiting
+// RestoreOptions is what a restore needs from its caller.
+type RestoreOptions struct {
+	WaitOptions
 	Backup Backup
 	// Begun is the mark in the output folder. If it is that of this backup, the restore goes on.
 	Begun backup.RestoreMarker
@@ -41,34 +41,35 @@ type Restoring struct {
 	Say func(line string)
 }
 
-// restoration is one run of Restore.
-type restoration struct {
+// restoreRun is one run of Restore.
+type restoreRun struct {
 	*Cluster
-	Restoring
-	mark backup.RestoreMarker
-	// sent is true when a machine has the backup. From then on the cluster that answers is the restored one.
-	sent bool
-	said map[string]bool
+	RestoreOptions
+	marker backup.RestoreMarker
+	// backupSent is true when a machine has the backup. From then on the cluster that answers is the restored one.
+	backupSent bool
+	printed    map[string]bool
 }
 
 // Restore brings the cluster back on blank control planes, and returns what people have still to do. It refuses while the
 // old cluster answers. If it is interrupted, it can be called again. If only the revocation fails, it returns both
 // the list and the error.
-func (c *Cluster) Restore(ctx context.Context, with Restoring) (leftToDo []string, err error) {
-	r, err := c.newRestoration(with)
+func (c *Cluster) Restore(ctx context.Context, with RestoreOptions) (leftToDo []string, err error) {
+	r, err := c.newRestoreRun(with)
 	if err != nil {
 		return nil, err
 	}
-	if err := r.refuseRunning(ctx, c.askAll(ctx)); err != nil {
+	if err := r.checkOldClusterIsDown(ctx, c.queryAllHealth(ctx)); err != nil {
 		return nil, err
 	}
-	result, err := r.Write(ctx, &r.mark, r.checkEncryption)
+	result, err := r.Write(ctx, &r.marker, r.checkEncryption)
 	if err != nil {
 		return nil, err
 	}
-	r.warn(result)
+	r.warnBeforeBoot(result)
 	r.Boot(result)
-	view, err := c.follow(ctx, r.Waiting, c.planeNames(), nil, func(answers []answer) error { return r.send(ctx, answers) })
+	view, err := c.watchUntilReady(ctx, r.WaitOptions, c.controlPlaneNames(), nil,
+		func(answers []healthResponse) error { return r.sendBackup(ctx, answers) })
 	if err != nil {
 		return nil, fmt.Errorf("%w\nThe restore is not finished. Run the same command to resume it", err)
 	}
@@ -79,10 +80,10 @@ func (c *Cluster) Restore(ctx context.Context, with Restoring) (leftToDo []strin
 	if _, err := r.Write(ctx, nil, nil); err != nil {
 		return nil, errors.Join(err, failure)
 	}
-	return r.leftToDo(view), failure
+	return r.nextSteps(view), failure
 }
 
-func (r *restoration) revokeOldAccess(ctx context.Context) error {
+func (r *restoreRun) revokeOldAccess(ctx context.Context) error {
 	if r.RevokeOld == nil {
 		return nil
 	}
@@ -95,7 +96,7 @@ func (r *restoration) revokeOldAccess(ctx context.Context) error {
 		return nil
 	}
 	fix := "run this, with -server HOST:PORT if the API has another address:\n  " +
-		r.options.Hints.Command("apply", "-old-secrets", r.original().owner.options.Secrets)
+		r.options.Hints.Command("apply", "-old-secrets", r.originalBackup().owner.options.Secrets)
 	if version, _ := kube.Parse(r.Spec.Kubernetes.Version.V); !version.SupportsGenApply() { // the rules refuse other texts
 		fix = "run this on a control plane, and see kubeadm token list:\n  kubectl --kubeconfig /etc/kubernetes/admin.conf " +
 			"delete clusterrolebindings -l app.kubernetes.io/managed-by=muster"
@@ -103,21 +104,21 @@ func (r *restoration) revokeOldAccess(ctx context.Context) error {
 	return fmt.Errorf("the backup's kubeconfigs and join tokens may still work: %w\nTo revoke them, %s", err, fix)
 }
 
-// newRestoration checks the spec against the backup, and chooses the mark.
-func (c *Cluster) newRestoration(with Restoring) (*restoration, error) {
-	r := &restoration{Cluster: c, Restoring: with, said: map[string]bool{}}
+// newRestoreRun checks the spec against the backup, and chooses the mark.
+func (c *Cluster) newRestoreRun(with RestoreOptions) (*restoreRun, error) {
+	r := &restoreRun{Cluster: c, RestoreOptions: with, printed: map[string]bool{}}
 	if err := r.checkSpec(); err != nil {
 		return nil, err
 	}
-	r.mark = backup.RestoreMarker{SHA256: r.Backup.sha256, Size: r.Backup.size, Began: c.options.Now().Unix()}
-	if r.Begun.SHA256 == r.mark.SHA256 {
-		r.mark = r.Begun
+	r.marker = backup.RestoreMarker{SHA256: r.Backup.sha256, Size: r.Backup.size, Began: c.options.Now().Unix()}
+	if r.Begun.SHA256 == r.marker.SHA256 {
+		r.marker = r.Begun
 	}
-	r.mark.Encryption = backup.Encryption{Flag: r.Backup.Encryption.Flag} // the plan adds each machine's path
+	r.marker.Encryption = backup.Encryption{Flag: r.Backup.Encryption.Flag} // the plan adds each machine's path
 	return r, nil
 }
 
-func (r *restoration) checkSpec() error {
+func (r *restoreRun) checkSpec() error {
 	k := r.Spec.Kubernetes
 	is, _ := kube.Parse(k.Version.V) // the rules refuse other texts
 	if !strings.HasPrefix(r.Backup.Kubernetes, "v"+is.MinorNumber()+".") {
@@ -131,7 +132,7 @@ func (r *restoration) checkSpec() error {
 	if r.Backup.Revoked != nil {
 		revoked = append(revoked, r.Backup.Revoked.Nodes...)
 	}
-	for _, name := range r.planeNames() {
+	for _, name := range r.controlPlaneNames() {
 		if slices.Contains(revoked, name) {
 			return fmt.Errorf("the control plane %s was revoked, and would get the same credential again: remove it from the spec, or "+
 				"rename it", name)
@@ -140,13 +141,13 @@ func (r *restoration) checkSpec() error {
 	return nil
 }
 
-// warn says what people should know before the machines boot. The networks are no reason to refuse, because patches may
+// warnBeforeBoot says what people should know before the machines boot. The networks are no reason to refuse, because patches may
 // change them.
-func (r *restoration) warn(result *generate.Result) {
-	original := r.original()
-	if path, made := original.owner.latestNextTo(original.Backup); path != original.Path {
+func (r *restoreRun) warnBeforeBoot(result *generate.Result) {
+	original := r.originalBackup()
+	if path, made := original.owner.findLatestBackupInDir(original.Backup); path != original.Path {
 		r.Say(fmt.Sprintf("warning: %s is a later backup, of %s. If you meant that one, run this again with it before the machines boot",
-			terminal.Masked(path), moment(made)))
+			terminal.Masked(path), formatLocalTime(made)))
 	}
 	was, is := r.Backup.Networks, r.Spec.Kubernetes.Networking
 	for _, n := range [][3]string{
@@ -168,16 +169,17 @@ func (r *restoration) warn(result *generate.Result) {
 
 // checkEncryption refuses user-data whose API server could not read the Secrets of the backup. The control planes take the
 // file itself from the backup.
-func (r *restoration) checkEncryption(result *generate.Result) error {
+func (r *restoreRun) checkEncryption(result *generate.Result) error {
 	e := r.Backup.Encryption
 	// With -k, tar leaves a file of that name, which may be the user's only copy of another key.
-	extract := fmt.Sprintf("%s | age -d -i - %s | tar -xzk encryption.yaml", r.keyCommand(), shell.QuoteIfNeeded(r.original().Path))
+	extract := fmt.Sprintf("%s | age -d -i - %s | tar -xzk encryption.yaml", r.backupKeyCommand(),
+		shell.QuoteIfNeeded(r.originalBackup().Path))
 	for _, m := range result.Machines {
 		if e.Flag == "" || !m.Target.IsControlPlane() {
 			continue
 		}
 		var own backup.RestoreMarker
-		if err := json.Unmarshal(contentsOf(m, backup.RestoreMarkerPath), &own); err != nil {
+		if err := json.Unmarshal(machineFileContents(m, backup.RestoreMarkerPath), &own); err != nil {
 			return fmt.Errorf("the mark of %s: %w", m.Config.Name, err)
 		}
 		if own.Encryption.Path == "" {
@@ -185,62 +187,63 @@ func (r *restoration) checkEncryption(result *generate.Result) error {
 				"server: add it (see \"Secrets encrypted at rest\" in docs/recipes.md). To extract the file from the backup, run:\n  %s",
 				terminal.Masked(e.Flag), extract)
 		}
-		if given := contentsOf(m, own.Encryption.Path); given != nil && !bytes.Equal(given, r.Backup.EncryptionFile.Reveal()) {
-			r.sayOnce("the spec has another %s than the backup. The restored control planes use the backup's. Copy it into the spec "+
+		if given := machineFileContents(m, own.Encryption.Path); given != nil && !bytes.Equal(given, r.Backup.EncryptionFile.Reveal()) {
+			r.printOnce("the spec has another %s than the backup. The restored control planes use the backup's. Copy it into the spec "+
 				"before you add more control planes: %s", own.Encryption.Path, extract)
 		}
 	}
 	return nil
 }
 
-// contentsOf returns one of a machine's files, or nil.
-func contentsOf(m plan.Machine, path string) []byte {
+// machineFileContents returns one of a machine's files, or nil.
+func machineFileContents(m plan.Machine, path string) []byte {
 	if i := slices.IndexFunc(m.Config.Files, func(f node.File) bool { return f.Path == path }); i >= 0 {
 		return m.Config.Files[i].Contents
 	}
 	return nil
 }
 
-func (r *restoration) sayOnce(format string, args ...any) {
-	if line := fmt.Sprintf(format, args...); !r.said[line] {
-		r.said[line] = true
+func (r *restoreRun) printOnce(format string, args ...any) {
+	if line := fmt.Sprintf(format, args...); !r.printed[line] {
+		r.printed[line] = true
 		r.Say(line)
 	}
 }
 
-// ours reports whether a machine has booted with the user-data of this restore.
-func (r *restoration) ours(a answer) bool {
-	return a.err == nil && a.health.Restore.Began == r.mark.Began
+// belongsToRestore reports whether a machine has booted with the user-data of this restore.
+func (r *restoreRun) belongsToRestore(a healthResponse) bool {
+	return a.err == nil && a.health.Restore.Began == r.marker.Began
 }
 
-// foreign reports whether a control plane runs that does not belong to this restore.
-func (r *restoration) foreign(a answer) bool {
-	return (a.err == nil && !r.ours(a)) || rendezvous.IsUnknownCall(a.err)
+// isOutsideRestore reports whether a control plane runs that does not belong to this restore.
+func (r *restoreRun) isOutsideRestore(a healthResponse) bool {
+	return (a.err == nil && !r.belongsToRestore(a)) || rendezvous.IsUnknownCall(a.err)
 }
 
-const secondCluster = "A restore is for a cluster whose control planes are all lost, and a second cluster would conflict with the first. " +
+const secondClusterAdvice = "A restore is for a cluster whose control planes are all lost, and a second cluster would conflict with the first. " +
 	"To roll back to the backup, power off all control planes first. If only some are lost, see " +
 	`docs/lost-quorum.md`
 
-// refuseRunning returns an error if a cluster answers this computer before any machine has the backup.
-func (r *restoration) refuseRunning(ctx context.Context, answers []answer) error {
-	if r.sent = r.sent || slices.ContainsFunc(answers,
-		func(a answer) bool { return r.ours(a) && !a.health.Restore.WaitsForBackup }); r.sent {
+// checkOldClusterIsDown returns an error if a cluster answers this computer before any machine has the backup.
+func (r *restoreRun) checkOldClusterIsDown(ctx context.Context, answers []healthResponse) error {
+	if r.backupSent = r.backupSent || slices.ContainsFunc(answers,
+		func(a healthResponse) bool { return r.belongsToRestore(a) && !a.health.Restore.WaitsForBackup }); r.backupSent {
 		return nil
 	}
-	if i := slices.IndexFunc(answers, r.foreign); i >= 0 {
-		return fmt.Errorf("%s answers, and has not booted with the user-data of this restore. %s", answers[i].plane, secondCluster)
+	if i := slices.IndexFunc(answers, r.isOutsideRestore); i >= 0 {
+		return fmt.Errorf("%s answers, and has not booted with the user-data of this restore. %s", answers[i].controlPlaneClient,
+			secondClusterAdvice)
 	}
-	lost := r.lostCluster()
+	lost := r.oldClusterProbeRequest()
 	if found := client.FindAPIServer(ctx, append(r.APIAddresses(), lost.Addresses...), []byte(lost.CA)); found != "" {
-		return fmt.Errorf("the API of the cluster answers at %s. %s", found, secondCluster)
+		return fmt.Errorf("the API of the cluster answers at %s. %s", found, secondClusterAdvice)
 	}
 	return nil
 }
 
-// lostCluster says how the API of the backup's cluster is known, and where it was.
-func (r *restoration) lostCluster() rendezvous.ProbeRequest {
-	lost := rendezvous.ProbeRequest{CA: string(r.original().PKI["ca.crt"].Reveal())}
+// oldClusterProbeRequest says how the API of the backup's cluster is known, and where it was.
+func (r *restoreRun) oldClusterProbeRequest() rendezvous.ProbeRequest {
+	lost := rendezvous.ProbeRequest{CA: string(r.originalBackup().PKI["ca.crt"].Reveal())}
 	host, endpointPort, _ := net.SplitHostPort(r.Backup.Endpoint)
 	if port, err := strconv.Atoi(endpointPort); err == nil {
 		lost.Ports = append(lost.Ports, port)
@@ -261,56 +264,56 @@ func (r *restoration) lostCluster() rendezvous.ProbeRequest {
 	return lost
 }
 
-// refuseHeard returns an error if a machine that waits hears the lost cluster. Behind a forwarded port or a firewall this
+// checkOldClusterFromMachine returns an error if a machine that waits hears the lost cluster. Behind a forwarded port or a firewall this
 // computer cannot.
-func (r *restoration) refuseHeard(ctx context.Context, a answer) error {
-	if r.sent {
+func (r *restoreRun) checkOldClusterFromMachine(ctx context.Context, a healthResponse) error {
+	if r.backupSent {
 		return nil
 	}
-	probe, err := a.Probe(ctx, r.lostCluster())
+	probe, err := a.Probe(ctx, r.oldClusterProbeRequest())
 	switch {
 	case rendezvous.IsUnknownCall(err):
-		r.sayOnce("%s has the rendezvous of an earlier release, so only this computer has looked for the old cluster", a.health.Node)
+		r.printOnce("%s has the rendezvous of an earlier release, so only this computer has looked for the old cluster", a.health.Node)
 		return nil
 	case probe.Found != "":
-		return fmt.Errorf("the API of the cluster answers %s at %s. %s", a.health.Node, terminal.Masked(probe.Found), secondCluster)
+		return fmt.Errorf("the API of the cluster answers %s at %s. %s", a.health.Node, terminal.Masked(probe.Found), secondClusterAdvice)
 	}
 	return err
 }
 
-// send gives the backup to each machine that waits for it. Any of them can then restore it, and the others join.
-func (r *restoration) send(ctx context.Context, answers []answer) error {
+// sendBackup gives the backup to each machine that waits for it. Any of them can then restore it, and the others join.
+func (r *restoreRun) sendBackup(ctx context.Context, answers []healthResponse) error {
 	for _, a := range answers {
-		if r.foreign(a) {
-			r.sayOnce("the machine at %s has ordinary user-data or an old disk: power it off, and boot it with a blank disk and its new "+
+		if r.isOutsideRestore(a) {
+			r.printOnce("the machine at %s has ordinary user-data or an old disk: power it off, and boot it with a blank disk and its new "+
 				"user-data", a.host)
 		}
-		if !r.ours(a) || !a.health.Restore.WaitsForBackup {
+		if !r.belongsToRestore(a) || !a.health.Restore.WaitsForBackup {
 			continue
 		}
-		if err := r.refuseRunning(ctx, answers); err != nil {
+		if err := r.checkOldClusterIsDown(ctx, answers); err != nil {
 			return err
 		}
 		identity, err := backup.ParseIdentity(r.authority.BackupKey())
 		if err != nil {
 			return err
 		}
-		key, err := backup.ExtractFileKey(r.Backup.reader(), identity)
+		key, err := backup.ExtractFileKey(r.Backup.newReader(), identity)
 		if err != nil {
 			return err
 		}
 		send := func() error {
-			if err := r.refuseHeard(ctx, a); err != nil {
+			if err := r.checkOldClusterFromMachine(ctx, a); err != nil {
 				return err
 			}
-			return a.Restore(ctx, key, r.Backup.reader())
+			return a.Restore(ctx, key, r.Backup.newReader())
 		}
 		switch err := send(); {
 		case err == nil:
-			r.sent = true
+			r.backupSent = true
 			r.Say(a.health.Node + " has the backup")
 		case rendezvous.CodeOf(err) == rendezvous.CodeUnavailable:
-			r.sayOnce("sending the backup is tried again: %v", err)
+			r.printOnce("sending the backup is tried again: %v", err)
 		default:
 			return err
 		}
@@ -318,9 +321,9 @@ func (r *restoration) send(ctx context.Context, answers []answer) error {
 	return nil
 }
 
-// removedSince returns the Nodes that the spec lacks. A restored record names no pool, so with pools a worker counts only
+// nodesRemovedSinceBackup returns the Nodes that the spec lacks. A restored record names no pool, so with pools a worker counts only
 // if it is revoked.
-func (r *restoration) removedSince(view status.ClusterView) (names []string) {
+func (r *restoreRun) nodesRemovedSinceBackup(view status.ClusterView) (names []string) {
 	for _, name := range slices.Sorted(maps.Keys(view.Ready())) {
 		inSpec := slices.ContainsFunc(r.Spec.Nodes.Items, func(n spec.Node) bool { return n.Name.V == name })
 		inNoPool := slices.ContainsFunc(view.Nodes, func(n rendezvous.Node) bool {
@@ -333,9 +336,9 @@ func (r *restoration) removedSince(view status.ClusterView) (names []string) {
 	return names
 }
 
-// addedSince returns the spec's workers that have no Node. A kubelet registers its Node only when it starts, and
+// workersAddedSinceBackup returns the spec's workers that have no Node. A kubelet registers its Node only when it starts, and
 // that Node gets another pod subnet.
-func (r *restoration) addedSince(view status.ClusterView) (names []string) {
+func (r *restoreRun) workersAddedSinceBackup(view status.ClusterView) (names []string) {
 	nodes := view.Ready()
 	for _, n := range r.Spec.Nodes.Items {
 		if _, has := nodes[n.Name.V]; !has && n.Role.V != spec.ControlPlane {
@@ -345,12 +348,12 @@ func (r *restoration) addedSince(view status.ClusterView) (names []string) {
 	return names
 }
 
-// afterSameCAs lists what the user has to do about the workers and kubeconfigs that a restored cluster still accepts.
-func (r *restoration) afterSameCAs(view status.ClusterView, replaceCommand string) (lines []string) {
-	if r.original().owner != r.Cluster {
+// nextStepsWithSameCAs lists what the user has to do about the workers and kubeconfigs that a restored cluster still accepts.
+func (r *restoreRun) nextStepsWithSameCAs(view status.ClusterView, replaceCommand string) (lines []string) {
+	if r.originalBackup().owner != r.Cluster {
 		lines = append(lines, "issue new kubeconfigs for everybody who stays: "+r.options.Hints.Command("kubeconfig"))
 	}
-	for _, name := range r.addedSince(view) {
+	for _, name := range r.workersAddedSinceBackup(view) {
 		lines = append(lines, name+" is not in the backup; if it has joined since, reboot it")
 	}
 	if !r.Spec.CNI.UsesFlannel() {
@@ -361,17 +364,17 @@ func (r *restoration) afterSameCAs(view status.ClusterView, replaceCommand strin
 		"for each worker that was lost too, before it boots blank: "+replaceCommand)
 }
 
-func (r *restoration) leftToDo(view status.ClusterView) []string {
+func (r *restoreRun) nextSteps(view status.ClusterView) []string {
 	version, _ := kube.Parse(r.Spec.Kubernetes.Version.V) // the rules refuse other texts
 	replace, admit := r.options.Hints.Command("reopen", "NAME"), r.options.Hints.Command("reopen", "NAME")
 	if version.SupportsGenApply() {
 		replace, admit = r.options.Hints.Command("remove", "-off", "NAME"), r.options.Hints.Command("apply")
 	}
-	lines := r.afterSameCAs(view, replace)
+	lines := r.nextStepsWithSameCAs(view, replace)
 	if r.Backup.ReplacesCAs() {
-		lines = r.afterNewCAs()
+		lines = r.nextStepsWithNewCAs()
 	}
-	for _, name := range r.removedSince(view) {
+	for _, name := range r.nodesRemovedSinceBackup(view) {
 		removal := "kubectl delete node " + name
 		if version.SupportsGenApply() {
 			removal = r.options.Hints.Command("remove", "-off", name)
@@ -381,7 +384,7 @@ func (r *restoration) leftToDo(view status.ClusterView) []string {
 	lines = append(lines,
 		"when the workers are back, apply the spec to them and the add-ons: "+r.options.Hints.Command("apply"),
 		"then try new pods on every node: "+r.options.Hints.Command("status", "-check", "-pods"),
-		"revoke again the rights and tokens that were revoked after "+moment(r.Backup.Time)+
+		"revoke again the rights and tokens that were revoked after "+formatLocalTime(r.Backup.Time)+
 			", and the nodes and pools that neither the backup nor the spec lists as revoked",
 		"before a control plane that you add from now on boots: "+admit)
 	k := r.Spec.Kubernetes

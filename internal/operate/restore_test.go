@@ -12,14 +12,14 @@ import (
 
 func TestRestoreNamesTheNodesThatWereRemovedSince(t *testing.T) {
 	c := &Cluster{Cluster: withPools(t), options: Options{Hints: func(words ...string) string { return strings.Join(words, " ") }}}
-	r := &restoration{Cluster: c}
+	r := &restoreRun{Cluster: c}
 	ready := map[string]bool{"cp1": true, "cp2": false, "w1": false, "burst-1": false}
 	view := status.ClusterView{ControlPlanes: []rendezvous.Health{{Ready: ready}}}
 	view.Nodes = []rendezvous.Node{{Name: "cp1", Role: spec.ControlPlane}, {Name: "cp2", Role: spec.ControlPlane},
 		{Name: "w1", Revoked: true}, {Name: "w2", Revoked: true}, {Name: "burst-1"}}
 	check := func(want string) {
 		t.Helper()
-		said := strings.Join(r.leftToDo(view), "\n")
+		said := strings.Join(r.nextSteps(view), "\n")
 		if got := regexp.MustCompile(`remove -off \S+`).FindAllString(said, -1); strings.Join(got, ", ") != want {
 			t.Errorf("want %s:\n%s", want, said)
 		}
@@ -39,7 +39,7 @@ func TestRestoreNamesTheWorkersThatTheBackupLacks(t *testing.T) {
 		c.Spec.Nodes.Items = append(c.Spec.Nodes.Items, worker)
 	}
 	view := status.ClusterView{ControlPlanes: []rendezvous.Health{{Ready: map[string]bool{"cp1": true, "old": false}}}}
-	said := strings.Join((&restoration{Cluster: c}).leftToDo(view), "\n")
+	said := strings.Join((&restoreRun{Cluster: c}).nextSteps(view), "\n")
 	if !regexp.MustCompile(`^new is not in the backup.*reboot it\nsee the workers`).MatchString(said) {
 		t.Error(said)
 	}

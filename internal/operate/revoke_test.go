@@ -48,7 +48,7 @@ func TestUnknownNamesAreRefused(t *testing.T) {
 		"w8":  "a node or pool w8, did you mean w9?",
 		"gpu": "use nodes/gpu or pools/gpu",
 	} {
-		meant, err := subjectOf(argument, cluster, report)
+		meant, err := resolveNodeOrPool(argument, cluster, report)
 		if (err != nil && !strings.Contains(err.Error(), want)) || (err == nil && meant.String() != want) {
 			t.Errorf("%s: %v, %v, want %s", argument, meant, err, want)
 		}

@@ -18,9 +18,9 @@ import (
 // CA returns the certificate of the rendezvous CA, in PEM.
 func (c *Cluster) CA() []byte { return c.authority.Certificate() }
 
-// Salt returns the key for the digests of gen apply. Earlier releases used the backup key itself. HMAC hashes a key of
+// DigestSalt returns the key for the digests of gen apply. Earlier releases used the backup key itself. HMAC hashes a key of
 // that length, so this one gives the same digests, and can be stored in the cluster because it decrypts nothing.
-func (c *Cluster) Salt() []byte {
+func (c *Cluster) DigestSalt() []byte {
 	sum := sha256.Sum256(c.BackupKey().Reveal())
 	return sum[:]
 }
@@ -34,7 +34,7 @@ type Rotation struct {
 // Findings is Cluster.Findings with the secrets that work.
 func (r Rotation) Findings(ctx context.Context) ([]health.Finding, error) {
 	findings, err := r.New.Findings(ctx)
-	if err == nil || slices.ContainsFunc(r.New.askAll(ctx), answer.isAccepted) {
+	if err == nil || slices.ContainsFunc(r.New.queryAllHealth(ctx), healthResponse.isAccepted) {
 		return findings, err
 	}
 	if r.Old == nil {
@@ -44,14 +44,14 @@ func (r Rotation) Findings(ctx context.Context) ([]health.Finding, error) {
 }
 
 // isAccepted reports whether the control plane has accepted the caller's credential.
-func (a answer) isAccepted() bool { return a.err == nil || rendezvous.IsUnknownCall(a.err) }
+func (a healthResponse) isAccepted() bool { return a.err == nil || rendezvous.IsUnknownCall(a.err) }
 
 // Reachable returns the control planes that answer. The name of one with other secrets than the new ones is not verified.
 func (r Rotation) Reachable(ctx context.Context) (names []string) {
-	for _, a := range r.New.askAll(ctx) {
+	for _, a := range r.New.queryAllHealth(ctx) {
 		var unknown x509.UnknownAuthorityError
 		if a.isAccepted() {
-			names = append(names, *a.proven.Load())
+			names = append(names, *a.certificateName.Load())
 		} else if errors.As(a.err, &unknown) {
 			if id, err := credential.FromCertificate(unknown.Cert, r.New.Metadata.Name.V); err == nil {
 				names = append(names, id.Name)
@@ -61,11 +61,11 @@ func (r Rotation) Reachable(ctx context.Context) (names []string) {
 	return names
 }
 
-// ask returns the answer of one control plane to the new credential, and the index of its address.
-func (r Rotation) ask(ctx context.Context, node string) (answer, int, error) {
+// queryWithNewSecrets returns the answer of one control plane to the new credential, and the index of its address.
+func (r Rotation) queryWithNewSecrets(ctx context.Context, node string) (healthResponse, int, error) {
 	var failure error
-	for i, a := range r.New.askAll(ctx) {
-		if a.isAccepted() && *a.proven.Load() == node {
+	for i, a := range r.New.queryAllHealth(ctx) {
+		if a.isAccepted() && *a.certificateName.Load() == node {
 			return a, i, nil
 		}
 		if a.node == nil || a.node.Name.V == node {
@@ -73,13 +73,13 @@ func (r Rotation) ask(ctx context.Context, node string) (answer, int, error) {
 		}
 	}
 	failure = cmp.Or(failure, errors.New("list every control plane with -via"))
-	return answer{}, 0, fmt.Errorf("the rendezvous of %s does not answer with the new secrets: %w", node, failure)
+	return healthResponse{}, 0, fmt.Errorf("the rendezvous of %s does not answer with the new secrets: %w", node, failure)
 }
 
 // CheckRotated fails unless a control plane accepts the new secrets and rejects the old ones. A rendezvous trusts one
 // CA, so the first implies the second, which is also tried if the old file is available.
 func (r Rotation) CheckRotated(ctx context.Context, node string) error {
-	_, index, err := r.ask(ctx, node)
+	_, index, err := r.queryWithNewSecrets(ctx, node)
 	if err != nil || r.Old == nil {
 		return err
 	}
@@ -88,12 +88,12 @@ func (r Rotation) CheckRotated(ctx context.Context, node string) error {
 		return err
 	}
 	// This client trusts the new CA. Otherwise it would hang up before the server has seen the old certificate.
-	former, err := (&Cluster{Cluster: r.New.Cluster, options: r.New.options}).withClients(r.New.CA(), pair)
+	former, err := (&Cluster{Cluster: r.New.Cluster, options: r.New.options}).initClients(r.New.CA(), pair)
 	if err != nil {
 		return err
 	}
 	defer former.Close()
-	_, err = former.planes[index].Health(ctx)
+	_, err = former.clients[index].Health(ctx)
 	var alert *net.OpError
 	switch {
 	case errors.As(err, &alert) && alert.Op == "remote error": // how crypto/tls reports an alert
@@ -108,7 +108,7 @@ func (r Rotation) CheckRotated(ctx context.Context, node string) error {
 func (r Rotation) CheckStore(ctx context.Context, nodes []string) error {
 	var uid string
 	for _, node := range nodes {
-		a, _, err := r.ask(ctx, node)
+		a, _, err := r.queryWithNewSecrets(ctx, node)
 		if err != nil {
 			return err
 		}
@@ -129,7 +129,7 @@ func (r Rotation) CheckStore(ctx context.Context, nodes []string) error {
 
 // CheckBackup fails until a control plane has written a backup for the new key. It reports no others.
 func (r Rotation) CheckBackup(ctx context.Context, node string) error {
-	a, _, err := r.ask(ctx, node)
+	a, _, err := r.queryWithNewSecrets(ctx, node)
 	if err == nil && a.health.Backups.Last.IsZero() {
 		return fmt.Errorf("%s has no backup with the new key yet: see journalctl -u muster-backup there", node)
 	}

@@ -15,26 +15,26 @@ import (
 
 // Look returns what the control planes say now.
 func (c *Cluster) Look(ctx context.Context) status.ClusterView {
-	view, _ := c.look(ctx)
+	view, _ := c.readStatusAndHealth(ctx)
 	return view
 }
 
-// look asks for the report of the store, and each control plane for its health.
-func (c *Cluster) look(ctx context.Context) (status.ClusterView, []answer) {
-	asked := make(chan []answer)
+// readStatusAndHealth asks for the report of the store, and each control plane for its health.
+func (c *Cluster) readStatusAndHealth(ctx context.Context) (status.ClusterView, []healthResponse) {
+	asked := make(chan []healthResponse)
 	go func() {
 		defer panics.Catch()
-		asked <- c.askAll(ctx)
+		asked <- c.queryAllHealth(ctx)
 	}()
-	report, failure := c.any.Status(ctx)
+	report, failure := c.failoverClient.Status(ctx)
 	answers := <-asked
-	return c.viewOf(report, failure, answers), answers
+	return c.buildStatusView(report, failure, answers), answers
 }
 
-// viewOf puts the answers of the control planes together, and adds the machines of the spec.
-func (c *Cluster) viewOf(report rendezvous.StatusReport, failure error, answers []answer) status.ClusterView {
+// buildStatusView puts the answers of the control planes together, and adds the machines of the spec.
+func (c *Cluster) buildStatusView(report rendezvous.StatusReport, failure error, answers []healthResponse) status.ClusterView {
 	failure = c.withCredentialAdvice("a control plane", failure)
-	formatReportedCommands(&report, c.options.Hints)
+	formatCommandsInStatus(&report, c.options.Hints)
 	view := status.ClusterView{StatusReport: report, Failure: failure, Silent: map[string]string{}, OutdatedRendezvous: map[string]bool{}}
 	view.Hints = c.options.Hints
 	view.GuardsQuorum = false // it is for gen revoke, and no part of what gen status prints
@@ -46,7 +46,7 @@ func (c *Cluster) viewOf(report rendezvous.StatusReport, failure error, answers 
 		}
 	}
 	for i, n := range view.Nodes {
-		if view.Admitted.Excludes(n.Name) && slices.Contains(c.planeNames(), n.Name) && !n.Revoked {
+		if view.Admitted.Excludes(n.Name) && slices.Contains(c.controlPlaneNames(), n.Name) && !n.Revoked {
 			view.Nodes[i].Error = "the cluster was restored without it; what to do: " +
 				c.options.Hints.Quoted("reopen", n.Name) + " admits it"
 		}
@@ -66,13 +66,13 @@ func (c *Cluster) viewOf(report rendezvous.StatusReport, failure error, answers 
 		}
 	}
 	if c.options.Local != nil {
-		c.addLocal(&view, answers)
+		c.addLocalVMState(&view, answers)
 	}
 	return view
 }
 
-// Waiting says how machines are followed.
-type Waiting struct {
+// WaitOptions says how machines are followed.
+type WaitOptions struct {
 	// Watch shows them.
 	Watch *status.ProgressDisplay
 	// Timeout is how long nothing may change. 0 is for ever.
@@ -82,32 +82,33 @@ type Waiting struct {
 	Emulated bool
 }
 
-func (w Waiting) pause() time.Duration {
+func (w WaitOptions) pollInterval() time.Duration {
 	if w.Emulated {
-		return 10 * AskEvery
+		return 10 * PollInterval
 	}
-	return AskEvery
+	return PollInterval
 }
 
-// AskEvery is the pause between two rounds of questions. Tests shorten it.
-var AskEvery = 2 * time.Second
+// PollInterval is the pause between two rounds of questions. Tests shorten it.
+var PollInterval = 2 * time.Second
 
 // WaitReady returns when every node of the spec is Ready.
-func (c *Cluster) WaitReady(ctx context.Context, w Waiting) (status.ClusterView, error) {
-	return c.follow(ctx, w, c.nodeNames(), nil, func(answers []answer) error {
-		if slices.ContainsFunc(answers, func(a answer) bool { return !rendezvous.IsUnknownCall(a.err) }) {
+func (c *Cluster) WaitReady(ctx context.Context, w WaitOptions) (status.ClusterView, error) {
+	return c.watchUntilReady(ctx, w, c.nodeNames(), nil, func(answers []healthResponse) error {
+		if slices.ContainsFunc(answers, func(a healthResponse) bool { return !rendezvous.IsUnknownCall(a.err) }) {
 			return nil
 		}
-		return fmt.Errorf("no control plane can report which machines are Ready:\n  %s", c.bringProgram(answers[0].plane))
+		return fmt.Errorf("no control plane can report which machines are Ready:\n  %s",
+			c.rendezvousUpdateHint(answers[0].controlPlaneClient))
 	})
 }
 
-// follow shows the machines with these names until all are Ready. It calls each after every round of questions. If
+// watchUntilReady shows the machines with these names until all are Ready. It calls each after every round of questions. If
 // correct is not nil, it may change the machines before they are shown.
-func (c *Cluster) follow(ctx context.Context, w Waiting, names []string, correct func([]status.MachineProgress) error,
-	each func([]answer) error) (status.ClusterView, error) {
+func (c *Cluster) watchUntilReady(ctx context.Context, w WaitOptions, names []string, correct func([]status.MachineProgress) error,
+	each func([]healthResponse) error) (status.ClusterView, error) {
 	for changed := time.Now(); ; {
-		view, answers := c.look(ctx)
+		view, answers := c.readStatusAndHealth(ctx)
 		machines := view.Machines(names)
 		if correct != nil {
 			if err := correct(machines); err != nil {
@@ -132,7 +133,7 @@ func (c *Cluster) follow(ctx context.Context, w Waiting, names []string, correct
 		select {
 		case <-ctx.Done():
 			return view, ctx.Err()
-		case <-time.After(w.pause()):
+		case <-time.After(w.pollInterval()):
 		}
 	}
 }

@@ -18,10 +18,10 @@ import (
 // deletion is an object that gen deletes once it is no longer in its chart.
 type deletion struct {
 	from addon
-	drift.Holder
+	drift.DataHolder
 }
 
-func (r *request) mayDelete(h drift.Holder) bool { return slices.Contains(r.Overwrite, h.Ref()) }
+func (r *request) mayDelete(h drift.DataHolder) bool { return slices.Contains(r.Overwrite, h.Ref()) }
 
 // planLeftovers lists the holders that have left a chart in an earlier run.
 func (p *clusterPlanner) planLeftovers(a addon, found inspection) {
@@ -35,8 +35,8 @@ func (p *clusterPlanner) planLeftovers(a addon, found inspection) {
 	}
 }
 
-func (p *clusterPlanner) planLeftover(a addon, h drift.Holder) {
-	if p.mayDelete(h) || !h.IsKeptOnPurpose() {
+func (p *clusterPlanner) planLeftover(a addon, h drift.DataHolder) {
+	if p.mayDelete(h) || !h.HasExternalKeepPolicy() {
 		p.planDeparture(a, h, "has left the add-on "+a.name)
 	}
 }
@@ -67,14 +67,14 @@ func (p *clusterPlanner) planDepartures(a addon, found inspection) {
 
 // planHooks lists the holders that Helm may recreate in an upgrade. Helm does not note the release on a hook.
 func (p *clusterPlanner) planHooks() {
-	for _, h := range pick.Where(p.shared.holders, drift.Holder.IsUpgradeHook) {
+	for _, h := range pick.Where(p.shared.holders, drift.DataHolder.IsUpgradeHook) {
 		if p.mayDelete(h) {
 			p.plan.Changes.Addf("", "delete %s with its data, and create it again: it is a chart's upgrade hook", h.Ref())
 		}
 	}
 }
 
-func (p *clusterPlanner) planDeparture(a addon, h drift.Holder, event string) {
+func (p *clusterPlanner) planDeparture(a addon, h drift.DataHolder, event string) {
 	user := p.namespaceUser(h, p.plannedObjects)
 	unnamed := p.unnamedClaims(h, p.shared.holders)
 	flags := "-overwrite " + strings.Join(append([]string{h.Ref()}, unnamed...), " -overwrite ")
@@ -100,7 +100,7 @@ func (p *clusterPlanner) plannedObjects(a addon) []drift.Object {
 }
 
 // namespaceUser returns an add-on that the deletion of a Namespace would damage, or "".
-func (s *clusterState) namespaceUser(h drift.Holder, objectsOf func(addon) []drift.Object) string {
+func (s *clusterState) namespaceUser(h drift.DataHolder, objectsOf func(addon) []drift.Object) string {
 	if h.Kind != "Namespace" {
 		return ""
 	}
@@ -114,7 +114,7 @@ func (s *clusterState) namespaceUser(h drift.Holder, objectsOf func(addon) []dri
 }
 
 // unnamedClaims returns the claims that would be lost with a Namespace or a volume, and that -overwrite does not name.
-func (r *request) unnamedClaims(h drift.Holder, all []drift.Holder) (refs []string) {
+func (r *request) unnamedClaims(h drift.DataHolder, all []drift.DataHolder) (refs []string) {
 	for _, other := range all {
 		if h.Contains(other) && !r.mayDelete(other) {
 			refs = append(refs, other.Ref())
@@ -145,7 +145,7 @@ func (c *addonChanger) unprotectData(ctx context.Context, releases map[string]dr
 	for _, a := range c.addons {
 		r := releases[a.name]
 		for _, h := range r.Holders {
-			if !h.IsIn(r.Deployed) && !c.mayDelete(h) && !h.IsKeptOnPurpose() {
+			if !h.IsDeclaredIn(r.Deployed) && !c.mayDelete(h) && !h.HasExternalKeepPolicy() {
 				c.Progressf("  warning: %s has left the add-on %s, and was kept", h.Ref(), a.name)
 			}
 			if err := h.Unprotect(ctx, c.API, r.Deployed); err != nil {
@@ -162,21 +162,21 @@ func (c *addonChanger) deleteLeftovers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	holders, err := drift.FindHolders(ctx, c.API)
+	holders, err := drift.FindDataHolders(ctx, c.API)
 	if err != nil {
 		return err
 	}
 	deployed := func(a addon) []drift.Object { return releases[a.name].Deployed }
 	for _, d := range c.deletions {
-		if r := releases[d.from.name]; !r.Exists || r.Declares(d.Holder) {
+		if r := releases[d.from.name]; !r.Exists || r.Declares(d.DataHolder) {
 			c.Progressf("  warning: %s was not deleted, because it has not left the add-on %s", d.Ref(), d.from.name)
 			continue
 		}
-		if user := c.namespaceUser(d.Holder, deployed); user != "" {
+		if user := c.namespaceUser(d.DataHolder, deployed); user != "" {
 			c.Progressf("  warning: %s was not deleted, because the add-on %s uses it", d.Ref(), user)
 			continue
 		}
-		if unnamed := c.unnamedClaims(d.Holder, holders); len(unnamed) > 0 {
+		if unnamed := c.unnamedClaims(d.DataHolder, holders); len(unnamed) > 0 {
 			c.Progressf("  warning: %s was not deleted, because it now holds %s", d.Ref(), strings.Join(unnamed, ", "))
 			continue
 		}
@@ -194,7 +194,7 @@ func (c *addonChanger) readReleases(ctx context.Context, addons []addon) (map[st
 	if len(charts) == 0 {
 		return nil, nil
 	}
-	holders, err := drift.FindHolders(ctx, c.API)
+	holders, err := drift.FindDataHolders(ctx, c.API)
 	if err != nil {
 		return nil, err
 	}

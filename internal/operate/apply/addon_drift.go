@@ -28,7 +28,7 @@ type inspection struct {
 	objects []drift.Object
 	// revisions are those of a chart's release, and wanted is what the spec gives Helm. Its version may be unknown.
 	revisions []drift.Revision
-	wanted    drift.Inputs
+	wanted    drift.ChartInputs
 	drift.Release
 	// forecast is made only for a release that has holders, and that the run would upgrade.
 	forecast chartForecast
@@ -37,7 +37,7 @@ type inspection struct {
 // sharedObjects are lists of the whole cluster.
 type sharedObjects struct {
 	workloads []workload
-	holders   []drift.Holder
+	holders   []drift.DataHolder
 }
 
 // declared returns the objects of a manifest, or of a chart's deployed revision.
@@ -115,15 +115,18 @@ func (in *addonInspector) inspectChart(ctx context.Context, a addon) (found insp
 	}
 	if len(found.revisions) > 0 {
 		in.Progressf("  comparing the add-on %s with the cluster", a.name)
-		comparer := drift.Comparer{API: in.API, Manager: drift.Helm}
-		if found.Comparison, err = comparer.Compare(ctx, drift.Parse([]byte(found.revisions[0].Manifest), a.namespace)); err != nil {
+		comparer := drift.Comparer{API: in.API, Manager: drift.HelmManager}
+		if found.Comparison, err = comparer.Compare(ctx,
+			drift.ParseManifest([]byte(found.revisions[0].Manifest), a.namespace)); err != nil {
 			return found, err
 		}
 	}
 	if a.isCNI { // Calico's operator fills in defaults, and maintains the CRDs of its own version
-		found.Edits = pick.Where(found.Edits, func(e drift.Edit) bool { return e.Manager != "operator" })
+		found.Edits = pick.Where(found.Edits, func(e drift.FieldEdit) bool { return e.Manager != "operator" })
 	}
-	blocking := pick.Where(found.Edits, func(e drift.Edit) bool { return drift.IsGitOps(e.Manager) || e.IsOfSchema() || e.IsOfImage() })
+	blocking := pick.Where(found.Edits, func(e drift.FieldEdit) bool {
+		return drift.IsGitOpsManager(e.Manager) || e.IsCRDSchemaEdit() || e.IsImageEdit()
+	})
 	if found.drift == "" && len(blocking) > 0 {
 		found.drift = "has drifted: " + describeEdits(blocking)
 	}
@@ -140,7 +143,7 @@ func (in *addonInspector) readShared(ctx context.Context) (*sharedObjects, error
 	if err != nil {
 		return nil, err
 	}
-	holders, err := drift.FindHolders(ctx, in.API)
+	holders, err := drift.FindDataHolders(ctx, in.API)
 	if err != nil {
 		return nil, err
 	}
@@ -152,14 +155,14 @@ func (in *addonInspector) readShared(ctx context.Context) (*sharedObjects, error
 // its revisions in another namespace.
 func describeGitOps(a addon, all []workload) string {
 	for _, w := range all {
-		if managers := pick.Where(w.Metadata.Writers("f:spec"), drift.IsGitOps); w.Release() == a.name && len(managers) > 0 {
+		if managers := pick.Where(w.Metadata.FieldManagers("f:spec"), drift.IsGitOpsManager); w.Release() == a.name && len(managers) > 0 {
 			return fmt.Sprintf("has drifted: %s manages the %s", managers[0], w)
 		}
 	}
 	return ""
 }
 
-func describeRevision(r drift.Revision, wanted drift.Inputs) string {
+func describeRevision(r drift.Revision, wanted drift.ChartInputs) string {
 	installed := r.Inputs()
 	text := fmt.Sprintf("has drifted: revision %d (%s) has version %s", r.Number, r.Info.Status, installed.Version)
 	if installed.Values != wanted.Values {
@@ -169,8 +172,8 @@ func describeRevision(r drift.Revision, wanted drift.Inputs) string {
 }
 
 // describeEdits names one field of each object, and CRDs first.
-func describeEdits(edits []drift.Edit) string {
-	schemas := pick.Where(edits, drift.Edit.IsOfSchema)
+func describeEdits(edits []drift.FieldEdit) string {
+	schemas := pick.Where(edits, drift.FieldEdit.IsCRDSchemaEdit)
 	seen := map[drift.ID]bool{}
 	var texts []string
 	for _, e := range slices.Concat(schemas, edits) {
@@ -182,7 +185,7 @@ func describeEdits(edits []drift.Edit) string {
 	return problem.Names(texts)
 }
 
-func describeLosses(losses []drift.Loss) string {
+func describeLosses(losses []drift.PrunedField) string {
 	var texts []string
 	for _, l := range losses {
 		texts = append(texts, fmt.Sprintf("the %s %s would lose %s", l.Kind, path.Join(l.Namespace, l.Name), l.Field))
@@ -198,9 +201,9 @@ func (in *addonInspector) inspectManifest(ctx context.Context, a addon) (found i
 	if err != nil {
 		return found, err
 	}
-	found.objects = drift.Parse(text, a.namespace)
+	found.objects = drift.ParseManifest(text, a.namespace)
 	var previous []drift.Object
-	comparer := drift.Comparer{API: in.API, Manager: drift.Muster, Previous: func(id drift.ID) []drift.Object {
+	comparer := drift.Comparer{API: in.API, Manager: drift.MusterManager, Previous: func(id drift.ID) []drift.Object {
 		if previous == nil {
 			previous = in.objectsOnDisk(ctx)
 		}
@@ -221,18 +224,18 @@ func (in *addonInspector) objectsOnDisk(ctx context.Context) []drift.Object {
 	all := []drift.Object{}
 	for _, old := range pick.Where(in.addonsOnDisk, func(a addon) bool { return !a.isChart }) {
 		text, _ := in.readFile(ctx, old.fileDigest, old.url) // without it, changed objects count as drift
-		all = append(all, drift.Parse(text, old.namespace)...)
+		all = append(all, drift.ParseManifest(text, old.namespace)...)
 	}
 	return all
 }
 
 // inputsOf returns inputs without a version, which match no revision, if a file cannot be read.
-func (in *addonInspector) inputsOf(ctx context.Context, a addon) drift.Inputs {
+func (in *addonInspector) inputsOf(ctx context.Context, a addon) drift.ChartInputs {
 	var values object
 	if a.valuesDigest != "" {
 		text, err := in.readFile(ctx, a.valuesDigest, "")
 		if err != nil {
-			return drift.Inputs{}
+			return drift.ChartInputs{}
 		}
 		for _, document := range decode.Objects(text) {
 			values = document
@@ -240,7 +243,7 @@ func (in *addonInspector) inputsOf(ctx context.Context, a addon) drift.Inputs {
 	}
 	chart, _ := in.readFile(ctx, a.fileDigest, a.url) // only Helm can pull a chart that has a name and a version
 	version, _ := spec.ReadChartVersion(chart)
-	return drift.NewInputs(cmp.Or(version, a.version), values)
+	return drift.NewChartInputs(cmp.Or(version, a.version), values)
 }
 
 func (s *clusterState) trusts(a addon, r drift.Revision) bool {

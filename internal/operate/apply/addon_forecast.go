@@ -23,7 +23,7 @@ type chartForecast struct {
 	failure error
 }
 
-func (f chartForecast) keeps(h drift.Holder) bool { return h.IsIn(f.objects) }
+func (f chartForecast) keeps(h drift.DataHolder) bool { return h.IsDeclaredIn(f.objects) }
 
 // forecastChart lets the founder's Helm render the spec's chart in a temporary directory.
 func (in *addonInspector) forecastChart(ctx context.Context, a addon) chartForecast {
@@ -31,7 +31,7 @@ func (in *addonInspector) forecastChart(ctx context.Context, a addon) chartForec
 	if err != nil {
 		return chartForecast{failure: err}
 	}
-	limit := in.Stretched(2 * time.Minute)
+	limit := in.ScaleTimeout(2 * time.Minute)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	call := fmt.Sprintf("%s\nrender_chart %s %d", templates.RenderChartScript(), a.item, len(files))
@@ -41,9 +41,9 @@ func (in *addonInspector) forecastChart(ctx context.Context, a addon) chartForec
 	}
 	manifest, isRendered := seen["manifest"]
 	if !isRendered {
-		return chartForecast{failure: errors.New(terminal.Masked(redact.Text(seen.Word("failure"))))}
+		return chartForecast{failure: errors.New(terminal.Masked(redact.Text(seen.Trimmed("failure"))))}
 	}
-	return chartForecast{objects: drift.Parse([]byte(manifest), a.namespace)}
+	return chartForecast{objects: drift.ParseManifest([]byte(manifest), a.namespace)}
 }
 
 // packChart returns a tar archive with the spec's node.conf, values and registry settings, and the chart if gen has it.

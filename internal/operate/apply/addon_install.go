@@ -21,7 +21,7 @@ type addonChanger struct{ *changer }
 func (c *changer) claimObjects(ctx context.Context) {
 	for _, a := range c.wantedAddons {
 		for _, claim := range c.inspections[a.digest].Claims {
-			if err := claim.Take(ctx, c.API); err != nil { // a webhook that is down must not block its own fix
+			if err := claim.Apply(ctx, c.API); err != nil { // a webhook that is down must not block its own fix
 				c.Progressf("  warning: a later change of the add-on %s may be reported as drift: %v", a.name, err)
 			}
 		}
@@ -87,11 +87,11 @@ func (c *addonChanger) finishUpgrades(ctx context.Context) error {
 		}
 		objects := found.declared()
 		for _, w := range workloads {
-			if w.Release() == a.name && !w.IsIn(objects) {
+			if w.Release() == a.name && !w.IsDeclaredIn(objects) {
 				objects = append(objects, w.AsObject())
 			}
 		}
-		if err := drift.RemoveGitOps(ctx, c.API, objects); err != nil {
+		if err := drift.RemoveGitOpsManagers(ctx, c.API, objects); err != nil {
 			return fmt.Errorf("the add-on %s: %w", a.name, err)
 		}
 	}

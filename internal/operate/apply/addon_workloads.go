@@ -15,7 +15,7 @@ import (
 
 // workload is a Deployment or a StatefulSet. Of a DaemonSet it has only the metadata.
 type workload struct {
-	drift.Member
+	drift.ReleaseObject
 	Spec struct {
 		Replicas       int
 		Paused         bool
@@ -63,18 +63,20 @@ func listWorkloads(ctx context.Context, api *kubeapi.Client, kinds ...string) (a
 // workloadsOf returns the workloads that an add-on declares, and those that operators have created for its objects.
 func (s *clusterState) workloadsOf(a addon, all []workload) []workload {
 	declared := s.inspections[a.digest].declared()
-	return pick.Where(all, func(w workload) bool { return w.IsIn(declared) || (w.Release() == a.name && !w.WasCreatedBy(a.name)) })
+	return pick.Where(all, func(w workload) bool {
+		return w.IsDeclaredIn(declared) || (w.Release() == a.name && !w.WasCreatedBy(a.name))
+	})
 }
 
 // skipLeftovers reports the workloads that Helm no longer tracks, such as those of a failed upgrade. No run waits for them.
 func (c *addonChanger) skipLeftovers(a addon, all []workload) {
 	found := c.inspections[a.digest]
 	for _, w := range all {
-		if !w.WasCreatedBy(a.name) || w.IsIn(found.Deployed) || w.Metadata.DeletionTimestamp != "" {
+		if !w.WasCreatedBy(a.name) || w.IsDeclaredIn(found.Deployed) || w.Metadata.DeletionTimestamp != "" {
 			continue
 		}
 		delete(c.record.Rollouts, w.Metadata.UID)
-		if !slices.ContainsFunc(found.Holders, func(h drift.Holder) bool { return h.Ref() == w.Ref() }) {
+		if !slices.ContainsFunc(found.Holders, func(h drift.DataHolder) bool { return h.Ref() == w.Ref() }) {
 			c.Progressf("  warning: the %s is no longer part of the add-on %s; to delete it, run:\n    kubectl delete %s %s -n %s", w,
 				a.name,
 				strings.ToLower(w.Kind), w.Metadata.Name, w.Metadata.Namespace)

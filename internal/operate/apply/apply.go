@@ -35,7 +35,7 @@ type Config struct {
 	Reboot, NoDrain bool
 	// Patch installs the system's updates.
 	Patch          bool
-	MaxUnavailable rolling.Limit
+	MaxUnavailable rolling.MaxUnavailable
 	// Between is a command for this computer's shell. The run waits for its success before it disturbs a machine.
 	Between string
 	// Revoked are the nodes that the rendezvous refuses.
@@ -78,7 +78,7 @@ func Run(ctx context.Context, config Config) (*session.Plan, error) {
 // look reads the cluster and its machines, and makes the plan. It creates only pods.
 func look(ctx context.Context, s *session.Session, asked *request) (*schedule, error) {
 	plane := rolling.NewControlPlane(s)
-	drainer := rolling.NewDrainer(plane, rolling.Consent{Evict: asked.Evict})
+	drainer := rolling.NewDrainer(plane, rolling.DrainConsent{Evict: asked.Evict})
 	found, err := (&reader{s, asked}).read(ctx)
 	if err != nil {
 		return nil, err

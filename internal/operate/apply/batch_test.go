@@ -19,8 +19,8 @@ import (
 
 const newMaxPods = "kubernetes: {kubelet: {maxPods: 200}}"
 
-func limitOf(t testing.TB, text string) rolling.Limit {
-	limit, err := rolling.ParseLimit(text)
+func limitOf(t testing.TB, text string) rolling.MaxUnavailable {
+	limit, err := rolling.ParseMaxUnavailable(text)
 	must(t, err)
 	return limit
 }
@@ -33,7 +33,8 @@ func (c *fakeCluster) sizesFor(config Config, patches ...string) (sizes []int) {
 		return session.Run(ctx, config.Common, config.Spec.Cluster, func(ctx context.Context, s *session.Session) (session.Work, error) {
 			found, err := look(ctx, s, requestFor(c.T, config))
 			must(c.T, err)
-			for _, b := range found.batcher.Divide(pick.Where(found.machines, (*machine).isVisited), found.jobs.isDisturbed, false) {
+			for _, b := range found.batcher.SplitIntoBatches(pick.Where(found.machines, (*machine).isVisited), found.jobs.isDisturbed,
+				false) {
 				sizes = append(sizes, len(b.Machines))
 			}
 			return session.Work{Plan: found.plan}, nil
@@ -202,9 +203,9 @@ func BenchmarkBatches(b *testing.B) {
 		}
 	})
 	b.Run("500-one-at-a-time", func(b *testing.B) {
-		usual := rolling.LargestBatch
-		rolling.LargestBatch = 1
-		defer func() { rolling.LargestBatch = usual }()
+		usual := rolling.MaxBatchSize
+		rolling.MaxBatchSize = 1
+		defer func() { rolling.MaxBatchSize = usual }()
 		took := removeKey(b, 500).took
 		if large.took > 0 {
 			b.ReportMetric(took.Seconds()/large.took.Seconds(), "times-as-long")

@@ -27,7 +27,7 @@ func (p *machinePlanner) decideBootDigest(m *machine) {
 }
 
 func (c *machineChanger) dropBootDigest(ctx context.Context, m *machine) error {
-	if err := c.Refresh(ctx, m.Node); err != nil {
+	if err := c.RefreshNode(ctx, m.Node); err != nil {
 		return err
 	}
 	applied := object{rendezvous.BootConfigAnnotation: rendezvous.BootConfigApplied}

@@ -35,7 +35,7 @@ func (m *machine) diskFloor() string {
 }
 
 func (m *machine) floorOfCalls() string {
-	return session.Assignments(map[string][]string{"disk_floor": {m.diskFloor()}})
+	return session.FormatBashArrays(map[string][]string{"disk_floor": {m.diskFloor()}})
 }
 
 // roomNeeded returns the MiB of the downloads whose size is known, and the subject and verb for a message.
@@ -57,7 +57,7 @@ func (c *checker) checkRoom(m *machine) {
 	needed, need := m.roomNeeded()
 	free := numberIn(m.Observed["free"])
 	switch floor := m.evictsBelow(free); {
-	case m.Object.Status.Conditions.Has("DiskPressure") && c.jobs.downloads(m):
+	case m.Object.Status.Conditions.IsTrue("DiskPressure") && c.jobs.downloads(m):
 		c.plan.Refusals.Add(code.NodePressure, m.Name,
 			"it has DiskPressure, so a download would make the kubelet evict pods: free up disk space, or apply "+
 				"only to the other machines")
@@ -86,7 +86,7 @@ func (m *machine) evictsBelow(free int) (floor int) {
 	soft := m.kubeletPairs(has, "evictionSoft", "eviction-soft")
 	const node, images = "nodefs.available", "imagefs.available"
 	for _, written := range []string{thresholds[node], thresholds[images], soft[node], soft[images]} {
-		if threshold := int(kubeapi.Amount(written, m.Capacity("ephemeral-storage")) / mebibyte); threshold < free {
+		if threshold := int(kubeapi.ParseQuantity(written, m.Capacity("ephemeral-storage")) / mebibyte); threshold < free {
 			floor = max(floor, threshold)
 		}
 	}
@@ -128,11 +128,11 @@ func (in *preflight) checkFit(ctx context.Context, m *machine) error {
 	if m.drains || (!m.kubeletConfig && !m.Needs(change.Kubelet) && !m.RecountsHugePages()) {
 		return nil
 	}
-	pods, err := in.PodsOn(ctx, m.Node)
+	pods, err := in.ListPodsOnNode(ctx, m.Node)
 	if err != nil {
 		return err
 	}
-	lack := m.lackFor(pick.Where(pods, func(p kubeapi.Pod) bool { return !p.Ended() }), in.nextKubelet(m))
+	lack := m.lackFor(pick.Where(pods, func(p kubeapi.Pod) bool { return !p.IsFinished() }), in.nextKubelet(m))
 	switch {
 	case lack == "":
 	case !in.NoDrain && in.mayDrain(m):
@@ -147,8 +147,8 @@ func (in *preflight) checkFit(ctx context.Context, m *machine) error {
 
 // lackFor says what the machine will have too little of. It is empty if all pods fit.
 func (m *machine) lackFor(pods []kubeapi.Pod, next decode.Free) string {
-	most := cmp.Or(kubeapi.Amount(m.kubeletText(next, "maxPods", "max-pods"), 0), 110)
-	if perCore := kubeapi.Amount(m.kubeletText(next, "podsPerCore", "pods-per-core"), 0) * m.Capacity("cpu"); perCore > 0 {
+	most := cmp.Or(kubeapi.ParseQuantity(m.kubeletText(next, "maxPods", "max-pods"), 0), 110)
+	if perCore := kubeapi.ParseQuantity(m.kubeletText(next, "podsPerCore", "pods-per-core"), 0) * m.Capacity("cpu"); perCore > 0 {
 		most = min(most, perCore)
 	}
 	if float64(len(pods)) > most {
@@ -157,7 +157,7 @@ func (m *machine) lackFor(pods []kubeapi.Pod, next decode.Free) string {
 	for _, resource := range []string{"cpu", "memory", "ephemeral-storage"} {
 		requested := 0.0
 		for _, pod := range pods {
-			requested += pod.Request(resource)
+			requested += pod.ResourceRequest(resource)
 		}
 		if reserved := m.reserved(next, resource); reserved > 0 && requested > m.Capacity(resource)-reserved {
 			return "its pods request more " + resource + " than the kubelet will leave them"
@@ -172,7 +172,7 @@ func (m *machine) reserved(config decode.Free, resource string) (sum float64) {
 	if cpus := m.kubeletText(config, "reservedSystemCPUs", "reserved-cpus"); resource == "cpu" && cpus != "" {
 		for span := range strings.SplitSeq(cpus, ",") {
 			first, last, _ := strings.Cut(span, "-")
-			sum += kubeapi.Amount(cmp.Or(last, first), 0) - kubeapi.Amount(first, 0) + 1
+			sum += kubeapi.ParseQuantity(cmp.Or(last, first), 0) - kubeapi.ParseQuantity(first, 0) + 1
 		}
 		return sum
 	}
@@ -181,9 +181,9 @@ func (m *machine) reserved(config decode.Free, resource string) (sum float64) {
 	if len(thresholds) == 0 && m.Capacity(resource) > 0 {
 		thresholds = map[string]string{"memory.available": "100Mi", "nodefs.available": "10%"}
 	}
-	sum = kubeapi.Amount(thresholds[signals[resource]], m.Capacity(resource))
-	sum += kubeapi.Amount(m.kubeletPairs(config, "systemReserved", "system-reserved")[resource], 0)
-	sum += kubeapi.Amount(m.kubeletPairs(config, "kubeReserved", "kube-reserved")[resource], 0)
+	sum = kubeapi.ParseQuantity(thresholds[signals[resource]], m.Capacity(resource))
+	sum += kubeapi.ParseQuantity(m.kubeletPairs(config, "systemReserved", "system-reserved")[resource], 0)
+	sum += kubeapi.ParseQuantity(m.kubeletPairs(config, "kubeReserved", "kube-reserved")[resource], 0)
 	for name := range m.Object.Status.Capacity {
 		if resource == "memory" && strings.HasPrefix(name, "hugepages-") {
 			sum += m.Capacity(name)

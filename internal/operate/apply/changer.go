@@ -21,7 +21,7 @@ type changer struct {
 func (c *changer) runJob(ctx context.Context, j *job) error {
 	j.Check = c.gate.At(j).Check
 	if j.skipsHealth() {
-		j.Check = c.gate.At(j).CheckReach
+		j.Check = c.gate.At(j).CheckAPIReachable
 	}
 	if err := c.Send(ctx, j.Job, j.complete()); err != nil {
 		return err
@@ -42,7 +42,7 @@ func (c *changer) saveRecords(ctx context.Context) error {
 		return err
 	}
 	c.claimObjects(ctx)
-	return session.Counted(c.Pacer, func(ctx context.Context, m *machine) error {
+	return session.InParallelWithProgress(c.Poller, func(ctx context.Context, m *machine) error {
 		if m.KeepsMarks {
 			return c.giveMarks(ctx, m, nil)
 		}

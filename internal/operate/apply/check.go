@@ -27,7 +27,7 @@ func (c *checker) checkVersions() {
 	var running []kube.Version
 	for _, m := range c.comparedPlanes() {
 		image := m.Observed["image:kube-apiserver"]
-		version := session.VersionIn(image)
+		version := session.ExtractVersion(image)
 		if version.Major == 0 {
 			c.plan.Refusals.Addf(code.VersionUnknown, m.Name, "its API server's image %q names no version: look at %s", image,
 				change.APIServerFile)
@@ -36,7 +36,7 @@ func (c *checker) checkVersions() {
 		running = append(running, version)
 	}
 	oldest, newest := slices.MinFunc(running, kube.Version.Compare), slices.MaxFunc(running, kube.Version.Compare)
-	c.plan.Runs = oldest.String()
+	c.plan.ClusterVersion = oldest.String()
 	switch refusals := plan.VersionChangeRefusals(oldest, newest, c.version); {
 	case !oldest.SupportsGenApply():
 		c.plan.Refusals.Add(code.VersionUnsupported, "", `gen apply needs API servers of 1.31 or later: see docs/by-hand.md`)

@@ -76,7 +76,7 @@ func (c *cluster) doneWith(of *configuration) []string {
 }
 
 func (c *configuration) read(ctx context.Context, api *kubeapi.Client) (live object, version string, err error) {
-	return api.ReadConfiguration(ctx, c.name, c.key, c.kind)
+	return api.ReadComponentConfig(ctx, c.name, c.key, c.kind)
 }
 
 func readCluster(ctx context.Context, api *kubeapi.Client) (found *cluster, err error) {

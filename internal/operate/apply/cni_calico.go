@@ -43,7 +43,7 @@ func (c *addonChanger) awaitCalico(ctx context.Context) error {
 	err := c.AwaitProgress(ctx, func() time.Duration { return c.Timeout }, func() (int, error) {
 		operator := c.checkCalicoOperator(ctx) // first, because it writes the DaemonSet before its own status
 		var agents kubeapi.DaemonSet
-		if err := c.API.Get(ctx, calicoNode, &agents); err != nil && !kubeapi.Is(err, http.StatusNotFound) {
+		if err := c.API.Get(ctx, calicoNode, &agents); err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) {
 			return updates, err
 		}
 		if agents.Status.UpdatedNumberScheduled > last {
@@ -55,7 +55,7 @@ func (c *addonChanger) awaitCalico(ctx context.Context) error {
 			return updates, operator
 		case agents.Spec.UpdateStrategy.Type == "OnDelete":
 			return updates, session.Permanent(fmt.Errorf("%w: calico-node has the update strategy OnDelete", errCalicoPending))
-		case slices.ContainsFunc(c.Nodes(), (*session.Node).KubeletIsSilent):
+		case slices.ContainsFunc(c.Nodes(), (*session.Node).IsKubeletUnreachable):
 			return updates, fmt.Errorf("%w: calico-node is not rolled out, and a node is off", errCalicoPending)
 		}
 		return updates, errors.New("the new pods of the DaemonSet calico-system/calico-node are not Ready")
@@ -72,13 +72,13 @@ func (c *addonChanger) awaitCalico(ctx context.Context) error {
 func (c *addonChanger) checkCalicoOperator(ctx context.Context) error {
 	var installation, status calicoObject
 	err := c.API.Get(ctx, calicoInstallation, &installation)
-	if kubeapi.Is(err, http.StatusNotFound) {
+	if kubeapi.HasStatusCode(err, http.StatusNotFound) {
 		return session.Permanent(fmt.Errorf("%w: the cluster has no Installation", errCalicoPending))
 	}
 	if err != nil {
 		return err
 	}
-	if err := c.API.Get(ctx, calicoStatus, &status); err != nil && !kubeapi.Is(err, http.StatusNotFound) {
+	if err := c.API.Get(ctx, calicoStatus, &status); err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) {
 		return err
 	}
 	observed := 0

@@ -104,7 +104,7 @@ func (s *clusterState) requireNetworkTest(before probe.Result) {
 	}
 	test := &change.NetworkTest{Addon: pick.Where(s.addons, isOfCNI)[0].name, Excused: map[string][]string{}}
 	for _, n := range s.all {
-		if missing := pick.Without(probe.Checks, before.Passed[n.Name]); len(missing) > 0 {
+		if missing := pick.Without(probe.AllChecks, before.Passed[n.Name]); len(missing) > 0 {
 			test.Excused[n.Name] = missing
 		}
 	}
@@ -112,7 +112,7 @@ func (s *clusterState) requireNetworkTest(before probe.Result) {
 }
 
 func (c *addonChanger) rollOutCNI(ctx context.Context) error {
-	before, err := kubeapi.List[kubeapi.DaemonSet](ctx, c.API, kubeapi.DaemonSets)
+	before, err := kubeapi.List[kubeapi.DaemonSet](ctx, c.API, kubeapi.DaemonSetsPath)
 	if err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func (c *addonChanger) rollOutCNI(ctx context.Context) error {
 	if c.Spec.Cluster.Spec.CNI.Calico.Known() {
 		return blame(c.awaitCalico(ctx), c.wantedAddons...)
 	}
-	after, err := kubeapi.List[kubeapi.DaemonSet](ctx, c.API, kubeapi.DaemonSets)
+	after, err := kubeapi.List[kubeapi.DaemonSet](ctx, c.API, kubeapi.DaemonSetsPath)
 	if err != nil {
 		return err
 	}
@@ -155,8 +155,8 @@ func (c *addonChanger) testNetworkAfter(ctx context.Context) error {
 		return err
 	}
 	c.warnOfFindings(result)
-	for _, check := range probe.Checks {
-		if len(c.Nodes()) == 1 && (check == probe.PodTraffic || check == probe.LargePackets) {
+	for _, check := range probe.AllChecks {
+		if len(c.Nodes()) == 1 && (check == probe.CheckPodTraffic || check == probe.CheckLargePackets) {
 			continue
 		}
 		passed := pick.Where(c.Nodes(), func(n *session.Node) bool { return slices.Contains(result.Passed[n.Name], check) })
@@ -168,7 +168,7 @@ func (c *addonChanger) testNetworkAfter(ctx context.Context) error {
 func regressions(result probe.Result, excused map[string][]string) error {
 	var lines session.Lines
 	for _, f := range result.Findings {
-		if f.Level == health.Broken && slices.Contains(probe.Checks, f.About) && !slices.Contains(excused[f.Machine], f.About) {
+		if f.Level == health.Broken && slices.Contains(probe.AllChecks, f.About) && !slices.Contains(excused[f.Machine], f.About) {
 			symptom, _, _ := strings.Cut(f.Text, "; ") // the advice is for a single node
 			lines.Add(f.Code, f.Machine, "("+symptom+")")
 		}
@@ -187,14 +187,14 @@ func (c *addonChanger) warnOfFindings(result probe.Result) {
 
 // sendTraffic counts a node that is not Ready as a failure, because a CNI plugin can cause that.
 func (c *addonChanger) sendTraffic(ctx context.Context) (probe.Result, error) {
-	if err := session.AtOnce(c.Refresh)(ctx, c.Nodes()); err != nil {
+	if err := session.InParallel(c.RefreshNode)(ctx, c.Nodes()); err != nil {
 		return probe.Result{}, err
 	}
 	ready := pick.Where(c.Nodes(), func(n *session.Node) bool { return n.Object.Ready() })
-	result, err := probe.Test(ctx, c.Session, ready)
+	result, err := probe.TestNodes(ctx, c.Session, ready)
 	for _, n := range pick.Without(c.Nodes(), ready) {
 		result.Findings = append(result.Findings,
-			health.Finding{Code: code.NodeNotReady, Level: health.Broken, Machine: n.Name, About: probe.PodStart,
+			health.Finding{Code: code.NodeNotReady, Level: health.Broken, Machine: n.Name, About: probe.CheckPodStart,
 				Text: "the node is NotReady"})
 	}
 	return result, err

@@ -24,7 +24,7 @@ func lookForCNIRepair(ctx context.Context, s *session.Session, asked *request) (
 	ofPlanes := *asked
 	ofPlanes.Patch = false
 	ofPlanes.Names = nil
-	for _, n := range s.Nodes().Planes() {
+	for _, n := range s.Nodes().ControlPlanes() {
 		ofPlanes.Names = append(ofPlanes.Names, n.Name)
 	}
 	if len(asked.Names) > 0 && len(pick.Without(ofPlanes.Names, asked.Names)) > 0 {
@@ -41,7 +41,7 @@ func lookForCNIRepair(ctx context.Context, s *session.Session, asked *request) (
 	d.plan.NotApplied.Add(code.ChangePostponed, "", "the rest of the spec, because a control plane is NotReady without its CNI plugin: "+
 		"run the same command again after this run")
 	plane := rolling.NewControlPlane(s)
-	gate, err := rolling.NewGate(rolling.NewDrainer(plane, rolling.Consent{}))
+	gate, err := rolling.NewGate(rolling.NewDrainer(plane, rolling.DrainConsent{}))
 	if err != nil {
 		return nil, err
 	}
@@ -52,8 +52,8 @@ func lookForCNIRepair(ctx context.Context, s *session.Session, asked *request) (
 func lacksCNI(ctx context.Context, s *session.Session) (bool, error) {
 	type condition struct{ Message string }
 	isOfCNI := func(c condition) bool { return strings.Contains(c.Message, "NetworkReady=false") }
-	for _, n := range s.Nodes().Planes() {
-		if n.Object.Ready() || n.KubeletIsSilent() {
+	for _, n := range s.Nodes().ControlPlanes() {
+		if n.Object.Ready() || n.IsKubeletUnreachable() {
 			continue
 		}
 		var node struct {
@@ -74,7 +74,7 @@ func newCNIDraft(found *clusterState) *draft {
 	d.onlyCNI = true
 	d.machines = d.comparedPlanes()
 	founder := d.founder()
-	d.plan.Runs = session.VersionIn(founder.Observed["image:kube-apiserver"]).String()
+	d.plan.ClusterVersion = session.ExtractVersion(founder.Observed["image:kube-apiserver"]).String()
 	d.plan.Refusals.AddMessages(founder.Name, founder.Refusals...)
 	p := &clusterPlanner{d}
 	p.checkCNI(founder)
@@ -98,19 +98,19 @@ func (c *addonChanger) cniRepairPhases() []session.Phase {
 			return c.record.Save(ctx, c.API)
 		}),
 		session.NewPhase("pause the first boot", len(unfinished) > 0, func(ctx context.Context) error {
-			return session.InTurn(c.pauseFirstBoot)(ctx, unfinished)
+			return session.Sequentially(c.pauseFirstBoot)(ctx, unfinished)
 		}),
 		session.NewPhase("add-ons", len(c.addons) > 0, c.withReport(c.installAddons)),
 		session.NewPhase("objects that have left a chart", len(c.deletions) > 0, c.deleteLeftovers),
 		session.NewPhase("control planes", len(c.addons) > 0, func(ctx context.Context) error {
-			return session.InTurn(c.awaitReady)(ctx, c.machines)
+			return session.Sequentially(c.awaitReady)(ctx, c.machines)
 		}),
 	}
 }
 
 func (c *addonChanger) awaitReady(ctx context.Context, m *machine) error {
 	return c.Await(ctx, c.Timeout, func() error {
-		if err := c.Refresh(ctx, m.Node); err != nil || m.Object.Ready() {
+		if err := c.RefreshNode(ctx, m.Node); err != nil || m.Object.Ready() {
 			return err
 		}
 		return errors.New("the node is still NotReady: see kubectl get pods -A")

@@ -59,7 +59,7 @@ func (r fakeRendezvous) Reopen(context.Context) error     { return r.cluster.Reo
 func (r fakeRendezvous) Revoke(context.Context) error     { return r.cluster.Revoke(r.node) }
 
 // remove plays the rendezvous too.
-func (c *fakeCluster) remove(ctx context.Context, config Config, asked remove.Removal) string {
+func (c *fakeCluster) remove(ctx context.Context, config Config, asked remove.Request) string {
 	c.T.Helper()
 	asked.Revoked = asked.Revoked || slices.Contains(c.Revoked, asked.Node)
 	asked.IsControlPlane = strings.HasPrefix(asked.Node, "cp")
@@ -78,7 +78,7 @@ func (c *fakeCluster) remove(ctx context.Context, config Config, asked remove.Re
 
 func (c *fakeCluster) serve(ctx context.Context, config Config, command func(context.Context, Config) (*session.Plan, error)) string {
 	c.T.Helper()
-	config.Common.User = session.NewUser()
+	config.Common.User = session.NewUserName()
 	config.Common.Login = c.Login
 	config.Backup = c.Backup
 	config.Common.Timeout = cmp.Or(config.Common.Timeout, 30*fake.Second)
@@ -95,7 +95,7 @@ func (c *fakeCluster) serve(ctx context.Context, config Config, command func(con
 	if config.Common.Confirm == nil {
 		config.Common.Confirm = context.Cause
 	}
-	c.Begin(fake.Run{User: config.Common.User, DryRun: config.Common.DryRun, MaxUnavailable: config.MaxUnavailable.Of(c.Workers()),
+	c.Begin(fake.Run{User: config.Common.User, DryRun: config.Common.DryRun, MaxUnavailable: config.MaxUnavailable.WorkerCount(c.Workers()),
 		EndsPods: config.NoDrain, NamesMachines: config.Names != nil})
 	defer c.End()
 	shown, err := command(ctx, config)

@@ -51,7 +51,7 @@ var components = []string{"kube-apiserver", "kube-controller-manager", "kube-sch
 
 func (r *request) isBehind(m *machine) bool {
 	return m.IsControlPlane &&
-		slices.ContainsFunc(components, func(name string) bool { return session.VersionIn(m.Observed["image:"+name]) != r.version })
+		slices.ContainsFunc(components, func(name string) bool { return session.ExtractVersion(m.Observed["image:"+name]) != r.version })
 }
 
 func (s *clusterState) takesBackup() bool {
@@ -69,7 +69,9 @@ func (m *machine) hasJob() bool {
 	return m.kubeletConfig || m.crioPackages != nil || m.patches || m.pinsName || len(m.mounts) > 0 || hasStage(change.OnMachine)(m)
 }
 
-func (m *machine) isVisited() bool { return m.hasJob() || m.reboots || rolling.IsUnfinished(m.Node) }
+func (m *machine) isVisited() bool {
+	return m.hasJob() || m.reboots || rolling.HasUnfinishedChange(m.Node)
+}
 
 func isDrained(m *machine) bool { return m.drains }
 
@@ -101,7 +103,7 @@ func (p *machinePlanner) decide(m *machine) {
 	m.newKubeadm = (m.runsKubeadm || m.kubeletConfig) && m.lacks("kubeadm", p.version)
 	m.pinsName = m.OnDisk[templates.NodeNameDropIn] == ""
 	if m.Observed.Word("firewall") == "lost" {
-		p.plan.Warnings.Add(code.FirewallRulesMissing, m.Name, probe.LostFirewall)
+		p.plan.Warnings.Add(code.FirewallRulesMissing, m.Name, probe.FirewallMissingMessage)
 	}
 	p.decideUpdates(m)
 	rebootsFor := p.decideReboot(m)
@@ -132,8 +134,8 @@ func (p *machinePlanner) decide(m *machine) {
 	}
 	note(m.reboots, "reboot, for "+rebootsFor)
 	note(!m.reboots && m.patches && p.Reboot, "reboot, if the updates need that")
-	note(rolling.IsUnfinished(m.Node), "check it first, because an earlier run has stopped here")
-	note(rolling.IsCordoned(m.Node), "uncordon, which an earlier run did not do")
+	note(rolling.HasUnfinishedChange(m.Node), "check it first, because an earlier run has stopped here")
+	note(rolling.IsCordonedByGen(m.Node), "uncordon, which an earlier run did not do")
 	p.decideProxy(m)
 	p.decideBootDigest(m)
 	p.checkRuntimeRestart(m)
@@ -199,19 +201,19 @@ func (p *machinePlanner) decideEtcd(m *machine) {
 
 // mayDrain is false if no other machine takes a machine's pods. It refuses the run if one would, but is out of service.
 func (d *draft) mayDrain(m *machine) bool {
-	others := rolling.Alternatives(d.all, m.Node, m.pods)
+	others := rolling.AlternativeNodes(d.all, m.Node, m.pods)
 	visited := session.NodesOf(d.machines)
-	if slices.ContainsFunc(others, func(n *session.Node) bool { return rolling.TakesPods(n, visited) }) {
+	if slices.ContainsFunc(others, func(n *session.Node) bool { return rolling.CanAcceptPods(n, visited) }) {
 		return true
 	}
-	if len(others) > 0 && !rolling.IsCordoned(m.Node) { // a drained one has to get the update that mends it
+	if len(others) > 0 && !rolling.IsCordonedByGen(m.Node) { // a drained one has to get the update that mends it
 		advice := "uncordon or fix"
-		if slices.ContainsFunc(others, func(n *session.Node) bool { return rolling.WhyBroken(n) != "" }) {
+		if slices.ContainsFunc(others, func(n *session.Node) bool { return rolling.BrokenReason(n) != "" }) {
 			advice = "fix"
 		}
 		d.plan.Refusals.Addf(code.DrainImpossible, m.Name,
 			"its pods could only move to nodes that are cordoned or unhealthy: %s %s, or add "+
-				"-no-drain, which stops pods regardless of their disruption budgets", advice, session.NamesOf(others))
+				"-no-drain, which stops pods regardless of their disruption budgets", advice, session.JoinNames(others))
 	}
 	return len(others) > 0
 }

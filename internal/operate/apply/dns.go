@@ -34,7 +34,9 @@ func (in *preflight) checkDNS(ctx context.Context) error {
 
 // spreadsDNS is also true if the run itself may gather the pods on one node, or open a second node to them.
 func (s *clusterState) spreadsDNS() bool {
-	shifts := func(m *machine) bool { return m.drains || rolling.IsCordoned(m.Node) || hasStage(change.OnNode)(m) }
+	shifts := func(m *machine) bool {
+		return m.drains || rolling.IsCordonedByGen(m.Node) || hasStage(change.OnNode)(m)
+	}
 	return s.maySpreadDNS() && (s.movesDNS || s.writesKubeadmAddons() || slices.ContainsFunc(s.machines, shifts))
 }
 

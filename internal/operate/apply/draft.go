@@ -26,7 +26,7 @@ type machinePlanner struct{ *draft }
 func newDraft(found *clusterState) *draft {
 	d := &draft{found, session.NewPlan(found.Spec.Cluster.Metadata.Name.V, found.version)}
 	d.choose()
-	unfinished := pick.Where(d.machines, func(m *machine) bool { return rolling.IsUnfinished(m.Node) || m.updates.interrupted })
+	unfinished := pick.Where(d.machines, func(m *machine) bool { return rolling.HasUnfinishedChange(m.Node) || m.updates.interrupted })
 	d.machines = append(unfinished, pick.Without(d.machines, unfinished)...)
 	(&clusterPlanner{d}).compareCluster()
 	for _, m := range d.machines {
@@ -46,7 +46,7 @@ func (d *draft) choose() {
 		case n.trouble != nil && n.IsControlPlane && !n.isDeadPlane():
 			d.plan.Refusals.Addf(code.NeedsAllControlPlanes, n.Name, "all control planes have to take part: %v", n.trouble)
 		case !d.names(n):
-		case n.trouble != nil && rolling.IsUnfinished(n.Node) && !d.onlyUsers:
+		case n.trouble != nil && rolling.HasUnfinishedChange(n.Node) && !d.onlyUsers:
 			d.plan.Refusals.Addf(code.ChangeUnfinished, n.Name, "an earlier run has stopped at this machine: %v; to continue without it, "+
 				"pass the names of the other machines", n.trouble)
 		case errors.Is(n.trouble, errNotInSpec):
@@ -71,7 +71,7 @@ func (d *draft) choose() {
 		}
 	}
 	for _, n := range d.readings {
-		isBroken := n.trouble == nil && d.names(n) && rolling.WhyBroken(n.Node) != ""
+		isBroken := n.trouble == nil && d.names(n) && rolling.BrokenReason(n.Node) != ""
 		if isBroken && !d.onlyUsers && !slices.Contains(d.machines, n.machine) {
 			d.plan.Refusals.Add(code.ChangeBrokeNode, n.Name,
 				"it is broken, and this spec cannot be applied to it: replace it, or name the others")

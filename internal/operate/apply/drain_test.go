@@ -123,7 +123,7 @@ func TestPodOfADeletedDaemonSetIsEvicted(t *testing.T) {
 		owner := object{"apiVersion": "apps/v1", "kind": "DaemonSet", "name": name, "controller": true}
 		c.PatchPod(name, object{"metadata": object{"ownerReferences": []object{owner}}})
 	}
-	c.Objects[kubeapi.DaemonSets+"/agent"] = object{"metadata": object{"namespace": "default", "name": "agent"}}
+	c.Objects[kubeapi.DaemonSetsPath+"/agent"] = object{"metadata": object{"namespace": "default", "name": "agent"}}
 	says(t, c.to(Config{}, newer), succeeds)
 	says(t, c.Events, "evict orphan", "!evict agent")
 }

@@ -64,16 +64,16 @@ func (r *request) callsEndpoint(pod kubeapi.Pod) bool {
 
 // restartCallers replaces these pods of DaemonSets, one after the other.
 func (c *addonChanger) restartCallers(ctx context.Context, m *machine) error {
-	if err := c.Refresh(ctx, m.Node); err != nil {
+	if err := c.RefreshNode(ctx, m.Node); err != nil {
 		return err
 	}
-	daemons, _, err := rolling.SortPods(ctx, c.Session, m.Node)
+	daemons, _, err := rolling.PartitionPods(ctx, c.Session, m.Node)
 	if err != nil {
 		return err
 	}
 	for _, old := range pick.Where(daemons, c.callsEndpoint) {
 		namespace, owner := old.Metadata.Namespace, old.Controller()
-		c.SayStep(m.Node, "restart %s", owner.Name)
+		c.PrintStep(m.Node, "restart %s", owner.Name)
 		if err := c.API.Delete(ctx, old.Path()); err != nil {
 			return err
 		}

@@ -37,7 +37,7 @@ func (c *fakeCluster) compare(to *generate.Result) *session.Plan {
 	r, found := requestFor(c.T, Config{Spec: to}), newCluster()
 	var readings []*nodeState
 	for _, one := range found.configurations() {
-		one.live = change.Document([]byte(decode.Free{V: c.Objects[kubeapi.System+"/configmaps/"+one.name]}.Text("data", one.key)),
+		one.live = change.Document([]byte(decode.Free{V: c.Objects[kubeapi.KubeSystemPath+"/configmaps/"+one.name]}.Text("data", one.key)),
 			one.kind)
 	}
 	for _, w := range r.wanted {

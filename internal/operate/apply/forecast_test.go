@@ -80,12 +80,12 @@ func TestRemovalNamesThePodsThatCannotRunAnywhere(t *testing.T) {
 				m.Node.Status.Allocatable = map[string]string{"example.com/gpu": "1"}
 			}
 			config := Config{Spec: specWith(t, planeAndTwoWorkers)}
-			says(t, c.remove(t.Context(), config, remove.Removal{Node: "w002"}), "!cannot run anywhere", isWorse, "has no node")
+			says(t, c.remove(t.Context(), config, remove.Request{Node: "w002"}), "!cannot run anywhere", isWorse, "has no node")
 			says(t, c.to(Config{}, planeAndTwoWorkers), succeeds)
 			for _, pod := range c.Serving() {
 				c.PatchPod(pod, object{"spec": spec, "metadata": object{"labels": object{"app": "web"}}})
 			}
-			said := c.remove(t.Context(), config, remove.Removal{Node: "w002"})
+			said := c.remove(t.Context(), config, remove.Request{Node: "w002"})
 			says(t, said, "cannot run anywhere .*"+cause+".*: default/web-", succeeds)
 		})
 	}
@@ -96,13 +96,13 @@ func TestRemovalOfADeadMachineNamesThePodsThatCannotRunAnywhere(t *testing.T) {
 	c := start(t, alone)
 	c.Machines["w001"].SwitchOff()
 	c.addUnreadyPod("app", "w001", "ReplicaSet")
-	says(t, c.removes(remove.Removal{Node: "w001", Off: true}, alone), "cannot run anywhere .*: default/app", succeeds)
+	says(t, c.removes(remove.Request{Node: "w001", Off: true}, alone), "cannot run anywhere .*: default/app", succeeds)
 }
 
 func TestPlanDoesNotBlameAPodForACordonedNode(t *testing.T) {
 	c := start(t, planeAndTwoWorkers)
 	c.AddPod("app", "w002", "ReplicaSet")
 	c.Machines["w001"].Node.Spec.Unschedulable = true
-	said := c.remove(t.Context(), Config{Common: dryRun, Spec: specWith(t, planeAndTwoWorkers)}, remove.Removal{Node: "w002"})
+	said := c.remove(t.Context(), Config{Common: dryRun, Spec: specWith(t, planeAndTwoWorkers)}, remove.Request{Node: "w002"})
 	says(t, said, `cordoned or unhealthy \(w001\): default/app`, "!selector")
 }

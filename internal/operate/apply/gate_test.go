@@ -47,7 +47,7 @@ func TestReplicasAreBackBeforeTheNextStep(t *testing.T) {
 		}
 	}
 	says(t, c.to(Config{Common: patient, Reboot: true}), succeeds)
-	says(t, c.remove(t.Context(), Config{Common: patient, Spec: specWith(t)}, remove.Removal{Node: "cp2"})+c.Events, succeeds, "evict")
+	says(t, c.remove(t.Context(), Config{Common: patient, Spec: specWith(t)}, remove.Request{Node: "cp2"})+c.Events, succeeds, "evict")
 }
 
 func TestTaintWithAnotherEffectStays(t *testing.T) {
@@ -84,7 +84,7 @@ func TestRunStopsAtEachSignOfHarm(t *testing.T) {
 		"with the kubelet v1.33.4":  func(_ *fakeCluster, m *fake.Machine) { m.Node.Status.NodeInfo.KubeletVersion = "v1.33.3" },
 		"its Node was deleted":      func(_ *fakeCluster, m *fake.Machine) { m.Node.Metadata.UID = "another" },
 		"scheduler is not Ready": func(c *fakeCluster, _ *fake.Machine) {
-			c.Objects[kubeapi.System+"/pods/scheduler"] = object{"metadata": object{"name": "scheduler",
+			c.Objects[kubeapi.KubeSystemPath+"/pods/scheduler"] = object{"metadata": object{"name": "scheduler",
 				"labels": object{"tier": "control-plane"}, "ownerReferences": []object{{"kind": "Node", "controller": true}}}}
 		},
 	} {
@@ -141,12 +141,12 @@ func TestNoStepFollowsTheLossOfTheLease(t *testing.T) {
 	for _, event := range []string{"cordoned true", "reboot"} {
 		c := newFake(t, specWith(t))
 		c.Machines["w1"].Answers["reboot"] = dueKernel
-		theirs := kubeapi.System + "/pods/theirs"
-		c.Objects[theirs] = object{"metadata": object{"labels": object{"app.kubernetes.io/name": session.PodName}}}
+		theirs := kubeapi.KubeSystemPath + "/pods/theirs"
+		c.Objects[theirs] = object{"metadata": object{"labels": object{"app.kubernetes.io/name": session.PodNamePrefix}}}
 		c.On(event, c.loseLease)
 		says(t, c.to(Config{Common: unrenewed, Reboot: true}), "lost the Lease")
 		says(t, c.Events, event+"\n$")
-		says(t, fmt.Sprint(c.Objects[theirs]), session.PodName)
+		says(t, fmt.Sprint(c.Objects[theirs]), session.PodNamePrefix)
 	}
 }
 

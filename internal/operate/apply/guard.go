@@ -25,13 +25,13 @@ func (b *jobBuilder) onlyChangesUsers(m *machine) bool {
 // hasEarlierRecords reports whether an earlier run has stopped before the pods that it ended were replaced. A node that
 // is still cordoned gets that check in its own turn.
 func (s *clusterState) hasEarlierRecords() bool {
-	return slices.ContainsFunc(s.all, func(n *session.Node) bool { return rolling.HasRecord(n) && !rolling.IsCordoned(n) })
+	return slices.ContainsFunc(s.all, func(n *session.Node) bool { return rolling.HasEvictionRecord(n) && !rolling.IsCordonedByGen(n) })
 }
 
 // hasCordonedMachine reports whether this run still has to uncordon a machine. Until then workloads cannot be judged,
 // because they may depend on a pod that only that machine can run.
 func (c *machineChanger) hasCordonedMachine() bool {
-	return slices.ContainsFunc(session.NodesOf(session.Present(c.machines)), rolling.IsCordoned)
+	return slices.ContainsFunc(session.NodesOf(session.StillInCluster(c.machines)), rolling.IsCordonedByGen)
 }
 
 // checkEarlierRuns holds up only batches that stop pods. Any other change may be urgent, or be the fix, such as a new
@@ -43,18 +43,18 @@ func (c *machineChanger) checkEarlierRuns(ctx context.Context, batch []*machine)
 			return err
 		}
 	}
-	resumed := pick.Where(batch, func(m *machine) bool { return m.stopsPods() || rolling.IsCordoned(m.Node) })
-	return c.guard.Resume(session.NodesOf(resumed)...)
+	resumed := pick.Where(batch, func(m *machine) bool { return m.stopsPods() || rolling.IsCordonedByGen(m.Node) })
+	return c.guard.ResumeTracking(session.NodesOf(resumed)...)
 }
 
 // emptyMachines drains the machines of a batch that get a drain, and returns nil if the batch's changes may begin.
 func (c *machineChanger) emptyMachines(ctx context.Context, batch []*machine) error {
 	drained := session.NodesOf(pick.Where(batch, isDrained))
 	if err := c.drainer.Drain(ctx, drained...); err != nil {
-		return fmt.Errorf("%s: the drain did not finish: %w", session.NamesOf(drained), err)
+		return fmt.Errorf("%s: the drain did not finish: %w", session.JoinNames(drained), err)
 	}
 	complete := func(ctx context.Context, m *machine) error { return c.gate.At(m).CompleteBaseline(ctx) }
-	if err := session.Together(complete)(ctx, batch); err != nil {
+	if err := session.InParallelUnlimited(complete)(ctx, batch); err != nil {
 		return err
 	}
 	if len(drained) > 0 { // the drain may have taken minutes
@@ -62,6 +62,6 @@ func (c *machineChanger) emptyMachines(ctx context.Context, batch []*machine) er
 			return err
 		}
 	}
-	undrained := pick.Where(session.Present(batch), func(m *machine) bool { return m.stopsPods() && !m.drains })
-	return c.guard.WatchPods(ctx, session.NodesOf(undrained)...)
+	undrained := pick.Where(session.StillInCluster(batch), func(m *machine) bool { return m.stopsPods() && !m.drains })
+	return c.guard.TrackWorkloads(ctx, session.NodesOf(undrained)...)
 }

@@ -48,7 +48,7 @@ func TestFinishedMachineIsCheckedInEachWay(t *testing.T) {
 	}
 }
 
-const agents = kubeapi.DaemonSets + "/web"
+const agents = kubeapi.DaemonSetsPath + "/web"
 
 func (c *fakeCluster) addAgent(node string) {
 	c.AddPod("agent", node, "DaemonSet")

@@ -14,7 +14,7 @@ import (
 	"muster/test/support/fake"
 )
 
-var isWorse = rolling.ErrWorse.Error()
+var isWorse = rolling.ErrClusterDegraded.Error()
 
 var planeAndTwoWorkers = fake.WithWorkers(2)
 
@@ -36,7 +36,7 @@ func TestUnreadyReplacementStopsLaterRunsUntilItsNodeIsFixed(t *testing.T) {
 		says(t, c.to(config, planeAndTwoWorkers), "since an earlier run, "+isWorse)
 		says(t, c.Events, "!cordoned|evict| updates ")
 	}
-	says(t, c.remove(t.Context(), Config{Spec: specWith(t, planeAndTwoWorkers)}, remove.Removal{Node: "w002"}), isWorse)
+	says(t, c.remove(t.Context(), Config{Spec: specWith(t, planeAndTwoWorkers)}, remove.Request{Node: "w002"}), isWorse)
 	says(t, c.Events, "!cordoned|evict")
 
 	c.Machines["w001"].Answers["updates"] = kernelUpdate
@@ -53,12 +53,12 @@ func TestUnreadyReplacementBlocksNeitherAKeyNorTheRemovalOfItsNode(t *testing.T)
 	says(t, fmt.Sprint(c.withBobsKey()), `^\[]$`)
 	says(t, c.to(Config{Patch: true}, planeAndTwoWorkers), "not applied: all but these changes of users", succeeds)
 	says(t, c.Events, "w002 .*logins", "!cordoned")
-	says(t, c.remove(t.Context(), Config{Common: patient, Spec: specWith(t, planeAndTwoWorkers)}, remove.Removal{Node: "w001"}), succeeds)
+	says(t, c.remove(t.Context(), Config{Common: patient, Spec: specWith(t, planeAndTwoWorkers)}, remove.Request{Node: "w001"}), succeeds)
 }
 
 func TestForcedRemovalCordonsDespiteAnUnreadyReplacement(t *testing.T) {
 	c := afterUpdateThatBreaksPulls(t)
-	says(t, c.removes(remove.Removal{Node: "w002", Force: true}, planeAndTwoWorkers), succeeds)
+	says(t, c.removes(remove.Request{Node: "w002", Force: true}, planeAndTwoWorkers), succeeds)
 	says(t, c.Events, "^w002 cordoned true\n")
 }
 
@@ -206,7 +206,7 @@ func TestRunKeepsTheReplicasThatAreLeft(t *testing.T) {
 					t.Fatalf("%v serve after:\n%s", c.Serving(), c.Events)
 				}
 			}
-			says(t, c.remove(t.Context(), Config{Spec: specWith(t, all)}, remove.Removal{Node: "w003"}), isWorse)
+			says(t, c.remove(t.Context(), Config{Spec: specWith(t, all)}, remove.Request{Node: "w003"}), isWorse)
 			says(t, c.Events, "^$")
 			c.SetReplicas(test.replicas - 1)
 			c.CreatesNoPods = false

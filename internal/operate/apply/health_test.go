@@ -33,7 +33,7 @@ func TestOnlyANewProblemFailsARun(t *testing.T) {
 
 	config := c.findsAfter("w1", health.Broken, "")
 	config.Spec = specWith(t, onlyAlice)
-	says(t, c.remove(t.Context(), config, remove.Removal{Node: "w1"}), "error: all steps are done, but .*it hurts")
+	says(t, c.remove(t.Context(), config, remove.Request{Node: "w1"}), "error: all steps are done, but .*it hurts")
 }
 
 func TestANewProblemStopsAtItsMachine(t *testing.T) {
@@ -43,8 +43,8 @@ func TestANewProblemStopsAtItsMachine(t *testing.T) {
 	says(t, c.Events, "!w1")
 }
 
-func accepting(check session.Check, config Config) Config {
-	config.Common.AcceptUnknown = []session.Check{check}
+func accepting(check session.CheckName, config Config) Config {
+	config.Common.AcceptUnknown = []session.CheckName{check}
 	return config
 }
 

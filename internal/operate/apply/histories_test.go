@@ -276,7 +276,7 @@ func (l *life) restoreBackup() {
 		}
 	}
 	l.Objects = data.Objects
-	const proxy = kubeapi.System + "/configmaps/kube-proxy" // kubeadm init writes the other ConfigMaps anew
+	const proxy = kubeapi.KubeSystemPath + "/configmaps/kube-proxy" // kubeadm init writes the other ConfigMaps anew
 	kept := l.Objects[proxy]
 	l.Found(restoring)
 	l.Objects[proxy] = kept
@@ -296,7 +296,7 @@ func (l *life) restoreBackup() {
 func (l *life) facts() map[string]any {
 	facts := map[string]any{}
 	for _, name := range []string{"kubeadm-config", "kubelet-config", "kube-proxy"} {
-		for _, text := range l.Objects[kubeapi.System+"/configmaps/"+name].(object)["data"].(object) {
+		for _, text := range l.Objects[kubeapi.KubeSystemPath+"/configmaps/"+name].(object)["data"].(object) {
 			var document any
 			must(l.T, yaml.Unmarshal([]byte(text.(string)), &document))
 			flatten(facts, name, document)

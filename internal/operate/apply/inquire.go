@@ -46,7 +46,7 @@ func (in *preflight) check(ctx context.Context) error {
 		in.plan.Changes = slices.Insert(in.plan.Changes, 0, session.Line{Text: "backup"})
 	}
 	restarts := func(m *machine) bool { return m.runsKubeadm || m.reboots || (m.patches && in.Reboot) }
-	if len(in.all.Planes()) < 3 && slices.ContainsFunc(in.comparedPlanes(), restarts) {
+	if len(in.all.ControlPlanes()) < 3 && slices.ContainsFunc(in.comparedPlanes(), restarts) {
 		in.plan.Warnings.Add(code.APIDowntime, "", apiGoesAway)
 	}
 	unwell, err := in.checkPlanes(ctx)
@@ -67,9 +67,9 @@ func (in *preflight) checkDrains(ctx context.Context) error {
 	if in.hasEarlierRecords() {
 		in.plan.Changes.Add("", "check that the pods which an earlier run stopped have Ready replacements")
 	}
-	forecast := in.drainer.Forecast(in.plan, session.NodesOf(in.machines))
+	forecast := in.drainer.NewForecast(in.plan, session.NodesOf(in.machines))
 	for _, m := range pick.Where(in.machines, isDrained) {
-		if err := forecast.Drain(ctx, m.Node); err != nil {
+		if err := forecast.PredictDrain(ctx, m.Node); err != nil {
 			return err
 		}
 	}
@@ -81,7 +81,7 @@ var removedAPI = regexp.MustCompile(
 
 // checkRemovedAPIs knows only the calls that one API server has had since its start.
 func (in *preflight) checkRemovedAPIs(ctx context.Context) error {
-	if session.VersionIn(in.plan.Runs).Minor >= in.version.Minor {
+	if session.ExtractVersion(in.plan.ClusterVersion).Minor >= in.version.Minor {
 		return nil
 	}
 	var metrics []byte

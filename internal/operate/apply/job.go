@@ -88,7 +88,7 @@ func (j *job) write(file, value, source string) {
 }
 
 // complete adds the record, and returns what the job has to know of its machine.
-func (j *job) complete() session.Setup {
+func (j *job) complete() session.MachineSetup {
 	j.Contents["record"] = j.record.Bytes()
-	return session.Setup{Manager: j.manager(), Runtime: j.Plan.Runtime.Service, Conf: j.NewConf()}
+	return session.MachineSetup{Manager: j.manager(), Runtime: j.Plan.Runtime.Service, Conf: j.NewConf()}
 }

@@ -53,7 +53,7 @@ func (c *cluster) readKubeadmAddons(ctx context.Context, api *kubeapi.Client) er
 	for i := range c.kubeadmAddons {
 		a := &c.kubeadmAddons[i]
 		err := api.Get(ctx, systemApps+"/"+strings.ToLower(a.kind)+"s/"+a.name, &a.found)
-		if err != nil && !kubeapi.Is(err, http.StatusNotFound) {
+		if err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) {
 			return err
 		}
 	}
@@ -69,7 +69,7 @@ func (a kubeadmAddon) isKubeadms() bool {
 	if a.found == nil {
 		return false
 	}
-	managers := a.found.Metadata.Writers()
+	managers := a.found.Metadata.FieldManagers()
 	return len(managers) == 0 || slices.Contains(managers, "kubeadm")
 }
 
@@ -140,7 +140,7 @@ func (p *clusterPlanner) compareAddonVersions() {
 			continue
 		}
 		image := []string{"f:spec", "f:template", "f:spec", "f:containers", `k:{"name":"` + a.name + `"}`, "f:image"}
-		editors := pick.Without(a.found.Metadata.Writers(image...), notUsers)
+		editors := pick.Without(a.found.Metadata.FieldManagers(image...), notUsers)
 		switch {
 		case len(editors) > 0 && len(p.workFor(&p.kubeadm)[change.NewImages]) == 0:
 			p.plan.Warnings.Addf(code.DriftKept, "", "the image of %s was edited by %s, and stays until the next upgrade: %s", a.name,
@@ -172,7 +172,7 @@ func (in *preflight) checkKubeadmAddons(ctx context.Context) error {
 		return nil
 	}
 	warn := func(title string, of kubeapi.Metadata, fields ...string) {
-		for _, editor := range pick.Without(of.Writers(fields...), notUsers) {
+		for _, editor := range pick.Without(of.FieldManagers(fields...), notUsers) {
 			in.plan.Warnings.Addf(code.DriftOverwritten, "",
 				"%s was edited by %s, and kubeadm writes it anew: repeat the edit after this run", title, editor)
 		}
@@ -182,7 +182,7 @@ func (in *preflight) checkKubeadmAddons(ctx context.Context) error {
 			warn("the "+a.kind+" "+a.name, a.found.Metadata, "f:spec", "f:template", "f:spec")
 		}
 	}
-	found, err := in.API.ReadMap(ctx, in.proxy.name)
+	found, err := in.API.ReadConfigMap(ctx, in.proxy.name)
 	warn("kubeconfig.conf in the ConfigMap kube-proxy", found.Metadata, "f:data", "f:kubeconfig.conf")
 	return err
 }
@@ -239,13 +239,13 @@ func (c *addonChanger) isUp(ctx context.Context, a kubeadmAddon) (updated int, e
 	for _, n := range pick.Where(nodes, func(n kubeapi.Node) bool { return !n.Ready() }) {
 		away[n.Metadata.Name] = true
 	}
-	pods, err := kubeapi.List[kubeapi.Pod](ctx, c.API, kubeapi.System+"/pods?labelSelector=k8s-app%3D"+a.app)
+	pods, err := kubeapi.List[kubeapi.Pod](ctx, c.API, kubeapi.KubeSystemPath+"/pods?labelSelector=k8s-app%3D"+a.app)
 	if err != nil {
 		return 0, err
 	}
 	updated, whole := a.rollout()
 	for _, pod := range pods {
-		if !pod.Ready() && !pod.Ended() && !pod.Ending() && !away[pod.Spec.NodeName] {
+		if !pod.Ready() && !pod.IsFinished() && !pod.IsTerminating() && !away[pod.Spec.NodeName] {
 			return updated, fmt.Errorf("the pod %s is not Ready: see kubectl -n kube-system describe pod %s", pod, pod.Metadata.Name)
 		}
 	}

@@ -14,14 +14,14 @@ import (
 )
 
 func (c *fakeCluster) mapText(name, key string) string {
-	return decode.Free{V: c.Objects[kubeapi.System+"/configmaps/"+name]}.Text("data", key)
+	return decode.Free{V: c.Objects[kubeapi.KubeSystemPath+"/configmaps/"+name]}.Text("data", key)
 }
 
 // editMap does what kubectl edit does to one of kubeadm's ConfigMaps.
 func (c *fakeCluster) editMap(of configuration, patch object) {
 	text, err := yamltext.Marshal(decode.Patch(change.Document([]byte(c.mapText(of.name, of.key)), of.kind), patch))
 	must(c.T, err)
-	c.Objects[kubeapi.System+"/configmaps/"+of.name] = object{"data": object{of.key: string(text)}}
+	c.Objects[kubeapi.KubeSystemPath+"/configmaps/"+of.name] = object{"data": object{of.key: string(text)}}
 }
 
 func (c *fakeCluster) disable(keys ...string) {
@@ -110,7 +110,7 @@ func TestUpgradeFailsIfKubeadmLeavesOutAnAddon(t *testing.T) {
 func TestNoDrainWithoutCoreDNS(t *testing.T) {
 	c := start(t)
 	c.On("cp2 .*control-plane", func() {
-		c.Objects[kubeapi.System+"/pods/coredns-new"] = object{
+		c.Objects[kubeapi.KubeSystemPath+"/pods/coredns-new"] = object{
 			"metadata": object{"namespace": "kube-system", "name": "coredns-new", "labels": object{"k8s-app": "kube-dns"}}}
 	})
 	for range 2 {
@@ -145,7 +145,7 @@ func (c *fakeCluster) runProxy(works func() bool) {
 			ready = "True"
 		}
 		for node := range c.Machines {
-			c.Objects[kubeapi.System+"/pods/kube-proxy-"+node] = object{"spec": object{"nodeName": node},
+			c.Objects[kubeapi.KubeSystemPath+"/pods/kube-proxy-"+node] = object{"spec": object{"nodeName": node},
 				"status": object{"conditions": []object{{"type": "Ready", "status": ready}}},
 				"metadata": object{"name": "kube-proxy-" + node, "namespace": "kube-system", "labels": object{"k8s-app": "kube-proxy"},
 					"ownerReferences": []object{{"kind": "DaemonSet", "name": "kube-proxy", "controller": true}}}}
@@ -179,7 +179,7 @@ func TestRunMendsTheProxyThatAnUpgradeHasStopped(t *testing.T) {
 		c.Machines[name].RunPods("v1.36.7")
 	}
 	c.editMap(newCluster().kubeadm, object{"kubernetesVersion": "v1.36.7"})
-	c.Machines["cp1"].Node.Metadata.Annotations = map[string]string{rolling.BaselineMark: `{"daemonSets": ["kube-system/kube-proxy"]}`}
+	c.Machines["cp1"].Node.Metadata.Annotations = map[string]string{rolling.BaselineAnnotation: `{"daemonSets": ["kube-system/kube-proxy"]}`}
 	c.runProxy(func() bool { return !strings.Contains(c.mapText("kube-proxy", "config.conf"), "TopologyAwareHints") })
 	says(t, c.to(Config{}, atVersion("v1.36.7")), succeeds)
 }

@@ -45,7 +45,7 @@ func TestGuardLeaseStaysIfAControlPlaneDoesNotAnswer(t *testing.T) {
 	c.BackupError = errors.New("no backup")
 	c.On("backup", func() {
 		c.Machines["cp1"].State = "running etcd"
-		maps.DeleteFunc(c.Objects, func(place string, _ any) bool { return strings.Contains(place, "/pods/"+session.PodName) })
+		maps.DeleteFunc(c.Objects, func(place string, _ any) bool { return strings.Contains(place, "/pods/"+session.PodNamePrefix) })
 	})
 	says(t, c.to(Config{}, newFlag), "no backup")
 	if _, found := c.Objects[fake.Lease]; !found {
@@ -59,7 +59,7 @@ func TestGuardLeaseOutlastsCtrlCWhileAControlPlaneLeaves(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	c.On("cp1 retire", cancel)
-	says(t, c.remove(ctx, Config{Spec: specWith(t, all)}, remove.Removal{Node: "cp1"}), "context canceled")
+	says(t, c.remove(ctx, Config{Spec: specWith(t, all)}, remove.Request{Node: "cp1"}), "context canceled")
 	if c.Objects[fake.Lease] == nil {
 		t.Errorf("the Lease is gone, and the job on cp1 is %q", c.Machines["cp1"].State)
 	}

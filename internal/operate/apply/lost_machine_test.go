@@ -44,7 +44,7 @@ func (c *fakeCluster) detaches() {
 	}
 }
 
-func (c *fakeCluster) removesAloud(asked remove.Removal) string {
+func (c *fakeCluster) removesAloud(asked remove.Request) string {
 	var progress strings.Builder
 	said := c.remove(c.T.Context(), Config{Spec: specWith(c.T), Common: session.Config{Progress: &progress}}, asked)
 	return progress.String() + said
@@ -55,19 +55,19 @@ func TestVolumesAreDetachedBeforeTheNodeGoes(t *testing.T) {
 	c := withDatabase(t, "csi")
 	c.detaches()
 	c.Machines["w1"].SwitchOff()
-	says(t, c.remove(t.Context(), config, remove.Removal{Node: "w1", Off: true}), "detached by force.*: disk", succeeds)
+	says(t, c.remove(t.Context(), config, remove.Request{Node: "w1", Off: true}), "detached by force.*: disk", succeeds)
 	says(t, c.Events, "^kill db\ndetach\nreopen w1\n$")
 
 	c = withDatabase(t, "csi")
 	c.detaches()
 	c.On("evict", func() { c.AddPod("new", "cp1", "StatefulSet") })
-	says(t, c.remove(t.Context(), config, remove.Removal{Node: "w1"})+c.Public.String(), "!by force", "!out-of-service", succeeds)
+	says(t, c.remove(t.Context(), config, remove.Request{Node: "w1"})+c.Public.String(), "!by force", "!out-of-service", succeeds)
 	says(t, c.Events, "evict db\ndetach\nw1 retire")
 }
 
 func TestNodeThatStaysIsNotOutOfService(t *testing.T) {
 	c := withDatabase(t, "csi")
-	w1, asked := c.Machines["w1"], remove.Removal{Node: "w1", Off: true}
+	w1, asked := c.Machines["w1"], remove.Request{Node: "w1", Off: true}
 	w1.SwitchOff()
 	c.On("kill", func() { w1.Node.Status.Conditions[0].Status = "True" })
 	says(t, c.removes(asked)+fmt.Sprint(w1.Node.Spec.Taints), "reports again", "!out-of-service")
@@ -79,10 +79,10 @@ func TestNodeThatStaysIsNotOutOfService(t *testing.T) {
 func TestBudgetsHoldWhenVolumesAreGivenUp(t *testing.T) {
 	c := withDatabase(t, "hostPath")
 	c.Budget = true
-	says(t, c.removes(remove.Removal{Node: "w1"}), "refused: .*default/data.*-lose-volumes")
-	says(t, c.removes(remove.Removal{Node: "w1", LoseVolumes: true}), "loses .*default/data",
+	says(t, c.removes(remove.Request{Node: "w1"}), "refused: .*default/data.*-lose-volumes")
+	says(t, c.removes(remove.Request{Node: "w1", LoseVolumes: true}), "loses .*default/data",
 		"w1 is not removed, because its drain.*budget")
-	says(t, c.removes(remove.Removal{Node: "cp2"}), "!default/data", succeeds)
+	says(t, c.removes(remove.Request{Node: "cp2"}), "!default/data", succeeds)
 }
 
 func TestRemoveDoesNotWaitForPodsThatCannotMove(t *testing.T) {
@@ -93,7 +93,7 @@ func TestRemoveDoesNotWaitForPodsThatCannotMove(t *testing.T) {
 		c.PatchPod(name, object{"spec": object{"nodeSelector": object{"disk": "of w1"}}})
 	}
 	var progress strings.Builder
-	said := c.remove(t.Context(), Config{Spec: all, Common: session.Config{Progress: &progress}}, remove.Removal{Node: "w1"})
+	said := c.remove(t.Context(), Config{Spec: all, Common: session.Config{Progress: &progress}}, remove.Request{Node: "w1"})
 	says(t, said+progress.String(), "allows no other node", "!pods Ready", succeeds)
 }
 
@@ -108,13 +108,13 @@ func TestRemoveStartsNoPodOnAControlPlaneThatFallsSilent(t *testing.T) {
 			cp3.SwitchOff()
 		}
 	}
-	says(t, c.removes(remove.Removal{Node: "cp1", Off: true}, all)+c.Public.String(), "nodeName:cp2", "!nodeName:cp3", succeeds)
+	says(t, c.removes(remove.Request{Node: "cp1", Off: true}, all)+c.Public.String(), "nodeName:cp2", "!nodeName:cp3", succeeds)
 }
 
 func TestFreedNameOfUnknownOriginIsNotRevoked(t *testing.T) {
 	const pool = "pools: [{name: burst, role: worker, maxNodes: 2}]"
 	c := start(t, pool)
-	asked := remove.Removal{Node: "p1", Off: true, Known: true, PoolUnknown: true}
+	asked := remove.Request{Node: "p1", Off: true, Known: true, PoolUnknown: true}
 	says(t, c.removes(asked, pool), "its name stays free", "gen revoke nodes/p1", succeeds)
 	says(t, c.Events, "^reopen p1\n$")
 	says(t, c.removes(asked), "its boot config is revoked", succeeds)
@@ -122,7 +122,7 @@ func TestFreedNameOfUnknownOriginIsNotRevoked(t *testing.T) {
 
 func (c *fakeCluster) addDNS(name, node string) {
 	c.AddPod(name, node, "")
-	c.Objects[kubeapi.System+"/pods/"+name] = decode.Patch(c.Objects[fake.DefaultPods+name], object{
+	c.Objects[kubeapi.KubeSystemPath+"/pods/"+name] = decode.Patch(c.Objects[fake.DefaultPods+name], object{
 		"spec": object{"tolerations": []object{{"operator": "Exists"}}},
 		"metadata": object{"namespace": "kube-system", "labels": object{"k8s-app": "kube-dns"},
 			"ownerReferences": []object{{"kind": "ReplicaSet", "name": "coredns-1", "controller": true}}}})

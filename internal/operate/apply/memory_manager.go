@@ -28,7 +28,7 @@ func reservedMemory(config decode.Free) map[string]float64 {
 		node := numberIn(fmt.Sprint(decode.Inside(entry, "numaNode")))
 		limits, _ := decode.Inside(entry, "limits").(object)
 		for resource, amount := range limits {
-			amounts[fmt.Sprint(node, " ", resource)] = kubeapi.Amount(fmt.Sprint(amount), 0)
+			amounts[fmt.Sprint(node, " ", resource)] = kubeapi.ParseQuantity(fmt.Sprint(amount), 0)
 		}
 	}
 	return amounts

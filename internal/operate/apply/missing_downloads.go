@@ -62,7 +62,7 @@ func (b *jobBuilder) inquiryFor(m *machine) *inquiry {
 			ask("images", image, "the image "+image)
 		}
 	}
-	q.script = session.Assignments(arrays)
+	q.script = session.FormatBashArrays(arrays)
 	return q
 }
 
@@ -85,7 +85,7 @@ func (in *preflight) checkMissingDownloads(ctx context.Context) error {
 			askers = append(askers, m)
 		}
 	}
-	err := session.AtOnce(func(ctx context.Context, m *machine) error {
+	err := session.InParallel(func(ctx context.Context, m *machine) error {
 		in.Progressf("  %s: asking its mirrors", m.Name)
 		seen, err := in.Call(ctx, m.Node, 0, m.floorOfCalls()+inquiries[m].script+"missing_downloads", nil)
 		inquiries[m].answer = seen["missing_downloads"]

@@ -62,7 +62,7 @@ func (r *reader) examineDisks(ctx context.Context, m *machine) error {
 func (m *machine) mountsCall() string {
 	variables := m.mountVariables(m.MountsToSetUp())
 	variables["packages"] = m.addedPackages()
-	return string(templates.PlanMountsScript()) + session.Assignments(variables) + "plan_mounts"
+	return string(templates.PlanMountsScript()) + session.FormatBashArrays(variables) + "plan_mounts"
 }
 
 // mountVariables limits the first boot's variables to some mounts.

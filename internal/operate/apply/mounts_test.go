@@ -238,7 +238,7 @@ type unreadableMounts struct{ *fake.Cluster }
 
 func (c unreadableMounts) Exec(ctx context.Context, pod string, command []string, input []byte) ([]byte, error) {
 	if strings.HasSuffix(string(input), "\nread_mounts\necho ' end'\n}") {
-		return nil, kubeapi.ErrExit
+		return nil, kubeapi.ErrCommandFailed
 	}
 	return c.Cluster.Exec(ctx, pod, command, input)
 }
@@ -247,12 +247,12 @@ func TestUnreadableMountsStopOnlyAMachineThatHasSome(t *testing.T) {
 	c := start(t, mounts(selectedA))
 	said := c.serve(t.Context(), Config{Spec: specWith(t, mounts(selectedA), newSysctl)},
 		func(ctx context.Context, config Config) (*session.Plan, error) {
-			config.Common.Login = func(ctx context.Context) (kubeapi.Access, error) {
+			config.Common.Login = func(ctx context.Context) (kubeapi.ClientConfig, error) {
 				access, err := c.Login(ctx)
 				access.InProcess = unreadableMounts{c.Cluster}
 				return access, err
 			}
 			return Run(ctx, config)
 		})
-	says(t, said, "error: .*w1: .*"+kubeapi.ErrExit.Error(), "!error: .*cp")
+	says(t, said, "error: .*w1: .*"+kubeapi.ErrCommandFailed.Error(), "!error: .*cp")
 }

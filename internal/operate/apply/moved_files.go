@@ -32,7 +32,7 @@ func (in *preflight) checkMovedFile(ctx context.Context, m *machine, file plan.M
 	instead := "remove its digest from the spec, and run " + in.Hints.Command("pin", "-write")
 	name := fileIn(file.Source)
 	in.Progressf("  %s: comparing %s with its digest", m.Name, name)
-	seen, err := in.Call(ctx, m.Node, 0, session.Assignments(map[string][]string{"urls": {file.Source}})+"digest_at_url", nil)
+	seen, err := in.Call(ctx, m.Node, 0, session.FormatBashArrays(map[string][]string{"urls": {file.Source}})+"digest_at_url", nil)
 	switch digest := strings.TrimSpace(seen["digest_at_url"]); {
 	case err != nil || digest == "":
 		in.plan.Warnings.Addf(code.DownloadUnverified, m.Name,

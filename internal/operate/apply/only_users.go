@@ -30,15 +30,15 @@ func (in *preflight) keepToUsers(ctx context.Context, unhealthyPlanes session.No
 	whole := in.plan
 	*in.draft = draft{newSurvey(in.request, untouched, in.readings), session.NewPlan(whole.Cluster, in.version)}
 	in.onlyUsers = true
-	in.plane.Excuse(unhealthyPlanes)
+	in.plane.IgnoreHealth(unhealthyPlanes)
 	in.choose()
 	in.machines = pick.Where(in.machines, getsUsers)
 	for _, m := range in.machines {
-		m.work = work{staysUnfinished: rolling.IsUnfinished(m.Node)}
+		m.work = work{staysUnfinished: rolling.HasUnfinishedChange(m.Node)}
 		m.Differences = pick.Where(m.Differences, func(d change.Difference) bool { return d.Effect == change.Users })
 		in.plan.Changes.Add(m.Name, m.Lines()...)
 	}
-	in.plan.Runs = whole.Runs
+	in.plan.ClusterVersion = whole.ClusterVersion
 	in.plan.NotApplied.Add(code.ChangePostponed, "", "all but these changes of users, while "+obstacle)
 	(&checker{in.draft}).checkGen()
 	(&historian{in.draft}).checkHistory()
@@ -49,15 +49,15 @@ func (in *preflight) keepToUsers(ctx context.Context, unhealthyPlanes session.No
 func (in *preflight) obstacleToRun(ctx context.Context, unhealthyPlanes session.Nodes) string {
 	const runAgain = ": run the same command again for the rest"
 	if len(unhealthyPlanes) > 0 {
-		return "the control plane is not healthy on " + session.NamesOf(unhealthyPlanes) + ": see " + in.Hints.Command("status", "-check")
+		return "the control plane is not healthy on " + session.JoinNames(unhealthyPlanes) + ": see " + in.Hints.Command("status", "-check")
 	}
 	broken := pick.Where(in.readings, func(n *nodeState) bool {
-		return in.names(n) && (rolling.WhyBroken(n.Node) != "" || (n.trouble != nil && rolling.IsUnfinished(n.Node)))
+		return in.names(n) && (rolling.BrokenReason(n.Node) != "" || (n.trouble != nil && rolling.HasUnfinishedChange(n.Node)))
 	})
 	if len(broken) > 0 {
-		return "an earlier run has stopped at " + session.NamesOf(broken) + runAgain
+		return "an earlier run has stopped at " + session.JoinNames(broken) + runAgain
 	}
-	if slices.ContainsFunc(in.machines, (*machine).stopsPods) && in.hasEarlierRecords() && in.guard.HasEarlierLoss(ctx) {
+	if slices.ContainsFunc(in.machines, (*machine).stopsPods) && in.hasEarlierRecords() && in.guard.HasEarlierRegression(ctx) {
 		return "the cluster is worse than before an earlier run" + runAgain
 	}
 	needsChecks := slices.ContainsFunc(in.machines, func(m *machine) bool { return !in.jobs.onlyChangesUsers(m) && m.isVisited() })
@@ -81,13 +81,13 @@ func (s *schedule) usersPhase(changer *machineChanger) session.Phase {
 	batcher := s.batcher
 	batcher.IsUrgent = always
 	visit := func(ctx context.Context, m *machine) error {
-		return s.gate.At(m).Around(ctx, false, func() error { return changer.runMachineJob(ctx, m) })
+		return s.gate.At(m).RunChange(ctx, false, func() error { return changer.runMachineJob(ctx, m) })
 	}
-	healthy := batcher.Divide(pick.Without(s.machines, unfinished), s.jobs.isDisturbed, false)
+	healthy := batcher.SplitIntoBatches(pick.Without(s.machines, unfinished), s.jobs.isDisturbed, false)
 	return session.NewPhase("machines", true, func(ctx context.Context) error {
-		if err := batcher.InBatches(healthy, session.Together(visit))(ctx); err != nil {
+		if err := batcher.ForEachBatch(healthy, session.InParallelUnlimited(visit))(ctx); err != nil {
 			return err
 		}
-		return session.AtOnce(changer.runMachineJob)(ctx, unfinished)
+		return session.InParallel(changer.runMachineJob)(ctx, unfinished)
 	})
 }

@@ -46,7 +46,7 @@ func (in *preflight) checkKeys(ctx context.Context) error {
 		}
 		q.machines = append(q.machines, m)
 	}
-	err := session.AtOnce(func(ctx context.Context, m *machine) error {
+	err := session.InParallel(func(ctx context.Context, m *machine) error {
 		in.Progressf("  %s: asking for extended package keys", m.Name)
 		seen, err := in.Call(ctx, m.Node, 0, inquiries[m].script+"offers", nil)
 		inquiries[m].answer = seen["offers"]

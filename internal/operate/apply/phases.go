@@ -25,8 +25,8 @@ func (s *schedule) phases() []session.Phase {
 		return session.NewPhase(title, len(chosen) > 0, func(ctx context.Context) error { return do(ctx, chosen) })
 	}
 	batched := func(title string, needs, disturbs func(*machine) bool, do func(context.Context, *machine) error) session.Phase {
-		all := s.batcher.Divide(pick.Where(s.machines, needs), disturbs, false)
-		return session.NewPhase(title, len(all) > 0, s.batcher.InBatches(all, session.Together(do)))
+		all := s.batcher.SplitIntoBatches(pick.Where(s.machines, needs), disturbs, false)
+		return session.NewPhase(title, len(all) > 0, s.batcher.ForEachBatch(all, session.InParallelUnlimited(do)))
 	}
 	ofAddons, ofPlanes := &addonChanger{s.changer}, &planeChanger{s.changer}
 	ofMachines := &machineChanger{changer: s.changer, drainer: s.drainer, guard: s.guard, rebootsDue: &s.plan.RebootsDue}
@@ -42,11 +42,11 @@ func (s *schedule) phases() []session.Phase {
 		batched("control planes", func(m *machine) bool { return m.runsKubeadm }, always, ofPlanes.changeControlPlane),
 	}
 	// A worker tries the updates first, because the cluster can spare it more easily.
-	visits := s.batcher.Divide(pick.Where(s.machines, (*machine).isVisited), s.jobs.isDisturbed, s.Patch && !upgrades)
+	visits := s.batcher.SplitIntoBatches(pick.Where(s.machines, (*machine).isVisited), s.jobs.isDisturbed, s.Patch && !upgrades)
 	visitor := s.batcher
 	visitor.IsUrgent = s.jobs.onlyChangesUsers
 	machines := []session.Phase{
-		session.NewPhase("machines", len(visits) > 0, visitor.InBatches(visits, ofMachines.changeMachines)),
+		session.NewPhase("machines", len(visits) > 0, visitor.ForEachBatch(visits, ofMachines.changeMachines)),
 		batched("labels and taints", hasStage(change.OnNode), (*machine).getsEvictingTaint, ofMachines.changeNode),
 	}
 	records := session.NewPhase("records", true, s.saveRecords)
@@ -62,24 +62,25 @@ func (s *schedule) phases() []session.Phase {
 		changes = slices.Concat(planes, earlyMoves, addonsOfKubeadm, machines, lateMoves)
 	}
 	return slices.Concat([]session.Phase{
-		of("broken machines", s.holdsUpPlanes, session.InTurn(recheck)),
-		of("download", s.jobs.downloads, session.Counted(s.Pacer, ofMachines.download)),
+		of("broken machines", s.holdsUpPlanes, session.Sequentially(recheck)),
+		of("download", s.jobs.downloads, session.InParallelWithProgress(s.Poller, ofMachines.download)),
 		batched("rendezvous", hasStage(change.OnRendezvous), never, ofPlanes.updateRendezvous),
 		session.NewPhase("backup", s.takesBackup(), s.Backup),
 		records,
-		of("pause the first boot", isInFirstBoot, session.InTurn(ofAddons.pauseFirstBoot)),
+		of("pause the first boot", isInFirstBoot, session.Sequentially(ofAddons.pauseFirstBoot)),
 	}, changes, []session.Phase{
 		batched("the API's addresses", func(m *machine) bool { return s.awaits(change.NewEndpoint, m) }, always,
 			ofAddons.restartCallers),
 		session.NewPhase("add-ons", len(s.addons) > 0 || s.testsNetwork(), ofAddons.withReport(ofAddons.installAndTest)),
 		session.NewPhase("objects that have left a chart", len(s.deletions) > 0, ofAddons.deleteLeftovers),
-		of("add-on status", reportsAddonFailure, session.InTurn(ofAddons.clearReport)),
-		of("finish the first boot", s.resumesFirstBoot, session.InTurn(ofAddons.resumeFirstBoot)),
+		of("add-on status", reportsAddonFailure, session.Sequentially(ofAddons.clearReport)),
+		of("finish the first boot", s.resumesFirstBoot, session.Sequentially(ofAddons.resumeFirstBoot)),
 		session.NewPhase("DNS on two nodes", s.spreadsDNS(), ofAddons.spreadDNS),
-		of("notes on Nodes", s.hasOldBootDigest, session.Counted(s.Pacer, ofMachines.dropBootDigest)),
+		of("notes on Nodes", s.hasOldBootDigest, session.InParallelWithProgress(s.Poller, ofMachines.dropBootDigest)),
 		session.NewPhase("admission", len(s.toAdmit()) > 0, ofPlanes.admit),
 		// Jobs that install packages fetch the keys themselves. So this is the last change, and its failure holds up none.
-		of("package keys", func(m *machine) bool { return m.keyEnds != nil }, session.Counted(s.Pacer, ofMachines.renewKeys)),
+		of("package keys", func(m *machine) bool { return m.keyEnds != nil },
+			session.InParallelWithProgress(s.Poller, ofMachines.renewKeys)),
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 func proxyPodsOn(m *machine) string {
-	return kubeapi.System + "/pods?labelSelector=k8s-app%3Dkube-proxy&fieldSelector=spec.nodeName%3D" + m.Name
+	return kubeapi.KubeSystemPath + "/pods?labelSelector=k8s-app%3Dkube-proxy&fieldSelector=spec.nodeName%3D" + m.Name
 }
 
 // checkProxyGates finds gates that people have put into the ConfigMap, and with which the new kube-proxy does not
@@ -83,10 +83,10 @@ func (s *store) dropProxySettings(ctx context.Context) error {
 // restartProxy does not leave it to the DaemonSet. kube-proxy has no readiness probe, so a rollout would go on
 // although each new pod ends at once.
 func (c *addonChanger) restartProxy(ctx context.Context, m *machine) error {
-	if err := c.Refresh(ctx, m.Node); err != nil {
+	if err := c.RefreshNode(ctx, m.Node); err != nil {
 		return err
 	}
-	c.SayStep(m.Node, "restart")
+	c.PrintStep(m.Node, "restart")
 	err := c.store.withConfiguration(ctx, &c.proxy, m, func() error { return c.replaceProxy(ctx, m) })
 	if errors.As(err, new(*session.JobFailure)) {
 		return errors.Join(err, c.replaceProxy(ctx, m))
@@ -111,7 +111,8 @@ func (c *addonChanger) replaceProxy(ctx context.Context, m *machine) error {
 
 // keepsCrashing is for a new pod.
 func keepsCrashing(pod kubeapi.Pod) bool {
-	return !pod.Ending() && !pod.Ready() && len(pod.Status.ContainerStatuses) > 0 && pod.Status.ContainerStatuses[0].RestartCount >= 2
+	return !pod.IsTerminating() && !pod.Ready() && len(pod.Status.ContainerStatuses) > 0 &&
+		pod.Status.ContainerStatuses[0].RestartCount >= 2
 }
 
 // awaitSteady waits until a list has a good pod several times in a row.

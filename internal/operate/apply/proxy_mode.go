@@ -32,14 +32,14 @@ func (s *schedule) proxyMoves() (early, late []session.Phase) {
 	moving := pick.Where(s.machines, func(m *machine) bool { return m.movesProxy })
 	waiting := pick.Where(moving, func(m *machine) bool {
 		if m.GainsIPVS() {
-			return rolling.WhyBroken(m.Node) == ""
+			return rolling.BrokenReason(m.Node) == ""
 		}
-		return needsRules && !rolling.IsUnfinished(m.Node)
+		return needsRules && !rolling.HasUnfinishedChange(m.Node)
 	})
 	phase := func(machines []*machine) []session.Phase {
-		all := s.batcher.Divide(machines, always, false)
+		all := s.batcher.SplitIntoBatches(machines, always, false)
 		mover := &proxyMover{&addonChanger{s.changer}}
-		return []session.Phase{session.NewPhase("kube-proxy's mode", len(all) > 0, s.batcher.InBatches(all, mover.moveBatch))}
+		return []session.Phase{session.NewPhase("kube-proxy's mode", len(all) > 0, s.batcher.ForEachBatch(all, mover.moveBatch))}
 	}
 	return phase(pick.Without(moving, waiting)), phase(waiting)
 }
@@ -53,10 +53,10 @@ func (c *proxyMover) moveBatch(ctx context.Context, batch []*machine) error {
 		return c.awaitsProxyMode(m) || c.awaits(c.proxy.kind, m) || c.runsWith(ctx, m, c.proxy.next.Value) != nil
 	})
 	begin := func(ctx context.Context, m *machine) error { return c.gate.At(m).Begin(ctx, nodes, true) }
-	if err := session.Together(begin)(ctx, moving); err != nil {
+	if err := session.InParallelUnlimited(begin)(ctx, moving); err != nil {
 		return err
 	}
-	return session.Together(c.move)(ctx, session.Present(moving))
+	return session.InParallelUnlimited(c.move)(ctx, session.StillInCluster(moving))
 }
 
 func (c *proxyMover) move(ctx context.Context, m *machine) error {
@@ -83,7 +83,7 @@ func (c *proxyMover) moveBack(ctx context.Context, m *machine, failure error) er
 
 // restartWith gets the configuration that the ConfigMap has. It returns a JobFailure if the machine does not work with it.
 func (c *proxyMover) restartWith(ctx context.Context, m *machine, configuration object) error {
-	c.SayStep(m.Node, "restart in %s mode", change.ProxyModeIn(configuration))
+	c.PrintStep(m.Node, "restart in %s mode", change.ProxyModeIn(configuration))
 	if err := c.replaceProxy(ctx, m); err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (c *proxyMover) restartWith(ctx context.Context, m *machine, configuration 
 		}
 		return c.gate.At(m).Check(ctx)
 	})
-	if err == nil || ctx.Err() != nil || errors.Is(err, session.ErrGone) {
+	if err == nil || ctx.Err() != nil || errors.Is(err, session.ErrNodeGone) {
 		return err
 	}
 	return &session.JobFailure{Step: "kube-proxy", Objection: err}
@@ -113,7 +113,7 @@ func (c *proxyMover) runsWith(ctx context.Context, m *machine, configuration obj
 	if err != nil {
 		return err
 	}
-	switch has, wants := seen.Word("proxy_mode"), change.ProxyModeIn(configuration); {
+	switch has, wants := seen.Trimmed("proxy_mode"), change.ProxyModeIn(configuration); {
 	case !slices.Contains(change.ProxyModes, has):
 		return fmt.Errorf("kube-proxy does not tell its mode at %s", url)
 	case has != wants:

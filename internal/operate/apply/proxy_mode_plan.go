@@ -54,7 +54,7 @@ func (in *preflight) checkProxyMode(ctx context.Context) error {
 	if !plan.ProxyCleansUpOldMode(in.provenProxyMode(), in.proxyMode()) {
 		return nil
 	}
-	sets, err := kubeapi.List[kubeapi.DaemonSet](ctx, in.API, kubeapi.DaemonSets)
+	sets, err := kubeapi.List[kubeapi.DaemonSet](ctx, in.API, kubeapi.DaemonSetsPath)
 	if err != nil {
 		return err
 	}

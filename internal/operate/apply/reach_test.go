@@ -61,7 +61,7 @@ func TestDryRunReadsANodeUnderPressureUnlessItIsFull(t *testing.T) {
 
 func TestPodThatDoesNotStartIsExplained(t *testing.T) {
 	c := start(t)
-	c.Objects[kubeapi.System+"/events"] = object{"items": []object{{"message": "no space left on device"}}}
+	c.Objects[kubeapi.KubeSystemPath+"/events"] = object{"items": []object{{"message": "no space left on device"}}}
 	c.OnRequest = func(place string) {
 		if (decode.Free{V: c.Objects[place]}).Text("spec", "nodeName") == "w1" {
 			c.Objects[place] = decode.Patch(c.Objects[place], object{"status": object{"phase": "Pending"}})
@@ -81,7 +81,7 @@ func TestPodsLearnOfANewControlPlane(t *testing.T) {
 	container := object{"env": []object{{"name": "KUBERNETES_SERVICE_HOST", "value": "api.k8s.muster"}}}
 	c.PatchPod("flannel", object{"spec": object{"hostNetwork": true, "containers": []object{container}}})
 	c.PatchPod("kube-proxy", object{"metadata": object{"namespace": "kube-system", "labels": object{"k8s-app": "kube-proxy"}}})
-	c.Objects[kubeapi.System+"/pods/kube-proxy"] = c.Objects[fake.DefaultPods+"kube-proxy"]
+	c.Objects[kubeapi.KubeSystemPath+"/pods/kube-proxy"] = c.Objects[fake.DefaultPods+"kube-proxy"]
 	delete(c.Objects, fake.DefaultPods+"kube-proxy")
 
 	says(t, c.to(Config{Common: dryRun}, worker), "/etc/hosts", "!kube-proxy")

@@ -26,11 +26,11 @@ func (r *reader) read(ctx context.Context) (*clusterState, error) {
 	for _, n := range r.Nodes() {
 		all = append(all, &nodeState{Node: n})
 	}
-	planes := all[:len(r.Nodes().Planes())]
-	if err := r.Verify(func() error { return r.readPlanes(ctx, planes) }); err != nil {
+	planes := all[:len(r.Nodes().ControlPlanes())]
+	if err := r.VerifyCluster(func() error { return r.readPlanes(ctx, planes) }); err != nil {
 		return nil, err
 	}
-	if err := session.Counted(r.Pacer, r.readMachine)(ctx, all[len(planes):]); err != nil {
+	if err := session.InParallelWithProgress(r.Poller, r.readMachine)(ctx, all[len(planes):]); err != nil {
 		return nil, err
 	}
 	found, err := readCluster(ctx, r.API) // only now, because a job of an earlier run may have changed it
@@ -43,7 +43,7 @@ func (r *reader) read(ctx context.Context) (*clusterState, error) {
 	if err := r.readPods(ctx, machinesOf(all)); err != nil {
 		return nil, err
 	}
-	s := newSurvey(r.request, found, session.Present(all))
+	s := newSurvey(r.request, found, session.StillInCluster(all))
 	return s, (&addonInspector{r.Session, s}).inspectAll(ctx)
 }
 
@@ -53,7 +53,7 @@ func (r *reader) readPods(ctx context.Context, machines []*machine) (err error) 
 		if rolling.HasOtherSchedulableNode(nodes, m.Node) {
 			continue
 		}
-		if m.pods, err = rolling.Evictable(ctx, r.Session, m.Node); err != nil {
+		if m.pods, err = rolling.ListPodsToEvict(ctx, r.Session, m.Node); err != nil {
 			return err
 		}
 	}
@@ -67,7 +67,7 @@ func (r *reader) readPlanes(ctx context.Context, planes []*nodeState) error {
 			return fmt.Errorf("%s is neither a node of the cluster nor a pool of the spec", name)
 		}
 	}
-	if err := session.AtOnce(r.readMachine)(ctx, planes); err != nil {
+	if err := session.InParallel(r.readMachine)(ctx, planes); err != nil {
 		return err
 	}
 	if len(machinesOf(planes)) == 0 {
@@ -146,7 +146,7 @@ func (r *reader) compare(ctx context.Context, m *nodeState) error {
 // checkReady lets people name a machine that is not Ready while its kubelet runs, because a job can still mend that one.
 // Unnamed it would end every run whose spec does not mend it.
 func (r *reader) checkReady(m *nodeState) error {
-	kubeletRuns := !m.KubeletIsSilent()
+	kubeletRuns := !m.IsKubeletUnreachable()
 	switch {
 	case m.Object.Ready(), kubeletRuns && slices.Contains(r.Names, m.Name):
 		return nil
@@ -166,13 +166,13 @@ func lookCall(candidates []*change.DesiredState) string {
 			variables[name] = append(variables[name], pick.Without(items, variables[name])...)
 		}
 	}
-	return session.Assignments(variables) + "look"
+	return session.FormatBashArrays(variables) + "look"
 }
 
 // readSettled reads a machine of this cluster on which no job runs. It waits for the job of a run that was stopped, but
 // never confirms it, because nobody has said yes to this run yet.
 func (r *reader) readSettled(ctx context.Context, m *nodeState, candidates []*change.DesiredState) (change.Observed, error) {
-	answers, err := r.Call(ctx, m.Node, min(r.Stretched(120*r.Pause), r.Timeout), lookCall(candidates), nil)
+	answers, err := r.Call(ctx, m.Node, min(r.ScaleTimeout(120*r.Pause), r.Timeout), lookCall(candidates), nil)
 	switch seen := change.Observed(answers); {
 	case err != nil:
 		return nil, err
@@ -187,14 +187,14 @@ func (r *reader) readSettled(ctx context.Context, m *nodeState, candidates []*ch
 	}
 	r.Progressf("  %s: waiting for the job of an earlier run, which this run does not confirm", m.Name)
 	var failure *session.JobFailure
-	if err := r.AwaitOrphan(ctx, m.Node); errors.As(err, &failure) {
-		r.Progressf("  %s: %s", m.Name, failure.Verdict())
+	if err := r.AwaitOrphanedJob(ctx, m.Node); errors.As(err, &failure) {
+		r.Progressf("  %s: %s", m.Name, failure.Summary())
 	} else if err != nil {
 		return nil, err
 	}
-	if err := r.Refresh(ctx, m.Node); err != nil {
+	if err := r.RefreshNode(ctx, m.Node); err != nil {
 		return nil, err
 	}
-	m.Kubelet = session.VersionIn(m.Object.Status.NodeInfo.KubeletVersion)
+	m.Kubelet = session.ExtractVersion(m.Object.Status.NodeInfo.KubeletVersion)
 	return r.readSettled(ctx, m, candidates)
 }

@@ -24,7 +24,7 @@ func (p *machinePlanner) decideReboot(m *machine) string {
 	if m.newContainerd != nil {
 		due = append(due, "the new containerd")
 	}
-	if p.Reboot && (m.patches || len(m.addedPackages()) > 0) && rolling.WhyBroken(m.Node) != "" {
+	if p.Reboot && (m.patches || len(m.addedPackages()) > 0) && rolling.BrokenReason(m.Node) != "" {
 		due = append(due, "the packages that may fix it")
 	}
 	causes := strings.Join(slices.Concat(awaited, due), ", ")
@@ -59,7 +59,7 @@ func (c *machineChanger) rebootIfDue(ctx context.Context, m *machine) error {
 	case c.Reboot:
 		return c.reboot(ctx, m)
 	}
-	c.SayStep(m.Node, "a reboot is due, for %s", due)
+	c.PrintStep(m.Node, "a reboot is due, for %s", due)
 	c.noting.Lock()
 	defer c.noting.Unlock()
 	*c.rebootsDue = append(*c.rebootsDue, m.Name)
@@ -76,7 +76,7 @@ func (c *machineChanger) reboot(ctx context.Context, m *machine) error {
 	if err != nil {
 		return err
 	}
-	if newest := seen.Word("unbooted"); newest != "" {
+	if newest := seen.Trimmed("unbooted"); newest != "" {
 		c.Progressf("  %s: warning: its boot loader has not chosen the newest kernel, %s", m.Name, newest)
 	}
 	if !m.Needs(change.Arguments) {

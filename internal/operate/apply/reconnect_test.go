@@ -53,7 +53,7 @@ func TestRemoveWaitsForReconnects(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	c.On("waiting", cancel)
-	says(t, c.remove(ctx, config, remove.Removal{Node: "w1"}), "context canceled")
+	says(t, c.remove(ctx, config, remove.Request{Node: "w1"}), "context canceled")
 	says(t, c.Events, "!evict", "w1 cordoned false")
 
 	var waited time.Duration
@@ -61,12 +61,12 @@ func TestRemoveWaitsForReconnects(t *testing.T) {
 		begin := time.Now()
 		c.On("evict web", func() { waited = time.Since(begin) })
 	})
-	says(t, c.remove(t.Context(), config, remove.Removal{Node: "w1"}), succeeds)
+	says(t, c.remove(t.Context(), config, remove.Request{Node: "w1"}), succeeds)
 	if waited < 50*fake.Second {
 		t.Errorf("the pod was evicted after %s:\n%s", waited, c.Events)
 	}
 
-	says(t, c.remove(t.Context(), config, remove.Removal{Node: "cp3"}), succeeds)
+	says(t, c.remove(t.Context(), config, remove.Request{Node: "cp3"}), succeeds)
 	says(t, c.Events, "reopen cp3\nwaiting 60 s .*cp3 has left\n$")
 }
 
@@ -76,6 +76,6 @@ func TestRemoveOfADeadControlPlaneDoesNotWaitForReconnects(t *testing.T) {
 	c := start(t, nodes)
 	c.Machines["cp3"].SwitchOff()
 	config := Config{Common: session.Config{Progress: waitsAsEvents{c}}, Spec: specWith(t, nodes)}
-	says(t, c.remove(t.Context(), config, remove.Removal{Node: "cp3", Off: true}), succeeds)
+	says(t, c.remove(t.Context(), config, remove.Request{Node: "cp3", Off: true}), succeeds)
 	says(t, c.Events, "reopen cp3", "!waiting")
 }

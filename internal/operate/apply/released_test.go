@@ -30,7 +30,7 @@ func TestMachinesOfEarlierReleases(t *testing.T) {
 		}
 		compared++
 		shown := clusterOfRelease(t, spec, filepath.Dir(folder)).compare(spec)
-		says(t, file+"\n"+shown.Leftovers(), "^.*\n(.*add -reboot\n)*$")
+		says(t, file+"\n"+shown.FormatNotApplied(), "^.*\n(.*add -reboot\n)*$")
 		for _, refusal := range shown.Refusals {
 			says(t, refusal.Text, "has no record of whether it was edited", "!sysctl|default/kubelet")
 		}

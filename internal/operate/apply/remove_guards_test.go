@@ -16,21 +16,21 @@ func TestLearnerHasNoVoteInARemoval(t *testing.T) {
 	c := start(t, all)
 	c.Members[3]["isLearner"] = true
 	c.Machines["cp3"].Answers["etcd"] = ""
-	says(t, c.removes(remove.Removal{Node: "cp2"}, all), "refused: without it etcd would lose its quorum")
+	says(t, c.removes(remove.Request{Node: "cp2"}, all), "refused: without it etcd would lose its quorum")
 }
 
 func TestLocalVolumeOfAMachineThatIsOffNeedsConsent(t *testing.T) {
 	c := start(t)
 	c.AddLocalVolume("w1")
 	c.Machines["w1"].SwitchOff()
-	says(t, c.removes(remove.Removal{Node: "w1", Off: true}), "refused: .*db/data")
+	says(t, c.removes(remove.Request{Node: "w1", Off: true}), "refused: .*db/data")
 }
 
 func TestQuorumOfFiveControlPlanes(t *testing.T) {
 	all := fake.NodesNamed("cp1 cp2 cp3 cp4 cp5")
 	c := start(t, all)
 	planned := func() string {
-		return c.remove(t.Context(), Config{Common: dryRun, Spec: specWith(t, all)}, remove.Removal{Node: "cp1"})
+		return c.remove(t.Context(), Config{Common: dryRun, Spec: specWith(t, all)}, remove.Request{Node: "cp1"})
 	}
 	c.Machines["cp5"].SwitchOff()
 	says(t, planned(), succeeds)
@@ -57,7 +57,7 @@ func TestRemovalStopsAtEachAccident(t *testing.T) {
 		t.Run(want, func(t *testing.T) {
 			c := start(t, all)
 			c.On(test.at, func() { test.happen(c) })
-			says(t, c.removes(remove.Removal{Node: "cp3"}, all), want)
+			says(t, c.removes(remove.Request{Node: "cp3"}, all), want)
 			says(t, c.Events, test.lastEvent+"\n$")
 		})
 	}
@@ -73,19 +73,19 @@ func TestRemovalSparesTheSuccessor(t *testing.T) {
 		w1.Node.Metadata.UID = "next"
 		c.PatchPod("db", object{"metadata": object{"uid": "next"}})
 	})
-	says(t, c.removes(remove.Removal{Node: "w1", Off: true}), succeeds)
+	says(t, c.removes(remove.Request{Node: "w1", Off: true}), succeeds)
 	says(t, c.Events, "!delete|kill")
 }
 
 func TestMachineThatGenCannotStopIsNotRemoved(t *testing.T) {
 	c := start(t)
 	delete(c.Machines["w1"].Files, plan.ConfFile)
-	says(t, c.removes(remove.Removal{Node: "w1"}), "refused: gen cannot stop it")
+	says(t, c.removes(remove.Request{Node: "w1"}), "refused: gen cannot stop it")
 }
 
 func TestRemovalOutlastsAnElection(t *testing.T) {
 	c := start(t)
-	asked := remove.Removal{Node: "w1", Rendezvous: &electing{Rendezvous: fakeRendezvous{c.Cluster, "w1"}}}
+	asked := remove.Request{Node: "w1", Rendezvous: &electing{Rendezvous: fakeRendezvous{c.Cluster, "w1"}}}
 	says(t, c.remove(t.Context(), Config{Common: patient, Spec: specWith(t)}, asked), succeeds)
 }
 
@@ -109,7 +109,7 @@ func TestOnlyDataThatNoOtherMachineHasStopsARemoval(t *testing.T) {
 	with := func(patch object) string {
 		c.AddLocalVolume("w1")
 		c.Objects[place] = decode.Patch(c.Objects[place], patch)
-		return c.remove(t.Context(), Config{Common: dryRun, Spec: specWith(t)}, remove.Removal{Node: "w1"})
+		return c.remove(t.Context(), Config{Common: dryRun, Spec: specWith(t)}, remove.Request{Node: "w1"})
 	}
 	says(t, with(object{"spec": object{"local": nil, "hostPath": object{}}}), "refused: .*db/data")
 	says(t, with(object{"metadata": object{"name": "a"}, "status": object{"phase": "Released"}}), "refused: .*the Released volume a")
@@ -125,19 +125,19 @@ func TestControlPlaneStaysUntilKubeProxyKnowsTheOthers(t *testing.T) {
 	c := start(t, fake.NodesNamed("cp1 cp2 w1"))
 	more := fake.NodesNamed("cp1 cp2 cp3 w1")
 	c.stopAt("w1 .*files", more)
-	says(t, c.removes(remove.Removal{Node: "cp1"}, more), "refused: kube-proxy on .* has not got the addresses")
+	says(t, c.removes(remove.Request{Node: "cp1"}, more), "refused: kube-proxy on .* has not got the addresses")
 }
 
 func TestDryRunLeavesTheJobOfAnotherRemoval(t *testing.T) {
 	c := start(t)
 	c.Machines["w1"].State = "running leave"
-	says(t, c.remove(t.Context(), Config{Common: dryRun, Spec: specWith(t)}, remove.Removal{Node: "w1"})+c.Events, succeeds+"$")
+	says(t, c.remove(t.Context(), Config{Common: dryRun, Spec: specWith(t)}, remove.Request{Node: "w1"})+c.Events, succeeds+"$")
 }
 
 func TestRemovalNeedsTheLeaseToItsEnd(t *testing.T) {
 	c := start(t)
 	c.On("retire", c.loseLease)
-	says(t, c.remove(t.Context(), Config{Common: unrenewed, Spec: specWith(t)}, remove.Removal{Node: "w1"}), "lost the Lease")
+	says(t, c.remove(t.Context(), Config{Common: unrenewed, Spec: specWith(t)}, remove.Request{Node: "w1"}), "lost the Lease")
 	says(t, c.Events, "w1 stays\n$")
 }
 
@@ -145,5 +145,5 @@ func TestMachineThatCannotComeBackStaysCordoned(t *testing.T) {
 	c := start(t)
 	c.StoreError = errors.New("the store refuses")
 	c.On("w1 stays", func() { c.Machines["w1"].State = "failed leave" })
-	says(t, c.removes(remove.Removal{Node: "w1"})+c.Events, "is not healthy", "!cordoned false")
+	says(t, c.removes(remove.Request{Node: "w1"})+c.Events, "is not healthy", "!cordoned false")
 }

@@ -13,7 +13,7 @@ import (
 	"muster/test/support/fake"
 )
 
-func (c *fakeCluster) removes(asked remove.Removal, patches ...string) string {
+func (c *fakeCluster) removes(asked remove.Request, patches ...string) string {
 	c.T.Helper()
 	return c.remove(c.T.Context(), Config{Spec: specWith(c.T, patches...)}, asked)
 }
@@ -28,10 +28,10 @@ func TestRemoveAWorker(t *testing.T) {
 	c.On("evict", func() { c.AddPod("new", "w2", "ReplicaSet") })
 	w1, rest := c.Machines["w1"], fake.NodesNamed("cp1 w2")
 	says(t, c.to(Config{Common: dryRun}, rest), "w1 +not applied: .*gen remove")
-	says(t, c.remove(t.Context(), Config{Common: dryRun, Spec: specWith(t, rest)}, remove.Removal{Node: "w1"}), "w1 +drain", "is revoked",
+	says(t, c.remove(t.Context(), Config{Common: dryRun, Spec: specWith(t, rest)}, remove.Request{Node: "w1"}), "w1 +drain", "is revoked",
 		succeeds)
 	says(t, c.Events, "^$")
-	says(t, c.removes(remove.Removal{Node: "w1"}, rest), succeeds)
+	says(t, c.removes(remove.Request{Node: "w1"}, rest), succeeds)
 	says(t, c.Events, "^w1 cordoned true\nevict web\nw1 retire leave .*\nrevoke w1\ndelete w1\n$")
 	says(t, w1.Job.Text("retired_units")+"; "+w1.Job.Text("servers"), `^kubelet\.service; 10\.0\.0\.11:6443$`)
 	says(t, c.to(Config{}, rest), "!not applied", succeeds)
@@ -42,11 +42,11 @@ func TestRemoveAWorker(t *testing.T) {
 func TestFateOfTheName(t *testing.T) {
 	const pool = "pools: [{name: p1, role: worker, maxNodes: 2}]"
 	c := start(t, pool)
-	says(t, c.removes(remove.Removal{Node: "p1"}, pool), "its place in its pool is free", succeeds)
+	says(t, c.removes(remove.Request{Node: "p1"}, pool), "its place in its pool is free", succeeds)
 	says(t, c.Events, "reopen p1", "!revoke")
-	says(t, c.removes(remove.Removal{Node: "w1", Revoked: true}, pool), "stays revoked", succeeds)
+	says(t, c.removes(remove.Request{Node: "w1", Revoked: true}, pool), "stays revoked", succeeds)
 	says(t, c.Events, "revoke w1\ndelete w1", "!reopen")
-	says(t, c.removes(remove.Removal{Node: "cp2"}, pool), "a blank machine can join", succeeds)
+	says(t, c.removes(remove.Request{Node: "cp2"}, pool), "a blank machine can join", succeeds)
 	says(t, c.Events, "^backup\ncp2 cordoned true\ncp2 retire leave .*\nreopen cp2\n$")
 }
 
@@ -54,7 +54,7 @@ func TestRemoveTheHolderOfTheVIP(t *testing.T) {
 	const vip = "kubernetes: {virtualIP: 10.0.0.100}"
 	c := start(t, vip, fake.NodesNamed("cp1 cp2 cp3"))
 	cp1 := c.Machines["cp1"]
-	says(t, c.removes(remove.Removal{Node: "cp1"}, vip, fake.NodesNamed("cp2 cp3")), "wipe it", "two control planes stay", succeeds)
+	says(t, c.removes(remove.Request{Node: "cp1"}, vip, fake.NodesNamed("cp2 cp3")), "wipe it", "two control planes stay", succeeds)
 	says(t, c.Events, "revoke cp1\ndelete cp1\nrevoke cp1\n$")
 	says(t, cp1.Job.Text("retired_units")+"; "+cp1.Job.Text("servers"), "muster-rendezvous", `keepalived\.service; \S+12:6443 \S+13:6443$`)
 }
@@ -67,8 +67,8 @@ func TestRemoveGoesOnAfterEachInterruption(t *testing.T) {
 		config := Config{Common: session.Config{Progress: waitsAsEvents{c}}, Spec: rest}
 		ctx, cancel := context.WithCancel(t.Context())
 		c.On(event, cancel)
-		says(t, c.remove(ctx, config, remove.Removal{Node: "cp3"}), "context canceled")
-		says(t, event+c.remove(t.Context(), config, remove.Removal{Node: "cp3"}), succeeds)
+		says(t, c.remove(ctx, config, remove.Request{Node: "cp3"}), "context canceled")
+		says(t, event+c.remove(t.Context(), config, remove.Request{Node: "cp3"}), succeeds)
 		says(t, event+"\n"+c.Events, "waiting 60 s .*cp3 has left\n$")
 		if len(c.Members) != 2 || c.Machines["cp3"] != nil {
 			t.Errorf("after %s etcd has %v", event, c.Members)
@@ -81,13 +81,13 @@ func TestRemoveADeadControlPlaneBeforeALivingOne(t *testing.T) {
 	all := fake.NodesNamed("cp1 cp2 cp3 w1")
 	c := start(t, all)
 	c.Machines["cp3"].SwitchOff()
-	says(t, c.removes(remove.Removal{Node: "cp2"}, all), "refused: without it etcd would lose its quorum.*gen remove -off cp3")
-	says(t, c.removes(remove.Removal{Node: "cp3"}, all), "refused: its kubelet is silent.*add -off")
-	says(t, c.removes(remove.Removal{Node: "w1"}, all), succeeds)
-	says(t, c.removes(remove.Removal{Node: "cp3", Off: true}, all), "never start it", succeeds)
+	says(t, c.removes(remove.Request{Node: "cp2"}, all), "refused: without it etcd would lose its quorum.*gen remove -off cp3")
+	says(t, c.removes(remove.Request{Node: "cp3"}, all), "refused: its kubelet is silent.*add -off")
+	says(t, c.removes(remove.Request{Node: "w1"}, all), succeeds)
+	says(t, c.removes(remove.Request{Node: "cp3", Off: true}, all), "never start it", succeeds)
 	says(t, c.Events, "^backup\nreopen cp3\n$")
-	says(t, c.removes(remove.Removal{Node: "cp2"}, all), succeeds)
-	says(t, c.removes(remove.Removal{Node: "cp1"}, all), "refused: it is the only control plane")
+	says(t, c.removes(remove.Request{Node: "cp2"}, all), succeeds)
+	says(t, c.removes(remove.Request{Node: "cp1"}, all), "refused: it is the only control plane")
 }
 
 const policyOfW1, bindingOfW1 = rendezvous.AdmissionPoliciesPath + "/muster-removed-w1",
@@ -102,7 +102,7 @@ func TestMachineThatIsOffIsKeptOut(t *testing.T) {
 	c.AddPod("other", "cp1", "StatefulSet")
 	var beforeReopen any
 	c.On("reopen", func() { beforeReopen = c.Objects[bindingOfW1] })
-	asked := remove.Removal{Node: "w1", Off: true, Readmits: true, Known: true}
+	asked := remove.Request{Node: "w1", Off: true, Readmits: true, Known: true}
 	says(t, c.removes(asked), "the API refuses its Node", "!never start", succeeds)
 	says(t, c.Events, "^reopen w1\nkill its\n$")
 	says(t, fmt.Sprint(beforeReopen), "policyName:muster-removed-w1")
@@ -115,13 +115,13 @@ func TestPlanNamesThePodsThatEndWithAMachineThatIsOff(t *testing.T) {
 	c.Machines["w1"].SwitchOff()
 	c.AddPod("bare", "w1", "")
 	c.AddPod("web", "w1", "ReplicaSet")
-	says(t, c.removes(remove.Removal{Node: "w1", Off: true}), "w1 +warning: .*no controller .*: default/bare\n", succeeds)
+	says(t, c.removes(remove.Request{Node: "w1", Off: true}), "w1 +warning: .*no controller .*: default/bare\n", succeeds)
 }
 
 // A machine that gen has stopped needs no policy, and an earlier rendezvous would never end one.
 func TestNoPolicyUnlessItIsNeededAndEnds(t *testing.T) {
 	t.Parallel()
-	for _, asked := range []remove.Removal{{Node: "w1", Off: true}, {Node: "w1", Readmits: true}} {
+	for _, asked := range []remove.Request{{Node: "w1", Off: true}, {Node: "w1", Readmits: true}} {
 		c := newFake(t, specWith(t))
 		if asked.Off {
 			c.Machines["w1"].SwitchOff()
@@ -144,31 +144,31 @@ func TestWhatRemoveRefuses(t *testing.T) {
 	for name, test := range map[string]struct {
 		spec   string
 		before func(*fakeCluster)
-		asked  remove.Removal
+		asked  remove.Request
 		want   string
 	}{
-		"misspelt": {asked: remove.Removal{Node: "w11"}, want: "no node w11, did you mean w1"},
-		"on":       {asked: remove.Removal{Node: "w1", Off: true}, want: "refused: its kubelet still reports"},
-		"bare pod": {asked: remove.Removal{Node: "w1"}, before: func(c *fakeCluster) { c.AddPod("bare", "w1", "") },
+		"misspelt": {asked: remove.Request{Node: "w11"}, want: "no node w11, did you mean w1"},
+		"on":       {asked: remove.Request{Node: "w1", Off: true}, want: "refused: its kubelet still reports"},
+		"bare pod": {asked: remove.Request{Node: "w1"}, before: func(c *fakeCluster) { c.AddPod("bare", "w1", "") },
 			want: "refused: .*-evict"},
-		"local volume": {asked: remove.Removal{Node: "w1"}, before: volume("local", "disk", "a"), want: "refused: .*db/data.*-lose"},
-		"CSI volume":   {asked: remove.Removal{Node: "w1"}, before: volume("csi", "topolvm.io/node", "w1"), want: "refused: .*db/data"},
-		"zone":         {asked: remove.Removal{Node: "w1"}, before: volume("csi", "zone", "a"), want: "!refused"},
-		"forced": {asked: remove.Removal{Node: "w1", Force: true}, before: volume("local", "disk", "a"),
+		"local volume": {asked: remove.Request{Node: "w1"}, before: volume("local", "disk", "a"), want: "refused: .*db/data.*-lose"},
+		"CSI volume":   {asked: remove.Request{Node: "w1"}, before: volume("csi", "topolvm.io/node", "w1"), want: "refused: .*db/data"},
+		"zone":         {asked: remove.Request{Node: "w1"}, before: volume("csi", "zone", "a"), want: "!refused"},
+		"forced": {asked: remove.Request{Node: "w1", Force: true}, before: volume("local", "disk", "a"),
 			want: "warning: .*loses .*db/data"},
-		"address": {asked: remove.Removal{Node: "cp1"}, spec: `kubernetes: {controlPlaneEndpoint: "10.0.0.1:6443"}`,
+		"address": {asked: remove.Request{Node: "cp1"}, spec: `kubernetes: {controlPlaneEndpoint: "10.0.0.1:6443"}`,
 			want: "refused: all machines reach the API at 10.0.0.1:6443"},
-		"name": {asked: remove.Removal{Node: "cp1"}, spec: `kubernetes: {controlPlaneEndpoint: "api.example.com:6443"}`,
+		"name": {asked: remove.Request{Node: "cp1"}, spec: `kubernetes: {controlPlaneEndpoint: "api.example.com:6443"}`,
 			before: func(c *fakeCluster) { c.AnswerAll("addresses", "10.0.0.1 STREAM\n") }, want: "refused: .*at api.example.com"},
-		"load balancer": {asked: remove.Removal{Node: "cp1"}, spec: `kubernetes: {controlPlaneEndpoint: "api.example.com:6443"}`,
+		"load balancer": {asked: remove.Request{Node: "cp1"}, spec: `kubernetes: {controlPlaneEndpoint: "api.example.com:6443"}`,
 			before: func(c *fakeCluster) {
 				c.AnswerAll("addresses", "10.0.0.9 STREAM\n")
 				c.AnswerAll("endpoint", "ok")
 			}, want: "!refused"},
-		"hosts": {asked: remove.Removal{Node: "cp1"},
+		"hosts": {asked: remove.Request{Node: "cp1"},
 			before: func(c *fakeCluster) { c.Machines["w1"].Answers["addresses"] = "10.0.0.1 STREAM\n" },
 			want:   "refused: machines could lose the API .w1: .*gen apply first"},
-		"store": {asked: remove.Removal{Node: "cp1", Rendezvous: storeAtItsQuorum{}},
+		"store": {asked: remove.Request{Node: "cp1", Rendezvous: storeAtItsQuorum{}},
 			want: "refused: no quorum"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -185,16 +185,16 @@ func TestBlockedDrainKeepsTheNodeUnlessItIsForced(t *testing.T) {
 	c := start(t)
 	c.AddPod("db", "w1", "StatefulSet")
 	c.Budget = true
-	says(t, c.removes(remove.Removal{Node: "w1"}), "w1 is not removed, because its drain has not finished.*budget")
+	says(t, c.removes(remove.Request{Node: "w1"}), "w1 is not removed, because its drain has not finished.*budget")
 	says(t, c.Events, "^w1 cordoned true\nw1 cordoned false\n$")
-	says(t, c.removes(remove.Removal{Node: "w1", Force: true}), "-force deletes it", succeeds)
+	says(t, c.removes(remove.Request{Node: "w1", Force: true}), "-force deletes it", succeeds)
 	says(t, c.Events, "reopen w1")
 }
 
 func TestMachineComesBackIfTheRendezvousRefuses(t *testing.T) {
 	c := start(t)
 	c.StoreError = errors.New("the store would lose its quorum")
-	says(t, c.removes(remove.Removal{Node: "cp2"}), "the store would lose")
+	says(t, c.removes(remove.Request{Node: "cp2"}), "the store would lose")
 	says(t, c.Events, "cp2 retire leave .*\ncp2 stays\ncp2 cordoned false\n$")
 	c.agrees()
 }
@@ -210,7 +210,7 @@ func TestMachineThatAppearsAfterThePlanStays(t *testing.T) {
 			return nil
 		}
 		return c.remove(t.Context(), Config{Common: session.Config{Confirm: confirm}, Spec: specWith(t)},
-			remove.Removal{Node: "w1", Off: true, Known: true}) + c.Events
+			remove.Request{Node: "w1", Off: true, Known: true}) + c.Events
 	}
 	w1.SwitchOff()
 	says(t, removes(func() { w1.Node.Status.Conditions[0].Status = "True" }), "reports again", "!reopen")
@@ -222,7 +222,7 @@ func TestQuorumIsCheckedAgainAfterTheDrain(t *testing.T) {
 	all := fake.NodesNamed("cp1 cp2 cp3")
 	c := start(t, all)
 	c.On("cp3 cordoned", func() { c.Machines["cp2"].Answers["etcd"] = "" })
-	says(t, c.removes(remove.Removal{Node: "cp3"}, all), "cp3 stays: without it etcd would lose its quorum")
+	says(t, c.removes(remove.Request{Node: "cp3"}, all), "cp3 stays: without it etcd would lose its quorum")
 	says(t, c.Events, "!retire")
 }
 

@@ -15,7 +15,7 @@ type request struct {
 	Config
 	version  kube.Version
 	wanted   []*change.DesiredState
-	jobMaker session.JobMaker
+	jobMaker session.JobFactory
 	// stored is read before anything else. rotation is nil in an ordinary run.
 	stored   secretsRecord
 	rotation *Rotation
@@ -37,7 +37,7 @@ func newRequest(config Config) (*request, error) {
 		return nil, fmt.Errorf("gen apply needs Kubernetes 1.31 or later, and the spec has %s: see docs/by-hand.md",
 			r.version)
 	}
-	r.jobMaker = session.NewJobMaker(r.Common, r.Spec.Cluster, r.version)
+	r.jobMaker = session.NewJobFactory(r.Common, r.Spec.Cluster, r.version)
 	return r, r.checkFormatFlag()
 }
 

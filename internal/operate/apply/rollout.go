@@ -11,7 +11,7 @@ import (
 )
 
 func (c *addonChanger) noteRollouts(ctx context.Context) error {
-	now, err := kubeapi.List[kubeapi.DaemonSet](ctx, c.API, kubeapi.DaemonSets)
+	now, err := kubeapi.List[kubeapi.DaemonSet](ctx, c.API, kubeapi.DaemonSetsPath)
 	if err != nil {
 		return err
 	}
@@ -62,10 +62,10 @@ func (c *addonChanger) awaitRollouts(ctx context.Context) error {
 // may belong to any add-on of the run.
 func (c *addonChanger) addonsOfDaemonSets(sets []kubeapi.DaemonSet) (owners []addon) {
 	for _, d := range sets {
-		set := drift.Member{APIVersion: "apps/v1", Kind: "DaemonSet"}
+		set := drift.ReleaseObject{APIVersion: "apps/v1", Kind: "DaemonSet"}
 		set.Metadata.Namespace = d.Metadata.Namespace
 		set.Metadata.Name = d.Metadata.Name
-		i := slices.IndexFunc(c.addons, func(a addon) bool { return set.IsIn(c.inspections[a.digest].declared()) })
+		i := slices.IndexFunc(c.addons, func(a addon) bool { return set.IsDeclaredIn(c.inspections[a.digest].declared()) })
 		if i < 0 {
 			return c.addons
 		}
@@ -75,7 +75,7 @@ func (c *addonChanger) addonsOfDaemonSets(sets []kubeapi.DaemonSet) (owners []ad
 }
 
 func (c *addonChanger) changedDaemonSets(ctx context.Context) ([]kubeapi.DaemonSet, error) {
-	now, err := kubeapi.List[kubeapi.DaemonSet](ctx, c.API, kubeapi.DaemonSets)
+	now, err := kubeapi.List[kubeapi.DaemonSet](ctx, c.API, kubeapi.DaemonSetsPath)
 	return pick.Where(now, func(d kubeapi.DaemonSet) bool {
 		before, wasWhole := c.record.Rollouts[d.Metadata.UID]
 		return wasWhole && before < d.Metadata.Generation && d.Spec.UpdateStrategy.Type != "OnDelete"

@@ -91,14 +91,14 @@ func (r *rotator) phases() []session.Phase {
 	return []session.Phase{
 		session.NewPhase("records", r.revokes, r.recordStart),
 		session.NewPhase("credentials", len(r.pending) > 0, func(ctx context.Context) error {
-			return session.InTurn(r.replaceCredentials)(ctx, r.pending)
+			return session.Sequentially(r.replaceCredentials)(ctx, r.pending)
 		}),
 		session.NewPhase("verify", true, r.verify),
 		// Any earlier, the old secrets could create kubeconfigs and tokens again.
 		session.NewPhase("revoke", r.revokes, r.revoke),
 		session.NewPhase("store", true, r.awaitStore),
 		session.NewPhase("scheduled backups", true, func(ctx context.Context) error {
-			return session.InTurn(r.startBackup)(ctx, r.planes)
+			return session.Sequentially(r.startBackup)(ctx, r.planes)
 		}),
 		session.NewPhase("backup", r.Backup != nil, r.Backup),
 	}
@@ -132,7 +132,8 @@ func (r *rotator) replaceCredentials(ctx context.Context, m *machine) error {
 	j.Check = func(ctx context.Context) error {
 		return r.Await(ctx, 10*r.Pause, func() error { return r.rotation.CheckRotated(ctx, m.Name) })
 	}
-	return r.Send(ctx, j.Job, session.Setup{Manager: m.manager(), Runtime: m.Plan.Runtime.Service, Conf: []byte(m.Observed[plan.ConfFile])})
+	return r.Send(ctx, j.Job, session.MachineSetup{Manager: m.manager(), Runtime: m.Plan.Runtime.Service,
+		Conf: []byte(m.Observed[plan.ConfFile])})
 }
 
 func (r *rotator) verify(ctx context.Context) error {

@@ -37,10 +37,10 @@ func (r *rotator) writePlan(ctx context.Context) error {
 		return err
 	}
 	var readings []*nodeState
-	for _, n := range r.Nodes().Planes() {
+	for _, n := range r.Nodes().ControlPlanes() {
 		readings = append(readings, &nodeState{Node: n})
 	}
-	err := r.Verify(func() error { return (&reader{r.Session, r.request}).readPlanes(ctx, readings) })
+	err := r.VerifyCluster(func() error { return (&reader{r.Session, r.request}).readPlanes(ctx, readings) })
 	isCurrent := func(m *machine) bool { return m.Owns(m.Observed) }
 	if r.isRetired() && !slices.ContainsFunc(machinesOf(readings), isCurrent) {
 		return fmt.Errorf("%w\nA cluster cannot rotate back to it. If the current file is lost, create new secrets:\n"+
@@ -53,7 +53,7 @@ func (r *rotator) writePlan(ctx context.Context) error {
 		return err
 	}
 	r.plan = session.NewPlan(r.Spec.Cluster.Metadata.Name.V, r.version)
-	r.plan.Runs = session.VersionIn(machinesOf(readings)[0].Observed["image:kube-apiserver"]).String()
+	r.plan.ClusterVersion = session.ExtractVersion(machinesOf(readings)[0].Observed["image:kube-apiserver"]).String()
 	for _, n := range readings {
 		r.admitPlane(n)
 	}
@@ -113,7 +113,7 @@ func (r *rotator) admitPlane(n *nodeState) {
 // joiningPlanes reports the control planes that trust the old secrets, and have no Node through which to change that.
 func (r *rotator) joiningPlanes(ctx context.Context, reachable []string) (lines session.Lines) {
 	for _, name := range reachable {
-		if !r.Nodes().Planes().Has(name) && r.rotation.CheckRotated(ctx, name) != nil {
+		if !r.Nodes().ControlPlanes().Has(name) && r.rotation.CheckRotated(ctx, name) != nil {
 			lines.Add(code.RotationUnverifiable, name,
 				"its rendezvous runs, but it has not joined the cluster: wait until it has joined, or shut it down and wipe it")
 		}
@@ -127,7 +127,7 @@ func (r *rotator) planJob(ctx context.Context, m *machine, isReachable bool) err
 		if err != nil {
 			return err
 		}
-		if seen.Word("state") != "inactive" {
+		if seen.Trimmed("state") != "inactive" {
 			r.plan.Refusals.Addf(code.RotationUnverifiable, m.Name,
 				"this computer cannot reach its rendezvous to verify the rotation: open port %d, or list "+
 					"every control plane with -via", r.Spec.Cluster.Spec.Rendezvous.Port.V)

@@ -59,7 +59,7 @@ func (p *machinePlanner) checkRuntimeRestart(m *machine) {
 			"its containers stop when its runtime restarts, and no other machine would take its pods: add "+
 				"-no-drain to accept that")
 	}
-	if m.IsControlPlane && len(p.all.Planes()) < 3 {
+	if m.IsControlPlane && len(p.all.ControlPlanes()) < 3 {
 		p.plan.Warnings.Add(code.APIDowntime, "", apiGoesAway)
 	}
 }

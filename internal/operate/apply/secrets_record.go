@@ -20,7 +20,7 @@ import (
 )
 
 const (
-	systemSecrets     = kubeapi.System + "/secrets"
+	systemSecrets     = kubeapi.KubeSystemPath + "/secrets"
 	secretsRecordName = "muster-applied"
 )
 
@@ -92,7 +92,7 @@ func (r *request) isRetired() bool {
 func (r *request) readSecretsRecord(ctx context.Context, api *kubeapi.Client) error {
 	var secret struct{ Data secretsRecord }
 	err := api.Get(ctx, systemSecrets+"/"+secretsRecordName, &secret)
-	if err != nil && !kubeapi.Is(err, http.StatusNotFound) {
+	if err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) {
 		return fmt.Errorf("cannot read the Secret %s in kube-system: %w", secretsRecordName, err)
 	}
 	r.stored = secret.Data
@@ -107,7 +107,7 @@ func (s secretsRecord) isRotating() bool { return len(s.RotatingTo) > 0 }
 func (s secretsRecord) save(ctx context.Context, api *kubeapi.Client) error {
 	body := object{"metadata": object{"name": secretsRecordName}, "data": s}
 	err := api.Do(ctx, http.MethodPost, systemSecrets, body, nil)
-	if kubeapi.Is(err, http.StatusConflict) {
+	if kubeapi.HasStatusCode(err, http.StatusConflict) {
 		return api.Patch(ctx, systemSecrets+"/"+secretsRecordName, body)
 	}
 	return err

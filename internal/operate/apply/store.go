@@ -49,9 +49,9 @@ func (s *store) rewrite(ctx context.Context, c *configuration, from, to object) 
 		if err != nil {
 			return err
 		}
-		err = s.API.Patch(ctx, kubeapi.System+"/configmaps/"+c.name, object{"metadata": object{"resourceVersion": version},
+		err = s.API.Patch(ctx, kubeapi.KubeSystemPath+"/configmaps/"+c.name, object{"metadata": object{"resourceVersion": version},
 			"data": object{c.key: string(text)}})
-		if !kubeapi.Is(err, http.StatusConflict) {
+		if !kubeapi.HasStatusCode(err, http.StatusConflict) {
 			return err
 		}
 	}

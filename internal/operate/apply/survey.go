@@ -85,5 +85,5 @@ const needsAllPlanes = "that needs a run in which all control planes take part"
 
 // lacks reports whether the binary of kubeadm or of the kubelet on the machine's disk has another version.
 func (m *machine) lacks(program string, version kube.Version) bool {
-	return session.VersionIn(m.Observed[program]) != version
+	return session.ExtractVersion(m.Observed[program]) != version
 }

@@ -118,9 +118,9 @@ func play(t *testing.T, command string, at int, happen func(*sweep)) (s *sweep, 
 		}
 	}
 	config.Backup = s.Backup
-	config.Common = session.Config{User: session.NewUser(), Timeout: 30 * fake.Second, Pause: fake.Second, Progress: &s.said,
+	config.Common = session.Config{User: session.NewUserName(), Timeout: 30 * fake.Second, Pause: fake.Second, Progress: &s.said,
 		Confirm: context.Cause, Show: func(*session.Plan) {}, Findings: s.findings, Overview: s.overview}
-	config.Common.Login = func(ctx context.Context) (kubeapi.Access, error) {
+	config.Common.Login = func(ctx context.Context) (kubeapi.ClientConfig, error) {
 		access, err := s.Login(ctx)
 		access.InProcess = s
 		return access, err
@@ -142,7 +142,7 @@ func play(t *testing.T, command string, at int, happen func(*sweep)) (s *sweep, 
 			_, err = Run(t.Context(), config)
 			return
 		}
-		asked := remove.Removal{Node: names[0], IsControlPlane: names[0] == "cp3", Rendezvous: fakeRendezvous{s.Cluster, names[0]}}
+		asked := remove.Request{Node: names[0], IsControlPlane: names[0] == "cp3", Rendezvous: fakeRendezvous{s.Cluster, names[0]}}
 		_, _, err = remove.Run(t.Context(), remove.Config{Common: config.Common, Spec: config.Spec, Backup: s.Backup}, asked)
 	})
 	if err == nil {

@@ -142,8 +142,9 @@ func TestAddonWaitsForItsDaemonSet(t *testing.T) {
 	const flannel = "cni: {flannel: {version: v0.28.5}}"
 	c := start(t)
 	set := func(generation, available int) {
-		c.Objects[kubeapi.DaemonSets+"/flannel"] = object{"metadata": object{"name": "flannel", "generation": generation}, "status": object{
-			"observedGeneration": generation, "desiredNumberScheduled": 3, "updatedNumberScheduled": 3, "numberAvailable": available}}
+		c.Objects[kubeapi.DaemonSetsPath+"/flannel"] = object{"metadata": object{"name": "flannel", "generation": generation},
+			"status": object{
+				"observedGeneration": generation, "desiredNumberScheduled": 3, "updatedNumberScheduled": 3, "numberAvailable": available}}
 	}
 	set(1, 3)
 	c.On("addons", func() { set(2, 2) })

@@ -49,7 +49,7 @@ func TestTranscripts(t *testing.T) {
 		"remove": {large, func(c *fakeCluster) {
 			c.AddPod("web", "cp3", "ReplicaSet")
 			c.On("evict", func() { c.AddPod("new", "w1", "ReplicaSet") })
-			c.remove(c.T.Context(), Config{Common: patient, Spec: specWith(c.T, large)}, remove.Removal{Node: "cp3"})
+			c.remove(c.T.Context(), Config{Common: patient, Spec: specWith(c.T, large)}, remove.Request{Node: "cp3"})
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -19,7 +19,7 @@ func (n *nodeState) isDeadPlane() bool {
 
 // mayBeMended reports whether a broken machine gets something that it cannot be judged by until its visit ends.
 func (m *machine) mayBeMended() bool {
-	return (m.patches || m.reboots) && rolling.WhyBroken(m.Node) != ""
+	return (m.patches || m.reboots) && rolling.BrokenReason(m.Node) != ""
 }
 
 // skipsHealth reports whether a machine keeps its job's changes even if it is unhealthy afterwards.
@@ -29,7 +29,7 @@ func (m *machine) skipsHealth() bool { return m.mayBeMended() || m.staysUnfinish
 // stop harmless changes, and a broken one not its own mending.
 func (in *preflight) checkPlanes(ctx context.Context) (unwell session.Nodes, err error) {
 	dead := pick.Where(in.readings, (*nodeState).isDeadPlane)
-	in.plane.Excuse(session.NodesOf(dead))
+	in.plane.IgnoreHealth(session.NodesOf(dead))
 	if len(dead) > 0 && !in.isHarmless() {
 		for _, n := range dead {
 			in.plan.Refusals.Add(code.NeedsAllControlPlanes, n.Name,
@@ -38,9 +38,9 @@ func (in *preflight) checkPlanes(ctx context.Context) (unwell session.Nodes, err
 		}
 	}
 	// It goes before the other control planes only if no other one is unfinished.
-	unfinished := pick.Where(in.machines, func(m *machine) bool { return m.IsControlPlane && rolling.IsUnfinished(m.Node) })
+	unfinished := pick.Where(in.machines, func(m *machine) bool { return m.IsControlPlane && rolling.HasUnfinishedChange(m.Node) })
 	if len(unfinished) == 1 && unfinished[0].mayBeMended() {
-		in.plane.Excuse(session.NodesOf(unfinished))
+		in.plane.IgnoreHealth(session.NodesOf(unfinished))
 	}
 	var unhealthy session.Lines
 	err = in.Await(ctx, 120*in.Pause, func() (err error) { // a controller that has lost its Lease needs a minute to be Ready again
@@ -71,7 +71,7 @@ func (s *clusterState) isHarmless() bool {
 // holdsUpPlanes reports whether a machine that an earlier run has broken has to be judged before its own turn,
 // because other machines change earlier.
 func (s *clusterState) holdsUpPlanes(m *machine) bool {
-	if rolling.WhyBroken(m.Node) == "" || m.runsKubeadm { // then it is the first of them
+	if rolling.BrokenReason(m.Node) == "" || m.runsKubeadm { // then it is the first of them
 		return false
 	}
 	return slices.ContainsFunc(s.machines, func(other *machine) bool {

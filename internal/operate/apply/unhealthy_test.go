@@ -78,7 +78,7 @@ func (c *fakeCluster) breaksAtBoot(name, question string, config Config, patches
 	config.Patch = true
 	config.Reboot = true
 	says(c.T, c.to(config, patches...), "later runs stop at "+name)
-	says(c.T, fmt.Sprint(m.Node.Spec.Unschedulable, m.Node.Metadata.Annotations[rolling.BaselineMark]), `^true.*"broken":"\w`)
+	says(c.T, fmt.Sprint(m.Node.Spec.Unschedulable, m.Node.Metadata.Annotations[rolling.BaselineAnnotation]), `^true.*"broken":"\w`)
 }
 
 func TestUpdateThatMendsAtTheNextBootIsInstalled(t *testing.T) {
@@ -108,7 +108,7 @@ func TestBrokenMachineHoldsUpAllOthersUntilTheyAreNamed(t *testing.T) {
 	says(t, c.Events, "^$")
 
 	marks := c.Machines["w001"].Node.Metadata.Annotations
-	marks[rolling.BaselineMark] = strings.ReplaceAll(marks[rolling.BaselineMark], "cp1", "gone")
+	marks[rolling.BaselineAnnotation] = strings.ReplaceAll(marks[rolling.BaselineAnnotation], "cp1", "gone")
 	says(t, c.to(Config{Patch: true}, workers), "w001: .*no longer reaches a pod on cp1")
 	says(t, c.Events, "!updates|cordoned")
 
@@ -169,7 +169,7 @@ func TestNoPlanCountsOnABrokenMachineThatItDoesNotCheck(t *testing.T) {
 	for _, cordoned := range []bool{true, false} {
 		c.Machines["w001"].Node.Spec.Unschedulable = cordoned
 		says(t, c.to(Config{Common: dryRun, Patch: true, Names: []string{"w002"}}, workers), "w002 +refused: .*: fix w001")
-		says(t, c.remove(t.Context(), Config{Common: dryRun, Spec: specWith(t, workers)}, remove.Removal{Node: "w002"}),
+		says(t, c.remove(t.Context(), Config{Common: dryRun, Spec: specWith(t, workers)}, remove.Request{Node: "w002"}),
 			"w001 +warning: .*left it broken", "w002 +warning: no other machine")
 		says(t, c.to(Config{Common: dryRun, Patch: true}, workers), "!refused|allows no other node")
 	}

@@ -16,14 +16,14 @@ func TestUnreadableMembersOfEtcdStopARemoval(t *testing.T) {
 	c := start(t, all)
 	c.Machines["cp3"].SwitchOff()
 	c.Members = nil
-	says(t, c.removes(remove.Removal{Node: "cp2"}, all), "refused: etcd does not list its members.*quorum")
+	says(t, c.removes(remove.Request{Node: "cp2"}, all), "refused: etcd does not list its members.*quorum")
 	says(t, c.Events, "^$")
 }
 
 func TestUnreadableMembersOfEtcdProveNoRemoval(t *testing.T) {
 	c := start(t)
 	c.On("retire", func() { c.Members = nil })
-	says(t, c.removes(remove.Removal{Node: "cp2"}), "error: .*etcd does not list its members")
+	says(t, c.removes(remove.Request{Node: "cp2"}), "error: .*etcd does not list its members")
 }
 
 func TestUnreadableRecordIsNotTakenForNone(t *testing.T) {
@@ -39,7 +39,7 @@ func TestUnreadableRecordIsNotTakenForNone(t *testing.T) {
 
 func TestUnreadableBaselineIsNotTakenForNone(t *testing.T) {
 	c := start(t)
-	c.Machines["w1"].Node.Metadata.Annotations = map[string]string{rolling.BaselineMark: `{"daemonSets": [`}
+	c.Machines["w1"].Node.Metadata.Annotations = map[string]string{rolling.BaselineAnnotation: `{"daemonSets": [`}
 	says(t, c.to(Config{}, newSysctl), "error: w1 has an unfinished change.*kubectl annotate node w1 muster-apply-baseline-")
 	says(t, c.Events, "^$")
 }

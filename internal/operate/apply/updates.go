@@ -73,17 +73,17 @@ func (r *reader) readUpdates(ctx context.Context, all []*nodeState, jobs *jobBui
 	}
 	named := machinesOf(pick.Where(all, func(m *nodeState) bool { return m.trouble == nil && r.names(m) }))
 	asked := pick.Where(named, func(m *machine) bool { return m.manager() != "" })
-	return session.Counted(r.Pacer, func(ctx context.Context, m *machine) error {
-		r.SayStep(m.Node, "asking for updates")
+	return session.InParallelWithProgress(r.Poller, func(ctx context.Context, m *machine) error {
+		r.PrintStep(m.Node, "asking for updates")
 		keys, err := keyInquiryFor(m)
 		if err != nil {
 			return err
 		}
 		limited, cancel := context.WithTimeout(ctx, listLimit)
 		defer cancel()
-		seen, err := r.Call(limited, m.Node, 0, session.Assignments(jobs.sourcesOf(m))+keys.script+m.floorOfCalls()+"updates", nil)
+		seen, err := r.Call(limited, m.Node, 0, session.FormatBashArrays(jobs.sourcesOf(m))+keys.script+m.floorOfCalls()+"updates", nil)
 		m.updates = parseUpdates(seen["updates"])
-		if err != nil && !errors.Is(err, session.ErrGone) {
+		if err != nil && !errors.Is(err, session.ErrNodeGone) {
 			m.updates.failures = []string{err.Error()}
 		}
 		return context.Cause(ctx)
@@ -138,10 +138,11 @@ func (p *machinePlanner) checkUpdates(m *machine) {
 	u := m.updates
 	switch {
 	case !slices.ContainsFunc(u.packages, kernelPackage.MatchString):
-	case !u.knowsBootSpace && p.Common.Accepts(session.CheckBootSpace):
+	case !u.knowsBootSpace && p.Common.AcceptsUnknown(session.CheckBootSpace):
 		p.plan.Assumptions.Add(code.BootSpaceUnknown, m.Name, "/boot has room for a new kernel")
 	case !u.knowsBootSpace:
-		unknown := &session.UnknownError{Check: session.CheckBootSpace, Cause: errors.New("df does not report the free space of /boot")}
+		unknown := &session.InconclusiveError{Check: session.CheckBootSpace,
+			Cause: errors.New("df does not report the free space of /boot")}
 		p.plan.Refusals.Add(code.BootSpaceUnknown, m.Name, unknown.Error())
 	case u.bootFree+u.bootFreed < u.bootNeeded:
 		p.plan.Refusals.Addf(code.DiskSpaceLow, m.Name,

@@ -34,7 +34,7 @@ func TestPlanNamesEditsOfKubeadmsAddons(t *testing.T) {
 			wrote("muster-first-boot", "spec", "template", "spec")},
 		systemApps + "/daemonsets/kube-proxy": {wrote("kubeadm", "spec", "template", "spec"),
 			wrote("r", "spec", "template", "metadata")},
-		kubeapi.System + "/configmaps/kube-proxy": {wrote("ansible", "data", "kubeconfig.conf"),
+		kubeapi.KubeSystemPath + "/configmaps/kube-proxy": {wrote("ansible", "data", "kubeconfig.conf"),
 			wrote("muster-gen", "data", "config.conf")},
 	} {
 		c.Objects[place] = decode.Patch(c.Objects[place], object{"metadata": object{"managedFields": managers}})

@@ -19,8 +19,8 @@ import (
 	"time"
 )
 
-// Access is the way to a cluster.
-type Access struct {
+// ClientConfig is the way to a cluster.
+type ClientConfig struct {
 	// Servers are HOST:PORT, the best first.
 	Servers []string
 	TLS     *tls.Config
@@ -31,11 +31,11 @@ type Access struct {
 	// Proxy is the proxy-url of a kubeconfig, or nil.
 	Proxy *url.URL
 	// InProcess takes the place of all connections, unless it is nil.
-	InProcess Server
+	InProcess InProcessServer
 }
 
-// Server is an API server in this process. With it tests do without handshakes, which would be half of their time.
-type Server interface {
+// InProcessServer is an API server in this process. With it tests do without handshakes, which would be half of their time.
+type InProcessServer interface {
 	http.RoundTripper
 	Exec(ctx context.Context, pod string, command []string, input []byte) ([]byte, error)
 }
@@ -44,14 +44,15 @@ type Server interface {
 type Client struct {
 	// Patience is how long a request is repeated while no API server answers, and Pause the time between tries.
 	Patience, Pause time.Duration
-	login           func(context.Context) (Access, error)
-	access          atomic.Pointer[Access]
-	turn            atomic.Int64
+	login           func(context.Context) (ClientConfig, error)
+	access          atomic.Pointer[ClientConfig]
+	routeIndex      atomic.Int64
 }
 
 // New logs in. It does so again if the rights are gone, since another run deletes the bindings that it finds.
-func New(ctx context.Context, login func(context.Context) (Access, error), patience, pause time.Duration) (*Client, error) {
-	c := &Client{Patience: patience, Pause: pause, login: login}
+func New(ctx context.Context, login func(context.Context) (ClientConfig, error), retryTimeout, retryInterval time.Duration) (*Client,
+	error) {
+	c := &Client{Patience: retryTimeout, Pause: retryInterval, login: login}
 	return c, c.logIn(ctx)
 }
 
@@ -63,25 +64,25 @@ func (c *Client) logIn(ctx context.Context) error {
 	return err
 }
 
-// Status is an API server's refusal.
-type Status struct {
+// StatusError is an API server's refusal.
+type StatusError struct {
 	Code    int
 	Status  string
 	Reason  string
 	Message string
-	Details struct{ Causes []Cause }
+	Details struct{ Causes []StatusCause }
 }
 
-// Cause is a detail of a refusal.
-type Cause struct{ Reason, Message, Field string }
+// StatusCause is a detail of a refusal.
+type StatusCause struct{ Reason, Message, Field string }
 
-// Has reports whether an error is a refusal with a cause, such as NamespaceTerminating.
-func Has(err error, reason string) bool {
-	var status *Status
-	return errors.As(err, &status) && slices.ContainsFunc(status.Details.Causes, func(c Cause) bool { return c.Reason == reason })
+// HasCause reports whether an error is a refusal with a cause, such as NamespaceTerminating.
+func HasCause(err error, reason string) bool {
+	var status *StatusError
+	return errors.As(err, &status) && slices.ContainsFunc(status.Details.Causes, func(c StatusCause) bool { return c.Reason == reason })
 }
 
-func (s *Status) Error() string {
+func (s *StatusError) Error() string {
 	text := s.Message
 	for _, cause := range s.Details.Causes {
 		if !strings.Contains(text, cause.Message) {
@@ -91,9 +92,9 @@ func (s *Status) Error() string {
 	return text
 }
 
-// Is reports whether an error is a refusal with an HTTP status.
-func Is(err error, code int) bool {
-	var status *Status
+// HasStatusCode reports whether an error is a refusal with an HTTP status.
+func HasStatusCode(err error, code int) bool {
+	var status *StatusError
 	return errors.As(err, &status) && status.Code == code
 }
 
@@ -113,7 +114,7 @@ func (c *Client) Patch(ctx context.Context, path string, patch Object) error {
 // Delete also succeeds if the object is gone.
 func (c *Client) Delete(ctx context.Context, path string) error {
 	err := c.Do(ctx, http.MethodDelete, path, nil, nil)
-	if Is(err, http.StatusNotFound) {
+	if HasStatusCode(err, http.StatusNotFound) {
 		return nil
 	}
 	return err
@@ -128,7 +129,7 @@ func List[T any](ctx context.Context, c *Client, path string) ([]T, error) {
 
 // Do sends a request until an API server gives an answer of its own. The request may take effect more than once.
 func (c *Client) Do(ctx context.Context, method, path string, body, into any) error {
-	return c.send(ctx, method, path, body, into, (*Status).passes)
+	return c.sendWithRetries(ctx, method, path, body, into, (*StatusError).isTransient)
 }
 
 // Evict asks for the eviction of a pod, and returns the first answer of an API server. Disruption budgets and webhooks
@@ -140,25 +141,26 @@ func (c *Client) Evict(ctx context.Context, pod Pod, dryRun bool) error {
 		options["dryRun"] = []string{"All"}
 	}
 	body := Object{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": Object{"name": pod.Metadata.Name}, "deleteOptions": options}
-	return c.send(ctx, http.MethodPost, path, body, nil, func(s *Status, _ int) bool { return s.isOfGateway() })
+	return c.sendWithRetries(ctx, http.MethodPost, path, body, nil, func(s *StatusError, _ int) bool { return s.isGatewayError() })
 }
 
-// send repeats a request while no server answers, or while its refusal passes.
-func (c *Client) send(ctx context.Context, method, path string, body, into any, passes func(s *Status, tries int) bool) error {
+// sendWithRetries repeats a request while no server answers, or while its refusal passes.
+func (c *Client) sendWithRetries(ctx context.Context, method, path string, body, into any,
+	shouldRetry func(s *StatusError, tries int) bool) error {
 	forbidden, refused := 0, 0
 	for end := time.Now().Add(c.Patience); ; {
-		turn := c.turn.Load()
-		err := c.once(ctx, turn, method, path, body, into)
-		var status *Status
+		routeIndex := c.routeIndex.Load()
+		err := c.sendOnce(ctx, routeIndex, method, path, body, into)
+		var status *StatusError
 		switch {
 		case err == nil:
 			return nil
-		case errors.As(err, &status) && status.lacksRights() && forbidden < 20: // a server that starts has not read the bindings yet
+		case errors.As(err, &status) && status.isRBACDenial() && forbidden < 20: // a server that starts has not read the bindings yet
 			forbidden++
 			if forbidden%5 == 0 {
 				_ = c.logIn(ctx) // if this fails, the request does
 			}
-		case status != nil && !passes(status, refused):
+		case status != nil && !shouldRetry(status, refused):
 			return err
 		case status != nil && time.Now().After(end):
 			return fmt.Errorf("the API has refused for %s: %w", c.Patience, err)
@@ -168,27 +170,27 @@ func (c *Client) send(ctx context.Context, method, path string, body, into any, 
 		if status != nil {
 			refused++
 		}
-		c.turn.CompareAndSwap(turn, turn+1)
+		c.routeIndex.CompareAndSwap(routeIndex, routeIndex+1)
 		if err := Sleep(ctx, c.Pause); err != nil {
 			return err
 		}
 	}
 }
 
-func (s *Status) lacksRights() bool {
+func (s *StatusError) isRBACDenial() bool {
 	return s.Code == http.StatusForbidden && strings.Contains(s.Message, `" cannot `)
 }
 
-func refusalIn(response *http.Response, text []byte) *Status {
-	status := &Status{Code: response.StatusCode, Message: "the API server answers " + response.Status}
+func parseStatusError(response *http.Response, text []byte) *StatusError {
+	status := &StatusError{Code: response.StatusCode, Message: "the API server answers " + response.Status}
 	_ = json.Unmarshal(text, status) // a load balancer sends no JSON
 	return status
 }
 
-// passes reports whether the refusal comes from a server that is busy, starts or stops. A webhook may deny with the
+// isTransient reports whether the refusal comes from a server that is busy, starts or stops. A webhook may deny with the
 // same codes, and one that is down gets time for a restart. The API server writes both beginnings itself. Source:
 // pkg/admission/plugin/webhook/errors and pkg/util/webhook of k8s.io/apiserver 0.35.12.
-func (s *Status) passes(tries int) bool {
+func (s *StatusError) isTransient(tries int) bool {
 	switch {
 	case strings.HasPrefix(s.Message, `admission webhook "`):
 		return false
@@ -198,8 +200,10 @@ func (s *Status) passes(tries int) bool {
 	return s.Code >= 500 || s.Code == http.StatusTooManyRequests
 }
 
-// isOfGateway reports whether a load balancer has answered for an API server that is away.
-func (s *Status) isOfGateway() bool { return s.Code > http.StatusInternalServerError && s.Status == "" }
+// isGatewayError reports whether a load balancer has answered for an API server that is away.
+func (s *StatusError) isGatewayError() bool {
+	return s.Code > http.StatusInternalServerError && s.Status == ""
+}
 
 // Sleep waits, or returns why the context has ended.
 func Sleep(ctx context.Context, d time.Duration) error {
@@ -210,18 +214,18 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	return context.Cause(ctx)
 }
 
-// Manager is the name under which the API server notes the fields that this client has written.
-const Manager = "muster-gen"
+// FieldManager is the name under which the API server notes the fields that this client has written.
+const FieldManager = "muster-gen"
 
-func (a *Access) header() http.Header {
-	header := http.Header{"User-Agent": {cmp.Or(a.UserAgent, Manager)}}
+func (a *ClientConfig) requestHeader() http.Header {
+	header := http.Header{"User-Agent": {cmp.Or(a.UserAgent, FieldManager)}}
 	if a.Token != "" {
 		header.Set("Authorization", "Bearer "+a.Token)
 	}
 	return header
 }
 
-func (c *Client) once(ctx context.Context, turn int64, method, path string, body, into any) (err error) {
+func (c *Client) sendOnce(ctx context.Context, routeIndex int64, method, path string, body, into any) (err error) {
 	var text []byte
 	if body != nil {
 		if text, err = json.Marshal(body); err != nil {
@@ -229,17 +233,17 @@ func (c *Client) once(ctx context.Context, turn int64, method, path string, body
 		}
 	}
 	access := c.access.Load()
-	way := access.route(turn)
+	way := access.routeAt(routeIndex)
 	request, err := http.NewRequestWithContext(ctx, method, "https://"+way.server+path, bytes.NewReader(text))
 	if err != nil {
 		return err
 	}
-	request.Header = access.header()
+	request.Header = access.requestHeader()
 	request.Header.Set("Content-Type", "application/json")
 	if method == http.MethodPatch {
-		request.Header.Set("Content-Type", patchType(body))
+		request.Header.Set("Content-Type", patchContentType(body))
 	}
-	client := http.Client{Timeout: 2 * time.Minute, Transport: access.transport(way)}
+	client := http.Client{Timeout: 2 * time.Minute, Transport: access.newTransport(way)}
 	response, err := client.Do(request)
 	if err != nil {
 		return err
@@ -249,7 +253,7 @@ func (c *Client) once(ctx context.Context, turn int64, method, path string, body
 		return err
 	}
 	if response.StatusCode >= 300 {
-		return refusalIn(response, text)
+		return parseStatusError(response, text)
 	}
 	switch into := into.(type) {
 	case nil:
@@ -261,7 +265,7 @@ func (c *Client) once(ctx context.Context, turn int64, method, path string, body
 	return json.Unmarshal(text, into)
 }
 
-func (a *Access) transport(way route) http.RoundTripper {
+func (a *ClientConfig) newTransport(way route) http.RoundTripper {
 	if a.InProcess != nil {
 		return a.InProcess
 	}

@@ -18,14 +18,15 @@ import (
 	"golang.org/x/net/websocket"
 )
 
-func accessTo(t *testing.T, handler http.HandlerFunc) Access {
+func accessTo(t *testing.T, handler http.HandlerFunc) ClientConfig {
 	server := httptest.NewTLSServer(handler)
 	t.Cleanup(server.Close)
-	return Access{Servers: []string{server.Listener.Addr().String()}, TLS: server.Client().Transport.(*http.Transport).TLSClientConfig}
+	return ClientConfig{Servers: []string{server.Listener.Addr().String()},
+		TLS: server.Client().Transport.(*http.Transport).TLSClientConfig}
 }
 
-func clientFor(t *testing.T, access Access) *Client {
-	c, err := New(t.Context(), func(context.Context) (Access, error) { return access, nil }, time.Minute, time.Millisecond)
+func clientFor(t *testing.T, access ClientConfig) *Client {
+	c, err := New(t.Context(), func(context.Context) (ClientConfig, error) { return access, nil }, time.Minute, time.Millisecond)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,7 +111,7 @@ func TestRequestsGoThroughTheProxy(t *testing.T) {
 	c := clientFor(t, read)
 	got := c.Get(t.Context(), "/", nil)
 	output, err := c.Exec(t.Context(), "/pod", []string{"true"}, nil)
-	if got != nil || err != nil || string(output) != "out" || len(c.Reachable(t.Context())) != 1 || tunnels.Load() != 3 {
+	if got != nil || err != nil || string(output) != "out" || len(c.ReachableServers(t.Context())) != 1 || tunnels.Load() != 3 {
 		t.Errorf("%v, %v, %q, %d tunnels", got, err, output, tunnels.Load())
 	}
 
@@ -126,7 +127,7 @@ func TestProxyOfTheEnvironmentIsTheSecondWay(t *testing.T) {
 	t.Setenv("NO_PROXY", "192.0.2.2")
 	t.Setenv("no_proxy", "")
 	got := ""
-	for _, r := range (&Access{Servers: []string{"192.0.2.1:6443", "192.0.2.2:6443"}}).routes() {
+	for _, r := range (&ClientConfig{Servers: []string{"192.0.2.1:6443", "192.0.2.2:6443"}}).routes() {
 		got += fmt.Sprintln(r.server, r.proxy)
 	}
 	if got != "192.0.2.1:6443 <nil>\n192.0.2.1:6443 http://proxy.example:3128\n192.0.2.2:6443 <nil>\n" {
@@ -136,7 +137,7 @@ func TestProxyOfTheEnvironmentIsTheSecondWay(t *testing.T) {
 
 func TestRefusalHasEachCauseOnce(t *testing.T) {
 	const answer = `{"message": "forbidden: no root.", "details": {"causes": [{"message": "no root."}, {"message": "Ask Ann."}]}}`
-	if got := refusalIn(&http.Response{}, []byte(answer)).Error(); got != "forbidden: no root. Ask Ann." {
+	if got := parseStatusError(&http.Response{}, []byte(answer)).Error(); got != "forbidden: no root. Ask Ann." {
 		t.Error(got)
 	}
 }

@@ -15,32 +15,33 @@ import (
 
 // FromKubeconfig returns the CA, the credential and the proxy of a file's current context, for these servers. The
 // file's own server is never asked, because it may be another cluster's. No credential plugin is run.
-func FromKubeconfig(file string, servers []string) (Access, error) {
+func FromKubeconfig(file string, servers []string) (ClientConfig, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
-		return Access{}, err
+		return ClientConfig{}, err
 	}
 	objects := decode.Objects(decode.ToUTF8(text))
 	if len(objects) == 0 {
-		return Access{}, fmt.Errorf("%s is not a kubeconfig", file)
+		return ClientConfig{}, fmt.Errorf("%s is not a kubeconfig", file)
 	}
 	config := decode.Free{V: objects[0]}
-	current := entry(config, "context", config.Text("current-context"))
-	cluster, user := entry(config, "cluster", current.Text("cluster")), entry(config, "user", current.Text("user"))
+	current := findKubeconfigEntry(config, "context", config.Text("current-context"))
+	cluster, user := findKubeconfigEntry(config, "cluster", current.Text("cluster")),
+		findKubeconfigEntry(config, "user", current.Text("user"))
 	if cluster.V == nil {
-		return Access{}, fmt.Errorf("%s has no current context: choose one with kubectl config use-context", file)
+		return ClientConfig{}, fmt.Errorf("%s has no current context: choose one with kubectl config use-context", file)
 	}
-	ca, errCA := contents(file, cluster, "certificate-authority")
-	certificate, errCertificate := contents(file, user, "client-certificate")
-	key, errKey := contents(file, user, "client-key")
+	ca, errCA := readFileOrInlineData(file, cluster, "certificate-authority")
+	certificate, errCertificate := readFileOrInlineData(file, user, "client-certificate")
+	key, errKey := readFileOrInlineData(file, user, "client-key")
 	if err := errors.Join(errCA, errCertificate, errKey); err != nil {
-		return Access{}, fmt.Errorf("%s: %w", file, err)
+		return ClientConfig{}, fmt.Errorf("%s: %w", file, err)
 	}
-	access := Access{Servers: servers, Token: user.Text("token"), TLS: Trusting(ca)}
+	access := ClientConfig{Servers: servers, Token: user.Text("token"), TLS: NewTLSConfig(ca)}
 	if address := cluster.Text("proxy-url"); address != "" {
 		access.Proxy, err = url.Parse(address)
 		if err != nil || access.Proxy.Host == "" { // the error would show a password
-			return Access{}, fmt.Errorf("the proxy-url in %s is no URL, such as http://proxy:3128", file)
+			return ClientConfig{}, fmt.Errorf("the proxy-url in %s is no URL, such as http://proxy:3128", file)
 		}
 	}
 	if access.Token != "" {
@@ -48,21 +49,21 @@ func FromKubeconfig(file string, servers []string) (Access, error) {
 	}
 	pair, err := tls.X509KeyPair(certificate, key)
 	if err != nil {
-		return Access{},
+		return ClientConfig{},
 			fmt.Errorf("the user in %s has neither a token nor a certificate with its key: use a control plane's admin.conf", file)
 	}
 	access.TLS.Certificates = []tls.Certificate{pair}
 	return access, nil
 }
 
-// Trusting accepts the API servers of the cluster with a CA, at any address. kubeadm gives all of them the name kubernetes.
-func Trusting(ca []byte) *tls.Config {
+// NewTLSConfig accepts the API servers of the cluster with a CA, at any address. kubeadm gives all of them the name kubernetes.
+func NewTLSConfig(ca []byte) *tls.Config {
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(ca) // with an empty pool no server is accepted
 	return &tls.Config{RootCAs: pool, ServerName: "kubernetes"}
 }
 
-func entry(config decode.Free, kind, name string) decode.Free {
+func findKubeconfigEntry(config decode.Free, kind, name string) decode.Free {
 	for _, item := range config.Below(kind + "s").Items() {
 		if item.Text("name") == name {
 			return item.Below(kind)
@@ -71,7 +72,7 @@ func entry(config decode.Free, kind, name string) decode.Free {
 	return decode.Free{}
 }
 
-func contents(kubeconfig string, block decode.Free, key string) ([]byte, error) {
+func readFileOrInlineData(kubeconfig string, block decode.Free, key string) ([]byte, error) {
 	file := block.Text(key)
 	if file == "" {
 		return base64.StdEncoding.DecodeString(block.Text(key + "-data"))

@@ -13,15 +13,15 @@ type Metadata struct {
 	CreationTimestamp, DeletionTimestamp   string
 	Generation, DeletionGracePeriodSeconds int
 	Labels, Annotations                    map[string]string
-	OwnerReferences                        []Owner
+	OwnerReferences                        []OwnerReference
 	ManagedFields                          []struct {
 		Manager  string
 		FieldsV1 Object
 	}
 }
 
-// Writers returns the field managers that own something at a path, such as f:spec.
-func (m Metadata) Writers(fields ...string) (managers []string) {
+// FieldManagers returns the field managers that own something at a path, such as f:spec.
+func (m Metadata) FieldManagers(fields ...string) (managers []string) {
 	for _, written := range m.ManagedFields {
 		if decode.Inside(written.FieldsV1, fields...) != nil {
 			managers = append(managers, written.Manager)
@@ -30,8 +30,8 @@ func (m Metadata) Writers(fields ...string) (managers []string) {
 	return managers
 }
 
-// Owner is an object that has made another one.
-type Owner struct {
+// OwnerReference is an object that has made another one.
+type OwnerReference struct {
 	APIVersion, Kind, Name, UID string
 	Controller                  bool
 }
@@ -39,8 +39,8 @@ type Owner struct {
 // Conditions are those of a Node or a Pod.
 type Conditions []struct{ Type, Status string }
 
-// Has reports whether a condition is true.
-func (c Conditions) Has(name string) bool {
+// IsTrue reports whether a condition is true.
+func (c Conditions) IsTrue(name string) bool {
 	return slices.Contains(c, struct{ Type, Status string }{name, "True"})
 }
 
@@ -74,7 +74,7 @@ type Node struct {
 }
 
 // Ready reports the condition of that name.
-func (n Node) Ready() bool { return n.Status.Conditions.Has("Ready") }
+func (n Node) Ready() bool { return n.Status.Conditions.IsTrue("Ready") }
 
 // Pod has what drains and gates look at.
 type Pod struct {
@@ -138,28 +138,28 @@ type Container struct {
 
 // Ready reports whether the pod serves, and is not being deleted.
 func (p Pod) Ready() bool {
-	return p.Status.Conditions.Has("Ready") && p.Metadata.DeletionTimestamp == ""
+	return p.Status.Conditions.IsTrue("Ready") && p.Metadata.DeletionTimestamp == ""
 }
 
-// Ending reports whether the pod is being deleted.
-func (p Pod) Ending() bool { return p.Metadata.DeletionTimestamp != "" }
+// IsTerminating reports whether the pod is being deleted.
+func (p Pod) IsTerminating() bool { return p.Metadata.DeletionTimestamp != "" }
 
-// Unschedulable reports whether the scheduler has tried to place the pod, and has found no node.
-func (p Pod) Unschedulable() bool {
+// IsUnschedulable reports whether the scheduler has tried to place the pod, and has found no node.
+func (p Pod) IsUnschedulable() bool {
 	return p.Spec.NodeName == "" && slices.Contains(p.Status.Conditions, struct{ Type, Status string }{"PodScheduled", "False"})
 }
 
-// Ended reports whether all containers have ended for good.
-func (p Pod) Ended() bool { return p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed" }
+// IsFinished reports whether all containers have ended for good.
+func (p Pod) IsFinished() bool { return p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed" }
 
 // Controller returns the owner that would make the pod again. It is empty if there is none.
-func (p Pod) Controller() Owner {
+func (p Pod) Controller() OwnerReference {
 	for _, owner := range p.Metadata.OwnerReferences {
 		if owner.Controller {
 			return owner
 		}
 	}
-	return Owner{}
+	return OwnerReference{}
 }
 
 // Path returns the pod's place in the API.
@@ -175,8 +175,8 @@ type ConfigMap struct {
 	Data     map[string]string
 }
 
-// DaemonSets is the path of those of all namespaces.
-const DaemonSets = "/apis/apps/v1/daemonsets"
+// DaemonSetsPath is the path of those of all namespaces.
+const DaemonSetsPath = "/apis/apps/v1/daemonsets"
 
 // DaemonSet has what drains and rollouts look at.
 type DaemonSet struct {

@@ -29,7 +29,7 @@ type route struct {
 
 // routes has each server directly, and then through the proxy that HTTPS_PROXY and NO_PROXY choose for it. Many
 // computers have that proxy only for the internet.
-func (a *Access) routes() (all []route) {
+func (a *ClientConfig) routes() (all []route) {
 	fromEnvironment := httpproxy.FromEnvironment().ProxyFunc()
 	for _, server := range a.Servers {
 		all = append(all, route{server, a.Proxy})
@@ -41,9 +41,9 @@ func (a *Access) routes() (all []route) {
 	return all
 }
 
-func (a *Access) route(turn int64) route {
+func (a *ClientConfig) routeAt(routeIndex int64) route {
 	all := a.routes()
-	return all[turn%int64(len(all))]
+	return all[routeIndex%int64(len(all))]
 }
 
 // dial returns a connection to the server on which nothing was sent yet.
@@ -54,9 +54,9 @@ func (r route) dial(ctx context.Context) (net.Conn, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	through := r.tunnel
+	through := r.dialHTTPProxy
 	if r.proxy.Scheme != "http" && r.proxy.Scheme != "https" {
-		through = r.socks
+		through = r.dialSOCKSProxy
 	}
 	connection, err := through(ctx, direct)
 	if err != nil {
@@ -65,7 +65,7 @@ func (r route) dial(ctx context.Context) (net.Conn, error) {
 	return connection, nil
 }
 
-func (r route) socks(ctx context.Context, direct *net.Dialer) (net.Conn, error) {
+func (r route) dialSOCKSProxy(ctx context.Context, direct *net.Dialer) (net.Conn, error) {
 	dialer, err := proxy.FromURL(r.proxy, direct)
 	if err != nil {
 		return nil, err
@@ -73,8 +73,8 @@ func (r route) socks(ctx context.Context, direct *net.Dialer) (net.Conn, error) 
 	return dialer.(proxy.ContextDialer).DialContext(ctx, "tcp", r.server)
 }
 
-// tunnel is needed because net/http does not hand out its own tunnels, and exec has to speak WebSocket through one.
-func (r route) tunnel(ctx context.Context, direct *net.Dialer) (net.Conn, error) {
+// dialHTTPProxy is needed because net/http does not hand out its own tunnels, and exec has to speak WebSocket through one.
+func (r route) dialHTTPProxy(ctx context.Context, direct *net.Dialer) (net.Conn, error) {
 	dial, port := direct.DialContext, "80"
 	if r.proxy.Scheme == "https" {
 		dial = (&tls.Dialer{NetDialer: direct}).DialContext
@@ -85,14 +85,14 @@ func (r route) tunnel(ctx context.Context, direct *net.Dialer) (net.Conn, error)
 		return nil, err
 	}
 	defer context.AfterFunc(ctx, func() { _ = connection.Close() })() // ends a wait for the proxy
-	if err := r.connect(connection); err != nil {
+	if err := r.sendConnectRequest(connection); err != nil {
 		_ = connection.Close() // the first error says more
 		return nil, err
 	}
 	return connection, nil
 }
 
-func (r route) connect(connection net.Conn) error {
+func (r route) sendConnectRequest(connection net.Conn) error {
 	request := &http.Request{Method: http.MethodConnect, URL: &url.URL{Opaque: r.server}, Host: r.server, Header: http.Header{}}
 	if user := r.proxy.User; user != nil {
 		password, _ := user.Password()
@@ -111,8 +111,8 @@ func (r route) connect(connection net.Conn) error {
 	return nil
 }
 
-// Reachable returns the servers that accept a connection from this computer.
-func (c *Client) Reachable(ctx context.Context) (servers []string) {
+// ReachableServers returns the servers that accept a connection from this computer.
+func (c *Client) ReachableServers(ctx context.Context) (servers []string) {
 	for _, r := range c.access.Load().routes() {
 		if len(servers) > 0 && servers[len(servers)-1] == r.server {
 			continue

@@ -8,35 +8,36 @@ import (
 )
 
 // NodeSelector says where a pod or a volume can be. Without terms it allows every Node.
-type NodeSelector struct{ NodeSelectorTerms []term }
+type NodeSelector struct{ NodeSelectorTerms []nodeSelectorTerm }
 
-type term struct{ MatchExpressions, MatchFields []requirement }
+type nodeSelectorTerm struct{ MatchExpressions, MatchFields []selectorRequirement }
 
-type requirement struct {
+type selectorRequirement struct {
 	Key, Operator string
 	Values        []string
 }
 
 // Allows reports whether a Node meets one of the terms.
 func (s NodeSelector) Allows(n Node) bool {
-	return len(s.NodeSelectorTerms) == 0 || slices.ContainsFunc(s.NodeSelectorTerms, func(t term) bool {
-		return meets(n.Metadata.Labels, t.MatchExpressions) && meets(map[string]string{"metadata.name": n.Metadata.Name}, t.MatchFields)
+	return len(s.NodeSelectorTerms) == 0 || slices.ContainsFunc(s.NodeSelectorTerms, func(t nodeSelectorTerm) bool {
+		return meetsRequirements(n.Metadata.Labels, t.MatchExpressions) &&
+			meetsRequirements(map[string]string{"metadata.name": n.Metadata.Name}, t.MatchFields)
 	})
 }
 
-// Names reports whether a term has a value, such as the name of a Node.
-func (s NodeSelector) Names(value string) bool {
-	has := func(r requirement) bool { return r.Operator == "In" && slices.Contains(r.Values, value) }
-	return slices.ContainsFunc(s.NodeSelectorTerms, func(t term) bool {
+// ListsValue reports whether a term has a value, such as the name of a Node.
+func (s NodeSelector) ListsValue(value string) bool {
+	has := func(r selectorRequirement) bool { return r.Operator == "In" && slices.Contains(r.Values, value) }
+	return slices.ContainsFunc(s.NodeSelectorTerms, func(t nodeSelectorTerm) bool {
 		return slices.ContainsFunc(t.MatchExpressions, has) || slices.ContainsFunc(t.MatchFields, has)
 	})
 }
 
-func meets(labels map[string]string, all []requirement) bool {
-	return !slices.ContainsFunc(all, func(r requirement) bool { return !r.isMetBy(labels) })
+func meetsRequirements(labels map[string]string, all []selectorRequirement) bool {
+	return !slices.ContainsFunc(all, func(r selectorRequirement) bool { return !r.isMetBy(labels) })
 }
 
-func (r requirement) isMetBy(labels map[string]string) bool {
+func (r selectorRequirement) isMetBy(labels map[string]string) bool {
 	value, exists := labels[r.Key]
 	switch r.Operator {
 	case "In":
@@ -66,32 +67,34 @@ func (t Taint) isToleratedBy(o toleration) bool {
 	if o.Operator == "" || o.Operator == "Equal" {
 		return o.Value == t.Value
 	}
-	return requirement{t.Key, o.Operator, []string{o.Value}}.isMetBy(map[string]string{t.Key: t.Value})
+	return selectorRequirement{t.Key, o.Operator, []string{o.Value}}.isMetBy(map[string]string{t.Key: t.Value})
 }
 
-// IsOfCondition reports whether a Node has the taint only while it is cordoned or unwell.
-func (t Taint) IsOfCondition() bool {
+// IsTemporary reports whether a Node has the taint only while it is cordoned or unwell.
+func (t Taint) IsTemporary() bool {
 	return strings.HasPrefix(t.Key, "node.kubernetes.io/") || strings.HasPrefix(t.Key, "node.cloudprovider.kubernetes.io/") ||
-		strings.HasSuffix(t.Key, "/agent-not-ready") || t.isOfScaleIn()
+		strings.HasSuffix(t.Key, "/agent-not-ready") || t.isScaleInTaint()
 }
 
-// isOfScaleIn knows the taints of the Cluster Autoscaler, Karpenter and the AWS Node Termination Handler.
-func (t Taint) isOfScaleIn() bool {
+// isScaleInTaint knows the taints of the Cluster Autoscaler, Karpenter and the AWS Node Termination Handler.
+func (t Taint) isScaleInTaint() bool {
 	return t.Key == "ToBeDeletedByClusterAutoscaler" || t.Key == "karpenter.sh/disrupted" ||
 		strings.HasPrefix(t.Key, "aws-node-termination-handler/")
 }
 
-// IsScaledIn reports whether an autoscaler has marked the Node for deletion.
-func (n Node) IsScaledIn() bool { return slices.ContainsFunc(n.Spec.Taints, Taint.isOfScaleIn) }
+// IsMarkedForScaleIn reports whether an autoscaler has marked the Node for deletion.
+func (n Node) IsMarkedForScaleIn() bool {
+	return slices.ContainsFunc(n.Spec.Taints, Taint.isScaleInTaint)
+}
 
-// Repels reports whether the taint keeps pods off a Node that is healthy and uncordoned.
-func (t Taint) Repels() bool { return t.Effect != "PreferNoSchedule" && !t.IsOfCondition() }
+// RepelsPods reports whether the taint keeps pods off a Node that is healthy and uncordoned.
+func (t Taint) RepelsPods() bool { return t.Effect != "PreferNoSchedule" && !t.IsTemporary() }
 
-// Fits reports whether the pod's tolerations, nodeSelector and node affinity let it run on a Node, once that is healthy
+// CanRunOn reports whether the pod's tolerations, nodeSelector and node affinity let it run on a Node, once that is healthy
 // and uncordoned.
-func (p Pod) Fits(n Node) bool {
+func (p Pod) CanRunOn(n Node) bool {
 	for _, t := range n.Spec.Taints {
-		if t.Repels() && !slices.ContainsFunc(p.Spec.Tolerations, t.isToleratedBy) {
+		if t.RepelsPods() && !slices.ContainsFunc(p.Spec.Tolerations, t.isToleratedBy) {
 			return false
 		}
 	}
@@ -106,7 +109,7 @@ func (p Pod) Fits(n Node) bool {
 // LabelSelector selects objects by their labels.
 type LabelSelector struct {
 	MatchLabels      map[string]string
-	MatchExpressions []requirement
+	MatchExpressions []selectorRequirement
 }
 
 // Matches reports whether the selector selects an object with these labels.
@@ -116,7 +119,7 @@ func (s LabelSelector) Matches(labels map[string]string) bool {
 			return false
 		}
 	}
-	return meets(labels, s.MatchExpressions)
+	return meetsRequirements(labels, s.MatchExpressions)
 }
 
 // Query returns the value of a list's parameter labelSelector. It leaves out the expressions, so the list may have

@@ -97,7 +97,7 @@ func TestMergeLeavesOthers(t *testing.T) {
 		"UTF-16": string(wide), "no last line end": strings.TrimSpace(others)} {
 		path := fileWith(t, text)
 		for _, key := range []string{"old", "key"} {
-			if saved, err := Save(path, entry("alice@k8s", "ca", key), true); err != nil || saved != (Saved{Context: "alice@k8s"}) {
+			if saved, err := Save(path, entry("alice@k8s", "ca", key), true); err != nil || saved != (SaveResult{Context: "alice@k8s"}) {
 				t.Fatalf("%s: %+v, %v", what, saved, err)
 			}
 		}
@@ -232,7 +232,7 @@ func TestListKeepsItsMeaning(t *testing.T) {
 			setList(t, filepath.Join(link, "config"), "", os.DevNull, path+".missing", fileWith(t, ""), staging(t, other))
 			for range 2 {
 				saved, err := Save(path, entry("alice@k8s", "ca", "key"), merge)
-				if err != nil || saved != (Saved{Context: want}) || strings.Contains(read(t, path), "current-context") {
+				if err != nil || saved != (SaveResult{Context: want}) || strings.Contains(read(t, path), "current-context") {
 					t.Errorf("next to %s: %+v, %v:\n%s", other, saved, err, read(t, path))
 				}
 			}
@@ -240,12 +240,12 @@ func TestListKeepsItsMeaning(t *testing.T) {
 	}
 	path := fileWith(t, "")
 	setList(t, path, fileWith(t, "users: [{token: hidden\n"))
-	if err := Check(path, "alice@k8s", true); err == nil || strings.Contains(err.Error(), "hidden") {
+	if err := CheckCanSave(path, "alice@k8s", true); err == nil || strings.Contains(err.Error(), "hidden") {
 		t.Errorf("with a file that cannot be read: %v", err)
 	}
 	setList(t, staging(t, "alice@k8s"))
 	saved, err := Save(path, entry("alice@k8s", "ca", "key"), true)
-	if err != nil || saved != (Saved{Context: "alice@k8s", Current: true}) {
+	if err != nil || saved != (SaveResult{Context: "alice@k8s", Current: true}) {
 		t.Errorf("outside the list: %+v, %v", saved, err)
 	}
 }
@@ -290,8 +290,8 @@ func TestLinkStays(t *testing.T) {
 
 func TestLock(t *testing.T) {
 	path := fileWith(t, others)
-	defer func(was time.Duration) { lockPatience = was }(lockPatience)
-	lockPatience = time.Minute
+	defer func(was time.Duration) { lockTimeout = was }(lockTimeout)
+	lockTimeout = time.Minute
 	var writers sync.WaitGroup
 	for i := range 8 {
 		writers.Go(func() {
@@ -304,7 +304,7 @@ func TestLock(t *testing.T) {
 	if n := strings.Count(read(t, path), "client-key-data"); n != 8 {
 		t.Errorf("%d of 8 users are in the file", n)
 	}
-	lockPatience = 0
+	lockTimeout = 0
 	must(t, os.WriteFile(path+".lock", nil, 0o600))
 	if _, err := Save(path, entry("late", "ca", "key"), true); err == nil || !strings.Contains(err.Error(), "config.lock") {
 		t.Errorf("with a lock that is left over: %v", err)
@@ -316,15 +316,15 @@ func FuzzMerge(f *testing.F) {
 	f.Add(others)
 	f.Add(merged)
 	f.Fuzz(func(t *testing.T, text string) {
-		d, err := parse([]byte(text))
+		d, err := parseConfigTree([]byte(text))
 		if err != nil {
 			return
 		}
-		out, saved, err := file{document: d}.with(entry("alice@k8s", "ca", "key"))
+		out, saved, err := targetFile{configTree: d}.encodeWithEntry(entry("alice@k8s", "ca", "key"))
 		if err != nil {
 			return
 		}
-		if d, err = parse(out); err != nil || textAt(d.find("user", saved.Context), "user", "client-key-data") != "a2V5" {
+		if d, err = parseConfigTree(out); err != nil || stringAt(d.findEntry("user", saved.Context), "user", "client-key-data") != "a2V5" {
 			t.Errorf("%v:\n%s", err, out)
 		}
 	})

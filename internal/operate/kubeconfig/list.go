@@ -11,11 +11,11 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// listedWith returns the other files of KUBECONFIG, if that list has this one. It takes what kubectl takes: a file may
+// loadOtherKubeconfigs returns the other files of KUBECONFIG, if that list has this one. It takes what kubectl takes: a file may
 // be missing or empty, need not say its kind, and only its first YAML document counts.
-func listedWith(path string) (others []document, err error) {
+func loadOtherKubeconfigs(path string) (others []configTree, err error) {
 	list := filepath.SplitList(os.Getenv("KUBECONFIG"))
-	isOwn := func(listed string) bool { return resolved(listed) == resolved(path) }
+	isOwn := func(listed string) bool { return resolvePath(listed) == resolvePath(path) }
 	if !slices.ContainsFunc(list, isOwn) {
 		return nil, nil
 	}
@@ -32,19 +32,19 @@ func listedWith(path string) (others []document, err error) {
 			return nil, fmt.Errorf("cannot read the names in a file of KUBECONFIG: %w: fix it, or remove it from the list", err)
 		}
 		if len(root.Content) > 0 && root.Content[0].Kind == yaml.MappingNode {
-			others = append(others, document{&root})
+			others = append(others, configTree{&root})
 		}
 	}
 	return others, nil
 }
 
-// resolved returns an absolute path without links. The file need not exist.
-func resolved(path string) string {
+// resolvePath returns an absolute path without links. The file need not exist.
+func resolvePath(path string) string {
 	if absolute, err := filepath.Abs(path); err == nil {
 		path = absolute
 	}
 	if target, err := filepath.EvalSymlinks(path); err == nil || filepath.Dir(path) == path {
 		return target
 	}
-	return filepath.Join(resolved(filepath.Dir(path)), filepath.Base(path))
+	return filepath.Join(resolvePath(filepath.Dir(path)), filepath.Base(path))
 }

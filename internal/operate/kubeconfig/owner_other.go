@@ -4,5 +4,5 @@ package kubeconfig
 
 import "os"
 
-// keepOwner has nothing to do on Windows, where a new file gets the permissions of its folder.
-func keepOwner(*os.File, string) error { return nil }
+// preserveOwner has nothing to do on Windows, where a new file gets the permissions of its folder.
+func preserveOwner(*os.File, string) error { return nil }

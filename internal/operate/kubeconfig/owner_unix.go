@@ -8,9 +8,9 @@ import (
 	"syscall"
 )
 
-// keepOwner gives a new file the owner of the old one, for sudo with the user's HOME. In a folder such as /tmp it does
+// preserveOwner gives a new file the owner of the old one, for sudo with the user's HOME. In a folder such as /tmp it does
 // not, because anybody may have put the old file there to get the key.
-func keepOwner(file *os.File, old string) error {
+func preserveOwner(file *os.File, old string) error {
 	info, err := os.Stat(old)
 	if err != nil {
 		return nil // there is no old file

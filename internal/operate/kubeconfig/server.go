@@ -22,31 +22,31 @@ type Server struct {
 	Name string
 }
 
-// everyServer is in the certificate of every API server that kubeadm makes.
-const everyServer = "kubernetes"
+// defaultServerName is in the certificate of every API server that kubeadm makes.
+const defaultServerName = "kubernetes"
 
 // dialTimeout is short, because an address that this computer cannot reach mostly gives no answer at all.
 const dialTimeout = 3 * time.Second
 
-// Reach makes sure that the API of the cluster with this CA answers at an address.
-func Reach(ctx context.Context, address string, ca []byte) (Server, error) {
+// ProbeServer makes sure that the API of the cluster with this CA answers at an address.
+func ProbeServer(ctx context.Context, address string, ca []byte) (Server, error) {
 	server := Server{Address: address}
-	err := server.shake(ctx, ca)
+	err := server.tryHandshake(ctx, ca)
 	if errors.As(err, new(x509.HostnameError)) {
-		server.Name = everyServer
-		err = server.shake(ctx, ca)
+		server.Name = defaultServerName
+		err = server.tryHandshake(ctx, ca)
 	}
 	return server, err
 }
 
-func (s Server) tls(ca []byte) *tls.Config {
+func (s Server) tlsConfig(ca []byte) *tls.Config {
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(ca) // with an empty pool no server is accepted
 	return &tls.Config{RootCAs: pool, ServerName: s.Name}
 }
 
-func (s Server) shake(ctx context.Context, ca []byte) error {
-	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: s.tls(ca)}
+func (s Server) tryHandshake(ctx context.Context, ca []byte) error {
+	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: s.tlsConfig(ca)}
 	connection, err := dialer.DialContext(ctx, "tcp", s.Address)
 	if err == nil {
 		_ = connection.Close() // nothing was sent
@@ -54,11 +54,11 @@ func (s Server) shake(ctx context.Context, ca []byte) error {
 	return err
 }
 
-// rightsPatience is how long a request waits until the API server has seen a new ClusterRoleBinding.
-const rightsPatience = 5 * time.Second
+// rbacPropagationTimeout is how long a request waits until the API server has seen a new ClusterRoleBinding.
+const rbacPropagationTimeout = 5 * time.Second
 
-// Try does what kubectl would do with the entry: it reads something that only somebody with rights may read.
-func (e Entry) Try(ctx context.Context) error {
+// CheckAccess does what kubectl would do with the entry: it reads something that only somebody with rights may read.
+func (e Entry) CheckAccess(ctx context.Context) error {
 	_, err := e.get(ctx, "/api/v1/namespaces/kube-system")
 	return err
 }
@@ -94,15 +94,15 @@ func (e Entry) ReadyNodes(ctx context.Context) (map[string]time.Time, error) {
 	return ready, nil
 }
 
-// maxAnswer has room for some thousand nodes.
-const maxAnswer = 64 << 20
+// maxResponseSize has room for some thousand nodes.
+const maxResponseSize = 64 << 20
 
 func (e Entry) get(ctx context.Context, path string) ([]byte, error) {
 	pair, err := e.Credential.TLS()
 	if err != nil {
 		return nil, err
 	}
-	config := e.Server.tls(e.CA)
+	config := e.Server.tlsConfig(e.CA)
 	config.Certificates = []tls.Certificate{pair}
 	client := http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}
 	for begin := time.Now(); ; time.Sleep(200 * time.Millisecond) {
@@ -114,12 +114,12 @@ func (e Entry) get(ctx context.Context, path string) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))
+		body, err := io.ReadAll(io.LimitReader(response.Body, maxResponseSize))
 		_ = response.Body.Close() // it was only read
 		switch {
 		case response.StatusCode == http.StatusOK:
 			return body, err
-		case response.StatusCode != http.StatusForbidden || time.Since(begin) > rightsPatience:
+		case response.StatusCode != http.StatusForbidden || time.Since(begin) > rbacPropagationTimeout:
 			return nil, fmt.Errorf("the API server answers %s", response.Status)
 		}
 	}

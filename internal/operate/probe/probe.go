@@ -22,8 +22,8 @@ import (
 	"muster/internal/spec"
 )
 
-// member is a node with its pod, and what that has found.
-type member struct {
+// testNode is a node with its pod, and what that has found.
+type testNode struct {
 	*session.Node
 	path string
 	pod  kubeapi.Pod
@@ -31,21 +31,21 @@ type member struct {
 	failure error
 	mtu     int
 	// peers are the members that it has called, and missed has those that it has not reached, by check.
-	peers  []*member
-	missed map[string][]*member
-	// noUDP is true if large packets cannot be tested.
-	noUDP    bool
-	passed   []string
-	findings []health.Finding
+	peers  []*testNode
+	missed map[string][]*testNode
+	// udpUnavailable is true if large packets cannot be tested.
+	udpUnavailable bool
+	passed         []string
+	findings       []health.Finding
 }
 
-// LostFirewall is the message for a machine whose firewall table has disappeared.
-const LostFirewall = "its firewall rules were removed, for example by nft flush ruleset; run systemctl reload muster-firewall on it"
+// FirewallMissingMessage is the message for a machine whose firewall table has disappeared.
+const FirewallMissingMessage = "its firewall rules were removed, for example by nft flush ruleset; run systemctl reload muster-firewall on it"
 
-type trial struct {
+type networkTest struct {
 	*session.Session
 	// ring are the members that have a pod.
-	ring    []*member
+	ring    []*testNode
 	service struct {
 		Metadata kubeapi.Metadata
 		Spec     struct{ ClusterIP string }
@@ -59,43 +59,43 @@ func Run(ctx context.Context, config session.Config, cluster *spec.Cluster) ([]h
 	var result Result
 	_, err := session.Run(ctx, config, cluster, func(ctx context.Context, s *session.Session) (_ session.Work, err error) {
 		s.API.Patience = 30 * s.Pause // nothing restarts
-		result, err = Test(ctx, s, pick.Where(s.Nodes(), func(n *session.Node) bool { return n.Object.Ready() }))
+		result, err = TestNodes(ctx, s, pick.Where(s.Nodes(), func(n *session.Node) bool { return n.Object.Ready() }))
 		return session.Work{Plan: &session.Plan{}}, err
 	})
 	return result.Findings, err
 }
 
-// Test starts a pod on each of the nodes, sends traffic between these pods, and deletes them.
-func Test(ctx context.Context, s *session.Session, nodes session.Nodes) (Result, error) {
-	var members []*member
+// TestNodes starts a pod on each of the nodes, sends traffic between these pods, and deletes them.
+func TestNodes(ctx context.Context, s *session.Session, nodes session.Nodes) (Result, error) {
+	var testNodes []*testNode
 	for _, n := range nodes {
-		members = append(members, &member{Node: n, missed: map[string][]*member{}})
+		testNodes = append(testNodes, &testNode{Node: n, missed: map[string][]*testNode{}})
 	}
-	err := (&trial{Session: s}).run(ctx, members)
-	drop := session.AtOnce(func(ctx context.Context, m *member) error { return s.DropPod(ctx, m.path) })
-	return resultOf(members), cmp.Or(err, drop(ctx, pick.Where(members, func(m *member) bool { return m.path != "" })))
+	err := (&networkTest{Session: s}).run(ctx, testNodes)
+	drop := session.InParallel(func(ctx context.Context, m *testNode) error { return s.DeletePod(ctx, m.path) })
+	return buildResult(testNodes), cmp.Or(err, drop(ctx, pick.Where(testNodes, func(m *testNode) bool { return m.path != "" })))
 }
 
-// each notes a failure at its member, so that the others go on.
-func each(ctx context.Context, members []*member, do func(context.Context, *member) error) error {
-	return session.AtOnce(func(ctx context.Context, m *member) error {
+// forEachTestNode notes a failure at its member, so that the others go on.
+func forEachTestNode(ctx context.Context, testNodes []*testNode, do func(context.Context, *testNode) error) error {
+	return session.InParallel(func(ctx context.Context, m *testNode) error {
 		if m.failure == nil {
 			m.failure = do(ctx, m)
 		}
 		return nil
-	})(ctx, members)
+	})(ctx, testNodes)
 }
 
-func (t *trial) run(ctx context.Context, members []*member) (err error) {
-	if err := each(ctx, members, t.startPod); err != nil {
+func (t *networkTest) run(ctx context.Context, testNodes []*testNode) (err error) {
+	if err := forEachTestNode(ctx, testNodes, t.startPod); err != nil {
 		return err
 	}
-	t.ring = pick.Where(members, func(m *member) bool { return m.failure == nil })
+	t.ring = pick.Where(testNodes, func(m *testNode) bool { return m.failure == nil })
 	if len(t.ring) == 0 {
 		return nil
 	}
 	owner := t.ring[0].pod.Metadata
-	path := kubeapi.System + "/services/" + owner.Name
+	path := kubeapi.KubeSystemPath + "/services/" + owner.Name
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 		defer cancel()
@@ -107,16 +107,16 @@ func (t *trial) run(ctx context.Context, members []*member) (err error) {
 	if err := t.API.Get(ctx, path, &t.service); err != nil {
 		return err
 	}
-	if err := each(ctx, t.ring, t.callPeers); err != nil {
+	if err := forEachTestNode(ctx, t.ring, t.testPeers); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(t.ring, func(m *member) bool { return len(m.missed[PodTraffic]) > 0 }) {
+	if slices.ContainsFunc(t.ring, func(m *testNode) bool { return len(m.missed[CheckPodTraffic]) > 0 }) {
 		return nil // Services and DNS then fail by chance, on any node
 	}
-	return each(ctx, t.ring, t.callService)
+	return forEachTestNode(ctx, t.ring, t.testServiceAndDNS)
 }
 
-func (t *trial) startPod(ctx context.Context, m *member) error {
+func (t *networkTest) startPod(ctx context.Context, m *testNode) error {
 	path, err := t.StartPod(ctx, m.Node, true)
 	if err != nil {
 		return err
@@ -126,14 +126,15 @@ func (t *trial) startPod(ctx context.Context, m *member) error {
 	if err != nil {
 		return err
 	}
-	if facts.Word("firewall") == "lost" {
-		m.report(code.FirewallRulesMissing, health.Risk, "firewall", LostFirewall)
+	if facts.Trimmed("firewall") == "lost" {
+		m.addFinding(code.FirewallRulesMissing, health.Risk, "firewall", FirewallMissingMessage)
 	}
 	for directory := range strings.FieldsSeq(facts["missing-mounts"]) {
-		m.report(code.MountFailed, health.Broken, "mounts", "%s is not mounted; reconnect or replace its disk: see docs/disk-replace.md",
+		m.addFinding(code.MountFailed, health.Broken, "mounts",
+			"%s is not mounted; reconnect or replace its disk: see docs/disk-replace.md",
 			directory)
 	}
-	m.mtu, err = strconv.Atoi(facts.Word("mtu"))
+	m.mtu, err = strconv.Atoi(facts.Trimmed("mtu"))
 	if err != nil {
 		return errors.New("ip link shows no MTU for its interface eth0")
 	}
@@ -141,47 +142,47 @@ func (t *trial) startPod(ctx context.Context, m *member) error {
 }
 
 // createService gives it a pod as its owner, so that it goes with the pods that a killed run leaves.
-func (t *trial) createService(ctx context.Context, owner kubeapi.Metadata) error {
+func (t *networkTest) createService(ctx context.Context, owner kubeapi.Metadata) error {
 	type object = kubeapi.Object
 	owners := []object{{"apiVersion": "v1", "kind": "Pod", "name": owner.Name, "uid": owner.UID}}
-	err := t.API.Do(ctx, http.MethodPost, kubeapi.System+"/services", object{
+	err := t.API.Do(ctx, http.MethodPost, kubeapi.KubeSystemPath+"/services", object{
 		"metadata": object{"name": owner.Name, "ownerReferences": owners},
 		"spec":     object{"selector": t.PodLabels(true), "ports": []object{{"port": 9}}}, // the port of pod_network
 	}, nil)
-	if kubeapi.Is(err, http.StatusConflict) {
+	if kubeapi.HasStatusCode(err, http.StatusConflict) {
 		return nil
 	}
 	return err
 }
 
-var errLost = errors.New("no answer")
+var errNoAnswer = errors.New("no answer")
 
-// reaches tries for a while, because routes and Services take some seconds to get to a node.
-func (t *trial) reaches(ctx context.Context, m *member, address string, limit time.Duration) (bool, error) {
+// canReach tries for a while, because routes and Services take some seconds to get to a node.
+func (t *networkTest) canReach(ctx context.Context, m *testNode, address string, limit time.Duration) (bool, error) {
 	err := t.Await(ctx, limit, func() error {
 		seen, err := t.Exec(ctx, m.path, "pod_network "+shell.Quote(address), nil)
-		if err == nil && seen.Word("peer") != "reached" {
-			return errLost
+		if err == nil && seen.Trimmed("peer") != "reached" {
+			return errNoAnswer
 		}
 		return err
 	})
-	if errors.Is(err, errLost) {
+	if errors.Is(err, errNoAnswer) {
 		return false, nil
 	}
 	return err == nil, err
 }
 
-// callPeers calls both neighbours, which tells a node that is cut off from those next to it.
-func (t *trial) callPeers(ctx context.Context, m *member) error {
+// testPeers calls both neighbours, which tells a node that is cut off from those next to it.
+func (t *networkTest) testPeers(ctx context.Context, m *testNode) error {
 	i, size := slices.Index(t.ring, m), len(t.ring)
-	m.peers = []*member{t.ring[(i+1)%size], t.ring[(i+size-1)%size]}[:min(2, size-1)]
+	m.peers = []*testNode{t.ring[(i+1)%size], t.ring[(i+size-1)%size]}[:min(2, size-1)]
 	for _, peer := range m.peers {
-		reached, err := t.reaches(ctx, m, peer.pod.Status.PodIP, 5*t.Pause)
+		reached, err := t.canReach(ctx, m, peer.pod.Status.PodIP, 5*t.Pause)
 		if err != nil {
 			return err
 		}
 		if !reached {
-			m.missed[PodTraffic] = append(m.missed[PodTraffic], peer)
+			m.missed[CheckPodTraffic] = append(m.missed[CheckPodTraffic], peer)
 			continue
 		}
 		if err := t.sendLargePacket(ctx, m, peer); err != nil {
@@ -192,39 +193,40 @@ func (t *trial) callPeers(ctx context.Context, m *member) error {
 }
 
 // sendLargePacket takes the smaller MTU of the two pods, as TCP does.
-func (t *trial) sendLargePacket(ctx context.Context, m, peer *member) error {
+func (t *networkTest) sendLargePacket(ctx context.Context, m, peer *testNode) error {
 	seen, err := t.Exec(ctx, m.path, fmt.Sprintf("packet_sizes %d %s", min(m.mtu, peer.mtu), shell.Quote(peer.pod.Status.PodIP)), nil)
 	switch {
-	case err != nil, seen.Word("large") == "reached":
-	case seen.Word("small") == "reached":
-		m.missed[LargePackets] = append(m.missed[LargePackets], peer)
+	case err != nil, seen.Trimmed("large") == "reached":
+	case seen.Trimmed("small") == "reached":
+		m.missed[CheckLargePackets] = append(m.missed[CheckLargePackets], peer)
 	default:
-		m.noUDP = true
+		m.udpUnavailable = true
 	}
 	return err
 }
 
-func (t *trial) callService(ctx context.Context, m *member) error {
-	reached, err := t.reaches(ctx, m, t.service.Spec.ClusterIP, t.Stretched(20*t.Pause))
+func (t *networkTest) testServiceAndDNS(ctx context.Context, m *testNode) error {
+	reached, err := t.canReach(ctx, m, t.service.Spec.ClusterIP, t.ScaleTimeout(20*t.Pause))
 	if err != nil {
 		return err
 	}
 	if !reached {
-		m.report(code.ServiceUnreachable, health.Broken, Services,
+		m.addFinding(code.ServiceUnreachable, health.Broken, CheckServices,
 			"a new pod cannot reach a new Service; restart the node's kube-proxy pod, or its CNI pod "+
 				"if that replaces kube-proxy")
 		return nil
 	}
-	m.passed = append(m.passed, Services)
-	resolves, err := t.Resolves(ctx, m.path, t.service.Metadata.Name)
+	m.passed = append(m.passed, CheckServices)
+	resolves, err := t.CanResolve(ctx, m.path, t.service.Metadata.Name)
 	if err != nil {
 		return err
 	}
 	if !resolves {
-		m.report(code.DNSUnavailable, health.Broken, DNS, "a new pod cannot resolve names; check the node's firewall and its sysctl "+
-			"net.bridge.bridge-nf-call-iptables, and see kubectl -n kube-system logs -l k8s-app=kube-dns")
+		m.addFinding(code.DNSUnavailable, health.Broken, CheckDNS,
+			"a new pod cannot resolve names; check the node's firewall and its sysctl "+
+				"net.bridge.bridge-nf-call-iptables, and see kubectl -n kube-system logs -l k8s-app=kube-dns")
 		return nil
 	}
-	m.passed = append(m.passed, DNS)
+	m.passed = append(m.passed, CheckDNS)
 	return nil
 }

@@ -32,7 +32,7 @@ func TestTrialNamesTheNode(t *testing.T) {
 	} {
 		cluster := fake.New(t, spec)
 		c.cause(cluster)
-		config := session.Config{User: session.NewUser(), Login: cluster.Login, Timeout: time.Second, Pause: fake.Second,
+		config := session.Config{User: session.NewUserName(), Login: cluster.Login, Timeout: time.Second, Pause: fake.Second,
 			Progress: io.Discard}
 		cluster.Begin(fake.Run{User: config.User})
 		found, err := Run(t.Context(), config, spec.Cluster)
@@ -44,9 +44,10 @@ func TestTrialNamesTheNode(t *testing.T) {
 
 func TestNeighboursOfAnIsolatedNodeAreNotNamed(t *testing.T) {
 	for farPeers, want := range map[int]string{1: `^\[far: [^:]*$`, 2: "near: a new pod cannot reach a pod on far"} {
-		far := &member{Node: &session.Node{Name: "far"}, peers: make([]*member, farPeers)}
-		near := &member{Node: &session.Node{Name: "near"}, peers: make([]*member, 2), missed: map[string][]*member{PodTraffic: {far}}}
-		far.missed = map[string][]*member{PodTraffic: {near}}
-		fake.Says(t, fmt.Sprint(resultOf([]*member{near, far}).Findings), want)
+		far := &testNode{Node: &session.Node{Name: "far"}, peers: make([]*testNode, farPeers)}
+		near := &testNode{Node: &session.Node{Name: "near"}, peers: make([]*testNode, 2),
+			missed: map[string][]*testNode{CheckPodTraffic: {far}}}
+		far.missed = map[string][]*testNode{CheckPodTraffic: {near}}
+		fake.Says(t, fmt.Sprint(buildResult([]*testNode{near, far}).Findings), want)
 	}
 }

@@ -12,15 +12,15 @@ import (
 
 // The checks of one node. gen apply stores these names in the cluster.
 const (
-	PodStart     = "pod start"
-	PodTraffic   = "pod traffic"
-	LargePackets = "large packets"
-	Services     = "Services"
-	DNS          = "DNS"
+	CheckPodStart     = "pod start"
+	CheckPodTraffic   = "pod traffic"
+	CheckLargePackets = "large packets"
+	CheckServices     = "Services"
+	CheckDNS          = "DNS"
 )
 
-// Checks lists all checks.
-var Checks = []string{PodStart, PodTraffic, LargePackets, Services, DNS}
+// AllChecks lists all checks.
+var AllChecks = []string{CheckPodStart, CheckPodTraffic, CheckLargePackets, CheckServices, CheckDNS}
 
 // Result is the outcome of one test. A check that has neither passed nor a finding was skipped.
 type Result struct {
@@ -30,68 +30,70 @@ type Result struct {
 	Findings []health.Finding
 }
 
-func resultOf(members []*member) Result {
+func buildResult(testNodes []*testNode) Result {
 	r := Result{Passed: map[string][]string{}}
-	for _, m := range members {
-		m.judgeStart()
-		m.judgePeers()
+	for _, m := range testNodes {
+		m.evaluatePodStart()
+		m.evaluatePeerTraffic()
 		r.Passed[m.Name] = m.passed
 		r.Findings = append(r.Findings, m.findings...)
 	}
 	return r
 }
 
-func (m *member) report(cause code.Code, level health.Severity, check, format string, args ...any) {
+func (m *testNode) addFinding(cause code.Code, level health.Severity, check, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	m.findings = append(m.findings, health.Finding{Code: cause, Level: level, Machine: m.Name, About: check, Text: text})
 }
 
-func (m *member) judgeStart() {
+func (m *testNode) evaluatePodStart() {
 	switch {
-	case errors.Is(m.failure, session.ErrFull):
-		m.report(code.NotTested, health.Note, PodStart, "not tested, because %v", m.failure)
+	case errors.Is(m.failure, session.ErrNodeFull):
+		m.addFinding(code.NotTested, health.Note, CheckPodStart, "not tested, because %v", m.failure)
 	case errors.Is(m.failure, session.ErrPodRefused):
-		m.report(code.PodTestFailed, health.Broken, PodStart, "%v", m.failure)
+		m.addFinding(code.PodTestFailed, health.Broken, CheckPodStart, "%v", m.failure)
 	case m.failure != nil:
-		m.report(code.PodTestFailed, health.Broken, PodStart, "the test pod failed: %v; see kubectl describe node %s", m.failure, m.Name)
+		m.addFinding(code.PodTestFailed, health.Broken, CheckPodStart, "the test pod failed: %v; see kubectl describe node %s", m.failure,
+			m.Name)
 	default:
-		m.passed = append(m.passed, PodStart)
+		m.passed = append(m.passed, CheckPodStart)
 	}
 }
 
-// lostAll reports whether a check has failed with all of a member's peers.
-func (m *member) lostAll(check string) bool {
+// failedWithAllPeers reports whether a check has failed with all of a member's peers.
+func (m *testNode) failedWithAllPeers(check string) bool {
 	return len(m.peers) > 0 && len(m.missed[check]) == len(m.peers)
 }
 
-// unreached leaves out a peer that fails with everyone, unless the member does so too.
-func (m *member) unreached(check string) []*member {
-	return pick.Where(m.missed[check], func(peer *member) bool { return m.lostAll(check) || !peer.lostAll(check) })
+// unreachedPeers leaves out a peer that fails with everyone, unless the member does so too.
+func (m *testNode) unreachedPeers(check string) []*testNode {
+	return pick.Where(m.missed[check], func(peer *testNode) bool { return m.failedWithAllPeers(check) || !peer.failedWithAllPeers(check) })
 }
 
-func (m *member) judgePeers() {
+func (m *testNode) evaluatePeerTraffic() {
 	const seeNetwork = "check the node's firewall and recent updates, and the log of its CNI pod"
-	switch lost := m.unreached(PodTraffic); {
+	switch lost := m.unreachedPeers(CheckPodTraffic); {
 	case m.failure != nil:
 		return
-	case m.lostAll(PodTraffic):
-		m.report(code.PodNetworkBroken, health.Broken, PodTraffic, "a new pod cannot reach pods on other nodes; %s", seeNetwork)
+	case m.failedWithAllPeers(CheckPodTraffic):
+		m.addFinding(code.PodNetworkBroken, health.Broken, CheckPodTraffic, "a new pod cannot reach pods on other nodes; %s", seeNetwork)
 		return
 	case len(lost) > 0:
-		m.report(code.PodNetworkBroken, health.Broken, PodTraffic, "a new pod cannot reach a pod on %s; %s", session.NamesOf(lost),
+		m.addFinding(code.PodNetworkBroken, health.Broken, CheckPodTraffic, "a new pod cannot reach a pod on %s; %s",
+			session.JoinNames(lost),
 			seeNetwork)
 		return
 	}
-	m.passed = append(m.passed, PodTraffic)
-	switch lost := m.unreached(LargePackets); {
+	m.passed = append(m.passed, CheckPodTraffic)
+	switch lost := m.unreachedPeers(CheckLargePackets); {
 	case len(lost) > 0:
-		m.report(code.LargePacketsDropped, health.Broken, LargePackets,
+		m.addFinding(code.LargePacketsDropped, health.Broken, CheckLargePackets,
 			"large packets to pods on %s are dropped (pod MTU %d); lower the MTU of the CNI plugin, "+
-				"or fix the MTU between the nodes", session.NamesOf(lost), m.mtu)
-	case m.noUDP:
-		m.report(code.NotTested, health.Note, LargePackets,
+				"or fix the MTU between the nodes", session.JoinNames(lost), m.mtu)
+	case m.udpUnavailable:
+		m.addFinding(code.NotTested, health.Note, CheckLargePackets,
 			"large packets were not tested, because a small UDP packet to another pod got no ICMP reply")
 	default:
-		m.passed = append(m.passed, LargePackets)
+		m.passed = append(m.passed, CheckLargePackets)
 	}
 }

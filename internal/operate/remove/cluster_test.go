@@ -90,7 +90,7 @@ func (c *testCluster) RoundTrip(request *http.Request) (*http.Response, error) {
 func (c *testCluster) Exec(ctx context.Context, pod string, command []string, input []byte) ([]byte, error) {
 	script, _, _ := strings.Cut(string(input), "\necho ' end'\n}")
 	if c.fails("EXEC " + script[strings.LastIndex(script, "\n")+1:]) {
-		return nil, errors.Join(errors.New("injected"), kubeapi.ErrExit)
+		return nil, errors.Join(errors.New("injected"), kubeapi.ErrCommandFailed)
 	}
 	return c.Cluster.Exec(ctx, pod, command, input)
 }
@@ -108,11 +108,12 @@ func (c *testCluster) Revoke(context.Context) error {
 }
 
 // remove returns the progress, the plan and the error as text.
-func (c *testCluster) remove(asked Removal) string {
+func (c *testCluster) remove(asked Request) string {
 	c.T.Helper()
 	var progress strings.Builder
-	common := session.Config{User: session.NewUser(), DryRun: c.dryRun, Timeout: 30 * fake.Second, Pause: fake.Second, Progress: &progress}
-	common.Login = func(ctx context.Context) (kubeapi.Access, error) {
+	common := session.Config{User: session.NewUserName(), DryRun: c.dryRun, Timeout: 30 * fake.Second, Pause: fake.Second,
+		Progress: &progress}
+	common.Login = func(ctx context.Context) (kubeapi.ClientConfig, error) {
 		access, err := c.Login(ctx)
 		access.InProcess = c
 		return access, err

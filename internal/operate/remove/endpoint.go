@@ -21,7 +21,7 @@ import (
 )
 
 // checkEndpoint returns why machines may not find the API without a control plane.
-func (p *planner) checkEndpoint(ctx context.Context) []string {
+func (p *removalPlanner) checkEndpoint(ctx context.Context) []string {
 	endpoint := p.Kubeadm.Text("controlPlaneEndpoint")
 	host, port, err := net.SplitHostPort(endpoint)
 	if err != nil {
@@ -34,31 +34,31 @@ func (p *planner) checkEndpoint(ctx context.Context) []string {
 	if host == spec.OwnEndpointHost(p.Spec.Cluster.Spec.Kubernetes.ClusterName.V) {
 		return p.checkHostsFiles(ctx, host)
 	}
-	err = p.Await(ctx, min(20*p.Pause, p.Timeout), func() error { return p.proveEndpoint(ctx, host, port) })
+	err = p.Await(ctx, min(20*p.Pause, p.Timeout), func() error { return p.verifyEndpointFailover(ctx, host, port) })
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, errIsEndpoint):
+	case errors.Is(err, errMachineIsEndpoint):
 		return []string{fmt.Sprintf("all machines reach the API at %s, which is this machine: first move that name or address to a load "+
-			"balancer, or to replace the machine, %s", endpoint, p.backUpAndRestore())}
-	case p.Common.Accepts(session.CheckEndpoint):
+			"balancer, or to replace the machine, %s", endpoint, p.backupAndRestoreAdvice())}
+	case p.Common.AcceptsUnknown(session.CheckEndpoint):
 		p.plan.Assumptions.Addf(code.EndpointAtRisk, p.Node, "the API endpoint %s works without it", endpoint)
 		return nil
 	}
 	cause := fmt.Errorf("the API endpoint %s may work only with this machine, because %w: point it at the other control planes",
 		endpoint, err)
-	return []string{(&session.UnknownError{Check: session.CheckEndpoint, Cause: cause}).Error()}
+	return []string{(&session.InconclusiveError{Check: session.CheckEndpoint, Cause: cause}).Error()}
 }
 
-var errIsEndpoint = session.Permanent(errors.New("the endpoint has only this machine's addresses"))
+var errMachineIsEndpoint = session.Permanent(errors.New("the endpoint has only this machine's addresses"))
 
-// proveEndpoint returns nil if the endpoint leads to a control plane that stays, or is a VIP that one of them takes over.
+// verifyEndpointFailover returns nil if the endpoint leads to a control plane that stays, or is a VIP that one of them takes over.
 // The certificate identifies the API server that answers. Each staying control plane tries, because some load balancers
 // do not connect a machine to itself.
-func (p *planner) proveEndpoint(ctx context.Context, host, port string) (err error) {
+func (p *removalPlanner) verifyEndpointFailover(ctx context.Context, host, port string) (err error) {
 	addresses := []string{host}
 	if _, notAnAddress := netip.ParseAddr(host); notAnAddress != nil {
-		if addresses, err = p.resolve(ctx, p.staying[0], host); err != nil {
+		if addresses, err = p.resolveHost(ctx, p.staying[0], host); err != nil {
 			return err
 		}
 		if len(addresses) == 0 {
@@ -67,16 +67,16 @@ func (p *planner) proveEndpoint(ctx context.Context, host, port string) (err err
 	}
 	addresses = slices.Compact(pick.Without(addresses, p.leaving.Addresses()))
 	if len(addresses) == 0 {
-		return errIsEndpoint
+		return errMachineIsEndpoint
 	}
 	vip := p.Spec.Cluster.Spec.Kubernetes.VirtualIP
 	var certificates []byte
 	for _, n := range p.staying {
-		seen, err := p.Call(ctx, n, p.callLimit(), "as_endpoint", nil)
+		seen, err := p.Call(ctx, n, p.callTimeout(), "as_endpoint", nil)
 		if err != nil {
 			return err
 		}
-		if vip.Set && slices.Contains(addresses, vip.V.String()) && seen.Word("keepalived") == "active" {
+		if vip.Set && slices.Contains(addresses, vip.V.String()) && seen.Trimmed("keepalived") == "active" {
 			return nil
 		}
 		certificates = append(certificates, seen["certificate"]...)
@@ -84,8 +84,8 @@ func (p *planner) proveEndpoint(ctx context.Context, host, port string) (err err
 	for _, n := range p.staying {
 		for _, address := range addresses {
 			url := shell.Quote("https://" + net.JoinHostPort(address, port))
-			seen, err := p.Call(ctx, n, p.callLimit(), "reach_api "+url+" "+base64.StdEncoding.EncodeToString(certificates), nil)
-			if err != nil || seen.Word("api") == "ok" {
+			seen, err := p.Call(ctx, n, p.callTimeout(), "reach_api "+url+" "+base64.StdEncoding.EncodeToString(certificates), nil)
+			if err != nil || seen.Trimmed("api") == "ok" {
 				return err
 			}
 		}
@@ -93,10 +93,12 @@ func (p *planner) proveEndpoint(ctx context.Context, host, port string) (err err
 	return fmt.Errorf("no other API server answers at %s", strings.Join(addresses, " or "))
 }
 
-func (p *planner) callLimit() time.Duration { return min(p.Stretched(60*p.Pause), p.Timeout) }
+func (p *removalPlanner) callTimeout() time.Duration {
+	return min(p.ScaleTimeout(60*p.Pause), p.Timeout)
+}
 
 // checkHostsFiles is for a cluster without an endpoint, whose machines know only the control planes of their /etc/hosts.
-func (p *planner) checkHostsFiles(ctx context.Context, host string) []string {
+func (p *removalPlanner) checkHostsFiles(ctx context.Context, host string) []string {
 	advice := "run " + p.Hints.Command("apply") + " first, with a spec that has all control planes"
 	record, err := change.ReadClusterRecord(ctx, p.API)
 	if err != nil {
@@ -116,8 +118,8 @@ func (p *planner) checkHostsFiles(ctx context.Context, host string) []string {
 				"its /etc/hosts has another control plane; gen cannot read it, because the node is not Ready")
 		}
 	}
-	err = session.Counted(p.Pacer, func(ctx context.Context, n *session.Node) error {
-		known, err := p.resolve(ctx, n, host)
+	err = session.InParallelWithProgress(p.Poller, func(ctx context.Context, n *session.Node) error {
+		known, err := p.resolveHost(ctx, n, host)
 		if err == nil && len(pick.Without(known, others)) == len(known) {
 			return errors.New("its /etc/hosts has no other control plane that is healthy")
 		}
@@ -130,9 +132,9 @@ func (p *planner) checkHostsFiles(ctx context.Context, host string) []string {
 	return nil
 }
 
-// resolve asks a machine for the IP addresses of a name.
-func (p *planner) resolve(ctx context.Context, n *session.Node, host string) (addresses []string, err error) {
-	seen, err := p.Call(ctx, n, p.callLimit(), "resolve "+shell.Quote(host), nil)
+// resolveHost asks a machine for the IP addresses of a name.
+func (p *removalPlanner) resolveHost(ctx context.Context, n *session.Node, host string) (addresses []string, err error) {
+	seen, err := p.Call(ctx, n, p.callTimeout(), "resolve "+shell.Quote(host), nil)
 	for line := range strings.Lines(seen["addresses"]) {
 		address, _, _ := strings.Cut(line, " ")
 		addresses = append(addresses, address)

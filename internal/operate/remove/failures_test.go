@@ -49,7 +49,7 @@ func TestFailedRequestKeepsTheNode(t *testing.T) {
 				c.Machines["w1"].SwitchOff()
 			}
 			c.failure = test.failure
-			says(t, c.remove(Removal{Node: "w1", Off: test.off, Readmits: true}), "injected", "!"+succeeds)
+			says(t, c.remove(Request{Node: "w1", Off: test.off, Readmits: true}), "injected", "!"+succeeds)
 			says(t, c.Events, "!reopen")
 			if test.never != "" {
 				says(t, c.Events, "!"+test.never)
@@ -62,17 +62,17 @@ func TestUnknownEndpointKeepsTheControlPlane(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, `kubernetes: {controlPlaneEndpoint: "api.example.com:6443"}`)
 	c.failure = failure{request: "EXEC resolve", lasts: true}
-	says(t, c.remove(Removal{Node: "cp1"}), "refused: the endpoint check has no result: .*injected")
+	says(t, c.remove(Request{Node: "cp1"}), "refused: the endpoint check has no result: .*injected")
 	c.Machines["cp2"].SwitchOff()
-	says(t, c.remove(Removal{Node: "cp1"}), "refused: no other control plane is healthy")
+	says(t, c.remove(Request{Node: "cp1"}), "refused: no other control plane is healthy")
 
 	c = newCluster(t)
 	c.failure = failure{request: "EXEC resolve", lasts: true}
-	says(t, c.remove(Removal{Node: "cp1"}), "refused: machines could lose the API .*injected")
+	says(t, c.remove(Request{Node: "cp1"}), "refused: machines could lose the API .*injected")
 	c.failure = failure{request: "GET .*/configmaps/muster", lasts: true}
-	says(t, c.remove(Removal{Node: "cp1"}), "refused: .*injected")
+	says(t, c.remove(Request{Node: "cp1"}), "refused: .*injected")
 	c.failure = failure{request: "GET /api/v1/nodes/cp2$", lasts: true}
-	says(t, c.remove(Removal{Node: "cp1"}), "refused: no other control plane is healthy")
+	says(t, c.remove(Request{Node: "cp1"}), "refused: no other control plane is healthy")
 }
 
 func TestLostLeaseDetachesNoVolume(t *testing.T) {
@@ -81,7 +81,7 @@ func TestLostLeaseDetachesNoVolume(t *testing.T) {
 	c.addDatabase()
 	c.Machines["w1"].SwitchOff()
 	c.On("confirm", func() { c.Objects[fake.Lease].(object)["spec"].(object)["holderIdentity"] = "another" })
-	says(t, c.remove(Removal{Node: "w1", Off: true}), "lost the Lease")
+	says(t, c.remove(Request{Node: "w1", Off: true}), "lost the Lease")
 	says(t, c.Events+c.Public.String(), "!kill|out-of-service")
 }
 
@@ -94,7 +94,7 @@ func TestOnlyAnUndeletedPodIsReported(t *testing.T) {
 		c.AddPod("a", "w1", "StatefulSet")
 		c.AddPod("b", "w1", "StatefulSet")
 		c.failure = failure{request: "DELETE .*/default/pods/", code: code}
-		says(t, fmt.Sprintln(code)+c.remove(Removal{Node: "w1", Off: true})+c.Events, want, succeeds)
+		says(t, fmt.Sprintln(code)+c.remove(Request{Node: "w1", Off: true})+c.Events, want, succeeds)
 	}
 }
 
@@ -103,7 +103,7 @@ func TestRefusalOfTheRendezvousIsFinal(t *testing.T) {
 	c := newCluster(t)
 	c.Machines["w1"].SwitchOff()
 	c.StoreError = errors.New("no quorum")
-	says(t, c.remove(Removal{Node: "w1", Off: true}), "error: .*no quorum")
+	says(t, c.remove(Request{Node: "w1", Off: true}), "error: .*no quorum")
 	if c.told != 1 {
 		t.Errorf("gen asked the rendezvous %d times", c.told)
 	}
@@ -114,14 +114,14 @@ func TestMachineWithoutItsNodeIsNotCalledBack(t *testing.T) {
 	c := newCluster(t, fake.NodesNamed("cp1 cp2 cp3"))
 	c.spec = fake.SpecWith(t, fake.NodesNamed("cp1 cp2"))
 	c.On("delete cp3", func() { c.StoreError = errors.New("no quorum") })
-	says(t, c.remove(Removal{Node: "cp3", IsControlPlane: true}), "no quorum\nits Node is deleted already")
+	says(t, c.remove(Request{Node: "cp3", IsControlPlane: true}), "no quorum\nits Node is deleted already")
 }
 
 func TestDamagedNodeConfStartsNoJob(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	c.Machines["w1"].Put(plan.ConfFile, "RUNTIME_SERVICE='")
-	says(t, c.remove(Removal{Node: "w1"})+c.Events, "error: .*w1: ", "!retire|reopen")
+	says(t, c.remove(Request{Node: "w1"})+c.Events, "error: .*w1: ", "!retire|reopen")
 }
 
 func TestUnreadableJobOfAnEarlierRunKeepsTheNode(t *testing.T) {
@@ -129,5 +129,5 @@ func TestUnreadableJobOfAnEarlierRunKeepsTheNode(t *testing.T) {
 	c := newCluster(t)
 	c.Machines["w1"].State = "running leave"
 	c.failure = failure{request: "EXEC job_state", lasts: true}
-	says(t, c.remove(Removal{Node: "w1"}), "refused: gen cannot stop it")
+	says(t, c.remove(Request{Node: "w1"}), "refused: gen cannot stop it")
 }

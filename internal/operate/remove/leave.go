@@ -16,20 +16,20 @@ import (
 	"muster/templates"
 )
 
-func (r *removal) drainLeaving(ctx context.Context) error {
+func (r *removalRun) drainLeavingNode(ctx context.Context) error {
 	n := r.leaving
-	if err := r.Refresh(ctx, n); err != nil {
+	if err := r.RefreshNode(ctx, n); err != nil {
 		return fmt.Errorf("%s: %w", n.Name, err)
 	}
 	if err := r.checkBeforeDrain(ctx); err != nil {
 		return fmt.Errorf("%s is not removed: %w", n.Name, err)
 	}
-	err := r.drainer.LastDrain(ctx, n)
+	err := r.drainer.DrainForRemoval(ctx, n)
 	if r.Force && ctx.Err() == nil {
 		if err != nil {
 			r.Progressf("  warning: continuing because of -force: %s", session.WithoutAdvice(err))
 		}
-		r.guard.AcceptAllLosses()
+		r.guard.AcceptAllPodLosses()
 		return nil
 	}
 	if err == nil {
@@ -37,29 +37,29 @@ func (r *removal) drainLeaving(ctx context.Context) error {
 	}
 	const advice = "to remove it although pods are lost, add -force"
 	return errors.Join(fmt.Errorf("%s is not removed, because its drain has not finished: %w\n%s", n.Name, err, advice),
-		r.drainer.Uncordon(ctx, n), r.drainer.AfterFailure(ctx, err))
+		r.drainer.Uncordon(ctx, n), r.drainer.CleanUpFailedDrain(ctx, err))
 }
 
-func (r *removal) checkBeforeDrain(ctx context.Context) error {
+func (r *removalRun) checkBeforeDrain(ctx context.Context) error {
 	if err := r.guard.Check(ctx); err != nil {
 		return err
 	}
-	if r.Force || rolling.IsCordoned(r.leaving) { // the drain continues that of an interrupted run
+	if r.Force || rolling.IsCordonedByGen(r.leaving) { // the drain continues that of an interrupted run
 		return nil
 	}
 	return r.guard.CheckEarlierRuns(ctx, r.leaving)
 }
 
 // checkAtEnd has nothing to check for a machine that was off, because its removal stops no pod.
-func (r *removal) checkAtEnd(ctx context.Context) error {
-	if r.conf == "" {
+func (r *removalRun) checkAtEnd(ctx context.Context) error {
+	if r.nodeConf == "" {
 		return nil
 	}
 	return r.guard.Check(ctx)
 }
 
-// leave starts the machine's job first, because nothing reaches a machine that has no Node.
-func (r *removal) leave(ctx context.Context) error {
+// stopAndDeregister starts the machine's job first, because nothing reaches a machine that has no Node.
+func (r *removalRun) stopAndDeregister(ctx context.Context) error {
 	n := r.leaving
 	if err := r.checkBeforeLeaving(ctx); err != nil { // the drain may have taken minutes
 		return errors.Join(err, r.drainer.Uncordon(ctx, n))
@@ -67,22 +67,22 @@ func (r *removal) leave(ctx context.Context) error {
 	if err := r.sendLeaveJob(ctx); err != nil {
 		return fmt.Errorf("%s: %w", n.Name, err)
 	}
-	err := r.checkAndDrop(ctx)
+	err := r.recheckAndDeregister(ctx)
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
-	return errors.Join(err, r.callBack(ctx))
+	return errors.Join(err, r.cancelLeaveJob(ctx))
 }
 
-// checkAndDrop checks once more, because the machine's job can be called back until the drop.
-func (r *removal) checkAndDrop(ctx context.Context) error {
+// recheckAndDeregister checks once more, because the machine's job can be called back until the drop.
+func (r *removalRun) recheckAndDeregister(ctx context.Context) error {
 	if err := r.checkBeforeLeaving(ctx); err != nil {
 		return err
 	}
-	return r.drop(ctx)
+	return r.deregisterNode(ctx)
 }
 
-func (r *removal) checkBeforeLeaving(ctx context.Context) error {
+func (r *removalRun) checkBeforeLeaving(ctx context.Context) error {
 	if r.leaving.IsControlPlane {
 		err := r.Await(ctx, min(60*r.Pause, r.Timeout), func() error { // the VIP may be moving
 			if refusals := r.checkQuorums(ctx); len(refusals) > 0 {
@@ -100,13 +100,13 @@ func (r *removal) checkBeforeLeaving(ctx context.Context) error {
 	return nil
 }
 
-func (r *removal) sendLeaveJob(ctx context.Context) error {
+func (r *removalRun) sendLeaveJob(ctx context.Context) error {
 	n := r.leaving
-	conf, err := change.ParseConf(r.conf)
+	conf, err := change.ParseConf(r.nodeConf)
 	if err != nil {
 		return err
 	}
-	j := session.NewJobMaker(r.Common, r.Spec.Cluster, r.version()).New(n, templates.StepRetire, templates.StepLeave)
+	j := session.NewJobFactory(r.Common, r.Spec.Cluster, r.version()).New(n, templates.StepRetire, templates.StepLeave)
 	j.Until = templates.StepLeave
 	j.Add("node_uid", n.Object.Metadata.UID)
 	j.Add("retired_units", "kubelet.service")
@@ -121,44 +121,44 @@ func (r *removal) sendLeaveJob(ctx context.Context) error {
 			j.Add("servers", net.JoinHostPort(t.Node.Address.V.String(), fmt.Sprint(t.Kubernetes.APIServer.BindPort.V)))
 		}
 	}
-	return r.Send(ctx, j, session.Setup{Runtime: conf.Text("RUNTIME_SERVICE"), Conf: []byte(r.conf)})
+	return r.Send(ctx, j, session.MachineSetup{Runtime: conf.Text("RUNTIME_SERVICE"), Conf: []byte(r.nodeConf)})
 }
 
-// callBack ends the wait of the machine's job after the cluster has refused to drop it.
-func (r *removal) callBack(ctx context.Context) error {
+// cancelLeaveJob ends the wait of the machine's job after the cluster has refused to drop it.
+func (r *removalRun) cancelLeaveJob(ctx context.Context) error {
 	n := r.leaving
-	if r.Refresh(ctx, n) != nil {
+	if r.RefreshNode(ctx, n) != nil {
 		return errors.New("its Node is deleted already: run the same command again")
 	}
-	if err := r.AwaitOrphan(ctx, n); !session.IsUndone(err) {
+	if err := r.AwaitOrphanedJob(ctx, n); !session.IsRolledBack(err) {
 		return err
 	}
 	r.Progressf("  %s: it works as before", n.Name)
 	return r.drainer.Uncordon(ctx, n)
 }
 
-// drop lets the rendezvous go first, so that the Node stays if it refuses.
-func (r *removal) drop(ctx context.Context) error {
+// deregisterNode lets the rendezvous go first, so that the Node stays if it refuses.
+func (r *removalRun) deregisterNode(ctx context.Context) error {
 	if err := r.CheckLease(ctx); err != nil {
 		return err
 	}
-	if err := r.checkSameNode(ctx); err != nil {
+	if err := r.checkNodeUnchanged(ctx); err != nil {
 		return err
 	}
-	pods, err := r.podsLeft(ctx) // before a blank machine can get some
+	pods, err := r.listPodsIfPoweredOff(ctx) // before a blank machine can get some
 	if err != nil {
 		return err
 	}
-	if r.keepsOut() {
-		if err := r.keepOut(ctx); err != nil {
+	if r.needsBlockPolicy() {
+		if err := r.createBlockPolicy(ctx); err != nil {
 			return err
 		}
 	}
 	tell := r.Reopen
-	if r.fate == Revoked {
+	if r.nameState == NameRevoked {
 		tell = r.Revoke
 	}
-	if err := r.tellRendezvous(ctx, tell); err != nil {
+	if err := r.retryWhileRendezvousBusy(ctx, tell); err != nil {
 		return err
 	}
 	if !r.hasNode() {
@@ -166,36 +166,36 @@ func (r *removal) drop(ctx context.Context) error {
 	}
 	only := object{"preconditions": object{"uid": r.leaving.Object.Metadata.UID}} // a blank machine may have joined already
 	err = r.API.Do(ctx, http.MethodDelete, r.leaving.Path(), only, nil)
-	if err != nil && !kubeapi.Is(err, http.StatusNotFound) && !kubeapi.Is(err, http.StatusConflict) {
+	if err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) && !kubeapi.HasStatusCode(err, http.StatusConflict) {
 		return err
 	}
-	r.leaving.Forget()
+	r.leaving.MarkGone()
 	r.Progressf("  %s: its Node is deleted", r.Node)
-	r.deletePods(ctx, pods)
-	if r.fate != Revoked || !r.leaving.IsControlPlane {
+	r.forceDeletePods(ctx, pods)
+	if r.nameState != NameRevoked || !r.leaving.IsControlPlane {
 		return nil
 	}
-	return r.tellRendezvous(ctx, r.Revoke)
+	return r.retryWhileRendezvousBusy(ctx, r.Revoke)
 }
 
-// checkSameNode notices what has happened since the plan: a blank machine has joined, or one that was off has returned.
-func (r *removal) checkSameNode(ctx context.Context) error {
+// checkNodeUnchanged notices what has happened since the plan: a blank machine has joined, or one that was off has returned.
+func (r *removalRun) checkNodeUnchanged(ctx context.Context) error {
 	now := &session.Node{}
 	err := r.API.Get(ctx, r.leaving.Path(), &now.Object)
 	switch {
-	case kubeapi.Is(err, http.StatusNotFound):
+	case kubeapi.HasStatusCode(err, http.StatusNotFound):
 		return nil
 	case err != nil:
 		return err
 	case now.Object.Metadata.UID != r.leaving.Object.Metadata.UID:
 		return fmt.Errorf("another machine has joined as %s since the plan, so nothing is removed", r.Node)
-	case r.Off && !now.KubeletIsSilent():
+	case r.Off && !now.IsKubeletUnreachable():
 		return fmt.Errorf("the kubelet of %s reports again, so the machine is running, and is not removed: run this without -off", r.Node)
 	}
 	return nil
 }
 
-func (r *removal) tellRendezvous(ctx context.Context, tell func(context.Context) error) error {
+func (r *removalRun) retryWhileRendezvousBusy(ctx context.Context, tell func(context.Context) error) error {
 	return r.Await(ctx, min(60*r.Pause, r.Timeout), func() error {
 		err := tell(ctx)
 		if err != nil && !errors.Is(err, ErrBusy) {
@@ -205,19 +205,19 @@ func (r *removal) tellRendezvous(ctx context.Context, tell func(context.Context)
 	})
 }
 
-// awaitMembers ends when the control planes that were healthy are healthy again, without the member that has left.
-func (r *removal) awaitMembers(ctx context.Context) error {
+// awaitRemainingControlPlanes ends when the control planes that were healthy are healthy again, without the member that has left.
+func (r *removalRun) awaitRemainingControlPlanes(ctx context.Context) error {
 	before := r.staying
 	err := r.Await(ctx, r.Timeout, func() error {
-		members, err := r.readPlanes(ctx)
+		members, err := r.readOtherControlPlanes(ctx)
 		if err != nil {
 			return err
 		}
 		if slices.Contains(members, r.Node) {
 			return fmt.Errorf("etcd still has the member %s: see docs/upgrade.md, \"etcd\"", r.Node)
 		}
-		if ill := pick.Where(before, func(n *session.Node) bool { return !slices.Contains(r.staying, n) }); len(ill) > 0 {
-			return fmt.Errorf("%s is removed, but %s is not healthy since the removal: see %s", r.Node, session.NamesOf(ill),
+		if unhealthy := pick.Where(before, func(n *session.Node) bool { return !slices.Contains(r.staying, n) }); len(unhealthy) > 0 {
+			return fmt.Errorf("%s is removed, but %s is not healthy since the removal: see %s", r.Node, session.JoinNames(unhealthy),
 				r.Hints.Command("status", "-check"))
 		}
 		return nil
@@ -227,5 +227,5 @@ func (r *removal) awaitMembers(ctx context.Context) error {
 	}
 	// The drain of the next command could not find out that it has left. Nor can this run, if an interrupted one has
 	// deleted the Node, so it waits the whole time again.
-	return r.plane.WaitOutReconnects(ctx, 0, r.Node+" has left")
+	return r.controlPlane.SleepForReconnects(ctx, 0, r.Node+" has left")
 }

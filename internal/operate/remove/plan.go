@@ -15,106 +15,106 @@ import (
 	"muster/internal/operate/session"
 )
 
-// planner makes the plan of a removal.
-type planner struct {
-	*removal
+// removalPlanner makes the plan of a removal.
+type removalPlanner struct {
+	*removalRun
 	plan *session.Plan
 }
 
-// look reads the cluster and the machine that leaves, and makes the plan. Unlike gen apply it needs no healthy cluster.
-func (p *planner) look(ctx context.Context) error {
-	p.plan.Runs = p.Kubeadm.Text("kubernetesVersion")
+// buildPlan reads the cluster and the machine that leaves, and makes the plan. Unlike gen apply it needs no healthy cluster.
+func (p *removalPlanner) buildPlan(ctx context.Context) error {
+	p.plan.ClusterVersion = p.Kubeadm.Text("kubernetesVersion")
 	if p.Off && p.hasNode() { // first, because other control planes may have died with it, and still count as Ready
-		if err := p.awaitSilence(ctx); err != nil {
+		if err := p.awaitKubeletUnreachable(ctx); err != nil {
 			return err
 		}
 	}
 	if p.leaving.IsControlPlane {
 		p.plan.Refusals.AddMessages(p.Node, p.checkQuorums(ctx)...)
-		p.refuse(code.EndpointAtRisk, p.checkEndpoint(ctx)...)
+		p.addRefusal(code.EndpointAtRisk, p.checkEndpoint(ctx)...)
 	}
-	if err := p.readLeaving(ctx); err != nil {
+	if err := p.checkOffOrReachable(ctx); err != nil {
 		return err
 	}
-	p.describe()
+	p.describeChanges()
 	for _, n := range p.Nodes() {
 		rolling.WarnIfBroken(p.plan, n)
 	}
-	if err := p.describeAttached(ctx); err != nil {
+	if err := p.planVolumeDetach(ctx); err != nil {
 		return err
 	}
 	if !p.hasNode() {
 		return nil
 	}
-	if err := p.checkVolumes(ctx); err != nil {
+	if err := p.checkLocalDataLoss(ctx); err != nil {
 		return err
 	}
 	if p.Off {
 		return p.warnOfLostPods(ctx)
 	}
-	if p.conf == "" { // it is refused
+	if p.nodeConf == "" { // it is refused
 		return nil
 	}
-	return p.drainer.Forecast(p.plan, nil).LastDrain(ctx, p.leaving)
+	return p.drainer.NewForecast(p.plan, nil).PredictDrainForRemoval(ctx, p.leaving)
 }
 
-func (p *planner) refuse(cause code.Code, texts ...string) {
+func (p *removalPlanner) addRefusal(cause code.Code, texts ...string) {
 	p.plan.Refusals.Add(cause, p.Node, texts...)
 }
 
-func findLeaving(all session.Nodes, config Config, asked Removal) (*session.Node, error) {
+func findLeavingNode(all session.Nodes, config Config, request Request) (*session.Node, error) {
 	var names []string
 	for _, n := range all {
 		names = append(names, n.Name)
 	}
-	if i := slices.Index(names, asked.Node); i >= 0 {
-		all[i].IsControlPlane = all[i].IsControlPlane || asked.IsControlPlane // its label may be gone
+	if i := slices.Index(names, request.Node); i >= 0 {
+		all[i].IsControlPlane = all[i].IsControlPlane || request.IsControlPlane // its label may be gone
 		return all[i], nil
 	}
 	hints := config.Common.Hints
-	switch near := problem.Nearest(asked.Node, names); {
-	case asked.Known:
-		return &session.Node{Name: asked.Node, IsControlPlane: asked.IsControlPlane}, nil
-	case config.isInSpec(asked.Node, false):
+	switch near := problem.Nearest(request.Node, names); {
+	case request.Known:
+		return &session.Node{Name: request.Node, IsControlPlane: request.IsControlPlane}, nil
+	case config.isInSpec(request.Node, false):
 		return nil, fmt.Errorf("%s has never joined, so there is nothing to remove; %s revokes its boot config",
-			asked.Node, hints.Command("revoke", asked.Node))
-	case config.isInSpec(asked.Node, true):
-		return nil, fmt.Errorf("%s is a pool: name one of its machines, as %s does", asked.Node, hints.Command("status"))
+			request.Node, hints.Command("revoke", request.Node))
+	case config.isInSpec(request.Node, true):
+		return nil, fmt.Errorf("%s is a pool: name one of its machines, as %s does", request.Node, hints.Command("status"))
 	case near != "":
-		return nil, fmt.Errorf("the cluster has no node %s, did you mean %s?", asked.Node, near)
+		return nil, fmt.Errorf("the cluster has no node %s, did you mean %s?", request.Node, near)
 	}
-	return nil, fmt.Errorf("the cluster has no node %s: %s lists them", asked.Node, hints.Command("status"))
+	return nil, fmt.Errorf("the cluster has no node %s: %s lists them", request.Node, hints.Command("status"))
 }
 
-const switchItOff = "power it off permanently, and add -off"
+const powerOffAdvice = "power it off permanently, and add -off"
 
-// readLeaving makes sure that the machine is either off or in reach. If one that is only cut off lost its Node, a
+// checkOffOrReachable makes sure that the machine is either off or in reach. If one that is only cut off lost its Node, a
 // StatefulSet's pod could run twice.
-func (p *planner) readLeaving(ctx context.Context) error {
+func (p *removalPlanner) checkOffOrReachable(ctx context.Context) error {
 	n := p.leaving
 	switch {
 	case !p.hasNode() && !p.Off:
 		p.plan.Warnings.Add(code.MachineNotStoppable, n.Name,
 			"it has no Node, so gen cannot reach it: unless gen remove has stopped it, power it off and wipe it")
 	case p.Off, len(p.plan.Refusals) > 0:
-	case n.KubeletIsSilent():
-		p.refuse(code.MachineNotStoppable, "its kubelet is silent, and the machine may only be cut off: "+switchItOff)
+	case n.IsKubeletUnreachable():
+		p.addRefusal(code.MachineNotStoppable, "its kubelet is silent, and the machine may only be cut off: "+powerOffAdvice)
 	default:
-		if err := p.readRunning(ctx); err != nil {
-			p.refuse(code.MachineNotStoppable, fmt.Sprintf("gen cannot stop it: %v; %s", err, switchItOff))
+		if err := p.readRunningMachine(ctx); err != nil {
+			p.addRefusal(code.MachineNotStoppable, fmt.Sprintf("gen cannot stop it: %v; %s", err, powerOffAdvice))
 		}
 	}
 	return context.Cause(ctx)
 }
 
-// awaitSilence gives Kubernetes the time to notice that a machine is off, which is 50 seconds at most by default.
-func (p *planner) awaitSilence(ctx context.Context) error {
+// awaitKubeletUnreachable gives Kubernetes the time to notice that a machine is off, which is 50 seconds at most by default.
+func (p *removalPlanner) awaitKubeletUnreachable(ctx context.Context) error {
 	n, reports := p.leaving, errors.New("Kubernetes has not noticed yet that it is off")
-	if !n.KubeletIsSilent() {
+	if !n.IsKubeletUnreachable() {
 		p.Progressf("  %s: waiting until Kubernetes notices that it is off", n.Name)
 	}
 	err := p.Await(ctx, 70*p.Pause, func() error {
-		if err := p.Refresh(ctx, n); err != nil || n.KubeletIsSilent() {
+		if err := p.RefreshNode(ctx, n); err != nil || n.IsKubeletUnreachable() {
 			return err
 		}
 		return reports
@@ -122,14 +122,14 @@ func (p *planner) awaitSilence(ctx context.Context) error {
 	if !errors.Is(err, reports) {
 		return err
 	}
-	p.refuse(code.MachineStillRunning, "its kubelet still reports, so the machine is running: check the name, or run this without -off")
+	p.addRefusal(code.MachineStillRunning, "its kubelet still reports, so the machine is running: check the name, or run this without -off")
 	return nil
 }
 
-// readRunning waits for the job of an earlier run.
-func (p *planner) readRunning(ctx context.Context) error {
+// readRunningMachine waits for the job of an earlier run.
+func (p *removalPlanner) readRunningMachine(ctx context.Context) error {
 	n := p.leaving
-	seen, err := p.Call(ctx, n, p.callLimit(), "leaving", nil)
+	seen, err := p.Call(ctx, n, p.callTimeout(), "leaving", nil)
 	switch {
 	case err != nil:
 		return err
@@ -137,17 +137,17 @@ func (p *planner) readRunning(ctx context.Context) error {
 		return errors.New("Muster has not set it up")
 	case strings.HasPrefix(seen["state"], "running") && !p.DryRun:
 		p.Progressf("  %s: waiting for the job of an earlier run", n.Name)
-		if err := p.AwaitOrphan(ctx, n); err != nil && !errors.As(err, new(*session.JobFailure)) {
+		if err := p.AwaitOrphanedJob(ctx, n); err != nil && !errors.As(err, new(*session.JobFailure)) {
 			return err
 		}
 	}
-	p.conf = seen["conf"]
+	p.nodeConf = seen["conf"]
 	p.Pool = cmp.Or(p.Pool, change.ParseRecord(seen["record"])["pool"])
 	return nil
 }
 
-// describe decides the fate of the name, and writes the plan's changes.
-func (p *planner) describe() {
+// describeChanges decides the fate of the name, and writes the plan's changes.
+func (p *removalPlanner) describeChanges() {
 	n := p.leaving
 	note := func(needed bool, text string) {
 		if needed {
@@ -157,22 +157,22 @@ func (p *planner) describe() {
 	if n.IsControlPlane && p.Backup != nil {
 		p.plan.Changes.Add("", "backup")
 	}
-	note(p.conf != "", "drain")
-	note(p.conf != "", "Kubernetes stops on it permanently; its disk is not erased")
+	note(p.nodeConf != "", "drain")
+	note(p.nodeConf != "", "Kubernetes stops on it permanently; its disk is not erased")
 	note(n.IsControlPlane, "it leaves etcd and the rendezvous' store")
 	note(p.hasNode(), "its Node is deleted")
-	p.fate = Revoked
+	p.nameState = NameRevoked
 	switch {
 	case p.Revoked:
 		note(true, "its boot config stays revoked")
 	case p.isInSpec(n.Name, false):
-		p.fate = Reopened
+		p.nameState = NameReopened
 		note(true, "it is in the spec, so a blank machine can join in its place")
 	case cmp.Or(p.Pool, n.PoolLabel()) != "":
-		p.fate = Freed
+		p.nameState = NameFreed
 		note(true, "its place in its pool is free again")
 	case p.PoolUnknown && !p.hasNode() && len(p.Spec.Cluster.Spec.Pools.Items) > 0:
-		p.fate = Freed
+		p.nameState = NameFreed
 		note(true, "its name stays free")
 		p.plan.Warnings.Addf(code.PoolUnknown, n.Name,
 			"the rendezvous no longer knows whether it was of a pool: if it was a node of the spec, "+
@@ -181,12 +181,12 @@ func (p *planner) describe() {
 		note(true, "it is not in the spec, so its boot config is revoked")
 	}
 	if p.Off {
-		p.describeOff()
+		p.describePoweredOff()
 	}
 	if n.IsControlPlane {
 		p.plan.Warnings.Add(code.WipeRequired, n.Name, "its disk keeps the cluster's keys and Secrets, so wipe it")
 	}
-	if n.IsControlPlane && len(p.staying) == 2 && p.fate == Revoked {
+	if n.IsControlPlane && len(p.staying) == 2 && p.nameState == NameRevoked {
 		p.plan.Warnings.Add(code.TwoControlPlanes, "", "two control planes stay, and the cluster stops if either of them does")
 	}
 }

@@ -11,27 +11,27 @@ import (
 	"muster/internal/operate/session"
 )
 
-// readPlanes finds the other control planes that are healthy, and returns the voting members of etcd.
-func (r *removal) readPlanes(ctx context.Context) (voters []string, unlisted error) {
+// readOtherControlPlanes finds the other control planes that are healthy, and returns the voting members of etcd.
+func (r *removalRun) readOtherControlPlanes(ctx context.Context) (voters []string, listErr error) {
 	r.staying = nil
-	for _, n := range r.Nodes().Planes() {
-		if n == r.leaving || r.Refresh(ctx, n) != nil || n.KubeletIsSilent() {
+	for _, n := range r.Nodes().ControlPlanes() {
+		if n == r.leaving || r.RefreshNode(ctx, n) != nil || n.IsKubeletUnreachable() {
 			continue
 		}
-		h, err := r.plane.Ask(ctx, n, 10*r.Pause)
+		h, err := r.controlPlane.ReadHealth(ctx, n, 10*r.Pause)
 		if err != nil || !h.APIIsReady || h.EtcdTrouble != "" {
 			continue // it does not count as healthy
 		}
 		r.staying = append(r.staying, n)
 		if len(voters) == 0 {
-			voters = votersIn(h.Members)
-			unlisted = h.Unlisted
+			voters = votingMemberNames(h.Members)
+			listErr = h.Unlisted
 		}
 	}
-	return voters, unlisted
+	return voters, listErr
 }
 
-func votersIn(members []rolling.EtcdMember) (names []string) {
+func votingMemberNames(members []rolling.EtcdMember) (names []string) {
 	for _, member := range members {
 		if !member.IsLearner {
 			names = append(names, member.Name)
@@ -41,15 +41,15 @@ func votersIn(members []rolling.EtcdMember) (names []string) {
 }
 
 // checkQuorums returns why the cluster cannot do without a control plane.
-func (r *removal) checkQuorums(ctx context.Context) []code.Message {
-	if len(r.Nodes().Planes()) == 1 && r.Nodes().Planes()[0] == r.leaving {
+func (r *removalRun) checkQuorums(ctx context.Context) []code.Message {
+	if len(r.Nodes().ControlPlanes()) == 1 && r.Nodes().ControlPlanes()[0] == r.leaving {
 		return []code.Message{code.LastControlPlane.Message("it is the only control plane, so the cluster would end: " +
-			"add another one first, or to replace it, " + r.backUpAndRestore())}
+			"add another one first, or to replace it, " + r.backupAndRestoreAdvice())}
 	}
 	atRisk := func(format string, args ...any) []code.Message {
 		return []code.Message{code.QuorumAtRisk.Messagef(format, args...)}
 	}
-	voters, err := r.readPlanes(ctx)
+	voters, err := r.readOtherControlPlanes(ctx)
 	if err != nil {
 		return atRisk("%v, so gen cannot tell whether it keeps its quorum: see %s", err, r.Hints.Command("status", "-check"))
 	}
@@ -70,7 +70,7 @@ func (r *removal) checkQuorums(ctx context.Context) []code.Message {
 	return nil
 }
 
-// backUpAndRestore says how to replace a control plane that cannot be removed.
-func (r *removal) backUpAndRestore() string {
+// backupAndRestoreAdvice says how to replace a control plane that cannot be removed.
+func (r *removalRun) backupAndRestoreAdvice() string {
 	return "run " + r.Hints.Command("backup", "FILE") + " and " + r.Hints.Command("restore", "FILE")
 }

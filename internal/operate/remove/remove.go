@@ -31,8 +31,8 @@ func (c Config) isInSpec(name string, pool bool) bool {
 	return slices.ContainsFunc(c.Spec.Machines, func(p plan.Machine) bool { return p.Config.Name == name && p.Config.Pool == pool })
 }
 
-// Removal is the node that gen remove takes out of the cluster, and what the rendezvous knows of it.
-type Removal struct {
+// Request is the node that gen remove takes out of the cluster, and what the rendezvous knows of it.
+type Request struct {
 	Node string
 	// Off says that the machine is switched off. LoseVolumes accepts the loss of local volumes, and Force that of pods too.
 	Off, LoseVolumes, Force bool
@@ -59,81 +59,81 @@ type Rendezvous interface {
 // ErrBusy is a part of an error of the Rendezvous that may pass, as while a leader is elected.
 var ErrBusy = errors.New("no control plane can do it now")
 
-// Fate says what becomes of the name of a node that is removed.
-type Fate string
+// NameState says what becomes of the name of a node that is removed.
+type NameState string
 
 const (
-	// Reopened is a node of the spec, which a blank machine can replace.
-	Reopened Fate = "reopened"
-	// Freed is a machine of a pool, whose place and name another one can take.
-	Freed Fate = "freed"
-	// Revoked is a name with which no machine can join.
-	Revoked Fate = "revoked"
+	// NameReopened is a node of the spec, which a blank machine can replace.
+	NameReopened NameState = "reopened"
+	// NameFreed is a machine of a pool, whose place and name another one can take.
+	NameFreed NameState = "freed"
+	// NameRevoked is a name with which no machine can join.
+	NameRevoked NameState = "revoked"
 )
 
 // Outcome is what people have to know after a removal.
 type Outcome struct {
-	Fate Fate
+	Fate NameState
 	// LostClaims have lost their local volumes, and are still Bound. Each is NAMESPACE/NAME.
 	LostClaims []string
 }
 
 type object = kubeapi.Object
 
-// removal is the state of one call of Run.
-type removal struct {
+// removalRun is the state of one call of Run.
+type removalRun struct {
 	*session.Session
 	Config
-	Removal
-	plane   *rolling.ControlPlane
-	drainer *rolling.Drainer
-	guard   *rolling.Guard
+	Request
+	controlPlane *rolling.ControlPlane
+	drainer      *rolling.Drainer
+	guard        *rolling.Guard
 	// leaving has an empty Node if the cluster has none.
-	leaving *session.Node
-	fate    Fate
-	// conf is the node.conf of a machine that runs, and empty for one that is off.
-	conf string
+	leaving   *session.Node
+	nameState NameState
+	// nodeConf is the node.conf of a machine that runs, and empty for one that is off.
+	nodeConf string
 	// staying are the other control planes that are healthy.
 	staying    []*session.Node
 	lostClaims []string
-	// hasAttached is true if its Node has volumes to detach.
-	hasAttached bool
+	// hasAttachedVolumes is true if its Node has volumes to detach.
+	hasAttachedVolumes bool
 }
 
 // Run returns the plan if it came as far as showing one.
-func Run(ctx context.Context, config Config, asked Removal) (shown *session.Plan, outcome Outcome, err error) {
+func Run(ctx context.Context, config Config, request Request) (shown *session.Plan, outcome Outcome, err error) {
 	if version := config.version(); !version.SupportsGenApply() {
 		return nil, outcome, fmt.Errorf("gen remove needs Kubernetes 1.31 or later, and the spec has %s: see docs/by-hand.md", version)
 	}
 	look := func(ctx context.Context, s *session.Session) (session.Work, error) {
-		leaving, err := findLeaving(s.Nodes(), config, asked)
+		leaving, err := findLeavingNode(s.Nodes(), config, request)
 		if err != nil {
 			return session.Work{}, err
 		}
-		plane := rolling.NewControlPlane(s)
-		drainer := rolling.NewDrainer(plane, rolling.Consent{Evict: config.Evict, Force: asked.Force})
-		r := &removal{Session: s, Config: config, Removal: asked, plane: plane, drainer: drainer, leaving: leaving}
+		controlPlane := rolling.NewControlPlane(s)
+		drainer := rolling.NewDrainer(controlPlane, rolling.DrainConsent{Evict: config.Evict, Force: request.Force})
+		r := &removalRun{Session: s, Config: config, Request: request, controlPlane: controlPlane, drainer: drainer, leaving: leaving}
 		r.guard = rolling.NewGuard(drainer, nil)
-		r.guard.Begin(leaving)
-		p := &planner{r, session.NewPlan(config.Spec.Cluster.Metadata.Name.V, config.version())}
-		err = p.look(ctx)
-		outcome = Outcome{r.fate, r.lostClaims}
+		r.guard.BeginBatch(leaving)
+		p := &removalPlanner{r, session.NewPlan(config.Spec.Cluster.Metadata.Name.V, config.version())}
+		err = p.buildPlan(ctx)
+		outcome = Outcome{r.nameState, r.lostClaims}
 		return session.Work{Plan: p.plan, Phases: r.phases, Check: r.checkAtEnd}, err
 	}
 	shown, err = session.Run(ctx, config.Common, config.Spec.Cluster, look)
 	return shown, outcome, err
 }
 
-func (r *removal) hasNode() bool { return r.leaving.Object.Metadata.UID != "" }
+func (r *removalRun) hasNode() bool { return r.leaving.Object.Metadata.UID != "" }
 
-func (r *removal) phases() []session.Phase {
-	runs, isPlane := r.conf != "", r.leaving.IsControlPlane
+func (r *removalRun) phases() []session.Phase {
+	runs, isControlPlane := r.nodeConf != "", r.leaving.IsControlPlane
 	return []session.Phase{
-		session.NewPhase("backup", isPlane && r.Backup != nil, r.Backup),
-		session.NewPhase("drain", runs, r.drainLeaving),
-		session.NewPhase("volumes", runs && r.hasAttached, r.awaitDrainedVolumes),
-		session.NewPhase("leave", runs, r.leave),
-		session.NewPhase("drop", !runs, r.dropOff),
-		session.NewPhase("control planes", isPlane, r.awaitMembers),
+		session.NewPhase("backup", isControlPlane && r.Backup != nil, r.Backup),
+		session.NewPhase("drain", runs, r.drainLeavingNode),
+		session.NewPhase("volumes", runs && r.hasAttachedVolumes, r.awaitDrainedVolumes),
+		session.NewPhase("leave", runs, r.stopAndDeregister),
+		session.NewPhase("drop", !runs, r.detachAndDeregister),
+		session.NewPhase("control planes", isControlPlane, r.awaitRemainingControlPlanes),
 	}
 }

@@ -16,16 +16,16 @@ func TestPlanListsOnlyWhatHappens(t *testing.T) {
 	const backup, twoStay, stops = "(?m)^.* backup$", "two control planes stay", "Kubernetes stops on it"
 	for name, test := range map[string]struct {
 		nodes, inSpec string
-		asked         Removal
+		asked         Request
 		want          []string
 	}{
-		"worker":         {"cp1 cp2 w1", "cp1 cp2", Removal{Node: "w1"}, []string{"w1 +drain", stops, "!" + backup, "!" + twoStay}},
-		"off":            {"cp1 w1", "cp1", Removal{Node: "w1", Off: true}, []string{"!drain|no controller|waiting until|" + stops}},
-		"replaced plane": {"cp1 cp2 cp3", "cp1 cp2 cp3", Removal{Node: "cp3"}, []string{backup, "it leaves etcd", "!" + twoStay}},
-		"three stay":     {"cp1 cp2 cp3 cp4", "cp1 cp2 cp3", Removal{Node: "cp4", IsControlPlane: true}, []string{backup, "!" + twoStay}},
-		"no Node":        {"cp1", "cp1", Removal{Node: "w1", Known: true}, []string{"it has no Node", "!drain"}},
-		"no Node, off":   {"cp1", "cp1", Removal{Node: "w1", Known: true, Off: true}, []string{"!it has no Node|waiting until"}},
-		"plane, no Node": {"cp1", "cp1", Removal{Node: "cp2", Known: true, IsControlPlane: true}, []string{"it leaves etcd"}},
+		"worker":         {"cp1 cp2 w1", "cp1 cp2", Request{Node: "w1"}, []string{"w1 +drain", stops, "!" + backup, "!" + twoStay}},
+		"off":            {"cp1 w1", "cp1", Request{Node: "w1", Off: true}, []string{"!drain|no controller|waiting until|" + stops}},
+		"replaced plane": {"cp1 cp2 cp3", "cp1 cp2 cp3", Request{Node: "cp3"}, []string{backup, "it leaves etcd", "!" + twoStay}},
+		"three stay":     {"cp1 cp2 cp3 cp4", "cp1 cp2 cp3", Request{Node: "cp4", IsControlPlane: true}, []string{backup, "!" + twoStay}},
+		"no Node":        {"cp1", "cp1", Request{Node: "w1", Known: true}, []string{"it has no Node", "!drain"}},
+		"no Node, off":   {"cp1", "cp1", Request{Node: "w1", Known: true, Off: true}, []string{"!it has no Node|waiting until"}},
+		"plane, no Node": {"cp1", "cp1", Request{Node: "cp2", Known: true, IsControlPlane: true}, []string{"it leaves etcd"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, fake.NodesNamed(test.nodes))
@@ -43,13 +43,13 @@ func TestNamesThatAreNoNodes(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, fake.NodesNamed("cp1"))
 	c.spec = fake.SpecWith(t, fake.NodesNamed("cp1 w1"), pool)
-	says(t, c.remove(Removal{Node: "w1"}), "w1 has never joined")
-	says(t, c.remove(Removal{Node: "burst"}), "burst is a pool")
+	says(t, c.remove(Request{Node: "w1"}), "w1 has never joined")
+	says(t, c.remove(Request{Node: "burst"}), "burst is a pool")
 }
 
 func TestOldKubernetesIsRefused(t *testing.T) {
 	t.Parallel()
-	_, _, err := Run(t.Context(), Config{Spec: fake.SpecWith(t, "kubernetes: {version: v1.30.14}")}, Removal{Node: "w1"})
+	_, _, err := Run(t.Context(), Config{Spec: fake.SpecWith(t, "kubernetes: {version: v1.30.14}")}, Request{Node: "w1"})
 	says(t, fmt.Sprint(err), "needs Kubernetes 1.31")
 }
 
@@ -58,8 +58,8 @@ func TestOnlyAPoolsNameStaysFree(t *testing.T) {
 	c := newCluster(t, fake.NodesNamed("cp1 w1"))
 	c.spec = fake.SpecWith(t, fake.NodesNamed("cp1"), pool)
 	c.dryRun = true
-	says(t, c.remove(Removal{Node: "w1", PoolUnknown: true}), "its boot config is revoked")
-	says(t, c.remove(Removal{Node: "w2", Known: true}), "its boot config is revoked")
+	says(t, c.remove(Request{Node: "w1", PoolUnknown: true}), "its boot config is revoked")
+	says(t, c.remove(Request{Node: "w2", Known: true}), "its boot config is revoked")
 }
 
 func TestJobStopsOnlyTheMachinesOwnServices(t *testing.T) {
@@ -68,14 +68,14 @@ func TestJobStopsOnlyTheMachinesOwnServices(t *testing.T) {
 	c.spec = fake.SpecWith(t, fake.NodesNamed("cp1 cp2 cp3"))
 	c.noBackup = true
 	cp2 := c.Machines["cp2"]
-	says(t, c.remove(Removal{Node: "cp2"}), "!backup|earlier run|volumes", succeeds)
+	says(t, c.remove(Request{Node: "cp2"}), "!backup|earlier run|volumes", succeeds)
 	says(t, cp2.Job.Text("retired_units"), "muster-rendezvous", "!keepalived")
 	says(t, cp2.Job.Text("servers"), `^10\.0\.0\.11:6443$`)
 
 	c = newCluster(t, "kubernetes: {virtualIP: 10.0.0.100}")
 	w1 := c.Machines["w1"]
 	c.AddPod("agent", "w1", "DaemonSet")
-	says(t, c.remove(Removal{Node: "w1"})+c.Events, "!kill|restart", succeeds)
+	says(t, c.remove(Request{Node: "w1"})+c.Events, "!kill|restart", succeeds)
 	says(t, w1.Job.Text("retired_units"), `^kubelet\.service$`)
 }
 
@@ -86,7 +86,7 @@ func TestRemovalWithoutANodeSparesTheSuccessor(t *testing.T) {
 	delete(c.Machines, "w1")
 	c.AddPod("db", "w1", "StatefulSet")
 	c.On("reopen", func() { c.Machines["w1"] = successor })
-	says(t, c.remove(Removal{Node: "w1", Off: true, Known: true}), succeeds)
+	says(t, c.remove(Request{Node: "w1", Off: true, Known: true}), succeeds)
 	says(t, c.Events, "^confirm\nreopen w1\n$")
 }
 
@@ -99,7 +99,7 @@ func TestNodeWithOtherTaintsIsTakenOutOfService(t *testing.T) {
 	w1.Node.Spec.Taints = []kubeapi.Taint{{Key: "node.kubernetes.io/unreachable", Effect: "NoExecute"}}
 	c.On("kill", func() { delete(c.Objects, attachment) })
 	c.failure = failure{request: getNode, after: "confirm", skip: 1} // the first attempt to read the taints
-	says(t, c.remove(Removal{Node: "w1", Off: true}), "!still attached|its pods stay", succeeds)
+	says(t, c.remove(Request{Node: "w1", Off: true}), "!still attached|its pods stay", succeeds)
 	says(t, fmt.Sprint(w1.Node.Spec.Taints), "unreachable.*out-of-service")
 }
 
@@ -109,7 +109,7 @@ func TestNodeThatIsDeletedAfterThePlanNeedsNoTaint(t *testing.T) {
 	c.addDatabase()
 	c.Machines["w1"].SwitchOff()
 	c.On("confirm", func() { delete(c.Machines, "w1") })
-	says(t, c.remove(Removal{Node: "w1", Off: true}), succeeds)
+	says(t, c.remove(Request{Node: "w1", Off: true}), succeeds)
 }
 
 func TestEndpointsThatDoNotDependOnTheControlPlane(t *testing.T) {
@@ -124,13 +124,13 @@ func TestEndpointsThatDoNotDependOnTheControlPlane(t *testing.T) {
 		if other == `""` {
 			c.AnswerAll("addresses", "10.0.0.1 STREAM\n")
 		}
-		says(t, other+": "+c.remove(Removal{Node: "cp1"}), want)
+		says(t, other+": "+c.remove(Request{Node: "cp1"}), want)
 	}
 
 	c := newCluster(t)
 	c.Machines["cp1"].Answers["addresses"] = "10.0.0.1 STREAM\n" // its own /etc/hosts no longer matters
 	c.dryRun = true
-	says(t, c.remove(Removal{Node: "cp1"}), succeeds)
+	says(t, c.remove(Request{Node: "cp1"}), succeeds)
 }
 
 func TestRefusedRemovalMakesNoForecast(t *testing.T) {
@@ -138,5 +138,5 @@ func TestRefusedRemovalMakesNoForecast(t *testing.T) {
 	c := newCluster(t)
 	c.AddPod("bare", "w1", "")
 	c.Machines["w1"].SwitchOff()
-	says(t, c.remove(Removal{Node: "w1"}), "refused: its kubelet is silent", "!-evict")
+	says(t, c.remove(Request{Node: "w1"}), "refused: its kubelet is silent", "!-evict")
 }

@@ -23,7 +23,7 @@ type persistentVolume struct {
 	Status struct{ Phase string }
 }
 
-func (r *removal) persistentVolumes(ctx context.Context) ([]persistentVolume, error) {
+func (r *removalRun) listPersistentVolumes(ctx context.Context) ([]persistentVolume, error) {
 	return kubeapi.List[persistentVolume](ctx, r.API, "/api/v1/persistentvolumes")
 }
 
@@ -43,13 +43,13 @@ type localData struct {
 }
 
 // findLocalData counts a volume as local unless gen can see that its data is elsewhere.
-func (p *planner) findLocalData(ctx context.Context) (found localData, err error) {
-	volumes, err := p.persistentVolumes(ctx)
+func (p *removalPlanner) findLocalData(ctx context.Context) (found localData, err error) {
+	volumes, err := p.listPersistentVolumes(ctx)
 	if err != nil {
 		return found, err
 	}
 	for _, v := range volumes {
-		isLocal, err := p.isLocal(ctx, v)
+		isLocal, err := p.isLocalVolume(ctx, v)
 		switch {
 		case err != nil:
 			return found, err
@@ -59,25 +59,25 @@ func (p *planner) findLocalData(ctx context.Context) (found localData, err error
 			found.others = append(found.others, "the "+v.Status.Phase+" volume "+v.Metadata.Name)
 		}
 	}
-	_, pods, err := rolling.SortPods(ctx, p.Session, p.leaving)
+	_, pods, err := rolling.PartitionPods(ctx, p.Session, p.leaving)
 	for _, pod := range pods {
-		if paths := writablePaths(pod); len(paths) > 0 && pod.Controller().Kind != "Node" && !session.IsOfARun(pod) {
+		if paths := writableHostPaths(pod); len(paths) > 0 && pod.Controller().Kind != "Node" && !session.IsGenPod(pod) {
 			found.others = append(found.others, fmt.Sprintf("the hostPath %s of the pod %s", strings.Join(paths, " and "), pod))
 		}
 	}
 	return found, err
 }
 
-// isLocal is false for a volume that is bound to its zone. A directory that any node may mount has its data where its pod
+// isLocalVolume is false for a volume that is bound to its zone. A directory that any node may mount has its data where its pod
 // is, so it is not local if only pods on other nodes use it, or if each node has such a pod.
-func (p *planner) isLocal(ctx context.Context, v persistentVolume) (bool, error) {
-	place := v.Spec.NodeAffinity.Required
+func (p *removalPlanner) isLocalVolume(ctx context.Context, v persistentVolume) (bool, error) {
+	affinity := v.Spec.NodeAffinity.Required
 	isDirectory := v.Spec.Local != nil || v.Spec.HostPath != nil
 	wasClaimed := v.Status.Phase != "Available" && v.Spec.ClaimRef.Name != ""
-	if !wasClaimed || !place.Allows(p.leaving.Object) || !(isDirectory || place.Names(p.Node)) {
+	if !wasClaimed || !affinity.Allows(p.leaving.Object) || !(isDirectory || affinity.ListsValue(p.Node)) {
 		return false, nil
 	}
-	if !slices.ContainsFunc(p.Nodes(), func(n *session.Node) bool { return n != p.leaving && place.Allows(n.Object) }) {
+	if !slices.ContainsFunc(p.Nodes(), func(n *session.Node) bool { return n != p.leaving && affinity.Allows(n.Object) }) {
 		return true, nil
 	}
 	if !isDirectory {
@@ -92,8 +92,8 @@ func (p *planner) isLocal(ctx context.Context, v persistentVolume) (bool, error)
 // volatileDirectories are empty after each boot.
 var volatileDirectories = []string{"/dev", "/proc", "/sys", "/run", "/var/run"}
 
-// writablePaths returns the hostPath volumes in which a pod can keep data.
-func writablePaths(pod kubeapi.Pod) (paths []string) {
+// writableHostPaths returns the hostPath volumes in which a pod can keep data.
+func writableHostPaths(pod kubeapi.Pod) (paths []string) {
 	writes := map[string]bool{}
 	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
 		for _, mount := range c.VolumeMounts {
@@ -111,8 +111,8 @@ func writablePaths(pod kubeapi.Pod) (paths []string) {
 	return paths
 }
 
-// checkVolumes names all local data, because people consent to the loss of each part.
-func (p *planner) checkVolumes(ctx context.Context) error {
+// checkLocalDataLoss names all local data, because people consent to the loss of each part.
+func (p *removalPlanner) checkLocalDataLoss(ctx context.Context) error {
 	found, err := p.findLocalData(ctx)
 	if err != nil {
 		return err
@@ -125,14 +125,14 @@ func (p *planner) checkVolumes(ctx context.Context) error {
 		p.plan.Warnings.Addf(code.LocalDataLost, p.Node,
 			"the cluster loses the local volumes of the claims %s; the claims stay until you delete them", claims)
 	} else if claims != "" {
-		p.refuse(code.LocalDataLost,
+		p.addRefusal(code.LocalDataLost,
 			fmt.Sprintf("it may be the only node with the volumes of the claims %s: move their data and delete them, or add "+
 				"-lose-volumes", claims))
 	}
 	if others != "" && accepted {
 		p.plan.Warnings.Add(code.LocalDataLost, p.Node, "the cluster loses the data in "+others)
 	} else if others != "" {
-		p.refuse(code.LocalDataLost, "it may be the only node with the data in "+others+": copy what you need, and add -lose-volumes")
+		p.addRefusal(code.LocalDataLost, "it may be the only node with the data in "+others+": copy what you need, and add -lose-volumes")
 	}
 	return nil
 }

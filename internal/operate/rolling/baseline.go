@@ -15,12 +15,12 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-// BaselineMark is on a Node from before its change until it has passed the gate. The next run begins with that
+// BaselineAnnotation is on a Node from before its change until it has passed the gate. The next run begins with that
 // machine, and holds it to the same baseline. Otherwise each run would break one more.
-const BaselineMark = rendezvous.BaselineAnnotation
+const BaselineAnnotation = rendezvous.BaselineAnnotation
 
-// baseline is what worked on a machine before its change.
-type baseline struct {
+// nodeBaseline is what worked on a machine before its change.
+type nodeBaseline struct {
 	Daemons []string `json:"daemonSets"`
 	// Generations has those of the DaemonSets, by their names.
 	Generations map[string]int `json:"generations,omitempty"`
@@ -42,160 +42,162 @@ type baseline struct {
 	Broken string `json:"broken,omitempty"`
 }
 
-// IsUnfinished reports whether an earlier run has stopped at a machine.
-func IsUnfinished(n *session.Node) bool {
-	return n.Object.Metadata.Annotations[BaselineMark] != "" || IsCordoned(n)
+// HasUnfinishedChange reports whether an earlier run has stopped at a machine.
+func HasUnfinishedChange(n *session.Node) bool {
+	return n.Object.Metadata.Annotations[BaselineAnnotation] != "" || IsCordonedByGen(n)
 }
 
-func baselineOf(n *session.Node) (before baseline, err error) {
-	mark := n.Object.Metadata.Annotations[BaselineMark]
+func parseBaseline(n *session.Node) (before nodeBaseline, err error) {
+	mark := n.Object.Metadata.Annotations[BaselineAnnotation]
 	if mark == "" {
 		return before, nil
 	}
 	if err := json.Unmarshal([]byte(mark), &before); err != nil {
 		return before,
 			fmt.Errorf("%s has an unfinished change, and the annotation with its earlier health cannot be parsed (%w): if the node "+
-				"works, run kubectl annotate node %[1]s %[3]s-", n.Name, err, BaselineMark)
+				"works, run kubectl annotate node %[1]s %[3]s-", n.Name, err, BaselineAnnotation)
 	}
 	return before, nil
 }
 
 func (v *NodeUpdate) takeBaseline(ctx context.Context, batch session.Nodes, mayCutPods bool) error {
-	if err := v.Await(ctx, v.Timeout, func() error { return v.noteDaemons(ctx) }); err != nil {
+	if err := v.Await(ctx, v.Timeout, func() error { return v.recordDaemonSets(ctx) }); err != nil {
 		return err
 	}
-	if mayCutPods && !v.knowsProblems() {
-		if err := v.Await(ctx, v.Timeout, func() error { return v.noteProblems(ctx) }); err != nil {
+	if mayCutPods && !v.hasProblemBaseline() {
+		if err := v.Await(ctx, v.Timeout, func() error { return v.recordProblems(ctx) }); err != nil {
 			return err
 		}
 	}
 	if v.node.IsControlPlane {
-		v.before.Servers = v.API.Reachable(ctx)
+		v.baseline.Servers = v.API.ReachableServers(ctx)
 	}
-	if mayCutPods || v.before.PodNetwork {
-		v.peers = v.peersOutside(batch)
-		if err := v.notePodNetwork(ctx); err != nil {
+	if mayCutPods || v.baseline.PodNetwork {
+		v.peers = v.peersOutsideBatch(batch)
+		if err := v.recordPodNetwork(ctx); err != nil {
 			return err
 		}
 	}
 	return v.saveBaseline(ctx)
 }
 
-func (v *NodeUpdate) noteDaemons(ctx context.Context) error {
-	ready, sets, err := daemonsOn(ctx, v.Session, v.node)
+func (v *NodeUpdate) recordDaemonSets(ctx context.Context) error {
+	ready, sets, err := listReadyDaemonSets(ctx, v.Session, v.node)
 	if err != nil {
 		return err
 	}
-	v.before.Daemons = append(pick.Without(v.before.Daemons, ready), ready...)
+	v.baseline.Daemons = append(pick.Without(v.baseline.Daemons, ready), ready...)
 	for _, set := range sets {
-		if !slices.Contains(ready, daemonName(set)) {
+		if !slices.Contains(ready, daemonSetName(set)) {
 			continue
 		}
-		if v.before.Generations == nil {
-			v.before.Generations = map[string]int{}
+		if v.baseline.Generations == nil {
+			v.baseline.Generations = map[string]int{}
 		}
-		v.before.Generations[daemonName(set)] = set.Metadata.Generation
+		v.baseline.Generations[daemonSetName(set)] = set.Metadata.Generation
 	}
 	return nil
 }
 
-func (v *NodeUpdate) knowsProblems() bool { return v.before.HasProblemList || v.before.PodNetwork }
+func (v *NodeUpdate) hasProblemBaseline() bool {
+	return v.baseline.HasProblemList || v.baseline.PodNetwork
+}
 
-func (v *NodeUpdate) noteProblems(ctx context.Context) error {
+func (v *NodeUpdate) recordProblems(ctx context.Context) error {
 	problems, err := v.Problems(ctx)
 	if err != nil {
 		return err
 	}
 	for _, f := range problems[v.node.Name] {
-		v.before.Problems = append(v.before.Problems, f.About)
+		v.baseline.Problems = append(v.baseline.Problems, f.About)
 	}
-	v.before.HasProblemList = true
+	v.baseline.HasProblemList = true
 	return nil
 }
 
 func (v *NodeUpdate) saveBaseline(ctx context.Context) error {
-	text, err := json.Marshal(v.before)
+	text, err := json.Marshal(v.baseline)
 	if err != nil {
 		return err
 	}
-	return v.markNode(ctx, string(text))
+	return v.setBaselineAnnotation(ctx, string(text))
 }
 
-// markNode removes the mark if the value is nil.
-func (v *NodeUpdate) markNode(ctx context.Context, value any) error {
-	return v.API.Patch(ctx, v.node.Path(), object{"metadata": object{"annotations": object{BaselineMark: value}}})
+// setBaselineAnnotation removes the mark if the value is nil.
+func (v *NodeUpdate) setBaselineAnnotation(ctx context.Context, value any) error {
+	return v.API.Patch(ctx, v.node.Path(), object{"metadata": object{"annotations": object{BaselineAnnotation: value}}})
 }
 
-// needsDaemon reports whether a DaemonSet had a Ready pod on the machine. A rollout that somebody has started since
+// requiresDaemonSet reports whether a DaemonSet had a Ready pod on the machine. A rollout that somebody has started since
 // explains the loss of that pod, unless the machine had lost it before.
-func (v *NodeUpdate) needsDaemon(set kubeapi.DaemonSet) bool {
-	generation, isKnown := v.before.Generations[daemonName(set)]
-	isEdited := isKnown && generation != set.Metadata.Generation && v.before.Broken == ""
-	return slices.Contains(v.before.Daemons, daemonName(set)) && !isEdited
+func (v *NodeUpdate) requiresDaemonSet(set kubeapi.DaemonSet) bool {
+	generation, isKnown := v.baseline.Generations[daemonSetName(set)]
+	isEdited := isKnown && generation != set.Metadata.Generation && v.baseline.Broken == ""
+	return slices.Contains(v.baseline.Daemons, daemonSetName(set)) && !isEdited
 }
 
-func (v *NodeUpdate) hasItsDaemons(ctx context.Context) error {
-	ready, sets, err := daemonsOn(ctx, v.Session, v.node)
+func (v *NodeUpdate) checkDaemonSetPods(ctx context.Context) error {
+	ready, sets, err := listReadyDaemonSets(ctx, v.Session, v.node)
 	if err != nil {
 		return err
 	}
-	missing := pick.Where(pick.Without(v.before.Daemons, ready), func(name string) bool {
-		if i := slices.IndexFunc(sets, func(set kubeapi.DaemonSet) bool { return daemonName(set) == name }); i >= 0 {
-			return v.needsDaemon(sets[i])
+	missing := pick.Where(pick.Without(v.baseline.Daemons, ready), func(name string) bool {
+		if i := slices.IndexFunc(sets, func(set kubeapi.DaemonSet) bool { return daemonSetName(set) == name }); i >= 0 {
+			return v.requiresDaemonSet(sets[i])
 		}
-		_, wasListed := v.before.Generations[name]
+		_, wasListed := v.baseline.Generations[name]
 		return !wasListed // otherwise somebody has deleted it
 	})
 	if len(missing) > 0 {
-		return v.lost("the pod of " + strings.Join(missing, ", ") + " is not Ready again")
+		return v.regressionError("the pod of " + strings.Join(missing, ", ") + " is not Ready again")
 	}
 	return nil
 }
 
-func (v *NodeUpdate) hasNoNewProblem(ctx context.Context) error {
-	if !v.knowsProblems() {
+func (v *NodeUpdate) checkNoNewProblem(ctx context.Context) error {
+	if !v.hasProblemBaseline() {
 		return nil
 	}
 	problems, unknown := v.Problems(ctx)
-	return cmp.Or(v.newProblemIn(problems[v.node.Name]), unknown)
+	return cmp.Or(v.findNewProblem(problems[v.node.Name]), unknown)
 }
 
-func (v *NodeUpdate) newProblemIn(problems []health.Finding) error {
+func (v *NodeUpdate) findNewProblem(problems []health.Finding) error {
 	for _, f := range problems {
-		if v.knowsProblems() && !slices.Contains(v.before.Problems, f.About) {
-			return v.lost(f.Text)
+		if v.hasProblemBaseline() && !slices.Contains(v.baseline.Problems, f.About) {
+			return v.regressionError(f.Text)
 		}
 	}
 	return nil
 }
 
-// lost says that a part of the baseline no longer works.
-func (v *NodeUpdate) lost(what string) error {
-	return fmt.Errorf("%s\n  to accept the node as it is, run:\n    kubectl annotate node %s %s-", what, v.node.Name, BaselineMark)
+// regressionError says that a part of the baseline no longer works.
+func (v *NodeUpdate) regressionError(what string) error {
+	return fmt.Errorf("%s\n  to accept the node as it is, run:\n    kubectl annotate node %s %s-", what, v.node.Name, BaselineAnnotation)
 }
 
-func (v *NodeUpdate) hasItsBaseline(ctx context.Context) error {
-	if err := v.hasItsMounts(ctx); err != nil {
+func (v *NodeUpdate) checkBaseline(ctx context.Context) error {
+	if err := v.checkMounts(ctx); err != nil {
 		return err
 	}
-	if err := v.unlessPodsWait(ctx, v.hasItsDaemons(ctx)); err != nil {
+	if err := v.deferIfPodsPending(ctx, v.checkDaemonSetPods(ctx)); err != nil {
 		return err
 	}
-	return v.hasItsPodNetwork(ctx)
+	return v.checkPodNetwork(ctx)
 }
 
 // Check lets a machine keep its change if all of its baseline still works.
 func (v *NodeUpdate) Check(ctx context.Context) error {
-	if err := v.CheckReach(ctx); err != nil {
+	if err := v.CheckAPIReachable(ctx); err != nil {
 		return err
 	}
-	return v.hasItsBaseline(ctx)
+	return v.checkBaseline(ctx)
 }
 
-// CheckReach is the part of Check that a broken machine has to pass too.
-func (v *NodeUpdate) CheckReach(ctx context.Context) error {
-	if len(v.before.Servers) > 0 { // another API server would still reach its kubelet
-		if lost := pick.Without(v.before.Servers, v.API.Reachable(ctx)); len(lost) > 0 {
+// CheckAPIReachable is the part of Check that a broken machine has to pass too.
+func (v *NodeUpdate) CheckAPIReachable(ctx context.Context) error {
+	if len(v.baseline.Servers) > 0 { // another API server would still reach its kubelet
+		if lost := pick.Without(v.baseline.Servers, v.API.ReachableServers(ctx)); len(lost) > 0 {
 			return fmt.Errorf("this computer no longer reaches %s", strings.Join(lost, ", "))
 		}
 	}

@@ -12,58 +12,58 @@ import (
 	"muster/internal/operate/session"
 )
 
-// Limit is how many workers may be drained or restart something at a time. The zero value is one.
-type Limit struct {
+// MaxUnavailable is how many workers may be drained or restart something at a time. The zero value is one.
+type MaxUnavailable struct {
 	number    int
 	isPercent bool
 }
 
-// ParseLimit reads a number, or a percentage of the cluster's workers.
-func ParseLimit(text string) (Limit, error) {
+// ParseMaxUnavailable reads a number, or a percentage of the cluster's workers.
+func ParseMaxUnavailable(text string) (MaxUnavailable, error) {
 	digits, isPercent := strings.CutSuffix(text, "%")
 	number, err := strconv.Atoi(digits)
 	if err != nil || number < 1 || (isPercent && number > 100) {
-		return Limit{}, errors.New("use a number of workers such as 3, or a percentage from 1% to 100%")
+		return MaxUnavailable{}, errors.New("use a number of workers such as 3, or a percentage from 1% to 100%")
 	}
-	return Limit{number, isPercent}, nil
+	return MaxUnavailable{number, isPercent}, nil
 }
 
-// Of rounds down, as Kubernetes does for the maxUnavailable of a Deployment.
-func (l Limit) Of(workers int) int {
+// WorkerCount rounds down, as Kubernetes does for the maxUnavailable of a Deployment.
+func (l MaxUnavailable) WorkerCount(workers int) int {
 	if l.isPercent {
 		return max(1, workers*l.number/100)
 	}
 	return max(1, l.number)
 }
 
-// LargestBatch is the size up to which the batches of a change without restarts grow. A benchmark lowers it.
-var LargestBatch = 64
+// MaxBatchSize is the size up to which the batches of a change without restarts grow. A benchmark lowers it.
+var MaxBatchSize = 64
 
-// kind says which machines can be in one batch. The kinds take their turns in this order.
-type kind int
+// batchKind says which machines can be in one batch. The kinds take their turns in this order.
+type batchKind int
 
 const (
-	controlPlane kind = iota
-	quietWorker
-	disturbedWorker
+	controlPlaneBatch batchKind = iota
+	nonDisruptiveWorkerBatch
+	disruptiveWorkerBatch
 )
 
 // Batch is machines that change at the same time.
 type Batch[M session.Machine] struct {
 	Machines []M
-	kind     kind
-	// disturbs is true if they are drained, or restart something.
-	disturbs bool
-	// resumes is true if an earlier run has stopped at them.
-	resumes bool
+	kind     batchKind
+	// isDisruptive is true if they are drained, or restart something.
+	isDisruptive bool
+	// isResumed is true if an earlier run has stopped at them.
+	isResumed bool
 }
 
 // Batcher takes machines through a phase, a few at a time.
 type Batcher[M session.Machine] struct {
-	*session.Pacer
+	*session.Poller
 	nodes   session.Nodes
-	limit   Limit
-	between between
+	limit   MaxUnavailable
+	between betweenHook
 	guard   *Guard
 	drains  func(M) bool
 	// Lasting may name what a machine gets for good, such as its updates. The first one to get an item goes alone.
@@ -73,20 +73,20 @@ type Batcher[M session.Machine] struct {
 }
 
 // NewBatcher gets the command of -between or "", and a function that says which machines are drained.
-func NewBatcher[M session.Machine](guard *Guard, limit Limit, command string, drains func(M) bool) Batcher[M] {
-	return Batcher[M]{Pacer: guard.Pacer, nodes: guard.Nodes(), limit: limit, between: between{guard.Pacer, command}, guard: guard,
+func NewBatcher[M session.Machine](guard *Guard, limit MaxUnavailable, command string, drains func(M) bool) Batcher[M] {
+	return Batcher[M]{Poller: guard.Poller, nodes: guard.Nodes(), limit: limit, between: betweenHook{guard.Poller, command}, guard: guard,
 		drains: drains, Lasting: func(M) []string { return nil }, IsUrgent: func(M) bool { return false }}
 }
 
-// Divide makes the batches of a phase. The first one goes alone, and so does each control plane. Those at which an
+// SplitIntoBatches makes the batches of a phase. The first one goes alone, and so does each control plane. Those at which an
 // earlier run has stopped come first.
-func (r Batcher[M]) Divide(machines []M, disturbs func(M) bool, workersFirst bool) (all []Batch[M]) {
+func (r Batcher[M]) SplitIntoBatches(machines []M, isDisruptive func(M) bool, workersFirst bool) (all []Batch[M]) {
 	var singles []Batch[M]
 	for _, n := range machines {
-		singles = append(singles, batchOf(n, disturbs(n)))
+		singles = append(singles, newSingleMachineBatch(n, isDisruptive(n)))
 	}
-	slices.SortStableFunc(singles, func(a, b Batch[M]) int { return cmp.Compare(a.turn(workersFirst), b.turn(workersFirst)) })
-	limit := r.limit.Of(len(r.nodes) - len(r.nodes.Planes()))
+	slices.SortStableFunc(singles, func(a, b Batch[M]) int { return cmp.Compare(a.sortKey(workersFirst), b.sortKey(workersFirst)) })
+	limit := r.limit.WorkerCount(len(r.nodes) - len(r.nodes.ControlPlanes()))
 	room, nextQuiet := 0, 1
 	tried := map[string]bool{}
 	for _, single := range singles {
@@ -99,16 +99,16 @@ func (r Batcher[M]) Divide(machines []M, disturbs func(M) bool, workersFirst boo
 			room = 0
 			continue
 		}
-		if last := len(all) - 1; room > 0 && r.mayJoin(all[last], single) {
+		if last := len(all) - 1; room > 0 && r.canMergeBatches(all[last], single) {
 			all[last].Machines = append(all[last].Machines, single.Machines...)
 			room--
 			continue
 		}
 		size := 1
-		if single.kind == quietWorker {
+		if single.kind == nonDisruptiveWorkerBatch {
 			size = nextQuiet
-			nextQuiet = min(2*nextQuiet, LargestBatch)
-		} else if single.kind == disturbedWorker && len(all) > 0 {
+			nextQuiet = min(2*nextQuiet, MaxBatchSize)
+		} else if single.kind == disruptiveWorkerBatch && len(all) > 0 {
 			size = limit
 		}
 		all = append(all, single)
@@ -117,31 +117,31 @@ func (r Batcher[M]) Divide(machines []M, disturbs func(M) bool, workersFirst boo
 	return all
 }
 
-func batchOf[M session.Machine](n M, disturbs bool) Batch[M] {
-	b := Batch[M]{Machines: []M{n}, kind: quietWorker, disturbs: disturbs, resumes: IsUnfinished(n.AsNode())}
+func newSingleMachineBatch[M session.Machine](n M, isDisruptive bool) Batch[M] {
+	b := Batch[M]{Machines: []M{n}, kind: nonDisruptiveWorkerBatch, isDisruptive: isDisruptive, isResumed: HasUnfinishedChange(n.AsNode())}
 	if n.AsNode().IsControlPlane {
-		b.kind = controlPlane
-	} else if disturbs {
-		b.kind = disturbedWorker
+		b.kind = controlPlaneBatch
+	} else if isDisruptive {
+		b.kind = disruptiveWorkerBatch
 	}
 	return b
 }
 
-func (b Batch[M]) turn(workersFirst bool) int {
-	const kinds = int(disturbedWorker) + 1
+func (b Batch[M]) sortKey(workersFirst bool) int {
+	const kinds = int(disruptiveWorkerBatch) + 1
 	turn := int(b.kind)
-	if workersFirst && b.kind == controlPlane {
+	if workersFirst && b.kind == controlPlaneBatch {
 		turn = kinds
 	}
-	if !b.resumes {
+	if !b.isResumed {
 		turn += kinds + 1
 	}
 	return turn
 }
 
-// mayJoin keeps a batch from draining all the nodes that could take its pods.
-func (r Batcher[M]) mayJoin(b, single Batch[M]) bool {
-	if b.kind != single.kind || b.resumes != single.resumes {
+// canMergeBatches keeps a batch from draining all the nodes that could take its pods.
+func (r Batcher[M]) canMergeBatches(b, single Batch[M]) bool {
+	if b.kind != single.kind || b.isResumed != single.isResumed {
 		return false
 	}
 	joined := slices.Concat(b.Machines, single.Machines)
@@ -149,9 +149,9 @@ func (r Batcher[M]) mayJoin(b, single Batch[M]) bool {
 	return !slices.ContainsFunc(joined, func(n M) bool { return r.drains(n) && !HasOtherSchedulableNode(r.nodes, n.AsNode(), nodes...) })
 }
 
-// InBatches goes from one batch to the next, and starts none after a failure. The Guard checks the cluster before each
+// ForEachBatch goes from one batch to the next, and starts none after a failure. The Guard checks the cluster before each
 // batch, and after the last one.
-func (r Batcher[M]) InBatches(all []Batch[M], do func(context.Context, []M) error) func(context.Context) error {
+func (r Batcher[M]) ForEachBatch(all []Batch[M], do func(context.Context, []M) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		total, done := 0, 0
 		for _, b := range all {
@@ -164,40 +164,40 @@ func (r Batcher[M]) InBatches(all []Batch[M], do func(context.Context, []M) erro
 			}
 			done += len(b.Machines)
 			if len(all) > 2 && done < total {
-				r.Progressf("  %d of %d machines%s", done, total, session.TimeLeft(begin, i+1, len(all)))
+				r.Progressf("  %d of %d machines%s", done, total, session.FormatTimeLeft(begin, i+1, len(all)))
 			}
 		}
-		if !slices.ContainsFunc(all, r.isGuarded) {
+		if !slices.ContainsFunc(all, r.needsGuard) {
 			return nil
 		}
 		return r.guard.Check(ctx)
 	}
 }
 
-func (r Batcher[M]) isGuarded(b Batch[M]) bool {
+func (r Batcher[M]) needsGuard(b Batch[M]) bool {
 	return slices.ContainsFunc(b.Machines, func(n M) bool { return !r.IsUrgent(n) })
 }
 
 func (r Batcher[M]) changeBatch(ctx context.Context, b Batch[M], do func(context.Context, []M) error) error {
-	machines := session.Present(b.Machines)
+	machines := session.StillInCluster(b.Machines)
 	if len(machines) == 0 {
 		return nil
 	}
 	// An earlier run has waited before it drained these machines, and the command may wait for their pods.
-	isDrained := b.resumes && !slices.ContainsFunc(machines, func(n M) bool { return !n.AsNode().Object.Spec.Unschedulable })
-	if b.disturbs && !isDrained {
-		if err := r.between.await(ctx, session.NodesOf(machines)); err != nil {
+	isDrained := b.isResumed && !slices.ContainsFunc(machines, func(n M) bool { return !n.AsNode().Object.Spec.Unschedulable })
+	if b.isDisruptive && !isDrained {
+		if err := r.between.awaitSuccess(ctx, session.NodesOf(machines)); err != nil {
 			return err
 		}
 	}
-	if r.isGuarded(b) {
+	if r.needsGuard(b) {
 		if err := r.guard.Check(ctx); err != nil {
 			return err
 		}
-		machines = session.Present(machines)
-		r.guard.Begin(session.NodesOf(machines)...)
-		defer r.guard.End()
+		machines = session.StillInCluster(machines)
+		r.guard.BeginBatch(session.NodesOf(machines)...)
+		defer r.guard.EndBatch()
 	}
-	defer r.Summarize(ctx, session.NodesOf(machines))()
+	defer r.SummarizeProgress(ctx, session.NodesOf(machines))()
 	return do(ctx, machines)
 }

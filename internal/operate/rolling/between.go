@@ -14,29 +14,30 @@ import (
 	"muster/internal/operate/session"
 )
 
-// between is a command for this computer's shell. The run waits for its success before it disturbs a machine.
-type between struct {
-	*session.Pacer
+// betweenHook is a command for this computer's shell. The run waits for its success before it disturbs a machine.
+type betweenHook struct {
+	*session.Poller
 	command string
 }
 
-// await repeats the command of -between until it succeeds. It also runs before the first machine, because an
+// awaitSuccess repeats the command of -between until it succeeds. It also runs before the first machine, because an
 // earlier run may have been stopped while it waited.
-func (b between) await(ctx context.Context, next []*session.Node) error {
+func (b betweenHook) awaitSuccess(ctx context.Context, next []*session.Node) error {
 	if b.command == "" {
 		return nil
 	}
-	b.Progressf("  waiting for -between, before %s", session.NamesOf(next))
+	b.Progressf("  waiting for -between, before %s", session.JoinNames(next))
 	begin := time.Now()
-	defer session.Every(ctx, 60*b.Pause, func() { b.Progressf("  still waiting for -between (%.0f s)", time.Since(begin).Seconds()) })()
-	var said time.Time
+	defer session.RunPeriodically(ctx, 60*b.Pause,
+		func() { b.Progressf("  still waiting for -between (%.0f s)", time.Since(begin).Seconds()) })()
+	var lastPrinted time.Time
 	for {
-		err := b.run(ctx, next)
-		if err == nil || session.IsFinal(err) {
+		err := b.runOnce(ctx, next)
+		if err == nil || session.IsPermanent(err) {
 			return err
 		}
-		if ctx.Err() == nil && time.Since(said) >= 60*b.Pause {
-			said = time.Now()
+		if ctx.Err() == nil && time.Since(lastPrinted) >= 60*b.Pause {
+			lastPrinted = time.Now()
 			b.Progressf("  -between: %v", err)
 		}
 		if err := kubeapi.Sleep(ctx, 5*b.Pause); err != nil {
@@ -45,8 +46,8 @@ func (b between) await(ctx context.Context, next []*session.Node) error {
 	}
 }
 
-// run returns an error with the command's last line. The command itself is in no message: it may have a token.
-func (b between) run(ctx context.Context, next []*session.Node) error {
+// runOnce returns an error with the command's last line. The command itself is in no message: it may have a token.
+func (b betweenHook) runOnce(ctx context.Context, next []*session.Node) error {
 	command := exec.CommandContext(ctx, "/bin/sh", "-c", b.command)
 	if goruntime.GOOS == "windows" {
 		command = exec.CommandContext(ctx, "cmd", "/C", b.command)

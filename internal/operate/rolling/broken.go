@@ -9,15 +9,15 @@ import (
 	"muster/internal/operate/session"
 )
 
-// WhyBroken returns what an earlier run has found broken on a machine after its change, or "".
-func WhyBroken(n *session.Node) string {
-	before, _ := baselineOf(n) // NewGate reports a damaged one
+// BrokenReason returns what an earlier run has found broken on a machine after its change, or "".
+func BrokenReason(n *session.Node) string {
+	before, _ := parseBaseline(n) // NewGate reports a damaged one
 	return before.Broken
 }
 
 // WarnIfBroken writes that into a plan.
 func WarnIfBroken(plan *session.Plan, n *session.Node) {
-	if why := WhyBroken(n); why != "" {
+	if why := BrokenReason(n); why != "" {
 		plan.Warnings.Add(code.ChangeBrokeNode, n.Name, "an earlier run has left it broken: "+why)
 	}
 }
@@ -26,15 +26,15 @@ func WarnIfBroken(plan *session.Plan, n *session.Node) {
 // that was not drained is cordoned too, unless no other one could take its pods. A check without a result
 // marks nothing as broken: the baseline stays, so the next run checks the machine again.
 func (v *NodeUpdate) MarkBroken(ctx context.Context, cause error) error {
-	if ctx.Err() != nil || errors.Is(cause, session.ErrGone) || session.IsUnknown(cause) {
+	if ctx.Err() != nil || errors.Is(cause, session.ErrNodeGone) || session.IsInconclusive(cause) {
 		return cause
 	}
-	v.before.Broken = session.WithoutAdvice(cause)
+	v.baseline.Broken = session.WithoutAdvice(cause)
 	cause = fmt.Errorf("%w\n  later runs stop at %s until it works: see docs/patching.md, \"A broken machine\"", cause, v.node.Name)
 	if err := v.CheckLease(ctx); err != nil {
 		return errors.Join(cause, err)
 	}
-	if v.Refresh(ctx, v.node) != nil { // the name may be another machine's by now
+	if v.RefreshNode(ctx, v.node) != nil { // the name may be another machine's by now
 		return cause
 	}
 	if err := v.saveBaseline(ctx); err != nil || !v.cordonsIfBroken {
@@ -45,14 +45,14 @@ func (v *NodeUpdate) MarkBroken(ctx context.Context, cause error) error {
 
 // Recheck fails while a machine at which an earlier run has stopped does not work.
 func (v *NodeUpdate) Recheck(ctx context.Context) error {
-	v.inherited = true
-	v.peers = v.peersOutside(session.Nodes{v.node})
-	if err := v.awaitReturn(ctx); err != nil {
+	v.isResumed = true
+	v.peers = v.peersOutsideBatch(session.Nodes{v.node})
+	if err := v.awaitRecovery(ctx); err != nil {
 		return fmt.Errorf("it does not work yet, so no other machine changes: %w\n  a run that names only %s can fix it",
 			err, v.node.Name)
 	}
-	if err := v.plane.AwaitHealth(ctx); err != nil {
+	if err := v.controlPlane.AwaitHealth(ctx); err != nil {
 		return err
 	}
-	return v.awaitDaemonsUncordoned(ctx)
+	return v.runDeferredChecks(ctx)
 }

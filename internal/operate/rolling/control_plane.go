@@ -20,29 +20,31 @@ import (
 // ControlPlane asks the control planes how they are. A run has one.
 type ControlPlane struct {
 	*session.Session
-	// asking lets the machines of a batch share the control planes' pods, and the last wait: its start and its result.
-	asking sync.Mutex
-	began  time.Time
-	err    error
-	// excused are the control planes whose problems do not count.
-	excused session.Nodes
+	// callMutex lets the machines of a batch share the control planes' pods, and the last wait: its start and its result.
+	callMutex     sync.Mutex
+	lastWaitStart time.Time
+	lastWaitErr   error
+	// ignored are the control planes whose problems do not count.
+	ignored session.Nodes
 }
 
 // NewControlPlane returns that of a session.
 func NewControlPlane(s *session.Session) *ControlPlane { return &ControlPlane{Session: s} }
 
-// Excuse lets a plan do without the health of some control planes. That of a visited one counts again at the visit's end.
-func (c *ControlPlane) Excuse(planes session.Nodes) { c.excused = append(c.excused, planes...) }
+// IgnoreHealth lets a plan do without the health of some control planes. That of a visited one counts again at the visit's end.
+func (c *ControlPlane) IgnoreHealth(controlPlanes session.Nodes) {
+	c.ignored = append(c.ignored, controlPlanes...)
+}
 
-// recall needs no lock, because a control plane is alone in its batch.
-func (c *ControlPlane) recall(n *session.Node) {
+// stopIgnoringHealth needs no lock, because a control plane is alone in its batch.
+func (c *ControlPlane) stopIgnoringHealth(n *session.Node) {
 	if n.IsControlPlane {
-		c.excused = pick.Without(c.excused, session.Nodes{n})
+		c.ignored = pick.Without(c.ignored, session.Nodes{n})
 	}
 }
 
-// PlaneHealth is what a control plane says of itself. With an external etcd it has only APIIsReady.
-type PlaneHealth struct {
+// ControlPlaneHealth is what a control plane says of itself. With an external etcd it has only APIIsReady.
+type ControlPlaneHealth struct {
 	APIIsReady bool
 	// EtcdTrouble is empty if its member is healthy.
 	EtcdTrouble string
@@ -57,16 +59,16 @@ type EtcdMember struct {
 	IsLearner bool
 }
 
-// Ask tries to reach a control plane up to a limit.
-func (c *ControlPlane) Ask(ctx context.Context, n *session.Node, limit time.Duration) (h PlaneHealth, err error) {
+// ReadHealth tries to reach a control plane up to a limit.
+func (c *ControlPlane) ReadHealth(ctx context.Context, n *session.Node, limit time.Duration) (h ControlPlaneHealth, err error) {
 	seen, err := c.Call(ctx, n, limit, "plane_health", nil)
 	if err != nil {
 		return h, err
 	}
-	h.APIIsReady = seen.Word("api") == "ok"
+	h.APIIsReady = seen.Trimmed("api") == "ok"
 	if !c.hasExternalEtcd() {
-		h.EtcdTrouble = etcdTrouble(seen)
-		h.Members, h.Unlisted = membersIn(seen)
+		h.EtcdTrouble = parseEtcdProblem(seen)
+		h.Members, h.Unlisted = parseEtcdMembers(seen)
 	}
 	return h, nil
 }
@@ -75,8 +77,8 @@ func (c *ControlPlane) hasExternalEtcd() bool {
 	return decode.Inside(c.Kubeadm.V, "etcd", "external") != nil
 }
 
-// etcdTrouble is empty if a machine's member of etcd is healthy.
-func etcdTrouble(seen session.Answers) string {
+// parseEtcdProblem is empty if a machine's member of etcd is healthy.
+func parseEtcdProblem(seen session.CallResults) string {
 	var health struct{ Health, Reason string } // an alarm is a reason
 	if json.Unmarshal([]byte(seen["etcd"]), &health) != nil || health.Health != "true" {
 		return cmp.Or(health.Reason, "it does not answer")
@@ -84,7 +86,7 @@ func etcdTrouble(seen session.Answers) string {
 	return ""
 }
 
-func membersIn(seen session.Answers) ([]EtcdMember, error) {
+func parseEtcdMembers(seen session.CallResults) ([]EtcdMember, error) {
 	var list struct{ Members []EtcdMember }
 	if json.Unmarshal([]byte(seen["members"]), &list) != nil || len(list.Members) == 0 {
 		return nil, errors.New("etcd does not list its members at /v3/cluster/member/list")
@@ -93,36 +95,36 @@ func membersIn(seen session.Answers) ([]EtcdMember, error) {
 }
 
 // Problems says what is wrong with the control plane. Each machine is asked itself, because a pod's status may be old.
-func (c *ControlPlane) Problems(ctx context.Context, planes session.Nodes) (found session.Lines, err error) {
-	pods, err := kubeapi.List[kubeapi.Pod](ctx, c.API, kubeapi.System+"/pods?labelSelector=tier%3Dcontrol-plane")
+func (c *ControlPlane) Problems(ctx context.Context, controlPlanes session.Nodes) (found session.Lines, err error) {
+	pods, err := kubeapi.List[kubeapi.Pod](ctx, c.API, kubeapi.KubeSystemPath+"/pods?labelSelector=tier%3Dcontrol-plane")
 	if err != nil {
 		return nil, err
 	}
 	for _, pod := range pods {
-		if !pod.Ready() && pod.Controller().Kind == "Node" && !c.excused.Has(pod.Spec.NodeName) {
+		if !pod.Ready() && pod.Controller().Kind == "Node" && !c.ignored.Has(pod.Spec.NodeName) {
 			found.Addf(code.SystemPodUnhealthy, pod.Spec.NodeName, "the pod %s is not Ready", pod)
 		}
 	}
-	planes = pick.Without(planes, c.excused)
-	answers := make([][]string, len(planes))
-	err = session.AtOnce(func(ctx context.Context, n *session.Node) error {
-		answers[slices.Index(planes, n)] = c.problemsOf(ctx, n)
+	controlPlanes = pick.Without(controlPlanes, c.ignored)
+	answers := make([][]string, len(controlPlanes))
+	err = session.InParallel(func(ctx context.Context, n *session.Node) error {
+		answers[slices.Index(controlPlanes, n)] = c.machineProblems(ctx, n)
 		return nil
-	})(ctx, planes)
-	for i, n := range planes {
+	})(ctx, controlPlanes)
+	for i, n := range controlPlanes {
 		found.Add(code.ControlPlaneUnhealthy, n.Name, answers[i]...)
 	}
 	return found, err
 }
 
-// hasOwnProblem is false if only other control planes are unhealthy.
-func (c *ControlPlane) hasOwnProblem(ctx context.Context, n *session.Node) bool {
+// isUnhealthy is false if only other control planes are unhealthy.
+func (c *ControlPlane) isUnhealthy(ctx context.Context, n *session.Node) bool {
 	found, err := c.Problems(ctx, session.Nodes{n})
 	return err == nil && slices.ContainsFunc(found, func(l session.Line) bool { return l.Machine == n.Name })
 }
 
-func (c *ControlPlane) problemsOf(ctx context.Context, n *session.Node) (found []string) {
-	h, err := c.Ask(ctx, n, 0)
+func (c *ControlPlane) machineProblems(ctx context.Context, n *session.Node) (found []string) {
+	h, err := c.ReadHealth(ctx, n, 0)
 	if err != nil {
 		return []string{err.Error()}
 	}
@@ -135,28 +137,28 @@ func (c *ControlPlane) problemsOf(ctx context.Context, n *session.Node) (found [
 	return found
 }
 
-func (c *ControlPlane) etcdProblems(h PlaneHealth) (found []string) {
+func (c *ControlPlane) etcdProblems(h ControlPlaneHealth) (found []string) {
 	if h.EtcdTrouble != "" {
 		return []string{"its member of etcd is not healthy: " + h.EtcdTrouble}
 	}
 	if h.Unlisted != nil {
 		return []string{h.Unlisted.Error()}
 	}
-	var members, planes []string
+	var members, controlPlanes []string
 	for _, member := range h.Members {
 		members = append(members, member.Name)
 		if member.IsLearner {
 			found = append(found, fmt.Sprintf("etcd's member %q is a learner: let it finish joining, or remove it", member.Name))
 		}
 	}
-	for _, n := range c.Nodes().Planes() {
-		planes = append(planes, n.Name)
+	for _, n := range c.Nodes().ControlPlanes() {
+		controlPlanes = append(controlPlanes, n.Name)
 	}
 	slices.Sort(members)
-	slices.Sort(planes)
-	if !slices.Equal(members, planes) {
+	slices.Sort(controlPlanes)
+	if !slices.Equal(members, controlPlanes) {
 		found = append(found,
-			fmt.Sprintf("etcd has the members %q, and the control planes are %q: see docs/upgrade.md, \"etcd\"", members, planes))
+			fmt.Sprintf("etcd has the members %q, and the control planes are %q: see docs/upgrade.md, \"etcd\"", members, controlPlanes))
 	}
 	return found
 }
@@ -164,15 +166,15 @@ func (c *ControlPlane) etcdProblems(h PlaneHealth) (found []string) {
 // AwaitHealth waits until no control plane has a problem.
 func (c *ControlPlane) AwaitHealth(ctx context.Context) error {
 	asked := time.Now()
-	c.asking.Lock()
-	defer c.asking.Unlock()
-	if c.began.After(asked) {
-		return c.err
+	c.callMutex.Lock()
+	defer c.callMutex.Unlock()
+	if c.lastWaitStart.After(asked) {
+		return c.lastWaitErr
 	}
-	c.began = time.Now()
-	c.err = c.Await(ctx, c.Timeout, func() error {
-		found, err := c.Problems(ctx, c.Nodes().Planes())
+	c.lastWaitStart = time.Now()
+	c.lastWaitErr = c.Await(ctx, c.Timeout, func() error {
+		found, err := c.Problems(ctx, c.Nodes().ControlPlanes())
 		return cmp.Or(err, found.AsError())
 	})
-	return c.err
+	return c.lastWaitErr
 }

@@ -13,20 +13,20 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// explain names each workload that has lost pods, with its cause and the next step.
-func (l *ledger) explain(ctx context.Context, short []shortfall) error {
+// explainDegraded names each workload that has lost pods, with its cause and the next step.
+func (l *workloadTracker) explainDegraded(ctx context.Context, degraded []replicaComparison) error {
 	var failures []error
-	for _, s := range short {
-		failures = append(failures, fmt.Errorf("%w: %s", s, l.census.cause(ctx, s.workload)))
+	for _, s := range degraded {
+		failures = append(failures, fmt.Errorf("%w: %s", s, l.counter.explainMissingPods(ctx, s.workload)))
 	}
 	return fmt.Errorf(`%w
   later runs stop until these pods are Ready. If they only start slowly, raise -timeout
   for other fixes, see docs/patching.md, "A workload has lost pods"`, errors.Join(failures...))
 }
 
-// cause says why a workload has too few Ready pods, and how to see more.
-func (c *census) cause(ctx context.Context, w workload) string {
-	pods, err := c.podsOf(ctx, w)
+// explainMissingPods says why a workload has too few Ready pods, and how to see more.
+func (c *podCounter) explainMissingPods(ctx context.Context, w workload) string {
+	pods, err := c.listPods(ctx, w)
 	if err != nil {
 		return "its pods cannot be read: " + err.Error()
 	}
@@ -35,21 +35,21 @@ func (c *census) cause(ctx context.Context, w workload) string {
 	}
 	pods = pick.Where(pods, isUnready)
 	if len(pods) == 0 {
-		return "it has created no new pod" + inParentheses(c.api.LastWarning(ctx, w.Namespace, w.Name)) + describe(w.Kind, w.Name)
+		return "it has created no new pod" + formatInParentheses(c.api.LastWarning(ctx, w.Namespace, w.Name)) + describe(w.Kind, w.Name)
 	}
 	pod := slices.MaxFunc(pods, func(a, b kubeapi.Pod) int {
 		return cmp.Compare(a.Metadata.CreationTimestamp, b.Metadata.CreationTimestamp)
 	})
 	name := pod.Metadata.Name
 	if pod.Spec.NodeName == "" {
-		return "the pod " + name + " has no node" + inParentheses(c.api.LastWarning(ctx, w.Namespace, name)) + describe("pod", name)
+		return "the pod " + name + " has no node" + formatInParentheses(c.api.LastWarning(ctx, w.Namespace, name)) + describe("pod", name)
 	}
 	why := cmp.Or(waitingReason(pod), c.api.LastWarning(ctx, w.Namespace, name))
-	return "the pod " + name + " is on " + pod.Spec.NodeName + ", and is not Ready" + inParentheses(why) + describe("pod", name)
+	return "the pod " + name + " is on " + pod.Spec.NodeName + ", and is not Ready" + formatInParentheses(why) + describe("pod", name)
 }
 
-// inParentheses shortens another program's message, and puts it on one line.
-func inParentheses(message string) string {
+// formatInParentheses shortens another program's message, and puts it on one line.
+func formatInParentheses(message string) string {
 	const most = 300
 	message = strings.TrimPrefix(message, "(combined from similar events): ")
 	text := []rune(terminal.Masked(strings.Join(strings.Fields(message), " ")))

@@ -13,8 +13,8 @@ import (
 	"muster/internal/operate/session"
 )
 
-// ErrWorse says that a machine or a workload is worse than before, and that nothing explains the loss.
-var ErrWorse = errors.New("the cluster is worse than before")
+// ErrClusterDegraded says that a machine or a workload is worse than before, and that nothing explains the loss.
+var ErrClusterDegraded = errors.New("the cluster is worse than before")
 
 // Guard holds the rule of a rolling run: every machine that the run has changed, every other node of the spec, and
 // every workload whose pods the run has stopped, is no worse than before. A loss needs a positive explanation.
@@ -23,90 +23,90 @@ var ErrWorse = errors.New("the cluster is worse than before")
 type Guard struct {
 	*session.Session
 	gate      *Gate
-	workloads *ledger
-	// checking serializes Check, which each machine of a batch calls before its reboot. It is the ControlPlane's mutex,
+	workloads *workloadTracker
+	// callMutex serializes Check, which each machine of a batch calls before its reboot. It is the ControlPlane's mutex,
 	// because both read and call machines outside the batch.
-	checking *sync.Mutex
+	callMutex *sync.Mutex
 	// wasReady has the Nodes that were Ready when the run began.
 	wasReady map[*session.Node]bool
 	// listedReady has the condition Ready of each Node in the last list, by its UID.
 	listedReady map[string]bool
 	// changed are the machines that the run has finished, the latest last. busy are those that it is changing now.
-	changed, busy session.Nodes
+	changed, currentBatch session.Nodes
 }
 
 // NewGuard records the Nodes. gate is nil for a run in which no changed machine stays in the cluster.
 func NewGuard(drainer *Drainer, gate *Gate) *Guard {
-	g := &Guard{Session: drainer.Session, gate: gate, workloads: drainer.workloads, checking: &drainer.plane.asking,
+	g := &Guard{Session: drainer.Session, gate: gate, workloads: drainer.workloads, callMutex: &drainer.controlPlane.callMutex,
 		wasReady: map[*session.Node]bool{}}
 	var list []kubeapi.Node
 	for _, n := range g.Nodes() {
 		g.wasReady[n] = n.Object.Ready()
 		list = append(list, n.Object)
 	}
-	g.noteList(list)
+	g.recordNodeReadiness(list)
 	return g
 }
 
-// Begin exempts the machines of a batch from Check. Their Visits judge them meanwhile.
-func (g *Guard) Begin(batch ...*session.Node) { g.busy = batch }
+// BeginBatch exempts the machines of a batch from Check. Their Visits judge them meanwhile.
+func (g *Guard) BeginBatch(batch ...*session.Node) { g.currentBatch = batch }
 
-// End makes Check cover the machines of the batch.
-func (g *Guard) End() {
-	g.changed = append(pick.Without(g.changed, g.busy), g.busy...)
-	g.busy = nil
+// EndBatch makes Check cover the machines of the batch.
+func (g *Guard) EndBatch() {
+	g.changed = append(pick.Without(g.changed, g.currentBatch), g.currentBatch...)
+	g.currentBatch = nil
 }
 
 // HasChanges reports whether the run has finished a batch.
 func (g *Guard) HasChanges() bool { return len(g.changed) > 0 }
 
-// Uncordoned says that the run has lifted all its cordons, so no pod has to wait for a machine any longer.
-func (g *Guard) Uncordoned() {
+// MarkAllUncordoned says that the run has lifted all its cordons, so no pod has to wait for a machine any longer.
+func (g *Guard) MarkAllUncordoned() {
 	g.workloads.inOutage = false
 	g.workloads.awaitsUncordon = false
 }
 
-// Check waits up to the timeout for proof that the rule holds. If it finds a loss, it returns ErrWorse, and records the
+// Check waits up to the timeout for proof that the rule holds. If it finds a loss, it returns ErrClusterDegraded, and records the
 // loss in the cluster, so that later runs stop too. Any other error means that the result is unknown.
 func (g *Guard) Check(ctx context.Context) error {
-	g.checking.Lock()
-	defer g.checking.Unlock()
+	g.callMutex.Lock()
+	defer g.callMutex.Unlock()
 	overview := g.Overview(ctx)
-	open := g.workloads.toCheck(overview)
-	var machines []lostMachine
-	var short []shortfall
+	open := g.workloads.workloadsToCheck(overview)
+	var machines []degradedMachine
+	var degraded []replicaComparison
 	err := g.Await(ctx, g.Timeout, func() error {
 		var machinesUnknown, workloadsUnknown error
-		machines, machinesUnknown = g.lostMachines(ctx, overview)
+		machines, machinesUnknown = g.findDegradedMachines(ctx, overview)
 		overview = nil // it gets old during the wait
-		short, workloadsUnknown = g.workloads.shortfalls(ctx, open)
-		return cmp.Or(summarize(machines, short), machinesUnknown, workloadsUnknown)
+		degraded, workloadsUnknown = g.workloads.findDegraded(ctx, open)
+		return cmp.Or(firstRegression(machines, degraded), machinesUnknown, workloadsUnknown)
 	})
 	switch {
 	case err == nil:
-		return g.workloads.settle(ctx)
+		return g.workloads.markVerified(ctx)
 	case ctx.Err() != nil:
 		return err
-	case len(machines)+len(short) == 0:
+	case len(machines)+len(degraded) == 0:
 		return fmt.Errorf("gen cannot tell whether the cluster is as healthy as before: %w", err)
 	}
-	failures := []error{ErrWorse}
+	failures := []error{ErrClusterDegraded}
 	for _, lost := range machines {
-		failures = append(failures, g.holdMachine(ctx, lost))
+		failures = append(failures, g.reportDegradedMachine(ctx, lost))
 	}
-	if len(short) > 0 {
-		failures = append(failures, g.workloads.explain(ctx, short), g.workloads.remember(ctx, short))
+	if len(degraded) > 0 {
+		failures = append(failures, g.workloads.explainDegraded(ctx, degraded), g.workloads.recordDegraded(ctx, degraded))
 	}
 	return errors.Join(failures...)
 }
 
-// summarize returns the first loss, for the progress line of a wait.
-func summarize(machines []lostMachine, short []shortfall) error {
+// firstRegression returns the first loss, for the progress line of a wait.
+func firstRegression(machines []degradedMachine, degraded []replicaComparison) error {
 	if len(machines) > 0 {
 		return fmt.Errorf("%s: %w", machines[0].node.Name, machines[0].cause)
 	}
-	if len(short) > 0 {
-		return short[0]
+	if len(degraded) > 0 {
+		return degraded[0]
 	}
 	return nil
 }
@@ -114,25 +114,25 @@ func summarize(machines []lostMachine, short []shortfall) error {
 // CheckEarlierRuns fails while a loss that an earlier run has recorded lasts. The user has named the machines in
 // repaired, so a workload that needs one of them does not stop the run.
 func (g *Guard) CheckEarlierRuns(ctx context.Context, repaired ...*session.Node) error {
-	if err := g.workloads.checkRecords(ctx, g.Timeout, repaired); err != nil {
+	if err := g.workloads.checkEarlierRecords(ctx, g.Timeout, repaired); err != nil {
 		return fmt.Errorf("since an earlier run, %w", err)
 	}
 	return nil
 }
 
-// HasEarlierLoss reports whether CheckEarlierRuns would have to wait now.
-func (g *Guard) HasEarlierLoss(ctx context.Context) bool {
-	return g.workloads.checkRecords(ctx, 0, nil) != nil
+// HasEarlierRegression reports whether CheckEarlierRuns would have to wait now.
+func (g *Guard) HasEarlierRegression(ctx context.Context) bool {
+	return g.workloads.checkEarlierRecords(ctx, 0, nil) != nil
 }
 
-// WatchPods is for machines whose pods stop without a drain. Check covers their workloads after Uncordoned.
-func (g *Guard) WatchPods(ctx context.Context, machines ...*session.Node) error {
+// TrackWorkloads is for machines whose pods stop without a drain. Check covers their workloads after Uncordoned.
+func (g *Guard) TrackWorkloads(ctx context.Context, machines ...*session.Node) error {
 	for _, n := range machines {
-		pods, err := Evictable(ctx, g.Session, n)
+		pods, err := ListPodsToEvict(ctx, g.Session, n)
 		if err != nil {
 			return err
 		}
-		if _, err := g.workloads.record(ctx, session.Nodes{n}, pods); err != nil {
+		if _, err := g.workloads.trackWorkloads(ctx, session.Nodes{n}, pods); err != nil {
 			return err
 		}
 		if slices.ContainsFunc(pods, isServing) {
@@ -142,10 +142,10 @@ func (g *Guard) WatchPods(ctx context.Context, machines ...*session.Node) error 
 	return nil
 }
 
-// Resume takes over the workloads that an earlier run has recorded on these machines. Check covers them after Uncordoned.
-func (g *Guard) Resume(machines ...*session.Node) error {
-	for _, n := range pick.Where(machines, HasRecord) {
-		if err := g.workloads.adopt(n); err != nil {
+// ResumeTracking takes over the workloads that an earlier run has recorded on these machines. Check covers them after Uncordoned.
+func (g *Guard) ResumeTracking(machines ...*session.Node) error {
+	for _, n := range pick.Where(machines, HasEvictionRecord) {
+		if err := g.workloads.resumeFromRecord(n); err != nil {
 			return err
 		}
 		g.workloads.inOutage = true
@@ -153,23 +153,23 @@ func (g *Guard) Resume(machines ...*session.Node) error {
 	return nil
 }
 
-// AcceptLoss stops watching the workloads on a machine, because the plan says that they may lose their pods.
-func (g *Guard) AcceptLoss(ctx context.Context, n *session.Node) error {
-	pods, err := Evictable(ctx, g.Session, n)
+// AcceptPodLoss stops watching the workloads on a machine, because the plan says that they may lose their pods.
+func (g *Guard) AcceptPodLoss(ctx context.Context, n *session.Node) error {
+	pods, err := ListPodsToEvict(ctx, g.Session, n)
 	if err != nil {
 		return err
 	}
-	g.checking.Lock()
-	defer g.checking.Unlock()
+	g.callMutex.Lock()
+	defer g.callMutex.Unlock()
 	for _, pod := range pods {
-		g.workloads.drop(workloadOf(pod))
+		g.workloads.untrack(workloadOf(pod))
 	}
 	return nil
 }
 
-// AcceptAllLosses stops watching all workloads.
-func (g *Guard) AcceptAllLosses() {
+// AcceptAllPodLosses stops watching all workloads.
+func (g *Guard) AcceptAllPodLosses() {
 	for w := range g.workloads.before {
-		g.workloads.drop(w)
+		g.workloads.untrack(w)
 	}
 }

@@ -15,47 +15,48 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-// lostMachine is a machine that is worse than before the run.
-type lostMachine struct {
+// degradedMachine is a machine that is worse than before the run.
+type degradedMachine struct {
 	node  *session.Node
 	cause error
 }
 
-var errVanished = errors.New("its Node was deleted after its change, and no autoscaler had marked it")
+var errNodeVanished = errors.New("its Node was deleted after its change, and no autoscaler had marked it")
 
-// lostMachines returns the losses that it could find, and an error if it may have missed some.
-func (g *Guard) lostMachines(ctx context.Context, overview *health.Overview) ([]lostMachine, error) {
+// findDegradedMachines returns the losses that it could find, and an error if it may have missed some.
+func (g *Guard) findDegradedMachines(ctx context.Context, overview *health.Overview) ([]degradedMachine, error) {
 	causes := map[*session.Node]error{}
-	if err := g.checkNodes(ctx, overview, causes); err != nil {
+	if err := g.checkNodesReady(ctx, overview, causes); err != nil {
 		return nil, err
 	}
-	finished := pick.Where(session.Present(g.changed), func(n *session.Node) bool { return causes[n] == nil && !g.busy.Has(n.Name) })
-	g.callLatest(ctx, finished, causes)
-	unknown := cmp.Or(g.checkProblems(ctx, finished, causes), g.checkDaemons(ctx, finished, causes))
-	var lost []lostMachine
+	finished := pick.Where(session.StillInCluster(g.changed),
+		func(n *session.Node) bool { return causes[n] == nil && !g.currentBatch.Has(n.Name) })
+	g.pingRecentMachines(ctx, finished, causes)
+	unknown := cmp.Or(g.checkNewProblems(ctx, finished, causes), g.checkDaemonSets(ctx, finished, causes))
+	var lost []degradedMachine
 	for n, cause := range causes {
-		lost = append(lost, lostMachine{n, cause})
+		lost = append(lost, degradedMachine{n, cause})
 	}
-	slices.SortFunc(lost, func(a, b lostMachine) int { return cmp.Compare(a.node.Name, b.node.Name) })
+	slices.SortFunc(lost, func(a, b degradedMachine) int { return cmp.Compare(a.node.Name, b.node.Name) })
 	return lost, unknown
 }
 
-func (g *Guard) noteList(list []kubeapi.Node) {
+func (g *Guard) recordNodeReadiness(list []kubeapi.Node) {
 	g.listedReady = map[string]bool{}
 	for _, node := range list {
 		g.listedReady[node.Metadata.UID] = node.Ready()
 	}
 }
 
-// checkNodes demands that the Nodes are Ready. A pool machine may leave if the run has not changed it, or if an
+// checkNodesReady demands that the Nodes are Ready. A pool machine may leave if the run has not changed it, or if an
 // autoscaler removes it. The Nodes are listed again only if the overview does not confirm the last list.
-func (g *Guard) checkNodes(ctx context.Context, overview *health.Overview, causes map[*session.Node]error) error {
+func (g *Guard) checkNodesReady(ctx context.Context, overview *health.Overview, causes map[*session.Node]error) error {
 	isChanged := map[*session.Node]bool{}
 	for _, n := range g.changed {
 		isChanged[n] = true
 	}
-	outside := pick.Without(slices.Collect(maps.Keys(g.wasReady)), g.busy)
-	mustBeReady := func(n *session.Node) bool { return isChanged[n] || (g.wasReady[n] && n.InSpec()) }
+	outside := pick.Without(slices.Collect(maps.Keys(g.wasReady)), g.currentBatch)
+	mustBeReady := func(n *session.Node) bool { return isChanged[n] || (g.wasReady[n] && n.IsInSpec()) }
 	lacksProof := func(n *session.Node) bool { return mustBeReady(n) && !g.listedReady[n.Object.Metadata.UID] }
 	if overview != nil && overview.Nodes == health.NodeDigest(g.listedReady) && !slices.ContainsFunc(outside, lacksProof) {
 		return nil
@@ -64,28 +65,28 @@ func (g *Guard) checkNodes(ctx context.Context, overview *health.Overview, cause
 	if err != nil {
 		return err
 	}
-	g.noteList(list)
+	g.recordNodeReadiness(list)
 	now := map[string]kubeapi.Node{}
 	for _, node := range list {
 		now[node.Metadata.Name] = node
 	}
 	for _, n := range outside {
-		failure := g.Update(n, now[n.Name])
+		failure := g.UpdateNode(n, now[n.Name])
 		if failure == nil && !n.Object.Ready() {
 			failure = errors.New("its Node became NotReady")
 		}
 		if failure == nil || !mustBeReady(n) {
 			continue
 		}
-		scaledIn, err := g.isScaledIn(ctx, n)
+		scaledIn, err := g.isRemovedByAutoscaler(ctx, n)
 		switch {
 		case err != nil:
 			return err
 		case scaledIn:
-			n.Forget()
+			n.MarkGone()
 			delete(g.wasReady, n)
-		case errors.Is(failure, session.ErrGone):
-			causes[n] = errVanished
+		case errors.Is(failure, session.ErrNodeGone):
+			causes[n] = errNodeVanished
 		default:
 			causes[n] = errors.New(failure.Error()) // without the mark of a final error, so that all losses get their time
 		}
@@ -93,13 +94,13 @@ func (g *Guard) checkNodes(ctx context.Context, overview *health.Overview, cause
 	return nil
 }
 
-// isScaledIn also reads the events of the Cluster Autoscaler and of Karpenter, because these can mark and delete a Node
+// isRemovedByAutoscaler also reads the events of the Cluster Autoscaler and of Karpenter, because these can mark and delete a Node
 // between two checks.
-func (g *Guard) isScaledIn(ctx context.Context, n *session.Node) (bool, error) {
-	if n.InSpec() {
+func (g *Guard) isRemovedByAutoscaler(ctx context.Context, n *session.Node) (bool, error) {
+	if n.IsInSpec() {
 		return false, nil
 	}
-	if n.Object.IsScaledIn() {
+	if n.Object.IsMarkedForScaleIn() {
 		return true, nil
 	}
 	events, err := kubeapi.List[kubeapi.Event](ctx, g.API, "/api/v1/events?fieldSelector=involvedObject.uid%3D"+n.Object.Metadata.UID)
@@ -107,18 +108,18 @@ func (g *Guard) isScaledIn(ctx context.Context, n *session.Node) (bool, error) {
 	return slices.ContainsFunc(events, isMark), err
 }
 
-// latestCalled is how many of the finished machines each check calls. A Node stays Ready for 50 seconds after its
+// maxMachinesToPing is how many of the finished machines each check calls. A Node stays Ready for 50 seconds after its
 // machine has died, which is time enough to change another machine. Calling all would make large clusters slow.
-const latestCalled = 8
+const maxMachinesToPing = 8
 
-// callLimit is how long one such call may take.
-const callLimit = 20 * time.Second
+// pingTimeout is how long one such call may take.
+const pingTimeout = 20 * time.Second
 
-func (g *Guard) callLatest(ctx context.Context, finished session.Nodes, causes map[*session.Node]error) {
-	latest := finished[max(0, len(finished)-latestCalled):]
+func (g *Guard) pingRecentMachines(ctx context.Context, finished session.Nodes, causes map[*session.Node]error) {
+	latest := finished[max(0, len(finished)-maxMachinesToPing):]
 	failures := make([]error, len(latest))
-	_ = session.AtOnce(func(ctx context.Context, n *session.Node) error { // the errors are in failures
-		ctx, cancel := context.WithTimeout(ctx, g.Stretched(callLimit))
+	_ = session.InParallel(func(ctx context.Context, n *session.Node) error { // the errors are in failures
+		ctx, cancel := context.WithTimeout(ctx, g.ScaleTimeout(pingTimeout))
 		defer cancel()
 		_, failures[slices.Index(latest, n)] = g.Call(ctx, n, 0, "true", nil)
 		return nil
@@ -130,24 +131,24 @@ func (g *Guard) callLatest(ctx context.Context, finished session.Nodes, causes m
 	}
 }
 
-// checkProblems also reads the health report before the first change, so that no machine changes without one.
-func (g *Guard) checkProblems(ctx context.Context, finished session.Nodes, causes map[*session.Node]error) error {
+// checkNewProblems also reads the health report before the first change, so that no machine changes without one.
+func (g *Guard) checkNewProblems(ctx context.Context, finished session.Nodes, causes map[*session.Node]error) error {
 	problems, unknown := g.Problems(ctx)
 	for _, n := range finished {
-		if err := g.gate.At(n).newProblemIn(problems[n.Name]); err != nil {
+		if err := g.gate.At(n).findNewProblem(problems[n.Name]); err != nil {
 			causes[n] = err
 		}
 	}
 	return unknown
 }
 
-// checkDaemons lists the pods of a DaemonSet only if some of them are unavailable. A pod that is missing is no loss,
+// checkDaemonSets lists the pods of a DaemonSet only if some of them are unavailable. A pod that is missing is no loss,
 // because new labels or taints may have removed it.
-func (g *Guard) checkDaemons(ctx context.Context, finished session.Nodes, causes map[*session.Node]error) error {
+func (g *Guard) checkDaemonSets(ctx context.Context, finished session.Nodes, causes map[*session.Node]error) error {
 	if len(finished) == 0 {
 		return nil
 	}
-	sets, err := kubeapi.List[kubeapi.DaemonSet](ctx, g.API, kubeapi.DaemonSets)
+	sets, err := kubeapi.List[kubeapi.DaemonSet](ctx, g.API, kubeapi.DaemonSetsPath)
 	if err != nil {
 		return err
 	}
@@ -161,25 +162,25 @@ func (g *Guard) checkDaemons(ctx context.Context, finished session.Nodes, causes
 		}
 		failing := map[string]bool{}
 		for _, pod := range pods {
-			if pod.Controller().Name == set.Metadata.Name && !pod.Ready() && !pod.Ending() {
+			if pod.Controller().Name == set.Metadata.Name && !pod.Ready() && !pod.IsTerminating() {
 				failing[pod.Spec.NodeName] = true
 			}
 		}
 		for _, n := range finished {
-			if failing[n.Name] && g.gate.At(n).needsDaemon(set) {
-				causes[n] = fmt.Errorf("the pod of the DaemonSet %s is no longer Ready", daemonName(set))
+			if failing[n.Name] && g.gate.At(n).requiresDaemonSet(set) {
+				causes[n] = fmt.Errorf("the pod of the DaemonSet %s is no longer Ready", daemonSetName(set))
 			}
 		}
 	}
 	return nil
 }
 
-// holdMachine names a loss, and makes later runs stop if the run's change may have caused it.
-func (g *Guard) holdMachine(ctx context.Context, lost lostMachine) error {
+// reportDegradedMachine names a loss, and makes later runs stop if the run's change may have caused it.
+func (g *Guard) reportDegradedMachine(ctx context.Context, lost degradedMachine) error {
 	err := lost.cause
 	switch {
-	case errors.Is(err, errVanished):
-		err = errors.Join(fmt.Errorf("%w\n  %s", err, acceptVanished), g.workloads.rememberVanished(ctx, lost.node))
+	case errors.Is(err, errNodeVanished):
+		err = errors.Join(fmt.Errorf("%w\n  %s", err, vanishedNodeAdvice), g.workloads.recordVanishedNode(ctx, lost.node))
 	case slices.Contains(g.changed, lost.node):
 		err = g.gate.At(lost.node).MarkBroken(ctx, err)
 	default:

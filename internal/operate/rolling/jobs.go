@@ -10,23 +10,23 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-type job struct {
+type kubernetesJob struct {
 	Spec struct {
 		BackoffLimit         int
 		BackoffLimitPerIndex *int
-		PodFailurePolicy     struct{ Rules []failureRule }
+		PodFailurePolicy     struct{ Rules []podFailureRule }
 	}
 	Status struct{ Failed int }
 }
 
-type failureRule struct {
+type podFailureRule struct {
 	Action          string
 	OnPodConditions []struct{ Type string }
 }
 
-// survives reports whether the Job is retried after the eviction of some of its pods. An eviction counts as a failure,
+// survivesEvictions reports whether the Job is retried after the eviction of some of its pods. An eviction counts as a failure,
 // unless the Job's policy ignores the condition DisruptionTarget.
-func (j job) survives(evictions int) bool {
+func (j kubernetesJob) survivesEvictions(evictions int) bool {
 	for _, rule := range j.Spec.PodFailurePolicy.Rules {
 		if slices.Contains(rule.OnPodConditions, struct{ Type string }{"DisruptionTarget"}) && rule.Action != "Count" {
 			return rule.Action == "Ignore"
@@ -38,31 +38,31 @@ func (j job) survives(evictions int) bool {
 	return j.Status.Failed+evictions <= j.Spec.BackoffLimit
 }
 
-func isOfJob(p kubeapi.Pod) bool {
-	return p.Controller().Kind == "Job" && p.Controller().APIVersion == "batch/v1" && !p.Ending()
+func isActiveJobPod(p kubeapi.Pod) bool {
+	return p.Controller().Kind == "Job" && p.Controller().APIVersion == "batch/v1" && !p.IsTerminating()
 }
 
-// failingJobs returns the Jobs that fail permanently if these pods are evicted.
-func (d *Drainer) failingJobs(ctx context.Context, pods []kubeapi.Pod) (map[workload]bool, error) {
+// findJobsFailedByEviction returns the Jobs that fail permanently if these pods are evicted.
+func (d *Drainer) findJobsFailedByEviction(ctx context.Context, pods []kubeapi.Pod) (map[workload]bool, error) {
 	evictions := map[workload]int{}
-	for _, pod := range pick.Where(pods, isOfJob) {
+	for _, pod := range pick.Where(pods, isActiveJobPod) {
 		evictions[workloadOf(pod)]++
 	}
 	failing := map[workload]bool{}
 	for w, count := range evictions {
-		var found job
+		var found kubernetesJob
 		err := d.API.Get(ctx, "/apis/batch/v1/namespaces/"+w.Namespace+"/jobs/"+w.Name, &found)
-		if err != nil && !kubeapi.Is(err, http.StatusNotFound) {
+		if err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) {
 			return nil, err
 		}
-		if err == nil && !found.survives(count) {
+		if err == nil && !found.survivesEvictions(count) {
 			failing[w] = true
 		}
 	}
 	return failing, nil
 }
 
-func errUnannouncedJob(w workload) error {
+func unannouncedJobError(w workload) error {
 	return fmt.Errorf("%s would not be retried after an eviction, and the plan does not name it\n"+
 		"  run the same command again, when the Job has finished or to accept its loss", w)
 }

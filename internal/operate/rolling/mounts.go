@@ -10,11 +10,11 @@ import (
 
 // ExpectMounts adds mount points to the baseline. A node is Ready without its data disks, so nothing else notices their loss.
 func (v *NodeUpdate) ExpectMounts(paths ...string) {
-	v.before.Mounts = append(pick.Without(v.before.Mounts, paths), paths...)
+	v.baseline.Mounts = append(pick.Without(v.baseline.Mounts, paths), paths...)
 }
 
-func (v *NodeUpdate) hasItsMounts(ctx context.Context) error {
-	if len(v.before.Mounts) == 0 {
+func (v *NodeUpdate) checkMounts(ctx context.Context) error {
+	if len(v.baseline.Mounts) == 0 {
 		return nil
 	}
 	seen, err := v.Call(ctx, v.node, v.Timeout, "read_mounts", nil)
@@ -22,8 +22,8 @@ func (v *NodeUpdate) hasItsMounts(ctx context.Context) error {
 		return err
 	}
 	missing := strings.Fields(seen["missing-mounts"])
-	if lost := pick.Where(v.before.Mounts, func(path string) bool { return slices.Contains(missing, path) }); len(lost) > 0 {
-		return v.lost("nothing is mounted at " + strings.Join(lost, ", ") + " any more: see docs/disk-replace.md")
+	if lost := pick.Where(v.baseline.Mounts, func(path string) bool { return slices.Contains(missing, path) }); len(lost) > 0 {
+		return v.regressionError("nothing is mounted at " + strings.Join(lost, ", ") + " any more: see docs/disk-replace.md")
 	}
 	return nil
 }

@@ -11,74 +11,74 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// IsCordoned reports whether gen has cordoned a Node. Any other cordon is somebody else's, and stays.
-func IsCordoned(n *session.Node) bool {
-	for _, writer := range n.Object.Metadata.Writers("f:spec", "f:unschedulable") {
-		if writer != kubeapi.Manager { // kubectl uncordon leaves the mark, and somebody may cordon later
+// IsCordonedByGen reports whether gen has cordoned a Node. Any other cordon is somebody else's, and stays.
+func IsCordonedByGen(n *session.Node) bool {
+	for _, writer := range n.Object.Metadata.FieldManagers("f:spec", "f:unschedulable") {
+		if writer != kubeapi.FieldManager { // kubectl uncordon leaves the mark, and somebody may cordon later
 			return false
 		}
 	}
 	return n.Object.Metadata.Annotations[rendezvous.CordonAnnotation] != ""
 }
 
-// TakesPods reports whether a machine is well, and has no cordon that outlasts the run. A run checks and uncordons
+// CanAcceptPods reports whether a machine is well, and has no cordon that outlasts the run. A run checks and uncordons
 // only the machines that it visits, so all others stay as an earlier run has left them.
-func TakesPods(n *session.Node, visited session.Nodes) bool {
-	isUnwell := slices.ContainsFunc(n.Object.Spec.Taints, func(t kubeapi.Taint) bool {
-		return t.IsOfCondition() && t.Key != "node.kubernetes.io/unschedulable"
+func CanAcceptPods(n *session.Node, visited session.Nodes) bool {
+	isUnhealthy := slices.ContainsFunc(n.Object.Spec.Taints, func(t kubeapi.Taint) bool {
+		return t.IsTemporary() && t.Key != "node.kubernetes.io/unschedulable"
 	})
-	if !n.Object.Ready() || isUnwell {
+	if !n.Object.Ready() || isUnhealthy {
 		return false
 	}
 	if n.Object.Spec.Unschedulable {
-		return IsCordoned(n) && visited.Has(n.Name)
+		return IsCordonedByGen(n) && visited.Has(n.Name)
 	}
-	return WhyBroken(n) == "" || visited.Has(n.Name)
+	return BrokenReason(n) == "" || visited.Has(n.Name)
 }
 
 // HasOtherSchedulableNode reports whether a machine that is not drained too has no taint that would keep this one's pods off.
 func HasOtherSchedulableNode(all session.Nodes, n *session.Node, drained ...*session.Node) bool {
 	return slices.ContainsFunc(all, func(other *session.Node) bool {
-		return other != n && TakesPods(other, nil) && hasOnlyTaintsOf(other, n) && !slices.Contains(drained, other)
+		return other != n && CanAcceptPods(other, nil) && hasNoExtraTaints(other, n) && !slices.Contains(drained, other)
 	})
 }
 
-func hasOnlyTaintsOf(other, n *session.Node) bool {
+func hasNoExtraTaints(other, n *session.Node) bool {
 	return !slices.ContainsFunc(other.Object.Spec.Taints, func(t kubeapi.Taint) bool {
 		isSame := func(own kubeapi.Taint) bool { return own.Key == t.Key && own.Value == t.Value }
-		return t.Repels() && !slices.ContainsFunc(n.Object.Spec.Taints, isSame)
+		return t.RepelsPods() && !slices.ContainsFunc(n.Object.Spec.Taints, isSame)
 	})
 }
 
-// Alternatives returns the machines that would take pods of this one if all were healthy and uncordoned. A tainted
+// AlternativeNodes returns the machines that would take pods of this one if all were healthy and uncordoned. A tainted
 // control plane has to suit all of the users' pods, because in each cluster a few pods tolerate it.
-func Alternatives(all session.Nodes, n *session.Node, pods []kubeapi.Pod) session.Nodes {
+func AlternativeNodes(all session.Nodes, n *session.Node, pods []kubeapi.Pod) session.Nodes {
 	pods = pick.Where(pods, func(p kubeapi.Pod) bool { return p.Metadata.Namespace != "kube-system" })
 	return pick.Where(all, func(other *session.Node) bool {
-		fitting := len(pick.Where(pods, func(p kubeapi.Pod) bool { return p.Fits(other.Object) }))
+		fitting := len(pick.Where(pods, func(p kubeapi.Pod) bool { return p.CanRunOn(other.Object) }))
 		suits := fitting > 0 && (!other.IsControlPlane || fitting == len(pods))
-		return other != n && (suits || hasOnlyTaintsOf(other, n))
+		return other != n && (suits || hasNoExtraTaints(other, n))
 	})
 }
 
-// nodesFor returns those of some Nodes that a pod's selectors, tolerations and volumes allow.
-func (d *Drainer) nodesFor(ctx context.Context, pod kubeapi.Pod, nodes session.Nodes) (session.Nodes, error) {
-	nodes = pick.Where(nodes, func(n *session.Node) bool { return pod.Fits(n.Object) })
+// filterNodesForPod returns those of some Nodes that a pod's selectors, tolerations and volumes allow.
+func (d *Drainer) filterNodesForPod(ctx context.Context, pod kubeapi.Pod, nodes session.Nodes) (session.Nodes, error) {
+	nodes = pick.Where(nodes, func(n *session.Node) bool { return pod.CanRunOn(n.Object) })
 	for _, volume := range pod.Spec.Volumes {
 		if volume.PersistentVolumeClaim.ClaimName == "" {
 			continue
 		}
-		place, err := d.placeOf(ctx, pod.Metadata.Namespace, volume.PersistentVolumeClaim.ClaimName)
-		if err != nil && !kubeapi.Is(err, http.StatusNotFound) {
+		affinity, err := d.volumeNodeAffinity(ctx, pod.Metadata.Namespace, volume.PersistentVolumeClaim.ClaimName)
+		if err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) {
 			return nil, err
 		}
-		nodes = pick.Where(nodes, func(n *session.Node) bool { return place.Allows(n.Object) })
+		nodes = pick.Where(nodes, func(n *session.Node) bool { return affinity.Allows(n.Object) })
 	}
 	return nodes, nil
 }
 
-// placeOf returns the Nodes that can mount the volume of a claim.
-func (d *Drainer) placeOf(ctx context.Context, namespace, name string) (kubeapi.NodeSelector, error) {
+// volumeNodeAffinity returns the Nodes that can mount the volume of a claim.
+func (d *Drainer) volumeNodeAffinity(ctx context.Context, namespace, name string) (kubeapi.NodeSelector, error) {
 	var claim struct{ Spec struct{ VolumeName string } }
 	err := d.API.Get(ctx, "/api/v1/namespaces/"+namespace+"/persistentvolumeclaims/"+name, &claim)
 	if err != nil || claim.Spec.VolumeName == "" {

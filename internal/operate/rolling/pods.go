@@ -9,12 +9,12 @@ import (
 	"muster/internal/operate/session"
 )
 
-// SortPods returns the pods of DaemonSets on a machine, and all others. A pod whose DaemonSet was deleted is of the
+// PartitionPods returns the pods of DaemonSets on a machine, and all others. A pod whose DaemonSet was deleted is of the
 // others.
-func SortPods(ctx context.Context, s *session.Session, n *session.Node) (daemons, others []kubeapi.Pod, err error) {
-	pods, sets, err := podsAndDaemonSets(ctx, s, n)
+func PartitionPods(ctx context.Context, s *session.Session, n *session.Node) (daemons, others []kubeapi.Pod, err error) {
+	pods, sets, err := listPodsAndDaemonSets(ctx, s, n)
 	for _, pod := range pods {
-		if isOfDaemonSet(pod, sets) {
+		if isDaemonSetPod(pod, sets) {
 			daemons = append(daemons, pod)
 		} else {
 			others = append(others, pod)
@@ -23,16 +23,16 @@ func SortPods(ctx context.Context, s *session.Session, n *session.Node) (daemons
 	return daemons, others, err
 }
 
-func podsAndDaemonSets(ctx context.Context, s *session.Session, n *session.Node) ([]kubeapi.Pod, []kubeapi.DaemonSet, error) {
-	pods, err := s.PodsOn(ctx, n)
+func listPodsAndDaemonSets(ctx context.Context, s *session.Session, n *session.Node) ([]kubeapi.Pod, []kubeapi.DaemonSet, error) {
+	pods, err := s.ListPodsOnNode(ctx, n)
 	if err != nil {
 		return nil, nil, err
 	}
-	sets, err := kubeapi.List[kubeapi.DaemonSet](ctx, s.API, kubeapi.DaemonSets)
+	sets, err := kubeapi.List[kubeapi.DaemonSet](ctx, s.API, kubeapi.DaemonSetsPath)
 	return pods, sets, err
 }
 
-func isOfDaemonSet(pod kubeapi.Pod, sets []kubeapi.DaemonSet) bool {
+func isDaemonSetPod(pod kubeapi.Pod, sets []kubeapi.DaemonSet) bool {
 	owner := pod.Controller()
 	exists := slices.ContainsFunc(sets, func(d kubeapi.DaemonSet) bool {
 		return d.Metadata.Namespace == pod.Metadata.Namespace && d.Metadata.Name == owner.Name
@@ -40,25 +40,25 @@ func isOfDaemonSet(pod kubeapi.Pod, sets []kubeapi.DaemonSet) bool {
 	return owner.Kind == "DaemonSet" && (exists || owner.APIVersion != "apps/v1")
 }
 
-func daemonName(set kubeapi.DaemonSet) string {
+func daemonSetName(set kubeapi.DaemonSet) string {
 	return set.Metadata.Namespace + "/" + set.Metadata.Name
 }
 
-// daemonsOn returns the names of the DaemonSets that have a Ready pod on a machine, and all DaemonSets of the cluster.
-func daemonsOn(ctx context.Context, s *session.Session, n *session.Node) (ready []string, sets []kubeapi.DaemonSet, err error) {
-	pods, sets, err := podsAndDaemonSets(ctx, s, n)
+// listReadyDaemonSets returns the names of the DaemonSets that have a Ready pod on a machine, and all DaemonSets of the cluster.
+func listReadyDaemonSets(ctx context.Context, s *session.Session, n *session.Node) (ready []string, sets []kubeapi.DaemonSet, err error) {
+	pods, sets, err := listPodsAndDaemonSets(ctx, s, n)
 	for _, pod := range pods {
-		if isOfDaemonSet(pod, sets) && pod.Ready() {
+		if isDaemonSetPod(pod, sets) && pod.Ready() {
 			ready = append(ready, pod.Metadata.Namespace+"/"+pod.Controller().Name)
 		}
 	}
 	return ready, sets, err
 }
 
-// Evictable returns the pods that a drain has to move.
-func Evictable(ctx context.Context, s *session.Session, n *session.Node) ([]kubeapi.Pod, error) {
-	_, others, err := SortPods(ctx, s, n)
+// ListPodsToEvict returns the pods that a drain has to move.
+func ListPodsToEvict(ctx context.Context, s *session.Session, n *session.Node) ([]kubeapi.Pod, error) {
+	_, others, err := PartitionPods(ctx, s, n)
 	return pick.Where(others, func(p kubeapi.Pod) bool {
-		return p.Controller().Kind != "Node" && !p.Ended() && !session.IsOfARun(p)
+		return p.Controller().Kind != "Node" && !p.IsFinished() && !session.IsGenPod(p)
 	}), err
 }

@@ -10,23 +10,23 @@ import (
 )
 
 // Reboot ends the boot with an ID, and returns what the machine says when it is back.
-func (v *NodeUpdate) Reboot(ctx context.Context, boot string) (session.Answers, error) {
+func (v *NodeUpdate) Reboot(ctx context.Context, boot string) (session.CallResults, error) {
 	if v.node.IsControlPlane { // the drain may have taken minutes
-		if err := v.plane.AwaitHealth(ctx); err != nil {
+		if err := v.controlPlane.AwaitHealth(ctx); err != nil {
 			return nil, err
 		}
 	}
 	if err := v.CheckLease(ctx); err != nil {
 		return nil, err
 	}
-	v.SayStep(v.node, "reboot")
+	v.PrintStep(v.node, "reboot")
 	v.rebooted = true
 	if _, err := v.Call(ctx, v.node, v.UnreachableTimeout(), "restart_machine "+shell.Quote(boot), nil); err != nil {
 		return nil, err
 	}
 	restarts := fmt.Errorf("%s has not reported to the API since its reboot", v.node.Name)
 	err := v.Await(ctx, v.UnreachableTimeout(), func() error {
-		if err := v.Refresh(ctx, v.node); err != nil || v.node.Object.Status.NodeInfo.BootID != boot {
+		if err := v.RefreshNode(ctx, v.node); err != nil || v.node.Object.Status.NodeInfo.BootID != boot {
 			return err
 		}
 		return restarts

@@ -19,26 +19,26 @@ const reconnectSeconds = 60
 // AwaitReconnects comes before anything that ends pods. It asks the control planes, because an earlier run or a renewal
 // of certificates may have restarted them.
 func (c *ControlPlane) AwaitReconnects(ctx context.Context) error {
-	c.asking.Lock()
-	defer c.asking.Unlock()
-	for _, n := range c.Nodes().Planes() {
-		if n.KubeletIsSilent() {
+	c.callMutex.Lock()
+	defer c.callMutex.Unlock()
+	for _, n := range c.Nodes().ControlPlanes() {
+		if n.IsKubeletUnreachable() {
 			continue
 		}
 		cause := "the control plane on " + n.Name + " has just started"
-		age, err := c.planeAge(ctx, n)
+		age, err := c.secondsSinceLastStart(ctx, n)
 		if err != nil {
 			cause = fmt.Sprintf("%s may have restarted (%s)", n.Name, session.WithoutAdvice(err))
 		}
-		if err := c.WaitOutReconnects(ctx, age, cause); err != nil {
+		if err := c.SleepForReconnects(ctx, age, cause); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// planeAge returns the seconds since the last start of a control plane's program, and reconnectSeconds at most.
-func (c *ControlPlane) planeAge(ctx context.Context, n *session.Node) (int, error) {
+// secondsSinceLastStart returns the seconds since the last start of a control plane's program, and reconnectSeconds at most.
+func (c *ControlPlane) secondsSinceLastStart(ctx context.Context, n *session.Node) (int, error) {
 	seen, err := c.Call(ctx, n, 10*c.Pause, "plane_ages", nil)
 	if err != nil {
 		return 0, err
@@ -54,8 +54,8 @@ func (c *ControlPlane) planeAge(ctx context.Context, n *session.Node) (int, erro
 	return youngest, nil
 }
 
-// WaitOutReconnects waits for what is left of that time after a change of the control plane.
-func (c *ControlPlane) WaitOutReconnects(ctx context.Context, secondsAgo int, cause string) error {
+// SleepForReconnects waits for what is left of that time after a change of the control plane.
+func (c *ControlPlane) SleepForReconnects(ctx context.Context, secondsAgo int, cause string) error {
 	left := reconnectSeconds - secondsAgo
 	if left <= 0 || ctx.Err() != nil {
 		return context.Cause(ctx)

@@ -30,8 +30,8 @@ func isLongRunning(p kubeapi.Pod) bool {
 	return kind != "" && kind != "Job" && cmp.Or(p.Spec.RestartPolicy, "Always") == "Always"
 }
 
-// tally is the state of a workload at one time.
-type tally struct {
+// podCounts is the state of a workload at one time.
+type podCounts struct {
 	Ready int `json:"ready"`
 	// Unready counts the other pods that have a node, and Unplaced those for which the scheduler has found none.
 	Unready  int `json:"unready,omitempty"`
@@ -42,14 +42,14 @@ type tally struct {
 	Revision string `json:"revision,omitempty"`
 }
 
-// shortfall compares a workload with its state before the run stopped its pods.
-type shortfall struct {
+// replicaComparison compares a workload with its state before the run stopped its pods.
+type replicaComparison struct {
 	workload    workload
-	before, now tally
+	before, now podCounts
 }
 
-// expected returns how many pods have to be Ready. These are all explanations for a lower number than before.
-func (s shortfall) expected() int {
+// expectedReady returns how many pods have to be Ready. These are all explanations for a lower number than before.
+func (s replicaComparison) expectedReady() int {
 	isEdited := s.before.Revision != s.now.Revision
 	switch s.workload.Kind {
 	case "ReplicaSet": // it deletes its unready pods first. A rollout lowers spec.replicas too
@@ -67,39 +67,39 @@ func (s shortfall) expected() int {
 	return s.before.Ready
 }
 
-func (s shortfall) missing() int { return max(0, s.expected()-s.now.Ready) }
+func (s replicaComparison) missingReady() int { return max(0, s.expectedReady()-s.now.Ready) }
 
-// waitsForNode reports whether the missing pods exist, and only lack a node. Other controllers than ReplicaSets may
+// isWaitingForNode reports whether the missing pods exist, and only lack a node. Other controllers than ReplicaSets may
 // create their next pod only after the previous one is Ready.
-func (s shortfall) waitsForNode() bool {
+func (s replicaComparison) isWaitingForNode() bool {
 	waiting := s.now.Unplaced - s.before.Unplaced
 	if s.workload.Kind == "ReplicaSet" {
-		return waiting >= s.missing()
+		return waiting >= s.missingReady()
 	}
 	return waiting > 0 && s.now.Unready <= s.before.Unready
 }
 
-func (s shortfall) Error() string {
-	return fmt.Sprintf("%s has %d of %d pods Ready", s.workload, s.now.Ready, s.expected())
+func (s replicaComparison) Error() string {
+	return fmt.Sprintf("%s has %d of %d pods Ready", s.workload, s.now.Ready, s.expectedReady())
 }
 
-type replicas map[workload]tally
+type workloadCounts map[workload]podCounts
 
-// workloadsOf counts the long-running pods of each controller.
-func workloadsOf(pods []kubeapi.Pod) replicas {
-	all := replicas{}
+// countPodsByWorkload counts the long-running pods of each controller.
+func countPodsByWorkload(pods []kubeapi.Pod) workloadCounts {
+	all := workloadCounts{}
 	for _, pod := range pods {
 		if !isLongRunning(pod) {
 			continue
 		}
 		count := all[workloadOf(pod)]
-		if !pod.Ending() && !pod.Ended() {
+		if !pod.IsTerminating() && !pod.IsFinished() {
 			count.Wanted++
 		}
 		switch {
 		case isServing(pod):
 			count.Ready++
-		case isUnready(pod) && pod.Unschedulable():
+		case isUnready(pod) && pod.IsUnschedulable():
 			count.Unplaced++
 		case isUnready(pod) && pod.Spec.NodeName != "":
 			count.Unready++
@@ -109,26 +109,26 @@ func workloadsOf(pods []kubeapi.Pod) replicas {
 	return all
 }
 
-func (r replicas) sorted() []workload {
+func (r workloadCounts) sortedWorkloads() []workload {
 	return slices.SortedFunc(maps.Keys(r), func(a, b workload) int { return cmp.Compare(a.String(), b.String()) })
 }
 
-func (r replicas) subtractReady(w workload) {
+func (r workloadCounts) decrementReady(w workload) {
 	count := r[w]
 	count.Ready--
 	r[w] = count
 }
 
 func isServing(p kubeapi.Pod) bool {
-	return p.Ready() && !slices.ContainsFunc(p.Status.ContainerStatuses, isBetweenCrashes)
+	return p.Ready() && !slices.ContainsFunc(p.Status.ContainerStatuses, mayBeCrashLooping)
 }
 
 // isUnready reports whether a pod should serve, and does not.
-func isUnready(p kubeapi.Pod) bool { return !isServing(p) && !p.Ending() && !p.Ended() }
+func isUnready(p kubeapi.Pod) bool { return !isServing(p) && !p.IsTerminating() && !p.IsFinished() }
 
-// isBetweenCrashes reports whether a container has not yet outlived its last short run. Without a readiness probe, a
+// mayBeCrashLooping reports whether a container has not yet outlived its last short run. Without a readiness probe, a
 // container in a crash loop is Ready whenever it runs.
-func isBetweenCrashes(c kubeapi.ContainerStatus) bool {
+func mayBeCrashLooping(c kubeapi.ContainerStatus) bool {
 	last := c.LastState.Terminated
 	lasted := last.FinishedAt.Sub(last.StartedAt)
 	return last.ExitCode != 0 && lasted < time.Minute && time.Since(c.State.Running.StartedAt) < lasted+5*time.Second

@@ -10,37 +10,37 @@ import (
 	"muster/templates"
 )
 
-// packedScripts has the results of packedScript, and compressors has writers of gzip, which take a MiB each.
+// packedScriptCache has the results of packApplyScript, and compressors has writers of gzip, which take a MiB each.
 var (
-	packedScripts sync.Map
-	compressors   = sync.Pool{New: func() any {
+	packedScriptCache sync.Map
+	gzipWriterPool    = sync.Pool{New: func() any {
 		compressor, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed) // the level is valid
 		return compressor
 	}}
 )
 
-// packedScript returns the beginning of each job's archive, which is most of it. gzip reads the parts as one stream.
-func packedScript(manager string) ([]byte, error) {
-	if packed, known := packedScripts.Load(manager); known {
+// packApplyScript returns the beginning of each job's archive, which is most of it. gzip reads the parts as one stream.
+func packApplyScript(manager string) ([]byte, error) {
+	if packed, known := packedScriptCache.Load(manager); known {
 		return packed.([]byte), nil
 	}
 	script, err := templates.ApplyScript(manager)
 	if err != nil {
 		return nil, err
 	}
-	packed, err := pack(map[string][]byte{"apply.sh": script}, (*tar.Writer).Flush)
+	packed, err := packTarGzipPart(map[string][]byte{"apply.sh": script}, (*tar.Writer).Flush)
 	if err != nil {
 		return nil, err
 	}
-	packedScripts.Store(manager, packed)
+	packedScriptCache.Store(manager, packed)
 	return packed, nil
 }
 
-// pack returns a part of a tar.gz. end is Close for the last part, and Flush for another.
-func pack(files map[string][]byte, end func(*tar.Writer) error) ([]byte, error) {
+// packTarGzipPart returns a part of a tar.gz. end is Close for the last part, and Flush for another.
+func packTarGzipPart(files map[string][]byte, end func(*tar.Writer) error) ([]byte, error) {
 	var packed bytes.Buffer
-	compressor := compressors.Get().(*gzip.Writer)
-	defer compressors.Put(compressor)
+	compressor := gzipWriterPool.Get().(*gzip.Writer)
+	defer gzipWriterPool.Put(compressor)
 	compressor.Reset(&packed)
 	writer := tar.NewWriter(compressor)
 	for name, contents := range files {

@@ -19,14 +19,14 @@ import (
 	"muster/templates"
 )
 
-// Answers are those of a call, by their names.
-type Answers map[string]string
+// CallResults are those of a call, by their names.
+type CallResults map[string]string
 
-// Word returns an answer of one line.
-func (a Answers) Word(name string) string { return strings.TrimSpace(a[name]) }
+// Trimmed returns an answer of one line.
+func (a CallResults) Trimmed(name string) string { return strings.TrimSpace(a[name]) }
 
-// Assignments returns variables as arrays of bash.
-func Assignments(variables map[string][]string) (text string) {
+// FormatBashArrays returns variables as arrays of bash.
+func FormatBashArrays(variables map[string][]string) (text string) {
 	for _, name := range slices.Sorted(maps.Keys(variables)) {
 		var words []string
 		for _, item := range variables[name] {
@@ -37,26 +37,26 @@ func Assignments(variables map[string][]string) (text string) {
 	return text
 }
 
-var applyCalls = sync.OnceValue(templates.ApplyCalls)
+var applyCallsScript = sync.OnceValue(templates.ApplyCalls)
 
 // Exec runs a line with the functions of templates.ApplyCalls as root on a pod's machine, once.
 // It stays in the pod's network, which is the machine's unless the pod was made to try the pod network. A deadline of
 // ctx takes the place of the usual one.
-func (s *Session) Exec(ctx context.Context, pod, line string, input []byte) (Answers, error) {
+func (s *Session) Exec(ctx context.Context, pod, line string, input []byte) (CallResults, error) {
 	deadline, has := ctx.Deadline()
 	if !has {
-		deadline = time.Now().Add(s.Stretched(90*time.Second) + time.Duration(len(input)/20_000)*time.Second)
+		deadline = time.Now().Add(s.ScaleTimeout(90*time.Second) + time.Duration(len(input)/20_000)*time.Second)
 	}
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	script := fmt.Appendf(nil, "{\n%s%s\necho ' end'\n}", applyCalls(), line) // bash runs no part of a block that was cut
+	script := fmt.Appendf(nil, "{\n%s%s\necho ' end'\n}", applyCallsScript(), line) // bash runs no part of a block that was cut
 	command := []string{"/usr/bin/nsenter", "-t", "1", "-m", "-u", "-i", "-p", "--",
 		"/bin/bash", "-c", fmt.Sprintf(`eval "$(/usr/bin/head -c %d)"`, len(script))}
 	output, err := s.API.Exec(ctx, pod, command, append(script, input...))
 	if err != nil {
 		return nil, err
 	}
-	answers := Answers{}
+	answers := CallResults{}
 	for line := range strings.Lines(string(output)) {
 		encoded, name, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		if text, err := base64.StdEncoding.DecodeString(encoded); err == nil { // other lines are stray output, and no answers
@@ -70,41 +70,41 @@ func (s *Session) Exec(ctx context.Context, pod, line string, input []byte) (Ans
 }
 
 // Call repeats Exec while the machine is out of reach, and makes its pod when it has none.
-func (s *Session) Call(ctx context.Context, n *Node, limit time.Duration, line string, input []byte) (answers Answers, err error) {
+func (s *Session) Call(ctx context.Context, n *Node, limit time.Duration, line string, input []byte) (answers CallResults, err error) {
 	failures := 0
 	err = s.Await(ctx, limit, func() (err error) {
 		if n.pod == "" {
-			if err := s.Refresh(ctx, n); err != nil {
+			if err := s.RefreshNode(ctx, n); err != nil {
 				return err
 			}
 			if n.pod, err = s.StartPod(ctx, n, false); err != nil {
 				return err
 			}
-			n.entered = true
+			n.hadPod = true
 		}
 		if answers, err = s.Exec(ctx, n.pod, line, input); err == nil {
 			return nil
 		}
-		if errors.Is(err, kubeapi.ErrExit) { // so does a command that a restart has killed
+		if errors.Is(err, kubeapi.ErrCommandFailed) { // so does a command that a restart has killed
 			failures++
 		}
 		if failures == 3 {
 			return Permanent(err)
 		}
 		var pod kubeapi.Pod
-		if kubeapi.Is(s.API.Get(ctx, n.pod, &pod), http.StatusNotFound) || pod.Ended() {
+		if kubeapi.HasStatusCode(s.API.Get(ctx, n.pod, &pod), http.StatusNotFound) || pod.IsFinished() {
 			n.pod = ""
 		}
-		if kubeapi.Is(err, http.StatusNotFound) {
+		if kubeapi.HasStatusCode(err, http.StatusNotFound) {
 			err = errors.New("gen's pod does not run there, as while the runtime or the machine restarts")
 		}
-		return cmp.Or(s.Refresh(ctx, n), fmt.Errorf("%s does not answer: %w%s", n.Name, err, adviceFor(err)))
+		return cmp.Or(s.RefreshNode(ctx, n), fmt.Errorf("%s does not answer: %w%s", n.Name, err, adviceForCallError(err)))
 	})
 	return answers, err
 }
 
-// adviceFor returns what to do about a call that has failed, or "".
-func adviceFor(err error) string {
+// adviceForCallError returns what to do about a call that has failed, or "".
+func adviceForCallError(err error) string {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return "; a longer -timeout gives a slow machine more time"
 	}

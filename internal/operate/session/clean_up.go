@@ -17,12 +17,12 @@ import (
 )
 
 const (
-	bindings   = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings"
-	userPrefix = "gen-apply-"
+	clusterRoleBindingsPath = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings"
+	runUserPrefix           = "gen-apply-"
 )
 
-// NewUser returns a name for one run.
-func NewUser() string { return userPrefix + randomName() }
+// NewUserName returns a name for one run.
+func NewUserName() string { return runUserPrefix + randomName() }
 
 func randomName() string { return strings.ToLower(rand.Text()[:8]) }
 
@@ -34,44 +34,44 @@ func (s *Session) cleanUp(ctx context.Context) error {
 	sweeps := s.CheckLease(ctx) == nil && s.verified
 	selector := runLabel + "%3D" + s.user
 	var failures []error
-	busy := slices.ContainsFunc(s.Nodes().Planes(), func(n *Node) bool { return n.works })
+	busy := slices.ContainsFunc(s.Nodes().ControlPlanes(), func(n *Node) bool { return n.mayRunJob })
 	if sweeps {
-		busy = s.sweepMachines(ctx)
-		selector = nameLabel + "%3D" + PodName
-		failures = append(failures, s.sweepRights(ctx))
+		busy = s.cleanUpMachines(ctx)
+		selector = nameLabel + "%3D" + PodNamePrefix
+		failures = append(failures, s.deleteOtherRunsBindings(ctx))
 	}
-	failures = append(failures, s.API.Delete(ctx, kubeapi.System+"/pods?gracePeriodSeconds=0&labelSelector="+selector))
-	failures = append(failures, s.lock.unlock(ctx, busy))
-	failures = append(failures, s.API.Delete(ctx, bindings+"/"+rendezvous.UserNamePrefix+s.user))
+	failures = append(failures, s.API.Delete(ctx, kubeapi.KubeSystemPath+"/pods?gracePeriodSeconds=0&labelSelector="+selector))
+	failures = append(failures, s.lock.release(ctx, busy))
+	failures = append(failures, s.API.Delete(ctx, clusterRoleBindingsPath+"/"+rendezvous.UserNamePrefix+s.user))
 	if err := cmp.Or(failures...); err != nil {
 		return fmt.Errorf("pods or rights of this run may be left, which the next gen apply removes: %w", err)
 	}
 	return nil
 }
 
-// sweepMachines removes downloads, and reports whether a job may still run on a control plane. One that does not
+// cleanUpMachines removes downloads, and reports whether a job may still run on a control plane. One that does not
 // answer may be restarting its kubelet or etcd.
-func (s *Session) sweepMachines(ctx context.Context) bool {
+func (s *Session) cleanUpMachines(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 	var busy atomic.Bool
-	_ = AtOnce(func(ctx context.Context, n *Node) error { // only root can read what stays, and the next run tries again
+	_ = InParallel(func(ctx context.Context, n *Node) error { // only root can read what stays, and the next run tries again
 		seen, err := s.Exec(ctx, n.pod, "clean_up", nil)
 		if n.IsControlPlane && (err != nil || strings.HasPrefix(seen["state"], "running")) {
 			busy.Store(true)
 		}
 		return err
-	})(ctx, pick.Where(s.Nodes(), func(n *Node) bool { return n.entered }))
+	})(ctx, pick.Where(s.Nodes(), func(n *Node) bool { return n.hadPod }))
 	return busy.Load()
 }
 
-// sweepRights removes the rights of other runs. One that lives logs in again.
-func (s *Session) sweepRights(ctx context.Context) error {
-	others, err := kubeapi.List[struct{ Metadata kubeapi.Metadata }](ctx, s.API, bindings)
+// deleteOtherRunsBindings removes the rights of other runs. One that lives logs in again.
+func (s *Session) deleteOtherRunsBindings(ctx context.Context) error {
+	others, err := kubeapi.List[struct{ Metadata kubeapi.Metadata }](ctx, s.API, clusterRoleBindingsPath)
 	for _, b := range others {
-		id, ours := strings.CutPrefix(b.Metadata.Name, rendezvous.UserNamePrefix+userPrefix)
-		if ours && len(id) == len(randomName()) && userPrefix+id != s.user {
-			err = errors.Join(err, s.API.Delete(ctx, bindings+"/"+b.Metadata.Name))
+		id, ours := strings.CutPrefix(b.Metadata.Name, rendezvous.UserNamePrefix+runUserPrefix)
+		if ours && len(id) == len(randomName()) && runUserPrefix+id != s.user {
+			err = errors.Join(err, s.API.Delete(ctx, clusterRoleBindingsPath+"/"+b.Metadata.Name))
 		}
 	}
 	return err

@@ -20,8 +20,8 @@ type JobFailure struct {
 	Objection error
 }
 
-// Verdict says what has become of the machine.
-func (f *JobFailure) Verdict() string {
+// Summary says what has become of the machine.
+func (f *JobFailure) Summary() string {
 	text := "the step " + f.Step + " failed"
 	switch {
 	case f.Outcome == "failed":
@@ -35,7 +35,7 @@ func (f *JobFailure) Verdict() string {
 }
 
 func (f *JobFailure) Error() string {
-	text := f.Verdict()
+	text := f.Summary()
 	if f.Objection != nil {
 		return text + ": " + WithoutAdvice(f.Objection)
 	}
@@ -46,13 +46,13 @@ func (f *JobFailure) Error() string {
 	return text
 }
 
-// IsUndone reports whether a failure has left the machine healthy and as it was.
-func IsUndone(err error) bool {
+// IsRolledBack reports whether a failure has left the machine healthy and as it was.
+func IsRolledBack(err error) bool {
 	var failure *JobFailure
 	return errors.As(err, &failure) && failure.Outcome == "undone" && !failure.Lasts
 }
 
-func hasLastingStep(names []string) bool {
+func hasIrreversibleStep(names []string) bool {
 	return slices.ContainsFunc(templates.ApplySteps, func(s templates.JobStep) bool {
 		return s.Impact == templates.ImpactIrreversible && slices.Contains(names, s.Name)
 	})

@@ -14,8 +14,8 @@ import (
 	"muster/templates"
 )
 
-// JobFolder is where a machine has its job.
-const JobFolder = "/var/lib/muster/apply/job"
+// JobDir is where a machine has its job.
+const JobDir = "/var/lib/muster/apply/job"
 
 // jobUnit is enabled only while a job is unfinished. Its start counts as done after mend, so a job can restart the units
 // that it comes before. job_state may start it just after the job has ended, and without the condition it would then
@@ -25,12 +25,12 @@ const jobUnit = `[Unit]
 Description=Muster: a job of gen apply
 Before=muster-modules.service %s kubelet.service
 RequiresMountsFor=/var/lib/muster /var/lib/kubelet
-ConditionPathExists=` + JobFolder + `/apply.sh
+ConditionPathExists=` + JobDir + `/apply.sh
 RefuseManualStop=yes
 
 [Service]
-ExecStartPre=-/bin/bash ` + JobFolder + `/apply.sh mend
-ExecStart=/bin/bash ` + JobFolder + `/apply.sh run
+ExecStartPre=-/bin/bash ` + JobDir + `/apply.sh mend
+ExecStart=/bin/bash ` + JobDir + `/apply.sh run
 Restart=on-failure
 RestartSec=10
 LimitCORE=0
@@ -45,7 +45,7 @@ type Job struct {
 	Steps []templates.JobStep
 	// Variables are the arrays of job.conf. Bash reads an array of one item like a string.
 	Variables map[string][]string
-	// Contents are further files in JobFolder.
+	// Contents are further files in JobDir.
 	Contents map[string][]byte
 	// Check says whether the machine may keep its change. A job with templates.StepConfirm needs it.
 	Check func(context.Context) error
@@ -54,33 +54,33 @@ type Job struct {
 	node  *Node
 }
 
-// Setup is what a job has to know of its machine.
-type Setup struct {
+// MachineSetup is what a job has to know of its machine.
+type MachineSetup struct {
 	// Manager is the package manager, and Runtime the service of the container runtime.
 	Manager, Runtime string
 	// Conf is the node.conf for the steps.
 	Conf []byte
 }
 
-// JobMaker has what all jobs of a run share.
-type JobMaker struct {
-	version        kube.Version
-	rendezvousPort int
-	timeout, pause time.Duration
+// JobFactory has what all jobs of a run share.
+type JobFactory struct {
+	version               kube.Version
+	rendezvousPort        int
+	timeout, pollInterval time.Duration
 }
 
-// NewJobMaker needs no session, so that a plan can look at jobs.
-func NewJobMaker(config Config, cluster *spec.Cluster, version kube.Version) JobMaker {
-	return JobMaker{version, cluster.Spec.Rendezvous.Port.V, config.Timeout, config.Pause}
+// NewJobFactory needs no session, so that a plan can look at jobs.
+func NewJobFactory(config Config, cluster *spec.Cluster, version kube.Version) JobFactory {
+	return JobFactory{version, cluster.Spec.Rendezvous.Port.V, config.Timeout, config.Pause}
 }
 
 // New returns a job that has only what each job has.
-func (k JobMaker) New(n *Node, steps ...templates.JobStep) *Job {
+func (k JobFactory) New(n *Node, steps ...templates.JobStep) *Job {
 	j := &Job{node: n, ID: randomName(), Steps: steps, Contents: map[string][]byte{}}
 	j.Variables = map[string][]string{
 		"id": {j.ID}, "node": {n.Name}, "version": {k.version.String()},
 		"rendezvous_port": {fmt.Sprint(k.rendezvousPort)},
-		"WAIT":            {fmt.Sprint(int(k.timeout.Seconds()))}, "POLL": {fmt.Sprint(k.pause.Seconds())},
+		"WAIT":            {fmt.Sprint(int(k.timeout.Seconds()))}, "POLL": {fmt.Sprint(k.pollInterval.Seconds())},
 		// The first boot's steps install only what a job names.
 		"PACKAGES_BASE": nil, "PACKAGES_RUNTIME": nil, "PACKAGES_KUBERNETES": nil, "PACKAGES_EXTRA": nil,
 		"BINARY_PATHS": nil, "BINARY_EXTRACT": nil, "BINARY_URLS": nil, "BINARY_DIGESTS": nil,
@@ -94,8 +94,8 @@ func (j *Job) Add(variable string, items ...string) {
 }
 
 // Pack returns the job's folder as a tar.gz.
-func (j *Job) Pack(on Setup) ([]byte, error) {
-	script, err := packedScript(on.Manager)
+func (j *Job) Pack(on MachineSetup) ([]byte, error) {
+	script, err := packApplyScript(on.Manager)
 	if err != nil {
 		return nil, err
 	}
@@ -116,13 +116,13 @@ func (j *Job) Pack(on Setup) ([]byte, error) {
 	}
 	files := map[string][]byte{"node.conf": on.Conf, "muster-apply.service": fmt.Appendf(nil, jobUnit, on.Runtime)}
 	maps.Copy(files, j.Contents)
-	files["job.conf"] = []byte(Assignments(j.Variables))
-	rest, err := pack(files, (*tar.Writer).Close)
+	files["job.conf"] = []byte(FormatBashArrays(j.Variables))
+	rest, err := packTarGzipPart(files, (*tar.Writer).Close)
 	return slices.Concat(script, rest), err
 }
 
 // Send starts a job, and follows it.
-func (s *Session) Send(ctx context.Context, j *Job, on Setup) error {
+func (s *Session) Send(ctx context.Context, j *Job, on MachineSetup) error {
 	if j.Check == nil && slices.Contains(j.Steps, templates.StepConfirm) {
 		return errors.New("a bug in gen: the job waits for a confirmation, and has no check")
 	}
@@ -136,5 +136,5 @@ func (s *Session) Send(ctx context.Context, j *Job, on Setup) error {
 	if _, err := s.Call(ctx, j.node, s.Timeout, fmt.Sprint("start_job ", j.ID, " ", len(archive)), archive); err != nil {
 		return err
 	}
-	return s.follow(ctx, j.node, j)
+	return s.followJob(ctx, j.node, j)
 }

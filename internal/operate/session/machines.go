@@ -27,13 +27,13 @@ func NodesOf[M Machine](machines []M) (nodes Nodes) {
 	return nodes
 }
 
-// Present leaves out the machines that have left the cluster during the run.
-func Present[M Machine](machines []M) []M {
+// StillInCluster leaves out the machines that have left the cluster during the run.
+func StillInCluster[M Machine](machines []M) []M {
 	return pick.Where(machines, func(n M) bool { return !n.AsNode().gone.Load() })
 }
 
-// NamesOf lists machines in a message.
-func NamesOf[M Machine](machines []M) string {
+// JoinNames lists machines in a message.
+func JoinNames[M Machine](machines []M) string {
 	var names []string
 	for _, n := range machines {
 		names = append(names, n.AsNode().Name)
@@ -41,11 +41,11 @@ func NamesOf[M Machine](machines []M) string {
 	return problem.Names(names)
 }
 
-// InTurn goes from one machine to the next, and stops at the first failure.
-func InTurn[M Machine](do func(context.Context, M) error) func(context.Context, []M) error {
+// Sequentially goes from one machine to the next, and stops at the first failure.
+func Sequentially[M Machine](do func(context.Context, M) error) func(context.Context, []M) error {
 	return func(ctx context.Context, machines []M) error {
 		for _, n := range machines {
-			if err := do(ctx, n); err != nil && !errors.Is(err, ErrGone) {
+			if err := do(ctx, n); err != nil && !errors.Is(err, ErrNodeGone) {
 				return fmt.Errorf("%s: %w", n.AsNode().Name, err)
 			}
 		}
@@ -53,17 +53,17 @@ func InTurn[M Machine](do func(context.Context, M) error) func(context.Context, 
 	}
 }
 
-// AtOnce works on some machines at a time, and returns all failures.
-func AtOnce[M Machine](do func(context.Context, M) error) func(context.Context, []M) error {
-	return upTo(16, do)
+// InParallel works on some machines at a time, and returns all failures.
+func InParallel[M Machine](do func(context.Context, M) error) func(context.Context, []M) error {
+	return inParallelUpTo(16, do)
 }
 
-// Together works on all machines of a batch at a time.
-func Together[M Machine](do func(context.Context, M) error) func(context.Context, []M) error {
-	return upTo(math.MaxInt32, do)
+// InParallelUnlimited works on all machines of a batch at a time.
+func InParallelUnlimited[M Machine](do func(context.Context, M) error) func(context.Context, []M) error {
+	return inParallelUpTo(math.MaxInt32, do)
 }
 
-func upTo[M Machine](limit int, do func(context.Context, M) error) func(context.Context, []M) error {
+func inParallelUpTo[M Machine](limit int, do func(context.Context, M) error) func(context.Context, []M) error {
 	return func(ctx context.Context, machines []M) error {
 		failures := make([]error, len(machines))
 		var group errgroup.Group
@@ -71,7 +71,7 @@ func upTo[M Machine](limit int, do func(context.Context, M) error) func(context.
 		for i := range machines {
 			group.Go(func() error {
 				defer panics.Catch()
-				failures[i] = InTurn(do)(ctx, machines[i:i+1])
+				failures[i] = Sequentially(do)(ctx, machines[i:i+1])
 				return nil
 			})
 		}

@@ -23,23 +23,23 @@ type Node struct {
 	// Kubelet is the version that it has to run: at first the one that it has.
 	Kubelet        kube.Version
 	IsControlPlane bool
-	// inSpec is false for a machine that may leave during the run, as that of a pool.
-	inSpec bool
+	// isInSpec is false for a machine that may leave during the run, as that of a pool.
+	isInSpec bool
 	// pod is the path of its pod in the API, or empty.
 	pod string
-	// entered is true once it has had a pod of this run, so that it may have a job.
-	entered bool
-	// works is true while the run follows a job on it, and stays so if the run does not see its end.
-	works bool
-	// hushed is true while its steps are not shown.
-	hushed bool
-	gone   atomic.Bool
+	// hadPod is true once it has had a pod of this run, so that it may have a job.
+	hadPod bool
+	// mayRunJob is true while the run follows a job on it, and stays so if the run does not see its end.
+	mayRunJob bool
+	// stepsHidden is true while its steps are not shown.
+	stepsHidden bool
+	gone        atomic.Bool
 }
 
 // NewNode returns the machine of an object.
 func NewNode(found kubeapi.Node) *Node {
 	_, labelled := found.Metadata.Labels[kubeapi.ControlPlaneLabel]
-	return &Node{Name: found.Metadata.Name, Object: found, Kubelet: VersionIn(found.Status.NodeInfo.KubeletVersion),
+	return &Node{Name: found.Metadata.Name, Object: found, Kubelet: ExtractVersion(found.Status.NodeInfo.KubeletVersion),
 		IsControlPlane: labelled}
 }
 
@@ -49,8 +49,8 @@ func (n *Node) Path() string { return "/api/v1/nodes/" + n.Name }
 // PodsPath returns the place of its pods.
 func (n *Node) PodsPath() string { return "/api/v1/pods?fieldSelector=spec.nodeName%3D" + n.Name }
 
-// KubeletIsSilent reports whether Kubernetes no longer hears from the machine.
-func (n *Node) KubeletIsSilent() bool {
+// IsKubeletUnreachable reports whether Kubernetes no longer hears from the machine.
+func (n *Node) IsKubeletUnreachable() bool {
 	return !n.Object.Ready() && !slices.Contains(n.Object.Status.Conditions, struct{ Type, Status string }{"Ready", "False"})
 }
 
@@ -59,7 +59,7 @@ func (n *Node) PoolLabel() string { return n.Object.Metadata.Labels[rendezvous.P
 
 // Capacity returns how much it has of a resource.
 func (n *Node) Capacity(resource string) float64 {
-	return kubeapi.Amount(n.Object.Status.Capacity[resource], 0)
+	return kubeapi.ParseQuantity(n.Object.Status.Capacity[resource], 0)
 }
 
 // Addresses returns those of its Node.
@@ -70,17 +70,17 @@ func (n *Node) Addresses() (all []string) {
 	return all
 }
 
-// InSpec is false for a machine that may leave during the run, such as that of a pool.
-func (n *Node) InSpec() bool { return n.inSpec }
+// IsInSpec is false for a machine that may leave during the run, such as that of a pool.
+func (n *Node) IsInSpec() bool { return n.isInSpec }
 
-// Forget is for a machine that has left the cluster.
-func (n *Node) Forget() { n.gone.Store(true) }
+// MarkGone is for a machine that has left the cluster.
+func (n *Node) MarkGone() { n.gone.Store(true) }
 
 // Nodes have the control planes first.
 type Nodes []*Node
 
-// Planes returns the control planes.
-func (all Nodes) Planes() Nodes {
+// ControlPlanes returns the control planes.
+func (all Nodes) ControlPlanes() Nodes {
 	return pick.Where(all, func(n *Node) bool { return n.IsControlPlane })
 }
 
@@ -90,74 +90,74 @@ func (all Nodes) Has(name string) bool {
 }
 
 // Nodes returns those that the run has found, and that have not left since.
-func (s *Session) Nodes() Nodes { return Present(s.nodes) }
+func (s *Session) Nodes() Nodes { return StillInCluster(s.nodes) }
 
 func readNodes(ctx context.Context, api *kubeapi.Client, cluster *spec.Cluster) (Nodes, error) {
 	objects, err := kubeapi.List[kubeapi.Node](ctx, api, "/api/v1/nodes")
 	if err != nil {
 		return nil, err
 	}
-	isPlane := map[string]bool{}
+	isControlPlane := map[string]bool{}
 	for _, n := range cluster.Spec.Nodes.Items {
-		isPlane[n.Name.V] = false
+		isControlPlane[n.Name.V] = false
 	}
 	for _, n := range cluster.ControlPlanes() {
-		isPlane[n.Name.V] = true
+		isControlPlane[n.Name.V] = true
 	}
-	var planes, workers Nodes
+	var controlPlanes, workers Nodes
 	for _, found := range objects {
 		n := NewNode(found)
-		_, n.inSpec = isPlane[n.Name]
-		n.IsControlPlane = n.IsControlPlane || isPlane[n.Name]
+		_, n.isInSpec = isControlPlane[n.Name]
+		n.IsControlPlane = n.IsControlPlane || isControlPlane[n.Name]
 		if n.IsControlPlane {
-			planes = append(planes, n)
+			controlPlanes = append(controlPlanes, n)
 		} else {
 			workers = append(workers, n)
 		}
 	}
-	if !slices.ContainsFunc(planes, func(n *Node) bool { return isPlane[n.Name] }) {
+	if !slices.ContainsFunc(controlPlanes, func(n *Node) bool { return isControlPlane[n.Name] }) {
 		return nil, errors.New("this is another cluster: it has none of the spec's control planes")
 	}
-	return append(planes, workers...), nil
+	return append(controlPlanes, workers...), nil
 }
 
-// ErrGone says that a machine of a pool has left the cluster, which is no failure.
-var ErrGone = Permanent(errors.New("its Node is gone"))
+// ErrNodeGone says that a machine of a pool has left the cluster, which is no failure.
+var ErrNodeGone = Permanent(errors.New("its Node is gone"))
 
-// Refresh reads the machine's Node again.
-func (s *Session) Refresh(ctx context.Context, n *Node) error {
+// RefreshNode reads the machine's Node again.
+func (s *Session) RefreshNode(ctx context.Context, n *Node) error {
 	var node kubeapi.Node
 	err := s.API.Get(ctx, n.Path(), &node)
-	if err != nil && !kubeapi.Is(err, http.StatusNotFound) {
+	if err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) {
 		return err
 	}
-	return s.Update(n, node)
+	return s.UpdateNode(n, node)
 }
 
-// Update is Refresh with a Node that the caller has read. The Node is empty if the cluster has none with that name.
-func (s *Session) Update(n *Node, node kubeapi.Node) error {
+// UpdateNode is Refresh with a Node that the caller has read. The Node is empty if the cluster has none with that name.
+func (s *Session) UpdateNode(n *Node, node kubeapi.Node) error {
 	if node.Metadata.UID == n.Object.Metadata.UID {
 		n.Object = node
-		if n.inSpec || node.Ready() || !node.IsScaledIn() {
+		if n.isInSpec || node.Ready() || !node.IsMarkedForScaleIn() {
 			return nil
 		}
 	}
-	if n.inSpec {
+	if n.isInSpec {
 		return Permanent(errors.New("its Node was deleted during the run"))
 	}
 	if !n.gone.Swap(true) {
 		s.Progressf("  %s: has left the cluster", n.Name)
 	}
-	return ErrGone
+	return ErrNodeGone
 }
 
-// PodsOn returns all pods of a machine.
-func (s *Session) PodsOn(ctx context.Context, n *Node) ([]kubeapi.Pod, error) {
+// ListPodsOnNode returns all pods of a machine.
+func (s *Session) ListPodsOnNode(ctx context.Context, n *Node) ([]kubeapi.Pod, error) {
 	return kubeapi.List[kubeapi.Pod](ctx, s.API, n.PodsPath())
 }
 
-// VersionIn reads the version at the end of an image's name or of a program's answer. It is zero if there is none.
-func VersionIn(text string) kube.Version {
+// ExtractVersion reads the version at the end of an image's name or of a program's answer. It is zero if there is none.
+func ExtractVersion(text string) kube.Version {
 	text, _, _ = strings.Cut(strings.TrimSpace(text), "@")
 	text, _, _ = strings.Cut(text[strings.LastIndexAny(text, ": ")+1:], "+")
 	version, _ := kube.Parse(text)

@@ -16,9 +16,9 @@ import (
 // Plan is what a run would do, and what it would not.
 type Plan struct {
 	Cluster string `json:"cluster"`
-	// Runs is the version of the oldest API server, and Wants that of the spec.
-	Runs  string `json:"runs"`
-	Wants string `json:"wants"`
+	// ClusterVersion is the version of the oldest API server, and Wants that of the spec.
+	ClusterVersion string `json:"runs"`
+	SpecVersion    string `json:"wants"`
 	// InSync is true if there is nothing but warnings.
 	InSync     bool    `json:"agrees"`
 	Changes    Changes `json:"changes"`
@@ -33,7 +33,8 @@ type Plan struct {
 
 // NewPlan returns an empty plan, whose JSON has lists.
 func NewPlan(cluster string, wants kube.Version) *Plan {
-	return &Plan{Cluster: cluster, Wants: wants.String(), Changes: Changes{}, NotApplied: Lines{}, Refusals: Lines{}, Warnings: Lines{}}
+	return &Plan{Cluster: cluster, SpecVersion: wants.String(), Changes: Changes{}, NotApplied: Lines{}, Refusals: Lines{},
+		Warnings: Lines{}}
 }
 
 // Line is about one machine, or without one about the cluster.
@@ -86,26 +87,26 @@ func (l Lines) AsError() error {
 	if len(l) == 0 {
 		return nil
 	}
-	return errors.New(strings.Join(strings.Fields(strings.ReplaceAll(strings.TrimSpace(l.text("")), "\n", ";")), " "))
+	return errors.New(strings.Join(strings.Fields(strings.ReplaceAll(strings.TrimSpace(l.format("")), "\n", ";")), " "))
 }
 
-// mostListed is the number of machines up to which a line names all. The JSON always does.
-const mostListed = 20
+// maxListedMachines is the number of machines up to which a line names all. The JSON always does.
+const maxListedMachines = 20
 
-// text has one line for all machines with the same text.
-func (l Lines) text(prefix string) string {
+// format has one line for all machines with the same text.
+func (l Lines) format(prefix string) string {
 	var order []string
 	machines := map[string][]string{}
 	for i, line := range l {
 		if machines[line.Text] == nil {
-			order = slices.Insert(order, placeIn(order, line.Machine, l[i+1:]), line.Text)
+			order = slices.Insert(order, insertionIndex(order, line.Machine, l[i+1:]), line.Text)
 		}
 		machines[line.Text] = append(machines[line.Text], cmp.Or(line.Machine, "cluster"))
 	}
 	var b strings.Builder
 	for _, text := range order {
 		who := strings.Join(machines[text], ", ")
-		if len(machines[text]) > mostListed {
+		if len(machines[text]) > maxListedMachines {
 			who = problem.Names(machines[text])
 		}
 		for line := range strings.SplitSeq(prefix+text, "\n") {
@@ -116,8 +117,8 @@ func (l Lines) text(prefix string) string {
 	return b.String()
 }
 
-// placeIn returns where a machine's text belongs among those of the others: before what the machine does later.
-func placeIn(order []string, machine string, later Lines) int {
+// insertionIndex returns where a machine's text belongs among those of the others: before what the machine does later.
+func insertionIndex(order []string, machine string, later Lines) int {
 	for _, line := range later {
 		if line.Machine != machine {
 			break
@@ -130,8 +131,8 @@ func placeIn(order []string, machine string, later Lines) int {
 }
 
 func (p *Plan) String() string {
-	text := fmt.Sprintf("%s runs %s; the spec says %s\n", p.Cluster, p.Runs, p.Wants) + Lines(p.Changes).text("") +
-		p.Assumptions.text("assumes: ") + p.Warnings.text("warning: ") + p.Leftovers() + p.Refusals.text("refused: ")
+	text := fmt.Sprintf("%s runs %s; the spec says %s\n", p.Cluster, p.ClusterVersion, p.SpecVersion) + Lines(p.Changes).format("") +
+		p.Assumptions.format("assumes: ") + p.Warnings.format("warning: ") + p.FormatNotApplied() + p.Refusals.format("refused: ")
 	switch {
 	case len(p.Changes)+len(p.Refusals) > 0:
 	case len(p.NotApplied) > 0:
@@ -142,5 +143,5 @@ func (p *Plan) String() string {
 	return text
 }
 
-// Leftovers returns the lines of what is not applied.
-func (p *Plan) Leftovers() string { return p.NotApplied.text("not applied: ") }
+// FormatNotApplied returns the lines of what is not applied.
+func (p *Plan) FormatNotApplied() string { return p.NotApplied.format("not applied: ") }

@@ -14,51 +14,51 @@ import (
 )
 
 const (
-	// PodName begins the names of a run's pods.
-	PodName   = "muster-apply"
-	nameLabel = "app.kubernetes.io/name"
-	runLabel  = "app.kubernetes.io/instance"
+	// PodNamePrefix begins the names of a run's pods.
+	PodNamePrefix = "muster-apply"
+	nameLabel     = "app.kubernetes.io/name"
+	runLabel      = "app.kubernetes.io/instance"
 )
 
-// IsOfARun reports whether this run or another one has made a pod.
-func IsOfARun(pod kubeapi.Pod) bool { return pod.Metadata.Labels[nameLabel] == PodName }
+// IsGenPod reports whether this run or another one has made a pod.
+func IsGenPod(pod kubeapi.Pod) bool { return pod.Metadata.Labels[nameLabel] == PodNamePrefix }
 
-// ErrFull says that there is no room for a pod that tries the pod network. No other pod is evicted for it.
-var ErrFull = Permanent(errors.New("the node has maxPods pods"))
+// ErrNodeFull says that there is no room for a pod that tries the pod network. No other pod is evicted for it.
+var ErrNodeFull = Permanent(errors.New("the node has maxPods pods"))
 
 // ErrPodDoesNotStart says that a node has accepted a pod, and does not run it.
-var ErrPodDoesNotStart = errors.New("the pod " + PodName + " does not start")
+var ErrPodDoesNotStart = errors.New("the pod " + PodNamePrefix + " does not start")
 
 // ErrPodRefused says that the API has not created a pod, which is not its node's fault.
-var ErrPodRefused = errors.New("the cluster refuses the privileged pod " + PodName + " in kube-system")
+var ErrPodRefused = errors.New("the cluster refuses the privileged pod " + PodNamePrefix + " in kube-system")
 
 // pauseImage returns one that the machine has, so that the pod starts while a registry refuses its old password.
 func (s *Session) pauseImage(n *Node) string {
 	repository := cmp.Or(s.Kubeadm.Text("imageRepository"), n.Kubelet.DefaultImageRepository())
-	usual, other := n.Kubelet.PauseImage(repository), ""
+	defaultImage, other := n.Kubelet.PauseImage(repository), ""
 	for _, image := range n.Object.Status.Images {
 		for _, name := range image.Names {
-			if name == usual {
-				return usual
+			if name == defaultImage {
+				return defaultImage
 			}
 			if strings.HasPrefix(name, repository+"/pause:") { // anybody who runs pods can bring another registry's
 				other = name
 			}
 		}
 	}
-	return cmp.Or(other, usual)
+	return cmp.Or(other, defaultImage)
 }
 
-// podFor has the machine's own programs, so that it needs no image with a shell.
-func (s *Session) podFor(n *Node, name string, podNetwork, critical bool) object {
-	folders := []string{"/usr", "/lib", "/lib64"}
+// buildPodManifest has the machine's own programs, so that it needs no image with a shell.
+func (s *Session) buildPodManifest(n *Node, name string, podNetwork, critical bool) object {
+	dirs := []string{"/usr", "/lib", "/lib64"}
 	if n.Object.Status.NodeInfo.Architecture != "amd64" {
-		folders[2] = "/usr/lib64" // the runtime makes a folder that is missing, and packages expect /lib64 to be a link
+		dirs[2] = "/usr/lib64" // the runtime makes a folder that is missing, and packages expect /lib64 to be a link
 	}
 	var volumes, mounts []object
-	for _, folder := range folders {
-		base := folder[strings.LastIndex(folder, "/")+1:]
-		volumes = append(volumes, object{"name": base, "hostPath": object{"path": folder}})
+	for _, dir := range dirs {
+		base := dir[strings.LastIndex(dir, "/")+1:]
+		volumes = append(volumes, object{"name": base, "hostPath": object{"path": dir}})
 		mounts = append(mounts, object{"name": base, "mountPath": "/" + base, "readOnly": true})
 	}
 	spec := object{
@@ -76,48 +76,49 @@ func (s *Session) podFor(n *Node, name string, podNetwork, critical bool) object
 
 // PodLabels are those of this run's pods in the pod network, or in their machines' networks.
 func (s *Session) PodLabels(podNetwork bool) kubeapi.Object {
-	labels := object{nameLabel: PodName, runLabel: s.user}
+	labels := object{nameLabel: PodNamePrefix, runLabel: s.user}
 	if podNetwork {
 		labels["app.kubernetes.io/component"] = "network-test"
 	}
 	return labels
 }
 
-// isCritical says whether the pod has to start on any node. On a full one the kubelet ends another pod for it, so a dry
+// needsCriticalPriority says whether the pod has to start on any node. On a full one the kubelet ends another pod for it, so a dry
 // run asks for that only on a node that has room, and that would turn other pods away.
-func (s *Session) isCritical(ctx context.Context, n *Node) bool {
-	if !s.DryRun || len(n.pressures()) == 0 {
+func (s *Session) needsCriticalPriority(ctx context.Context, n *Node) bool {
+	if !s.DryRun || len(n.pressureConditions()) == 0 {
 		return !s.DryRun
 	}
-	pods, err := s.PodsOn(ctx, n)
-	running := pick.Where(pods, func(p kubeapi.Pod) bool { return !p.Ended() })
+	pods, err := s.ListPodsOnNode(ctx, n)
+	running := pick.Where(pods, func(p kubeapi.Pod) bool { return !p.IsFinished() })
 	return err == nil && float64(len(running)) < n.Capacity("pods")
 }
 
-func (n *Node) pressures() []string {
-	return pick.Where([]string{"DiskPressure", "MemoryPressure", "PIDPressure"}, n.Object.Status.Conditions.Has)
+func (n *Node) pressureConditions() []string {
+	return pick.Where([]string{"DiskPressure", "MemoryPressure", "PIDPressure"}, n.Object.Status.Conditions.IsTrue)
 }
 
 // StartPod returns the path of a new pod on the machine when it runs.
 func (s *Session) StartPod(ctx context.Context, n *Node, podNetwork bool) (string, error) {
-	name := PodName + "-" + randomName()
-	path := kubeapi.System + "/pods/" + name
-	critical := !podNetwork && s.isCritical(ctx, n)
-	err := s.API.Do(ctx, http.MethodPost, kubeapi.System+"/pods", s.podFor(n, name, podNetwork, critical), nil)
-	if kubeapi.Is(err, http.StatusForbidden) || kubeapi.Is(err, http.StatusUnprocessableEntity) || kubeapi.Is(err, http.StatusBadRequest) {
-		err = fmt.Errorf("%w; if that is a policy, exempt the pods with the label %s=%s in kube-system", err, nameLabel, PodName)
+	name := PodNamePrefix + "-" + randomName()
+	path := kubeapi.KubeSystemPath + "/pods/" + name
+	critical := !podNetwork && s.needsCriticalPriority(ctx, n)
+	err := s.API.Do(ctx, http.MethodPost, kubeapi.KubeSystemPath+"/pods", s.buildPodManifest(n, name, podNetwork, critical), nil)
+	if kubeapi.HasStatusCode(err, http.StatusForbidden) || kubeapi.HasStatusCode(err, http.StatusUnprocessableEntity) ||
+		kubeapi.HasStatusCode(err, http.StatusBadRequest) {
+		err = fmt.Errorf("%w; if that is a policy, exempt the pods with the label %s=%s in kube-system", err, nameLabel, PodNamePrefix)
 	}
-	if err != nil && !kubeapi.Is(err, http.StatusConflict) {
+	if err != nil && !kubeapi.HasStatusCode(err, http.StatusConflict) {
 		// Without the pod's random name, the message is the same for all nodes.
-		return "", Permanent(fmt.Errorf("%w: %s", ErrPodRefused, strings.ReplaceAll(err.Error(), name, PodName)))
+		return "", Permanent(fmt.Errorf("%w: %s", ErrPodRefused, strings.ReplaceAll(err.Error(), name, PodNamePrefix)))
 	}
-	err = s.Await(ctx, min(s.Stretched(60*s.Pause), s.Timeout), func() error {
+	err = s.Await(ctx, min(s.ScaleTimeout(60*s.Pause), s.Timeout), func() error {
 		var pod kubeapi.Pod
 		if err := s.API.Get(ctx, path, &pod); err != nil || pod.Status.Phase == "Running" {
 			return err
 		}
 		if podNetwork && pod.Status.Reason == "OutOfpods" {
-			return ErrFull
+			return ErrNodeFull
 		}
 		why := cmp.Or(pod.Status.Message, pod.Status.Phase)
 		for _, c := range pod.Status.ContainerStatuses {
@@ -125,29 +126,29 @@ func (s *Session) StartPod(ctx context.Context, n *Node, podNetwork bool) (strin
 		}
 		why = cmp.Or(s.API.LastWarning(ctx, "kube-system", name), why) // the status may only say ContainerCreating
 		err := fmt.Errorf("%w on %s: %s", ErrPodDoesNotStart, n.Name, why)
-		if podNetwork && pod.Ended() { // the kubelet has turned it away
+		if podNetwork && pod.IsFinished() { // the kubelet has turned it away
 			return Permanent(err)
 		}
 		return err
 	})
 	if err != nil {
-		return "", errors.Join(err, s.DropPod(ctx, path))
+		return "", errors.Join(err, s.DeletePod(ctx, path))
 	}
 	return path, nil
 }
 
-// DropPod deletes a pod of StartPod at once.
-func (s *Session) DropPod(ctx context.Context, path string) error {
+// DeletePod deletes a pod of StartPod at once.
+func (s *Session) DeletePod(ctx context.Context, path string) error {
 	return s.API.Delete(ctx, path+"?gracePeriodSeconds=0")
 }
 
-// Resolves reports whether a pod of StartPod finds a name in the cluster's DNS. The machine's resolver runs inside the
+// CanResolve reports whether a pod of StartPod finds a name in the cluster's DNS. The machine's resolver runs inside the
 // pod, so that it has the pod's resolv.conf.
-func (s *Session) Resolves(ctx context.Context, pod, name string) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.Stretched(90*time.Second))
+func (s *Session) CanResolve(ctx context.Context, pod, name string) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.ScaleTimeout(90*time.Second))
 	defer cancel()
 	_, err := s.API.Exec(ctx, pod, []string{"/usr/bin/timeout", "15", "/usr/bin/getent", "ahostsv4", name}, nil)
-	if errors.Is(err, kubeapi.ErrExit) {
+	if errors.Is(err, kubeapi.ErrCommandFailed) {
 		return false, nil
 	}
 	return err == nil, err

@@ -13,11 +13,11 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// mostShown is the number of machines up to which each one's steps are shown while they work together.
-const mostShown = 8
+// maxMachinesWithSteps is the number of machines up to which each one's steps are shown while they work together.
+const maxMachinesWithSteps = 8
 
 // Progressf writes a line of progress.
-func (p *Pacer) Progressf(format string, args ...any) {
+func (p *Poller) Progressf(format string, args ...any) {
 	p.printing.Lock()
 	defer p.printing.Unlock()
 	lines := strings.Split(fmt.Sprintf(format, args...), "\n")
@@ -33,32 +33,32 @@ func WithoutAdvice(err error) string {
 	return cause
 }
 
-// SayStep says what a machine does, unless it is one of many.
-func (p *Pacer) SayStep(n *Node, format string, args ...any) {
-	if !n.hushed {
+// PrintStep says what a machine does, unless it is one of many.
+func (p *Poller) PrintStep(n *Node, format string, args ...any) {
+	if !n.stepsHidden {
 		p.Progressf("  %s: %s", n.Name, fmt.Sprintf(format, args...))
 	}
 }
 
-// hush hides the steps of machines until end is called.
-func hush(machines []*Node) (end func()) {
-	set := func(hushed bool) {
+// hideSteps hides the steps of machines until end is called.
+func hideSteps(machines []*Node) (end func()) {
+	set := func(hidden bool) {
 		for _, n := range machines {
-			n.hushed = hushed
+			n.stepsHidden = hidden
 		}
 	}
 	set(true)
 	return func() { set(false) }
 }
 
-// Summarize shows many machines as a whole, and not their steps, until end is called.
-func (p *Pacer) Summarize(ctx context.Context, nodes []*Node) (end func()) {
-	if len(nodes) <= mostShown {
+// SummarizeProgress shows many machines as a whole, and not their steps, until end is called.
+func (p *Poller) SummarizeProgress(ctx context.Context, nodes []*Node) (end func()) {
+	if len(nodes) <= maxMachinesWithSteps {
 		return func() {}
 	}
-	p.Progressf("  %s", NamesOf(nodes))
-	show, begin := hush(nodes), time.Now()
-	stop := Every(ctx, 30*p.Pause, func() {
+	p.Progressf("  %s", JoinNames(nodes))
+	show, begin := hideSteps(nodes), time.Now()
+	stop := RunPeriodically(ctx, 30*p.Pause, func() {
 		p.Progressf("  still at these %d machines (%.0f s)", len(nodes), time.Since(begin).Seconds())
 	})
 	return func() {
@@ -67,13 +67,13 @@ func (p *Pacer) Summarize(ctx context.Context, nodes []*Node) (end func()) {
 	}
 }
 
-// Every calls a function regularly until stop is called.
-func Every(ctx context.Context, pause time.Duration, call func()) (stop func()) {
+// RunPeriodically calls a function regularly until stop is called.
+func RunPeriodically(ctx context.Context, interval time.Duration, call func()) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var caller sync.WaitGroup
 	caller.Go(func() {
 		defer panics.Catch()
-		for kubeapi.Sleep(ctx, pause) == nil {
+		for kubeapi.Sleep(ctx, interval) == nil {
 			call()
 		}
 	})
@@ -83,28 +83,28 @@ func Every(ctx context.Context, pause time.Duration, call func()) (stop func()) 
 	}
 }
 
-// Counted is AtOnce for work that may take long. Of many machines it shows only how many are done.
-func Counted[M Machine](p *Pacer, do func(context.Context, M) error) func(context.Context, []M) error {
+// InParallelWithProgress is InParallel for work that may take long. Of many machines it shows only how many are done.
+func InParallelWithProgress[M Machine](p *Poller, do func(context.Context, M) error) func(context.Context, []M) error {
 	return func(ctx context.Context, machines []M) error {
-		if len(machines) <= mostShown {
-			return AtOnce(do)(ctx, machines)
+		if len(machines) <= maxMachinesWithSteps {
+			return InParallel(do)(ctx, machines)
 		}
-		defer hush(NodesOf(machines))()
+		defer hideSteps(NodesOf(machines))()
 		var done atomic.Int64
 		begin := time.Now()
-		defer Every(ctx, 15*p.Pause, func() {
+		defer RunPeriodically(ctx, 15*p.Pause, func() {
 			now := int(done.Load())
-			p.Progressf("  %d of %d machines%s", now, len(machines), TimeLeft(begin, now, len(machines)))
+			p.Progressf("  %d of %d machines%s", now, len(machines), FormatTimeLeft(begin, now, len(machines)))
 		})()
-		return AtOnce(func(ctx context.Context, n M) error {
+		return InParallel(func(ctx context.Context, n M) error {
 			defer done.Add(1)
 			return do(ctx, n)
 		})(ctx, machines)
 	}
 }
 
-// TimeLeft supposes that the parts that are left take as long as those that are done.
-func TimeLeft(begin time.Time, done, all int) string {
+// FormatTimeLeft supposes that the parts that are left take as long as those that are done.
+func FormatTimeLeft(begin time.Time, done, all int) string {
 	if done == 0 {
 		return ""
 	}

@@ -20,16 +20,16 @@ import (
 
 // Config is what all operations are told.
 type Config struct {
-	// User is the run's name in the cluster, from NewUser. Login gives it its rights.
+	// User is the run's name in the cluster, from NewUserName. Login gives it its rights.
 	User  string
-	Login func(context.Context) (kubeapi.Access, error)
+	Login func(context.Context) (kubeapi.ClientConfig, error)
 	// Findings says what does not work in the cluster. With an error, it returns the findings that it could read. It is
 	// nil for a run that changes nothing.
 	Findings func(context.Context) ([]health.Finding, error)
 	// Overview makes the checks of a large cluster cheaper. It may be nil, or return nil.
 	Overview func(context.Context) *health.Overview
 	// AcceptUnknown lists the checks without whose result the run may continue.
-	AcceptUnknown []Check
+	AcceptUnknown []CheckName
 	// DryRun takes no Lease, and ends with the plan.
 	DryRun bool
 	// Timeout is how long a machine may be unhealthy, and how long a drain may be blocked.
@@ -45,14 +45,14 @@ type Config struct {
 	Progress io.Writer
 }
 
-// UsualTimeout is the default of Config.Timeout.
-const UsualTimeout = 5 * time.Minute
+// DefaultTimeout is the default of Config.Timeout.
+const DefaultTimeout = 5 * time.Minute
 
-// ErrRefused says that the plan has refusals.
-var ErrRefused = errors.New("nothing was changed, because the plan has refused changes")
+// ErrPlanRefused says that the plan has refusals.
+var ErrPlanRefused = errors.New("nothing was changed, because the plan has refused changes")
 
-// ErrNoAPI says that the run has got its rights, but cannot reach the API to use them or to give them back.
-var ErrNoAPI = errors.New("allow this computer to reach the API port, or pass another address with -server HOST:PORT")
+// ErrAPIUnreachable says that the run has got its rights, but cannot reach the API to use them or to give them back.
+var ErrAPIUnreachable = errors.New("allow this computer to reach the API port, or pass another address with -server HOST:PORT")
 
 type object = kubeapi.Object
 
@@ -82,18 +82,18 @@ func NewPhase(title string, needed bool, do func(context.Context) error) Phase {
 
 // Session is one run's way into the cluster and its machines.
 type Session struct {
-	*Pacer
+	*Poller
 	API    *kubeapi.Client
 	DryRun bool
 	// Kubeadm is the ClusterConfiguration as the run has found it.
 	Kubeadm  decode.Free
 	user     string
-	lock     *lock
+	lock     *leaseLock
 	nodes    Nodes
-	health   healthReports
+	health   healthTracker
 	overview func(context.Context) *health.Overview
 	// acceptUnknown is that of Config, and warnedUnknown has the checks about which Unknown has warned.
-	acceptUnknown []Check
+	acceptUnknown []CheckName
 	warnedUnknown sync.Map
 	// verified is false while this may be another cluster, in which the run cleans up only what it has made itself.
 	verified bool
@@ -110,7 +110,7 @@ func Run(ctx context.Context, config Config, cluster *spec.Cluster, operation Op
 	defer abort(nil)
 	defer func() { err = errors.Join(err, s.cleanUp(ctx)) }()
 	var work Work
-	lock := func(ctx context.Context) error { return s.lock.take(ctx, abort) }
+	lock := func(ctx context.Context) error { return s.lock.acquire(ctx, abort) }
 	look := func(ctx context.Context) (err error) {
 		if err := s.readCluster(ctx, cluster); err != nil {
 			return err
@@ -118,13 +118,13 @@ func Run(ctx context.Context, config Config, cluster *spec.Cluster, operation Op
 		work, err = operation(ctx, s)
 		return err
 	}
-	if err := s.through(ctx, []Phase{{"lock", !s.DryRun, lock}, {"look", true, look}}); err != nil {
+	if err := s.runPhases(ctx, []Phase{{"lock", !s.DryRun, lock}, {"look", true, look}}); err != nil {
 		return nil, err
 	}
 	s.warnOfProblems(ctx, work.Plan)
 	config.Show(work.Plan)
 	if len(work.Plan.Refusals) > 0 {
-		return work.Plan, ErrRefused
+		return work.Plan, ErrPlanRefused
 	}
 	if s.DryRun || len(work.Plan.Changes) == 0 {
 		return work.Plan, nil
@@ -132,7 +132,7 @@ func Run(ctx context.Context, config Config, cluster *spec.Cluster, operation Op
 	if err := config.Confirm(ctx); err != nil {
 		return work.Plan, err
 	}
-	return work.Plan, s.carryOut(ctx, work)
+	return work.Plan, s.executeWork(ctx, work)
 }
 
 func connect(ctx context.Context, config Config) (*Session, error) {
@@ -140,30 +140,31 @@ func connect(ctx context.Context, config Config) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := api.Get(ctx, kubeapi.System, nil); err != nil {
-		if errors.As(err, new(*kubeapi.Status)) || errors.As(err, new(*tls.CertificateVerificationError)) {
+	if err := api.Get(ctx, kubeapi.KubeSystemPath, nil); err != nil {
+		if errors.As(err, new(*kubeapi.StatusError)) || errors.As(err, new(*tls.CertificateVerificationError)) {
 			return nil, fmt.Errorf("%w: the credential has expired, lacks rights, or is for another cluster", err)
 		}
-		return nil, fmt.Errorf("%w: %w", err, ErrNoAPI)
+		return nil, fmt.Errorf("%w: %w", err, ErrAPIUnreachable)
 	}
-	pacer := &Pacer{Timeout: config.Timeout, Pause: config.Pause, Hints: config.Hints, progress: config.Progress}
-	api.Patience = pacer.UnreachableTimeout()
-	return &Session{Pacer: pacer, API: api, DryRun: config.DryRun, user: config.User, health: healthReports{find: config.Findings},
-		overview: config.Overview, acceptUnknown: config.AcceptUnknown, lock: &lock{Pacer: pacer, api: api, user: config.User}}, nil
+	poller := &Poller{Timeout: config.Timeout, Pause: config.Pause, Hints: config.Hints, progress: config.Progress}
+	api.Patience = poller.UnreachableTimeout()
+	return &Session{Poller: poller, API: api, DryRun: config.DryRun, user: config.User,
+		health:   healthTracker{readFindings: config.Findings},
+		overview: config.Overview, acceptUnknown: config.AcceptUnknown, lock: &leaseLock{Poller: poller, api: api, user: config.User}}, nil
 }
 
 func (s *Session) readCluster(ctx context.Context, cluster *spec.Cluster) (err error) {
 	if s.nodes, err = readNodes(ctx, s.API, cluster); err != nil {
 		return err
 	}
-	s.Kubeadm.V, _, err = s.API.ReadConfiguration(ctx, "kubeadm-config", "ClusterConfiguration", "ClusterConfiguration")
+	s.Kubeadm.V, _, err = s.API.ReadComponentConfig(ctx, "kubeadm-config", "ClusterConfiguration", "ClusterConfiguration")
 	s.verified = err == nil
 	return err
 }
 
-// Verify is for an operation whose login does not prove that this is the spec's cluster. If its check fails, the
+// VerifyCluster is for an operation whose login does not prove that this is the spec's cluster. If its check fails, the
 // cleanup leaves machines and other runs alone.
-func (s *Session) Verify(check func() error) error {
+func (s *Session) VerifyCluster(check func() error) error {
 	err := check()
 	s.verified = err == nil
 	return err
@@ -171,13 +172,13 @@ func (s *Session) Verify(check func() error) error {
 
 // CheckLease comes before a step that no two runs may take.
 func (s *Session) CheckLease(ctx context.Context) error {
-	_, err := s.lock.holds(ctx)
+	_, err := s.lock.readHeldLease(ctx)
 	return err
 }
 
-const howToResume = "A job that has started finishes or rolls back automatically. To resume, run the same command again"
+const resumeAdvice = "A job that has started finishes or rolls back automatically. To resume, run the same command again"
 
-func (s *Session) through(ctx context.Context, phases []Phase) error {
+func (s *Session) runPhases(ctx context.Context, phases []Phase) error {
 	for _, p := range phases {
 		if !p.needed {
 			continue
@@ -185,7 +186,7 @@ func (s *Session) through(ctx context.Context, phases []Phase) error {
 		s.Progressf("==> %s", p.title)
 		err := p.do(ctx)
 		if ctx.Err() != nil {
-			return fmt.Errorf("%w\n%s", context.Cause(ctx), howToResume)
+			return fmt.Errorf("%w\n%s", context.Cause(ctx), resumeAdvice)
 		}
 		if err != nil {
 			return err

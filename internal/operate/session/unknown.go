@@ -6,43 +6,43 @@ import (
 	"slices"
 )
 
-// Check names a check that can be impossible to make. Such a check returns nil if it has passed, an UnknownError if its
+// CheckName names a check that can be impossible to make. Such a check returns nil if it has passed, an InconclusiveError if its
 // result is unknown, and any other error if it has failed. The values are those of the flag -accept-unknown.
-type Check string
+type CheckName string
 
 const (
-	CheckHealth     Check = "health"
-	CheckPodNetwork Check = "pod-network"
-	CheckBootSpace  Check = "boot-space"
-	CheckEndpoint   Check = "endpoint"
+	CheckHealth     CheckName = "health"
+	CheckPodNetwork CheckName = "pod-network"
+	CheckBootSpace  CheckName = "boot-space"
+	CheckEndpoint   CheckName = "endpoint"
 )
 
-// Checks lists all values of Check.
-var Checks = []Check{CheckHealth, CheckPodNetwork, CheckBootSpace, CheckEndpoint}
+// AllChecks lists all values of Check.
+var AllChecks = []CheckName{CheckHealth, CheckPodNetwork, CheckBootSpace, CheckEndpoint}
 
-// UnknownError says that a check could not be made.
-type UnknownError struct {
-	Check Check
+// InconclusiveError says that a check could not be made.
+type InconclusiveError struct {
+	Check CheckName
 	Cause error
 }
 
-func (e *UnknownError) Error() string {
+func (e *InconclusiveError) Error() string {
 	return fmt.Sprintf("the %s check has no result: %v\n  to continue without this check, add -accept-unknown %[1]s", e.Check, e.Cause)
 }
 
-func (e *UnknownError) Unwrap() error { return e.Cause }
+func (e *InconclusiveError) Unwrap() error { return e.Cause }
 
-// IsUnknown reports whether an error is that of a check that could not be made.
-func IsUnknown(err error) bool { return errors.As(err, new(*UnknownError)) }
+// IsInconclusive reports whether an error is that of a check that could not be made.
+func IsInconclusive(err error) bool { return errors.As(err, new(*InconclusiveError)) }
 
-// Accepts reports whether the user lets the run continue if a check has no result.
-func (c Config) Accepts(check Check) bool { return slices.Contains(c.AcceptUnknown, check) }
+// AcceptsUnknown reports whether the user lets the run continue if a check has no result.
+func (c Config) AcceptsUnknown(check CheckName) bool { return slices.Contains(c.AcceptUnknown, check) }
 
-// Unknown returns an UnknownError, which the caller retries with Await. If the user has accepted that the check has no
+// ReportInconclusive returns an InconclusiveError, which the caller retries with Await. If the user has accepted that the check has no
 // result, Unknown prints one warning for the whole run, and returns nil.
-func (s *Session) Unknown(check Check, cause error) error {
+func (s *Session) ReportInconclusive(check CheckName, cause error) error {
 	if !slices.Contains(s.acceptUnknown, check) {
-		return &UnknownError{check, cause}
+		return &InconclusiveError{check, cause}
 	}
 	if _, warned := s.warnedUnknown.LoadOrStore(check, true); !warned {
 		s.Progressf("  warning: continuing without the %s check: %s", check, WithoutAdvice(cause))

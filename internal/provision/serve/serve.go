@@ -22,7 +22,7 @@ import (
 // ClusterClient is the running cluster, as operate reaches it.
 type ClusterClient interface {
 	Look(ctx context.Context) status.ClusterView
-	Reopen(ctx context.Context, name string, force bool) (operate.Subject, error)
+	Reopen(ctx context.Context, name string, force bool) (operate.NodeOrPool, error)
 }
 
 // Server serves one cluster on one link.
@@ -96,7 +96,7 @@ func (s *Server) Run(outer context.Context, ports *Ports, show func(Status)) err
 			s.waitForPageRefresh(ctx)
 			return s.clearFinishedReinstalls()
 		}
-		if !sleep(ctx, operate.AskEvery/4) {
+		if !sleep(ctx, operate.PollInterval/4) {
 			return cmp.Or(outer.Err(), context.Cause(ctx))
 		}
 	}
@@ -106,7 +106,7 @@ func (s *Server) Run(outer context.Context, ports *Ports, show func(Status)) err
 func (s *Server) pollCluster(ctx context.Context) error {
 	for {
 		s.updateFromClusterView(s.Cluster.Look(ctx))
-		if !sleep(ctx, operate.AskEvery) {
+		if !sleep(ctx, operate.PollInterval) {
 			return ctx.Err()
 		}
 	}

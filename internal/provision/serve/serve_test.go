@@ -20,7 +20,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	operate.AskEvery = 100 * time.Millisecond
+	operate.PollInterval = 100 * time.Millisecond
 	os.Exit(m.Run())
 }
 

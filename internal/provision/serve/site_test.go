@@ -209,11 +209,11 @@ func (c *fakeCluster) Look(context.Context) status.ClusterView {
 	return c.view
 }
 
-func (c *fakeCluster) Reopen(_ context.Context, name string, force bool) (operate.Subject, error) {
+func (c *fakeCluster) Reopen(_ context.Context, name string, force bool) (operate.NodeOrPool, error) {
 	c.Lock()
 	defer c.Unlock()
 	c.reopened = append(c.reopened, fmt.Sprint(name, " ", force))
-	return operate.Subject{}, c.refusal
+	return operate.NodeOrPool{}, c.refusal
 }
 
 // readyView is what the rendezvous says of nodes that have joined and are Ready.

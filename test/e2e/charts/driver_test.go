@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 }
 
 func drive(ctx context.Context, action, name string) error {
-	login := func(context.Context) (kubeapi.Access, error) {
+	login := func(context.Context) (kubeapi.ClientConfig, error) {
 		return kubeapi.FromKubeconfig(os.Getenv("ADMIN"), []string{"10.0.0.1:6443"})
 	}
 	api, err := kubeapi.New(ctx, login, time.Minute, time.Second)
@@ -38,20 +38,20 @@ func drive(ctx context.Context, action, name string) error {
 	if err != nil {
 		return err
 	}
-	holders, err := drift.FindHolders(ctx, api)
+	holders, err := drift.FindDataHolders(ctx, api)
 	if err != nil {
 		return err
 	}
 	release := drift.NewRelease(name, revisions, holders)
 	switch action {
 	case "compare":
-		found, err := (&drift.Comparer{API: api, Manager: drift.Helm}).Compare(ctx, release.Deployed)
+		found, err := (&drift.Comparer{API: api, Manager: drift.HelmManager}).Compare(ctx, release.Deployed)
 		for _, e := range found.Edits {
 			fmt.Println(e.Manager, e.Field)
 		}
 		return err
 	case "take":
-		return drift.RemoveGitOps(ctx, api, release.Deployed)
+		return drift.RemoveGitOpsManagers(ctx, api, release.Deployed)
 	}
 	for _, h := range release.Holders {
 		if err := driveHolder(ctx, api, action, release, h); err != nil {
@@ -61,7 +61,7 @@ func drive(ctx context.Context, action, name string) error {
 	return nil
 }
 
-func driveHolder(ctx context.Context, api *kubeapi.Client, action string, release drift.Release, h drift.Holder) error {
+func driveHolder(ctx context.Context, api *kubeapi.Client, action string, release drift.Release, h drift.DataHolder) error {
 	switch {
 	case action == "protect":
 		return h.Protect(ctx, api)

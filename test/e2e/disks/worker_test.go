@@ -116,7 +116,7 @@ func (w *worker) send(command string, input []byte) ([]byte, error) {
 		return nil, err
 	}
 	if status != 0 {
-		return output, fmt.Errorf("%w: see %s", kubeapi.ErrExit, w.console.Name())
+		return output, fmt.Errorf("%w: see %s", kubeapi.ErrCommandFailed, w.console.Name())
 	}
 	return output, nil
 }
@@ -172,7 +172,7 @@ func (w *worker) powerOff() {
 func (w *worker) apply(lines string, config apply.Config, meanwhile string, patterns ...string) {
 	w.t.Helper()
 	config.Spec = w.render(lines)
-	config.Common.User = session.NewUser()
+	config.Common.User = session.NewUserName()
 	config.Common.Timeout = 15 * time.Minute
 	config.Common.Pause = time.Second
 	config.Common.Progress = w.t.Output()
@@ -181,7 +181,7 @@ func (w *worker) apply(lines string, config apply.Config, meanwhile string, patt
 		_, err := w.send(diskCommands+meanwhile, nil)
 		return err
 	}
-	config.Common.Login = func(ctx context.Context) (kubeapi.Access, error) {
+	config.Common.Login = func(ctx context.Context) (kubeapi.ClientConfig, error) {
 		access, err := w.Login(ctx)
 		access.InProcess = w
 		return access, err

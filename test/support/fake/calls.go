@@ -76,7 +76,7 @@ func (c *Cluster) Exec(ctx context.Context, pod string, command []string, input 
 		return nil, errors.New("the connection to the pod has ended")
 	}
 	if isLookup(command) && m.Answers["dns"] == "lost" {
-		return nil, kubeapi.ErrExit
+		return nil, kubeapi.ErrCommandFailed
 	}
 	if isLookup(command) {
 		return nil, nil

@@ -89,14 +89,14 @@ func (c *Cluster) Workers() int {
 }
 
 // Login returns the way to the API server.
-func (c *Cluster) Login(context.Context) (kubeapi.Access, error) {
+func (c *Cluster) Login(context.Context) (kubeapi.ClientConfig, error) {
 	servers := append([]string{c.server.Listener.Addr().String()}, c.OtherServers...)
 	if !c.OverTLS {
-		return kubeapi.Access{Servers: servers, InProcess: c}, nil
+		return kubeapi.ClientConfig{Servers: servers, InProcess: c}, nil
 	}
 	settings := c.server.Client().Transport.(*http.Transport).TLSClientConfig.Clone()
 	// Each request has a connection. TLS 1.2 resumes a session without a signature or a key exchange, which are slow.
 	settings.ClientSessionCache = tls.NewLRUClientSessionCache(1)
 	settings.MaxVersion = tls.VersionTLS12
-	return kubeapi.Access{Servers: servers, TLS: settings}, nil
+	return kubeapi.ClientConfig{Servers: servers, TLS: settings}, nil
 }

@@ -99,7 +99,7 @@ func NewClusterRecord() ClusterRecord {
 // ReadClusterRecord returns an empty record if the cluster has none.
 func ReadClusterRecord(ctx context.Context, api *kubeapi.Client) (ClusterRecord, error) {
 	record := NewClusterRecord()
-	found, err := api.ReadMap(ctx, ClusterRecordName)
+	found, err := api.ReadConfigMap(ctx, ClusterRecordName)
 	if err != nil || found.Data == nil {
 		return record, err
 	}
@@ -117,9 +117,9 @@ func (r *ClusterRecord) Save(ctx context.Context, api *kubeapi.Client) error {
 		return err
 	}
 	body := kubeapi.Object{"metadata": kubeapi.Object{"name": ClusterRecordName}, "data": kubeapi.Object{"record": string(text)}}
-	err = api.Do(ctx, http.MethodPost, kubeapi.System+"/configmaps", body, nil)
-	if kubeapi.Is(err, http.StatusConflict) {
-		return api.Patch(ctx, kubeapi.System+"/configmaps/"+ClusterRecordName, body)
+	err = api.Do(ctx, http.MethodPost, kubeapi.KubeSystemPath+"/configmaps", body, nil)
+	if kubeapi.HasStatusCode(err, http.StatusConflict) {
+		return api.Patch(ctx, kubeapi.KubeSystemPath+"/configmaps/"+ClusterRecordName, body)
 	}
 	return err
 }

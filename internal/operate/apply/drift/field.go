@@ -10,27 +10,27 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// isSameAt reports whether two objects have the same value at the field of a conflict, such as
+// isEqualAtField reports whether two objects have the same value at the field of a conflict, such as
 // .spec.containers[name="web"].image. It is false if the field cannot be found.
-func isSameAt(a, b any, field string) bool {
+func isEqualAtField(a, b any, field string) bool {
 	if field == "" {
 		return reflect.DeepEqual(a, b)
 	}
 	if selector, isItem := strings.CutPrefix(field, "["); isItem {
 		keys, rest, _ := strings.Cut(selector, "]")
-		return itemOf(a, keys) != nil && isSameAt(itemOf(a, keys), itemOf(b, keys), rest)
+		return findListItem(a, keys) != nil && isEqualAtField(findListItem(a, keys), findListItem(b, keys), rest)
 	}
 	block, _ := a.(kubeapi.Object)
 	for key, inner := range block { // a key may contain dots
-		if rest, matches := strings.CutPrefix(field, "."+key); matches && isSameAt(inner, decode.Inside(b, key), rest) {
+		if rest, matches := strings.CutPrefix(field, "."+key); matches && isEqualAtField(inner, decode.Inside(b, key), rest) {
 			return true
 		}
 	}
 	return false
 }
 
-// itemOf returns the item of a list that has keys such as port=80,protocol="TCP", or nil.
-func itemOf(list any, keys string) any {
+// findListItem returns the item of a list that has keys such as port=80,protocol="TCP", or nil.
+func findListItem(list any, keys string) any {
 	items, _ := list.([]any)
 	for _, item := range items {
 		differs := func(pair string) bool {

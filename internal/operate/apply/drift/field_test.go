@@ -15,7 +15,7 @@ func TestIsSameAt(t *testing.T) {
 		".data.a": true, ".data.a.b": false, ".data.c.d": true, ".data": false, ".missing": false, ".ports[port=1]": false,
 		`.ports[port=53,protocol="TCP"].to`: true, `.ports[port=53,protocol="UDP"].to`: false,
 	} {
-		if got := isSameAt(both[0], both[1], field); got != want {
+		if got := isEqualAtField(both[0], both[1], field); got != want {
 			t.Errorf("%s: %v, want %v", field, got, want)
 		}
 	}

@@ -14,35 +14,35 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// IsGitOps reports whether a field manager is a controller of Flux or Argo CD.
-func IsGitOps(manager string) bool {
+// IsGitOpsManager reports whether a field manager is a controller of Flux or Argo CD.
+func IsGitOpsManager(manager string) bool {
 	return manager == "helm-controller" || manager == "kustomize-controller" || strings.HasPrefix(manager, "argocd")
 }
 
-// RemoveGitOps removes Flux and Argo CD from the managers of objects. A forced apply takes over only the fields whose
+// RemoveGitOpsManagers removes Flux and Argo CD from the managers of objects. A forced apply takes over only the fields whose
 // values differ, so the controller would stay a manager of all others.
-func RemoveGitOps(ctx context.Context, api *kubeapi.Client, objects []Object) error {
+func RemoveGitOpsManagers(ctx context.Context, api *kubeapi.Client, objects []Object) error {
 	c := &Comparer{API: api}
 	for _, o := range objects {
-		if err := c.removeGitOps(ctx, o); err != nil && !kubeapi.Is(err, http.StatusNotFound) {
+		if err := c.removeGitOpsManagers(ctx, o); err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) {
 			return fmt.Errorf("cannot take the %s over from its GitOps controller: %w", o.ID, err)
 		}
 	}
 	return nil
 }
 
-func (c *Comparer) removeGitOps(ctx context.Context, o Object) error {
-	path, err := c.pathOf(ctx, o)
+func (c *Comparer) removeGitOpsManagers(ctx context.Context, o Object) error {
+	path, err := c.objectPath(ctx, o)
 	if err != nil || path == "" {
 		return err
 	}
 	for {
 		var live liveObject
-		if err := c.API.GetOnce(ctx, path, &live); err != nil {
-			return ignoreUnavailable(err)
+		if err := c.API.GetFailFast(ctx, path, &live); err != nil {
+			return ignoreConversionWebhookError(err)
 		}
 		entries := live.Metadata.ManagedFields
-		others := slices.DeleteFunc(slices.Clone(entries), func(entry kubeapi.Object) bool { return IsGitOps(managerOf(entry)) })
+		others := slices.DeleteFunc(slices.Clone(entries), func(entry kubeapi.Object) bool { return IsGitOpsManager(managerName(entry)) })
 		if len(others) == len(entries) {
 			return nil
 		}
@@ -50,22 +50,22 @@ func (c *Comparer) removeGitOps(ctx context.Context, o Object) error {
 			others = []kubeapi.Object{{}} // the API server ignores an empty list
 		}
 		metadata := kubeapi.Object{"resourceVersion": live.Metadata.ResourceVersion, "managedFields": others}
-		if err := c.API.Patch(ctx, path, kubeapi.Object{"metadata": metadata}); !kubeapi.Is(err, http.StatusConflict) {
+		if err := c.API.Patch(ctx, path, kubeapi.Object{"metadata": metadata}); !kubeapi.HasStatusCode(err, http.StatusConflict) {
 			return err
 		}
 	}
 }
 
-func managerOf(entry kubeapi.Object) string {
+func managerName(entry kubeapi.Object) string {
 	manager, _ := entry["manager"].(string)
 	return manager
 }
 
 // findConflicts returns the conflicts that a server-side apply would report, for an object that the API server refuses
 // to apply. That happens with a duplicate environment variable or an unknown field, which client-side writes accept.
-func (c *Comparer) findConflicts(ctx context.Context, path string, o Object) (conflicts []Edit, err error) {
+func (c *Comparer) findConflicts(ctx context.Context, path string, o Object) (conflicts []FieldEdit, err error) {
 	var text []byte
-	if err := c.API.GetOnce(ctx, path, &text); err != nil {
+	if err := c.API.GetFailFast(ctx, path, &text); err != nil {
 		return nil, err
 	}
 	var live liveObject
@@ -77,11 +77,11 @@ func (c *Comparer) findConflicts(ctx context.Context, path string, o Object) (co
 		return nil, fmt.Errorf("the API server refuses a dry run of the %s, which has no managedFields", o.ID)
 	}
 	for _, entry := range live.Metadata.ManagedFields {
-		if managerOf(entry) == c.Manager || entry["subresource"] == "status" {
+		if managerName(entry) == c.Manager || entry["subresource"] == "status" {
 			continue
 		}
 		for _, field := range differingFields(entry["fieldsV1"], o.withSecretData(), body) {
-			conflicts = append(conflicts, Edit{o.ID, managerOf(entry), field})
+			conflicts = append(conflicts, FieldEdit{o.ID, managerName(entry), field})
 		}
 	}
 	return conflicts, nil
@@ -93,7 +93,7 @@ func differingFields(owned, declared, live any) (fields []string) {
 	if declared == nil {
 		return nil
 	}
-	if len(set) == 0 && !contains(live, declared) {
+	if len(set) == 0 && !containsFields(live, declared) {
 		return []string{""}
 	}
 	for _, key := range slices.Sorted(maps.Keys(set)) {
@@ -102,8 +102,8 @@ func differingFields(owned, declared, live any) (fields []string) {
 				fields = append(fields, "."+name+inner)
 			}
 		}
-		if keys := itemKeys(key); keys != "" {
-			for _, inner := range differingFields(set[key], itemOf(declared, keys), itemOf(live, keys)) {
+		if keys := parseListItemKeys(key); keys != "" {
+			for _, inner := range differingFields(set[key], findListItem(declared, keys), findListItem(live, keys)) {
 				fields = append(fields, "["+keys+"]"+inner)
 			}
 		}
@@ -111,8 +111,8 @@ func differingFields(owned, declared, live any) (fields []string) {
 	return fields
 }
 
-// itemKeys converts k:{"name":"web"} to name="web". It returns "" for any other key of a FieldsV1 set.
-func itemKeys(key string) string {
+// parseListItemKeys converts k:{"name":"web"} to name="web". It returns "" for any other key of a FieldsV1 set.
+func parseListItemKeys(key string) string {
 	text, isItem := strings.CutPrefix(key, "k:")
 	var values map[string]json.RawMessage
 	if !isItem || json.Unmarshal([]byte(text), &values) != nil {

@@ -24,10 +24,10 @@ type Object struct {
 	body       kubeapi.Object
 }
 
-// Parse returns the objects of a manifest. namespace is for those that name none.
-func Parse(manifest []byte, namespace string) (all []Object) {
+// ParseManifest returns the objects of a manifest. namespace is for those that name none.
+func ParseManifest(manifest []byte, namespace string) (all []Object) {
 	for _, document := range decode.Objects(manifest) {
-		items := []decode.Free{{V: asJSON(document)}}
+		items := []decode.Free{{V: toJSONTypes(document)}}
 		if document["items"] != nil {
 			items = items[0].Below("items").Items()
 		}
@@ -60,19 +60,19 @@ func (o Object) withSecretData() kubeapi.Object {
 	return body
 }
 
-// asJSON gives a YAML value the types that it would have after a round trip through JSON.
-func asJSON(value any) any {
+// toJSONTypes gives a YAML value the types that it would have after a round trip through JSON.
+func toJSONTypes(value any) any {
 	switch v := reflect.ValueOf(value); {
 	case v.Kind() == reflect.Map:
 		block := kubeapi.Object{}
 		for key, inner := range v.Seq2() {
-			block[fmt.Sprint(key)] = asJSON(inner.Interface())
+			block[fmt.Sprint(key)] = toJSONTypes(inner.Interface())
 		}
 		return block
 	case v.Kind() == reflect.Slice:
 		list := []any{}
 		for _, item := range v.Seq2() {
-			list = append(list, asJSON(item.Interface()))
+			list = append(list, toJSONTypes(item.Interface()))
 		}
 		return list
 	case v.CanInt():
@@ -83,14 +83,14 @@ func asJSON(value any) any {
 	return value
 }
 
-// contains reports whether whole has all keys of part, with the same values.
-func contains(whole, part any) bool {
+// containsFields reports whether whole has all keys of part, with the same values.
+func containsFields(whole, part any) bool {
 	block, isBlock := part.(kubeapi.Object)
 	if !isBlock {
 		return reflect.DeepEqual(whole, part)
 	}
 	for key, inner := range block {
-		if !contains(decode.Inside(whole, key), inner) {
+		if !containsFields(decode.Inside(whole, key), inner) {
 			return false
 		}
 	}

@@ -15,42 +15,42 @@ import (
 
 // The field managers that write add-ons.
 const (
-	// Helm is the manager of a chart's objects.
-	Helm = "helm"
-	// Muster is the manager of the manifests that gen apply installs. Flux removes managers that begin with kubectl when it
+	// HelmManager is the manager of a chart's objects.
+	HelmManager = "helm"
+	// MusterManager is the manager of the manifests that gen apply installs. Flux removes managers that begin with kubectl when it
 	// takes an object over.
-	Muster = "kubectl-muster"
-	// kubectl is the manager of the first boot and of earlier releases, but also of a person's server-side apply.
-	kubectl = "kubectl"
+	MusterManager = "kubectl-muster"
+	// kubectlManager is the manager of the first boot and of earlier releases, but also of a person's server-side apply.
+	kubectlManager = "kubectl"
 )
 
-// Edit is a field to which another manager has given a value that differs from the manifest's.
-type Edit struct {
+// FieldEdit is a field to which another manager has given a value that differs from the manifest's.
+type FieldEdit struct {
 	ID
 	Manager, Field string
 }
 
-// IsOfSchema reports whether the versions of a CRD differ.
-func (e Edit) IsOfSchema() bool {
+// IsCRDSchemaEdit reports whether the versions of a CRD differ.
+func (e FieldEdit) IsCRDSchemaEdit() bool {
 	return e.Kind == "CustomResourceDefinition" && e.Field == ".spec.versions"
 }
 
-// IsOfImage reports whether a container has another image, which may well be a newer one.
-func (e Edit) IsOfImage() bool { return strings.HasSuffix(e.Field, "].image") }
+// IsImageEdit reports whether a container has another image, which may well be a newer one.
+func (e FieldEdit) IsImageEdit() bool { return strings.HasSuffix(e.Field, "].image") }
 
-// Scaled is a Deployment or StatefulSet whose replica count another writer has set.
-type Scaled struct {
+// ScaledWorkload is a Deployment or StatefulSet whose replica count another writer has set.
+type ScaledWorkload struct {
 	ID
 	Replicas int
 }
 
 // Comparison is what other writers have done to the objects of a manifest.
 type Comparison struct {
-	Edits  []Edit
-	Scaled []Scaled
-	Claims []Claim
+	Edits  []FieldEdit
+	Scaled []ScaledWorkload
+	Claims []OwnershipTransfer
 	// Losses has at most one custom resource for each CRD.
-	Losses []Loss
+	Losses []PrunedField
 }
 
 // Comparer compares manifests with the cluster. It changes nothing.
@@ -60,10 +60,10 @@ type Comparer struct {
 	Manager string
 	// Previous returns the object as earlier specs have declared it. It may be nil.
 	Previous  func(ID) []Object
-	resources map[string][]resource
+	resources map[string][]apiResource
 }
 
-type resource struct {
+type apiResource struct {
 	Name, Kind string
 	Namespaced bool
 }
@@ -78,8 +78,8 @@ type liveObject struct {
 	Spec any
 }
 
-// appliedBy returns the entry of a manager's server-side apply, or nil.
-func (o liveObject) appliedBy(manager string) kubeapi.Object {
+// findApplyEntry returns the entry of a manager's server-side apply, or nil.
+func (o liveObject) findApplyEntry(manager string) kubeapi.Object {
 	for _, entry := range o.Metadata.ManagedFields {
 		if entry["manager"] == manager && entry["operation"] == "Apply" && entry["subresource"] == nil {
 			return entry
@@ -91,55 +91,55 @@ func (o liveObject) appliedBy(manager string) kubeapi.Object {
 // Compare skips the objects that the cluster lacks.
 func (c *Comparer) Compare(ctx context.Context, objects []Object) (found Comparison, err error) {
 	for _, o := range objects {
-		if err := c.compare(ctx, o, &found); err != nil && !kubeapi.Is(err, http.StatusNotFound) {
+		if err := c.compareObject(ctx, o, &found); err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) {
 			return found, err
 		}
 	}
 	return found, nil
 }
 
-func (c *Comparer) compare(ctx context.Context, o Object, found *Comparison) error {
-	path, err := c.pathOf(ctx, o)
+func (c *Comparer) compareObject(ctx context.Context, o Object, found *Comparison) error {
+	path, err := c.objectPath(ctx, o)
 	if err != nil || path == "" {
 		return err
 	}
 	var live liveObject
-	if err := c.API.GetOnce(ctx, path, &live); err != nil {
-		return ignoreUnavailable(err)
+	if err := c.API.GetFailFast(ctx, path, &live); err != nil {
+		return ignoreConversionWebhookError(err)
 	}
-	own := []string{c.Manager, "kubeadm", "muster-first-boot", keepManager, kubeapi.Manager}
-	isUntouched, err := c.isAsFirstApplied(ctx, o.ID, live)
+	own := []string{c.Manager, "kubeadm", "muster-first-boot", keepPolicyManager, kubeapi.FieldManager}
+	isUntouched, err := c.matchesPreviousSpec(ctx, o.ID, live)
 	if err != nil {
 		return err
 	}
 	if isUntouched {
-		found.Claims = append(found.Claims, Claim{path, live.appliedBy(kubectl)})
-		own = append(own, kubectl)
+		found.Claims = append(found.Claims, OwnershipTransfer{path, live.findApplyEntry(kubectlManager)})
+		own = append(own, kubectlManager)
 	}
-	edits, _, err := c.tryApply(ctx, path, o)
+	edits, _, err := c.dryRunApply(ctx, path, o)
 	if err != nil {
 		return err
 	}
-	if c.Manager == Muster && len(edits) == 0 && losesClientSideFields(o, live) {
-		edits = []Edit{{o.ID, "kubectl-client-side-apply", "additional fields"}}
+	if c.Manager == MusterManager && len(edits) == 0 && losesClientSideFields(o, live) {
+		edits = []FieldEdit{{o.ID, "kubectl-client-side-apply", "additional fields"}}
 	}
-	found.Edits = append(found.Edits, slices.DeleteFunc(edits, func(e Edit) bool { return slices.Contains(own, e.Manager) })...)
-	if o.hasReplicas() && (live.isScaled(own) || c.hasKeptZero(o.ID, live)) {
+	found.Edits = append(found.Edits, slices.DeleteFunc(edits, func(e FieldEdit) bool { return slices.Contains(own, e.Manager) })...)
+	if o.hasReplicas() && (live.isScaledByOthers(own) || c.hasPreservedZeroReplicas(o.ID, live)) {
 		count, _ := decode.Inside(live.Spec, "replicas").(float64)
-		found.Scaled = append(found.Scaled, Scaled{o.ID, int(count)})
+		found.Scaled = append(found.Scaled, ScaledWorkload{o.ID, int(count)})
 	}
-	if c.Manager != Muster || o.Kind != "CustomResourceDefinition" { // Helm's objects are those of the installed revision
+	if c.Manager != MusterManager || o.Kind != "CustomResourceDefinition" { // Helm's objects are those of the installed revision
 		return nil
 	}
-	loss, err := c.findLoss(ctx, o, live)
+	loss, err := c.findPrunedField(ctx, o, live)
 	if loss != nil {
 		found.Losses = append(found.Losses, *loss)
 	}
 	return err
 }
 
-// ignoreUnavailable lets the spec fix an add-on whose conversion webhook is down. Nobody can read or write its objects.
-func ignoreUnavailable(err error) error {
+// ignoreConversionWebhookError lets the spec fix an add-on whose conversion webhook is down. Nobody can read or write its objects.
+func ignoreConversionWebhookError(err error) error {
 	if strings.Contains(err.Error(), "conversion webhook") {
 		return nil
 	}
@@ -150,13 +150,13 @@ func (o Object) hasReplicas() bool {
 	return o.Group == "apps" && decode.Inside(o.body, "spec", "replicas") != nil
 }
 
-func (o liveObject) isScaled(own []string) bool {
+func (o liveObject) isScaledByOthers(own []string) bool {
 	hasOwner := false
 	for _, entry := range o.Metadata.ManagedFields {
 		if decode.Inside(entry, "fieldsV1", "f:spec", "f:replicas") == nil {
 			continue
 		}
-		if entry["subresource"] == "scale" || !slices.Contains(own, managerOf(entry)) {
+		if entry["subresource"] == "scale" || !slices.Contains(own, managerName(entry)) {
 			return true
 		}
 		hasOwner = true
@@ -164,8 +164,8 @@ func (o liveObject) isScaled(own []string) bool {
 	return !hasOwner && decode.Inside(o.Spec, "replicas") == 0.0 // scaling to zero removes the field's managers
 }
 
-// hasKeptZero reports whether an earlier run has kept a count of zero, which has made Muster its only manager.
-func (c *Comparer) hasKeptZero(id ID, live liveObject) bool {
+// hasPreservedZeroReplicas reports whether an earlier run has kept a count of zero, which has made Muster its only manager.
+func (c *Comparer) hasPreservedZeroReplicas(id ID, live liveObject) bool {
 	declaresZero := func(o Object) bool { return decode.Inside(o.body, "spec", "replicas") == 0.0 }
 	return c.Previous != nil && decode.Inside(live.Spec, "replicas") == 0.0 && !slices.ContainsFunc(c.Previous(id), declaresZero)
 }
@@ -179,21 +179,21 @@ func losesClientSideFields(o Object, live liveObject) bool {
 	}
 	isClientSide := func(entry kubeapi.Object) bool { return entry["manager"] == "kubectl-client-side-apply" }
 	delete(last, "metadata") // kubectl adds to it
-	return slices.ContainsFunc(live.Metadata.ManagedFields, isClientSide) && !contains(o.body, last)
+	return slices.ContainsFunc(live.Metadata.ManagedFields, isClientSide) && !containsFields(o.body, last)
 }
 
-// pathOf returns "" if the cluster does not serve the object's kind.
-func (c *Comparer) pathOf(ctx context.Context, o Object) (string, error) {
+// objectPath returns "" if the cluster does not serve the object's kind.
+func (c *Comparer) objectPath(ctx context.Context, o Object) (string, error) {
 	base := "/apis/" + o.apiVersion
 	if o.apiVersion == "v1" {
 		base = "/api/v1"
 	}
 	if c.resources == nil {
-		c.resources = map[string][]resource{}
+		c.resources = map[string][]apiResource{}
 	}
 	if c.resources[base] == nil {
-		var list struct{ Resources []resource }
-		if err := c.API.GetOnce(ctx, base, &list); err != nil {
+		var list struct{ Resources []apiResource }
+		if err := c.API.GetFailFast(ctx, base, &list); err != nil {
 			return "", err
 		}
 		c.resources[base] = list.Resources
@@ -210,58 +210,59 @@ func (c *Comparer) pathOf(ctx context.Context, o Object) (string, error) {
 	return "", nil
 }
 
-// tryApply returns the conflicts of a dry run, or else its result.
-func (c *Comparer) tryApply(ctx context.Context, path string, o Object) (edits []Edit, result liveObject, err error) {
-	err = c.API.TryApply(ctx, path, c.Manager, false, o.withSecretData(), &result)
-	var status *kubeapi.Status
+// dryRunApply returns the conflicts of a dry run, or else its result.
+func (c *Comparer) dryRunApply(ctx context.Context, path string, o Object) (edits []FieldEdit, result liveObject, err error) {
+	err = c.API.DryRunApply(ctx, path, c.Manager, false, o.withSecretData(), &result)
+	var status *kubeapi.StatusError
 	if !errors.As(err, &status) || status.Code > http.StatusInternalServerError {
 		return nil, result, err
 	}
-	edits = conflictsIn(status, o)
-	if len(edits) == 0 && !followsConflictCheck(status) {
+	edits = parseConflicts(status, o)
+	if len(edits) == 0 && !isPastConflictCheck(status) {
 		if edits, err = c.findConflicts(ctx, path, o); err != nil {
 			return nil, result, err
 		}
 	}
-	edits = slices.DeleteFunc(edits, func(e Edit) bool {
+	edits = slices.DeleteFunc(edits, func(e FieldEdit) bool {
 		isFilledIn := strings.HasSuffix(e.Field, ".caBundle") || e.Manager == "clusterrole-aggregation-controller"
 		return isFilledIn || (o.hasReplicas() && e.Field == ".spec.replicas")
 	})
 	if len(edits) == 0 {
 		return nil, result, nil
 	}
-	return c.withoutDefaults(ctx, path, o, edits)
+	return c.dropNoOpConflicts(ctx, path, o, edits)
 }
 
-func conflictsIn(status *kubeapi.Status, o Object) (edits []Edit) {
+func parseConflicts(status *kubeapi.StatusError, o Object) (edits []FieldEdit) {
 	for _, cause := range status.Details.Causes {
 		_, rest, _ := strings.Cut(cause.Message, `conflict with "`)
 		manager, _, _ := strings.Cut(rest, `"`)
 		if cause.Reason == "FieldManagerConflict" {
-			edits = append(edits, Edit{o.ID, manager, cause.Field})
+			edits = append(edits, FieldEdit{o.ID, manager, cause.Field})
 		}
 	}
 	return edits
 }
 
-// followsConflictCheck reports whether a refusal proves that there are no conflicts. The API server looks for them before
+// isPastConflictCheck reports whether a refusal proves that there are no conflicts. The API server looks for them before
 // it validates the object or calls a webhook. The installation is left to report those errors.
-func followsConflictCheck(status *kubeapi.Status) bool {
+func isPastConflictCheck(status *kubeapi.StatusError) bool {
 	return status.Code == http.StatusUnprocessableEntity || strings.HasPrefix(status.Message, `admission webhook "`) ||
 		strings.HasPrefix(status.Message, "Internal error occurred: failed calling webhook")
 }
 
-// withoutDefaults drops the conflicts that a forced apply would not change. The API server reports one if it has only added
+// dropNoOpConflicts drops the conflicts that a forced apply would not change. The API server reports one if it has only added
 // a default inside an atomic field, such as fieldRef, or has rewritten a quantity. If the dry run is refused, all stay.
-func (c *Comparer) withoutDefaults(ctx context.Context, path string, o Object, edits []Edit) (_ []Edit, result liveObject, err error) {
+func (c *Comparer) dropNoOpConflicts(ctx context.Context, path string, o Object, edits []FieldEdit) (_ []FieldEdit, result liveObject,
+	err error) {
 	var live, forced kubeapi.Object
-	if err := c.API.GetOnce(ctx, path, &live); err != nil {
+	if err := c.API.GetFailFast(ctx, path, &live); err != nil {
 		return nil, result, err
 	}
 	var text []byte
-	if c.API.TryApply(ctx, path, c.Manager, true, o.withSecretData(), &text) != nil {
+	if c.API.DryRunApply(ctx, path, c.Manager, true, o.withSecretData(), &text) != nil {
 		return edits, result, nil
 	}
 	err = errors.Join(json.Unmarshal(text, &forced), json.Unmarshal(text, &result))
-	return slices.DeleteFunc(edits, func(e Edit) bool { return isSameAt(live, forced, e.Field) }), result, err
+	return slices.DeleteFunc(edits, func(e FieldEdit) bool { return isEqualAtField(live, forced, e.Field) }), result, err
 }

@@ -30,14 +30,14 @@ type Revision struct {
 func (r Revision) IsDeployed() bool { return r.Info.Status == "deployed" }
 
 // Inputs returns what Helm was given for the revision.
-func (r Revision) Inputs() Inputs { return NewInputs(r.Chart.Metadata.Version, r.Values) }
+func (r Revision) Inputs() ChartInputs { return NewChartInputs(r.Chart.Metadata.Version, r.Values) }
 
-// Inputs are a chart's version and values, in a form that can be compared. The values may be secret.
-type Inputs struct{ Version, Values string }
+// ChartInputs are a chart's version and values, in a form that can be compared. The values may be secret.
+type ChartInputs struct{ Version, Values string }
 
-// NewInputs takes values that were read from YAML or JSON.
-func NewInputs(version string, values kubeapi.Object) Inputs {
-	return Inputs{strings.TrimPrefix(version, "v"), fmt.Sprintf("%#v", asJSON(values))}
+// NewChartInputs takes values that were read from YAML or JSON.
+func NewChartInputs(version string, values kubeapi.Object) ChartInputs {
+	return ChartInputs{strings.TrimPrefix(version, "v"), fmt.Sprintf("%#v", toJSONTypes(values))}
 }
 
 // ReadRelease returns the deployed revision, if there is one, and then the newest one, if that has failed or is pending.
@@ -72,26 +72,28 @@ type Release struct {
 	// Deployed has the objects of the deployed revision, and attempted those of a later one that has failed.
 	Deployed, attempted []Object
 	// Holders are the release's objects that hold data, including those that have left the chart.
-	Holders []Holder
+	Holders []DataHolder
 }
 
-// NewRelease takes NAMESPACE/NAME, and the results of ReadRelease and FindHolders.
-func NewRelease(name string, revisions []Revision, allHolders []Holder) (r Release) {
+// NewRelease takes NAMESPACE/NAME, and the results of ReadRelease and FindDataHolders.
+func NewRelease(name string, revisions []Revision, allHolders []DataHolder) (r Release) {
 	r.Exists = len(revisions) > 0
 	for _, revision := range revisions {
-		objects := Parse([]byte(revision.Manifest), path.Dir(name))
+		objects := ParseManifest([]byte(revision.Manifest), path.Dir(name))
 		if revision.IsDeployed() {
 			r.Deployed = objects
 		} else {
 			r.attempted = objects
 		}
 	}
-	r.Holders = pick.Where(allHolders, func(h Holder) bool { return h.WasCreatedBy(name) || r.Declares(h) })
+	r.Holders = pick.Where(allHolders, func(h DataHolder) bool { return h.WasCreatedBy(name) || r.Declares(h) })
 	return r
 }
 
 // Declares reports whether the deployed revision, or a failed one after it, has the object.
-func (r Release) Declares(h Holder) bool { return h.IsIn(r.Deployed) || h.IsIn(r.attempted) }
+func (r Release) Declares(h DataHolder) bool {
+	return h.IsDeclaredIn(r.Deployed) || h.IsDeclaredIn(r.attempted)
+}
 
 func decodeRevision(data []byte) (r Revision, err error) {
 	unpacked, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, bytes.NewReader(data)))

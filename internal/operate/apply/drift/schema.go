@@ -11,41 +11,42 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// Loss is a field of a custom resource that the manifest's CRD does not define. The API server would remove it.
-type Loss struct {
+// PrunedField is a field of a custom resource that the manifest's CRD does not define. The API server would remove it.
+type PrunedField struct {
 	ID
 	Field string
 }
 
-// findLoss returns the first custom resource that would lose a field if the CRD replaced the live one, or nil.
-func (c *Comparer) findLoss(ctx context.Context, crd Object, live liveObject) (*Loss, error) {
+// findPrunedField returns the first custom resource that would lose a field if the CRD replaced the live one, or nil.
+func (c *Comparer) findPrunedField(ctx context.Context, crd Object, live liveObject) (*PrunedField, error) {
 	spec := decode.Free{V: live.Spec}
 	for _, version := range spec.Below("versions").Items() {
 		installed := decode.Inside(version.V, "schema", "openAPIV3Schema")
-		wanted := crd.schemaOf(version.Text("name"))
+		wanted := crd.schemaForVersion(version.Text("name"))
 		if decode.Inside(version.V, "storage") != true || wanted == nil || reflect.DeepEqual(installed, wanted) {
 			continue
 		}
 		var list struct{ Items []kubeapi.Object }
 		collection := path.Join("/apis", spec.Text("group"), version.Text("name"), spec.Text("names", "plural"))
-		if err := c.API.GetOnce(ctx, collection, &list); err != nil {
-			return nil, ignoreUnavailable(err)
+		if err := c.API.GetFailFast(ctx, collection, &list); err != nil {
+			return nil, ignoreConversionWebhookError(err)
 		}
 		for _, item := range list.Items {
 			names := decode.Free{V: item["metadata"]}
 			for _, key := range []string{"apiVersion", "kind", "metadata", "status"} { // a controller writes the status again
 				delete(item, key)
 			}
-			if field := lostField(item, installed, wanted); field != "" {
-				return &Loss{ID{spec.Text("group"), spec.Text("names", "kind"), names.Text("namespace"), names.Text("name")}, field}, nil
+			if field := prunedFieldPath(item, installed, wanted); field != "" {
+				return &PrunedField{ID{spec.Text("group"), spec.Text("names", "kind"), names.Text("namespace"), names.Text("name")}, field},
+					nil
 			}
 		}
 	}
 	return nil, nil
 }
 
-// schemaOf returns nil if the CRD lacks the version. The API server refuses that CRD if objects are stored in the version.
-func (o Object) schemaOf(version string) any {
+// schemaForVersion returns nil if the CRD lacks the version. The API server refuses that CRD if objects are stored in the version.
+func (o Object) schemaForVersion(version string) any {
 	for _, v := range (decode.Free{V: o.body}).Below("spec", "versions").Items() {
 		if v.Text("name") == version {
 			return decode.Inside(v.V, "schema", "openAPIV3Schema")
@@ -54,9 +55,9 @@ func (o Object) schemaOf(version string) any {
 	return nil
 }
 
-// lostField returns the path of a field of the value that the wanted schema would prune, or "". A field that has the
+// prunedFieldPath returns the path of a field of the value that the wanted schema would prune, or "". A field that has the
 // installed schema's default is nobody's data. Source: schema/pruning/algorithm.go of apiextensions-apiserver 0.34.
-func lostField(value, installed, wanted any) string {
+func prunedFieldPath(value, installed, wanted any) string {
 	if reflect.DeepEqual(installed, wanted) {
 		return ""
 	}
@@ -65,17 +66,17 @@ func lostField(value, installed, wanted any) string {
 		if decode.Inside(wanted, "items") == nil {
 			break
 		}
-		if field := lostField(item, decode.Inside(installed, "items"), decode.Inside(wanted, "items")); field != "" {
+		if field := prunedFieldPath(item, decode.Inside(installed, "items"), decode.Inside(wanted, "items")); field != "" {
 			return "[]" + field
 		}
 	}
 	block, _ := value.(kubeapi.Object)
 	for _, key := range slices.Sorted(maps.Keys(block)) {
-		before, after := schemaOfField(installed, key), schemaOfField(wanted, key)
+		before, after := fieldSchema(installed, key), fieldSchema(wanted, key)
 		switch {
 		case reflect.DeepEqual(block[key], decode.Inside(before, "default")):
 		case after != nil:
-			if field := lostField(block[key], before, after); field != "" {
+			if field := prunedFieldPath(block[key], before, after); field != "" {
 				return "." + key + field
 			}
 		case decode.Inside(wanted, "x-kubernetes-preserve-unknown-fields") != true:
@@ -85,8 +86,8 @@ func lostField(value, installed, wanted any) string {
 	return ""
 }
 
-// schemaOfField returns nil for a field that the schema does not define.
-func schemaOfField(schema any, key string) any {
+// fieldSchema returns nil for a field that the schema does not define.
+func fieldSchema(schema any, key string) any {
 	if own := decode.Inside(schema, "properties", key); own != nil {
 		return own
 	}

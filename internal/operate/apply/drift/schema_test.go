@@ -7,7 +7,7 @@ import (
 )
 
 func TestLostField(t *testing.T) {
-	parse := func(text string) any { return asJSON(decode.Objects([]byte(text))[0]) }
+	parse := func(text string) any { return toJSONTypes(decode.Objects([]byte(text))[0]) }
 	const installed = `{properties: {rules: {items: {properties: {name: {}, retry: {}, weight: {default: 1}}}},
   byName: {additionalProperties: {properties: {a: {}, b: {}}}}, free: {properties: {x: {}}},
   any: {x-kubernetes-preserve-unknown-fields: true}}}`
@@ -23,7 +23,7 @@ func TestLostField(t *testing.T) {
 		"{free: {x: 1}}":                   "",
 		"{any: {x: 1}}":                    ".any.x",
 	} {
-		if got := lostField(parse(value), parse(installed), parse(wanted)); got != want {
+		if got := prunedFieldPath(parse(value), parse(installed), parse(wanted)); got != want {
 			t.Errorf("%s loses %q, want %q", value, got, want)
 		}
 	}

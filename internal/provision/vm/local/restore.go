@@ -93,11 +93,11 @@ func (r *upRun) importBackup(ctx context.Context, begun string) (digest string, 
 		return "", err
 	}
 	defer own.Close()
-	return b.Digest(), own.Adopt(owner, b, r.machines.RestoreFilePath())
+	return b.Digest(), own.AdoptBackup(owner, b, r.machines.RestoreFilePath())
 }
 
 // newRestoreOptions returns a restore that renders into made, and writes nothing.
-func (r *upRun) newRestoreOptions(b operate.Backup, made *renderedSpec) operate.Restoring {
+func (r *upRun) newRestoreOptions(b operate.Backup, made *renderedSpec) operate.RestoreOptions {
 	write := func(ctx context.Context, mark *backup.RestoreMarker, check func(*generate.Result) error) (_ *generate.Result, err error) {
 		if made.result != nil {
 			return made.result, nil
@@ -108,7 +108,7 @@ func (r *upRun) newRestoreOptions(b operate.Backup, made *renderedSpec) operate.
 		}
 		return made.result, check(made.result)
 	}
-	return operate.Restoring{Backup: b, Write: write, Boot: func(*generate.Result) {}, Say: r.machines.Say}
+	return operate.RestoreOptions{Backup: b, Write: write, Boot: func(*generate.Result) {}, Say: r.machines.Say}
 }
 
 // restoreControlPlanes boots the control planes, sends them their copy of the backup, and makes room for blank workers.
@@ -131,7 +131,7 @@ func (r *upRun) restoreControlPlanes(ctx context.Context, restore vm.RestoreInfo
 		return err
 	}
 	with.Begun = restore.Mark
-	with.Waiting, err = r.startMachines(ctx, made, restore)
+	with.WaitOptions, err = r.startMachines(ctx, made, restore)
 	if err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ type UpConfig struct {
 	// Ask is called before new machines are made, if it is set. Its error ends Up.
 	Ask func(context.Context, NewMachines) error
 	// Waiting says how the machines are followed.
-	Waiting func(emulated bool) operate.Waiting
+	Waiting func(emulated bool) operate.WaitOptions
 }
 
 // UpResult describes a cluster whose nodes are all Ready.
@@ -51,7 +51,7 @@ type UpResult struct {
 	Nodes int
 	// Kubeconfig is the file, and Saved its entry for the cluster.
 	Kubeconfig string
-	Saved      kubeconfig.Saved
+	Saved      kubeconfig.SaveResult
 	// Version is that of Kubernetes. Kubectl works by SSH on KubectlNode, unless that is empty.
 	Version, KubectlNode, Kubectl string
 }
@@ -106,7 +106,7 @@ func Up(ctx context.Context, config UpConfig) (UpResult, error) {
 		return UpResult{}, err
 	}
 	defer cluster.Close()
-	entry, err := cluster.WaitUsable(ctx, waiting, vm.KubeconfigUser)
+	entry, err := cluster.WaitForLocalCluster(ctx, waiting, vm.KubeconfigUser)
 	if err != nil {
 		return UpResult{}, fmt.Errorf("%w\nThe machines keep running: %s shows one, and %s stops them", err,
 			r.machines.Command("console", "NODE"), r.machines.Command("down"))
@@ -114,7 +114,7 @@ func Up(ctx context.Context, config UpConfig) (UpResult, error) {
 	ready := UpResult{Name: r.machines.Name, Nodes: len(r.cluster.Spec.Nodes.Items), Kubeconfig: r.machines.KubeconfigPath()}
 	ready.Version = r.cluster.Spec.Kubernetes.Version.V
 	ready.KubectlNode, ready.Kubectl = ordinary.request.FindKubectlNode()
-	merge := errors.Is(kubeconfig.Check(ready.Kubeconfig, entry.Name, false), kubeconfig.ErrOthers)
+	merge := errors.Is(kubeconfig.CheckCanSave(ready.Kubeconfig, entry.Name, false), kubeconfig.ErrHasOtherEntries)
 	ready.Saved, err = kubeconfig.Save(ready.Kubeconfig, entry, merge)
 	return ready, err
 }
@@ -182,7 +182,7 @@ func (r *upRun) resolveSecrets(bundle *secrets.Bundle) (_ *secrets.Bundle, err e
 }
 
 // startMachines makes and starts what is missing, and does not wait for it.
-func (r *upRun) startMachines(ctx context.Context, made renderedSpec, restoring vm.RestoreInfo) (operate.Waiting, error) {
+func (r *upRun) startMachines(ctx context.Context, made renderedSpec, restoring vm.RestoreInfo) (operate.WaitOptions, error) {
 	start := r.Start
 	start.Secrets = r.bundle.Fingerprint()
 	start.RealAddresses = append(start.RealAddresses, r.realAddresses...)

@@ -13,7 +13,9 @@ import (
 
 // UserAgent identifies the person in the logs of the rendezvous and the API server. The API server takes the part
 // before the slash as the field manager.
-func (c *Cluster) UserAgent() string { return kubeapi.Manager + "/" + url.PathEscape(c.options.By) }
+func (c *Cluster) UserAgent() string {
+	return kubeapi.FieldManager + "/" + url.PathEscape(c.options.By)
+}
 
 // withCredentialAdvice adds a fix to the error of a control plane that does not share the caller's credential.
 func (c *Cluster) withCredentialAdvice(who string, err error) error {
@@ -48,8 +50,8 @@ func (c *Cluster) adviceForOtherSecrets(err error) string {
 	return retired + "get the current secrets file and spec. Otherwise it belongs to another cluster of the same name"
 }
 
-// readStore reads the store through any control plane.
-func (c *Cluster) readStore(ctx context.Context) (rendezvous.StatusReport, error) {
-	report, err := c.any.Status(ctx)
+// readStoreStatus reads the store through any control plane.
+func (c *Cluster) readStoreStatus(ctx context.Context) (rendezvous.StatusReport, error) {
+	report, err := c.failoverClient.Status(ctx)
 	return report, c.withCredentialAdvice("a control plane", err)
 }

@@ -9,32 +9,32 @@ import (
 	"muster/internal/operate/session"
 )
 
-// room predicts whether the nodes that stay can take the pods of a leaving machine. It knows the scheduler's rules for
+// schedulingSimulator predicts whether the nodes that stay can take the pods of a leaving machine. It knows the scheduler's rules for
 // required anti-affinity, host ports and resource requests. If another rule keeps a pod Pending, the drain finds that.
-type room struct {
+type schedulingSimulator struct {
 	nodes session.Nodes
 	// pods has the pods that run on each node, or that place has put there.
 	pods map[string][]kubeapi.Pod
 }
 
-func readRoom(ctx context.Context, api *kubeapi.Client, nodes session.Nodes) (*room, error) {
+func newSchedulingSimulator(ctx context.Context, api *kubeapi.Client, nodes session.Nodes) (*schedulingSimulator, error) {
 	pods, err := kubeapi.List[kubeapi.Pod](ctx, api, "/api/v1/pods")
-	r := &room{nodes, map[string][]kubeapi.Pod{}}
+	r := &schedulingSimulator{nodes, map[string][]kubeapi.Pod{}}
 	for _, pod := range pods {
-		if !pod.Ended() && !pod.Ending() && !session.IsOfARun(pod) {
+		if !pod.IsFinished() && !pod.IsTerminating() && !session.IsGenPod(pod) {
 			r.pods[pod.Spec.NodeName] = append(r.pods[pod.Spec.NodeName], pod)
 		}
 	}
 	return r, err
 }
 
-// place puts a pod on the emptiest of the allowed nodes. It returns why none suits the pod, or "".
-func (r *room) place(pod kubeapi.Pod, allowed session.Nodes) string {
-	allowed = r.withoutRivals(pod, allowed)
+// schedulePod puts a pod on the emptiest of the allowed nodes. It returns why none suits the pod, or "".
+func (r *schedulingSimulator) schedulePod(pod kubeapi.Pod, allowed session.Nodes) string {
+	allowed = r.excludeConflictingNodes(pod, allowed)
 	if len(allowed) == 0 {
 		return "their anti-affinity or host ports allow no other node"
 	}
-	allowed = pick.Where(allowed, func(n *session.Node) bool { return r.hasResources(n, pod) })
+	allowed = pick.Where(allowed, func(n *session.Node) bool { return r.hasFreeResources(n, pod) })
 	if len(allowed) == 0 {
 		return "no other node has room for their requests"
 	}
@@ -43,7 +43,7 @@ func (r *room) place(pod kubeapi.Pod, allowed session.Nodes) string {
 	return ""
 }
 
-func (r *room) withoutRivals(pod kubeapi.Pod, allowed session.Nodes) session.Nodes {
+func (r *schedulingSimulator) excludeConflictingNodes(pod kubeapi.Pod, allowed session.Nodes) session.Nodes {
 	for _, term := range pod.Spec.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution {
 		repels := func(other kubeapi.Pod) bool {
 			namespace := other.Metadata.Namespace
@@ -58,12 +58,12 @@ func (r *room) withoutRivals(pod kubeapi.Pod, allowed session.Nodes) session.Nod
 		}
 		allowed = pick.Where(allowed, func(n *session.Node) bool { return !taken[n.Object.Metadata.Labels[term.TopologyKey]] })
 	}
-	ports := hostPortsOf(pod)
-	sharesPort := func(other kubeapi.Pod) bool { return len(pick.Without(ports, hostPortsOf(other))) < len(ports) }
+	ports := podHostPorts(pod)
+	sharesPort := func(other kubeapi.Pod) bool { return len(pick.Without(ports, podHostPorts(other))) < len(ports) }
 	return pick.Where(allowed, func(n *session.Node) bool { return !slices.ContainsFunc(r.pods[n.Name], sharesPort) })
 }
 
-func hostPortsOf(pod kubeapi.Pod) (ports []int) {
+func podHostPorts(pod kubeapi.Pod) (ports []int) {
 	for _, c := range pod.Spec.Containers {
 		for _, port := range c.Ports {
 			if port.HostPort != 0 {
@@ -74,9 +74,9 @@ func hostPortsOf(pod kubeapi.Pod) (ports []int) {
 	return ports
 }
 
-func (r *room) hasResources(n *session.Node, pod kubeapi.Pod) bool {
+func (r *schedulingSimulator) hasFreeResources(n *session.Node, pod kubeapi.Pod) bool {
 	allocatable := n.Object.Status.Allocatable
-	if most := kubeapi.Amount(allocatable["pods"], 0); most > 0 && float64(len(r.pods[n.Name])) >= most {
+	if most := kubeapi.ParseQuantity(allocatable["pods"], 0); most > 0 && float64(len(r.pods[n.Name])) >= most {
 		return false
 	}
 	resources := map[string]bool{"cpu": true, "memory": true}
@@ -86,11 +86,11 @@ func (r *room) hasResources(n *session.Node, pod kubeapi.Pod) bool {
 		}
 	}
 	for resource := range resources {
-		free := kubeapi.Amount(allocatable[resource], 0)
+		free := kubeapi.ParseQuantity(allocatable[resource], 0)
 		for _, other := range r.pods[n.Name] {
-			free -= other.Request(resource)
+			free -= other.ResourceRequest(resource)
 		}
-		if request := pod.Request(resource); request > 0 && request > free {
+		if request := pod.ResourceRequest(resource); request > 0 && request > free {
 			return false
 		}
 	}

@@ -6,8 +6,8 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-// formatReportedCommands adds this run's flags to the commands in the errors that machines have reported.
-func formatReportedCommands(report *rendezvous.StatusReport, hints hint.Formatter) {
+// formatCommandsInStatus adds this run's flags to the commands in the errors that machines have reported.
+func formatCommandsInStatus(report *rendezvous.StatusReport, hints hint.Formatter) {
 	for i, n := range report.Nodes {
 		report.Nodes[i].Error = hints.Relayed(n.Error)
 		report.Nodes[i].Refused = hints.Relayed(n.Refused)
@@ -17,8 +17,8 @@ func formatReportedCommands(report *rendezvous.StatusReport, hints hint.Formatte
 	}
 }
 
-// formatFoundCommands adds this run's flags to the commands in a control plane's findings.
-func formatFoundCommands(report *health.Report, hints hint.Formatter) {
+// formatCommandsInFindings adds this run's flags to the commands in a control plane's findings.
+func formatCommandsInFindings(report *health.Report, hints hint.Formatter) {
 	for i, f := range report.Cluster {
 		report.Cluster[i].Text = hints.Relayed(f.Text)
 	}

@@ -17,7 +17,7 @@ func TestSelectorOfAnOperatorAlsoFindsItsOtherPods(t *testing.T) {
 		"app.kubernetes.io/name=db":                {pod("db-1", "server"), pod("db-2", "proxy")},
 		"":                                         {{}},
 	} {
-		if got := guessSelector(pods).Query(); got != url.QueryEscape(want) {
+		if got := guessPodSelector(pods).Query(); got != url.QueryEscape(want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -13,13 +13,13 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// keepsOut reports whether the API is to refuse a machine that gen could not stop.
-func (r *removal) keepsOut() bool { return r.Off && r.Readmits }
+// needsBlockPolicy reports whether the API is to refuse a machine that gen could not stop.
+func (r *removalRun) needsBlockPolicy() bool { return r.Off && r.Readmits }
 
-func (p *planner) describeOff() {
+func (p *removalPlanner) describePoweredOff() {
 	p.plan.Assumptions.Add(code.MachineAssumedOff, p.Node,
 		"the machine is powered off; if it is only cut off, its pods may run twice and corrupt their volumes")
-	if p.keepsOut() {
+	if p.needsBlockPolicy() {
 		p.plan.Changes.Add(p.Node, "the API refuses its Node if it starts again, until a blank machine joins with its name")
 		return
 	}
@@ -28,8 +28,8 @@ func (p *planner) describeOff() {
 }
 
 // warnOfLostPods only warns, because no drain could save the pods of a machine that is off.
-func (p *planner) warnOfLostPods(ctx context.Context) error {
-	pods, err := rolling.Evictable(ctx, p.Session, p.leaving)
+func (p *removalPlanner) warnOfLostPods(ctx context.Context) error {
+	pods, err := rolling.ListPodsToEvict(ctx, p.Session, p.leaving)
 	if err != nil {
 		return err
 	}
@@ -43,12 +43,12 @@ func (p *planner) warnOfLostPods(ctx context.Context) error {
 		p.plan.Warnings.Addf(code.PodWithoutController, p.Node, "these pods are deleted, and have no controller that starts them again: %s",
 			problem.Names(names))
 	}
-	_, err = p.drainer.Forecast(p.plan, nil).Stranded(ctx, p.leaving, pods)
+	_, err = p.drainer.NewForecast(p.plan, nil).WarnOfStrandedPods(ctx, p.leaving, pods)
 	return err
 }
 
-// keepOut has to come before the name is reopened, because the token of a blank machine ends the policy.
-func (r *removal) keepOut(ctx context.Context) error {
+// createBlockPolicy has to come before the name is reopened, because the token of a blank machine ends the policy.
+func (r *removalRun) createBlockPolicy(ctx context.Context) error {
 	name := rendezvous.RemovalPolicyName(r.Node)
 	if r.hasNode() { // a restore may have brought back the policy for an earlier machine
 		if err := r.API.Delete(ctx, rendezvous.AdmissionPoliciesPath+"/"+name); err != nil {
@@ -58,21 +58,21 @@ func (r *removal) keepOut(ctx context.Context) error {
 	create := func(collection, kind string, spec object) error {
 		err := r.API.Do(ctx, http.MethodPost, collection, object{"apiVersion": "admissionregistration.k8s.io/v1", "kind": kind,
 			"metadata": object{"name": name}, "spec": spec}, nil)
-		if err != nil && !kubeapi.Is(err, http.StatusConflict) {
+		if err != nil && !kubeapi.HasStatusCode(err, http.StatusConflict) {
 			return fmt.Errorf("%s cannot be kept out: %w", r.Node, err)
 		}
 		return nil
 	}
-	if err := create(rendezvous.AdmissionPoliciesPath, "ValidatingAdmissionPolicy", r.policy(name)); err != nil {
+	if err := create(rendezvous.AdmissionPoliciesPath, "ValidatingAdmissionPolicy", r.blockPolicySpec(name)); err != nil {
 		return err
 	}
 	return create(rendezvous.AdmissionPolicyBindingsPath, "ValidatingAdmissionPolicyBinding",
 		object{"policyName": name, "validationActions": []string{"Deny"}})
 }
 
-// policy spares a machine with another machine-id, which a restore of the policy would otherwise lock out. It gives no
+// blockPolicySpec spares a machine with another machine-id, which a restore of the policy would otherwise lock out. It gives no
 // reason, because a kubelet does not log the message of Forbidden.
-func (r *removal) policy(name string) object {
+func (r *removalRun) blockPolicySpec(name string) object {
 	allowed := "false"
 	if id := r.leaving.Object.Status.NodeInfo.MachineID; id != "" {
 		allowed = `object.?status.?nodeInfo.?machineID.orValue("") != ` + strconv.Quote(id)
@@ -87,21 +87,21 @@ func (r *removal) policy(name string) object {
 	}
 }
 
-// podsLeft returns the pods of a machine that is off.
-func (r *removal) podsLeft(ctx context.Context) ([]kubeapi.Pod, error) {
+// listPodsIfPoweredOff returns the pods of a machine that is off.
+func (r *removalRun) listPodsIfPoweredOff(ctx context.Context) ([]kubeapi.Pod, error) {
 	if !r.Off || !r.hasNode() {
 		return nil, nil
 	}
 	return kubeapi.List[kubeapi.Pod](ctx, r.API, r.leaving.PodsPath())
 }
 
-// deletePods does at once what Kubernetes would do a minute after the Node is gone. Until then the machine could start
+// forceDeletePods does at once what Kubernetes would do a minute after the Node is gone. Until then the machine could start
 // them again, and their controllers would not replace them.
-func (r *removal) deletePods(ctx context.Context, pods []kubeapi.Pod) {
+func (r *removalRun) forceDeletePods(ctx context.Context, pods []kubeapi.Pod) {
 	for _, pod := range pods {
 		options := object{"gracePeriodSeconds": 0, "preconditions": object{"uid": pod.Metadata.UID}}
 		err := r.API.Do(ctx, http.MethodDelete, pod.Path(), options, nil)
-		if err != nil && !kubeapi.Is(err, http.StatusNotFound) && !kubeapi.Is(err, http.StatusConflict) {
+		if err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) && !kubeapi.HasStatusCode(err, http.StatusConflict) {
 			r.Progressf("  warning: its pods stay until Kubernetes deletes them, in about a minute: %v", err)
 			return
 		}

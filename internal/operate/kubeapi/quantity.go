@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Amount reads a quantity of Kubernetes, or a percentage of a whole. Any other text is 0.
-func Amount(text string, whole float64) float64 {
+// ParseQuantity reads a quantity of Kubernetes, or a percentage of a whole. Any other text is 0.
+func ParseQuantity(text string, whole float64) float64 {
 	digits := strings.TrimRight(text, "%numkKMGTPEi")
 	amount, _ := strconv.ParseFloat(digits, 64)
 	unit := text[len(digits):]
@@ -21,23 +21,23 @@ func Amount(text string, whole float64) float64 {
 	return amount * math.Pow(1000, float64(strings.Index("num kMGTPE", cmp.Or(unit, " "))-3))
 }
 
-// Request returns what the kubelet counts for a pod: its own request, or else all that runs together, or its largest
+// ResourceRequest returns what the kubelet counts for a pod: its own request, or else all that runs together, or its largest
 // init container.
-func (p Pod) Request(resource string) float64 {
-	overhead := Amount(p.Spec.Overhead[resource], 0)
+func (p Pod) ResourceRequest(resource string) float64 {
+	overhead := ParseQuantity(p.Spec.Overhead[resource], 0)
 	if own, has := p.Spec.Resources.Requests[resource]; has {
-		return Amount(own, 0) + overhead
+		return ParseQuantity(own, 0) + overhead
 	}
 	var together, peak float64
 	for _, c := range p.Spec.InitContainers {
-		request := Amount(c.Resources.Requests[resource], 0)
+		request := ParseQuantity(c.Resources.Requests[resource], 0)
 		peak = max(peak, together+request)
 		if c.RestartPolicy == "Always" {
 			together += request
 		}
 	}
 	for _, c := range p.Spec.Containers {
-		together += Amount(c.Resources.Requests[resource], 0)
+		together += ParseQuantity(c.Resources.Requests[resource], 0)
 	}
 	return max(together, peak) + overhead
 }

@@ -1,0 +1,201 @@
+package rolling
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"muster/internal/base/pick"
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/session"
+	"muster/internal/rendezvous"
+)
+
+// evictionRecordItem is an item of rendezvous.EvictedAnnotation. Without this record, the next run would take a failing
+// replacement for a pod that was already failing, and evict the remaining replicas.
+type evictionRecordItem struct {
+	workload
+	podCounts
+	Source podSource `json:"source"`
+}
+
+// vanishedNodeKind is the kind of an item for a pool machine that has disappeared, and so has no Node for a mark of its own.
+const vanishedNodeKind = "Node"
+
+// HasEvictionRecord reports whether a Node lists workloads that gen has not seen healthy since it stopped their pods.
+func HasEvictionRecord(n *session.Node) bool {
+	return n.Object.Metadata.Annotations[rendezvous.EvictedAnnotation] != ""
+}
+
+const (
+	clearRecordsCommand = "kubectl annotate nodes --all " + rendezvous.EvictedAnnotation + "-"
+	vanishedNodeAdvice  = "later runs stop too. If the change did not cause this, run:\n    " + clearRecordsCommand
+)
+
+func (l *workloadTracker) parseEvictionRecord(n *session.Node) (workloadCounts, error) {
+	before := workloadCounts{}
+	if !HasEvictionRecord(n) {
+		return before, nil
+	}
+	var items []evictionRecordItem
+	if err := json.Unmarshal([]byte(n.Object.Metadata.Annotations[rendezvous.EvictedAnnotation]), &items); err != nil {
+		return nil, fmt.Errorf("the list of pods evicted from %s is damaged: %w\n  if your workloads are healthy, run:\n    %s",
+			n.Name, err, clearRecordsCommand)
+	}
+	for _, item := range items {
+		before[item.workload] = item.podCounts
+		if _, isWatched := l.before[item.workload]; !isWatched {
+			item.Source.Controller = "" // its status may be older than the earlier run's evictions
+			l.counter.sources[item.workload] = item.Source
+		}
+	}
+	return before, nil
+}
+
+// addToEvictionRecord keeps the higher number of Ready pods for a workload that the Node lists already.
+func (l *workloadTracker) addToEvictionRecord(ctx context.Context, n *session.Node, added workloadCounts) error {
+	all, err := l.parseEvictionRecord(n)
+	if err != nil || len(added) == 0 {
+		return err
+	}
+	for w, before := range added {
+		if before.Ready >= all[w].Ready {
+			all[w] = before
+		}
+	}
+	var items []evictionRecordItem
+	for _, w := range all.sortedWorkloads() {
+		items = append(items, evictionRecordItem{w, all[w], l.counter.sources[w]})
+	}
+	text, err := json.Marshal(items)
+	if err != nil {
+		return err
+	}
+	return l.setEvictionAnnotation(ctx, n, string(text))
+}
+
+// setEvictionAnnotation removes the annotation if the value is nil.
+func (l *workloadTracker) setEvictionAnnotation(ctx context.Context, n *session.Node, value any) error {
+	err := l.API.Patch(ctx, n.Path(), object{"metadata": object{"annotations": object{rendezvous.EvictedAnnotation: value}}})
+	gone := l.RefreshNode(ctx, n)
+	if errors.Is(gone, session.ErrNodeGone) {
+		return nil
+	}
+	return cmp.Or(err, gone)
+}
+
+// removeEvictionRecords keeps the record of a node that is still cordoned, because some of its pods may be waiting for that node.
+func (l *workloadTracker) removeEvictionRecords(ctx context.Context, nodes session.Nodes) error {
+	done := pick.Where(session.StillInCluster(nodes), func(n *session.Node) bool { return HasEvictionRecord(n) && !IsCordonedByGen(n) })
+	return session.InParallel(func(ctx context.Context, n *session.Node) error { return l.setEvictionAnnotation(ctx, n, nil) })(ctx, done)
+}
+
+// recordDegraded records losses for later runs. The first control plane stands in for a node that has left.
+func (l *workloadTracker) recordDegraded(ctx context.Context, degraded []replicaComparison) error {
+	byHome := map[*session.Node]workloadCounts{}
+	for _, s := range degraded {
+		home := l.lastNode[s.workload]
+		if !slices.Contains(l.Nodes(), home) {
+			home = l.Nodes()[0]
+		}
+		if byHome[home] == nil {
+			byHome[home] = workloadCounts{}
+		}
+		byHome[home][s.workload] = s.before
+	}
+	var failures []error
+	for home, lost := range byHome {
+		failures = append(failures, l.addToEvictionRecord(ctx, home, lost))
+	}
+	return errors.Join(failures...)
+}
+
+func (l *workloadTracker) recordVanishedNode(ctx context.Context, n *session.Node) error {
+	return l.recordDegraded(ctx, []replicaComparison{{workload: workload{Kind: vanishedNodeKind, Name: n.Name}}})
+}
+
+// checkEarlierRecords waits until the workloads in the records of earlier runs have their pods again, and then removes these
+// records. See Guard.CheckEarlierRuns for repaired.
+func (l *workloadTracker) checkEarlierRecords(ctx context.Context, limit time.Duration, repaired session.Nodes) error {
+	recorded := pick.Where(pick.Without(l.Nodes(), l.annotatedNodes), HasEvictionRecord)
+	var degraded []replicaComparison
+	var recovered session.Nodes
+	err := l.Await(ctx, limit, func() error {
+		degraded = nil
+		recovered = nil
+		for _, n := range recorded {
+			own, isExempt, err := l.checkNodeRecord(ctx, n, repaired)
+			if err != nil {
+				return err
+			}
+			if len(own) == 0 && !isExempt {
+				recovered = append(recovered, n)
+			}
+			for _, s := range own {
+				if !slices.ContainsFunc(degraded, func(other replicaComparison) bool { return other.workload == s.workload }) {
+					degraded = append(degraded, s)
+				}
+			}
+		}
+		return firstRegression(nil, degraded)
+	})
+	switch {
+	case limit == 0: // a plan changes nothing
+		return err
+	case err == nil:
+		return l.removeEvictionRecords(ctx, recovered)
+	case len(degraded) > 0 && ctx.Err() == nil:
+		return errors.Join(ErrClusterDegraded, l.explainDegraded(ctx, degraded))
+	}
+	return err
+}
+
+// checkNodeRecord returns the workloads of one Node's record that stop the run, and whether others miss pods too.
+func (l *workloadTracker) checkNodeRecord(ctx context.Context, n *session.Node, repaired session.Nodes) (degraded []replicaComparison,
+	isExempt bool, err error) {
+	before, err := l.parseEvictionRecord(n)
+	if err != nil {
+		return nil, false, session.Permanent(err)
+	}
+	for w := range before {
+		if w.Kind == vanishedNodeKind {
+			return nil, false, session.Permanent(fmt.Errorf("%w\n%s: %w\n  %s", ErrClusterDegraded, w.Name, errNodeVanished,
+				vanishedNodeAdvice))
+		}
+	}
+	compared, err := l.counter.compareCounts(ctx, before)
+	if err != nil {
+		return nil, false, err
+	}
+	for _, s := range compared {
+		if s.missingReady() == 0 || (IsCordonedByGen(n) && s.isWaitingForNode()) {
+			continue
+		}
+		mayRecover, err := l.mayRecoverWithRepair(ctx, s, n, repaired)
+		if err != nil {
+			return nil, false, err
+		}
+		isExempt = isExempt || mayRecover
+		if !mayRecover {
+			degraded = append(degraded, s)
+		}
+	}
+	return degraded, isExempt, nil
+}
+
+// mayRecoverWithRepair reports whether a change of one of the nodes may fix a workload: its unready pod is there, or its pod has
+// had no node since it left that one.
+func (l *workloadTracker) mayRecoverWithRepair(ctx context.Context, s replicaComparison, home *session.Node, nodes session.Nodes) (bool,
+	error) {
+	if len(nodes) == 0 {
+		return false, nil
+	}
+	pods, err := l.counter.listPods(ctx, s.workload)
+	failsThere := slices.ContainsFunc(pods, func(p kubeapi.Pod) bool { return isUnready(p) && nodes.Has(p.Spec.NodeName) })
+	servesThere := slices.ContainsFunc(pods, func(p kubeapi.Pod) bool { return isServing(p) && nodes.Has(p.Spec.NodeName) })
+	return failsThere || (s.isWaitingForNode() && nodes.Has(home.Name) && !servesThere), err
+}
