@@ -151,7 +151,7 @@ func (a *applyFlags) buildApplyConfig(r *operate.Cluster) (apply.Config, error) 
 		return a.Config, wrongUsage("-kubeconfig and -server are for the real cluster")
 	}
 	a.Common.User = session.NewUserName()
-	a.By = apply.WhoApplies()
+	a.By = apply.CurrentUserAtHost()
 	a.Release = a.proc.release
 	a.Common.Pause = time.Second
 	a.Salt = r.DigestSalt()

@@ -215,7 +215,7 @@ func (cn *clusterConnector) renderInputs(r *operate.Cluster) (running local.Runn
 
 func (cn *clusterConnector) operateOptions() operate.Options {
 	return operate.Options{Via: cn.files.via, Self: executableName(), Hints: cn.hints.format, Secrets: cn.files.secretsDisplayName(),
-		By: apply.WhoApplies(), Now: cn.proc.now}
+		By: apply.CurrentUserAtHost(), Now: cn.proc.now}
 }
 
 // waitOptions shows machines on standard output, unless that is for JSON.

@@ -50,8 +50,8 @@ func (cmd *restoreCommand) revokeOldCredentials(ctx context.Context, r, old *ope
 	if err != nil {
 		return err
 	}
-	restored := apply.Restored{API: api, User: user, Fingerprint: r.Bundle().Fingerprint(), CA: r.CA(), OldCA: old.CA(),
-		OldSalt: old.DigestSalt(), Say: func(format string, args ...any) { cmd.ui.infof(format, args...) }}
+	restored := apply.RestoredCluster{API: api, User: user, Fingerprint: r.Bundle().Fingerprint(), CA: r.CA(), OldCA: old.CA(),
+		OldSalt: old.DigestSalt(), Progressf: func(format string, args ...any) { cmd.ui.infof(format, args...) }}
 	failure := restored.FinishRotation(ctx)
 	if err := r.RevokeAccess(context.WithoutCancel(ctx), user); err != nil {
 		cmd.ui.infof("warning: the next gen apply deletes this run's ClusterRoleBinding: %v", err)

@@ -78,7 +78,7 @@ func (cmd *applyCommand) rotate(ctx context.Context, both operate.Rotation) erro
 	}
 	config.Common.Findings = both.Findings
 	config.Common.Login = func(ctx context.Context) (kubeapi.ClientConfig, error) { return cmd.loginForRotation(ctx, both) }
-	rotation := apply.Rotation{Verifier: both}
+	rotation := apply.Rotation{RotationVerifier: both}
 	if both.Old != nil {
 		rotation.OldSalt = both.Old.DigestSalt()
 		rotation.OldIsEarlier = both.Old.Bundle().Created().Before(both.New.Bundle().Created())

@@ -11,7 +11,7 @@ import (
 	"muster/internal/outdir"
 )
 
-func (p *Project) predictUnapplied(before, now []diff.Member, result *generate.Result) change.Forecast {
+func (p *Project) predictUnapplied(before, now []diff.Member, result *generate.Result) change.UnappliedChanges {
 	return change.PredictUnapplied(before, now, result.Machines, result.Input, p.Hints)
 }
 
@@ -22,7 +22,7 @@ func (p *Project) notifySpecRendered(result *generate.Result) {
 }
 
 // addFollowUpNotices names the changes that harm no running cluster, but need a step of the user's.
-func (p *Project) addFollowUpNotices(before, now []diff.Member, forecast change.Forecast, problems *problem.List) {
+func (p *Project) addFollowUpNotices(before, now []diff.Member, forecast change.UnappliedChanges, problems *problem.List) {
 	for _, line := range append(diff.ScriptBundleWarnings(before, now, p.Hints), forecast.Others...) {
 		problems.Noticef(problem.At{}, "%s", line)
 	}

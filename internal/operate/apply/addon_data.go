@@ -15,77 +15,79 @@ import (
 // Helm deletes the objects that have left a chart. gen protects those that hold data during each upgrade, whatever the
 // plan has predicted, and afterwards deletes only the ones that -overwrite names.
 
-// deletion is an object that gen deletes once it is no longer in its chart.
-type deletion struct {
-	from addon
+// plannedDeletion is an object that gen deletes once it is no longer in its chart.
+type plannedDeletion struct {
+	owner addon
 	drift.DataHolder
 }
 
-func (r *request) mayDelete(h drift.DataHolder) bool { return slices.Contains(r.Overwrite, h.Ref()) }
+func (r *runRequest) isDeletionApproved(h drift.DataHolder) bool {
+	return slices.Contains(r.Overwrite, h.Ref())
+}
 
-// planLeftovers lists the holders that have left a chart in an earlier run.
-func (p *clusterPlanner) planLeftovers(a addon, found inspection) {
-	if found.drift != "" || len(found.Deployed) == 0 {
+// planLeftoverData lists the holders that have left a chart in an earlier run.
+func (p *clusterPlanner) planLeftoverData(a addon, found addonInspection) {
+	if found.driftReason != "" || len(found.Deployed) == 0 {
 		return
 	}
 	for _, h := range found.Holders {
 		if !found.Declares(h) {
-			p.planLeftover(a, h)
+			p.planLeftoverObject(a, h)
 		}
 	}
 }
 
-func (p *clusterPlanner) planLeftover(a addon, h drift.DataHolder) {
-	if p.mayDelete(h) || !h.HasExternalKeepPolicy() {
-		p.planDeparture(a, h, "has left the add-on "+a.name)
+func (p *clusterPlanner) planLeftoverObject(a addon, h drift.DataHolder) {
+	if p.isDeletionApproved(h) || !h.HasExternalKeepPolicy() {
+		p.planDeleteOrKeep(a, h, "has left the add-on "+a.name)
 	}
 }
 
-// planDepartures lists the holders that the spec's chart lacks.
-func (p *clusterPlanner) planDepartures(a addon, found inspection) {
+// planDataLeavingChart lists the holders that the spec's chart lacks.
+func (p *clusterPlanner) planDataLeavingChart(a addon, found addonInspection) {
 	if len(found.Deployed) > 0 {
-		p.planHooks()
+		p.planHookRecreation()
 	}
 	for _, h := range found.Holders {
 		switch {
-		case found.forecast.keeps(h):
-			if p.mayDelete(h) {
+		case found.rendered.contains(h):
+			if p.isDeletionApproved(h) {
 				p.plan.Warnings.Addf(code.AddonDataKept, "", "-overwrite does not delete %s, because the add-on %s still has it", h.Ref(),
 					a.name)
 			}
-		case found.forecast.failure != nil:
+		case found.rendered.err != nil:
 			p.plan.Warnings.Addf(code.AddonForecastFailed, "", "gen cannot predict which objects leave the add-on %s: %v", a.name,
-				found.forecast.failure)
-			p.planDeparture(a, h, "may leave the add-on "+a.name)
+				found.rendered.err)
+			p.planDeleteOrKeep(a, h, "may leave the add-on "+a.name)
 		case found.Declares(h):
-			p.planDeparture(a, h, "leaves the add-on "+a.name)
+			p.planDeleteOrKeep(a, h, "leaves the add-on "+a.name)
 		default:
-			p.planLeftover(a, h)
+			p.planLeftoverObject(a, h)
 		}
 	}
 }
 
-// planHooks lists the holders that Helm may recreate in an upgrade. Helm does not note the release on a hook.
-func (p *clusterPlanner) planHooks() {
-	for _, h := range pick.Where(p.shared.holders, drift.DataHolder.IsUpgradeHook) {
-		if p.mayDelete(h) {
+// planHookRecreation lists the holders that Helm may recreate in an upgrade. Helm does not note the release on a hook.
+func (p *clusterPlanner) planHookRecreation() {
+	for _, h := range pick.Where(p.clusterObjects.holders, drift.DataHolder.IsUpgradeHook) {
+		if p.isDeletionApproved(h) {
 			p.plan.Changes.Addf("", "delete %s with its data, and create it again: it is a chart's upgrade hook", h.Ref())
 		}
 	}
 }
 
-func (p *clusterPlanner) planDeparture(a addon, h drift.DataHolder, event string) {
-	user := p.namespaceUser(h, p.plannedObjects)
-	unnamed := p.unnamedClaims(h, p.shared.holders)
+func (p *clusterPlanner) planDeleteOrKeep(a addon, h drift.DataHolder, event string) {
+	user := p.addonUsingNamespace(h, p.plannedObjects)
+	unnamed := p.unapprovedClaims(h, p.clusterObjects.holders)
 	flags := "-overwrite " + strings.Join(append([]string{h.Ref()}, unnamed...), " -overwrite ")
 	switch {
 	case user != "":
 		p.plan.Warnings.Addf(code.AddonDataKept, "", "%s %s, and is kept, because the add-on %s uses it\n"+
 			"to end this warning, run: kubectl annotate namespace %s helm.sh/resource-policy=keep", h.Ref(), event, user, h.Metadata.Name)
-	case !p.mayDelete(h) || len(unnamed) > 0:
+	case !p.isDeletionApproved(h) || len(unnamed) > 0:
 		p.plan.Warnings.Addf(code.AddonDataKept, "", "%s %s, and is kept\nto delete it with its data, add: %s", h.Ref(), event, flags)
 	default:
-		p.deletions = append(p.deletions, deletion{a, h})
+		p.deletions = append(p.deletions, plannedDeletion{a, h})
 		p.plan.Changes.Addf("", "delete %s with its data: it %s", h.Ref(), event)
 	}
 }
@@ -93,14 +95,14 @@ func (p *clusterPlanner) planDeparture(a addon, h drift.DataHolder, event string
 // plannedObjects returns what an add-on has after this run, as far as the plan knows.
 func (p *clusterPlanner) plannedObjects(a addon) []drift.Object {
 	found := p.inspections[a.digest]
-	if found.forecast.objects != nil {
-		return found.forecast.objects
+	if found.rendered.objects != nil {
+		return found.rendered.objects
 	}
-	return found.declared()
+	return found.declaredObjects()
 }
 
-// namespaceUser returns an add-on that the deletion of a Namespace would damage, or "".
-func (s *clusterState) namespaceUser(h drift.DataHolder, objectsOf func(addon) []drift.Object) string {
+// addonUsingNamespace returns an add-on that the deletion of a Namespace would damage, or "".
+func (s *clusterState) addonUsingNamespace(h drift.DataHolder, objectsOf func(addon) []drift.Object) string {
 	if h.Kind != "Namespace" {
 		return ""
 	}
@@ -113,10 +115,10 @@ func (s *clusterState) namespaceUser(h drift.DataHolder, objectsOf func(addon) [
 	return ""
 }
 
-// unnamedClaims returns the claims that would be lost with a Namespace or a volume, and that -overwrite does not name.
-func (r *request) unnamedClaims(h drift.DataHolder, all []drift.DataHolder) (refs []string) {
+// unapprovedClaims returns the claims that would be lost with a Namespace or a volume, and that -overwrite does not name.
+func (r *runRequest) unapprovedClaims(h drift.DataHolder, all []drift.DataHolder) (refs []string) {
 	for _, other := range all {
-		if h.Contains(other) && !r.mayDelete(other) {
+		if h.Contains(other) && !r.isDeletionApproved(other) {
 			refs = append(refs, other.Ref())
 		}
 	}
@@ -124,14 +126,14 @@ func (r *request) unnamedClaims(h drift.DataHolder, all []drift.DataHolder) (ref
 }
 
 // protectData does not fail for an object that stays in its chart, so that a broken webhook cannot block its own fix.
-func (c *addonChanger) protectData(ctx context.Context) error {
+func (c *addonExecutor) protectData(ctx context.Context) error {
 	releases, err := c.readReleases(ctx, c.addons)
 	if err != nil {
 		return fmt.Errorf("no add-on was installed, because gen cannot find the objects that hold data: %w", err)
 	}
 	for _, a := range c.addons {
 		for _, h := range releases[a.name].Holders {
-			if err := h.Protect(ctx, c.API); err != nil && !c.mayDelete(h) && !c.inspections[a.digest].forecast.keeps(h) {
+			if err := h.Protect(ctx, c.API); err != nil && !c.isDeletionApproved(h) && !c.inspections[a.digest].rendered.contains(h) {
 				return fmt.Errorf("no add-on was installed, because %s cannot be protected from deletion: %w\n"+
 					"  to continue although Helm may delete it with its data, add: -overwrite %[1]s", h.Ref(), err)
 			}
@@ -141,11 +143,11 @@ func (c *addonChanger) protectData(ctx context.Context) error {
 }
 
 // unprotectData makes an upgraded release equal to a new one. Helm no longer knows the objects that have left the chart.
-func (c *addonChanger) unprotectData(ctx context.Context, releases map[string]drift.Release) {
+func (c *addonExecutor) unprotectData(ctx context.Context, releases map[string]drift.Release) {
 	for _, a := range c.addons {
 		r := releases[a.name]
 		for _, h := range r.Holders {
-			if !h.IsDeclaredIn(r.Deployed) && !c.mayDelete(h) && !h.HasExternalKeepPolicy() {
+			if !h.IsDeclaredIn(r.Deployed) && !c.isDeletionApproved(h) && !h.HasExternalKeepPolicy() {
 				c.Progressf("  warning: %s has left the add-on %s, and was kept", h.Ref(), a.name)
 			}
 			if err := h.Unprotect(ctx, c.API, r.Deployed); err != nil {
@@ -155,9 +157,9 @@ func (c *addonChanger) unprotectData(ctx context.Context, releases map[string]dr
 	}
 }
 
-// deleteLeftovers reads the releases and claims again, because only the deployed revisions prove that an object has left its
+// deleteApprovedData reads the releases and claims again, because only the deployed revisions prove that an object has left its
 // chart, and that no chart uses a Namespace.
-func (c *addonChanger) deleteLeftovers(ctx context.Context) error {
+func (c *addonExecutor) deleteApprovedData(ctx context.Context) error {
 	releases, err := c.readReleases(ctx, c.listAddons())
 	if err != nil {
 		return err
@@ -168,15 +170,15 @@ func (c *addonChanger) deleteLeftovers(ctx context.Context) error {
 	}
 	deployed := func(a addon) []drift.Object { return releases[a.name].Deployed }
 	for _, d := range c.deletions {
-		if r := releases[d.from.name]; !r.Exists || r.Declares(d.DataHolder) {
-			c.Progressf("  warning: %s was not deleted, because it has not left the add-on %s", d.Ref(), d.from.name)
+		if r := releases[d.owner.name]; !r.Exists || r.Declares(d.DataHolder) {
+			c.Progressf("  warning: %s was not deleted, because it has not left the add-on %s", d.Ref(), d.owner.name)
 			continue
 		}
-		if user := c.namespaceUser(d.DataHolder, deployed); user != "" {
+		if user := c.addonUsingNamespace(d.DataHolder, deployed); user != "" {
 			c.Progressf("  warning: %s was not deleted, because the add-on %s uses it", d.Ref(), user)
 			continue
 		}
-		if unnamed := c.unnamedClaims(d.DataHolder, holders); len(unnamed) > 0 {
+		if unnamed := c.unapprovedClaims(d.DataHolder, holders); len(unnamed) > 0 {
 			c.Progressf("  warning: %s was not deleted, because it now holds %s", d.Ref(), strings.Join(unnamed, ", "))
 			continue
 		}
@@ -189,7 +191,7 @@ func (c *addonChanger) deleteLeftovers(ctx context.Context) error {
 }
 
 // readReleases returns the releases of the charts among the add-ons, by name.
-func (c *addonChanger) readReleases(ctx context.Context, addons []addon) (map[string]drift.Release, error) {
+func (c *addonExecutor) readReleases(ctx context.Context, addons []addon) (map[string]drift.Release, error) {
 	charts := pick.Where(addons, func(a addon) bool { return a.isChart })
 	if len(charts) == 0 {
 		return nil, nil

@@ -19,37 +19,39 @@ import (
 	"muster/internal/spec"
 )
 
-// inspection is what the cluster has of an add-on.
-type inspection struct {
+// addonInspection is what the cluster has of an add-on.
+type addonInspection struct {
 	drift.Comparison
-	// drift says why only -overwrite may install the add-on. It is empty if nobody else has changed it.
-	drift string
+	// driftReason says why only -overwrite may install the add-on. It is empty if nobody else has changed it.
+	driftReason string
 	// objects are those of a manifest.
 	objects []drift.Object
 	// revisions are those of a chart's release, and wanted is what the spec gives Helm. Its version may be unknown.
 	revisions []drift.Revision
 	wanted    drift.ChartInputs
 	drift.Release
-	// forecast is made only for a release that has holders, and that the run would upgrade.
-	forecast chartForecast
+	// rendered is made only for a release that has holders, and that the run would upgrade.
+	rendered renderedChart
 }
 
-// sharedObjects are lists of the whole cluster.
-type sharedObjects struct {
+// clusterWideObjects are lists of the whole cluster.
+type clusterWideObjects struct {
 	workloads []workload
 	holders   []drift.DataHolder
 }
 
-// declared returns the objects of a manifest, or of a chart's deployed revision.
-func (i inspection) declared() []drift.Object { return slices.Concat(i.objects, i.Deployed) }
+// declaredObjects returns the objects of a manifest, or of a chart's deployed revision.
+func (i addonInspection) declaredObjects() []drift.Object {
+	return slices.Concat(i.objects, i.Deployed)
+}
 
-// isAsWanted reports whether the release is deployed with the spec's version and values.
-func (i inspection) isAsWanted() bool {
+// isDeployedAsSpecified reports whether the release is deployed with the spec's version and values.
+func (i addonInspection) isDeployedAsSpecified() bool {
 	return len(i.revisions) == 1 && i.revisions[0].IsDeployed() && i.revisions[0].Inputs() == i.wanted
 }
 
-// followsOtherFailure reports whether a failed revision with other inputs may have changed some objects.
-func (i inspection) followsOtherFailure() bool {
+// hasOtherFailedRevision reports whether a failed revision with other inputs may have changed some objects.
+func (i addonInspection) hasOtherFailedRevision() bool {
 	return slices.ContainsFunc(i.revisions, func(r drift.Revision) bool { return !r.IsDeployed() && r.Inputs() != i.wanted })
 }
 
@@ -63,8 +65,8 @@ type addonInspector struct {
 func (in *addonInspector) inspectAll(ctx context.Context) error {
 	for _, a := range in.listAddons() {
 		found := in.inspect(ctx, a)
-		if len(found.Holders) > 0 && in.isDue(a) && (found.drift == "" || in.overwrites(a)) {
-			found.forecast = in.forecastChart(ctx, a)
+		if len(found.Holders) > 0 && in.needsInstall(a) && (found.driftReason == "" || in.isOverwriteRequested(a)) {
+			found.rendered = in.renderChart(ctx, a)
 		}
 		in.inspections[a.digest] = found
 	}
@@ -72,45 +74,45 @@ func (in *addonInspector) inspectAll(ctx context.Context) error {
 }
 
 // inspect reports an error as drift, so that it blocks no other change.
-func (in *addonInspector) inspect(ctx context.Context, a addon) (found inspection) {
+func (in *addonInspector) inspect(ctx context.Context, a addon) (found addonInspection) {
 	var err error
 	switch {
 	case a.isChart:
 		found, err = in.inspectChart(ctx, a)
-	case in.isDue(a):
+	case in.needsInstall(a):
 		found, err = in.inspectManifest(ctx, a)
 	}
 	if err != nil {
-		found.drift = fmt.Sprintf("cannot be compared with the cluster (%v)", err)
+		found.driftReason = fmt.Sprintf("cannot be compared with the cluster (%v)", err)
 	}
 	return found
 }
 
-func (in *addonInspector) inspectChart(ctx context.Context, a addon) (found inspection, err error) {
+func (in *addonInspector) inspectChart(ctx context.Context, a addon) (found addonInspection, err error) {
 	if found.revisions, err = drift.ReadRelease(ctx, in.API, a.namespace, path.Base(a.name)); err != nil {
 		return found, err
 	}
-	unknown := pick.Where(found.revisions, func(r drift.Revision) bool { return !in.trusts(a, r) })
-	if len(unknown) > 0 || (len(found.revisions) > 0 && in.isDue(a)) {
-		found.wanted = in.inputsOf(ctx, a)
+	unknown := pick.Where(found.revisions, func(r drift.Revision) bool { return !in.isTrustedRevision(a, r) })
+	if len(unknown) > 0 || (len(found.revisions) > 0 && in.needsInstall(a)) {
+		found.wanted = in.helmInputs(ctx, a)
 	}
 	for _, r := range unknown {
-		isFrom := func(old addon) bool { return old.name == a.name && in.inputsOf(ctx, old) == r.Inputs() }
+		isFrom := func(old addon) bool { return old.name == a.name && in.helmInputs(ctx, old) == r.Inputs() }
 		if r.Inputs() != found.wanted && !slices.ContainsFunc(in.addonsOnDisk, isFrom) {
-			found.drift = describeRevision(r, found.wanted)
+			found.driftReason = describeRevisionDrift(r, found.wanted)
 			break
 		}
 	}
 	if len(found.revisions) == 0 && slices.Contains(slices.Collect(maps.Values(in.record.Addons)), a.name) {
-		found.drift = "no longer has a Helm release"
+		found.driftReason = "no longer has a Helm release"
 	}
-	shared, err := in.readShared(ctx)
+	shared, err := in.readClusterWideObjects(ctx)
 	if err != nil {
 		return found, err
 	}
 	found.Release = drift.NewRelease(a.name, found.revisions, shared.holders)
-	if !in.isDue(a) {
-		found.drift = cmp.Or(found.drift, describeGitOps(a, shared.workloads))
+	if !in.needsInstall(a) {
+		found.driftReason = cmp.Or(found.driftReason, describeGitOpsDrift(a, shared.workloads))
 		return found, nil
 	}
 	if len(found.revisions) > 0 {
@@ -127,17 +129,17 @@ func (in *addonInspector) inspectChart(ctx context.Context, a addon) (found insp
 	blocking := pick.Where(found.Edits, func(e drift.FieldEdit) bool {
 		return drift.IsGitOpsManager(e.Manager) || e.IsCRDSchemaEdit() || e.IsImageEdit()
 	})
-	if found.drift == "" && len(blocking) > 0 {
-		found.drift = "has drifted: " + describeEdits(blocking)
+	if found.driftReason == "" && len(blocking) > 0 {
+		found.driftReason = "has drifted: " + describeFieldEdits(blocking)
 	}
-	found.drift = cmp.Or(found.drift, describeGitOps(a, shared.workloads))
+	found.driftReason = cmp.Or(found.driftReason, describeGitOpsDrift(a, shared.workloads))
 	return found, nil
 }
 
-// readShared lists the objects that the inspections of all charts need, once.
-func (in *addonInspector) readShared(ctx context.Context) (*sharedObjects, error) {
-	if in.shared != nil {
-		return in.shared, nil
+// readClusterWideObjects lists the objects that the inspections of all charts need, once.
+func (in *addonInspector) readClusterWideObjects(ctx context.Context) (*clusterWideObjects, error) {
+	if in.clusterObjects != nil {
+		return in.clusterObjects, nil
 	}
 	workloads, err := listWorkloads(ctx, in.API, "Deployment", "StatefulSet", "DaemonSet")
 	if err != nil {
@@ -147,13 +149,13 @@ func (in *addonInspector) readShared(ctx context.Context) (*sharedObjects, error
 	if err != nil {
 		return nil, err
 	}
-	in.shared = &sharedObjects{workloads, holders}
-	return in.shared, nil
+	in.clusterObjects = &clusterWideObjects{workloads, holders}
+	return in.clusterObjects, nil
 }
 
-// describeGitOps finds a controller that manages a chart's workloads. Argo CD writes no Helm revision, and Flux may store
+// describeGitOpsDrift finds a controller that manages a chart's workloads. Argo CD writes no Helm revision, and Flux may store
 // its revisions in another namespace.
-func describeGitOps(a addon, all []workload) string {
+func describeGitOpsDrift(a addon, all []workload) string {
 	for _, w := range all {
 		if managers := pick.Where(w.Metadata.FieldManagers("f:spec"), drift.IsGitOpsManager); w.Release() == a.name && len(managers) > 0 {
 			return fmt.Sprintf("has drifted: %s manages the %s", managers[0], w)
@@ -162,7 +164,7 @@ func describeGitOps(a addon, all []workload) string {
 	return ""
 }
 
-func describeRevision(r drift.Revision, wanted drift.ChartInputs) string {
+func describeRevisionDrift(r drift.Revision, wanted drift.ChartInputs) string {
 	installed := r.Inputs()
 	text := fmt.Sprintf("has drifted: revision %d (%s) has version %s", r.Number, r.Info.Status, installed.Version)
 	if installed.Values != wanted.Values {
@@ -171,8 +173,8 @@ func describeRevision(r drift.Revision, wanted drift.ChartInputs) string {
 	return text + ", and the spec has " + cmp.Or(wanted.Version, "a chart that cannot be downloaded")
 }
 
-// describeEdits names one field of each object, and CRDs first.
-func describeEdits(edits []drift.FieldEdit) string {
+// describeFieldEdits names one field of each object, and CRDs first.
+func describeFieldEdits(edits []drift.FieldEdit) string {
 	schemas := pick.Where(edits, drift.FieldEdit.IsCRDSchemaEdit)
 	seen := map[drift.ID]bool{}
 	var texts []string
@@ -185,7 +187,7 @@ func describeEdits(edits []drift.FieldEdit) string {
 	return problem.Names(texts)
 }
 
-func describeLosses(losses []drift.PrunedField) string {
+func describeLostCRDFields(losses []drift.PrunedField) string {
 	var texts []string
 	for _, l := range losses {
 		texts = append(texts, fmt.Sprintf("the %s %s would lose %s", l.Kind, path.Join(l.Namespace, l.Name), l.Field))
@@ -193,9 +195,9 @@ func describeLosses(losses []drift.PrunedField) string {
 	return problem.Names(texts)
 }
 
-func (in *addonInspector) inspectManifest(ctx context.Context, a addon) (found inspection, err error) {
-	text, err := in.readFile(ctx, a.fileDigest, a.url)
-	if errors.Is(err, errNoFile) { // this run may bring the CA or proxy for it, and looks again before it installs
+func (in *addonInspector) inspectManifest(ctx context.Context, a addon) (found addonInspection, err error) {
+	text, err := in.readAddonFile(ctx, a.fileDigest, a.url)
+	if errors.Is(err, errAddonFileUnavailable) { // this run may bring the CA or proxy for it, and looks again before it installs
 		return found, nil
 	}
 	if err != nil {
@@ -205,7 +207,7 @@ func (in *addonInspector) inspectManifest(ctx context.Context, a addon) (found i
 	var previous []drift.Object
 	comparer := drift.Comparer{API: in.API, Manager: drift.MusterManager, Previous: func(id drift.ID) []drift.Object {
 		if previous == nil {
-			previous = in.objectsOnDisk(ctx)
+			previous = in.readOldManifestObjects(ctx)
 		}
 		return pick.Where(slices.Concat(previous, found.objects), func(o drift.Object) bool { return o.ID == id })
 	}}
@@ -213,27 +215,27 @@ func (in *addonInspector) inspectManifest(ctx context.Context, a addon) (found i
 		return found, err
 	}
 	if len(found.Edits) > 0 {
-		found.drift = "has drifted: " + describeEdits(found.Edits)
+		found.driftReason = "has drifted: " + describeFieldEdits(found.Edits)
 	} else if len(found.Losses) > 0 {
-		found.drift = "has a CRD without fields that are in use: " + describeLosses(found.Losses)
+		found.driftReason = "has a CRD without fields that are in use: " + describeLostCRDFields(found.Losses)
 	}
 	return found, nil
 }
 
-func (in *addonInspector) objectsOnDisk(ctx context.Context) []drift.Object {
+func (in *addonInspector) readOldManifestObjects(ctx context.Context) []drift.Object {
 	all := []drift.Object{}
 	for _, old := range pick.Where(in.addonsOnDisk, func(a addon) bool { return !a.isChart }) {
-		text, _ := in.readFile(ctx, old.fileDigest, old.url) // without it, changed objects count as drift
+		text, _ := in.readAddonFile(ctx, old.fileDigest, old.url) // without it, changed objects count as drift
 		all = append(all, drift.ParseManifest(text, old.namespace)...)
 	}
 	return all
 }
 
-// inputsOf returns inputs without a version, which match no revision, if a file cannot be read.
-func (in *addonInspector) inputsOf(ctx context.Context, a addon) drift.ChartInputs {
+// helmInputs returns inputs without a version, which match no revision, if a file cannot be read.
+func (in *addonInspector) helmInputs(ctx context.Context, a addon) drift.ChartInputs {
 	var values object
 	if a.valuesDigest != "" {
-		text, err := in.readFile(ctx, a.valuesDigest, "")
+		text, err := in.readAddonFile(ctx, a.valuesDigest, "")
 		if err != nil {
 			return drift.ChartInputs{}
 		}
@@ -241,24 +243,24 @@ func (in *addonInspector) inputsOf(ctx context.Context, a addon) drift.ChartInpu
 			values = document
 		}
 	}
-	chart, _ := in.readFile(ctx, a.fileDigest, a.url) // only Helm can pull a chart that has a name and a version
+	chart, _ := in.readAddonFile(ctx, a.fileDigest, a.url) // only Helm can pull a chart that has a name and a version
 	version, _ := spec.ReadChartVersion(chart)
 	return drift.NewChartInputs(cmp.Or(version, a.version), values)
 }
 
-func (s *clusterState) trusts(a addon, r drift.Revision) bool {
+func (s *clusterState) isTrustedRevision(a addon, r drift.Revision) bool {
 	return slices.Contains(s.record.AddonStates[a.name].Revisions, s.revisionDigest(r))
 }
 
-func (r *request) revisionDigest(revision drift.Revision) string {
+func (r *runRequest) revisionDigest(revision drift.Revision) string {
 	inputs := revision.Inputs()
-	return r.digest("revision", inputs.Version, inputs.Values)
+	return r.saltedDigest("revision", inputs.Version, inputs.Values)
 }
 
-var errNoFile = errors.New("the control plane cannot download its file, or the file has another digest")
+var errAddonFileUnavailable = errors.New("the control plane cannot download its file, or the file has another digest")
 
-// readFile returns a chart, values or a manifest from the spec, from the founder's disk, or from a URL.
-func (in *addonInspector) readFile(ctx context.Context, digest, url string) ([]byte, error) {
+// readAddonFile returns a chart, values or a manifest from the spec, from the founder's disk, or from a URL.
+func (in *addonInspector) readAddonFile(ctx context.Context, digest, url string) ([]byte, error) {
 	if text, known := in.addonFiles[digest]; known {
 		return text, nil
 	}
@@ -269,7 +271,7 @@ func (in *addonInspector) readFile(ctx context.Context, digest, url string) ([]b
 	}
 	text := []byte(seen["file"])
 	if plan.FileDigest(node.File{Contents: text}) != digest {
-		return nil, errNoFile
+		return nil, errAddonFileUnavailable
 	}
 	in.addonFiles[digest] = text
 	return text, nil

@@ -14,11 +14,11 @@ import (
 	"muster/templates"
 )
 
-// addonChanger changes what runs in pods: the spec's add-ons, and those of kubeadm.
-type addonChanger struct{ *changer }
+// addonExecutor changes what runs in pods: the spec's add-ons, and those of kubeadm.
+type addonExecutor struct{ *planExecutor }
 
-// claimObjects has to run before the machines get new manifests, because the old ones are the proof.
-func (c *changer) claimObjects(ctx context.Context) {
+// takeFieldOwnership has to run before the machines get new manifests, because the old ones are the proof.
+func (c *planExecutor) takeFieldOwnership(ctx context.Context) {
 	for _, a := range c.wantedAddons {
 		for _, claim := range c.inspections[a.digest].Claims {
 			if err := claim.Apply(ctx, c.API); err != nil { // a webhook that is down must not block its own fix
@@ -29,30 +29,30 @@ func (c *changer) claimObjects(ctx context.Context) {
 }
 
 // installAddons finds the files on the machine, where the phase before has put them.
-func (c *addonChanger) installAddons(ctx context.Context) error {
-	if err := c.plane.AwaitReconnects(ctx); err != nil {
+func (c *addonExecutor) installAddons(ctx context.Context) error {
+	if err := c.controlPlane.AwaitReconnects(ctx); err != nil {
 		return err
 	}
-	if err := c.inspectAgain(ctx); err != nil {
+	if err := c.recheckDrift(ctx); err != nil {
 		return err
 	}
 	if err := c.protectData(ctx); err != nil {
 		return err
 	}
-	if err := c.noteWorkloads(ctx); err != nil {
+	if err := c.recordWorkloadBaseline(ctx); err != nil {
 		return err
 	}
-	if err := c.noteRollouts(ctx); err != nil {
+	if err := c.recordDaemonSetBaseline(ctx); err != nil {
 		return err
 	}
 	failure := c.runJob(ctx, c.addonJob())
-	if err := errors.Join(failure, c.noteOutcome(ctx)); err != nil {
-		return blame(fmt.Errorf("%s: %w", c.founder().Name, err), c.failedIn(failure)...)
+	if err := errors.Join(failure, c.recordRevisions(ctx)); err != nil {
+		return markIfCNIFailure(fmt.Errorf("%s: %w", c.founder().Name, err), c.failedAddons(failure)...)
 	}
-	if err := c.finishUpgrades(ctx); err != nil {
+	if err := c.cleanUpAfterUpgrades(ctx); err != nil {
 		return err
 	}
-	if err := c.awaitRollouts(ctx); err != nil {
+	if err := c.awaitDaemonSetRollouts(ctx); err != nil {
 		return err
 	}
 	if err := c.awaitWorkloads(ctx); err != nil {
@@ -66,8 +66,8 @@ func (c *addonChanger) installAddons(ctx context.Context) error {
 	return c.record.Save(ctx, c.API)
 }
 
-// finishUpgrades reads what the job has deployed, and cleans up after it.
-func (c *addonChanger) finishUpgrades(ctx context.Context) error {
+// cleanUpAfterUpgrades reads what the job has deployed, and cleans up after it.
+func (c *addonExecutor) cleanUpAfterUpgrades(ctx context.Context) error {
 	releases, err := c.readReleases(ctx, c.addons)
 	if err != nil {
 		return err
@@ -81,11 +81,11 @@ func (c *addonChanger) finishUpgrades(ctx context.Context) error {
 		found := c.inspections[a.digest]
 		found.Release = releases[a.name]
 		c.inspections[a.digest] = found
-		c.skipLeftovers(a, workloads)
-		if !c.overwrites(a) {
+		c.skipOrphanedWorkloads(a, workloads)
+		if !c.isOverwriteRequested(a) {
 			continue
 		}
-		objects := found.declared()
+		objects := found.declaredObjects()
 		for _, w := range workloads {
 			if w.Release() == a.name && !w.IsDeclaredIn(objects) {
 				objects = append(objects, w.AsObject())
@@ -98,42 +98,42 @@ func (c *addonChanger) finishUpgrades(ctx context.Context) error {
 	return nil
 }
 
-// inspectAgain is needed because the machines may have taken hours since the plan.
-func (c *addonChanger) inspectAgain(ctx context.Context) error {
+// recheckDrift is needed because the machines may have taken hours since the plan.
+func (c *addonExecutor) recheckDrift(ctx context.Context) error {
 	inspector := &addonInspector{c.Session, c.clusterState}
-	c.shared = nil
+	c.clusterObjects = nil
 	for _, a := range c.addons {
 		if !a.isChart {
-			if _, err := inspector.readFile(ctx, a.fileDigest, a.url); err != nil && !c.overwrites(a) {
+			if _, err := inspector.readAddonFile(ctx, a.fileDigest, a.url); err != nil && !c.isOverwriteRequested(a) {
 				return fmt.Errorf("the add-on %s: %w; to check its URL and sha256, run:\n  %s", a.name, err, c.Hints.Command("check",
 					"-online"))
 			}
 		}
 		found := inspector.inspect(ctx, a)
-		found.forecast = c.inspections[a.digest].forecast
+		found.rendered = c.inspections[a.digest].rendered
 		c.inspections[a.digest] = found
-		if c.awaitsConsent(a) {
+		if c.isBlockedByDrift(a) {
 			return fmt.Errorf("no add-on was installed, because since the plan %s", driftAdvice(a, c.inspections[a.digest]))
 		}
 	}
-	c.claimObjects(ctx)
+	c.takeFieldOwnership(ctx)
 	return nil
 }
 
-func (c *addonChanger) addonJob() *job {
+func (c *addonExecutor) addonJob() *applyJob {
 	j := c.jobs.newJob(c.founder(), templates.StepAddons)
 	if c.onlyCNI {
-		j.borrowAddonFiles()
+		j.addTemporaryAddonFiles()
 	}
 	j.Add("overwritten", c.Overwrite...)
 	for _, a := range c.addons {
 		j.Add(a.variable, a.item)
 		found := c.inspections[a.digest]
 		// Helm's client-side patch of a custom resource ignores the live object, and so would not reset it.
-		if a.isChart && (c.overwrites(a) || found.followsOtherFailure()) {
+		if a.isChart && (c.isOverwriteRequested(a) || found.hasOtherFailedRevision()) {
 			j.Add("forced_addons", a.item)
 		}
-		if c.overwrites(a) || len(found.Scaled) == 0 {
+		if c.isOverwriteRequested(a) || len(found.Scaled) == 0 {
 			continue
 		}
 		j.Add("scaled_addons", a.item)
@@ -144,8 +144,8 @@ func (c *addonChanger) addonJob() *job {
 	return j
 }
 
-// noteOutcome records the revisions that the job has written, also failed ones, and reports the CRDs that it has kept.
-func (c *addonChanger) noteOutcome(ctx context.Context) error {
+// recordRevisions records the revisions that the job has written, also failed ones, and reports the CRDs that it has kept.
+func (c *addonExecutor) recordRevisions(ctx context.Context) error {
 	if !slices.ContainsFunc(c.addons, func(a addon) bool { return a.isChart }) {
 		return nil
 	}
@@ -157,8 +157,9 @@ func (c *addonChanger) noteOutcome(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		wanted := (&addonInspector{c.Session, c.clusterState}).inputsOf(ctx, a)
-		c.trustRevisions(a, slices.DeleteFunc(revisions, func(r drift.Revision) bool { return r.Inputs() != wanted && !c.trusts(a, r) }))
+		wanted := (&addonInspector{c.Session, c.clusterState}).helmInputs(ctx, a)
+		c.trustRevisions(a, slices.DeleteFunc(revisions,
+			func(r drift.Revision) bool { return r.Inputs() != wanted && !c.isTrustedRevision(a, r) }))
 	}
 	if err := c.record.Save(ctx, c.API); err != nil {
 		return err

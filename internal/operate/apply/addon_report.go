@@ -14,7 +14,7 @@ import (
 // gen status has no access to the Kubernetes API. So a control plane reports a failed add-on as its progress, as during
 // the first boot, and a later run clears the report.
 
-func reportsAddonFailure(m *machine) bool { return m.Observed.ReportsAddonFailure() }
+func reportsAddonFailure(m *comparedMachine) bool { return m.Observed.ReportsAddonFailure() }
 
 // hasUnfinishedAddons is true from the start of an installation until it has passed its checks, or is accepted.
 func (s *clusterState) hasUnfinishedAddons() bool {
@@ -26,8 +26,8 @@ func (s *clusterState) hasUnfinishedAddons() bool {
 	return s.record.NetworkTest != nil
 }
 
-// planClearedReports is for a failed add-on that the user has accepted, or has removed from the spec.
-func (d *draft) planClearedReports() {
+// planClearingAddonFailures is for a failed add-on that the user has accepted, or has removed from the spec.
+func (d *planDraft) planClearingAddonFailures() {
 	for _, m := range d.machines {
 		if reportsAddonFailure(m) && len(d.addons) == 0 && !d.hasUnfinishedAddons() {
 			d.plan.Changes.Add(m.Name, "clear the add-on failure that gen status reports")
@@ -35,8 +35,8 @@ func (d *draft) planClearedReports() {
 	}
 }
 
-// withReport returns a phase that also reports its failure to gen status.
-func (c *addonChanger) withReport(install func(context.Context) error) func(context.Context) error {
+// withFailureReport returns a phase that also reports its failure to gen status.
+func (c *addonExecutor) withFailureReport(install func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		failure := install(ctx)
 		if failure == nil || ctx.Err() != nil || !c.hasUnfinishedAddons() {
@@ -63,8 +63,8 @@ func summarizeFailure(err error) string {
 	return summary
 }
 
-// failedIn returns the add-ons that a job's log reports as failed.
-func (s *clusterState) failedIn(err error) []addon {
+// failedAddons returns the add-ons that a job's log reports as failed.
+func (s *clusterState) failedAddons(err error) []addon {
 	job, is := errors.AsType[*session.JobFailure](err)
 	if !is {
 		return nil
@@ -72,7 +72,7 @@ func (s *clusterState) failedIn(err error) []addon {
 	return pick.Where(s.addons, func(a addon) bool { return strings.Contains(job.Log, "the add-on "+a.name+" failed: ") })
 }
 
-func (c *addonChanger) clearReport(ctx context.Context, m *machine) error {
+func (c *addonExecutor) clearAddonFailure(ctx context.Context, m *comparedMachine) error {
 	if c.hasUnfinishedAddons() {
 		return nil
 	}

@@ -34,15 +34,17 @@ func (w workload) isRolledOut() bool {
 	if w.Spec.Paused || w.Spec.UpdateStrategy.Type == "OnDelete" {
 		return true
 	}
-	return w.isObserved() && w.Status.UpdatedReplicas >= w.Status.Replicas-w.Spec.UpdateStrategy.RollingUpdate.Partition &&
+	return w.isGenerationObserved() && w.Status.UpdatedReplicas >= w.Status.Replicas-w.Spec.UpdateStrategy.RollingUpdate.Partition &&
 		w.Status.AvailableReplicas >= w.Spec.Replicas
 }
 
-func (w workload) isObserved() bool { return w.Status.ObservedGeneration >= w.Metadata.Generation }
+func (w workload) isGenerationObserved() bool {
+	return w.Status.ObservedGeneration >= w.Metadata.Generation
+}
 
 // isDegraded reports whether it runs with fewer pods than it wants, as Cilium's operator does on a single node.
 func (w workload) isDegraded() bool {
-	return w.isObserved() && w.Status.AvailableReplicas > 0 && w.Status.AvailableReplicas < w.Spec.Replicas
+	return w.isGenerationObserved() && w.Status.AvailableReplicas > 0 && w.Status.AvailableReplicas < w.Spec.Replicas
 }
 
 func listWorkloads(ctx context.Context, api *kubeapi.Client, kinds ...string) (all []workload, err error) {
@@ -60,16 +62,16 @@ func listWorkloads(ctx context.Context, api *kubeapi.Client, kinds ...string) (a
 	return all, nil
 }
 
-// workloadsOf returns the workloads that an add-on declares, and those that operators have created for its objects.
-func (s *clusterState) workloadsOf(a addon, all []workload) []workload {
-	declared := s.inspections[a.digest].declared()
+// addonWorkloads returns the workloads that an add-on declares, and those that operators have created for its objects.
+func (s *clusterState) addonWorkloads(a addon, all []workload) []workload {
+	declared := s.inspections[a.digest].declaredObjects()
 	return pick.Where(all, func(w workload) bool {
 		return w.IsDeclaredIn(declared) || (w.Release() == a.name && !w.WasCreatedBy(a.name))
 	})
 }
 
-// skipLeftovers reports the workloads that Helm no longer tracks, such as those of a failed upgrade. No run waits for them.
-func (c *addonChanger) skipLeftovers(a addon, all []workload) {
+// skipOrphanedWorkloads reports the workloads that Helm no longer tracks, such as those of a failed upgrade. No run waits for them.
+func (c *addonExecutor) skipOrphanedWorkloads(a addon, all []workload) {
 	found := c.inspections[a.digest]
 	for _, w := range all {
 		if !w.WasCreatedBy(a.name) || w.IsDeclaredIn(found.Deployed) || w.Metadata.DeletionTimestamp != "" {
@@ -84,8 +86,8 @@ func (c *addonChanger) skipLeftovers(a addon, all []workload) {
 	}
 }
 
-// noteWorkloads keeps the notes of an unfinished run, so that a second run does not accept what the first one has broken.
-func (c *addonChanger) noteWorkloads(ctx context.Context) error {
+// recordWorkloadBaseline keeps the notes of an unfinished run, so that a second run does not accept what the first one has broken.
+func (c *addonExecutor) recordWorkloadBaseline(ctx context.Context) error {
 	all, err := listWorkloads(ctx, c.API, "Deployment", "StatefulSet")
 	if err != nil {
 		return err
@@ -96,8 +98,8 @@ func (c *addonChanger) noteWorkloads(ctx context.Context) error {
 			continue
 		}
 		state.Unfinished = true
-		for _, w := range c.workloadsOf(a, all) {
-			if w.isObserved() && w.Status.AvailableReplicas < w.Spec.Replicas {
+		for _, w := range c.addonWorkloads(a, all) {
+			if w.isGenerationObserved() && w.Status.AvailableReplicas < w.Spec.Replicas {
 				state.Degraded = append(state.Degraded, w.Metadata.UID)
 			}
 		}
@@ -108,7 +110,7 @@ func (c *addonChanger) noteWorkloads(ctx context.Context) error {
 
 // awaitWorkloads waits for the add-ons' Deployments and StatefulSets, as long as they make progress. One pod is enough for
 // a workload that lacked some before.
-func (c *addonChanger) awaitWorkloads(ctx context.Context) error {
+func (c *addonExecutor) awaitWorkloads(ctx context.Context) error {
 	for _, a := range c.addons {
 		var open []workload
 		err := c.AwaitProgress(ctx, func() time.Duration { return c.Timeout }, func() (progress int, err error) {
@@ -116,8 +118,8 @@ func (c *addonChanger) awaitWorkloads(ctx context.Context) error {
 			if err != nil {
 				return 0, err
 			}
-			own := c.workloadsOf(a, all)
-			for _, w := range pick.Where(own, workload.isObserved) {
+			own := c.addonWorkloads(a, all)
+			for _, w := range pick.Where(own, workload.isGenerationObserved) {
 				progress += w.Status.UpdatedReplicas
 			}
 			open = slices.DeleteFunc(own, workload.isRolledOut)
@@ -130,7 +132,7 @@ func (c *addonChanger) awaitWorkloads(ctx context.Context) error {
 			return progress, nil
 		})
 		if err != nil {
-			return blame(fmt.Errorf("the add-on %s: %w\n  correct the spec, or restore the previous one, and run %s again\n"+
+			return markIfCNIFailure(fmt.Errorf("the add-on %s: %w\n  correct the spec, or restore the previous one, and run %s again\n"+
 				"  to accept the add-on as it is, add: -keep %s", a.name, err, c.Hints.Command("apply"), shell.QuoteIfNeeded(a.name)), a)
 		}
 		for _, w := range open {

@@ -16,8 +16,8 @@ import (
 	"muster/internal/plan"
 )
 
-// addonFolder has the charts, values and manifests on control planes.
-const addonFolder = "/etc/muster/manifests/"
+// addonDir has the charts, values and manifests on control planes.
+const addonDir = "/etc/muster/manifests/"
 
 // addon is a manifest or a chart. It is known by its contents, because its index changes when another one is added.
 type addon struct {
@@ -33,28 +33,28 @@ type addon struct {
 	fileDigest, valuesDigest, url, version string
 }
 
-// addonSurvey is what a run knows about the add-ons.
-type addonSurvey struct {
+// addonInventory is what a run knows about the add-ons.
+type addonInventory struct {
 	// addonsOnDisk are those of the founder's files before the run.
 	wantedAddons, addonsOnDisk []addon
 	// addonFiles has charts, values and manifests by their SHA-256.
 	addonFiles map[string][]byte
 	// inspections are by the add-ons' digests.
-	inspections map[string]inspection
-	// shared is nil until an inspection needs it.
-	shared *sharedObjects
+	inspections map[string]addonInspection
+	// clusterObjects is nil until an inspection needs it.
+	clusterObjects *clusterWideObjects
 	// deletions are the objects that leave a chart, and that -overwrite names.
-	deletions []deletion
+	deletions []plannedDeletion
 	// lacksAddonRecord is true if neither the cluster nor a machine knows what was installed.
 	lacksAddonRecord bool
 	// onlyCNI is true if the run only repairs the CNI plugin.
 	onlyCNI bool
 }
 
-func (r *request) addonsIn(conf change.Conf, files change.Record) (all []addon) {
-	of := func(file string) string { return change.Describe(files[file]).Digest }
+func (r *runRequest) parseAddons(conf change.NodeConf, files change.Record) (all []addon) {
+	of := func(file string) string { return change.ParseFileMetadata(files[file]).Digest }
 	for _, file := range conf.List("MANIFESTS") {
-		all = append(all, addon{name: path.Base(file), digest: r.digest("add-on", of(file)), variable: "cni_files", item: file,
+		all = append(all, addon{name: path.Base(file), digest: r.saltedDigest("add-on", of(file)), variable: "cni_files", item: file,
 			isCNI: true, file: file, fileDigest: of(file)})
 	}
 	ofCNI, _ := strconv.Atoi(conf.Text("ADDONS_OF_NETWORK")) // it is empty for none
@@ -66,7 +66,7 @@ func (r *request) addonsIn(conf change.Conf, files change.Record) (all []addon) 
 			file: row[2], fileDigest: strings.ToLower(fileDigest), valuesDigest: of(row[4]), url: row[6]}
 		a.version = row[7][strings.LastIndex(row[7], ":")+1:]
 		a.name = path.Join(a.namespace, path.Base(source))
-		a.digest = r.digest("add-on", a.name, fileDigest, a.valuesDigest)
+		a.digest = r.saltedDigest("add-on", a.name, fileDigest, a.valuesDigest)
 		all = append(all, a)
 	}
 	return all
@@ -78,18 +78,18 @@ func (s *clusterState) listAddons() []addon {
 		return s.wantedAddons
 	}
 	founder := s.founder()
-	s.addonSurvey = addonSurvey{wantedAddons: s.addonsIn(founder.Conf, founder.Desired), addonFiles: map[string][]byte{},
-		addonsOnDisk: s.addonsIn(founder.LiveConf, founder.OnDisk), inspections: map[string]inspection{}}
+	s.addonInventory = addonInventory{wantedAddons: s.parseAddons(founder.Conf, founder.Desired), addonFiles: map[string][]byte{},
+		addonsOnDisk: s.parseAddons(founder.LiveConf, founder.OnDisk), inspections: map[string]addonInspection{}}
 	for file, f := range founder.Files {
-		if strings.HasPrefix(file, addonFolder) {
+		if strings.HasPrefix(file, addonDir) {
 			s.addonFiles[plan.FileDigest(f)] = f.Contents
 		}
 	}
-	if len(s.record.Given)+len(s.record.Addons)+len(s.record.AddonStates) == 0 {
-		s.startAddonRecord(founder)
+	if len(s.record.LastApplied)+len(s.record.Addons)+len(s.record.AddonStates) == 0 {
+		s.initAddonRecord(founder)
 	}
 	if slices.ContainsFunc(s.wantedAddons, func(a addon) bool { return s.record.Addons[a.digest] == "" }) {
-		for i, quoted := range s.addonsIn(founder.Conf, withQuotedManifests(founder.Machine)) {
+		for i, quoted := range s.parseAddons(founder.Conf, recordWithQuotedManifests(founder.MachineDiff)) {
 			if name := s.record.Addons[quoted.digest]; name != "" {
 				s.record.Addons[s.wantedAddons[i].digest] = name
 			}
@@ -98,9 +98,9 @@ func (s *clusterState) listAddons() []addon {
 	return s.wantedAddons
 }
 
-// withQuotedManifests returns a machine's parts with the digests that the CNI plugin's manifests have without literal blocks.
+// recordWithQuotedManifests returns a machine's parts with the digests that the CNI plugin's manifests have without literal blocks.
 // Earlier releases wrote flannel's so, and a cluster that has got it need not get the same objects again.
-func withQuotedManifests(m *change.Machine) change.Record {
+func recordWithQuotedManifests(m *change.MachineDiff) change.Record {
 	parts := maps.Clone(m.Desired)
 	for _, file := range m.Conf.List("MANIFESTS") {
 		f := m.Files[file]
@@ -119,7 +119,7 @@ func withQuotedManifests(m *change.Machine) change.Record {
 	return parts
 }
 
-func namesByDigest(addons []addon) map[string]string {
+func addonNamesByDigest(addons []addon) map[string]string {
 	names := map[string]string{}
 	for _, a := range addons {
 		names[a.digest] = a.name
@@ -127,22 +127,22 @@ func namesByDigest(addons []addon) map[string]string {
 	return names
 }
 
-// installed returns the digest of the add-on that a new one replaces, or "".
-func (c *cluster) installed(next addon) string {
+// replacedAddonDigest returns the digest of the add-on that a new one replaces, or "".
+func (c *clusterWideState) replacedAddonDigest(next addon) string {
 	for _, digest := range slices.Sorted(maps.Keys(c.record.Addons)) {
-		if c.record.Addons[digest] == next.name && namesByDigest(c.wantedAddons)[digest] == "" {
+		if c.record.Addons[digest] == next.name && addonNamesByDigest(c.wantedAddons)[digest] == "" {
 			return digest
 		}
 	}
 	return ""
 }
 
-// checkCNI refuses another CNI plugin than the one in the founder's files, and other pools than the plugin has.
-func (p *clusterPlanner) checkCNI(founder *machine) {
+// checkImmutableCNISettings refuses another CNI plugin than the one in the founder's files, and other pools than the plugin has.
+func (p *clusterPlanner) checkImmutableCNISettings(founder *comparedMachine) {
 	if slices.Contains(p.Keep, "cni") {
 		return
 	}
-	was, err := plan.ReadImmutableConfig(founder.Observed.Read)
+	was, err := plan.ReadImmutableConfig(founder.Observed.ReadFile)
 	if err != nil {
 		p.plan.Warnings.Addf(code.DriftUnknown, founder.Name,
 			"%v, so gen cannot tell whether the spec has another CNI plugin or backend than the "+
@@ -166,19 +166,19 @@ func (p *clusterPlanner) deployedCNIValues() object {
 	}
 	plugin := charts[len(charts)-1] // those before it bring CRDs
 	revisions := p.inspections[plugin.digest].revisions
-	if len(revisions) == 0 || !revisions[0].IsDeployed() || p.awaitsConsent(plugin) {
+	if len(revisions) == 0 || !revisions[0].IsDeployed() || p.isBlockedByDrift(plugin) {
 		return nil
 	}
 	return revisions[0].Values
 }
 
-// checkTunnels keeps a firewall from cutting the pod network, because machines change before add-ons do.
-func (p *clusterPlanner) checkTunnels(cni []addon) {
+// checkTunnelPorts keeps a firewall from cutting the pod network, because machines change before add-ons do.
+func (p *clusterPlanner) checkTunnelPorts(cni []addon) {
 	if !slices.ContainsFunc(cni, func(a addon) bool { return p.record.Addons[a.digest] == "" }) {
 		return
 	}
 	for _, m := range p.machines {
-		if closed := m.ClosedTunnels(); len(closed) > 0 {
+		if closed := m.ClosedTunnelPorts(); len(closed) > 0 {
 			p.plan.Refusals.Addf(code.FirewallBlocksTraffic, m.Name,
 				"the firewall would close %s before the CNI plugin changes: keep that in firewallPorts for this "+
 					"run, or change the plugin manually and pass its add-on to -keep", strings.Join(closed, ", "))

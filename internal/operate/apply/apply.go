@@ -29,7 +29,7 @@ type Config struct {
 	// Pools has the pools of machines, by the names of their Nodes: as the rendezvous knows them, and in Assigned as
 	// people have said.
 	Pools, Assigned map[string]string
-	change.Choices
+	change.UserChoices
 	// Format has the mount points for which a blank disk may be formatted.
 	Format          []string
 	Reboot, NoDrain bool
@@ -54,32 +54,32 @@ type Config struct {
 
 // Run looks at the cluster, shows the plan, and carries it out. It returns the plan if it came as far as showing one.
 func Run(ctx context.Context, config Config) (*session.Plan, error) {
-	asked, err := newRequest(config)
+	asked, err := newRunRequest(config)
 	if err != nil {
 		return nil, err
 	}
 	operation := func(ctx context.Context, s *session.Session) (session.Work, error) {
-		repair, err := lookForCNIRepair(ctx, s, asked)
+		repair, err := planCNIRepair(ctx, s, asked)
 		if err != nil {
 			return session.Work{}, err
 		}
 		if repair != nil {
 			return *repair, nil
 		}
-		found, err := look(ctx, s, asked)
+		found, err := planRun(ctx, s, asked)
 		if err != nil {
 			return session.Work{}, err
 		}
-		return session.Work{Plan: found.plan, Phases: found.phases, Check: found.checkAtEnd}, nil
+		return session.Work{Plan: found.plan, Phases: found.phases, Check: found.runFinalChecks}, nil
 	}
 	return session.Run(ctx, config.Common, config.Spec.Cluster, asked.withSecretsRecord(operation))
 }
 
-// look reads the cluster and its machines, and makes the plan. It creates only pods.
-func look(ctx context.Context, s *session.Session, asked *request) (*schedule, error) {
-	plane := rolling.NewControlPlane(s)
-	drainer := rolling.NewDrainer(plane, rolling.DrainConsent{Evict: asked.Evict})
-	found, err := (&reader{s, asked}).read(ctx)
+// planRun reads the cluster and its machines, and makes the plan. It creates only pods.
+func planRun(ctx context.Context, s *session.Session, asked *runRequest) (*phaseSchedule, error) {
+	controlPlane := rolling.NewControlPlane(s)
+	drainer := rolling.NewDrainer(controlPlane, rolling.DrainConsent{Evict: asked.Evict})
+	found, err := (&clusterReader{s, asked}).read(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -87,20 +87,21 @@ func look(ctx context.Context, s *session.Session, asked *request) (*schedule, e
 	if err != nil {
 		return nil, err
 	}
-	for _, m := range machinesOf(found.readings) {
-		gate.At(m).ExpectMounts(m.Mounted()...)
+	for _, m := range comparedMachines(found.nodeStates) {
+		gate.At(m).ExpectMounts(m.MountedPaths()...)
 	}
 	guard := rolling.NewGuard(drainer, gate)
-	d := newDraft(found)
-	if err := (&preflight{s, d, plane, drainer, guard}).check(ctx); err != nil {
+	d := newPlanDraft(found)
+	if err := (&preflight{s, d, controlPlane, drainer, guard}).check(ctx); err != nil {
 		return nil, err
 	}
 	d.plan.InSync = len(d.plan.Changes)+len(d.plan.NotApplied)+len(d.plan.Refusals) == 0
-	batcher := rolling.NewBatcher(guard, asked.MaxUnavailable, asked.Between, isDrained)
-	batcher.Lasting = (*machine).lastingChanges
-	shared := &changer{Session: s, clusterState: d.clusterState, store: &store{Session: s, clusterState: d.clusterState}, plane: plane,
-		gate: gate}
-	return &schedule{shared, d.plan, drainer, guard, batcher}, nil
+	batcher := rolling.NewBatcher(guard, asked.MaxUnavailable, asked.Between, willBeDrained)
+	batcher.Lasting = (*comparedMachine).irreversibleChanges
+	shared := &planExecutor{Session: s, clusterState: d.clusterState, configMaps: &configMapStore{Session: s, clusterState: d.clusterState},
+		controlPlane: controlPlane,
+		gate:         gate}
+	return &phaseSchedule{shared, d.plan, drainer, guard, batcher}, nil
 }
 
 type object = kubeapi.Object

@@ -58,8 +58,10 @@ func (c *fakeCluster) stopAt(event string, patches ...string) {
 	says(c.T, c.apply(ctx, Config{Spec: specWith(c.T, patches...)}), "context canceled")
 }
 
-func overwrite(names ...string) Config { return Config{Choices: change.Choices{Overwrite: names}} }
-func keep(names ...string) Config      { return Config{Choices: change.Choices{Keep: names}} }
+func overwrite(names ...string) Config {
+	return Config{UserChoices: change.UserChoices{Overwrite: names}}
+}
+func keep(names ...string) Config { return Config{UserChoices: change.UserChoices{Keep: names}} }
 
 func TestUpgradeGoesInOrder(t *testing.T) {
 	c := start(t)
@@ -132,7 +134,9 @@ func TestRefusals(t *testing.T) {
 		"skew": {spec: newer, before: func(c *fakeCluster) { c.Machines["w1"].Node.Status.NodeInfo.KubeletVersion = "v1.30.1" },
 			want: []string{"too old"}},
 		"encrypted by hand": {spec: newFlag, want: []string{"no Secret can be read"},
-			before: func(c *fakeCluster) { c.Machines["cp1"].Put(change.APIServerFile, "- --encryption-provider-config=/a") }},
+			before: func(c *fakeCluster) {
+				c.Machines["cp1"].Put(change.APIServerManifest, "- --encryption-provider-config=/a")
+			}},
 		"other secrets": {spec: newSysctl, before: func(c *fakeCluster) { c.Machines["cp1"].Put(plan.CAFile, "other") },
 			want: []string{"another cluster"}},
 		"foreign file": {spec: "files: [{path: /etc/motd, contents: new}]",
@@ -186,7 +190,7 @@ func TestEditsStay(t *testing.T) {
 
 	all := []string{newSysctl, onlyAlice, newLogin, newFlag}
 	says(t, c.to(Config{}, all...), "w1 +refused: .*-overwrite "+runtime, "-keep kubeadm-config", "!only-for-tests")
-	says(t, c.to(Config{Choices: change.Choices{Keep: []string{runtime}, Overwrite: []string{"kubeadm-config"}}}, all...), succeeds)
+	says(t, c.to(Config{UserChoices: change.UserChoices{Keep: []string{runtime}, Overwrite: []string{"kubeadm-config"}}}, all...), succeeds)
 	says(t, w1.Files[runtime].Text+c.KubeadmConfig(), "^edited", "mine", `"4"`)
 	says(t, c.Public.String(), "!only-for-tests")
 	c.agrees(all...)

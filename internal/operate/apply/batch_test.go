@@ -31,9 +31,10 @@ func (c *fakeCluster) sizesFor(config Config, patches ...string) (sizes []int) {
 	config.Common.DryRun = true
 	said := c.serve(c.T.Context(), config, func(ctx context.Context, config Config) (*session.Plan, error) {
 		return session.Run(ctx, config.Common, config.Spec.Cluster, func(ctx context.Context, s *session.Session) (session.Work, error) {
-			found, err := look(ctx, s, requestFor(c.T, config))
+			found, err := planRun(ctx, s, requestFor(c.T, config))
 			must(c.T, err)
-			for _, b := range found.batcher.SplitIntoBatches(pick.Where(found.machines, (*machine).isVisited), found.jobs.isDisturbed,
+			for _, b := range found.batcher.SplitIntoBatches(pick.Where(found.machines, (*comparedMachine).needsNodeUpdate),
+				found.jobs.isDisruptive,
 				false) {
 				sizes = append(sizes, len(b.Machines))
 			}

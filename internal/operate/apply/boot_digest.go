@@ -10,7 +10,7 @@ import (
 )
 
 // hasOldBootDigest reports whether gen status names the machine for its boot config.
-func (r *request) hasOldBootDigest(m *machine) bool {
+func (r *runRequest) hasOldBootDigest(m *comparedMachine) bool {
 	noted := m.Object.Metadata.Annotations[rendezvous.BootConfigAnnotation]
 	if noted == "" {
 		return plan.WritesRecordAtFirstBoot(r.Spec.Cluster, m.Plan.Target)
@@ -18,15 +18,15 @@ func (r *request) hasOldBootDigest(m *machine) bool {
 	return noted != rendezvous.BootConfigApplied && noted != m.Plan.BootDigest(r.Spec.Cluster)
 }
 
-// decideBootDigest gives the plan a change if it has none for the machine, as after a restore of its old Node.
-func (p *machinePlanner) decideBootDigest(m *machine) {
+// planBootAnnotation gives the plan a change if it has none for the machine, as after a restore of its old Node.
+func (p *machinePlanner) planBootAnnotation(m *comparedMachine) {
 	isAbout := func(line session.Line) bool { return line.Machine == m.Name }
 	if p.hasOldBootDigest(m) && !slices.ContainsFunc(p.plan.Changes, isAbout) {
 		p.plan.Changes.Add(m.Name, "note on its Node that it has caught up with the spec since its first boot")
 	}
 }
 
-func (c *machineChanger) dropBootDigest(ctx context.Context, m *machine) error {
+func (c *machineExecutor) markBootConfigApplied(ctx context.Context, m *comparedMachine) error {
 	if err := c.RefreshNode(ctx, m.Node); err != nil {
 		return err
 	}

@@ -18,46 +18,46 @@ import (
 
 const mebibyte = 1 << 20
 
-var number = regexp.MustCompile(`\d+`)
+var numberPattern = regexp.MustCompile(`\d+`)
 
-// numberIn returns the first number of a machine's answer, or 0.
-func numberIn(answer string) int {
-	n, _ := strconv.Atoi(number.FindString(answer))
+// firstNumber returns the first number of a machine's answer, or 0.
+func firstNumber(answer string) int {
+	n, _ := strconv.Atoi(numberPattern.FindString(answer))
 	return n
 }
 
-// downloadMargin is the MiB above the kubelet's threshold at which a machine stops a download.
-const downloadMargin = 32
+// downloadMarginMiB is the MiB above the kubelet's threshold at which a machine stops a download.
+const downloadMarginMiB = 32
 
-// diskFloor returns the variable disk_floor of templates/scripts/room.sh.
-func (m *machine) diskFloor() string {
-	return strconv.Itoa(m.evictsBelow(numberIn(m.Observed["free"])) + downloadMargin)
+// minFreeDiskMiB returns the variable disk_floor of templates/scripts/room.sh.
+func (m *comparedMachine) minFreeDiskMiB() string {
+	return strconv.Itoa(m.diskEvictionThreshold(firstNumber(m.Observed["free"])) + downloadMarginMiB)
 }
 
-func (m *machine) floorOfCalls() string {
-	return session.FormatBashArrays(map[string][]string{"disk_floor": {m.diskFloor()}})
+func (m *comparedMachine) diskFloorAssignment() string {
+	return session.FormatBashArrays(map[string][]string{"disk_floor": {m.minFreeDiskMiB()}})
 }
 
-// roomNeeded returns the MiB of the downloads whose size is known, and the subject and verb for a message.
-func (m *machine) roomNeeded() (int, string) {
+// diskSpaceNeeded returns the MiB of the downloads whose size is known, and the subject and verb for a message.
+func (m *comparedMachine) diskSpaceNeeded() (int, string) {
 	const version = 1024 // its packages and images
-	switch hasUpdates := m.patches && m.updates.size > 0; {
-	case m.newKubelet && hasUpdates:
+	switch hasUpdates := m.getsOSUpdates && m.updates.size > 0; {
+	case m.installsKubelet && hasUpdates:
 		return version + m.updates.size, "a new version and the updates need"
-	case m.newKubelet:
+	case m.installsKubelet:
 		return version, "a new version needs"
 	case hasUpdates:
-		return m.updates.size + downloadMargin, "the updates need"
+		return m.updates.size + downloadMarginMiB, "the updates need"
 	}
 	return 0, ""
 }
 
-// checkRoom keeps the downloads, which all machines do at once, from making their kubelets evict pods.
-func (c *checker) checkRoom(m *machine) {
-	needed, need := m.roomNeeded()
-	free := numberIn(m.Observed["free"])
-	switch floor := m.evictsBelow(free); {
-	case m.Object.Status.Conditions.IsTrue("DiskPressure") && c.jobs.downloads(m):
+// checkDiskSpace keeps the downloads, which all machines do at once, from making their kubelets evict pods.
+func (c *planChecker) checkDiskSpace(m *comparedMachine) {
+	needed, need := m.diskSpaceNeeded()
+	free := firstNumber(m.Observed["free"])
+	switch floor := m.diskEvictionThreshold(free); {
+	case m.Object.Status.Conditions.IsTrue("DiskPressure") && c.jobs.hasDownloads(m):
 		c.plan.Refusals.Add(code.NodePressure, m.Name,
 			"it has DiskPressure, so a download would make the kubelet evict pods: free up disk space, or apply "+
 				"only to the other machines")
@@ -68,22 +68,22 @@ func (c *checker) checkRoom(m *machine) {
 			"/var/lib has %d MiB free, %s %d, and the kubelet evicts pods below %d: free up disk space",
 			free, need, needed, floor)
 	}
-	if free, size := numberIn(m.Observed["etcd-room"]), numberIn(m.Observed["etcd-size"]); m.writesEtcd && free < size+size/2 {
+	if free, size := firstNumber(m.Observed["etcd-room"]), firstNumber(m.Observed["etcd-size"]); m.writesEtcd && free < size+size/2 {
 		c.plan.Refusals.Addf(code.DiskSpaceLow, m.Name,
 			"/etc/kubernetes has %d MiB free, and kubeadm copies etcd's %d MiB there: free up disk space",
 			free, size)
 	}
 }
 
-// evictsBelow returns the next threshold of the kubelet below the MiB that are free. One that is higher is for another
+// diskEvictionThreshold returns the next threshold of the kubelet below the MiB that are free. One that is higher is for another
 // disk, or has been crossed already.
-func (m *machine) evictsBelow(free int) (floor int) {
-	has := decode.Free{V: change.Document([]byte(m.Observed[change.KubeletFile]), "KubeletConfiguration")}
-	thresholds := m.kubeletPairs(has, "evictionHard", "eviction-hard")
+func (m *comparedMachine) diskEvictionThreshold(free int) (floor int) {
+	has := decode.Free{V: change.FindYAMLDocument([]byte(m.Observed[change.KubeletConfigFile]), "KubeletConfiguration")}
+	thresholds := m.kubeletMapSetting(has, "evictionHard", "eviction-hard")
 	if len(thresholds) == 0 {
 		thresholds = map[string]string{"nodefs.available": "10%", "imagefs.available": "15%"}
 	}
-	soft := m.kubeletPairs(has, "evictionSoft", "eviction-soft")
+	soft := m.kubeletMapSetting(has, "evictionSoft", "eviction-soft")
 	const node, images = "nodefs.available", "imagefs.available"
 	for _, written := range []string{thresholds[node], thresholds[images], soft[node], soft[images]} {
 		if threshold := int(kubeapi.ParseQuantity(written, m.Capacity("ephemeral-storage")) / mebibyte); threshold < free {
@@ -93,8 +93,8 @@ func (m *machine) evictsBelow(free int) (floor int) {
 	return floor
 }
 
-// kubeletText returns a setting of the kubelet. Its flag wins over the key of its configuration.
-func (m *machine) kubeletText(config decode.Free, key, flag string) string {
+// kubeletSetting returns a setting of the kubelet. Its flag wins over the key of its configuration.
+func (m *comparedMachine) kubeletSetting(config decode.Free, key, flag string) string {
 	if planned := m.Desired["flag:"+flag]; planned != "" {
 		return strings.TrimPrefix(planned, "--"+flag+"=")
 	}
@@ -104,13 +104,13 @@ func (m *machine) kubeletText(config decode.Free, key, flag string) string {
 	return ""
 }
 
-var pair = regexp.MustCompile(`([\w.-]+)[=<]([^,\s]+)`)
+var keyValuePattern = regexp.MustCompile(`([\w.-]+)[=<]([^,\s]+)`)
 
-// kubeletPairs is kubeletText for a map.
-func (m *machine) kubeletPairs(config decode.Free, key, flag string) map[string]string {
+// kubeletMapSetting is kubeletSetting for a map.
+func (m *comparedMachine) kubeletMapSetting(config decode.Free, key, flag string) map[string]string {
 	pairs := map[string]string{}
 	if m.Desired["flag:"+flag] != "" {
-		for _, found := range pair.FindAllStringSubmatch(m.kubeletText(config, key, flag), -1) {
+		for _, found := range keyValuePattern.FindAllStringSubmatch(m.kubeletSetting(config, key, flag), -1) {
 			pairs[found[1]] = found[2]
 		}
 		return pairs
@@ -122,21 +122,21 @@ func (m *machine) kubeletPairs(config decode.Free, key, flag string) map[string]
 	return pairs
 }
 
-// checkFit drains a machine that becomes too small for its pods. A kubelet that starts admits them anew, and ends those
+// checkPodsStillFit drains a machine that becomes too small for its pods. A kubelet that starts admits them anew, and ends those
 // that do not fit, whatever their disruption budgets say.
-func (in *preflight) checkFit(ctx context.Context, m *machine) error {
-	if m.drains || (!m.kubeletConfig && !m.Needs(change.Kubelet) && !m.RecountsHugePages()) {
+func (in *preflight) checkPodsStillFit(ctx context.Context, m *comparedMachine) error {
+	if m.needsDrain || (!m.writesKubeletConfig && !m.HasEffect(change.EffectKubelet) && !m.RestartsKubeletForHugePages()) {
 		return nil
 	}
 	pods, err := in.ListPodsOnNode(ctx, m.Node)
 	if err != nil {
 		return err
 	}
-	lack := m.lackFor(pick.Where(pods, func(p kubeapi.Pod) bool { return !p.IsFinished() }), in.nextKubelet(m))
+	lack := m.describeShortage(pick.Where(pods, func(p kubeapi.Pod) bool { return !p.IsFinished() }), in.nextKubeletConfig(m))
 	switch {
 	case lack == "":
-	case !in.NoDrain && in.mayDrain(m):
-		m.drains = true
+	case !in.NoDrain && in.checkDrainTargets(m):
+		m.needsDrain = true
 		in.plan.Changes.Add(m.Name, "drain, because "+lack)
 	default:
 		in.plan.Warnings.Addf(code.PodsEvicted, m.Name,
@@ -145,10 +145,10 @@ func (in *preflight) checkFit(ctx context.Context, m *machine) error {
 	return nil
 }
 
-// lackFor says what the machine will have too little of. It is empty if all pods fit.
-func (m *machine) lackFor(pods []kubeapi.Pod, next decode.Free) string {
-	most := cmp.Or(kubeapi.ParseQuantity(m.kubeletText(next, "maxPods", "max-pods"), 0), 110)
-	if perCore := kubeapi.ParseQuantity(m.kubeletText(next, "podsPerCore", "pods-per-core"), 0) * m.Capacity("cpu"); perCore > 0 {
+// describeShortage says what the machine will have too little of. It is empty if all pods fit.
+func (m *comparedMachine) describeShortage(pods []kubeapi.Pod, next decode.Free) string {
+	most := cmp.Or(kubeapi.ParseQuantity(m.kubeletSetting(next, "maxPods", "max-pods"), 0), 110)
+	if perCore := kubeapi.ParseQuantity(m.kubeletSetting(next, "podsPerCore", "pods-per-core"), 0) * m.Capacity("cpu"); perCore > 0 {
 		most = min(most, perCore)
 	}
 	if float64(len(pods)) > most {
@@ -159,17 +159,17 @@ func (m *machine) lackFor(pods []kubeapi.Pod, next decode.Free) string {
 		for _, pod := range pods {
 			requested += pod.ResourceRequest(resource)
 		}
-		if reserved := m.reserved(next, resource); reserved > 0 && requested > m.Capacity(resource)-reserved {
+		if reserved := m.reservedAmount(next, resource); reserved > 0 && requested > m.Capacity(resource)-reserved {
 			return "its pods request more " + resource + " than the kubelet will leave them"
 		}
 	}
 	return ""
 }
 
-// reserved returns the part of a resource that pods cannot request. Source: GetNodeAllocatableReservation in
+// reservedAmount returns the part of a resource that pods cannot request. Source: GetNodeAllocatableReservation in
 // pkg/kubelet/cm of 1.35.12.
-func (m *machine) reserved(config decode.Free, resource string) (sum float64) {
-	if cpus := m.kubeletText(config, "reservedSystemCPUs", "reserved-cpus"); resource == "cpu" && cpus != "" {
+func (m *comparedMachine) reservedAmount(config decode.Free, resource string) (sum float64) {
+	if cpus := m.kubeletSetting(config, "reservedSystemCPUs", "reserved-cpus"); resource == "cpu" && cpus != "" {
 		for span := range strings.SplitSeq(cpus, ",") {
 			first, last, _ := strings.Cut(span, "-")
 			sum += kubeapi.ParseQuantity(cmp.Or(last, first), 0) - kubeapi.ParseQuantity(first, 0) + 1
@@ -177,20 +177,20 @@ func (m *machine) reserved(config decode.Free, resource string) (sum float64) {
 		return sum
 	}
 	signals := map[string]string{"memory": "memory.available", "ephemeral-storage": "nodefs.available"}
-	thresholds := m.kubeletPairs(config, "evictionHard", "eviction-hard")
+	thresholds := m.kubeletMapSetting(config, "evictionHard", "eviction-hard")
 	if len(thresholds) == 0 && m.Capacity(resource) > 0 {
 		thresholds = map[string]string{"memory.available": "100Mi", "nodefs.available": "10%"}
 	}
 	sum = kubeapi.ParseQuantity(thresholds[signals[resource]], m.Capacity(resource))
-	sum += kubeapi.ParseQuantity(m.kubeletPairs(config, "systemReserved", "system-reserved")[resource], 0)
-	sum += kubeapi.ParseQuantity(m.kubeletPairs(config, "kubeReserved", "kube-reserved")[resource], 0)
+	sum += kubeapi.ParseQuantity(m.kubeletMapSetting(config, "systemReserved", "system-reserved")[resource], 0)
+	sum += kubeapi.ParseQuantity(m.kubeletMapSetting(config, "kubeReserved", "kube-reserved")[resource], 0)
 	for name := range m.Object.Status.Capacity {
 		if resource == "memory" && strings.HasPrefix(name, "hugepages-") {
 			sum += m.Capacity(name)
 		}
 	}
-	if resource == "memory" && m.RecountsHugePages() { // of the usual size
-		sum += float64(numberIn(m.NewHugePages()))*2*mebibyte - m.Capacity("hugepages-2Mi")
+	if resource == "memory" && m.RestartsKubeletForHugePages() { // of the usual size
+		sum += float64(firstNumber(m.NewHugePages()))*2*mebibyte - m.Capacity("hugepages-2Mi")
 	}
 	return sum
 }

@@ -50,7 +50,7 @@ func TestOtherReservedMemoryNeedsANewState(t *testing.T) {
 			"}, reservedMemory: [{numaNode: 0, limits: {memory: " + amount + "}}]}}}}"
 	}
 	c := newFake(t, specWith(t, reserving("1Gi")))
-	c.Machines["w1"].Put(change.KubeletFile,
+	c.Machines["w1"].Put(change.KubeletConfigFile,
 		"kind: KubeletConfiguration\nmemoryManagerPolicy: Static\nreservedMemory: [{numaNode: 0, limits: {memory: 1Gi}}]\n")
 	says(t, c.to(Config{Common: dryRun}, reserving("2Gi")), "w1 +warning: .*delete memory_manager_state")
 	says(t, c.to(Config{Common: dryRun}, reserving("1024Mi")), "kubelet restarts", "!memory_manager_state")

@@ -18,19 +18,19 @@ import (
 	"muster/internal/plan"
 )
 
-const apiGoesAway = "with fewer than three control planes the API is away while its parts restart; that alone stops no pod"
+const apiDowntimeWarning = "with fewer than three control planes the API is away while its parts restart; that alone stops no pod"
 
-// checker finds what speaks against a plan in what the run knows already.
-type checker struct{ *draft }
+// planChecker finds what speaks against a plan in what the run knows already.
+type planChecker struct{ *planDraft }
 
-func (c *checker) checkVersions() {
+func (c *planChecker) checkVersions() {
 	var running []kube.Version
-	for _, m := range c.comparedPlanes() {
+	for _, m := range c.comparedControlPlanes() {
 		image := m.Observed["image:kube-apiserver"]
 		version := session.ExtractVersion(image)
 		if version.Major == 0 {
 			c.plan.Refusals.Addf(code.VersionUnknown, m.Name, "its API server's image %q names no version: look at %s", image,
-				change.APIServerFile)
+				change.APIServerManifest)
 			return
 		}
 		running = append(running, version)
@@ -42,11 +42,11 @@ func (c *checker) checkVersions() {
 		c.plan.Refusals.Add(code.VersionUnsupported, "", `gen apply needs API servers of 1.31 or later: see docs/by-hand.md`)
 	case len(refusals) > 0:
 		c.plan.Refusals.Add(code.VersionUnsupported, "", refusals...)
-	case slices.ContainsFunc(c.comparedPlanes(), c.isBehind) && !c.hasAllPlanes():
+	case slices.ContainsFunc(c.comparedControlPlanes(), c.isOutdatedControlPlane) && !c.hasAllControlPlanes():
 		c.plan.Refusals.Addf(code.NeedsAllControlPlanes, "", "the control plane gets %s before any other part, and %s", c.version,
-			needsAllPlanes)
+			needsAllControlPlanesHint)
 	}
-	for _, m := range c.all {
+	for _, m := range c.allNodes {
 		if oldest.Minor < c.version.Minor && m.Kubelet.Minor > 0 && m.Kubelet.Minor+kube.MaxKubeletSkew < c.version.Minor {
 			c.plan.Refusals.Addf(code.KubeletTooOld, m.Name, "its kubelet %s is too old for %s: apply %s to it first, or remove it",
 				m.Kubelet, c.version,
@@ -55,18 +55,18 @@ func (c *checker) checkVersions() {
 	}
 }
 
-// checkGen keeps an older gen from taking back what a newer one has brought. Boot configs do not name their gen, but
+// checkGenVersion keeps an older gen from taking back what a newer one has brought. Boot configs do not name their gen, but
 // the rendezvous has its version.
-func (c *checker) checkGen() {
+func (c *planChecker) checkGenVersion() {
 	own, newest := c.Release.Version, c.record.Gen
-	for _, m := range c.comparedPlanes() {
-		has, _, _ := strings.Cut(strings.TrimPrefix(m.Observed.Word("rendezvous"), "rendezvous "), ",")
+	for _, m := range c.comparedControlPlanes() {
+		has, _, _ := strings.Cut(strings.TrimPrefix(m.Observed.Trimmed("rendezvous"), "rendezvous "), ",")
 		if semver.Compare(has, newest) > 0 {
 			newest = has
 		}
 	}
 	if !semver.IsValid(own) {
-		if newest != "" && slices.ContainsFunc(c.machines, hasStage(change.OnRendezvous)) {
+		if newest != "" && slices.ContainsFunc(c.machines, hasChangesAt(change.StageRendezvous)) {
 			c.plan.Warnings.Addf(code.GenOutdated, "", "this gen was built without a version, so it may be older than the cluster's %s",
 				newest)
 		}
@@ -80,18 +80,18 @@ func (c *checker) checkGen() {
 	}
 }
 
-// nextKubelet returns the KubeletConfiguration that a machine gets.
-func (c *cluster) nextKubelet(m *machine) decode.Free {
+// nextKubeletConfig returns the KubeletConfiguration that a machine gets.
+func (c *clusterWideState) nextKubeletConfig(m *comparedMachine) decode.Free {
 	return decode.Free{V: decode.Patch(c.kubelet.next.Value, m.Plan.Target.Kubernetes.Kubelet.ConfigFields())}
 }
 
-// checkKubelet finds what would keep the kubelet from starting again.
-func (c *checker) checkKubelet(m *machine) {
-	if !m.kubeletConfig {
+// checkKubeletConfig finds what would keep the kubelet from starting again.
+func (c *planChecker) checkKubeletConfig(m *comparedMachine) {
+	if !m.writesKubeletConfig {
 		return
 	}
-	next := c.nextKubelet(m)
-	has := decode.Free{V: change.Document([]byte(m.Observed[change.KubeletFile]), c.kubelet.kind)}
+	next := c.nextKubeletConfig(m)
+	has := decode.Free{V: change.FindYAMLDocument([]byte(m.Observed[change.KubeletConfigFile]), c.kubelet.kind)}
 	for _, key := range []string{"cpuManagerPolicy", "memoryManagerPolicy"} {
 		if m.Desired["patches"] == "" && !strings.EqualFold(cmp.Or(has.Text(key), "none"), cmp.Or(next.Text(key), "none")) {
 			c.plan.Refusals.Addf(code.ComponentSettingRejected, m.Name,
@@ -99,26 +99,26 @@ func (c *checker) checkKubelet(m *machine) {
 		}
 	}
 	c.checkReservedMemory(m, has, next)
-	c.checkThresholds(m, has)
-	if !m.newKubelet {
+	c.warnAboutEvictionThresholds(m, has)
+	if !m.installsKubelet {
 		return
 	}
-	if c.version.RefusesCgroupV1() && m.Observed.Word("cgroups") != "cgroup2fs" && decode.Inside(next.V, "failCgroupV1") != false {
+	if c.version.RefusesCgroupV1() && m.Observed.Trimmed("cgroups") != "cgroup2fs" && decode.Inside(next.V, "failCgroupV1") != false {
 		c.plan.Refusals.Addf(code.ComponentSettingRejected, m.Name,
 			"the kubelet %s needs cgroup v2, and the machine has cgroup v1: replace it, or set failCgroupV1: false "+
 				"in kubelet.config and ignore the preflight check SystemVerification", c.version)
 	}
 	if runtime := m.Object.Status.NodeInfo.ContainerRuntimeVersion; !c.version.SupportsContainerd1() &&
-		strings.HasPrefix(runtime, "containerd://1.") && m.newContainerd == nil {
+		strings.HasPrefix(runtime, "containerd://1.") && m.containerdPackages == nil {
 		c.plan.Warnings.Addf(code.RuntimeVersionUnsupported, m.Name,
 			"Kubernetes %s no longer supports %s: to move the machine to containerd 2, see docs/containerd-2.md",
 			c.version.MinorNumber(), runtime)
 	}
 }
 
-// checkThresholds names new thresholds of eviction. A newer gen may add one although the spec is the same.
-func (c *checker) checkThresholds(m *machine, has decode.Free) {
-	for _, d := range pick.Where(m.Plan.Documents, func(d plan.ComponentConfig) bool { return d.Path == change.KubeletFile }) {
+// warnAboutEvictionThresholds names new thresholds of eviction. A newer gen may add one although the spec is the same.
+func (c *planChecker) warnAboutEvictionThresholds(m *comparedMachine, has decode.Free) {
+	for _, d := range pick.Where(m.Plan.Documents, func(d plan.ComponentConfig) bool { return d.Path == change.KubeletConfigFile }) {
 		thresholds, _ := decode.Inside(d.Value, "evictionHard").(object)
 		for _, signal := range slices.Sorted(maps.Keys(thresholds)) {
 			if has.Text("evictionHard", signal) != thresholds[signal] {
@@ -130,10 +130,10 @@ func (c *checker) checkThresholds(m *machine, has decode.Free) {
 }
 
 // checkPinnedEtcd finds a tag of etcd that lacks the flags which the new kubeadm gives it.
-func (c *checker) checkPinnedEtcd() {
+func (c *planChecker) checkPinnedEtcd() {
 	tag := decode.Free{V: c.kubeadm.next.Value}.Text("etcd", "local", "imageTag")
 	has, oldest := etcdVersion(tag), c.version.MinEtcdVersion()
-	writesEtcd := slices.ContainsFunc(c.machines, func(m *machine) bool { return m.writesEtcd })
+	writesEtcd := slices.ContainsFunc(c.machines, func(m *comparedMachine) bool { return m.writesEtcd })
 	if writesEtcd && semver.IsValid(has) && semver.Compare(has, oldest) < 0 {
 		c.plan.Refusals.Addf(code.EtcdVersionUnsupported, "",
 			"etcd %s does not start with the flags of kubeadm %s: first apply the old version of Kubernetes "+
@@ -141,11 +141,11 @@ func (c *checker) checkPinnedEtcd() {
 	}
 }
 
-// checkEdits finds edits by hand in the files that kubeadm writes anew.
-func (c *checker) checkEdits(m *machine) {
+// checkEditedKubeadmFiles finds edits by hand in the files that kubeadm writes anew.
+func (c *planChecker) checkEditedKubeadmFiles(m *comparedMachine) {
 	const encryption = "encryption-provider-config"
-	manifest := m.Observed[change.APIServerFile]
-	if m.runsKubeadm && strings.Contains(manifest, "--"+encryption) && !c.plansFlag(m, encryption) {
+	manifest := m.Observed[change.APIServerManifest]
+	if m.runsKubeadm && strings.Contains(manifest, "--"+encryption) && !c.isAPIServerFlagPlanned(m, encryption) {
 		c.plan.Refusals.Addf(code.DriftConflict, m.Name,
 			"only its static pod has --%s, without which no Secret can be read: add the flag and its volume to "+
 				"the ConfigMap kubeadm-config", encryption)
@@ -157,8 +157,8 @@ func (c *checker) checkEdits(m *machine) {
 	}
 	for _, file := range pick.Without(strings.Fields(m.Observed["edited"]), c.Overwrite) {
 		rewritten := m.runsKubeadm && (m.writesEtcd || !strings.HasSuffix(file, "/etcd.yaml"))
-		if file == change.KubeletFile {
-			rewritten = m.kubeletConfig || m.wholeUpgrade
+		if file == change.KubeletConfigFile {
+			rewritten = m.writesKubeletConfig || m.runsFullUpgrade
 		}
 		if rewritten {
 			c.plan.Refusals.Addf(code.DriftConflict, m.Name,
@@ -168,8 +168,8 @@ func (c *checker) checkEdits(m *machine) {
 	}
 }
 
-// plansFlag reports whether the cluster's configuration or a patch of the API server has a flag.
-func (c *cluster) plansFlag(m *machine, flag string) bool {
+// isAPIServerFlagPlanned reports whether the cluster's configuration or a patch of the API server has a flag.
+func (c *clusterWideState) isAPIServerFlagPlanned(m *comparedMachine, flag string) bool {
 	for file, f := range m.Files {
 		if strings.Contains(file, "/kube-apiserver") && strings.Contains(string(f.Contents), flag) {
 			return true

@@ -15,9 +15,9 @@ import (
 
 // The meaning of these objects' fields is from core_controller.go and status.go of Calico's operator, v1.42.3.
 const (
-	calicoInstallation = "/apis/operator.tigera.io/v1/installations/default"
-	calicoStatus       = "/apis/operator.tigera.io/v1/tigerastatuses/calico"
-	calicoNode         = "/apis/apps/v1/namespaces/calico-system/daemonsets/calico-node"
+	calicoInstallationPath = "/apis/operator.tigera.io/v1/installations/default"
+	calicoStatusPath       = "/apis/operator.tigera.io/v1/tigerastatuses/calico"
+	calicoNodePath         = "/apis/apps/v1/namespaces/calico-system/daemonsets/calico-node"
 )
 
 type calicoObject struct {
@@ -37,13 +37,13 @@ var errCalicoPending = errors.New("the Calico operator has not finished")
 
 // awaitCalico waits as long as calico-node makes progress. Helm only changes the operator and its Installation, so a test
 // right after Helm would test the old network.
-func (c *addonChanger) awaitCalico(ctx context.Context) error {
+func (c *addonExecutor) awaitCalico(ctx context.Context) error {
 	c.Progressf("  waiting for the Calico operator")
 	updates, last := 0, 0
 	err := c.AwaitProgress(ctx, func() time.Duration { return c.Timeout }, func() (int, error) {
 		operator := c.checkCalicoOperator(ctx) // first, because it writes the DaemonSet before its own status
 		var agents kubeapi.DaemonSet
-		if err := c.API.Get(ctx, calicoNode, &agents); err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) {
+		if err := c.API.Get(ctx, calicoNodePath, &agents); err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) {
 			return updates, err
 		}
 		if agents.Status.UpdatedNumberScheduled > last {
@@ -69,16 +69,16 @@ func (c *addonChanger) awaitCalico(ctx context.Context) error {
 
 // checkCalicoOperator fails until the operator has applied the current Installation. An upgrade may leave that unchanged,
 // and then only the version shows that the new operator is at work.
-func (c *addonChanger) checkCalicoOperator(ctx context.Context) error {
+func (c *addonExecutor) checkCalicoOperator(ctx context.Context) error {
 	var installation, status calicoObject
-	err := c.API.Get(ctx, calicoInstallation, &installation)
+	err := c.API.Get(ctx, calicoInstallationPath, &installation)
 	if kubeapi.HasStatusCode(err, http.StatusNotFound) {
 		return session.Permanent(fmt.Errorf("%w: the cluster has no Installation", errCalicoPending))
 	}
 	if err != nil {
 		return err
 	}
-	if err := c.API.Get(ctx, calicoStatus, &status); err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) {
+	if err := c.API.Get(ctx, calicoStatusPath, &status); err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) {
 		return err
 	}
 	observed := 0

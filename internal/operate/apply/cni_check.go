@@ -16,22 +16,22 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-func isOfCNI(a addon) bool { return a.isCNI }
+func isCNIAddon(a addon) bool { return a.isCNI }
 
-func (s *clusterState) changesCNI() bool { return slices.ContainsFunc(s.addons, isOfCNI) }
+func (s *clusterState) changesCNI() bool { return slices.ContainsFunc(s.addons, isCNIAddon) }
 
-// testsNetwork is also true after a change that has not passed its test, so that repeating the command does not accept it.
-func (s *clusterState) testsNetwork() bool {
-	return s.changesCNI() || (s.record.NetworkTest != nil && s.hasAllPlanes())
+// needsNetworkTest is also true after a change that has not passed its test, so that repeating the command does not accept it.
+func (s *clusterState) needsNetworkTest() bool {
+	return s.changesCNI() || (s.record.NetworkTest != nil && s.hasAllControlPlanes())
 }
 
-func (d *draft) planNetworkTest() {
+func (d *planDraft) planNetworkTest() {
 	switch {
 	case d.changesCNI():
 		d.plan.Changes.Add("", "test the pod network before and after the CNI plugin changes")
 		d.plan.Warnings.Add(code.CNIChangeUntested, "",
 			"the CNI change reaches all nodes before it is tested, and is not rolled back automatically")
-	case !d.testsNetwork():
+	case !d.needsNetworkTest():
 	case slices.Contains(d.Keep, d.record.NetworkTest.Addon):
 		d.record.NetworkTest = nil
 		d.plan.Changes.Add("", "accept the last CNI change, although it has not passed its test")
@@ -40,9 +40,9 @@ func (d *draft) planNetworkTest() {
 	}
 }
 
-// installAndTest is installAddons, with real traffic before and after a change of the CNI plugin.
-func (c *addonChanger) installAndTest(ctx context.Context) error {
-	if !c.testsNetwork() {
+// installAddonsAndTestNetwork is installAddons, with real traffic before and after a change of the CNI plugin.
+func (c *addonExecutor) installAddonsAndTestNetwork(ctx context.Context) error {
+	if !c.needsNetworkTest() {
 		return c.installAddons(ctx)
 	}
 	if err := c.testNetworkBefore(ctx); err != nil {
@@ -50,19 +50,19 @@ func (c *addonChanger) installAndTest(ctx context.Context) error {
 	}
 	if err := c.rollOutCNI(ctx); err != nil {
 		if errors.As(err, new(cniFailure)) {
-			return fmt.Errorf("%w\n  the pod network has not been tested since the CNI change\n  %s", err, c.howToRollBackCNI())
+			return fmt.Errorf("%w\n  the pod network has not been tested since the CNI change\n  %s", err, c.cniRollbackAdvice())
 		}
 		return fmt.Errorf("%w\n  the pod network has not been tested since the CNI change; the next run tests it", err)
 	}
 	if err := c.testNetworkAfter(ctx); err != nil {
-		return fmt.Errorf("%w\n  %s\n  to accept the change as it is, run:\n    %s", err, c.howToRollBackCNI(),
+		return fmt.Errorf("%w\n  %s\n  to accept the change as it is, run:\n    %s", err, c.cniRollbackAdvice(),
 			c.Hints.Command("apply", "-keep", c.record.NetworkTest.Addon))
 	}
 	c.record.NetworkTest = nil
 	return c.record.Save(ctx, c.API)
 }
 
-func (c *addonChanger) howToRollBackCNI() string {
+func (c *addonExecutor) cniRollbackAdvice() string {
 	return "to roll back, restore the previous cni settings in the spec and its files, then run:\n    " + c.Hints.Command("apply")
 }
 
@@ -71,28 +71,28 @@ type cniFailure struct{ error }
 
 func (f cniFailure) Unwrap() error { return f.error }
 
-// blame marks the error if the CNI plugin is among the add-ons that have failed.
-func blame(err error, failed ...addon) error {
-	if err != nil && slices.ContainsFunc(failed, isOfCNI) {
+// markIfCNIFailure marks the error if the CNI plugin is among the add-ons that have failed.
+func markIfCNIFailure(err error, failed ...addon) error {
+	if err != nil && slices.ContainsFunc(failed, isCNIAddon) {
 		return cniFailure{err}
 	}
 	return err
 }
 
 // testNetworkBefore keeps the result of an earlier run, whose change may have broken the network since.
-func (c *addonChanger) testNetworkBefore(ctx context.Context) error {
+func (c *addonExecutor) testNetworkBefore(ctx context.Context) error {
 	if c.record.NetworkTest != nil {
 		return nil
 	}
-	if err := c.plane.AwaitReconnects(ctx); err != nil {
+	if err := c.controlPlane.AwaitReconnects(ctx); err != nil {
 		return err
 	}
 	c.Progressf("  testing the pod network before the change")
-	result, err := c.sendTraffic(ctx)
+	result, err := c.probePodNetwork(ctx)
 	if err != nil {
 		return err
 	}
-	c.warnOfFindings(result)
+	c.printProbeWarnings(result)
 	c.requireNetworkTest(result)
 	return c.record.Save(ctx, c.API)
 }
@@ -102,8 +102,8 @@ func (s *clusterState) requireNetworkTest(before probe.Result) {
 	if s.record.NetworkTest != nil || !s.changesCNI() {
 		return
 	}
-	test := &change.NetworkTest{Addon: pick.Where(s.addons, isOfCNI)[0].name, Excused: map[string][]string{}}
-	for _, n := range s.all {
+	test := &change.NetworkTest{Addon: pick.Where(s.addons, isCNIAddon)[0].name, Excused: map[string][]string{}}
+	for _, n := range s.allNodes {
 		if missing := pick.Without(probe.AllChecks, before.Passed[n.Name]); len(missing) > 0 {
 			test.Excused[n.Name] = missing
 		}
@@ -111,7 +111,7 @@ func (s *clusterState) requireNetworkTest(before probe.Result) {
 	s.record.NetworkTest = test
 }
 
-func (c *addonChanger) rollOutCNI(ctx context.Context) error {
+func (c *addonExecutor) rollOutCNI(ctx context.Context) error {
 	before, err := kubeapi.List[kubeapi.DaemonSet](ctx, c.API, kubeapi.DaemonSetsPath)
 	if err != nil {
 		return err
@@ -122,7 +122,7 @@ func (c *addonChanger) rollOutCNI(ctx context.Context) error {
 		}
 	}
 	if c.Spec.Cluster.Spec.CNI.Calico.Known() {
-		return blame(c.awaitCalico(ctx), c.wantedAddons...)
+		return markIfCNIFailure(c.awaitCalico(ctx), c.wantedAddons...)
 	}
 	after, err := kubeapi.List[kubeapi.DaemonSet](ctx, c.API, kubeapi.DaemonSetsPath)
 	if err != nil {
@@ -141,20 +141,20 @@ func (c *addonChanger) rollOutCNI(ctx context.Context) error {
 }
 
 // testNetworkAfter repeats the test until the timeout, because routes take a while to reach all nodes.
-func (c *addonChanger) testNetworkAfter(ctx context.Context) error {
+func (c *addonExecutor) testNetworkAfter(ctx context.Context) error {
 	c.Progressf("  testing the pod network after the change")
 	var result probe.Result
 	err := c.Await(ctx, c.Timeout, func() (err error) {
-		result, err = c.sendTraffic(ctx)
+		result, err = c.probePodNetwork(ctx)
 		if err != nil {
 			return fmt.Errorf("the pod network cannot be tested: %w", err)
 		}
-		return regressions(result, c.record.NetworkTest.Excused)
+		return checkNetworkRegressions(result, c.record.NetworkTest.Excused)
 	})
 	if err != nil {
 		return err
 	}
-	c.warnOfFindings(result)
+	c.printProbeWarnings(result)
 	for _, check := range probe.AllChecks {
 		if len(c.Nodes()) == 1 && (check == probe.CheckPodTraffic || check == probe.CheckLargePackets) {
 			continue
@@ -165,7 +165,7 @@ func (c *addonChanger) testNetworkAfter(ctx context.Context) error {
 	return nil
 }
 
-func regressions(result probe.Result, excused map[string][]string) error {
+func checkNetworkRegressions(result probe.Result, excused map[string][]string) error {
 	var lines session.Lines
 	for _, f := range result.Findings {
 		if f.Level == health.Broken && slices.Contains(probe.AllChecks, f.About) && !slices.Contains(excused[f.Machine], f.About) {
@@ -179,14 +179,14 @@ func regressions(result probe.Result, excused map[string][]string) error {
 	return errors.New("the CNI change broke the pod network on " + lines.AsError().Error())
 }
 
-func (c *addonChanger) warnOfFindings(result probe.Result) {
+func (c *addonExecutor) printProbeWarnings(result probe.Result) {
 	for _, f := range result.Findings {
 		c.Progressf("  warning: %s", f)
 	}
 }
 
-// sendTraffic counts a node that is not Ready as a failure, because a CNI plugin can cause that.
-func (c *addonChanger) sendTraffic(ctx context.Context) (probe.Result, error) {
+// probePodNetwork counts a node that is not Ready as a failure, because a CNI plugin can cause that.
+func (c *addonExecutor) probePodNetwork(ctx context.Context) (probe.Result, error) {
 	if err := session.InParallel(c.RefreshNode)(ctx, c.Nodes()); err != nil {
 		return probe.Result{}, err
 	}

@@ -50,16 +50,16 @@ func TestCalicoIsTestedAfterItsOperator(t *testing.T) {
 	t.Parallel()
 	condition := func(fields object) object { return object{"status": object{"conditions": []object{fields}}} }
 	for want, lagging := range map[string]object{
-		"has not read the new settings": {calicoStatus: condition(object{"observedGeneration": 1})},
-		"reports an error: bad MTU":     {calicoStatus: condition(object{"type": "Degraded", "status": "True", "message": "bad MTU"})},
-		"calico-node are not Ready":     {calicoNode: object{"status": object{"desiredNumberScheduled": 3}}},
-		`warning: .*version "v3.31.0"`:  {calicoInstallation: object{"status": object{"calicoVersion": "v3.31.0"}}},
+		"has not read the new settings": {calicoStatusPath: condition(object{"observedGeneration": 1})},
+		"reports an error: bad MTU":     {calicoStatusPath: condition(object{"type": "Degraded", "status": "True", "message": "bad MTU"})},
+		"calico-node are not Ready":     {calicoNodePath: object{"status": object{"desiredNumberScheduled": 3}}},
+		`warning: .*version "v3.31.0"`:  {calicoInstallationPath: object{"status": object{"calicoVersion": "v3.31.0"}}},
 		"Calico operator\n  testing":    {},
 	} {
 		t.Run(want, func(t *testing.T) {
 			c := start(t, "cni: {calico: {version: v3.32.1}}")
-			c.Objects[calicoInstallation] = object{"metadata": object{"generation": 2}, "status": object{"calicoVersion": "v3.32.1"}}
-			c.Objects[calicoStatus] = condition(object{"observedGeneration": 2})
+			c.Objects[calicoInstallationPath] = object{"metadata": object{"generation": 2}, "status": object{"calicoVersion": "v3.32.1"}}
+			c.Objects[calicoStatusPath] = condition(object{"observedGeneration": 2})
 			maps.Copy(c.Objects, lagging)
 			var progress strings.Builder
 			said := c.to(Config{Common: session.Config{Progress: &progress}},
@@ -74,11 +74,11 @@ func TestOnlyAFailureOfTheCNIPluginAdvisesItsRollback(t *testing.T) {
 	c.On("addons", func() { c.Objects[fake.DeploymentPath(shop)].(object)["status"] = object{} })
 	says(t, c.to(Config{}, nextFlannel, withClaim), "Deployment default/shop are not Ready", "the next run tests it", "!previous cni")
 
-	s := &clusterState{cluster: &cluster{}}
+	s := &clusterState{clusterWideState: &clusterWideState{}}
 	s.addons = []addon{{name: "flannel.yaml", isCNI: true}, {name: shop}}
 	for name, isCNI := range map[string]bool{"flannel.yaml": true, shop: false} {
 		failure := &session.JobFailure{Log: "the add-on " + name + " failed: bad port\n"}
-		if errors.As(blame(failure, s.failedIn(failure)...), new(cniFailure)) != isCNI {
+		if errors.As(markIfCNIFailure(failure, s.failedAddons(failure)...), new(cniFailure)) != isCNI {
 			t.Errorf("a failure of %s is one of the CNI plugin: want %t", name, isCNI)
 		}
 	}

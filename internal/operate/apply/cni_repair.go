@@ -14,42 +14,42 @@ import (
 	"muster/internal/operate/session"
 )
 
-// lookForCNIRepair returns a run that only installs the CNI plugin, if the spec changes it while a control plane is NotReady
+// planCNIRepair returns a run that only installs the CNI plugin, if the spec changes it while a control plane is NotReady
 // for lack of it. Otherwise it returns nil. Any other job would be rolled back, because its machine is not healthy.
-func lookForCNIRepair(ctx context.Context, s *session.Session, asked *request) (*session.Work, error) {
-	lacks, err := lacksCNI(ctx, s)
+func planCNIRepair(ctx context.Context, s *session.Session, asked *runRequest) (*session.Work, error) {
+	lacks, err := isControlPlaneMissingCNI(ctx, s)
 	if err != nil || !lacks {
 		return nil, err
 	}
-	ofPlanes := *asked
-	ofPlanes.Patch = false
-	ofPlanes.Names = nil
+	forControlPlanes := *asked
+	forControlPlanes.Patch = false
+	forControlPlanes.Names = nil
 	for _, n := range s.Nodes().ControlPlanes() {
-		ofPlanes.Names = append(ofPlanes.Names, n.Name)
+		forControlPlanes.Names = append(forControlPlanes.Names, n.Name)
 	}
-	if len(asked.Names) > 0 && len(pick.Without(ofPlanes.Names, asked.Names)) > 0 {
+	if len(asked.Names) > 0 && len(pick.Without(forControlPlanes.Names, asked.Names)) > 0 {
 		return nil, nil
 	}
-	found, err := (&reader{s, &ofPlanes}).read(ctx)
+	found, err := (&clusterReader{s, &forControlPlanes}).read(ctx)
 	if err != nil {
 		return nil, err
 	}
-	d := newCNIDraft(found)
+	d := newCNIRepairDraft(found)
 	if len(d.addons)+len(d.plan.NotApplied) == 0 {
 		return nil, nil
 	}
 	d.plan.NotApplied.Add(code.ChangePostponed, "", "the rest of the spec, because a control plane is NotReady without its CNI plugin: "+
 		"run the same command again after this run")
-	plane := rolling.NewControlPlane(s)
-	gate, err := rolling.NewGate(rolling.NewDrainer(plane, rolling.DrainConsent{}))
+	controlPlane := rolling.NewControlPlane(s)
+	gate, err := rolling.NewGate(rolling.NewDrainer(controlPlane, rolling.DrainConsent{}))
 	if err != nil {
 		return nil, err
 	}
-	c := &addonChanger{&changer{Session: s, clusterState: found, plane: plane, gate: gate}}
+	c := &addonExecutor{&planExecutor{Session: s, clusterState: found, controlPlane: controlPlane, gate: gate}}
 	return &session.Work{Plan: d.plan, Phases: c.cniRepairPhases}, nil
 }
 
-func lacksCNI(ctx context.Context, s *session.Session) (bool, error) {
+func isControlPlaneMissingCNI(ctx context.Context, s *session.Session) (bool, error) {
 	type condition struct{ Message string }
 	isOfCNI := func(c condition) bool { return strings.Contains(c.Message, "NetworkReady=false") }
 	for _, n := range s.Nodes().ControlPlanes() {
@@ -69,25 +69,25 @@ func lacksCNI(ctx context.Context, s *session.Session) (bool, error) {
 	return false, nil
 }
 
-func newCNIDraft(found *clusterState) *draft {
-	d := &draft{found, session.NewPlan(found.Spec.Cluster.Metadata.Name.V, found.version)}
+func newCNIRepairDraft(found *clusterState) *planDraft {
+	d := &planDraft{found, session.NewPlan(found.Spec.Cluster.Metadata.Name.V, found.version)}
 	d.onlyCNI = true
-	d.machines = d.comparedPlanes()
+	d.machines = d.comparedControlPlanes()
 	founder := d.founder()
 	d.plan.ClusterVersion = session.ExtractVersion(founder.Observed["image:kube-apiserver"]).String()
 	d.plan.Refusals.AddMessages(founder.Name, founder.Refusals...)
 	p := &clusterPlanner{d}
-	p.checkCNI(founder)
-	p.decideAddons(pick.Where(d.listAddons(), isOfCNI))
+	p.checkImmutableCNISettings(founder)
+	p.planAddons(pick.Where(d.listAddons(), isCNIAddon))
 	d.requireNetworkTest(probe.Result{}) // for the run that has to follow
-	(&checker{d}).checkGen()
+	(&planChecker{d}).checkGenVersion()
 	if d.takesBackup() {
 		d.plan.Changes = slices.Insert(d.plan.Changes, 0, session.Line{Text: "backup"})
 	}
 	return d
 }
 
-func (c *addonChanger) cniRepairPhases() []session.Phase {
+func (c *addonExecutor) cniRepairPhases() []session.Phase {
 	unfinished := pick.Where(c.machines, isInFirstBoot)
 	return []session.Phase{
 		session.NewPhase("backup", c.takesBackup(), c.Backup),
@@ -100,15 +100,15 @@ func (c *addonChanger) cniRepairPhases() []session.Phase {
 		session.NewPhase("pause the first boot", len(unfinished) > 0, func(ctx context.Context) error {
 			return session.Sequentially(c.pauseFirstBoot)(ctx, unfinished)
 		}),
-		session.NewPhase("add-ons", len(c.addons) > 0, c.withReport(c.installAddons)),
-		session.NewPhase("objects that have left a chart", len(c.deletions) > 0, c.deleteLeftovers),
+		session.NewPhase("add-ons", len(c.addons) > 0, c.withFailureReport(c.installAddons)),
+		session.NewPhase("objects that have left a chart", len(c.deletions) > 0, c.deleteApprovedData),
 		session.NewPhase("control planes", len(c.addons) > 0, func(ctx context.Context) error {
-			return session.Sequentially(c.awaitReady)(ctx, c.machines)
+			return session.Sequentially(c.awaitNodeReady)(ctx, c.machines)
 		}),
 	}
 }
 
-func (c *addonChanger) awaitReady(ctx context.Context, m *machine) error {
+func (c *addonExecutor) awaitNodeReady(ctx context.Context, m *comparedMachine) error {
 	return c.Await(ctx, c.Timeout, func() error {
 		if err := c.RefreshNode(ctx, m.Node); err != nil || m.Object.Ready() {
 			return err
@@ -117,13 +117,13 @@ func (c *addonChanger) awaitReady(ctx context.Context, m *machine) error {
 	})
 }
 
-// borrowAddonFiles gives the machine the spec's charts, manifests and sources only while the job runs.
-func (j *job) borrowAddonFiles() {
+// addTemporaryAddonFiles gives the machine the spec's charts, manifests and sources only while the job runs.
+func (j *applyJob) addTemporaryAddonFiles() {
 	j.Add("restore_files", "true")
-	j.takeSources()
-	for _, d := range j.At(change.OnMachine) {
-		if strings.HasPrefix(d.Key, addonFolder) && !d.NeededForDownload {
-			j.writePlanned(d)
+	j.addDownloadSources()
+	for _, d := range j.At(change.StageMachine) {
+		if strings.HasPrefix(d.Key, addonDir) && !d.NeededForDownload {
+			j.addPlannedFile(d)
 		}
 	}
 }

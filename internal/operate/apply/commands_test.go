@@ -22,14 +22,14 @@ var must, says, specWith = fake.Must, fake.Says, fake.SpecWith
 
 var dryRun, patient = session.Config{DryRun: true}, session.Config{Timeout: time.Minute}
 
-func requestFor(t testing.TB, config Config) *request {
-	r, err := newRequest(config)
+func requestFor(t testing.TB, config Config) *runRequest {
+	r, err := newRunRequest(config)
 	must(t, err)
 	return r
 }
 
 func builderFor(t testing.TB, config Config) *jobBuilder {
-	return &jobBuilder{requestFor(t, config), newCluster()}
+	return &jobBuilder{requestFor(t, config), newClusterWideState()}
 }
 
 // fakeCluster runs gen apply and gen remove.

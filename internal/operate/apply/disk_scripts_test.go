@@ -14,7 +14,7 @@ func TestRealScriptsFindLinkedVolumeKeys(t *testing.T) {
 	m.boot("files: [{path: /opt/k/a, contents: x}, {path: /opt/k/b, contents: x}, {path: /opt/k/c, contents: x}]")
 	m.run(`mkdir /etc/cryptsetup-keys.d; ln -s /opt/k/a /etc/cryptsetup-keys.d/a.key; ln -s /opt/k /etc/k
 printf 'b /dev/b /etc/k/b luks\n #c /dev/c /opt/k/c\n' >/etc/crypttab`, nil)
-	says(t, m.apply(change.Choices{}), "disk-keys: remove /opt/k/a, remove /opt/k/b;", done)
+	says(t, m.apply(change.UserChoices{}), "disk-keys: remove /opt/k/a, remove /opt/k/b;", done)
 	says(t, m.run("ls /opt/k", nil), "^a\nb\n$")
 }
 
@@ -23,7 +23,7 @@ func TestRealScriptsFindVolumeKeysInUnits(t *testing.T) {
 	m := newRealMachine(t)
 	m.boot("files: [{path: /opt/k/a, contents: x}, {path: /opt/k/b, contents: x}]")
 	m.run(`echo 'ExecStart=/sbin/cryptsetup open --key-file /opt/k/a /dev/a a' >/etc/systemd/system/vault.service`, nil)
-	says(t, m.apply(change.Choices{}), "disk-keys: remove /opt/k/a;", done)
+	says(t, m.apply(change.UserChoices{}), "disk-keys: remove /opt/k/a;", done)
 	says(t, m.run("ls /opt/k", nil), "^a\n$")
 }
 
@@ -37,8 +37,8 @@ func TestRealScriptsFindMissingMounts(t *testing.T) {
 	missing := func(before string) string { return m.call(before+"\nread_mounts", nil)["missing-mounts"] }
 	says(t, missing(""), "^/srv/a\n/srv/b\n$")
 	says(t, missing("mount -t tmpfs a /srv/a; mount -t tmpfs b /srv/b"), "^$")
-	says(t, m.apply(keep("disks").Choices, "system: {mounts: ["+kept+"]}"), done)
+	says(t, m.apply(keep("disks").UserChoices, "system: {mounts: ["+kept+"]}"), done)
 	says(t, missing(""), "^/srv/b\n$")
-	says(t, m.apply(keep("disks").Choices), done)
+	says(t, m.apply(keep("disks").UserChoices), done)
 	says(t, missing(""), "^$")
 }

@@ -13,35 +13,35 @@ import (
 	"muster/internal/rendezvous/coredns"
 )
 
-// maySpreadDNS reports whether the cluster has a second node and kubeadm's CoreDNS, and the run may touch that.
-func (s *clusterState) maySpreadDNS() bool {
-	isDNS := func(a kubeadmAddon) bool { return a.name == "coredns" && a.isKubeadms() }
-	return len(s.all) > 1 && slices.ContainsFunc(s.kubeadmAddons, isDNS) && !slices.Contains(s.Keep, "coredns")
+// canSpreadDNS reports whether the cluster has a second node and kubeadm's CoreDNS, and the run may touch that.
+func (s *clusterState) canSpreadDNS() bool {
+	isDNS := func(a kubeadmAddon) bool { return a.name == "coredns" && a.isManagedByKubeadm() }
+	return len(s.allNodes) > 1 && slices.ContainsFunc(s.kubeadmAddons, isDNS) && !slices.Contains(s.Keep, "coredns")
 }
 
-// checkDNS leaves CoreDNS alone in a run for some machines.
-func (in *preflight) checkDNS(ctx context.Context) error {
-	if !in.maySpreadDNS() || len(in.Names) > 0 {
+// checkDNSPlacement leaves CoreDNS alone in a run for some machines.
+func (in *preflight) checkDNSPlacement(ctx context.Context) error {
+	if !in.canSpreadDNS() || len(in.Names) > 0 {
 		return nil
 	}
 	placement, err := coredns.InspectPlacement(ctx, in.API.Get)
 	if pod := placement.Movable; pod != nil {
-		in.movesDNS = true
+		in.movesDNSPod = true
 		in.plan.Changes.Addf("", "move a pod of CoreDNS, because all are on %s", pod.Spec.NodeName)
 	}
 	return err
 }
 
-// spreadsDNS is also true if the run itself may gather the pods on one node, or open a second node to them.
-func (s *clusterState) spreadsDNS() bool {
-	shifts := func(m *machine) bool {
-		return m.drains || rolling.IsCordonedByGen(m.Node) || hasStage(change.OnNode)(m)
+// needsDNSSpreadPhase is also true if the run itself may gather the pods on one node, or open a second node to them.
+func (s *clusterState) needsDNSSpreadPhase() bool {
+	shifts := func(m *comparedMachine) bool {
+		return m.needsDrain || rolling.IsCordonedByGen(m.Node) || hasChangesAt(change.StageNode)(m)
 	}
-	return s.maySpreadDNS() && (s.movesDNS || s.writesKubeadmAddons() || slices.ContainsFunc(s.machines, shifts))
+	return s.canSpreadDNS() && (s.movesDNSPod || s.writesKubeadmAddons() || slices.ContainsFunc(s.machines, shifts))
 }
 
-// movableDNS looks several times, because a Node keeps the taint of its cordon for a moment.
-func (c *addonChanger) movableDNS(ctx context.Context) (*coredns.Pod, error) {
+// findMovableDNSPod looks several times, because a Node keeps the taint of its cordon for a moment.
+func (c *addonExecutor) findMovableDNSPod(ctx context.Context) (*coredns.Pod, error) {
 	for range 3 {
 		placement, err := coredns.InspectPlacement(ctx, c.API.Get)
 		if err != nil || placement.Spread || placement.Movable != nil {
@@ -54,21 +54,21 @@ func (c *addonChanger) movableDNS(ctx context.Context) (*coredns.Pod, error) {
 	return nil, nil
 }
 
-// spreadDNS evicts one pod at most. It only warns if that does not help, because names resolve as before.
-func (c *addonChanger) spreadDNS(ctx context.Context) error {
-	if pod, err := c.movableDNS(ctx); pod == nil {
+// spreadDNSPods evicts one pod at most. It only warns if that does not help, because names resolve as before.
+func (c *addonExecutor) spreadDNSPods(ctx context.Context) error {
+	if pod, err := c.findMovableDNSPod(ctx); pod == nil {
 		return err
 	}
-	if err := c.plane.AwaitReconnects(ctx); err != nil {
+	if err := c.controlPlane.AwaitReconnects(ctx); err != nil {
 		return err
 	}
-	pod, err := c.movableDNS(ctx) // another one may have become unready meanwhile
+	pod, err := c.findMovableDNSPod(ctx) // another one may have become unready meanwhile
 	if pod == nil {
 		return err
 	}
 	evicted := kubeapi.Pod{Metadata: kubeapi.Metadata{Namespace: "kube-system", Name: pod.Metadata.Name, UID: pod.Metadata.UID}}
 	if err := c.API.Evict(ctx, evicted, false); err != nil {
-		c.Progressf("  warning: the pod %s cannot be evicted: %v; %s", evicted, err, keepDNS)
+		c.Progressf("  warning: the pod %s cannot be evicted: %v; %s", evicted, err, keepDNSAdvice)
 		return context.Cause(ctx)
 	}
 	c.Progressf("  the pod %s leaves %s", evicted, pod.Spec.NodeName)
@@ -79,7 +79,7 @@ func (c *addonChanger) spreadDNS(ctx context.Context) error {
 			return err
 		case placement.Movable != nil:
 			return session.Permanent(fmt.Errorf("the new pod is on %s again: free up resources on another node; %s", pod.Spec.NodeName,
-				keepDNS))
+				keepDNSAdvice))
 		case !placement.Ready:
 			return errors.New("CoreDNS is not Ready on two nodes: see kubectl -n kube-system describe pods -l k8s-app=kube-dns")
 		}
@@ -87,4 +87,4 @@ func (c *addonChanger) spreadDNS(ctx context.Context) error {
 	})
 }
 
-const keepDNS = "-keep coredns leaves it on one node"
+const keepDNSAdvice = "-keep coredns leaves it on one node"

@@ -17,66 +17,67 @@ import (
 	"muster/templates"
 )
 
-func (b *jobBuilder) downloads(m *machine) bool {
+func (b *jobBuilder) hasDownloads(m *comparedMachine) bool {
 	needs := b.downloadJob(m).Variables
-	items := len(needs["packages"]) + len(needs["BINARY_PATHS"]) + len(needs["urls"]) + len(needs["images"]) + len(m.Added("IMAGE_SHA256"))
-	return items > 0 || m.patches
+	items := len(needs["packages"]) + len(needs["BINARY_PATHS"]) + len(needs["urls"]) + len(needs["images"]) +
+		len(m.AddedItems("IMAGE_SHA256"))
+	return items > 0 || m.getsOSUpdates
 }
 
-func (c *machineChanger) download(ctx context.Context, m *machine) error {
+func (c *machineExecutor) download(ctx context.Context, m *comparedMachine) error {
 	return c.runJob(ctx, c.jobs.downloadJob(m))
 }
 
 // downloadJob has the new package sources and mirrors only while it runs, so a gap leaves all machines as they were.
-func (b *jobBuilder) downloadJob(m *machine) *job {
+func (b *jobBuilder) downloadJob(m *comparedMachine) *applyJob {
 	j := b.newJob(m, templates.StepFiles, templates.StepDownload)
 	j.Add("restore_files", "true")
-	j.Add("disk_floor", m.diskFloor())
-	j.takeSources()
-	j.Add("packages", slices.Concat(m.addedPackages(), m.crioPackages, m.newContainerd)...)
-	j.addContainerd()
-	if m.patches {
+	j.Add("disk_floor", m.minFreeDiskMiB())
+	j.addDownloadSources()
+	j.Add("packages", slices.Concat(m.addedPackages(), m.crioPackages, m.containerdPackages)...)
+	j.addContainerdPackages()
+	if m.getsOSUpdates {
 		j.Add("patches", "true")
 	}
-	if m.newKubeadm || m.newKubelet {
+	if m.installsKubeadm || m.installsKubelet {
 		j.Add("packages", m.Conf.List("PACKAGES_KUBERNETES")...)
 		names := []string{"BINARY_PATHS", "BINARY_EXTRACT", "BINARY_URLS", "BINARY_DIGESTS"}
-		for _, row := range pick.Where(m.Conf.Rows(names...), change.IsOfKubernetes) {
-			row[0] = stagedFolder + row[0]
+		for _, row := range pick.Where(m.Conf.Rows(names...), change.IsKubernetesBinary) {
+			row[0] = stagingDir + row[0]
 			for i, name := range names {
 				j.Add(name, row[i])
 			}
 		}
 	}
 	for _, row := range m.Conf.Rows("DOWNLOAD_PATHS", "DOWNLOAD_URLS", "DOWNLOAD_SHA256") {
-		if m.Changes(row[0]) {
+		if m.ChangesKey(row[0]) {
 			j.Add("urls", row[1])
 			j.Add("url_digests", strings.ToLower(row[2]))
 		}
 	}
-	for i, image := range b.imagesFor(m) {
+	for i, image := range b.imagesToPull(m) {
 		j.Add("images", image)
-		for try, request := range m.pullRequests(image) {
+		for try, request := range m.encodeImagePullRequests(image) {
 			j.Contents[fmt.Sprintf("images/%d/%d", i, try)] = request
 		}
 	}
 	return j
 }
 
-// takeSources writes the files that say where packages and images come from.
-func (j *job) takeSources() {
+// addDownloadSources writes the files that say where packages and images come from.
+func (j *applyJob) addDownloadSources() {
 	for _, d := range j.Differences {
-		if _, carried := j.Files[d.Key]; d.NeededForDownload && (carried || (d.Is == "" && j.OnDisk[d.Key] != "")) {
-			j.writePlanned(d)
-			j.record[d.Key] = d.Is
+		if _, carried := j.Files[d.Key]; d.NeededForDownload && (carried || (d.New == "" && j.OnDisk[d.Key] != "")) {
+			j.addPlannedFile(d)
+			j.record[d.Key] = d.New
 		}
 	}
-	j.dropStaleKeys()
+	j.removeStalePackageKeys()
 }
 
-// dropStaleKeys removes the files of package keys that get another fingerprint, so that the step fetches them.
-func (j *job) dropStaleKeys() {
-	if !j.Changes("var:KEY_FILES") && !j.Changes("var:KEY_FINGERPRINTS") {
+// removeStalePackageKeys removes the files of package keys that get another fingerprint, so that the step fetches them.
+func (j *applyJob) removeStalePackageKeys() {
+	if !j.ChangesKey("var:KEY_FILES") && !j.ChangesKey("var:KEY_FINGERPRINTS") {
 		return
 	}
 	had := j.LiveConf.Rows("KEY_FILES", "KEY_FINGERPRINTS")
@@ -88,24 +89,24 @@ func (j *job) dropStaleKeys() {
 	}
 }
 
-func (b *jobBuilder) imagesFor(m *machine) (images []string) {
+func (b *jobBuilder) imagesToPull(m *comparedMachine) (images []string) {
 	of := b.version.ImagesFor(b.kubeadm.next.Value)
-	if m.newKubelet || m.wholeUpgrade || len(b.awaited[change.NewImages]) > 0 {
+	if m.installsKubelet || m.runsFullUpgrade || len(b.pendingWork[change.WorkImages]) > 0 {
 		images = of.Everywhere
 	}
-	if m.wholeUpgrade {
+	if m.runsFullUpgrade {
 		images = append(images, of.ControlPlane...)
 	}
-	if m.etcdPatch != "" {
-		images = append(images, m.etcdPatch)
+	if m.etcdPatchImage != "" {
+		images = append(images, m.etcdPatchImage)
 	}
 	return images
 }
 
-// pullRequests returns messages of gRPC for the runtime's PullImage: one without a login, which ImageStatus takes too,
+// encodeImagePullRequests returns messages of gRPC for the runtime's PullImage: one without a login, which ImageStatus takes too,
 // and one for each login in containerd's new configuration. containerd sends a login only to the host that it names.
 // Source: api.proto of k8s.io/cri-api.
-func (m *machine) pullRequests(image string) [][]byte {
+func (m *comparedMachine) encodeImagePullRequests(image string) [][]byte {
 	field := func(number byte, value string) string {
 		return string(binary.AppendUvarint([]byte{number<<3 | 2}, uint64(len(value)))) + value
 	}
@@ -115,7 +116,7 @@ func (m *machine) pullRequests(image string) [][]byte {
 	named := field(1, field(1, image))
 	requests := [][]byte{frame(named)}
 	var config object
-	if !m.Needs(change.Runtime) || toml.Unmarshal(m.Files[m.Plan.Runtime.Config].Contents, &config) != nil {
+	if !m.HasEffect(change.EffectContainerd) || toml.Unmarshal(m.Files[m.Plan.Runtime.Config].Contents, &config) != nil {
 		return requests
 	}
 	for _, plugin := range []string{plan.CRIGRPCPlugin, plan.CRIImagesPlugin} {

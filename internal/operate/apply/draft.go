@@ -10,50 +10,52 @@ import (
 	"muster/internal/operate/session"
 )
 
-// draft is a plan that is being written. It has no way into the cluster.
-type draft struct {
+// planDraft is a plan that is being written. It has no way into the cluster.
+type planDraft struct {
 	*clusterState
 	plan *session.Plan
 }
 
 // clusterPlanner decides what all machines share: kubeadm's ConfigMaps, and the add-ons.
-type clusterPlanner struct{ *draft }
+type clusterPlanner struct{ *planDraft }
 
 // machinePlanner decides the work of each machine.
-type machinePlanner struct{ *draft }
+type machinePlanner struct{ *planDraft }
 
-// newDraft returns the changes that take a cluster to its spec.
-func newDraft(found *clusterState) *draft {
-	d := &draft{found, session.NewPlan(found.Spec.Cluster.Metadata.Name.V, found.version)}
-	d.choose()
-	unfinished := pick.Where(d.machines, func(m *machine) bool { return rolling.HasUnfinishedChange(m.Node) || m.updates.interrupted })
+// newPlanDraft returns the changes that take a cluster to its spec.
+func newPlanDraft(found *clusterState) *planDraft {
+	d := &planDraft{found, session.NewPlan(found.Spec.Cluster.Metadata.Name.V, found.version)}
+	d.selectMachines()
+	unfinished := pick.Where(d.machines,
+		func(m *comparedMachine) bool { return rolling.HasUnfinishedChange(m.Node) || m.updates.interrupted })
 	d.machines = append(unfinished, pick.Without(d.machines, unfinished)...)
 	(&clusterPlanner{d}).compareCluster()
 	for _, m := range d.machines {
-		(&machinePlanner{d}).decide(m)
+		(&machinePlanner{d}).planMachine(m)
 	}
-	for _, name := range d.toAdmit() {
+	for _, name := range d.controlPlanesToAdmit() {
 		d.plan.Changes.Add(name, "admit it, because the cluster was restored without it")
 	}
 	return d
 }
 
-// choose finds the machines that the run may change, and names all others.
-func (d *draft) choose() {
-	for _, n := range d.readings {
+// selectMachines finds the machines that the run may change, and names all others.
+func (d *planDraft) selectMachines() {
+	for _, n := range d.nodeStates {
 		rolling.WarnIfBroken(d.plan, n.Node)
 		switch m := n.machine; {
-		case n.trouble != nil && n.IsControlPlane && !n.isDeadPlane():
-			d.plan.Refusals.Addf(code.NeedsAllControlPlanes, n.Name, "all control planes have to take part: %v", n.trouble)
-		case !d.names(n):
-		case n.trouble != nil && rolling.HasUnfinishedChange(n.Node) && !d.onlyUsers:
+		case n.err != nil && n.IsControlPlane && !n.isDeadControlPlane():
+			d.plan.Refusals.Addf(code.NeedsAllControlPlanes, n.Name, "all control planes have to take part: %v", n.err)
+		case !d.isSelected(n):
+		case n.err != nil && rolling.HasUnfinishedChange(n.Node) && !d.onlyUsers:
 			d.plan.Refusals.Addf(code.ChangeUnfinished, n.Name, "an earlier run has stopped at this machine: %v; to continue without it, "+
-				"pass the names of the other machines", n.trouble)
-		case errors.Is(n.trouble, errNotInSpec):
-			d.plan.NotApplied.Addf(code.NodeNotInSpec, n.Name, "this machine is skipped, because %v", n.trouble)
-		case n.trouble != nil:
-			d.plan.NotApplied.Addf(code.MachineUnavailable, n.Name, "the whole spec, because %v", n.trouble)
-		case m.Plan.Target.Packages.Preinstalled.V && (m.lacks("kubelet", d.version) || m.lacks("kubeadm", d.version)):
+				"pass the names of the other machines", n.err)
+		case errors.Is(n.err, errNotInSpec):
+			d.plan.NotApplied.Addf(code.NodeNotInSpec, n.Name, "this machine is skipped, because %v", n.err)
+		case n.err != nil:
+			d.plan.NotApplied.Addf(code.MachineUnavailable, n.Name, "the whole spec, because %v", n.err)
+		case m.Plan.Target.Packages.Preinstalled.V &&
+			(m.lacksBinaryVersion("kubelet", d.version) || m.lacksBinaryVersion("kubeadm", d.version)):
 			advice := "replace the machine, or install kubeadm and the kubelet manually"
 			if m.IsControlPlane { // kubeadm join would start a kubelet that is newer than its API server
 				advice = `upgrade it manually (docs/by-hand.md), because a new control plane keeps the cluster's version`
@@ -65,21 +67,21 @@ func (d *draft) choose() {
 			d.plan.NotApplied.AddMessages(m.Name, m.NotApplied...)
 			d.plan.Refusals.AddMessages(m.Name, m.Refusals...)
 			d.plan.Warnings.AddMessages(m.Name, m.Warnings...)
-			if !m.Unfit {
+			if !m.NeedsReplacement {
 				d.machines = append(d.machines, m)
 			}
 		}
 	}
-	for _, n := range d.readings {
-		isBroken := n.trouble == nil && d.names(n) && rolling.BrokenReason(n.Node) != ""
+	for _, n := range d.nodeStates {
+		isBroken := n.err == nil && d.isSelected(n) && rolling.BrokenReason(n.Node) != ""
 		if isBroken && !d.onlyUsers && !slices.Contains(d.machines, n.machine) {
 			d.plan.Refusals.Add(code.ChangeBrokeNode, n.Name,
 				"it is broken, and this spec cannot be applied to it: replace it, or name the others")
 		}
 	}
-	for _, w := range d.wanted {
+	for _, w := range d.desired {
 		switch c := w.Plan.Config; {
-		case c.Pool || d.all.Has(c.Name):
+		case c.Pool || d.allNodes.Has(c.Name):
 		case slices.Contains(d.Revoked, c.Name):
 			d.plan.Warnings.Addf(code.NodeRevoked, c.Name, "it is not in the cluster, and is revoked: remove it from the spec, or run %s",
 				d.Common.Hints.Command("reopen", c.Name))

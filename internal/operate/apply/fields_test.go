@@ -34,27 +34,28 @@ const anotherMachine = "another machine"
 
 // compare makes the plan for a spec without the API, and without the checks of health.
 func (c *fakeCluster) compare(to *generate.Result) *session.Plan {
-	r, found := requestFor(c.T, Config{Spec: to}), newCluster()
+	r, found := requestFor(c.T, Config{Spec: to}), newClusterWideState()
 	var readings []*nodeState
-	for _, one := range found.configurations() {
-		one.live = change.Document([]byte(decode.Free{V: c.Objects[kubeapi.KubeSystemPath+"/configmaps/"+one.name]}.Text("data", one.key)),
+	for _, one := range found.kubeadmConfigMaps() {
+		one.live = change.FindYAMLDocument([]byte(decode.Free{V: c.Objects[kubeapi.KubeSystemPath+"/configmaps/"+one.name]}.Text("data",
+			one.key)),
 			one.kind)
 	}
-	for _, w := range r.wanted {
+	for _, w := range r.desired {
 		m := c.Machines[w.Plan.Config.Name]
 		if m == nil {
 			return &session.Plan{NotApplied: session.Lines{{Text: anotherMachine}}}
 		}
 		info := m.Node.Status.NodeInfo
-		compared, err := change.Compare(w, m.Look(), info.Architecture, change.Choices{})
+		compared, err := change.Compare(w, m.Look(), info.Architecture, change.UserChoices{})
 		must(c.T, err)
 		n := session.NewNode(m.Node)
 		n.IsControlPlane = m.Answers["image:kube-apiserver"] != ""
-		readings = append(readings, &nodeState{Node: n, machine: &machine{Node: n, Machine: compared}})
+		readings = append(readings, &nodeState{Node: n, machine: &comparedMachine{Node: n, MachineDiff: compared}})
 	}
-	d := newDraft(newSurvey(r, found, readings))
-	(&checker{d}).checkVersions()
-	(&checker{d}).refuseProxyMove(nil)
+	d := newPlanDraft(newClusterState(r, found, readings))
+	(&planChecker{d}).checkVersions()
+	(&planChecker{d}).refuseUnsupportedModeSwitch(nil)
 	return d.plan
 }
 
@@ -191,11 +192,11 @@ func withOther(t *testing.T, file string, root, n *yaml.Node) *generate.Result {
 // knowsAllParts demands an effect for each planned file and variable.
 func knowsAllParts(t *testing.T, c *fakeCluster, of *generate.Result) {
 	for _, p := range of.Machines {
-		w, err := change.Want(p, of.Input)
+		w, err := change.NewDesiredState(p, of.Input)
 		must(t, err)
 		seen := c.Machines[p.Config.Name].Look()
 		seen[change.RecordFile] = "1 format\n"
-		m, err := change.Compare(w, seen, p.Target.Architecture.V, change.Choices{Keep: []string{"system"}})
+		m, err := change.Compare(w, seen, p.Target.Architecture.V, change.UserChoices{Keep: []string{"system"}})
 		must(t, err)
 		for _, line := range pick.Where(code.Texts(m.NotApplied), func(line string) bool { return strings.HasPrefix(line, "unknown") }) {
 			t.Fatalf("add this to change.Effects: %s", line)
@@ -215,7 +216,7 @@ func isUpToDate(t *testing.T, file, part, want string) {
 }
 
 func TestTableInManual(t *testing.T) {
-	isUpToDate(t, "../../../docs/changes.md", `\| A change of .*\n(\|.*\n)*`, change.Table())
+	isUpToDate(t, "../../../docs/changes.md", `\| A change of .*\n(\|.*\n)*`, change.MarkdownTable())
 }
 
 func TestImmutableSettingsInManual(t *testing.T) {

@@ -13,47 +13,50 @@ import (
 
 // This file tells the rolling.Guard what each batch of gen apply does.
 
-func (m *machine) stopsPods() bool { return m.drains || m.patches || m.reboots || m.endsContainers() }
-
-// onlyChangesUsers reports whether a machine's visit does nothing but change accounts and SSH keys.
-func (b *jobBuilder) onlyChangesUsers(m *machine) bool {
-	isOther := func(d change.Difference) bool { return d.Effect != change.Users }
-	return m.Needs(change.Users) && !b.isDisturbed(m) && !m.stopsPods() && len(m.mounts) == 0 &&
-		!slices.ContainsFunc(m.At(change.OnMachine), isOther)
+func (m *comparedMachine) stopsPods() bool {
+	return m.needsDrain || m.getsOSUpdates || m.needsReboot || m.stopsContainers()
 }
 
-// hasEarlierRecords reports whether an earlier run has stopped before the pods that it ended were replaced. A node that
+// onlyChangesUsers reports whether a machine's visit does nothing but change accounts and SSH keys.
+func (b *jobBuilder) onlyChangesUsers(m *comparedMachine) bool {
+	isOther := func(d change.Difference) bool { return d.Effect != change.EffectUsers }
+	return m.HasEffect(change.EffectUsers) && !b.isDisruptive(m) && !m.stopsPods() && len(m.mounts) == 0 &&
+		!slices.ContainsFunc(m.At(change.StageMachine), isOther)
+}
+
+// hasUnverifiedWorkloads reports whether an earlier run has stopped before the pods that it ended were replaced. A node that
 // is still cordoned gets that check in its own turn.
-func (s *clusterState) hasEarlierRecords() bool {
-	return slices.ContainsFunc(s.all, func(n *session.Node) bool { return rolling.HasEvictionRecord(n) && !rolling.IsCordonedByGen(n) })
+func (s *clusterState) hasUnverifiedWorkloads() bool {
+	return slices.ContainsFunc(s.allNodes,
+		func(n *session.Node) bool { return rolling.HasEvictionRecord(n) && !rolling.IsCordonedByGen(n) })
 }
 
 // hasCordonedMachine reports whether this run still has to uncordon a machine. Until then workloads cannot be judged,
 // because they may depend on a pod that only that machine can run.
-func (c *machineChanger) hasCordonedMachine() bool {
+func (c *machineExecutor) hasCordonedMachine() bool {
 	return slices.ContainsFunc(session.NodesOf(session.StillInCluster(c.machines)), rolling.IsCordonedByGen)
 }
 
 // checkEarlierRuns holds up only batches that stop pods. Any other change may be urgent, or be the fix, such as a new
 // registry password.
-func (c *machineChanger) checkEarlierRuns(ctx context.Context, batch []*machine) error {
-	if slices.ContainsFunc(batch, (*machine).stopsPods) && !c.hasCordonedMachine() {
-		named := pick.Where(batch, func(m *machine) bool { return slices.Contains(c.Names, m.Name) })
+func (c *machineExecutor) checkEarlierRuns(ctx context.Context, batch []*comparedMachine) error {
+	if slices.ContainsFunc(batch, (*comparedMachine).stopsPods) && !c.hasCordonedMachine() {
+		named := pick.Where(batch, func(m *comparedMachine) bool { return slices.Contains(c.Names, m.Name) })
 		if err := c.guard.CheckEarlierRuns(ctx, session.NodesOf(named)...); err != nil {
 			return err
 		}
 	}
-	resumed := pick.Where(batch, func(m *machine) bool { return m.stopsPods() || rolling.IsCordonedByGen(m.Node) })
+	resumed := pick.Where(batch, func(m *comparedMachine) bool { return m.stopsPods() || rolling.IsCordonedByGen(m.Node) })
 	return c.guard.ResumeTracking(session.NodesOf(resumed)...)
 }
 
-// emptyMachines drains the machines of a batch that get a drain, and returns nil if the batch's changes may begin.
-func (c *machineChanger) emptyMachines(ctx context.Context, batch []*machine) error {
-	drained := session.NodesOf(pick.Where(batch, isDrained))
+// drainAndCheckBatch drains the machines of a batch that get a drain, and returns nil if the batch's changes may begin.
+func (c *machineExecutor) drainAndCheckBatch(ctx context.Context, batch []*comparedMachine) error {
+	drained := session.NodesOf(pick.Where(batch, willBeDrained))
 	if err := c.drainer.Drain(ctx, drained...); err != nil {
 		return fmt.Errorf("%s: the drain did not finish: %w", session.JoinNames(drained), err)
 	}
-	complete := func(ctx context.Context, m *machine) error { return c.gate.At(m).CompleteBaseline(ctx) }
+	complete := func(ctx context.Context, m *comparedMachine) error { return c.gate.At(m).CompleteBaseline(ctx) }
 	if err := session.InParallelUnlimited(complete)(ctx, batch); err != nil {
 		return err
 	}
@@ -62,6 +65,6 @@ func (c *machineChanger) emptyMachines(ctx context.Context, batch []*machine) er
 			return err
 		}
 	}
-	undrained := pick.Where(session.StillInCluster(batch), func(m *machine) bool { return m.stopsPods() && !m.drains })
+	undrained := pick.Where(session.StillInCluster(batch), func(m *comparedMachine) bool { return m.stopsPods() && !m.needsDrain })
 	return c.guard.TrackWorkloads(ctx, session.NodesOf(undrained)...)
 }

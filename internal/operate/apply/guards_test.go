@@ -110,7 +110,7 @@ func TestGuardPackageKeyWithAnEditedFingerprintStays(t *testing.T) {
 	c := start(t)
 	w1 := c.Machines["w1"]
 	text := w1.Files[plan.ConfFile].Text
-	conf, err := change.ParseConf(text)
+	conf, err := change.ParseNodeConf(text)
 	must(t, err)
 	keyring := conf.List("KEY_FILES")[0]
 	w1.Put(keyring, "mine")

@@ -19,70 +19,70 @@ import (
 
 // The record has to fit into a ConfigMap.
 const (
-	mostRuns  = 50
-	mostMarks = 10_000
+	maxRecordedRuns   = 50
+	maxReplacedValues = 10_000
 )
 
-// edit is a part of the cluster or of a machine that this run gives another value.
-type edit struct {
+// valueChange is a part of the cluster or of a machine that this run gives another value.
+type valueChange struct {
 	machine, title string
-	// part is the same in each run. was and is may be secrets.
-	part, was, is string
-	// hostsPart is set if the part loses a node that was removed, so that it may be as before that node was added. It is
+	// subject is the same in each run. was and is may be secrets.
+	subject, was, is string
+	// hostsSubject is set if the part loses a node that was removed, so that it may be as before that node was added. It is
 	// the machine's /etc/hosts, whose marks tell which runs have added or removed nodes.
-	hostsPart string
+	hostsSubject string
 }
 
-// historian compares a plan with the cluster's earlier runs.
-type historian struct{ *draft }
+// historyChecker compares a plan with the cluster's earlier runs.
+type historyChecker struct{ *planDraft }
 
-func (r *request) digest(kind string, texts ...string) string {
+func (r *runRequest) saltedDigest(kind string, texts ...string) string {
 	mac := hmac.New(sha256.New, r.Salt)
 	fmt.Fprintf(mac, "%s %q", kind, texts)
 	return fmt.Sprintf("%.12x", mac.Sum(nil))
 }
 
-func (r *request) markOf(part, value string) string {
-	return r.digest("part", part)[:10] + ":" + r.digest("value", part, value)[:10]
+func (r *runRequest) valueID(part, value string) string {
+	return r.saltedDigest("part", part)[:10] + ":" + r.saltedDigest("value", part, value)[:10]
 }
 
-// editsOf leaves out Muster's own files, which only follow from the other parts and from the release of gen.
-func (h *historian) editsOf(m *machine) (edits []edit) {
+// machineValueChanges leaves out Muster's own files, which only follow from the other parts and from the release of gen.
+func (h *historyChecker) machineValueChanges(m *comparedMachine) (edits []valueChange) {
 	losesRemovedNode := slices.ContainsFunc(h.Revoked, func(name string) bool {
-		return addressesOf(name, m.Observed[hostsFile]) != nil && addressesOf(name, string(m.Files[hostsFile].Contents)) == nil
+		return lookUpInHosts(name, m.Observed[hostsFile]) != nil && lookUpInHosts(name, string(m.Files[hostsFile].Contents)) == nil
 	})
 	for _, d := range m.Differences {
 		if d.Name == "Muster's files" || d.Name == "rendezvous binary" {
 			continue
 		}
-		e := edit{machine: m.Name, title: m.Title(d), part: m.partName(d.Key), was: d.Was, is: d.Is}
-		if losesRemovedNode && listsNodes(d) {
-			e.hostsPart = m.partName(hostsFile)
+		e := valueChange{machine: m.Name, title: m.Title(d), subject: m.historySubject(d.Key), was: d.Old, is: d.New}
+		if losesRemovedNode && containsNodeAddresses(d) {
+			e.hostsSubject = m.historySubject(hostsFile)
 		}
 		edits = append(edits, e)
 	}
 	return edits
 }
 
-func (m *machine) partName(key string) string { return m.Plan.Folder() + " " + key }
+func (m *comparedMachine) historySubject(key string) string { return m.Plan.Folder() + " " + key }
 
-// listsNodes reports whether a part has the addresses of other nodes.
-func listsNodes(d change.Difference) bool {
+// containsNodeAddresses reports whether a part has the addresses of other nodes.
+func containsNodeAddresses(d change.Difference) bool {
 	return d.Key == hostsFile || slices.Contains([]string{"virtualIP", "firewall", "rendezvous"}, d.Name)
 }
 
 // checkHistory warns if a part gets back a value that an earlier run has replaced, as with a spec from an old branch.
 // It compares parts and not whole specs, because that branch mostly has a change of its own too.
-func (h *historian) checkHistory() {
-	edits := h.edits
+func (h *historyChecker) checkHistory() {
+	edits := h.valueChanges
 	for _, m := range h.machines {
-		edits = append(edits, h.editsOf(m)...)
+		edits = append(edits, h.machineValueChanges(m)...)
 	}
-	h.warnOfReturns(edits)
-	h.remember(edits)
+	h.warnAboutReverts(edits)
+	h.recordRun(edits)
 }
 
-func (h *historian) warnOfReturns(edits []edit) {
+func (h *historyChecker) warnAboutReverts(edits []valueChange) {
 	type group struct {
 		run     int
 		machine string
@@ -90,8 +90,8 @@ func (h *historian) warnOfReturns(edits []edit) {
 	var order []group
 	titles := map[group][]string{}
 	for _, e := range edits {
-		for _, i := range h.takenBack(h.markOf(e.part, e.is)) {
-			if e.hostsPart != "" && h.record.Runs[i].HasChangedPartOf(h.markOf(e.hostsPart, "")) {
+		for _, i := range h.revertedRuns(h.valueID(e.subject, e.is)) {
+			if e.hostsSubject != "" && h.record.Runs[i].HasChangedSubject(h.valueID(e.hostsSubject, "")) {
 				continue
 			}
 			g := group{i, e.machine}
@@ -109,25 +109,25 @@ func (h *historian) warnOfReturns(edits []edit) {
 	}
 }
 
-// takenBack returns the run that has replaced a value, and the later ones that have changed the same part.
-func (h *historian) takenBack(mark string) (runs []int) {
+// revertedRuns returns the run that has replaced a value, and the later ones that have changed the same part.
+func (h *historyChecker) revertedRuns(mark string) (runs []int) {
 	for i, past := range h.record.Runs {
-		if slices.Contains(past.Replaced, mark) || (len(runs) > 0 && past.HasChangedPartOf(mark)) {
+		if slices.Contains(past.Replaced, mark) || (len(runs) > 0 && past.HasChangedSubject(mark)) {
 			runs = append(runs, i)
 		}
 	}
 	return runs
 }
 
-// remember adds this run to the record, which is saved only after people have said yes.
-func (h *historian) remember(edits []edit) {
+// recordRun adds this run to the record, which is saved only after people have said yes.
+func (h *historyChecker) recordRun(edits []valueChange) {
 	this := change.PastRun{By: cmp.Or(h.By, "somebody"), At: time.Now().UTC().Format("2006-01-02 15:04:05 UTC")}
 	settled := map[string]bool{}
 	for _, e := range edits {
-		was := h.markOf(e.part, e.was)
+		was := h.valueID(e.subject, e.was)
 		this.Replaced = append(this.Replaced, was)
-		settled[was] = true                    // a run that failed has this mark too
-		settled[h.markOf(e.part, e.is)] = true // this value is no longer outdated
+		settled[was] = true                        // a run that failed has this mark too
+		settled[h.valueID(e.subject, e.is)] = true // this value is no longer outdated
 	}
 	slices.Sort(this.Replaced)
 	this.Replaced = slices.Compact(this.Replaced)
@@ -138,15 +138,15 @@ func (h *historian) remember(edits []edit) {
 	}
 	runs = pick.Where(append(runs, this), func(past change.PastRun) bool { return len(past.Replaced) > 0 })
 	marks, oldest := 0, len(runs)
-	for oldest > 0 && len(runs)-oldest < mostRuns && marks+len(runs[oldest-1].Replaced) <= mostMarks {
+	for oldest > 0 && len(runs)-oldest < maxRecordedRuns && marks+len(runs[oldest-1].Replaced) <= maxReplacedValues {
 		oldest--
 		marks += len(runs[oldest].Replaced)
 	}
 	h.record.Runs = runs[oldest:]
 }
 
-// WhoApplies names the person for whom a CI job runs, or the account and the computer.
-func WhoApplies() string {
+// CurrentUserAtHost names the person for whom a CI job runs, or the account and the computer.
+func CurrentUserAtHost() string {
 	name := cmp.Or(os.Getenv("GITHUB_ACTOR"), os.Getenv("GITLAB_USER_LOGIN"), os.Getenv("SUDO_USER"))
 	if account, err := user.Current(); name == "" && err == nil {
 		name = account.Username

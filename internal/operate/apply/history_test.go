@@ -78,11 +78,12 @@ func TestRemovalDoesNotHideThatARevocationIsTakenBack(t *testing.T) {
 
 func TestRecordKeepsTheLastRuns(t *testing.T) {
 	t.Parallel()
-	r := &historian{&draft{clusterState: newSurvey(&request{}, newCluster(), nil)}}
-	for i := range mostRuns + 5 {
-		r.remember([]edit{{part: "a", was: strings.Repeat("x", i), is: "new"}})
+	r := &historyChecker{&planDraft{clusterState: newClusterState(&runRequest{}, newClusterWideState(), nil)}}
+	for i := range maxRecordedRuns + 5 {
+		r.recordRun([]valueChange{{subject: "a", was: strings.Repeat("x", i), is: "new"}})
 	}
-	if len(r.record.Runs) != mostRuns || r.takenBack(r.markOf("a", "")) != nil || len(r.takenBack(r.markOf("a", "xxxxx"))) != mostRuns {
+	if len(r.record.Runs) != maxRecordedRuns || r.revertedRuns(r.valueID("a", "")) != nil ||
+		len(r.revertedRuns(r.valueID("a", "xxxxx"))) != maxRecordedRuns {
 		t.Errorf("the record has %v", r.record.Runs)
 	}
 }
@@ -102,9 +103,9 @@ func TestValuesThatMayBeSecretAreNotShown(t *testing.T) {
 		"apiServer.extraEnvs.ANY": "plain", "etcd.local.extraArgs.initial-cluster-token": "plain", "a.client-secret": "plain",
 		"a.url": "https://u:p@example.com", "b.url": "https://example.com/?s=1", "a.id": "0123456789abcdef0123456789abcdef",
 	} {
-		says(t, change.Transition(name, value, "x")+change.Transition(name, "", value), "!->")
+		says(t, change.DescribeValueChange(name, value, "x")+change.DescribeValueChange(name, "", value), "!->")
 	}
-	says(t, change.Transition("audit-log-path", "", "/var/log/a.log"), `\(not set -> /var/log/a.log\)`)
+	says(t, change.DescribeValueChange("audit-log-path", "", "/var/log/a.log"), `\(not set -> /var/log/a.log\)`)
 }
 
 // kubeadm join takes its settings from the ConfigMap, so new control planes have the old ones.
@@ -123,7 +124,8 @@ func TestPlanSaysWhyUnchangedAddonsAreInstalled(t *testing.T) {
 	says(t, c.to(Config{Common: dryRun}), "nothing to change", "!add-on")
 	delete(c.Machines["cp1"].Files, "/var/lib/muster/init.done")
 	says(t, c.to(Config{Common: dryRun}), "install the add-on flannel.yaml", why)
-	says(t, c.to(Config{Choices: change.Choices{Keep: []string{"flannel.yaml"}}}), "keep the add-on flannel.yaml", "!"+why, succeeds)
+	says(t, c.to(Config{UserChoices: change.UserChoices{Keep: []string{"flannel.yaml"}}}), "keep the add-on flannel.yaml", "!"+why,
+		succeeds)
 	says(t, c.Events, "!addons")
 	says(t, c.to(Config{}), "nothing to change", "!add-on")
 }

@@ -10,85 +10,85 @@ import (
 	"muster/templates"
 )
 
-const stagedFolder = "/var/lib/muster/apply/staged"
+const stagingDir = "/var/lib/muster/apply/staged"
 
-// job changes a machine that was compared with its plan.
-type job struct {
+// applyJob changes a machine that was compared with its plan.
+type applyJob struct {
 	*session.Job
-	*machine
+	*comparedMachine
 	// record and disk are the machine's record and files after the job.
 	record, disk change.Record
 }
 
 // jobBuilder turns differences into jobs. It sends none, so that the plan can look at them too.
 type jobBuilder struct {
-	*request
-	*cluster
+	*runRequest
+	*clusterWideState
 }
 
-func (b *jobBuilder) newJob(m *machine, steps ...templates.JobStep) *job {
-	j := &job{Job: b.jobMaker.New(m.Node, steps...), machine: m}
-	j.Add("manager", m.manager())
+func (b *jobBuilder) newJob(m *comparedMachine, steps ...templates.JobStep) *applyJob {
+	j := &applyJob{Job: b.jobMaker.New(m.Node, steps...), comparedMachine: m}
+	j.Add("manager", m.packageManager())
 	j.record = maps.Clone(m.LastApplied)
 	j.disk = maps.Clone(m.OnDisk)
 	return j
 }
 
-// take puts differences into the job, with the steps that they need.
-func (j *job) take(differences []change.Difference) {
+// addDifferences puts differences into the job, with the steps that they need.
+func (j *applyJob) addDifferences(differences []change.Difference) {
 	for _, d := range differences {
-		j.record[d.Key] = d.Is
+		j.record[d.Key] = d.New
 		j.Steps = append(j.Steps, d.Steps...)
 		if path.IsAbs(d.Key) {
-			j.writePlanned(d)
+			j.addPlannedFile(d)
 		}
-		if j.KubeletReads(d.Key) {
+		if j.IsReadByKubelet(d.Key) {
 			j.Steps = append(j.Steps, templates.StepKubelet, templates.StepConfirm)
 		}
 	}
 }
 
-func (j *job) writePlanned(d change.Difference) {
-	if d.ChangesTrust() { // also in the job that only borrows the file for its downloads
+func (j *applyJob) addPlannedFile(d change.Difference) {
+	if d.ChangesTrustStore() { // also in the job that only borrows the file for its downloads
 		j.Steps = append(j.Steps, templates.StepTrust)
 	}
 	f, carried := j.Files[d.Key]
 	isGiven := j.LastApplied[d.Key] != "" // an earlier job of this run may have had the same difference
-	if d.Is != "" && !isGiven {
+	if d.New != "" && !isGiven {
 		j.Add("new_files", d.Key)
 	}
 	switch {
-	case d.Is == "" && !isGiven:
-	case d.Is == "":
-		j.write(d.Key, "", "")
+	case d.New == "" && !isGiven:
+	case d.New == "":
+		j.addFileWrite(d.Key, "", "")
 	case j.LinkTarget(d.Key) != "":
-		j.write(d.Key, d.Is, j.carry([]byte(j.LinkTarget(d.Key)+"\n")))
+		j.addFileWrite(d.Key, d.New, j.attachFile([]byte(j.LinkTarget(d.Key)+"\n")))
 	case carried:
-		j.write(d.Key, d.Is, j.carry(f.Contents))
+		j.addFileWrite(d.Key, d.New, j.attachFile(f.Contents))
 	default:
-		j.write(d.Key, d.Is, "staged/"+change.Describe(d.Is).Digest)
+		j.addFileWrite(d.Key, d.New, "staged/"+change.ParseFileMetadata(d.New).Digest)
 	}
 }
 
-func (j *job) carry(contents []byte) (source string) {
+func (j *applyJob) attachFile(contents []byte) (source string) {
 	name := fmt.Sprint("files/", len(j.Contents))
 	j.Contents[name] = contents
 	return "job/" + name
 }
 
-// write gives a file the value of a record. Without a source the path gets back what the system had there.
-func (j *job) write(file, value, source string) {
+// addFileWrite gives a file the value of a record. Without a source the path gets back what the system had there.
+func (j *applyJob) addFileWrite(file, value, source string) {
 	j.Steps = append(j.Steps, templates.StepFiles)
 	j.Add("file_paths", file)
 	j.Add("file_sources", source)
-	j.Add("file_modes", change.Describe(value).Mode)
-	j.Add("file_owners", change.Describe(value).Owner)
-	j.Add("file_seen", change.Describe(j.OnDisk[file]).Digest)
+	j.Add("file_modes", change.ParseFileMetadata(value).Mode)
+	j.Add("file_owners", change.ParseFileMetadata(value).Owner)
+	j.Add("file_seen", change.ParseFileMetadata(j.OnDisk[file]).Digest)
 	j.disk[file] = value
 }
 
-// complete adds the record, and returns what the job has to know of its machine.
-func (j *job) complete() session.MachineSetup {
+// finalize adds the record, and returns what the job has to know of its machine.
+func (j *applyJob) finalize() session.MachineSetup {
 	j.Contents["record"] = j.record.Bytes()
-	return session.MachineSetup{Manager: j.manager(), Runtime: j.Plan.Runtime.Service, Conf: j.NewConf()}
+	return session.MachineSetup{Manager: j.packageManager(), Runtime: j.Plan.Runtime.Service, Conf: j.NextNodeConf()}
 }

@@ -20,10 +20,10 @@ import (
 	"muster/templates"
 )
 
-const systemApps = "/apis/apps/v1/namespaces/kube-system"
+const kubeSystemAppsPath = "/apis/apps/v1/namespaces/kube-system"
 
-// notUsers are the field managers of kubeadm and of the first boot's steps.
-var notUsers = []string{"kubeadm", templates.FieldManager}
+// builtinFieldManagers are the field managers of kubeadm and of the first boot's steps.
+var builtinFieldManagers = []string{"kubeadm", templates.FieldManager}
 
 // kubeadmAddon is CoreDNS or kube-proxy.
 type kubeadmAddon struct {
@@ -31,12 +31,12 @@ type kubeadmAddon struct {
 	name, kind, key string
 	// app is the label k8s-app of its pods.
 	app string
-	// found is nil if the cluster does not have it.
-	found *addonObject
+	// workload is nil if the cluster does not have it.
+	workload *kubeadmAddonWorkload
 }
 
-// addonObject is a Deployment or a DaemonSet.
-type addonObject struct {
+// kubeadmAddonWorkload is a Deployment or a DaemonSet.
+type kubeadmAddonWorkload struct {
 	Metadata kubeapi.Metadata
 	Spec     struct {
 		Template       kubeapi.Pod
@@ -45,14 +45,14 @@ type addonObject struct {
 	Status struct{ ObservedGeneration, Replicas, UpdatedReplicas, DesiredNumberScheduled, UpdatedNumberScheduled int }
 }
 
-func (c *cluster) readKubeadmAddons(ctx context.Context, api *kubeapi.Client) error {
+func (c *clusterWideState) readKubeadmAddons(ctx context.Context, api *kubeapi.Client) error {
 	c.kubeadmAddons = []kubeadmAddon{
 		{name: "kube-proxy", kind: "DaemonSet", key: "proxy", app: "kube-proxy"},
 		{name: "coredns", kind: "Deployment", key: "dns", app: "kube-dns"},
 	}
 	for i := range c.kubeadmAddons {
 		a := &c.kubeadmAddons[i]
-		err := api.Get(ctx, systemApps+"/"+strings.ToLower(a.kind)+"s/"+a.name, &a.found)
+		err := api.Get(ctx, kubeSystemAppsPath+"/"+strings.ToLower(a.kind)+"s/"+a.name, &a.workload)
 		if err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) {
 			return err
 		}
@@ -64,26 +64,26 @@ func (a kubeadmAddon) isDisabledIn(configuration object) bool {
 	return decode.Inside(configuration, a.key, "disabled") == true
 }
 
-// isKubeadms reports whether the cluster has the add-on, and not only another one with its name.
-func (a kubeadmAddon) isKubeadms() bool {
-	if a.found == nil {
+// isManagedByKubeadm reports whether the cluster has the add-on, and not only another one with its name.
+func (a kubeadmAddon) isManagedByKubeadm() bool {
+	if a.workload == nil {
 		return false
 	}
-	managers := a.found.Metadata.FieldManagers()
+	managers := a.workload.Metadata.FieldManagers()
 	return len(managers) == 0 || slices.Contains(managers, "kubeadm")
 }
 
-// enableAddons returns a ClusterConfiguration without the marks of a restore. That skips kubeadm's phase addon, for
+// reenableKubeadmAddons returns a ClusterConfiguration without the marks of a restore. That skips kubeadm's phase addon, for
 // which kubeadm disables both add-ons in all later upgrades. Releases up to 5a62eba5 left it so.
-func (p *clusterPlanner) enableAddons(next object, initFile []byte) object {
-	skipped, _ := change.Document(initFile, "InitConfiguration")["skipPhases"].([]any)
+func (p *clusterPlanner) reenableKubeadmAddons(next object, initFile []byte) object {
+	skipped, _ := change.FindYAMLDocument(initFile, "InitConfiguration")["skipPhases"].([]any)
 	wanted := plan.EnabledKubeadmAddons(p.kubeadm.want, skipped)
 	disabled := pick.Where(p.kubeadmAddons, func(a kubeadmAddon) bool { return a.isDisabledIn(next) })
 	restored := len(disabled) == len(p.kubeadmAddons) && !slices.Contains(p.Keep, p.kubeadm.name)
 	for _, a := range disabled {
 		switch {
 		case !slices.Contains(wanted, a.key):
-		case restored && a.isKubeadms():
+		case restored && a.isManagedByKubeadm():
 			next = decode.Patch(next, object{a.key: object{"disabled": nil}}).(object)
 			p.plan.Warnings.Addf(code.KubeadmAddonSkipped, "",
 				"upgrades have skipped %s since a restore set %s.disabled in kubeadm-config; to keep that, set it "+
@@ -97,20 +97,20 @@ func (p *clusterPlanner) enableAddons(next object, initFile []byte) object {
 	return next
 }
 
-func tagOf(image string) string {
+func imageTag(image string) string {
 	image, _, _ = strings.Cut(path.Base(image), "@")
 	_, tag, _ := strings.Cut(image, ":")
 	return "v" + strings.TrimPrefix(tag, "v")
 }
 
-// lag says that an add-on is older than the one that kubeadm installs. It is empty otherwise.
-func (s *clusterState) lag(a kubeadmAddon) string {
-	if !a.isKubeadms() || s.patchesImage(a) {
+// describeVersionLag says that an add-on is older than the one that kubeadm installs. It is empty otherwise.
+func (s *clusterState) describeVersionLag(a kubeadmAddon) string {
+	if !a.isManagedByKubeadm() || s.mayPatchImage(a) {
 		return ""
 	}
 	for _, image := range s.version.ImagesFor(s.kubeadm.next.Value).Everywhere {
-		for _, c := range a.found.Spec.Template.Spec.Containers {
-			has, wants := tagOf(c.Image), tagOf(image)
+		for _, c := range a.workload.Spec.Template.Spec.Containers {
+			has, wants := imageTag(c.Image), imageTag(image)
 			if c.Name == a.name && strings.Contains(image, "/"+a.name+":") && semver.IsValid(has) && semver.Compare(has, wants) < 0 {
 				return fmt.Sprintf("%s %s -> %s", a.name, has, wants)
 			}
@@ -119,10 +119,10 @@ func (s *clusterState) lag(a kubeadmAddon) string {
 	return ""
 }
 
-// patchesImage reports whether one of kubeadm's patch files may choose the add-on's image.
-func (r *request) patchesImage(a kubeadmAddon) bool {
+// mayPatchImage reports whether one of kubeadm's patch files may choose the add-on's image.
+func (r *runRequest) mayPatchImage(a kubeadmAddon) bool {
 	target := strings.ToLower(strings.ReplaceAll(a.name, "-", "") + a.kind)
-	for _, w := range r.wanted {
+	for _, w := range r.desired {
 		for file, f := range w.Files {
 			if strings.HasPrefix(path.Base(file), target) && strings.Contains(string(f.Contents), "image") {
 				return true
@@ -132,54 +132,56 @@ func (r *request) patchesImage(a kubeadmAddon) bool {
 	return false
 }
 
-// compareAddonVersions finds the add-ons that an upgrade has left behind.
-func (p *clusterPlanner) compareAddonVersions() {
+// planKubeadmAddonUpgrades finds the add-ons that an upgrade has left behind.
+func (p *clusterPlanner) planKubeadmAddonUpgrades() {
 	for _, a := range p.kubeadmAddons {
-		lag := p.lag(a)
+		lag := p.describeVersionLag(a)
 		if lag == "" {
 			continue
 		}
 		image := []string{"f:spec", "f:template", "f:spec", "f:containers", `k:{"name":"` + a.name + `"}`, "f:image"}
-		editors := pick.Without(a.found.Metadata.FieldManagers(image...), notUsers)
+		editors := pick.Without(a.workload.Metadata.FieldManagers(image...), builtinFieldManagers)
 		switch {
-		case len(editors) > 0 && len(p.workFor(&p.kubeadm)[change.NewImages]) == 0:
+		case len(editors) > 0 && len(p.workRequiredBy(&p.kubeadm)[change.WorkImages]) == 0:
 			p.plan.Warnings.Addf(code.DriftKept, "", "the image of %s was edited by %s, and stays until the next upgrade: %s", a.name,
 				editors[0], lag)
-		case p.hasAllPlanes():
-			p.addonsLag = true
+		case p.hasAllControlPlanes():
+			p.upgradesKubeadmAddons = true
 			p.plan.Changes.Add("", lag)
 		default:
-			p.plan.NotApplied.Add(code.NeedsAllControlPlanes, "", lag+"; "+needsAllPlanes)
+			p.plan.NotApplied.Add(code.NeedsAllControlPlanes, "", lag+"; "+needsAllControlPlanesHint)
 		}
 	}
 }
 
 // writesKubeadmAddons reports whether kubeadm writes CoreDNS and kube-proxy anew in this run.
 func (s *clusterState) writesKubeadmAddons() bool {
-	return slices.ContainsFunc(s.machines, func(m *machine) bool {
-		return m.wholeUpgrade || (m.runsKubeadm && !s.version.HasAddonPhase())
+	return slices.ContainsFunc(s.machines, func(m *comparedMachine) bool {
+		return m.runsFullUpgrade || (m.runsKubeadm && !s.version.HasAddonPhase())
 	})
 }
 
-// upgrades reports whether any part of Kubernetes gets another version or image. An earlier run may have begun that.
-func (s *clusterState) upgrades() bool {
-	return slices.ContainsFunc(s.machines, func(m *machine) bool { return m.newKubelet || s.isBehind(m) || s.awaits(change.NewImages, m) })
+// upgradesKubernetes reports whether any part of Kubernetes gets another version or image. An earlier run may have begun that.
+func (s *clusterState) upgradesKubernetes() bool {
+	return slices.ContainsFunc(s.machines, func(m *comparedMachine) bool {
+		return m.installsKubelet || s.isOutdatedControlPlane(m) || s.hasPendingWork(change.WorkImages, m)
+	})
 }
 
-// checkKubeadmAddons names the edits that kubeadm will replace. The API server knows who has written each field.
-func (in *preflight) checkKubeadmAddons(ctx context.Context) error {
+// checkKubeadmAddonEdits names the edits that kubeadm will replace. The API server knows who has written each field.
+func (in *preflight) checkKubeadmAddonEdits(ctx context.Context) error {
 	if !in.writesKubeadmAddons() {
 		return nil
 	}
 	warn := func(title string, of kubeapi.Metadata, fields ...string) {
-		for _, editor := range pick.Without(of.FieldManagers(fields...), notUsers) {
+		for _, editor := range pick.Without(of.FieldManagers(fields...), builtinFieldManagers) {
 			in.plan.Warnings.Addf(code.DriftOverwritten, "",
 				"%s was edited by %s, and kubeadm writes it anew: repeat the edit after this run", title, editor)
 		}
 	}
 	for _, a := range in.kubeadmAddons {
-		if a.found != nil && !a.isDisabledIn(in.kubeadm.next.Value) { // neither kubectl scale nor rollout restart is an edit
-			warn("the "+a.kind+" "+a.name, a.found.Metadata, "f:spec", "f:template", "f:spec")
+		if a.workload != nil && !a.isDisabledIn(in.kubeadm.next.Value) { // neither kubectl scale nor rollout restart is an edit
+			warn("the "+a.kind+" "+a.name, a.workload.Metadata, "f:spec", "f:template", "f:spec")
 		}
 	}
 	found, err := in.API.ReadConfigMap(ctx, in.proxy.name)
@@ -189,20 +191,20 @@ func (in *preflight) checkKubeadmAddons(ctx context.Context) error {
 
 // awaitKubeadmAddons is needed because kubeadm does not wait for their new pods. An upgrade drains no machine without
 // them. Other runs only warn, because the add-ons have the versions that they had.
-func (c *addonChanger) awaitKubeadmAddons(ctx context.Context) error {
+func (c *addonExecutor) awaitKubeadmAddons(ctx context.Context) error {
 	limit := c.Timeout
-	if !c.upgrades() {
+	if !c.upgradesKubernetes() {
 		limit = 60 * c.Pause
 	}
 	for i, a := range c.kubeadmAddons {
 		if slices.Contains(c.Keep, a.name) || a.isDisabledIn(c.kubeadm.next.Value) {
 			continue
 		}
-		err := c.AwaitProgress(ctx, func() time.Duration { return limit }, func() (int, error) { return c.staysUp(ctx, i) })
-		if lag := c.lag(c.kubeadmAddons[i]); err == nil && lag != "" && c.addonsLag {
+		err := c.AwaitProgress(ctx, func() time.Duration { return limit }, func() (int, error) { return c.checkAddonStaysReady(ctx, i) })
+		if lag := c.describeVersionLag(c.kubeadmAddons[i]); err == nil && lag != "" && c.upgradesKubeadmAddons {
 			err = fmt.Errorf("kubeadm skipped %s: see journalctl -u muster-apply on the last control plane", lag)
 		}
-		if err != nil && c.upgrades() {
+		if err != nil && c.upgradesKubernetes() {
 			return fmt.Errorf("%w; to continue without that, add -keep %s", err, a.name)
 		}
 		if err != nil {
@@ -212,14 +214,14 @@ func (c *addonChanger) awaitKubeadmAddons(ctx context.Context) error {
 	return nil
 }
 
-// staysUp looks several times, because kube-proxy has no readiness probe, and is Ready for a moment before each crash.
+// checkAddonStaysReady looks several times, because kube-proxy has no readiness probe, and is Ready for a moment before each crash.
 // It counts the new pods.
-func (c *addonChanger) staysUp(ctx context.Context, index int) (updated int, err error) {
+func (c *addonExecutor) checkAddonStaysReady(ctx context.Context, index int) (updated int, err error) {
 	for range 5 {
 		if err := c.readKubeadmAddons(ctx, c.API); err != nil {
 			return 0, err
 		}
-		if updated, err = c.isUp(ctx, c.kubeadmAddons[index]); err != nil {
+		if updated, err = c.checkAddonReady(ctx, c.kubeadmAddons[index]); err != nil {
 			return updated, err
 		}
 		if err := kubeapi.Sleep(ctx, c.Pause); err != nil {
@@ -229,8 +231,8 @@ func (c *addonChanger) staysUp(ctx context.Context, index int) (updated int, err
 	return updated, nil
 }
 
-// isUp leaves out the Nodes that are not Ready. One of these also holds up a rollout.
-func (c *addonChanger) isUp(ctx context.Context, a kubeadmAddon) (updated int, err error) {
+// checkAddonReady leaves out the Nodes that are not Ready. One of these also holds up a rollout.
+func (c *addonExecutor) checkAddonReady(ctx context.Context, a kubeadmAddon) (updated int, err error) {
 	nodes, err := kubeapi.List[kubeapi.Node](ctx, c.API, "/api/v1/nodes")
 	if err != nil {
 		return 0, err
@@ -243,7 +245,7 @@ func (c *addonChanger) isUp(ctx context.Context, a kubeadmAddon) (updated int, e
 	if err != nil {
 		return 0, err
 	}
-	updated, whole := a.rollout()
+	updated, whole := a.rolloutStatus()
 	for _, pod := range pods {
 		if !pod.Ready() && !pod.IsFinished() && !pod.IsTerminating() && !away[pod.Spec.NodeName] {
 			return updated, fmt.Errorf("the pod %s is not Ready: see kubectl -n kube-system describe pod %s", pod, pod.Metadata.Name)
@@ -255,13 +257,13 @@ func (c *addonChanger) isUp(ctx context.Context, a kubeadmAddon) (updated int, e
 	return updated, nil
 }
 
-// rollout counts the pods of the newest template, and reports whether no others are to be replaced.
-func (a kubeadmAddon) rollout() (updated int, whole bool) {
-	if a.found == nil || a.found.Spec.UpdateStrategy.Type == "OnDelete" {
+// rolloutStatus counts the pods of the newest template, and reports whether no others are to be replaced.
+func (a kubeadmAddon) rolloutStatus() (updated int, whole bool) {
+	if a.workload == nil || a.workload.Spec.UpdateStrategy.Type == "OnDelete" {
 		return 0, true
 	}
-	s := a.found.Status
-	if s.ObservedGeneration < a.found.Metadata.Generation {
+	s := a.workload.Status
+	if s.ObservedGeneration < a.workload.Metadata.Generation {
 		return 0, false
 	}
 	updated = s.UpdatedReplicas + s.UpdatedNumberScheduled

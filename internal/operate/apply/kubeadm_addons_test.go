@@ -18,15 +18,15 @@ func (c *fakeCluster) mapText(name, key string) string {
 }
 
 // editMap does what kubectl edit does to one of kubeadm's ConfigMaps.
-func (c *fakeCluster) editMap(of configuration, patch object) {
-	text, err := yamltext.Marshal(decode.Patch(change.Document([]byte(c.mapText(of.name, of.key)), of.kind), patch))
+func (c *fakeCluster) editMap(of kubeadmConfigMap, patch object) {
+	text, err := yamltext.Marshal(decode.Patch(change.FindYAMLDocument([]byte(c.mapText(of.name, of.key)), of.kind), patch))
 	must(c.T, err)
 	c.Objects[kubeapi.KubeSystemPath+"/configmaps/"+of.name] = object{"data": object{of.key: string(text)}}
 }
 
 func (c *fakeCluster) disable(keys ...string) {
 	for _, key := range keys {
-		c.editMap(newCluster().kubeadm, object{key: object{"disabled": true}})
+		c.editMap(newClusterWideState().kubeadm, object{key: object{"disabled": true}})
 	}
 }
 
@@ -178,7 +178,7 @@ func TestRunMendsTheProxyThatAnUpgradeHasStopped(t *testing.T) {
 	for _, name := range []string{"cp1", "cp2"} {
 		c.Machines[name].RunPods("v1.36.7")
 	}
-	c.editMap(newCluster().kubeadm, object{"kubernetesVersion": "v1.36.7"})
+	c.editMap(newClusterWideState().kubeadm, object{"kubernetesVersion": "v1.36.7"})
 	c.Machines["cp1"].Node.Metadata.Annotations = map[string]string{rolling.BaselineAnnotation: `{"daemonSets": ["kube-system/kube-proxy"]}`}
 	c.runProxy(func() bool { return !strings.Contains(c.mapText("kube-proxy", "config.conf"), "TopologyAwareHints") })
 	says(t, c.to(Config{}, atVersion("v1.36.7")), succeeds)
@@ -186,7 +186,7 @@ func TestRunMendsTheProxyThatAnUpgradeHasStopped(t *testing.T) {
 
 func TestGateThatWasAddedByHandStopsTheUpgrade(t *testing.T) {
 	c := start(t, atVersion("v1.35.12"))
-	c.editMap(newCluster().proxy, object{"featureGates": object{"TopologyAwareHints": true}})
+	c.editMap(newClusterWideState().proxy, object{"featureGates": object{"TopologyAwareHints": true}})
 	says(t, c.to(Config{}, atVersion("v1.36.7")), "refused: kube-proxy v1.36.7 does not start .*TopologyAwareHints")
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // checkReservedMemory only warns, because people may have deleted the static memory manager's state already.
-func (c *checker) checkReservedMemory(m *machine, has, next decode.Free) {
+func (c *planChecker) checkReservedMemory(m *comparedMachine, has, next decode.Free) {
 	staysStatic := has.Text("memoryManagerPolicy") == "Static" && next.Text("memoryManagerPolicy") == "Static"
 	if staysStatic && !maps.Equal(reservedMemory(has), reservedMemory(next)) {
 		c.plan.Warnings.Addf(code.ComponentSettingRejected, m.Name,
@@ -25,7 +25,7 @@ func reservedMemory(config decode.Free) map[string]float64 {
 	amounts := map[string]float64{}
 	entries, _ := decode.Inside(config.V, "reservedMemory").([]any)
 	for _, entry := range entries {
-		node := numberIn(fmt.Sprint(decode.Inside(entry, "numaNode")))
+		node := firstNumber(fmt.Sprint(decode.Inside(entry, "numaNode")))
 		limits, _ := decode.Inside(entry, "limits").(object)
 		for resource, amount := range limits {
 			amounts[fmt.Sprint(node, " ", resource)] = kubeapi.ParseQuantity(fmt.Sprint(amount), 0)

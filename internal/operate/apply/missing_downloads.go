@@ -14,32 +14,32 @@ import (
 	"muster/internal/operate/session"
 )
 
-// inquiry asks a machine whether its mirrors have what it would download. templates/scripts/missing-downloads.sh answers it.
-type inquiry struct {
+// downloadQuery asks a machine whether its mirrors have what it would download. templates/scripts/missing-downloads.sh answers it.
+type downloadQuery struct {
 	script string
 	// titles name the items of the script's arrays. They have no URL, because one may be signed.
 	titles map[string][]string
 	answer string
 }
 
-var sourceFile = regexp.MustCompile(`^/etc/(apt/(sources\.list|preferences)\.d|dnf/vars|yum\.repos\.d|containerd/certs\.d)/`)
+var sourceFilePattern = regexp.MustCompile(`^/etc/(apt/(sources\.list|preferences)\.d|dnf/vars|yum\.repos\.d|containerd/certs\.d)/`)
 
-// sourcesOf returns the variables with which a machine copies its package sources and mirrors, as the spec has them.
-func (b *jobBuilder) sourcesOf(m *machine) map[string][]string {
+// sourceVariables returns the variables with which a machine copies its package sources and mirrors, as the spec has them.
+func (b *jobBuilder) sourceVariables(m *comparedMachine) map[string][]string {
 	j := b.newJob(m)
-	j.takeSources()
-	arrays := map[string][]string{"manager": {m.manager()}}
-	for _, file := range pick.Where(j.Variables["file_paths"], sourceFile.MatchString) {
+	j.addDownloadSources()
+	arrays := map[string][]string{"manager": {m.packageManager()}}
+	for _, file := range pick.Where(j.Variables["file_paths"], sourceFilePattern.MatchString) {
 		arrays["source_paths"] = append(arrays["source_paths"], file)
 		arrays["source_texts"] = append(arrays["source_texts"], string(m.Files[file].Contents))
 	}
 	return arrays
 }
 
-func (b *jobBuilder) inquiryFor(m *machine) *inquiry {
+func (b *jobBuilder) newDownloadQuery(m *comparedMachine) *downloadQuery {
 	needs := b.downloadJob(m).Variables
-	q := &inquiry{titles: map[string][]string{}}
-	arrays := b.sourcesOf(m)
+	q := &downloadQuery{titles: map[string][]string{}}
+	arrays := b.sourceVariables(m)
 	ask := func(array, item, title string) {
 		arrays[array] = append(arrays[array], item)
 		q.titles[array] = append(q.titles[array], title)
@@ -48,16 +48,17 @@ func (b *jobBuilder) inquiryFor(m *machine) *inquiry {
 		ask("packages", name, "the package "+name)
 	}
 	urls := slices.Concat(needs["BINARY_URLS"], needs["urls"])
-	archives := m.Added("IMAGE_SHA256")
+	archives := m.AddedItems("IMAGE_SHA256")
 	for _, row := range m.Conf.Rows("IMAGE_SHA256", "IMAGE_URLS") {
 		if row[1] != "" && slices.Contains(archives, row[0]) {
 			urls = append(urls, row[1])
 		}
 	}
 	for _, address := range urls {
-		ask("urls", address, "the file "+fileIn(address))
+		ask("urls", address, "the file "+urlFileName(address))
 	}
-	if len(archives) == 0 && !m.Needs(change.Proxy) { // an archive may have any image, and the question would take the old proxy
+	// An archive may have any image, and the question would take the old proxy.
+	if len(archives) == 0 && !m.HasEffect(change.EffectHTTPProxy) {
 		for _, image := range needs["images"] {
 			ask("images", image, "the image "+image)
 		}
@@ -66,28 +67,28 @@ func (b *jobBuilder) inquiryFor(m *machine) *inquiry {
 	return q
 }
 
-// fileIn returns the last part of a URL's path.
-func fileIn(address string) string {
+// urlFileName returns the last part of a URL's path.
+func urlFileName(address string) string {
 	address, _, _ = strings.Cut(address, "?")
 	return path.Base(address[strings.LastIndex(address, "@")+1:])
 }
 
 // checkMissingDownloads lets one machine ask for all that need the same. The download later runs on each of them.
 func (in *preflight) checkMissingDownloads(ctx context.Context) error {
-	var askers []*machine
-	inquiries := map[*machine]*inquiry{}
+	var askers []*comparedMachine
+	inquiries := map[*comparedMachine]*downloadQuery{}
 	asked := map[string]bool{}
-	for _, m := range pick.Where(in.machines, in.jobs.downloads) {
-		q := in.jobs.inquiryFor(m)
+	for _, m := range pick.Where(in.machines, in.jobs.hasDownloads) {
+		q := in.jobs.newDownloadQuery(m)
 		if key := m.Object.Status.NodeInfo.Architecture + q.script; len(q.titles) > 0 && !asked[key] {
 			asked[key] = true
 			inquiries[m] = q
 			askers = append(askers, m)
 		}
 	}
-	err := session.InParallel(func(ctx context.Context, m *machine) error {
+	err := session.InParallel(func(ctx context.Context, m *comparedMachine) error {
 		in.Progressf("  %s: asking its mirrors", m.Name)
-		seen, err := in.Call(ctx, m.Node, 0, m.floorOfCalls()+inquiries[m].script+"missing_downloads", nil)
+		seen, err := in.Call(ctx, m.Node, 0, m.diskFloorAssignment()+inquiries[m].script+"missing_downloads", nil)
 		inquiries[m].answer = seen["missing_downloads"]
 		if err != nil {
 			inquiries[m].answer = "failed"
@@ -96,11 +97,11 @@ func (in *preflight) checkMissingDownloads(ctx context.Context) error {
 		return context.Cause(ctx)
 	})(ctx, askers)
 	for _, m := range askers {
-		if lacks := inquiries[m].with("lacks"); lacks != "" {
+		if lacks := inquiries[m].listItemsWithVerdict("lacks"); lacks != "" {
 			in.plan.Refusals.Addf(code.DownloadMissing, m.Name,
 				"its mirrors and sources lack %s: copy what gen list prints there, or correct the spec", lacks)
 		}
-		if unknown := inquiries[m].with("unknown"); unknown != "" {
+		if unknown := inquiries[m].listItemsWithVerdict("unknown"); unknown != "" {
 			in.plan.Warnings.Addf(code.DownloadUnverified, m.Name,
 				"only the download, which comes before any change, can show whether it gets %s", unknown)
 		}
@@ -108,8 +109,8 @@ func (in *preflight) checkMissingDownloads(ctx context.Context) error {
 	return err
 }
 
-// with lists the items that have a verdict. If the call has failed, all are unknown.
-func (q *inquiry) with(verdict string) string {
+// listItemsWithVerdict lists the items that have a verdict. If the call has failed, all are unknown.
+func (q *downloadQuery) listItemsWithVerdict(verdict string) string {
 	var titles []string
 	for _, array := range []string{"packages", "urls", "images"} {
 		for i, title := range q.titles[array] {

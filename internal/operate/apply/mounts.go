@@ -22,16 +22,16 @@ type mountDecision struct {
 	// problem is empty if the mount can be set up. disk then describes what is mounted.
 	problem, disk string
 	formats       bool
-	// switches is true if the disk has another file system than the one that was last mounted at this path.
-	switches bool
+	// switchesFileSystem is true if the disk has another file system than the one that was last mounted at this path.
+	switchesFileSystem bool
 	// answer is the machine's own line. The job formats nothing unless the machine gives the same line again.
 	answer string
 }
 
 // checkFormatFlag catches a misspelt path, which would otherwise do nothing.
-func (r *request) checkFormatFlag() error {
+func (r *runRequest) checkFormatFlag() error {
 	for _, path := range r.Format {
-		if !slices.ContainsFunc(r.wanted, func(w *change.DesiredState) bool { return w.HasMount(path) }) {
+		if !slices.ContainsFunc(r.desired, func(w *change.DesiredState) bool { return w.HasMount(path) }) {
 			return fmt.Errorf("-format-disk %s: system.mounts has no such path; pass the mount point, not the device", path)
 		}
 	}
@@ -40,8 +40,8 @@ func (r *request) checkFormatFlag() error {
 
 // choicesFor lets -format-disk replace a missing disk only on a node that the command names. A run that adds the same mount
 // to other nodes must not give up a disk that is only late.
-func (r *request) choicesFor(node string) change.Choices {
-	choices := r.Choices
+func (r *runRequest) choicesFor(node string) change.UserChoices {
+	choices := r.UserChoices
 	if slices.Contains(r.Names, node) {
 		choices.Replace = r.Format
 	}
@@ -49,32 +49,32 @@ func (r *request) choicesFor(node string) change.Choices {
 }
 
 // examineDisks asks a machine which disks its new mounts would get.
-func (r *reader) examineDisks(ctx context.Context, m *machine) error {
+func (r *clusterReader) examineDisks(ctx context.Context, m *comparedMachine) error {
 	if len(m.MountsToSetUp()) == 0 {
 		return nil
 	}
 	r.Progressf("  %s: examining its disks", m.Name)
-	answers, err := r.Call(ctx, m.Node, r.Timeout, m.mountsCall(), nil)
+	answers, err := r.Call(ctx, m.Node, r.Timeout, m.planMountsScript(), nil)
 	maps.Copy(m.Observed, answers)
 	return err
 }
 
-func (m *machine) mountsCall() string {
+func (m *comparedMachine) planMountsScript() string {
 	variables := m.mountVariables(m.MountsToSetUp())
 	variables["packages"] = m.addedPackages()
 	return string(templates.PlanMountsScript()) + session.FormatBashArrays(variables) + "plan_mounts"
 }
 
 // mountVariables limits the first boot's variables to some mounts.
-func (m *machine) mountVariables(mounts []change.Mount) map[string][]string {
+func (m *comparedMachine) mountVariables(mounts []change.Mount) map[string][]string {
 	var lines, selected, replaced, oldSources, attached []string
 	for _, mount := range mounts {
 		lines = append(lines, mount.Line)
 		isItsSelector := func(line string) bool { return strings.HasPrefix("PARTLABEL="+line, mount.Source+" ") }
 		selected = append(selected, pick.Where(m.Conf.List("MOUNTS_SELECTED"), isItsSelector)...)
-		if m.Replaces(mount.Path) {
+		if m.ReplacesMount(mount.Path) {
 			replaced = append(replaced, mount.Path)
-			oldSources = append(oldSources, m.OldSource(mount.Path))
+			oldSources = append(oldSources, m.OldMountSource(mount.Path))
 		}
 	}
 	for _, volume := range m.Object.Status.VolumesAttached {
@@ -90,17 +90,17 @@ func (m *machine) mountVariables(mounts []change.Mount) map[string][]string {
 	return needs
 }
 
-// decisionLine matches what decide_mounts in templates/scripts/add-mounts.sh prints.
-var decisionLine = regexp.MustCompile(`(?m)^(\S+) (format|mount|switch|refuse) \S+ \S+ (.*(?:\n .*)*)`)
+// mountDecisionPattern matches what decide_mounts in templates/scripts/add-mounts.sh prints.
+var mountDecisionPattern = regexp.MustCompile(`(?m)^(\S+) (format|mount|switch|refuse) \S+ \S+ (.*(?:\n .*)*)`)
 
-func (m *machine) decisionFor(mount change.Mount) mountDecision {
-	if owner := m.DataOwner(mount.Path); owner != "" {
-		return mountDecision{Mount: mount, problem: dataProblem(owner, mount.Path, m.Replaces(mount.Path))}
+func (m *comparedMachine) decideMount(mount change.Mount) mountDecision {
+	if owner := m.ServiceWithDataOn(mount.Path); owner != "" {
+		return mountDecision{Mount: mount, problem: describeImmovableData(owner, mount.Path, m.ReplacesMount(mount.Path))}
 	}
-	if file := m.FileBelow(mount); file != "" {
+	if file := m.ChangedFileBelow(mount); file != "" {
 		return mountDecision{Mount: mount, problem: "the mount would hide " + file + ": add the mount first, and the file in a later run"}
 	}
-	for _, found := range decisionLine.FindAllStringSubmatch(m.Observed["plan_mounts"], -1) {
+	for _, found := range mountDecisionPattern.FindAllStringSubmatch(m.Observed["plan_mounts"], -1) {
 		path := found[1]
 		action := found[2]
 		text := found[3]
@@ -110,39 +110,40 @@ func (m *machine) decisionFor(mount change.Mount) mountDecision {
 		if action == "refuse" {
 			return mountDecision{Mount: mount, problem: text}
 		}
-		return mountDecision{Mount: mount, disk: text, formats: action == "format", switches: action == "switch", answer: found[0]}
+		return mountDecision{Mount: mount, disk: text, formats: action == "format", switchesFileSystem: action == "switch",
+			answer: found[0]}
 	}
 	return mountDecision{Mount: mount, problem: "the machine did not report its disks: run the same command again"}
 }
 
-// dataProblem says why the data of a running node's own services cannot get another disk.
-func dataProblem(owner, path string, isUnmounted bool) string {
-	text := change.DataCannotMove(owner) + ": "
+// describeImmovableData says why the data of a running node's own services cannot get another disk.
+func describeImmovableData(owner, path string, isUnmounted bool) string {
+	text := change.ImmovableDataReason(owner) + ": "
 	if isUnmounted {
 		text += "mount the old disk again with mount " + shell.QuoteIfNeeded(path) + ", and to change the disk "
 	}
-	return text + change.ReplaceNode
+	return text + change.ReplaceNodeAdvice
 }
 
-// isReady reports whether the run can set the mount up.
-func (r *request) isReady(d mountDecision) bool {
+// canSetUpMount reports whether the run can set the mount up.
+func (r *runRequest) canSetUpMount(d mountDecision) bool {
 	return d.problem == "" && (!d.formats || slices.Contains(r.Format, d.Path))
 }
 
 // postponedMount returns the first new mount that a machine does not get in this run, or "". Software that is installed
 // before its mount writes to the OS disk, and its files then block the mount. The node's own data is no reason to wait.
-func (r *request) postponedMount(m *machine) string {
+func (r *runRequest) postponedMount(m *comparedMachine) string {
 	for _, mount := range m.MountsToSetUp() {
-		if !r.isReady(m.decisionFor(mount)) && m.DataOwner(mount.Path) == "" {
+		if !r.canSetUpMount(m.decideMount(mount)) && m.ServiceWithDataOn(mount.Path) == "" {
 			return mount.Path
 		}
 	}
 	return ""
 }
 
-// awaitedMount describes a postponed mount for which a new add-on has to wait, or returns "".
-func (d *draft) awaitedMount(a addon) string {
-	if a.isCNI || d.installed(a) != "" || d.record.Addons[a.digest] != "" || len(d.inspections[a.digest].revisions) > 0 {
+// mountBlockingAddon describes a postponed mount for which a new add-on has to wait, or returns "".
+func (d *planDraft) mountBlockingAddon(a addon) string {
+	if a.isCNI || d.replacedAddonDigest(a) != "" || d.record.Addons[a.digest] != "" || len(d.inspections[a.digest].revisions) > 0 {
 		return ""
 	}
 	for _, m := range d.machines {
@@ -153,8 +154,8 @@ func (d *draft) awaitedMount(a addon) string {
 	return ""
 }
 
-// postponeUsers keeps new units from starting without a mount. Installed add-ons are not held back.
-func (p *machinePlanner) postponeUsers(m *machine) {
+// postponeMountDependents keeps new units from starting without a mount. Installed add-ons are not held back.
+func (p *machinePlanner) postponeMountDependents(m *comparedMachine) {
 	path := p.postponedMount(m)
 	if path == "" {
 		return
@@ -168,15 +169,15 @@ func (p *machinePlanner) postponeUsers(m *machine) {
 	}
 }
 
-// decideMounts sets up all new mounts of a machine or none, because one may depend on another.
-func (p *machinePlanner) decideMounts(m *machine) {
-	p.postponeUsers(m)
+// planMounts sets up all new mounts of a machine or none, because one may depend on another.
+func (p *machinePlanner) planMounts(m *comparedMachine) {
+	p.postponeMountDependents(m)
 	var ready []mountDecision
 	for _, mount := range m.MountsToSetUp() {
-		if d := m.decisionFor(mount); p.acceptMount(m, d) {
+		if d := m.decideMount(mount); p.acceptMount(m, d) {
 			ready = append(ready, d)
 		} else {
-			m.Postpone(change.Mounts)
+			m.Postpone(change.EffectMounts)
 		}
 	}
 	for _, d := range ready {
@@ -190,23 +191,23 @@ func (p *machinePlanner) decideMounts(m *machine) {
 		} else {
 			p.plan.Changes.Addf(m.Name, "disks: mount %s at %s, without formatting", d.disk, d.Path)
 		}
-		if d.formats && m.Replaces(d.Path) {
+		if d.formats && m.ReplacesMount(d.Path) {
 			p.plan.Warnings.Addf(code.MountDataChanged, m.Name, "%s will be empty, and its old disk is no longer mounted if it returns",
 				d.Path)
 		}
-		if d.switches {
+		if d.switchesFileSystem {
 			p.plan.Warnings.Addf(code.MountDataChanged, m.Name,
 				"%s gets another file system than it last had, so its data may be outdated; "+
 					"if the last disk is only late, wait for it", d.Path)
 		}
 	}
-	p.warnOfMounts(m)
+	p.warnAboutMounts(m)
 }
 
 // acceptMount writes into the plan why a mount is not set up. A problem stops the whole run only if -format-disk names the mount.
-func (p *machinePlanner) acceptMount(m *machine, d mountDecision) bool {
+func (p *machinePlanner) acceptMount(m *comparedMachine, d mountDecision) bool {
 	switch {
-	case p.isReady(d):
+	case p.canSetUpMount(d):
 		return true
 	case d.problem != "" && slices.Contains(p.Format, d.Path):
 		p.plan.Refusals.Addf(code.MountFailed, m.Name, "cannot mount %s: %s", d.Path, d.problem)
@@ -220,12 +221,12 @@ func (p *machinePlanner) acceptMount(m *machine, d mountDecision) bool {
 	return false
 }
 
-func (p *machinePlanner) warnOfMounts(m *machine) {
+func (p *machinePlanner) warnAboutMounts(m *comparedMachine) {
 	for _, path := range m.MissingMounts() {
-		switch owner := m.DataOwner(path); {
-		case !m.HasMount(path), m.Replaces(path):
+		switch owner := m.ServiceWithDataOn(path); {
+		case !m.HasMount(path), m.ReplacesMount(path):
 		case owner != "":
-			p.plan.Warnings.Addf(code.MountFailed, m.Name, "%s is not mounted, and %s", path, dataProblem(owner, path, true))
+			p.plan.Warnings.Addf(code.MountFailed, m.Name, "%s is not mounted, and %s", path, describeImmovableData(owner, path, true))
 		default:
 			p.plan.Warnings.Addf(code.MountFailed, m.Name,
 				"%s is not mounted; reconnect or replace its disk (docs/disk-replace.md), then run:\n"+
@@ -233,13 +234,13 @@ func (p *machinePlanner) warnOfMounts(m *machine) {
 		}
 	}
 	for _, path := range p.choicesFor(m.Name).Replace {
-		if slices.Contains(m.Mounted(), path) {
+		if slices.Contains(m.MountedPaths(), path) {
 			p.plan.Warnings.Addf(code.MountInUse, m.Name, "%s is still mounted, so -format-disk does not replace its disk", path)
 		}
 	}
 }
 
-func (j *job) addMounts() {
+func (j *applyJob) addMounts() {
 	if len(j.mounts) == 0 {
 		return
 	}

@@ -34,7 +34,7 @@ func TestMountIsFormattedOnlyOnRequest(t *testing.T) {
 	w1.Node.Status.VolumesAttached = []struct{ Name string }{{"kubernetes.io/csi/ebs.csi.aws.com^vol-0123"}}
 	says(t, c.to(Config{}, both)+c.Events, `not applied: disks: /srv/a .*serial: A1.*\n +-format-disk /srv/a\n`, "!files mounts|add-ons")
 	says(t, c.to(formatting("/srv/a"), both)+c.Events, "/srv/a waits for", "-format-disk /srv/b", "!files mounts")
-	_, err := newRequest(Config{Format: []string{"/dev/sdb"}, Spec: specWith(t, both)})
+	_, err := newRunRequest(Config{Format: []string{"/dev/sdb"}, Spec: specWith(t, both)})
 	says(t, fmt.Sprint(err), "-format-disk /dev/sdb: system.mounts has no such path")
 
 	says(t, c.to(replacing("/srv/a", "/srv/b"), both), `FORMAT /dev/sdb \(serial: A1\) as ext4, and mount it at /srv/a`,

@@ -14,28 +14,28 @@ import (
 	"muster/templates"
 )
 
-// keyInquiry asks a machine whether its expiring package keys have extended copies. key_offers in
+// packageKeyQuery asks a machine whether its expiring package keys have extended copies. key_offers in
 // templates/scripts/keys.sh answers it.
-type keyInquiry struct {
-	conf   change.Conf
+type packageKeyQuery struct {
+	conf   change.NodeConf
 	script string
 	// machines have the same keys with the same dates. The first one asks for all.
-	machines []*machine
+	machines []*comparedMachine
 	answer   string
 	err      error
 }
 
-// checkKeys plans the renewal of package keys. A key expires while the spec stays the same, so no difference shows it.
+// checkPackageKeys plans the renewal of package keys. A key expires while the spec stays the same, so no difference shows it.
 // Only a copy that exists is a change, or else the cluster would not agree with its spec until the publisher has one.
-func (in *preflight) checkKeys(ctx context.Context) error {
-	var askers []*machine
-	inquiries := map[*machine]*keyInquiry{}
-	for _, m := range pick.Where(in.machines, func(m *machine) bool { return m.Observed["expiring"] != "" }) {
-		q, err := keyInquiryFor(m)
+func (in *preflight) checkPackageKeys(ctx context.Context) error {
+	var askers []*comparedMachine
+	inquiries := map[*comparedMachine]*packageKeyQuery{}
+	for _, m := range pick.Where(in.machines, func(m *comparedMachine) bool { return m.Observed["expiring"] != "" }) {
+		q, err := newPackageKeyQuery(m)
 		if err != nil {
 			return fmt.Errorf("%s: %w", m.Name, err)
 		}
-		i := slices.IndexFunc(askers, func(asker *machine) bool {
+		i := slices.IndexFunc(askers, func(asker *comparedMachine) bool {
 			return asker.Observed["expiring"] == m.Observed["expiring"] && inquiries[asker].script == q.script
 		})
 		if i < 0 {
@@ -46,7 +46,7 @@ func (in *preflight) checkKeys(ctx context.Context) error {
 		}
 		q.machines = append(q.machines, m)
 	}
-	err := session.InParallel(func(ctx context.Context, m *machine) error {
+	err := session.InParallel(func(ctx context.Context, m *comparedMachine) error {
 		in.Progressf("  %s: asking for extended package keys", m.Name)
 		seen, err := in.Call(ctx, m.Node, 0, inquiries[m].script+"offers", nil)
 		inquiries[m].answer = seen["offers"]
@@ -55,26 +55,26 @@ func (in *preflight) checkKeys(ctx context.Context) error {
 	})(ctx, askers)
 	for _, asker := range askers {
 		for _, m := range inquiries[asker].machines {
-			in.decideKeys(m, inquiries[asker])
+			in.planPackageKeyRenewal(m, inquiries[asker])
 		}
 	}
 	return err
 }
 
-// keyInquiryFor asks with the URLs that the machine has after this run.
-func keyInquiryFor(m *machine) (*keyInquiry, error) {
-	conf, err := change.ParseConf(string(m.NewConf()))
+// newPackageKeyQuery asks with the URLs that the machine has after this run.
+func newPackageKeyQuery(m *comparedMachine) (*packageKeyQuery, error) {
+	conf, err := change.ParseNodeConf(string(m.NextNodeConf()))
 	if err != nil {
 		return nil, err
 	}
-	q := &keyInquiry{conf: conf}
+	q := &packageKeyQuery{conf: conf}
 	for _, name := range []string{"KEY_FILES", "KEY_FINGERPRINTS", "KEY_URLS", "KUBERNETES_VERSION"} {
-		q.script += name + "=" + change.Array(conf.List(name)) + "\n"
+		q.script += name + "=" + change.FormatBashArray(conf.List(name)) + "\n"
 	}
 	return q, nil
 }
 
-func (in *preflight) decideKeys(m *machine, q *keyInquiry) {
+func (in *preflight) planPackageKeyRenewal(m *comparedMachine, q *packageKeyQuery) {
 	if q.err != nil {
 		in.plan.Warnings.Addf(code.PackageKeyExpiring, m.Name,
 			"a package key has expired or does so soon, and the question for an extended copy failed: %v", q.err)
@@ -99,15 +99,15 @@ func (in *preflight) decideKeys(m *machine, q *keyInquiry) {
 			continue
 		}
 		in.plan.Changes.Addf(m.Name, "an extended copy of the package key %s, which %s", fingerprints[i], expiry)
-		if m.keyEnds == nil {
-			m.keyEnds = slices.Repeat([]string{"0"}, len(fingerprints))
+		if m.packageKeyExpiries == nil {
+			m.packageKeyExpiries = slices.Repeat([]string{"0"}, len(fingerprints))
 		}
-		m.keyEnds[i] = fmt.Sprint(offered)
+		m.packageKeyExpiries[i] = fmt.Sprint(offered)
 	}
 }
 
-func (c *machineChanger) renewKeys(ctx context.Context, m *machine) error {
+func (c *machineExecutor) renewPackageKeys(ctx context.Context, m *comparedMachine) error {
 	j := c.jobs.newJob(m, templates.StepPackageKeys)
-	j.Add("key_ends", m.keyEnds...)
+	j.Add("key_ends", m.packageKeyExpiries...)
 	return c.runJob(ctx, j)
 }

@@ -31,10 +31,10 @@ func TestWhatAPlanNotices(t *testing.T) {
 		"etcd lacks its patch": {before: etcd("3.5.21-0"), want: "refused: etcd needs",
 			spec: "kubernetes: {patches: {ClusterConfiguration: {etcd: {local: {imageTag: 3.6.5-0}}}}}"},
 		"old API server": {before: func(c *fakeCluster) { c.Machines["cp1"].RunPods("v1.30.1") }, want: "refused: .*1.31 or later"},
-		"edited kubelet": {before: answer("edited", change.KubeletFile), spec: newer, want: "w1 +refused: .*written manually"},
+		"edited kubelet": {before: answer("edited", change.KubeletConfigFile), spec: newer, want: "w1 +refused: .*written manually"},
 		"edited scheduler": {before: answer("edited", "/etc/kubernetes/manifests/kube-scheduler.yaml"), spec: newFlag,
 			want: "refused: .*written manually"},
-		"edits that stay": {before: answer("edited", "/etc/kubernetes/manifests/etcd.yaml "+change.KubeletFile), spec: newFlag,
+		"edits that stay": {before: answer("edited", "/etc/kubernetes/manifests/etcd.yaml "+change.KubeletConfigFile), spec: newFlag,
 			want: succeeds},
 		"first boot":     {before: lose(templates.SetUp), want: "w1 .*its first boot has not ended"},
 		"not of Muster":  {before: lose(plan.ConfFile), want: "w1 .*Muster has not set it up"},
@@ -46,7 +46,7 @@ func TestWhatAPlanNotices(t *testing.T) {
 			want: "refused: etcd has the members"},
 		"external etcd": {want: succeeds, before: func(c *fakeCluster) {
 			c.AnswerAll("etcd", "")
-			c.editMap(newCluster().kubeadm, object{"etcd": object{"external": object{"endpoints": []any{"https://etcd:2379"}}}})
+			c.editMap(newClusterWideState().kubeadm, object{"etcd": object{"external": object{"endpoints": []any{"https://etcd:2379"}}}})
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -14,13 +14,13 @@ import (
 	"muster/internal/operate/session"
 )
 
-func proxyPodsOn(m *machine) string {
+func proxyPodsPath(m *comparedMachine) string {
 	return kubeapi.KubeSystemPath + "/pods?labelSelector=k8s-app%3Dkube-proxy&fieldSelector=spec.nodeName%3D" + m.Name
 }
 
-// checkProxyGates finds gates that people have put into the ConfigMap, and with which the new kube-proxy does not
+// checkProxyFeatureGates finds gates that people have put into the ConfigMap, and with which the new kube-proxy does not
 // start.
-func (c *checker) checkProxyGates() {
+func (c *planChecker) checkProxyFeatureGates() {
 	gates, _ := c.proxy.next.Value["featureGates"].(object)
 	if !c.writesKubeadmAddons() {
 		return
@@ -35,9 +35,9 @@ func (c *checker) checkProxyGates() {
 	}
 }
 
-// withoutOld returns a configuration of kube-proxy that suits its old and its new version. It lacks the keys that
+// commonProxySettings returns a configuration of kube-proxy that suits its old and its new version. It lacks the keys that
 // leave, and those that come, and has the next values of feature gates.
-func withoutOld(has, next object, isGates bool) object {
+func commonProxySettings(has, next object, isGates bool) object {
 	both := object{}
 	for key, value := range has {
 		block, isBlock := value.(object)
@@ -48,7 +48,7 @@ func withoutOld(has, next object, isGates bool) object {
 		case isGates:
 			both[key] = next[key]
 		case isBlock:
-			both[key] = withoutOld(block, nextBlock, key == "featureGates")
+			both[key] = commonProxySettings(block, nextBlock, key == "featureGates")
 		default:
 			both[key] = value
 		}
@@ -56,46 +56,46 @@ func withoutOld(has, next object, isGates bool) object {
 	return both
 }
 
-func (s *clusterState) proxyForBothVersions() change.Merged {
+func (s *clusterState) transitionalProxyConfig() change.MergeResult {
 	c := &s.proxy
-	return change.Merge(c.proven, c.proven, withoutOld(c.proven, c.next.Value, false), false)
+	return change.Merge(c.confirmed, c.confirmed, commonProxySettings(c.confirmed, c.next.Value, false), false)
 }
 
-// dropProxySettings comes before kubeadm, which gives all nodes the new kube-proxy with whatever the ConfigMap has.
-func (s *store) dropProxySettings(ctx context.Context) error {
-	c, both := &s.proxy, s.proxyForBothVersions().Value
+// removeOldProxySettings comes before kubeadm, which gives all nodes the new kube-proxy with whatever the ConfigMap has.
+func (s *configMapStore) removeOldProxySettings(ctx context.Context) error {
+	c, both := &s.proxy, s.transitionalProxyConfig().Value
 	if c.written { // with a new mode, and so without a new version
 		return nil
 	}
-	s.record.Awaited[c.kind] = s.awaited[c.kind]
+	s.record.PendingWork[c.kind] = s.pendingWork[c.kind]
 	if err := s.record.Save(ctx, s.API); err != nil {
 		return err
 	}
-	if err := s.rewrite(ctx, c, c.proven, both); err != nil {
+	if err := s.mergeIntoConfigMap(ctx, c, c.confirmed, both); err != nil {
 		return err
 	}
-	s.record.Given[c.kind] = change.Merge(c.proven, s.record.Given[c.kind], both, false).Value
-	c.live = change.Merge(c.proven, c.live, both, false).Value
-	c.proven = both
+	s.record.LastApplied[c.kind] = change.Merge(c.confirmed, s.record.LastApplied[c.kind], both, false).Value
+	c.live = change.Merge(c.confirmed, c.live, both, false).Value
+	c.confirmed = both
 	return s.record.Save(ctx, s.API)
 }
 
 // restartProxy does not leave it to the DaemonSet. kube-proxy has no readiness probe, so a rollout would go on
 // although each new pod ends at once.
-func (c *addonChanger) restartProxy(ctx context.Context, m *machine) error {
+func (c *addonExecutor) restartProxy(ctx context.Context, m *comparedMachine) error {
 	if err := c.RefreshNode(ctx, m.Node); err != nil {
 		return err
 	}
 	c.PrintStep(m.Node, "restart")
-	err := c.store.withConfiguration(ctx, &c.proxy, m, func() error { return c.replaceProxy(ctx, m) })
+	err := c.configMaps.runWithNewConfig(ctx, &c.proxy, m, func() error { return c.replaceProxyPod(ctx, m) })
 	if errors.As(err, new(*session.JobFailure)) {
-		return errors.Join(err, c.replaceProxy(ctx, m))
+		return errors.Join(err, c.replaceProxyPod(ctx, m))
 	}
 	return err
 }
 
-func (c *addonChanger) replaceProxy(ctx context.Context, m *machine) error {
-	selected := proxyPodsOn(m)
+func (c *addonExecutor) replaceProxyPod(ctx context.Context, m *comparedMachine) error {
+	selected := proxyPodsPath(m)
 	pods, err := kubeapi.List[kubeapi.Pod](ctx, c.API, selected)
 	if err != nil || len(pods) == 0 {
 		return err
@@ -104,19 +104,19 @@ func (c *addonChanger) replaceProxy(ctx context.Context, m *machine) error {
 		return err
 	}
 	// A kube-proxy removes the rules of the other mode before it fails, so waiting longer would prolong an outage.
-	givesUp := func(pod kubeapi.Pod) bool { return m.movesProxy && keepsCrashing(pod) }
-	return c.awaitSteady(ctx, selected, func(pod kubeapi.Pod) bool { return pod.Ready() || givesUp(pod) },
+	givesUp := func(pod kubeapi.Pod) bool { return m.switchesProxyMode && isCrashLooping(pod) }
+	return c.awaitStablePod(ctx, selected, func(pod kubeapi.Pod) bool { return pod.Ready() || givesUp(pod) },
 		&session.JobFailure{Step: "kube-proxy", Log: "kube-proxy does not keep running on " + m.Name})
 }
 
-// keepsCrashing is for a new pod.
-func keepsCrashing(pod kubeapi.Pod) bool {
+// isCrashLooping is for a new pod.
+func isCrashLooping(pod kubeapi.Pod) bool {
 	return !pod.IsTerminating() && !pod.Ready() && len(pod.Status.ContainerStatuses) > 0 &&
 		pod.Status.ContainerStatuses[0].RestartCount >= 2
 }
 
-// awaitSteady waits until a list has a good pod several times in a row.
-func (c *addonChanger) awaitSteady(ctx context.Context, list string, isGood func(kubeapi.Pod) bool, failure error) error {
+// awaitStablePod waits until a list has a good pod several times in a row.
+func (c *addonExecutor) awaitStablePod(ctx context.Context, list string, isGood func(kubeapi.Pod) bool, failure error) error {
 	steady := 0
 	return c.AwaitProgress(ctx, func() time.Duration { return c.Timeout }, func() (int, error) {
 		pods, err := kubeapi.List[kubeapi.Pod](ctx, c.API, list)

@@ -21,74 +21,75 @@ import (
 	"muster/internal/operate/session"
 )
 
-// proxyMoves returns the phases in which kube-proxy changes its mode: one before the machines' jobs, and one after them.
+// proxyModePhases returns the phases in which kube-proxy changes its mode: one before the machines' jobs, and one after them.
 //
 // The firewall rules for ipvs suit every mode, but the others block LoadBalancer addresses under ipvs. So a machine gets
 // these rules before kube-proxy enters ipvs, and loses them after it has left. A machine at which an earlier run has
 // stopped does not wait for the others' rules, and a broken one not even for its own, because its kube-proxy may be what
 // keeps it from passing the gate.
-func (s *schedule) proxyMoves() (early, late []session.Phase) {
-	needsRules := slices.ContainsFunc(s.machines, (*machine).GainsIPVS)
-	moving := pick.Where(s.machines, func(m *machine) bool { return m.movesProxy })
-	waiting := pick.Where(moving, func(m *machine) bool {
+func (s *phaseSchedule) proxyModePhases() (early, late []session.Phase) {
+	needsRules := slices.ContainsFunc(s.machines, (*comparedMachine).GainsIPVS)
+	moving := pick.Where(s.machines, func(m *comparedMachine) bool { return m.switchesProxyMode })
+	waiting := pick.Where(moving, func(m *comparedMachine) bool {
 		if m.GainsIPVS() {
 			return rolling.BrokenReason(m.Node) == ""
 		}
 		return needsRules && !rolling.HasUnfinishedChange(m.Node)
 	})
-	phase := func(machines []*machine) []session.Phase {
-		all := s.batcher.SplitIntoBatches(machines, always, false)
-		mover := &proxyMover{&addonChanger{s.changer}}
-		return []session.Phase{session.NewPhase("kube-proxy's mode", len(all) > 0, s.batcher.ForEachBatch(all, mover.moveBatch))}
+	phase := func(machines []*comparedMachine) []session.Phase {
+		all := s.batcher.SplitIntoBatches(machines, everyMachine, false)
+		mover := &proxyModeSwitcher{&addonExecutor{s.planExecutor}}
+		return []session.Phase{session.NewPhase("kube-proxy's mode", len(all) > 0, s.batcher.ForEachBatch(all, mover.switchBatch))}
 	}
 	return phase(pick.Without(moving, waiting)), phase(waiting)
 }
 
-// proxyMover restarts kube-proxy in another mode. kube-proxy itself removes the old mode's rules.
-type proxyMover struct{ *addonChanger }
+// proxyModeSwitcher restarts kube-proxy in another mode. kube-proxy itself removes the old mode's rules.
+type proxyModeSwitcher struct{ *addonExecutor }
 
-func (c *proxyMover) moveBatch(ctx context.Context, batch []*machine) error {
+func (c *proxyModeSwitcher) switchBatch(ctx context.Context, batch []*comparedMachine) error {
 	nodes := session.NodesOf(batch)
-	moving := pick.Where(batch, func(m *machine) bool {
-		return c.awaitsProxyMode(m) || c.awaits(c.proxy.kind, m) || c.runsWith(ctx, m, c.proxy.next.Value) != nil
+	moving := pick.Where(batch, func(m *comparedMachine) bool {
+		return c.hasPendingModeSwitch(m) || c.hasPendingWork(c.proxy.kind, m) || c.checkRunningMode(ctx, m, c.proxy.next.Value) != nil
 	})
-	begin := func(ctx context.Context, m *machine) error { return c.gate.At(m).Begin(ctx, nodes, true) }
+	begin := func(ctx context.Context, m *comparedMachine) error { return c.gate.At(m).Begin(ctx, nodes, true) }
 	if err := session.InParallelUnlimited(begin)(ctx, moving); err != nil {
 		return err
 	}
-	return session.InParallelUnlimited(c.move)(ctx, session.StillInCluster(moving))
+	return session.InParallelUnlimited(c.switchMachine)(ctx, session.StillInCluster(moving))
 }
 
-func (c *proxyMover) move(ctx context.Context, m *machine) error {
-	err := c.store.withConfiguration(ctx, &c.proxy, m, func() error { return c.restartWith(ctx, m, c.proxy.next.Value) })
+func (c *proxyModeSwitcher) switchMachine(ctx context.Context, m *comparedMachine) error {
+	err := c.configMaps.runWithNewConfig(ctx, &c.proxy, m, func() error { return c.restartAndVerify(ctx, m, c.proxy.next.Value) })
 	switch {
 	case err == nil:
 		return c.gate.At(m).End(ctx)
 	case !errors.As(err, new(*session.JobFailure)):
 		return err
-	case c.proxy.awaitedBefore != nil: // it was the trial
-		return c.moveBack(ctx, m, err)
+	case c.proxy.pendingBeforeTrial != nil: // it was the trial
+		return c.rollBackMachine(ctx, m, err)
 	}
 	return c.gate.At(m).MarkBroken(ctx, fmt.Errorf("%w\n  the ConfigMap keeps %s mode: to move all nodes back, apply the old proxy.mode",
-		err, c.proxyMode()))
+		err, c.nextProxyMode()))
 }
 
-func (c *proxyMover) moveBack(ctx context.Context, m *machine, failure error) error {
-	if err := c.restartWith(ctx, m, c.proxy.proven); err != nil {
+func (c *proxyModeSwitcher) rollBackMachine(ctx context.Context, m *comparedMachine, failure error) error {
+	if err := c.restartAndVerify(ctx, m, c.proxy.confirmed); err != nil {
 		return errors.Join(failure, c.gate.At(m).MarkBroken(ctx, err))
 	}
-	failure = fmt.Errorf("%w\n  it works in %s mode again", failure, c.provenProxyMode())
-	return errors.Join(failure, c.store.noteDone(ctx, change.LeaveMode(c.proxyMode()), m), c.gate.At(m).UncordonIfHealthy(ctx, false))
+	failure = fmt.Errorf("%w\n  it works in %s mode again", failure, c.confirmedProxyMode())
+	return errors.Join(failure, c.configMaps.markWorkDone(ctx, change.WorkLeaveProxyMode(c.nextProxyMode()), m),
+		c.gate.At(m).UncordonIfHealthy(ctx, false))
 }
 
-// restartWith gets the configuration that the ConfigMap has. It returns a JobFailure if the machine does not work with it.
-func (c *proxyMover) restartWith(ctx context.Context, m *machine, configuration object) error {
-	c.PrintStep(m.Node, "restart in %s mode", change.ProxyModeIn(configuration))
-	if err := c.replaceProxy(ctx, m); err != nil {
+// restartAndVerify gets the configuration that the ConfigMap has. It returns a JobFailure if the machine does not work with it.
+func (c *proxyModeSwitcher) restartAndVerify(ctx context.Context, m *comparedMachine, configuration object) error {
+	c.PrintStep(m.Node, "restart in %s mode", change.ConfiguredProxyMode(configuration))
+	if err := c.replaceProxyPod(ctx, m); err != nil {
 		return err
 	}
 	err := c.Await(ctx, c.Timeout, func() error {
-		if err := c.runsWith(ctx, m, configuration); err != nil {
+		if err := c.checkRunningMode(ctx, m, configuration); err != nil {
 			return err
 		}
 		return c.gate.At(m).Check(ctx)
@@ -99,21 +100,21 @@ func (c *proxyMover) restartWith(ctx context.Context, m *machine, configuration 
 	return &session.JobFailure{Step: "kube-proxy", Objection: err}
 }
 
-// runsWith fails if the machine has a kube-proxy that does not answer with a configuration's mode.
-func (c *proxyMover) runsWith(ctx context.Context, m *machine, configuration object) error {
-	pods, err := kubeapi.List[kubeapi.Pod](ctx, c.API, proxyPodsOn(m))
+// checkRunningMode fails if the machine has a kube-proxy that does not answer with a configuration's mode.
+func (c *proxyModeSwitcher) checkRunningMode(ctx context.Context, m *comparedMachine, configuration object) error {
+	pods, err := kubeapi.List[kubeapi.Pod](ctx, c.API, proxyPodsPath(m))
 	if err != nil || len(pods) == 0 {
 		return err
 	}
-	if i := slices.IndexFunc(pods, keepsCrashing); i >= 0 {
-		return session.Permanent(fmt.Errorf("kube-proxy does not keep running: %s", c.lastWords(ctx, pods[i])))
+	if i := slices.IndexFunc(pods, isCrashLooping); i >= 0 {
+		return session.Permanent(fmt.Errorf("kube-proxy does not keep running: %s", c.readLastLogEntry(ctx, pods[i])))
 	}
 	url := proxyModeURL(configuration)
 	seen, err := c.Call(ctx, m.Node, c.Timeout, "proxy_mode "+shell.Quote(url), nil)
 	if err != nil {
 		return err
 	}
-	switch has, wants := seen.Trimmed("proxy_mode"), change.ProxyModeIn(configuration); {
+	switch has, wants := seen.Trimmed("proxy_mode"), change.ConfiguredProxyMode(configuration); {
 	case !slices.Contains(change.ProxyModes, has):
 		return fmt.Errorf("kube-proxy does not tell its mode at %s", url)
 	case has != wants:
@@ -122,16 +123,16 @@ func (c *proxyMover) runsWith(ctx context.Context, m *machine, configuration obj
 	return nil
 }
 
-// lastEntry matches the end of a log of klog, which indents the further lines of an entry.
-var lastEntry = regexp.MustCompile(`.*(\n[ \t].*)*$`)
+// lastLogEntryPattern matches the end of a log of klog, which indents the further lines of an entry.
+var lastLogEntryPattern = regexp.MustCompile(`.*(\n[ \t].*)*$`)
 
-// lastWords returns the last entry of a pod's log, which the way back deletes.
-func (c *proxyMover) lastWords(ctx context.Context, pod kubeapi.Pod) string {
+// readLastLogEntry returns the last entry of a pod's log, which the way back deletes.
+func (c *proxyModeSwitcher) readLastLogEntry(ctx context.Context, pod kubeapi.Pod) string {
 	var text []byte
 	if err := c.API.Get(ctx, pod.Path()+"/log?tailLines=20&limitBytes=20000", &text); err != nil {
 		return "its log cannot be read: " + err.Error()
 	}
-	entry := redact.Text(lastEntry.FindString(strings.TrimSpace(string(text))))
+	entry := redact.Text(lastLogEntryPattern.FindString(strings.TrimSpace(string(text))))
 	return terminal.Masked(strings.Join(strings.Fields(entry), " "))
 }
 

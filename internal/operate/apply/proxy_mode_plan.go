@@ -15,27 +15,31 @@ import (
 	"muster/internal/plan"
 )
 
-// proxyMode returns the mode that kube-proxy's ConfigMap has after the run.
-func (c *cluster) proxyMode() string { return change.ProxyModeIn(c.proxy.next.Value) }
-
-// provenProxyMode returns the mode that it has now, without a trial.
-func (c *cluster) provenProxyMode() string { return change.ProxyModeIn(c.proxy.proven) }
-
-func (c *cluster) awaitsProxyMode(m *machine) bool {
-	return slices.ContainsFunc(change.ProxyModes, func(mode string) bool { return c.awaits(change.LeaveMode(mode), m) })
+// nextProxyMode returns the mode that kube-proxy's ConfigMap has after the run.
+func (c *clusterWideState) nextProxyMode() string {
+	return change.ConfiguredProxyMode(c.proxy.next.Value)
 }
 
-// decideProxy also doubts a machine whose files are for another mode, although no record names it: it may have joined
+// confirmedProxyMode returns the mode that it has now, without a trial.
+func (c *clusterWideState) confirmedProxyMode() string {
+	return change.ConfiguredProxyMode(c.proxy.confirmed)
+}
+
+func (c *clusterWideState) hasPendingModeSwitch(m *comparedMachine) bool {
+	return slices.ContainsFunc(change.ProxyModes, func(mode string) bool { return c.hasPendingWork(change.WorkLeaveProxyMode(mode), m) })
+}
+
+// planKubeProxy also doubts a machine whose files are for another mode, although no record names it: it may have joined
 // during a run, or people may have edited the ConfigMap.
-func (p *machinePlanner) decideProxy(m *machine) {
-	mode := p.proxyMode()
-	isWanted := mode == change.ProxyModeIn(p.proxy.want)
-	m.movesProxy = p.awaitsProxyMode(m) || (isWanted && plan.ProxyCleansUpOldMode(m.FormerProxyMode(), mode))
-	restarts := p.awaitsProxyMode(m) || p.awaits(p.proxy.kind, m)
+func (p *machinePlanner) planKubeProxy(m *comparedMachine) {
+	mode := p.nextProxyMode()
+	isWanted := mode == change.ConfiguredProxyMode(p.proxy.want)
+	m.switchesProxyMode = p.hasPendingModeSwitch(m) || (isWanted && plan.ProxyCleansUpOldMode(m.FormerProxyMode(), mode))
+	restarts := p.hasPendingModeSwitch(m) || p.hasPendingWork(p.proxy.kind, m)
 	switch {
-	case m.movesProxy && restarts:
+	case m.switchesProxyMode && restarts:
 		p.plan.Changes.Addf(m.Name, "kube-proxy restarts in %s mode", mode)
-	case m.movesProxy:
+	case m.switchesProxyMode:
 		p.plan.Changes.Addf(m.Name, "kube-proxy restarts, unless it runs in %s mode already", mode)
 	case restarts:
 		p.plan.Changes.Add(m.Name, "kube-proxy restarts")
@@ -49,9 +53,9 @@ func (p *machinePlanner) decideProxy(m *machine) {
 
 // checkProxyMode looks at the DaemonSets, because people may have installed the CNI plugin themselves.
 func (in *preflight) checkProxyMode(ctx context.Context) error {
-	known := &checker{in.draft}
-	known.checkUnfinishedMove()
-	if !plan.ProxyCleansUpOldMode(in.provenProxyMode(), in.proxyMode()) {
+	known := &planChecker{in.planDraft}
+	known.checkUnfinishedModeSwitch()
+	if !plan.ProxyCleansUpOldMode(in.confirmedProxyMode(), in.nextProxyMode()) {
 		return nil
 	}
 	sets, err := kubeapi.List[kubeapi.DaemonSet](ctx, in.API, kubeapi.DaemonSetsPath)
@@ -62,53 +66,53 @@ func (in *preflight) checkProxyMode(ctx context.Context) error {
 	for _, set := range sets {
 		names = append(names, set.Metadata.Name)
 	}
-	if !known.refuseProxyMove(names) {
+	if !known.refuseUnsupportedModeSwitch(names) {
 		known.checkNewProxyMode()
 	}
 	return nil
 }
 
-func (c *checker) refuseProxyMove(daemonSets []string) (refused bool) {
-	refusals := plan.ProxyModeChange{From: c.provenProxyMode(), To: c.proxyMode(), ByDefault: !c.Spec.Cluster.NamesProxyMode(),
-		Upgrades:  slices.ContainsFunc(c.comparedPlanes(), c.isBehind),
+func (c *planChecker) refuseUnsupportedModeSwitch(daemonSets []string) (refused bool) {
+	refusals := plan.ProxyModeChange{From: c.confirmedProxyMode(), To: c.nextProxyMode(), ByDefault: !c.Spec.Cluster.NamesProxyMode(),
+		Upgrades:  slices.ContainsFunc(c.comparedControlPlanes(), c.isOutdatedControlPlane),
 		Workloads: slices.Concat(daemonSets, c.founder().Immutable.CNI)}.Refusals()
 	c.plan.Refusals.Add(code.ProxyModeUnsupported, "", refusals...)
 	return len(refusals) > 0
 }
 
-// checkUnfinishedMove is about the nodes that an earlier run has left in another mode than the ConfigMap's.
-func (c *checker) checkUnfinishedMove() {
+// checkUnfinishedModeSwitch is about the nodes that an earlier run has left in another mode than the ConfigMap's.
+func (c *planChecker) checkUnfinishedModeSwitch() {
 	const finish = "first apply proxy: {mode: %s} to it with the cluster's version, or remove it with %s"
-	planes := c.comparedPlanes()
-	beginsUpgrade := len(pick.Where(planes, c.isBehind)) == len(planes)
-	for _, mode := range pick.Without(change.ProxyModes, []string{c.proxyMode(), c.provenProxyMode()}) {
-		for _, name := range c.awaited[change.LeaveMode(mode)] {
-			runs := slices.ContainsFunc(c.readings,
-				func(n *nodeState) bool { return n.Name == name && n.trouble == nil && n.Object.Ready() })
+	controlPlanes := c.comparedControlPlanes()
+	beginsUpgrade := len(pick.Where(controlPlanes, c.isOutdatedControlPlane)) == len(controlPlanes)
+	for _, mode := range pick.Without(change.ProxyModes, []string{c.nextProxyMode(), c.confirmedProxyMode()}) {
+		for _, name := range c.pendingWork[change.WorkLeaveProxyMode(mode)] {
+			runs := slices.ContainsFunc(c.nodeStates,
+				func(n *nodeState) bool { return n.Name == name && n.err == nil && n.Object.Ready() })
 			switch {
-			case c.proxyMode() != c.provenProxyMode() && !plan.ProxyCleansUpOldMode(mode, c.proxyMode()):
+			case c.nextProxyMode() != c.confirmedProxyMode() && !plan.ProxyCleansUpOldMode(mode, c.nextProxyMode()):
 				c.plan.Refusals.Addf(code.ProxyModeUnsupported, name,
 					"its kube-proxy may still run in %s mode, whose rules would stay: "+finish, mode,
-					c.provenProxyMode(), c.Common.Hints.Command("remove", name))
+					c.confirmedProxyMode(), c.Common.Hints.Command("remove", name))
 			case beginsUpgrade && runs:
 				c.plan.Refusals.Addf(code.ProxyModeUnsupported, name,
 					"its kube-proxy may still run in %s mode, which an upgrade would change without any check: "+
-						finish, mode, c.provenProxyMode(), c.Common.Hints.Command("remove", name))
+						finish, mode, c.confirmedProxyMode(), c.Common.Hints.Command("remove", name))
 			}
 		}
 	}
 }
 
-func (c *checker) checkNewProxyMode() {
-	mode := c.proxyMode()
+func (c *planChecker) checkNewProxyMode() {
+	mode := c.nextProxyMode()
 	c.plan.Warnings.Add(code.ProxyModeDisruption, "",
 		"while kube-proxy replaces a node's rules, new connections to Services may fail there for a moment, and "+
 			"open ones may break")
-	for _, n := range c.readings {
+	for _, n := range c.nodeStates {
 		if kernel := n.Object.Status.NodeInfo.KernelVersion; mode == "nftables" && kube.TooOldForNFTables(kernel) {
 			c.plan.Refusals.Addf(code.ProxyModeUnsupported, n.Name,
 				"kube-proxy's nftables mode needs Linux 5.13, and it runs %s: update its kernel, or set proxy: "+
-					"{mode: %s} under kubernetes", kernel, c.provenProxyMode())
+					"{mode: %s} under kubernetes", kernel, c.confirmedProxyMode())
 		}
 		if !slices.Contains(c.machines, n.machine) {
 			c.plan.Warnings.Addf(code.ProxyModeDisruption, n.Name,
@@ -118,14 +122,14 @@ func (c *checker) checkNewProxyMode() {
 	}
 	switch mode {
 	case "nftables":
-		c.warnOfNodePorts()
+		c.warnAboutNodePorts()
 	case "ipvs":
-		c.warnOfFirewalls()
+		c.warnAboutIPVSFirewalls()
 	}
 }
 
-func (c *checker) warnOfFirewalls() {
-	for _, w := range c.wanted {
+func (c *planChecker) warnAboutIPVSFirewalls() {
+	for _, w := range c.desired {
 		switch {
 		case w.Conf.Text("FIREWALL_PORTS") != "":
 			c.plan.Warnings.Add(code.FirewallBlocksTraffic, "",
@@ -138,9 +142,9 @@ func (c *checker) warnOfFirewalls() {
 	}
 }
 
-// warnOfNodePorts does not set nodePortAddresses, because a new cluster from the spec would not have it.
-func (c *checker) warnOfNodePorts() {
-	if c.provenProxyMode() == "iptables" && decode.Inside(c.proxy.proven, "iptables", "localhostNodePorts") != false {
+// warnAboutNodePorts does not set nodePortAddresses, because a new cluster from the spec would not have it.
+func (c *planChecker) warnAboutNodePorts() {
+	if c.confirmedProxyMode() == "iptables" && decode.Inside(c.proxy.confirmed, "iptables", "localhostNodePorts") != false {
 		c.plan.Warnings.Add(code.NodePortsRestricted, "",
 			"NodePorts stop answering at 127.0.0.1: let programs on the machines use the node's own IP address")
 	}
@@ -148,7 +152,7 @@ func (c *checker) warnOfNodePorts() {
 		return
 	}
 	where := "all but each node's own IP address"
-	if known := c.furtherAddresses(); len(known) > 0 {
+	if known := c.additionalIPAddresses(); len(known) > 0 {
 		where += ", such as at " + problem.Names(known)
 	}
 	everywhere := "0.0.0.0/0"
@@ -160,12 +164,12 @@ func (c *checker) warnOfNodePorts() {
 			"[%s]}} under kubernetes", where, everywhere)
 }
 
-// furtherAddresses names those that the spec gives machines besides their own.
-func (r *request) furtherAddresses() (places []string) {
+// additionalIPAddresses names those that the spec gives machines besides their own.
+func (r *runRequest) additionalIPAddresses() (places []string) {
 	if vip := r.Spec.Cluster.Spec.Kubernetes.VirtualIP; vip.Set {
 		places = append(places, fmt.Sprint("the VIP ", vip.V))
 	}
-	for _, w := range r.wanted {
+	for _, w := range r.desired {
 		places = append(places, pick.Without(w.Plan.Target.FurtherAddresses(), places)...)
 	}
 	return places

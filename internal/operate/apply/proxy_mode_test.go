@@ -81,7 +81,7 @@ func TestProxyModeRefusals(t *testing.T) {
 	c.Machines["cp2"].Node.Status.NodeInfo.KernelVersion = "5.13.0"
 	c.Machines["w1"].Node.Status.NodeInfo.KernelVersion = "5.4.0-200-generic"
 	says(t, c.toMode("nftables", "cp1", "cp2"), "\n  w1 +refused: .*needs Linux 5.13", "!runs 5.13")
-	c.Objects[systemApps+"/daemonsets/calico-node"] = object{"metadata": object{"name": "calico-node"}}
+	c.Objects[kubeSystemAppsPath+"/daemonsets/calico-node"] = object{"metadata": object{"name": "calico-node"}}
 	says(t, c.toMode("nftables"), "refused: .*Calico")
 	says(t, c.modes(), "!nftables")
 }
@@ -193,7 +193,7 @@ func TestProxyModeOfAnEditedConfigMap(t *testing.T) {
 	for _, mode := range []string{"ipvs", "iptables"} {
 		t.Run(mode, func(t *testing.T) {
 			c := startInMode(t, mode)
-			c.editMap(newCluster().proxy, object{"mode": "nftables"})
+			c.editMap(newClusterWideState().proxy, object{"mode": "nftables"})
 			c.StartProxy("w1")
 			before := fmt.Sprint(c.Objects[fake.ProxyPods+"w1"])
 			c.endsInMode("nftables")

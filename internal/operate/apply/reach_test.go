@@ -16,7 +16,7 @@ const checkedKubelets = "kubernetes: {kubelet: {config: {serverTLSBootstrap: tru
 func TestKubeletsAreSignedBeforeTheyAreChecked(t *testing.T) {
 	c := start(t)
 	c.stopAt("cp2 .*kubelet-config", checkedKubelets)
-	says(t, c.KubeadmConfig(), "!"+authorityFlag)
+	says(t, c.KubeadmConfig(), "!"+kubeletCAFlag)
 	says(t, c.to(Config{}, checkedKubelets), succeeds)
 	says(t, c.Events, "(?s)w1 [^\n]*kubelet-config[^\n]* confirm.*cp1 [^\n]*control-plane", "!(?s)control-plane.*kubelet-config")
 }
@@ -30,9 +30,9 @@ func TestKubeletsAreNoLongerCheckedBeforeTheySignThemselves(t *testing.T) {
 func TestNoKubeletIsLockedOut(t *testing.T) {
 	c := start(t)
 	says(t, c.to(Config{}, checkedKubelets, newer), "refused: .*in a separate run")
-	says(t, c.to(Config{Names: []string{"cp1", "cp2"}}, checkedKubelets), "w1 +refused: with "+authorityFlag)
+	says(t, c.to(Config{Names: []string{"cp1", "cp2"}}, checkedKubelets), "w1 +refused: with "+kubeletCAFlag)
 	c.Machines["w1"].Node.Status.Conditions = nil
-	says(t, c.to(Config{}, checkedKubelets), "w1 +refused: with "+authorityFlag)
+	says(t, c.to(Config{}, checkedKubelets), "w1 +refused: with "+kubeletCAFlag)
 }
 
 func TestSettingOfTheControlPlaneThatLocksGenOutIsUndone(t *testing.T) {

@@ -15,39 +15,39 @@ import (
 	"muster/internal/plan"
 )
 
-// reader compares the machines with their plans.
-type reader struct {
+// clusterReader compares the machines with their plans.
+type clusterReader struct {
 	*session.Session
-	*request
+	*runRequest
 }
 
-func (r *reader) read(ctx context.Context) (*clusterState, error) {
+func (r *clusterReader) read(ctx context.Context) (*clusterState, error) {
 	var all []*nodeState
 	for _, n := range r.Nodes() {
 		all = append(all, &nodeState{Node: n})
 	}
-	planes := all[:len(r.Nodes().ControlPlanes())]
-	if err := r.VerifyCluster(func() error { return r.readPlanes(ctx, planes) }); err != nil {
+	controlPlanes := all[:len(r.Nodes().ControlPlanes())]
+	if err := r.VerifyCluster(func() error { return r.readControlPlanes(ctx, controlPlanes) }); err != nil {
 		return nil, err
 	}
-	if err := session.InParallelWithProgress(r.Poller, r.readMachine)(ctx, all[len(planes):]); err != nil {
+	if err := session.InParallelWithProgress(r.Poller, r.readMachine)(ctx, all[len(controlPlanes):]); err != nil {
 		return nil, err
 	}
-	found, err := readCluster(ctx, r.API) // only now, because a job of an earlier run may have changed it
+	found, err := readClusterWideState(ctx, r.API) // only now, because a job of an earlier run may have changed it
 	if err != nil {
 		return nil, err
 	}
-	if err := r.readUpdates(ctx, all, &jobBuilder{r.request, found}); err != nil {
+	if err := r.readOSUpdates(ctx, all, &jobBuilder{r.runRequest, found}); err != nil {
 		return nil, err
 	}
-	if err := r.readPods(ctx, machinesOf(all)); err != nil {
+	if err := r.readEvictablePods(ctx, comparedMachines(all)); err != nil {
 		return nil, err
 	}
-	s := newSurvey(r.request, found, session.StillInCluster(all))
+	s := newClusterState(r.runRequest, found, session.StillInCluster(all))
 	return s, (&addonInspector{r.Session, s}).inspectAll(ctx)
 }
 
-func (r *reader) readPods(ctx context.Context, machines []*machine) (err error) {
+func (r *clusterReader) readEvictablePods(ctx context.Context, machines []*comparedMachine) (err error) {
 	nodes := r.Nodes()
 	for _, m := range machines {
 		if rolling.HasOtherSchedulableNode(nodes, m.Node) {
@@ -60,43 +60,43 @@ func (r *reader) readPods(ctx context.Context, machines []*machine) (err error) 
 	return nil
 }
 
-// readPlanes fails unless the cluster has the named nodes, and a control plane that was made from the spec's secrets.
-func (r *reader) readPlanes(ctx context.Context, planes []*nodeState) error {
+// readControlPlanes fails unless the cluster has the named nodes, and a control plane that was made from the spec's secrets.
+func (r *clusterReader) readControlPlanes(ctx context.Context, controlPlanes []*nodeState) error {
 	for _, name := range slices.AppendSeq(slices.Clone(r.Names), maps.Keys(r.Assigned)) {
-		if r.wantedFor(name, true) == nil && !r.Nodes().Has(name) {
+		if r.desiredStateFor(name, true) == nil && !r.Nodes().Has(name) {
 			return fmt.Errorf("%s is neither a node of the cluster nor a pool of the spec", name)
 		}
 	}
-	if err := session.InParallel(r.readMachine)(ctx, planes); err != nil {
+	if err := session.InParallel(r.readMachine)(ctx, controlPlanes); err != nil {
 		return err
 	}
-	if len(machinesOf(planes)) == 0 {
-		return fmt.Errorf("no control plane can be read: %s: %w", planes[0].Name, planes[0].trouble)
+	if len(comparedMachines(controlPlanes)) == 0 {
+		return fmt.Errorf("no control plane can be read: %s: %w", controlPlanes[0].Name, controlPlanes[0].err)
 	}
 	return nil
 }
 
 var (
-	errForeign   = errors.New("it was not created with these secrets, so they were rotated, or it belongs to another cluster")
-	errNotInSpec = errors.New("it is not in the spec")
+	errOtherSecrets = errors.New("it was not created with these secrets, so they were rotated, or it belongs to another cluster")
+	errNotInSpec    = errors.New("it is not in the spec")
 )
 
 // readMachine fails only if the run must not even show a plan.
-func (r *reader) readMachine(ctx context.Context, m *nodeState) error {
-	isKnown := r.wantedFor(m.Name, false) != nil || r.Pools[m.Name] != ""
-	if !m.IsControlPlane && isKnown && !r.names(m) {
+func (r *clusterReader) readMachine(ctx context.Context, m *nodeState) error {
+	isKnown := r.desiredStateFor(m.Name, false) != nil || r.Pools[m.Name] != ""
+	if !m.IsControlPlane && isKnown && !r.isSelected(m) {
 		return nil
 	}
-	m.trouble = r.compare(ctx, m)
-	if m.IsControlPlane && errors.Is(m.trouble, errForeign) {
-		return m.trouble
+	m.err = r.compareMachine(ctx, m)
+	if m.IsControlPlane && errors.Is(m.err, errOtherSecrets) {
+		return m.err
 	}
 	return nil
 }
 
-func (r *reader) compare(ctx context.Context, m *nodeState) error {
-	candidates := pick.Where(r.wanted, func(w *change.DesiredState) bool { return w.Plan.Config.Pool && !m.IsControlPlane })
-	w := r.wantedFor(m.Name, false)
+func (r *clusterReader) compareMachine(ctx context.Context, m *nodeState) error {
+	candidates := pick.Where(r.desired, func(w *change.DesiredState) bool { return w.Plan.Config.Pool && !m.IsControlPlane })
+	w := r.desiredStateFor(m.Name, false)
 	if w != nil {
 		candidates = []*change.DesiredState{w}
 	}
@@ -106,20 +106,20 @@ func (r *reader) compare(ctx context.Context, m *nodeState) error {
 	if err := r.checkReady(m); err != nil {
 		return err
 	}
-	seen, err := r.readSettled(ctx, m, candidates)
+	seen, err := r.inspectWhenIdle(ctx, m, candidates)
 	if err != nil {
 		return err
 	}
-	var unfinished *firstBoot
+	var unfinished *unfinishedFirstBoot
 	if !seen.IsSetUp() {
 		if unfinished, err = r.readFirstBoot(ctx, m.Node); err != nil {
 			return err
 		}
 	}
 	if w == nil {
-		w = r.wantedFor(cmp.Or(r.Pools[m.Name], m.PoolLabel(), change.ParseRecord(seen[change.RecordFile])["pool"]), true)
+		w = r.desiredStateFor(cmp.Or(r.Pools[m.Name], m.PoolLabel(), change.ParseRecord(seen[change.RecordFile])["pool"]), true)
 	}
-	assigned := r.wantedFor(r.Assigned[m.Name], true)
+	assigned := r.desiredStateFor(r.Assigned[m.Name], true)
 	if w == nil {
 		w = assigned
 	} else if assigned != nil && assigned != w {
@@ -136,8 +136,8 @@ func (r *reader) compare(ctx context.Context, m *nodeState) error {
 	if err != nil {
 		return err
 	}
-	m.machine = &machine{Node: m.Node, Machine: compared, firstBoot: unfinished}
-	if !r.names(m) {
+	m.machine = &comparedMachine{Node: m.Node, MachineDiff: compared, firstBoot: unfinished}
+	if !r.isSelected(m) {
 		return nil
 	}
 	return r.examineDisks(ctx, m.machine)
@@ -145,7 +145,7 @@ func (r *reader) compare(ctx context.Context, m *nodeState) error {
 
 // checkReady lets people name a machine that is not Ready while its kubelet runs, because a job can still mend that one.
 // Unnamed it would end every run whose spec does not mend it.
-func (r *reader) checkReady(m *nodeState) error {
+func (r *clusterReader) checkReady(m *nodeState) error {
 	kubeletRuns := !m.IsKubeletUnreachable()
 	switch {
 	case m.Object.Ready(), kubeletRuns && slices.Contains(r.Names, m.Name):
@@ -158,28 +158,29 @@ func (r *reader) checkReady(m *nodeState) error {
 		`docs/apply.md, "A machine that is not Ready"`, r.Hints.Command("remove", "-off", m.Name))
 }
 
-// lookCall returns the call that reads a machine with one of these plans.
-func lookCall(candidates []*change.DesiredState) string {
+// inspectionScript returns the call that reads a machine with one of these plans.
+func inspectionScript(candidates []*change.DesiredState) string {
 	variables := map[string][]string{}
 	for _, w := range candidates {
-		for name, items := range w.Questions() {
+		for name, items := range w.InspectionVariables() {
 			variables[name] = append(variables[name], pick.Without(items, variables[name])...)
 		}
 	}
 	return session.FormatBashArrays(variables) + "look"
 }
 
-// readSettled reads a machine of this cluster on which no job runs. It waits for the job of a run that was stopped, but
+// inspectWhenIdle reads a machine of this cluster on which no job runs. It waits for the job of a run that was stopped, but
 // never confirms it, because nobody has said yes to this run yet.
-func (r *reader) readSettled(ctx context.Context, m *nodeState, candidates []*change.DesiredState) (change.Observed, error) {
-	answers, err := r.Call(ctx, m.Node, min(r.ScaleTimeout(120*r.Pause), r.Timeout), lookCall(candidates), nil)
-	switch seen := change.Observed(answers); {
+func (r *clusterReader) inspectWhenIdle(ctx context.Context, m *nodeState, candidates []*change.DesiredState) (change.ObservedState,
+	error) {
+	answers, err := r.Call(ctx, m.Node, min(r.ScaleTimeout(120*r.Pause), r.Timeout), inspectionScript(candidates), nil)
+	switch seen := change.ObservedState(answers); {
 	case err != nil:
 		return nil, err
 	case seen[plan.ConfFile] == "":
 		return nil, errors.New("it has no " + plan.ConfFile + ", so Muster has not set it up")
-	case !r.owns(candidates[0], seen):
-		return nil, errForeign
+	case !r.belongsToCluster(candidates[0], seen):
+		return nil, errOtherSecrets
 	case seen["unsettled"] == "":
 		return seen, nil
 	case r.DryRun:
@@ -196,5 +197,5 @@ func (r *reader) readSettled(ctx context.Context, m *nodeState, candidates []*ch
 		return nil, err
 	}
 	m.Kubelet = session.ExtractVersion(m.Object.Status.NodeInfo.KubeletVersion)
-	return r.readSettled(ctx, m, candidates)
+	return r.inspectWhenIdle(ctx, m, candidates)
 }

@@ -13,27 +13,27 @@ import (
 	"muster/internal/operate/rolling"
 )
 
-// dueIn returns why the machine's system waits for a reboot. templates/scripts/reboot.sh finds that out.
-func dueIn(seen change.Observed) []string {
+// pendingRebootReasons returns why the machine's system waits for a reboot. templates/scripts/reboot.sh finds that out.
+func pendingRebootReasons(seen change.ObservedState) []string {
 	return pick.Where(strings.Split(seen["reboot"], "\n"), func(cause string) bool { return cause != "" })
 }
 
-// decideReboot returns what a reboot is for. Only the spec's own changes make a run without -reboot exit with 1.
-func (p *machinePlanner) decideReboot(m *machine) string {
-	awaited, due := m.AwaitsReboot(), dueIn(m.Observed)
-	if m.newContainerd != nil {
+// planReboot returns what a reboot is for. Only the spec's own changes make a run without -reboot exit with 1.
+func (p *machinePlanner) planReboot(m *comparedMachine) string {
+	awaited, due := m.ChangesAwaitingReboot(), pendingRebootReasons(m.Observed)
+	if m.containerdPackages != nil {
 		due = append(due, "the new containerd")
 	}
-	if p.Reboot && (m.patches || len(m.addedPackages()) > 0) && rolling.BrokenReason(m.Node) != "" {
+	if p.Reboot && (m.getsOSUpdates || len(m.addedPackages()) > 0) && rolling.BrokenReason(m.Node) != "" {
 		due = append(due, "the packages that may fix it")
 	}
 	causes := strings.Join(slices.Concat(awaited, due), ", ")
-	m.reboots = p.Reboot && causes != ""
-	if m.reboots {
+	m.needsReboot = p.Reboot && causes != ""
+	if m.needsReboot {
 		return causes
 	}
-	m.Postpone(change.Arguments) // with a wrong one all machines would fail later, each at its next boot
-	m.Postpone(change.ContainerdPackage)
+	m.Postpone(change.EffectKernelArguments) // with a wrong one all machines would fail later, each at its next boot
+	m.Postpone(change.EffectContainerdPackage)
 	if len(awaited) > 0 {
 		p.plan.NotApplied.Addf(code.RebootRequired, m.Name, "%s, until the machine restarts: add -reboot", strings.Join(awaited, ", "))
 	}
@@ -44,15 +44,15 @@ func (p *machinePlanner) decideReboot(m *machine) string {
 }
 
 // rebootIfDue asks a machine that has got updates whether they need a reboot.
-func (c *machineChanger) rebootIfDue(ctx context.Context, m *machine) error {
-	if m.reboots {
+func (c *machineExecutor) rebootIfDue(ctx context.Context, m *comparedMachine) error {
+	if m.needsReboot {
 		return c.reboot(ctx, m)
 	}
-	if !m.patches {
+	if !m.getsOSUpdates {
 		return nil
 	}
 	seen, err := c.Call(ctx, m.Node, c.UnreachableTimeout(), "after_change", nil)
-	due := strings.Join(dueIn(change.Observed(seen)), ", ")
+	due := strings.Join(pendingRebootReasons(change.ObservedState(seen)), ", ")
 	switch {
 	case err != nil || due == "":
 		return err
@@ -60,27 +60,27 @@ func (c *machineChanger) rebootIfDue(ctx context.Context, m *machine) error {
 		return c.reboot(ctx, m)
 	}
 	c.PrintStep(m.Node, "a reboot is due, for %s", due)
-	c.noting.Lock()
-	defer c.noting.Unlock()
+	c.rebootsDueMutex.Lock()
+	defer c.rebootsDueMutex.Unlock()
 	*c.rebootsDue = append(*c.rebootsDue, m.Name)
 	return nil
 }
 
-func (c *machineChanger) reboot(ctx context.Context, m *machine) error {
+func (c *machineExecutor) reboot(ctx context.Context, m *comparedMachine) error {
 	if m.hasJob() { // the job may have taken minutes
 		if err := c.guard.Check(ctx); err != nil {
 			return errors.Join(fmt.Errorf("it is not rebooted: %w", err), c.gate.At(m).UncordonIfHealthy(ctx, true))
 		}
 	}
-	seen, err := c.gate.At(m).Reboot(ctx, m.Observed.Word("boot"))
+	seen, err := c.gate.At(m).Reboot(ctx, m.Observed.Trimmed("boot"))
 	if err != nil {
 		return err
 	}
 	if newest := seen.Trimmed("unbooted"); newest != "" {
 		c.Progressf("  %s: warning: its boot loader has not chosen the newest kernel, %s", m.Name, newest)
 	}
-	if !m.Needs(change.Arguments) {
+	if !m.HasEffect(change.EffectKernelArguments) {
 		return nil
 	}
-	return m.LacksArguments(change.Observed(seen))
+	return m.CheckKernelArguments(change.ObservedState(seen))
 }

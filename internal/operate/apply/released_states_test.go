@@ -90,7 +90,7 @@ func (c *releasedCluster) applyEdition(edition string, bundle *secrets.Bundle) s
 
 func (c *releasedCluster) runRotation() string {
 	return c.serve(c.T.Context(), c.edition(c.T, "2", c.next), func(ctx context.Context, config Config) (*session.Plan, error) {
-		return Rotate(ctx, config, Rotation{OldCA: c.oldCA, Verifier: c})
+		return Rotate(ctx, config, Rotation{OldCA: c.oldCA, RotationVerifier: c})
 	})
 }
 

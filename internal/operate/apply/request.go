@@ -10,27 +10,27 @@ import (
 	"muster/internal/operate/session"
 )
 
-// request is what people ask for. It does not change during the run.
-type request struct {
+// runRequest is what people ask for. It does not change during the run.
+type runRequest struct {
 	Config
 	version  kube.Version
-	wanted   []*change.DesiredState
+	desired  []*change.DesiredState
 	jobMaker session.JobFactory
-	// stored is read before anything else. rotation is nil in an ordinary run.
-	stored   secretsRecord
-	rotation *Rotation
-	// ownSalt is derived from the spec's secrets, whereas Salt becomes the cluster's.
-	ownSalt []byte
+	// storedSecrets is read before anything else. rotation is nil in an ordinary run.
+	storedSecrets secretsRecord
+	rotation      *Rotation
+	// specSalt is derived from the spec's secrets, whereas Salt becomes the cluster's.
+	specSalt []byte
 }
 
-func newRequest(config Config) (*request, error) {
-	r := &request{Config: config, ownSalt: config.Salt}
+func newRunRequest(config Config) (*runRequest, error) {
+	r := &runRequest{Config: config, specSalt: config.Salt}
 	for _, planned := range r.Spec.Machines {
-		w, err := change.Want(planned, r.Spec.Input)
+		w, err := change.NewDesiredState(planned, r.Spec.Input)
 		if err != nil {
 			return nil, err
 		}
-		r.wanted = append(r.wanted, w)
+		r.desired = append(r.desired, w)
 		r.version = planned.Version
 	}
 	if !r.version.SupportsGenApply() {
@@ -41,9 +41,9 @@ func newRequest(config Config) (*request, error) {
 	return r, r.checkFormatFlag()
 }
 
-// wantedFor returns the plan of a node or of a pool, or nil.
-func (r *request) wantedFor(name string, pool bool) *change.DesiredState {
-	for _, w := range r.wanted {
+// desiredStateFor returns the plan of a node or of a pool, or nil.
+func (r *runRequest) desiredStateFor(name string, pool bool) *change.DesiredState {
+	for _, w := range r.desired {
 		if w.Plan.Config.Name == name && w.Plan.Config.Pool == pool {
 			return w
 		}
@@ -51,8 +51,8 @@ func (r *request) wantedFor(name string, pool bool) *change.DesiredState {
 	return nil
 }
 
-// names reports whether the command line means a machine. One whose pool is unknown may be in any pool that it names.
-func (r *request) names(m *nodeState) bool {
+// isSelected reports whether the command line means a machine. One whose pool is unknown may be in any pool that it names.
+func (r *runRequest) isSelected(m *nodeState) bool {
 	if len(r.Names) == 0 || slices.Contains(r.Names, m.Name) {
 		return true
 	}
@@ -60,7 +60,7 @@ func (r *request) names(m *nodeState) bool {
 	if m.machine != nil {
 		pool = m.machine.Desired["pool"]
 	}
-	return r.wantedFor(m.Name, false) == nil && slices.ContainsFunc(r.Names, func(name string) bool {
-		return r.wantedFor(name, true) != nil && cmp.Or(pool, name) == name
+	return r.desiredStateFor(m.Name, false) == nil && slices.ContainsFunc(r.Names, func(name string) bool {
+		return r.desiredStateFor(name, true) != nil && cmp.Or(pool, name) == name
 	})
 }

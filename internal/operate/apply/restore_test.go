@@ -34,7 +34,7 @@ spec:
 			options.Restore = &backup.RestoreMarker{SHA256: "0", Size: 1}
 			restoring, err := generate.From(generate.Source{Name: "cluster.yaml", Text: text}, options, new(problem.List))
 			must(t, err)
-			w, err := change.Want(restoring.Machines[0], restoring.Input)
+			w, err := change.NewDesiredState(restoring.Machines[0], restoring.Input)
 			must(t, err)
 			says(t, strings.Join(w.Conf.List("KUBEADM_ADDONS"), " "), "^"+want+"$")
 			says(t, string(w.Files["/usr/local/lib/muster/muster.sh"].Contents), "bootstrap_restored")

@@ -6,8 +6,8 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// Restored is a cluster that was restored from a backup of its earlier secrets.
-type Restored struct {
+// RestoredCluster is a cluster that was restored from a backup of its earlier secrets.
+type RestoredCluster struct {
 	API *kubeapi.Client
 	// User is the caller, who keeps access.
 	User string
@@ -16,19 +16,19 @@ type Restored struct {
 	CA          []byte
 	// OldCA and OldSalt belong to the backup's secrets.
 	OldCA, OldSalt []byte
-	Say            func(format string, args ...any)
+	Progressf      func(format string, args ...any)
 }
 
 // FinishRotation revokes the backup's kubeconfigs and join tokens, and records its secrets as retired.
-func (r Restored) FinishRotation(ctx context.Context) error {
-	asked := &request{Config: Config{Salt: r.OldSalt}}
+func (r RestoredCluster) FinishRotation(ctx context.Context) error {
+	asked := &runRequest{Config: Config{Salt: r.OldSalt}}
 	if err := asked.readSecretsRecord(ctx, r.API); err != nil {
 		return err
 	}
-	started := asked.stored.started(asked.Salt, r.Fingerprint, r.CA, r.OldCA)
-	if err := (revoker{r.API, r.User, r.Say}).revokeAll(ctx); err != nil {
+	started := asked.storedSecrets.withRotationStarted(asked.Salt, r.Fingerprint, r.CA, r.OldCA)
+	if err := (credentialRevoker{r.API, r.User, r.Progressf}).revokeAll(ctx); err != nil {
 		return err
 	}
-	r.Say("revoked the backup's kubeconfigs and join tokens")
-	return started.finished().save(ctx, r.API)
+	r.Progressf("revoked the backup's kubeconfigs and join tokens")
+	return started.withRotationFinished().save(ctx, r.API)
 }

@@ -10,7 +10,7 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-func (c *addonChanger) noteRollouts(ctx context.Context) error {
+func (c *addonExecutor) recordDaemonSetBaseline(ctx context.Context) error {
 	now, err := kubeapi.List[kubeapi.DaemonSet](ctx, c.API, kubeapi.DaemonSetsPath)
 	if err != nil {
 		return err
@@ -24,9 +24,9 @@ func (c *addonChanger) noteRollouts(ctx context.Context) error {
 	return c.record.Save(ctx, c.API)
 }
 
-// awaitRollouts waits for the DaemonSets that add-ons have changed, such as the CNI plugin's, as long as they make
+// awaitDaemonSetRollouts waits for the DaemonSets that add-ons have changed, such as the CNI plugin's, as long as they make
 // progress. It leaves out one that lacked a pod before, because a node that is off holds up a rollout.
-func (c *addonChanger) awaitRollouts(ctx context.Context) error {
+func (c *addonExecutor) awaitDaemonSetRollouts(ctx context.Context) error {
 	for most := -1; ; {
 		var open []kubeapi.DaemonSet
 		err := c.Await(ctx, c.Timeout, func() error {
@@ -50,7 +50,7 @@ func (c *addonChanger) awaitRollouts(ctx context.Context) error {
 		if err != nil {
 			err = fmt.Errorf("%w: see kubectl get pods -A\n  correct the spec, or restore the previous one, and run %s again\n"+
 				"  to accept the add-on as it is, add -keep with its name", err, c.Hints.Command("apply"))
-			return blame(err, c.addonsOfDaemonSets(open)...)
+			return markIfCNIFailure(err, c.addonsOwningDaemonSets(open)...)
 		}
 		if len(open) == 0 {
 			return nil
@@ -58,14 +58,14 @@ func (c *addonChanger) awaitRollouts(ctx context.Context) error {
 	}
 }
 
-// addonsOfDaemonSets returns the add-ons that declare the DaemonSets. If one is in none, such as that of an operator, it
+// addonsOwningDaemonSets returns the add-ons that declare the DaemonSets. If one is in none, such as that of an operator, it
 // may belong to any add-on of the run.
-func (c *addonChanger) addonsOfDaemonSets(sets []kubeapi.DaemonSet) (owners []addon) {
+func (c *addonExecutor) addonsOwningDaemonSets(sets []kubeapi.DaemonSet) (owners []addon) {
 	for _, d := range sets {
 		set := drift.ReleaseObject{APIVersion: "apps/v1", Kind: "DaemonSet"}
 		set.Metadata.Namespace = d.Metadata.Namespace
 		set.Metadata.Name = d.Metadata.Name
-		i := slices.IndexFunc(c.addons, func(a addon) bool { return set.IsDeclaredIn(c.inspections[a.digest].declared()) })
+		i := slices.IndexFunc(c.addons, func(a addon) bool { return set.IsDeclaredIn(c.inspections[a.digest].declaredObjects()) })
 		if i < 0 {
 			return c.addons
 		}
@@ -74,7 +74,7 @@ func (c *addonChanger) addonsOfDaemonSets(sets []kubeapi.DaemonSet) (owners []ad
 	return owners
 }
 
-func (c *addonChanger) changedDaemonSets(ctx context.Context) ([]kubeapi.DaemonSet, error) {
+func (c *addonExecutor) changedDaemonSets(ctx context.Context) ([]kubeapi.DaemonSet, error) {
 	now, err := kubeapi.List[kubeapi.DaemonSet](ctx, c.API, kubeapi.DaemonSetsPath)
 	return pick.Where(now, func(d kubeapi.DaemonSet) bool {
 		before, wasWhole := c.record.Rollouts[d.Metadata.UID]

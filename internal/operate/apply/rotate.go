@@ -19,11 +19,11 @@ type Rotation struct {
 	OldSalt []byte
 	// OldIsEarlier is true if the old secrets were created before the new ones, so the flags are not swapped.
 	OldIsEarlier bool
-	Verifier
+	RotationVerifier
 }
 
-// Verifier calls the rendezvous of the control planes from this computer.
-type Verifier interface {
+// RotationVerifier calls the rendezvous of the control planes from this computer.
+type RotationVerifier interface {
 	// Reachable returns the control planes that answer, whichever secrets they have.
 	Reachable(ctx context.Context) []string
 	// CheckRotated fails unless a control plane accepts the new secrets and rejects the old ones.
@@ -34,24 +34,24 @@ type Verifier interface {
 	CheckBackup(ctx context.Context, node string) error
 }
 
-// replaces reports whether a control plane has the old secrets. If they are lost, the cluster's name has to be enough
+// hasOldSecrets reports whether a control plane has the old secrets. If they are lost, the cluster's name has to be enough
 // here, and the plan compares the IP address.
-func (r *Rotation) replaces(w *change.DesiredState, seen change.Observed) bool {
+func (r *Rotation) hasOldSecrets(w *change.DesiredState, seen change.ObservedState) bool {
 	if r.OldCA != nil {
 		return seen[plan.CAFile] == string(r.OldCA)
 	}
-	conf, err := change.ParseConf(seen[plan.ConfFile])
+	conf, err := change.ParseNodeConf(seen[plan.ConfFile])
 	return err == nil && conf.Text("CLUSTER") == w.Conf.Text("CLUSTER")
 }
 
-// owns reports whether a machine belongs to the spec's cluster.
-func (r *request) owns(w *change.DesiredState, seen change.Observed) bool {
-	return w.Owns(seen) || (r.rotation != nil && r.rotation.replaces(w, seen))
+// belongsToCluster reports whether a machine belongs to the spec's cluster.
+func (r *runRequest) belongsToCluster(w *change.DesiredState, seen change.ObservedState) bool {
+	return w.IsSameCluster(seen) || (r.rotation != nil && r.rotation.hasOldSecrets(w, seen))
 }
 
 // Rotate is Run for a rotation. It applies nothing else, so that no other change of the spec can delay it.
 func Rotate(ctx context.Context, config Config, rotation Rotation) (*session.Plan, error) {
-	asked, err := newRequest(config)
+	asked, err := newRunRequest(config)
 	if err != nil {
 		return nil, err
 	}
@@ -59,85 +59,85 @@ func Rotate(ctx context.Context, config Config, rotation Rotation) (*session.Pla
 	if rotation.OldSalt != nil {
 		asked.Salt = rotation.OldSalt
 	}
-	r := &rotator{request: asked, fingerprint: config.Spec.Input.Rendezvous.Secrets.Fingerprint()}
+	r := &secretsRotator{runRequest: asked, fingerprint: config.Spec.Input.Rendezvous.Secrets.Fingerprint()}
 	shown, err := session.Run(ctx, config.Common, config.Spec.Cluster, func(ctx context.Context, s *session.Session) (session.Work, error) {
 		r.Session = s
-		err := r.writePlan(ctx)
+		err := r.buildPlan(ctx)
 		return session.Work{Plan: r.plan, Phases: r.phases}, err
 	})
-	if err != nil && r.stored.isRotating() {
+	if err != nil && r.storedSecrets.isRotating() {
 		err = fmt.Errorf("%w\nThe rotation is unfinished, so the old secrets may still work. Keep both files, and run the same "+
 			"command again", err)
 	}
 	return shown, err
 }
 
-// rotator is one run of Rotate.
-type rotator struct {
+// secretsRotator is one run of Rotate.
+type secretsRotator struct {
 	*session.Session
-	*request
+	*runRequest
 	// fingerprint is that of the new secrets.
 	fingerprint string
 	plan        *session.Plan
-	// planes are the control planes that take part, and pending those that still need their job.
-	planes, pending []*machine
+	// controlPlanes are the control planes that take part, and pending those that still need their job.
+	controlPlanes, pending []*comparedMachine
 	// down are the control planes that have failed since the rotation began.
 	down session.Nodes
-	// revokes is false if an earlier run has revoked the kubeconfigs, so that those issued since stay valid.
-	revokes bool
+	// needsRevocation is false if an earlier run has revoked the kubeconfigs, so that those issued since stay valid.
+	needsRevocation bool
 }
 
-func (r *rotator) phases() []session.Phase {
+func (r *secretsRotator) phases() []session.Phase {
 	return []session.Phase{
-		session.NewPhase("records", r.revokes, r.recordStart),
+		session.NewPhase("records", r.needsRevocation, r.recordStart),
 		session.NewPhase("credentials", len(r.pending) > 0, func(ctx context.Context) error {
 			return session.Sequentially(r.replaceCredentials)(ctx, r.pending)
 		}),
-		session.NewPhase("verify", true, r.verify),
+		session.NewPhase("verify", true, r.verifyControlPlanes),
 		// Any earlier, the old secrets could create kubeconfigs and tokens again.
-		session.NewPhase("revoke", r.revokes, r.revoke),
-		session.NewPhase("store", true, r.awaitStore),
+		session.NewPhase("revoke", r.needsRevocation, r.revokeAndFinish),
+		session.NewPhase("store", true, r.awaitStoreQuorum),
 		session.NewPhase("scheduled backups", true, func(ctx context.Context) error {
-			return session.Sequentially(r.startBackup)(ctx, r.planes)
+			return session.Sequentially(r.startBackup)(ctx, r.controlPlanes)
 		}),
 		session.NewPhase("backup", r.Backup != nil, r.Backup),
 	}
 }
 
-func (r *rotator) recordStart(ctx context.Context) error {
+func (r *secretsRotator) recordStart(ctx context.Context) error {
 	oldCAs := [][]byte{r.rotation.OldCA}
-	for _, m := range r.planes {
+	for _, m := range r.controlPlanes {
 		oldCAs = append(oldCAs, []byte(m.Observed[plan.CAFile]))
 	}
-	r.stored = r.stored.started(r.Salt, r.fingerprint, r.ca(), oldCAs...)
-	return r.stored.save(ctx, r.API)
+	r.storedSecrets = r.storedSecrets.withRotationStarted(r.Salt, r.fingerprint, r.rendezvousCA(), oldCAs...)
+	return r.storedSecrets.save(ctx, r.API)
 }
 
 // replaceCredentials changes only the lines of these files in the machine's record. The comparison has derived other
 // lines from a spec that this run does not apply.
-func (r *rotator) replaceCredentials(ctx context.Context, m *machine) error {
-	j := (&jobBuilder{request: r.request}).newJob(m, templates.StepCredentials, templates.StepConfirm)
+func (r *secretsRotator) replaceCredentials(ctx context.Context, m *comparedMachine) error {
+	j := (&jobBuilder{runRequest: r.runRequest}).newJob(m, templates.StepCredentials, templates.StepConfirm)
 	record := change.ParseRecord(m.Observed[change.RecordFile])
 	for _, file := range m.outdatedCredentials() {
 		source := ""
 		if f, planned := m.Files[file]; planned {
-			source = j.carry(f.Contents)
+			source = j.attachFile(f.Contents)
 		}
-		j.write(file, m.Desired[file], source)
+		j.addFileWrite(file, m.Desired[file], source)
 		record[file] = m.Desired[file]
 	}
-	if !m.Adopted {
+	if !m.LacksRecord {
 		j.Contents["record"] = record.Bytes()
 	}
 	j.Check = func(ctx context.Context) error {
 		return r.Await(ctx, 10*r.Pause, func() error { return r.rotation.CheckRotated(ctx, m.Name) })
 	}
-	return r.Send(ctx, j.Job, session.MachineSetup{Manager: m.manager(), Runtime: m.Plan.Runtime.Service,
+	return r.Send(ctx, j.Job, session.MachineSetup{Manager: m.packageManager(), Runtime: m.Plan.Runtime.Service,
 		Conf: []byte(m.Observed[plan.ConfFile])})
 }
 
-func (r *rotator) verify(ctx context.Context) error {
-	for _, m := range r.planes {
+func (r *secretsRotator) verifyControlPlanes(ctx context.Context) error {
+	for _, m := range r.controlPlanes {
 		if err := r.Await(ctx, r.Timeout, func() error { return r.rotation.CheckRotated(ctx, m.Name) }); err != nil {
 			return fmt.Errorf("%s: %w", m.Name, err)
 		}
@@ -148,36 +148,38 @@ func (r *rotator) verify(ctx context.Context) error {
 		failures = append(failures, fmt.Errorf("%s is not Ready, and may still trust the old secrets: start it, or run "+
 			"%s", n.Name, r.Hints.Quoted("remove", "-off", n.Name)))
 	}
-	return errors.Join(append(failures, r.joiningPlanes(ctx, r.rotation.Reachable(ctx)).AsError())...)
+	return errors.Join(append(failures, r.findUnjoinedControlPlanes(ctx, r.rotation.Reachable(ctx)).AsError())...)
 }
 
-func (r *rotator) revoker() revoker { return revoker{r.API, r.Common.User, r.Progressf} }
+func (r *secretsRotator) newRevoker() credentialRevoker {
+	return credentialRevoker{r.API, r.Common.User, r.Progressf}
+}
 
-func (r *rotator) revoke(ctx context.Context) error {
+func (r *secretsRotator) revokeAndFinish(ctx context.Context) error {
 	if err := r.CheckLease(ctx); err != nil {
 		return err
 	}
-	if err := r.revoker().revokeAll(ctx); err != nil {
+	if err := r.newRevoker().revokeAll(ctx); err != nil {
 		return err
 	}
-	finished := r.stored.finished()
+	finished := r.storedSecrets.withRotationFinished()
 	if err := finished.save(ctx, r.API); err != nil {
 		return err
 	}
-	r.stored = finished
+	r.storedSecrets = finished
 	return nil
 }
 
-func (r *rotator) awaitStore(ctx context.Context) error {
+func (r *secretsRotator) awaitStoreQuorum(ctx context.Context) error {
 	var names []string
-	for _, m := range r.planes {
+	for _, m := range r.controlPlanes {
 		names = append(names, m.Name)
 	}
 	return r.Await(ctx, r.Timeout, func() error { return r.rotation.CheckStore(ctx, names) })
 }
 
 // startBackup only warns about a backup that fails, because the timer retries it, and gen status reports it.
-func (r *rotator) startBackup(ctx context.Context, m *machine) error {
+func (r *secretsRotator) startBackup(ctx context.Context, m *comparedMachine) error {
 	if !m.keepsBackupSettings() {
 		return nil
 	}

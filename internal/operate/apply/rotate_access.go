@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	clusterRoleBindings = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings"
-	roleBindings        = "/apis/rbac.authorization.k8s.io/v1/rolebindings"
+	clusterRoleBindingsPath = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings"
+	roleBindingsPath        = "/apis/rbac.authorization.k8s.io/v1/rolebindings"
 )
 
 type roleBinding struct {
@@ -29,47 +29,48 @@ type roleBinding struct {
 
 type bindingSubject struct{ Name string }
 
-func (b roleBinding) hasSubject(prefix string) bool {
+func (b roleBinding) hasSubjectWithPrefix(prefix string) bool {
 	return slices.ContainsFunc(b.Subjects, func(s bindingSubject) bool { return strings.HasPrefix(s.Name, prefix) })
 }
 
-// isOfKubeconfig reports whether the rendezvous created the binding, for gen kubeconfig or for a run.
-func (b roleBinding) isOfKubeconfig() bool {
-	return b.Metadata.Namespace == "" && strings.HasPrefix(b.Metadata.Name, rendezvous.UserNamePrefix) && b.hasSubject(b.Metadata.Name+":")
+// isKubeconfigBinding reports whether the rendezvous created the binding, for gen kubeconfig or for a run.
+func (b roleBinding) isKubeconfigBinding() bool {
+	return b.Metadata.Namespace == "" && strings.HasPrefix(b.Metadata.Name, rendezvous.UserNamePrefix) &&
+		b.hasSubjectWithPrefix(b.Metadata.Name+":")
 }
 
-// revoker deletes the credentials that Muster has issued.
-type revoker struct {
+// credentialRevoker deletes the credentials that Muster has issued.
+type credentialRevoker struct {
 	api *kubeapi.Client
 	// user is the caller, whose binding is deleted at the end of the run.
-	user string
-	say  func(format string, args ...any)
+	user      string
+	progressf func(format string, args ...any)
 }
 
-func (r revoker) isRevoked(b roleBinding) bool {
-	return b.isOfKubeconfig() && b.Metadata.Name != rendezvous.UserNamePrefix+r.user
+func (r credentialRevoker) shouldRevoke(b roleBinding) bool {
+	return b.isKubeconfigBinding() && b.Metadata.Name != rendezvous.UserNamePrefix+r.user
 }
 
 // Kubernetes authorizes a request only when it begins.
-const openConnections = "not ended: open watches, and exec and port-forward sessions\n" +
+const openConnectionsWarning = "not ended: open watches, and exec and port-forward sessions\n" +
 	`to end them, restart the API servers afterwards: see docs/rotate-secrets.md, "End open connections"`
 
-func (r *rotator) planRevocation(ctx context.Context) error {
-	global, err := kubeapi.List[roleBinding](ctx, r.API, clusterRoleBindings)
+func (r *secretsRotator) planRevocation(ctx context.Context) error {
+	global, err := kubeapi.List[roleBinding](ctx, r.API, clusterRoleBindingsPath)
 	if err != nil {
 		return err
 	}
-	namespaced, err := kubeapi.List[roleBinding](ctx, r.API, roleBindings)
+	namespaced, err := kubeapi.List[roleBinding](ctx, r.API, roleBindingsPath)
 	if err != nil {
 		return err
 	}
 	var users, admins []string
 	for _, b := range append(global, namespaced...) {
 		switch {
-		case r.revoker().isRevoked(b):
+		case r.newRevoker().shouldRevoke(b):
 			users = append(users, strings.TrimPrefix(b.Metadata.Name, rendezvous.UserNamePrefix))
-		case b.isOfKubeconfig():
-		case b.hasSubject(rendezvous.UserNamePrefix):
+		case b.isKubeconfigBinding():
+		case b.hasSubjectWithPrefix(rendezvous.UserNamePrefix):
 			r.plan.Warnings.Addf(code.CredentialsNotRevoked, "",
 				"not revoked: your binding %s, which gives old kubeconfigs access until they expire; delete it",
 				path.Join(b.Metadata.Namespace, b.Metadata.Name))
@@ -83,30 +84,30 @@ func (r *rotator) planRevocation(ctx context.Context) error {
 	}
 	r.plan.Warnings.Add(code.CredentialsNotRevoked, "",
 		"not revoked: copies of admin.conf, service account tokens, SSH keys, and your own secrets in old boot configs",
-		"not revoked: the Kubernetes CAs, whose keys are in every backup that the old file decrypts", openConnections)
+		"not revoked: the Kubernetes CAs, whose keys are in every backup that the old file decrypts", openConnectionsWarning)
 	if len(admins) > 0 {
 		r.plan.Warnings.Add(code.CredentialsNotRevoked, "", "not revoked: these bindings to cluster-admin: "+strings.Join(admins, ", "))
 	}
 	return nil
 }
 
-func (r revoker) revokeAll(ctx context.Context) error {
+func (r credentialRevoker) revokeAll(ctx context.Context) error {
 	return errors.Join(r.revokeKubeconfigs(ctx), r.deleteJoinTokens(ctx))
 }
 
 // revokeKubeconfigs checks the result, because a binding with a finalizer still grants access.
-func (r revoker) revokeKubeconfigs(ctx context.Context) error {
-	before, err := kubeapi.List[roleBinding](ctx, r.api, clusterRoleBindings)
+func (r credentialRevoker) revokeKubeconfigs(ctx context.Context) error {
+	before, err := kubeapi.List[roleBinding](ctx, r.api, clusterRoleBindingsPath)
 	if err != nil {
 		return err
 	}
-	for _, b := range pick.Where(before, r.isRevoked) {
-		if err := r.api.Delete(ctx, clusterRoleBindings+"/"+url.PathEscape(b.Metadata.Name)); err != nil {
+	for _, b := range pick.Where(before, r.shouldRevoke) {
+		if err := r.api.Delete(ctx, clusterRoleBindingsPath+"/"+url.PathEscape(b.Metadata.Name)); err != nil {
 			return err
 		}
 	}
-	after, err := kubeapi.List[roleBinding](ctx, r.api, clusterRoleBindings)
-	if i := slices.IndexFunc(after, r.isRevoked); i >= 0 {
+	after, err := kubeapi.List[roleBinding](ctx, r.api, clusterRoleBindingsPath)
+	if i := slices.IndexFunc(after, r.shouldRevoke); i >= 0 {
 		return fmt.Errorf("the ClusterRoleBinding %q still exists: somebody has recreated it, or it has a finalizer, which this removes:\n"+
 			`  kubectl patch clusterrolebinding %s -p '{"metadata":{"finalizers":null}}'`, after[i].Metadata.Name,
 			shell.QuoteIfNeeded(after[i].Metadata.Name))
@@ -115,21 +116,21 @@ func (r revoker) revokeKubeconfigs(ctx context.Context) error {
 }
 
 // deleteJoinTokens keeps the bootstrap tokens that people or other controllers have created.
-func (r revoker) deleteJoinTokens(ctx context.Context) error {
+func (r credentialRevoker) deleteJoinTokens(ctx context.Context) error {
 	type token struct {
 		Metadata kubeapi.Metadata
 		Data     struct{ Description []byte }
 	}
-	tokens, err := kubeapi.List[token](ctx, r.api, systemSecrets+"?fieldSelector=type%3Dbootstrap.kubernetes.io/token")
+	tokens, err := kubeapi.List[token](ctx, r.api, kubeSystemSecretsPath+"?fieldSelector=type%3Dbootstrap.kubernetes.io/token")
 	if err != nil {
 		return err
 	}
 	for _, t := range tokens {
 		if !strings.HasPrefix(string(t.Data.Description), "muster, for ") {
-			r.say("  warning: not revoked: %s, which Muster did not create; see kubeadm token list", t.Metadata.Name)
+			r.progressf("  warning: not revoked: %s, which Muster did not create; see kubeadm token list", t.Metadata.Name)
 			continue
 		}
-		if err := r.api.Delete(ctx, systemSecrets+"/"+t.Metadata.Name); err != nil {
+		if err := r.api.Delete(ctx, kubeSystemSecretsPath+"/"+t.Metadata.Name); err != nil {
 			return err
 		}
 	}

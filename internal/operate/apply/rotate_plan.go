@@ -14,10 +14,10 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-const rendezvousUnit = "/etc/systemd/system/muster-rendezvous.service"
+const rendezvousUnitFile = "/etc/systemd/system/muster-rendezvous.service"
 
 // outdatedCredentials returns the files of a control plane that a rotation still has to replace.
-func (m *machine) outdatedCredentials() []string {
+func (m *comparedMachine) outdatedCredentials() []string {
 	files := []string{plan.CAFile, "/etc/muster/rendezvous/node.crt", "/etc/muster/rendezvous/node.key"}
 	if m.OnDisk[backup.SettingsPath] != "" {
 		files = append(files, backup.SettingsPath)
@@ -25,61 +25,63 @@ func (m *machine) outdatedCredentials() []string {
 	return pick.Where(files, func(file string) bool { return !sameContents(m.OnDisk[file], m.Desired[file]) })
 }
 
-func sameContents(a, b string) bool { return change.Describe(a).Digest == change.Describe(b).Digest }
+func sameContents(a, b string) bool {
+	return change.ParseFileMetadata(a).Digest == change.ParseFileMetadata(b).Digest
+}
 
-func (m *machine) keepsBackupSettings() bool {
+func (m *comparedMachine) keepsBackupSettings() bool {
 	return m.OnDisk[backup.SettingsPath] != "" && m.Desired[backup.SettingsPath] != ""
 }
 
-// writePlan reads only the control planes, because a worker that has joined needs no credential of Muster.
-func (r *rotator) writePlan(ctx context.Context) error {
+// buildPlan reads only the control planes, because a worker that has joined needs no credential of Muster.
+func (r *secretsRotator) buildPlan(ctx context.Context) error {
 	if err := r.readSecretsRecord(ctx, r.API); err != nil {
 		return err
 	}
-	var readings []*nodeState
+	var nodeStates []*nodeState
 	for _, n := range r.Nodes().ControlPlanes() {
-		readings = append(readings, &nodeState{Node: n})
+		nodeStates = append(nodeStates, &nodeState{Node: n})
 	}
-	err := r.VerifyCluster(func() error { return (&reader{r.Session, r.request}).readPlanes(ctx, readings) })
-	isCurrent := func(m *machine) bool { return m.Owns(m.Observed) }
-	if r.isRetired() && !slices.ContainsFunc(machinesOf(readings), isCurrent) {
+	err := r.VerifyCluster(func() error { return (&clusterReader{r.Session, r.runRequest}).readControlPlanes(ctx, nodeStates) })
+	isCurrent := func(m *comparedMachine) bool { return m.IsSameCluster(m.Observed) }
+	if r.hasRetiredSecrets() && !slices.ContainsFunc(comparedMachines(nodeStates), isCurrent) {
 		return fmt.Errorf("%w\nA cluster cannot rotate back to it. If the current file is lost, create new secrets:\n"+
-			"  %s", errRetired, r.Hints.Command("secrets", "-next", "new.secrets"))
+			"  %s", errSecretsRetired, r.Hints.Command("secrets", "-next", "new.secrets"))
 	}
-	if errors.Is(err, errForeign) {
+	if errors.Is(err, errOtherSecrets) {
 		return fmt.Errorf("%w\nCheck that -old-secrets is the file that the cluster uses now", err)
 	}
 	if err != nil {
 		return err
 	}
 	r.plan = session.NewPlan(r.Spec.Cluster.Metadata.Name.V, r.version)
-	r.plan.ClusterVersion = session.ExtractVersion(machinesOf(readings)[0].Observed["image:kube-apiserver"]).String()
-	for _, n := range readings {
-		r.admitPlane(n)
+	r.plan.ClusterVersion = session.ExtractVersion(comparedMachines(nodeStates)[0].Observed["image:kube-apiserver"]).String()
+	for _, n := range nodeStates {
+		r.classifyControlPlane(n)
 	}
-	hasOldCA := func(m *machine) bool { return !m.Owns(m.Observed) }
-	r.revokes = r.stored.isRotating() || slices.ContainsFunc(machinesOf(readings), hasOldCA)
-	isRecorded := string(r.stored.RotatedTo) == r.fingerprint
+	hasOldCA := func(m *comparedMachine) bool { return !m.IsSameCluster(m.Observed) }
+	r.needsRevocation = r.storedSecrets.isRotating() || slices.ContainsFunc(comparedMachines(nodeStates), hasOldCA)
+	isRecorded := string(r.storedSecrets.RotatedTo) == r.fingerprint
 	if !isRecorded && r.rotation.OldIsEarlier { // a restore has brought back the kubeconfigs of the old secrets
-		r.revokes = true
+		r.needsRevocation = true
 	}
-	if !r.revokes && !isRecorded {
+	if !r.needsRevocation && !isRecorded {
 		r.plan.Refusals.Add(code.RotationSameSecrets, "",
 			"the cluster already uses the secrets of -secrets. Pass the new file there, and the current one "+
 				"as -old-secrets. To create a new file, run:\n  "+r.Hints.Command("secrets", "-next", "new.secrets"))
 		return nil
 	}
 	reachable := r.rotation.Reachable(ctx)
-	r.plan.Refusals = append(r.plan.Refusals, r.joiningPlanes(ctx, reachable)...)
-	for _, m := range r.planes {
-		if err := r.planJob(ctx, m, slices.Contains(reachable, m.Name)); err != nil {
+	r.plan.Refusals = append(r.plan.Refusals, r.findUnjoinedControlPlanes(ctx, reachable)...)
+	for _, m := range r.controlPlanes {
+		if err := r.planCredentialJob(ctx, m, slices.Contains(reachable, m.Name)); err != nil {
 			return err
 		}
 	}
 	r.plan.Changes.Addf("", "verify that every control plane accepts only the secrets %s", r.fingerprint)
-	if r.revokes {
-		r.warnOfBootConfigs()
-		if err := errors.Join(r.planRevocation(ctx), r.warnOfLostSalt(ctx)); err != nil {
+	if r.needsRevocation {
+		r.warnAboutBootConfigs()
+		if err := errors.Join(r.planRevocation(ctx), r.warnAboutLostSalt(ctx)); err != nil {
 			return err
 		}
 	}
@@ -87,31 +89,31 @@ func (r *rotator) writePlan(ctx context.Context) error {
 	return nil
 }
 
-// admitPlane decides whether a control plane can take part. One that is down does not stop a rotation that has begun:
+// classifyControlPlane decides whether a control plane can take part. One that is down does not stop a rotation that has begun:
 // the others need the same secrets to regain the store's quorum, without which gen remove cannot remove it.
-func (r *rotator) admitPlane(n *nodeState) {
+func (r *secretsRotator) classifyControlPlane(n *nodeState) {
 	switch m := n.machine; {
-	case n.isDeadPlane() && r.stored.isRotating():
+	case n.isDeadControlPlane() && r.storedSecrets.isRotating():
 		r.down = append(r.down, n.Node)
 		r.plan.NotApplied.Add(code.RotationUnfinished, n.Name,
 			"the new credentials, because it is not Ready; the rotation stays unfinished")
-	case n.trouble != nil:
-		r.plan.Refusals.Addf(code.MachineUnavailable, n.Name, "it would keep trusting the old secrets, because %v", n.trouble)
+	case n.err != nil:
+		r.plan.Refusals.Addf(code.MachineUnavailable, n.Name, "it would keep trusting the old secrets, because %v", n.err)
 	case !m.Observed.IsSetUp():
 		r.plan.Refusals.Add(code.FirstBootUnfinished, n.Name, "its first boot has not finished: see "+r.Hints.Command("status"))
-	case m.Unfit || m.LastApplied["apiEndpoint"] != m.Desired["apiEndpoint"]:
+	case m.NeedsReplacement || m.LastApplied["apiEndpoint"] != m.Desired["apiEndpoint"]:
 		r.plan.Refusals.Add(code.MachineMismatch, n.Name,
 			"its IP address, role or OS differs from the spec: rotate with a spec that describes this machine")
-	case m.OnDisk[rendezvousUnit] == "":
+	case m.OnDisk[rendezvousUnitFile] == "":
 		r.plan.Refusals.Add(code.RotationUnverifiable, n.Name,
 			"its rendezvous was removed: reinstall it as docs/rendezvous-api.md describes")
 	default:
-		r.planes = append(r.planes, m)
+		r.controlPlanes = append(r.controlPlanes, m)
 	}
 }
 
-// joiningPlanes reports the control planes that trust the old secrets, and have no Node through which to change that.
-func (r *rotator) joiningPlanes(ctx context.Context, reachable []string) (lines session.Lines) {
+// findUnjoinedControlPlanes reports the control planes that trust the old secrets, and have no Node through which to change that.
+func (r *secretsRotator) findUnjoinedControlPlanes(ctx context.Context, reachable []string) (lines session.Lines) {
 	for _, name := range reachable {
 		if !r.Nodes().ControlPlanes().Has(name) && r.rotation.CheckRotated(ctx, name) != nil {
 			lines.Add(code.RotationUnverifiable, name,
@@ -121,7 +123,7 @@ func (r *rotator) joiningPlanes(ctx context.Context, reachable []string) (lines 
 	return lines
 }
 
-func (r *rotator) planJob(ctx context.Context, m *machine, isReachable bool) error {
+func (r *secretsRotator) planCredentialJob(ctx context.Context, m *comparedMachine, isReachable bool) error {
 	if !isReachable {
 		seen, err := r.Call(ctx, m.Node, r.Timeout, "rendezvous_state", nil)
 		if err != nil {
@@ -145,10 +147,10 @@ func (r *rotator) planJob(ctx context.Context, m *machine, isReachable bool) err
 	return nil
 }
 
-func (r *rotator) warnOfBootConfigs() {
+func (r *secretsRotator) warnAboutBootConfigs() {
 	r.plan.Warnings.Add(code.BootConfigsInvalidated, "",
 		"all existing boot configs and read-only credentials stop working; nodes that have joined stay")
-	for _, w := range r.wanted {
+	for _, w := range r.desired {
 		switch c := w.Plan.Config; {
 		case c.Pool:
 			r.plan.Warnings.Add(code.BootConfigsInvalidated, c.Name,
@@ -163,9 +165,9 @@ func (r *rotator) warnOfBootConfigs() {
 	}
 }
 
-// warnOfLostSalt is for a record of an earlier release, whose digests depend on the lost file.
-func (r *rotator) warnOfLostSalt(ctx context.Context) error {
-	if r.rotation.OldCA != nil || len(r.stored.Salt) > 0 {
+// warnAboutLostSalt is for a record of an earlier release, whose digests depend on the lost file.
+func (r *secretsRotator) warnAboutLostSalt(ctx context.Context) error {
+	if r.rotation.OldCA != nil || len(r.storedSecrets.Salt) > 0 {
 		return nil
 	}
 	record, err := change.ReadClusterRecord(ctx, r.API)

@@ -32,8 +32,8 @@ type rotationTest struct {
 func startRotation(t *testing.T) *rotationTest {
 	r := &rotationTest{nodes: fake.NodesNamed("cp1 cp2 cp3 w1"), reachable: []string{"cp1", "cp2", "cp3"}}
 	r.fakeCluster = start(t, r.nodes)
-	r.Objects[roleBindings] = object{}
-	r.Objects[systemSecrets] = object{}
+	r.Objects[roleBindingsPath] = object{}
+	r.Objects[kubeSystemSecretsPath] = object{}
 	r.bind("muster:alice", "muster:alice:group")
 	r.nextSecrets()
 	return r
@@ -47,7 +47,7 @@ func (r *rotationTest) nextSecrets() {
 }
 
 func (r *rotationTest) bind(name, subject string) {
-	r.Objects[clusterRoleBindings+"/"+name] = object{"metadata": object{"name": name}, "subjects": []object{{"name": subject}}}
+	r.Objects[clusterRoleBindingsPath+"/"+name] = object{"metadata": object{"name": name}, "subjects": []object{{"name": subject}}}
 }
 
 func (r *rotationTest) objects() string {
@@ -64,7 +64,7 @@ func (r *rotationTest) config(patches ...string) Config {
 
 func (r *rotationTest) rotate(patches ...string) string {
 	return r.serve(r.T.Context(), r.config(patches...), func(ctx context.Context, config Config) (*session.Plan, error) {
-		return Rotate(ctx, config, Rotation{OldCA: r.oldCA, Verifier: r})
+		return Rotate(ctx, config, Rotation{OldCA: r.oldCA, RotationVerifier: r})
 	})
 }
 
@@ -157,15 +157,15 @@ func TestRetiredSecretsAreRefused(t *testing.T) {
 	says(t, r.rotate(), succeeds)
 	for _, r.next = range retired {
 		for _, r.oldCA = range [][]byte{nil, []byte(r.Machines["cp1"].Files[plan.CAFile].Text)} {
-			says(t, r.rotate(), errRetired.Error())
+			says(t, r.rotate(), errSecretsRetired.Error())
 			says(t, r.Events, "^$")
 		}
-		says(t, r.apply(t.Context(), r.config()), errRetired.Error())
+		says(t, r.apply(t.Context(), r.config()), errSecretsRetired.Error())
 	}
 
 	// An earlier release recorded only the salt, which here is that of the second secrets.
-	delete(decode.Inside(r.Objects[systemSecrets+"/"+secretsRecordName], "data").(object), "retired")
-	says(t, r.rotate(), errRetired.Error())
+	delete(decode.Inside(r.Objects[kubeSystemSecretsPath+"/"+secretsRecordName], "data").(object), "retired")
+	says(t, r.rotate(), errSecretsRetired.Error())
 }
 
 func TestUnfinishedRotationCanBeReversed(t *testing.T) {
@@ -179,7 +179,7 @@ func TestUnfinishedRotationCanBeReversed(t *testing.T) {
 	says(t, r.rotate(), succeeds)
 	r.next = abandoned
 	r.oldCA = nil
-	says(t, r.rotate(), errRetired.Error())
+	says(t, r.rotate(), errSecretsRetired.Error())
 }
 
 func TestRestoredCredentialsAreRevoked(t *testing.T) {
@@ -187,25 +187,26 @@ func TestRestoredCredentialsAreRevoked(t *testing.T) {
 		"by the restore": func(ctx context.Context, r *rotationTest, config Config) (*session.Plan, error) {
 			api, err := kubeapi.New(ctx, config.Common.Login, time.Second, time.Millisecond)
 			must(r.T, err)
-			restored := Restored{API: api, User: config.Common.User, Fingerprint: r.next.Fingerprint(), OldCA: r.oldCA, Say: r.T.Logf}
+			restored := RestoredCluster{API: api, User: config.Common.User, Fingerprint: r.next.Fingerprint(), OldCA: r.oldCA,
+				Progressf: r.T.Logf}
 			failure := restored.FinishRotation(ctx)
-			return nil, errors.Join(failure, api.Delete(ctx, clusterRoleBindings+"/muster:"+restored.User))
+			return nil, errors.Join(failure, api.Delete(ctx, clusterRoleBindingsPath+"/muster:"+restored.User))
 		},
 		"by the rotation command": func(ctx context.Context, r *rotationTest, config Config) (*session.Plan, error) {
-			return Rotate(ctx, config, Rotation{OldCA: r.oldCA, OldIsEarlier: true, Verifier: r})
+			return Rotate(ctx, config, Rotation{OldCA: r.oldCA, OldIsEarlier: true, RotationVerifier: r})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := startRotation(t)
 			says(t, r.rotate(), succeeds)
-			delete(r.Objects, systemSecrets+"/"+secretsRecordName) // as in a backup from before the rotation
+			delete(r.Objects, kubeSystemSecretsPath+"/"+secretsRecordName) // as in a backup from before the rotation
 			r.bind("muster:alice", "muster:alice:group")
 			run := func(ctx context.Context, config Config) (*session.Plan, error) { return revoke(ctx, r, config) }
 			says(t, r.serve(t.Context(), r.config(), run), succeeds)
 			says(t, r.objects(), "!muster:alice")
 			r.next = secrets.Test()
 			r.oldCA = nil
-			says(t, r.rotate(), errRetired.Error())
+			says(t, r.rotate(), errSecretsRetired.Error())
 		})
 	}
 }

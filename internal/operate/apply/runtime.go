@@ -12,22 +12,23 @@ import (
 	"muster/templates"
 )
 
-func (m *machine) restartsRuntime() bool {
-	return m.ConfiguresRuntime() || m.crioPackages != nil || m.newContainerd != nil
+func (m *comparedMachine) restartsRuntime() bool {
+	return m.ChangesRuntimeConfig() || m.crioPackages != nil || m.containerdPackages != nil
 }
 
-// endsContainers is also true for another CRI-O, which removes the containers of an older minor version.
-func (m *machine) endsContainers() bool {
-	return m.Needs(change.Docker) || m.Needs(change.DockerTrust) || m.crioPackages != nil || m.newContainerd != nil
+// stopsContainers is also true for another CRI-O, which removes the containers of an older minor version.
+func (m *comparedMachine) stopsContainers() bool {
+	return m.HasEffect(change.EffectDocker) || m.HasEffect(change.EffectDockerTrustedCAs) || m.crioPackages != nil ||
+		m.containerdPackages != nil
 }
 
 // addedPackages leaves out those of the runtime, which are never installed without a drain.
-func (m *machine) addedPackages() []string {
-	return pick.Without(m.Added("PACKAGES_EXTRA"), m.Conf.List("PACKAGES_RUNTIME"))
+func (m *comparedMachine) addedPackages() []string {
+	return pick.Without(m.AddedItems("PACKAGES_EXTRA"), m.Conf.List("PACKAGES_RUNTIME"))
 }
 
-// decideCRIO gives CRI-O the minor version of Kubernetes, unless the spec names a version.
-func (p *machinePlanner) decideCRIO(m *machine) {
+// planCRIO gives CRI-O the minor version of Kubernetes, unless the spec names a version.
+func (p *machinePlanner) planCRIO(m *comparedMachine) {
 	runs, isCRIO := strings.CutPrefix(m.Object.Status.NodeInfo.ContainerRuntimeVersion, "cri-o://")
 	minor := p.version.MinorNumber()
 	behind := isCRIO && semver.Compare(semver.MajorMinor("v"+runs), "v"+minor) < 0
@@ -40,8 +41,8 @@ func (p *machinePlanner) decideCRIO(m *machine) {
 		}
 	}
 	switch {
-	case slices.Contains(p.Keep, change.CRIOPackage.Name):
-	case m.Needs(change.CRIOPackage), behind && unpinned >= 0:
+	case slices.Contains(p.Keep, change.EffectCRIOPackage.Name):
+	case m.HasEffect(change.EffectCRIOPackage), behind && unpinned >= 0:
 		m.crioPackages = packages
 	case behind:
 		p.plan.NotApplied.Addf(code.RuntimeVersionUnsupported, m.Name,
@@ -50,28 +51,28 @@ func (p *machinePlanner) decideCRIO(m *machine) {
 }
 
 // checkRuntimeRestart lets no setting stop the pods of a machine that cannot be drained, unless people have asked for it.
-func (p *machinePlanner) checkRuntimeRestart(m *machine) {
-	if !m.endsContainers() {
+func (p *machinePlanner) checkRuntimeRestart(m *comparedMachine) {
+	if !m.stopsContainers() {
 		return
 	}
-	if !m.drains && !m.reboots && !p.NoDrain {
+	if !m.needsDrain && !m.needsReboot && !p.NoDrain {
 		p.plan.Refusals.Add(code.DrainImpossible, m.Name,
 			"its containers stop when its runtime restarts, and no other machine would take its pods: add "+
 				"-no-drain to accept that")
 	}
-	if m.IsControlPlane && len(p.all.ControlPlanes()) < 3 {
-		p.plan.Warnings.Add(code.APIDowntime, "", apiGoesAway)
+	if m.IsControlPlane && len(p.allNodes.ControlPlanes()) < 3 {
+		p.plan.Warnings.Add(code.APIDowntime, "", apiDowntimeWarning)
 	}
 }
 
-func (j *job) addRuntime() {
-	j.Add("cri_dockerd", j.CRIDockerd())
+func (j *applyJob) addRuntimeSteps() {
+	j.Add("cri_dockerd", j.CRIDockerdService())
 	if j.crioPackages != nil {
 		j.Add("crio_packages", j.crioPackages...)
 		j.Steps = append(j.Steps, templates.StepCRIO, templates.StepRuntime, templates.StepConfirm)
 	}
-	if j.newContainerd != nil {
-		j.addContainerd()
+	if j.containerdPackages != nil {
+		j.addContainerdPackages()
 		j.Steps = append(j.Steps, templates.StepContainerd, templates.StepConfirm)
 	}
 }

@@ -96,9 +96,9 @@ func (m *realMachine) run(script string, input []byte) string {
 	return out.String()
 }
 
-func (m *realMachine) call(line string, input []byte) change.Observed {
+func (m *realMachine) call(line string, input []byte) change.ObservedState {
 	m.t.Helper()
-	seen := change.Observed{}
+	seen := change.ObservedState{}
 	for line := range strings.Lines(m.run(string(templates.ApplyCalls())+line, input)) {
 		encoded, name, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		text, err := base64.StdEncoding.DecodeString(encoded)
@@ -111,13 +111,13 @@ func (m *realMachine) call(line string, input []byte) change.Observed {
 // boot does what cloud-init does for a worker, with the real command that saves the originals, and the real step record.
 func (m *realMachine) boot(patches ...string) {
 	r := builderFor(m.t, Config{Spec: specWith(m.t, patches...)})
-	w := r.wantedFor("w1", false)
+	w := r.desiredStateFor("w1", false)
 	config := w.Plan.Config
 	documents, err := cloudinit.Encode(node.Config{Start: config.Start, Done: config.Done, Originals: config.Originals}, new(problem.List))
 	must(m.t, err)
 	var userData struct{ BootCmd [][]string }
 	must(m.t, yaml.Unmarshal(documents.UserData, &userData))
-	saveOriginals := "command=" + change.Array(userData.BootCmd[0]) + `; "${command[@]}"` + "\n"
+	saveOriginals := "command=" + change.FormatBashArray(userData.BootCmd[0]) + `; "${command[@]}"` + "\n"
 	script := saveOriginals
 	for _, f := range slices.AppendSeq(slices.Clone(config.Files), maps.Values(w.Files)) {
 		script += fmt.Sprintf("mkdir -p %s; base64 -d >%s <<<%s; chmod %o %[2]s\n", filepath.Dir(f.Path), shell.QuoteIfNeeded(f.Path),
@@ -142,21 +142,21 @@ func (m *realMachine) boot(patches ...string) {
 	m.write(fake.FlagsFile, `KUBELET_KUBEADM_ARGS="--node-ip=10.0.0.3"`, 0o644)
 }
 
-func (m *realMachine) compare(choices change.Choices, patches ...string) (*jobBuilder, *machine) {
+func (m *realMachine) compare(choices change.UserChoices, patches ...string) (*jobBuilder, *comparedMachine) {
 	m.t.Helper()
 	r := builderFor(m.t, Config{Common: session.Config{Timeout: 2 * time.Second, Pause: time.Second / 10}, Spec: specWith(m.t, patches...)})
-	w := r.wantedFor("w1", false)
-	compared, err := change.Compare(w, m.call(lookCall([]*change.DesiredState{w}), nil), "amd64", choices)
+	w := r.desiredStateFor("w1", false)
+	compared, err := change.Compare(w, m.call(inspectionScript([]*change.DesiredState{w}), nil), "amd64", choices)
 	must(m.t, err)
-	return r, &machine{Node: &session.Node{Name: "w1"}, Machine: compared}
+	return r, &comparedMachine{Node: &session.Node{Name: "w1"}, MachineDiff: compared}
 }
 
 // apply returns the findings, and the state, steps and log of the job.
-func (m *realMachine) apply(choices change.Choices, patches ...string) string {
+func (m *realMachine) apply(choices change.UserChoices, patches ...string) string {
 	m.t.Helper()
 	r, compared := m.compare(choices, patches...)
 	j := r.machineJob(compared)
-	archive, err := j.Pack(j.complete())
+	archive, err := j.Pack(j.finalize())
 	must(m.t, err)
 	seen := m.call(fmt.Sprint("start_job ", j.ID, " ", len(archive), "\njob_state ''"), archive)
 	return fmt.Sprintf("%v\nstate: %ssteps: %s\n%s", compared.Findings, seen["state"], strings.Fields(seen["begun"]), seen["log"])
@@ -164,8 +164,8 @@ func (m *realMachine) apply(choices change.Choices, patches ...string) string {
 
 func (m *realMachine) agrees(patches ...string) {
 	m.t.Helper()
-	if _, compared := m.compare(change.Choices{}, patches...); len(compared.Differences)+len(compared.Warnings) > 0 {
-		m.t.Errorf("%q, %v", compared.Lines(), compared.Findings)
+	if _, compared := m.compare(change.UserChoices{}, patches...); len(compared.Differences)+len(compared.Warnings) > 0 {
+		m.t.Errorf("%q, %v", compared.PlanLines(), compared.Findings)
 	}
 }
 
@@ -196,7 +196,7 @@ func TestJobsRunWithTheRealScripts(t *testing.T) {
 		`", sshAuthorizedKeys: [` + alice + `]}, {name: carol, sshAuthorizedKeys: [` + carol + `]}]`,
 		"units: [{name: new.service, enabled: true, " + unit + "}, {name: other.service, mask: true}]", "worker: {labels: {zone: b}}",
 		`files: [{path: /etc/motd, contents: x, mode: "0640", owner: carol}, {path: /etc/second, contents: x}]`}
-	motd := change.Choices{Overwrite: []string{"/etc/motd"}}
+	motd := change.UserChoices{Overwrite: []string{"/etc/motd"}}
 	m.write("/orphan", "", 0o644)
 	says(t, m.apply(motd, second...), "state: undone confirm", "without confirming it")
 	m.run("rm /orphan", nil)
@@ -207,10 +207,10 @@ func TestJobsRunWithTheRealScripts(t *testing.T) {
 		fake.FlagsFile+"; stat -c '%a %U' /etc/motd", nil), "^admin adm staff\n", "alice", "carol", "!bob", `\$ABwkfv`,
 		"old.service:disabled", "new.service:enabled", "masked.service:disabled", "other.service:masked",
 		"--node-labels=zone=b", "640 carol")
-	_, compared := m.compare(change.Choices{}, second...)
-	says(t, fmt.Sprint(compared.Lines(), compared.Findings), `^.Node: add label zone. \{.. .. ..\}$`)
+	_, compared := m.compare(change.UserChoices{}, second...)
+	says(t, fmt.Sprint(compared.PlanLines(), compared.Findings), `^.Node: add label zone. \{.. .. ..\}$`)
 
-	says(t, m.apply(change.Choices{}, withHash), done)
+	says(t, m.apply(change.UserChoices{}, withHash), done)
 	if after := m.run(system, nil); after != before {
 		t.Errorf("the system had\n%s\nand has\n%s", before, after)
 	}
@@ -225,16 +225,16 @@ func TestRealScriptsTakeNoSilenceForSuccess(t *testing.T) {
 	other := strings.NewReplacer("HD", "AB", ", "+bob, "").Replace(withHash)
 
 	m.write("/usr/local/sbin/chpasswd", "#!/bin/sh\ncat >/dev/null", 0o755)
-	says(t, m.apply(change.Choices{}, other), "admin cannot read .*Permission denied", "undone logins", "has not changed the password",
+	says(t, m.apply(change.UserChoices{}, other), "admin cannot read .*Permission denied", "undone logins", "has not changed the password",
 		"!ABwkfv")
 
 	// SELinux gives chpasswd /dev/null in place of a file.
 	m.write("/usr/local/sbin/chpasswd", "#!/bin/sh\n[ ! -p /dev/stdin ] || exec /usr/sbin/chpasswd \"$@\"", 0o755)
-	says(t, m.apply(change.Choices{}, other), done)
+	says(t, m.apply(change.UserChoices{}, other), done)
 	m.run("chown admin ~admin/.ssh/authorized_keys", nil)
-	says(t, m.apply(change.Choices{}, other)+m.run("cat ~admin/.ssh/authorized_keys", nil), done, "alice", "!bob")
+	says(t, m.apply(change.UserChoices{}, other)+m.run("cat ~admin/.ssh/authorized_keys", nil), done, "alice", "!bob")
 
-	says(t, m.apply(change.Choices{}, other, "units: [{name: hangs.service, enabled: true}]"), "undone units",
+	says(t, m.apply(change.UserChoices{}, other, "units: [{name: hangs.service, enabled: true}]"), "undone units",
 		"time has run out: hangs.service", "!this failed")
 }
 
@@ -254,7 +254,7 @@ func TestOriginalsOfImagesAndPackages(t *testing.T) {
 func TestLookNoticesAJobThatRanMeanwhile(t *testing.T) {
 	m := newRealMachine(t)
 	m.boot()
-	r, _ := m.compare(change.Choices{})
+	r, _ := m.compare(change.UserChoices{})
 	for name, test := range map[string]struct{ state, meanwhile, want string }{
 		"none":      {"done", ":", ""},
 		"goes on":   {"running files", ":", "yes"},
@@ -265,8 +265,8 @@ func TestLookNoticesAJobThatRanMeanwhile(t *testing.T) {
 		m.write("/var/lib/muster/apply/state", test.state+"\n", 0o600)
 		m.write("/var/lib/muster/apply/id", "first\n", 0o600)
 		m.write("/usr/local/sbin/kubelet", "#!/bin/sh\ncd /var/lib/muster/apply && "+test.meanwhile, 0o755)
-		seen := m.call(lookCall([]*change.DesiredState{r.wantedFor("w1", false)}), nil)
-		if got := seen.Word("unsettled"); got != test.want {
+		seen := m.call(inspectionScript([]*change.DesiredState{r.desiredStateFor("w1", false)}), nil)
+		if got := seen.Trimmed("unsettled"); got != test.want {
 			t.Errorf("%s: unsettled is %q, want %q", name, got, test.want)
 		}
 	}

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	systemSecrets     = kubeapi.KubeSystemPath + "/secrets"
-	secretsRecordName = "muster-applied"
+	kubeSystemSecretsPath = kubeapi.KubeSystemPath + "/secrets"
+	secretsRecordName     = "muster-applied"
 )
 
 // secretsRecord is the part of the cluster's record that has to outlive a secrets file. It is the data of a Secret.
@@ -39,7 +39,7 @@ type secretsRecord struct {
 // caDigests identifies secrets by their rendezvous CA, because the fingerprint of a lost file is unknown.
 type caDigests []string
 
-func digestOfCA(certificate []byte) string { return fmt.Sprintf("%x", sha256.Sum256(certificate)) }
+func caDigest(certificate []byte) string { return fmt.Sprintf("%x", sha256.Sum256(certificate)) }
 
 // MarshalJSON returns a value of a Secret, with one digest on each line.
 func (d caDigests) MarshalJSON() ([]byte, error) { return json.Marshal([]byte(strings.Join(d, "\n"))) }
@@ -52,52 +52,52 @@ func (d *caDigests) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// started returns the record of a rotation from oldCAs to newCA, which may reverse an unfinished one.
-func (s secretsRecord) started(salt []byte, fingerprint string, newCA []byte, oldCAs ...[]byte) secretsRecord {
+// withRotationStarted returns the record of a rotation from oldCAs to newCA, which may reverse an unfinished one.
+func (s secretsRecord) withRotationStarted(salt []byte, fingerprint string, newCA []byte, oldCAs ...[]byte) secretsRecord {
 	from := slices.Clone(s.RotatingFrom)
 	for _, ca := range oldCAs {
 		if len(ca) > 0 {
-			from = append(from, digestOfCA(ca))
+			from = append(from, caDigest(ca))
 		}
 	}
 	slices.Sort(from)
-	from = pick.Without(slices.Compact(from), []string{digestOfCA(newCA)})
+	from = pick.Without(slices.Compact(from), []string{caDigest(newCA)})
 	return secretsRecord{Salt: salt, RotatingTo: []byte(fingerprint), RotatingFrom: from, Retired: s.Retired}
 }
 
-func (s secretsRecord) finished() secretsRecord {
+func (s secretsRecord) withRotationFinished() secretsRecord {
 	return secretsRecord{Salt: s.Salt, RotatedTo: s.RotatingTo, Retired: slices.Concat(s.Retired, pick.Without(s.RotatingFrom, s.Retired))}
 }
 
-// errRetired is for the secrets file of the spec.
-var errRetired = errors.New("this secrets file is retired, because a rotation has replaced it: get the current secrets file and spec")
+// errSecretsRetired is for the secrets file of the spec.
+var errSecretsRetired = errors.New("this secrets file is retired, because a rotation has replaced it: get the current secrets file and spec")
 
-// ca returns the rendezvous CA of the spec's secrets.
-func (r *request) ca() []byte {
-	i := slices.IndexFunc(r.wanted, func(w *change.DesiredState) bool { return w.Plan.Target.IsControlPlane() })
-	return r.wanted[i].Files[plan.CAFile].Contents
+// rendezvousCA returns the rendezvous CA of the spec's secrets.
+func (r *runRequest) rendezvousCA() []byte {
+	i := slices.IndexFunc(r.desired, func(w *change.DesiredState) bool { return w.Plan.Target.IsControlPlane() })
+	return r.desired[i].Files[plan.CAFile].Contents
 }
 
-// isRetired reports whether a finished rotation has replaced the spec's secrets. Earlier releases recorded no retired
+// hasRetiredSecrets reports whether a finished rotation has replaced the spec's secrets. Earlier releases recorded no retired
 // secrets, but the salt shows which ones the cluster once had.
-func (r *request) isRetired() bool {
-	if slices.Contains(r.stored.Retired, digestOfCA(r.ca())) {
+func (r *runRequest) hasRetiredSecrets() bool {
+	if slices.Contains(r.storedSecrets.Retired, caDigest(r.rendezvousCA())) {
 		return true
 	}
-	rotatedTo := string(r.stored.RotatedTo)
-	return rotatedTo != "" && rotatedTo != r.Spec.Input.Rendezvous.Secrets.Fingerprint() && bytes.Equal(r.stored.Salt, r.ownSalt)
+	rotatedTo := string(r.storedSecrets.RotatedTo)
+	return rotatedTo != "" && rotatedTo != r.Spec.Input.Rendezvous.Secrets.Fingerprint() && bytes.Equal(r.storedSecrets.Salt, r.specSalt)
 }
 
 // readSecretsRecord replaces the request's salt with the cluster's, if it has one.
-func (r *request) readSecretsRecord(ctx context.Context, api *kubeapi.Client) error {
+func (r *runRequest) readSecretsRecord(ctx context.Context, api *kubeapi.Client) error {
 	var secret struct{ Data secretsRecord }
-	err := api.Get(ctx, systemSecrets+"/"+secretsRecordName, &secret)
+	err := api.Get(ctx, kubeSystemSecretsPath+"/"+secretsRecordName, &secret)
 	if err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) {
 		return fmt.Errorf("cannot read the Secret %s in kube-system: %w", secretsRecordName, err)
 	}
-	r.stored = secret.Data
-	if len(r.stored.Salt) > 0 {
-		r.Salt = r.stored.Salt
+	r.storedSecrets = secret.Data
+	if len(r.storedSecrets.Salt) > 0 {
+		r.Salt = r.storedSecrets.Salt
 	}
 	return nil
 }
@@ -106,39 +106,39 @@ func (s secretsRecord) isRotating() bool { return len(s.RotatingTo) > 0 }
 
 func (s secretsRecord) save(ctx context.Context, api *kubeapi.Client) error {
 	body := object{"metadata": object{"name": secretsRecordName}, "data": s}
-	err := api.Do(ctx, http.MethodPost, systemSecrets, body, nil)
+	err := api.Do(ctx, http.MethodPost, kubeSystemSecretsPath, body, nil)
 	if kubeapi.HasStatusCode(err, http.StatusConflict) {
-		return api.Patch(ctx, systemSecrets+"/"+secretsRecordName, body)
+		return api.Patch(ctx, kubeSystemSecretsPath+"/"+secretsRecordName, body)
 	}
 	return err
 }
 
 // saveSalt runs before the cluster needs it, because the secrets file may be lost by then.
-func (r *request) saveSalt(ctx context.Context, api *kubeapi.Client) error {
-	if bytes.Equal(r.stored.Salt, r.Salt) {
+func (r *runRequest) saveSalt(ctx context.Context, api *kubeapi.Client) error {
+	if bytes.Equal(r.storedSecrets.Salt, r.Salt) {
 		return nil
 	}
-	record := r.stored
+	record := r.storedSecrets
 	record.Salt = r.Salt
 	return record.save(ctx, api)
 }
 
 // withSecretsRecord gives an operation the cluster's salt, and makes it report an unfinished rotation.
-func (r *request) withSecretsRecord(operation session.Operation) session.Operation {
+func (r *runRequest) withSecretsRecord(operation session.Operation) session.Operation {
 	return func(ctx context.Context, s *session.Session) (session.Work, error) {
 		if err := r.readSecretsRecord(ctx, s.API); err != nil {
 			return session.Work{}, err
 		}
 		work, err := operation(ctx, s)
-		if errors.Is(err, errForeign) && r.isRetired() {
-			return work, errRetired
+		if errors.Is(err, errOtherSecrets) && r.hasRetiredSecrets() {
+			return work, errSecretsRetired
 		}
-		if !r.stored.isRotating() {
+		if !r.storedSecrets.isRotating() {
 			return work, err
 		}
 		unfinished := fmt.Sprintf("the rotation to the secrets %q is unfinished. To resume it:\n  %s",
-			r.stored.RotatingTo, s.Hints.Command("apply", "-secrets", "NEW", "-old-secrets", "OLD"))
-		if errors.Is(err, errForeign) {
+			r.storedSecrets.RotatingTo, s.Hints.Command("apply", "-secrets", "NEW", "-old-secrets", "OLD"))
+		if errors.Is(err, errOtherSecrets) {
 			return work, errors.New(unfinished)
 		}
 		if err != nil {

@@ -26,7 +26,7 @@ func TestSnippetsAreNoEditsByHand(t *testing.T) {
 func TestAFileThatMovesIntoASnippetStays(t *testing.T) {
 	c := start(t, fileInSpec)
 	says(t, c.to(Config{}, fileInSnippet), "not applied: snippets: /etc/site has moved into one")
-	says(t, c.to(Config{Choices: change.Choices{Keep: []string{"snippets"}}}, fileInSnippet), succeeds)
+	says(t, c.to(Config{UserChoices: change.UserChoices{Keep: []string{"snippets"}}}, fileInSnippet), succeeds)
 	says(t, c.Machines["w1"].Files["/etc/site"].Text, "^a$")
 	says(t, c.to(Config{}, fileInSnippet), "!snippets|drift is kept", succeeds)
 }
@@ -44,7 +44,7 @@ func TestFirewallKeepsTheSSHPortOfThePreviousSnippet(t *testing.T) {
 			c := start(t, profile, firewall, sshAt("2222"))
 			says(t, c.to(Config{}, profile, firewall, sshAt("2223")), "not applied: firewall.*closes a TCP port")
 			says(t, c.Machines["w1"].Files[file].Text, `\b2222\b`)
-			says(t, c.to(Config{Choices: change.Choices{Keep: []string{"snippets"}}}, profile, firewall, sshAt("2223")), succeeds)
+			says(t, c.to(Config{UserChoices: change.UserChoices{Keep: []string{"snippets"}}}, profile, firewall, sshAt("2223")), succeeds)
 			says(t, c.Machines["w1"].Files[file].Text, `\b2223\b`, `!\b2222\b`)
 		})
 	}

@@ -9,37 +9,37 @@ import (
 	"muster/internal/operate/apply/change"
 )
 
-// addClock names the files that the first boot's step writes, so that an undo has them.
-func (j *job) addClock() {
-	if !j.Needs(change.Clock) {
+// addTimeFileBackups names the files that the first boot's step writes, so that an undo has them.
+func (j *applyJob) addTimeFileBackups() {
+	if !j.HasEffect(change.EffectTime) {
 		return
 	}
 	j.Add("also_kept", "/etc/localtime", "/etc/timezone", change.TimeServersFile)
-	for _, config := range j.TimeConfigs() {
+	for _, config := range j.TimeServiceConfigs() {
 		j.Add("also_kept", config, config+".muster-off")
 	}
 }
 
-func (j *job) addArguments() {
+func (j *applyJob) addKernelArguments() {
 	j.Add("BOOT_LOADER", j.Plan.Profile.BootLoader.V)
-	j.Add("arguments_added", j.Added("KERNEL_ARGUMENTS")...)
-	j.Add("arguments_dropped", j.Removed("KERNEL_ARGUMENTS")...)
+	j.Add("arguments_added", j.AddedItems("KERNEL_ARGUMENTS")...)
+	j.Add("arguments_dropped", j.RemovedItems("KERNEL_ARGUMENTS")...)
 }
 
-// addFirewalld names rules as the options of firewall-cmd do.
-func (j *job) addFirewalld() {
+// addFirewalldRules names rules as the options of firewall-cmd do.
+func (j *applyJob) addFirewalldRules() {
 	for _, kind := range []struct{ variable, option string }{
 		{"FIREWALL_PORTS", "port="}, {"FIREWALL_PROTOCOLS", "protocol="}, {"FIREWALL_SOURCES", "source="}, {"FIREWALL_RULES", "rich-rule="},
 	} {
-		for _, item := range j.Added(kind.variable) {
+		for _, item := range j.AddedItems(kind.variable) {
 			j.Add("rules_opened", kind.option+item)
 		}
-		for _, item := range j.Removed(kind.variable) {
+		for _, item := range j.RemovedItems(kind.variable) {
 			j.Add("rules_closed", kind.option+item)
 		}
 	}
 	for _, port := range j.Conf.List("FIREWALL_PORTS") {
-		if slices.ContainsFunc(j.Removed("FIREWALL_PORTS"), parsePorts(port).overlaps) {
+		if slices.ContainsFunc(j.RemovedItems("FIREWALL_PORTS"), parsePortRange(port).overlaps) {
 			j.Add("rules_overlapped", "port="+port)
 		}
 	}
@@ -50,8 +50,8 @@ type portRange struct {
 	protocol    string
 }
 
-// parsePorts reads FIRST[-LAST]/PROTOCOL, which the spec's rules have checked.
-func parsePorts(text string) (p portRange) {
+// parsePortRange reads FIRST[-LAST]/PROTOCOL, which the spec's rules have checked.
+func parsePortRange(text string) (p portRange) {
 	text, p.protocol, _ = strings.Cut(text, "/")
 	first, last, _ := strings.Cut(text, "-")
 	p.first, _ = strconv.Atoi(first)
@@ -60,6 +60,6 @@ func parsePorts(text string) (p portRange) {
 }
 
 func (p portRange) overlaps(text string) bool {
-	other := parsePorts(text)
+	other := parsePortRange(text)
 	return p.protocol == other.protocol && p.first <= other.last && other.first <= p.last
 }

@@ -16,12 +16,12 @@ func (c *fakeCluster) jobsFor(patches ...string) (download, changes string) {
 	c.T.Helper()
 	r := builderFor(c.T, Config{Spec: specWith(c.T, patches...)})
 	i := slices.IndexFunc(r.Spec.Machines, func(m plan.Machine) bool { return m.Config.Name == "w1" })
-	w, err := change.Want(r.Spec.Machines[i], r.Spec.Input)
+	w, err := change.NewDesiredState(r.Spec.Machines[i], r.Spec.Input)
 	must(c.T, err)
-	compared, err := change.Compare(w, c.Machines["w1"].Look(), "amd64", change.Choices{})
+	compared, err := change.Compare(w, c.Machines["w1"].Look(), "amd64", change.UserChoices{})
 	must(c.T, err)
-	m := &machine{Node: &session.Node{Name: "w1"}, Machine: compared}
-	text := func(j *job) string {
+	m := &comparedMachine{Node: &session.Node{Name: "w1"}, MachineDiff: compared}
+	text := func(j *applyJob) string {
 		lines := "steps:"
 		for _, s := range j.Steps {
 			lines += " " + s.ID()

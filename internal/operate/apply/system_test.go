@@ -18,9 +18,9 @@ const (
 // variablesFor returns what the worker's job would get.
 func (c *fakeCluster) variablesFor(patches ...string) string {
 	r := builderFor(c.T, Config{Spec: specWith(c.T, patches...)})
-	compared, err := change.Compare(r.wantedFor("w1", false), c.Machines["w1"].Look(), "amd64", change.Choices{})
+	compared, err := change.Compare(r.desiredStateFor("w1", false), c.Machines["w1"].Look(), "amd64", change.UserChoices{})
 	must(c.T, err)
-	return fmt.Sprint(r.machineJob(&machine{Node: &session.Node{Name: "w1"}, Machine: compared}).Variables)
+	return fmt.Sprint(r.machineJob(&comparedMachine{Node: &session.Node{Name: "w1"}, MachineDiff: compared}).Variables)
 }
 
 func TestFirewalld(t *testing.T) {

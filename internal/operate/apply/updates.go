@@ -16,8 +16,8 @@ import (
 	"muster/templates"
 )
 
-// updates is a machine's answer to the call of that name. templates/scripts/list-updates.sh has its format.
-type updates struct {
+// osUpdates is a machine's answer to the call of that name. templates/scripts/list-updates.sh has its format.
+type osUpdates struct {
 	// packages are "NAME VERSION".
 	packages, kept, failures []string
 	otherRelease             string
@@ -29,7 +29,7 @@ type updates struct {
 	knowsBootSpace, hasReleasever         bool
 }
 
-func parseUpdates(answer string) (u updates) {
+func parseOSUpdates(answer string) (u osUpdates) {
 	for line := range strings.Lines(answer) {
 		switch kind, rest, _ := strings.Cut(strings.TrimSpace(line), " "); kind {
 		case "update":
@@ -48,9 +48,9 @@ func parseUpdates(answer string) (u updates) {
 		case "old":
 			u.oldKernels = append(u.oldKernels, rest)
 		case "freed":
-			u.bootFreed = numberIn(rest)
+			u.bootFreed = firstNumber(rest)
 		case "size":
-			u.size = numberIn(rest)
+			u.size = firstNumber(rest)
 		case "releasever":
 			u.hasReleasever = true
 		case "listed":
@@ -61,28 +61,29 @@ func parseUpdates(answer string) (u updates) {
 	return u
 }
 
-func (m *machine) manager() string { return m.Plan.Profile.Packages.Manager.V }
+func (m *comparedMachine) packageManager() string { return m.Plan.Profile.Packages.Manager.V }
 
-// listLimit is how long a machine may take to fetch its package lists.
-const listLimit = 5 * time.Minute
+// packageListTimeout is how long a machine may take to fetch its package lists.
+const packageListTimeout = 5 * time.Minute
 
-// readUpdates asks each machine, because no two need have the same packages.
-func (r *reader) readUpdates(ctx context.Context, all []*nodeState, jobs *jobBuilder) error {
+// readOSUpdates asks each machine, because no two need have the same packages.
+func (r *clusterReader) readOSUpdates(ctx context.Context, all []*nodeState, jobs *jobBuilder) error {
 	if !r.Patch {
 		return nil
 	}
-	named := machinesOf(pick.Where(all, func(m *nodeState) bool { return m.trouble == nil && r.names(m) }))
-	asked := pick.Where(named, func(m *machine) bool { return m.manager() != "" })
-	return session.InParallelWithProgress(r.Poller, func(ctx context.Context, m *machine) error {
+	named := comparedMachines(pick.Where(all, func(m *nodeState) bool { return m.err == nil && r.isSelected(m) }))
+	asked := pick.Where(named, func(m *comparedMachine) bool { return m.packageManager() != "" })
+	return session.InParallelWithProgress(r.Poller, func(ctx context.Context, m *comparedMachine) error {
 		r.PrintStep(m.Node, "asking for updates")
-		keys, err := keyInquiryFor(m)
+		keys, err := newPackageKeyQuery(m)
 		if err != nil {
 			return err
 		}
-		limited, cancel := context.WithTimeout(ctx, listLimit)
+		limited, cancel := context.WithTimeout(ctx, packageListTimeout)
 		defer cancel()
-		seen, err := r.Call(limited, m.Node, 0, session.FormatBashArrays(jobs.sourcesOf(m))+keys.script+m.floorOfCalls()+"updates", nil)
-		m.updates = parseUpdates(seen["updates"])
+		seen, err := r.Call(limited, m.Node, 0,
+			session.FormatBashArrays(jobs.sourceVariables(m))+keys.script+m.diskFloorAssignment()+"updates", nil)
+		m.updates = parseOSUpdates(seen["updates"])
 		if err != nil && !errors.Is(err, session.ErrNodeGone) {
 			m.updates.failures = []string{err.Error()}
 		}
@@ -91,17 +92,17 @@ func (r *reader) readUpdates(ctx context.Context, all []*nodeState, jobs *jobBui
 }
 
 var (
-	kernelPackage = regexp.MustCompile(`^(linux-image-|kernel(-core|[0-9.]*)? )`)
-	// ofKubernetes are the packages whose versions only the spec chooses.
-	ofKubernetes = regexp.MustCompile(`^(kubeadm|kubelet|kubectl|cri-o) `)
+	kernelPackagePattern = regexp.MustCompile(`^(linux-image-|kernel(-core|[0-9.]*)? )`)
+	// kubernetesPackagePattern are the packages whose versions only the spec chooses.
+	kubernetesPackagePattern = regexp.MustCompile(`^(kubeadm|kubelet|kubectl|cri-o) `)
 )
 
-func (p *machinePlanner) decideUpdates(m *machine) {
+func (p *machinePlanner) planOSUpdates(m *comparedMachine) {
 	u := m.updates
 	switch {
 	case !p.Patch:
 		return
-	case m.manager() == "":
+	case m.packageManager() == "":
 		p.plan.Warnings.Add(code.UpdatesUnavailable, m.Name,
 			"-patch installs nothing, because its system has no packages; -reboot boots a staged update")
 		return
@@ -124,20 +125,20 @@ func (p *machinePlanner) decideUpdates(m *machine) {
 				"{path: /etc/dnf/vars/releasever, contents: latest} to files")
 	}
 	if len(u.kept) > 0 {
-		p.plan.Warnings.Add(code.UpdatesUnavailable, m.Name, wrapped("kept back, because they would remove a package or need a held one:",
+		p.plan.Warnings.Add(code.UpdatesUnavailable, m.Name, wrapList("kept back, because they would remove a package or need a held one:",
 			u.kept))
 	}
-	m.patches = len(u.packages) > 0 || u.interrupted
-	if m.patches {
+	m.getsOSUpdates = len(u.packages) > 0 || u.interrupted
+	if m.getsOSUpdates {
 		p.plan.Warnings.Add(code.UpdatesIrreversible, "", "OS updates cannot be rolled back")
 	}
-	p.checkUpdates(m)
+	p.checkOSUpdates(m)
 }
 
-func (p *machinePlanner) checkUpdates(m *machine) {
+func (p *machinePlanner) checkOSUpdates(m *comparedMachine) {
 	u := m.updates
 	switch {
-	case !slices.ContainsFunc(u.packages, kernelPackage.MatchString):
+	case !slices.ContainsFunc(u.packages, kernelPackagePattern.MatchString):
 	case !u.knowsBootSpace && p.Common.AcceptsUnknown(session.CheckBootSpace):
 		p.plan.Assumptions.Add(code.BootSpaceUnknown, m.Name, "/boot has room for a new kernel")
 	case !u.knowsBootSpace:
@@ -152,33 +153,33 @@ func (p *machinePlanner) checkUpdates(m *machine) {
 	for _, update := range u.packages {
 		name, version, _ := strings.Cut(update, " ")
 		switch {
-		case ofKubernetes.MatchString(update):
+		case kubernetesPackagePattern.MatchString(update):
 			p.plan.Refusals.Addf(code.UpdatesUnsafe, m.Name,
 				"%s is not held, so the updates would install %s: run apt-mark hold %[1]s there, or with dnf "+
 					"exclude it in its source", name, version)
-		case m.isOtherContainerd(name, version) && !p.Reboot:
+		case m.changesContainerdMajorVersion(name, version) && !p.Reboot:
 			p.plan.Refusals.Addf(code.UpdatesUnsafe, m.Name,
 				"the updates include %s, which stops all containers: add -reboot, or pin its version in "+
 					"packages.extra", update)
-		case m.isOtherContainerd(name, version):
-			m.newContainerd = []string{m.withVersion(name, version)}
+		case m.changesContainerdMajorVersion(name, version):
+			m.containerdPackages = []string{m.versionedPackageName(name, version)}
 		}
 	}
 }
 
-// lastingChanges names what no undo takes back.
-func (m *machine) lastingChanges() (items []string) {
-	if m.patches {
+// irreversibleChanges names what no undo takes back.
+func (m *comparedMachine) irreversibleChanges() (items []string) {
+	if m.getsOSUpdates {
 		items = m.updates.packages
 	}
-	if m.reboots {
-		items = slices.Concat(items, dueIn(m.Observed), m.AwaitsReboot())
+	if m.needsReboot {
+		items = slices.Concat(items, pendingRebootReasons(m.Observed), m.ChangesAwaitingReboot())
 	}
 	return slices.Concat(items, m.addedPackages())
 }
 
-func (j *job) addUpdates() {
-	if !j.patches {
+func (j *applyJob) addOSUpdates() {
+	if !j.getsOSUpdates {
 		return
 	}
 	j.Steps = append(j.Steps, templates.StepUpdates, templates.StepConfirm)
@@ -188,24 +189,24 @@ func (j *job) addUpdates() {
 	}
 }
 
-// lines returns the plan's lines for the updates.
-func (u updates) lines() (lines []string) {
+// planLines returns the plan's lines for the updates.
+func (u osUpdates) planLines() (lines []string) {
 	if u.interrupted {
 		lines = append(lines, "finish an interrupted installation of packages, and install all updates")
 	}
 	if len(u.oldKernels) > 0 {
-		lines = append(lines, wrapped("remove old kernels:", u.oldKernels))
+		lines = append(lines, wrapList("remove old kernels:", u.oldKernels))
 	}
 	if len(u.packages) == 1 {
 		lines = append(lines, "1 update: "+u.packages[0])
 	} else if len(u.packages) > 1 {
-		lines = append(lines, wrapped(fmt.Sprint(len(u.packages), " updates:"), u.packages))
+		lines = append(lines, wrapList(fmt.Sprint(len(u.packages), " updates:"), u.packages))
 	}
 	return lines
 }
 
-// wrapped lists items after a title, in lines that fit next to the names of machines.
-func wrapped(title string, items []string) string {
+// wrapList lists items after a title, in lines that fit next to the names of machines.
+func wrapList(title string, items []string) string {
 	const width = 100
 	lines := []string{title}
 	for i, item := range items {

@@ -30,9 +30,10 @@ func TestPlanNamesEditsOfKubeadmsAddons(t *testing.T) {
 		return object{"manager": manager, "fieldsV1": fields}
 	}
 	for place, managers := range map[string][]any{
-		systemApps + "/deployments/coredns": {wrote("kubectl-edit", "spec", "template", "spec"), wrote("scaler", "spec", "replicas"),
+		kubeSystemAppsPath + "/deployments/coredns": {wrote("kubectl-edit", "spec", "template", "spec"),
+			wrote("scaler", "spec", "replicas"),
 			wrote("muster-first-boot", "spec", "template", "spec")},
-		systemApps + "/daemonsets/kube-proxy": {wrote("kubeadm", "spec", "template", "spec"),
+		kubeSystemAppsPath + "/daemonsets/kube-proxy": {wrote("kubeadm", "spec", "template", "spec"),
 			wrote("r", "spec", "template", "metadata")},
 		kubeapi.KubeSystemPath + "/configmaps/kube-proxy": {wrote("ansible", "data", "kubeconfig.conf"),
 			wrote("muster-gen", "data", "config.conf")},
@@ -48,7 +49,7 @@ func TestOldestKubeadmReplacesCoreDNSForAFlag(t *testing.T) {
 	oldest := atVersion("v1.31.4")
 	c := start(t, oldest)
 	edit := object{"manager": "kubectl-edit", "fieldsV1": object{"f:spec": object{"f:template": object{"f:spec": object{}}}}}
-	c.Objects[systemApps+"/deployments/coredns"] = object{"metadata": object{"managedFields": []any{edit}}}
+	c.Objects[kubeSystemAppsPath+"/deployments/coredns"] = object{"metadata": object{"managedFields": []any{edit}}}
 	says(t, c.to(Config{Common: dryRun}, oldest, newSysctl), "!was edited")
 	says(t, c.to(Config{Common: dryRun}, oldest, newFlag), "coredns was edited by kubectl-edit")
 }
@@ -90,11 +91,11 @@ func TestDownloadMakesNoKubeletEvict(t *testing.T) {
 func TestShortTimeoutDoesNotHurryKubeadm(t *testing.T) {
 	t.Parallel()
 	spec := specWith(t)
-	wanted, err := change.Want(spec.Machines[0], spec.Input)
+	wanted, err := change.NewDesiredState(spec.Machines[0], spec.Input)
 	must(t, err)
 	r := builderFor(t, Config{Common: session.Config{Timeout: 30 * time.Second}, Spec: spec})
-	j := r.newJob(&machine{Node: &session.Node{Name: "w1"}, Machine: &change.Machine{DesiredState: wanted}})
-	must(t, r.addUpgrade(j, "node"))
+	j := r.newJob(&comparedMachine{Node: &session.Node{Name: "w1"}, MachineDiff: &change.MachineDiff{DesiredState: wanted}})
+	must(t, r.addKubeadmUpgrade(j, "node"))
 	says(t, string(j.Contents["upgrade.yaml"]), "upgradeManifests: .?5m0s")
 }
 

@@ -60,7 +60,7 @@ func jobVariablesIn(n ast.Node) (names []ast.Expr) {
 // Package templates compares the same list with the scripts. A name that is no literal is checked when the job is packed.
 func TestJobVariablesAreDeclared(t *testing.T) {
 	t.Parallel()
-	used := []string{"addons", "cni_files"} // addonsIn has them
+	used := []string{"addons", "cni_files"} // parseAddons has them
 	files, _ := filepath.Glob("../*/*.go")  // the pattern is valid
 	for _, file := range files {
 		if strings.HasSuffix(file, "_test.go") {
@@ -88,7 +88,7 @@ func TestJobWithAnUndeclaredVariableIsNotSent(t *testing.T) {
 	r, m := c.workerFor(newSysctl)
 	j := r.machineJob(m)
 	j.Add("groups_lefft", "admin:sudo")
-	if _, err := j.Pack(j.complete()); err == nil || !strings.Contains(err.Error(), "groups_lefft") {
+	if _, err := j.Pack(j.finalize()); err == nil || !strings.Contains(err.Error(), "groups_lefft") {
 		t.Errorf("the error is %v", err)
 	}
 }
@@ -98,25 +98,25 @@ func TestJobWithAnUnknownStepIsNotSent(t *testing.T) {
 	r, m := c.workerFor(newSysctl)
 	j := r.machineJob(m)
 	j.Steps = append(j.Steps, templates.JobStep{Step: templates.Step{Phase: "apply", Name: "confirms"}})
-	_, err := j.Pack(j.complete())
+	_, err := j.Pack(j.finalize())
 	says(t, fmt.Sprint(err), "no job has the step apply/confirms")
 }
 
-func (c *fakeCluster) workerFor(patches ...string) (*jobBuilder, *machine) {
+func (c *fakeCluster) workerFor(patches ...string) (*jobBuilder, *comparedMachine) {
 	r := builderFor(c.T, Config{Spec: specWith(c.T, patches...)})
-	compared, err := change.Compare(r.wantedFor("w1", false), c.Machines["w1"].Look(), "amd64", change.Choices{})
+	compared, err := change.Compare(r.desiredStateFor("w1", false), c.Machines["w1"].Look(), "amd64", change.UserChoices{})
 	must(c.T, err)
-	return r, &machine{Node: &session.Node{Name: "w1"}, Machine: compared}
+	return r, &comparedMachine{Node: &session.Node{Name: "w1"}, MachineDiff: compared}
 }
 
 func TestCallVariablesAreDeclared(t *testing.T) {
 	c := start(t)
 	r, m := c.workerFor(newer, `files: [{path: /opt/a, source: "https://example.com/a", sha256: `+strings.Repeat("a", 64)+"}]")
-	m.newKubelet = true
-	keys, err := keyInquiryFor(m)
+	m.installsKubelet = true
+	keys, err := newPackageKeyQuery(m)
 	must(t, err)
 	set := map[string]bool{}
-	for _, script := range []string{lookCall(r.wanted), r.inquiryFor(m).script, keys.script, m.floorOfCalls()} {
+	for _, script := range []string{inspectionScript(r.desired), r.newDownloadQuery(m).script, keys.script, m.diskFloorAssignment()} {
 		for _, found := range regexp.MustCompile(`(?m)^(\w+)=\(`).FindAllStringSubmatch(script, -1) {
 			set[found[1]] = true
 		}

@@ -104,7 +104,7 @@ func (p *removalPlanner) checkHostsFiles(ctx context.Context, host string) []str
 	if err != nil {
 		return []string{err.Error()}
 	}
-	if waiting := pick.Where(record.Awaited[change.NewEndpoint], p.Nodes().Has); len(waiting) > 0 {
+	if waiting := pick.Where(record.PendingWork[change.WorkEndpoint], p.Nodes().Has); len(waiting) > 0 {
 		return []string{fmt.Sprintf("kube-proxy on %s has not got the addresses of the control planes yet: %s", problem.Names(waiting),
 			advice)}
 	}

@@ -102,7 +102,7 @@ func (r *removalRun) checkBeforeLeaving(ctx context.Context) error {
 
 func (r *removalRun) sendLeaveJob(ctx context.Context) error {
 	n := r.leaving
-	conf, err := change.ParseConf(r.nodeConf)
+	conf, err := change.ParseNodeConf(r.nodeConf)
 	if err != nil {
 		return err
 	}

@@ -153,7 +153,7 @@ func TestKeyRotation(t *testing.T) {
 	w.run("echo data >/var/mnt/vault/file; cp " + key + " /root/old")
 
 	w.shell("cp new/vault.key .")
-	w.apply(spec, apply.Config{Choices: change.Choices{Overwrite: []string{key}}}, "", "not applied: disk-keys: "+key)
+	w.apply(spec, apply.Config{UserChoices: change.UserChoices{Overwrite: []string{key}}}, "", "not applied: disk-keys: "+key)
 	w.run("cmp /root/old " + key)
 	must(w.send("umask 077; cat >/etc/cryptsetup-keys.d/vault.new", must(os.ReadFile(w.folder+"/vault.key"))))
 	w.run(steps[0])

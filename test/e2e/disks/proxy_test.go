@@ -82,7 +82,7 @@ func (g *guest) giveProxy(name, proxy string) {
 	}
 	for _, f := range r.Machines[0].Config.Files {
 		if f.Path == plan.InitFile {
-			configuration := change.Document(f.Contents, "KubeProxyConfiguration")
+			configuration := change.FindYAMLDocument(f.Contents, "KubeProxyConfiguration")
 			configuration["clusterCIDR"] = "10.244.0.0/16" // as kubeadm adds it
 			g.files["specs/"+name+"/config"] = must(json.Marshal(configuration))
 		}

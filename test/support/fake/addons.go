@@ -120,8 +120,8 @@ func ownedBy(manager, field string, value any) object {
 }
 
 // installAddons does what the first boot does with a machine's files, or what its job does.
-func (c *Cluster) installAddons(m *Machine, job *change.Conf) {
-	conf, err := change.ParseConf(m.Files[plan.ConfFile].Text)
+func (c *Cluster) installAddons(m *Machine, job *change.NodeConf) {
+	conf, err := change.ParseNodeConf(m.Files[plan.ConfFile].Text)
 	Must(c.T, err)
 	manager, kept := "kubectl", ""
 	if job != nil {
@@ -154,19 +154,19 @@ func parseValues(text string) object {
 }
 
 // renderCharts answers render_chart with the objects of all charts in its archive.
-func (c *Cluster) renderCharts(archive []byte) change.Observed {
+func (c *Cluster) renderCharts(archive []byte) change.ObservedState {
 	var zipped bytes.Buffer
 	writer := gzip.NewWriter(&zipped)
 	_, err := writer.Write(archive)
 	Must(c.T, errors.Join(err, writer.Close()))
 	files := unpack(c.T, zipped.Bytes())
-	conf, err := change.ParseConf(files[plan.ConfFile[1:]])
+	conf, err := change.ParseNodeConf(files[plan.ConfFile[1:]])
 	Must(c.T, err)
 	var manifest string
 	for _, row := range conf.Rows("ADDON_NAMES", "ADDON_VALUES") {
 		manifest += renderChart(row[0], parseValues(files[strings.TrimPrefix(row[1], "/")]))
 	}
-	return change.Observed{"manifest": manifest}
+	return change.ObservedState{"manifest": manifest}
 }
 
 func (c *Cluster) applyManifest(text, manager string) {
@@ -230,18 +230,18 @@ func (c *Cluster) tryApply(live decode.Free, manager string, body object) (int, 
 }
 
 // callForAddons answers the calls of addon-calls.sh.
-func (c *Cluster) callForAddons(m *Machine, function string, data []byte) change.Observed {
+func (c *Cluster) callForAddons(m *Machine, function string, data []byte) change.ObservedState {
 	switch function {
 	case "addon_file":
 		for file, f := range m.Files {
 			if strings.Contains(file, "/manifests/") &&
 				bytes.HasPrefix(data, []byte(plan.FileDigest(node.File{Contents: []byte(f.Text)}))) {
-				return change.Observed{"file": f.Text}
+				return change.ObservedState{"file": f.Text}
 			}
 		}
 	case "render_chart":
 		if failure := m.Answers["render_failure"]; failure != "" {
-			return change.Observed{"failure": failure}
+			return change.ObservedState{"failure": failure}
 		}
 		return c.renderCharts(data)
 	case "resume_first_boot":
@@ -254,6 +254,6 @@ func (c *Cluster) callForAddons(m *Machine, function string, data []byte) change
 	case "pause_first_boot":
 		c.Note(m.name(), function)
 	}
-	return change.Observed{"at_addons": m.Answers["at_addons"], "installed": m.Answers["installed"], "cni": "done",
+	return change.ObservedState{"at_addons": m.Answers["at_addons"], "installed": m.Answers["installed"], "cni": "done",
 		"finished": m.Files[templates.SetUp].Text, "kept_crds": m.Answers["kept_crds"]}
 }

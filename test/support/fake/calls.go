@@ -112,7 +112,7 @@ func (c *Cluster) awaitsOtherJob(m *Machine) bool {
 	return waits
 }
 
-func (c *Cluster) call(m *Machine, function string, data []byte) change.Observed {
+func (c *Cluster) call(m *Machine, function string, data []byte) change.ObservedState {
 	switch function {
 	case "look", "after_change", "read_mounts":
 		return m.Look()
@@ -121,7 +121,7 @@ func (c *Cluster) call(m *Machine, function string, data []byte) change.Observed
 		return c.callForAddons(m, function, data)
 	case "leaving":
 		pool := regexp.MustCompile(`(?m)^.* pool$`).FindString(m.Files[change.RecordFile].Text)
-		return change.Observed{"conf": m.Files[plan.ConfFile].Text, "record": pool, "state": m.state()}
+		return change.ObservedState{"conf": m.Files[plan.ConfFile].Text, "record": pool, "state": m.state()}
 	case "resolve":
 		var lines string
 		for line := range strings.Lines(m.Files["/etc/hosts"].Text) {
@@ -130,32 +130,32 @@ func (c *Cluster) call(m *Machine, function string, data []byte) change.Observed
 				lines += words[0] + " STREAM\n"
 			}
 		}
-		return change.Observed{"addresses": cmp.Or(m.Answers["addresses"], lines)}
+		return change.ObservedState{"addresses": cmp.Or(m.Answers["addresses"], lines)}
 	case "as_endpoint":
-		return change.Observed{"certificate": m.Answers["certificate"], "keepalived": cmp.Or(m.Answers["keepalived"], "active")}
+		return change.ObservedState{"certificate": m.Answers["certificate"], "keepalived": cmp.Or(m.Answers["keepalived"], "active")}
 	case "reach_api":
-		return change.Observed{"api": m.Answers["endpoint"]}
+		return change.ObservedState{"api": m.Answers["endpoint"]}
 	case "plane_health":
 		members, _ := json.Marshal(object{"members": c.Members})
-		return change.Observed{"api": m.Answers["api"], "etcd": m.Answers["etcd"], "members": string(members)}
+		return change.ObservedState{"api": m.Answers["api"], "etcd": m.Answers["etcd"], "members": string(members)}
 	case "plane_ages":
-		return change.Observed{"ages": m.Answers["ages"]}
+		return change.ObservedState{"ages": m.Answers["ages"]}
 	case "job_state":
 		if c.awaitsOtherJob(m) {
-			return change.Observed{"state": "running kubelet"}
+			return change.ObservedState{"state": "running kubelet"}
 		}
 		if m.State == Unconfirmed { // gen gets one try
 			m.State = "undone confirm"
-			return change.Observed{"state": Unconfirmed}
+			return change.ObservedState{"state": Unconfirmed}
 		}
 	case "missing_downloads", "digest_at_url", "offers", "updates", "proxy_mode", "plan_mounts":
-		return change.Observed{function: m.Answers[function]}
+		return change.ObservedState{function: m.Answers[function]}
 	case "pod_network":
-		return change.Observed{"service": cmp.Or(m.Answers["service"], "reached"), "peer": cmp.Or(m.Answers["peer"], "reached")}
+		return change.ObservedState{"service": cmp.Or(m.Answers["service"], "reached"), "peer": cmp.Or(m.Answers["peer"], "reached")}
 	case "pod_facts":
-		return change.Observed{"mtu": "1450", "firewall": m.Answers["firewall"], "missing-mounts": m.Answers["missing-mounts"]}
+		return change.ObservedState{"mtu": "1450", "firewall": m.Answers["firewall"], "missing-mounts": m.Answers["missing-mounts"]}
 	case "packet_sizes":
-		return change.Observed{"large": cmp.Or(m.Answers["large"], "reached"), "small": cmp.Or(m.Answers["small"], "reached")}
+		return change.ObservedState{"large": cmp.Or(m.Answers["large"], "reached"), "small": cmp.Or(m.Answers["small"], "reached")}
 	case "confirm_job":
 		m.State = "done"
 	case "save_record":
@@ -170,7 +170,7 @@ func (c *Cluster) call(m *Machine, function string, data []byte) change.Observed
 		c.restartProxy(m)
 	case "start_job":
 		files := unpack(c.T, withoutScript(c.T, data))
-		conf, err := change.ParseConf(files["job.conf"])
+		conf, err := change.ParseNodeConf(files["job.conf"])
 		Must(c.T, err)
 		c.beforeJob(m, conf.List("steps"))
 		c.keepingLoadBalancers(m, func() { m.run(c.T, files, conf) })
@@ -187,7 +187,7 @@ func (c *Cluster) call(m *Machine, function string, data []byte) change.Observed
 		}
 		c.Note(m.Node.Metadata.Name, strings.ReplaceAll(conf.Text("steps"), "apply_", ""), conf.List("upgrade"), conf.List("units_off"))
 	}
-	return change.Observed{"state": m.state(), "begun": m.begun()}
+	return change.ObservedState{"state": m.state(), "begun": m.begun()}
 }
 
 // begun returns the steps of the last job, up to the one that its state names.

@@ -112,7 +112,7 @@ func (c *Cluster) Found(spec *generate.Result) {
 		{"KubeletConfiguration", "kubelet-config", "kubelet"},
 		{"KubeProxyConfiguration", "kube-proxy", "config.conf"},
 	} {
-		if document := change.Document([]byte(founder.Files[plan.InitFile].Text), one.kind); document != nil {
+		if document := change.FindYAMLDocument([]byte(founder.Files[plan.InitFile].Text), one.kind); document != nil {
 			text, err := yaml.Marshal(document)
 			Must(c.T, err)
 			c.Objects[system+"/configmaps/"+one.name] = object{"data": object{one.key: string(text)}}
@@ -153,7 +153,7 @@ func (c *Cluster) upgradeAddons(version string) {
 			return
 		}
 	}
-	c.writeAddons(version, change.Document([]byte(c.KubeadmConfig()), "ClusterConfiguration"))
+	c.writeAddons(version, change.FindYAMLDocument([]byte(c.KubeadmConfig()), "ClusterConfiguration"))
 }
 
 func (c *Cluster) writeAddons(version string, configuration object) {

@@ -33,14 +33,14 @@ type File struct{ Text, Access string }
 type Machine struct {
 	Node    kubeapi.Node
 	Files   map[string]File
-	Answers change.Observed
+	Answers change.ObservedState
 	// Originals are what the system had at the paths of the spec's files. That of a free path is empty.
 	Originals map[string]File
 	// FailsAt is a step at which jobs are undone.
 	FailsAt, State string
 	busyUntil      time.Time
 	// Job has the variables of the last job.
-	Job change.Conf
+	Job change.NodeConf
 	// Hangs is true if it answers no call, and Kubernetes has not noticed that yet.
 	Hangs bool
 	// StoreIsDown is true if its rendezvous does not answer.
@@ -134,9 +134,9 @@ func (m *Machine) clone(t testing.TB) *Machine {
 }
 
 func boot(t testing.TB, spec *generate.Result, p plan.Machine) *Machine {
-	w, err := change.Want(p, spec.Input)
+	w, err := change.NewDesiredState(p, spec.Input)
 	Must(t, err)
-	m := &Machine{Files: map[string]File{}, Answers: change.Observed{"cgroups": "cgroup2fs", "free": "9000", "boot": "first",
+	m := &Machine{Files: map[string]File{}, Answers: change.ObservedState{"cgroups": "cgroup2fs", "free": "9000", "boot": "first",
 		"kubeadm": p.Version.String(), "kubelet": p.Version.String(), "api": "ok", "updates": "listed\n",
 		"etcd": `{"health":"true"}`}}
 	m.isOfPool = p.Config.Pool
@@ -162,7 +162,7 @@ func boot(t testing.TB, spec *generate.Result, p plan.Machine) *Machine {
 	m.Put(templates.SetUp, "done")
 	m.SetFlags(nil)
 	m.Put(templates.NodeNameDropIn, "pinned")
-	join := decode.Free{V: change.Document(w.Files["/etc/muster/kubeadm-join.yaml"].Contents, "JoinConfiguration")}
+	join := decode.Free{V: change.FindYAMLDocument(w.Files["/etc/muster/kubeadm-join.yaml"].Contents, "JoinConfiguration")}
 	for _, flag := range join.Below("nodeRegistration").Below("kubeletExtraArgs").Items() {
 		m.SetFlags(nil, "--"+flag.Text("name")+"="+flag.Text("value"))
 	}
@@ -192,7 +192,7 @@ func boot(t testing.TB, spec *generate.Result, p plan.Machine) *Machine {
 
 // register gives the Node the labels and taints of the first boot.
 func (m *Machine) register(t testing.TB, w *change.DesiredState) {
-	compared, err := change.Compare(w, m.Look(), w.Plan.Target.Architecture.V, change.Choices{})
+	compared, err := change.Compare(w, m.Look(), w.Plan.Target.Architecture.V, change.UserChoices{})
 	Must(t, err)
 	m.Node.Metadata.Annotations = map[string]string{rendezvous.BootConfigAnnotation: rendezvous.BootConfigApplied}
 	if names := w.Conf.Text("RECORD_MARKS"); names != "" {
@@ -251,7 +251,7 @@ func (m *Machine) SetFlags(dropped []string, added ...string) {
 	m.Put(FlagsFile, strings.Join(slices.Sorted(slices.Values(append(flags, added...))), " "))
 }
 
-func (m *Machine) Look() change.Observed {
+func (m *Machine) Look() change.ObservedState {
 	seen := maps.Clone(m.Answers)
 	if m.works() {
 		seen["unsettled"] = "yes"
@@ -270,7 +270,7 @@ func (m *Machine) Look() change.Observed {
 	return seen
 }
 
-func (m *Machine) run(t testing.TB, files map[string]string, conf change.Conf) {
+func (m *Machine) run(t testing.TB, files map[string]string, conf change.NodeConf) {
 	has := func(step string) bool { return slices.Contains(conf.List("steps"), "apply_"+step) }
 	m.State = "done"
 	if has(m.FailsAt) {
@@ -340,7 +340,7 @@ func (m *Machine) bringBack(path string) {
 	delete(m.Originals, path)
 }
 
-func (m *Machine) changeAccountsAndUnits(files map[string]string, conf change.Conf) {
+func (m *Machine) changeAccountsAndUnits(files map[string]string, conf change.NodeConf) {
 	for _, user := range conf.List("new_users") {
 		m.Answers["groups:"+user] = cmp.Or(m.Answers["groups:"+user], user)
 	}

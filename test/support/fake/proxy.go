@@ -22,7 +22,7 @@ func (c *Cluster) RunProxy() {
 // ProxyMode returns the mode in the ConfigMap.
 func (c *Cluster) ProxyMode() string {
 	text := decode.Free{V: c.Objects[system+"/configmaps/kube-proxy"]}.Text("data", "config.conf")
-	return change.ProxyModeIn(change.Document([]byte(text), "KubeProxyConfiguration"))
+	return change.ConfiguredProxyMode(change.FindYAMLDocument([]byte(text), "KubeProxyConfiguration"))
 }
 
 // StartProxy is what a boot does.

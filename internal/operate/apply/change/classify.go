@@ -12,82 +12,82 @@ import (
 	"muster/internal/plan"
 )
 
-// effectOf returns what a difference in a part needs. Paths that the profile or the spec chooses come before the table.
-func (m *Machine) effectOf(key string) *Effect {
+// classify returns what a difference in a part needs. Paths that the profile or the spec chooses come before the table.
+func (m *MachineDiff) classify(key string) *Effect {
 	if m.movesToSnippet(key) {
-		return snippets
+		return effectSnippets
 	}
 	if m.destroysVolumeKey(key) {
-		return volumeKeys
+		return effectVolumeKeys
 	}
-	if e := m.effectOnMounts(key); e != nil {
+	if e := m.classifyMountChange(key); e != nil {
 		return e
 	}
-	if e := m.effectOnRuntime(key); e != nil {
+	if e := m.classifyRuntimeChange(key); e != nil {
 		return e
 	}
-	if key == nameFlag && m.keepsName() {
-		return Kubelet
+	if key == hostnameOverrideKey && m.keepsNodeName() {
+		return EffectKubelet
 	}
-	listed := unknown
+	listed := effectUnknown
 	if i := slices.IndexFunc(Effects, func(e *Effect) bool { return e.matches(key) }); i >= 0 {
 		listed = Effects[i]
 	}
-	if listed.Class != Applied && listed != unknown {
+	if listed.Class != Applied && listed != effectUnknown {
 		return listed
 	}
-	if chosen := m.effectOfChosenPath(key); chosen != nil {
+	if chosen := m.classifyConfiguredPath(key); chosen != nil {
 		return chosen
 	}
 	switch {
-	case listed == Sources && m.isUsers(key), path.Dir(key) == "/etc/dnf/vars", path.Dir(key) == "/etc/apt/preferences.d":
-		return &Effect{Name: Sources.Name, NeededForDownload: true}
-	case listed != unknown:
+	case listed == EffectPackageSources && m.isUserFile(key), path.Dir(key) == "/etc/dnf/vars", path.Dir(key) == "/etc/apt/preferences.d":
+		return &Effect{Name: EffectPackageSources.Name, NeededForDownload: true}
+	case listed != effectUnknown:
 		return listed
-	case strings.HasPrefix(key, "unit:") || strings.HasPrefix(key, units):
-		return Units
-	case path.IsAbs(key) && (m.isUsers(key) || m.Desired[key] == ""):
-		return m.effectOfPlainFile(key)
+	case strings.HasPrefix(key, "unit:") || strings.HasPrefix(key, unitDir):
+		return EffectUnits
+	case path.IsAbs(key) && (m.isUserFile(key) || m.Desired[key] == ""):
+		return m.classifyPlainFile(key)
 	}
-	return unknown
+	return effectUnknown
 }
 
-const nameFlag = "flag:hostname-override"
+const hostnameOverrideKey = "flag:hostname-override"
 
-// keepsName reports whether the spec only adds or drops the flag with the name that the kubelet gets anyway.
-func (m *Machine) keepsName() bool {
-	return m.LastApplied[nameFlag]+m.Desired[nameFlag] == "--hostname-override="+m.Plan.Config.Hostname
+// keepsNodeName reports whether the spec only adds or drops the flag with the name that the kubelet gets anyway.
+func (m *MachineDiff) keepsNodeName() bool {
+	return m.LastApplied[hostnameOverrideKey]+m.Desired[hostnameOverrideKey] == "--hostname-override="+m.Plan.Config.Hostname
 }
 
-func (m *Machine) effectOfChosenPath(key string) *Effect {
+func (m *MachineDiff) classifyConfiguredPath(key string) *Effect {
 	switch {
-	case key == "var:NO_PROXY" && m.bypassesTheSame(), key == m.LiveConf.Text("IPVS_SCRIPT") && !m.isUsers(key):
-		return own
-	case key == m.program:
-		return program
+	case key == "var:NO_PROXY" && m.hasEquivalentNoProxy(), key == m.LiveConf.Text("IPVS_SCRIPT") && !m.isUserFile(key):
+		return effectMusterFiles
+	case key == m.rendezvousBinary:
+		return effectRendezvousBinary
 	case key == m.Plan.Profile.Paths.KubeletEnvironment.V:
-		return Kubelet
+		return EffectKubelet
 	case key == m.Conf.Text("TIME_CONFIG") || key == m.LiveConf.Text("TIME_CONFIG"),
 		slices.Contains(decode.Strings(m.Plan.Profile.Time.Rivals), strings.TrimPrefix(key, "unit:")):
-		return Clock
+		return EffectTime
 	case !path.IsAbs(key):
 		return nil
-	case m.isKey(key):
-		return keys
-	case slices.Contains([]string{ownPatches, m.Desired["patches"], m.LastApplied["patches"]}, path.Dir(key)):
-		return m.effectOfPatch(path.Base(key))
-	case m.Desired[key] != "" && len(m.Readers(key)) > 0: // a file goes only when no component needs it any more
-		return ControlPlane
-	case m.Files[key].Template != "", isLink(m.Desired[key]) && !m.isUsers(key):
-		return own
+	case m.isClusterKeyFile(key):
+		return effectClusterKeys
+	case slices.Contains([]string{builtinPatchesDir, m.Desired["patches"], m.LastApplied["patches"]}, path.Dir(key)):
+		return m.classifyPatchFile(path.Base(key))
+	case m.Desired[key] != "" && len(m.StaticPodsReading(key)) > 0: // a file goes only when no component needs it any more
+		return EffectControlPlane
+	case m.Files[key].Template != "", isSymlink(m.Desired[key]) && !m.isUserFile(key):
+		return effectMusterFiles
 	}
 	return nil
 }
 
-// bypassesTheSame reports whether NO_PROXY only gains or loses nodes in networks that it has anyway. The control plane
+// hasEquivalentNoProxy reports whether NO_PROXY only gains or loses nodes in networks that it has anyway. The control plane
 // reaches nodes by their IP addresses, so it need not restart for each new one.
-func (m *Machine) bypassesTheSame() bool {
-	was := strings.Split(strings.Join(Items(m.LastApplied["var:NO_PROXY"]), ""), ",")
+func (m *MachineDiff) hasEquivalentNoProxy() bool {
+	was := strings.Split(strings.Join(ParseBashValues(m.LastApplied["var:NO_PROXY"]), ""), ",")
 	is := strings.Split(m.Conf.Text("NO_PROXY"), ",")
 	changed := pick.Without(append(pick.Without(was, is), pick.Without(is, was)...),
 		append(m.LiveConf.List("NODES"), m.Conf.List("NODES")...))
@@ -101,18 +101,18 @@ func (m *Machine) bypassesTheSame() bool {
 	return len(changed) == 0
 }
 
-func (m *Machine) effectOfPatch(name string) *Effect {
+func (m *MachineDiff) classifyPatchFile(name string) *Effect {
 	switch {
 	case strings.HasPrefix(name, "kubeletconfiguration"):
-		return KubeletConfig
+		return EffectKubeletConfig
 	case m.Plan.Target.IsControlPlane() && name != "README":
-		return ControlPlane
+		return EffectControlPlane
 	}
-	return Files
+	return EffectFiles
 }
 
-// isUsers reports whether the spec or the profile names a file.
-func (m *Machine) isUsers(file string) bool {
+// isUserFile reports whether the spec or the profile names a file.
+func (m *MachineDiff) isUserFile(file string) bool {
 	for _, f := range m.Plan.Target.Files.Items {
 		if f.Path.V == file {
 			return true
@@ -126,8 +126,8 @@ func (m *Machine) isUsers(file string) bool {
 	return false
 }
 
-// isKey reports whether the cluster would lose its identity or its Secrets with another file at this path.
-func (m *Machine) isKey(file string) bool {
+// isClusterKeyFile reports whether the cluster would lose its identity or its Secrets with another file at this path.
+func (m *MachineDiff) isClusterKeyFile(file string) bool {
 	name := strings.TrimPrefix(strings.TrimSuffix(file, path.Ext(file)), m.CertificatesDir()+"/")
 	return slices.Contains([]string{"ca", "sa", "front-proxy-ca", "etcd/ca"}, name) ||
 		slices.ContainsFunc(m.Immutable.Needs, func(n plan.RequiredPath) bool { return n.Path == file && n.KeyMismatchEffect() != "" })
@@ -138,8 +138,8 @@ func (w *DesiredState) CertificatesDir() string {
 	return path.Clean(cmp.Or(w.Conf.Text("CERTIFICATES_DIR"), "/etc/kubernetes/pki"))
 }
 
-// Readers returns the static pods that read a file when they start.
-func (w *DesiredState) Readers(file string) (pods []string) {
+// StaticPodsReading returns the static pods that read a file when they start.
+func (w *DesiredState) StaticPodsReading(file string) (pods []string) {
 	of := map[string]string{"apiServer": "kube-apiserver", "etcd.external": "kube-apiserver",
 		"controllerManager": "kube-controller-manager", "scheduler": "kube-scheduler"}
 	for _, n := range w.Immutable.Needs {

@@ -19,14 +19,14 @@ const ClusterRecordName = "muster-applied"
 // ClusterRecord is what the cluster as a whole was given last. The files of a control plane cannot say that, because
 // one that joined later has a newer spec than the cluster.
 type ClusterRecord struct {
-	// Given has the spec's configurations by their kind.
-	Given map[string]kubeapi.Object `yaml:"given"`
+	// LastApplied has the spec's configurations by their kind.
+	LastApplied map[string]kubeapi.Object `yaml:"given"`
 	// Trials are the changes of ConfigMaps that have not yet worked on any machine, by kind.
-	Trials map[string]Trial `yaml:"trials"`
-	// Awaited has the nodes that still need a piece of work: a kind of configuration, or one of those below.
-	Awaited map[string][]string `yaml:"awaited"`
-	// DroppedNames have left certSANs. Other names in a certificate stay, because people may have added them by hand.
-	DroppedNames []string `yaml:"droppedNames"`
+	Trials map[string]ConfigMapTrial `yaml:"trials"`
+	// PendingWork has the nodes that still need a piece of work: a kind of configuration, or one of those below.
+	PendingWork map[string][]string `yaml:"awaited"`
+	// DroppedCertSANs have left certSANs. Other names in a certificate stay, because people may have added them by hand.
+	DroppedCertSANs []string `yaml:"droppedNames"`
 	// Addons has the names of manifests and charts by their digests.
 	Addons map[string]string `yaml:"addons"`
 	// AddonStates has further facts about add-ons, by their names. Records of earlier releases lack it.
@@ -54,8 +54,8 @@ type AddonState struct {
 	Degraded []string `yaml:"degraded,omitempty,flow"`
 }
 
-// Trial is a ConfigMap before and after a change.
-type Trial struct {
+// ConfigMapTrial is a ConfigMap before and after a change.
+type ConfigMapTrial struct {
 	Before kubeapi.Object `yaml:"before"`
 	After  kubeapi.Object `yaml:"after"`
 }
@@ -70,10 +70,10 @@ type NetworkTest struct {
 
 // The pieces of work in Awaited.
 const (
-	NewCertificate = "certificate"
-	NewEtcd        = "etcd"
-	NewImages      = "images"
-	NewEndpoint    = "endpoint"
+	WorkCertificate = "certificate"
+	WorkEtcd        = "etcd"
+	WorkImages      = "images"
+	WorkEndpoint    = "endpoint"
 )
 
 // PastRun is a run that has changed the cluster.
@@ -84,15 +84,15 @@ type PastRun struct {
 	Replaced []string `yaml:"replaced,flow"`
 }
 
-// HasChangedPartOf reports whether the run has replaced any value of the part that a mark is about.
-func (p PastRun) HasChangedPartOf(mark string) bool {
+// HasChangedSubject reports whether the run has replaced any value of the part that a mark is about.
+func (p PastRun) HasChangedSubject(mark string) bool {
 	part, _, _ := strings.Cut(mark, ":")
 	return slices.ContainsFunc(p.Replaced, func(other string) bool { return strings.HasPrefix(other, part) })
 }
 
 // NewClusterRecord returns an empty one.
 func NewClusterRecord() ClusterRecord {
-	return ClusterRecord{Given: map[string]kubeapi.Object{}, Trials: map[string]Trial{}, Awaited: map[string][]string{},
+	return ClusterRecord{LastApplied: map[string]kubeapi.Object{}, Trials: map[string]ConfigMapTrial{}, PendingWork: map[string][]string{},
 		AddonStates: map[string]AddonState{}}
 }
 

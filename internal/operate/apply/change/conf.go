@@ -9,17 +9,17 @@ import (
 	"muster/internal/base/shell"
 )
 
-// Conf is a node.conf of any release, which people may have edited.
-type Conf struct {
+// NodeConf is a node.conf of any release, which people may have edited.
+type NodeConf struct {
 	// assigned has the right side of each assignment, in the quoting of this release. Empty ones are left out.
 	assigned map[string]string
 	// others are the statements that are no plain assignments.
 	others []string
 }
 
-// ParseConf returns an error that quotes nothing, because the text may have a password.
-func ParseConf(text string) (Conf, error) {
-	c := Conf{assigned: map[string]string{}}
+// ParseNodeConf returns an error that quotes nothing, because the text may have a password.
+func ParseNodeConf(text string) (NodeConf, error) {
+	c := NodeConf{assigned: map[string]string{}}
 	assignments, others, err := shell.ParseAssignments(text)
 	if err != nil {
 		return c, errors.New("bash cannot read /etc/muster/node.conf")
@@ -28,7 +28,7 @@ func ParseConf(text string) (Conf, error) {
 	for _, a := range assignments {
 		switch {
 		case a.IsArray && len(a.Values) > 0:
-			c.assigned[a.Name] = Array(a.Values)
+			c.assigned[a.Name] = FormatBashArray(a.Values)
 		case len(a.Values) > 0 && a.Values[0] != "":
 			c.assigned[a.Name] = shell.QuoteIfNeeded(a.Values[0])
 		}
@@ -36,8 +36,8 @@ func ParseConf(text string) (Conf, error) {
 	return c, nil
 }
 
-// Array returns values as an array of bash.
-func Array(values []string) string {
+// FormatBashArray returns values as an array of bash.
+func FormatBashArray(values []string) string {
 	words := make([]string, len(values))
 	for i, value := range values {
 		words[i] = shell.QuoteIfNeeded(value)
@@ -45,8 +45,8 @@ func Array(values []string) string {
 	return "(" + strings.Join(words, " ") + ")"
 }
 
-// Items returns the values in the right side of an assignment.
-func Items(assigned string) []string {
+// ParseBashValues returns the values in the right side of an assignment.
+func ParseBashValues(assigned string) []string {
 	if assigned == "" {
 		return nil
 	}
@@ -58,11 +58,11 @@ func Items(assigned string) []string {
 }
 
 // List returns the items of an array, and Text the value of another variable.
-func (c Conf) List(name string) []string { return Items(c.assigned[name]) }
-func (c Conf) Text(name string) string   { return strings.Join(c.List(name), " ") }
+func (c NodeConf) List(name string) []string { return ParseBashValues(c.assigned[name]) }
+func (c NodeConf) Text(name string) string   { return strings.Join(c.List(name), " ") }
 
 // Rows returns arrays that belong together as one row for each item of the first.
-func (c Conf) Rows(names ...string) [][]string {
+func (c NodeConf) Rows(names ...string) [][]string {
 	rows := make([][]string, len(c.List(names[0])))
 	for _, name := range names {
 		column := append(c.List(name), make([]string, len(rows))...)
@@ -73,12 +73,12 @@ func (c Conf) Rows(names ...string) [][]string {
 	return rows
 }
 
-// NewConf returns the machine's node.conf with the variables that are applied. Without edits it is the plan's.
-func (m *Machine) NewConf() []byte {
+// NextNodeConf returns the machine's node.conf with the variables that are applied. Without edits it is the plan's.
+func (m *MachineDiff) NextNodeConf() []byte {
 	assigned := maps.Clone(m.LiveConf.assigned)
 	for _, d := range m.Differences {
 		if name, is := strings.CutPrefix(d.Key, "var:"); is {
-			assigned[name] = d.Is
+			assigned[name] = d.New
 		}
 	}
 	maps.DeleteFunc(assigned, func(_, value string) bool { return value == "" })

@@ -12,13 +12,13 @@ import (
 )
 
 // Title names a part for people. It has no value that could be a secret.
-func (m *Machine) Title(d Difference) string {
+func (m *MachineDiff) Title(d Difference) string {
 	switch kind, name, _ := strings.Cut(d.Key, ":"); kind {
 	case "key", "stranger":
-		if d.Is != "" {
-			return m.PlannedKey(d.Key).String()
+		if d.New != "" {
+			return m.PlannedSSHKey(d.Key).String()
 		}
-		if found := m.KeysOf(d.Key); len(found) > 0 {
+		if found := m.SSHKeysFor(d.Key); len(found) > 0 {
 			return found[0].String()
 		}
 		return "an SSH key that is gone already"
@@ -33,12 +33,12 @@ func (m *Machine) Title(d Difference) string {
 	case "user", "label", "taint":
 		return kind + " " + name
 	case "unit":
-		return strings.TrimSpace(name + " " + d.Is)
+		return strings.TrimSpace(name + " " + d.New)
 	}
 	return d.Key
 }
 
-func grouped(all []Difference) (groups [][]Difference) {
+func groupByEffectName(all []Difference) (groups [][]Difference) {
 	for _, d := range all {
 		i := slices.IndexFunc(groups, func(g []Difference) bool { return g[0].Name == d.Name })
 		if i < 0 {
@@ -50,22 +50,22 @@ func grouped(all []Difference) (groups [][]Difference) {
 	return groups
 }
 
-// summary names differences of one effect.
-func (m *Machine) summary(group []Difference) string {
+// summarizeGroup names differences of one effect.
+func (m *MachineDiff) summarizeGroup(group []Difference) string {
 	var titles []string
 	for _, d := range group {
 		switch title := m.Title(d); {
-		case d.Effect == rootSize:
-			titles = append(titles, "was "+d.Was)
+		case d.Effect == effectRootSize:
+			titles = append(titles, "was "+d.Old)
 		case title == d.Name, d.Key == "var:BOOT_LOADER", d.Key == "flag:node-labels", d.Key == "var:TRUST_FILES":
 		case d.Key == plan.SnippetsFile:
-		case m.effectOnMounts(d.Key) != nil:
+		case m.classifyMountChange(d.Key) != nil:
 			titles = append(titles, "system.mounts")
-		case d.Effect == snippets:
+		case d.Effect == effectSnippets:
 			titles = append(titles, title+" has moved into one")
-		case d.Effect == own && !path.IsAbs(d.Key):
+		case d.Effect == effectMusterFiles && !path.IsAbs(d.Key):
 			titles = append(titles, "node.conf")
-		case d.Effect == own:
+		case d.Effect == effectMusterFiles:
 			titles = append(titles, path.Base(d.Key))
 		case strings.HasPrefix(d.Key, "var:KEY_"):
 			titles = append(titles, "their keys")
@@ -76,49 +76,50 @@ func (m *Machine) summary(group []Difference) string {
 		case d.Key == "var:IPVS":
 			titles = append(titles, "remove those of ipvs")
 		case d.Key == "var:MODULES":
-			titles = append(titles, itemTitles(Difference{Was: Array(m.allModules(d.Was)), Is: Array(m.allModules(d.Is))})...)
+			titles = append(titles, describeItemChanges(Difference{Old: FormatBashArray(m.effectiveModules(d.Old)),
+				New: FormatBashArray(m.effectiveModules(d.New))})...)
 		case d.Key == "var:PACKAGES_EXTRA":
-			titles = append(titles, pick.Without(Items(d.Is), Items(d.Was))...)
-		case d.Effect == firewalld, d.Effect == CRIOPackage, d.Effect == ContainerdPackage,
+			titles = append(titles, pick.Without(ParseBashValues(d.New), ParseBashValues(d.Old))...)
+		case d.Effect == effectFirewalld, d.Effect == EffectCRIOPackage, d.Effect == EffectContainerdPackage,
 			d.Key == "var:KERNEL_ARGUMENTS", d.Key == "var:OFFLOAD", d.Key == "var:PACKAGES_PINNED":
-			titles = append(titles, itemTitles(d)...)
-		case d.Is == "" && m.ComesBack(d.Key):
+			titles = append(titles, describeItemChanges(d)...)
+		case d.New == "" && m.HasSavedOriginal(d.Key):
 			titles = append(titles, "restore the original "+title)
-		case d.Is == "":
+		case d.New == "":
 			titles = append(titles, "remove "+title)
-		case d.Was == "":
+		case d.Old == "":
 			titles = append(titles, "add "+title)
 		default:
-			titles = append(titles, m.withValues(d, title)...)
+			titles = append(titles, m.titlesWithValues(d, title)...)
 		}
 	}
 	return strings.TrimSuffix(group[0].Name+": "+strings.Join(slices.Compact(titles), ", "), ": ")
 }
 
-// itemTitles names what an array of node.conf gains and loses.
-func itemTitles(d Difference) (titles []string) {
-	for _, item := range pick.Without(Items(d.Is), Items(d.Was)) {
+// describeItemChanges names what an array of node.conf gains and loses.
+func describeItemChanges(d Difference) (titles []string) {
+	for _, item := range pick.Without(ParseBashValues(d.New), ParseBashValues(d.Old)) {
 		titles = append(titles, "add "+item)
 	}
-	for _, item := range pick.Without(Items(d.Was), Items(d.Is)) {
+	for _, item := range pick.Without(ParseBashValues(d.Old), ParseBashValues(d.New)) {
 		titles = append(titles, "remove "+item)
 	}
 	return titles
 }
 
-// Lines describes what the machine gets.
-func (m *Machine) Lines() (lines []string) {
-	for _, group := range grouped(m.Differences) {
-		if group[0].Effect == Mounts { // package apply lists each mount with its disk
+// PlanLines describes what the machine gets.
+func (m *MachineDiff) PlanLines() (lines []string) {
+	for _, group := range groupByEffectName(m.Differences) {
+		if group[0].Effect == EffectMounts { // package apply lists each mount with its disk
 			continue
 		}
-		line := m.summary(group)
+		line := m.summarizeGroup(group)
 		if does := group[0].Does; strings.HasSuffix(does, "restarts") || restartsRuntime(group[0]) {
 			line += "; " + does
 		}
-		if group[0].Effect == Files {
-			for _, r := range m.RenewedReaders() {
-				line += "; " + r.Unit + " " + r.Way + "s"
+		if group[0].Effect == EffectFiles {
+			for _, r := range m.UnitsToRestartOrReload() {
+				line += "; " + r.Unit + " " + r.Action + "s"
 			}
 		}
 		lines = append(lines, line)
@@ -126,21 +127,21 @@ func (m *Machine) Lines() (lines []string) {
 	if len(m.Kept) > 0 {
 		lines = append(lines, "keep as it is: "+strings.Join(m.Kept, ", "))
 	}
-	if m.Adopted && !m.Unfit {
+	if m.LacksRecord && !m.NeedsReplacement {
 		lines = append(lines, "write its first record; its network, swap and profile are assumed to match the spec")
 	}
 	return lines
 }
 
-// warn names what stays on the machine although people may expect otherwise.
-func (m *Machine) warn() {
+// addWarnings names what stays on the machine although people may expect otherwise.
+func (m *MachineDiff) addWarnings() {
 	warn := func(cause code.Code, format string, args ...any) {
 		m.Warnings = append(m.Warnings, cause.Messagef(format, args...))
 	}
 	for _, d := range m.Differences {
 		switch kind, name, _ := strings.Cut(d.Key, ":"); {
 		case d.Key == "var:PACKAGES_EXTRA":
-			for _, gone := range pick.Without(Items(d.Was), Items(d.Is)) {
+			for _, gone := range pick.Without(ParseBashValues(d.Old), ParseBashValues(d.New)) {
 				if !m.hasExtraPackage(gone) {
 					warn(code.Leftover, "the package %s was removed from the spec, and stays installed", gone)
 				}
@@ -159,34 +160,34 @@ func (m *Machine) warn() {
 				warn(code.RevocationDropped,
 					"%s has left the list revoked, so a restore could admit it: unless you reopened it, the spec is outdated", gone)
 			}
-		case d.Effect == Files && isOfGRUB(d.Key):
+		case d.Effect == EffectFiles && isGRUBSourceFile(d.Key):
 			warn(code.GRUBNotRegenerated, "%s takes effect only after you regenerate GRUB's configuration and reboot", d.Key)
 		case d.Key == "var:KERNEL_ARGUMENTS" && (m.Plan.Profile.BootLoader.V == "grubby" || m.Plan.Target.Architecture.V == "arm64"):
-			for _, gone := range m.Removed("KERNEL_ARGUMENTS") {
+			for _, gone := range m.RemovedItems("KERNEL_ARGUMENTS") {
 				warn(code.KernelArgumentRemoved, "the kernel may lose %s even if the image had it too", gone)
 			}
 		case d.Key == "var:KUBECONFIG_USERS":
-			for _, gone := range pick.Without(Items(d.Was), Items(d.Is)) {
+			for _, gone := range pick.Without(ParseBashValues(d.Old), ParseBashValues(d.New)) {
 				warn(code.Leftover, "%s keeps ~/.kube/config, a copy of admin.conf that is valid until it expires", gone)
 			}
-		case kind == "taint" && d.Is != "" && strings.HasSuffix(name, ":NoExecute"):
+		case kind == "taint" && d.New != "" && strings.HasSuffix(name, ":NoExecute"):
 			warn(code.PodsEvicted, "the taint %s evicts the pods that do not tolerate it, regardless of their disruption budgets", name)
-		case d.Is == "" && kind == "key":
-			for _, k := range m.Keys() {
-				if m.LastApplied[k.Fact] == "" && m.Desired[k.Fact] == "" &&
+		case d.New == "" && kind == "key":
+			for _, k := range m.SSHKeys() {
+				if m.LastApplied[k.RecordKey] == "" && m.Desired[k.RecordKey] == "" &&
 					strings.HasSuffix(name, ":"+plan.ShortDigest(plan.ExtractPublicKey(k.Line))) {
 					warn(code.Leftover, "the %s still logs in: Muster has not added it to %s", k, k.File)
 				}
 			}
 		}
 	}
-	if err := m.LacksArguments(m.Observed); err != nil && len(m.AwaitsReboot()) == 0 {
+	if err := m.CheckKernelArguments(m.Observed); err != nil && len(m.ChangesAwaitingReboot()) == 0 {
 		warn(code.KernelArgumentMissing, "%v", err)
 	}
 }
 
 // hasExtraPackage reports whether packages.extra has a package, with any version or without one.
-func (m *Machine) hasExtraPackage(written string) bool {
+func (m *MachineDiff) hasExtraPackage(written string) bool {
 	name, _ := m.Plan.Profile.Packages.ParseName(written)
 	return slices.ContainsFunc(m.Conf.List("PACKAGES_EXTRA"), func(other string) bool {
 		otherName, _ := m.Plan.Profile.Packages.ParseName(other)
@@ -194,48 +195,49 @@ func (m *Machine) hasExtraPackage(written string) bool {
 	})
 }
 
-// AwaitsReboot returns what takes effect only when the machine restarts: of this run, or of an earlier one.
-func (m *Machine) AwaitsReboot() (what []string) {
-	if boot, earlier, _ := strings.Cut(m.LastApplied["reboot"], "\n"); earlier != "" && boot == m.Observed.Word("boot") {
+// ChangesAwaitingReboot returns what takes effect only when the machine restarts: of this run, or of an earlier one.
+func (m *MachineDiff) ChangesAwaitingReboot() (what []string) {
+	if boot, earlier, _ := strings.Cut(m.LastApplied["reboot"], "\n"); earlier != "" && boot == m.Observed.Trimmed("boot") {
 		what = strings.Split(earlier, "\n")
 	}
 	for _, d := range m.Differences {
 		switch {
-		case d.Effect == Sysctl:
-			for _, key := range pick.Without(settingsIn(m.Observed[plan.SysctlFile]), settingsIn(string(m.Files[d.Key].Contents))) {
+		case d.Effect == EffectSysctl:
+			for _, key := range pick.Without(parseSysctlKeys(m.Observed[plan.SysctlFile]),
+				parseSysctlKeys(string(m.Files[d.Key].Contents))) {
 				what = append(what, "the removal of "+key)
 			}
 		case d.Key == "var:MODULES":
-			for _, module := range pick.Without(m.allModules(d.Was), m.allModules(d.Is)) {
+			for _, module := range pick.Without(m.effectiveModules(d.Old), m.effectiveModules(d.New)) {
 				what = append(what, "the removal of the module "+module)
 			}
 		case d.Key == "var:OFFLOAD":
-			for _, feature := range pick.Without(featuresIn(d.Was), featuresIn(d.Is)) {
+			for _, feature := range pick.Without(parseOffloadFeatures(d.Old), parseOffloadFeatures(d.New)) {
 				what = append(what, "the removal of "+feature)
 			}
-		case d.Effect == Arguments:
+		case d.Effect == EffectKernelArguments:
 			what = append(what, "the change of kernelArguments")
-		case d.Effect == ContainerdPackage:
+		case d.Effect == EffectContainerdPackage:
 			what = append(what, "the change of containerd's packages")
-		case d.Effect == Files && m.isReadAtBoot(d.Key):
+		case d.Effect == EffectFiles && m.isReadAtBoot(d.Key):
 			what = append(what, "the change of "+d.Key)
-		case d.Effect == Units && path.IsAbs(d.Key):
-			unit, _, _ := strings.Cut(strings.TrimPrefix(d.Key, units), ".d/")
-			if comesOrGoes := (m.LastApplied[units+unit] == "") != (m.Desired[units+unit] == ""); !comesOrGoes {
+		case d.Effect == EffectUnits && path.IsAbs(d.Key):
+			unit, _, _ := strings.Cut(strings.TrimPrefix(d.Key, unitDir), ".d/")
+			if comesOrGoes := (m.LastApplied[unitDir+unit] == "") != (m.Desired[unitDir+unit] == ""); !comesOrGoes {
 				what = append(what, "the change of "+unit)
 			}
 		}
 	}
-	if m.NewHugePages() != "" && !m.RecountsHugePages() {
+	if m.NewHugePages() != "" && !m.RestartsKubeletForHugePages() {
 		what = append(what, "the kubelet's count of huge pages")
 	}
 	slices.Sort(what)
 	return slices.Compact(what)
 }
 
-// featuresIn reads OFFLOAD, whose items are an interface, and pairs of a feature and its state.
-func featuresIn(assigned string) (features []string) {
-	for _, call := range Items(assigned) {
+// parseOffloadFeatures reads OFFLOAD, whose items are an interface, and pairs of a feature and its state.
+func parseOffloadFeatures(assigned string) (features []string) {
+	for _, call := range ParseBashValues(assigned) {
 		words := strings.Fields(call)
 		for i := 1; i < len(words); i += 2 {
 			features = append(features, words[i]+" of "+words[0])
@@ -244,18 +246,18 @@ func featuresIn(assigned string) (features []string) {
 	return features
 }
 
-// LacksArguments returns an error unless the kernel runs with the arguments that the machine was given last. A
+// CheckKernelArguments returns an error unless the kernel runs with the arguments that the machine was given last. A
 // container does not answer, because its kernel is the host's.
-func (m *Machine) LacksArguments(seen Observed) error {
-	line, answered := seen["cmdline"]
-	if missing := pick.Without(Items(m.LastApplied["var:KERNEL_ARGUMENTS"]), strings.Fields(line)); answered && len(missing) > 0 {
+func (m *MachineDiff) CheckKernelArguments(observed ObservedState) error {
+	line, answered := observed["cmdline"]
+	if missing := pick.Without(ParseBashValues(m.LastApplied["var:KERNEL_ARGUMENTS"]), strings.Fields(line)); answered && len(missing) > 0 {
 		return fmt.Errorf("the kernel runs without %s: what %s writes has to reach the boot loader", strings.Join(missing, " "),
 			m.Plan.Profile.BootLoader.V)
 	}
 	return nil
 }
 
-func settingsIn(text string) (keys []string) {
+func parseSysctlKeys(text string) (keys []string) {
 	for line := range strings.Lines(text) {
 		if key, _, found := strings.Cut(line, "="); found && line[0] != '#' {
 			keys = append(keys, strings.TrimSpace(key))

@@ -11,12 +11,12 @@ import (
 	"muster/templates"
 )
 
-// Class says whether a difference is applied.
-type Class int
+// EffectClass says whether a difference is applied.
+type EffectClass int
 
 const (
 	// Applied differences reach the machine.
-	Applied Class = iota
+	Applied EffectClass = iota
 	// FirstBootOnly parts have done their work at the first boot, so a difference means nothing to a machine that runs.
 	FirstBootOnly
 	// NotApplied differences are reported, and the machine gets the others.
@@ -31,102 +31,112 @@ const (
 type Stage int
 
 const (
-	OnMachine Stage = iota
-	OnRendezvous
-	OnControlPlane
-	OnNode
+	StageMachine Stage = iota
+	StageRendezvous
+	StageControlPlane
+	StageNode
 )
 
 // Effect is what a kind of difference needs.
 type Effect struct {
 	// Name is what plans call it, and what -keep takes. Fields and Does are its row in the manual.
 	Name, Fields, Does string
-	Class              Class
+	Class              EffectClass
 	Stage              Stage
 	// Steps run after the files are written.
 	Steps []templates.JobStep
-	// Ours is true for files that are replaced without asking on a machine without a record.
-	Ours bool
+	// ManagedByMuster is true for files that are replaced without asking on a machine without a record.
+	ManagedByMuster bool
 	// NeededForDownload is true for files that the downloads need.
 	NeededForDownload bool
 	// breaking is true if data stays behind, or if the next reinstall cannot succeed.
 	breaking bool
-	// optional is true if -keep takes its name although it can be applied.
-	optional bool
-	// parts are patterns of the keys in a record. A * matches any text.
-	parts string
-	// anchor is a file that switches the feature on. Only a feature that is on and stays on is changed.
-	anchor string
+	// canBeKept is true if -keep takes its name although it can be applied.
+	canBeKept bool
+	// patterns are patterns of the keys in a record. A * matches any text.
+	patterns string
+	// featureFile is a file that switches the feature on. Only a feature that is on and stays on is changed.
+	featureFile string
 }
 
 const (
-	units        = "/etc/systemd/system/"
-	joinFile     = "/etc/muster/kubeadm-join.yaml"
-	settingsFile = "/etc/muster/rendezvous/config.json"
-	ownPatches   = "/etc/muster/patches"
-	replaceIt    = "replace the machine"
+	unitDir              = "/etc/systemd/system/"
+	joinConfigFile       = "/etc/muster/kubeadm-join.yaml"
+	rendezvousConfigFile = "/etc/muster/rendezvous/config.json"
+	builtinPatchesDir    = "/etc/muster/patches"
+	replaceAdvice        = "replace the machine"
 )
 
-type steps = []templates.JobStep
+type jobSteps = []templates.JobStep
 
-var confirm = templates.StepConfirm
+var stepConfirm = templates.StepConfirm
 
 // The effects that code asks for by name.
 var (
-	Users = &Effect{Name: "users", Fields: "`users`", Does: "keys, passwords, groups and sudo change at once",
-		Steps: steps{templates.StepAccounts, templates.StepLogins},
-		parts: "user:* key:* stranger:* password:* group:* var:KUBECONFIG_USERS /etc/sudoers.d/muster-*"}
-	Files = &Effect{Name: "files", Fields: "`files`, `system.hosts`, the names of nodes",
+	EffectUsers = &Effect{Name: "users", Fields: "`users`", Does: "keys, passwords, groups and sudo change at once",
+		Steps:    jobSteps{templates.StepAccounts, templates.StepLogins},
+		patterns: "user:* key:* stranger:* password:* group:* var:KUBECONFIG_USERS /etc/sudoers.d/muster-*"}
+	EffectFiles = &Effect{Name: "files", Fields: "`files`, `system.hosts`, the names of nodes",
 		Does:  "written or removed; the [services that read them](system.md#files-and-links) restart, or they wait for `-reboot`",
-		Steps: steps{confirm}, parts: "/etc/hosts /etc/crictl.yaml"}
-	Units = &Effect{Name: "units", Fields: "`units`", Does: "new ones start, and removed ones stop; a changed one waits for `-reboot`",
-		Steps: steps{templates.StepUnitsOff, templates.StepUnits, confirm}}
-	Sysctl = &Effect{Name: "sysctl", Fields: "`system.sysctl`",
+		Steps: jobSteps{stepConfirm}, patterns: "/etc/hosts /etc/crictl.yaml"}
+	EffectUnits = &Effect{Name: "units", Fields: "`units`",
+		Does:  "new ones start, and removed ones stop; a changed one waits for `-reboot`",
+		Steps: jobSteps{templates.StepUnitsOff, templates.StepUnits, stepConfirm}}
+	EffectSysctl = &Effect{Name: "sysctl", Fields: "`system.sysctl`",
 		Does:  "set at once, and for huge pages the kubelet restarts; a removed one waits for `-reboot`",
-		Steps: steps{templates.StepSysctl, confirm}, parts: "/etc/sysctl.d/kubernetes.conf"}
-	Clock = &Effect{Name: "time", Fields: "`system.ntp`, `system.timezone`", Does: "the time service restarts; a removal is not applied",
-		Steps: steps{templates.StepUnitsOff, templates.StepClock, templates.StepUnits},
-		parts: "var:TIMEZONE var:TIME_CONFIG var:TIME_SERVICE /etc/muster/time/*"}
-	Sources = &Effect{Name: "package sources", Fields: "`packages.repositories`", Does: "written, and their keys fetched", Ours: true,
-		NeededForDownload: true, Steps: steps{templates.StepPackages}, parts: "/etc/apt/sources.list.d/* /etc/yum.repos.d/* var:KEY_*"}
-	Runtime = &Effect{Name: "containerd", Fields: "`containerd`; logins of `registries` with containerd",
-		Does: "containerd restarts, and containers keep running", Steps: steps{templates.StepRuntime, confirm}}
-	crio = &Effect{Name: "crio", Fields: "`crio`; mirrors of `registries` with CRI-O", Does: "CRI-O restarts, and containers keep running",
-		Steps: Runtime.Steps}
-	CRIOPackage = &Effect{Name: "cri-o", Fields: "CRI-O's package, which follows the minor version of Kubernetes",
-		Does: "installed after a drain, and all containers may restart", optional: true}
-	ContainerdPackage = &Effect{Name: "runtime", Fields: "the packages of containerd", optional: true, Steps: steps{templates.StepHolds},
-		Does: "only with `-reboot`: [installed after a drain](containerd-2.md), and all containers restart"}
-	Docker = &Effect{Name: "docker", Fields: "`docker`; mirrors of `registries` and `system.proxy` with Docker",
-		Does: "after a drain, Docker restarts with all containers", Steps: Runtime.Steps}
-	dockerLogins = &Effect{Name: "logins", Fields: "logins of `registries` with Docker", Does: "the kubelet restarts",
+		Steps: jobSteps{templates.StepSysctl, stepConfirm}, patterns: "/etc/sysctl.d/kubernetes.conf"}
+	EffectTime = &Effect{Name: "time", Fields: "`system.ntp`, `system.timezone`",
+		Does:     "the time service restarts; a removal is not applied",
+		Steps:    jobSteps{templates.StepUnitsOff, templates.StepClock, templates.StepUnits},
+		patterns: "var:TIMEZONE var:TIME_CONFIG var:TIME_SERVICE /etc/muster/time/*"}
+	EffectPackageSources = &Effect{Name: "package sources", Fields: "`packages.repositories`", Does: "written, and their keys fetched",
+		ManagedByMuster:   true,
+		NeededForDownload: true, Steps: jobSteps{templates.StepPackages},
+		patterns: "/etc/apt/sources.list.d/* /etc/yum.repos.d/* var:KEY_*"}
+	EffectContainerd = &Effect{Name: "containerd", Fields: "`containerd`; logins of `registries` with containerd",
+		Does: "containerd restarts, and containers keep running", Steps: jobSteps{templates.StepRuntime, stepConfirm}}
+	effectCRIO = &Effect{Name: "crio", Fields: "`crio`; mirrors of `registries` with CRI-O",
+		Does:  "CRI-O restarts, and containers keep running",
+		Steps: EffectContainerd.Steps}
+	EffectCRIOPackage = &Effect{Name: "cri-o", Fields: "CRI-O's package, which follows the minor version of Kubernetes",
+		Does: "installed after a drain, and all containers may restart", canBeKept: true}
+	EffectContainerdPackage = &Effect{Name: "runtime", Fields: "the packages of containerd", canBeKept: true,
+		Steps: jobSteps{templates.StepHolds},
+		Does:  "only with `-reboot`: [installed after a drain](containerd-2.md), and all containers restart"}
+	EffectDocker = &Effect{Name: "docker", Fields: "`docker`; mirrors of `registries` and `system.proxy` with Docker",
+		Does: "after a drain, Docker restarts with all containers", Steps: EffectContainerd.Steps}
+	effectDockerLogins = &Effect{Name: "logins", Fields: "logins of `registries` with Docker", Does: "the kubelet restarts",
 		NeededForDownload: true,
-		Steps:             steps{templates.StepKubelet, confirm}}
-	criDockerd = &Effect{Name: "cri-dockerd", Does: "it restarts", Steps: steps{templates.StepCRIDockerd, confirm}}
-	firewalld  = &Effect{Name: "firewall", Fields: "`firewallPorts`, `firewallTrusted` with firewalld", optional: true,
-		Does: "opened or closed without a reload; other rules stay", Steps: steps{templates.StepFirewalld, confirm},
-		parts: "var:FIREWALL_*"}
-	Arguments = &Effect{Name: "kernelArguments", Fields: "`system.kernelArguments` with cloud-init", optional: true,
-		Does: "only with `-reboot`: the boot loader gets them after a drain", Steps: steps{templates.StepKernelArguments},
-		parts: "var:KERNEL_ARGUMENTS var:BOOT_LOADER /etc/default/grub.d/zz-muster.cfg"}
-	Kubelet = &Effect{Name: "kubelet", Fields: "`kubelet.maxPods`, `kubelet.extraArgs`, the kubelet's unit", Does: "the kubelet restarts",
-		Steps: steps{templates.StepKubeletFlags, templates.StepKubelet, confirm}, parts: "flag:* " + units + "kubelet.service*"}
-	KubeletConfig = &Effect{Name: "kubelet.config", Fields: "`kubelet.config`, `patches.KubeletConfiguration`",
+		Steps:             jobSteps{templates.StepKubelet, stepConfirm}}
+	effectCRIDockerd = &Effect{Name: "cri-dockerd", Does: "it restarts", Steps: jobSteps{templates.StepCRIDockerd, stepConfirm}}
+	effectFirewalld  = &Effect{Name: "firewall", Fields: "`firewallPorts`, `firewallTrusted` with firewalld", canBeKept: true,
+		Does: "opened or closed without a reload; other rules stay", Steps: jobSteps{templates.StepFirewalld, stepConfirm},
+		patterns: "var:FIREWALL_*"}
+	EffectKernelArguments = &Effect{Name: "kernelArguments", Fields: "`system.kernelArguments` with cloud-init", canBeKept: true,
+		Does: "only with `-reboot`: the boot loader gets them after a drain", Steps: jobSteps{templates.StepKernelArguments},
+		patterns: "var:KERNEL_ARGUMENTS var:BOOT_LOADER /etc/default/grub.d/zz-muster.cfg"}
+	EffectKubelet = &Effect{Name: "kubelet", Fields: "`kubelet.maxPods`, `kubelet.extraArgs`, the kubelet's unit",
+		Does:  "the kubelet restarts",
+		Steps: jobSteps{templates.StepKubeletFlags, templates.StepKubelet, stepConfirm}, patterns: "flag:* " + unitDir + "kubelet.service*"}
+	EffectKubeletConfig = &Effect{Name: "kubelet.config", Fields: "`kubelet.config`, `patches.KubeletConfiguration`",
 		Does:  "kubeadm writes the configuration, and the kubelet restarts",
-		Steps: steps{templates.StepKubeletConfig, templates.StepKubelet, confirm}, parts: "patches"}
-	ControlPlane = &Effect{Name: "control plane", Stage: OnControlPlane,
+		Steps: jobSteps{templates.StepKubeletConfig, templates.StepKubelet, stepConfirm}, patterns: "patches"}
+	EffectControlPlane = &Effect{Name: "control plane", Stage: StageControlPlane,
 		Fields: "`extraArgs` and their files, `certSANs`, `audit`, `podSecurity`, `featureGates`, `imageRepository`, kubeadm's patches",
 		Does:   "after a backup, the components that change restart"}
-	Proxy = &Effect{Name: "system.proxy", Fields: "`system.proxy`",
-		Does:  "the runtime restarts, and kubeadm rewrites the manifests of the control plane and kube-proxy",
-		parts: "var:HTTP_PROXY var:HTTPS_PROXY var:NO_PROXY"}
-	OnTheNode = &Effect{Name: "Node", Fields: "`labels`, `taints`", Does: "set on the Node; those that the spec did not set stay",
-		Stage: OnNode, optional: true, parts: "label:* taint:*"}
-	program = &Effect{Name: "rendezvous binary", Stage: OnRendezvous, Ours: true, Steps: steps{templates.StepRendezvous},
-		anchor: settingsFile}
-	own = &Effect{Name: "Muster's files", Fields: "a newer `gen`", Does: "Muster's scripts and units are replaced", Ours: true,
-		parts: units + "muster.target " + units + "muster-prepare.service " + units + "muster-bootstrap.service " +
-			units + "muster-verify.service " + units + "muster-modules.service " + units +
+	EffectHTTPProxy = &Effect{Name: "system.proxy", Fields: "`system.proxy`",
+		Does:     "the runtime restarts, and kubeadm rewrites the manifests of the control plane and kube-proxy",
+		patterns: "var:HTTP_PROXY var:HTTPS_PROXY var:NO_PROXY"}
+	EffectLabelsAndTaints = &Effect{Name: "Node", Fields: "`labels`, `taints`",
+		Does:  "set on the Node; those that the spec did not set stay",
+		Stage: StageNode, canBeKept: true, patterns: "label:* taint:*"}
+	effectRendezvousBinary = &Effect{Name: "rendezvous binary", Stage: StageRendezvous, ManagedByMuster: true,
+		Steps:       jobSteps{templates.StepRendezvous},
+		featureFile: rendezvousConfigFile}
+	effectMusterFiles = &Effect{Name: "Muster's files", Fields: "a newer `gen`", Does: "Muster's scripts and units are replaced",
+		ManagedByMuster: true,
+		patterns: unitDir + "muster.target " + unitDir + "muster-prepare.service " + unitDir + "muster-bootstrap.service " +
+			unitDir + "muster-verify.service " + unitDir + "muster-modules.service " + unitDir +
 			"kubelet.service.d/20-muster-certificates.conf " +
 			"/etc/muster/kubeadm-*.yaml /etc/muster/manifests/* /etc/muster/patches/README pool " +
 			"var:ADDON* var:APPLY_FLAGS var:BINARY_* var:COMMANDS_* var:CURL_ARGS var:DOWNLOAD_* var:HELM_* var:KUBEADM_* " +
@@ -135,13 +145,13 @@ var (
 			"var:SYSCTL_FILE var:UNITS_* var:IPVS_SCRIPT var:KERNEL_MODULES var:FIREWALL_SERVICES var:ARCHITECTURE var:SOURCES_KEPT " +
 			"var:IMAGE_PATHS var:IMAGE_URLS var:NODE_NAME var:EXTRA_MODULES var:TIME_PACKAGE var:TIME_OTHERS var:APT_LISTS " +
 			"var:LATE_FILES var:OS_RELEASES var:NICS var:OPERATOR_IMAGES"}
-	otherRuntime = &Effect{Name: "runtime", Class: NotApplied,
-		Fields: "the packages of Docker; where a runtime stores containers",
-		Does:   "drain the machine and change it manually, or replace it",
-		parts:  "var:PACKAGES_RUNTIME"}
-	keys = &Effect{Name: "keys", Class: NotApplied, Does: plan.RotateKeysAdvice,
+	effectRuntimeReplacement = &Effect{Name: "runtime", Class: NotApplied,
+		Fields:   "the packages of Docker; where a runtime stores containers",
+		Does:     "drain the machine and change it manually, or replace it",
+		patterns: "var:PACKAGES_RUNTIME"}
+	effectClusterKeys = &Effect{Name: "keys", Class: NotApplied, Does: plan.RotateKeysAdvice,
 		Fields: "`files` with the cluster's CAs, or with keys of service accounts or of encryption at rest"}
-	unknown = &Effect{Name: "unknown", Class: NotApplied, Does: "gen apply does not know what this needs: " + replaceIt}
+	effectUnknown = &Effect{Name: "unknown", Class: NotApplied, Does: "gen apply does not know what this needs: " + replaceAdvice}
 )
 
 // Effects are all effects. The first one whose pattern matches a key is that key's.
@@ -150,71 +160,73 @@ var Effects = []*Effect{
 		Fields: "`check`, `pxe`, `packages.upgrade`, `disk`, `diskSelector`, a mount's `format`, `maxNodes`, `joinUntil`, " +
 			"how the rendezvous is delivered",
 		Does: "nothing: only new machines use them",
-		parts: "/etc/muster/rendezvous/grant /etc/muster/rendezvous/node.* /etc/muster/rendezvous/ca.crt " +
+		patterns: "/etc/muster/rendezvous/grant /etc/muster/rendezvous/node.* /etc/muster/rendezvous/ca.crt " +
 			"/etc/muster/rendezvous/restore* /etc/muster/fetch.* */fetch-scripts.sh */fetch-bundle.sh */20-muster-fetch.conf " +
 			"var:FILES_URL var:INIT_FLAGS *muster-nics* var:CLOUD var:UPDATES_WITH var:MOUNTS_*"},
-	{Name: "cluster", Class: Refused, parts: strings.Join(plan.ImmutableRecordParts(), " "),
+	{Name: "cluster", Class: Refused, patterns: strings.Join(plan.ImmutableRecordParts(), " "),
 		Fields: "[immutable settings](changes.md#immutable-settings)",
 		Does:   "restore the old value, or create a new cluster. `gen diff`, `render` and `golden` warn about it"},
-	{Name: "system", Class: NeedsNewMachine, Does: replaceIt,
+	{Name: "system", Class: NeedsNewMachine, Does: replaceAdvice,
 		Fields: "`profile`, unless it extends the machine's; `role`, `address`, `architecture`, `selinux`, `criSocket`",
-		parts: "profile architecture var:ROLE var:RUNTIME var:BIN_DIR var:CRI_SOCKET var:SELINUX flag:node-ip " +
+		patterns: "profile architecture var:ROLE var:RUNTIME var:BIN_DIR var:CRI_SOCKET var:SELINUX flag:node-ip " +
 			"*-muster-selinux+merge.yaml"},
-	{Name: "network", Class: NotApplied, Fields: "`network`, `files` that configure NICs", Does: replaceIt,
-		parts: "network var:NIC_NAMES var:NETWORK_SETTINGS /etc/systemd/network* /etc/NetworkManager/* /etc/netplan/* " +
+	{Name: "network", Class: NotApplied, Fields: "`network`, `files` that configure NICs", Does: replaceAdvice,
+		patterns: "network var:NIC_NAMES var:NETWORK_SETTINGS /etc/systemd/network* /etc/NetworkManager/* /etc/netplan/* " +
 			"/etc/network/* /etc/sysconfig/network-scripts/* */10-muster-network.conf " + node.ResolvedFile},
 	{Name: "disks", Class: NotApplied, Fields: "existing entries of `system.mounts`; `system.swap`, mount units",
-		Does:  "change it manually, or " + replaceIt,
-		parts: "swap var:MOUNTS */20-muster-mounts.conf /etc/fstab /etc/crypttab *.mount *.automount *.swap *.mount.d/*"},
+		Does:     "change it manually, or " + replaceAdvice,
+		patterns: "swap var:MOUNTS */20-muster-mounts.conf /etc/fstab /etc/crypttab *.mount *.automount *.swap *.mount.d/*"},
 	{Name: "commands", Class: NotApplied, Fields: "`commands`, groups and URLs in `packages.extra`",
-		Does:  "run them manually, or " + replaceIt,
-		parts: "commands packageGroups"},
-	{Name: "kernelArguments", Class: NotApplied, Fields: "`system.kernelArguments` with Ignition", Does: replaceIt,
-		parts: "kernelArguments"},
-	{Name: "image", Class: NotApplied, Fields: "adding or removing a mirror of the OS; other binaries of a profile", Does: replaceIt,
-		parts: "var:SOURCES_OFF binaries"},
+		Does:     "run them manually, or " + replaceAdvice,
+		patterns: "commands packageGroups"},
+	{Name: "kernelArguments", Class: NotApplied, Fields: "`system.kernelArguments` with Ignition", Does: replaceAdvice,
+		patterns: "kernelArguments"},
+	{Name: "image", Class: NotApplied, Fields: "adding or removing a mirror of the OS; other binaries of a profile", Does: replaceAdvice,
+		patterns: "var:SOURCES_OFF binaries"},
 	{Name: "registration", Class: NotApplied,
 		Fields: "kubelet flags for its identity, cloud provider, directories, and CPU and memory managers",
-		Does:   replaceIt,
-		parts: "flag:root-dir flag:cert-dir flag:hostname-override flag:provider-id flag:cloud-provider flag:cpu-manager-policy " +
+		Does:   replaceAdvice,
+		patterns: "flag:root-dir flag:cert-dir flag:hostname-override flag:provider-id flag:cloud-provider flag:cpu-manager-policy " +
 			"flag:memory-manager-policy flag:register-with-taints"},
-	snippets, keys, volumeKeys, rootSize, otherRuntime, own,
+	effectSnippets, effectClusterKeys, effectVolumeKeys, effectRootSize, effectRuntimeReplacement, effectMusterFiles,
 	{Name: "firewall", Class: NotApplied, Fields: "`system.firewall` on or off; with firewalld, `firewallFrom` on or off",
-		Does: "change it manually, or " + replaceIt, parts: "firewall"},
-	Users, Files, Units, Mounts, Sysctl,
+		Does: "change it manually, or " + replaceAdvice, patterns: "firewall"},
+	EffectUsers, EffectFiles, EffectUnits, EffectMounts, EffectSysctl,
 	{Name: "modules", Fields: "`system.modules`", Does: "loaded at once; a removed one waits for `-reboot`",
-		Steps: steps{templates.StepModules, confirm}, parts: "var:MODULES var:IPVS /etc/modules-load.d/kubernetes.conf"},
-	Arguments, Clock,
-	{Name: "offload", Fields: "`system.offload`", Does: "set at once; a removed feature waits for `-reboot`", optional: true,
-		Steps: steps{templates.StepOffload, confirm}, parts: "var:OFFLOAD */90-muster-offload.rules"},
-	firewalld,
+		Steps: jobSteps{templates.StepModules, stepConfirm}, patterns: "var:MODULES var:IPVS /etc/modules-load.d/kubernetes.conf"},
+	EffectKernelArguments, EffectTime,
+	{Name: "offload", Fields: "`system.offload`", Does: "set at once; a removed feature waits for `-reboot`", canBeKept: true,
+		Steps: jobSteps{templates.StepOffload, stepConfirm}, patterns: "var:OFFLOAD */90-muster-offload.rules"},
+	effectFirewalld,
 	{Name: "firewall", Fields: "`firewallPorts`, `firewallTrusted`, `firewallFrom` with nftables", Does: "the table is loaded again",
-		Steps: steps{templates.StepFirewallTable, confirm}, anchor: "/etc/muster/firewall.nft",
-		parts: "/etc/muster/firewall.nft *muster-firewall.*"},
-	{Name: "virtualIP", Fields: "the peers of `virtualIP`", Does: "keepalived restarts", Steps: steps{templates.StepVirtualIP, confirm},
-		anchor: "/etc/keepalived/keepalived.conf", parts: "/etc/keepalived/keepalived.conf " + units + "keepalived.service*"},
-	Sources,
+		Steps: jobSteps{templates.StepFirewallTable, stepConfirm}, featureFile: "/etc/muster/firewall.nft",
+		patterns: "/etc/muster/firewall.nft *muster-firewall.*"},
+	{Name: "virtualIP", Fields: "the peers of `virtualIP`", Does: "keepalived restarts",
+		Steps:       jobSteps{templates.StepVirtualIP, stepConfirm},
+		featureFile: "/etc/keepalived/keepalived.conf", patterns: "/etc/keepalived/keepalived.conf " + unitDir + "keepalived.service*"},
+	EffectPackageSources,
 	{Name: "packages", Fields: "`packages.extra`", Does: "added ones are installed; none is removed",
-		Steps: steps{templates.StepPackages, confirm},
-		parts: "var:PACKAGES_EXTRA"},
+		Steps:    jobSteps{templates.StepPackages, stepConfirm},
+		patterns: "var:PACKAGES_EXTRA"},
 	{Name: "holds", Fields: "versions in `packages.extra`", Does: "that version is installed and held; without one, the hold is released",
-		Steps: steps{templates.StepHolds}, parts: "var:PACKAGES_PINNED"},
-	trust,
-	{Name: "images", Fields: "`images.preload`", Does: "new archives are loaded", parts: "var:IMAGE_SHA256"},
+		Steps: jobSteps{templates.StepHolds}, patterns: "var:PACKAGES_PINNED"},
+	effectTrustedCAs,
+	{Name: "images", Fields: "`images.preload`", Does: "new archives are loaded", patterns: "var:IMAGE_SHA256"},
 	{Name: "registries", Fields: "CAs of `registries`, their mirrors with containerd, and their logins with CRI-O",
 		Does: "the runtime reads them at its next pull", NeededForDownload: true,
-		parts: "/etc/containerd/certs.d/* /etc/docker/certs.d/* /etc/containers/certs.d/* /etc/crio/registry-logins.json"},
-	{Name: "timers", Fields: "`backup`, `renewCertificates`", Does: "their timers start or stop", Ours: true,
-		Steps: steps{templates.StepUnitsOff, templates.StepUnits},
-		parts: "/etc/muster/rendezvous/backup.json *muster-backup.* *muster-renew-certificates.*"},
-	{Name: "rendezvous", Fields: "control planes that are added or removed; `revoked`; a newer `gen`", Ours: true,
-		Does: "the rendezvous restarts", Steps: steps{templates.StepRendezvous}, anchor: units + "muster-rendezvous.service",
-		parts: settingsFile + " /etc/muster/rendezvous/addresses.json /etc/muster/rendezvous/revoked.json " +
-			units + "muster-rendezvous.service"},
-	OnTheNode,
-	{Name: "the labels with which the kubelet registers", Steps: steps{templates.StepKubeletFlags}, parts: "flag:node-labels"},
-	{Name: "shutdown", parts: "/etc/systemd/logind.conf.d/zz-muster.conf"},
-	Runtime, ContainerdPackage, crio, CRIOPackage, Docker, dockerLogins, Proxy, Kubelet, KubeletConfig, ControlPlane,
+		patterns: "/etc/containerd/certs.d/* /etc/docker/certs.d/* /etc/containers/certs.d/* /etc/crio/registry-logins.json"},
+	{Name: "timers", Fields: "`backup`, `renewCertificates`", Does: "their timers start or stop", ManagedByMuster: true,
+		Steps:    jobSteps{templates.StepUnitsOff, templates.StepUnits},
+		patterns: "/etc/muster/rendezvous/backup.json *muster-backup.* *muster-renew-certificates.*"},
+	{Name: "rendezvous", Fields: "control planes that are added or removed; `revoked`; a newer `gen`", ManagedByMuster: true,
+		Does: "the rendezvous restarts", Steps: jobSteps{templates.StepRendezvous}, featureFile: unitDir + "muster-rendezvous.service",
+		patterns: rendezvousConfigFile + " /etc/muster/rendezvous/addresses.json /etc/muster/rendezvous/revoked.json " +
+			unitDir + "muster-rendezvous.service"},
+	EffectLabelsAndTaints,
+	{Name: "the labels with which the kubelet registers", Steps: jobSteps{templates.StepKubeletFlags}, patterns: "flag:node-labels"},
+	{Name: "shutdown", patterns: "/etc/systemd/logind.conf.d/zz-muster.conf"},
+	EffectContainerd, EffectContainerdPackage, effectCRIO, EffectCRIOPackage, EffectDocker, effectDockerLogins, EffectHTTPProxy,
+	EffectKubelet, EffectKubeletConfig, EffectControlPlane,
 	{Fields: "`proxy.config`, `proxy.scheduler`", Does: "kube-proxy restarts on one node at a time"},
 	{Fields: "`proxy.mode`", Does: "[to nftables and back](networking.md#change-the-mode), on one node at a time"},
 	{Fields: "`manifests`, `charts`, the CNI plugin's version and values", Does: "new and changed ones are installed; none is deleted"},
@@ -223,35 +235,35 @@ var Effects = []*Effect{
 
 // matches reports whether a key fits one of the effect's patterns.
 func (e *Effect) matches(key string) bool {
-	for pattern := range strings.FieldsSeq(e.parts) {
-		if fits(pattern, key) {
+	for pattern := range strings.FieldsSeq(e.patterns) {
+		if matchesGlob(pattern, key) {
 			return true
 		}
 	}
 	return false
 }
 
-func fits(pattern, key string) bool {
+func matchesGlob(pattern, key string) bool {
 	head, rest, starred := strings.Cut(pattern, "*")
 	if !starred || !strings.HasPrefix(key, head) {
 		return key == pattern
 	}
 	for i := len(head); i <= len(key); i++ {
-		if fits(rest, key[i:]) {
+		if matchesGlob(rest, key[i:]) {
 			return true
 		}
 	}
 	return false
 }
 
-// Table returns the manual's table of what is applied.
-func Table() string {
+// MarkdownTable returns the manual's table of what is applied.
+func MarkdownTable() string {
 	var b strings.Builder
 	b.WriteString("| A change of | What happens |\n|---|---|\n")
 	for class, verdict := range []string{Applied: "", FirstBootOnly: "", NotApplied: "**not applied:** ",
 		NeedsNewMachine: "**nothing is applied to that machine:** ", Refused: "**refused:** "} {
 		for _, e := range Effects {
-			if e.Class == Class(class) && e.Fields != "" {
+			if e.Class == EffectClass(class) && e.Fields != "" {
 				fmt.Fprintf(&b, "| %s | %s%s |\n", e.Fields, verdict, e.Does)
 			}
 		}

@@ -6,28 +6,28 @@ import (
 	"muster/internal/plan"
 )
 
-// onDiskFolder is what the call look answers for a folder.
-const onDiskFolder = "folder"
+// observedDirValue is what the call look answers for a folder.
+const observedDirValue = "folder"
 
-func isLink(value string) bool { return Describe(value).Mode == plan.SymlinkRecordMode }
+func isSymlink(value string) bool { return ParseFileMetadata(value).Mode == plan.SymlinkRecordMode }
 
-// noteLinks describes a link as itself where the plan or the record has one. Elsewhere OnDisk has the file that a link
+// loadSymlinks describes a link as itself where the plan or the record has one. Elsewhere OnDisk has the file that a link
 // points to, because boot configs write through the links of an image.
-func (m *Machine) noteLinks() {
+func (m *MachineDiff) loadSymlinks() {
 	recorded := ParseRecord(m.Observed[RecordFile])
 	for file, value := range ParseRecord(m.Observed["links"]) {
 		wasWrittenThrough := recorded[file] != "" && recorded[file] == m.OnDisk[file] && value != m.Desired[file]
-		if isLink(recorded[file]) || (isLink(m.Desired[file]) && !wasWrittenThrough) {
+		if isSymlink(recorded[file]) || (isSymlink(m.Desired[file]) && !wasWrittenThrough) {
 			m.OnDisk[file] = value
 		}
 	}
 }
 
-// formerLinkAbove returns a link that has left the plan and still leads a path elsewhere, or "".
-func (m *Machine) formerLinkAbove(file string) string {
-	for folder := path.Dir(file); path.IsAbs(file) && folder != "/"; folder = path.Dir(folder) {
-		if isLink(m.OnDisk[folder]) && isLink(m.LastApplied[folder]) && m.Desired[folder] == "" {
-			return folder
+// removedParentSymlink returns a link that has left the plan and still leads a path elsewhere, or "".
+func (m *MachineDiff) removedParentSymlink(file string) string {
+	for dir := path.Dir(file); path.IsAbs(file) && dir != "/"; dir = path.Dir(dir) {
+		if isSymlink(m.OnDisk[dir]) && isSymlink(m.LastApplied[dir]) && m.Desired[dir] == "" {
+			return dir
 		}
 	}
 	return ""

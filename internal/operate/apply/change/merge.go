@@ -12,8 +12,8 @@ import (
 	"muster/internal/decode"
 )
 
-// Merged is a configuration of the cluster with the spec's changes.
-type Merged struct {
+// MergeResult is a configuration of the cluster with the spec's changes.
+type MergeResult struct {
 	Value map[string]any
 	// Changed are the paths of the keys that get another value. Conflicts are those that people have edited too.
 	Changed, Conflicts []string
@@ -22,20 +22,20 @@ type Merged struct {
 
 // Merge brings the changes from base to want into live, key by key. live also has kubeadm's defaults, and what people
 // have edited. In a conflict want wins, unless keepEdits is set.
-func Merge(base, live, want map[string]any, keepEdits bool) Merged {
-	m := Merged{keepEdits: keepEdits}
-	m.Value = m.blocks("", base, live, want)
+func Merge(base, live, want map[string]any, keepEdits bool) MergeResult {
+	m := MergeResult{keepEdits: keepEdits}
+	m.Value = m.mergeMaps("", base, live, want)
 	return m
 }
 
-func (m *Merged) blocks(at string, base, live, want map[string]any) map[string]any {
+func (m *MergeResult) mergeMaps(at string, base, live, want map[string]any) map[string]any {
 	merged := map[string]any{}
 	maps.Copy(merged, live)
-	for _, key := range keysOf(base, want) {
+	for _, key := range sortedKeys(base, want) {
 		if at == "" && (key == "apiVersion" || key == "kubernetesVersion") { // kubeadm writes them
 			continue
 		}
-		merged[key] = m.value(strings.TrimPrefix(at+"."+key, "."), base[key], live[key], want[key])
+		merged[key] = m.mergeValue(strings.TrimPrefix(at+"."+key, "."), base[key], live[key], want[key])
 		if merged[key] == nil {
 			delete(merged, key)
 		}
@@ -43,31 +43,31 @@ func (m *Merged) blocks(at string, base, live, want map[string]any) map[string]a
 	return merged
 }
 
-// isNamed reports whether a path is that of a list whose items people add one by one.
-func isNamed(at string) bool {
+// isNamedList reports whether a path is that of a list whose items people add one by one.
+func isNamedList(at string) bool {
 	return slices.Contains([]string{"extraArgs", "extraEnvs", "extraVolumes", "certSANs"}, at[strings.LastIndex(at, ".")+1:])
 }
 
-func (m *Merged) value(at string, base, live, want any) any {
-	if same(base, want) || same(live, want) {
+func (m *MergeResult) mergeValue(at string, base, live, want any) any {
+	if isEquivalent(base, want) || isEquivalent(live, want) {
 		return live
 	}
-	if isNamed(at) {
-		return m.list(at, base, live, want)
+	if isNamedList(at) {
+		return m.mergeNamedList(at, base, live, want)
 	}
 	was, wasBlock := base.(map[string]any)
 	is, isBlock := want.(map[string]any)
 	if wasBlock || isBlock {
 		has, _ := live.(map[string]any)
-		if merged := m.blocks(at, was, has, is); len(merged) > 0 || isBlock {
+		if merged := m.mergeMaps(at, was, has, is); len(merged) > 0 || isBlock {
 			return merged
 		}
 		return nil
 	}
 	// A value that the spec never had may be kubeadm's default, and kubeadm leaves out empty values.
-	maybeDefault := base == nil && !isNamed(at[:max(strings.LastIndex(at, "."), 0)])
+	maybeDefault := base == nil && !isNamedList(at[:max(strings.LastIndex(at, "."), 0)])
 	leftOut := live == nil && slices.Contains([]string{"", "0", "false", "[]"}, fmt.Sprint(base))
-	if !same(base, live) && !maybeDefault && !leftOut {
+	if !isEquivalent(base, live) && !maybeDefault && !leftOut {
 		m.Conflicts = append(m.Conflicts, at)
 		if m.keepEdits {
 			return live
@@ -77,11 +77,11 @@ func (m *Merged) value(at string, base, live, want any) any {
 	return want
 }
 
-func (m *Merged) list(at string, base, live, want any) any {
-	was, _ := byName(base)
-	has, order := byName(live)
-	is, added := byName(want)
-	merged := m.blocks(at, was, has, is)
+func (m *MergeResult) mergeNamedList(at string, base, live, want any) any {
+	was, _ := groupItemsByName(base)
+	has, order := groupItemsByName(live)
+	is, added := groupItemsByName(want)
+	merged := m.mergeMaps(at, was, has, is)
 	var items []any
 	for _, name := range append(order, pick.Without(added, order)...) {
 		named, _ := merged[name].([]any)
@@ -93,11 +93,11 @@ func (m *Merged) list(at string, base, live, want any) any {
 	return items
 }
 
-// byName returns the items of a list for each name, since a flag may be repeated. Before kubeadm's v1beta4 flags were a map.
-func byName(list any) (named map[string]any, order []string) {
+// groupItemsByName returns the items of a list for each name, since a flag may be repeated. Before kubeadm's v1beta4 flags were a map.
+func groupItemsByName(list any) (named map[string]any, order []string) {
 	items, _ := list.([]any)
 	flags, _ := list.(map[string]any)
-	for _, name := range keysOf(flags) {
+	for _, name := range sortedKeys(flags) {
 		items = append(items, map[string]any{"name": name, "value": flags[name]})
 	}
 	named = map[string]any{}
@@ -120,8 +120,8 @@ func byName(list any) (named map[string]any, order []string) {
 	return named, order
 }
 
-// same compares values that went through YAML, JSON or kubeadm, which writes 1m as 1m0s.
-func same(a, b any) bool {
+// isEquivalent compares values that went through YAML, JSON or kubeadm, which writes 1m as 1m0s.
+func isEquivalent(a, b any) bool {
 	first, errFirst := time.ParseDuration(fmt.Sprint(a))
 	second, errSecond := time.ParseDuration(fmt.Sprint(b))
 	if errFirst == nil && errSecond == nil {

@@ -11,16 +11,16 @@ import (
 )
 
 const (
-	mountsKey = "var:MOUNTS"
-	// selectedSource begins the source of a mount with a diskSelector.
-	selectedSource = "PARTLABEL=" + spec.VolumePrefix
+	mountsRecordKey = "var:MOUNTS"
+	// diskSelectorSourcePrefix begins the source of a mount with a diskSelector.
+	diskSelectorSourcePrefix = "PARTLABEL=" + spec.VolumePrefix
 )
 
-// Mounts is the effect of new entries in system.mounts. Package apply adds the step, after it has examined the disks.
-var Mounts = &Effect{Name: "disks", Fields: "new entries of `system.mounts`", optional: true,
+// EffectMounts is the effect of new entries in system.mounts. Package apply adds the step, after it has examined the disks.
+var EffectMounts = &Effect{Name: "disks", Fields: "new entries of `system.mounts`", canBeKept: true,
 	Does: "mounted without a drain; a blank disk is formatted [only with `-format-disk`](disks.md)"}
 
-var rootSize = &Effect{Name: "rootSize", Class: NotApplied, Fields: "`rootSize`", parts: "rootSize", breaking: true,
+var effectRootSize = &Effect{Name: "rootSize", Class: NotApplied, Fields: "`rootSize`", patterns: "rootSize", breaking: true,
 	Does: "the next reinstall would be refused, because it would move the partition muster-data: set the old size for installed nodes"}
 
 // Mount is an entry of system.mounts.
@@ -29,8 +29,8 @@ type Mount struct {
 	Line, Source, Path, Type string
 }
 
-func mountsIn(r Record) (mounts []Mount) {
-	for _, line := range Items(r[mountsKey]) {
+func parseMounts(r Record) (mounts []Mount) {
+	for _, line := range ParseBashValues(r[mountsRecordKey]) {
 		if fields := strings.Fields(line); len(fields) >= 3 {
 			mounts = append(mounts, Mount{line, fields[0], strings.ReplaceAll(fields[1], `\134`, `\`), fields[2]})
 		}
@@ -38,7 +38,7 @@ func mountsIn(r Record) (mounts []Mount) {
 	return mounts
 }
 
-func mountAt(mounts []Mount, path string) (_ Mount, found bool) {
+func findMount(mounts []Mount, path string) (_ Mount, found bool) {
 	for _, mount := range mounts {
 		if mount.Path == path {
 			return mount, true
@@ -49,84 +49,84 @@ func mountAt(mounts []Mount, path string) (_ Mount, found bool) {
 
 // HasMount reports whether the plan mounts something at a path.
 func (w *DesiredState) HasMount(path string) bool {
-	_, found := mountAt(mountsIn(w.parts), path)
+	_, found := findMount(parseMounts(w.entries), path)
 	return found
 }
 
-// Mounted returns the mount points that the machine was given, and that are not missing.
-func (m *Machine) Mounted() (paths []string) {
-	for _, mount := range mountsIn(m.LastApplied) {
+// MountedPaths returns the mount points that the machine was given, and that are not missing.
+func (m *MachineDiff) MountedPaths() (paths []string) {
+	for _, mount := range parseMounts(m.LastApplied) {
 		paths = append(paths, mount.Path)
 	}
 	return pick.Without(paths, m.MissingMounts())
 }
 
 // MissingMounts returns the mount points that the machine was given, and at which nothing is mounted.
-func (m *Machine) MissingMounts() []string { return strings.Fields(m.Observed["missing-mounts"]) }
+func (m *MachineDiff) MissingMounts() []string { return strings.Fields(m.Observed["missing-mounts"]) }
 
-// Replaces reports whether the user has asked to set a missing mount up again.
-func (m *Machine) Replaces(path string) bool {
+// ReplacesMount reports whether the user has asked to set a missing mount up again.
+func (m *MachineDiff) ReplacesMount(path string) bool {
 	return slices.Contains(m.choices.Replace, path) && slices.Contains(m.MissingMounts(), path) && m.HasMount(path)
 }
 
-// OldSource returns the source with which the machine was given a mount point.
-func (m *Machine) OldSource(path string) string {
-	old, _ := mountAt(mountsIn(m.LastApplied), path)
+// OldMountSource returns the source with which the machine was given a mount point.
+func (m *MachineDiff) OldMountSource(path string) string {
+	old, _ := findMount(parseMounts(m.LastApplied), path)
 	return old.Source
 }
 
 // isNewMount reports whether the machine was not given a mount in this form.
-func (m *Machine) isNewMount(mount Mount) bool {
-	return !slices.Contains(mountsIn(m.LastApplied), mount)
+func (m *MachineDiff) isNewMount(mount Mount) bool {
+	return !slices.Contains(parseMounts(m.LastApplied), mount)
 }
 
 // MountsToSetUp returns the new and the replaced mounts, in the order in which they are mounted.
-func (m *Machine) MountsToSetUp() []Mount {
-	return slices.DeleteFunc(mountsIn(m.Desired), func(mount Mount) bool {
+func (m *MachineDiff) MountsToSetUp() []Mount {
+	return slices.DeleteFunc(parseMounts(m.Desired), func(mount Mount) bool {
 		if m.isNewMount(mount) {
-			return !m.Changes(mountsKey)
+			return !m.ChangesKey(mountsRecordKey)
 		}
-		return !m.Replaces(mount.Path)
+		return !m.ReplacesMount(mount.Path)
 	})
 }
 
-// effectOnMounts returns nil for other parts, and if system.mounts has not changed. The drop-ins come with the first
+// classifyMountChange returns nil for other parts, and if system.mounts has not changed. The drop-ins come with the first
 // mount, and go with the last.
-func (m *Machine) effectOnMounts(key string) *Effect {
-	if (key != mountsKey && !strings.HasSuffix(key, "/20-muster-mounts.conf")) || m.isSettled(mountsKey) {
+func (m *MachineDiff) classifyMountChange(key string) *Effect {
+	if (key != mountsRecordKey && !strings.HasSuffix(key, "/20-muster-mounts.conf")) || m.isUnchangedInSpec(mountsRecordKey) {
 		return nil
 	}
 	var reasons []string
 	breaking := false
-	for _, old := range mountsIn(m.LastApplied) {
-		why, breaks := m.whyMountStays(old)
+	for _, old := range parseMounts(m.LastApplied) {
+		why, breaks := m.describeMountChange(old)
 		if why == "" {
 			continue
 		}
 		breaking = breaking || breaks
-		if owner := m.DataOwner(old.Path); owner != "" {
-			why += " (do not unmount it, because it holds the data of " + owner + ": " + ReplaceNode + ")"
+		if owner := m.ServiceWithDataOn(old.Path); owner != "" {
+			why += " (do not unmount it, because it holds the data of " + owner + ": " + ReplaceNodeAdvice + ")"
 		}
 		reasons = append(reasons, why)
 	}
 	if len(reasons) == 0 {
-		return Mounts
+		return EffectMounts
 	}
-	return &Effect{Name: Mounts.Name, Class: NotApplied, breaking: breaking,
+	return &Effect{Name: EffectMounts.Name, Class: NotApplied, breaking: breaking,
 		Does: strings.Join(reasons, "; ") + `: see docs/disk-replace.md, "Change or remove a mount"`}
 }
 
-// whyMountStays says what the spec's change of an existing mount means for its data. It is empty if the mount is
+// describeMountChange says what the spec's change of an existing mount means for its data. It is empty if the mount is
 // unchanged, or is replaced on request. breaking is true if a reinstall would not mount the old data.
-func (m *Machine) whyMountStays(old Mount) (why string, breaking bool) {
-	planned := mountsIn(m.Desired)
-	now, stays := mountAt(planned, old.Path)
+func (m *MachineDiff) describeMountChange(old Mount) (why string, breaking bool) {
+	planned := parseMounts(m.Desired)
+	now, stays := findMount(planned, old.Path)
 	moved := slices.IndexFunc(planned, func(other Mount) bool {
 		return other.Source == old.Source && other.Type == old.Type && m.isNewMount(other)
 	})
 	isInMemory := old.Type == "tmpfs" || old.Type == "ramfs"
 	switch {
-	case now == old, m.Replaces(old.Path):
+	case now == old, m.ReplacesMount(old.Path):
 		return "", false
 	case !stays && moved >= 0:
 		return fmt.Sprintf("%s moves to %s, and keeps its data", old.Path, planned[moved].Path), false
@@ -146,15 +146,15 @@ func (m *Machine) whyMountStays(old Mount) (why string, breaking bool) {
 	return old.Path + " gets other options, and keeps its data", false
 }
 
-// foreseeFormats lists the new mounts that a run cannot set up, or may leave out without -format-disk.
-func (m *Machine) foreseeFormats() (texts []string) {
-	for _, mount := range mountsIn(m.Desired) {
-		formats := strings.HasPrefix(mount.Source, selectedSource) || slices.Contains(m.Conf.List("MOUNTS_FORMAT"), mount.Source)
-		if !m.isNewMount(mount) || m.effectOnMounts(mountsKey) != Mounts {
+// predictSkippedMounts lists the new mounts that a run cannot set up, or may leave out without -format-disk.
+func (m *MachineDiff) predictSkippedMounts() (texts []string) {
+	for _, mount := range parseMounts(m.Desired) {
+		formats := strings.HasPrefix(mount.Source, diskSelectorSourcePrefix) || slices.Contains(m.Conf.List("MOUNTS_FORMAT"), mount.Source)
+		if !m.isNewMount(mount) || m.classifyMountChange(mountsRecordKey) != EffectMounts {
 			continue
 		}
-		if owner := m.DataOwner(mount.Path); owner != "" {
-			texts = append(texts, "disks: cannot mount "+mount.Path+": "+DataCannotMove(owner)+": "+ReplaceNode)
+		if owner := m.ServiceWithDataOn(mount.Path); owner != "" {
+			texts = append(texts, "disks: cannot mount "+mount.Path+": "+ImmovableDataReason(owner)+": "+ReplaceNodeAdvice)
 		} else if formats {
 			texts = append(texts, "disks: formatting a blank disk for the new mount needs -format-disk "+shell.QuoteIfNeeded(mount.Path))
 		}
@@ -162,10 +162,10 @@ func (m *Machine) foreseeFormats() (texts []string) {
 	return texts
 }
 
-// FileBelow returns a file that this run writes below a mount point, or "".
-func (m *Machine) FileBelow(mount Mount) string {
+// ChangedFileBelow returns a file that this run writes below a mount point, or "".
+func (m *MachineDiff) ChangedFileBelow(mount Mount) string {
 	for _, d := range m.Differences {
-		if isWithin(d.Key, mount.Path) {
+		if isWithinDir(d.Key, mount.Path) {
 			return d.Key
 		}
 	}

@@ -52,17 +52,17 @@ func (r Record) Bytes() (text []byte) {
 	return text
 }
 
-// Description is the value of a file in a Record.
-type Description struct{ Digest, Mode, Owner string }
+// FileMetadata is the value of a file in a Record.
+type FileMetadata struct{ Digest, Mode, Owner string }
 
-// Describe splits the value of a file.
-func Describe(value string) (d Description) {
+// ParseFileMetadata splits the value of a file.
+func ParseFileMetadata(value string) (d FileMetadata) {
 	d.Digest, value, _ = strings.Cut(value, ":")
 	d.Mode, d.Owner, _ = strings.Cut(value, ":")
 	return d
 }
 
-func valueOf(f node.File) string {
+func fileRecordValue(f node.File) string {
 	mode := f.Mode.Perm()
 	for flag, bit := range map[fs.FileMode]fs.FileMode{fs.ModeSetuid: 0o4000, fs.ModeSetgid: 0o2000, fs.ModeSticky: 0o1000} {
 		if f.Mode&flag != 0 {
@@ -72,8 +72,8 @@ func valueOf(f node.File) string {
 	return fmt.Sprintf("%s:%o:%s:%s", plan.FileDigest(f), uint32(mode), cmp.Or(f.Owner, "root"), cmp.Or(f.Group, "root"))
 }
 
-// addConf adds the parts that a node.conf has.
-func (r Record) addConf(c Conf) {
+// addNodeConf adds the parts that a node.conf has.
+func (r Record) addNodeConf(c NodeConf) {
 	for name, value := range c.assigned {
 		r["var:"+name] = value
 	}
@@ -83,7 +83,7 @@ func (r Record) addConf(c Conf) {
 	}
 	others := ""
 	for _, b := range c.Rows("BINARY_PATHS", "BINARY_EXTRACT", "BINARY_URLS", "BINARY_DIGESTS") {
-		if !IsOfKubernetes(b) {
+		if !IsKubernetesBinary(b) {
 			others += b[3]
 		}
 	}
@@ -92,8 +92,8 @@ func (r Record) addConf(c Conf) {
 	}
 }
 
-// IsOfKubernetes reports whether the path, member and URL of a binary are those of one that follows Kubernetes' version.
-func IsOfKubernetes(row []string) bool {
+// IsKubernetesBinary reports whether the path, member and URL of a binary are those of one that follows Kubernetes' version.
+func IsKubernetesBinary(row []string) bool {
 	return slices.ContainsFunc(row, func(text string) bool {
 		name, _, _ := strings.Cut(path.Base(text), "-")
 		return slices.Contains([]string{"kubeadm", "kubelet", "kubectl", "crictl"}, name)
@@ -102,7 +102,7 @@ func IsOfKubernetes(row []string) bool {
 
 // addRegistration adds the parts of the InitConfiguration or JoinConfiguration with which the machine came into the cluster.
 func (r Record) addRegistration(c decode.Free) {
-	flags, _ := byName(decode.Inside(c.V, "nodeRegistration", "kubeletExtraArgs"))
+	flags, _ := groupItemsByName(decode.Inside(c.V, "nodeRegistration", "kubeletExtraArgs"))
 	for name, items := range flags {
 		for _, flag := range (decode.Free{V: items}).Items() {
 			r["flag:"+name] = strings.TrimSpace(r["flag:"+name] + " --" + name + "=" + flag.Text("value"))
@@ -113,8 +113,8 @@ func (r Record) addRegistration(c decode.Free) {
 			r["label:"+key] = "=" + value
 		}
 	}
-	if folder := c.Text("patches", "directory"); folder != "" && folder != ownPatches {
-		r["patches"] = path.Clean(folder)
+	if dir := c.Text("patches", "directory"); dir != "" && dir != builtinPatchesDir {
+		r["patches"] = path.Clean(dir)
 	}
 	taints := c.Below("nodeRegistration").Below("taints")
 	for _, t := range taints.Items() {
@@ -137,16 +137,16 @@ func (r Record) addRegistration(c decode.Free) {
 	}
 }
 
-// addRendezvous adds the settings that all control planes have to share.
-func (r Record) addRendezvous(text []byte) {
+// addRendezvousPorts adds the settings that all control planes have to share.
+func (r Record) addRendezvousPorts(text []byte) {
 	var c config.Config
 	if json.Unmarshal(text, &c) == nil { // workers have none, and with a damaged file no rendezvous starts
 		r["rendezvousPorts"] = fmt.Sprint(c.Port, ",", c.RaftPort)
 	}
 }
 
-// Document returns the object of a kind in a file of kubeadm, or nil.
-func Document(text []byte, kind string) map[string]any {
+// FindYAMLDocument returns the object of a kind in a file of kubeadm, or nil.
+func FindYAMLDocument(text []byte, kind string) map[string]any {
 	for _, object := range decode.Objects(text) {
 		if object["kind"] == kind {
 			return object

@@ -11,7 +11,7 @@ import (
 const revokedFile = config.RevokedPath
 
 // droppedRevocations returns the nodes and pools that the machine's list has, and the plan's does not.
-func (m *Machine) droppedRevocations() ([]string, error) {
+func (m *MachineDiff) droppedRevocations() ([]string, error) {
 	text, exists := m.Observed[revokedFile]
 	if !exists { // an empty list has no file
 		return nil, nil

@@ -9,11 +9,11 @@ import (
 	"muster/internal/plan"
 )
 
-var snippets = &Effect{Name: "snippets", Class: NotApplied, Fields: "[`cloudConfig`, `butane`](snippets.md)",
-	Does: "only a first boot runs them: make the change manually, or " + replaceIt, parts: plan.SnippetsFile}
+var effectSnippets = &Effect{Name: "snippets", Class: NotApplied, Fields: "[`cloudConfig`, `butane`](snippets.md)",
+	Does: "only a first boot runs them: make the change manually, or " + replaceAdvice, patterns: plan.SnippetsFile}
 
 // movesToSnippet reports whether a part has left the spec's own fields for a snippet. A new machine would have it, so it stays.
-func (m *Machine) movesToSnippet(key string) bool {
+func (m *MachineDiff) movesToSnippet(key string) bool {
 	part := key
 	kind, name, _ := strings.Cut(key, ":")
 	if user, is := strings.CutPrefix(key, "/etc/sudoers.d/muster-"); is {
@@ -26,24 +26,26 @@ func (m *Machine) movesToSnippet(key string) bool {
 }
 
 // isFromSnippet reports whether the snippets of the machine's first boot have made a part.
-func (m *Machine) isFromSnippet(part string) bool { return m.Observed.Lists(plan.SnippetsFile, part) }
+func (m *MachineDiff) isFromSnippet(part string) bool {
+	return m.Observed.HasLine(plan.SnippetsFile, part)
+}
 
-var tcpRule = regexp.MustCompile(`(?m)^\s*tcp dport \d+ accept$`)
+var tcpRulePattern = regexp.MustCompile(`(?m)^\s*tcp dport \d+ accept$`)
 
 // mayCloseSSHPortOfSnippet reports whether the firewall closes a TCP port while a changed snippet is not applied. The
 // firewall follows the new snippet's SSH port, but sshd keeps the old one.
-func (m *Machine) mayCloseSSHPortOfSnippet(d Difference) bool {
+func (m *MachineDiff) mayCloseSSHPortOfSnippet(d Difference) bool {
 	booted := m.LastApplied[plan.SnippetsFile]
-	if booted == "" || booted == m.Desired[plan.SnippetsFile] || m.choices.keeps(snippets.Name) {
+	if booted == "" || booted == m.Desired[plan.SnippetsFile] || m.choices.keeps(effectSnippets.Name) {
 		return false
 	}
 	switch {
-	case d.Effect == firewalld:
-		closed := pick.Without(Items(m.LastApplied["var:FIREWALL_PORTS"]), m.Conf.List("FIREWALL_PORTS"))
+	case d.Effect == effectFirewalld:
+		closed := pick.Without(ParseBashValues(m.LastApplied["var:FIREWALL_PORTS"]), m.Conf.List("FIREWALL_PORTS"))
 		return slices.ContainsFunc(closed, func(port string) bool { return strings.HasSuffix(port, "/tcp") })
 	case d.Key == "/etc/muster/firewall.nft":
-		before := tcpRule.FindAllString(m.Observed[d.Key], -1)
-		after := tcpRule.FindAllString(string(m.Files[d.Key].Contents), -1)
+		before := tcpRulePattern.FindAllString(m.Observed[d.Key], -1)
+		after := tcpRulePattern.FindAllString(string(m.Files[d.Key].Contents), -1)
 		return len(pick.Without(before, after)) > 0
 	}
 	return false

@@ -12,8 +12,8 @@ import (
 	"muster/internal/generate/redact"
 )
 
-// Settings returns the values of a configuration as texts, by the paths that Merge gives them.
-func Settings(configuration map[string]any) map[string]string {
+// FlattenSettings returns the values of a configuration as texts, by the paths that Merge gives them.
+func FlattenSettings(configuration map[string]any) map[string]string {
 	all := map[string]string{}
 	addSettings(all, "", configuration)
 	return all
@@ -23,15 +23,15 @@ func addSettings(all map[string]string, at string, value any) {
 	block, isBlock := value.(map[string]any)
 	switch {
 	case value == nil:
-	case isNamed(at):
-		named, _ := byName(value)
+	case isNamedList(at):
+		named, _ := groupItemsByName(value)
 		for name, items := range named {
 			var texts []string
 			for _, item := range (decode.Free{V: items}).Items() {
 				if flag := decode.Inside(item.V, "value"); flag != nil {
 					item.V = flag
 				}
-				texts = append(texts, settingText(item.V))
+				texts = append(texts, formatSettingValue(item.V))
 			}
 			all[at+"."+name] = strings.Join(texts, " ")
 		}
@@ -40,11 +40,11 @@ func addSettings(all map[string]string, at string, value any) {
 			addSettings(all, strings.TrimPrefix(at+"."+key, "."), inner)
 		}
 	default:
-		all[at] = settingText(value)
+		all[at] = formatSettingValue(value)
 	}
 }
 
-func settingText(value any) string {
+func formatSettingValue(value any) string {
 	if text, isText := value.(string); isText && text != "" {
 		return text
 	}
@@ -52,10 +52,10 @@ func settingText(value any) string {
 	return string(text)
 }
 
-// Transition returns the name of a setting with its old and its new value. Plans get into the logs of CI jobs, so the
+// DescribeValueChange returns the name of a setting with its old and its new value. Plans get into the logs of CI jobs, so the
 // values are left out if one may be a secret. An empty value is one that is not set.
-func Transition(name, was, is string) string {
-	if was == is || !isPublic(name, was) || !isPublic(name, is) {
+func DescribeValueChange(name, was, is string) string {
+	if was == is || !isSafeToPrint(name, was) || !isSafeToPrint(name, is) {
 		return name
 	}
 	shown := func(value string) string {
@@ -67,8 +67,8 @@ func Transition(name, was, is string) string {
 	return fmt.Sprintf("%s (%s -> %s)", name, shown(was), shown(is))
 }
 
-// withValues returns the title of a changed part with its old and its new value, or with the settings that change in it.
-func (m *Machine) withValues(d Difference, title string) []string {
+// titlesWithValues returns the title of a changed part with its old and its new value, or with the settings that change in it.
+func (m *MachineDiff) titlesWithValues(d Difference, title string) []string {
 	kind, name, _ := strings.Cut(d.Key, ":")
 	had, known := m.Observed[d.Key]
 	gets := string(m.Files[d.Key].Contents)
@@ -76,28 +76,28 @@ func (m *Machine) withValues(d Difference, title string) []string {
 	case m.hideValues:
 	case kind == "flag":
 		prefix := "--" + name + "="
-		return []string{Transition(title, strings.ReplaceAll(d.Was, prefix, ""), strings.ReplaceAll(d.Is, prefix, ""))}
+		return []string{DescribeValueChange(title, strings.ReplaceAll(d.Old, prefix, ""), strings.ReplaceAll(d.New, prefix, ""))}
 	case kind == "label" || kind == "taint":
-		value := func(recorded string) string { return settingText(strings.TrimPrefix(recorded, "=")) }
-		return []string{Transition(title, value(d.Was), value(d.Is))}
-	case known && d.Effect == Sysctl:
-		return append([]string{title}, transitions(sysctlsIn(had), sysctlsIn(gets))...)
-	case known && d.Effect == KubeletConfig:
-		return append([]string{title}, transitions(settingsOfPatch(had), settingsOfPatch(gets))...)
+		value := func(recorded string) string { return formatSettingValue(strings.TrimPrefix(recorded, "=")) }
+		return []string{DescribeValueChange(title, value(d.Old), value(d.New))}
+	case known && d.Effect == EffectSysctl:
+		return append([]string{title}, describeValueChanges(parseSysctls(had), parseSysctls(gets))...)
+	case known && d.Effect == EffectKubeletConfig:
+		return append([]string{title}, describeValueChanges(parsePatchSettings(had), parsePatchSettings(gets))...)
 	}
 	return []string{title}
 }
 
-func transitions(was, is map[string]string) (texts []string) {
-	for _, key := range keysOf(was, is) {
+func describeValueChanges(was, is map[string]string) (texts []string) {
+	for _, key := range sortedKeys(was, is) {
 		if was[key] != is[key] {
-			texts = append(texts, Transition(key, was[key], is[key]))
+			texts = append(texts, DescribeValueChange(key, was[key], is[key]))
 		}
 	}
 	return texts
 }
 
-func sysctlsIn(text string) map[string]string {
+func parseSysctls(text string) map[string]string {
 	values := map[string]string{}
 	for line := range strings.Lines(text) {
 		if key, value, found := strings.Cut(line, "="); found && line[0] != '#' {
@@ -107,23 +107,24 @@ func sysctlsIn(text string) map[string]string {
 	return values
 }
 
-func settingsOfPatch(text string) map[string]string {
+func parsePatchSettings(text string) map[string]string {
 	var patch map[string]any
 	_ = yaml.Unmarshal([]byte(text), &patch) // a JSON patch is a list, and has no settings to show
-	return Settings(patch)
+	return FlattenSettings(patch)
 }
 
-// isPublic trusts no variable of the environment, no URL with a login or a query, and no text that is long enough for a
+// isSafeToPrint trusts no variable of the environment, no URL with a login or a query, and no text that is long enough for a
 // key.
-func isPublic(name, value string) bool {
+func isSafeToPrint(name, value string) bool {
 	if value == "" {
 		return true
 	}
-	if strings.Contains(name, "extraEnvs") || strings.ContainsAny(value, "@?\n") || len(value) > 80 || looksRandom.MatchString(value) {
+	if strings.Contains(name, "extraEnvs") || strings.ContainsAny(value, "@?\n") || len(value) > 80 ||
+		randomTokenPattern.MatchString(value) {
 		return false
 	}
 	line := name + "=" + value
 	return redact.Text(line) == line
 }
 
-var looksRandom = regexp.MustCompile(`[A-Za-z0-9+_]{20,}[0-9]|[0-9][A-Za-z0-9+_]{20,}`)
+var randomTokenPattern = regexp.MustCompile(`[A-Za-z0-9+_]{20,}[0-9]|[0-9][A-Za-z0-9+_]{20,}`)

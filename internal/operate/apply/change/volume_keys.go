@@ -9,38 +9,38 @@ import (
 )
 
 const (
-	crypttab = "/etc/crypttab"
+	crypttabFile = "/etc/crypttab"
 	// volumeKeysDir is where systemd-cryptsetup looks for the key of a volume whose line in crypttab names none.
 	volumeKeysDir = "/etc/cryptsetup-keys.d"
 )
 
-var volumeKeys = &Effect{Name: "disk-keys", Class: NotApplied, Fields: "`files` with the key of an encrypted disk",
+var effectVolumeKeys = &Effect{Name: "disk-keys", Class: NotApplied, Fields: "`files` with the key of an encrypted disk",
 	Does: `the disk would stay locked at the next boot: restore the old key, or see docs/disk-recipes.md, "Rotate the key"`}
 
-const otherVolumeKey = "differs from the spec's disk key, so a reinstall would erase the only copy that may unlock the disk: " +
+const volumeKeyMismatchWarning = "differs from the spec's disk key, so a reinstall would erase the only copy that may unlock the disk: " +
 	`copy the machine's key into the spec, or finish docs/disk-recipes.md, "Rotate the key"`
 
 // destroysVolumeKey reports whether the plan would replace or remove a key that the machine has. A new key, another
 // mode, and a key that was already rotated on the machine are ordinary changes.
-func (m *Machine) destroysVolumeKey(file string) bool {
-	has := Describe(m.OnDisk[file]).Digest
-	if has == "" || has == Describe(m.Desired[file]).Digest {
+func (m *MachineDiff) destroysVolumeKey(file string) bool {
+	has := ParseFileMetadata(m.OnDisk[file]).Digest
+	if has == "" || has == ParseFileMetadata(m.Desired[file]).Digest {
 		return false
 	}
-	if path.Dir(file) == volumeKeysDir || m.Observed.Lists("volume-keys", file) {
+	if path.Dir(file) == volumeKeysDir || m.Observed.HasLine("volume-keys", file) {
 		return true
 	}
-	named := append(keysInCrypttab(m.Observed[crypttab]), volumeKeysDir)
+	named := append(crypttabKeyFiles(m.Observed[crypttabFile]), volumeKeysDir)
 	for text := range strings.SplitSeq(m.Observed["cryptsetup-users"], "\x00") {
-		named = append(named, keysInCommands(text)...)
+		named = append(named, cryptsetupCommandKeyFiles(text)...)
 	}
-	return slices.ContainsFunc(named, func(key string) bool { return isWithin(key, file) }) // file may be a link to its directory
+	return slices.ContainsFunc(named, func(key string) bool { return isWithinDir(key, file) }) // file may be a link to its directory
 }
 
-func isWithin(file, directory string) bool { return strings.HasPrefix(file+"/", directory+"/") }
+func isWithinDir(file, dir string) bool { return strings.HasPrefix(file+"/", dir+"/") }
 
-// keysInCrypttab returns the key files, and the detached headers, which hold the key slots. See crypttab(5).
-func keysInCrypttab(text string) (paths []string) {
+// crypttabKeyFiles returns the key files, and the detached headers, which hold the key slots. See crypttab(5).
+func crypttabKeyFiles(text string) (paths []string) {
 	for line := range strings.Lines(text) {
 		fields := strings.Fields(line)
 		if len(fields) < 3 || strings.HasPrefix(fields[0], "#") {
@@ -59,32 +59,32 @@ func keysInCrypttab(text string) (paths []string) {
 }
 
 var (
-	// keyArguments find the key or the detached header in a line with cryptsetup or systemd-cryptsetup.
-	keyArguments = []*regexp.Regexp{
+	// keyArgumentPatterns find the key or the detached header in a line with cryptsetup or systemd-cryptsetup.
+	keyArgumentPatterns = []*regexp.Regexp{
 		regexp.MustCompile(`(?:--(?:(?:master-|volume-)?key-file|header)[=\s]|\s-d|header=|<)\s*(/[^\s,;|&)]+)`),
 		regexp.MustCompile(`\battach\s+\S+\s+\S+\s+(/[^\s:;|&)]+)`),
 		regexp.MustCompile(`\bcat\s+(/[^\s;|&)]+)\s*\|`),
 	}
-	pathAssignment = regexp.MustCompile(`(\w+)=(/[^\s;]+)`)
-	variableUse    = regexp.MustCompile(`\$+\{?(\w+)\}?`)
-	joinAndUnquote = strings.NewReplacer("\\\n", " ", `"`, "", "'", "")
+	pathAssignmentPattern    = regexp.MustCompile(`(\w+)=(/[^\s;]+)`)
+	variableReferencePattern = regexp.MustCompile(`\$+\{?(\w+)\}?`)
+	joinAndUnquote           = strings.NewReplacer("\\\n", " ", `"`, "", "'", "")
 )
 
-// keysInCommands returns the keys and headers that a unit or a script passes to cryptsetup, also through a variable.
-func keysInCommands(text string) (paths []string) {
+// cryptsetupCommandKeyFiles returns the keys and headers that a unit or a script passes to cryptsetup, also through a variable.
+func cryptsetupCommandKeyFiles(text string) (paths []string) {
 	text = joinAndUnquote.Replace(text)
 	values := map[string]string{}
-	for _, found := range pathAssignment.FindAllStringSubmatch(text, -1) {
+	for _, found := range pathAssignmentPattern.FindAllStringSubmatch(text, -1) {
 		values[found[1]] = found[2]
 	}
 	for line := range strings.Lines(text) {
-		line = variableUse.ReplaceAllStringFunc(line, func(use string) string {
+		line = variableReferencePattern.ReplaceAllStringFunc(line, func(use string) string {
 			return cmp.Or(values[strings.Trim(use, "${}")], use)
 		})
 		if !strings.Contains(line, "cryptsetup") || strings.HasPrefix(strings.TrimSpace(line), "#") {
 			continue
 		}
-		for _, pattern := range keyArguments {
+		for _, pattern := range keyArgumentPatterns {
 			for _, found := range pattern.FindAllStringSubmatch(line, -1) {
 				paths = append(paths, path.Clean(found[1]))
 			}

@@ -16,59 +16,59 @@ import (
 // preflight asks the cluster and its machines what speaks against a plan.
 type preflight struct {
 	*session.Session
-	*draft
-	plane   *rolling.ControlPlane
-	drainer *rolling.Drainer
-	guard   *rolling.Guard
+	*planDraft
+	controlPlane *rolling.ControlPlane
+	drainer      *rolling.Drainer
+	guard        *rolling.Guard
 }
 
 // check adds to the plan all that speaks against it.
 func (in *preflight) check(ctx context.Context) error {
-	known := &checker{in.draft}
+	known := &planChecker{in.planDraft}
 	known.checkVersions()
-	known.checkGen()
+	known.checkGenVersion()
 	known.checkPinnedEtcd()
-	known.checkProxyGates()
-	known.checkServing()
+	known.checkProxyFeatureGates()
+	known.checkKubeletServingCerts()
 	if err := in.checkProxyMode(ctx); err != nil {
 		return err
 	}
-	(&historian{in.draft}).checkHistory()
+	(&historyChecker{in.planDraft}).checkHistory()
 	for _, m := range in.machines {
-		known.checkKubelet(m)
-		known.checkRoom(m)
-		known.checkEdits(m)
-		if err := in.checkFit(ctx, m); err != nil {
+		known.checkKubeletConfig(m)
+		known.checkDiskSpace(m)
+		known.checkEditedKubeadmFiles(m)
+		if err := in.checkPodsStillFit(ctx, m); err != nil {
 			return err
 		}
 	}
 	if in.takesBackup() {
 		in.plan.Changes = slices.Insert(in.plan.Changes, 0, session.Line{Text: "backup"})
 	}
-	restarts := func(m *machine) bool { return m.runsKubeadm || m.reboots || (m.patches && in.Reboot) }
-	if len(in.all.ControlPlanes()) < 3 && slices.ContainsFunc(in.comparedPlanes(), restarts) {
-		in.plan.Warnings.Add(code.APIDowntime, "", apiGoesAway)
+	restarts := func(m *comparedMachine) bool { return m.runsKubeadm || m.needsReboot || (m.getsOSUpdates && in.Reboot) }
+	if len(in.allNodes.ControlPlanes()) < 3 && slices.ContainsFunc(in.comparedControlPlanes(), restarts) {
+		in.plan.Warnings.Add(code.APIDowntime, "", apiDowntimeWarning)
 	}
-	unwell, err := in.checkPlanes(ctx)
+	unhealthyNodes, err := in.checkControlPlaneHealth(ctx)
 	if err != nil {
 		return err
 	}
-	if err := in.keepToUsers(ctx, unwell); err != nil || in.onlyUsers {
+	if err := in.fallBackToUserChanges(ctx, unhealthyNodes); err != nil || in.onlyUsers {
 		return err
 	}
 	in.planNetworkTest()
-	in.planClearedReports()
-	return errors.Join(in.checkMissingDownloads(ctx), in.checkKeys(ctx), in.checkDrains(ctx), in.checkRemovedAPIs(ctx),
-		in.checkKubeadmAddons(ctx), in.checkDNS(ctx), in.checkMovedFiles(ctx))
+	in.planClearingAddonFailures()
+	return errors.Join(in.checkMissingDownloads(ctx), in.checkPackageKeys(ctx), in.checkDrains(ctx), in.checkRemovedAPIs(ctx),
+		in.checkKubeadmAddonEdits(ctx), in.checkDNSPlacement(ctx), in.checkChangedURLs(ctx))
 }
 
 // checkDrains says what the drains will cost, and what may hold them up.
 func (in *preflight) checkDrains(ctx context.Context) error {
-	if in.hasEarlierRecords() {
+	if in.hasUnverifiedWorkloads() {
 		in.plan.Changes.Add("", "check that the pods which an earlier run stopped have Ready replacements")
 	}
 	forecast := in.drainer.NewForecast(in.plan, session.NodesOf(in.machines))
-	for _, m := range pick.Where(in.machines, isDrained) {
+	for _, m := range pick.Where(in.machines, willBeDrained) {
 		if err := forecast.PredictDrain(ctx, m.Node); err != nil {
 			return err
 		}
@@ -76,7 +76,7 @@ func (in *preflight) checkDrains(ctx context.Context) error {
 	return nil
 }
 
-var removedAPI = regexp.MustCompile(
+var deprecatedAPIMetricPattern = regexp.MustCompile(
 	`(?m)^apiserver_requested_deprecated_apis\{group="(.*?)",removed_release="1\.(\d+)",resource="(.*?)",.*version="(.*?)"`)
 
 // checkRemovedAPIs knows only the calls that one API server has had since its start.
@@ -88,7 +88,7 @@ func (in *preflight) checkRemovedAPIs(ctx context.Context) error {
 	if err := in.API.Get(ctx, "/metrics", &metrics); err != nil {
 		return err
 	}
-	for _, call := range removedAPI.FindAllStringSubmatch(string(metrics), -1) {
+	for _, call := range deprecatedAPIMetricPattern.FindAllStringSubmatch(string(metrics), -1) {
 		if minor, _ := strconv.Atoi(call[2]); minor <= in.version.Minor {
 			in.plan.Warnings.Addf(code.DeprecatedAPIInUse, "", "something uses %s of %s/%s, which 1.%d removes", call[3], call[1], call[4],
 				minor)

@@ -17,19 +17,19 @@ import (
 	"muster/templates"
 )
 
-// chartForecast has the objects that the spec's chart will have, or the reason why they are unknown.
-type chartForecast struct {
+// renderedChart has the objects that the spec's chart will have, or the reason why they are unknown.
+type renderedChart struct {
 	objects []drift.Object
-	failure error
+	err     error
 }
 
-func (f chartForecast) keeps(h drift.DataHolder) bool { return h.IsDeclaredIn(f.objects) }
+func (f renderedChart) contains(h drift.DataHolder) bool { return h.IsDeclaredIn(f.objects) }
 
-// forecastChart lets the founder's Helm render the spec's chart in a temporary directory.
-func (in *addonInspector) forecastChart(ctx context.Context, a addon) chartForecast {
+// renderChart lets the founder's Helm render the spec's chart in a temporary directory.
+func (in *addonInspector) renderChart(ctx context.Context, a addon) renderedChart {
 	files, err := in.packChart(a)
 	if err != nil {
-		return chartForecast{failure: err}
+		return renderedChart{err: err}
 	}
 	limit := in.ScaleTimeout(2 * time.Minute)
 	ctx, cancel := context.WithTimeout(ctx, limit)
@@ -37,13 +37,13 @@ func (in *addonInspector) forecastChart(ctx context.Context, a addon) chartForec
 	call := fmt.Sprintf("%s\nrender_chart %s %d", templates.RenderChartScript(), a.item, len(files))
 	seen, err := in.Call(ctx, in.founder().Node, limit, call, files)
 	if err != nil {
-		return chartForecast{failure: err}
+		return renderedChart{err: err}
 	}
 	manifest, isRendered := seen["manifest"]
 	if !isRendered {
-		return chartForecast{failure: errors.New(terminal.Masked(redact.Text(seen.Trimmed("failure"))))}
+		return renderedChart{err: errors.New(terminal.Masked(redact.Text(seen.Trimmed("failure"))))}
 	}
-	return chartForecast{objects: drift.ParseManifest([]byte(manifest), a.namespace)}
+	return renderedChart{objects: drift.ParseManifest([]byte(manifest), a.namespace)}
 }
 
 // packChart returns a tar archive with the spec's node.conf, values and registry settings, and the chart if gen has it.
@@ -52,7 +52,7 @@ func (s *clusterState) packChart(a addon) ([]byte, error) {
 	files := map[string][]byte{plan.ConfFile: founder.ConfText()}
 	addonFiles := slices.Concat(founder.Conf.List("ADDON_FILES"), founder.Conf.List("MANIFESTS"))
 	for file, f := range founder.Files {
-		if strings.HasPrefix(file, addonFolder) && !slices.Contains(addonFiles, file) {
+		if strings.HasPrefix(file, addonDir) && !slices.Contains(addonFiles, file) {
 			files[file] = f.Contents
 		}
 	}

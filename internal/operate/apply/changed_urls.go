@@ -10,9 +10,9 @@ import (
 	"muster/internal/plan"
 )
 
-// checkMovedFiles refuses a new URL or version with the digest of the old one. Machines know their files by digest, so
+// checkChangedURLs refuses a new URL or version with the digest of the old one. Machines know their files by digest, so
 // they would keep the old file, and a new machine would fail. The first machine with such a URL downloads it.
-func (in *preflight) checkMovedFiles(ctx context.Context) error {
+func (in *preflight) checkChangedURLs(ctx context.Context) error {
 	var asked []plan.MovedFile
 	for _, m := range in.machines {
 		for _, why := range plan.StaleChartDigests(m.LiveConf.List, m.Conf.List, in.Hints) {
@@ -21,16 +21,16 @@ func (in *preflight) checkMovedFiles(ctx context.Context) error {
 		for _, file := range plan.MovedFiles(m.LiveConf.List, m.Conf.List) {
 			if !slices.Contains(asked, file) {
 				asked = append(asked, file)
-				in.checkMovedFile(ctx, m, file)
+				in.checkDigestAtNewURL(ctx, m, file)
 			}
 		}
 	}
 	return context.Cause(ctx)
 }
 
-func (in *preflight) checkMovedFile(ctx context.Context, m *machine, file plan.MovedFile) {
+func (in *preflight) checkDigestAtNewURL(ctx context.Context, m *comparedMachine, file plan.MovedFile) {
 	instead := "remove its digest from the spec, and run " + in.Hints.Command("pin", "-write")
-	name := fileIn(file.Source)
+	name := urlFileName(file.Source)
 	in.Progressf("  %s: comparing %s with its digest", m.Name, name)
 	seen, err := in.Call(ctx, m.Node, 0, session.FormatBashArrays(map[string][]string{"urls": {file.Source}})+"digest_at_url", nil)
 	switch digest := strings.TrimSpace(seen["digest_at_url"]); {

@@ -19,8 +19,8 @@ import (
 	"muster/internal/plan"
 )
 
-// Forecast has one line for each change that gen apply would report as not applied.
-type Forecast struct {
+// UnappliedChanges has one line for each change that gen apply would report as not applied.
+type UnappliedChanges struct {
 	// Breaking are the changes that leave data behind, or block a reinstall.
 	Breaking, Others []string
 }
@@ -28,7 +28,7 @@ type Forecast struct {
 // PredictUnapplied returns what gen apply would report as not applied, if the machines were made with the boot configs of before.
 // It is for the commands that reach no cluster. now describes the planned machines in the same way as before, so that
 // what golden files redact is no difference.
-func PredictUnapplied(before, now []diff.Member, machines []plan.Machine, in plan.Input, hints hint.Formatter) (forecast Forecast) {
+func PredictUnapplied(before, now []diff.Member, machines []plan.Machine, in plan.Input, hints hint.Formatter) (forecast UnappliedChanges) {
 	was, is := membersByName(before), membersByName(now)
 	var texts, breaking, unread []string
 	var firstErr error
@@ -38,7 +38,7 @@ func PredictUnapplied(before, now []diff.Member, machines []plan.Machine, in pla
 		if was[key].Read == nil || is[key].Read == nil || !p.Version.SupportsGenApply() {
 			continue
 		}
-		found, err := foresee(was[key], is[key], p, in)
+		found, err := predictForMachine(was[key], is[key], p, in)
 		if err != nil {
 			unread = append(unread, p.Config.Name)
 			firstErr = cmp.Or(firstErr, err)
@@ -79,38 +79,38 @@ func membersByName(members []diff.Member) map[memberKey]diff.Member {
 	return all
 }
 
-// foresee compares one machine. Its base is the plan, with the old values of the parts that differ between its two
+// predictForMachine compares one machine. Its base is the plan, with the old values of the parts that differ between its two
 // boot configs.
-func foresee(before, now diff.Member, p plan.Machine, in plan.Input) (Forecast, error) {
-	old, err := bootedWith(before)
+func predictForMachine(before, now diff.Member, p plan.Machine, in plan.Input) (UnappliedChanges, error) {
+	old, err := parseBootConfig(before)
 	if err != nil {
-		return Forecast{}, err
+		return UnappliedChanges{}, err
 	}
-	planned, err := bootedWith(now)
+	planned, err := parseBootConfig(now)
 	if err != nil {
-		return Forecast{}, err
+		return UnappliedChanges{}, err
 	}
 	if len(old.LiveConf.List("RECORD_FACTS")) > 0 && len(planned.LiveConf.List("RECORD_FACTS")) > 0 {
-		old.addFacts()
-		planned.addFacts()
+		old.addRecordFacts()
+		planned.addRecordFacts()
 	}
-	files := slices.Concat(old.LiveConf.List("RECORD_FILES"), pathsOf(p.Config))
-	old.addFiles(before, files)
-	planned.addFiles(now, files)
-	changed := slices.DeleteFunc(keysOf(old.LastApplied, planned.LastApplied), func(key string) bool {
+	files := slices.Concat(old.LiveConf.List("RECORD_FILES"), configFilePaths(p.Config))
+	old.addBootConfigFiles(before, files)
+	planned.addBootConfigFiles(now, files)
+	changed := slices.DeleteFunc(sortedKeys(old.LastApplied, planned.LastApplied), func(key string) bool {
 		return old.LastApplied[key] == planned.LastApplied[key]
 	})
 	if len(pick.Without(changed, []string{"/etc/hosts", "var:NODES"})) == 0 { // each new node changes these on all machines
-		return Forecast{}, nil
+		return UnappliedChanges{}, nil
 	}
 
 	m := old
-	if m.DesiredState, err = Want(p, withoutProgram(in)); err != nil {
-		return Forecast{}, err
+	if m.DesiredState, err = NewDesiredState(p, withEmptyRendezvousBinary(in)); err != nil {
+		return UnappliedChanges{}, err
 	}
-	m.Desired = maps.Clone(m.parts)
-	m.Desired.addRegistration(m.Registration())
-	if (m.program != "" || m.Conf.Text("ARCHITECTURE") != "") && before.Architecture != "" { // packages fit any machine
+	m.Desired = maps.Clone(m.entries)
+	m.Desired.addRegistration(m.PlannedRegistration())
+	if (m.rendezvousBinary != "" || m.Conf.Text("ARCHITECTURE") != "") && before.Architecture != "" { // packages fit any machine
 		m.Desired["architecture"] = now.Architecture
 	} else {
 		changed = pick.Without(changed, []string{"architecture"})
@@ -122,12 +122,14 @@ func foresee(before, now diff.Member, p plan.Machine, in plan.Input) (Forecast, 
 	m.LastApplied = base
 	m.OnDisk = base
 	m.acceptExtendedProfile()
-	m.report(slices.DeleteFunc(m.differences(), func(d Difference) bool { return d.Class != NotApplied && d.Class != NeedsNewMachine }))
-	return Forecast{Breaking: m.breaking, Others: append(pick.Without(code.Texts(m.NotApplied), m.breaking), m.foreseeFormats()...)}, nil
+	m.reportUnapplied(slices.DeleteFunc(m.findDifferences(),
+		func(d Difference) bool { return d.Class != NotApplied && d.Class != NeedsNewMachine }))
+	return UnappliedChanges{Breaking: m.breaking,
+		Others: append(pick.Without(code.Texts(m.NotApplied), m.breaking), m.predictSkippedMounts()...)}, nil
 }
 
-// withoutProgram has an empty rendezvous binary. Unpacking the real one takes long, and gen apply can always bring it.
-func withoutProgram(in plan.Input) plan.Input {
+// withEmptyRendezvousBinary has an empty rendezvous binary. Unpacking the real one takes long, and gen apply can always bring it.
+func withEmptyRendezvousBinary(in plan.Input) plan.Input {
 	in.Rendezvous.Program = func(string) (node.Program, error) {
 		var empty bytes.Buffer
 		err := gzip.NewWriter(&empty).Close()
@@ -136,40 +138,40 @@ func withoutProgram(in plan.Input) plan.Input {
 	return in
 }
 
-// bootedWith returns a machine whose LastApplied has the variables and the registration of a boot config.
-func bootedWith(member diff.Member) (*Machine, error) {
+// parseBootConfig returns a machine whose LastApplied has the variables and the registration of a boot config.
+func parseBootConfig(member diff.Member) (*MachineDiff, error) {
 	text, err := member.Read(plan.ConfFile)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", plan.ConfFile, err)
 	}
-	m := &Machine{LastApplied: Record{}, Observed: Observed{}, readAtStart: map[string][]string{}}
-	if m.LiveConf, err = ParseConf(string(text)); err != nil {
+	m := &MachineDiff{LastApplied: Record{}, Observed: ObservedState{}, startupPathCache: map[string][]string{}}
+	if m.LiveConf, err = ParseNodeConf(string(text)); err != nil {
 		return nil, err
 	}
-	m.LastApplied.addConf(m.LiveConf)
+	m.LastApplied.addNodeConf(m.LiveConf)
 	m.LastApplied["architecture"] = member.Architecture
-	join, _ := member.Read(joinFile) // a dry run has none
-	m.LastApplied.addRegistration(decode.Free{V: Document(join, "JoinConfiguration")})
+	join, _ := member.Read(joinConfigFile) // a dry run has none
+	m.LastApplied.addRegistration(decode.Free{V: FindYAMLDocument(join, "JoinConfiguration")})
 	return m, nil
 }
 
-func (m *Machine) addFacts() {
+func (m *MachineDiff) addRecordFacts() {
 	maps.Copy(m.LastApplied, ParseRecord(strings.Join(m.LiveConf.List("RECORD_FACTS"), "\n")))
 }
 
-func (m *Machine) addFiles(member diff.Member, paths []string) {
+func (m *MachineDiff) addBootConfigFiles(member diff.Member, paths []string) {
 	for _, file := range paths {
 		if _, known := m.Observed[file]; known || file == plan.ConfFile {
 			continue
 		}
 		if text, err := member.Read(file); err == nil { // any other file counts as added or removed
 			m.Observed[file] = string(text)
-			m.LastApplied[file] = valueOf(node.File{Contents: text})
+			m.LastApplied[file] = fileRecordValue(node.File{Contents: text})
 		}
 	}
 }
 
-func pathsOf(c node.Config) (paths []string) {
+func configFilePaths(c node.Config) (paths []string) {
 	for _, f := range c.Files {
 		paths = append(paths, f.Path)
 	}

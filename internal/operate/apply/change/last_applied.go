@@ -1,0 +1,174 @@
+package change
+
+import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"muster/internal/base/pick"
+	"muster/internal/decode"
+	"muster/internal/plan"
+)
+
+// recordFormatVersion is in the records that gen has written. That of a first boot lacks the parts that files show.
+const recordFormatVersion = "1"
+
+// loadLastApplied finds out what the machine was given last.
+func (m *MachineDiff) loadLastApplied() error {
+	record, damaged := parseRecord(m.Observed[RecordFile])
+	if format := record["format"]; format != recordFormatVersion && format != "" {
+		return fmt.Errorf("%s is of a newer gen: use that one", RecordFile)
+	}
+	first, err := base64.StdEncoding.DecodeString(record["conf"])
+	if damaged || err != nil {
+		return fmt.Errorf("%s is damaged: delete it, and gen apply writes a new one", RecordFile)
+	}
+	m.LastApplied = record
+	m.LacksRecord = len(record) == 0
+	if record["format"] == recordFormatVersion {
+		return nil
+	}
+	conf, err := ParseNodeConf(cmp.Or(string(first), m.Observed[plan.ConfFile]))
+	if err != nil {
+		return err
+	}
+	delete(m.LastApplied, "conf")
+	m.LastApplied["format"] = recordFormatVersion
+	if m.LacksRecord {
+		m.inferLastApplied()
+	} else {
+		m.LastApplied[nodeCopyKey] = nodeCopyMissing
+	}
+	m.LastApplied.addNodeConf(conf)
+	file, kind := m.Observed.registrationConfig()
+	m.LastApplied.addRegistration(decode.Free{V: FindYAMLDocument([]byte(m.Observed[file]), kind)})
+	m.LastApplied["rendezvousPorts"] = m.Desired["rendezvousPorts"] // for a machine whose rendezvous was removed
+	m.LastApplied.addRendezvousPorts([]byte(m.Observed[rendezvousConfigFile]))
+	return nil
+}
+
+// inferLastApplied makes a base from a machine that has no record. Of the files that the plan lacks it has only rules of sudo.
+func (m *MachineDiff) inferLastApplied() {
+	for key, wanted := range m.entries {
+		kind, name, _ := strings.Cut(key, ":")
+		switch {
+		case path.IsAbs(key):
+			m.LastApplied[key] = m.OnDisk[key]
+			if e := m.classify(key); ParseFileMetadata(m.OnDisk[key]).Digest == ParseFileMetadata(wanted).Digest ||
+				(e.Name == "network" && !m.isUserFile(key)) {
+				m.LastApplied[key] = wanted
+			}
+		case kind == "unit":
+			m.LastApplied[key] = wanted
+			if state := m.Observed.Trimmed(key); slices.Contains([]string{"", "not-found", "enabled", "disabled", "masked"}, state) {
+				m.LastApplied[key] = strings.TrimPrefix(state, "not-found")
+			}
+		case kind == "user" && m.HasUser(name), name == "":
+			m.LastApplied[key] = wanted
+		case kind == "group":
+			user, group, _ := strings.Cut(name, ":")
+			if slices.Contains(strings.Fields(m.Observed["groups:"+user]), group) {
+				m.LastApplied[key] = wanted
+			}
+		case kind == "password":
+			m.LastApplied[key] = m.liveValue(key)
+		}
+	}
+	for _, k := range m.SSHKeys() {
+		if m.entries[k.RecordKey] != "" {
+			m.LastApplied[k.RecordKey] = plan.ShortDigest(k.Line)
+		} else {
+			m.LastApplied["stranger:"+strings.TrimPrefix(k.RecordKey, "key:")] = "y"
+		}
+	}
+	m.inferFormerUsers()
+	if had := m.OnDisk[plan.SnippetsFile]; had != "" {
+		m.LastApplied[plan.SnippetsFile] = had
+	}
+	ran := slices.Concat(m.LiveConf.List("COMMANDS_BEFORE_MOUNTS"), m.LiveConf.List("COMMANDS_BEFORE"), m.LiveConf.List("COMMANDS_AFTER"))
+	if len(pick.Without(m.Plan.Target.Commands.Texts(), ran)) > 0 {
+		m.LastApplied["commands"] = "other"
+	}
+	if table := "/etc/muster/firewall.nft"; m.OnDisk[table] != "" && m.entries[table] == "" {
+		m.LastApplied["firewall"] = "ports"
+	}
+}
+
+// inferFormerUsers finds the users of an earlier spec by what Muster has written for them.
+func (m *MachineDiff) inferFormerUsers() {
+	users := slices.Concat(m.LiveConf.List("PASSWORD_USERS"), m.LiveConf.List("KUBECONFIG_USERS"))
+	for file, value := range m.OnDisk {
+		if name, is := strings.CutPrefix(file, "/etc/sudoers.d/muster-"); is && m.entries[file] == "" {
+			m.LastApplied[file] = value
+			users = append(users, strings.ReplaceAll(name, ":", "."))
+		}
+	}
+	for _, user := range users {
+		if m.HasUser(user) {
+			m.LastApplied["user:"+user] = "y"
+		}
+	}
+}
+
+// recordRemovedUsersSSHKeys keeps each later run naming the keys with which a removed user still logs in.
+func (m *MachineDiff) recordRemovedUsersSSHKeys() {
+	for _, k := range m.SSHKeys() {
+		if m.LastApplied["user:"+k.User] != "" && m.Desired["user:"+k.User] == "" && m.LastApplied[k.RecordKey] == "" {
+			m.LastApplied["stranger:"+strings.TrimPrefix(k.RecordKey, "key:")] = "y"
+		}
+	}
+}
+
+// HasUser reports whether the machine has an account that is not one of the system's own.
+func (m *MachineDiff) HasUser(name string) bool {
+	_, has := m.Observed["groups:"+name]
+	return has
+}
+
+// SSHKey is a line of authorized_keys on a machine.
+type SSHKey struct{ User, File, Line, RecordKey string }
+
+// SSHKeys returns the SSH keys of all users of the machine.
+func (m *MachineDiff) SSHKeys() (all []SSHKey) {
+	for _, name := range sortedKeys(m.Observed) {
+		rest, is := strings.CutPrefix(name, "keys:")
+		if !is {
+			continue
+		}
+		user, file, _ := strings.Cut(rest, ":")
+		for line := range strings.Lines(m.Observed[name]) {
+			if line = strings.TrimSpace(line); plan.ExtractPublicKey(line) != "" && line[0] != '#' {
+				all = append(all, SSHKey{user, file, line, plan.SSHKeyFactName(user, line)})
+			}
+		}
+	}
+	return all
+}
+
+// String names a key by its end and its comment.
+func (k SSHKey) String() string {
+	key := plan.ExtractPublicKey(k.Line)
+	_, comment, _ := strings.Cut(k.Line, key)
+	return fmt.Sprintf("SSH key ...%s%s of %s", key[max(len(key)-8, 0):], comment, k.User)
+}
+
+// SSHKeysFor returns the lines on the machine that a part of the kind key or stranger means.
+func (m *MachineDiff) SSHKeysFor(part string) []SSHKey {
+	_, name, _ := strings.Cut(part, ":")
+	return slices.DeleteFunc(m.SSHKeys(), func(k SSHKey) bool { return k.RecordKey != "key:"+name })
+}
+
+// PlannedSSHKey returns the spec's line for a part of the kind key.
+func (w *DesiredState) PlannedSSHKey(part string) SSHKey {
+	for _, u := range w.Plan.Config.Users {
+		for _, line := range slices.Backward(u.SSHAuthorizedKeys) {
+			if plan.SSHKeyFactName(u.Name, line) == part {
+				return SSHKey{User: u.Name, Line: strings.TrimSpace(line), RecordKey: part}
+			}
+		}
+	}
+	return SSHKey{}
+}

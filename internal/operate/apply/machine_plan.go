@@ -1,0 +1,232 @@
+package apply
+
+import (
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/semver"
+
+	"muster/internal/base/code"
+	"muster/internal/decode"
+	"muster/internal/kube"
+	"muster/internal/operate/apply/change"
+	"muster/internal/operate/probe"
+	"muster/internal/operate/rolling"
+	"muster/internal/operate/session"
+	"muster/internal/plan"
+	"muster/templates"
+)
+
+// machineWork is what a machine needs besides its differences. It follows from the versions that run, and not from a record,
+// because people may have upgraded by hand.
+type machineWork struct {
+	// etcdPatchImage is the image that etcd gets before kubeadm runs.
+	etcdPatchImage string
+	// runsKubeadm is true if kubeadm writes the static pods, and runsFullUpgrade if it writes CoreDNS and kube-proxy too.
+	runsKubeadm, runsFullUpgrade bool
+	// writesEtcd is false if nothing of etcd changes, because kubeadm may restart it all the same.
+	writesEtcd                       bool
+	installsKubeadm, installsKubelet bool
+	writesKubeletConfig              bool
+	needsDrain, needsReboot          bool
+	// crioPackages are set if the machine gets another CRI-O.
+	crioPackages []string
+	// containerdPackages has packages if the machine gets another containerd.
+	containerdPackages []string
+	// getsOSUpdates is true if it gets the system's updates.
+	getsOSUpdates bool
+	// pinsNodeName is true if its kubelet may still take the node's name from the hostname.
+	pinsNodeName bool
+	// switchesProxyMode is true if its kube-proxy may run in another mode than the cluster's next one.
+	switchesProxyMode bool
+	// packageKeyExpiries is set if the machine gets extended copies of package keys. It has the new end of each key, or 0.
+	packageKeyExpiries []string
+	// staysUnfinished is true if an earlier run has stopped at it, and this run only changes its users.
+	staysUnfinished bool
+	// mounts are those that its job sets up.
+	mounts []mountDecision
+}
+
+var controlPlaneComponents = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"}
+
+func (r *runRequest) isOutdatedControlPlane(m *comparedMachine) bool {
+	return m.IsControlPlane &&
+		slices.ContainsFunc(controlPlaneComponents,
+			func(name string) bool { return session.ExtractVersion(m.Observed["image:"+name]) != r.version })
+}
+
+func (s *clusterState) takesBackup() bool {
+	risksEtcd := func(m *comparedMachine) bool {
+		return m.runsKubeadm || (m.IsControlPlane && (m.getsOSUpdates || m.needsReboot || m.stopsContainers()))
+	}
+	return s.Backup != nil && (len(s.addons) > 0 || slices.ContainsFunc(s.machines, risksEtcd))
+}
+
+func hasChangesAt(stage change.Stage) func(*comparedMachine) bool {
+	return func(m *comparedMachine) bool { return len(m.At(stage)) > 0 }
+}
+
+func (m *comparedMachine) hasJob() bool {
+	return m.writesKubeletConfig || m.crioPackages != nil || m.getsOSUpdates || m.pinsNodeName || len(m.mounts) > 0 ||
+		hasChangesAt(change.StageMachine)(m)
+}
+
+func (m *comparedMachine) needsNodeUpdate() bool {
+	return m.hasJob() || m.needsReboot || rolling.HasUnfinishedChange(m.Node)
+}
+
+func willBeDrained(m *comparedMachine) bool { return m.needsDrain }
+
+// isDisruptive reports whether a machine's visit drains it, or restarts something on it.
+func (b *jobBuilder) isDisruptive(m *comparedMachine) bool {
+	if m.needsDrain || m.needsReboot || m.writesKubeletConfig {
+		return true
+	}
+	return slices.ContainsFunc(b.machineJob(m).Steps, func(s templates.JobStep) bool {
+		onlyFetchesKeys := s == templates.StepPackages && len(m.addedPackages()) == 0
+		return s.Impact != templates.ImpactNoRestart && !onlyFetchesKeys
+	})
+}
+
+func (m *comparedMachine) getsNoExecuteTaint() bool {
+	return slices.ContainsFunc(m.At(change.StageNode), func(d change.Difference) bool {
+		return d.New != "" && strings.HasSuffix(d.Key, ":NoExecute")
+	})
+}
+
+// planMachine finds a machine's work, and writes it into the plan.
+func (p *machinePlanner) planMachine(m *comparedMachine) {
+	if m.IsControlPlane {
+		p.plan.NotApplied.Add(code.ChangePostponed, m.Name, m.PostponeRequiredFiles(plan.ListRequiredPaths(p.kubeadm.next.Value))...)
+		p.planControlPlane(m)
+	}
+	m.installsKubelet = m.Kubelet != p.version || m.lacksBinaryVersion("kubelet", p.version)
+	m.writesKubeletConfig = m.installsKubelet || m.HasEffect(change.EffectKubeletConfig) || p.hasPendingWork(p.kubelet.kind, m)
+	m.installsKubeadm = (m.runsKubeadm || m.writesKubeletConfig) && m.lacksBinaryVersion("kubeadm", p.version)
+	m.pinsNodeName = m.OnDisk[templates.NodeNameDropIn] == ""
+	if m.Observed.Trimmed("firewall") == "lost" {
+		p.plan.Warnings.Add(code.FirewallRulesMissing, m.Name, probe.FirewallMissingMessage)
+	}
+	p.planOSUpdates(m)
+	rebootsFor := p.planReboot(m)
+	p.planContainerd(m)
+	p.planCRIO(m)
+	if (m.Kubelet.Minor != p.version.Minor || m.needsReboot || m.getsOSUpdates || m.stopsContainers()) && !p.NoDrain {
+		m.needsDrain = p.checkDrainTargets(m)
+		if !m.needsDrain {
+			p.plan.Warnings.Add(code.DrainImpossible, m.Name,
+				"it is not drained, because no other machine would take its pods; their containers may restart")
+		}
+	}
+	note := func(needed bool, text string) {
+		if needed {
+			p.plan.Changes.Add(m.Name, text)
+		}
+	}
+	note(m.needsDrain, "drain")
+	note(m.pinsNodeName, "pin the node's name, so that it survives a change of the hostname")
+	note(m.crioPackages != nil, "install "+strings.Join(m.crioPackages, ", ")+"; CRI-O restarts")
+	note(m.installsKubelet, "kubelet "+p.version.String())
+	note(!m.installsKubelet && p.hasPendingWork(p.kubelet.kind, m), "the kubelet restarts with the cluster's new configuration")
+	p.planMounts(m)
+	p.plan.Changes.Add(m.Name, m.PlanLines()...)
+	note(m.RestartsKubeletForHugePages(), "the kubelet restarts, so that it offers the huge pages")
+	if m.getsOSUpdates {
+		p.plan.Changes.Add(m.Name, m.updates.planLines()...)
+	}
+	note(m.needsReboot, "reboot, for "+rebootsFor)
+	note(!m.needsReboot && m.getsOSUpdates && p.Reboot, "reboot, if the updates need that")
+	note(rolling.HasUnfinishedChange(m.Node), "check it first, because an earlier run has stopped here")
+	note(rolling.IsCordonedByGen(m.Node), "uncordon, which an earlier run did not do")
+	p.planKubeProxy(m)
+	p.planBootAnnotation(m)
+	p.checkRuntimeRestart(m)
+}
+
+func (p *machinePlanner) planControlPlane(m *comparedMachine) {
+	patches := func(target string) bool {
+		return m.ChangesKey("patches") ||
+			slices.ContainsFunc(m.At(change.StageControlPlane),
+				func(d change.Difference) bool { return strings.Contains(d.Key, "/"+target) })
+	}
+	m.runsFullUpgrade = p.isOutdatedControlPlane(m) || p.hasPendingWork(change.WorkImages, m) || m.HasEffect(change.EffectHTTPProxy) ||
+		patches("corednsdeployment") ||
+		patches("kubeproxydaemonset")
+	m.writesEtcd = p.isOutdatedControlPlane(m) || p.hasPendingWork(change.WorkImages, m) || p.hasPendingWork(change.WorkEtcd, m) ||
+		patches("etcd")
+	m.runsKubeadm = m.runsFullUpgrade || p.hasPendingWork(p.kubeadm.kind, m) || m.HasEffect(change.EffectControlPlane)
+	if !m.runsKubeadm {
+		return
+	}
+	p.planEtcdUpgrade(m)
+	if p.hasPendingWork(change.WorkCertificate, m) {
+		p.plan.Changes.Add(m.Name, "a new certificate for the API server")
+	}
+	if p.isOutdatedControlPlane(m) {
+		p.plan.Changes.Add(m.Name, "control plane "+p.version.String())
+	} else {
+		p.plan.Changes.Add(m.Name, "kubeadm writes the static pods, and those that change restart")
+	}
+}
+
+// etcdVersion returns vMAJOR.MINOR.PATCH of an image of etcd.
+func etcdVersion(image string) string {
+	image, _, _ = strings.Cut(image, "@")
+	version, _, _ := strings.Cut(image[strings.LastIndex(image, ":")+1:], "-")
+	return "v" + strings.TrimPrefix(version, "v")
+}
+
+func (p *machinePlanner) planEtcdUpgrade(m *comparedMachine) {
+	images := p.version.ImagesFor(p.kubeadm.next.Value).ControlPlane
+	runs, gets := m.Observed.Trimmed("image:etcd"), images[len(images)-1]
+	if runs == "" || !m.writesEtcd {
+		return
+	}
+	has, wants := etcdVersion(runs), etcdVersion(gets)
+	patch := kube.EtcdUpgradePrerequisites[semver.MajorMinor(wants)]
+	changesEtcd := slices.ContainsFunc(p.kubeadm.next.Changed, func(key string) bool { return strings.HasPrefix(key, "etcd.") })
+	switch {
+	case semver.Compare(has, wants) > 0 && changesEtcd:
+		p.plan.Refusals.Addf(code.EtcdVersionUnsupported, m.Name,
+			"etcd is %s, and kubeadm does not change an etcd that is newer than its own %s: set "+
+				"etcd.local.imageTag under patches.ClusterConfiguration to the running tag", has, wants)
+	case semver.Compare(has, wants) >= 0 || semver.MajorMinor(has) == semver.MajorMinor(wants) || patch == "":
+	case semver.MajorMinor(has) != semver.MajorMinor(patch):
+		p.plan.Refusals.Addf(code.EtcdVersionUnsupported, m.Name,
+			"etcd skips no minor version, so it cannot go from %s to %s: go to %s first", has, wants, patch)
+	case semver.Compare(has, patch) >= 0:
+	case decode.Inside(p.kubeadm.next.Value, "etcd", "local", "imageTag") != nil:
+		p.plan.Refusals.Addf(code.EtcdVersionUnsupported, m.Name, "etcd needs %s or later before %s: apply that imageTag first", patch,
+			wants)
+	default:
+		m.etcdPatchImage = gets[:strings.LastIndex(gets, ":")+1] + patch[1:] + "-0"
+		p.plan.Changes.Addf(m.Name, "etcd %s -> %s, before %s", has[1:], patch[1:], wants[1:])
+	}
+}
+
+// checkDrainTargets is false if no other machine takes a machine's pods. It refuses the run if one would, but is out of service.
+func (d *planDraft) checkDrainTargets(m *comparedMachine) bool {
+	others := rolling.AlternativeNodes(d.allNodes, m.Node, m.pods)
+	visited := session.NodesOf(d.machines)
+	if slices.ContainsFunc(others, func(n *session.Node) bool { return rolling.CanAcceptPods(n, visited) }) {
+		return true
+	}
+	if len(others) > 0 && !rolling.IsCordonedByGen(m.Node) { // a drained one has to get the update that mends it
+		advice := "uncordon or fix"
+		if slices.ContainsFunc(others, func(n *session.Node) bool { return rolling.BrokenReason(n) != "" }) {
+			advice = "fix"
+		}
+		d.plan.Refusals.Addf(code.DrainImpossible, m.Name,
+			"its pods could only move to nodes that are cordoned or unhealthy: %s %s, or add "+
+				"-no-drain, which stops pods regardless of their disruption budgets", advice, session.JoinNames(others))
+	}
+	return len(others) > 0
+}
+
+// mayBreakPodNetwork reports whether a machine's visit changes something that its pods' traffic can depend on.
+func (m *comparedMachine) mayBreakPodNetwork() bool {
+	return m.restartsRuntime() || m.getsOSUpdates || m.needsReboot ||
+		slices.ContainsFunc(m.At(change.StageMachine), func(d change.Difference) bool {
+			return d.Effect != change.EffectFiles && slices.Contains(d.Steps, templates.StepConfirm)
+		})
+}
