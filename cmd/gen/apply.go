@@ -101,7 +101,7 @@ func (cmd *applyCommand) applySpec(ctx context.Context) error {
 	}
 	plan, err := apply.Run(ctx, config)
 	if plan == nil {
-		return cmd.revokeAccessIfAPIDown(ctx, r, config, err)
+		return cmd.revokeAccessIfAPIUnreachable(ctx, r, config, err)
 	}
 	if err := errors.Join(err, cmd.ui.printResult(plan)); err != nil {
 		return fmt.Errorf("%w\ngen: stopped in %s", err, place)

@@ -113,8 +113,8 @@ func (a *applyFlags) prepareRun(ctx context.Context, r *operate.Cluster) (config
 	return config, place, nil
 }
 
-// revokeAccessIfAPIDown ends the rights of a run that could not reach the API to end them itself.
-func (a *applyFlags) revokeAccessIfAPIDown(ctx context.Context, r *operate.Cluster, config apply.Config, err error) error {
+// revokeAccessIfAPIUnreachable ends the rights of a run that could not reach the API to end them itself.
+func (a *applyFlags) revokeAccessIfAPIUnreachable(ctx context.Context, r *operate.Cluster, config apply.Config, err error) error {
 	if errors.Is(err, session.ErrAPIUnreachable) && a.kubeconfig == "" {
 		return errors.Join(err, r.RevokeAccess(context.WithoutCancel(ctx), config.Common.User))
 	}
@@ -123,10 +123,10 @@ func (a *applyFlags) revokeAccessIfAPIDown(ctx context.Context, r *operate.Clust
 
 func (a *applyFlags) renderForApply(ctx context.Context, r *operate.Cluster) (err error) {
 	a.files.warningsReported = true
-	if a.running, err = a.cluster.renderInputs(r); err != nil {
+	if a.running, err = a.cluster.newRunningRenderer(r); err != nil {
 		return err
 	}
-	a.Spec, err = a.files.readSpecAndReport(func(problems *problem.List) (*generate.Result,
+	a.Spec, err = a.files.readSpecAndReportProblems(func(problems *problem.List) (*generate.Result,
 		error) {
 		return a.running.Render(ctx, problems)
 	})

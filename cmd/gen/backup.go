@@ -106,7 +106,7 @@ func (cmd *backupCommand) connectForBackup(fetches bool) (*operate.Cluster, erro
 	if fetches {
 		return cmd.cluster.connectForChange(local.Real)
 	}
-	return cmd.connectOffline()
+	return cmd.loadBackupKeys()
 }
 
 func addSignerFlag(c *cobra.Command, name *string) {
@@ -159,8 +159,8 @@ func (ui *printer) printBackupSummary(verdict string, b operate.Backup) {
 	}
 }
 
-// connectOffline returns a cluster that is only good for opening its backups, so its machines need not exist.
-func (cmd *backupCommand) connectOffline() (*operate.Cluster, error) {
+// loadBackupKeys returns a cluster that is only good for opening its backups, so its machines need not exist.
+func (cmd *backupCommand) loadBackupKeys() (*operate.Cluster, error) {
 	result, machines, err := cmd.cluster.chooseCluster(local.Real)
 	if err != nil {
 		return nil, err
@@ -168,7 +168,7 @@ func (cmd *backupCommand) connectOffline() (*operate.Cluster, error) {
 	if machines == nil {
 		return cmd.cluster.connectTo(result, nil)
 	}
-	bundle, err := cmd.files.project().Bundle(result.Cluster)
+	bundle, err := cmd.files.project().LoadClusterSecrets(result.Cluster)
 	if err != nil {
 		return nil, err
 	}

@@ -71,7 +71,7 @@ func (cmd *checkCommand) run(c *cobra.Command, _ []string) error {
 	}
 	warned, unchecked := false, false
 	found := ""
-	result, err := cmd.files.readSpecAndReport(func(problems *problem.List) (*generate.Result, error) {
+	result, err := cmd.files.readSpecAndReportProblems(func(problems *problem.List) (*generate.Result, error) {
 		r, err := cmd.files.project().Check(c.Context(), problems)
 		if cmd.online && (err == nil || errors.Is(err, errProblems)) && !problems.Failed() {
 			found = formatOnlineSummary(cmd.checkOnline(c.Context(), r.Result, problems))

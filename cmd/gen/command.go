@@ -131,7 +131,7 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 any other failure.`,
 	root.SetFlagErrorFunc(wrongFlag)
 	root.PersistentFlags().BoolP("help", "h", false, "show help")
 	root.SetHelpFunc(printHelp)
-	render.addFlags(root)
+	render.addRenderFlags(root)
 	s.ui.addJSONFlag(root)
 	addCommands(s, root)
 	s.files.offerCompletions(root)

@@ -80,7 +80,7 @@ func (ws *workspace) completeMachines(c *cobra.Command, args []string, _ string)
 	if len(args) > 0 || ws.findSpec(c) != nil || slices.ContainsFunc(ws.specFiles(), isPipe) {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	result, err := ws.project().Layers().ReadSpec(&problem.List{})
+	result, err := ws.project().SpecLayers().ReadSpec(&problem.List{})
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}

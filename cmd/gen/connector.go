@@ -85,11 +85,11 @@ func (cn *clusterConnector) chooseCluster(fallback local.ClusterKind) (*generate
 	if err != nil {
 		return nil, nil, err
 	}
-	result, err := cn.files.readSpecAndReport(cn.files.project().Read)
+	result, err := cn.files.readSpecAndReportProblems(cn.files.project().Read)
 	if err != nil {
 		return nil, nil, err
 	}
-	bundle, err := cn.files.project().Bundle(result.Cluster)
+	bundle, err := cn.files.project().LoadClusterSecrets(result.Cluster)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -115,7 +115,7 @@ func (cn *clusterConnector) chooseCluster(fallback local.ClusterKind) (*generate
 		}
 		return result, machines, nil
 	}
-	if named == local.Unspecified && fallback == local.Unspecified && cn.wereCreatedFromSpec(machines) {
+	if named == local.Unspecified && fallback == local.Unspecified && cn.isCreatedFromThisSpec(machines) {
 		return nil, nil, local.ErrAmbiguousCluster
 	}
 	if named == local.Unspecified && machines.Exists() {
@@ -135,9 +135,9 @@ func (cn *clusterConnector) warnAmbiguousTarget(taken local.ClusterKind) {
 	cn.ui.infof("warning: %v: %s. Without either, %s", local.ErrAmbiguousCluster, adviceChooseCluster, goesOn)
 }
 
-// wereCreatedFromSpec reports whether virtual machines of this name were made from this spec, whatever their secrets are. A further -spec
+// isCreatedFromThisSpec reports whether virtual machines of this name were made from this spec, whatever their secrets are. A further -spec
 // may have given them secrets of their own.
-func (cn *clusterConnector) wereCreatedFromSpec(machines *vm.Cluster) bool {
+func (cn *clusterConnector) isCreatedFromThisSpec(machines *vm.Cluster) bool {
 	own := cn.proc.splitSpecList(cn.files.absoluteSpecList())
 	return machines.SpecPath() != "" && slices.Contains(cn.proc.splitSpecList(machines.SpecPath()), own[len(own)-1])
 }
@@ -170,7 +170,7 @@ func (cn *clusterConnector) connectForChange(fallback local.ClusterKind) (*opera
 
 // explainBackupOwner adds to the error of a backup that does not open that it belongs to the spec's other cluster, if it does.
 func (cn *clusterConnector) explainBackupOwner(r *operate.Cluster, path string, failure error) error {
-	bundle, err := cn.files.project().Bundle(r.Cluster)
+	bundle, err := cn.files.project().LoadClusterSecrets(r.Cluster)
 	if err != nil || !errors.Is(failure, backup.ErrWrongKey) {
 		return failure
 	}
@@ -190,7 +190,7 @@ func (cn *clusterConnector) explainBackupOwner(r *operate.Cluster, path string, 
 
 // connectTo returns the cluster of the virtual machines, or the real one if they are nil.
 func (cn *clusterConnector) connectTo(result *generate.Result, machines *vm.Cluster) (*operate.Cluster, error) {
-	bundle, err := cn.files.project().Bundle(result.Cluster)
+	bundle, err := cn.files.project().LoadClusterSecrets(result.Cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -204,8 +204,8 @@ func (cn *clusterConnector) connectTo(result *generate.Result, machines *vm.Clus
 	return r, err
 }
 
-// renderInputs returns what a connected cluster is rendered from.
-func (cn *clusterConnector) renderInputs(r *operate.Cluster) (running local.RunningCluster, err error) {
+// newRunningRenderer returns what a connected cluster is rendered from.
+func (cn *clusterConnector) newRunningRenderer(r *operate.Cluster) (running local.RunningCluster, err error) {
 	running = local.RunningCluster{Project: cn.files.project(), Secrets: r.Bundle()}
 	if r.IsLocal() {
 		running.Machines, err = cn.findVMCluster(r.Metadata.Name.V)
@@ -262,11 +262,11 @@ func (cn *clusterConnector) findVMCluster(name string) (*vm.Cluster, error) {
 // loadVMCluster reads the spec without its warnings, and returns its virtual machines and the fingerprint of its secrets.
 func (cn *clusterConnector) loadVMCluster() (machines *vm.Cluster, secrets string, err error) {
 	cn.files.warningsReported = true
-	result, err := cn.files.readSpecAndReport(cn.files.project().Read)
+	result, err := cn.files.readSpecAndReportProblems(cn.files.project().Read)
 	if err != nil {
 		return nil, "", err
 	}
-	bundle, err := cn.files.project().Bundle(result.Cluster)
+	bundle, err := cn.files.project().LoadClusterSecrets(result.Cluster)
 	if err != nil {
 		return nil, "", err
 	}

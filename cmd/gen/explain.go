@@ -94,7 +94,7 @@ func (cmd *explainCommand) showExplanation(ctx context.Context, argument string)
 	if err != nil {
 		return err
 	}
-	e.PlaceInFiles(cmd.files.spec, cmd.files.project().Layers().Origin)
+	e.PlaceInFiles(cmd.files.spec, cmd.files.project().SpecLayers().Origin)
 	cmd.warnIfStale(result.Tree, name)
 	if cmd.ui.format == "json" {
 		return cmd.ui.printJSON(e)

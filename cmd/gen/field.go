@@ -42,7 +42,7 @@ func describeField(w io.Writer, f field.Field) {
 	if f.Default != nil {
 		facts = append(facts, fmt.Sprint("default: ", f.Default))
 	}
-	fmt.Fprintf(w, "%s\n\n", reflow.Fit(f.Path+" ("+strings.Join(facts, "; ")+")", helpWidth))
+	fmt.Fprintf(w, "%s\n\n", reflow.FitToWidth(f.Path+" ("+strings.Join(facts, "; ")+")", helpWidth))
 	fmt.Fprintln(w, reflow.WrapHanging("  ", f.Description, helpWidth))
 	fmt.Fprintf(w, "\nExample:\n%s\n", formatFieldExample(f))
 	if len(f.Keys) > 0 {

@@ -79,14 +79,14 @@ func (cmd *goldenCommand) writeGolden(ctx context.Context, flags goldenFlags) er
 	}
 	cmd.ui.deferWarnings()
 	var g project.GoldenComparison
-	result, err := cmd.files.readSpecAndReport(func(problems *problem.List) (_ *generate.Result, err error) {
+	result, err := cmd.files.readSpecAndReportProblems(func(problems *problem.List) (_ *generate.Result, err error) {
 		p := cmd.files.project()
 		p.Against = flags.against
 		g, err = p.CompareGolden(ctx, dir, problems)
 		return g.Result, err
 	})
 	again := cmd.updateCommandLine(dir)
-	if errors.Is(err, errProblems) && g.Dangerous {
+	if errors.Is(err, errProblems) && g.HasBreakingChange {
 		cmd.ui.warnf("-strict fails on a breaking change. If it is intended, update the golden files, and commit them "+
 			"with the line %q in the message:\n  %s", project.IntendedChangeTrailer, again)
 	}

@@ -42,7 +42,7 @@ func (cmd *imageCommand) run(c *cobra.Command, args []string) error {
 	if cmd.outDir == "" {
 		return wrongUsage("-out is empty: specify a directory")
 	}
-	result, err := cmd.files.readSpecAndReport(func(problems *problem.List) (*generate.Result, error) {
+	result, err := cmd.files.readSpecAndReportProblems(func(problems *problem.List) (*generate.Result, error) {
 		r, err := cmd.files.project().Check(c.Context(), problems)
 		return r.Result, err
 	})

@@ -73,7 +73,7 @@ func (cmd *listCommand) checkArguments(_ *cobra.Command, args []string) error {
 }
 
 func (cmd *listCommand) run(c *cobra.Command, args []string) error {
-	result, err := cmd.files.readSpecAndReport(func(problems *problem.List) (*generate.Result, error) {
+	result, err := cmd.files.readSpecAndReportProblems(func(problems *problem.List) (*generate.Result, error) {
 		r, err := cmd.files.project().Check(c.Context(), problems)
 		return r.Result, err
 	})

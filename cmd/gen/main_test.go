@@ -37,8 +37,9 @@ func TestMain(m *testing.M) {
 		// Only goroutines that make boot configs report to the progress bar.
 		"gen-with-panic-in-goroutine": func() {
 			s := newServices(released(""))
-			s.files.cachedProject = &project.Project{Spec: "cluster.yaml", Out: "out", Now: s.proc.now, Program: s.proc.rendezvousBinary,
-				Progress: func(_ string, done, _ int) { _ = []int{}[done] }}
+			s.files.cachedProject = &project.Project{Spec: "cluster.yaml", Out: "out", Now: s.proc.now,
+				RendezvousBinary: s.proc.rendezvousBinary,
+				Progress:         func(_ string, done, _ int) { _ = []int{}[done] }}
 			runAndExit(s)
 		},
 		// gen as go build makes it in a clone in which make has not run.

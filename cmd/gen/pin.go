@@ -107,7 +107,7 @@ func (cmd *pinCommand) pinMissingDigests(ctx context.Context, write bool) error 
 	all, failed := []pinResult{}, 0
 	var unwritten error
 	for _, m := range missing {
-		in := cmd.files.project().Layers().OriginByLine(m.At)
+		in := cmd.files.project().SpecLayers().OriginByLine(m.At)
 		p := pinResult{File: in.File, Line: in.At.Line, Column: in.At.Column, Path: in.At.Path, URL: urltext.HideLogins(m.URL)}
 		if answer := found[m.URL]; answer.Err != nil {
 			p.Error = answer.Err.Error()
@@ -161,8 +161,8 @@ func (cmd *pinCommand) printDigests(all []pinResult) error {
 // reason, and are printed.
 func (cmd *pinCommand) findMissingDigests() (read *generate.Result, missing []pin.MissingDigest, err error) {
 	var passed problem.List
-	read, err = cmd.files.readSpecAndReport(func(problems *problem.List) (*generate.Result, error) {
-		read, err := cmd.files.project().Layers().ReadSpec(&passed)
+	read, err = cmd.files.readSpecAndReportProblems(func(problems *problem.List) (*generate.Result, error) {
+		read, err := cmd.files.project().SpecLayers().ReadSpec(&passed)
 		if err != nil {
 			return nil, err
 		}

@@ -69,27 +69,27 @@ func newPrinter(stdout, stderr io.Writer) *printer {
 // info reports progress or a fact. Packages below this one start their warnings with "warning: ".
 func (ui *printer) info(text string) {
 	if strings.HasPrefix(text, "warning: ") {
-		ui.print(kindWarning, text)
+		ui.printOrDefer(kindWarning, text)
 		return
 	}
-	ui.print(kindDetail, text)
+	ui.printOrDefer(kindDetail, text)
 }
 
 func (ui *printer) infof(format string, args ...any) { ui.info(fmt.Sprintf(format, args...)) }
 
 // successf reports a result.
 func (ui *printer) successf(format string, args ...any) {
-	ui.print(kindSuccess, fmt.Sprintf(format, args...))
+	ui.printOrDefer(kindSuccess, fmt.Sprintf(format, args...))
 }
 
 // warnf reports something that the user has to know or decide. It does not affect -strict.
 func (ui *printer) warnf(format string, args ...any) {
-	ui.print(kindWarning, fmt.Sprintf(format, args...))
+	ui.printOrDefer(kindWarning, fmt.Sprintf(format, args...))
 }
 
 // suggestNext suggests the command to run after this one. A terminal shows it last, and shows only the latest.
 func (ui *printer) suggestNext(purpose, command string) {
-	ui.print(kindNextStep, purpose+":\n  "+command)
+	ui.printOrDefer(kindNextStep, purpose+":\n  "+command)
 }
 
 // suggestOnTerminal is next for a step that would be noise in a log.
@@ -107,17 +107,17 @@ func (ui *printer) flush(errorText string) {
 	ui.mu.Lock()
 	defer ui.mu.Unlock()
 	for _, text := range ui.heldWarnings {
-		ui.write(kindWarning, text)
+		ui.writeMessage(kindWarning, text)
 	}
 	if errorText != "" {
-		ui.write(kindFailure, errorText)
+		ui.writeMessage(kindFailure, errorText)
 	}
 	if ui.nextStep != "" {
-		ui.write(kindNextStep, ui.nextStep)
+		ui.writeMessage(kindNextStep, ui.nextStep)
 	}
 }
 
-func (ui *printer) print(k messageKind, text string) {
+func (ui *printer) printOrDefer(k messageKind, text string) {
 	ui.mu.Lock()
 	defer ui.mu.Unlock()
 	switch {
@@ -126,11 +126,11 @@ func (ui *printer) print(k messageKind, text string) {
 	case ui.size != nil && k == kindWarning && ui.defersWarnings:
 		ui.heldWarnings = append(ui.heldWarnings, text)
 	default:
-		ui.write(k, text)
+		ui.writeMessage(k, text)
 	}
 }
 
-func (ui *printer) write(k messageKind, text string) {
+func (ui *printer) writeMessage(k messageKind, text string) {
 	ui.bar.clear()
 	if ui.size == nil {
 		fmt.Fprintln(ui.stderr, logPrefix+text)
@@ -150,7 +150,7 @@ func (ui *printer) write(k messageKind, text string) {
 		}
 	}
 	ui.separateBlocks(k, ui.stderr)
-	fmt.Fprintln(ui.stderr, reflow.Fit(text, columns))
+	fmt.Fprintln(ui.stderr, reflow.FitToWidth(text, columns))
 }
 
 // separateBlocks prints an empty line between blocks of different kinds.
@@ -182,7 +182,7 @@ func (w wrappingWriter) Write(text []byte) (int, error) {
 	w.ui.bar.clear()
 	w.ui.separateBlocks(kindDetail, w.out)
 	columns, _ := w.size()
-	if _, err := io.WriteString(w.out, reflow.Fit(trimLogPrefixes(string(text)), columns)); err != nil {
+	if _, err := io.WriteString(w.out, reflow.FitToWidth(trimLogPrefixes(string(text)), columns)); err != nil {
 		return 0, err
 	}
 	return len(text), nil

@@ -14,16 +14,16 @@ import (
 	"muster/internal/spec"
 )
 
-// readSpecAndReport calls read, which reads the spec, and prints its problems.
-func (ws *workspace) readSpecAndReport(read func(*problem.List) (*generate.Result, error)) (*generate.Result, error) {
+// readSpecAndReportProblems calls read, which reads the spec, and prints its problems.
+func (ws *workspace) readSpecAndReportProblems(read func(*problem.List) (*generate.Result, error)) (*generate.Result, error) {
 	if ws.spec == "" {
 		return nil, wrongUsage("no spec is named")
 	}
-	return ws.readAndReport(read, ws.ui.printsProblemsAsJSON())
+	return ws.readAndReportProblems(read, ws.ui.printsProblemsAsJSON())
 }
 
-// readAndReport calls read, which reads a spec or a profile, and prints its problems.
-func (ws *workspace) readAndReport(read func(*problem.List) (*generate.Result, error), asJSON bool) (*generate.Result, error) {
+// readAndReportProblems calls read, which reads a spec or a profile, and prints its problems.
+func (ws *workspace) readAndReportProblems(read func(*problem.List) (*generate.Result, error), asJSON bool) (*generate.Result, error) {
 	problems := problem.List{Hints: ws.hints.format}
 	result, err := read(&problems)
 	ws.ui.bar.clear()
@@ -106,7 +106,7 @@ func (ui *printer) problemStyle(sources map[string][]byte) problem.Style {
 
 // renderPreview renders the spec in memory, to compare it with the output directory.
 func (ws *workspace) renderPreview() (*generate.Result, error) {
-	return ws.readSpecAndReport(func(problems *problem.List) (*generate.Result, error) {
+	return ws.readSpecAndReportProblems(func(problems *problem.List) (*generate.Result, error) {
 		r, err := ws.project().Preview(context.Background(), problems)
 		return ws.reportRecoveredWrite(r), err
 	})
@@ -114,7 +114,7 @@ func (ws *workspace) renderPreview() (*generate.Result, error) {
 
 // checkProfile prints the problems of a profile, without a spec.
 func (ws *workspace) checkProfile(name string) (warned bool, err error) {
-	_, err = ws.readAndReport(func(problems *problem.List) (*generate.Result, error) {
+	_, err = ws.readAndReportProblems(func(problems *problem.List) (*generate.Result, error) {
 		result, err := generate.CheckProfile(name, ws.proc.stdin, problems)
 		warned = problems.Count(problem.Warning) > 0
 		return result, err

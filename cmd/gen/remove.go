@@ -91,7 +91,7 @@ func (cmd *removeCommand) removeNode(ctx context.Context, request remove.Request
 	run := remove.Config{Common: config.Common, Spec: config.Spec, Evict: config.Evict, Backup: config.Backup}
 	plan, outcome, err := remove.Run(ctx, run, removal)
 	if plan == nil {
-		return cmd.revokeAccessIfAPIDown(ctx, r, config, err)
+		return cmd.revokeAccessIfAPIUnreachable(ctx, r, config, err)
 	}
 	err = errors.Join(err, cmd.ui.printResult(plan))
 	if err != nil && !errors.Is(err, session.ErrFinalCheckFailed) { // with that, the node is out

@@ -35,11 +35,11 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 any other failure.`,
 		Args: rejectArguments,
 		RunE: cmd.run,
 	}
-	cmd.addFlags(c)
+	cmd.addRenderFlags(c)
 	return c
 }
 
-func (cmd *renderCommand) addFlags(c *cobra.Command) {
+func (cmd *renderCommand) addRenderFlags(c *cobra.Command) {
 	cmd.files.addSpecCommandFlags(c)
 	c.Flags().StringVar(&cmd.files.out, "out", defaultOutDir, "output directory")
 }
@@ -82,11 +82,11 @@ func (cmd *renderCommand) printBootInstructions(r *generate.Result, w project.Wr
 		return
 	}
 	printDeliveries(cmd.ui, r, cmd.files.out)
-	if w.First && slices.ContainsFunc(r.Machines, disablesFirewallByDefault) {
+	if w.IsFirstWrite && slices.ContainsFunc(r.Machines, disablesFirewallByDefault) {
 		cmd.ui.warnf("the first boot disables the host firewall; to change that, set system.firewall")
 	}
 	first := r.Machines[0]
-	if w.First && first.Installation != nil {
+	if w.IsFirstWrite && first.Installation != nil {
 		script := shell.QuoteIfNeeded(chooseDelivery(r, first, cmd.files.out).file)
 		cmd.ui.infof("for %s, that is:\n  scp %s USER@%[3]s:\n  ssh -t USER@%[3]s sudo bash %s", first.Config.Name, script,
 			first.Installation.Addresses[0], layout.InstallScript)
@@ -94,7 +94,7 @@ func (cmd *renderCommand) printBootInstructions(r *generate.Result, w project.Wr
 	if cmd.files.hasPipedInput() {
 		return
 	}
-	if !w.First {
+	if !w.IsFirstWrite {
 		cmd.ui.suggestOnTerminal("if the cluster is already running, preview its update", cmd.hints.command("apply", "-dry-run"))
 		return
 	}

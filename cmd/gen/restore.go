@@ -57,7 +57,7 @@ func (cmd *restoreCommand) run(c *cobra.Command, args []string) error {
 	if slices.Contains(cmd.files.specFiles(), standardInput) {
 		return wrongUsage("restore reads the spec several times: name its file")
 	}
-	r, err := cmd.connectToRestore(args[0], cmd.signer)
+	r, err := cmd.connectForRestore(args[0], cmd.signer)
 	if err != nil {
 		return err
 	}
@@ -128,8 +128,8 @@ func (cmd *restoreCommand) printMachinesToBoot(result *generate.Result) {
 	cmd.ui.info(text)
 }
 
-// connectToRestore returns the real cluster. The virtual machines are restored by gen up, which makes them.
-func (cmd *restoreCommand) connectToRestore(file, signer string) (*operate.Cluster, error) {
+// connectForRestore returns the real cluster. The virtual machines are restored by gen up, which makes them.
+func (cmd *restoreCommand) connectForRestore(file, signer string) (*operate.Cluster, error) {
 	result, machines, err := cmd.cluster.chooseCluster(local.Unspecified)
 	if errors.Is(err, local.ErrAmbiguousCluster) || machines != nil {
 		words := []string{file}

@@ -46,7 +46,7 @@ func (cmd *applyCommand) rotateSecrets(ctx context.Context, c *cobra.Command) er
 	if err := cmd.validateRotationFlags(c); err != nil {
 		return err
 	}
-	result, err := cmd.files.readSpecAndReport(cmd.files.project().Read)
+	result, err := cmd.files.readSpecAndReportProblems(cmd.files.project().Read)
 	if err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (cmd *applyCommand) rotate(ctx context.Context, both operate.Rotation) erro
 	}
 	plan, err := apply.Rotate(ctx, config, rotation)
 	if errors.Is(err, session.ErrAPIUnreachable) && both.New.RevokeAccess(ctx, cmd.Common.User) != nil && both.Old != nil {
-		return cmd.revokeAccessIfAPIDown(ctx, both.Old, config, err)
+		return cmd.revokeAccessIfAPIUnreachable(ctx, both.Old, config, err)
 	}
 	if plan == nil {
 		return err

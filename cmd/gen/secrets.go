@@ -79,7 +79,7 @@ func (cmd *secretsCommand) run(c *cobra.Command, _ []string) error {
 		return err
 	}
 	switch {
-	case k.New || k.FilledIn || k.NotFilledIn != nil || k.Earlier != "":
+	case k.New || k.FilledIn || k.FillInError != nil || k.EarlierFingerprint != "":
 		lead, _ := cmd.files.reportSecretsChanges(k)
 		cmd.ui.info(lead)
 	case k.InSpec:
@@ -112,7 +112,7 @@ func (cmd *secretsCommand) printsIntoSpec() bool {
 
 // createNext is gen secrets -next.
 func (cmd *secretsCommand) createNext(ctx context.Context, path string) error {
-	result, err := cmd.files.readSpecAndReport(cmd.files.project().Read)
+	result, err := cmd.files.readSpecAndReportProblems(cmd.files.project().Read)
 	if err != nil {
 		return err
 	}
@@ -136,7 +136,7 @@ func (cmd *secretsCommand) createNext(ctx context.Context, path string) error {
 
 // createReader is gen secrets -reader.
 func (cmd *secretsCommand) createReader(ctx context.Context, path string) error {
-	result, err := cmd.files.readSpecAndReport(cmd.files.project().Read)
+	result, err := cmd.files.readSpecAndReportProblems(cmd.files.project().Read)
 	if err != nil {
 		return err
 	}

@@ -37,13 +37,14 @@ func (ws *workspace) reportSecretsChanges(k project.SecretsInfo) (lead string, i
 	if k.New {
 		ws.reportNewSecrets(k)
 	}
-	if k.NotFilledIn != nil {
-		ws.ui.warnf("the fingerprint of %s cannot be filled in: %v", ws.secretsDisplayName(), k.NotFilledIn)
+	if k.FillInError != nil {
+		ws.ui.warnf("the fingerprint of %s cannot be filled in: %v", ws.secretsDisplayName(), k.FillInError)
 	}
-	if k.Earlier != "" {
+	if k.EarlierFingerprint != "" {
 		return fmt.Sprintf("other secrets were created for %s before, with the fingerprint %s. If the cluster uses those, pass them "+
 			"with "+
-			"-secrets, and uncomment secretsFingerprint in the spec. Only if it uses %s, add this line under spec:", ws.spec, k.Earlier,
+			"-secrets, and uncomment secretsFingerprint in the spec. Only if it uses %s, add this line under spec:", ws.spec,
+			k.EarlierFingerprint,
 			ws.secretsDisplayName()), false
 	}
 	if k.FilledIn {
@@ -55,8 +56,8 @@ func (ws *workspace) reportSecretsChanges(k project.SecretsInfo) (lead string, i
 
 func (ws *workspace) reportNewSecrets(k project.SecretsInfo) {
 	ws.ui.successf("created %s for a NEW cluster. An existing cluster needs its own secrets", ws.secretsDisplayName())
-	if len(k.Similar) > 0 {
-		ws.ui.warnf("these secrets are for a NEW cluster: did you mean %s?", terminal.Escaped(strings.Join(k.Similar, " or ")))
+	if len(k.SimilarFiles) > 0 {
+		ws.ui.warnf("these secrets are for a NEW cluster: did you mean %s?", terminal.Escaped(strings.Join(k.SimilarFiles, " or ")))
 	}
 	ws.ui.warnf("back up %s, and keep it out of version control: every credential is derived from it", ws.secretsDisplayName())
 }

@@ -64,14 +64,14 @@ func (cmd *serveCommand) run(c *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	err = cmd.install(c.Context(), &cmd.server, cmd.from)
+	err = cmd.runInstallServer(c.Context(), &cmd.server, cmd.from)
 	if user != "" && errors.Is(err, fs.ErrPermission) {
 		err = fmt.Errorf("%w; gen serve works as %s, who ran sudo (without SUDO_UID it stays root)", err, user)
 	}
 	return err
 }
 
-func (cmd *serveCommand) install(ctx context.Context, run *serve.Command, from string) (err error) {
+func (cmd *serveCommand) runInstallServer(ctx context.Context, run *serve.Command, from string) (err error) {
 	ctx, stop := cancelOnSignal(ctx)
 	defer stop()
 	run.Archive.Cache, err = newDownloadCache(cmd.services)
@@ -89,7 +89,7 @@ func (cmd *serveCommand) install(ctx context.Context, run *serve.Command, from s
 	run.Render = cmd.writeOutputForServe
 	run.Connect = func(result *generate.Result) (*operate.Cluster, error) { return cmd.cluster.connectTo(result, nil) }
 	run.Report = func(read func(*problem.List) (*generate.Result, error)) (*generate.Result, error) {
-		return cmd.files.readAndReport(read, false) // the render has already printed the problems as JSON
+		return cmd.files.readAndReportProblems(read, false) // the render has already printed the problems as JSON
 	}
 	run.Answering = func(link serve.Link, page string) {
 		cmd.ui.bar.clear()

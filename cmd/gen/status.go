@@ -172,7 +172,7 @@ func (cmd *statusCommand) loadExpectedState(ctx context.Context, r *operate.Clus
 }
 
 func (cmd *statusCommand) bootDigests(ctx context.Context, r *operate.Cluster) (map[string]string, error) {
-	running, err := cmd.cluster.renderInputs(r)
+	running, err := cmd.cluster.newRunningRenderer(r)
 	if err != nil {
 		return nil, err
 	}
@@ -219,7 +219,7 @@ func (cmd *statusCommand) connectForStatus(startsPods bool) (*operate.Cluster, e
 		return nil, wrongUsage("a read-only credential is for the real cluster: remove -local, or pass the secrets file with -secrets")
 	}
 	cmd.files.target.readOnly = true
-	result, err := cmd.files.readSpecAndReport(cmd.files.project().Read)
+	result, err := cmd.files.readSpecAndReportProblems(cmd.files.project().Read)
 	if err != nil {
 		return nil, err
 	}

@@ -177,7 +177,7 @@ func (cmd *upCommand) buildUpConfig(config local.UpConfig, timeoutNamed bool) lo
 	config.Start.Host = cmd.proc.host
 	config.Start.Spec = cmd.files.absoluteSpecList() // it is only for messages
 	config.Report = func(render func(*problem.List) (*generate.Result, error)) (*generate.Result, error) {
-		result, err := cmd.files.readSpecAndReport(render)
+		result, err := cmd.files.readSpecAndReportProblems(render)
 		cmd.files.warningsReported = true
 		return result, err
 	}

@@ -131,7 +131,7 @@ func TestUpEndsWhenMachineGoesOff(t *testing.T) {
 	s.files.spec = "cluster.yaml"
 	machines, _, err := s.cluster.loadVMCluster()
 	d.must(err)
-	result, err := s.files.readSpecAndReport(s.files.project().Read)
+	result, err := s.files.readSpecAndReportProblems(s.files.project().Read)
 	d.must(err)
 	r, err := s.cluster.connectTo(result, machines)
 	d.must(err)

@@ -45,10 +45,10 @@ func (ws *workspace) project() *project.Project {
 	if ws.cachedProject == nil {
 		ws.cachedProject = &project.Project{Spec: ws.spec, Bases: ws.bases, Secrets: ws.secrets, Out: ws.out, Strict: ws.strict,
 			Release: ws.proc.release,
-			Now:     ws.proc.now, Program: ws.proc.rendezvousBinary,
-			Progress:          func(stage string, done, all int) { ws.ui.bar.of(stage)(done, all) },
-			SecretsOfVariable: ws.proc.path(ws.proc.getenv(project.SecretsEnvVar)), Reveal: ws.reveal, PublicSpec: ws.publicSpec,
-			Dir: ws.proc.dir, Stdin: ws.proc.stdin, Hints: ws.hints.format, NoteCluster: ws.recordClusterName}
+			Now:     ws.proc.now, RendezvousBinary: ws.proc.rendezvousBinary,
+			Progress:       func(stage string, done, all int) { ws.ui.bar.of(stage)(done, all) },
+			SecretsFromEnv: ws.proc.path(ws.proc.getenv(project.SecretsEnvVar)), Reveal: ws.reveal, PublicSpec: ws.publicSpec,
+			Dir: ws.proc.dir, Stdin: ws.proc.stdin, Hints: ws.hints.format, OnSpecRendered: ws.recordClusterName}
 		if ws.outIsDefault {
 			ws.chooseDefaultOutDir(ws.cachedProject)
 		}
@@ -91,7 +91,7 @@ func (ws *workspace) recordClusterName(result *generate.Result) {
 
 // reportRecoveredWrite says if the work of a killed run was completed, and returns the result.
 func (ws *workspace) reportRecoveredWrite(r project.RenderResult) *generate.Result {
-	if r.Finished {
+	if r.RecoveredWrite {
 		ws.ui.bar.clear()
 		ws.ui.infof("an earlier run was killed while it wrote %s: the files that it had not put in place "+
 			"yet now are", ws.out)
@@ -101,7 +101,7 @@ func (ws *workspace) reportRecoveredWrite(r project.RenderResult) *generate.Resu
 
 // newRedactingPrintf returns a function that prints a hint about a spec, without private values and credentials in URLs.
 func (ws *workspace) newRedactingPrintf(r *generate.Result) func(format string, args ...any) {
-	private := ws.project().Layers().PrivateValues(r)
+	private := ws.project().SpecLayers().PrivateValues(r)
 	return func(format string, args ...any) {
 		ws.ui.info(urltext.Hide(private.Hide(fmt.Sprintf(format, args...))))
 	}

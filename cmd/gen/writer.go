@@ -26,7 +26,7 @@ type outputWriter struct {
 
 // write renders into the output folder, and says what it did.
 func (wr *outputWriter) write(ctx context.Context) (result *generate.Result, w project.WriteResult, err error) {
-	result, err = wr.files.readSpecAndReport(func(problems *problem.List) (_ *generate.Result, err error) {
+	result, err = wr.files.readSpecAndReportProblems(func(problems *problem.List) (_ *generate.Result, err error) {
 		w, err = wr.files.project().Write(ctx, problems)
 		return wr.files.reportRecoveredWrite(w.RenderResult), err
 	})
@@ -37,7 +37,7 @@ func (wr *outputWriter) write(ctx context.Context) (result *generate.Result, w p
 	if err != nil {
 		return nil, w, err
 	}
-	if w.First && wr.files.project().UsesSecretsEnvVar() {
+	if w.IsFirstWrite && wr.files.project().UsesSecretsEnvVar() {
 		wr.ui.infof("the credentials in %s come from %s, which %s names", wr.files.out, wr.files.secretsDisplayName(),
 			project.SecretsEnvVar)
 	}
@@ -54,7 +54,7 @@ func (wr *outputWriter) write(ctx context.Context) (result *generate.Result, w p
 	}
 	wr.ui.successf("wrote %s: %s; %s added, %d changed, %d removed%s", wr.files.out, summarizeNodesAndPools(result),
 		pluralize(len(written.Added), "file"), len(written.Changed), len(written.Removed), modes)
-	for _, m := range w.Left {
+	for _, m := range w.RemovedMachines {
 		wr.ui.warnf("%s is %s", terminal.Escaped(m.Folder), terminal.Escaped(m.Meaning))
 	}
 	wr.reportUploads(result, wr.files.out)
@@ -98,7 +98,7 @@ func (wr *outputWriter) reportOutputDirWarnings(w project.WriteResult) {
 		}
 		wr.ui.warnf("%s had been edited manually and was %s", filepath.Join(wr.files.out, name), became)
 	}
-	for _, name := range w.Strangers {
+	for _, name := range w.UnknownMachineDirs {
 		wr.ui.warnf("the spec has no machine for %s, which may contain credentials: delete it, unless you keep your "+
 			"own "+
 			"files there", name)
@@ -117,7 +117,7 @@ func (wr *outputWriter) reportOutputDirWarnings(w project.WriteResult) {
 // writeRestore writes the boot configs that begin a restore, or without a mark those that end it.
 func (wr *outputWriter) writeRestore(ctx context.Context, mark *backup.RestoreMarker, check func(*generate.Result) error) (*generate.Result,
 	error) {
-	result, err := wr.files.readSpecAndReport(func(problems *problem.List) (*generate.Result, error) {
+	result, err := wr.files.readSpecAndReportProblems(func(problems *problem.List) (*generate.Result, error) {
 		w, err := wr.files.project().WriteRestore(ctx, mark, check, problems)
 		return wr.files.reportRecoveredWrite(w.RenderResult), err
 	})

@@ -27,10 +27,10 @@ func (g *generator) reportEncryptedFile(name string) {
 		switch {
 		case parsedFileFieldPattern.MatchString(at.Path):
 		case isLocked, strings.HasPrefix(at.Path, "spec.manifests") && !mayBeDecryptedByOperator(data):
-			g.problems.ProgramErrorf(at, format.Advice(), "%s", message)
+			g.problems.ProgramErrorf(at, format.DecryptAdvice(), "%s", message)
 		default:
 			g.problems.Add(problem.Problem{Severity: problem.Notice, Important: true, At: at,
-				Message: message + ", and machines get the ciphertext", Instead: "unless they decrypt it, " + format.Advice()})
+				Message: message + ", and machines get the ciphertext", Instead: "unless they decrypt it, " + format.DecryptAdvice()})
 		}
 	}
 }
@@ -44,7 +44,7 @@ func mayBeDecryptedByOperator(manifest []byte) bool {
 	objects := decode.Objects(manifest)
 	for _, object := range objects {
 		version, _ := object["apiVersion"].(string)
-		if !strings.Contains(version, "/") || strings.HasPrefix(version, encryption.SOPS.Mark) {
+		if !strings.Contains(version, "/") || strings.HasPrefix(version, encryption.SOPS.Marker) {
 			return false
 		}
 	}

@@ -16,8 +16,8 @@ func (p *Project) predictUnapplied(before, now []diff.Member, result *generate.R
 }
 
 func (p *Project) notifySpecRendered(result *generate.Result) {
-	if p.NoteCluster != nil {
-		p.NoteCluster(result)
+	if p.OnSpecRendered != nil {
+		p.OnSpecRendered(result)
 	}
 }
 

@@ -28,7 +28,7 @@ func (p *Project) writeFingerprintToSpec(cluster *spec.Cluster, k *SecretsInfo) 
 	fingerprint := p.loaded.bundle.Fingerprint()
 	if earlier := starter.ReadFingerprintComment(text); earlier != "" && earlier != fingerprint {
 		k.Fingerprint = fingerprint
-		k.Earlier = earlier
+		k.EarlierFingerprint = earlier
 		return k.New
 	}
 	write := starter.WriteFingerprintComment
@@ -43,6 +43,6 @@ func (p *Project) writeFingerprintToSpec(cluster *spec.Cluster, k *SecretsInfo) 
 		k.Fingerprint = fingerprint
 	}
 	k.FilledIn = changed && usual
-	k.NotFilledIn = err
+	k.FillInError = err
 	return err == nil
 }

@@ -46,8 +46,8 @@ func missingIgnoreLines(ctx context.Context, first bool, all ...credentialPath) 
 func (p *Project) findSecretInputFiles(ctx context.Context, r *generate.Result) (all []credentialPath) {
 	files := r.SecretFiles(p.Spec)
 	if len(p.Bases) > 0 {
-		for _, f := range p.Layers().DescribeFiles(r) {
-			if f.Secret.Known() && !f.HasNodes && !isPiped(f.Name) && wouldCommit(ctx, f.Name) {
+		for _, f := range p.SpecLayers().DescribeFiles(r) {
+			if f.Secret.Known() && !f.HasNodes && !isPiped(f.Name) && wouldGitCommit(ctx, f.Name) {
 				files = append(files, f.Name)
 			}
 		}

@@ -16,9 +16,9 @@ type GoldenComparison struct {
 	*generate.Result
 	Files   golden.Files
 	Changes []golden.Change
-	// Dangerous is true if a cluster that runs cannot take one of the changes. The problems say which.
-	Dangerous bool
-	Exposure  ExposedCredentials
+	// HasBreakingChange is true if a cluster that runs cannot take one of the changes. The problems say which.
+	HasBreakingChange bool
+	Exposure          ExposedCredentials
 
 	record *inputRecord
 }
@@ -36,14 +36,14 @@ func (p *Project) CompareGolden(ctx context.Context, dir string, problems *probl
 	options.KeptOut = privacy.reasonIfKnownPrivate
 	private := p.findPrivateSpecFiles(ctx, dir)
 	if len(private.reasons) > 0 {
-		options.Private = p.Layers().PrivateValuePredicate(private.has)
+		options.Private = p.SpecLayers().PrivateValuePredicate(private.contains)
 	}
-	g.Result, err = p.Layers().Render(options, problems)
+	g.Result, err = p.SpecLayers().Render(options, problems)
 	if err != nil {
 		return g, private.explainMissingFile(err)
 	}
 	if !problems.Failed() {
-		private.reportRedactions(p.Layers(), g.Result, problems)
+		private.reportRedactions(p.SpecLayers(), g.Result, problems)
 		p.reportUntrackedSpecFiles(ctx, g.Result, problems)
 	}
 	privacy.reportFirstError(problems)
@@ -75,11 +75,11 @@ func (p *Project) CompareGolden(ctx context.Context, dir string, problems *probl
 	was, is := g.Files.OldAndNewMembers(before.changes)
 	forecast := p.predictUnapplied(was, is, g.Result)
 	dangers := append(g.Files.BreakingChanges(before.changes, p.Hints), forecast.Breaking...)
-	if len(dangers) > 0 && options.Private != nil && p.isHarmlessUnredacted(options, g.Files, before.changes) {
+	if len(dangers) > 0 && options.Private != nil && p.isHarmlessWithoutRedaction(options, g.Files, before.changes) {
 		dangers = nil
 	}
 	for _, danger := range dangers {
-		g.Dangerous = true
+		g.HasBreakingChange = true
 		problems.Warnf(problem.At{}, "", "breaking change compared with %s: %s", before.name, danger)
 	}
 	p.addFollowUpNotices(was, is, forecast, problems)
@@ -87,15 +87,15 @@ func (p *Project) CompareGolden(ctx context.Context, dir string, problems *probl
 		problems.Noticef(problem.At{}, "%s", message)
 	}
 	g.Exposure = p.FindExposedCredentials(ctx, g.Result)
-	return g, p.errorOrProblems(problems, nil)
+	return g, p.failOnProblems(problems, nil)
 }
 
-// isHarmlessUnredacted is for old golden files that show a file of the spec which is private now. Its placeholders would look like
+// isHarmlessWithoutRedaction is for old golden files that show a file of the spec which is private now. Its placeholders would look like
 // a change of the cluster.
-func (p *Project) isHarmlessUnredacted(options generate.Options, redacted golden.Files, changes []golden.Change) bool {
+func (p *Project) isHarmlessWithoutRedaction(options generate.Options, redacted golden.Files, changes []golden.Change) bool {
 	options.Private = nil
 	var problems problem.List
-	result, err := p.Layers().Render(options, &problems)
+	result, err := p.SpecLayers().Render(options, &problems)
 	if err != nil || problems.Failed() {
 		return false
 	}

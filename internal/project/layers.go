@@ -9,8 +9,8 @@ import (
 // SpecFiles returns the files of the spec, in the order in which they are merged.
 func (p *Project) SpecFiles() []string { return append(slices.Clone(p.Bases), p.Spec) }
 
-// Layers returns the reader of the spec, which knows the file and line of each value that it has read last.
-func (p *Project) Layers() *generate.Layers {
+// SpecLayers returns the reader of the spec, which knows the file and line of each value that it has read last.
+func (p *Project) SpecLayers() *generate.Layers {
 	if p.layers == nil {
 		p.layers = &generate.Layers{Stdin: p.Stdin, IsPrivate: p.isPrivateSpec}
 	}

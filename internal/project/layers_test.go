@@ -50,7 +50,7 @@ func checkMerge(t *testing.T, base, last, want string) {
 	t.Helper()
 	p := layered(t, base, last)
 	var problems problem.List
-	result, err := p.Layers().ReadSpec(&problems)
+	result, err := p.SpecLayers().ReadSpec(&problems)
 	if err != nil || result.Sources == nil {
 		t.Fatal(base, err, problems.Sorted())
 	}
@@ -100,10 +100,10 @@ func TestLayersKeepValues(t *testing.T) {
 func TestLayersWarnOfEmptyList(t *testing.T) {
 	p := layered(t, "spec: {users: [{name: a}]}", "\n\nspec: {users: []}")
 	var problems problem.List
-	if _, err := p.Layers().ReadSpec(&problems); err != nil {
+	if _, err := p.SpecLayers().ReadSpec(&problems); err != nil {
 		t.Fatal(err)
 	}
-	if said := fmt.Sprint(p.Layers().LocateProblems(&problems)); !strings.Contains(said,
+	if said := fmt.Sprint(p.SpecLayers().LocateProblems(&problems)); !strings.Contains(said,
 		"last.yaml:3:15: warning: spec.users: an empty value") {
 		t.Error(said)
 	}
@@ -117,7 +117,7 @@ func TestLayersOfManual(t *testing.T) {
 		t.Fatal(len(files), err)
 	}
 	var problems problem.List
-	result, err := layered(t, string(files[0]), string(files[1])).Layers().Render(generate.ForTests(), &problems)
+	result, err := layered(t, string(files[0]), string(files[1])).SpecLayers().Render(generate.ForTests(), &problems)
 	if err != nil || problems.Failed() {
 		t.Fatal(err, problems.Sorted())
 	}
@@ -138,7 +138,7 @@ func TestPipeIsReadOnce(t *testing.T) {
 	w.Close()
 	p := &Project{Spec: fmt.Sprintf("/dev/fd/%d", r.Fd())}
 	for range 2 {
-		if result, err := p.Layers().ReadSpec(&problem.List{}); err != nil || result.Cluster.Metadata.Name.V != "piped" {
+		if result, err := p.SpecLayers().ReadSpec(&problem.List{}); err != nil || result.Cluster.Metadata.Name.V != "piped" {
 			t.Fatal(result, err)
 		}
 	}

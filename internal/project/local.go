@@ -49,11 +49,11 @@ func (p *Project) RenderLocal(ctx context.Context, local LocalOptions, problems 
 		}
 		return local.Secrets(own)
 	}
-	options := generate.Options{Program: p.Program, Restore: local.Restore, Edit: local.Edit, Emulated: local.Emulated,
+	options := generate.Options{Program: p.RendezvousBinary, Restore: local.Restore, Edit: local.Edit, Emulated: local.Emulated,
 		PlanOnly: local.PlanOnly}
 	result, err := p.render(ctx, bundle, options, problems)
 	p.hidePrivateValues(result)
-	err = p.errorOrProblems(problems, err)
+	err = p.failOnProblems(problems, err)
 	if err != nil || !local.NewCluster {
 		return result, SecretsInfo{}, err
 	}

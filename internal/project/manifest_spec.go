@@ -11,7 +11,7 @@ import (
 
 // specFilesForManifest returns the files of a merged spec for the manifest.
 func (p *Project) specFilesForManifest() (all []outdir.SpecFile) {
-	for _, f := range p.Layers().MergedFiles() {
+	for _, f := range p.SpecLayers().MergedFiles() {
 		listed := outdir.SpecFile{}
 		if path := filepath.ToSlash(p.portablePath(f)); path != "" {
 			listed = outdir.SpecFile{Path: &path, SHA256: &f.SHA256}

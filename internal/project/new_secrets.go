@@ -23,15 +23,15 @@ type SecretsInfo struct {
 	Fingerprint string
 	// InSpec is true if the spec has the fingerprint.
 	InSpec bool
-	// FilledIn is true if the fingerprint was written into the spec just now. NotFilledIn is why that has failed.
+	// FilledIn is true if the fingerprint was written into the spec just now. FillInError is why that has failed.
 	FilledIn    bool
-	NotFilledIn error
-	// Earlier is the fingerprint of other secrets that were made for this spec before. Nothing is filled in then.
-	Earlier string
+	FillInError error
+	// EarlierFingerprint is the fingerprint of other secrets that were made for this spec before. Nothing is filled in then.
+	EarlierFingerprint string
 	// New is true if the secrets were made and stored just now, so this is a new cluster.
 	New bool
-	// Similar are files that may have been meant in place of new secrets.
-	Similar []string
+	// SimilarFiles are files that may have been meant in place of new secrets.
+	SimilarFiles []string
 	// Unignored are the lines that keep credentials out of git, by the .gitignore that lacks them.
 	Unignored map[string][]string
 }
@@ -49,7 +49,7 @@ func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k 
 	}
 	cluster := &spec.Cluster{}
 	if p.Spec != "" || len(p.Bases) > 0 {
-		if read, err = p.Layers().ReadSpec(problems); err != nil {
+		if read, err = p.SpecLayers().ReadSpec(problems); err != nil {
 			return k, nil, err
 		}
 		cluster = read.Cluster
@@ -128,7 +128,7 @@ func (p *Project) storeNewSecrets(bundle *secrets.Bundle, cluster *spec.Cluster)
 		return SecretsInfo{}, err
 	}
 	p.loaded = &loadedSecrets{bundle: bundle}
-	return SecretsInfo{Fingerprint: bundle.Fingerprint(), New: true, Similar: similar}, nil
+	return SecretsInfo{Fingerprint: bundle.Fingerprint(), New: true, SimilarFiles: similar}, nil
 }
 
 // checkNoEarlierSecrets is for a last file that changes a cluster which has secrets, and keeps its name. With new secrets no
@@ -137,7 +137,7 @@ func (p *Project) checkNoEarlierSecrets(cluster *spec.Cluster) error {
 	if p.secretsSource() != "" {
 		return nil
 	}
-	for _, file := range p.Layers().ClusterSpecificFiles() {
+	for _, file := range p.SpecLayers().ClusterSpecificFiles() {
 		existing := secretsFileForSpec(file)
 		if _, err := os.Lstat(existing); err == nil && file != p.Spec {
 			return fmt.Errorf("the cluster %s has its secrets in %s, and %s would get other ones under the same name: add -secrets "+

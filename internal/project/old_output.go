@@ -62,7 +62,7 @@ func (p *Project) mayHoldOldPrivateText(now *generate.Result, old *outdir.Origin
 		isAccountedFor := func(is generate.MergedFile) bool {
 			return is.SHA256 == *was.SHA256 || (filepath.ToSlash(is.Relative) == *was.Path && !p.isPrivateSpec(is.Name))
 		}
-		return was.Path == nil || was.SHA256 == nil || !slices.ContainsFunc(p.Layers().MergedFiles(), isAccountedFor)
+		return was.Path == nil || was.SHA256 == nil || !slices.ContainsFunc(p.SpecLayers().MergedFiles(), isAccountedFor)
 	})
 }
 

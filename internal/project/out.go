@@ -98,7 +98,7 @@ func (p *Project) findOutputOwner(dir string) outputOwner {
 			return ownerThisCluster
 		}
 	}
-	switch p.Layers().Name() {
+	switch p.SpecLayers().Name() {
 	case "":
 		return ownerUnknown
 	case name:

@@ -17,7 +17,7 @@ import (
 // PrintableProblems returns the problems of a result without private texts, and reports whether it has hidden any. The result is
 // nil if the spec could not be read.
 func (p *Project) PrintableProblems(problems *problem.List, r *generate.Result) (found []problem.Problem, hidden bool) {
-	found = p.Layers().LocateProblems(problems)
+	found = p.SpecLayers().LocateProblems(problems)
 	if r == nil || p.Reveal || p.Spec == "" || len(found) == 0 {
 		return found, false
 	}
@@ -27,7 +27,7 @@ func (p *Project) PrintableProblems(problems *problem.List, r *generate.Result) 
 		}
 	}
 	complete := slices.Clone(found)
-	p.Layers().RedactProblems(found, r, p.privacyClassifier().reasonIfMaybePrivate)
+	p.SpecLayers().RedactProblems(found, r, p.privacyClassifier().reasonIfMaybePrivate)
 	return found, !slices.Equal(found, complete)
 }
 
@@ -36,7 +36,7 @@ func (p *Project) QuotableSources(r *generate.Result) map[string][]byte {
 	if r == nil {
 		return nil
 	}
-	sources := p.Layers().UnmergedSources(r.Sources)
+	sources := p.SpecLayers().UnmergedSources(r.Sources)
 	for _, file := range p.SpecFiles() {
 		if !p.Reveal && sources[file] != nil && p.isPrivateSpec(file) {
 			delete(sources, file)
@@ -76,7 +76,7 @@ func (p *Project) RedactionPolicy(ctx context.Context, preview *generate.Result)
 		}
 		return f.Bytes(), nil
 	}
-	return redact.Policy{Redacted: read, Values: p.Layers().PrivateValues(preview)}
+	return redact.Policy{Redacted: read, Values: p.SpecLayers().PrivateValues(preview)}
 }
 
 // PrivacyReasons returns a sentence for each private input of a result.
@@ -91,7 +91,7 @@ func (p *Project) PrivacyReasons(r *generate.Result) (reasons []string) {
 
 // referencedFilePrivacyReasons skips the files whose names are private too.
 func (p *Project) referencedFilePrivacyReasons(r *generate.Result) (reasons []string) {
-	values := p.Layers().PrivateValues(r)
+	values := p.SpecLayers().PrivateValues(r)
 	for _, file := range p.referencedFiles(r) {
 		isNameOfFile := func(value string) bool { return filepath.Base(value) == filepath.Base(file) }
 		if why := p.privacyClassifier().reasonIfMaybePrivate(file); why != "" && !slices.ContainsFunc(values, isNameOfFile) {

@@ -78,7 +78,7 @@ func (pr *privacyClassifier) untrackedPrivacyReason(file string, inside bool) (s
 		return generate.ReasonOutsideProject, nil
 	}
 	i := slices.IndexFunc(records, func(r inputRecord) bool { return r.missing })
-	if i >= 0 && pr.project.isExport() && !pr.placeholdersKept {
+	if i >= 0 && pr.project.mayBeExportedRepository() && !pr.placeholdersKept {
 		return "", fmt.Errorf("%s %w: run this command in a clone, or delete that directory if the project has no private file",
 			filepath.Dir(records[i].file), errNoRecord)
 	}
@@ -138,12 +138,12 @@ func (p *Project) privacyClassifier() *privacyClassifier {
 // newPrivacyClassifier takes the directory of the golden files that this run writes, or "".
 func (p *Project) newPrivacyClassifier(ctx context.Context, goldenFolder string) *privacyClassifier {
 	specFiles := resolveSpecPaths(p.SpecFiles())
-	withNodes := resolveSpecPaths(p.Layers().FilesWithNodes())
+	withNodes := resolveSpecPaths(p.SpecLayers().FilesWithNodes())
 	if len(withNodes) == 0 {
 		withNodes = specFiles
 	}
 	folders := sync.OnceValue(func() []string { return inputRecordDirs(withNodes, goldenFolder, p.Out, p.OtherOut) })
-	cluster := p.Layers().Name()
+	cluster := p.SpecLayers().Name()
 	goldenRecords := sync.OnceValue(func() []inputRecord { return readInputRecords(folders(), cluster, readGoldenRecord) })
 
 	others := specFiles

@@ -37,12 +37,12 @@ func (p *Project) findPrivateSpecFiles(ctx context.Context, dir string) privateS
 			mayHavePublicFile = true
 		}
 	}
-	s.mustRedactAll = len(s.reasons) > 0 && mayHavePublicFile && wouldCommit(ctx, filepath.Join(dir, golden.MachinesFile))
+	s.mustRedactAll = len(s.reasons) > 0 && mayHavePublicFile && wouldGitCommit(ctx, filepath.Join(dir, golden.MachinesFile))
 	return s
 }
 
-// wouldCommit reports whether a file is in a git repository that does not ignore it.
-func wouldCommit(ctx context.Context, file string) bool {
+// wouldGitCommit reports whether a file is in a git repository that does not ignore it.
+func wouldGitCommit(ctx context.Context, file string) bool {
 	file = realPath(file)
 	top := findRepositoryRoot(file)
 	if top == "" {
@@ -52,7 +52,7 @@ func wouldCommit(ctx context.Context, file string) bool {
 	return err != nil || answers[file].excludeReason == ""
 }
 
-func (s privateSpecFiles) has(file string) bool { return s.reasons[file] != "" }
+func (s privateSpecFiles) contains(file string) bool { return s.reasons[file] != "" }
 
 // reportRedactions says what the golden files have of each private file.
 func (s privateSpecFiles) reportRedactions(l *generate.Layers, r *generate.Result, problems *problem.List) {
@@ -87,7 +87,7 @@ func (s privateSpecFiles) reportRedactions(l *generate.Layers, r *generate.Resul
 // explainMissingFile tells a reviewer how to do without a private file.
 func (s privateSpecFiles) explainMissingFile(err error) error {
 	lacking, is := errors.AsType[*fs.PathError](err)
-	if !is || !s.mustRedactAll || !s.has(lacking.Path) || isPiped(lacking.Path) || s.reasons[lacking.Path] == reasonAmbiguousProject {
+	if !is || !s.mustRedactAll || !s.contains(lacking.Path) || isPiped(lacking.Path) || s.reasons[lacking.Path] == reasonAmbiguousProject {
 		return err
 	}
 	return fmt.Errorf("%w; a clone does not have this file, because %s. A copy with dummy secrets gives the same golden files: use -spec "+
@@ -99,7 +99,7 @@ func (p *Project) reportUntrackedSpecFiles(ctx context.Context, r *generate.Resu
 	if p.PublicSpec {
 		return
 	}
-	for _, f := range p.Layers().DescribeFiles(r) {
+	for _, f := range p.SpecLayers().DescribeFiles(r) {
 		if p.isPrivateSpec(f.Name) || (f.HasNodes && !f.Secret.Known()) {
 			continue
 		}

@@ -45,9 +45,9 @@ type Project struct {
 	Spec string
 	// Bases are the files that Spec is merged into, the widest first. The usual secrets are those of Spec alone.
 	Bases []string
-	// Secrets is the file of the secrets, a pipe or StandardInput. If it is empty, SecretsOfVariable counts, which is
+	// Secrets is the file of the secrets, a pipe or StandardInput. If it is empty, SecretsFromEnv counts, which is
 	// the value of SecretsEnvVar. Without both the secrets are next to the spec.
-	Secrets, SecretsOfVariable string
+	Secrets, SecretsFromEnv string
 	// Out is the output folder.
 	Out string
 	// OtherOut is a second folder with boot configs of this cluster, or "". It is only read.
@@ -63,13 +63,13 @@ type Project struct {
 	// Release is that of the running gen.
 	Release version.Release
 	Now     func() time.Time
-	// Program returns the rendezvous for an architecture as a gzip stream, or binaries.ErrNotBuilt.
-	Program func(architecture string) ([]byte, error)
+	// RendezvousBinary returns the rendezvous for an architecture as a gzip stream, or binaries.ErrNotBuilt.
+	RendezvousBinary func(architecture string) ([]byte, error)
 	// Hints formats the commands that messages suggest.
 	Hints hint.Formatter
-	// NoteCluster gets the rendered spec before it is compared with earlier output, so that Hints knows the cluster.
+	// OnSpecRendered gets the rendered spec before it is compared with earlier output, so that Hints knows the cluster.
 	// It may be nil.
-	NoteCluster func(*generate.Result)
+	OnSpecRendered func(*generate.Result)
 	// Progress may be nil. Several goroutines call it with what is counted, how many are done, and how many there are.
 	Progress func(stage string, done, all int)
 
@@ -84,8 +84,8 @@ type Project struct {
 // RenderResult is a spec with its boot configs, which are only in memory.
 type RenderResult struct {
 	*generate.Result
-	// Finished is true if an earlier run was killed while it wrote the output folder, and this one completed that.
-	Finished bool
+	// RecoveredWrite is true if an earlier run was killed while it wrote the output folder, and this one completed that.
+	RecoveredWrite bool
 	// WithoutSecrets is true if the secrets were not at hand, so the credentials in the boot configs are worthless.
 	WithoutSecrets bool
 }
@@ -95,8 +95,8 @@ func (p *Project) Read(problems *problem.List) (*generate.Result, error) {
 	if err := p.checkInputNames(); err != nil {
 		return nil, err
 	}
-	result, err := p.Layers().ReadSpec(problems)
-	return result, p.errorOrProblems(problems, err)
+	result, err := p.SpecLayers().ReadSpec(problems)
+	return result, p.failOnProblems(problems, err)
 }
 
 // Check renders to find all problems. It works without the secrets and the spec's secret files, as in a fresh
@@ -115,7 +115,7 @@ func (p *Project) Check(ctx context.Context, problems *problem.List) (r RenderRe
 
 // Preview renders what Write would write, for a look at the output folder.
 func (p *Project) Preview(ctx context.Context, problems *problem.List) (r RenderResult, err error) {
-	if r.Finished, err = p.finishInterruptedWrite(); err != nil {
+	if r.RecoveredWrite, err = p.finishInterruptedWrite(); err != nil {
 		return r, err
 	}
 	r.Result, err = p.render(ctx, p.secretsForPreview, generate.Options{Program: p.binaryForPreview}, problems)
@@ -128,7 +128,7 @@ func (p *Project) finishReadOnly(r RenderResult, problems *problem.List, err err
 	if err == nil && r.WithoutSecrets && p.secretsSource() != "" {
 		err = p.requireSecrets(r.Cluster)
 	}
-	return r, p.errorOrProblems(problems, err)
+	return r, p.failOnProblems(problems, err)
 }
 
 // Compare says what writing the result of Preview would change. It refuses what Write would refuse: the folder of
@@ -156,15 +156,15 @@ func (p *Project) render(ctx context.Context, bundle func(context.Context) (*sec
 	options.Now = p.Now()
 	options.ProgramUnknown = p.lacksRendezvousBinary()
 	options.Progress = p.progressFunc("boot configs")
-	result, err := p.Layers().Render(options, problems)
+	result, err := p.SpecLayers().Render(options, problems)
 	if err != nil {
 		return result, err
 	}
 	return result, p.checkFingerprint(result.Cluster)
 }
 
-// errorOrProblems returns err, or else ErrProblems if the problems end the run.
-func (p *Project) errorOrProblems(problems *problem.List, err error) error {
+// failOnProblems returns err, or else ErrProblems if the problems end the run.
+func (p *Project) failOnProblems(problems *problem.List, err error) error {
 	if err == nil && (problems.Failed() || (p.Strict && problems.Count(problem.Warning) > 0)) {
 		return ErrProblems
 	}

@@ -30,7 +30,7 @@ func must(t *testing.T, err error) {
 func fresh(t *testing.T) project.Project {
 	folder := t.TempDir()
 	p := project.Project{Spec: filepath.Join(folder, "cluster.yaml"), Out: filepath.Join(folder, "out"), Now: time.Now,
-		Program: generate.ForTests().Program}
+		RendezvousBinary: generate.ForTests().Program}
 	must(t, os.WriteFile(p.Spec, []byte(`{apiVersion: muster/v1, kind: Cluster, metadata: {name: k8s}, spec: {profile: debian12-containerd,
   rendezvous: {delivery: url, url: "https://files.example.org/rendezvous"}, nodes: [{name: cp, role: control-plane, address: 10.0.0.1}]}}`),
 		0o600))
@@ -77,7 +77,7 @@ func TestRestoreFromPipe(t *testing.T) {
 	must(t, errors.Join(err, in.Close()))
 	p.Secrets = fmt.Sprintf("/dev/fd/%d", out.Fd())
 
-	_, err = p.Bundle(w.Cluster)
+	_, err = p.LoadClusterSecrets(w.Cluster)
 	must(t, err)
 	mark := backup.RestoreMarker{SHA256: fmt.Sprintf("%064d", 1), Size: 1, Began: 1}
 	_, err = p.WriteRestore(t.Context(), &mark, nil, &problem.List{})

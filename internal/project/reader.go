@@ -35,7 +35,7 @@ func (p *Project) CheckReadOnlyCredential(reader *secrets.ReaderCredential, clus
 
 // CreateReadOnlyCredential writes the cluster's read-only credential to a new file.
 func (p *Project) CreateReadOnlyCredential(ctx context.Context, cluster *spec.Cluster, path string) (SecretsInfo, error) {
-	bundle, err := p.Bundle(cluster)
+	bundle, err := p.LoadClusterSecrets(cluster)
 	if err != nil {
 		return SecretsInfo{}, err
 	}

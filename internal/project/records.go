@@ -117,7 +117,7 @@ func (p *Project) classifyInputs(r *generate.Result) (inputs outdir.Inputs) {
 		}
 		return public
 	}
-	for _, f := range p.Layers().DescribeFiles(r) {
+	for _, f := range p.SpecLayers().DescribeFiles(r) {
 		switch {
 		case !p.PublicSpec:
 			inputs.PrivateSpec = !isPublic(f.Name) || inputs.PrivateSpec

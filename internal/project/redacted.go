@@ -38,7 +38,7 @@ func (p *Project) RenderRedacted(ctx context.Context, preview *generate.Result, 
 	options := generate.Options{Program: p.binaryForPreview, Redacted: true, Only: machines}
 	options.KeptOut = func(file string) string { return keptOut[file] }
 	if p.hasPrivateSpec() {
-		options.Private = p.Layers().PrivateValuePredicate(p.isPrivateSpec)
+		options.Private = p.SpecLayers().PrivateValuePredicate(p.isPrivateSpec)
 		notes = append(notes, p.privateSpecNotes()...)
 	}
 	notes = append(notes, p.referencedFilePrivacyReasons(preview)...)
@@ -54,7 +54,7 @@ func (p *Project) RenderRedacted(ctx context.Context, preview *generate.Result, 
 	}
 	var shown []string
 	for _, at := range result.Unredacted {
-		shown = append(shown, p.Layers().Origin(at).At.Path)
+		shown = append(shown, p.SpecLayers().Origin(at).At.Path)
 	}
 	if len(shown) > 0 {
 		notes = append(notes, "cannot redact "+problem.Names(shown)+", so that part of the spec is shown")

@@ -29,14 +29,14 @@ var builtinBinaryCache payload.Cache[[]byte]
 // lacksRendezvousBinary reports whether gen was built by Go alone, without the control planes' program. Such a gen can read a
 // spec and an output folder.
 func (p *Project) lacksRendezvousBinary() bool {
-	_, err := p.Program("amd64")
+	_, err := p.RendezvousBinary("amd64")
 	return errors.Is(err, binaries.ErrNotBuilt)
 }
 
 // binaryForPreview is for commands that write nothing. If gen carries no program, they use the one in the documents of
 // the output folder, so they show the same differences as a complete gen. Without such documents they use a stand-in.
 func (p *Project) binaryForPreview(architecture string) ([]byte, error) {
-	program, err := p.Program(architecture)
+	program, err := p.RendezvousBinary(architecture)
 	if !errors.Is(err, binaries.ErrNotBuilt) {
 		return program, err
 	}

@@ -23,7 +23,7 @@ func (p *Project) UpdateRevokedList(cluster *spec.Cluster, add, remove []string)
 	})
 	file = p.fileForRevokedList(cluster)
 	var inherited []string
-	if p.Layers().Origin(cluster.Spec.Revoked.At).File != file {
+	if p.SpecLayers().Origin(cluster.Spec.Revoked.At).File != file {
 		inherited = read
 	}
 	was := read
@@ -67,9 +67,9 @@ func addAndRemove(list, add, remove []string) []string {
 // file that has the list would replace the one there.
 func (p *Project) fileForRevokedList(cluster *spec.Cluster) string {
 	files := p.SpecFiles()
-	at := slices.Index(files, p.Layers().Origin(cluster.Metadata.Name.At).File)
+	at := slices.Index(files, p.SpecLayers().Origin(cluster.Metadata.Name.At).File)
 	if cluster.Spec.Revoked.Set {
-		at = max(at, slices.Index(files, p.Layers().Origin(cluster.Spec.Revoked.At).File))
+		at = max(at, slices.Index(files, p.SpecLayers().Origin(cluster.Spec.Revoked.At).File))
 	}
 	if at < 0 {
 		return p.Spec

@@ -52,7 +52,7 @@ func TestRevokedGoesIntoTheFileThatNamesTheCluster(t *testing.T) {
 	} {
 		p := Project{Bases: []string{"base.yaml", "own.yaml"}, Spec: "last.yaml", Now: time.Now}
 		var problems problem.List
-		read, err := p.Layers().ReadSpec(&problems)
+		read, err := p.SpecLayers().ReadSpec(&problems)
 		if err != nil || problems.Failed() {
 			t.Fatal(err, problems.Sorted())
 		}

@@ -17,7 +17,7 @@ func (p *Project) CreateNextSecrets(ctx context.Context, cluster *spec.Cluster, 
 	if err != nil {
 		return k, false, err
 	}
-	present, err := p.Bundle(cluster)
+	present, err := p.LoadClusterSecrets(cluster)
 	switch {
 	case err == nil:
 		next.SetOriginFingerprint(present.OriginFingerprint())

@@ -23,7 +23,7 @@ const SecretsEnvVar = "MUSTER_SECRETS"
 
 // SecretsFile returns where the secrets are read: a file, a pipe or StandardInput.
 func (p *Project) SecretsFile() string {
-	return cmp.Or(p.Secrets, p.SecretsOfVariable, p.defaultSecretsFile())
+	return cmp.Or(p.Secrets, p.SecretsFromEnv, p.defaultSecretsFile())
 }
 
 func (p *Project) defaultSecretsFile() string {
@@ -81,7 +81,7 @@ func (p *Project) secretsSource() string {
 	switch {
 	case p.Secrets != "":
 		return "-secrets"
-	case p.SecretsOfVariable != "":
+	case p.SecretsFromEnv != "":
 		return SecretsEnvVar
 	}
 	return ""
@@ -145,8 +145,8 @@ func readSecretsFromStdin(stdin *os.File) (bundle *secrets.Bundle, err error) {
 	return nil, fmt.Errorf("the secrets on standard input: %w", err)
 }
 
-// Bundle returns the secrets of a cluster that exists. It never makes any, and refuses others than the spec names.
-func (p *Project) Bundle(cluster *spec.Cluster) (*secrets.Bundle, error) {
+// LoadClusterSecrets returns the secrets of a cluster that exists. It never makes any, and refuses others than the spec names.
+func (p *Project) LoadClusterSecrets(cluster *spec.Cluster) (*secrets.Bundle, error) {
 	bundle, err := p.loadExistingSecrets(context.Background())
 	if err != nil {
 		return nil, err
@@ -202,7 +202,7 @@ func (p *Project) requireSecrets(cluster *spec.Cluster) error {
 }
 
 func (p *Project) fingerprintPosition(cluster *spec.Cluster) string {
-	origin := p.Layers().Origin(cluster.Spec.SecretsFingerprint.At)
+	origin := p.SpecLayers().Origin(cluster.Spec.SecretsFingerprint.At)
 	return fmt.Sprintf("spec.secretsFingerprint (%s:%d)", origin.File, origin.At.Line)
 }
 

@@ -29,8 +29,8 @@ func (t workTree) contains(file string) bool {
 	return isInsideDir(file, t.root) && (top == "" || top == t.root)
 }
 
-// isExport reports whether the tree may be a copy of a repository without .git.
-func (t workTree) isExport() bool { return !t.hasGit && hasGitignore(t.root) }
+// mayBeExportedRepository reports whether the tree may be a copy of a repository without .git.
+func (t workTree) mayBeExportedRepository() bool { return !t.hasGit && hasGitignore(t.root) }
 
 // chooseProjectTree returns the tree of the spec file with the nodes, which golden files cannot redact. If one of the other files is in
 // a different repository, either one may be the repository of secrets, so the tree must also have the golden files. The result

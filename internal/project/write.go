@@ -25,13 +25,13 @@ type WriteResult struct {
 	// Secrets is set if the secrets are new, or the spec asks for their fingerprint. Its Unignored is always set, and has
 	// the output folder too.
 	Secrets SecretsInfo
-	// First is true if the folder had no boot configs.
-	First bool
-	// Left are the nodes and pools whose boot configs Write has removed. Their credentials stay valid.
-	Left []diff.Machine
-	// Strangers are folders in nodes/ and pools/ whose machine is not in the spec. A checkout in git can bring them
+	// IsFirstWrite is true if the folder had no boot configs.
+	IsFirstWrite bool
+	// RemovedMachines are the nodes and pools whose boot configs Write has removed. Their credentials stay valid.
+	RemovedMachines []diff.Machine
+	// UnknownMachineDirs are folders in nodes/ and pools/ whose machine is not in the spec. A checkout in git can bring them
 	// back.
-	Strangers []string
+	UnknownMachineDirs []string
 	// Leftovers are what an earlier version of gen left when it was killed.
 	Leftovers []string
 }
@@ -54,7 +54,7 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (WriteResul
 		left = diff.RemovedMachines(p.Out, manifest, result.Machines, p.Hints)
 		return nil
 	})
-	w.Left = left
+	w.RemovedMachines = left
 	if err != nil {
 		return w, err
 	}
@@ -80,7 +80,7 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (WriteResul
 	}
 	if len(w.Tree) > 0 {
 		all := []credentialPath{{path: p.SecretsFile()}, {p.Out, w.Tree[0].Path}}
-		w.Secrets.Unignored = missingIgnoreLines(ctx, w.First, append(all, p.findSecretInputFiles(ctx, w.Result)...)...)
+		w.Secrets.Unignored = missingIgnoreLines(ctx, w.IsFirstWrite, append(all, p.findSecretInputFiles(ctx, w.Result)...)...)
 	}
 	return w, nil
 }
@@ -109,12 +109,12 @@ func (p *Project) prepareWrite(ctx context.Context, bundle func(context.Context)
 	if p.Out == "" {
 		return w, UsageError("-out is empty: specify a directory")
 	}
-	if w.Finished, err = p.finishInterruptedWrite(); err != nil {
+	if w.RecoveredWrite, err = p.finishInterruptedWrite(); err != nil {
 		return w, err
 	}
-	options := generate.Options{Program: p.Program, Restore: mark}
+	options := generate.Options{Program: p.RendezvousBinary, Restore: mark}
 	if w.Result, err = p.render(ctx, bundle, options, problems); err != nil || problems.Failed() {
-		return w, p.errorOrProblems(problems, err)
+		return w, p.failOnProblems(problems, err)
 	}
 	if w.SpecIn(p.Out) || p.isSpecInOutputDir() {
 		return w, p.specInOutputError()
@@ -123,7 +123,7 @@ func (p *Project) prepareWrite(ctx context.Context, bundle func(context.Context)
 	if err != nil {
 		return w, err
 	}
-	return w, p.errorOrProblems(problems, inspect(w.Result, manifest))
+	return w, p.failOnProblems(problems, inspect(w.Result, manifest))
 }
 
 // writeOutput writes what prepare has accepted.
@@ -134,8 +134,8 @@ func (p *Project) writeOutput(ctx context.Context, w *WriteResult) (err error) {
 	if err != nil {
 		return err
 	}
-	w.First = len(w.Files.Added) == len(w.Tree)
-	w.Strangers = p.findUnknownMachineDirs(w.Result)
+	w.IsFirstWrite = len(w.Files.Added) == len(w.Tree)
+	w.UnknownMachineDirs = p.findUnknownMachineDirs(w.Result)
 	w.Leftovers = outdir.Leftovers(p.Out)
 	return nil
 }

@@ -29,7 +29,7 @@ func TestGoldenFilesAreTakenOver(t *testing.T) {
 			var problems problem.List
 			g, err := p.CompareGolden(t.Context(), folder, &problems)
 			must(t, err)
-			if g.Dangerous {
+			if g.HasBreakingChange {
 				t.Errorf("the same spec gets warnings: %v", problems.Sorted())
 			}
 			files := g.Files

@@ -46,11 +46,11 @@ func Edit(path string, change func(text []byte) ([]byte, error)) (changed bool, 
 
 // overwriteInPlace takes the room first. Between its steps the file has the old or the new text, with empty lines behind it.
 func overwriteInPlace(f *os.File, size int, text []byte) error {
-	_, err := f.WriteAt(emptyLines(len(text)-size), int64(size))
+	_, err := f.WriteAt(newlinePadding(len(text)-size), int64(size))
 	if err := errors.Join(err, f.Sync()); err != nil {
 		return errors.Join(err, f.Truncate(int64(size)))
 	}
-	if _, err := f.WriteAt(slices.Concat(text, emptyLines(size-len(text))), 0); err != nil {
+	if _, err := f.WriteAt(slices.Concat(text, newlinePadding(size-len(text))), 0); err != nil {
 		return err
 	}
 	if err := f.Sync(); err != nil { // or a power cut could shorten the old text
@@ -59,4 +59,4 @@ func overwriteInPlace(f *os.File, size int, text []byte) error {
 	return f.Truncate(int64(len(text)))
 }
 
-func emptyLines(count int) []byte { return bytes.Repeat([]byte("\n"), max(count, 0)) }
+func newlinePadding(count int) []byte { return bytes.Repeat([]byte("\n"), max(count, 0)) }

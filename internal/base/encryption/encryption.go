@@ -9,10 +9,10 @@ import (
 // Format is one kind of encrypted file.
 type Format struct {
 	Tool string
-	// Mark starts the file. For SOPS it starts each value.
-	Mark string
-	// Decrypt is the command that prints the plain text of FILE.
-	Decrypt string
+	// Marker starts the file. For SOPS it starts each value.
+	Marker string
+	// DecryptCommand is the command that prints the plain text of FILE.
+	DecryptCommand string
 }
 
 // The formats that callers treat specially.
@@ -37,20 +37,20 @@ var sopsMetadataPattern = regexp.MustCompile(`(?m)^(sops:|sops_mac=|\[sops\])|\A
 func Detect(data []byte) (_ Format, encrypted bool) {
 	data = bytes.TrimLeft(data, "\ufeff \t\r\n")
 	for _, f := range Formats {
-		if bytes.HasPrefix(data, []byte(f.Mark)) {
+		if bytes.HasPrefix(data, []byte(f.Marker)) {
 			return f, true
 		}
 	}
-	if bytes.Contains(data, []byte(SOPS.Mark)) && sopsMetadataPattern.Match(data) {
+	if bytes.Contains(data, []byte(SOPS.Marker)) && sopsMetadataPattern.Match(data) {
 		return SOPS, true
 	}
 	return Format{}, false
 }
 
-// Advice tells users how to decrypt a file without exposing its plain text to git.
-func (f Format) Advice() string {
+// DecryptAdvice tells users how to decrypt a file without exposing its plain text to git.
+func (f Format) DecryptAdvice() string {
 	if f == GitCrypt {
 		return "run git-crypt unlock"
 	}
-	return "list a new file in .gitignore, write the output of " + f.Decrypt + " to it, and use that file"
+	return "list a new file in .gitignore, write the output of " + f.DecryptCommand + " to it, and use that file"
 }

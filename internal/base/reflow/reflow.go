@@ -20,13 +20,13 @@ func visibleLength(text string) int {
 	return utf8.RuneCountInString(text)
 }
 
-// Fit wraps the lines of a text at words, and narrows its tables. A command is never broken, because a pasted half could
+// FitToWidth wraps the lines of a text at words, and narrows its tables. A command is never broken, because a pasted half could
 // act on another cluster. So a line stays too long if a command or a single word is.
-func Fit(text string, width int) string {
+func FitToWidth(text string, width int) string {
 	var fitted []string
 	for lines := strings.Split(text, "\n"); len(lines) > 0; {
 		if t, isTable := parseTable(lines); isTable {
-			fitted = append(fitted, t.fit(width)...)
+			fitted = append(fitted, t.fitToWidth(width)...)
 			lines = lines[len(t.lines):]
 			continue
 		}

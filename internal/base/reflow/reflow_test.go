@@ -23,7 +23,7 @@ func TestFit(t *testing.T) {
 			"k8s-node1   joined      \n",
 			"NAME        STEP\nk8s-master  installing\n    the package server does not answer\n    in time\nk8s-node1   joined\n"},
 	} {
-		if got := Fit(c.text, 40); got != c.want {
+		if got := FitToWidth(c.text, 40); got != c.want {
 			t.Errorf("%s: got\n%s\nwant\n%s", name, got, c.want)
 		}
 	}
@@ -37,7 +37,7 @@ func TestCommandsStayOnOneLine(t *testing.T) {
 	} {
 		for width := 20; width < 100; width++ {
 			for _, text := range []string{"the machine's key has leaked, so run " + command + ", and wait", "run:\n  " + command} {
-				if got := Fit(text, width); !strings.Contains(got, command) {
+				if got := FitToWidth(text, width); !strings.Contains(got, command) {
 					t.Fatalf("at %d columns:\n%s", width, got)
 				}
 			}
@@ -55,7 +55,7 @@ func TestParagraphs(t *testing.T) {
 func FuzzFit(f *testing.F) {
 	f.Add("NAME  NOTE\ncp1   run `gen apply -yes` or 'a b' 東京\n  - it's  long", 12)
 	f.Fuzz(func(t *testing.T, text string, width int) {
-		got := Fit(text, width%200)
+		got := FitToWidth(text, width%200)
 		if headerLinePattern.MatchString(text) || strings.Contains(text, "\n") { // tables move their words
 			return
 		}

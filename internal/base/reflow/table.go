@@ -58,9 +58,9 @@ func splitCells(line []rune, starts []int) (cells []string, isAligned bool) {
 	return cells, true
 }
 
-// fit wraps the cells of the widest columns. If the last column has running text and too little room, that text goes
+// fitToWidth wraps the cells of the widest columns. If the last column has running text and too little room, that text goes
 // below its row.
-func (t table) fit(width int) []string {
+func (t table) fitToWidth(width int) []string {
 	if !slices.ContainsFunc(t.lines, func(line string) bool { return visibleLength(strings.TrimRight(line, " ")) > width }) {
 		return trimTrailingSpaces(t.lines)
 	}

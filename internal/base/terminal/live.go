@@ -24,7 +24,7 @@ func (l *LiveText) Draw(text string) {
 	columns, room := l.Size()
 	var screen strings.Builder
 	height := 0
-	for line := range strings.Lines(reflow.Fit(text, columns)) {
+	for line := range strings.Lines(reflow.FitToWidth(text, columns)) {
 		line = Masked(strings.TrimRight(line, " \n"))
 		needs := max(1, (utf8.RuneCountInString(line)+columns-1)/columns)
 		if height+needs >= room {

@@ -111,7 +111,7 @@ func (c *Command) renderAndResolveOptions(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	c.Bundle, err = c.Project.Bundle(c.Result.Cluster)
+	c.Bundle, err = c.Project.LoadClusterSecrets(c.Result.Cluster)
 	if err != nil {
 		return err
 	}

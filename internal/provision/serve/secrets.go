@@ -21,7 +21,7 @@ const secretsFlagHint = "name the cluster's own secrets with -secrets, or keep "
 
 // requireExistingSecrets refuses -reinstall before a run has made secrets, which would let the same command pass the next time.
 func requireExistingSecrets(p *project.Project) error {
-	_, err := p.Bundle(&spec.Cluster{})
+	_, err := p.LoadClusterSecrets(&spec.Cluster{})
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("-reinstall creates no new secrets, and %s is missing: %s. Only for a new cluster, create them first with %s",
 			p.SecretsDisplayName(), secretsFlagHint, p.Hints.Command("secrets"))

@@ -83,7 +83,7 @@ func Up(ctx context.Context, config UpConfig) (UpResult, error) {
 	if err != nil {
 		return UpResult{}, err
 	}
-	r.bundle, err = r.Project.Bundle(r.cluster)
+	r.bundle, err = r.Project.LoadClusterSecrets(r.cluster)
 	if err != nil {
 		return UpResult{}, err
 	}
