@@ -12,7 +12,8 @@ import (
 	"muster/internal/rendezvous/operator"
 )
 
-// newControlPlaneOperator returns what this control plane does without the store.
+// newControlPlaneOperator returns the operations, such as backup and restore, that this control plane performs without
+// the store.
 func newControlPlaneOperator(cfg config.Config, creds credentials, out io.Writer) *operator.ControlPlane {
 	log := slog.New(slog.NewTextHandler(out, nil))
 	return &operator.ControlPlane{Config: cfg, Cluster: newKubernetesCluster(cfg, newMachine(cfg, nil, out).joined), CA: creds.ca,
@@ -31,10 +32,11 @@ func newKubernetesCluster(cfg config.Config, joined func() bool) *kubernetes.Clu
 	return &kubernetes.Cluster{AdminConf: cfg.AdminConf, PKI: cfg.PKI, Etcd: cfg.Etcd, Joined: joined}
 }
 
-// backupCommandTimeout limits the command that copies a backup. The next backup waits for it.
+// backupCommandTimeout limits the user's command that copies a backup elsewhere. The next backup waits for that
+// command.
 const backupCommandTimeout = 3 * time.Hour
 
-// createLocalBackup makes a backup on this machine. It needs no running service.
+// createLocalBackup creates a backup on this machine. The rendezvous service need not be running.
 func createLocalBackup(ctx context.Context, cfg config.Config, onlyDue bool, out io.Writer) error {
 	creds, err := load(cfg)
 	if err != nil {

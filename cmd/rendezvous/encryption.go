@@ -8,7 +8,8 @@ import (
 	"muster/internal/rendezvous/kubernetes"
 )
 
-// checkEncryption runs before kubeadm join, which takes the API server's flags from the cluster and not their files.
+// checkEncryption compares this machine's encryption at rest with the cluster's. It runs before kubeadm join, which
+// copies the API server's flags from the cluster, but not the files that they refer to.
 func (m *machine) checkEncryption(ctx context.Context, ask func(context.Context) (rendezvous.Encryption, error)) error {
 	theirs, err := ask(ctx)
 	if rendezvous.IsUnknownCall(err) {

@@ -13,11 +13,12 @@ import (
 	"muster/internal/rendezvous/operator"
 )
 
-// etcdDataDir is where kubeadm's etcd has its data. The spec cannot change it.
+// etcdDataDir is the data directory of kubeadm's etcd. The spec cannot change it.
 const etcdDataDir = "/var/lib/etcd"
 
-// runWithAgent lets the agent run kubeadm init or join. A machine with a document of gen restore first waits for the
-// backup, and takes from it what kubeadm needs before each try.
+// runWithAgent creates the agent that runs kubeadm init or join, and passes it to do. If the machine's boot config
+// comes from gen restore, runWithAgent first waits for the backup. Before each attempt, it then extracts the files
+// that kubeadm needs from the backup.
 func runWithAgent(ctx context.Context, cfg config.Config, clock clock, kubeadm []string, joins bool, out io.Writer,
 	do func(*agent.Agent) error) error {
 	creds, err := load(cfg)
@@ -66,8 +67,8 @@ func runWithAgent(ctx context.Context, cfg config.Config, clock clock, kubeadm [
 	return controlPlane.RemoveRestoreFiles()
 }
 
-// loadRevocations returns whom this machine refuses. From its first second on, a machine of a restore talks only to the
-// control planes of its own user-data.
+// loadRevocations returns the revoked credentials that this machine rejects. During a restore, the machine admits only
+// the control planes in its boot config, from the moment it starts.
 func loadRevocations(cfg config.Config, log *slog.Logger) (*formation.RevocationTracker, error) {
 	revoked, err := formation.LoadRevocationTracker(cfg.DataDir+revokedSuffix, log)
 	if err != nil {
@@ -84,8 +85,8 @@ func loadRevocations(cfg config.Config, log *slog.Logger) (*formation.Revocation
 	return revoked, err
 }
 
-// newRestoredNodesLister returns rendezvous.Service.RestoredNodes. Only the machine that ran kubeadm init can ask its cluster
-// before that init is committed.
+// newRestoredNodesLister returns the function for rendezvous.Service.RestoredNodes. Until kubeadm init is committed to
+// the store, only the machine that ran it can query the cluster.
 func newRestoredNodesLister(cfg config.Config) func(context.Context, string) (map[string]rendezvous.Role, error) {
 	return func(ctx context.Context, restorer string) (map[string]rendezvous.Role, error) {
 		return newKubernetesCluster(cfg, func() bool { return restorer == cfg.Node }).Nodes(ctx)
