@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	resultsDir = "test/e2e/results" // what `make test-long` keeps of its cases
+	resultsDir = "test/e2e/results" // `make test-long` stores the result of each case here
 	casesDir   = "test/e2e"
 )
 
@@ -34,7 +34,7 @@ They are no benchmarks: most were measured next to other work.
 |---|---|---|---|---|---|---|
 `
 
-// caseResult is what a case of test/e2e keeps of its last run.
+// caseResult is the stored result of the last run of an end-to-end case.
 type caseResult struct {
 	Profiles   []string `json:"profiles"`
 	Kubernetes string   `json:"kubernetes"`
@@ -45,7 +45,7 @@ type caseResult struct {
 	Test       string   `json:"test"`
 }
 
-// readResults reads the results by the names of their cases.
+// readResults returns the stored results, keyed by case name.
 func readResults(project fs.FS) (map[string]caseResult, error) {
 	files, err := fs.Glob(project, resultsDir+"/*.json")
 	if err != nil {
@@ -66,7 +66,7 @@ func readResults(project fs.FS) (map[string]caseResult, error) {
 	return results, nil
 }
 
-// renderCasesPage lists the tests of test/e2e that have a result, each with its comment.
+// renderCasesPage returns the page that lists each end-to-end test that has a result, with the test's doc comment.
 func renderCasesPage(project fs.FS) ([]byte, error) {
 	results, err := readResults(project)
 	if err != nil {
@@ -119,7 +119,7 @@ func renderCasesPage(project fs.FS) ([]byte, error) {
 	return []byte(casesIntro + strings.Join(rows, "")), nil
 }
 
-// String is the result's part of a row.
+// String formats the result as cells of a Markdown table row.
 func (r caseResult) String() string {
 	after := "passed"
 	if n := len(r.Seconds); n > 0 {

@@ -31,7 +31,7 @@ For example, ~local-data-lost~ is a refusal of ~gen remove~, and a warning if yo
 A plan can contain status codes, and ~gen status -check -pods~ can report ~mount-failed~ and ~firewall-rules-missing~.
 `
 
-// renderCodesPage lists the codes in the order of their source.
+// renderCodesPage returns the page that lists the message codes, in source order.
 func renderCodesPage(project fs.FS) ([]byte, error) {
 	var page strings.Builder
 	page.WriteString(strings.ReplaceAll(codesIntro, "~", "`"))
@@ -55,7 +55,8 @@ func renderCodesPage(project fs.FS) ([]byte, error) {
 	return []byte(page.String()), nil
 }
 
-// writeCodeTable writes one var block as a table. seen has the names of the earlier codes.
+// writeCodeTable writes the codes of one var block as a Markdown table. seen collects the names of the codes, to
+// detect duplicates.
 func writeCodeTable(page *strings.Builder, declaration ast.Decl, seen map[string]bool) error {
 	block, ok := declaration.(*ast.GenDecl)
 	if !ok || block.Tok != token.VAR || block.Doc == nil {

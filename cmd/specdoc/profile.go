@@ -12,12 +12,12 @@ import (
 	"muster/profiles"
 )
 
-// profileIntro is the text of the profiles' page before its keys.
+// profileIntro is the introduction of the profile reference page.
 //
 //go:embed profile.md
 var profileIntro string
 
-// readProfileModel reads the types of profiles.
+// readProfileModel builds the model of the profile format from its Go types.
 func readProfileModel(project fs.FS) (*model, error) {
 	s, err := readSource(project, profileFolder)
 	if err != nil {
@@ -30,7 +30,8 @@ func readProfileModel(project fs.FS) (*model, error) {
 	return m, err
 }
 
-// renderProfilePage is the page about profiles, for people. It links to the spec's page for keys that mean the same there.
+// renderProfilePage returns the profile reference page. Keys that have the same meaning in the spec link to the spec's
+// reference page.
 func (m *model) renderProfilePage(ofSpec *model) []byte {
 	known := map[keyIdentity]string{}
 	ofSpec.renderReference(known)
@@ -40,7 +41,8 @@ func (m *model) renderProfilePage(ofSpec *model) []byte {
 	return []byte(profileIntro + m.renderReference(known))
 }
 
-// renderProfileSchema describes a profile's file to an editor: a whole one, or one that extends another and so is a part.
+// renderProfileSchema returns the JSON Schema of a profile. A profile that extends another profile may be partial; any
+// other profile must be complete.
 func (m *model) renderProfileSchema() ([]byte, error) {
 	whole, definitions, err := m.blockSchemas()
 	if err != nil {
@@ -50,7 +52,7 @@ func (m *model) renderProfileSchema() ([]byte, error) {
 		definitions[name+partialSchemaSuffix] = m.partialSchema(s)
 	}
 	part := m.partialSchema(whole)
-	part.Type = whole.Type // of the file as a whole nothing is taken away
+	part.Type = whole.Type // the root cannot be null
 	definitions["Profile"], definitions["Profile"+partialSchemaSuffix] = whole, part
 	root := &schema{Draft: draft, Title: "Muster profile", Description: m.blocks[0].doc, Definitions: definitions,
 		If: &schema{
@@ -59,10 +61,11 @@ func (m *model) renderProfileSchema() ([]byte, error) {
 	return root.encode()
 }
 
-// partialSchemaSuffix is at the end of the name of a schema that may say a part, and the rest is in the profile that is extended.
+// partialSchemaSuffix ends the name of a schema for partial values. The extended profile supplies the missing keys.
 const partialSchemaSuffix = "Part"
 
-// partialSchema is the schema of what is merged: keys may be missing, and a null takes one away.
+// partialSchema returns the variant of a schema for a profile that extends another. No key is required, and null
+// removes an inherited key.
 func (m *model) partialSchema(s *schema) *schema {
 	if s == nil {
 		return nil
@@ -83,12 +86,12 @@ func (m *model) partialSchema(s *schema) *schema {
 		part.AllOf = append(part.AllOf, m.partialSchema(inner))
 	}
 	for i, inner := range s.OneOf {
-		if i > 0 { // a null may fit one alone
+		if i > 0 { // oneOf allows only one alternative to match null
 			inner = m.partialSchema(inner)
 		}
 		part.OneOf = append(part.OneOf, inner)
 	}
-	if item := s.Items; item != nil && m.isMergedByKey(item.Ref) { // the items of other lists are not merged
+	if item := s.Items; item != nil && m.isMergedByKey(item.Ref) { // only keyed lists merge their items
 		part.Items = m.partialSchema(item)
 	}
 	if inner, ok := s.AdditionalProperties.(*schema); ok {
@@ -103,7 +106,7 @@ func (m *model) partialSchema(s *schema) *schema {
 	return &part
 }
 
-// isMergedByKey reports whether a reference leads to blocks that lists merge by a key.
+// isMergedByKey reports whether a $ref points to a type whose list items are merged by key.
 func (m *model) isMergedByKey(ref string) bool {
 	return slices.ContainsFunc(m.blocks, func(b *block) bool {
 		return strings.HasSuffix(ref, "/"+b.structure.Name()) && b.structure.Implements(reflect.TypeFor[decode.Keyed]())

@@ -8,32 +8,34 @@ import (
 	"strings"
 )
 
-// specIntro is the text of the spec's page before its keys.
+// specIntro is the introduction of the spec reference page.
 //
 //go:embed intro.md
 var specIntro string
 
-// kubeadmFlagsSection is the last section of the spec's page.
+// kubeadmFlagsSection is the last section of the spec reference page.
 //
 //go:embed kubeadm.md
 var kubeadmFlagsSection string
 
-// renderSpecPage is the page about the spec, for people.
+// renderSpecPage returns the spec reference page as Markdown.
 func (m *model) renderSpecPage() []byte {
 	return []byte(specIntro + m.renderReference(map[keyIdentity]string{}) + kubeadmFlagsSection)
 }
 
-// keyIdentity is what makes a key of one block the same as a key of another.
+// keyIdentity identifies keys that have the same name and description in different blocks, so the reference describes
+// them only once.
 type keyIdentity struct {
 	key, doc string
 	required bool
 }
 
-// maxRepeatedDocLength is the length up to which a description is repeated, because a link to it would be no shorter.
+// maxRepeatedDocLength is the longest description that is repeated instead of linked, because a link would be no
+// shorter.
 const maxRepeatedDocLength = 60
 
-// renderReference has a section for each block, and says each thing once. known has a link for each key that is described
-// already, and gets those of this page.
+// renderReference returns one Markdown section for each block. known maps each key that is already described to a
+// link, which replaces a repeated description. renderReference adds this page's keys to known.
 func (m *model) renderReference(known map[keyIdentity]string) string {
 	var out strings.Builder
 	for _, b := range m.blocks {
@@ -41,7 +43,7 @@ func (m *model) renderReference(known map[keyIdentity]string) string {
 			continue
 		}
 		var blocks, lines, links []string
-		same := map[string][]string{} // keys by the link to their description
+		same := map[string][]string{} // keys, grouped by the link to their description
 		commonScopes := m.mostCommonScopesText(b)
 		for _, f := range b.fields {
 			identity := keyIdentity{f.key, f.doc, f.required}
@@ -82,7 +84,8 @@ func (m *model) renderReference(known map[keyIdentity]string) string {
 	return out.String() + m.renderUnlistedSection()
 }
 
-// renderKeyLine describes one key. usual is where the block's keys may be written.
+// renderKeyLine returns the list item for one key. It mentions the key's scopes only if they differ from commonScopes,
+// the scopes of most keys in the block.
 func (m *model) renderKeyLine(b *block, f field, commonScopes string) string {
 	note := ""
 	if own := m.allowedScopesText(b, f); own != commonScopes {
@@ -91,7 +94,7 @@ func (m *model) renderKeyLine(b *block, f field, commonScopes string) string {
 	return joinNonEmpty(" ", code(f.key)+m.formatTypeAndDefault(b, f)+":", sentenceLines(f.doc, "  "), note)
 }
 
-// formatTypeAndDefault are the type and the default of a key, in brackets.
+// formatTypeAndDefault returns a key's type, and its default or "required", in parentheses.
 func (m *model) formatTypeAndDefault(b *block, f field) string {
 	value := ""
 	if given, ok := m.defaultOf(b, f); ok && !given.computed && !f.required {
@@ -100,8 +103,9 @@ func (m *model) formatTypeAndDefault(b *block, f field) string {
 	return parenthesize(m.typeText(f, f.shape), requiredText(f), value)
 }
 
-// describeBlock describes a block. If only one key leads to it, that key has no line of its own, so its description is here.
-// The first sentences of both say the same, and the longer text keeps its own.
+// describeBlock returns the description of a block. If only one key contains the block, that key has no list item, so
+// its description is merged into the block's. Both descriptions start with an equivalent sentence, and the shorter one
+// loses its first sentence.
 func (m *model) describeBlock(b *block) string {
 	keys := m.fieldsContaining(b)
 	if len(keys) != 1 {
@@ -117,7 +121,8 @@ func (m *model) describeBlock(b *block) string {
 	return longer
 }
 
-// nestedBlock returns the block that a key has, alone or as its items. It returns nil for other keys.
+// nestedBlock returns the block that is the key's value, or the item type of its list or map. It returns nil for other
+// keys.
 func (m *model) nestedBlock(f field) *block {
 	if leaf := f.shape.elementShape(); leaf.kind == blockOf {
 		return m.block(leaf.structure)
@@ -125,7 +130,7 @@ func (m *model) nestedBlock(f field) *block {
 	return nil
 }
 
-// elementShape is the shape below all lists and maps.
+// elementShape returns the innermost element type of nested lists and maps.
 func (s shape) elementShape() shape {
 	for s.item != nil {
 		s = *s.item
@@ -133,7 +138,7 @@ func (s shape) elementShape() shape {
 	return s
 }
 
-// fieldsContaining returns the keys that lead to a block.
+// fieldsContaining returns the keys whose values or items are of the block type inner.
 func (m *model) fieldsContaining(inner *block) (keys []field) {
 	for _, b := range m.blocks {
 		for _, f := range b.fields {
@@ -145,7 +150,8 @@ func (m *model) fieldsContaining(inner *block) (keys []field) {
 	return keys
 }
 
-// allowedScopesText names the scopes of a key. It is empty in a file without scopes, such as a profile.
+// allowedScopesText lists the scopes in which a key may be set. It returns "" for a file without scopes, such as a
+// profile.
 func (m *model) allowedScopesText(b *block, f field) string {
 	if text := m.whereText(b, f); text != string(ofFile) {
 		return text
@@ -153,7 +159,7 @@ func (m *model) allowedScopesText(b *block, f field) string {
 	return ""
 }
 
-// mostCommonScopesText is where most keys of a block may be written.
+// mostCommonScopesText returns the allowedScopesText that most keys of the block share.
 func (m *model) mostCommonScopesText(b *block) (commonScopes string) {
 	count := map[string]int{}
 	for _, f := range b.fields {
@@ -180,7 +186,7 @@ func requiredText(f field) string {
 	return ""
 }
 
-// typeText names a type in a user's words. Strings, the usual type, get no word.
+// typeText returns the name of a type for the reference. It returns "" for plain strings, the most common type.
 func (m *model) typeText(f field, s shape) string {
 	switch s.kind {
 	case list:
@@ -205,7 +211,6 @@ func (m *model) typeText(f field, s shape) string {
 	return ""
 }
 
-// joinNonEmpty joins the parts that are not empty.
 func joinNonEmpty(between string, parts ...string) string {
 	return strings.Join(slices.DeleteFunc(parts, func(part string) bool { return part == "" }), between)
 }

@@ -6,19 +6,19 @@ import (
 	"strings"
 )
 
-// unlistedTitle is the heading of the last section, which has the keys with the tag unlisted.
+// unlistedTitle is the heading of the last section, which describes the keys with the struct tag "unlisted".
 const unlistedTitle = "Older and rarely needed keys"
 
-// fullDescription is the description of a key, and for an unlisted one also why it is that.
+// fullDescription returns a key's description. For an unlisted key, it appends the reason why the key is unlisted.
 func (f field) fullDescription() string { return joinNonEmpty(" ", f.doc, f.unlisted) }
 
-// isUnlisted reports whether only unlisted keys lead to a block.
+// isUnlisted reports whether every key that contains the block is unlisted.
 func (m *model) isUnlisted(b *block) bool {
 	keys := m.fieldsContaining(b)
 	return len(keys) > 0 && !slices.ContainsFunc(keys, func(f field) bool { return f.unlisted == "" })
 }
 
-// listedChoice is the choice of a block as far as it is between listed keys.
+// listedChoice returns the block's rule about mutually exclusive keys, without the unlisted keys.
 func (b *block) listedChoice() choice {
 	c := b.choice
 	c.atMostOne = slices.DeleteFunc(slices.Clone(c.atMostOne), func(key string) bool {
@@ -30,10 +30,11 @@ func (b *block) listedChoice() choice {
 	return c
 }
 
-// renderUnlistedSection describes each unlisted key once, with all its paths. It is empty if there is none.
+// renderUnlistedSection describes each unlisted key once, with all its paths. It returns "" if there are no unlisted
+// keys.
 func (m *model) renderUnlistedSection() string {
 	var keys []field
-	at := map[string][]string{} // by the owner of the key
+	at := map[string][]string{} // the paths of each key, by field.owner
 	facts := map[string]string{}
 	for _, b := range m.blocks {
 		for _, f := range b.fields {
@@ -63,7 +64,7 @@ func (m *model) renderUnlistedSection() string {
 }
 
 func (m *model) formatUnlistedTypeAndDefault(b *block, f field) string {
-	if m.nestedBlock(f) != nil { // it has no section to link to
+	if m.nestedBlock(f) != nil { // an unlisted block has no section to link to
 		return ""
 	}
 	return m.formatTypeAndDefault(b, f)

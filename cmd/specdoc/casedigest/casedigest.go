@@ -1,4 +1,5 @@
-// Package casedigest identifies the code of an end-to-end case, so that the list of results can show that it has changed.
+// Package casedigest computes a digest of the code of an end-to-end test, so the table of results can mark tests that
+// have changed since their last run. Start reading at FromSource.
 package casedigest
 
 import (
@@ -13,8 +14,8 @@ import (
 	"strings"
 )
 
-// FromSource returns a digest of the function Test<name> and the helpers in its file. It ignores comments, white space,
-// imports and other tests.
+// FromSource returns a digest of the function Test<name> and the helpers in its file. It ignores comments, white
+// space, imports and other tests.
 func FromSource(source []byte, name string) (string, error) {
 	positions := token.NewFileSet()
 	file, err := parser.ParseFile(positions, "", source, parser.SkipObjectResolution)
@@ -44,7 +45,7 @@ func isPartOfCase(declaration ast.Decl, name string) bool {
 	return false
 }
 
-// Find returns the digest of a case among the test files of a directory.
+// Find searches the test files of a directory for the function Test<name>, and returns its digest.
 func Find(directory fs.FS, name string) (string, error) {
 	files, err := fs.Glob(directory, "*_test.go")
 	if err != nil {
