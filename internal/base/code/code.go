@@ -1,5 +1,5 @@
-// Package code has the stable identifiers of status problems and plan lines, which alerts and tests match in place of
-// sentences. A released code keeps its name and its meaning.
+// Package code defines stable identifiers for status problems and plan lines. Alerts and tests match these codes
+// instead of message text. A released code keeps its name and its meaning. Start reading at Code.
 //
 // cmd/specdoc generates docs/codes.md from the comments in status.go and plan.go.
 package code
@@ -11,10 +11,10 @@ type Code struct{ name string }
 
 func (c Code) String() string { return c.name }
 
-// IsZero reports whether there is no code.
+// IsZero reports whether the code is unset.
 func (c Code) IsZero() bool { return c.name == "" }
 
-// MarshalText returns the name.
+// MarshalText returns the code's name.
 func (c Code) MarshalText() ([]byte, error) { return []byte(c.name), nil }
 
 // UnmarshalText accepts any name, because the rendezvous may be newer than gen.
@@ -23,7 +23,7 @@ func (c *Code) UnmarshalText(name []byte) error {
 	return nil
 }
 
-// Message is a text with the code of its cause.
+// Message is a human-readable text together with the code of its cause.
 type Message struct {
 	Code Code
 	Text string
@@ -31,15 +31,15 @@ type Message struct {
 
 func (m Message) String() string { return m.Text }
 
-// Message returns a text with this code.
+// Message returns a Message with this code and the given text.
 func (c Code) Message(text string) Message { return Message{c, text} }
 
-// Messagef returns a formatted text with this code.
+// Messagef is like Message, but formats the text.
 func (c Code) Messagef(format string, args ...any) Message {
 	return Message{c, fmt.Sprintf(format, args...)}
 }
 
-// Texts returns the messages without their codes.
+// Texts returns the text of each message.
 func Texts(messages []Message) (texts []string) {
 	for _, m := range messages {
 		texts = append(texts, m.Text)

@@ -8,15 +8,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// createTemp makes a file with mode 0600, and returns the function that links it to a path in the folder of hidden.
+// createTemp creates an unnamed file with mode 0600 in the directory of hidden. It also returns a function that links
+// the file to its final path in that directory.
 func createTemp(hidden string) (*os.File, func(path string) error, error) {
 	fd, err := unix.Open(filepath.Dir(hidden), unix.O_TMPFILE|unix.O_RDWR|unix.O_CLOEXEC, 0o600)
 	if err != nil {
-		return createNamedTemp(hidden) // the file system cannot do it, or this fails too and says why
+		return createNamedTemp(hidden) // O_TMPFILE is unsupported, or the fallback fails too and reports the cause
 	}
 	file, link := os.NewFile(uintptr(fd), filepath.Dir(hidden)), fmt.Sprintf("/proc/self/fd/%d", fd)
 	if _, err := os.Stat(link); err != nil {
-		_ = file.Close() // it is empty
+		_ = file.Close() // nothing has been written yet
 		return createNamedTemp(hidden)
 	}
 	return file, func(path string) error {

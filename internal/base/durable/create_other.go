@@ -4,7 +4,8 @@ package durable
 
 import "os"
 
-// createTemp makes a file with mode 0600, and returns the function that links it to a path in the folder of hidden.
+// createTemp creates the file hidden with mode 0600. It also returns a function that links the file to its final path
+// in the same directory.
 func createTemp(hidden string) (*os.File, func(path string) error, error) {
 	return createNamedTemp(hidden)
 }

@@ -1,4 +1,5 @@
-// Package durable writes, reads and locks files that have to survive a power cut. It must not know what is in them.
+// Package durable writes, reads and locks files that must survive a power cut. It knows nothing about their contents.
+// Start reading at Replace.
 package durable
 
 import (
@@ -12,8 +13,8 @@ import (
 	"runtime"
 )
 
-// Replace writes a file with mode 0600, and makes its folder if that is missing. After a power cut either the old or
-// the new file is there, never a part of one. When Replace returns, the new file is on the disk.
+// Replace atomically writes a file with mode 0600, and creates its directory if needed. After a power cut, either the
+// old or the new file exists, never a partial one. When Replace returns, the new file is synced to disk.
 func Replace(path string, data []byte) error {
 	return Write(path, func(file *os.File) error {
 		_, err := file.Write(data)
@@ -21,16 +22,18 @@ func Replace(path string, data []byte) error {
 	})
 }
 
-// Write is like Replace for contents that do not fit into memory. fill writes them, and may read them back. If it fails,
-// the old file stays. On Linux the new file has no name until it is whole, so a program that is killed leaves no part
-// of it. Elsewhere, and on file systems that cannot do that, it is a hidden file next to path meanwhile.
+// Write is like Replace, for contents that do not fit into memory. fill writes the contents, and may read them back.
+// If fill fails, the old file is kept.
+//
+// On Linux the new file has no name until it is complete, so a killed process leaves no partial file. On other
+// systems, and on file systems without O_TMPFILE, Write uses a hidden temporary file next to path.
 func Write(path string, fill func(*os.File) error) error {
 	folder := filepath.Dir(path)
 	if err := mkdirAllSynced(folder); err != nil {
 		return err
 	}
 	hidden := hiddenTempPath(path)
-	defer func() { _ = os.Remove(hidden) }() // fails after the rename, because the name is gone
+	defer func() { _ = os.Remove(hidden) }() // fails harmlessly after a successful rename
 	if err := writeAndLink(hidden, hidden, fill); err != nil {
 		return err
 	}
@@ -40,15 +43,15 @@ func Write(path string, fill func(*os.File) error) error {
 	return syncDir(folder)
 }
 
-// Create writes a new file with mode 0600 into a folder that exists. The file appears whole and on the disk, or not at
-// all. It replaces nothing and follows no symlink: if the name is taken, the error wraps fs.ErrExist.
+// Create atomically writes a new file with mode 0600 into an existing directory, and syncs it to disk. It never
+// replaces a file or follows a symlink. If path exists, the error wraps fs.ErrExist.
 func Create(path string, data []byte) error {
 	hidden := hiddenTempPath(path)
 	err := writeAndLink(path, hidden, func(file *os.File) error {
 		_, err := file.Write(data)
-		return errors.Join(err, file.Chmod(0o600)) // a umask may take rights from the owner too
+		return errors.Join(err, file.Chmod(0o600)) // the umask may have removed the owner's permissions
 	})
-	_ = os.Remove(hidden) // it need not be there
+	_ = os.Remove(hidden) // the temporary file may not exist
 	if err != nil {
 		return err
 	}
@@ -59,8 +62,8 @@ func hiddenTempPath(path string) string {
 	return filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+"."+rand.Text()[:10])
 }
 
-// writeAndLink fills a new file, and links it to path when it is on the disk. If the file needs a name before that, it gets the
-// name hidden, which the caller removes.
+// writeAndLink writes a temporary file with fill, syncs it, and links it to path. If the temporary file needs a name,
+// it is called hidden, and the caller must remove it.
 func writeAndLink(path, hidden string, fill func(*os.File) error) (err error) {
 	file, link, err := createTemp(hidden)
 	if err != nil {
@@ -76,7 +79,7 @@ func writeAndLink(path, hidden string, fill func(*os.File) error) (err error) {
 	return link(path)
 }
 
-// createNamedTemp is create for a file that has the name hidden from the start.
+// createNamedTemp is the portable fallback of createTemp. It creates the file under the name hidden.
 func createNamedTemp(hidden string) (*os.File, func(path string) error, error) {
 	file, err := os.OpenFile(hidden, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	return file, func(path string) error {
@@ -87,7 +90,7 @@ func createNamedTemp(hidden string) (*os.File, func(path string) error, error) {
 	}, err
 }
 
-// mkdirAllSynced makes a folder and its parents so that they survive a power cut.
+// mkdirAllSynced is like os.MkdirAll, but syncs each new directory entry, so it survives a power cut.
 func mkdirAllSynced(folder string) error {
 	if info, err := os.Stat(folder); err == nil && info.IsDir() {
 		return nil
@@ -105,7 +108,7 @@ func mkdirAllSynced(folder string) error {
 }
 
 func syncDir(folder string) error {
-	if runtime.GOOS == "windows" { // it cannot sync folders
+	if runtime.GOOS == "windows" { // Windows cannot sync directories
 		return nil
 	}
 	dir, err := os.Open(folder)
@@ -115,7 +118,7 @@ func syncDir(folder string) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-// WriteJSON writes a value as JSON, with Replace.
+// WriteJSON encodes value as JSON, and writes it with Replace.
 func WriteJSON(path string, value any) error {
 	data, err := json.Marshal(value)
 	if err != nil {
@@ -124,7 +127,7 @@ func WriteJSON(path string, value any) error {
 	return Replace(path, append(data, '\n'))
 }
 
-// ReadJSON reads a file that WriteJSON wrote. If the file does not exist, the value stays as it is.
+// ReadJSON reads a file that WriteJSON wrote. If the file does not exist, value is left unchanged.
 func ReadJSON(path string, value any) error {
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -139,5 +142,5 @@ func ReadJSON(path string, value any) error {
 	return nil
 }
 
-// LockName is the file that Lock makes in a folder where a folder itself cannot be locked.
+// LockName is the name of the lock file that Lock creates on Windows, which cannot lock a directory.
 const LockName = ".muster-lock"

@@ -10,12 +10,12 @@ import (
 	"time"
 )
 
-// editLockTimeout is how long Edit waits for the lock.
+// editLockTimeout is how long Edit waits for the file's lock.
 const editLockTimeout = 30 * time.Second
 
-// Edit changes a user's text file in place, so it keeps its owner, mode, links and all other attributes. change gets
-// the text as it is under a lock, so parallel edits lose nothing. A full disk leaves the old text. Unlike Replace,
-// Edit is not atomic.
+// Edit changes a user's text file in place, so the file keeps its owner, mode, links and other attributes. change is
+// called under a lock with the current text, so concurrent edits are not lost. If the disk is full, the file keeps its
+// old text. Unlike Replace, Edit is not atomic.
 func Edit(path string, change func(text []byte) ([]byte, error)) (changed bool, err error) {
 	deadline := time.Now().Add(editLockTimeout)
 	f, err := openExclusive(path)
@@ -44,7 +44,8 @@ func Edit(path string, change func(text []byte) ([]byte, error)) (changed bool, 
 	return true, nil
 }
 
-// overwriteInPlace takes the room first. Between its steps the file has the old or the new text, with empty lines behind it.
+// overwriteInPlace replaces the contents of f, which has size bytes. It first extends the file to reserve disk space.
+// Between the steps, the file holds either the old or the new text, followed by empty lines.
 func overwriteInPlace(f *os.File, size int, text []byte) error {
 	_, err := f.WriteAt(newlinePadding(len(text)-size), int64(size))
 	if err := errors.Join(err, f.Sync()); err != nil {
@@ -53,7 +54,7 @@ func overwriteInPlace(f *os.File, size int, text []byte) error {
 	if _, err := f.WriteAt(slices.Concat(text, newlinePadding(size-len(text))), 0); err != nil {
 		return err
 	}
-	if err := f.Sync(); err != nil { // or a power cut could shorten the old text
+	if err := f.Sync(); err != nil { // otherwise a power cut could leave the old text truncated
 		return err
 	}
 	return f.Truncate(int64(len(text)))

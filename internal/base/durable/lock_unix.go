@@ -9,14 +9,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ErrLocked is Lock's error if another process has the lock.
+// ErrLocked is returned by Lock if another process holds the lock.
 var ErrLocked error = unix.EWOULDBLOCK
 
-// Lock locks a file or folder until the result is closed, or the process ends. It does not wait. Over NFS the lock of a
-// folder counts on this machine only.
+// Lock locks a file or directory until the returned file is closed, or the process exits. It does not block. On NFS,
+// the lock of a directory applies only to the local machine.
 func Lock(path string) (*os.File, error) { return openLocked(path, os.O_RDONLY) }
 
-// openExclusive opens a file for Edit, or returns ErrLocked.
+// openExclusive opens and locks a file for Edit, or returns ErrLocked.
 func openExclusive(path string) (*os.File, error) { return openLocked(path, os.O_RDWR) }
 
 func openLocked(path string, flag int) (*os.File, error) {
@@ -31,7 +31,7 @@ func openLocked(path string, flag int) (*os.File, error) {
 	locked, errStat := f.Stat()
 	if named, err := os.Stat(path); err != nil || errStat != nil || !os.SameFile(locked, named) {
 		f.Close()
-		return nil, fs.ErrNotExist // it was removed since it was opened
+		return nil, fs.ErrNotExist // the file was removed or replaced after it was opened
 	}
 	return f, nil
 }

@@ -7,11 +7,11 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// ErrLocked is Lock's error if another process has the lock.
+// ErrLocked is returned by Lock if another process holds the lock.
 var ErrLocked error = windows.ERROR_SHARING_VIOLATION
 
-// Lock locks a folder until the result is closed. Windows cannot lock a folder, so the lock is the file LockName in it,
-// which only one process can open. Windows removes the file with the handle, also after a kill.
+// Lock locks a directory until the returned file is closed. Windows cannot lock a directory, so Lock exclusively opens
+// the file LockName in it. Windows deletes that file when the handle is closed, even if the process is killed.
 func Lock(path string) (*os.File, error) {
 	lock := filepath.Join(path, LockName)
 	name, err := windows.UTF16PtrFromString(lock)
@@ -26,7 +26,7 @@ func Lock(path string) (*os.File, error) {
 	return os.NewFile(uintptr(handle), lock), nil
 }
 
-// openExclusive opens a file for Edit, or returns ErrLocked. Others can still read it.
+// openExclusive opens and locks a file for Edit, or returns ErrLocked. Other processes can still read the file.
 func openExclusive(path string) (*os.File, error) {
 	name, err := windows.UTF16PtrFromString(path)
 	if err != nil {

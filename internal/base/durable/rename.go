@@ -5,7 +5,8 @@ import (
 	"path/filepath"
 )
 
-// Rename gives a file another name in its folder, and replaces the file that has it. When Rename returns, that is on the disk.
+// Rename renames a file within its directory, and replaces any file with the new name. When Rename returns, the change
+// is synced to disk.
 func Rename(from, to string) error {
 	if err := os.Rename(from, to); err != nil {
 		return err

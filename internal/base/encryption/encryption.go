@@ -1,4 +1,5 @@
-// Package encryption recognises files that a secret management tool has encrypted.
+// Package encryption detects files that a secret management tool, such as SOPS or age, has encrypted. Start reading at
+// Detect.
 package encryption
 
 import (
@@ -6,12 +7,12 @@ import (
 	"regexp"
 )
 
-// Format is one kind of encrypted file.
+// Format describes the encrypted files of one tool.
 type Format struct {
 	Tool string
-	// Marker starts the file. For SOPS it starts each value.
+	// Marker is the prefix of an encrypted file. For SOPS, it is the prefix of each encrypted value.
 	Marker string
-	// DecryptCommand is the command that prints the plain text of FILE.
+	// DecryptCommand is the shell command that prints the plaintext of FILE.
 	DecryptCommand string
 }
 
@@ -30,10 +31,12 @@ var Formats = []Format{
 	{"Ansible Vault", "$ANSIBLE_VAULT;", "ansible-vault view FILE"},
 }
 
-// sopsMetadataPattern matches the start of the block that SOPS adds to YAML, dotenv, INI and JSON. Binary files become JSON.
+// sopsMetadataPattern matches the start of the metadata block that SOPS adds to YAML, dotenv, INI and JSON files. SOPS
+// stores binary files as JSON.
 var sopsMetadataPattern = regexp.MustCompile(`(?m)^(sops:|sops_mac=|\[sops\])|\A\s*\{(?s:.*)"sops":\s*\{`)
 
-// Detect returns the format of an encrypted file. A file that only quotes encrypted text is not encrypted.
+// Detect returns the format of data if it is an encrypted file. A file that merely quotes encrypted text does not
+// count as encrypted.
 func Detect(data []byte) (_ Format, encrypted bool) {
 	data = bytes.TrimLeft(data, "\ufeff \t\r\n")
 	for _, f := range Formats {
@@ -47,7 +50,7 @@ func Detect(data []byte) (_ Format, encrypted bool) {
 	return Format{}, false
 }
 
-// DecryptAdvice tells users how to decrypt a file without exposing its plain text to git.
+// DecryptAdvice returns instructions for decrypting a file without exposing its plaintext to git.
 func (f Format) DecryptAdvice() string {
 	if f == GitCrypt {
 		return "run git-crypt unlock"

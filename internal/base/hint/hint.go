@@ -1,5 +1,6 @@
-// Package hint is for the commands that messages suggest. A message passes the words of a command to the Formatter of
-// the current run, and never spells the command out, because gen without -spec acts on the cluster in cluster.yaml.
+// Package hint formats the gen commands that messages suggest. Messages must pass the words of a command to the run's
+// Formatter instead of hard-coding the command line. A command line without -spec would act on the cluster in
+// cluster.yaml, which may be the wrong one. Start reading at Formatter.
 package hint
 
 import (
@@ -10,8 +11,8 @@ import (
 	"muster/internal/base/shell"
 )
 
-// Formatter returns the command line for the words of a gen command, such as "revoke", "w3". cmd/gen supplies one that
-// adds the spec, the secrets and the cluster of the current run. The nil Formatter adds no flags.
+// Formatter returns the command line for the words of a gen command, such as "revoke", "w3". The Formatter from
+// cmd/gen adds the flags that select the current spec, secrets and cluster. A nil Formatter adds no flags.
 type Formatter func(words ...string) string
 
 // Command returns a command line that can be pasted into a shell.
@@ -26,22 +27,22 @@ func (f Formatter) Command(words ...string) string {
 	return line
 }
 
-// Quoted returns the Command in backticks.
+// Quoted is like Command, but encloses the command line in backticks.
 func (f Formatter) Quoted(words ...string) string { return "`" + f.Command(words...) + "`" }
 
-// relayedCommandPattern matches the commands that any release of the rendezvous or of the machines' scripts suggests. The first
-// group is the text before the command, and the second has the command's words.
+// relayedCommandPattern matches the gen commands that any release of the rendezvous or of the machines' scripts
+// suggests. Group 1 is the text before the command, and group 2 is the command's words.
 var relayedCommandPattern = regexp.MustCompile("(`|\\b(?:run|see) )gen (" +
 	`apply -patch -reboot [\w./-]*\w|(?:reopen|revoke|remove)(?: -off)? \w(?:[\w./-]*\w)?|` +
 	`(?:apply -dry-run|apply|pin -write|status -check -pods|status)\b)( -[a-z])?`)
 
-// Relayed formats the commands in a text from the rendezvous or from a machine, which do not know the name of the spec.
-// Do not use it for gen's own messages.
+// Relayed adds the current run's flags to the gen commands in a message from the rendezvous or a machine. Those
+// senders do not know the spec's file name. Do not use Relayed for gen's own messages.
 func (f Formatter) Relayed(text string) string {
 	return relayedCommandPattern.ReplaceAllStringFunc(text, func(found string) string {
 		groups := relayedCommandPattern.FindStringSubmatch(found)
 		words := strings.Fields(groups[2])
-		hasFlags := groups[3] != "" // as in a message of gen that the cluster has stored
+		hasFlags := groups[3] != "" // already formatted, as in a message from gen that the cluster has stored
 		if hasFlags || slices.Equal(words, []string{"remove", "again"}) {
 			return found
 		}

@@ -1,4 +1,4 @@
-// Package panics turns a panic in any goroutine into one report that has no secret.
+// Package panics turns a panic in any goroutine into a single report that contains no secrets. Start reading at Catch.
 package panics
 
 import (
@@ -14,22 +14,25 @@ var (
 	handleOnce sync.Once
 )
 
-// SetHandler sets the function that gets the first panic, and has to end the process. Call it before any goroutine starts.
-// Without it a panic takes its usual course, as tests and the rendezvous want.
+// SetHandler sets the function that receives the description of the first panic. The handler must exit the process.
+// Call SetHandler before starting any goroutine. Without a handler, panics propagate normally, as they should in tests
+// and in the rendezvous.
 func SetHandler(end func(what string)) { handler = end }
 
-// Catch has to be deferred first in main and in each goroutine, because a panic can be recovered only in its own.
+// Catch recovers a panic and passes its description to the handler. Defer Catch first in main and in every goroutine,
+// because recover works only in the goroutine that panicked.
 func Catch() {
 	if handler == nil {
 		return
 	}
 	if value := recover(); value != nil {
 		what := describePanicValue(value) + " at " + formatCallStack()
-		handleOnce.Do(func() { handler(what) }) // further panics wait here for the end
+		handleOnce.Do(func() { handler(what) }) // concurrent panics block here until the process exits
 	}
 }
 
-// describePanicValue gives the text only of Go's own errors. Any other value may have a secret.
+// describePanicValue returns the message of a runtime.Error. For any other value it returns only the type, because the
+// value may contain a secret.
 func describePanicValue(value any) string {
 	if err, ok := value.(runtime.Error); ok {
 		return strings.TrimPrefix(err.Error(), "runtime error: ")
@@ -37,19 +40,19 @@ func describePanicValue(value any) string {
 	return fmt.Sprintf("a panic with a value of type %T", value)
 }
 
-// maxReportedFrames is how many calls a report has.
+// maxReportedFrames is the number of stack frames in a report.
 const maxReportedFrames = 3
 
-// formatCallStack returns the line that panicked, and Muster's own lines that led there. Go's traceback would also have
-// arguments.
+// formatCallStack returns the file and line of the panic, followed by its callers in Muster's code. Unlike Go's
+// traceback, the result contains no function arguments.
 func formatCallStack() string {
 	calls := make([]uintptr, 256)
-	frames := runtime.CallersFrames(calls[:runtime.Callers(3, calls)]) // without Callers, places and Catch
+	frames := runtime.CallersFrames(calls[:runtime.Callers(3, calls)]) // skip Callers, formatCallStack and Catch
 	var found []string
 	for more := true; more && len(found) < maxReportedFrames; {
 		var frame runtime.Frame
 		frame, more = frames.Next()
-		function, _, _ := strings.Cut(frame.Function, "[") // type arguments can have slashes
+		function, _, _ := strings.Cut(frame.Function, "[") // type arguments can contain slashes
 		dir, name := path.Split(function)
 		name, _, _ = strings.Cut(name, ".")
 		below, own := strings.CutPrefix(dir+name, "muster/")

@@ -5,20 +5,21 @@ import (
 	"regexp"
 )
 
-// variablePartPattern matches what differs when one mistake is repeated for many machines: texts in quotes, and words with a
-// digit, such as names, addresses and indexes.
+// variablePartPattern matches the parts of a message that vary when one mistake is repeated for many machines. These
+// are quoted strings and words with a digit, such as names, IP addresses and indexes.
 var variablePartPattern = regexp.MustCompile(`"[^"]*"|[\w.:/-]*\d[\w.:/-]*`)
 
-// listIndexPattern matches the index of an item in a path.
+// listIndexPattern matches a list index in a field path, such as [3].
 var listIndexPattern = regexp.MustCompile(`\[\d+]`)
 
-// groupingKey returns what all repetitions of a problem have in common.
+// groupingKey returns a value that is equal for all repetitions of a problem.
 func groupingKey(p Problem) Problem {
 	return Problem{Severity: p.Severity, File: p.File, At: At{Path: listIndexPattern.ReplaceAllString(p.Path, "[]")},
 		Message: variablePartPattern.ReplaceAllString(p.Message, "")}
 }
 
-// collapseRepeated keeps only the first of more than maxNamed problems of one kind, and lets it say where the others are.
+// collapseRepeated replaces a problem that occurs more than maxNamed times with its first occurrence. That occurrence
+// reports the number of repetitions and the line of the last one.
 func collapseRepeated(problems []Problem) []Problem {
 	kinds, same := make([]Problem, len(problems)), map[Problem][]int{}
 	for i, p := range problems {

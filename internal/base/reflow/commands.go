@@ -6,19 +6,20 @@ import (
 	"strings"
 )
 
-// programNamePattern matches the programs whose command lines messages suggest.
+// programNamePattern matches the first word of the command lines that messages suggest, such as gen or kubectl.
 var programNamePattern = regexp.MustCompile(`^\(?(?:'?(?:\S*[/\\])?gen(?:\.exe)?'?|sudo|kubectl|git|helm|curl|chmod|ssh|scp)$`)
 
-// isCode reports whether a line is an indented command, or an excerpt of a file with its line number.
+// isCode reports whether a line is an indented command, or a source excerpt with a line number.
 func isCode(line string) bool {
 	fields := strings.Fields(line)
 	return strings.HasPrefix(line, " ") && len(fields) > 0 && (programNamePattern.MatchString(fields[0]) || slices.Contains(fields, "|"))
 }
 
-// tokenPattern matches a word. Text in backticks or in single quotes is one word, with its spaces.
+// tokenPattern matches one word. Text in backticks or single quotes counts as one word, even if it contains spaces.
 var tokenPattern = regexp.MustCompile("[^\\s`]*`[^`]+`\\S*|'[^']+'(?:[,.;:)]|\\B)\\S*|\\S+")
 
-// splitUnbreakableWords splits a text where a line may break.
+// splitUnbreakableWords splits text at the positions where a line may break. A command with its flags stays in one
+// piece.
 func splitUnbreakableWords(text string) (all []string) {
 	for tokens := tokenPattern.FindAllString(text, -1); len(tokens) > 0; {
 		n := countCommandTokens(tokens)
@@ -28,9 +29,10 @@ func splitUnbreakableWords(text string) (all []string) {
 	return all
 }
 
-// countCommandTokens returns the number of tokens from a program's name to its last flag and the word after that, or else 1.
+// countCommandTokens returns the length of the command at the start of tokens, up to the word after its last flag. It
+// returns 1 if tokens does not start with a command.
 func countCommandTokens(tokens []string) int {
-	const mostArguments = 3 // between two flags
+	const mostArguments = 3 // the limit of positional arguments between two flags
 	if !programNamePattern.MatchString(tokens[0]) {
 		return 1
 	}

@@ -1,5 +1,6 @@
-// Package reflow fits plain text to the width of a terminal. Messages, plans and tables are written once, for logs and
-// pipes, with one long line for each item. This package breaks those lines, and changes only white space.
+// Package reflow wraps plain text to the width of a terminal. Messages, plans and tables are formatted for logs and
+// pipes, with one long line for each item. This package breaks those lines, and changes only white space. Start
+// reading at FitToWidth.
 package reflow
 
 import (
@@ -8,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// minTextWidth is the narrowest column that running text is wrapped into.
+// minTextWidth is the narrowest column into which prose is wrapped.
 const minTextWidth = 30
 
 var colorCodePattern = regexp.MustCompile("\x1b\\[[0-9;]*m")
@@ -20,8 +21,8 @@ func visibleLength(text string) int {
 	return utf8.RuneCountInString(text)
 }
 
-// FitToWidth wraps the lines of a text at words, and narrows its tables. A command is never broken, because a pasted half could
-// act on another cluster. So a line stays too long if a command or a single word is.
+// FitToWidth wraps text at word boundaries, and narrows its tables. It never breaks a command, because half of a
+// pasted command could act on the wrong cluster. A line with a long command or word can therefore exceed width.
 func FitToWidth(text string, width int) string {
 	var fitted []string
 	for lines := strings.Split(text, "\n"); len(lines) > 0; {
@@ -36,8 +37,8 @@ func FitToWidth(text string, width int) string {
 	return strings.Join(fitted, "\n")
 }
 
-// labelPattern matches the start of a line that its continuation lines are indented past: a name that is followed by two spaces,
-// the mark of a list item, or only indentation.
+// labelPattern matches the prefix that determines a line's hanging indent: a name followed by two spaces, a list
+// marker, or leading spaces.
 var labelPattern = regexp.MustCompile(`^ *\S(?:\S| \S)*  +|^ *(?:- |==> )?`)
 
 func fitLine(line string, width int) []string {
@@ -46,14 +47,15 @@ func fitLine(line string, width int) []string {
 	}
 	prefix := labelPattern.FindString(line)
 	text := line[len(prefix):]
-	if width-visibleLength(prefix) < minTextWidth { // the label is long, such as a list of machines
+	if width-visibleLength(prefix) < minTextWidth { // a long label, such as a list of machines, gets separate lines
 		indent := line[:len(line)-len(strings.TrimLeft(line, " "))]
 		return append(wrapLines(indent, indent, prefix, width), wrapLines(indent+"    ", indent+"    ", text, width)...)
 	}
 	return wrapLines(prefix, strings.Repeat(" ", max(visibleLength(prefix), 2)), text, width)
 }
 
-// WrapHanging wraps one paragraph after a prefix, and aligns the further lines with the first word.
+// WrapHanging wraps one paragraph with a hanging indent. The first line starts with prefix, and the other lines are
+// indented by its width.
 func WrapHanging(prefix, text string, width int) string {
 	return strings.Join(wrapLines(prefix, strings.Repeat(" ", visibleLength(prefix)), text, width), "\n")
 }
@@ -73,13 +75,14 @@ func wrapLines(first, indent, text string, width int) []string {
 		}
 		isEmpty = false
 	}
-	if strings.HasSuffix(text, " ") && !strings.HasSuffix(text, "  ") { // as after a question
+	if strings.HasSuffix(text, " ") && !strings.HasSuffix(text, "  ") { // keep the space at the end of a prompt
 		line += " "
 	}
 	return append(lines, line)
 }
 
-// WrapParagraphs wraps a text whose paragraphs already have line breaks, such as help. Indented lines stay as they are.
+// WrapParagraphs rewraps text whose paragraphs already contain line breaks, such as help text. Indented lines are left
+// unchanged.
 func WrapParagraphs(text string, width int) string {
 	var out, paragraph []string
 	flush := func() {

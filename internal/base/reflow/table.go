@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// columnGap is the space between two columns, as all tables of gen have it.
+// columnGap separates the columns in all tables that gen prints.
 const columnGap = "  "
 
-// table is a header in capitals, and the rows that are aligned with it.
+// table is a text table: an upper-case header line, and the rows that are aligned with it.
 type table struct {
 	lines []string
 	rows  [][]string
@@ -20,7 +20,7 @@ var (
 	columnTitlePattern = regexp.MustCompile(`[A-Z]+(?: [A-Z]+)*`)
 )
 
-// parseTable returns the table that starts in the first line.
+// parseTable returns the table that starts at lines[0], if that line is a table header.
 func parseTable(lines []string) (t table, found bool) {
 	if !headerLinePattern.MatchString(lines[0]) {
 		return t, false
@@ -58,8 +58,8 @@ func splitCells(line []rune, starts []int) (cells []string, isAligned bool) {
 	return cells, true
 }
 
-// fitToWidth wraps the cells of the widest columns. If the last column has running text and too little room, that text goes
-// below its row.
+// fitToWidth narrows the table by wrapping the cells of its widest columns. If the last column holds prose and would
+// become too narrow, that text moves below its row.
 func (t table) fitToWidth(width int) []string {
 	if !slices.ContainsFunc(t.lines, func(line string) bool { return visibleLength(strings.TrimRight(line, " ")) > width }) {
 		return trimTrailingSpaces(t.lines)
@@ -79,7 +79,8 @@ func (t table) fitToWidth(width int) []string {
 	})
 }
 
-// measureColumns returns the widths of the longest cell and of the longest word in each of the first columns.
+// measureColumns returns the width of the longest cell and of the longest word in each column, up to the given number
+// of columns.
 func (t table) measureColumns(columns int) (cell, word []int) {
 	cell = make([]int, columns)
 	word = make([]int, columns)

@@ -6,15 +6,15 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// Assignment gives a variable of bash its value, or an array its items.
+// Assignment is a bash statement that sets a variable or an array.
 type Assignment struct {
 	Name    string
 	Values  []string
 	IsArray bool
 }
 
-// ParseAssignments returns the statements of a text that assign one variable and expand nothing, and the text of the others.
-// The error may quote the text.
+// ParseAssignments parses a bash script. It returns the statements that assign literal values to one variable, and the
+// source text of all other statements. The error may quote the script.
 func ParseAssignments(text string) (assignments []Assignment, others []string, err error) {
 	file, err := syntax.NewParser().Parse(strings.NewReader(text), "")
 	if err != nil {
@@ -30,7 +30,8 @@ func ParseAssignments(text string) (assignments []Assignment, others []string, e
 	return assignments, others, nil
 }
 
-// parseLiteralAssignment returns nil unless the statement assigns one variable, and expands nothing.
+// parseLiteralAssignment returns the assignment and its values if the statement sets one variable without any
+// expansion. Otherwise it returns nil.
 func parseLiteralAssignment(statement *syntax.Stmt) (a *syntax.Assign, values []string) {
 	call, ok := statement.Cmd.(*syntax.CallExpr)
 	if !ok || len(call.Args) > 0 || len(call.Assigns) != 1 || call.Assigns[0].Append || call.Assigns[0].Index != nil {

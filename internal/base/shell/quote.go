@@ -2,14 +2,14 @@ package shell
 
 import "strings"
 
-// Quote returns any text without NUL as one word of a shell, in single quotes. Every value that goes into a script, or
-// into a command for people to copy, passes through here.
+// Quote returns text in single quotes, as one shell word. The text must not contain NUL. Every value in a script or in
+// a suggested command must pass through Quote or QuoteIfNeeded.
 func Quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
-// safeCharacters are the characters that a shell reads as they are, in an argument and in every place of an assignment.
+// safeCharacters need no quoting, either in an argument or anywhere in an assignment.
 const safeCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_@%+=:,./-"
 
-// QuoteIfNeeded is Quote without the quotes where the text needs none.
+// QuoteIfNeeded is like Quote, but returns text unchanged if it needs no quotes.
 func QuoteIfNeeded(text string) string {
 	if text != "" && strings.TrimLeft(text, safeCharacters) == "" {
 		return text

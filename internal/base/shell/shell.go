@@ -1,4 +1,5 @@
-// Package shell quotes words for a shell, and says how a text runs a program in bash. It runs nothing.
+// Package shell quotes words for a shell, and analyzes bash scripts without running them. Start reading at Quote and
+// FindCalls.
 package shell
 
 import (
@@ -9,8 +10,8 @@ import (
 	"mvdan.cc/sh/v3/syntax"
 )
 
-// FindCalls returns the arguments of each call of a program in a text, without options. What bash puts in at run time, such as a variable,
-// is left out. A text that bash cannot read runs nothing.
+// FindCalls returns the arguments of each call of program in a bash script. Options and run-time expansions, such as
+// variables, are omitted. It returns nil if the script has a syntax error.
 func FindCalls(text, program string) (calls [][]string) {
 	file, err := syntax.NewParser(syntax.Variant(syntax.LangBash)).Parse(strings.NewReader(text), "")
 	if err != nil {
@@ -31,7 +32,7 @@ func FindCalls(text, program string) (calls [][]string) {
 			if i > 0 && !slices.Contains(wrapperCommands, path.Base(words[0])) {
 				break
 			}
-			if i > 0 && strings.Contains(word, " ") { // as in sh -c "..."
+			if i > 0 && strings.Contains(word, " ") { // a nested script, as in sh -c "..."
 				calls = append(calls, FindCalls(word, program)...)
 			} else if path.Base(word) == program {
 				calls = append(calls, words[i+1:])
@@ -42,10 +43,10 @@ func FindCalls(text, program string) (calls [][]string) {
 	return calls
 }
 
-// wrapperCommands run a program or a script in their arguments.
+// wrapperCommands run the command or script that is passed in their arguments.
 var wrapperCommands = strings.Fields("sudo doas su env nohup setsid exec time timeout nice systemd-run flock eval sh bash dash")
 
-// unquoteWord returns the text of a word without its quotes.
+// unquoteWord returns the literal text of a shell word, without quotes or expansions.
 func unquoteWord(word *syntax.Word) string {
 	var text strings.Builder
 	syntax.Walk(word, func(node syntax.Node) bool {

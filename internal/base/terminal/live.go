@@ -9,17 +9,17 @@ import (
 	"muster/internal/base/reflow"
 )
 
-// LiveText is a text at the end of a terminal that is replaced again and again.
+// LiveText is a block of text at the bottom of a terminal that is redrawn in place.
 type LiveText struct {
 	Out io.Writer
-	// Size is the result of the function Size for Out, and must not be nil when Draw is called.
+	// Size returns the terminal size of Out. It must be set before Draw is called.
 	Size func() (columns, lines int)
 
-	drawnLines int // lines on the terminal
+	drawnLines int // the number of lines currently on screen
 }
 
-// Draw replaces the text, wraps it, and masks what the terminal would obey. It leaves out the lines for which there is
-// no room, because what has scrolled away cannot be replaced.
+// Draw replaces the text on screen. It wraps the text, and masks control characters. It omits lines that do not fit on
+// the screen, because lines that have scrolled away cannot be redrawn.
 func (l *LiveText) Draw(text string) {
 	columns, room := l.Size()
 	var screen strings.Builder
@@ -38,7 +38,7 @@ func (l *LiveText) Draw(text string) {
 	l.drawnLines = height
 }
 
-// Erase takes the text away. Call it before anything else is written.
+// Erase removes the text from the screen. Call it before writing any other output.
 func (l *LiveText) Erase() {
 	if l.drawnLines > 0 {
 		fmt.Fprintf(l.Out, "\x1b[%dA\r\x1b[J", l.drawnLines)

@@ -1,4 +1,4 @@
-// Package urltext hides the credentials in the URLs of a text.
+// Package urltext hides credentials in the URLs that a text contains. Start reading at Hide.
 package urltext
 
 import (
@@ -6,17 +6,18 @@ import (
 	"strings"
 )
 
-// Placeholder takes the place of a secret. It needs no quotes in YAML, a URL or a shell.
+// Placeholder replaces a secret. It needs no quoting in YAML, a URL or a shell.
 const Placeholder = "REDACTED"
 
 var (
 	userInfoPattern     = regexp.MustCompile(`://[^/\s"]+@`)
 	urlWithQueryPattern = regexp.MustCompile(`https?://[^\s"'?]+\?[^\s"']+`)
-	// queryParameterPattern has the name with its equals sign, if there is one, and the value.
+	// queryParameterPattern matches one query parameter. Group 1 is the optional "name=".
 	queryParameterPattern = regexp.MustCompile(`([\w.-]+=)?[^&]+`)
 )
 
-// Hide hides logins and all query values, which may be tokens or signatures. Use it for every URL in a message.
+// Hide hides the user name, the password and all query values of each URL in text. Query values may be tokens or
+// signatures. Use Hide for every URL in a message.
 func Hide(text string) string {
 	return urlWithQueryPattern.ReplaceAllStringFunc(HideLogins(text), func(address string) string {
 		location, query, _ := strings.Cut(address, "?")
@@ -24,12 +25,13 @@ func Hide(text string) string {
 	})
 }
 
-// HideLogins replaces each character of a login with a star. Use it where the query or the columns must not change.
+// HideLogins replaces each character of a URL's user name and password with an asterisk. Use it if the query or the
+// column positions must not change.
 func HideLogins(text string) string {
 	return userInfoPattern.ReplaceAllStringFunc(text, func(found string) string {
 		return "://" + strings.Repeat("*", len([]rune(found))-len("://@")) + "@"
 	})
 }
 
-// HasLogin reports whether a text has a URL with a login.
+// HasLogin reports whether text contains a URL with a user name or password.
 func HasLogin(text string) bool { return userInfoPattern.MatchString(text) }

@@ -1,8 +1,9 @@
-// Package version tells which release of Muster a program is. The answer is the same for every way to build it: from a
-// clone, from a source archive, by Go alone or by make.
+// Package version identifies the Muster release that a binary was built from. The result is the same for a clone and a
+// source archive, and for go build and make. Start reading at Current.
 //
-// It has three sources, because Go alone records nothing in a git worktree, and refuses to look into a clone of
-// another user: Go's record, archived.txt, which git archive fills in, and what make gives the linker.
+// There are three sources: a linker flag that make sets, archived.txt, which git archive fills in, and Go's build
+// info. Go's build info alone is not enough, because Go records no commit in a git worktree, and refuses to read a
+// clone that another user owns.
 package version
 
 import (
@@ -16,27 +17,27 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// gitArchiveLine is a line that git archive fills in: the commit, its date, and the tag that git describe finds. In a clone
-// it still holds git's placeholders.
+// gitArchiveLine is filled in by git archive with the commit, its date, and the output of git describe. In a clone it
+// still contains git's placeholders.
 //
 //go:embed archived.txt
 var gitArchiveLine string
 
-// stamped is the same line for a program that make builds (mk/version.sh). Go itself knows no commit in a git
-// worktree, and refuses to look for one in a clone of another user.
+// stamped has the same format as gitArchiveLine, and make sets it through the linker (mk/version.sh). It is needed
+// because Go records no commit in a git worktree, and refuses to read a clone that another user owns.
 var stamped string
 
-// Release is one state of Muster's source.
+// Release identifies a version of Muster's source.
 type Release struct {
-	// Version is that of the tag, or one that Go makes up for a commit without a tag. It ends in +dirty if files were
-	// changed since.
+	// Version is the tag, or a Go pseudo-version for an untagged commit. It ends in +dirty if there were uncommitted
+	// changes.
 	Version string `json:"version"`
 	Commit  string `json:"commit,omitempty"`
-	// Date is the commit's, in UTC.
+	// Date is the commit date, in UTC.
 	Date string `json:"date,omitempty"`
 }
 
-// Current is the release that the running program was built from.
+// Current returns the release that the running binary was built from.
 func Current() Release {
 	for _, line := range []string{stamped, gitArchiveLine} {
 		if r, ok := parseVersionLine(line); ok {
@@ -59,17 +60,17 @@ func (r Release) String() string {
 	return r.Version + ", commit " + r.Commit + " of " + r.Date
 }
 
-// IsOlderThan reports whether r is known to be an older release than the other one.
+// IsOlderThan reports whether r is older than other. It returns false if either version is unknown.
 func (r Release) IsOlderThan(other Release) bool {
 	return semver.IsValid(r.Version) && semver.IsValid(other.Version) && semver.Compare(r.Version, other.Version) < 0
 }
 
-// describeSuffixPattern is what git describe adds to the tag for a later commit.
+// describeSuffixPattern matches the suffix that git describe appends to a tag for a later commit, such as -3-g1a2b3c4.
 var describeSuffixPattern = regexp.MustCompile(`-[0-9]+-g[0-9a-f]+$`)
 
 const dirtySuffix = "+dirty"
 
-// parseVersionLine reads a line of a commit, its date, the tag if there is one, and +dirty if files were changed.
+// parseVersionLine parses a line of the form "COMMIT DATE [TAG] [+dirty]".
 func parseVersionLine(line string) (Release, bool) {
 	words := strings.Fields(line)
 	if len(words) < 2 || len(words[0]) != 40 {
@@ -94,7 +95,7 @@ func parseVersionLine(line string) (Release, bool) {
 	return r, true
 }
 
-// releaseFromBuildInfo takes what Go wrote into the program.
+// releaseFromBuildInfo returns the release that the Go toolchain recorded in the binary.
 func releaseFromBuildInfo(info *debug.BuildInfo) Release {
 	r := Release{Version: info.Main.Version}
 	if r.Version == "" || r.Version == "(devel)" {
