@@ -1,7 +1,7 @@
 package node
 
-// Installation is what install.sh knows in addition to a Config: how it recognizes the node's machine, and what the
-// first boot will do there.
+// Installation holds the data that install.sh needs in addition to a Config. It describes how to verify that the
+// script runs on the right machine, and what the first boot will change.
 type Installation struct {
 	// Addresses are IP addresses that the machine must have.
 	Addresses []string
@@ -10,16 +10,16 @@ type Installation struct {
 	// OSReleases are the accepted values of ID-VERSION_ID in /etc/os-release.
 	OSReleases []string
 
-	// FirewallManager is the program that filters incoming traffic, or empty if the first boot enables no firewall.
+	// FirewallManager is the tool that manages the host firewall. It is empty if the first boot enables no firewall.
 	FirewallManager string
-	// OpenPorts are the TCP ports that the firewall allows besides 22, as PORT or FIRST-LAST. PublicPorts are those
-	// that AllowedNetworks does not restrict.
+	// OpenPorts are the TCP ports that the firewall allows besides 22, as PORT or FIRST-LAST. PublicPorts are the
+	// ports that are also open outside of AllowedNetworks.
 	OpenPorts, PublicPorts []string
 	OpenUDPPorts           []string
-	// TrustedNetworks reach every port. If there are AllowedNetworks, no other network reaches SSH.
+	// TrustedNetworks may connect to every port. If AllowedNetworks is not empty, SSH is closed to all other networks.
 	TrustedNetworks, AllowedNetworks []string
 
-	// RemovesRules is true if the first boot removes the iptables rules that refuse all traffic.
+	// RemovesRules is true if the first boot removes the iptables rules that reject all traffic.
 	RemovesRules bool
 	DisablesSwap bool
 }
