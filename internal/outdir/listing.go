@@ -1,16 +1,18 @@
 package outdir
 
-// Listing describes the cluster for other tools. docs/terraform.md promises its keys to users, so they only grow.
+// Listing describes the cluster for other tools. Its keys are a public interface (docs/terraform.md), so keys may be
+// added but never removed.
 //
 // Every key is always written, as null if it has no value, because Terraform fails on a missing attribute. No key may
-// be "path": released versions take each line with that key in a merged manifest for a file of theirs.
+// be named "path". In a manifest with a merge conflict, released versions of gen treat every line with that key as a
+// generated file.
 type Listing struct {
 	Cluster *Cluster `json:"cluster,omitempty"`
-	// Machines are the nodes and pools by name.
+	// Machines holds the nodes and pools, keyed by name.
 	Machines map[string]Machine `json:"machines,omitempty"`
 }
 
-// Cluster is what all machines share.
+// Cluster holds the cluster-wide values of a Listing.
 type Cluster struct {
 	Name      string  `json:"name"`
 	VirtualIP *string `json:"virtualIP"`
@@ -18,7 +20,7 @@ type Cluster struct {
 	Ports []int `json:"ports"`
 }
 
-// Machine is a node or a pool.
+// Machine describes a node or a pool in a Listing.
 type Machine struct {
 	Kind         string  `json:"kind"` // "node" or "pool"
 	Role         string  `json:"role"`
@@ -30,9 +32,9 @@ type Machine struct {
 	Profile      string  `json:"profile"`
 	Platform     string  `json:"platform"`
 	Format       string  `json:"format"`
-	// Encoding is that of BootConfig: "text" or "gzip".
+	// Encoding is the encoding of the BootConfig file: "text" or "gzip".
 	Encoding string `json:"encoding"`
-	// These are paths of the manifest's files.
+	// BootConfig and the following fields are paths of files in the manifest.
 	BootConfig    string  `json:"bootConfig"`
 	MetaData      *string `json:"metaData"`
 	NetworkConfig *string `json:"networkConfig"`

@@ -1,33 +1,38 @@
 package outdir
 
-// Inputs says which files a render was made from. It names no private file.
+// Inputs records which input files of a render were public. It never contains the name of a private file.
 type Inputs struct {
-	// PrivateSpec is true if a spec file was private, and PrivateFiles if a file that the spec names was.
+	// PrivateSpec is true if a spec file was private. PrivateFiles is true if a file that the spec refers to was
+	// private.
 	PrivateSpec  bool `json:"privateSpec,omitempty"`
 	PrivateFiles bool `json:"privateFiles,omitempty"`
-	// PublicInputs are slash-separated, and relative to the directory of the spec file that has the nodes.
+	// PublicInputs are the paths of the public files. They are slash-separated, and relative to the directory of the
+	// spec file that defines the nodes.
 	PublicInputs []string `json:"publicInputs,omitempty"`
 }
 
-// Privacy records what was private when a tree was written, so that it stays private after its source is gone. It is empty if all
-// inputs were public.
+// Privacy records which parts of the output came from private inputs, so they stay hidden after those inputs are gone.
+// It is empty if all inputs were public.
 type Privacy struct {
 	Inputs
-	// Files has the files with private text, by their paths in the tree. Boot configs are not listed.
+	// Files holds the files that contain private text, keyed by path in the output directory. Boot configs are not
+	// listed.
 	Files map[string]PrivateFile `json:"files,omitempty"`
-	// Settings are the directories of the machines whose boot configs have private users, names or other settings.
+	// Settings lists the directories of the machines whose boot configs contain private users, names or other
+	// settings.
 	Settings []string `json:"settings,omitempty"`
 }
 
-// PrivateFile says which part of a file is private.
+// PrivateFile describes which parts of a file are private.
 type PrivateFile struct {
 	// Name is true if the file's path is private too.
 	Name bool `json:"name,omitempty"`
-	// Lines count from 1. Without any, the whole file is private.
+	// Lines lists the private lines, starting at 1. If it is empty, the whole file is private.
 	Lines []int `json:"lines,omitempty"`
 }
 
-// PeekManifest is Read for a directory that may be anybody's. It changes nothing, and does not finish a run that was killed.
+// PeekManifest is like Read, but is safe for a directory that gen may not own. It changes nothing, and does not
+// complete an interrupted write.
 func PeekManifest(dir string) (Manifest, error) {
 	m, _, err := (&folder{path: dir, name: dir}).loadManifest()
 	return m, err

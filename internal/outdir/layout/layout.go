@@ -1,20 +1,21 @@
-// Package layout owns the names in the output folder: of machines' documents and files, and of everything next to
-// them. It does not know what is in the files.
+// Package layout defines the names of the files and directories in the output directory. It knows nothing about their
+// contents. Start reading at MachineDir.
 package layout
 
 import "strings"
 
-// Names next to the folders of machines and in them. outdir owns the name of the manifest.
+// Names in the output directory and in each machine's directory. Package outdir defines the name of the manifest.
 const (
-	// PXEDir is the folder that is served for a network boot.
+	// PXEDir is the directory that is served for a network boot.
 	PXEDir = "pxe"
-	// ServedDir is the folder that people upload: the rendezvous, and the files that boot configs have no room for.
+	// ServedDir is the directory that users upload to a web server. It holds the rendezvous binary, and files that are
+	// too large for a boot config.
 	ServedDir = "rendezvous"
-	// SeedISO is the boot medium in a machine's folder.
+	// SeedISO is the seed ISO in a machine's directory.
 	SeedISO = "seed.iso"
-	// InstallScript is the script in the folder of a node whose machine is already installed.
+	// InstallScript is the script in the directory of a node whose OS is already installed.
 	InstallScript = "install.sh"
-	// FilesDir is the folder in a machine's folder with the files that its document embeds.
+	// FilesDir is the subdirectory of a machine's directory that holds copies of the files in its boot config.
 	FilesDir = "files"
 )
 
@@ -24,7 +25,7 @@ const (
 	binaryPathPrefix = ServedDir + "/rendezvous-"
 )
 
-// MachineDir is the folder of a node or a pool.
+// MachineDir returns the directory of a node or a pool: nodes/NAME or pools/NAME.
 func MachineDir(pool bool, name string) string {
 	if pool {
 		return poolsDir + "/" + name
@@ -32,7 +33,8 @@ func MachineDir(pool bool, name string) string {
 	return nodesDir + "/" + name
 }
 
-// SplitMachineDir splits the path of a file after the folder of its machine. machine is empty if the file belongs to none.
+// SplitMachineDir splits a path into the machine's directory and the rest. machine is empty if the file belongs to no
+// machine.
 func SplitMachineDir(file string) (machine, rest string) {
 	parts := strings.SplitN(file, "/", 3)
 	if len(parts) < 3 || (parts[0] != nodesDir && parts[0] != poolsDir) {
@@ -41,16 +43,18 @@ func SplitMachineDir(file string) (machine, rest string) {
 	return parts[0] + "/" + parts[1], parts[2]
 }
 
-// IsSeedOrInstallScript reports whether a file is a machine's seed ISO or install.sh. Both only repackage its boot config.
+// IsSeedOrInstallScript reports whether a file is a machine's seed ISO or install.sh. Both only repackage the
+// machine's boot config.
 func IsSeedOrInstallScript(file string) bool {
 	machine, rest := SplitMachineDir(file)
 	return machine != "" && (rest == SeedISO || rest == InstallScript)
 }
 
-// Embedded returns the path, in a machine's folder, of a file with an absolute path on the machine.
+// Embedded converts a file's absolute path on the machine to its path in the machine's directory, such as
+// files/etc/hosts.
 func Embedded(path string) string { return FilesDir + path }
 
-// PathOnMachine returns the absolute path on the machine of an embedded file, given its path in the output folder.
+// PathOnMachine converts an embedded file's path in the output directory to its absolute path on the machine.
 func PathOnMachine(file string) (path string, embedded bool) {
 	machine, rest := SplitMachineDir(file)
 	below, embedded := strings.CutPrefix(rest, FilesDir+"/")
@@ -60,31 +64,34 @@ func PathOnMachine(file string) (path string, embedded bool) {
 	return "/" + below, true
 }
 
-// BinaryPath returns the path of the rendezvous program for an architecture, which people serve.
+// BinaryPath returns the path of the rendezvous binary for an architecture, in ServedDir.
 func BinaryPath(architecture string) string { return binaryPathPrefix + architecture }
 
-// BinaryPathWithDigest returns the path of a rendezvous program that people serve next to those of other releases.
+// BinaryPathWithDigest is like BinaryPath, but adds the digest, so binaries of several releases can be served side by
+// side.
 func BinaryPathWithDigest(architecture, digest string) string {
 	return BinaryPath(architecture) + "-" + digest
 }
 
-// BinaryArchitecture returns the architecture of the rendezvous program at a path.
+// BinaryArchitecture returns the architecture of the rendezvous binary at a path. isBinary is false for any other
+// file.
 func BinaryArchitecture(file string) (architecture string, isBinary bool) {
 	name, isBinary := strings.CutPrefix(file, binaryPathPrefix)
 	architecture, _, _ = strings.Cut(name, "-")
 	return architecture, isBinary
 }
 
-// HasDigestInName reports whether a served file has its digest in its name, so that no upload replaces it.
+// HasDigestInName reports whether the name of a served file contains its digest. Uploading such a file never
+// overwrites another version.
 func HasDigestInName(file string) bool {
 	architecture, isBinary := BinaryArchitecture(file)
 	return IsFetchedByDigest(file) || (isBinary && file != BinaryPath(architecture))
 }
 
-// FetchedFilePath returns the path of a file that machines fetch by its digest.
+// FetchedFilePath returns the path of a file that machines download by its digest.
 func FetchedFilePath(digest string) string { return ServedDir + "/" + digest }
 
-// IsFetchedByDigest reports whether machines fetch the file at a path by its digest.
+// IsFetchedByDigest reports whether machines download the file by its digest.
 func IsFetchedByDigest(file string) bool {
 	return strings.HasPrefix(file, ServedDir+"/") && !strings.HasPrefix(file, binaryPathPrefix)
 }
