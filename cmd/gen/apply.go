@@ -125,7 +125,8 @@ func (cmd *applyCommand) applySpec(ctx context.Context) error {
 	return nil
 }
 
-// addEnrollments goes on without an answer, because gen apply also works without the rendezvous.
+// addEnrollments adds the pool membership and revocations that the rendezvous reports to config. An error is not
+// fatal, because gen apply also works without the rendezvous.
 func (cmd *applyCommand) addEnrollments(ctx context.Context, r *operate.Cluster, config *apply.Config) {
 	enrolled, err := r.ReadEnrollment(ctx)
 	if err != nil && len(r.Spec.Pools.Items) > 0 {

@@ -26,7 +26,7 @@ import (
 	"muster/internal/spec"
 )
 
-// applyFlags is what gen apply and gen remove share: their common flags, and the setup of a run.
+// applyFlags holds the flags and the setup code that gen apply and gen remove share.
 type applyFlags struct {
 	*services
 	apply.Config
@@ -37,7 +37,7 @@ type applyFlags struct {
 	running                        local.RunningCluster
 }
 
-// addSharedFlags gets the help of -timeout.
+// addSharedFlags defines the flags of both gen apply and gen remove. timeout is the help text of -timeout.
 func (a *applyFlags) addSharedFlags(flags *pflag.FlagSet, timeout string) {
 	flags.BoolVar(&a.Common.DryRun, "dry-run", false, "only show the plan")
 	flags.BoolVar(&a.yes, "yes", false, "do not ask")
@@ -78,7 +78,7 @@ func (a *applyFlags) validateFlags(args []string) (err error) {
 		}
 		a.Common.AcceptUnknown = append(a.Common.AcceptUnknown, session.CheckName(name))
 	}
-	if a.kubeconfig != "" { // it is for a cluster that may have no rendezvous, which makes the health report
+	if a.kubeconfig != "" { // -kubeconfig is for clusters that may have no rendezvous, and therefore no health report
 		a.Common.AcceptUnknown = append(a.Common.AcceptUnknown, session.CheckHealth)
 	}
 	if a.server != "" {
@@ -97,7 +97,8 @@ func (a *applyFlags) validateFlags(args []string) (err error) {
 	return nil
 }
 
-// prepareRun also says which cluster the run is about, and returns these words.
+// prepareRun renders the spec, builds the apply.Config, and prints which cluster the run targets. It returns that
+// description of the cluster as place.
 func (a *applyFlags) prepareRun(ctx context.Context, r *operate.Cluster) (config apply.Config, place string, err error) {
 	if err := a.renderForApply(ctx, r); err != nil {
 		return config, "", err
@@ -113,7 +114,8 @@ func (a *applyFlags) prepareRun(ctx context.Context, r *operate.Cluster) (config
 	return config, place, nil
 }
 
-// revokeAccessIfAPIUnreachable ends the rights of a run that could not reach the API to end them itself.
+// revokeAccessIfAPIUnreachable revokes the run's temporary access through the rendezvous if err shows that the
+// Kubernetes API was unreachable. In that case the run could not revoke the access itself.
 func (a *applyFlags) revokeAccessIfAPIUnreachable(ctx context.Context, r *operate.Cluster, config apply.Config, err error) error {
 	if errors.Is(err, session.ErrAPIUnreachable) && a.kubeconfig == "" {
 		return errors.Join(err, r.RevokeAccess(context.WithoutCancel(ctx), config.Common.User))
@@ -133,7 +135,8 @@ func (a *applyFlags) renderForApply(ctx context.Context, r *operate.Cluster) (er
 	return err
 }
 
-// backupDir keeps a rehearsal's backup from becoming the newest one among those of the real cluster.
+// backupDir returns the directory for the automatic backup. A gen up cluster has a separate default directory, so its
+// backup is not mistaken for the newest backup of the real cluster.
 func (a *applyFlags) backupDir() string {
 	if a.running.Machines != nil && !a.backupFlagSet {
 		return a.running.Machines.BackupsDir()
@@ -184,8 +187,9 @@ func (a *applyFlags) buildApplyConfig(r *operate.Cluster) (apply.Config, error) 
 	return a.Config, nil
 }
 
-// reportBackup does not warn that the default directory also has the secrets, because gen has chosen that directory.
-// The default stays the working directory: in a container or a CI job, no other directory outlives the run.
+// reportBackup prints a summary of the automatic backup. It does not warn that the default directory also holds the
+// secrets file, because gen chose that directory. The default is the working directory, because in a container or a CI
+// job no other directory outlives the run.
 func (a *applyFlags) reportBackup(ctx context.Context, r *operate.Cluster, b operate.Backup) {
 	if a.backupFlagSet || r.IsLocal() {
 		a.cluster.reportFetchedBackup(ctx, r, &b)
@@ -196,7 +200,8 @@ func (a *applyFlags) reportBackup(ctx context.Context, r *operate.Cluster, b ope
 	a.ui.info("when the cluster works as expected, delete this backup or move it off this computer")
 }
 
-// login uses the secrets if kubeconfig is empty.
+// login returns credentials for the Kubernetes API from the kubeconfig file, or from the cluster's secrets if
+// kubeconfig is empty.
 func (a *applyFlags) login(ctx context.Context, r *operate.Cluster, kubeconfig string) (access kubeapi.ClientConfig, err error) {
 	if kubeconfig != "" {
 		access, err = kubeapi.FromKubeconfig(a.proc.path(kubeconfig), r.APIAddresses())
@@ -212,13 +217,14 @@ func (a *applyFlags) login(ctx context.Context, r *operate.Cluster, kubeconfig s
 	return access, err
 }
 
-// confirmPlan does not wait for ever, because the plan gets old, and the run holds up renewals of certificates.
+// confirmPlan asks the user to confirm the plan. The prompt times out, because the plan becomes stale and a waiting
+// run blocks certificate renewals.
 func (a *applyFlags) confirmPlan(ctx context.Context) error {
 	fmt.Fprint(a.ui.stderr, "Continue? [y/N] ")
 	answers := make(chan string, 1)
 	go func() {
 		defer panics.Catch()
-		line, _ := bufio.NewReader(a.proc.stdin).ReadString('\n') // the end of the input is no yes
+		line, _ := bufio.NewReader(a.proc.stdin).ReadString('\n') // EOF counts as "no"
 		answers <- strings.ToLower(strings.TrimSpace(line))
 	}()
 	select {

@@ -10,7 +10,8 @@ import (
 	"muster/internal/base/problem"
 )
 
-// rejectArguments refuses words that a command does not take. They may be a spec without its flag, or a command by another name.
+// rejectArguments returns a usage error for any positional argument. The error suggests a fix if the argument looks
+// like a spec file without -spec, or like a misnamed command.
 func rejectArguments(c *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -40,7 +41,7 @@ func rejectArguments(c *cobra.Command, args []string) error {
 	}
 }
 
-// commandSynonyms are what people type for a command that has another name here.
+// commandSynonyms maps command names that users may guess to the equivalent gen command.
 var commandSynonyms = map[string]string{
 	"generate": "render", "build": "render", "create": "render", "make": "render", "template": "render", "gen": "render",
 	"validate": "check", "verify": "check", "lint": "check", "new": "init", "example": "init", "plan": "diff",
@@ -48,7 +49,7 @@ var commandSynonyms = map[string]string{
 	"run": "up", "start": "up", "boot": "up", "stop": "down", "halt": "down", "shell": "ssh", "login": "ssh",
 }
 
-// What people expect of gen because another tool has a command for it.
+// Advice for commands that other tools have and gen does not.
 const (
 	adviceFirstBoot = "machines read their user-data at their first boot. Boot each machine with its own boot config, which " +
 		"gen -spec cluster.yaml -out out/ renders"
@@ -61,7 +62,7 @@ const (
 	adviceTroubleshooting = "gen status shows what a machine is waiting for; for fixes, see docs/troubleshooting.md"
 )
 
-// unknownCommandAdvice answers words for what gen does not do, with the way to do it.
+// unknownCommandAdvice maps commands that gen does not have to advice on how to do that task.
 var unknownCommandAdvice = map[string]string{
 	"deploy": adviceFirstBoot, "install": adviceFirstBoot,
 	"provision": adviceFirstBoot, "bootstrap": adviceFirstBoot,
@@ -74,12 +75,12 @@ var unknownCommandAdvice = map[string]string{
 	"logs": adviceTroubleshooting, "debug": adviceTroubleshooting, "repair": adviceTroubleshooting,
 }
 
-// hasYAMLExtension tells by its name that a file may be a spec.
 func hasYAMLExtension(name string) bool {
 	return strings.HasSuffix(name, ".yaml") || strings.HasSuffix(name, ".yml")
 }
 
-// requireArgumentCount accepts from least to most arguments. what describes them in the error.
+// requireArgumentCount returns a validator that accepts between least and most positional arguments. The parameter
+// what describes the expected arguments in the error message.
 func requireArgumentCount(least, most int, what string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
 		switch {

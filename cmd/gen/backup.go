@@ -86,7 +86,7 @@ func (cmd *backupCommand) run(c *cobra.Command, args []string) error {
 		defer r.Close()
 	}
 	switch {
-	case cmd.key && cmd.ui.resultAsJSON && c.Flags().Changed("json"): // scripts with -format json hand the text to age
+	case cmd.key && cmd.ui.resultAsJSON && c.Flags().Changed("json"): // scripts that pass -format json pipe the plain key to age
 		return cmd.ui.printJSON(jsonObject{"key": string(r.BackupKey().Reveal())})
 	case cmd.key:
 		_, err = fmt.Fprintf(cmd.ui.stdout, "%s\n", r.BackupKey().Reveal())
@@ -101,7 +101,8 @@ func (cmd *backupCommand) run(c *cobra.Command, args []string) error {
 	return cmd.fetchBackup(c.Context(), r, cmd.proc.path(args[0]), cmd.replace)
 }
 
-// connectForBackup means the real cluster unless -local is given, so that a nightly job outlasts somebody's gen up.
+// connectForBackup selects the real cluster unless -local is given, so a nightly backup job keeps working after
+// someone runs gen up.
 func (cmd *backupCommand) connectForBackup(fetches bool) (*operate.Cluster, error) {
 	if fetches {
 		return cmd.cluster.connectForChange(local.Real)
@@ -125,7 +126,8 @@ func (cmd *backupCommand) fetchBackup(ctx context.Context, r *operate.Cluster, p
 	return cmd.ui.printResult(backupToJSON(b))
 }
 
-// reportFetchedBackup adds warnings about where a backup of the real cluster is stored.
+// reportFetchedBackup prints a summary of a new backup. For the real cluster, it adds warnings if the backup is stored
+// in an unsafe location.
 func (cn *clusterConnector) reportFetchedBackup(ctx context.Context, r *operate.Cluster, b *operate.Backup) {
 	if !r.IsLocal() {
 		b.Warnings = append(b.Warnings, cn.files.project().BackupWarnings(ctx, b.Path)...)
@@ -138,7 +140,7 @@ func backupToJSON(b operate.Backup) jsonObject {
 		"revision": b.Revision, "alarms": emptyIfNil(b.Alarms), "warnings": emptyIfNil(b.Warnings)}
 }
 
-// openBackup checks a backup, and says what it is. The caller has to close it.
+// openBackup verifies a backup and prints its summary. The caller must close the backup.
 func (cn *clusterConnector) openBackup(r *operate.Cluster, path, signer string) (operate.Backup, error) {
 	b, err := r.OpenBackup(path, signer)
 	switch {
@@ -159,7 +161,7 @@ func (ui *printer) printBackupSummary(verdict string, b operate.Backup) {
 	}
 }
 
-// loadBackupKeys returns a cluster that is only good for opening its backups, so its machines need not exist.
+// loadBackupKeys returns a Cluster that can only decrypt backups. The cluster's machines need not exist.
 func (cmd *backupCommand) loadBackupKeys() (*operate.Cluster, error) {
 	result, machines, err := cmd.cluster.chooseCluster(local.Real)
 	if err != nil {

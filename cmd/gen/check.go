@@ -47,7 +47,7 @@ To fail on warnings too:
 	return c
 }
 
-// resolveSpecArgument treats FILE as the value of -spec.
+// resolveSpecArgument treats the FILE argument as the value of -spec.
 func (cmd *checkCommand) resolveSpecArgument(c *cobra.Command, args []string) error {
 	if len(args) > 0 && c.Flags().Changed("spec") {
 		return wrongUsage("put -spec before %s too, to merge it with the other file", args[0])
@@ -62,7 +62,7 @@ func (cmd *checkCommand) resolveSpecArgument(c *cobra.Command, args []string) er
 
 func (cmd *checkCommand) run(c *cobra.Command, _ []string) error {
 	cmd.ui.deferWarnings()
-	cmd.ui.resultAsJSON = false // the problems are the result
+	cmd.ui.resultAsJSON = false // with -json, the list of problems is the only output
 	if c.Flags().Changed("profile") && cmd.online {
 		return wrongUsage("-online needs a spec, which %s init -profile NAME writes", executableName())
 	}
@@ -95,7 +95,8 @@ func (cmd *checkCommand) run(c *cobra.Command, _ []string) error {
 	return nil
 }
 
-// reportValid says that a check found nothing. Whoever reads JSON sees an empty list.
+// reportValid prints that the file has no problems. With -json it prints nothing, because the empty list of problems
+// is the result.
 func (cmd *checkCommand) reportValid(file, contents string) {
 	if file == standardInput {
 		file = "standard input"

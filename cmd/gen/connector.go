@@ -18,20 +18,22 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-// clusterTarget says which cluster of the spec a run is about: the virtual machines of gen up, or the real ones.
+// clusterTarget records which of a spec's two clusters a run targets: the virtual machines of gen up, or the real
+// cluster.
 type clusterTarget struct {
-	// local and real are the flags.
+	// local and real are the values of -local and -real.
 	local, real bool
 	chosen      local.ClusterKind
-	// cluster is the name in the spec, when that has been read.
+	// cluster is the cluster's name. It is empty until the spec has been read.
 	cluster string
-	// doneMessage names the cluster in the last line of a command that has changed it.
+	// doneMessage is the last line of a command that has changed a cluster. It names that cluster.
 	doneMessage string
 	// readOnly is true if -secrets is a read-only credential, which suggested commands cannot use.
 	readOnly bool
 }
 
-// clusterConnector chooses between the real cluster and the virtual machines of gen up, and connects to one of them.
+// clusterConnector chooses between the real cluster and the virtual machines of gen up, and connects to the chosen
+// cluster.
 type clusterConnector struct {
 	proc    *processEnv
 	ui      *printer
@@ -40,10 +42,10 @@ type clusterConnector struct {
 	timeout time.Duration
 }
 
-// commandsWithTargetFlags are the commands that have -local and -real.
+// commandsWithTargetFlags lists the commands that accept -local and -real.
 var commandsWithTargetFlags = []string{"status", "kubeconfig", "backup", "restore", "reopen", "revoke", "apply", "remove"}
 
-// addClusterFlags are the flags of every command that talks to a running cluster.
+// addClusterFlags adds the flags of every command that connects to a running cluster.
 func (cn *clusterConnector) addClusterFlags(c *cobra.Command) {
 	cn.files.addSpecCommandFlags(c)
 	c.Flags().StringSliceVar(&cn.files.via, "via", nil, "reach the real control planes at this comma-separated list of HOST or HOST:PORT, "+
@@ -62,7 +64,8 @@ func (cn *clusterConnector) addClusterFlags(c *cobra.Command) {
 	}
 }
 
-// targetFromFlags returns the cluster that the flags name.
+// targetFromFlags returns the cluster that -local, -real or -via selects, or local.Unnamed if none of these flags is
+// set.
 func (cn *clusterConnector) targetFromFlags() (local.ClusterKind, error) {
 	named := cn.files.target.real || len(cn.files.via) > 0
 	switch {
@@ -77,9 +80,12 @@ func (cn *clusterConnector) targetFromFlags() (local.ClusterKind, error) {
 	return local.Unspecified, nil
 }
 
-// chooseCluster reads the spec and its secrets, and decides which cluster the command is about. If that can be either, a flag
-// has to name it. A command that was released without this rule passes the cluster that it took then as released, so
-// scripts go on with a warning. Every other one passes local.Unspecified. The machines are nil for the real cluster.
+// chooseCluster reads the spec and its secrets, and decides whether the command targets the real cluster or the
+// virtual machines of gen up. The returned vm.Cluster is nil for the real cluster.
+//
+// If both clusters are possible, the user must pass -real or -local. Commands that were released without this rule
+// pass their original default as fallback, so existing scripts continue with a warning. All other commands pass
+// local.Unnamed.
 func (cn *clusterConnector) chooseCluster(fallback local.ClusterKind) (*generate.Result, *vm.Cluster, error) {
 	named, err := cn.targetFromFlags()
 	if err != nil {
@@ -97,7 +103,7 @@ func (cn *clusterConnector) chooseCluster(fallback local.ClusterKind) (*generate
 	if err != nil && named == local.Virtual {
 		return nil, nil, err
 	}
-	if err != nil { // without a home folder there are none
+	if err != nil { // without a home directory, there are no virtual machines
 		return result, nil, nil
 	}
 	cn.files.target.chosen, err = local.SelectCluster(result.Cluster, bundle, machines, named)
@@ -124,7 +130,7 @@ func (cn *clusterConnector) chooseCluster(fallback local.ClusterKind) (*generate
 	return result, nil, nil
 }
 
-// adviceChooseCluster follows local.ErrAmbiguousCluster.
+// adviceChooseCluster is appended to the message of local.ErrUnnamed.
 const adviceChooseCluster = "add -real for the real cluster, or -local for the virtual machines"
 
 func (cn *clusterConnector) warnAmbiguousTarget(taken local.ClusterKind) {
@@ -135,14 +141,14 @@ func (cn *clusterConnector) warnAmbiguousTarget(taken local.ClusterKind) {
 	cn.ui.infof("warning: %v: %s. Without either, %s", local.ErrAmbiguousCluster, adviceChooseCluster, goesOn)
 }
 
-// isCreatedFromThisSpec reports whether virtual machines of this name were made from this spec, whatever their secrets are. A further -spec
-// may have given them secrets of their own.
+// isCreatedFromThisSpec reports whether the virtual machines were created from the current spec file. It ignores their
+// secrets, because an additional -spec file may have given them different secrets.
 func (cn *clusterConnector) isCreatedFromThisSpec(machines *vm.Cluster) bool {
 	own := cn.proc.splitSpecList(cn.files.absoluteSpecList())
 	return machines.SpecPath() != "" && slices.Contains(cn.proc.splitSpecList(machines.SpecPath()), own[len(own)-1])
 }
 
-// connect returns the cluster that a command is about. It opens no connection yet.
+// connect returns the cluster that the command targets. It does not open a network connection yet.
 func (cn *clusterConnector) connect(fallback local.ClusterKind) (*operate.Cluster, error) {
 	result, machines, err := cn.chooseCluster(fallback)
 	if errors.Is(err, local.ErrAmbiguousCluster) {
@@ -159,7 +165,7 @@ func (cn *clusterConnector) connect(fallback local.ClusterKind) (*operate.Cluste
 	return r, nil
 }
 
-// connectForChange is connect for a command whose last line names the cluster.
+// connectForChange is like connect, and also makes the command print the name of the changed cluster as its last line.
 func (cn *clusterConnector) connectForChange(fallback local.ClusterKind) (*operate.Cluster, error) {
 	r, err := cn.connect(fallback)
 	if err == nil {
@@ -168,7 +174,8 @@ func (cn *clusterConnector) connectForChange(fallback local.ClusterKind) (*opera
 	return r, err
 }
 
-// explainBackupOwner adds to the error of a backup that does not open that it belongs to the spec's other cluster, if it does.
+// explainBackupOwner returns a clearer error for a backup that cannot be decrypted because it belongs to the spec's
+// other cluster (real or gen up). Other failures are returned unchanged.
 func (cn *clusterConnector) explainBackupOwner(r *operate.Cluster, path string, failure error) error {
 	bundle, err := cn.files.project().LoadClusterSecrets(r.Cluster)
 	if err != nil || !errors.Is(failure, backup.ErrWrongKey) {
@@ -188,7 +195,7 @@ func (cn *clusterConnector) explainBackupOwner(r *operate.Cluster, path string, 
 	return failure
 }
 
-// connectTo returns the cluster of the virtual machines, or the real one if they are nil.
+// connectTo returns the cluster of the given virtual machines, or the real cluster if machines is nil.
 func (cn *clusterConnector) connectTo(result *generate.Result, machines *vm.Cluster) (*operate.Cluster, error) {
 	bundle, err := cn.files.project().LoadClusterSecrets(result.Cluster)
 	if err != nil {
@@ -204,7 +211,8 @@ func (cn *clusterConnector) connectTo(result *generate.Result, machines *vm.Clus
 	return r, err
 }
 
-// newRunningRenderer returns what a connected cluster is rendered from.
+// newRunningRenderer returns the project, secrets and virtual machines that are needed to render the spec for the
+// connected cluster r.
 func (cn *clusterConnector) newRunningRenderer(r *operate.Cluster) (running local.RunningCluster, err error) {
 	running = local.RunningCluster{Project: cn.files.project(), Secrets: r.Bundle()}
 	if r.IsLocal() {
@@ -218,7 +226,8 @@ func (cn *clusterConnector) operateOptions() operate.Options {
 		By: apply.CurrentUserAtHost(), Now: cn.proc.now}
 }
 
-// waitOptions shows machines on standard output, unless that is for JSON.
+// waitOptions returns the options for waiting on machines. Progress goes to stdout, or to stderr if the output format
+// is JSON.
 func (cn *clusterConnector) waitOptions() operate.WaitOptions {
 	watch := &status.ProgressDisplay{Out: cn.ui.stdout}
 	if cn.ui.format == "json" {
@@ -228,7 +237,7 @@ func (cn *clusterConnector) waitOptions() operate.WaitOptions {
 	return operate.WaitOptions{Watch: watch, Timeout: cn.timeout}
 }
 
-// connectWithOldSecrets returns the same cluster with the secrets that it had before a rotation.
+// connectWithOldSecrets returns the same cluster as r, but with the secrets from before a rotation.
 func (cn *clusterConnector) connectWithOldSecrets(r *operate.Cluster, file string) (*operate.Cluster, error) {
 	file = cn.proc.path(file)
 	bundle, err := cn.files.project().LoadOldSecrets(file)
@@ -259,7 +268,8 @@ func (cn *clusterConnector) findVMCluster(name string) (*vm.Cluster, error) {
 	return machines, nil
 }
 
-// loadVMCluster reads the spec without its warnings, and returns its virtual machines and the fingerprint of its secrets.
+// loadVMCluster returns the spec's virtual machines and the fingerprint of the spec's secrets. It does not print the
+// spec's warnings.
 func (cn *clusterConnector) loadVMCluster() (machines *vm.Cluster, secrets string, err error) {
 	cn.files.warningsReported = true
 	result, err := cn.files.readSpecAndReportProblems(cn.files.project().Read)

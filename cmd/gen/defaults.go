@@ -14,14 +14,15 @@ import (
 	"muster/internal/project"
 )
 
-// Where a command finds its spec if no flag names one.
+// Sources of the spec if -spec is not given, and the file name for standard input.
 const (
 	specEnvVar    = "MUSTER_SPEC"
 	defaultSpec   = project.DefaultSpec
 	standardInput = project.StandardInput
 )
 
-// findSpec finds the spec for a command that reads one, and its output folder.
+// findSpec resolves the paths of the spec files, the secrets file and the output directory from the flags and their
+// defaults.
 func (ws *workspace) findSpec(c *cobra.Command) error {
 	ws.secrets = ws.proc.path(ws.secrets)
 	ws.out = ws.proc.path(ws.out)
@@ -34,7 +35,8 @@ func (ws *workspace) findSpec(c *cobra.Command) error {
 	return nil
 }
 
-// chooseDefaultOutDir replaces the default of -out with the cluster's own folder.
+// chooseDefaultOutDir sets the output directory of a run without -out. It warns if two directories hold boot configs
+// of this cluster.
 func (ws *workspace) chooseDefaultOutDir(p *project.Project) {
 	p.Out, p.OtherOut = p.ChooseOutDir()
 	switch {
@@ -52,7 +54,8 @@ func (ws *workspace) chooseDefaultOutDir(p *project.Project) {
 	ws.out = p.Out
 }
 
-// defaultRenderDir is the folder that gen render writes without -out, for the hints of commands that have no such folder.
+// defaultRenderDir returns the directory that gen render writes without -out. Commands that have no output directory
+// use it in their hints.
 func (ws *workspace) defaultRenderDir() string {
 	dir, _ := ws.project().ChooseOutDir()
 	return dir
@@ -84,7 +87,8 @@ func (ws *workspace) findSpecFiles(c *cobra.Command) error {
 	return nil
 }
 
-// findWithOtherYAMLExtension returns the file that has a missing spec's name with the other ending of YAML files, or "" if there is none.
+// findWithOtherYAMLExtension returns NAME.yml for a missing NAME.yaml, or the reverse. It returns "" if that file does
+// not exist either.
 func findWithOtherYAMLExtension(missing string) string {
 	for _, endings := range [][2]string{{".yaml", ".yml"}, {".yml", ".yaml"}} {
 		if name, has := strings.CutSuffix(missing, endings[0]); has {
@@ -96,10 +100,10 @@ func findWithOtherYAMLExtension(missing string) string {
 	return ""
 }
 
-// defaultSpecList is the spec if no flag names one.
+// defaultSpecList returns $MUSTER_SPEC, or cluster.yaml if the variable is not set.
 func (p *processEnv) defaultSpecList() string { return cmp.Or(p.getenv(specEnvVar), defaultSpec) }
 
-// specFiles are the files of the spec.
+// specFiles returns all files of the spec, in merge order.
 func (s *clusterSelection) specFiles() []string { return append(slices.Clone(s.bases), s.spec) }
 
 func (ws *workspace) setSpecFiles(files []string) {
@@ -111,7 +115,8 @@ func (ws *workspace) setSpecFiles(files []string) {
 	ws.spec = ws.proc.path(files[last])
 }
 
-// splitSpecList returns the files of a list like PATH, unless a file has that whole name.
+// splitSpecList splits a PATH-style list of spec files. If a file exists with the whole list as its name, the list is
+// not split.
 func (p *processEnv) splitSpecList(list string) []string {
 	if _, err := os.Stat(p.path(list)); err == nil {
 		return []string{list}
@@ -119,7 +124,8 @@ func (p *processEnv) splitSpecList(list string) []string {
 	return strings.Split(list, string(filepath.ListSeparator))
 }
 
-// absoluteSpecList names the spec for a later run in any folder, in the form of splitSpecList.
+// absoluteSpecList returns the spec files as a PATH-style list of absolute paths, so a later run can use the list in
+// any directory.
 func (s *clusterSelection) absoluteSpecList() string {
 	files := s.specFiles()
 	for i, file := range files {

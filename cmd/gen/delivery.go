@@ -15,10 +15,10 @@ import (
 	"muster/internal/spec"
 )
 
-// bootFileDelivery is the file that a machine boots with.
+// bootFileDelivery describes which file a machine boots with, and how the machine receives it.
 type bootFileDelivery struct {
 	name, role, file string
-	// method says how the machine gets the file, such as "as user-data".
+	// method describes how the machine receives the file, such as "as user-data".
 	method string
 }
 
@@ -33,8 +33,8 @@ func chooseDelivery(r *generate.Result, m plan.Machine, out string) bootFileDeli
 		file, how = render.IgnitionConfig, ignitionDeliveryMethod(m.Target.Platform.V)
 	case m.Config.Pool:
 		file, how = render.UserData, "as user-data"
-	case m.Config.UserDataLimit == 0, m.Target.Platform.V == "proxmox": // whose limit is that of a snippet
-	case r.Cluster.Spec.Rendezvous.Delivery.V == "media": // only the seed ISO has the rendezvous
+	case m.Config.UserDataLimit == 0, m.Target.Platform.V == "proxmox": // Proxmox's size limit applies only to snippets
+	case r.Cluster.Spec.Rendezvous.Delivery.V == "media": // only the seed ISO contains the rendezvous binary
 	case spec.Platforms[m.Target.Platform.V].NetworkInMetaData:
 		how += "; an image with open-vm-tools can instead take " + render.UserData + " as guestinfo.userdata, and " +
 			render.MetaData + " as guestinfo.metadata, as docs/hypervisors.md shows"
@@ -50,7 +50,7 @@ func chooseDelivery(r *generate.Result, m plan.Machine, out string) bootFileDeli
 	return bootFileDelivery{name: m.Config.Name, role: role, file: filepath.Join(out, m.Folder(), file), method: how}
 }
 
-// ignitionDeliveryMethod says how a machine on a platform gets its Ignition config.
+// ignitionDeliveryMethod describes how a machine on the platform receives its Ignition config.
 func ignitionDeliveryMethod(platform string) string {
 	switch platform {
 	case "vsphere":
@@ -61,7 +61,7 @@ func ignitionDeliveryMethod(platform string) string {
 	return "as the Ignition config"
 }
 
-// printDeliveries prints one table for each way in which machines get their files.
+// printDeliveries prints the machines and their boot files, in one table for each delivery method.
 func printDeliveries(ui *printer, r *generate.Result, out string) {
 	var ways []string
 	byWay := map[string][]bootFileDelivery{}
@@ -84,7 +84,7 @@ func printDeliveries(ui *printer, r *generate.Result, out string) {
 	}
 }
 
-// A table with more than maxDeliveryRows lists only maxRowsPerRole machines of each role.
+// A table with more than maxDeliveryRows machines lists only maxRowsPerRole machines of each role.
 const (
 	maxDeliveryRows = 12
 	maxRowsPerRole  = 3
@@ -104,7 +104,7 @@ func formatDeliveryTable(all []bootFileDelivery) string {
 		}
 		fmt.Fprintf(table, "  %s\t%s\t%s\n", d.name, d.role, d.file)
 	}
-	_ = table.Flush() // a Builder never fails
+	_ = table.Flush() // writing to a strings.Builder never fails
 	if omitted > 0 {
 		fmt.Fprintf(&text, "  and %d more, each in a directory with its name\n", omitted)
 	}

@@ -41,7 +41,7 @@ If the spec is invalid, or the spec or secrets file is missing, select the clust
 }
 
 func (cmd *downCommand) validateClusterFlags(c *cobra.Command, _ []string) error {
-	if c.Flags().Changed("cluster") && cmd.name == "" { // as from a variable that is not set
+	if c.Flags().Changed("cluster") && cmd.name == "" { // for example, from an unset shell variable
 		return wrongUsage("-cluster names no cluster")
 	}
 	if cmd.name != "" && (c.Flags().Changed("spec") || c.Flags().Changed("secrets")) {
@@ -83,7 +83,7 @@ func (cmd *downCommand) run(c *cobra.Command, nodes []string) error {
 	return cmd.ui.printResult(jsonObject{"cluster": machines.Name, "machines": emptyIfNil(nodes), "deleted": cmd.stop.Delete})
 }
 
-// machinesToStop returns the machines of the cluster with a name, or else those of the spec.
+// machinesToStop returns the virtual machines of the named cluster, or of the spec's cluster if name is empty.
 func (cmd *downCommand) machinesToStop(name string) (machines *vm.Cluster, secrets string, err error) {
 	if name == "" {
 		machines, secrets, err = cmd.cluster.loadVMCluster()
@@ -96,7 +96,7 @@ func (cmd *downCommand) machinesToStop(name string) (machines *vm.Cluster, secre
 	if err != nil {
 		return nil, "", err
 	}
-	// For hints: the spec in this folder may be another cluster's.
+	// hints must use the cluster's recorded spec, because the spec in this directory may describe another cluster
 	cmd.files.setSpecFiles(cmd.proc.splitSpecList(cmp.Or(machines.SpecPath(), "FILE")))
 	cmd.files.specFlagSet = true
 	return machines, "", nil

@@ -5,7 +5,7 @@ import (
 	"muster/internal/download"
 )
 
-// newDownloadCache is the user's cache, with a progress bar.
+// newDownloadCache returns the user's download cache, connected to the progress bar.
 func newDownloadCache(s *services) (*download.Cache, error) {
 	dir, err := download.DefaultCacheDir()
 	return &download.Cache{Folder: dir, Progress: s.ui.bar.bytes, Notice: func(text string) {

@@ -14,7 +14,7 @@ import (
 	"muster/internal/inspect/field"
 )
 
-// printFields describes one field of the spec, or lists those that a name can mean.
+// printFields prints the help for one field of the spec. If several fields match the name, it lists them instead.
 func (ui *printer) printFields(found []field.Field) error {
 	if ui.resultAsJSON {
 		return ui.printJSON(jsonObject{"fields": found})
@@ -51,7 +51,8 @@ func describeField(w io.Writer, f field.Field) {
 	}
 }
 
-// formatFieldExample writes an example that is too long for one line in block style.
+// formatFieldExample returns a field's example as YAML: in flow style if it fits on one line, and otherwise in block
+// style.
 func formatFieldExample(f field.Field) string {
 	line := "  " + f.Name() + ": " + formatFlowYAML(f.Example)
 	if len(line) <= helpWidth {
@@ -60,7 +61,7 @@ func formatFieldExample(f field.Field) string {
 	var block strings.Builder
 	encoder := yaml.NewEncoder(&block)
 	encoder.SetIndent(2)
-	_ = encoder.Encode(map[string]any{f.Name(): f.Example}) // it was JSON before
+	_ = encoder.Encode(map[string]any{f.Name(): f.Example}) // cannot fail: the value was decoded from JSON
 	return "  " + strings.ReplaceAll(strings.TrimSpace(block.String()), "\n", "\n  ")
 }
 
@@ -74,17 +75,17 @@ func writeKeys(w io.Writer, keys []field.Key) {
 	}
 }
 
-// jsonTokenPattern matches a string of JSON, and what follows it if it is a key, or else a comma.
+// jsonTokenPattern matches a comma or a JSON string. The match of an object key includes its colon.
 var jsonTokenPattern = regexp.MustCompile(`"(?:[^"\\]|\\.)*":?|,`)
 
 var plainKeyPattern = regexp.MustCompile(`^"([A-Za-z][\w./-]+)":$`)
 
-// formatFlowYAML writes a value that came from JSON on one line, as people write it in a spec.
+// formatFlowYAML formats a value that was decoded from JSON as one line of flow-style YAML.
 func formatFlowYAML(value any) string {
 	var text strings.Builder
 	encoder := json.NewEncoder(&text)
 	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(value) // it was JSON before
+	_ = encoder.Encode(value) // cannot fail: the value was decoded from JSON
 	return jsonTokenPattern.ReplaceAllStringFunc(strings.TrimSpace(text.String()), func(token string) string {
 		if strings.HasSuffix(token, `"`) {
 			return token

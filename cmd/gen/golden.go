@@ -17,7 +17,7 @@ import (
 	"muster/internal/project"
 )
 
-// errGoldenOutdated ends a run of gen golden -check that has shown differences.
+// errGoldenOutdated is returned when gen golden -check has found and printed differences.
 var errGoldenOutdated = errors.New("the golden files differ")
 
 type goldenFlags struct {
@@ -124,7 +124,7 @@ func (cmd *goldenCommand) writeGolden(ctx context.Context, flags goldenFlags) er
 	return cmd.printGoldenResult(dir, changes, true)
 }
 
-// updateCommandLine is what to type to write the golden files.
+// updateCommandLine returns the command line that updates the golden files in dir.
 func (cmd *goldenCommand) updateCommandLine(dir string) string {
 	words := []string{"golden"}
 	if dir != cmd.proc.path(project.DefaultGoldenDir) {
@@ -147,7 +147,7 @@ func (cmd *goldenCommand) printGoldenResult(dir string, changes []golden.Change,
 	return cmd.ui.printJSON(jsonObject{"out": dir, "written": written, "changes": files})
 }
 
-// printGoldenDiff prints how the golden files differ.
+// printGoldenDiff prints the differences between the stored and the new golden files, and returns errGoldenOutdated.
 func (cmd *goldenCommand) printGoldenDiff(g project.GoldenComparison, dir, again string) error {
 	changes := g.Changes
 	if g.Files.IsFirstWrite(changes) {

@@ -15,9 +15,9 @@ import (
 	"muster/internal/inspect/field"
 )
 
-func init() { cobra.EnableCommandSorting = false } // the help lists them in the order of addCommands
+func init() { cobra.EnableCommandSorting = false } // the help lists commands in the order of addCommands
 
-// addCommands adds all commands, in the order of a cluster's life.
+// addCommands adds all subcommands to root, grouped in the order of a cluster's lifecycle.
 func addCommands(s *services, root *cobra.Command) {
 	group := func(title string, commands ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: title, Title: title})
@@ -49,11 +49,12 @@ func addCommands(s *services, root *cobra.Command) {
 	group(rarelyNeededGroup, newSchemaCommand(s), newPruneCommand(s), newRendezvousCommand(s), newLicensesCommand(s))
 }
 
-// rarelyNeededGroup is the group that only gen help all lists. Its commands are not hidden, so they keep their man pages and
-// their completion.
+// rarelyNeededGroup is the command group that only "gen help all" lists. Its commands are not marked Hidden, so they
+// keep their man pages and shell completion.
 const rarelyNeededGroup = "Rarely needed"
 
-// configureHelpCommand makes cobra's command help know the fields of the spec, and refuse what it does not know.
+// configureHelpCommand extends cobra's help command to describe the fields of the spec, and to fail on an unknown
+// topic.
 func configureHelpCommand(s *services, help *cobra.Command) {
 	help.Use = "help [COMMAND | FIELD | all]"
 	help.Short = "Describe a command, or a field of the spec"
@@ -91,13 +92,13 @@ func (cmd *helpCommand) run(c *cobra.Command, args []string) error {
 	return cmd.ui.printFields(found)
 }
 
-// printHelp replaces cobra's help, which writes flags with two dashes and does not wrap.
+// printHelp replaces cobra's help function, which prints flags with two dashes and does not wrap lines.
 func printHelp(c *cobra.Command, _ []string) {
 	fmt.Fprintf(c.OutOrStdout(), "%s\n\n", wrappedDescription(c))
-	_ = writeUsage(c.OutOrStdout(), c, false) // cobra takes no error
+	_ = writeUsage(c.OutOrStdout(), c, false) // cobra's help function cannot return an error
 }
 
-// wrappedDescription is the text of a command's help, wrapped at helpWidth.
+// wrappedDescription returns a command's help text, wrapped at helpWidth.
 func wrappedDescription(c *cobra.Command) string {
 	return reflow.WrapParagraphs(strings.TrimSpace(cmp.Or(c.Long, c.Short)), helpWidth)
 }
@@ -152,10 +153,10 @@ func visibleFlags(c *cobra.Command) (flags []*pflag.Flag) {
 
 const helpWidth = 80
 
-// maxNameColumnWidth is the longest name whose description starts in the same line.
+// maxNameColumnWidth limits the name column in help output. The description of a longer name starts on the next line.
 const maxNameColumnWidth = 26
 
-// writeHelpRow writes a name and its description, whose further lines begin below its first one.
+// writeHelpRow writes a name and its description in two columns, and wraps the description within its column.
 func writeHelpRow(w io.Writer, name string, width int, description string) {
 	width = min(width, maxNameColumnWidth)
 	if len(name) > width {
@@ -165,7 +166,8 @@ func writeHelpRow(w io.Writer, name string, width int, description string) {
 	fmt.Fprintln(w, reflow.WrapHanging(fmt.Sprintf("  %-*s  ", width, name), description, helpWidth))
 }
 
-// flagValuePlaceholders are what the help calls the value of a flag, by the flag's name or else its type.
+// flagValuePlaceholders maps a flag's name or type to the placeholder that the help shows for its value. The name
+// takes precedence.
 var flagValuePlaceholders = map[string]string{
 	"spec": "FILE", "secrets": "FILE", "image": "FILE", "keyring": "FILE", "restore": "FILE", "out": "DIR", "from": "DIR",
 	"mirror": "URL", "server": "HOST:PORT", "via": "HOSTS", "reinstall": "NODES", "pool": "NAME=PREFIX",

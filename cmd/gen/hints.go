@@ -14,11 +14,11 @@ import (
 	"muster/internal/provision/vm/local"
 )
 
-// hintFormatter is the one place that formats the commands that messages suggest.
+// hintFormatter formats every command line that a message suggests. It adds the flags that select the current cluster.
 type hintFormatter struct {
 	*clusterSelection
 	proc *processEnv
-	// flagsByCommand returns the flags of each command, by its name.
+	// flagsByCommand returns the flags of each command, keyed by command name.
 	flagsByCommand func() map[string]*pflag.FlagSet
 }
 
@@ -33,7 +33,7 @@ func newHintFormatter(selected *clusterSelection, proc *processEnv) *hintFormatt
 	return &hintFormatter{selected, proc, flagsOf}
 }
 
-// format is the hint.Formatter for the packages in internal.
+// format implements hint.Formatter for the packages in internal.
 func (h *hintFormatter) format(words ...string) string {
 	if words[0] == "serve" {
 		return h.commandAsRoot(words...)
@@ -41,7 +41,8 @@ func (h *hintFormatter) format(words ...string) string {
 	return h.command(words...)
 }
 
-// executableName is what to type to run this program again.
+// executableName returns the name for gen in suggested commands: its path if the user ran it by path, and otherwise
+// "gen".
 func executableName() string {
 	if called := os.Args[0]; strings.ContainsRune(called, filepath.Separator) {
 		return shell.QuoteIfNeeded(called)
@@ -49,12 +50,14 @@ func executableName() string {
 	return "gen"
 }
 
-// command is what to type for another command about the same cluster. The first word is the command's name.
+// command returns the command line of another gen command for the same cluster. The first word is the name of the
+// subcommand.
 func (h *hintFormatter) command(words ...string) string {
 	return executableName() + h.formatArguments(words)
 }
 
-// commandAsRoot is command behind sudo, which knows neither the user's PATH nor their variables.
+// commandAsRoot is like command, but adds sudo. Because sudo drops the user's PATH and environment variables, the
+// command line spells out the paths of gen, the spec and the secrets file.
 func (h *hintFormatter) commandAsRoot(words ...string) string {
 	named := *h.clusterSelection
 	named.specFlagSet = h.specFlagSet || h.proc.getenv(specEnvVar) != ""
@@ -68,7 +71,8 @@ func (h *hintFormatter) commandAsRoot(words ...string) string {
 	return "sudo " + program + (&hintFormatter{&named, h.proc, h.flagsByCommand}).formatArguments(words)
 }
 
-// formatArguments quotes the words of a command, and adds those flags of this run that name the cluster and that it has too.
+// formatArguments quotes the words of a command for the shell. It appends the current run's flags that select the
+// cluster, if the command accepts them.
 func (h *hintFormatter) formatArguments(words []string) string {
 	var line strings.Builder
 	for _, word := range words {
@@ -78,7 +82,7 @@ func (h *hintFormatter) formatArguments(words []string) string {
 		line.WriteString(" " + flag)
 	}
 	flags := h.flagsByCommand()[words[0]]
-	if flags == nil || slices.Contains(words, "-cluster") { // gen down takes either -cluster or a spec
+	if flags == nil || slices.Contains(words, "-cluster") { // gen down takes either -cluster or -spec, not both
 		return line.String()
 	}
 	add := func(flag, value string) {
@@ -94,7 +98,7 @@ func (h *hintFormatter) formatArguments(words []string) string {
 	if h.secrets != "" && !h.target.readOnly {
 		add("secrets", formatInputArgument(h.secrets))
 	}
-	out := flags.Lookup("out") // golden and image have other directories
+	out := flags.Lookup("out") // the -out of gen golden and gen image is a different directory
 	if out != nil && out.DefValue == defaultOutDir && h.out != "" && filepath.Clean(h.out) != h.proc.path(defaultOutDir) {
 		add("out", shell.QuoteIfNeeded(h.out))
 	}
@@ -104,7 +108,8 @@ func (h *hintFormatter) formatArguments(words []string) string {
 	return line.String()
 }
 
-// formatInputArgument names an input for another command. Only the user knows what has filled a pipe.
+// formatInputArgument quotes the name of an input file for a suggested command. A pipe becomes the placeholder
+// <(COMMAND), because gen does not know which command wrote to it.
 func formatInputArgument(file string) string {
 	if isPipe(file) {
 		return "<(COMMAND)"
@@ -114,7 +119,8 @@ func formatInputArgument(file string) string {
 
 func isPipe(file string) bool { return file == standardInput || project.IsFileDescriptorPath(file) }
 
-// targetFlag returns the flag with which another command means the same cluster as this run, or "" if it needs none.
+// targetFlag returns the flag, -local or -real, that makes a suggested command target the same cluster as this run. It
+// returns "" if no flag is needed.
 func (h *hintFormatter) targetFlag(words []string) string {
 	t := h.target
 	switch {

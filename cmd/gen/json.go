@@ -7,17 +7,17 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// problemsFormatCommands are the commands whose -format json prints the problems of the spec, as editors and scripts
-// expect. Only -json prints their result. For all other commands the two flags mean the same.
+// problemsFormatCommands lists the commands for which -format json prints the spec's problems, as editors and scripts
+// expect. These commands print their result only with -json. For all other commands, the two flags are equivalent.
 var problemsFormatCommands = []string{"gen", "render", "kubeconfig", "reopen", "revoke", "restore", "serve"}
 
-// addFormatFlag is for a command with a result, which it hands to printResult. The help shows only -json.
+// addFormatFlag adds the hidden -format flag to a command that calls printResult. The help shows only -json.
 func (ui *printer) addFormatFlag(c *cobra.Command) {
 	c.Flags().StringVar(&ui.format, "format", "text", "text or json")
 	c.Flags().Lookup("format").Hidden = true
 }
 
-// addJSONFlag gives -json to a command that has -format.
+// addJSONFlag adds -json to a command that has -format.
 func (ui *printer) addJSONFlag(c *cobra.Command) {
 	if c.Flags().Lookup("format") == nil {
 		return
@@ -38,10 +38,11 @@ func (ui *printer) addJSONFlag(c *cobra.Command) {
 
 func (ui *printer) printsProblemsAsJSON() bool { return ui.format == "json" && !ui.resultAsJSON }
 
-// jsonObject is a result that needs no type of its own.
+// jsonObject is a JSON result that needs no dedicated type.
 type jsonObject map[string]any
 
-// printResult prints the result of a command if JSON is asked for. People get it from the messages.
+// printResult prints a command's result as JSON if the user asked for JSON. Otherwise it prints nothing, because the
+// messages already contain the result.
 func (ui *printer) printResult(value any) error {
 	if !ui.resultAsJSON {
 		return nil
@@ -49,7 +50,7 @@ func (ui *printer) printResult(value any) error {
 	return ui.printJSON(value)
 }
 
-// printJSON writes the result in a format for programs.
+// printJSON writes value to stdout as indented JSON.
 func (ui *printer) printJSON(value any) error {
 	enc := json.NewEncoder(ui.stdout)
 	enc.SetEscapeHTML(false)
@@ -57,5 +58,5 @@ func (ui *printer) printJSON(value any) error {
 	return enc.Encode(value)
 }
 
-// emptyIfNil makes JSON have [] for a list without items, and not null.
+// emptyIfNil returns a non-nil copy of list, so an empty list is encoded as [] rather than null.
 func emptyIfNil[T any](list []T) []T { return append([]T{}, list...) }

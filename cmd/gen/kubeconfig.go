@@ -19,7 +19,7 @@ import (
 	"muster/internal/spec"
 )
 
-// kubeconfigFlags are the flags and the argument of gen kubeconfig.
+// kubeconfigFlags holds the flags and the FILE argument of gen kubeconfig.
 type kubeconfigFlags struct {
 	user, server, file, revoke string
 	merge                      bool
@@ -131,7 +131,7 @@ func (cmd *kubeconfigCommand) issueKubeconfig(ctx context.Context, a kubeconfigF
 	}
 	defer r.Close()
 	suffix := ""
-	if r.IsLocal() { // the real cluster keeps its file and its context
+	if r.IsLocal() { // do not overwrite the real cluster's kubeconfig file or context
 		suffix = ".local"
 	}
 	if a.file == "" {
@@ -183,7 +183,7 @@ func (p *processEnv) defaultKubeconfigPath(cluster string, merge bool) (string, 
 	return filepath.Join(home, ".kube", cluster+".kubeconfig"), nil
 }
 
-// kubectlCommandLine returns kubectl with the flags that it needs to use the new context.
+// kubectlCommandLine returns "kubectl" with the flags that select the new kubeconfig file and context.
 func (p *processEnv) kubectlCommandLine(file string, saved kubeconfig.SaveResult) string {
 	command := "kubectl"
 	if usual, _ := p.defaultKubeconfigPath("", true); file != usual || p.getenv("KUBECONFIG") != "" {

@@ -14,7 +14,7 @@ import (
 	"muster/internal/plan/mirror"
 )
 
-// listKindCompletions are what gen list prints.
+// listKindCompletions are the shell completions for the first argument of gen list.
 var listKindCompletions = []cobra.Completion{
 	cobra.CompletionWithDesc("images", "container images"),
 	cobra.CompletionWithDesc("packages", "packages, with their versions"),
@@ -116,7 +116,7 @@ func (cmd *listCommand) run(c *cobra.Command, args []string) error {
 	return nil
 }
 
-// selectMachines returns the machines with some names, or all if there is no name.
+// selectMachines returns the machines with the given names, or all machines if names is empty.
 func selectMachines(all []plan.Machine, names []string) ([]plan.Machine, error) {
 	if len(names) == 0 {
 		return all, nil
@@ -140,7 +140,7 @@ func selectMachines(all []plan.Machine, names []string) ([]plan.Machine, error) 
 	return out, nil
 }
 
-// reportUnlistedDownloads says what a mirror needs in addition to a list.
+// reportUnlistedDownloads prints notes about downloads that a mirror needs, but that the list does not include.
 func (cmd *listCommand) reportUnlistedDownloads(what string, found mirror.DownloadList, r *generate.Result, version kube.Version) {
 	infof := cmd.files.newRedactingPrintf(r)
 	switch what {
@@ -180,5 +180,5 @@ func (cmd *listCommand) reportUnlistedDownloads(what string, found mirror.Downlo
 	}
 }
 
-// defaultOutDir is the output folder if no flag names one.
+// defaultOutDir is the default value of -out.
 const defaultOutDir = "out"

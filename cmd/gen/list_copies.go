@@ -11,7 +11,8 @@ import (
 	"muster/internal/spec"
 )
 
-// printMirrorCopies prints a list with -mirror. Standard output has only what can be copied as it is printed.
+// printMirrorCopies implements gen list -mirror. Stdout gets only the items that have both a source and a destination.
+// The other items are reported on stderr.
 func (cmd *listCommand) printMirrorCopies(what string, r *generate.Result, machines []plan.Machine) error {
 	var copies []mirror.Artifact
 	switch what {
@@ -65,7 +66,7 @@ func (cmd *listCommand) printMirrorCopies(what string, r *generate.Result, machi
 	return nil
 }
 
-// describePackageSources says where the packages of a list come from.
+// describePackageSources returns the package repositories of a list as comma-separated text, without credentials.
 func describePackageSources(found mirror.DownloadList) string {
 	origins := found.Sources
 	if found.UsesImageSources {

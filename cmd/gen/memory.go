@@ -5,8 +5,8 @@ import (
 	"runtime/debug"
 )
 
-// lowerGCPercent lets the heap grow by half between two collections, where Go lets it double. That costs little time,
-// because much of the heap is boot configs, which have no pointers to follow.
+// lowerGCPercent runs the garbage collector when the heap has grown by 50%, instead of Go's default of 100%. This
+// costs little time, because much of the heap is boot configs, which contain no pointers.
 func lowerGCPercent() {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(50)

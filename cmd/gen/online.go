@@ -13,16 +13,18 @@ import (
 	"muster/internal/provision/vm/local"
 )
 
-// checkOnline adds to the problems of a good spec what the servers say.
+// checkOnline verifies that the downloads of a valid spec are available, and adds the failures to problems.
 func (cmd *checkCommand) checkOnline(ctx context.Context, result *generate.Result, problems *problem.List) online.Summary {
-	// check.accept is for the spec's own problems. An entry for these would look unused to every other command.
+	// The spec's check.accept list does not apply to online problems. An entry for one would look unused to every
+	// other command.
 	problems.Accepted = nil
 	checker := newOnlineChecker(cmd.services, online.ThoroughLimits)
 	checker.Proxy = http.ProxyFromEnvironment
 	return checker.CheckSpec(ctx, result, problems)
 }
 
-// formatOnlineSummary is the end of the line for a spec without gaps.
+// formatOnlineSummary returns the end of the success message of gen check -online, which counts the verified
+// downloads.
 func formatOnlineSummary(s online.Summary) string {
 	text := fmt.Sprintf("; the servers have %s, %s, %s, %s and %s", pluralize(s.Keys, "key"), pluralize(s.Sources, "package source"),
 		pluralize(s.Packages, "package"), pluralize(s.Images, "container image"), pluralize(s.Files, "file"))
@@ -37,14 +39,15 @@ func newOnlineChecker(s *services, limits online.Limits) online.Checker {
 		Progress: s.ui.bar.of("asking servers")}
 }
 
-// checkDownloadsBeforeBoot asks the servers for the downloads of new machines.
+// checkDownloadsBeforeBoot verifies that the downloads of new virtual machines are available, before gen up creates
+// them.
 func (cmd *upCommand) checkDownloadsBeforeBoot(ctx context.Context, fresh local.NewMachines) error {
 	if cmd.noOnlineCheck {
 		return nil
 	}
 	checker := newOnlineChecker(cmd.services, online.QuickLimits)
 	checker.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
-		relay, _ := netip.ParseAddrPort(address) // a name is no relay
+		relay, _ := netip.ParseAddrPort(address) // a host name fails to parse, and matches no relay
 		if server, is := fresh.Relays[relay]; is {
 			address = server
 		}
@@ -57,7 +60,7 @@ func (cmd *upCommand) checkDownloadsBeforeBoot(ctx context.Context, fresh local.
 		return ctx.Err()
 	}
 	reportedOnce := cmd.files.warningsReported
-	cmd.files.warningsReported = false // the servers' answers are new
+	cmd.files.warningsReported = false // the online warnings have not been printed yet
 	err := cmd.files.printProblems(&problems, fresh.Result, false)
 	cmd.files.warningsReported = reportedOnce
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"muster/internal/inspect/pin"
 )
 
-// pinResult is a digest for a spec, as -format json prints it.
+// pinResult is the JSON output of gen pin for one missing digest.
 type pinResult struct {
 	File   string `json:"file"`
 	Line   int    `json:"line"`
@@ -23,10 +23,10 @@ type pinResult struct {
 	Path   string `json:"path"`
 	URL    string `json:"url"`
 	SHA256 string `json:"sha256,omitempty"`
-	// Write is the text for the spec.
+	// Write is the text to add to the spec.
 	Write string `json:"write,omitempty"`
 	Error string `json:"error,omitempty"`
-	// Written is true if -write has put it there.
+	// Written is true if -write has added the digest to the spec.
 	Written bool `json:"written,omitempty"`
 }
 
@@ -65,7 +65,7 @@ func (cmd *pinCommand) run(c *cobra.Command, _ []string) error {
 	return cmd.pinMissingDigests(ctx, cmd.write)
 }
 
-// fetchDigests returns the answers by the URLs of missing.
+// fetchDigests looks up the missing digests, and returns the results keyed by URL.
 func (cmd *pinCommand) fetchDigests(ctx context.Context, read *generate.Result, missing []pin.MissingDigest) map[string]pin.DigestResult {
 	var urls []string
 	var charts []pin.MissingDigest
@@ -157,8 +157,9 @@ func (cmd *pinCommand) printDigests(all []pinResult) error {
 	return nil
 }
 
-// findMissingDigests reads the spec, and passes over its errors, because a missing digest is one. If none is missing, the errors may be the
-// reason, and are printed.
+// findMissingDigests reads the spec and returns the entries that have no digest. It ignores the spec's errors, because
+// a missing digest is itself an error. If it finds no such entry, it prints the errors, because they may be the
+// reason.
 func (cmd *pinCommand) findMissingDigests() (read *generate.Result, missing []pin.MissingDigest, err error) {
 	var passed problem.List
 	read, err = cmd.files.readSpecAndReportProblems(func(problems *problem.List) (*generate.Result, error) {

@@ -10,32 +10,32 @@ import (
 	"muster/internal/base/terminal"
 )
 
-// printer writes everything that a command prints: data to stdout, and messages to stderr.
+// printer writes all output of a command: data to stdout, and messages to stderr.
 //
-// In a pipe or a log, each message is one line that starts with "gen: ". On a terminal, messages are wrapped and have a
-// mark for their kind. Results, warnings and the next step are then separate blocks.
+// In a pipe or a log, each message is one line that starts with "gen: ". On a terminal, messages are wrapped and start
+// with a marker for their kind. Results, warnings and the next step are printed as separate blocks.
 type printer struct {
 	stdout, stderr io.Writer
-	// listing and details are stdout and stderr for tables, plans and other lines that have no kind. A terminal gets
-	// them wrapped.
+	// listing (stdout) and details (stderr) are for tables, plans and other plain text. On a terminal, they wrap long
+	// lines.
 	listing, details io.Writer
 	bar              *progress
 	format           string // the value of -format
-	resultAsJSON     bool   // standard output is for the result alone
+	resultAsJSON     bool   // if true, stdout carries only the JSON result
 
-	// size measures stderr. It is nil if that is no terminal.
+	// size returns the terminal size of stderr. It is nil if stderr is not a terminal.
 	size  func() (columns, lines int)
 	color bool
 
 	mu sync.Mutex
-	// lastKind is the kind of the latest output on the terminal.
+	// lastKind is the kind of the most recent output on the terminal.
 	lastKind       messageKind
 	defersWarnings bool
 	heldWarnings   []string
 	nextStep       string
 }
 
-// messageKind is what a message is for.
+// messageKind classifies a message. It determines the message's marker and block on a terminal.
 type messageKind int
 
 const (
@@ -66,7 +66,8 @@ func newPrinter(stdout, stderr io.Writer) *printer {
 	return ui
 }
 
-// info reports progress or a fact. Packages below this one start their warnings with "warning: ".
+// info prints a progress or informational message. Text that starts with "warning: " is printed as a warning, because
+// the packages in internal mark their warnings that way.
 func (ui *printer) info(text string) {
 	if strings.HasPrefix(text, "warning: ") {
 		ui.printOrDefer(kindWarning, text)
@@ -77,32 +78,33 @@ func (ui *printer) info(text string) {
 
 func (ui *printer) infof(format string, args ...any) { ui.info(fmt.Sprintf(format, args...)) }
 
-// successf reports a result.
+// successf prints a message about a successful result.
 func (ui *printer) successf(format string, args ...any) {
 	ui.printOrDefer(kindSuccess, fmt.Sprintf(format, args...))
 }
 
-// warnf reports something that the user has to know or decide. It does not affect -strict.
+// warnf prints a warning. Unlike a warning about the spec, it does not make -strict fail.
 func (ui *printer) warnf(format string, args ...any) {
 	ui.printOrDefer(kindWarning, fmt.Sprintf(format, args...))
 }
 
-// suggestNext suggests the command to run after this one. A terminal shows it last, and shows only the latest.
+// suggestNext prints the command that the user should run next. A terminal shows only the latest suggestion, after all
+// other output.
 func (ui *printer) suggestNext(purpose, command string) {
 	ui.printOrDefer(kindNextStep, purpose+":\n  "+command)
 }
 
-// suggestOnTerminal is next for a step that would be noise in a log.
+// suggestOnTerminal is like suggestNext, but prints nothing to a pipe or a log.
 func (ui *printer) suggestOnTerminal(purpose, command string) {
 	if ui.size != nil {
 		ui.suggestNext(purpose, command)
 	}
 }
 
-// deferWarnings makes a terminal show the warnings after the result. It is for commands that end within seconds.
+// deferWarnings makes a terminal show warnings after the result. Use it only for commands that finish within seconds.
 func (ui *printer) deferWarnings() { ui.defersWarnings = true }
 
-// flush prints what is held back, and the command's error if it has one.
+// flush prints the deferred warnings, the command's error if there is one, and the suggested next step.
 func (ui *printer) flush(errorText string) {
 	ui.mu.Lock()
 	defer ui.mu.Unlock()
@@ -153,7 +155,7 @@ func (ui *printer) writeMessage(k messageKind, text string) {
 	fmt.Fprintln(ui.stderr, reflow.FitToWidth(text, columns))
 }
 
-// separateBlocks prints an empty line between blocks of different kinds.
+// separateBlocks prints an empty line if the previous output was of a different kind.
 func (ui *printer) separateBlocks(k messageKind, out io.Writer) {
 	if ui.lastKind != kindNone && ui.lastKind != k {
 		fmt.Fprintln(out)
@@ -161,12 +163,13 @@ func (ui *printer) separateBlocks(k messageKind, out io.Writer) {
 	ui.lastKind = k
 }
 
-// trimLogPrefixes removes the prefix from the lines that other packages have formatted for a log.
+// trimLogPrefixes removes "gen: " from the start of each line. Other packages add that prefix when they format text
+// for a log.
 func trimLogPrefixes(text string) string {
 	return strings.TrimPrefix(strings.ReplaceAll(text, "\n"+logPrefix, "\n"), logPrefix)
 }
 
-// wrappingWriter wraps text for a terminal. Each write must have whole lines and whole tables.
+// wrappingWriter wraps text to the terminal's width. Each Write must contain complete lines and complete tables.
 type wrappingWriter struct {
 	ui   *printer
 	out  io.Writer

@@ -14,7 +14,7 @@ import (
 	"muster/internal/spec"
 )
 
-// readSpecAndReportProblems calls read, which reads the spec, and prints its problems.
+// readSpecAndReportProblems calls read to read the spec, and prints the problems in the format that the flags select.
 func (ws *workspace) readSpecAndReportProblems(read func(*problem.List) (*generate.Result, error)) (*generate.Result, error) {
 	if ws.spec == "" {
 		return nil, wrongUsage("no spec is named")
@@ -22,7 +22,8 @@ func (ws *workspace) readSpecAndReportProblems(read func(*problem.List) (*genera
 	return ws.readAndReportProblems(read, ws.ui.printsProblemsAsJSON())
 }
 
-// readAndReportProblems calls read, which reads a spec or a profile, and prints its problems.
+// readAndReportProblems calls read to read a spec or a profile, and prints the problems. It returns errProblems if
+// they are fatal.
 func (ws *workspace) readAndReportProblems(read func(*problem.List) (*generate.Result, error), asJSON bool) (*generate.Result, error) {
 	problems := problem.List{Hints: ws.hints.format}
 	result, err := read(&problems)
@@ -31,12 +32,12 @@ func (ws *workspace) readAndReportProblems(read func(*problem.List) (*generate.R
 		return nil, err
 	}
 	if errors.Is(err, errProblems) {
-		err = nil // they are printed below
+		err = nil // the problems are printed below
 	}
 	if other := findWithOtherYAMLExtension(ws.spec); other != "" && errors.Is(err, fs.ErrNotExist) && result == nil {
 		err = fmt.Errorf("%w; there is %s", err, other)
 	}
-	if err != nil && asJSON { // a program that reads JSON does not look at stderr
+	if err != nil && asJSON { // consumers of JSON do not read stderr
 		problems.Errorf(problem.At{}, "", "%v", err)
 	}
 	if result != nil { // the spec was read
@@ -51,12 +52,12 @@ func (ws *workspace) readAndReportProblems(read func(*problem.List) (*generate.R
 	return result, nil
 }
 
-// hasFatalProblems reports whether the problems end the command.
+// hasFatalProblems reports whether problems contains an error, or a warning while -strict is set.
 func (ws *workspace) hasFatalProblems(problems *problem.List) bool {
 	return problems.Failed() || (ws.strict && problems.Count(problem.Warning) > 0)
 }
 
-// printProblems writes the problems: as text for people on stderr, as JSON for editors on stdout.
+// printProblems prints the problems as text on stderr, or as JSON on stdout.
 func (ws *workspace) printProblems(problems *problem.List, result *generate.Result, asJSON bool) error {
 	found, hidden := ws.project().PrintableProblems(problems, result)
 	if ws.warningsReported && !ws.hasFatalProblems(problems) {
@@ -89,7 +90,8 @@ func (ws *workspace) reportPrivacyReasons(result *generate.Result) {
 	}
 }
 
-// problemStyle makes problems quote the lines of the sources, without secrets.
+// problemStyle returns the style for printing problems. On a terminal, each problem quotes its source line, with
+// secrets hidden.
 func (ui *printer) problemStyle(sources map[string][]byte) problem.Style {
 	if !terminal.Is(ui.stderr) {
 		return problem.Style{}
@@ -104,7 +106,7 @@ func (ui *printer) problemStyle(sources map[string][]byte) problem.Style {
 	return style
 }
 
-// renderPreview renders the spec in memory, to compare it with the output directory.
+// renderPreview renders the spec in memory, for a comparison with the output directory.
 func (ws *workspace) renderPreview() (*generate.Result, error) {
 	return ws.readSpecAndReportProblems(func(problems *problem.List) (*generate.Result, error) {
 		r, err := ws.project().Preview(context.Background(), problems)
@@ -112,7 +114,7 @@ func (ws *workspace) renderPreview() (*generate.Result, error) {
 	})
 }
 
-// checkProfile prints the problems of a profile, without a spec.
+// checkProfile validates a profile without a spec, and prints its problems.
 func (ws *workspace) checkProfile(name string) (warned bool, err error) {
 	_, err = ws.readAndReportProblems(func(problems *problem.List) (*generate.Result, error) {
 		result, err := generate.CheckProfile(name, ws.proc.stdin, problems)

@@ -14,10 +14,10 @@ import (
 	"muster/internal/provision/vm"
 )
 
-// processEnv is everything that a run of gen gets from outside. Commands do not ask the os package for it, so tests can run
-// many commands at once.
+// processEnv holds the external dependencies of one run of gen, such as the environment, the standard streams and the
+// clock. Commands use it instead of the os package, so tests can run many commands in parallel.
 type processEnv struct {
-	// dir is the directory that relative paths start from. If it is empty, that is the working directory.
+	// dir is the base directory for relative paths. If it is empty, the working directory is used.
 	dir            string
 	getenv         func(name string) string
 	stdin          *os.File
@@ -37,7 +37,8 @@ func currentProcessEnv() *processEnv {
 		rendezvousBinary: project.BuiltinRendezvousBinary, host: vm.CurrentHost(), dial: new(net.Dialer).DialContext}
 }
 
-// path resolves a file name from the command line or the environment. It keeps a trailing separator, which marks a directory.
+// path resolves a file name from the command line or the environment against dir. It keeps a trailing separator, which
+// marks a directory.
 func (p *processEnv) path(name string) string {
 	if p.dir == "" || name == "" || name == standardInput || filepath.IsAbs(name) {
 		return name

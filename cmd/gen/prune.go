@@ -68,7 +68,7 @@ func (cmd *pruneCommand) printImages(dir string, images []vm.CachedImage, ids []
 		state := strings.TrimSuffix(i.State+": "+i.Reason, ": ")
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", i.ID, terminal.Masked(cmp.Or(i.Name, "-")), vm.FormatBytes(i.Bytes), terminal.Masked(state))
 	}
-	_ = table.Flush() // a Buffer never fails
+	_ = table.Flush() // writing to a bytes.Buffer never fails
 	if _, err := text.WriteTo(cmd.ui.listing); err != nil {
 		return err
 	}

@@ -63,7 +63,8 @@ func (cmd *removeCommand) run(c *cobra.Command, args []string) error {
 	return cmd.removeNode(ctx, cmd.request)
 }
 
-// trimNodePrefix takes nodes/ or node/ off a name. pools/ stays, or a pool would stand for a node with the same name.
+// trimNodePrefix removes "nodes/" or "node/" from a name. It keeps "pools/", so a pool is not mistaken for a node with
+// the same name.
 func trimNodePrefix(name string) string {
 	for _, kind := range []string{layout.MachineDir(false, ""), "node/"} {
 		name = strings.TrimPrefix(name, kind)
@@ -94,7 +95,7 @@ func (cmd *removeCommand) removeNode(ctx context.Context, request remove.Request
 		return cmd.revokeAccessIfAPIUnreachable(ctx, r, config, err)
 	}
 	err = errors.Join(err, cmd.ui.printResult(plan))
-	if err != nil && !errors.Is(err, session.ErrFinalCheckFailed) { // with that, the node is out
+	if err != nil && !errors.Is(err, session.ErrFinalCheckFailed) { // ErrAfterAllSteps means that the node was removed anyway
 		return fmt.Errorf("%w\ngen: stopped in %s", err, place)
 	}
 	if cmd.Common.DryRun {
@@ -112,7 +113,7 @@ func (cmd *removeCommand) removeNode(ctx context.Context, request remove.Request
 	return err
 }
 
-// nextStepsAfterRemoval says what is left to do.
+// nextStepsAfterRemoval returns the end of the success message, which lists the user's remaining steps.
 func (cmd *removeCommand) nextStepsAfterRemoval(r *operate.Cluster, fate remove.NameState, isOff bool) string {
 	blank := "boot a blank machine with a new boot config from " + cmd.hints.command("render")
 	switch {

@@ -44,8 +44,8 @@ func (cmd *renderCommand) addRenderFlags(c *cobra.Command) {
 	c.Flags().StringVar(&cmd.files.out, "out", defaultOutDir, "output directory")
 }
 
-// run is the main job. An interrupt leaves the output folder as it was and no other files. A second interrupt
-// ends gen at once.
+// run renders the spec into the output directory. An interrupt leaves the directory unchanged, and leaves no temporary
+// files. A second interrupt exits immediately.
 func (cmd *renderCommand) run(c *cobra.Command, _ []string) error {
 	ctx, stop := cancelOnSignal(c.Context())
 	defer stop()
@@ -68,7 +68,7 @@ func summarizeNodesAndPools(r *generate.Result) string {
 	return pluralize(len(r.Cluster.Spec.Nodes.Items), "node") + ", " + pluralize(len(r.Cluster.Spec.Pools.Items), "pool")
 }
 
-// pluralize is "1 node" or "2 nodes".
+// pluralize returns a count with its noun, such as "1 node" or "2 nodes".
 func pluralize(n int, what string) string {
 	if n != 1 {
 		what += "s"
@@ -76,7 +76,8 @@ func pluralize(n int, what string) string {
 	return fmt.Sprintf("%d %s", n, what)
 }
 
-// printBootInstructions lists the files to deliver, unless the run has changed none, and suggests the next step.
+// printBootInstructions lists each machine's boot file and suggests the next step. It prints nothing if the run added
+// or changed no files.
 func (cmd *renderCommand) printBootInstructions(r *generate.Result, w project.WriteResult) {
 	if len(r.Machines) == 0 || r.Cluster.Spec.Kubernetes.DryRun.V || len(w.Files.Added)+len(w.Files.Changed) == 0 {
 		return
@@ -111,12 +112,14 @@ func (cmd *renderCommand) printBootInstructions(r *generate.Result, w project.Wr
 	cmd.ui.suggestNext("to watch the machines boot, run", cmd.hints.command("status", "-wait"))
 }
 
-// disablesFirewallByDefault reports whether a machine switches its firewall off although the spec does not say so.
+// disablesFirewallByDefault reports whether the first boot disables the host firewall because of the profile's
+// default, rather than a setting in the spec.
 func disablesFirewallByDefault(m plan.Machine) bool {
 	return !m.Target.System.Firewall.Set && m.Profile.Defaults.Firewall.V == "disabled" && len(m.Profile.Firewall.Services.Items) > 0
 }
 
-// usesQEMUUserNetwork reports whether the only machine has the address that QEMU's user network gives. Nothing reaches that from outside.
+// usesQEMUUserNetwork reports whether the cluster's only machine has the IP address that QEMU's user-mode network
+// assigns. That IP address is unreachable from outside the VM.
 func usesQEMUUserNetwork(r *generate.Result) bool {
 	node := r.Machines[0].Target.Node
 	return len(r.Machines) == 1 && node != nil && node.Address.V.String() == "10.0.2.15"

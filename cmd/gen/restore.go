@@ -86,7 +86,8 @@ func (cmd *restoreCommand) run(c *cobra.Command, args []string) error {
 	return cmd.restoreFrom(c.Context(), r, r, b, b)
 }
 
-// restoreFrom sends b, and reports the backup that the user has named. owner has the secrets of that backup.
+// restoreFrom restores the cluster r from the backup b. named is the backup that the user passed, and appears in the
+// result; b may be a re-encrypted copy of it. owner holds the secrets that decrypt named.
 func (cmd *restoreCommand) restoreFrom(ctx context.Context, r, owner *operate.Cluster, b, named operate.Backup) error {
 	begun, err := cmd.files.project().ReadRestoreMarker()
 	if err != nil {
@@ -102,7 +103,7 @@ func (cmd *restoreCommand) restoreFrom(ctx context.Context, r, owner *operate.Cl
 	if left == nil {
 		return failure
 	}
-	if !b.ReplacesCAs() { // with new CAs every worker is cut off, and left already covers that
+	if !b.ReplacesCAs() { // new CAs disconnect every worker, and the remaining steps already mention that
 		for _, line := range r.ProblemsAfterRestore(ctx) {
 			left = append(left, "check "+line)
 		}
@@ -128,7 +129,8 @@ func (cmd *restoreCommand) printMachinesToBoot(result *generate.Result) {
 	cmd.ui.info(text)
 }
 
-// connectForRestore returns the real cluster. The virtual machines are restored by gen up, which makes them.
+// connectForRestore returns the real cluster. It refuses the virtual machines of gen up, which are restored with gen
+// up -restore instead.
 func (cmd *restoreCommand) connectForRestore(file, signer string) (*operate.Cluster, error) {
 	result, machines, err := cmd.cluster.chooseCluster(local.Unspecified)
 	if errors.Is(err, local.ErrAmbiguousCluster) || machines != nil {

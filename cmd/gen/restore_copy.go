@@ -19,8 +19,8 @@ func addOldSecretsFlag(c *cobra.Command, file *string) {
 	c.Flags().StringVar(file, "old-secrets", "", "the secrets file that decrypts a backup from before a rotation")
 }
 
-// restoreReencryptedCopy restores a copy of a backup that is encrypted for r's secrets. The copy stays next to the output directory
-// for as long as the boot configs there wait for it.
+// restoreReencryptedCopy re-encrypts the backup for the secrets of r, and restores that copy. The copy is kept next to
+// the output directory as long as the boot configs wait for it.
 func (cmd *restoreCommand) restoreReencryptedCopy(ctx context.Context, r, owner *operate.Cluster, b operate.Backup, newCAs bool) error {
 	out, err := filepath.Abs(cmd.files.out)
 	if err != nil {
@@ -39,9 +39,10 @@ func (cmd *restoreCommand) restoreReencryptedCopy(ctx context.Context, r, owner 
 	return errors.Join(failure, os.Remove(copied.Path))
 }
 
-// revokeOldCredentials repeats the revocation of a rotation in a cluster that was restored from a backup of old.
+// revokeOldCredentials revokes the credentials of the old secrets again. This is needed after restoring a backup from
+// before a secrets rotation.
 func (cmd *restoreCommand) revokeOldCredentials(ctx context.Context, r, old *operate.Cluster) error {
-	const patience = 15 * time.Second // the control planes are Ready
+	const patience = 15 * time.Second // short, because the control planes are already Ready
 	user := session.NewUserName()
 	login := func(ctx context.Context) (kubeapi.ClientConfig, error) {
 		return r.Login(ctx, user, time.Minute, func(error) {})

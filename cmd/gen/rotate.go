@@ -15,10 +15,10 @@ import (
 	"muster/internal/provision/vm/local"
 )
 
-// oldSecretsLost is the value of -old-secrets if nobody has the old file.
+// oldSecretsLost is the value of -old-secrets that means the old secrets file is lost.
 const oldSecretsLost = "lost"
 
-// validateRotationFlags refuses what a rotation would otherwise ignore.
+// validateRotationFlags rejects the flags and arguments that a secrets rotation would otherwise ignore.
 func (cmd *applyCommand) validateRotationFlags(c *cobra.Command) error {
 	for _, flag := range []string{"patch", "reboot", "overwrite", "keep", "format-disk"} {
 		if c.Flags().Changed(flag) {
@@ -41,7 +41,7 @@ func (cmd *applyCommand) validateRotationFlags(c *cobra.Command) error {
 
 var errLocalRotation = wrongUsage("the virtual machines of gen up cannot change their secrets: recreate them, or use -real")
 
-// rotateSecrets is gen apply -old-secrets.
+// rotateSecrets implements gen apply -old-secrets.
 func (cmd *applyCommand) rotateSecrets(ctx context.Context, c *cobra.Command) error {
 	if err := cmd.validateRotationFlags(c); err != nil {
 		return err
@@ -107,7 +107,8 @@ func (cmd *applyCommand) rotate(ctx context.Context, both operate.Rotation) erro
 	return nil
 }
 
-// loginForRotation prefers the new secrets even to -kubeconfig, because the rotation revokes the files of gen kubeconfig.
+// loginForRotation logs in with the new secrets if possible. It falls back to -kubeconfig, or to the old secrets. The
+// new secrets come first, because the rotation revokes the kubeconfigs that gen kubeconfig has issued.
 func (cmd *applyCommand) loginForRotation(ctx context.Context, both operate.Rotation) (kubeapi.ClientConfig, error) {
 	access, errNew := cmd.login(ctx, both.New, "")
 	if cmd.kubeconfig != "" {

@@ -19,7 +19,8 @@ func (ws *workspace) commitFingerprintAdvice() string {
 	return "Add this public line " + where + " and commit it, so that nobody creates a second cluster by accident:"
 }
 
-// reportSecrets says what a command that renders has done about the secrets, if anything.
+// reportSecrets prints whether a render has created the secrets, or recorded their fingerprint in the spec. It prints
+// nothing if the secrets need no attention.
 func (ws *workspace) reportSecrets(k project.SecretsInfo) {
 	if k.Fingerprint == "" {
 		return
@@ -32,7 +33,8 @@ func (ws *workspace) reportSecrets(k project.SecretsInfo) {
 	ws.ui.warnf("%s\n%s", lead, fingerprintLine(k))
 }
 
-// reportSecretsChanges prints what has happened to the secrets, and returns the sentence that the fingerprint follows.
+// reportSecretsChanges reports new secrets, and a failure to record their fingerprint. It returns the sentence that
+// introduces the fingerprint line. isDone is true if the fingerprint was written to the spec.
 func (ws *workspace) reportSecretsChanges(k project.SecretsInfo) (lead string, isDone bool) {
 	if k.New {
 		ws.reportNewSecrets(k)

@@ -89,7 +89,8 @@ func (cmd *serveCommand) runInstallServer(ctx context.Context, run *serve.Comman
 	run.Render = cmd.writeOutputForServe
 	run.Connect = func(result *generate.Result) (*operate.Cluster, error) { return cmd.cluster.connectTo(result, nil) }
 	run.Report = func(read func(*problem.List) (*generate.Result, error)) (*generate.Result, error) {
-		return cmd.files.readAndReportProblems(read, false) // the render has already printed the problems as JSON
+		// use text, because the render step has already printed its problems as JSON.
+		return cmd.files.readAndReportProblems(read, false)
 	}
 	run.Answering = func(link serve.Link, page string) {
 		cmd.ui.bar.clear()
@@ -148,9 +149,10 @@ func (cmd *serveCommand) reportServeResult(err error) error {
 	return fmt.Errorf("%w; run the same command to resume", err)
 }
 
-// currentCommandLine is this command, with the path of gen, which sudo does not look for in the user's PATH.
+// currentCommandLine returns the command line of this run with the full path of gen, because sudo does not search the
+// user's PATH.
 func currentCommandLine() string {
-	line, _ := os.Executable() // on Linux it is known
+	line, _ := os.Executable() // does not fail on Linux
 	line = shell.QuoteIfNeeded(line)
 	for _, argument := range os.Args[1:] {
 		line += " " + shell.QuoteIfNeeded(argument)

@@ -43,7 +43,8 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the file is not a boot
 			names, _ := cmd.files.completeMachines(c, args, word)
 			return names, cobra.ShellCompDirectiveDefault
 		},
-		PersistentPreRunE: func(*cobra.Command, []string) error { return nil }, // only a name needs the spec
+		// skip the spec lookup, because a FILE argument needs no spec.
+		PersistentPreRunE: func(*cobra.Command, []string) error { return nil },
 		RunE:              func(c *cobra.Command, args []string) error { return cmd.showBootConfig(c, args[0]) },
 	}
 	cmd.files.addSpecCommandFlags(c)
@@ -75,16 +76,17 @@ func (cmd *showCommand) showBootConfig(c *cobra.Command, argument string) error 
 		"hidden, and texts of private files may be shown: a node's name as the argument hides those too, and -reveal prints all")
 }
 
-// renderSpecForFile renders the spec that a file may come from. A file needs no spec, so it returns nil if none renders.
+// renderSpecForFile renders the spec that may have produced a boot config file. It returns nil if no spec is found or
+// the spec does not render, because gen show FILE also works without a spec.
 func (cmd *showCommand) renderSpecForFile(c *cobra.Command, file string) *generate.Result {
-	cmd.files.out = "" // the file may be in any folder
+	cmd.files.out = "" // the file need not be in the default output directory
 	err := cmd.files.findSpec(c)
 	if listed := project.SpecFilesFromManifest(file); listed != nil && !cmd.files.specFlagSet {
 		cmd.files.setSpecFiles(listed)
 	} else if err != nil {
 		return nil
 	}
-	if !cmd.files.specFlagSet && cmd.files.hasPipedInput() { // nobody may be writing to it
+	if !cmd.files.specFlagSet && cmd.files.hasPipedInput() { // reading the pipe could block forever
 		return nil
 	}
 	preview, err := cmd.files.project().Preview(c.Context(), &problem.List{})
@@ -112,7 +114,7 @@ func (cmd *showCommand) showRendered(c *cobra.Command, result *generate.Result, 
 	return cmd.printBootConfig(config, notes...)
 }
 
-// printBootConfig ends with the notes about what is hidden.
+// printBootConfig prints a boot config, followed by the notes about hidden content.
 func (cmd *showCommand) printBootConfig(config show.BootConfig, notes ...string) error {
 	config.Reveal = cmd.files.reveal
 	parts, err := config.Parts()
@@ -133,7 +135,8 @@ func (cmd *showCommand) printBootConfig(config show.BootConfig, notes ...string)
 	return nil
 }
 
-// readBootFiles reads a file or a machine's folder. It returns nothing for any other word.
+// readBootFiles reads the boot config from a file, a machine's directory or standard input. It returns nil if the
+// argument is none of these, such as a node name.
 func (cmd *showCommand) readBootFiles(argument string) ([]render.File, error) {
 	if argument == standardInput {
 		data, err := decode.ReadOpenFile(cmd.proc.stdin, show.MaxFileSize)
@@ -158,7 +161,7 @@ func (cmd *showCommand) readBootFiles(argument string) ([]render.File, error) {
 	return nil, nil
 }
 
-// showMachine prints what the spec gives a node or pool now.
+// showMachine renders the current spec, and prints the boot config of one node or pool.
 func (cmd *showCommand) showMachine(c *cobra.Command, name string) error {
 	if err := cmd.files.findSpec(c); err != nil {
 		return fmt.Errorf("there is no file %s, and the name of a node needs a spec: %w", name, err)

@@ -7,16 +7,18 @@ import (
 	"syscall"
 )
 
-// cancelOnSignal lets a command clean up after Ctrl+C, or when its terminal closes. A second Ctrl+C ends the cleanup too.
+// cancelOnSignal returns a context that is canceled by Ctrl+C, SIGTERM or a closed terminal, so the command can clean
+// up. A second Ctrl+C aborts the cleanup.
 func cancelOnSignal(parent context.Context) (context.Context, context.CancelFunc) {
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
-	if !signal.Ignored(syscall.SIGHUP) { // as it is under nohup
+	if !signal.Ignored(syscall.SIGHUP) { // nohup ignores SIGHUP
 		signals = append(signals, syscall.SIGHUP)
 	}
 	signalled, stop := signal.NotifyContext(context.Background(), signals...)
 	ctx, cancel := context.WithCancelCause(parent)
 	forget := context.AfterFunc(signalled, func() {
-		// Both the shell and the kernel send a hangup, and a reader of the output, such as tee, has ended too.
+		// Further signals must not abort the cleanup. Both the shell and the kernel send SIGHUP, and a reader of the
+		// output, such as tee, has exited too.
 		signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
 		stop()
 		cancel(context.Cause(signalled))

@@ -21,7 +21,8 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// defaultWaitTimeout is longer than the ten minutes after which a lease passes on.
+// defaultWaitTimeout is the default of -timeout. It exceeds the ten minutes after which another control plane takes
+// over an abandoned lease.
 const defaultWaitTimeout = 15 * time.Minute
 
 type statusCommand struct {
@@ -96,9 +97,9 @@ func (cmd *statusCommand) showStatus(ctx context.Context, r *operate.Cluster) er
 	}
 	var table bytes.Buffer
 	if view.Failure == nil {
-		_ = view.WithoutDepartedMachines(expected).WriteTable(&table) // a Buffer never fails
+		_ = view.WithoutDepartedMachines(expected).WriteTable(&table) // writing to a bytes.Buffer never fails
 	}
-	if health := view.FormatHealthTable(); health != "" { // also if the store has no majority
+	if health := view.FormatHealthTable(); health != "" { // shown even if the rendezvous store has no quorum
 		table.WriteString("\n" + health)
 	}
 	for _, line := range status.FormatProblems(view.ProblemsNotInTables(expected)) {
@@ -149,8 +150,9 @@ func (cmd *statusCommand) printCheckResult(r *operate.Cluster, view status.Clust
 	return err
 }
 
-// loadExpectedState adds the marks of the Nodes to the view, and returns what the spec expects. It plans the spec only if a Node
-// names its boot config. The rest of the status is worth showing without either.
+// loadExpectedState returns the state that the spec expects, and adds the Nodes' marks to view. It computes boot
+// config digests only if a Node records one. A failure only causes a warning, because the rest of the status is still
+// useful.
 func (cmd *statusCommand) loadExpectedState(ctx context.Context, r *operate.Cluster, view *status.ClusterView) status.ExpectedCluster {
 	expected := r.ExpectedStatus()
 	err := r.AddNodeMetadata(ctx, view)
@@ -179,7 +181,8 @@ func (cmd *statusCommand) bootDigests(ctx context.Context, r *operate.Cluster) (
 	return running.BootDigests(ctx)
 }
 
-// printStatusJSON marks the cluster of gen up, because a program does not read the line on standard error.
+// printStatusJSON prints the status as JSON. A field marks a gen up cluster, because consumers of JSON do not see the
+// note on stderr.
 func (cmd *statusCommand) printStatusJSON(r *operate.Cluster, view status.ClusterView, expected status.ExpectedCluster) error {
 	return cmd.ui.printJSON(struct {
 		status.ClusterView
@@ -207,7 +210,7 @@ func (cmd *statusCommand) waitUntilAllReady(ctx context.Context, r *operate.Clus
 	return nil
 }
 
-// connectForStatus is connect for gen status, which also accepts a read-only credential.
+// connectForStatus is like clusterConnector.connect, but also accepts a read-only credential.
 func (cmd *statusCommand) connectForStatus(startsPods bool) (*operate.Cluster, error) {
 	reader := cmd.files.project().ReadOnlyCredential()
 	switch {

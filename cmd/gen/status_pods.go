@@ -15,7 +15,7 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-// runTestPods is the part of gen status -check -pods that logs in.
+// runTestPods implements gen status -check -pods. It logs in to the Kubernetes API and runs the test pods.
 func (cmd *statusCommand) runTestPods(ctx context.Context, r *operate.Cluster) ([]health.Finding, error) {
 	ctx, stop := cancelOnSignal(ctx)
 	defer stop()
@@ -30,7 +30,8 @@ func (cmd *statusCommand) runTestPods(ctx context.Context, r *operate.Cluster) (
 	cmd.ui.info("starting test pods in " + r.DescribeLocation())
 	findings, err := probe.Run(ctx, config, r.Cluster)
 	if !hasLoggedIn || errors.Is(err, session.ErrAPIUnreachable) {
-		_ = r.RevokeAccess(context.WithoutCancel(ctx), config.User) // there may be no rights, and the next gen apply removes any
+		// best effort: access may never have been granted, and the next gen apply removes leftover bindings.
+		_ = r.RevokeAccess(context.WithoutCancel(ctx), config.User)
 	}
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)

@@ -107,7 +107,7 @@ func (cmd *upCommand) run(c *cobra.Command, _ []string) error {
 	ctx, stop := cancelOnSignal(c.Context())
 	defer stop()
 	cmd.files.target.chosen = local.Virtual
-	cache, errCache := newDownloadCache(cmd.services) // machines that exist need none
+	cache, errCache := newDownloadCache(cmd.services) // the error matters only if an image is needed for a new machine
 	if errCache == nil {
 		defer cache.Close()
 	}
@@ -142,7 +142,7 @@ func (cmd *upCommand) reportReady(ready local.UpResult) {
 	cmd.ui.suggestNext("to try it, run", cmd.hints.command("ssh", ready.KubectlNode)+" -- "+ready.Kubectl+" get nodes")
 }
 
-// findOrCreateSpec finds the spec. If there is none, it offers on a terminal to write one.
+// findOrCreateSpec finds the spec. If there is none and gen runs on a terminal, it offers to write a single-node spec.
 func (cmd *upCommand) findOrCreateSpec(c *cobra.Command) error {
 	missing := cmd.files.findSpec(c)
 	if missing == nil || findWithOtherYAMLExtension(cmd.files.spec) != "" || !terminal.Shows(cmd.proc.stdin) ||
@@ -150,7 +150,7 @@ func (cmd *upCommand) findOrCreateSpec(c *cobra.Command) error {
 		return missing
 	}
 	fmt.Fprintf(cmd.ui.details, "There is no %s here. Write one for a cluster of one machine? [Y/n] ", cmd.files.spec)
-	line := make([]byte, 256) // a terminal gives one line
+	line := make([]byte, 256) // a read from a terminal returns one line
 	n, _ := cmd.proc.stdin.Read(line)
 	if answer := strings.ToLower(strings.TrimSpace(string(line[:n]))); n == 0 || !strings.HasPrefix("yes", answer) {
 		return missing
@@ -166,7 +166,8 @@ func (cmd *upCommand) findOrCreateSpec(c *cobra.Command) error {
 	return nil
 }
 
-// buildUpConfig adds this computer and the messages to the flags.
+// buildUpConfig completes the configuration from the flags with the project, the host, and the callbacks that print
+// messages.
 func (cmd *upCommand) buildUpConfig(config local.UpConfig, timeoutNamed bool) local.UpConfig {
 	config.Project = cmd.files.project()
 	config.Options = cmd.cluster.operateOptions()
@@ -175,7 +176,7 @@ func (cmd *upCommand) buildUpConfig(config local.UpConfig, timeoutNamed bool) lo
 	config.Start.OwnImage = cmd.proc.path(config.Start.OwnImage)
 	config.Find = cmd.cluster.findVMCluster
 	config.Start.Host = cmd.proc.host
-	config.Start.Spec = cmd.files.absoluteSpecList() // it is only for messages
+	config.Start.Spec = cmd.files.absoluteSpecList() // used only in messages
 	config.Report = func(render func(*problem.List) (*generate.Result, error)) (*generate.Result, error) {
 		result, err := cmd.files.readSpecAndReportProblems(render)
 		cmd.files.warningsReported = true

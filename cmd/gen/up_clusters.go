@@ -43,7 +43,7 @@ func (cmd *clustersCommand) run(*cobra.Command, []string) error {
 
 func (cmd *clustersCommand) printClusters(all []vm.ClusterUsage) error {
 	if len(all) == 0 {
-		dir, _ := vm.StateDir() // it was just read
+		dir, _ := vm.StateDir() // cannot fail: vm.List has just read this directory
 		cmd.ui.infof("%s has no clusters: %s up creates one", dir, executableName())
 		return nil
 	}
@@ -55,7 +55,7 @@ func (cmd *clustersCommand) printClusters(all []vm.ClusterUsage) error {
 			vm.FormatBytes(c.MemoryBytes),
 			vm.FormatBytes(c.DiskBytes), terminal.Masked(c.Spec))
 	}
-	_ = table.Flush() // a Buffer never fails
+	_ = table.Flush() // writing to a bytes.Buffer never fails
 	_, err := text.WriteTo(cmd.ui.listing)
 	return err
 }

@@ -15,11 +15,11 @@ import (
 	"muster/internal/project"
 )
 
-// clusterSelection is what identifies the cluster of a run. Suggested commands repeat it.
+// clusterSelection holds the flags that identify the cluster of a run. Suggested commands repeat these flags.
 type clusterSelection struct {
 	spec, out, secrets string
-	bases              []string // the files that spec is merged into
-	specFlagSet        bool     // by the flag
+	bases              []string // the earlier -spec files, which spec overrides
+	specFlagSet        bool     // true if -spec was given
 	via                []string
 	target             clusterTarget
 }
@@ -34,13 +34,13 @@ type workspace struct {
 	specFlagValues     []string
 	strict             bool
 	reveal, publicSpec bool
-	outIsDefault       bool // the command has an output directory, and no flag names it
-	outIsReadOnly      bool // the command does not write that directory
-	warningsReported   bool // warnings about the spec are not printed again
+	outIsDefault       bool // the command has an -out flag, and it was not given
+	outIsReadOnly      bool // the command only reads the output directory
+	warningsReported   bool // suppresses repeated warnings about the spec
 	cachedProject      *project.Project
 }
 
-// project is the cluster that the flags name.
+// project returns the Project that the flags select. It is created on first use.
 func (ws *workspace) project() *project.Project {
 	if ws.cachedProject == nil {
 		ws.cachedProject = &project.Project{Spec: ws.spec, Bases: ws.bases, Secrets: ws.secrets, Out: ws.out, Strict: ws.strict,
@@ -56,17 +56,17 @@ func (ws *workspace) project() *project.Project {
 	return ws.cachedProject
 }
 
-// secretsDisplayName is what messages call the secrets.
+// secretsDisplayName returns the name of the secrets file for use in messages.
 func (ws *workspace) secretsDisplayName() string { return ws.project().SecretsDisplayName() }
 
-// addSpecCommandFlags are the flags of every command that reports on a spec.
+// addSpecCommandFlags adds the flags of every command that reports a spec's problems: -spec, -secrets, -strict and
+// -format.
 func (ws *workspace) addSpecCommandFlags(c *cobra.Command) {
 	ws.addSpecAndSecretsFlags(c)
 	c.Flags().BoolVar(&ws.strict, "strict", false, "treat warnings as errors")
 	ws.ui.addFormatFlag(c)
 }
 
-// addSpecAndSecretsFlags name the spec and its secrets.
 func (ws *workspace) addSpecAndSecretsFlags(c *cobra.Command) {
 	ws.addSpecFlag(c)
 	c.Flags().StringVar(&ws.secrets, "secrets", "", secretsUsage)
@@ -75,10 +75,11 @@ func (ws *workspace) addSpecAndSecretsFlags(c *cobra.Command) {
 func (ws *workspace) addSpecFlag(c *cobra.Command) {
 	c.Flags().StringArrayVar(&ws.specFlagValues, "spec", nil, "the cluster spec, - for standard input; repeat it to merge files "+
 		"(default: $"+specEnvVar+", else "+defaultSpec+")")
-	_ = c.MarkFlagFilename("spec", "yaml", "yml") // the flag is defined above
+	_ = c.MarkFlagFilename("spec", "yaml", "yml") // cannot fail: the flag is defined above
 }
 
-// hasPipedInput reports whether a hint would need the user's own command. Hints that nobody needs are then left out.
+// hasPipedInput reports whether the spec or the secrets come from a pipe. Callers then omit optional hints, because a
+// suggested command cannot reproduce the pipe.
 func (ws *workspace) hasPipedInput() bool {
 	return slices.ContainsFunc(ws.specFiles(), isPipe) || isPipe(ws.project().SecretsFile())
 }
@@ -89,7 +90,8 @@ func (ws *workspace) recordClusterName(result *generate.Result) {
 	}
 }
 
-// reportRecoveredWrite says if the work of a killed run was completed, and returns the result.
+// reportRecoveredWrite prints a note if this run has completed the write of an earlier run that was killed. It returns
+// r.Result.
 func (ws *workspace) reportRecoveredWrite(r project.RenderResult) *generate.Result {
 	if r.RecoveredWrite {
 		ws.ui.bar.clear()
@@ -99,7 +101,8 @@ func (ws *workspace) reportRecoveredWrite(r project.RenderResult) *generate.Resu
 	return r.Result
 }
 
-// newRedactingPrintf returns a function that prints a hint about a spec, without private values and credentials in URLs.
+// newRedactingPrintf returns a function that prints a message with the spec's private values and URL credentials
+// hidden.
 func (ws *workspace) newRedactingPrintf(r *generate.Result) func(format string, args ...any) {
 	private := ws.project().SpecLayers().PrivateValues(r)
 	return func(format string, args ...any) {
@@ -107,7 +110,7 @@ func (ws *workspace) newRedactingPrintf(r *generate.Result) func(format string, 
 	}
 }
 
-// helmTemplateCommand is the command with which Helm shows the images of a chart.
+// helmTemplateCommand returns the shell command that lists the container images of a chart.
 func (ws *workspace) helmTemplateCommand(chart plan.Addon, machines []plan.Machine) string {
 	i := slices.IndexFunc(machines, func(m plan.Machine) bool { return m.Target.IsControlPlane() })
 	local := func(file string) string {

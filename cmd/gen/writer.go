@@ -17,14 +17,14 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-// outputWriter writes the output directory, for gen render, gen serve and gen restore, and reports what it wrote.
+// outputWriter writes the output directory for gen render, gen serve and gen restore, and reports the changes.
 type outputWriter struct {
 	ui    *printer
 	hints *hintFormatter
 	files *workspace
 }
 
-// write renders into the output folder, and says what it did.
+// write renders the spec into the output directory, and prints a summary of the changes.
 func (wr *outputWriter) write(ctx context.Context) (result *generate.Result, w project.WriteResult, err error) {
 	result, err = wr.files.readSpecAndReportProblems(func(problems *problem.List) (_ *generate.Result, err error) {
 		w, err = wr.files.project().Write(ctx, problems)
@@ -61,7 +61,8 @@ func (wr *outputWriter) write(ctx context.Context) (result *generate.Result, w p
 	return result, w, nil
 }
 
-// reportUploads names the files that machines fetch from the user's server. gen cannot know what is there, so each run does.
+// reportUploads lists the files that the user must upload to the server from which machines download them. Every run
+// prints the list, because gen cannot know which files the server already has.
 func (wr *outputWriter) reportUploads(r *generate.Result, dir string) {
 	var files []string
 	for _, u := range r.Uploads() {
@@ -69,7 +70,7 @@ func (wr *outputWriter) reportUploads(r *generate.Result, dir string) {
 			files = append(files, filepath.Join(dir, u.Path)+" to "+u.URL)
 			continue
 		}
-		// The binary of another release would block real control planes.
+		// Uploading the binary of a different release would block the real control planes.
 		if wr.files.target.chosen == local.Virtual && !layout.HasDigestInName(u.Path) {
 			wr.ui.warnf("the virtual control planes download the rendezvous binary from %s, like the real ones. If "+
 				"that "+
@@ -86,10 +87,11 @@ func (wr *outputWriter) reportUploads(r *generate.Result, dir string) {
 	}
 }
 
-// reportOutputDirWarnings says what a write has met in the output folder and around it.
+// reportOutputDirWarnings warns about manual edits, unknown directories, leftover files and exposed credentials that a
+// write has found.
 func (wr *outputWriter) reportOutputDirWarnings(w project.WriteResult) {
 	for _, name := range w.Files.EditedByHand {
-		if layout.IsSeedOrInstallScript(name) { // a git repository may leave it out, and the folder then has that of another branch
+		if layout.IsSeedOrInstallScript(name) { // git may ignore these files, so they may be left over from another branch
 			continue
 		}
 		became := "replaced; make the change in the spec instead (files, units, patches)"
@@ -114,14 +116,15 @@ func (wr *outputWriter) reportOutputDirWarnings(w project.WriteResult) {
 	wr.ui.warnUnignoredCredentials(w.Secrets.Unignored)
 }
 
-// writeRestore writes the boot configs that begin a restore, or without a mark those that end it.
+// writeRestore writes the boot configs that start a restore. If mark is nil, it writes the normal boot configs, which
+// ends the restore.
 func (wr *outputWriter) writeRestore(ctx context.Context, mark *backup.RestoreMarker, check func(*generate.Result) error) (*generate.Result,
 	error) {
 	result, err := wr.files.readSpecAndReportProblems(func(problems *problem.List) (*generate.Result, error) {
 		w, err := wr.files.project().WriteRestore(ctx, mark, check, problems)
 		return wr.files.reportRecoveredWrite(w.RenderResult), err
 	})
-	if err == nil { // control planes that restore have another script
+	if err == nil { // the files to upload change, because restoring control planes run a different script
 		wr.reportUploads(result, wr.files.out)
 	}
 	return result, err
