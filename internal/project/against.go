@@ -10,19 +10,20 @@ import (
 	"muster/internal/inspect/golden"
 )
 
-// IntendedChangeTrailer in a commit's message says that the cluster is to become what the golden files of that commit describe.
+// IntendedChangeTrailer is the line in a commit message that accepts a breaking change. The golden files of that
+// commit become the new baseline.
 const IntendedChangeTrailer = "Cluster-change: meant"
 
-// goldenBaseline is the golden files that describe the cluster which may run.
+// goldenBaseline is the set of golden files that is assumed to describe the running cluster.
 type goldenBaseline struct {
-	// name is what messages call them.
+	// name identifies the baseline in messages.
 	name string
-	// changes lead from them to the new golden files.
+	// changes are the differences from the baseline to the new golden files.
 	changes []golden.Change
 }
 
-// loadCommittedBaseline compares golden files with those that git has for a folder at ref, or at the last commit since then that
-// has IntendedChangeTrailer.
+// loadCommittedBaseline compares files with the golden files that are committed in dir at ref. If a later commit
+// contains IntendedChangeTrailer, the newest such commit is used instead of ref.
 func loadCommittedBaseline(ctx context.Context, files golden.Files, dir, ref string, problems *problem.List) (goldenBaseline, error) {
 	chain := symlinkChain(filepath.Join(dir, golden.MachinesFile))
 	list := chain[len(chain)-1]
@@ -68,7 +69,8 @@ func loadCommittedBaseline(ctx context.Context, files golden.Files, dir, ref str
 	return goldenBaseline{name, changes}, nil
 }
 
-// readCommittedGoldenFiles returns what a checkout of a commit would put into a folder under the names of golden files.
+// readCommittedGoldenFiles returns the golden files in dir at a commit, keyed by name. It applies git's filters, as a
+// checkout would.
 func readCommittedGoldenFiles(ctx context.Context, top, commit, dir string) (map[string][]byte, error) {
 	paths, err := runGit(ctx, top, "", "--literal-pathspecs", "ls-tree", "-z", "--name-only", commit, "--", dir+"/")
 	if err != nil {
@@ -89,7 +91,7 @@ func readCommittedGoldenFiles(ctx context.Context, top, commit, dir string) (map
 	return files, nil
 }
 
-// runGitForLine is git for an answer of one line.
+// runGitForLine runs a git command that prints one line, and returns that line.
 func runGitForLine(ctx context.Context, dir string, args ...string) (string, error) {
 	fields, err := runGit(ctx, dir, "", args...)
 	return strings.TrimSpace(strings.Join(fields, "")), err

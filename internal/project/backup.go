@@ -10,10 +10,11 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-// backupIgnorePattern matches the backups that gen names, in a .gitignore.
+// backupIgnorePattern is the .gitignore pattern for the backups that gen names automatically.
 const backupIgnorePattern = "*.tar.gz.age"
 
-// BackupWarnings reports whether a new backup is stored with the file that decrypts it, or where git would add it.
+// BackupWarnings returns warnings if a new backup is stored with the secrets file that decrypts it, or is not ignored
+// by git.
 func (p *Project) BackupWarnings(ctx context.Context, path string) (warnings []string) {
 	if p.isStoredWithSecrets(path) {
 		warnings = append(warnings, fmt.Sprintf("%s is stored with %s, which decrypts it. Together they reveal the CA keys and all "+
@@ -22,11 +23,11 @@ func (p *Project) BackupWarnings(ctx context.Context, path string) (warnings []s
 	return append(warnings, UnignoredBackupWarnings(ctx, path)...)
 }
 
-// UnignoredBackupWarnings returns a warning if git would add a backup to a repository.
+// UnignoredBackupWarnings returns a warning if a backup is in a git repository that does not ignore it.
 func UnignoredBackupWarnings(ctx context.Context, path string) (warnings []string) {
 	for file, lines := range missingIgnoreLines(ctx, true, credentialPath{path: path}) {
 		line := lines[0]
-		if backup.IsFileName(filepath.Base(path)) { // the next one has another timestamp
+		if backup.IsFileName(filepath.Base(path)) { // suggest the pattern, because each backup has a different timestamp
 			line = backupIgnorePattern
 		}
 		warnings = append(warnings, fmt.Sprintf("git does not ignore the backup. Add this line to %s:\n  %s", file, line))

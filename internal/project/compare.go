@@ -21,18 +21,19 @@ func (p *Project) notifySpecRendered(result *generate.Result) {
 	}
 }
 
-// addFollowUpNotices names the changes that harm no running cluster, but need a step of the user's.
+// addFollowUpNotices adds a notice for each change that is safe for a running cluster, but requires a manual step.
 func (p *Project) addFollowUpNotices(before, now []diff.Member, forecast change.UnappliedChanges, problems *problem.List) {
 	for _, line := range append(diff.ScriptBundleWarnings(before, now, p.Hints), forecast.Others...) {
 		problems.Noticef(problem.At{}, "%s", line)
 	}
 }
 
-// diffWithOutput is diff.Of with what gen apply would only report.
+// diffWithOutput compares the rendered spec with the output directory. The report also lists the changes that gen
+// apply would not apply.
 func (p *Project) diffWithOutput(ctx context.Context, result *generate.Result) (*diff.Report, error) {
 	policy := func(old *outdir.Origin) redact.Policy { return p.diffRedactionPolicy(ctx, result, old) }
 	report, err := diff.Of(p.Out, result.Tree, result.Machines, *p.manifestOrigin(result), result.Listing(), policy, p.Hints)
-	if err != nil || report.Cause == nil { // nothing differs, or gen has not written the folder
+	if err != nil || report.Cause == nil { // nothing differs, or gen did not write the directory
 		return report, err
 	}
 	manifest, err := outdir.Read(p.Out)

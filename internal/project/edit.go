@@ -9,8 +9,8 @@ import (
 	"muster/internal/base/durable"
 )
 
-// editSpec is the only way in which gen changes a file of the spec. Other runs and people may have changed it since it
-// was read, so change must go by the text that it gets.
+// editSpec edits a spec file in place. All of gen's changes to a spec go through this function. change must rely only
+// on the text that it receives, because a user or another run may have edited the file since it was read.
 func editSpec(file string, change func(text []byte) ([]byte, error)) (changed bool, err error) {
 	info, err := os.Stat(file)
 	if isPiped(file) || (err == nil && !info.Mode().IsRegular()) {
@@ -19,7 +19,7 @@ func editSpec(file string, change func(text []byte) ([]byte, error)) (changed bo
 	if err != nil {
 		return false, err
 	}
-	if info.Mode().Perm()&0o200 == 0 { // which would not stop root
+	if info.Mode().Perm()&0o200 == 0 { // checked explicitly, because root could write to the file anyway
 		return false, fmt.Errorf("%s is read-only", file)
 	}
 	return durable.Edit(file, func(text []byte) ([]byte, error) {

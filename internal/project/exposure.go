@@ -15,16 +15,17 @@ import (
 	"muster/internal/render"
 )
 
-// ExposedCredentials is the credentials that the next commit could get by accident. What is already committed is intended.
+// ExposedCredentials lists the credentials that the next git commit could include by accident. Credentials that are
+// already committed are assumed to be intentional.
 type ExposedCredentials struct {
-	// Unignored are the lines that keep credentials out of git, by the .gitignore that lacks them.
+	// Unignored maps each .gitignore file to the missing lines that would keep credentials out of git.
 	Unignored map[string][]string
-	// Staged are the secrets files and output directories that were added to git, and are in no commit yet.
+	// Staged lists the secrets files and output directories that are staged in git, but not committed yet.
 	Staged []string
 }
 
-// FindExposedCredentials is for commands that write no boot configs. It checks the usual places of the secrets file and the output
-// directory, and the secret files of the spec. It reports nothing if git does not answer.
+// FindExposedCredentials checks the secrets file and the output directory at their default locations, and the secret
+// files that the spec refers to. Commands that write no boot configs use it. It reports nothing if git fails.
 func (p *Project) FindExposedCredentials(ctx context.Context, r *generate.Result) (e ExposedCredentials) {
 	var all []credentialPath
 	for _, credentials := range slices.Concat(p.findUnencryptedSecretsFiles(), p.findDefaultOutputDirs()) {
@@ -40,7 +41,8 @@ func (p *Project) FindExposedCredentials(ctx context.Context, r *generate.Result
 	return e
 }
 
-// findUnencryptedSecretsFiles reads no pipe, because that gives the secrets only once.
+// findUnencryptedSecretsFiles returns the project's secrets files that are stored in plaintext. It skips pipes, which
+// can be read only once.
 func (p *Project) findUnencryptedSecretsFiles() (all []credentialPath) {
 	names := []string{p.SecretsFile()}
 	for _, file := range p.SpecFiles() {
@@ -50,7 +52,7 @@ func (p *Project) findUnencryptedSecretsFiles() (all []credentialPath) {
 		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
 			continue
 		}
-		text, _ := decode.ReadFile(file, decode.MaxSize) // a file that cannot be read may be plain
+		text, _ := decode.ReadFile(file, decode.MaxSize) // an unreadable file counts as plaintext
 		if _, encrypted := encryption.Detect(text); !encrypted {
 			all = append(all, credentialPath{path: file})
 		}
@@ -58,7 +60,8 @@ func (p *Project) findUnencryptedSecretsFiles() (all []credentialPath) {
 	return all
 }
 
-// findDefaultOutputDirs returns those that gen render writes by default, here or next to the spec, and that have a boot config.
+// findDefaultOutputDirs returns the default output directories that contain a boot config. It searches the working
+// directory and the spec's directory.
 func (p *Project) findDefaultOutputDirs() (all []credentialPath) {
 	for _, dir := range resolveUniquePaths([]string{DefaultOutDir, p.clusterSpecificOutDir(),
 		filepath.Join(filepath.Dir(p.Spec), DefaultOutDir)}) {
@@ -66,7 +69,7 @@ func (p *Project) findDefaultOutputDirs() (all []credentialPath) {
 			continue
 		}
 		for _, name := range []string{render.UserData, render.IgnitionConfig} {
-			configs, _ := fs.Glob(os.DirFS(dir), "nodes/*/"+name) // the pattern is valid
+			configs, _ := fs.Glob(os.DirFS(dir), "nodes/*/"+name) // cannot fail: the pattern is valid
 			if len(configs) > 0 {
 				all = append(all, credentialPath{dir, configs[0]})
 				break
@@ -76,7 +79,8 @@ func (p *Project) findDefaultOutputDirs() (all []credentialPath) {
 	return all
 }
 
-// resolveUniquePaths follows symlinks, of which git stores only where they lead. It returns each path once.
+// resolveUniquePaths resolves symlinks and removes duplicate paths. Only the targets matter, because git stores a
+// symlink without the contents of its target.
 func resolveUniquePaths(names []string) (paths []string) {
 	for _, name := range names {
 		chain := symlinkChain(name)
@@ -99,18 +103,19 @@ func isStoredEncrypted(ctx context.Context, file string) bool {
 	return err == nil && q.excludeReason != ""
 }
 
-// isStaged reports whether the index has credentials, and the last commit has nothing at their path.
+// isStaged reports whether the credentials are in git's index, but not in the last commit.
 func isStaged(ctx context.Context, credentials credentialPath) bool {
 	top := enclosingRepository(credentials.path)
 	if top == "" {
 		return false
 	}
 	listed := func(args ...string) bool {
-		names, _ := runGit(ctx, top, "", append([]string{"--literal-pathspecs"}, args...)...) // it fails before the first commit
+		// ls-tree fails before the first commit.
+		names, _ := runGit(ctx, top, "", append([]string{"--literal-pathspecs"}, args...)...)
 		return strings.Join(names, "") != ""
 	}
 	committed := credentials.path
-	if credentials.sampleFile != "" { // a repository may commit a .gitignore in that directory
+	if credentials.sampleFile != "" { // check the manifest, because the directory may contain a committed .gitignore
 		committed = filepath.Join(credentials.path, outdir.ManifestName)
 	}
 	return listed("ls-files", "--", filepath.Join(credentials.path, credentials.sampleFile)) && !listed("ls-tree", "HEAD", "--", committed)

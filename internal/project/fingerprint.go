@@ -9,10 +9,14 @@ import (
 	"muster/internal/spec/starter"
 )
 
-// writeFingerprintToSpec writes the fingerprint of the secrets that were read or made into a spec that asks for it, as those of gen
-// init do, and notes the outcome in k. Scripts use one spec with several secrets, so only those next to the spec are
-// filled in. New ones elsewhere get a comment, which keeps a later run without -secrets from filling in others. It
-// reports whether the spec may have got either since it was read, also from a parallel run.
+// writeFingerprintToSpec records the fingerprint of the loaded secrets in a spec that has a placeholder for it, as
+// specs from gen init do. It stores the outcome in k.
+//
+// Only the default secrets file sets secretsFingerprint, because scripts use one spec with several secrets files. New
+// secrets in another location are recorded in a comment instead. That comment stops a later run without -secrets from
+// filling in a different fingerprint.
+//
+// The result is true if this run or a parallel run may have made either edit since the spec was read.
 func (p *Project) writeFingerprintToSpec(cluster *spec.Cluster, k *SecretsInfo) (edited bool) {
 	usual := filepath.Clean(p.SecretsFile()) == filepath.Clean(p.defaultSecretsFile())
 	if cluster.Spec.SecretsFingerprint.Set || (!usual && !k.New) {
@@ -22,7 +26,7 @@ func (p *Project) writeFingerprintToSpec(cluster *spec.Cluster, k *SecretsInfo) 
 		return false
 	}
 	text, err := os.ReadFile(p.Spec)
-	if err != nil { // it has gone since it was read, so it asks for nothing
+	if err != nil { // the spec has disappeared since it was read, so there is nothing to fill in
 		return false
 	}
 	fingerprint := p.loaded.bundle.Fingerprint()

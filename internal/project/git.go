@@ -10,16 +10,16 @@ import (
 	"muster/internal/generate"
 )
 
-// credentialPath is a file with credentials, or a folder with such a file inside.
+// credentialPath is a file or directory that contains credentials. For a directory, sampleFile is the relative path of
+// one such file.
 type credentialPath struct{ path, sampleFile string }
 
-// missingIgnoreLines returns the lines that keep the secrets and the boot configs out of a git repository. It returns none for
-// what git ignores, nor for what somebody has added on purpose. Without an answer of git it returns them if first is
-// true.
+// missingIgnoreLines returns the lines that would keep the given credentials out of git, keyed by .gitignore file. It
+// skips paths that git already ignores or tracks. If git fails, it returns the lines only if first is true.
 func missingIgnoreLines(ctx context.Context, first bool, all ...credentialPath) map[string][]string {
 	lines := map[string][]string{}
 	for _, secret := range all {
-		if info, err := os.Stat(secret.path); err != nil || info.Mode()&fs.ModeNamedPipe != 0 { // git adds no pipe
+		if info, err := os.Stat(secret.path); err != nil || info.Mode()&fs.ModeNamedPipe != 0 { // git never adds a named pipe
 			continue
 		}
 		full, err := filepath.Abs(secret.path)
@@ -41,8 +41,8 @@ func missingIgnoreLines(ctx context.Context, first bool, all ...credentialPath) 
 	return lines
 }
 
-// findSecretInputFiles returns the files that the spec names as secret, and those of the spec that have secrets and can stay
-// out of git. Of a symlink git stores only where it leads.
+// findSecretInputFiles returns the secret files that the spec refers to, and the spec files that contain secrets and
+// need not be committed. It resolves symlinks, because git stores a symlink without the contents of its target.
 func (p *Project) findSecretInputFiles(ctx context.Context, r *generate.Result) (all []credentialPath) {
 	files := r.SecretFiles(p.Spec)
 	if len(p.Bases) > 0 {
@@ -59,11 +59,11 @@ func (p *Project) findSecretInputFiles(ctx context.Context, r *generate.Result) 
 	return all
 }
 
-// gitignoreEscaper escapes what has a meaning in a line of .gitignore.
+// gitignoreEscaper escapes the characters that are special in a .gitignore pattern.
 var gitignoreEscaper = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, " ", `\ `)
 
-// enclosingRepository returns the top folder of the git repository around a file or folder, or "" if there is none. A folder
-// that is a repository by itself has none around it, because somebody made it one on purpose.
+// enclosingRepository returns the root of the git repository that contains path, or "" if there is none. It also
+// returns "" if path is itself the root of a repository, because the user has created that repository on purpose.
 func enclosingRepository(path string) string {
 	if _, err := os.Lstat(filepath.Join(path, ".git")); err == nil {
 		return ""
@@ -71,7 +71,7 @@ func enclosingRepository(path string) string {
 	return findRepositoryRoot(path)
 }
 
-// findRepositoryRoot returns the top folder of the nearest git repository above a file or folder, or "".
+// findRepositoryRoot returns the root of the nearest git repository above path, or "" if there is none.
 func findRepositoryRoot(path string) string {
 	for dir := filepath.Dir(path); ; dir = filepath.Dir(dir) {
 		if _, err := os.Lstat(filepath.Join(dir, ".git")); err == nil {
@@ -83,8 +83,8 @@ func findRepositoryRoot(path string) string {
 	}
 }
 
-// isUntrackedAndUnignored reports whether git neither ignores nor tracks a file, or a folder with a file inside. If git does not
-// answer, for example because it is not installed, that is unknown, and otherwise is returned.
+// isUntrackedAndUnignored reports whether git neither tracks nor ignores path. For a directory, inside names a file in
+// it. If git fails, for example because it is not installed, the result is the value of otherwise.
 func isUntrackedAndUnignored(ctx context.Context, top, path, inside string, otherwise bool) bool {
 	question := "./" + filepath.ToSlash(filepath.Join(path, inside)) + "\x00"
 	ignored, err := runGit(ctx, top, question, "check-ignore", "-z", "--stdin")

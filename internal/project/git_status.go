@@ -15,19 +15,20 @@ import (
 	"muster/internal/generate"
 )
 
-// gitStatusResolver asks git which files it tracks, and which it keeps out of a project. The answers do not depend on whether a file
-// exists, so a fresh clone gets the same ones.
+// gitStatusResolver determines which files git tracks, and which files it excludes from the project. The results do
+// not depend on whether a file exists, so they are the same in a fresh clone.
 type gitStatusResolver struct {
 	ctx     context.Context
 	project workTree
-	// locallyIgnored are the files that git ignores by a rule which clones do not get.
+	// locallyIgnored lists the files that git ignores by a rule that other clones do not have.
 	locallyIgnored []string
-	// prefetch and the keys of answers are results of symlinkChain.
+	// prefetch lists the paths to include in the next git query. These paths and the keys of cache come from
+	// symlinkChain.
 	prefetch []string
 	cache    map[string]gitFileStatus
 }
 
-// fileStatus is about a file and about each symlink that leads to it.
+// fileStatus returns the combined git status of a file and of each symlink that leads to it.
 func (g *gitStatusResolver) fileStatus(file string) (result gitFileStatus, err error) {
 	for _, way := range symlinkChain(file) {
 		a, err := g.pathStatus(way)
@@ -37,18 +38,21 @@ func (g *gitStatusResolver) fileStatus(file string) (result gitFileStatus, err e
 		if a.localOnly && !slices.Contains(g.locallyIgnored, file) {
 			g.locallyIgnored = append(g.locallyIgnored, file)
 		}
-		if a.excludeReason != "" && a.excludeReason != generate.ReasonInSubmodule { // each other reason says more
+		// any other reason is more specific than InSubmodule.
+		if a.excludeReason != "" && a.excludeReason != generate.ReasonInSubmodule {
 			return a, nil
 		}
 		result = gitFileStatus{excludeReason: cmp.Or(a.excludeReason, result.excludeReason), tracked: a.tracked}
 	}
-	if !isInsideDir(realPath(file), g.project.root) { // a submodule has only the symlink
+	// The target is outside of the project, so a submodule can contain only the symlink.
+	if !isInsideDir(realPath(file), g.project.root) {
 		return gitFileStatus{}, nil
 	}
 	return result, nil
 }
 
-// pathStatus asks each repository from the innermost one to the project's, which may ignore an inner one as a whole.
+// pathStatus returns the git status of one path. It queries each repository from the innermost one out to the
+// project's, because an outer repository may ignore a nested one entirely.
 func (g *gitStatusResolver) pathStatus(way string) (gitFileStatus, error) {
 	if g.project.hasGit && !isInsideDir(way, g.project.root) {
 		return gitFileStatus{}, nil
@@ -69,7 +73,8 @@ func (g *gitStatusResolver) pathStatus(way string) (gitFileStatus, error) {
 	return gitFileStatus{excludeReason: "it is in another git repository"}, nil
 }
 
-// statusWithoutRepository heeds .gitignore before git init has run, and in an archive of a repository.
+// statusWithoutRepository applies the .gitignore files to a path outside of any repository, such as before git init or
+// in an extracted archive.
 func (g *gitStatusResolver) statusWithoutRepository(way string) (gitFileStatus, error) {
 	top := outermostGitignoreDir(way)
 	if a, known := g.cache[way]; known || top == "" {
@@ -89,7 +94,8 @@ func (g *gitStatusResolver) statusWithoutRepository(way string) (gitFileStatus, 
 	return g.statusInRepository(way, top, "--git-dir="+empty, "--work-tree="+top)
 }
 
-// statusInRepository also asks about the expected files in the same repository, because starting git is slow.
+// statusInRepository returns the git status of a path in the repository at top. It queries the prefetch paths in the
+// same batch, because starting git is slow.
 func (g *gitStatusResolver) statusInRepository(way, top string, options ...string) (gitFileStatus, error) {
 	if _, known := g.cache[way]; !known {
 		chain := []string{way}
@@ -107,7 +113,8 @@ func (g *gitStatusResolver) statusInRepository(way, top string, options ...strin
 	return g.cache[way], nil
 }
 
-// runGit returns the fields of git's answer. The exit code 1 is an empty answer.
+// runGit runs git in dir, and returns its NUL-separated output. Exit code 1 without an error message counts as empty
+// output.
 func runGit(ctx context.Context, dir, input string, args ...string) ([]string, error) {
 	command := exec.CommandContext(ctx, "git", append([]string{"-C", dir}, args...)...)
 	command.Stdin = strings.NewReader(input)

@@ -10,13 +10,14 @@ import (
 	"strings"
 )
 
-// IgnoreCredentials adds the secrets file, the output directory and the backups of a new spec to the .gitignore next to it.
-// It returns that file and the new lines, also after an error. A name that the file already mentions stays as it is.
+// IgnoreCredentials adds the secrets file, the output directory and the backups of a new spec to the .gitignore next
+// to the spec. It skips names that the file already mentions. It returns the file's path and the new lines, even after
+// an error.
 func IgnoreCredentials(specFile string) (file string, added []string, err error) {
 	file = filepath.Join(filepath.Dir(specFile), ".gitignore")
 	name := filepath.Base(secretsFileForSpec(specFile))
 	added = []string{"/" + gitignoreEscaper.Replace(name), "/" + DefaultOutDir + "/"}
-	// It is used if another cluster has DefaultOutDir.
+	// gen uses this directory if DefaultOutDir belongs to another cluster
 	if own := (&Project{Spec: filepath.Base(specFile)}).clusterSpecificOutDir(); own != DefaultOutDir {
 		added = append(added, "/"+gitignoreEscaper.Replace(own)+"/")
 	}
@@ -44,11 +45,11 @@ func IgnoreCredentials(specFile string) (file string, added []string, err error)
 	return file, added, errors.Join(err, f.Close())
 }
 
-// credentialLinePattern matches the lines of IgnoreCredentials that have no special characters.
+// credentialLinePattern matches the lines that IgnoreCredentials writes, if they contain no special characters.
 var credentialLinePattern = regexp.MustCompile(`^/([\w.-]+\.secrets|out(-[\w.-]+)?/)$`)
 
-// ignoresOnlyCredentials reports whether a file is in a directory whose .gitignore is from gen init, and is not listed in
-// it. Such a project does not need git. top is the outermost directory with a .gitignore.
+// ignoresOnlyCredentials reports whether the .gitignore files above file contain only the lines from gen init, and do
+// not match file. Such a project works without git installed. top is the outermost directory with a .gitignore.
 func ignoresOnlyCredentials(top, file string) bool {
 	for dir := filepath.Dir(file); isInsideDir(dir, filepath.Dir(top)); dir = filepath.Dir(dir) {
 		if _, err := os.Lstat(filepath.Join(dir, ".gitattributes")); err == nil {

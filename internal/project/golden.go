@@ -11,20 +11,20 @@ import (
 	"muster/internal/inspect/golden"
 )
 
-// GoldenComparison is the golden files of a spec, compared with those in a folder.
+// GoldenComparison holds the golden files of a spec, and their differences from the stored golden files.
 type GoldenComparison struct {
 	*generate.Result
 	Files   golden.Files
 	Changes []golden.Change
-	// HasBreakingChange is true if a cluster that runs cannot take one of the changes. The problems say which.
+	// HasBreakingChange is true if a change cannot be applied to a running cluster. The problem list has the details.
 	HasBreakingChange bool
 	Exposure          ExposedCredentials
 
 	record *inputRecord
 }
 
-// CompareGolden compares the golden files of the spec with a folder, and warns of changes that a running cluster cannot take. It
-// writes nothing, and reads neither the secrets, the boot configs, nor a private file that the spec names.
+// CompareGolden compares the spec's golden files with those in dir, and warns about breaking changes. It writes
+// nothing. It does not read the secrets, the boot configs, or private files that the spec refers to.
 func (p *Project) CompareGolden(ctx context.Context, dir string, problems *problem.List) (g GoldenComparison, err error) {
 	privacy := p.newPrivacyClassifier(ctx, dir)
 	p.cachedPrivacy = privacy
@@ -59,8 +59,8 @@ func (p *Project) CompareGolden(ctx context.Context, dir string, problems *probl
 		return g, err
 	}
 	privacy.acceptWithoutRecord(g.Files, changes)
-	g.record = p.newGoldenRecord(g.Result, dir)      // it asks about every input again
-	if privacy.firstErr != nil && len(changes) > 0 { // golden files that stay as they are give nothing away
+	g.record = p.newGoldenRecord(g.Result, dir)      // this classifies every input again
+	if privacy.firstErr != nil && len(changes) > 0 { // unchanged golden files cannot leak anything
 		return g, fmt.Errorf("%s differs, and is neither written nor shown, because %w", dir, privacy.firstErr)
 	}
 	g.Changes = changes
@@ -90,8 +90,9 @@ func (p *Project) CompareGolden(ctx context.Context, dir string, problems *probl
 	return g, p.failOnProblems(problems, nil)
 }
 
-// isHarmlessWithoutRedaction is for old golden files that show a file of the spec which is private now. Its placeholders would look like
-// a change of the cluster.
+// isHarmlessWithoutRedaction reports whether the breaking changes disappear when the spec is rendered without
+// redaction. This happens if a spec file has become private since the old golden files were written: its placeholders
+// look like changes to the cluster.
 func (p *Project) isHarmlessWithoutRedaction(options generate.Options, redacted golden.Files, changes []golden.Change) bool {
 	options.Private = nil
 	var problems problem.List

@@ -19,8 +19,8 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-// warnOfBreakingChanges compares the new documents with those in the output folder. If the new ones threaten the cluster of the
-// old ones, it warns. It is not an error, because the old ones may never have booted.
+// warnOfBreakingChanges warns if the new boot configs would harm a cluster that was created from the boot configs in
+// the output directory. This is not an error, because the old boot configs may never have been used.
 func (p *Project) warnOfBreakingChanges(result *generate.Result, manifest outdir.Manifest, problems *problem.List) {
 	p.notifySpecRendered(result)
 	if mark, err := p.ReadRestoreMarker(); err != nil {
@@ -32,7 +32,7 @@ func (p *Project) warnOfBreakingChanges(result *generate.Result, manifest outdir
 	}
 	dir := p.LatestOutDir()
 	if dir != p.Out {
-		manifest, _ = outdir.Read(dir) // ChooseOutDir has read it
+		manifest, _ = outdir.Read(dir) // ChooseOutDir has already read this manifest
 	}
 	if made := manifest.Origin; made != nil && p.Release.IsOlderThan(made.Gen) {
 		problems.Warnf(problem.At{}, "use the newer one", "%s was written by gen %s, and this is the older gen %s: it reverts what later "+
@@ -47,13 +47,13 @@ func (p *Project) warnOfBreakingChanges(result *generate.Result, manifest outdir
 	p.addFollowUpNotices(was, is, forecast, problems)
 }
 
-// checkSameCluster refuses to replace the documents of another cluster. Credentials and instance-ids hold the cluster's
-// name, and machines trust the CA of one secrets bundle only, so running machines would not accept the new documents.
-// It returns the manifest of the folder.
+// checkSameCluster returns an error if the output directory holds another cluster's boot configs. Running machines
+// would not accept the new boot configs: credentials and instance IDs contain the cluster's name, and machines trust
+// the CA of only one secrets file. It also returns the directory's manifest.
 func (p *Project) checkSameCluster(result *generate.Result) (outdir.Manifest, error) {
 	manifest, err := outdir.Read(p.Out)
 	if errors.Is(err, fs.ErrNotExist) {
-		return manifest, nil // there are none
+		return manifest, nil // the directory has no boot configs
 	}
 	if err != nil {
 		return manifest, err
@@ -77,8 +77,8 @@ func (p *Project) checkSameCluster(result *generate.Result) (outdir.Manifest, er
 	return manifest, nil
 }
 
-// readClusterName returns the name of the cluster whose documents are in a folder, or "" if no document tells it. It passes
-// over files that cannot be read, because findCADigest tells clusters apart without them.
+// readClusterName returns the name of the cluster whose boot configs are in dir, or "" if it is unknown. It skips
+// unreadable files, because findCADigest can distinguish clusters without them.
 func readClusterName(dir string, manifest outdir.Manifest) string {
 	for _, entry := range manifest.Files {
 		if on, embedded := layout.PathOnMachine(entry.Path); !embedded || on != plan.ConfFile {
@@ -95,7 +95,7 @@ func readClusterName(dir string, manifest outdir.Manifest) string {
 	return ""
 }
 
-// findCADigest returns the digest of the CA that the documents were made with, or "" if no document tells it.
+// findCADigest returns the SHA-256 of the CA certificate in the manifest's boot configs, or "" if there is none.
 func findCADigest(manifest outdir.Manifest) string {
 	for _, entry := range manifest.Files {
 		if on, embedded := layout.PathOnMachine(entry.Path); embedded && on == plan.CAFile {
@@ -109,7 +109,8 @@ func (p *Project) specInOutputError() error {
 	return fmt.Errorf("-out %s contains the spec itself: choose a separate directory", p.Out)
 }
 
-// ReadRestoreMarker returns the mark of the unfinished restore whose boot configs are in the output folder or its twin, or the zero value.
+// ReadRestoreMarker returns the marker of an unfinished restore from Out or OtherOut. It returns the zero value if no
+// restore is in progress.
 func (p *Project) ReadRestoreMarker() (backup.RestoreMarker, error) {
 	if p.OtherOut != "" && !hasRestoreMarker(p.Out) {
 		return readRestoreMarkerIn(p.OtherOut)
@@ -117,7 +118,7 @@ func (p *Project) ReadRestoreMarker() (backup.RestoreMarker, error) {
 	return readRestoreMarkerIn(p.Out)
 }
 
-// hasRestoreMarker also counts a mark that cannot be read.
+// hasRestoreMarker reports whether dir contains a restore marker, even an unreadable one.
 func hasRestoreMarker(dir string) bool {
 	mark, err := readRestoreMarkerIn(dir)
 	return err != nil || mark.SHA256 != ""
@@ -125,7 +126,7 @@ func hasRestoreMarker(dir string) bool {
 
 func readRestoreMarkerIn(dir string) (mark backup.RestoreMarker, err error) {
 	pattern := filepath.Join(globEscaper.Replace(dir), layout.MachineDir(false, "*"), layout.Embedded(backup.RestoreMarkerPath))
-	files, _ := filepath.Glob(pattern) // the pattern is well formed
+	files, _ := filepath.Glob(pattern) // cannot fail: the pattern is valid
 	if len(files) == 0 {
 		return mark, nil
 	}

@@ -6,10 +6,11 @@ import (
 	"muster/internal/generate"
 )
 
-// SpecFiles returns the files of the spec, in the order in which they are merged.
+// SpecFiles returns the files of the spec, in merge order.
 func (p *Project) SpecFiles() []string { return append(slices.Clone(p.Bases), p.Spec) }
 
-// SpecLayers returns the reader of the spec, which knows the file and line of each value that it has read last.
+// SpecLayers returns the reader that merges the spec files. It remembers the file and line of each value from its last
+// read.
 func (p *Project) SpecLayers() *generate.Layers {
 	if p.layers == nil {
 		p.layers = &generate.Layers{Stdin: p.Stdin, IsPrivate: p.isPrivateSpec}
@@ -18,7 +19,7 @@ func (p *Project) SpecLayers() *generate.Layers {
 	return p.layers
 }
 
-// isSpecInOutputDir reports whether a file of the spec is in the output folder.
+// isSpecInOutputDir reports whether any spec file is inside the output directory.
 func (p *Project) isSpecInOutputDir() bool {
 	return slices.ContainsFunc(p.SpecFiles(), func(file string) bool {
 		_, inside := generate.InFolder(file, p.Out)

@@ -14,24 +14,25 @@ import (
 	"muster/internal/spec"
 )
 
-// LocalOptions says how the boot configs of gen up differ from those of the real machines.
+// LocalOptions describes how the boot configs for gen up differ from the boot configs of the real machines.
 type LocalOptions struct {
 	// Edit changes the validated spec.
 	Edit func(*spec.Cluster, *problem.List)
-	// Emulated says whether the machines get the settings for emulated CPUs. It is called after Edit.
+	// Emulated reports whether the machines need the settings for emulated CPUs. It is called after Edit.
 	Emulated func(*spec.Cluster) bool
-	// Secrets gets the project's secrets, and returns those of the virtual machines. It is called after Edit.
+	// Secrets derives the virtual machines' secrets from the project's secrets. It is called after Edit.
 	Secrets func(*secrets.Bundle) (*secrets.Bundle, error)
 	// Restore is set if the control planes wait for a backup.
 	Restore *backup.RestoreMarker
-	// NewCluster allows to make the project's secrets if there are none.
+	// NewCluster allows RenderLocal to create the project's secrets if they do not exist.
 	NewCluster bool
-	// PlanOnly is that of generate.Options.
+	// PlanOnly is passed on to generate.Options.
 	PlanOnly bool
 }
 
-// RenderLocal renders the boot configs of gen up in memory. It never changes the output folder. Kept is set if it has
-// made the project's secrets, or the spec asks for their fingerprint.
+// RenderLocal renders the boot configs for gen up in memory, and never changes the output directory. The returned
+// SecretsInfo is set if the project's secrets were just created, or if the spec has a placeholder for their
+// fingerprint.
 func (p *Project) RenderLocal(ctx context.Context, local LocalOptions, problems *problem.List) (*generate.Result, SecretsInfo, error) {
 	var fresh *secrets.Bundle
 	bundle := func(ctx context.Context) (*secrets.Bundle, error) {
@@ -70,7 +71,7 @@ func (p *Project) RenderLocal(ctx context.Context, local LocalOptions, problems 
 	return result, info, nil
 }
 
-// StoreLocal writes the result of RenderLocal into a folder that belongs to gen up.
+// StoreLocal writes the result of RenderLocal into a state directory of gen up.
 func (p *Project) StoreLocal(ctx context.Context, result *generate.Result, dir string) error {
 	if _, err := outdir.Finish(dir); err != nil {
 		return err
@@ -80,11 +81,11 @@ func (p *Project) StoreLocal(ctx context.Context, result *generate.Result, dir s
 	return err
 }
 
-// RealClusterAddresses returns the IP addresses that the output folder gives to the machines of a cluster. A smaller copy of
-// the spec does not have them all.
+// RealClusterAddresses returns the IP addresses of the real cluster, as recorded in the output directory's manifest.
+// The spec may lack some of them, because gen up may use a reduced copy.
 func (p *Project) RealClusterAddresses(cluster string) (all []netip.Addr, err error) {
 	manifest, err := outdir.Read(p.Out)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // gen up needs no output folder
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // gen up works without an output directory
 		return nil, err
 	}
 	if manifest.Cluster == nil || manifest.Cluster.Name != cluster {

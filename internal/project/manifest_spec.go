@@ -9,7 +9,7 @@ import (
 	"muster/internal/outdir"
 )
 
-// specFilesForManifest returns the files of a merged spec for the manifest.
+// specFilesForManifest returns the manifest entries for the files of a merged spec.
 func (p *Project) specFilesForManifest() (all []outdir.SpecFile) {
 	for _, f := range p.SpecLayers().MergedFiles() {
 		listed := outdir.SpecFile{}
@@ -21,8 +21,8 @@ func (p *Project) specFilesForManifest() (all []outdir.SpecFile) {
 	return all
 }
 
-// portablePath returns the way to a file from the last one's folder, which for a pipe is the current folder. It returns "" if that
-// way would differ on another computer.
+// portablePath returns the path of a spec file relative to the directory of the last spec file. If the last file is a
+// pipe, the path is relative to the working directory. It returns "" if the path would differ on another computer.
 func (p *Project) portablePath(f generate.MergedFile) string {
 	isRelative := !filepath.IsAbs(f.Name)
 	switch {
@@ -42,8 +42,8 @@ func (p *Project) portablePath(f generate.MergedFile) string {
 	return f.Relative
 }
 
-// SpecFilesFromManifest returns the files of the merged spec from which an output folder above a path was rendered, if they are
-// next to that folder. Otherwise it returns nothing.
+// SpecFilesFromManifest returns the spec files that are listed in the manifest of the output directory that contains
+// path. It resolves them relative to that directory's parent, and returns nil unless all of them exist.
 func SpecFilesFromManifest(path string) (files []string) {
 	dir, manifest, found := findEnclosingOutputDir(path)
 	if !found || manifest.Origin == nil {
@@ -62,9 +62,10 @@ func SpecFilesFromManifest(path string) (files []string) {
 	return files
 }
 
-// findEnclosingOutputDir returns the output folder that has a boot config or a machine's directory.
+// findEnclosingOutputDir returns the output directory that contains path, which is a boot config or a machine's
+// directory.
 func findEnclosingOutputDir(path string) (dir string, manifest outdir.Manifest, found bool) {
-	const deepest = 4 // pxe/nodes/NAME/FILE
+	const deepest = 4 // the deepest path is pxe/nodes/NAME/FILE
 	for range deepest {
 		path = filepath.Join(path, "..")
 		if manifest, err := outdir.Read(path); err == nil {

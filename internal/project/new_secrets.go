@@ -18,27 +18,30 @@ import (
 	"muster/internal/spec"
 )
 
-// SecretsInfo describes the secrets of a project, and has nothing secret.
+// SecretsInfo describes a project's secrets for messages. It contains nothing secret.
 type SecretsInfo struct {
 	Fingerprint string
-	// InSpec is true if the spec has the fingerprint.
+	// InSpec is true if the spec already contains the fingerprint.
 	InSpec bool
-	// FilledIn is true if the fingerprint was written into the spec just now. FillInError is why that has failed.
+	// FilledIn is true if this run wrote the fingerprint into the spec. FillInError is set if that write failed.
 	FilledIn    bool
 	FillInError error
-	// EarlierFingerprint is the fingerprint of other secrets that were made for this spec before. Nothing is filled in then.
+	// EarlierFingerprint is set if different secrets were previously created for this spec. In that case the spec is
+	// not edited.
 	EarlierFingerprint string
-	// New is true if the secrets were made and stored just now, so this is a new cluster.
+	// New is true if this run created and stored the secrets, which means a new cluster.
 	New bool
-	// SimilarFiles are files that may have been meant in place of new secrets.
+	// SimilarFiles are existing secrets files that the user may have meant to use instead of creating new secrets.
 	SimilarFiles []string
-	// Unignored are the lines that keep credentials out of git, by the .gitignore that lacks them.
+	// Unignored maps each .gitignore file to the missing lines that would keep credentials out of git.
 	Unignored map[string][]string
 }
 
-// EnsureSecrets makes the secrets if there are none, and fills in their fingerprint if the spec asks for it. Spec may
-// be empty if the secrets are named. Errors in the spec's fields count only if secrets would be made, because they may
-// hide a fingerprint. The problems are to be shown only with ErrProblems.
+// EnsureSecrets creates the secrets if they do not exist, and writes their fingerprint into a spec that has a
+// placeholder for it. p.Spec may be empty if the secrets file is given explicitly.
+//
+// Invalid fields in the spec are fatal only if secrets would be created, because they may hide an existing
+// fingerprint. The caller should print the problems only if the error is ErrProblems.
 func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k SecretsInfo, read *generate.Result, err error) {
 	if err := p.checkInputNames(); err != nil {
 		return k, nil, err
@@ -85,8 +88,8 @@ func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k 
 	return k, read, nil
 }
 
-// newSecrets returns a bundle that is in no file yet. It refuses if the output folder would be refused later, would
-// hold the bundle, or has boot configs that were made with another bundle.
+// newSecrets generates secrets without storing them. It fails if the output directory is unusable, would contain the
+// secrets file, or holds boot configs from other secrets.
 func (p *Project) newSecrets() (*secrets.Bundle, error) {
 	if p.secretsSource() == "" && IsFileDescriptorPath(p.Spec) {
 		return nil, fmt.Errorf("the secrets file cannot be kept next to %s: name a file with -secrets", p.Spec)
@@ -110,8 +113,8 @@ func (p *Project) newSecrets() (*secrets.Bundle, error) {
 	return secrets.New(rand.Reader, p.Now())
 }
 
-// storeNewSecrets stores a new bundle, unless the spec names other secrets. It never replaces a file: new credentials would give
-// the boot configs to another cluster, and no running machine would talk to it.
+// storeNewSecrets writes new secrets to the secrets file, unless the spec has the fingerprint of other secrets. It
+// never replaces a file, because running machines would reject boot configs with new credentials.
 func (p *Project) storeNewSecrets(bundle *secrets.Bundle, cluster *spec.Cluster) (SecretsInfo, error) {
 	if err := p.requireSecrets(cluster); err != nil {
 		return SecretsInfo{}, err
@@ -131,8 +134,9 @@ func (p *Project) storeNewSecrets(bundle *secrets.Bundle, cluster *spec.Cluster)
 	return SecretsInfo{Fingerprint: bundle.Fingerprint(), New: true, SimilarFiles: similar}, nil
 }
 
-// checkNoEarlierSecrets is for a last file that changes a cluster which has secrets, and keeps its name. With new secrets no
-// command would see that the two belong together. People who name the secrets have chosen.
+// checkNoEarlierSecrets returns an error if an earlier spec file for the same cluster name already has a secrets file.
+// With new secrets, no command would notice that both specs describe one cluster. The check is skipped if the user has
+// chosen the secrets file explicitly.
 func (p *Project) checkNoEarlierSecrets(cluster *spec.Cluster) error {
 	if p.secretsSource() != "" {
 		return nil
@@ -147,15 +151,15 @@ func (p *Project) checkNoEarlierSecrets(cluster *spec.Cluster) error {
 	return nil
 }
 
-// findSimilarSecretsFiles returns the files that the user may have meant: the spec's usual secrets, an encrypted copy such as
-// cluster.secrets.age or cluster.sops.secrets, and secrets whose name differs by a typing mistake.
+// findSimilarSecretsFiles returns the files that the user may have meant: the spec's default secrets file, an
+// encrypted copy such as cluster.secrets.age or cluster.sops.secrets, and secrets files whose name differs by a typo.
 func (p *Project) findSimilarSecretsFiles() (files []string) {
 	if _, err := os.Stat(p.defaultSecretsFile()); err == nil && p.Spec != "" {
 		files = append(files, filepath.Clean(p.defaultSecretsFile()))
 	}
 	dir, name := filepath.Split(p.SecretsFile())
 	stem, _, _ := strings.Cut(name, ".")
-	entries, _ := os.ReadDir(filepath.Clean(dir)) // a folder may be closed to listing
+	entries, _ := os.ReadDir(filepath.Clean(dir)) // listing the directory may not be permitted
 	for _, e := range entries {
 		other, file := e.Name(), filepath.Join(dir, e.Name())
 		otherStem, ending, _ := strings.Cut(other, ".")

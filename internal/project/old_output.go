@@ -13,7 +13,8 @@ import (
 	"muster/internal/outdir/layout"
 )
 
-// privacyForManifest returns what the manifest records of the private inputs of a result, or nil if gen cannot tell.
+// privacyForManifest returns the manifest's record of which output came from private inputs. It returns nil if gen
+// cannot determine which inputs are private.
 func (p *Project) privacyForManifest(ctx context.Context, r *generate.Result) *outdir.Privacy {
 	inputs := p.classifyInputs(r)
 	if p.privacyClassifier().firstErr != nil {
@@ -23,14 +24,15 @@ func (p *Project) privacyForManifest(ctx context.Context, r *generate.Result) *o
 		return &outdir.Privacy{}
 	}
 	redacted, _, err := p.RenderRedacted(ctx, r, r.Machines...)
-	if err != nil { // nothing is public
+	if err != nil { // treat everything as private
 		redacted = &generate.Result{}
 	}
 	return &outdir.Privacy{Inputs: inputs, Files: diff.FindPrivateFiles(r.Tree, redacted.Tree),
 		Settings: diff.MachinesWithPrivateSettings(r.Machines, redacted.Machines)}
 }
 
-// diffRedactionPolicy is Policy for a comparison with the output folder. It saves the second render if no input is private.
+// diffRedactionPolicy is like RedactionPolicy, for a comparison with the output directory. It skips the second render
+// if no input is private.
 func (p *Project) diffRedactionPolicy(ctx context.Context, preview *generate.Result, old *outdir.Origin) redact.Policy {
 	policy := p.RedactionPolicy(ctx, preview)
 	if policy.Reveal {
@@ -46,11 +48,11 @@ func (p *Project) diffRedactionPolicy(ctx context.Context, preview *generate.Res
 	return policy
 }
 
-// mayHoldOldPrivateText is for an output folder that does not record what was private, such as one of an earlier release. It reports
-// whether that folder may have text of a private spec file that the spec no longer has.
+// mayHoldOldPrivateText reports whether the output directory may contain private text that the spec no longer has.
+// This applies only to a directory whose manifest has no privacy record, such as one from an earlier release.
 func (p *Project) mayHoldOldPrivateText(now *generate.Result, old *outdir.Origin) bool {
 	switch {
-	case old == nil: // of the first release, or with a merge conflict
+	case old == nil: // the manifest is from the first release, or has a merge conflict
 		project := p.privacyClassifier().project
 		return p.hasPrivateSpec() || project == nil || project.hasGit
 	case old.Privacy != nil || old.SpecFileSHA256 == now.SpecFileSHA256:
@@ -66,8 +68,8 @@ func (p *Project) mayHoldOldPrivateText(now *generate.Result, old *outdir.Origin
 	})
 }
 
-// hidePrivateValues keeps the values of a private spec file out of the plan of gen apply. Machines may still have those of a file that
-// the spec has dropped. The result may be nil.
+// hidePrivateValues hides values in the plan of gen apply if a spec file is private, or was private in an earlier run.
+// Machines may still have values from a file that the spec no longer includes. r may be nil.
 func (p *Project) hidePrivateValues(r *generate.Result) {
 	if r == nil || p.Reveal {
 		return
@@ -76,9 +78,8 @@ func (p *Project) hidePrivateValues(r *generate.Result) {
 		slices.ContainsFunc(p.privacyClassifier().records(), func(r inputRecord) bool { return r.PrivateSpec })
 }
 
-// hideOldPrivateValues is hidePrivateValues for a comparison with an output folder. It returns the words that messages
-// about that comparison
-// must not have.
+// hideOldPrivateValues is like hidePrivateValues, for a comparison with an output directory. It returns the private
+// words that messages about the comparison must hide.
 func (p *Project) hideOldPrivateValues(r *generate.Result, dir string, old outdir.Manifest) redact.PrivateWords {
 	if len(old.Files) == 0 || p.Reveal {
 		return nil
@@ -95,19 +96,19 @@ func (p *Project) hideOldPrivateValues(r *generate.Result, dir string, old outdi
 	return diff.OldPrivateWords(dir, old.Files, recorded, r.Tree)
 }
 
-// ListPublicFiles is for a boot config in an output folder. It reports whether that folder may have private text, and
-// returns the paths on the machine of the files that have no private text.
+// ListPublicFiles returns the on-machine paths of a boot config's files that contain no private text. hadPrivate
+// reports whether the output directory that holds the boot config may contain private text.
 func ListPublicFiles(bootConfig string) (public []string, hadPrivate bool) {
 	dir, manifest, found := findEnclosingOutputDir(bootConfig)
 	if !found || manifest.Origin == nil {
 		return nil, false
 	}
 	privacy := manifest.Origin.Privacy
-	if privacy == nil { // any of several spec files may have been private
+	if privacy == nil { // without a privacy record, any file of a merged spec may have been private
 		return nil, len(manifest.Origin.SpecFiles) > 0
 	}
 	below, _ := generate.InFolder(bootConfig, dir)
-	machine, _ := layout.SplitMachineDir(filepath.ToSlash(below)) // "" for a served file
+	machine, _ := layout.SplitMachineDir(filepath.ToSlash(below)) // "" for a file that belongs to no machine
 	for _, f := range manifest.Files {
 		onMachine, embedded := layout.PathOnMachine(f.Path)
 		if _, isPrivate := privacy.Files[f.Path]; embedded && !isPrivate && strings.HasPrefix(f.Path, machine+"/") {

@@ -12,11 +12,12 @@ import (
 	"muster/internal/outdir"
 )
 
-// DefaultOutDir is the output folder of the first cluster.
+// DefaultOutDir is the default output directory, unless it already belongs to another cluster.
 const DefaultOutDir = "out"
 
-// ChooseOutDir returns the output folder if people name none. That is DefaultOutDir unless another cluster has it, because scripts
-// deliver DefaultOutDir. twin is a second folder with boot configs of this cluster.
+// ChooseOutDir returns the output directory for a run without -out. It prefers DefaultOutDir, because users' scripts
+// read from it, unless that directory belongs to another cluster. otherDir is a second directory with boot configs of
+// this cluster, or "".
 func (p *Project) ChooseOutDir() (dir, otherDir string) {
 	out := filepath.Join(p.Dir, DefaultOutDir)
 	own := filepath.Join(p.Dir, p.clusterSpecificOutDir())
@@ -28,19 +29,19 @@ func (p *Project) ChooseOutDir() (dir, otherDir string) {
 	switch {
 	case usual == ownerOtherCluster:
 		return own, ""
-	case usual == ownerNone && inOwn == ownerSameName && p.lacksSecrets(): // whose guards refuse new secrets
+	case usual == ownerNone && inOwn == ownerSameName && p.lacksSecrets(): // its guards then refuse to create new secrets
 		return own, ""
 	case inOwn != ownerThisCluster:
 		return out, ""
 	case usual != ownerNone && usual != ownerThisCluster:
 		return own, ""
-	case hasRestoreMarker(own) && !hasRestoreMarker(out): // other boot configs would make an empty cluster
+	case hasRestoreMarker(own) && !hasRestoreMarker(out): // during a restore, normal boot configs would create an empty cluster
 		return own, ""
 	}
 	return out, own
 }
 
-// LatestOutDir returns the folder that has the cluster's last boot configs: Out, or Twin while Out has none.
+// LatestOutDir returns the directory with the cluster's latest boot configs: Out, or OtherOut if Out has none yet.
 func (p *Project) LatestOutDir() string {
 	if p.OtherOut == "" {
 		return p.Out
@@ -51,7 +52,8 @@ func (p *Project) LatestOutDir() string {
 	return p.Out
 }
 
-// clusterSpecificOutDir is named after the last file, as the secrets are, so a cluster that is renamed meets its old boot configs.
+// clusterSpecificOutDir returns a directory name such as out-staging. Like the secrets file, it is named after the
+// last spec file, so a renamed cluster still finds its old boot configs.
 func (p *Project) clusterSpecificOutDir() string {
 	if isPiped(p.Spec) {
 		return DefaultOutDir
@@ -68,18 +70,19 @@ func (p *Project) clusterSpecificOutDir() string {
 	return DefaultOutDir + "-" + filepath.Base(dir)
 }
 
-// outputOwner says whose boot configs a folder has.
+// outputOwner identifies the cluster whose boot configs are in an output directory.
 type outputOwner int
 
 const (
 	ownerNone outputOwner = iota
-	// ownerThisCluster has the same secrets, under whatever name.
+	// ownerThisCluster means the same secrets, regardless of the cluster's name.
 	ownerThisCluster
-	// ownerOtherCluster has other secrets and another name.
+	// ownerOtherCluster means different secrets and a different name.
 	ownerOtherCluster
-	// ownerSameName has other secrets, or the secrets are not at hand.
+	// ownerSameName means the same name, but the secrets are different or unavailable.
 	ownerSameName
-	// ownerUnknown is left to the guards of the folder, for example because its manifest is damaged.
+	// ownerUnknown means that the owner cannot be determined, for example because the manifest is damaged. The
+	// directory's guards handle this case.
 	ownerUnknown
 )
 

@@ -14,15 +14,15 @@ import (
 	"muster/internal/spec"
 )
 
-// PrintableProblems returns the problems of a result without private texts, and reports whether it has hidden any. The result is
-// nil if the spec could not be read.
+// PrintableProblems returns the problems with private text hidden, and reports whether any text was hidden. r is nil
+// if the spec could not be read.
 func (p *Project) PrintableProblems(problems *problem.List, r *generate.Result) (found []problem.Problem, hidden bool) {
 	found = p.SpecLayers().LocateProblems(problems)
 	if r == nil || p.Reveal || p.Spec == "" || len(found) == 0 {
 		return found, false
 	}
 	for i, message := range found {
-		if !message.Known() { // others are about the present spec
+		if !message.Known() { // a problem with a position refers to the current spec, not to the old output
 			found[i].Message = p.oldPrivateWords.Hide(message.Message)
 		}
 	}
@@ -31,7 +31,7 @@ func (p *Project) PrintableProblems(problems *problem.List, r *generate.Result) 
 	return found, !slices.Equal(found, complete)
 }
 
-// QuotableSources returns the sources of a result whose lines may be printed below a problem.
+// QuotableSources returns the source files whose lines may be quoted below a problem. Private spec files are omitted.
 func (p *Project) QuotableSources(r *generate.Result) map[string][]byte {
 	if r == nil {
 		return nil
@@ -45,8 +45,8 @@ func (p *Project) QuotableSources(r *generate.Result) map[string][]byte {
 	return sources
 }
 
-// RedactionPolicy says what may be printed of a Preview. It renders the spec again when that is first needed. If the
-// spec does not render with placeholders, nothing is public.
+// RedactionPolicy returns the policy that decides which parts of a Preview may be printed. On first use, the policy
+// renders the spec again with placeholders for private text. If that render fails, everything is treated as private.
 func (p *Project) RedactionPolicy(ctx context.Context, preview *generate.Result) redact.Policy {
 	if p.Reveal {
 		return redact.Policy{Reveal: true}
@@ -79,7 +79,7 @@ func (p *Project) RedactionPolicy(ctx context.Context, preview *generate.Result)
 	return redact.Policy{Redacted: read, Values: p.SpecLayers().PrivateValues(preview)}
 }
 
-// PrivacyReasons returns a sentence for each private input of a result.
+// PrivacyReasons returns one sentence for each private input, which explains why the input is private.
 func (p *Project) PrivacyReasons(r *generate.Result) (reasons []string) {
 	for _, file := range p.SpecFiles() {
 		if why := p.specPrivacyReason(file); why != "" {
@@ -89,7 +89,8 @@ func (p *Project) PrivacyReasons(r *generate.Result) (reasons []string) {
 	return append(reasons, p.referencedFilePrivacyReasons(r)...)
 }
 
-// referencedFilePrivacyReasons skips the files whose names are private too.
+// referencedFilePrivacyReasons is like PrivacyReasons, for the files that the spec refers to. It skips files whose
+// names are private too.
 func (p *Project) referencedFilePrivacyReasons(r *generate.Result) (reasons []string) {
 	values := p.SpecLayers().PrivateValues(r)
 	for _, file := range p.referencedFiles(r) {

@@ -15,26 +15,31 @@ import (
 	"muster/internal/inspect/golden"
 )
 
-// privacyClassifier decides which input files of a project are public. All commands ask it, so they get the same answers.
+// privacyClassifier decides whether each input file of a project is public or private. All commands use it, so they
+// classify files consistently.
 type privacyClassifier struct {
-	// project is nil if it is unclear which directory tree is the project.
+	// project is the project's directory tree. It is nil if several trees could be the project.
 	project *workTree
-	// base is the directory from which records name files.
+	// base is the directory to which the paths in input records are relative.
 	base    string
 	git     *gitStatusResolver
 	records func() []inputRecord
 
 	mutex sync.Mutex
-	// firstErr is the first error of privacyReason.
+	// firstErr is the first error from privacyReason.
 	firstErr error
 	// placeholdersKept is set by acceptWithoutRecord.
 	placeholdersKept bool
 }
 
-// privacyReason returns "" for a public file, and otherwise the reason. An error means that gen cannot tell.
+// privacyReason returns the reason why a file is private, or "" for a public file. An error means that gen cannot
+// classify the file.
 //
-// A file is public if it is in the project, git does not keep it out, and either git tracks it or no record of an earlier run
-// excludes it. docs/redaction.md has the same rule.
+// A file is public if all of these hold, as docs/redaction.md describes:
+//
+//   - The file is in the project.
+//   - Git does not exclude the file.
+//   - Git tracks the file, or no input record of an earlier run excludes it.
 func (pr *privacyClassifier) privacyReason(file string) (string, error) {
 	if isPiped(file) {
 		return "it is piped in", nil
@@ -63,7 +68,7 @@ const reasonAmbiguousProject = "the spec and its golden files are in several rep
 func (pr *privacyClassifier) untrackedPrivacyReason(file string, inside bool) (string, error) {
 	records := pr.records()
 	if _, err := os.Lstat(file); err != nil && (inside || !slices.ContainsFunc(records, inputRecord.hadPrivateInputs)) {
-		return "", nil // a misspelled name must stay an error
+		return "", nil // treat a missing file as public, so a misspelled name is still an error
 	}
 	name := pr.pathForRecord(file)
 	listed := false
@@ -87,8 +92,8 @@ func (pr *privacyClassifier) untrackedPrivacyReason(file string, inside bool) (s
 
 var errNoRecord = errors.New("has no record of which files were public, and there is no git repository")
 
-// acceptWithoutRecord is for golden files of earlier releases. If the new ones keep all their placeholders, no file that was
-// private has been taken for public.
+// acceptWithoutRecord clears errNoRecord for golden files from earlier releases, which have no input record. It does
+// so only if the new golden files keep all placeholders, which shows that no private file was classified as public.
 func (pr *privacyClassifier) acceptWithoutRecord(files golden.Files, changes []golden.Change) {
 	if errors.Is(pr.firstErr, errNoRecord) && files.KeepsPlaceholders(changes) {
 		pr.placeholdersKept = true
@@ -96,13 +101,15 @@ func (pr *privacyClassifier) acceptWithoutRecord(files golden.Files, changes []g
 	}
 }
 
-// reasonIfKnownPrivate is privacyReason for callers that check unknown before they print or write anything.
+// reasonIfKnownPrivate is like privacyReason, but returns "" for a file that cannot be classified. Callers must check
+// firstErr before they print or write anything.
 func (pr *privacyClassifier) reasonIfKnownPrivate(file string) string {
-	why, _ := pr.classify(file) // unknown keeps the error
+	why, _ := pr.classify(file) // classify stores the error in firstErr
 	return why
 }
 
-// reasonIfMaybePrivate is privacyReason for output: what gen cannot tell is private.
+// reasonIfMaybePrivate is like privacyReason, but treats a file that cannot be classified as private. Use it before
+// printing.
 func (pr *privacyClassifier) reasonIfMaybePrivate(file string) string {
 	why, err := pr.classify(file)
 	if err != nil {
@@ -111,7 +118,7 @@ func (pr *privacyClassifier) reasonIfMaybePrivate(file string) string {
 	return why
 }
 
-// classify may be called from several goroutines.
+// classify calls privacyReason and records the first error. It is safe for concurrent use.
 func (pr *privacyClassifier) classify(file string) (string, error) {
 	pr.mutex.Lock()
 	defer pr.mutex.Unlock()
@@ -120,14 +127,15 @@ func (pr *privacyClassifier) classify(file string) (string, error) {
 	return why, err
 }
 
-// reportFirstError reports why gen cannot tell, which may be why a file that a clone lacks is an error.
+// reportFirstError adds firstErr as a notice if the spec has errors. A failed classification may be the reason why a
+// missing private file was reported as an error.
 func (pr *privacyClassifier) reportFirstError(problems *problem.List) {
 	if pr.firstErr != nil && problems.Failed() {
 		problems.Noticef(problem.At{}, "%v", pr.firstErr)
 	}
 }
 
-// privacyClassifier is cached, because it runs git.
+// privacyClassifier returns the project's classifier. It is cached, because it runs git.
 func (p *Project) privacyClassifier() *privacyClassifier {
 	if p.cachedPrivacy == nil {
 		p.cachedPrivacy = p.newPrivacyClassifier(context.Background(), "")
@@ -135,7 +143,8 @@ func (p *Project) privacyClassifier() *privacyClassifier {
 	return p.cachedPrivacy
 }
 
-// newPrivacyClassifier takes the directory of the golden files that this run writes, or "".
+// newPrivacyClassifier creates the classifier for the project. goldenFolder is the directory of the golden files that
+// this run writes, or "".
 func (p *Project) newPrivacyClassifier(ctx context.Context, goldenFolder string) *privacyClassifier {
 	specFiles := resolveSpecPaths(p.SpecFiles())
 	withNodes := resolveSpecPaths(p.SpecLayers().FilesWithNodes())
@@ -172,7 +181,7 @@ func (p *Project) newPrivacyClassifier(ctx context.Context, goldenFolder string)
 	return pr
 }
 
-// prefetch announces files, so that git is asked about all of them at once.
+// prefetch registers files for the next git query, so git is run once for all of them.
 func (pr *privacyClassifier) prefetch(files ...string) {
 	if pr.project == nil {
 		return
@@ -182,7 +191,7 @@ func (pr *privacyClassifier) prefetch(files ...string) {
 	}
 }
 
-// specPrivacyReason is reasonIfMaybePrivate for a file of the spec, which the user may declare public.
+// specPrivacyReason is like reasonIfMaybePrivate for a spec file, but returns "" if -public-spec is set.
 func (p *Project) specPrivacyReason(file string) string {
 	if p.PublicSpec {
 		return ""
@@ -194,7 +203,7 @@ func (p *Project) isPrivateSpec(file string) bool { return p.specPrivacyReason(f
 
 func (p *Project) hasPrivateSpec() bool { return slices.ContainsFunc(p.SpecFiles(), p.isPrivateSpec) }
 
-// isPiped reports whether a name stands for what another program or the shell hands over.
+// isPiped reports whether name refers to standard input, an open file descriptor or a named pipe.
 func isPiped(name string) bool {
 	if name == StandardInput || IsFileDescriptorPath(name) {
 		return true

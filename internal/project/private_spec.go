@@ -14,12 +14,13 @@ import (
 	"muster/internal/inspect/golden"
 )
 
-// privateSpecFiles has the files of a spec that golden files redact.
+// privateSpecFiles holds the spec files whose text is redacted in golden files.
 type privateSpecFiles struct {
-	// reasons has the reason for each of these files.
+	// reasons maps each private spec file to the reason why it is private.
 	reasons map[string]string
-	// mustRedactAll is true if a text without a placeholder is an error: git would commit the golden files, and a public file could take
-	// that text. A spec that is private as a whole can have no golden files without its names.
+	// mustRedactAll is true if private text that cannot be redacted is an error. This is the case if git would commit
+	// the golden files, and the text could move to a public spec file. It is false for an entirely private spec,
+	// because golden files need its names.
 	mustRedactAll bool
 }
 
@@ -54,7 +55,7 @@ func wouldGitCommit(ctx context.Context, file string) bool {
 
 func (s privateSpecFiles) contains(file string) bool { return s.reasons[file] != "" }
 
-// reportRedactions says what the golden files have of each private file.
+// reportRedactions adds a notice for each private spec file, and reports the fields that cannot be redacted.
 func (s privateSpecFiles) reportRedactions(l *generate.Layers, r *generate.Result, problems *problem.List) {
 	for _, file := range l.Paths {
 		why := s.reasons[file]
@@ -84,7 +85,8 @@ func (s privateSpecFiles) reportRedactions(l *generate.Layers, r *generate.Resul
 	}
 }
 
-// explainMissingFile tells a reviewer how to do without a private file.
+// explainMissingFile extends the error for a missing private spec file with advice on how to review the golden files
+// without it.
 func (s privateSpecFiles) explainMissingFile(err error) error {
 	lacking, is := errors.AsType[*fs.PathError](err)
 	if !is || !s.mustRedactAll || !s.contains(lacking.Path) || isPiped(lacking.Path) || s.reasons[lacking.Path] == reasonAmbiguousProject {
@@ -94,7 +96,8 @@ func (s privateSpecFiles) explainMissingFile(err error) error {
 		"- <COPY instead", err, s.reasons[lacking.Path])
 }
 
-// reportUntrackedSpecFiles names the files of the spec that may be meant as private, and that git neither tracks nor ignores yet.
+// reportUntrackedSpecFiles adds a notice for each spec file that git neither tracks nor ignores, and that the user may
+// consider private.
 func (p *Project) reportUntrackedSpecFiles(ctx context.Context, r *generate.Result, problems *problem.List) {
 	if p.PublicSpec {
 		return
@@ -104,7 +107,7 @@ func (p *Project) reportUntrackedSpecFiles(ctx context.Context, r *generate.Resu
 			continue
 		}
 		file := realPath(f.Name)
-		// Before git init, a further file counts.
+		// before git init, report only the files that define no nodes
 		if !isUntrackedAndUnignored(ctx, filepath.Dir(file), filepath.Base(file), "", !f.HasNodes) {
 			continue
 		}
@@ -118,7 +121,7 @@ func (p *Project) reportUntrackedSpecFiles(ctx context.Context, r *generate.Resu
 	}
 }
 
-// reportLocallyIgnored names the files that are private in this clone only.
+// reportLocallyIgnored adds a notice for each file that git ignores in this clone only.
 func (pr *privacyClassifier) reportLocallyIgnored(problems *problem.List) {
 	if pr.project == nil {
 		return

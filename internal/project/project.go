@@ -1,5 +1,6 @@
-// Package project is a spec, its secrets and its output folder. It has the guards that keep these three together, so
-// every command that renders, writes the output folder or needs the secrets goes through it. It prints nothing.
+// Package project manages a spec, its secrets and its output directory, and checks that the three belong together.
+// Every command that renders, writes the output directory or needs the secrets uses this package. It prints nothing.
+// Start reading at Project and Project.Write.
 package project
 
 import (
@@ -18,79 +19,82 @@ import (
 	"muster/internal/secrets"
 )
 
-// Names that have a meaning where a file is expected.
+// File names with a special meaning.
 const (
 	StandardInput = "-"
 	DefaultSpec   = "cluster.yaml"
 )
 
-// ErrProblems means that the list of problems has an error, or with Strict a warning. Nothing was written.
+// ErrProblems means that the problem list contains an error, or a warning while Strict is set. Nothing was written.
 var ErrProblems = errors.New("the spec has problems")
 
-// UsageError means that the names in a Project do not make sense together.
+// UsageError reports an invalid combination of file names in a Project.
 type UsageError string
 
 func (e UsageError) Error() string { return string(e) }
 
-// Project names the files of one cluster. Its methods add the faults of the spec to a list of problems, and return an
-// error for everything else. Together with an error they return the spec as far as it was read, so that the caller
-// can quote its lines. They must not be called from several goroutines at once.
+// Project holds the paths of one cluster's spec, secrets and output directory. Its methods add mistakes in the spec to
+// a problem list, and return an error for other failures. Even with an error, they return the partially read spec, so
+// the caller can quote its lines. A Project is not safe for concurrent use.
 type Project struct {
-	// Dir is the directory in which gen runs, where the default output directory is. If it is empty, that is the working
-	// directory. The caller resolves the other paths.
+	// Dir is the directory that contains the default output directory. If it is empty, the working directory is used.
+	// The caller resolves all other paths.
 	Dir string
-	// Stdin is read for the name StandardInput.
+	// Stdin is read when a file name is StandardInput.
 	Stdin *os.File
-	// Spec is the spec's file, or StandardInput.
+	// Spec is the path of the last spec file, or StandardInput.
 	Spec string
-	// Bases are the files that Spec is merged into, the widest first. The usual secrets are those of Spec alone.
+	// Bases are the earlier spec files, in merge order. Spec overrides them. Only Spec determines the default secrets
+	// file.
 	Bases []string
-	// Secrets is the file of the secrets, a pipe or StandardInput. If it is empty, SecretsFromEnv counts, which is
-	// the value of SecretsEnvVar. Without both the secrets are next to the spec.
+	// Secrets is the path of the secrets file or of a pipe, or StandardInput. If it is empty, SecretsFromEnv is used,
+	// which holds the value of SecretsEnvVar. If both are empty, the secrets file is next to the spec.
 	Secrets, SecretsFromEnv string
-	// Out is the output folder.
+	// Out is the output directory.
 	Out string
-	// OtherOut is a second folder with boot configs of this cluster, or "". It is only read.
+	// OtherOut is a second directory with boot configs of this cluster, or "". It is never written.
 	OtherOut string
 	// Strict makes warnings count as errors.
 	Strict bool
-	// PublicSpec lets golden files show the files of the spec that are private.
+	// PublicSpec allows golden files to show the text of private spec files.
 	PublicSpec bool
 	// Reveal lets messages, gen diff and gen explain print private inputs.
 	Reveal bool
-	// Against is the git commit whose golden files describe the cluster that runs. If it is empty, those in the folder do.
+	// Against is the git commit whose golden files describe the running cluster. If it is empty, the golden files on
+	// disk are used.
 	Against string
-	// Release is that of the running gen.
+	// Release is the version of the running gen.
 	Release version.Release
 	Now     func() time.Time
-	// RendezvousBinary returns the rendezvous for an architecture as a gzip stream, or binaries.ErrNotBuilt.
+	// RendezvousBinary returns the gzip-compressed rendezvous binary for an architecture, or binaries.ErrNotBuilt.
 	RendezvousBinary func(architecture string) ([]byte, error)
 	// Hints formats the commands that messages suggest.
 	Hints hint.Formatter
-	// OnSpecRendered gets the rendered spec before it is compared with earlier output, so that Hints knows the cluster.
-	// It may be nil.
+	// OnSpecRendered is called with the rendered spec before the comparison with earlier output, so Hints can learn
+	// the cluster's name. It may be nil.
 	OnSpecRendered func(*generate.Result)
-	// Progress may be nil. Several goroutines call it with what is counted, how many are done, and how many there are.
+	// Progress receives the name of a stage, and the numbers of finished and total items. It is called concurrently,
+	// and may be nil.
 	Progress func(stage string, done, all int)
 
 	loaded *loadedSecrets
 	layers *generate.Layers
-	// cachedPrivacy caches git's answers.
+	// cachedPrivacy is created on first use, because it runs git.
 	cachedPrivacy *privacyClassifier
-	// oldPrivateWords were private in the output folder that Write has compared with.
+	// oldPrivateWords are the private words in the previous output, which messages must hide. Write sets this field.
 	oldPrivateWords redact.PrivateWords
 }
 
-// RenderResult is a spec with its boot configs, which are only in memory.
+// RenderResult holds a spec and its boot configs in memory.
 type RenderResult struct {
 	*generate.Result
-	// RecoveredWrite is true if an earlier run was killed while it wrote the output folder, and this one completed that.
+	// RecoveredWrite is true if this run has completed the write of an earlier run that was killed.
 	RecoveredWrite bool
-	// WithoutSecrets is true if the secrets were not at hand, so the credentials in the boot configs are worthless.
+	// WithoutSecrets is true if the secrets were unavailable, so the credentials in the boot configs are not valid.
 	WithoutSecrets bool
 }
 
-// Read returns the validated spec with its defaults, and renders nothing.
+// Read returns the validated spec with its defaults applied. It renders nothing.
 func (p *Project) Read(problems *problem.List) (*generate.Result, error) {
 	if err := p.checkInputNames(); err != nil {
 		return nil, err
@@ -99,9 +103,9 @@ func (p *Project) Read(problems *problem.List) (*generate.Result, error) {
 	return result, p.failOnProblems(problems, err)
 }
 
-// Check renders to find all problems. It works without the secrets and the spec's secret files, as in a fresh
-// clone, so its boot configs must not be written. If the spec has a fingerprint, secrets that are there must have
-// it, and those that are named must be there.
+// Check renders the spec to find all problems. It works without the secrets and the spec's secret files, as in a fresh
+// clone, so its boot configs must not be written. If the spec has a fingerprint, any available secrets must match it,
+// and an explicitly given secrets file must exist.
 func (p *Project) Check(ctx context.Context, problems *problem.List) (r RenderResult, err error) {
 	if err := p.checkInputNames(); err != nil {
 		return r, err
@@ -113,7 +117,7 @@ func (p *Project) Check(ctx context.Context, problems *problem.List) (r RenderRe
 	return p.finishReadOnly(r, problems, err)
 }
 
-// Preview renders what Write would write, for a look at the output folder.
+// Preview renders the same files as Write, but only in memory, for a comparison with the output directory.
 func (p *Project) Preview(ctx context.Context, problems *problem.List) (r RenderResult, err error) {
 	if r.RecoveredWrite, err = p.finishInterruptedWrite(); err != nil {
 		return r, err
@@ -122,7 +126,8 @@ func (p *Project) Preview(ctx context.Context, problems *problem.List) (r Render
 	return p.finishReadOnly(r, problems, err)
 }
 
-// finishReadOnly ends a run that writes nothing.
+// finishReadOnly does the final checks of Check and Preview. It fails if the spec has a fingerprint, and an explicitly
+// given secrets file is unavailable.
 func (p *Project) finishReadOnly(r RenderResult, problems *problem.List, err error) (RenderResult, error) {
 	r.WithoutSecrets = p.lacksSecrets()
 	if err == nil && r.WithoutSecrets && p.secretsSource() != "" {
@@ -131,8 +136,8 @@ func (p *Project) finishReadOnly(r RenderResult, problems *problem.List, err err
 	return r, p.failOnProblems(problems, err)
 }
 
-// Compare says what writing the result of Preview would change. It refuses what Write would refuse: the folder of
-// another cluster, and a spec whose secrets are missing.
+// Compare reports how writing the result of Preview would change the output directory. Like Write, it fails if the
+// directory belongs to another cluster, or if the spec's secrets are missing.
 func (p *Project) Compare(ctx context.Context, result *generate.Result) (*diff.Report, error) {
 	if p.lacksSecrets() {
 		if err := p.requireSecrets(result.Cluster); err != nil {
@@ -145,7 +150,8 @@ func (p *Project) Compare(ctx context.Context, result *generate.Result) (*diff.R
 	return p.diffWithOutput(ctx, result)
 }
 
-// render runs all stages with the secrets that bundle returns, and refuses others than the spec names.
+// render runs all generator stages with the secrets that bundle returns. It fails if the secrets do not match the
+// spec's fingerprint.
 func (p *Project) render(ctx context.Context, bundle func(context.Context) (*secrets.Bundle, error), options generate.Options,
 	problems *problem.List) (*generate.Result, error) {
 	if err := p.checkInputNames(); err != nil {
@@ -163,7 +169,8 @@ func (p *Project) render(ctx context.Context, bundle func(context.Context) (*sec
 	return result, p.checkFingerprint(result.Cluster)
 }
 
-// failOnProblems returns err, or else ErrProblems if the problems end the run.
+// failOnProblems returns err if it is not nil. Otherwise it returns ErrProblems if problems contains an error, or a
+// warning while Strict is set.
 func (p *Project) failOnProblems(problems *problem.List, err error) error {
 	if err == nil && (problems.Failed() || (p.Strict && problems.Count(problem.Warning) > 0)) {
 		return ErrProblems
@@ -179,7 +186,8 @@ func (p *Project) progressFunc(name string) func(done, all int) {
 	}
 }
 
-// finishInterruptedWrite puts the remaining files in place if an earlier run was killed while it did that. It needs no spec.
+// finishInterruptedWrite moves the remaining files into place if an earlier run was killed while it wrote the output
+// directory. It needs no spec.
 func (p *Project) finishInterruptedWrite() (bool, error) {
 	if p.Out == "" {
 		return false, nil
@@ -188,7 +196,7 @@ func (p *Project) finishInterruptedWrite() (bool, error) {
 	return finished && err == nil, err
 }
 
-// manifestOrigin is what the boot configs are made from.
+// manifestOrigin returns the manifest's record of the gen release and the spec that produced the boot configs.
 func (p *Project) manifestOrigin(r *generate.Result) *outdir.Origin {
 	return &outdir.Origin{Gen: p.Release, SpecSHA256: r.SpecSHA256, SpecFileSHA256: r.SpecFileSHA256, SpecFiles: p.specFilesForManifest()}
 }

@@ -10,8 +10,8 @@ import (
 	"muster/internal/spec"
 )
 
-// ReadOnlyCredential returns the read-only credential that was passed instead of the secrets, or nil. Bundle reports why a file
-// cannot be read.
+// ReadOnlyCredential returns the read-only credential if the user passed one instead of the secrets. Otherwise it
+// returns nil. It ignores read errors, which LoadClusterSecrets reports.
 func (p *Project) ReadOnlyCredential() *secrets.ReaderCredential {
 	var readOnly secrets.ReadOnlyError
 	if _, err := p.loadExistingSecrets(context.Background()); errors.As(err, &readOnly) {
@@ -20,7 +20,7 @@ func (p *Project) ReadOnlyCredential() *secrets.ReaderCredential {
 	return nil
 }
 
-// CheckReadOnlyCredential refuses a read-only credential of another cluster than the spec's.
+// CheckReadOnlyCredential returns an error if the credential does not match the spec's cluster name or fingerprint.
 func (p *Project) CheckReadOnlyCredential(reader *secrets.ReaderCredential, cluster *spec.Cluster) error {
 	fix := "create a new one with " + p.Hints.Command("secrets", "-reader", "FILE")
 	if name := cluster.Metadata.Name.V; reader.Cluster != name {

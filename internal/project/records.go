@@ -16,10 +16,11 @@ import (
 	"muster/internal/spec"
 )
 
-// inputRecordFile is the record in a directory of golden files.
+// inputRecordFile is the name of the input record in a directory of golden files.
 const inputRecordFile = ".muster-inputs.json"
 
-// inputRecord says which inputs were public when golden files or an output directory were written. It never names a private file.
+// inputRecord lists the inputs that were public when golden files or an output directory were written. It never
+// contains the name of a private file.
 type inputRecord struct {
 	Cluster string `json:"cluster"`
 	// Git is true if the golden files were ever written in a git repository.
@@ -27,14 +28,18 @@ type inputRecord struct {
 	outdir.Inputs
 
 	file string
-	// missing is true for golden files whose record is absent or damaged, such as those of earlier releases.
+	// missing is true if the golden files have no valid input record, for example because an earlier release wrote
+	// them.
 	missing bool
 }
 
 func (r inputRecord) hadPrivateInputs() bool { return r.PrivateSpec || r.PrivateFiles }
 
-// inputRecordDirs returns where records may be: in the named directories, in the subdirectories of each directory between a spec
-// file and the root of its tree, and one level deeper in golden*/.
+// inputRecordDirs returns the directories that may contain an input record:
+//
+//   - the directories in named
+//   - the subdirectories of each directory from a spec file up to the root of its work tree
+//   - the subdirectories of any golden* directory among those
 func inputRecordDirs(specFiles []string, named ...string) (folders []string) {
 	for _, file := range specFiles {
 		root := enclosingWorkTree(file).root
@@ -51,7 +56,7 @@ func inputRecordDirs(specFiles []string, named ...string) (folders []string) {
 }
 
 func subdirectories(dir string) (all []string) {
-	entries, _ := os.ReadDir(dir) // a directory that cannot be read has no record for us
+	entries, _ := os.ReadDir(dir) // an unreadable directory has no usable record
 	for _, e := range entries {
 		if e.IsDir() || e.Type()&os.ModeSymlink != 0 {
 			all = append(all, filepath.Join(dir, e.Name()))
@@ -60,7 +65,7 @@ func subdirectories(dir string) (all []string) {
 	return all
 }
 
-// readInputRecords returns the records of a cluster. If the spec gives no name, it returns those of all clusters.
+// readInputRecords returns the input records of a cluster, or of all clusters if cluster is empty.
 func readInputRecords(folders []string, cluster string, read func(dir string) (inputRecord, bool)) (all []inputRecord) {
 	seen := map[string]bool{}
 	for _, dir := range folders {
@@ -98,16 +103,17 @@ func readOutputDirRecord(dir string) (inputRecord, bool) {
 	return inputRecord{Cluster: manifest.Cluster.Name, Inputs: manifest.Origin.Privacy.Inputs, file: file}, true
 }
 
-// pathForRecord is the same in every clone, and from every directory.
+// pathForRecord returns the path of a file in an input record. The path is the same in every clone, and does not
+// depend on the working directory.
 func (pr *privacyClassifier) pathForRecord(file string) string {
 	name, err := filepath.Rel(pr.base, realPath(file))
-	if err != nil { // on another drive
+	if err != nil { // the file is on another drive
 		return realPath(file)
 	}
 	return filepath.ToSlash(name)
 }
 
-// classifyInputs sorts the inputs of a result into public and private ones.
+// classifyInputs lists the public inputs of a render, and records whether any input was private.
 func (p *Project) classifyInputs(r *generate.Result) (inputs outdir.Inputs) {
 	pr := p.privacyClassifier()
 	isPublic := func(file string) bool {
@@ -130,7 +136,7 @@ func (p *Project) classifyInputs(r *generate.Result) (inputs outdir.Inputs) {
 			inputs.PrivateFiles = true
 		}
 	}
-	for _, file := range r.ProfileFiles() { // a profile is never redacted
+	for _, file := range r.ProfileFiles() { // a profile is never redacted, so it is only listed if it is public
 		isPublic(file)
 	}
 	slices.Sort(inputs.PublicInputs)
@@ -138,7 +144,8 @@ func (p *Project) classifyInputs(r *generate.Result) (inputs outdir.Inputs) {
 	return inputs
 }
 
-// referencedFiles returns the files that the spec names, except for those that are secret by their field or mode.
+// referencedFiles returns the files that the spec refers to. It omits files that are always secret because of their
+// spec field or file mode.
 func (p *Project) referencedFiles(r *generate.Result) (files []string) {
 	secret := r.SecretFiles(p.Spec)
 	for _, name := range slices.Concat(r.FilesRead, r.FilesWithheld) {
@@ -150,7 +157,7 @@ func (p *Project) referencedFiles(r *generate.Result) (files []string) {
 	return files
 }
 
-// newGoldenRecord returns the record for golden files, or nil if gen cannot tell what is public.
+// newGoldenRecord returns the input record for the golden files in dir, or nil if an input cannot be classified.
 func (p *Project) newGoldenRecord(r *generate.Result, dir string) *inputRecord {
 	pr := p.privacyClassifier()
 	next := &inputRecord{Cluster: r.Cluster.Metadata.Name.V, Inputs: p.classifyInputs(r)}
@@ -162,7 +169,7 @@ func (p *Project) newGoldenRecord(r *generate.Result, dir string) *inputRecord {
 	return next
 }
 
-// WriteRecord stores which inputs were public next to the golden files, which must be up to date.
+// WriteRecord writes the input record next to the golden files in dir. The golden files must be up to date.
 func (g GoldenComparison) WriteRecord(dir string) error {
 	if g.record == nil {
 		return nil
@@ -173,13 +180,13 @@ func (g GoldenComparison) WriteRecord(dir string) error {
 	}
 	data = append(data, '\n')
 	file := filepath.Join(dir, inputRecordFile)
-	old, _ := os.ReadFile(file) // it is replaced if it cannot be read
+	old, _ := os.ReadFile(file) // an unreadable record is replaced
 	if bytes.Equal(bytes.ReplaceAll(old, []byte("\r\n"), []byte("\n")), data) {
 		return nil
 	}
 	if err := durable.Replace(file, data); err != nil {
 		return err
 	}
-	_ = os.Chmod(file, 0o644) // some file systems have no modes
+	_ = os.Chmod(file, 0o644) // some file systems do not support file modes
 	return nil
 }

@@ -14,11 +14,11 @@ import (
 	"muster/profiles"
 )
 
-// DefaultGoldenDir is the folder of the golden files if nobody names one.
+// DefaultGoldenDir is the default directory of the golden files.
 const DefaultGoldenDir = "golden"
 
-// RenderRedacted renders machines of a Preview again, without all that golden files hide of the spec. The notes say what
-// has become of its private files.
+// RenderRedacted renders the given machines of a Preview again, with the same redactions as golden files. It also
+// returns notes that explain how private files were handled.
 func (p *Project) RenderRedacted(ctx context.Context, preview *generate.Result, machines ...plan.Machine) (*generate.Result, []string,
 	error) {
 	var notes []string
@@ -30,7 +30,7 @@ func (p *Project) RenderRedacted(ctx context.Context, preview *generate.Result, 
 			notes = append(notes, fmt.Sprintf("the profile %s cannot be redacted, so it is shown, although %s", file, why))
 		}
 	}
-	keptOut := map[string]string{} // without the profiles, which would be refused
+	keptOut := map[string]string{} // excludes the profiles, because the renderer rejects a private profile
 	for _, name := range preview.FilesRead {
 		file := spec.Beside(p.Spec, name)
 		keptOut[file] = p.privacyClassifier().reasonIfMaybePrivate(file)
@@ -42,7 +42,7 @@ func (p *Project) RenderRedacted(ctx context.Context, preview *generate.Result, 
 		notes = append(notes, p.privateSpecNotes()...)
 	}
 	notes = append(notes, p.referencedFilePrivacyReasons(preview)...)
-	var problems problem.List // the preview has reported those of the spec
+	var problems problem.List // not printed, because Preview has already reported the spec's problems
 	result, err := p.render(ctx, p.secretsForPreview, options, &problems)
 	if err != nil {
 		return nil, nil, err

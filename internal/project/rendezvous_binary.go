@@ -13,7 +13,8 @@ import (
 	"muster/internal/rendezvous/binaries"
 )
 
-// BuiltinRendezvousBinary returns the rendezvous binary that gen gives to control planes, as a gzip stream. Nobody may change it.
+// BuiltinRendezvousBinary returns the gzip-compressed rendezvous binary that gen ships to control planes. Callers must
+// not modify the result.
 func BuiltinRendezvousBinary(architecture string) ([]byte, error) {
 	return builtinBinaryCache.Get([]byte(architecture), func() ([]byte, error) {
 		program, err := binaries.Get(architecture)
@@ -26,15 +27,16 @@ func BuiltinRendezvousBinary(architecture string) ([]byte, error) {
 
 var builtinBinaryCache payload.Cache[[]byte]
 
-// lacksRendezvousBinary reports whether gen was built by Go alone, without the control planes' program. Such a gen can read a
-// spec and an output folder.
+// lacksRendezvousBinary reports whether gen was built with plain go build, without the embedded rendezvous binary.
+// Such a build can still read a spec and an output directory.
 func (p *Project) lacksRendezvousBinary() bool {
 	_, err := p.RendezvousBinary("amd64")
 	return errors.Is(err, binaries.ErrNotBuilt)
 }
 
-// binaryForPreview is for commands that write nothing. If gen carries no program, they use the one in the documents of
-// the output folder, so they show the same differences as a complete gen. Without such documents they use a stand-in.
+// binaryForPreview returns the rendezvous binary for commands that write nothing. If gen has no embedded binary, it
+// reuses the binary from the output directory, so diffs are the same as with a complete build. If there is none
+// either, it returns a placeholder.
 func (p *Project) binaryForPreview(architecture string) ([]byte, error) {
 	program, err := p.RendezvousBinary(architecture)
 	if !errors.Is(err, binaries.ErrNotBuilt) {
@@ -48,11 +50,11 @@ func (p *Project) binaryForPreview(architecture string) ([]byte, error) {
 	return placeholderBinary()
 }
 
-// placeholderBinarySize is the size of the packed program in bytes. Some platforms limit the size of documents, so the stand-in
-// has to be as large.
+// placeholderBinarySize is the typical size of the compressed rendezvous binary, in bytes. The placeholder must be
+// equally large, because some platforms limit the size of boot configs.
 const placeholderBinarySize = 4_600_000
 
-// placeholderBinary returns noise in place of a program.
+// placeholderBinary returns a gzip stream of pseudo-random bytes, as a substitute for the rendezvous binary.
 func placeholderBinary() ([]byte, error) {
 	var packed bytes.Buffer
 	w, err := gzip.NewWriterLevel(&packed, gzip.NoCompression)

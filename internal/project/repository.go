@@ -12,27 +12,29 @@ import (
 	"muster/internal/generate"
 )
 
-// gitRepository asks git about many files at once.
+// gitRepository queries the status of many files in one git repository at once.
 type gitRepository struct {
 	ctx     context.Context
 	top     string
 	options []string
 }
 
-// gitFileStatus says why a file is kept out of git. unshared is true if that applies to this clone only.
+// gitFileStatus describes whether git tracks a file, or why git excludes it. localOnly is true if the exclusion
+// applies only to this clone.
 type gitFileStatus struct {
 	excludeReason string
 	localOnly     bool
 	tracked       bool
 }
 
-// gitFileQuery is about one file, by its path in the repository.
+// gitFileQuery holds the path of one file in the repository, and the status that has been found so far.
 type gitFileQuery struct {
 	name string
 	gitFileStatus
 }
 
-// fileStatuses returns an answer for each absolute path. The first reason that applies to a file counts.
+// fileStatuses returns the status of each absolute path. If git excludes a file for several reasons, the first one is
+// returned.
 func (r gitRepository) fileStatuses(files []string) (map[string]gitFileStatus, error) {
 	var all []*gitFileQuery
 	for _, file := range files {
@@ -66,7 +68,8 @@ func (r gitRepository) run(input string, args ...string) ([]string, error) {
 	return runGit(r.ctx, r.top, input, slices.Concat(r.options, args)...)
 }
 
-// formatStdinPaths is the input for --stdin. A colon at the start of a path would have a meaning.
+// formatStdinPaths returns the NUL-separated paths for git's --stdin. Each path starts with "./", because git treats a
+// leading colon as pathspec magic.
 func formatStdinPaths(queries []*gitFileQuery) (list string) {
 	for _, q := range queries {
 		list += "./" + q.name + "\x00"
@@ -74,7 +77,8 @@ func formatStdinPaths(queries []*gitFileQuery) (list string) {
 	return list
 }
 
-// checkIndex lists whole directories, because only the index knows a submodule that was not cloned.
+// checkIndex finds tracked files and files in submodules. It lists whole directories, because only the index records a
+// submodule that has not been cloned.
 func (r gitRepository) checkIndex(queries []*gitFileQuery) error {
 	args := []string{"--literal-pathspecs", "ls-files", "-v", "--stage", "-z", "--"}
 	for _, q := range queries {
@@ -94,7 +98,7 @@ func (r gitRepository) checkIndex(queries []*gitFileQuery) error {
 			case strings.HasPrefix(mode, submoduleMode) && strings.HasPrefix(q.name, name+"/"):
 				q.excludeReason = generate.ReasonInSubmodule
 			case name != q.name:
-			case strings.ContainsAny(tag, "Ssh"): // skip-worktree or assume-unchanged: people fill a secret into a template
+			case strings.ContainsAny(tag, "Ssh"): // skip-worktree or assume-unchanged: a user put a secret into a tracked template
 				q.gitFileStatus = gitFileStatus{excludeReason: "git ignores its changes", localOnly: true}
 			default:
 				q.tracked = true
@@ -113,7 +117,7 @@ func (r gitRepository) checkIgnored(queries []*gitFileQuery) error {
 	if err != nil {
 		return err
 	}
-	for i := range len(fields) / 4 { // the rule's file, line and pattern, and the path
+	for i := range len(fields) / 4 { // four fields for each path: the rule's file, line and pattern, and the path
 		source, pattern := fields[4*i], fields[4*i+2]
 		if pattern != "" && !strings.HasPrefix(pattern, "!") {
 			queries[i].gitFileStatus = gitFileStatus{excludeReason: "git ignores it", localOnly: filepath.IsAbs(source) ||
@@ -123,13 +127,13 @@ func (r gitRepository) checkIgnored(queries []*gitFileQuery) error {
 	return nil
 }
 
-// checkFilters finds git-crypt, transcrypt and similar tools, which encrypt what git stores.
+// checkFilters finds files that git encrypts through a filter, such as git-crypt or transcrypt.
 func (r gitRepository) checkFilters(queries []*gitFileQuery) error {
 	fields, err := r.run(formatStdinPaths(queries), "check-attr", "-z", "--stdin", "filter")
 	if err != nil {
 		return err
 	}
-	for i := range len(fields) / 3 { // the path, the attribute and its value
+	for i := range len(fields) / 3 { // three fields for each path: the path, the attribute and its value
 		if filter := fields[3*i+2]; !slices.Contains([]string{"unspecified", "unset", "set", "lfs"}, filter) {
 			queries[i].excludeReason = "git stores it through the filter " + filter
 		}
@@ -137,8 +141,9 @@ func (r gitRepository) checkFilters(queries []*gitFileQuery) error {
 	return nil
 }
 
-// checkEncrypted finds files that were decrypted in place, as by sops -d -i. It reads the last commit too, because the plain
-// text may already be staged, or the file removed from the index.
+// checkEncrypted finds files that are encrypted in git, but were decrypted in place, as with sops -d -i. It checks
+// both the index and the last commit, because the plaintext may already be staged, or the file may be removed from the
+// index.
 func (r gitRepository) checkEncrypted(queries []*gitFileQuery) error {
 	var objects string
 	var owners []*gitFileQuery

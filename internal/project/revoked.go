@@ -12,12 +12,13 @@ import (
 	"muster/internal/spec"
 )
 
-// UpdateRevokedList adds folders of nodes and pools to spec.revoked, and removes others. The last of add is the one that
-// this run has revoked. It returns the file that it has changed, or "" if the list is right already. An error says
-// what to write by hand.
+// UpdateRevokedList adds and removes entries (nodes/NAME or pools/NAME) in spec.revoked. The last entry of add is the
+// node or pool that this run has revoked. It returns the changed file, or "" if the list was already up to date. An
+// error describes the manual edit that is needed.
 func (p *Project) UpdateRevokedList(cluster *spec.Cluster, add, remove []string) (file string, err error) {
 	read := decode.Strings(cluster.Spec.Revoked)
-	// One of the others that has left the spec since it was read has been reopened.
+	// Except for the newly revoked entry, skip entries that were in the spec when it was read. If such an entry is now
+	// gone from the file, another run has reopened it.
 	news := slices.DeleteFunc(slices.Clone(add), func(dir string) bool {
 		return slices.Contains(read, dir) && dir != add[len(add)-1]
 	})
@@ -30,7 +31,7 @@ func (p *Project) UpdateRevokedList(cluster *spec.Cluster, add, remove []string)
 	changed, err := editSpec(file, func(text []byte) ([]byte, error) {
 		var now struct{ Spec struct{ Revoked []string } }
 		now.Spec.Revoked = inherited
-		if yaml.Unmarshal(text, &now) != nil { // the error may quote a secret
+		if yaml.Unmarshal(text, &now) != nil { // drop the parser's error, which may quote a secret
 			return nil, fmt.Errorf("%s has errors by now", file)
 		}
 		was = now.Spec.Revoked
@@ -63,8 +64,9 @@ func addAndRemove(list, add, remove []string) []string {
 	return list
 }
 
-// fileForRevokedList returns the file that names the cluster, because earlier ones may be shared with other clusters. A later
-// file that has the list would replace the one there.
+// fileForRevokedList returns the spec file in which to edit spec.revoked. This is the file that sets the cluster's
+// name, because earlier files may be shared with other clusters. If a later file already sets the list, that file is
+// returned, because it overrides the earlier ones.
 func (p *Project) fileForRevokedList(cluster *spec.Cluster) string {
 	files := p.SpecFiles()
 	at := slices.Index(files, p.SpecLayers().Origin(cluster.Metadata.Name.At).File)
@@ -77,8 +79,9 @@ func (p *Project) fileForRevokedList(cluster *spec.Cluster) string {
 	return files[at]
 }
 
-// replaceRevokedList returns a spec with another list, and keeps all other lines, and the comments of the items that stay.
-// keepEmpty writes an empty list, which replaces that of an earlier file.
+// replaceRevokedList returns the spec's text with spec.revoked set to list. It preserves all other lines, and the
+// comments of the remaining entries. If keepEmpty is true, an empty list is written as [], so it overrides the list in
+// an earlier file.
 func replaceRevokedList(text string, list []string, keepEmpty bool) (edited string, ok bool) {
 	var root yaml.Node
 	if yaml.Unmarshal([]byte(text), &root) != nil || len(root.Content) == 0 {
@@ -97,7 +100,7 @@ func replaceRevokedList(text string, list []string, keepEmpty bool) (edited stri
 	own := []string{indent + "revoked:" + end}
 	dash := indent + "  - "
 	missing := slices.Clone(list)
-	from, to := specKey.Line, specKey.Line // the lines that are replaced
+	from, to := specKey.Line, specKey.Line // the range of lines to replace
 	switch key, items := findMappingEntry(block, "revoked"); {
 	case key == nil:
 	case items.Style == yaml.FlowStyle || len(items.Content) == 0:
@@ -128,7 +131,7 @@ func replaceRevokedList(text string, list []string, keepEmpty bool) (edited stri
 	return edited, onlyRevokedListDiffers(text, edited, list)
 }
 
-// findMappingEntry returns the key and the value of a mapping's entry, or nil.
+// findMappingEntry returns the key and value nodes of the named entry in a YAML mapping, or nil.
 func findMappingEntry(mapping *yaml.Node, name string) (key, value *yaml.Node) {
 	for i := 0; mapping.Kind == yaml.MappingNode && i+1 < len(mapping.Content); i += 2 {
 		if mapping.Content[i].Value == name {
@@ -138,7 +141,8 @@ func findMappingEntry(mapping *yaml.Node, name string) (key, value *yaml.Node) {
 	return nil, nil
 }
 
-// onlyRevokedListDiffers reports whether the edited spec has the list, and says all else as before.
+// onlyRevokedListDiffers reports whether spec.revoked equals list in the edited spec, and all other values are
+// unchanged.
 func onlyRevokedListDiffers(text, edited string, list []string) bool {
 	var was, is struct {
 		Spec struct {

@@ -11,7 +11,7 @@ import (
 	"muster/internal/spec"
 )
 
-// CreateNextSecrets writes the secrets that a rotation moves the cluster to. The present ones may be lost.
+// CreateNextSecrets writes the new secrets for a rotation to path. It also works if the current secrets are lost.
 func (p *Project) CreateNextSecrets(ctx context.Context, cluster *spec.Cluster, path string) (k SecretsInfo, isLost bool, err error) {
 	next, err := secrets.New(rand.Reader, p.Now())
 	if err != nil {
@@ -30,7 +30,8 @@ func (p *Project) CreateNextSecrets(ctx context.Context, cluster *spec.Cluster, 
 	return k, present == nil, err
 }
 
-// CheckNewSecrets explains a forgotten fingerprint. Bundle would advise going back to the old file.
+// CheckNewSecrets returns an error if the spec's fingerprint was not updated for a rotation. The error from
+// LoadClusterSecrets would wrongly advise the user to go back to the old secrets file.
 func (p *Project) CheckNewSecrets(ctx context.Context, cluster *spec.Cluster) error {
 	bundle, err := p.loadExistingSecrets(ctx)
 	if err != nil {
@@ -43,7 +44,7 @@ func (p *Project) CheckNewSecrets(ctx context.Context, cluster *spec.Cluster) er
 	return nil
 }
 
-// LoadOldSecrets reads the secrets that the cluster had before a rotation, from a file, a pipe or standard input.
+// LoadOldSecrets reads the secrets from before a rotation, from a file, a pipe or standard input.
 func (p *Project) LoadOldSecrets(file string) (*secrets.Bundle, error) {
 	switch {
 	case secrets.IsBundle(file):

@@ -7,14 +7,15 @@ import (
 	"muster/internal/generate"
 )
 
-// RenderForRunningCluster renders in memory for a cluster that exists. It needs that cluster's secrets, and no output folder.
+// RenderForRunningCluster renders the boot configs of an existing cluster in memory. It needs the cluster's secrets,
+// but no output directory.
 func (p *Project) RenderForRunningCluster(ctx context.Context, problems *problem.List) (*generate.Result, error) {
 	result, err := p.render(ctx, p.loadExistingSecrets, generate.Options{Program: p.RendezvousBinary}, problems)
 	p.hidePrivateValues(result)
 	return result, p.failOnProblems(problems, err)
 }
 
-// PlanForRunningCluster is RenderForRunningCluster without the boot configs. The Result has only the plans of the machines.
+// PlanForRunningCluster is like RenderForRunningCluster, but returns only the machines' plans, without boot configs.
 func (p *Project) PlanForRunningCluster(ctx context.Context, problems *problem.List) (*generate.Result, error) {
 	result, err := p.render(ctx, p.loadExistingSecrets, generate.Options{Program: p.RendezvousBinary, PlanOnly: true}, problems)
 	return result, p.failOnProblems(problems, err)

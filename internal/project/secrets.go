@@ -18,10 +18,10 @@ import (
 	"muster/internal/spec"
 )
 
-// SecretsEnvVar is the environment variable that names the file of the secrets.
+// SecretsEnvVar is the environment variable with the path of the secrets file.
 const SecretsEnvVar = "MUSTER_SECRETS"
 
-// SecretsFile returns where the secrets are read: a file, a pipe or StandardInput.
+// SecretsFile returns the source of the secrets: the path of a file or pipe, or StandardInput.
 func (p *Project) SecretsFile() string {
 	return cmp.Or(p.Secrets, p.SecretsFromEnv, p.defaultSecretsFile())
 }
@@ -33,7 +33,8 @@ func (p *Project) defaultSecretsFile() string {
 	return secretsFileForSpec(p.Spec)
 }
 
-// secretsFileForSpec names the usual secrets of a spec's file. For standard input they are next to where cluster.yaml would be.
+// secretsFileForSpec returns the default secrets file of a spec file: NAME.secrets for NAME.yaml. For standard input
+// it returns cluster.secrets.
 func secretsFileForSpec(file string) string {
 	if file == StandardInput {
 		file = DefaultSpec
@@ -46,7 +47,7 @@ func secretsFileForSpec(file string) string {
 	return file + ".secrets"
 }
 
-// SecretsDisplayName is what messages call the secrets.
+// SecretsDisplayName returns the name of the secrets file for use in messages.
 func (p *Project) SecretsDisplayName() string {
 	if isStandardInput(p.SecretsFile()) {
 		return "standard input"
@@ -58,13 +59,14 @@ func isStandardInput(name string) bool {
 	return name == StandardInput || name == "/dev/stdin" || name == "/dev/fd/0" || name == "/proc/self/fd/0"
 }
 
-// IsFileDescriptorPath reports whether a name is a file that this process has open, such as a shell's <(…). Nothing can be
-// written next to it, and the name means nothing to another process.
+// IsFileDescriptorPath reports whether name refers to an open file descriptor of this process, as with a shell's <(…).
+// Nothing can be written next to such a path, and the path is meaningless to another process.
 func IsFileDescriptorPath(name string) bool {
 	return name == "/dev/stdin" || strings.HasPrefix(name, "/dev/fd/") || strings.HasPrefix(name, "/proc/")
 }
 
-// checkInputNames refuses names of spec and secrets that cannot work. It comes before any message has these names.
+// checkInputNames rejects invalid file names for the spec and the secrets. Call it before any message quotes these
+// names, because the user may have passed the secrets themselves as a name.
 func (p *Project) checkInputNames() error {
 	switch {
 	case secrets.IsBundle(p.SecretsFile()):
@@ -76,7 +78,7 @@ func (p *Project) checkInputNames() error {
 	return nil
 }
 
-// secretsSource returns what has named the secrets, or "" if they are the usual ones.
+// secretsSource returns the flag or environment variable that selected the secrets file, or "" for the default file.
 func (p *Project) secretsSource() string {
 	switch {
 	case p.Secrets != "":
@@ -87,14 +89,14 @@ func (p *Project) secretsSource() string {
 	return ""
 }
 
-// loadedSecrets is the outcome of reading the secrets.
+// loadedSecrets caches the result of reading the secrets.
 type loadedSecrets struct {
 	bundle *secrets.Bundle
 	err    error
 }
 
-// loadSecrets reads the secrets once, because a pipe gives them only once. The error wraps fs.ErrNotExist only if nothing has
-// their name. A pipe may keep it waiting until ctx ends.
+// loadSecrets reads and caches the secrets, because a pipe can be read only once. The error wraps fs.ErrNotExist only
+// if nothing exists at the path, not even a broken symlink. Reading from a pipe may block until ctx is canceled.
 func (p *Project) loadSecrets(ctx context.Context) (*secrets.Bundle, error) {
 	if p.loaded == nil {
 		file, done := p.SecretsFile(), make(chan loadedSecrets, 1)
@@ -126,26 +128,28 @@ func readSecrets(file string, stdin *os.File) (*secrets.Bundle, error) {
 	if IsFileDescriptorPath(file) {
 		return nil, fmt.Errorf("%s is not open; sudo, for one, closes such files: pipe the secrets into -secrets - instead", file)
 	}
-	if _, err := os.Readlink(file); err == nil { // for example to a disk that is not mounted
+	if _, err := os.Readlink(file); err == nil { // a broken symlink, for example to a disk that is not mounted
 		return nil, fmt.Errorf("%s %w", file, errBrokenSymlink)
 	}
 	return nil, err
 }
 
-// readSecretsFromStdin asks for no owner and mode: whoever redirects a file has chosen to trust it.
+// readSecretsFromStdin does not check the file's owner or mode, because a user who redirects a file has chosen to
+// trust it.
 func readSecretsFromStdin(stdin *os.File) (bundle *secrets.Bundle, err error) {
 	if terminal.Is(stdin) {
 		err = errors.New("it is neither a pipe nor a file: use COMMAND | gen -secrets -, or gen -secrets - <FILE")
 	} else if bundle, err = secrets.Read(stdin); err == nil {
 		return bundle, nil
 	}
-	if _, statErr := os.Stat(StandardInput); statErr == nil { // earlier releases took the dash for the name of a file
+	if _, statErr := os.Stat(StandardInput); statErr == nil { // earlier releases treated "-" as a file name
 		err = fmt.Errorf("%w; for a file named - use -secrets ./-", err)
 	}
 	return nil, fmt.Errorf("the secrets on standard input: %w", err)
 }
 
-// LoadClusterSecrets returns the secrets of a cluster that exists. It never makes any, and refuses others than the spec names.
+// LoadClusterSecrets returns the secrets of an existing cluster. It never creates secrets, and fails if they do not
+// match the spec's fingerprint.
 func (p *Project) LoadClusterSecrets(cluster *spec.Cluster) (*secrets.Bundle, error) {
 	bundle, err := p.loadExistingSecrets(context.Background())
 	if err != nil {
@@ -168,7 +172,7 @@ func (p *Project) loadExistingSecrets(ctx context.Context) (*secrets.Bundle, err
 	return bundle, nil
 }
 
-// checkFingerprint refuses secrets that were read and are not those that the spec names.
+// checkFingerprint returns an error if the loaded secrets do not match the spec's secretsFingerprint.
 func (p *Project) checkFingerprint(cluster *spec.Cluster) error {
 	if err := p.checkUnambiguousSecrets(cluster); err != nil {
 		return err
@@ -180,7 +184,7 @@ func (p *Project) checkFingerprint(cluster *spec.Cluster) error {
 	have := p.loaded.bundle.Fingerprint()
 	advice := fmt.Sprintf("Name this cluster's own with -secrets or %s; only for a new cluster remove that line.\n"+
 		"If the secrets were rotated, this file is retired or the spec is outdated: get the current secrets file and spec", SecretsEnvVar)
-	// A run without -secrets may have made them, and filled the line in.
+	// a run without -secrets may have created the default file by mistake, and recorded its fingerprint
 	if usual := p.defaultSecretsFile(); readFingerprint(usual) == want.V {
 		advice = fmt.Sprintf("That is the fingerprint of %s: use that file. Only if it was created by mistake, and the machines booted "+
 			"with %s, put %s in that line, and move %[1]s and its boot configs away", usual, p.SecretsDisplayName(), have)
@@ -189,7 +193,8 @@ func (p *Project) checkFingerprint(cluster *spec.Cluster) error {
 		p.fingerprintPosition(cluster), want.V, advice)
 }
 
-// requireSecrets is for secrets that could not be read. It returns an error if the spec says that they exist.
+// requireSecrets returns an error if the spec has a fingerprint, which shows that the cluster has secrets. Call it
+// only after the secrets have failed to load.
 func (p *Project) requireSecrets(cluster *spec.Cluster) error {
 	if !cluster.Spec.SecretsFingerprint.Set {
 		return nil
@@ -206,8 +211,8 @@ func (p *Project) fingerprintPosition(cluster *spec.Cluster) string {
 	return fmt.Sprintf("spec.secretsFingerprint (%s:%d)", origin.File, origin.At.Line)
 }
 
-// loadOptionalSecrets is load for a run that may do without the secrets, or make them. The environment names only those that
-// exist.
+// loadOptionalSecrets is like loadSecrets, for a run that can create the secrets or work without them. A missing file
+// is still fatal if SecretsEnvVar selected it.
 func (p *Project) loadOptionalSecrets(ctx context.Context) (*secrets.Bundle, error) {
 	bundle, err := p.loadSecrets(ctx)
 	if errors.Is(err, fs.ErrNotExist) && p.secretsSource() == SecretsEnvVar {
@@ -217,8 +222,8 @@ func (p *Project) loadOptionalSecrets(ctx context.Context) (*secrets.Bundle, err
 	return bundle, err
 }
 
-// secretsForCheck returns the public bundle if this user can read no other. It is enough to check the form of boot
-// configs.
+// secretsForCheck returns the project's secrets, or the public test secrets if the file is missing or unreadable. The
+// test secrets are enough to validate the boot configs.
 func (p *Project) secretsForCheck(ctx context.Context) (*secrets.Bundle, error) {
 	bundle, err := p.loadOptionalSecrets(ctx)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, errBrokenSymlink) {
@@ -227,23 +232,24 @@ func (p *Project) secretsForCheck(ctx context.Context) (*secrets.Bundle, error) 
 	return bundle, err
 }
 
-// secretsForPreview is for a look at the output folder. With a bundle other than that of its boot configs, every
-// credential would seem to change.
+// secretsForPreview returns the secrets for a comparison with the output directory. It falls back to the public test
+// secrets only if the directory has no boot configs. Otherwise every credential would appear to have changed.
 func (p *Project) secretsForPreview(ctx context.Context) (*secrets.Bundle, error) {
 	bundle, err := p.loadOptionalSecrets(ctx)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return bundle, err
 	}
-	if _, err := outdir.Read(p.Out); err == nil { // the comparison reports a manifest that cannot be read
+	if _, err := outdir.Read(p.Out); err == nil { // the comparison reports an unreadable manifest later
 		return nil, p.missingSecretsError()
 	}
 	return secrets.Test(), nil
 }
 
-// lacksSecrets reports whether a run has done without the stored secrets.
+// lacksSecrets reports whether this run has tried and failed to load the secrets.
 func (p *Project) lacksSecrets() bool { return p.loaded != nil && p.loaded.bundle == nil }
 
-// missingSecretsError is the error if boot configs exist and their bundle does not.
+// missingSecretsError returns the error for an output directory that has boot configs, while their secrets file is
+// missing.
 func (p *Project) missingSecretsError() error {
 	return fmt.Errorf("%s is missing, and the boot configs in %s were rendered with a secrets file: restore it, or pass it with -secrets; "+
 		"for a new cluster choose another -out, or move %s elsewhere", p.SecretsFile(), p.Out, p.Out)

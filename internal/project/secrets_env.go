@@ -9,11 +9,12 @@ import (
 	"muster/internal/spec"
 )
 
-// UsesSecretsEnvVar reports whether SecretsEnvVar names the secrets, which the command line does not show.
+// UsesSecretsEnvVar reports whether SecretsEnvVar selects the secrets file. In that case the file is not visible on
+// the command line.
 func (p *Project) UsesSecretsEnvVar() bool { return p.secretsSource() == SecretsEnvVar }
 
-// checkUnambiguousSecrets refuses the secrets of the environment if others are next to the spec, and no fingerprint says which
-// are meant. The shell may still have the variable of another cluster.
+// checkUnambiguousSecrets returns an error if SecretsEnvVar and the default secrets file hold different secrets, and
+// the spec has no fingerprint to choose between them. The variable may be left over from work on another cluster.
 func (p *Project) checkUnambiguousSecrets(cluster *spec.Cluster) error {
 	if !p.UsesSecretsEnvVar() || p.Spec == "" || cluster.Spec.SecretsFingerprint.Set || p.loaded == nil || p.loaded.bundle == nil {
 		return nil
@@ -28,11 +29,11 @@ func (p *Project) checkUnambiguousSecrets(cluster *spec.Cluster) error {
 		"permanent", SecretsEnvVar, p.SecretsDisplayName(), usual, shell.QuoteIfNeeded(p.SecretsFile()), shell.QuoteIfNeeded(usual))
 }
 
-// readFingerprint returns "" for what is no file with secrets, such as an encrypted copy. The mode does not matter, because
-// these secrets are not used.
+// readFingerprint returns the fingerprint of a secrets file, or "" for any other file, such as an encrypted copy. It
+// does not check the file's mode, because the secrets are not used.
 func readFingerprint(file string) string {
 	info, err := os.Stat(file)
-	if err != nil || !info.Mode().IsRegular() { // a pipe would block
+	if err != nil || !info.Mode().IsRegular() { // reading a pipe would block
 		return ""
 	}
 	f, err := os.Open(file)

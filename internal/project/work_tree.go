@@ -8,14 +8,15 @@ import (
 	"strings"
 )
 
-// workTree is a git repository, or the directory that takes its place before git init and in an archive.
+// workTree is the directory tree of a git repository. Before git init, or in an extracted archive, it is the
+// equivalent plain directory.
 type workTree struct {
-	// root has no symlinks.
+	// root is an absolute path without symlinks.
 	root   string
 	hasGit bool
 }
 
-// enclosingWorkTree takes an absolute path without symlinks.
+// enclosingWorkTree returns the work tree that contains file, which must be an absolute path without symlinks.
 func enclosingWorkTree(file string) workTree {
 	if top := findRepositoryRoot(file); top != "" {
 		return workTree{root: top, hasGit: true}
@@ -23,18 +24,18 @@ func enclosingWorkTree(file string) workTree {
 	return workTree{root: cmp.Or(outermostGitignoreDir(file), filepath.Dir(file))}
 }
 
-// contains reports whether a file is in the tree, and not in another repository inside it.
+// contains reports whether a file is in the tree, and not in a nested repository.
 func (t workTree) contains(file string) bool {
 	top := findRepositoryRoot(file)
 	return isInsideDir(file, t.root) && (top == "" || top == t.root)
 }
 
-// mayBeExportedRepository reports whether the tree may be a copy of a repository without .git.
+// mayBeExportedRepository reports whether the tree looks like a copy of a repository without .git.
 func (t workTree) mayBeExportedRepository() bool { return !t.hasGit && hasGitignore(t.root) }
 
-// chooseProjectTree returns the tree of the spec file with the nodes, which golden files cannot redact. If one of the other files is in
-// a different repository, either one may be the repository of secrets, so the tree must also have the golden files. The result
-// is nil unless exactly one tree qualifies.
+// chooseProjectTree returns the work tree of the spec file that defines the nodes, because golden files cannot redact
+// that file. If another file is in a different repository, either repository may be the private one, so the tree must
+// also contain the golden files. The result is nil unless exactly one tree qualifies.
 func chooseProjectTree(withNodes, others []string, hasGolden func(workTree) bool) *workTree {
 	var trees []workTree
 	for _, file := range withNodes {
@@ -54,7 +55,8 @@ func chooseProjectTree(withNodes, others []string, hasGolden func(workTree) bool
 	return &trees[0]
 }
 
-// resolveSpecPaths returns sorted absolute paths of spec files, without symlinks in their directories. A pipe is in the current directory.
+// resolveSpecPaths returns the sorted absolute paths of spec files, with symlinks in their directories resolved. A
+// pipe counts as a file in the working directory.
 func resolveSpecPaths(specFiles []string) (all []string) {
 	for _, file := range specFiles {
 		if IsFileDescriptorPath(file) {
@@ -68,7 +70,7 @@ func resolveSpecPaths(specFiles []string) (all []string) {
 
 // outermostGitignoreDir returns the highest directory above a file that has a .gitignore, or "".
 func outermostGitignoreDir(file string) (top string) {
-	home, _ := os.UserHomeDir() // its .gitignore is no project's
+	home, _ := os.UserHomeDir() // a .gitignore in the home directory does not mark a project
 	for dir := filepath.Dir(file); dir != filepath.Dir(dir) && dir != home; dir = filepath.Dir(dir) {
 		if hasGitignore(dir) {
 			top = dir
@@ -88,14 +90,14 @@ func realPath(file string) string {
 	return chain[len(chain)-1]
 }
 
-// maxSymlinks is the most symlinks that Linux follows in one path.
+// maxSymlinks is the maximum number of symlinks that Linux follows in one path.
 const maxSymlinks = 40
 
-// symlinkChain returns each symlink on the way to a file, and last the file itself, as absolute paths without other symlinks.
-// The file need not be there.
+// symlinkChain returns each symlink that is followed to reach file, and finally the resolved file. All results are
+// absolute paths whose directories contain no symlinks. The file need not exist.
 func symlinkChain(file string) (chain []string) {
 	if !filepath.IsAbs(file) {
-		here, _ := os.Getwd() // without it the file cannot be read either
+		here, _ := os.Getwd() // if this fails, the file cannot be read either
 		if physical, err := filepath.EvalSymlinks(here); err == nil {
 			here = physical
 		}

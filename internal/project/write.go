@@ -18,27 +18,27 @@ import (
 	"muster/internal/secrets"
 )
 
-// WriteResult is what a write did. Finished and Secrets are also set if it failed later.
+// WriteResult describes the outcome of Write. RecoveredWrite and Secrets are set even if a later step fails.
 type WriteResult struct {
 	RenderResult
 	Files outdir.Result
-	// Secrets is set if the secrets are new, or the spec asks for their fingerprint. Its Unignored is always set, and has
-	// the output folder too.
+	// Secrets is set if the secrets are new, or if the spec has a placeholder for their fingerprint. Secrets.Unignored
+	// is always set, and also covers the output directory.
 	Secrets SecretsInfo
-	// IsFirstWrite is true if the folder had no boot configs.
+	// IsFirstWrite is true if the output directory had no boot configs before.
 	IsFirstWrite bool
 	// RemovedMachines are the nodes and pools whose boot configs Write has removed. Their credentials stay valid.
 	RemovedMachines []diff.Machine
-	// UnknownMachineDirs are folders in nodes/ and pools/ whose machine is not in the spec. A checkout in git can bring them
-	// back.
+	// UnknownMachineDirs are the directories in nodes/ and pools/ that match no machine in the spec. A git checkout
+	// can bring back such directories.
 	UnknownMachineDirs []string
-	// Leftovers are what an earlier version of gen left when it was killed.
+	// Leftovers are the temporary files of an earlier version of gen that was killed.
 	Leftovers []string
 }
 
-// Write renders the spec into the output folder, and makes the secrets of a new cluster. It refuses a folder that holds
-// the spec, or the boot configs of another cluster or of other secrets. It warns if the new boot configs threaten the
-// cluster of the old ones. If it refuses, or ctx ends, the folder stays as it was.
+// Write renders the spec into the output directory, and creates the secrets of a new cluster. It refuses a directory
+// that contains the spec, or boot configs from another cluster or other secrets. It warns about changes that would
+// harm a running cluster. If it refuses, or ctx is canceled, the directory is unchanged.
 func (p *Project) Write(ctx context.Context, problems *problem.List) (WriteResult, error) {
 	var fresh *secrets.Bundle
 	var left []diff.Machine
@@ -64,7 +64,9 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (WriteResul
 		}
 	}
 	edited := p.writeFingerprintToSpec(w.Cluster, &w.Secrets)
-	if edited { // the manifest has digests of the spec, which Terraform and gen diff compare with the file
+	// render again, because the manifest records digests of the spec, which Terraform and gen diff compare with the
+	// file.
+	if edited {
 		again, err := p.prepareWrite(ctx, p.loadExistingSecrets, nil, &problem.List{},
 			func(*generate.Result, outdir.Manifest) error { return nil })
 		if errors.Is(err, ErrProblems) {
@@ -85,9 +87,9 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (WriteResul
 	return w, nil
 }
 
-// WriteRestore is Write for a restore, and never makes secrets. With a mark, control planes wait for that backup.
-// Without one it writes the ordinary boot configs, which ends the restore. check may be nil. Otherwise it can refuse
-// the result.
+// WriteRestore is like Write, for a restore. It never creates secrets. If mark is set, the control planes wait for
+// that backup. If mark is nil, it writes the normal boot configs, which ends the restore. The optional check can
+// reject the result before it is written.
 func (p *Project) WriteRestore(ctx context.Context, mark *backup.RestoreMarker, check func(*generate.Result) error,
 	problems *problem.List) (WriteResult, error) {
 	w, err := p.prepareWrite(ctx, p.loadExistingSecrets, mark, problems, func(result *generate.Result, _ outdir.Manifest) error {
@@ -103,7 +105,8 @@ func (p *Project) WriteRestore(ctx context.Context, mark *backup.RestoreMarker, 
 	return w, err
 }
 
-// prepareWrite renders, and applies the guards of every write. look then sees the result and the manifest of the folder.
+// prepareWrite renders the spec and runs the checks that precede every write. It then calls inspect with the result
+// and the output directory's current manifest.
 func (p *Project) prepareWrite(ctx context.Context, bundle func(context.Context) (*secrets.Bundle, error), mark *backup.RestoreMarker,
 	problems *problem.List, inspect func(*generate.Result, outdir.Manifest) error) (w WriteResult, err error) {
 	if p.Out == "" {
@@ -126,7 +129,7 @@ func (p *Project) prepareWrite(ctx context.Context, bundle func(context.Context)
 	return w, p.failOnProblems(problems, inspect(w.Result, manifest))
 }
 
-// writeOutput writes what prepare has accepted.
+// writeOutput writes the result of prepareWrite to the output directory.
 func (p *Project) writeOutput(ctx context.Context, w *WriteResult) (err error) {
 	options := outdir.Options{Context: ctx, Origin: p.manifestOrigin(w.Result), Listing: w.Listing(), Progress: p.progressFunc("files")}
 	options.Origin.Privacy = p.privacyForManifest(ctx, w.Result)
@@ -147,7 +150,7 @@ func (p *Project) findUnknownMachineDirs(r *generate.Result) (names []string) {
 	}
 	for _, pool := range []bool{false, true} {
 		parent := path.Dir(layout.MachineDir(pool, "any"))
-		entries, _ := os.ReadDir(filepath.Join(p.Out, parent)) // it need not be there
+		entries, _ := os.ReadDir(filepath.Join(p.Out, parent)) // the directory may not exist
 		for _, e := range entries {
 			if name := parent + "/" + e.Name(); e.IsDir() && !known[name] {
 				names = append(names, filepath.Join(p.Out, name))
