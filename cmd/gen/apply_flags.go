@@ -125,7 +125,7 @@ func (a *applyFlags) revokeAccessIfAPIUnreachable(ctx context.Context, r *operat
 
 func (a *applyFlags) renderForApply(ctx context.Context, r *operate.Cluster) (err error) {
 	a.files.warningsReported = true
-	if a.running, err = a.cluster.newRunningRenderer(r); err != nil {
+	if a.running, err = a.cluster.renderInputsForCluster(r); err != nil {
 		return err
 	}
 	a.Spec, err = a.files.readSpecAndReportProblems(func(problems *problem.List) (*generate.Result,

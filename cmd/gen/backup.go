@@ -145,7 +145,7 @@ func (cn *clusterConnector) openBackup(r *operate.Cluster, path, signer string) 
 	b, err := r.OpenBackup(path, signer)
 	switch {
 	case err != nil:
-		return b, cn.explainBackupOwner(r, path, err)
+		return b, cn.explainWrongClusterBackup(r, path, err)
 	case b.IsSuspect():
 		cn.ui.printBackupSummary(path+" is whole, but its data may be damaged", b)
 	default:

@@ -174,9 +174,9 @@ func (cn *clusterConnector) connectForChange(fallback local.ClusterKind) (*opera
 	return r, err
 }
 
-// explainBackupOwner returns a clearer error for a backup that cannot be decrypted because it belongs to the spec's
+// explainWrongClusterBackup returns a clearer error for a backup that cannot be decrypted because it belongs to the spec's
 // other cluster (real or gen up). Other failures are returned unchanged.
-func (cn *clusterConnector) explainBackupOwner(r *operate.Cluster, path string, failure error) error {
+func (cn *clusterConnector) explainWrongClusterBackup(r *operate.Cluster, path string, failure error) error {
 	bundle, err := cn.files.project().LoadClusterSecrets(r.Cluster)
 	if err != nil || !errors.Is(failure, backup.ErrWrongKey) {
 		return failure
@@ -211,9 +211,9 @@ func (cn *clusterConnector) connectTo(result *generate.Result, machines *vm.Clus
 	return r, err
 }
 
-// newRunningRenderer returns the project, secrets and virtual machines that are needed to render the spec for the
+// renderInputsForCluster returns the project, secrets and virtual machines that are needed to render the spec for the
 // connected cluster r.
-func (cn *clusterConnector) newRunningRenderer(r *operate.Cluster) (running local.RunningCluster, err error) {
+func (cn *clusterConnector) renderInputsForCluster(r *operate.Cluster) (running local.RunningCluster, err error) {
 	running = local.RunningCluster{Project: cn.files.project(), Secrets: r.Bundle()}
 	if r.IsLocal() {
 		running.Machines, err = cn.findVMCluster(r.Metadata.Name.V)

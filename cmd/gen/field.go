@@ -28,7 +28,7 @@ func (ui *printer) printFields(found []field.Field) error {
 		for _, f := range found {
 			rows = append(rows, field.Key{Name: f.Path, Summary: f.Summary()})
 		}
-		writeKeys(&text, rows)
+		writeKeyTable(&text, rows)
 	}
 	_, err := io.WriteString(ui.stdout, text.String())
 	return err
@@ -47,7 +47,7 @@ func describeField(w io.Writer, f field.Field) {
 	fmt.Fprintf(w, "\nExample:\n%s\n", formatFieldExample(f))
 	if len(f.Keys) > 0 {
 		fmt.Fprint(w, "\nKeys:\n")
-		writeKeys(w, f.Keys)
+		writeKeyTable(w, f.Keys)
 	}
 }
 
@@ -65,7 +65,7 @@ func formatFieldExample(f field.Field) string {
 	return "  " + strings.ReplaceAll(strings.TrimSpace(block.String()), "\n", "\n  ")
 }
 
-func writeKeys(w io.Writer, keys []field.Key) {
+func writeKeyTable(w io.Writer, keys []field.Key) {
 	width := 0
 	for _, key := range keys {
 		width = max(width, len(key.Name))

@@ -7,9 +7,9 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// problemsFormatCommands lists the commands for which -format json prints the spec's problems, as editors and scripts
+// commandsWithJSONProblems lists the commands for which -format json prints the spec's problems, as editors and scripts
 // expect. These commands print their result only with -json. For all other commands, the two flags are equivalent.
-var problemsFormatCommands = []string{"gen", "render", "kubeconfig", "reopen", "revoke", "restore", "serve"}
+var commandsWithJSONProblems = []string{"gen", "render", "kubeconfig", "reopen", "revoke", "restore", "serve"}
 
 // addFormatFlag adds the hidden -format flag to a command that calls printResult. The help shows only -json.
 func (ui *printer) addFormatFlag(c *cobra.Command) {
@@ -31,7 +31,7 @@ func (ui *printer) addJSONFlag(c *cobra.Command) {
 		if *request {
 			ui.format = "json"
 		}
-		ui.resultAsJSON = *request || (ui.format == "json" && !slices.Contains(problemsFormatCommands, c.Name()))
+		ui.resultAsJSON = *request || (ui.format == "json" && !slices.Contains(commandsWithJSONProblems, c.Name()))
 		return run(c, args)
 	}
 }

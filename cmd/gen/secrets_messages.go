@@ -11,7 +11,7 @@ import (
 	"muster/internal/project"
 )
 
-func (ws *workspace) commitFingerprintAdvice() string {
+func (ws *workspace) fingerprintCommitAdvice() string {
 	where := "under spec"
 	if len(ws.bases) > 0 {
 		where += " in " + ws.spec
@@ -53,7 +53,7 @@ func (ws *workspace) reportSecretsChanges(k project.SecretsInfo) (lead string, i
 		return fmt.Sprintf("wrote the fingerprint of %s into %s. Commit this public line, so that nobody creates a second cluster by "+
 			"accident:", ws.secretsDisplayName(), ws.spec), true
 	}
-	return ws.commitFingerprintAdvice(), false
+	return ws.fingerprintCommitAdvice(), false
 }
 
 func (ws *workspace) reportNewSecrets(k project.SecretsInfo) {

@@ -63,7 +63,7 @@ func (cmd *showCommand) showBootConfig(c *cobra.Command, argument string) error 
 	}
 	if result := cmd.renderSpecForFile(c, cmd.proc.path(argument)); result != nil {
 		if choice, found := show.FindIdenticalFiles(result, files); found {
-			return cmd.showRendered(c, result, choice)
+			return cmd.showRenderedBootConfig(c, result, choice)
 		}
 	}
 	if public, hadPrivate := project.ListPublicFiles(files[0].Name); hadPrivate {
@@ -97,7 +97,7 @@ func (cmd *showCommand) renderSpecForFile(c *cobra.Command, file string) *genera
 	return preview.Result
 }
 
-func (cmd *showCommand) showRendered(c *cobra.Command, result *generate.Result, choice show.FileSelection) error {
+func (cmd *showCommand) showRenderedBootConfig(c *cobra.Command, result *generate.Result, choice show.FileSelection) error {
 	if cmd.files.reveal {
 		return cmd.printBootConfig(choice.BootConfigFrom(result))
 	}
@@ -176,7 +176,7 @@ func (cmd *showCommand) showMachine(c *cobra.Command, name string) error {
 			others = append(others, m.Config.Name)
 			continue
 		}
-		return cmd.showRendered(c, result, show.SelectBootFiles(m))
+		return cmd.showRenderedBootConfig(c, result, show.SelectBootFiles(m))
 	}
 	return wrongUsage("%s is no file, and no node or pool of %s, which has %s", name, cmd.files.spec, problem.Names(others))
 }

@@ -174,7 +174,7 @@ func (cmd *statusCommand) loadExpectedState(ctx context.Context, r *operate.Clus
 }
 
 func (cmd *statusCommand) bootDigests(ctx context.Context, r *operate.Cluster) (map[string]string, error) {
-	running, err := cmd.cluster.newRunningRenderer(r)
+	running, err := cmd.cluster.renderInputsForCluster(r)
 	if err != nil {
 		return nil, err
 	}

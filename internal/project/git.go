@@ -85,11 +85,11 @@ func findRepositoryRoot(path string) string {
 
 // isUntrackedAndUnignored reports whether git neither tracks nor ignores path. For a directory, inside names a file in
 // it. If git fails, for example because it is not installed, the result is the value of otherwise.
-func isUntrackedAndUnignored(ctx context.Context, top, path, inside string, otherwise bool) bool {
+func isUntrackedAndUnignored(ctx context.Context, top, path, inside string, fallback bool) bool {
 	question := "./" + filepath.ToSlash(filepath.Join(path, inside)) + "\x00"
 	ignored, err := runGit(ctx, top, question, "check-ignore", "-z", "--stdin")
 	if err != nil {
-		return otherwise
+		return fallback
 	}
 	tracked, _ := runGit(ctx, top, "", "--literal-pathspecs", "ls-files", "-z", "--", path)
 	return len(ignored) == 0 && strings.Join(tracked, "") == ""

@@ -145,20 +145,20 @@ func (p *Project) privacyClassifier() *privacyClassifier {
 
 // newPrivacyClassifier creates the classifier for the project. goldenFolder is the directory of the golden files that
 // this run writes, or "".
-func (p *Project) newPrivacyClassifier(ctx context.Context, goldenFolder string) *privacyClassifier {
+func (p *Project) newPrivacyClassifier(ctx context.Context, goldenDir string) *privacyClassifier {
 	specFiles := resolveSpecPaths(p.SpecFiles())
 	withNodes := resolveSpecPaths(p.SpecLayers().FilesWithNodes())
 	if len(withNodes) == 0 {
 		withNodes = specFiles
 	}
-	folders := sync.OnceValue(func() []string { return inputRecordDirs(withNodes, goldenFolder, p.Out, p.OtherOut) })
+	dirs := sync.OnceValue(func() []string { return inputRecordDirs(withNodes, goldenDir, p.Out, p.OtherOut) })
 	cluster := p.SpecLayers().Name()
-	goldenRecords := sync.OnceValue(func() []inputRecord { return readInputRecords(folders(), cluster, readGoldenRecord) })
+	goldenRecords := sync.OnceValue(func() []inputRecord { return readInputRecords(dirs(), cluster, readGoldenRecord) })
 
 	others := specFiles
 	var written []string
-	if goldenFolder != "" {
-		written = []string{realPath(filepath.Join(goldenFolder, inputRecordFile))}
+	if goldenDir != "" {
+		written = []string{realPath(filepath.Join(goldenDir, inputRecordFile))}
 		others = slices.Concat(specFiles, written)
 	}
 	if p.PublicSpec {
@@ -171,7 +171,7 @@ func (p *Project) newPrivacyClassifier(ctx context.Context, goldenFolder string)
 	}
 	pr := &privacyClassifier{project: chooseProjectTree(withNodes, others, hasGolden)}
 	pr.records = sync.OnceValue(func() []inputRecord {
-		return append(goldenRecords(), readInputRecords(folders(), cluster, readOutputDirRecord)...)
+		return append(goldenRecords(), readInputRecords(dirs(), cluster, readOutputDirRecord)...)
 	})
 	if pr.project != nil {
 		pr.base = filepath.Dir(withNodes[slices.IndexFunc(withNodes, pr.project.contains)])

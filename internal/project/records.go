@@ -40,19 +40,19 @@ func (r inputRecord) hadPrivateInputs() bool { return r.PrivateSpec || r.Private
 //   - the directories in named
 //   - the subdirectories of each directory from a spec file up to the root of its work tree
 //   - the subdirectories of any golden* directory among those
-func inputRecordDirs(specFiles []string, named ...string) (folders []string) {
+func inputRecordDirs(specFiles []string, named ...string) (dirs []string) {
 	for _, file := range specFiles {
 		root := enclosingWorkTree(file).root
 		for below := file; isInsideDir(below, root); below = filepath.Dir(below) {
 			for _, dir := range subdirectories(filepath.Dir(below)) {
-				folders = append(folders, dir)
+				dirs = append(dirs, dir)
 				if strings.HasPrefix(filepath.Base(dir), DefaultGoldenDir) {
-					folders = append(folders, subdirectories(dir)...)
+					dirs = append(dirs, subdirectories(dir)...)
 				}
 			}
 		}
 	}
-	return append(slices.DeleteFunc(named, func(dir string) bool { return dir == "" }), folders...)
+	return append(slices.DeleteFunc(named, func(dir string) bool { return dir == "" }), dirs...)
 }
 
 func subdirectories(dir string) (all []string) {
@@ -66,9 +66,9 @@ func subdirectories(dir string) (all []string) {
 }
 
 // readInputRecords returns the input records of a cluster, or of all clusters if cluster is empty.
-func readInputRecords(folders []string, cluster string, read func(dir string) (inputRecord, bool)) (all []inputRecord) {
+func readInputRecords(dirs []string, cluster string, read func(dir string) (inputRecord, bool)) (all []inputRecord) {
 	seen := map[string]bool{}
-	for _, dir := range folders {
+	for _, dir := range dirs {
 		real := realPath(dir)
 		if seen[real] {
 			continue

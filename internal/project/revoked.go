@@ -35,7 +35,7 @@ func (p *Project) UpdateRevokedList(cluster *spec.Cluster, add, remove []string)
 			return nil, fmt.Errorf("%s has errors by now", file)
 		}
 		was = now.Spec.Revoked
-		list := addAndRemove(was, news, remove)
+		list := updateStringList(was, news, remove)
 		if slices.Equal(list, was) {
 			return text, nil
 		}
@@ -45,7 +45,7 @@ func (p *Project) UpdateRevokedList(cluster *spec.Cluster, add, remove []string)
 		}
 		return []byte(edited), nil
 	})
-	if list := addAndRemove(was, news, remove); err != nil && !slices.Equal(list, was) {
+	if list := updateStringList(was, news, remove); err != nil && !slices.Equal(list, was) {
 		return "", fmt.Errorf("the spec is not changed (%w): add revoked: [%s] under spec manually", err, strings.Join(list, ", "))
 	}
 	if !changed {
@@ -54,7 +54,7 @@ func (p *Project) UpdateRevokedList(cluster *spec.Cluster, add, remove []string)
 	return file, nil
 }
 
-func addAndRemove(list, add, remove []string) []string {
+func updateStringList(list, add, remove []string) []string {
 	list = slices.DeleteFunc(slices.Clone(list), func(dir string) bool { return slices.Contains(remove, dir) })
 	for _, dir := range add {
 		if !slices.Contains(list, dir) {
