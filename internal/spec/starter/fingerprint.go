@@ -11,17 +11,18 @@ import (
 	"muster/internal/spec"
 )
 
-// commentedFingerprintPattern matches a commented secretsFingerprint key. Its groups are the spaces before and after the #, and the value.
+// commentedFingerprintPattern matches a commented-out secretsFingerprint key. It captures the spaces before the #, the
+// spaces after the #, and the value.
 var commentedFingerprintPattern = regexp.MustCompile(
 	`(?m)^( *)#( *)secretsFingerprint:[ \t]*(""|''|[0-9a-f:]{24}|)(?:[ \t]+#[^\r\n]*|[ \t]*)\r?$`)
 
-// fingerprintCommentFormat takes the place of an empty key when secrets are made elsewhere than next to the spec. People have stored this
-// text, so it must not change.
+// fingerprintCommentFormat replaces the empty, commented-out key when the secrets file is not created next to the
+// spec. Users' specs contain this text, so it must not change.
 const fingerprintCommentFormat = "# secretsFingerprint: %s  # of the first secrets made for this spec: uncomment it if the cluster has them"
 
 var fingerprintCommentPattern = regexp.MustCompile(fmt.Sprintf(fingerprintCommentFormat, `([0-9a-f:]{24})`))
 
-// ReadFingerprintComment returns the fingerprint that Note has written into a spec, or "".
+// ReadFingerprintComment returns the fingerprint that WriteFingerprintComment wrote into a spec, or "".
 func ReadFingerprintComment(text []byte) string {
 	if found := fingerprintCommentPattern.FindSubmatch(text); found != nil {
 		return string(found[1])
@@ -29,8 +30,8 @@ func ReadFingerprintComment(text []byte) string {
 	return ""
 }
 
-// WriteFingerprintComment is SetFingerprint with a line that stays a comment. So the spec still takes any secrets, but
-// SetFingerprint takes no others.
+// WriteFingerprintComment is like SetFingerprint, but leaves the line commented out. The spec then still accepts any
+// secrets, but SetFingerprint no longer writes a different fingerprint.
 func WriteFingerprintComment(text []byte, fingerprint string) []byte {
 	place, found := findInsertionPoint(text, fingerprint)
 	if !found {
@@ -39,8 +40,8 @@ func WriteFingerprintComment(text []byte, fingerprint string) []byte {
 	return place.insertLine(fmt.Sprintf(fingerprintCommentFormat, fingerprint))
 }
 
-// SetFingerprint returns a spec with the fingerprint in place of a commented, empty key, or of a note of the same fingerprint.
-// The spec stays as it is if it has neither, or has it where the field cannot be.
+// SetFingerprint returns the spec with secretsFingerprint set. It replaces a commented-out key that is empty or has
+// the same fingerprint. The spec is returned unchanged if it has no such comment at a valid position for the field.
 func SetFingerprint(text []byte, fingerprint string) []byte {
 	place, found := findInsertionPoint(text, fingerprint)
 	if !found {
@@ -53,7 +54,7 @@ func formatFingerprintLine(fingerprint string) string {
 	return "secretsFingerprint: " + fingerprint + "  # public; commit it to prevent an accidental second cluster"
 }
 
-// insertionPoint is a spec without one of its lines, and the indentation for a new line there.
+// insertionPoint holds the text before and after the line to replace, and the indentation of the new line.
 type insertionPoint struct {
 	before, after []byte
 	indent        int
@@ -63,7 +64,7 @@ func (p insertionPoint) insertLine(line string) []byte {
 	return slices.Concat(p.before, bytes.Repeat([]byte(" "), p.indent), []byte(line), p.after)
 }
 
-// findInsertionPoint returns the first commented key that sets spec.secretsFingerprint when it is filled in.
+// findInsertionPoint finds the first commented-out key that sets spec.secretsFingerprint when it is uncommented.
 func findInsertionPoint(text []byte, fingerprint string) (insertionPoint, bool) {
 	for _, at := range commentedFingerprintPattern.FindAllSubmatchIndex(text, -1) {
 		line := bytes.TrimSuffix(text[at[0]:at[1]], []byte("\r"))
@@ -71,7 +72,7 @@ func findInsertionPoint(text []byte, fingerprint string) (insertionPoint, bool) 
 			continue
 		}
 		outer, inner := at[3]-at[2], at[5]-at[4]
-		// Editors put "# " or "#" after the indentation, or before it.
+		// Editors comment out a line by inserting "# " or "#", either before or after the indentation.
 		for _, indent := range []int{outer, outer + max(inner-1, 0), outer + inner} {
 			p := insertionPoint{before: text[:at[0]], after: text[at[0]+len(line):], indent: indent}
 			if hasFingerprint(p.insertLine(formatFingerprintLine(fingerprint)), fingerprint) {

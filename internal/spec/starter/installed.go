@@ -8,8 +8,8 @@ var (
 	qemuCommentPattern = regexp.MustCompile(`(?m)^    #.*QEMU.*\n(    #.*\n)*`)
 )
 
-// adaptForInstalledMachines adapts a starter spec to machines that are already installed. They keep their network, cannot be in a
-// pool, and need an explicit firewall setting.
+// adaptForInstalledMachines adapts a starter spec to machines whose OS is already installed. Such machines keep their
+// network configuration, cannot be in a pool, and need an explicit firewall setting.
 func adaptForInstalledMachines(text string) string {
 	const firewall = "  system:\n" +
 		"    firewall: ports                 # allow only SSH and the cluster's ports; or keep, or disabled\n" +

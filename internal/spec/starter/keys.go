@@ -12,7 +12,7 @@ import (
 	"muster/internal/spec"
 )
 
-// FindPublicSSHKeys returns the public SSH keys in a home directory, and an error for each file that it cannot read.
+// FindPublicSSHKeys returns the public SSH keys in home/.ssh, and an error for each file that cannot be read.
 func FindPublicSSHKeys(home string) (keys []string, unread []error) {
 	if home == "" {
 		return nil, nil
@@ -37,12 +37,12 @@ func FindPublicSSHKeys(home string) (keys []string, unread []error) {
 	return keys, unread
 }
 
-// readPublicKeyFile returns nothing for what is no .pub file.
+// readPublicKeyFile returns the SSH keys in a .pub file. It ignores all other files.
 func readPublicKeyFile(file string) (keys []string, err error) {
 	if filepath.Ext(file) != ".pub" {
 		return nil, nil
 	}
-	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() { // a pipe would block
+	if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() { // reading a pipe would block
 		return nil, err
 	}
 	data, err := decode.ReadFile(file, decode.MaxSize)

@@ -1,4 +1,4 @@
-// Package starter makes the commented specs that gen init writes.
+// Package starter generates the commented starter specs that gen init writes. Start reading at RenderSpec.
 package starter
 
 import (
@@ -15,11 +15,11 @@ import (
 	"muster/profiles"
 )
 
-// Specs that gen accepts as they are. Spec changes their lines, and so keeps their comments.
+// The templates are valid specs. RenderSpec edits them line by line, which preserves their comments.
 var (
 	//go:embed starting-spec.yaml
 	threeMachineSpec string
-	// singleMachineSpec has the address that QEMU's user network gives.
+	// singleMachineSpec uses the IP address that QEMU's user-mode network assigns.
 	//go:embed starting-machine.yaml
 	singleMachineSpec string
 )
@@ -41,27 +41,28 @@ var (
 	exampleKeysPattern         = regexp.MustCompile(`sshAuthorizedKeys: .*`)
 )
 
-// DefaultProfile is the profile of gen init without a terminal. It must not change, because scripts depend on it.
+// DefaultProfile returns the profile that gen init uses when it runs without a terminal. It must not change, because
+// scripts depend on it.
 func DefaultProfile() string { return profileLinePattern.FindStringSubmatch(threeMachineSpec)[1] }
 
-// FlannelVersion is the version of flannel in new specs.
+// FlannelVersion returns the flannel version that new specs use.
 func FlannelVersion() string { return flannelLinePattern.FindStringSubmatch(threeMachineSpec)[1] }
 
-// Options are what a starting spec is made for.
+// Options holds the user's choices for a starter spec.
 type Options struct {
-	// Name is the name or an alias of Profile, which is a built-in one.
+	// Name is the name or an alias of Profile, which must be a built-in profile.
 	Name    string
 	Profile *profiles.Profile
-	// Cluster is the name of the cluster, and Schema the file with the JSON Schema for editors. Both may be empty.
+	// Cluster is the cluster's name. Schema is the path of the JSON Schema file for editors. Both are optional.
 	Cluster, Schema string
-	// Platform and Architecture are words of the spec, or empty.
+	// Platform and Architecture are optional values for the spec's fields of the same names.
 	Platform, Architecture string
 	Single                 bool
-	// Keys are public SSH keys. Without any the user stays a comment.
+	// Keys are public SSH keys. If there are none, the users block stays commented out.
 	Keys []string
 }
 
-// HasPackages reports whether the profile's sources have packages for the architecture.
+// HasPackages reports whether the profile's package repositories support the chosen architecture.
 func (c Options) HasPackages() bool {
 	only := c.Profile.Packages.Architectures.Items
 	for _, architecture := range only {
@@ -72,7 +73,7 @@ func (c Options) HasPackages() bool {
 	return len(only) == 0
 }
 
-// RenderSpec returns the commented spec for the choices.
+// RenderSpec returns the text of a commented starter spec for the options.
 func RenderSpec(c Options) string {
 	text := threeMachineSpec
 	if c.Single {
@@ -96,12 +97,13 @@ func RenderSpec(c Options) string {
 	text = vipLinePattern.ReplaceAllStringFunc(text, c.vipComment)
 	switch nic := spec.DefaultNICName(c.Profile, c.Platform); {
 	case spec.Platforms[c.Platform].IsCloud():
-		text = networkBlockPattern.ReplaceAllLiteralString(text, "") // the cloud sets up the network
+		text = networkBlockPattern.ReplaceAllLiteralString(text, "") // the cloud configures the network
 	case c.Platform == spec.PlatformInstalled:
 		text = adaptForInstalledMachines(text)
-	case c.Platform == "metal": // a NIC's name depends on its slot
+	case c.Platform == "metal": // On bare metal a NIC's name depends on its slot, so NICs are selected by MAC address.
 		text = nicLineWithCommentsPattern.ReplaceAllLiteralString(text, "    # Each node's mac selects its NIC.\n")
-		text = nodeAddressPattern.ReplaceAllString(text, `address: 192.0.2.$1, mac: "00:00:5e:00:53:$1"}`) // RFC 7042: for examples
+		// RFC 7042 reserves these MAC addresses for documentation.
+		text = nodeAddressPattern.ReplaceAllString(text, `address: 192.0.2.$1, mac: "00:00:5e:00:53:$1"}`)
 	case nic != "":
 		text = nicLinePattern.ReplaceAllLiteralString(text, "    interface: "+nic)
 	}
@@ -111,10 +113,10 @@ func RenderSpec(c Options) string {
 	return text
 }
 
-// startsWithLetterPattern matches the names that no YAML parser reads as a number or a date.
+// startsWithLetterPattern matches names that no YAML parser can mistake for a number or date.
 var startsWithLetterPattern = regexp.MustCompile(`^[a-z]`)
 
-// quoteYAMLIfNeeded quotes a DNS label unless YAML reads it as a string.
+// quoteYAMLIfNeeded quotes a DNS label if YAML would not read it as a string.
 func quoteYAMLIfNeeded(label string) string {
 	if startsWithLetterPattern.MatchString(label) &&
 		!slices.Contains([]string{"y", "yes", "on", "true", "n", "no", "off", "false", "null"}, label) {
@@ -123,7 +125,8 @@ func quoteYAMLIfNeeded(label string) string {
 	return strconv.Quote(label)
 }
 
-// rendezvousDeliveryLines returns the lines that take the rendezvous out of a boot config that would be too large for the platform.
+// rendezvousDeliveryLines returns the spec lines that deliver the rendezvous binary outside the boot config. It
+// returns "" if the platform does not limit the size of user-data.
 func (c Options) rendezvousDeliveryLines() string {
 	switch {
 	case spec.Platforms[c.Platform].UserDataLimit == 0:
@@ -135,11 +138,12 @@ func (c Options) rendezvousDeliveryLines() string {
 		"    delivery: url\n    url: https://files.example.com/rendezvous-%s\n", cmp.Or(c.Architecture, "amd64"))
 }
 
-// vipComment leaves the comment about a VIP out where none can work, and adds what else it takes.
+// vipComment returns the commented-out virtualIP line, with a hint if keepalived's digest is also needed. It returns
+// "" on platforms where a VIP cannot work.
 func (c Options) vipComment(line string) string {
 	keepalived := c.Profile.KeepalivedExtension(cmp.Or(c.Architecture, "amd64"))
 	switch {
-	case spec.Platforms[c.Platform].IsCloud(): // its network does not let an address move
+	case spec.Platforms[c.Platform].IsCloud(): // A cloud's network does not let a VIP fail over.
 		return ""
 	case keepalived.URL != "" && keepalived.Digest == "":
 		return line + "    # A VIP also needs the digest of keepalived, which gen pin prints.\n"
@@ -147,7 +151,7 @@ func (c Options) vipComment(line string) string {
 	return line
 }
 
-// firewallComment shows how to enable the host firewall, if the profile disables it by default.
+// firewallComment returns a comment that shows how to enable the host firewall, if the profile disables it by default.
 func firewallComment(p *profiles.Profile) string {
 	if p.Defaults.Firewall.V != "disabled" || len(p.Firewall.Services.Items) == 0 {
 		return ""
@@ -159,7 +163,7 @@ func firewallComment(p *profiles.Profile) string {
 	return fmt.Sprintf("  # %-31s # %s (default: disabled)\n", "system: {firewall: "+setting+"}", meaning)
 }
 
-// addUserWithKeys uncomments the user and adds the keys.
+// addUserWithKeys uncomments the users block and inserts the SSH keys.
 func addUserWithKeys(text string, keys []string) string {
 	return userBlockPattern.ReplaceAllStringFunc(text, func(block string) string {
 		block = strings.ReplaceAll("\n"+block, "\n  # ", "\n  ")[1:]
@@ -171,7 +175,8 @@ func addUserWithKeys(text string, keys []string) string {
 	})
 }
 
-// UpgradeBlocker says why a cluster of a starting spec cannot take the next upgrade of Kubernetes, or returns "" if it can.
+// UpgradeBlocker returns the reason why a cluster with this profile cannot be upgraded to the next Kubernetes version,
+// or "" if it can.
 func UpgradeBlocker(p *profiles.Profile) string {
 	next := kube.Version{Major: 1, Minor: p.Newest().Minor + 1}
 	switch {
@@ -183,8 +188,8 @@ func UpgradeBlocker(p *profiles.Profile) string {
 	return ""
 }
 
-// MatchProfiles returns the profiles that an answer to the numbered list of profiles.Names can mean: by its number, its whole
-// name, or the beginning of a name or an alias.
+// MatchProfiles returns the profiles that match the user's answer to the profile prompt. The answer may be a number in
+// the list from profiles.Names, a full name, or a prefix of a name or alias.
 func MatchProfiles(answer string) []string {
 	listed, all := profiles.Names(profiles.Builtin), profiles.AllNames()
 	answer = strings.ToLower(answer)
