@@ -11,8 +11,8 @@ import (
 	"muster/internal/decode"
 )
 
-// programErrorf reports an error that rests on another program, unless the place already has one. People may know better
-// about such a program, so check.accept silences it.
+// programErrorf reports an error that is based on how another program behaves, unless the position already has an
+// error. Users may know that program better than Muster does, so check.accept can suppress the error.
 func (v *validator) programErrorf(at At, instead, format string, args ...any) {
 	if v.answered(at) {
 		return
@@ -23,7 +23,8 @@ func (v *validator) programErrorf(at At, instead, format string, args ...any) {
 	}
 }
 
-// tableErrorf reports what a table of package kube refuses. For a version that is newer than the tables that is only likely.
+// tableErrorf reports a value that the tables in package kube reject. It reports only a warning if the Kubernetes
+// version is newer than the tables.
 func (v *validator) tableErrorf(at At, instead, format string, args ...any) {
 	if v.tableSeverity() == problem.Error {
 		v.programErrorf(at, instead, format, args...)
@@ -39,25 +40,26 @@ func (v *validator) tableSeverity() problem.Severity {
 	return problem.Warning
 }
 
-// AcceptList are the places where people know better than gen: the entries of check.accept.
+// AcceptList holds the entries of check.accept, which lists the spec paths whose problems the user wants to suppress.
 type AcceptList struct {
 	entries []*acceptEntry
-	// labels returns the label of each entry of a list, by its path.
+	// labels returns the label of every list item in the spec, by path.
 	labels func() map[string]listItemLabel
 }
 
-// listItemLabel has the words by which check.accept finds an entry of a list, which may move in it.
+// listItemLabel holds the names by which check.accept can refer to a list item. Unlike an index, they stay valid when
+// the item moves.
 type listItemLabel struct {
-	// name is from the entry's name or path, if it has one.
+	// name comes from the item's name or path field, if it has one.
 	name string
-	// firstWord is the entry's first word, such as the program of a command. It also finds an entry with a name, because
-	// earlier releases suggested it.
+	// firstWord is the item's first word, such as the binary of a command. It also matches an item that has a name,
+	// because earlier releases suggested that form.
 	firstWord string
 }
 
 func (l listItemLabel) displayName() string { return cmp.Or(l.name, l.firstWord) }
 
-// matches reports whether a key finds the entry. An empty key is any entry of a list.
+// matches reports whether a key from check.accept refers to the item. An empty key matches any labelled item.
 func (l listItemLabel) matches(key string) bool {
 	return l.displayName() != "" && (key == "" || key == l.name || key == l.firstWord)
 }
@@ -69,7 +71,8 @@ type acceptEntry struct {
 	used bool
 }
 
-// ApplyAcceptList makes a list of problems leave out those that check.accept silences. Report has to be called at the end.
+// ApplyAcceptList configures problems to drop the problems that check.accept suppresses. The caller must call
+// ReportUnused after the last check.
 func (c *Cluster) ApplyAcceptList(problems *problem.List) *AcceptList {
 	a := &AcceptList{labels: sync.OnceValue(func() map[string]listItemLabel { return collectListItemLabels(c) })}
 	for _, entry := range c.Spec.Check.Accept.Items {
@@ -81,7 +84,8 @@ func (c *Cluster) ApplyAcceptList(problems *problem.List) *AcceptList {
 	return a
 }
 
-// matchPath returns how check.accept names a path, and reports whether an entry silences what is said there.
+// matchPath reports whether check.accept suppresses problems at a path, and marks the matching entries as used. name
+// is the path as the user would write it in check.accept.
 func (a *AcceptList) matchPath(path string) (name string, silenced bool) {
 	keys, labels := splitPath(path), a.labelsAlongPath(path)
 	for _, entry := range a.entries {
@@ -95,7 +99,7 @@ func (a *AcceptList) matchPath(path string) (name string, silenced bool) {
 		switch label := labels[i].displayName(); {
 		case label == "" || !isIndex:
 			name = decode.JoinPath(name, key)
-			if isIndex { // an entry without a name of its own
+			if isIndex { // a list item without a label
 				name = name[:strings.LastIndexAny(name, ".[")] + "[" + key + "]"
 			}
 		case strings.Trim(label, unquotedLabelChars) == "":
@@ -107,7 +111,7 @@ func (a *AcceptList) matchPath(path string) (name string, silenced bool) {
 	return name, silenced
 }
 
-// coversPath reports whether an entry names the place, or a block that has it.
+// coversPath reports whether the entry matches the given path or one of its parents.
 func (p *acceptEntry) coversPath(keys []string, labels []listItemLabel) bool {
 	if len(p.keys) == 0 || len(p.keys) > len(keys) {
 		return false
@@ -120,11 +124,11 @@ func (p *acceptEntry) coversPath(keys []string, labels []listItemLabel) bool {
 	return true
 }
 
-// ReportUnused tells of entries that silence nothing. complete is false if an error ended the run, because later stages had
-// nothing to say then.
+// ReportUnused adds a notice for each entry of check.accept that suppressed nothing. complete is false if an error
+// ended the run early, in which case an entry may belong to a stage that did not run.
 func (a *AcceptList) ReportUnused(problems *problem.List, complete bool) {
 	found := problems.Sorted()
-	problems.Accepted = nil // nothing silences what is said here
+	problems.Accepted = nil // the notices below cannot be suppressed
 	for _, entry := range a.entries {
 		firm := func(p problem.Problem) bool {
 			return p.Severity == problem.Error && p.File == problems.File && p.Accept == "" &&
@@ -140,10 +144,10 @@ func (a *AcceptList) ReportUnused(problems *problem.List, complete bool) {
 	}
 }
 
-// unquotedLabelChars are the characters of a label that needs no quotes.
+// unquotedLabelChars are the characters that a label may contain without being quoted.
 const unquotedLabelChars = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-./:"
 
-// collectListItemLabels labels the entries of all lists, by their paths.
+// collectListItemLabels returns the label of every list item in the spec, by path.
 func collectListItemLabels(c *Cluster) map[string]listItemLabel {
 	labels := map[string]listItemLabel{}
 	for entry, word := range collectFirstWords(c) {
@@ -154,7 +158,7 @@ func collectListItemLabels(c *Cluster) map[string]listItemLabel {
 		text, _ := value.(string)
 		words, n := strings.Fields(text), len(p.Keys)
 		isName := n > 1 && p.Keys[n-2] == "[]" && (p.Keys[n-1] == "name" || p.Keys[n-1] == "path")
-		if isName && len(words) > 0 && !strings.Contains(text, "://") { // a URL in the wrong field may have a password
+		if isName && len(words) > 0 && !strings.Contains(text, "://") { // A URL in the wrong field may contain a password.
 			entry := strings.TrimSuffix(p.At.Path, "."+p.Keys[n-1])
 			labels[entry] = listItemLabel{name: words[0], firstWord: labels[entry].firstWord}
 		}
@@ -163,8 +167,8 @@ func collectListItemLabels(c *Cluster) map[string]listItemLabel {
 	return labels
 }
 
-// collectFirstWords returns the first word of each entry of a list, by its path. It skips words that may hold a password. An
-// entry without a label is found by its position.
+// collectFirstWords returns the first word of every list item, by path. It skips words that may contain a password. An
+// item without a label can only be referred to by its index.
 func collectFirstWords(c *Cluster) map[string]string {
 	labels := map[string]string{}
 	decode.Walk(c, func(p decode.Part) bool {
@@ -176,8 +180,8 @@ func collectFirstWords(c *Cluster) map[string]string {
 			return true
 		case n > 0 && p.Keys[n-1] == "[]":
 		case n > 1 && p.Keys[n-2] == "[]":
-			// An entry in its short form has no key in its path. Its list gets the label too, because specs may have
-			// spec[FILE][0], which earlier releases suggested.
+			// The path of an item in shorthand form ends with its index. The enclosing list gets the label too,
+			// because earlier releases suggested entries of the form spec[FILE][0].
 			if strings.HasSuffix(entry, "]") {
 				labels[entry] = words[0]
 			}
@@ -185,7 +189,7 @@ func collectFirstWords(c *Cluster) map[string]string {
 		default:
 			return true
 		}
-		if labels[entry] == "" { // later keys of a block are no names
+		if labels[entry] == "" { // only the item's first field provides the label
 			labels[entry] = words[0]
 		}
 		return true
@@ -193,7 +197,7 @@ func collectFirstWords(c *Cluster) map[string]string {
 	return labels
 }
 
-// labelsAlongPath returns the label of each entry of a list on a path, and an empty one for the other keys of the path.
+// labelsAlongPath returns one label per segment of a path. The label is empty for segments that are not list items.
 func (a *AcceptList) labelsAlongPath(path string) []listItemLabel {
 	all := a.labels()
 	var labels []listItemLabel
@@ -205,7 +209,7 @@ func (a *AcceptList) labelsAlongPath(path string) []listItemLabel {
 	return labels
 }
 
-// splitPath splits a path into its keys. The index or name of a list's entry is a key as well, with or without quotes.
+// splitPath splits a spec path into segments. An index or label in brackets, quoted or not, is a separate segment.
 func splitPath(path string) (keys []string) {
 	for path != "" {
 		path = strings.TrimPrefix(path, ".")

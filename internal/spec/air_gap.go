@@ -19,13 +19,15 @@ type AirGapped struct {
 	Hosts List[Value[string]] `yaml:"hosts" pattern:"pastProxy" example:"[registry.example.com, .corp.example.com]"`
 }
 
-// privateDomains are reserved for private networks: by ICANN, RFC 6762 and RFC 8375.
+// privateDomains are the domains that ICANN, RFC 6762 and RFC 8375 reserve for private networks.
 var privateDomains = []string{".internal", ".local", ".home.arpa"}
 
-// urlHostPattern finds the host in a URL, and in HOST:PORT. url.Parse refuses some of the variables of package managers.
+// urlHostPattern captures the host in a URL or in HOST:PORT. url.Parse cannot be used, because it rejects some package
+// manager variables.
 var urlHostPattern = regexp.MustCompile(`^(?:[A-Za-z0-9+]+://)?(?:[^/?#]*@)?(\[[^]]*]|[^/:?#]*)`)
 
-// ExtractHost returns the name or IP address in a URL, in HOST:PORT, or in the name of a container image with its registry.
+// ExtractHost returns the host name or IP address in a URL, in HOST:PORT, or in an image name that includes its
+// registry.
 func ExtractHost(address string) string {
 	if isValidIP(address) {
 		return address
@@ -33,7 +35,7 @@ func ExtractHost(address string) string {
 	return strings.ToLower(strings.Trim(urlHostPattern.FindStringSubmatch(address)[1], "[]."))
 }
 
-// IsInsideSite reports whether a host is inside the site. named are the machine's system.hosts.
+// IsInsideSite reports whether a host is inside the air-gapped site. named holds the machine's system.hosts entries.
 func (a AirGapped) IsInsideSite(host string, named []Host) bool {
 	for _, entry := range named {
 		if slices.ContainsFunc(entry.Names.Items, func(name Value[string]) bool { return strings.EqualFold(name.V, host) }) {
@@ -58,7 +60,7 @@ func isPrivateHost(host string) bool {
 	return !strings.Contains(host, ".") || slices.ContainsFunc(privateDomains, inDomain)
 }
 
-// hostEntryMatches reports whether an entry of airGapped.hosts stands for a host.
+// hostEntryMatches reports whether an entry of airGapped.hosts matches a host.
 func hostEntryMatches(entry, host string) bool {
 	if network, err := netip.ParsePrefix(entry); err == nil {
 		ip, err := netip.ParseAddr(host)
@@ -70,8 +72,8 @@ func hostEntryMatches(entry, host string) bool {
 	return host == ExtractHost(entry)
 }
 
-// MirrorURL returns the place of a publisher's URL on the mirror. Without a mirror, and for a URL that is inside the
-// site already, it returns the URL itself.
+// MirrorURL rewrites an upstream URL to point to the mirror. It returns the URL unchanged if there is no mirror, or if
+// the host is already inside the site.
 func (a AirGapped) MirrorURL(url string, named []Host) string {
 	if !a.Mirror.Set || !isURL(url) || a.IsInsideSite(ExtractHost(url), named) {
 		return url
@@ -83,7 +85,8 @@ func (a AirGapped) MirrorURL(url string, named []Host) string {
 // upstreamHostDirPattern matches a path that begins with a host name.
 var upstreamHostDirPattern = regexp.MustCompile(`^([a-z0-9-]+\.)+[a-z]{2,}(:[0-9]+)?/`)
 
-// UpstreamURL is the reverse of MirrorURL. found is false for a URL that is in no publisher's folder of the mirror.
+// UpstreamURL is the inverse of MirrorURL. found is false if the URL is not in an upstream host's directory on the
+// mirror.
 func (a AirGapped) UpstreamURL(url string) (original string, found bool) {
 	rest, isBelow := strings.CutPrefix(url, a.Mirror.V+"/")
 	if !a.Mirror.Set || !isBelow || !upstreamHostDirPattern.MatchString(rest) {

@@ -11,22 +11,22 @@ import (
 	"muster/internal/kube"
 )
 
-// The fields encryptSecrets, audit and podSecurityPluginTemplate are short forms of flags and files of the API server. Default writes
-// these out, so the rules, the mounts and gen explain need not know the fields.
+// The fields encryptSecrets, audit and podSecurity are shorthands for API server flags and files. Cluster.Default
+// expands them, so the rules, the mounts and gen explain need no special cases for these fields.
 
-// EncryptionConfigFile is the name of the file in certificatesDir with the key of encryptSecrets. The control plane that runs
-// kubeadm init makes it.
+// EncryptionConfigFile is the file in certificatesDir that holds the key for encryptSecrets. It is created by the
+// control plane that runs kubeadm init.
 const EncryptionConfigFile = "muster-encryption.yaml"
 
-// The other files of these fields, on control planes.
+// Paths of the audit and admission files on control planes.
 const (
 	auditPolicyFile     = "/etc/kubernetes/audit/policy.yaml"
 	auditLogFile        = "/var/log/kubernetes/audit/audit.log"
 	admissionConfigFile = "/etc/kubernetes/admission/config.yaml"
 )
 
-// auditPolicyTemplate leaves out the requests that every node makes every few seconds. Bodies with credentials never get into
-// the log, whatever the level.
+// auditPolicyTemplate is the default audit policy. It skips the requests that every node makes every few seconds.
+// Request bodies with credentials are never logged, whatever the level.
 const auditPolicyTemplate = `apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived]
@@ -45,7 +45,7 @@ kind: AdmissionConfiguration
 plugins:
 `
 
-// eventRateLimitPluginConfig let each namespace and each user write twice as many events as a kubelet sends at most.
+// eventRateLimitPluginConfig allows each namespace and each user twice the maximum event rate of a kubelet.
 const eventRateLimitPluginConfig = `  - name: EventRateLimit
     configuration:
       apiVersion: eventratelimit.admission.k8s.io/v1alpha1
@@ -61,7 +61,8 @@ const podSecurityPluginTemplate = `  - name: PodSecurity
       exemptions: {namespaces: [%s]}
 `
 
-// expandAPIServerFields needs the defaults of kubernetes.
+// expandAPIServerFields expands encryptSecrets, audit and podSecurity into flags and files. The defaults of
+// spec.kubernetes must already be applied.
 func (c *Cluster) expandAPIServerFields() {
 	k := &c.Spec.Kubernetes
 	if k.EncryptSecrets.V {
@@ -86,10 +87,10 @@ func (k *Kubernetes) addAuditLogFlags(at At) {
 	k.addAPIServerFlag(at, "audit-log-maxsize", "100")
 }
 
-// addAdmissionConfig writes the one file that configures all admission plugins, if podSecurityPluginTemplate or hardening needs it.
+// addAdmissionConfig adds the config file that all admission plugins share, if podSecurity or hardening needs it.
 func (c *Cluster) addAdmissionConfig() {
 	k := &c.Spec.Kubernetes
-	version, _ := kube.Parse(k.Version.V) // a rule refuses other texts
+	version, _ := kube.Parse(k.Version.V) // a rule reports invalid versions
 	plugins := k.buildPodSecurityPluginConfig(version)
 	if (plugins != "" || c.IsHardened()) && k.apiServerFlagContains("enable-admission-plugins", "EventRateLimit") {
 		plugins += eventRateLimitPluginConfig
@@ -102,7 +103,8 @@ func (c *Cluster) addAdmissionConfig() {
 	c.addAPIServerFile(at, "admission-control-config-file", admissionConfigFile, File{Contents: newStringValue(at, text)})
 }
 
-// buildPodSecurityPluginConfig completes podSecurityPluginTemplate, and returns its entry in the file of admission plugins, or "".
+// buildPodSecurityPluginConfig applies the defaults of podSecurity, and returns the PodSecurity entry for the
+// admission config. It returns "" if no entry is needed.
 func (k *Kubernetes) buildPodSecurityPluginConfig(version kube.Version) string {
 	p := &k.PodSecurity
 	if !p.Enforce.Set || version.PodSecurityAPI() == "" {
@@ -110,7 +112,7 @@ func (k *Kubernetes) buildPodSecurityPluginConfig(version kube.Version) string {
 	}
 	set(&p.Warn, "spec.kubernetes.podSecurity.warn", p.Enforce.V)
 	set(&p.Audit, "spec.kubernetes.podSecurity.audit", p.Enforce.V)
-	exempt := []string{`"kube-system"`} // kubeadm's own pods are privileged
+	exempt := []string{`"kube-system"`} // kubeadm's pods are privileged
 	for _, name := range decode.Strings(p.ExemptNamespaces) {
 		if quoted := fmt.Sprintf("%q", name); !slices.Contains(exempt, quoted) {
 			exempt = append(exempt, quoted)
@@ -125,13 +127,13 @@ func (k *Kubernetes) encryptionConfigPath() string { return k.certificatePath(En
 
 func (k *Kubernetes) certificatePath(name string) string { return path.Join(k.CertificatesDir.V, name) }
 
-// hasAPIServerFlag reports whether the API server has a flag.
+// hasAPIServerFlag reports whether a flag is set in the API server's extraArgs.
 func (k *Kubernetes) hasAPIServerFlag(name string) bool {
 	_, written := k.APIServer.ExtraArgs.Get(name)
 	return written
 }
 
-// apiServerFlagContains reports whether a word is in the list of a flag of the API server.
+// apiServerFlagContains reports whether a comma-separated API server flag contains a value.
 func (k *Kubernetes) apiServerFlagContains(name, word string) bool {
 	list, _ := k.APIServer.ExtraArgs.Get(name)
 	return slices.Contains(textsOf(list.V), word)
@@ -141,12 +143,13 @@ func newStringValue(at At, text string) Value[string] {
 	return Value[string]{At: at, V: text, Set: true}
 }
 
-// addAPIServerFlag gives the API server a flag, unless the spec has it. It reports whether it did.
+// addAPIServerFlag adds a flag to the API server unless the spec already sets it, and reports whether the flag was
+// added.
 func (k *Kubernetes) addAPIServerFlag(at At, name, value string) bool {
 	return addArgIfUnset(&k.APIServer.ExtraArgs, at, name, value)
 }
 
-// addArgIfUnset is addAPIServerFlag for the flags of any program.
+// addArgIfUnset adds a flag to args unless it is already set, and reports whether the flag was added.
 func addArgIfUnset(args *Map[Value[string]], at At, name, value string) bool {
 	if _, written := args.Get(name); written {
 		return false
@@ -156,10 +159,10 @@ func addArgIfUnset(args *Map[Value[string]], at At, name, value string) bool {
 	return true
 }
 
-// addAPIServerFile gives control planes a file, and the API server the flag that names it.
+// addAPIServerFile adds a file to all control planes, and sets an API server flag to the file's path.
 func (c *Cluster) addAPIServerFile(at At, flag, place string, file File) {
 	if !c.Spec.Kubernetes.addAPIServerFlag(at, flag, place) {
-		return // ruleAPIServerFields reports that
+		return // ruleAPIServerFields reports the conflict
 	}
 	file.At = at
 	file.Path = newStringValue(at, place)

@@ -11,13 +11,14 @@ import (
 
 const ociScheme = "oci://"
 
-// ChartRef is a chart as helm pull takes it. It is the zero value for a packed chart in a file or at a URL.
+// ChartRef identifies a chart in an OCI registry or Helm repository, as helm pull expects it. It is the zero value for
+// a chart archive in a file or at a URL.
 type ChartRef struct {
-	// Chart is oci://HOST/PATH, or a name in the repository at the URL Repo.
+	// Chart is oci://HOST/PATH, or the chart's name in the Helm repository whose URL is Repo.
 	Chart, Repo, Version string
 }
 
-// NewChartRef also takes the version from the tag of oci://HOST/PATH:TAG.
+// NewChartRef returns the reference to a chart. If version is empty, it is taken from the tag in oci://HOST/PATH:TAG.
 func NewChartRef(chart, repo, version string) ChartRef {
 	switch {
 	case repo != "":
@@ -33,10 +34,11 @@ func NewChartRef(chart, repo, version string) ChartRef {
 	return ChartRef{Chart: chart, Version: version}
 }
 
-// Known reports whether there is such a chart.
+// Known reports whether the reference is set.
 func (n ChartRef) Known() bool { return n.Chart != "" }
 
-// DigestKey is the chart's key in kubernetes.digests. It has the version, so a new version lacks its digest.
+// DigestKey returns the chart's key in kubernetes.digests. The key includes the version, so each new version needs a
+// new digest.
 func (n ChartRef) DigestKey() string {
 	if n.Repo == "" {
 		return n.Chart + ":" + n.Version
@@ -44,7 +46,7 @@ func (n ChartRef) DigestKey() string {
 	return n.Repo + "/" + n.Chart + ":" + n.Version
 }
 
-// HelmFlags are those that Helm needs after the chart.
+// HelmFlags returns the flags that follow the chart's name on Helm's command line.
 func (n ChartRef) HelmFlags() []string {
 	if n.Repo == "" {
 		return []string{"--version", n.Version}
@@ -52,25 +54,26 @@ func (n ChartRef) HelmFlags() []string {
 	return []string{"--repo", n.Repo, "--version", n.Version}
 }
 
-// OCIReference returns the parts of a chart's name in a registry. A tag cannot have the + of a version.
+// OCIReference returns the chart's registry host, repository and tag. A + in the version becomes _, because tags
+// cannot contain +.
 func (n ChartRef) OCIReference() (host, repository, tag string) {
 	host, repository, _ = strings.Cut(strings.TrimPrefix(n.Chart, ociScheme), "/")
 	return host, repository, strings.ReplaceAll(n.Version, "+", "_")
 }
 
-// ChartSource is a place from which Helm can pull a chart.
+// ChartSource is a registry, repository or mirror from which Helm can pull a chart.
 type ChartSource struct {
 	ChartRef
 	// Server is the URL of the repository, or the scheme and host of the registry.
 	Server string
-	// Mirror is the entry of registries that leads here. It is empty for the chart's own place.
+	// Mirror is the mirror's URL as listed in spec.registries. It is empty for the chart's upstream source.
 	Mirror string
-	// Insecure skips the verification of the certificate. A registry may then also speak plain HTTP.
+	// Insecure disables TLS certificate verification, and allows plain HTTP for a registry.
 	Insecure bool
 }
 
-// ChartSources returns the mirrors of a chart's registry in their order, and last the chart's own place. Helm asks only
-// below /v2/, so a mirror that serves nothing there is left out.
+// ChartSources returns the mirrors of a chart's registry in order, followed by the upstream source. Helm only requests
+// paths under /v2/, so mirrors that serve other paths are skipped.
 func (s Scope) ChartSources(chart ChartRef) (all []ChartSource) {
 	var hubMirrors, insecure []string
 	for _, lists := range []RegistryLists{s.Containerd.RegistryLists, s.Docker.RegistryLists, s.CRIO.RegistryLists} {
@@ -98,8 +101,8 @@ func (s Scope) ChartSources(chart ChartRef) (all []ChartSource) {
 	return append(all, source(chart, "https://"+host, ""))
 }
 
-// ChartMirrorURL returns the URL of the packed chart on the mirror if its repository is outside the site, or else "". A
-// copy of the repository's index would still lead outside.
+// ChartMirrorURL returns the URL of the chart archive on the mirror, or "" if the chart's repository is inside the
+// site. The archive is addressed directly, because a mirrored index.yaml would still link to upstream URLs.
 func (a AirGapped) ChartMirrorURL(chart ChartRef, named []Host) string {
 	dir := a.MirrorURL(chart.Repo, named)
 	if dir == chart.Repo {
@@ -108,7 +111,7 @@ func (a AirGapped) ChartMirrorURL(chart ChartRef, named []Host) string {
 	return dir + "/" + chart.Chart + "-" + chart.Version + ".tgz"
 }
 
-// exactVersionExpr matches what Helm takes for one version, and not for a range.
+// exactVersionExpr matches an exact chart version, as opposed to a version range.
 const exactVersionExpr = `v?[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?(\+[0-9A-Za-z.-]+)?`
 
 var (
@@ -117,7 +120,8 @@ var (
 	chartNamePattern      = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*$`)
 )
 
-// validate says what is wrong with the chart as a whole. The forms check repo and version.
+// validate checks that the chart, repo and version fit together. The field patterns check repo and version
+// individually.
 func (n ChartRef) validate() (what, instead string) {
 	switch {
 	case n.Repo != "" && (isURL(n.Chart) || strings.HasPrefix(n.Chart, ".") || strings.HasSuffix(n.Chart, ".tgz")):
@@ -130,7 +134,7 @@ func (n ChartRef) validate() (what, instead string) {
 	return "", ""
 }
 
-// IsWellFormed reports whether a server can be asked for the chart.
+// IsWellFormed reports whether the reference is valid enough to be requested from a server.
 func (n ChartRef) IsWellFormed() bool {
 	ofWhole, _ := n.validate()
 	ofPlace, _ := validateChartLocation(n.Chart)

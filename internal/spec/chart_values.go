@@ -9,14 +9,15 @@ import (
 	"muster/internal/decode"
 )
 
-// WithheldPlaceholder is the only key and value of a file of values that is not read.
+// WithheldPlaceholder is the only key and value that stands in for a values file that is not read because it is
+// secret.
 const WithheldPlaceholder = urltext.Placeholder
 
-// MergeValuesFiles gives each chart the values of its valuesFiles, below those that the spec has for it. Call it once,
-// before the defaults, of which some follow from the CNI plugin's values.
+// MergeValuesFiles merges each chart's valuesFiles into its values. Inline values take precedence. Call it once,
+// before Default, because some defaults depend on the CNI plugin's values.
 func (c *Cluster) MergeValuesFiles(readFile func(string) ([]byte, error), problems *problem.List) {
 	read := func(name Value[string]) map[string]any {
-		if what, _ := validateLocalFilePath(name.V); what != "" { // ruleForm reports it
+		if what, _ := validateLocalFilePath(name.V); what != "" { // ruleForm reports the invalid path
 			return nil
 		}
 		data, err := readFile(name.V)
@@ -27,7 +28,7 @@ func (c *Cluster) MergeValuesFiles(readFile func(string) ([]byte, error), proble
 			problems.Errorf(name.At, UnreadableFileAdvice("values", err), "the values cannot be read: %v", err)
 			return nil
 		}
-		if len(data) == 0 { // as a failed decryption leaves it
+		if len(data) == 0 { // A failed decryption can leave an empty file.
 			problems.Warnf(name.At, "put {} in the file if it should have no values", "%s is empty", name.V)
 		}
 		values, mistake := decode.ParseHelmValues(data)
@@ -47,7 +48,7 @@ func (c *Cluster) MergeValuesFiles(readFile func(string) ([]byte, error), proble
 
 func mergeValuesWithFiles(inline Free, files List[Value[string]], read func(Value[string]) map[string]any) Free {
 	own, isMapping := inline.V.(map[string]any)
-	if len(files.Items) == 0 || (inline.Set && !isMapping) { // ruleMapping reports the latter
+	if len(files.Items) == 0 || (inline.Set && !isMapping) { // ruleMapping reports values that are not a mapping.
 		return inline
 	}
 	var layers []Free
@@ -63,8 +64,8 @@ func mergeValuesWithFiles(inline Free, files List[Value[string]], read func(Valu
 	return merged
 }
 
-// recordKeyPositions gives each key the place of the last layer that has it. That of a file is the line with the file's name,
-// and a path such as valuesFiles[0].KEY.
+// recordKeyPositions sets the position of each merged key from the last layer that has the key. For a values file, the
+// position is the spec line that names the file, with a path such as valuesFiles[0].KEY.
 func recordKeyPositions(merged Free, layers []Free) {
 	values, _ := merged.V.(map[string]any)
 	for key := range values {

@@ -7,26 +7,27 @@ import (
 	"strconv"
 )
 
-// HelmRelease is a chart that Helm installs or upgrades under a name.
+// HelmRelease is a chart that Helm installs or upgrades under a release name.
 type HelmRelease struct {
 	At
 	Name, Namespace string
-	// Chart is a file next to the spec, or a URL with its SHA256, unless Named is known.
+	// Chart is the local path or URL of the chart archive. If Named is set, Named identifies the chart instead.
 	Chart Value[string]
 	Named ChartRef
-	// VersionAt is where the spec chooses the version of a chart whose digest belongs in kubernetes.digests.
+	// VersionAt is the position of the chart's version in the spec, for charts whose digest belongs in
+	// kubernetes.digests.
 	VersionAt At
 	SHA256    string
 	Values    Free
 }
 
-// cniPlugin is a CNI plugin that comes as charts.
+// cniPlugin describes a CNI plugin that is installed with Helm charts.
 type cniPlugin struct {
-	// knownVersions are the versions whose digests Muster has, the newest first.
+	// knownVersions lists the versions whose digests are built into Muster, newest first.
 	knownVersions []string
-	// oldestMinor is the first minor version that a spec can name by its number. Older charts have other values.
+	// oldestMinor is the oldest minor version that a spec can select by number. Older charts use different values.
 	oldestMinor int
-	// charts returns those of a version, in the order in which Helm installs them.
+	// charts returns the charts of a version, in installation order.
 	charts func(version string) []HelmRelease
 }
 
@@ -41,7 +42,7 @@ const (
 	calicoNamespace = "tigera-operator"
 )
 
-// chartDigests are those of the files that the projects publish.
+// chartDigests maps the URLs of upstream chart archives to their SHA-256 digests.
 var chartDigests = map[string]string{
 	ciliumURL + "cilium-1.20.2.tgz":                            "b2afd87b7f75f875f92a14559f14f59b7babbb479d968e3fd625a20bf30ec20e",
 	ciliumURL + "cilium-1.19.5.tgz":                            "56b60445a2c650b387ce2edb13cfd8d83219a9da693b0523915dba8be451a29e",
@@ -49,7 +50,8 @@ var chartDigests = map[string]string{
 	calicoURL + "v3.32.1/tigera-operator-v3.32.1.tgz":          "563f75f29bdbb13dde13a1d51244b96f42b4fe0eef5be763fb55fa9756f31c93",
 }
 
-// newUpstreamRelease returns a chart of a plugin's project. Its URL has no place in the spec.
+// newUpstreamRelease returns the release for a CNI plugin's upstream chart. The chart's URL has no position, because
+// it does not come from the spec.
 func newUpstreamRelease(name, namespace, url string) HelmRelease {
 	return HelmRelease{Name: name, Namespace: namespace, Chart: Value[string]{V: url, Set: true}, SHA256: chartDigests[url]}
 }
@@ -58,7 +60,7 @@ func ciliumCharts(version string) []HelmRelease {
 	return []HelmRelease{newUpstreamRelease("cilium", "kube-system", ciliumURL+"cilium-"+version+".tgz")}
 }
 
-// calicoCharts returns the operator's chart, and from 3.32 on the chart with the CRDs before it.
+// calicoCharts returns the chart of the Tigera operator. From Calico 3.32 on, the separate CRD chart comes first.
 func calicoCharts(version string) []HelmRelease {
 	url := func(chart string) string { return calicoURL + version + "/" + chart + "-" + version + ".tgz" }
 	operator := newUpstreamRelease("calico", calicoNamespace, url("tigera-operator"))
@@ -68,31 +70,32 @@ func calicoCharts(version string) []HelmRelease {
 	return []HelmRelease{newUpstreamRelease("calico-crds", calicoNamespace, url("crd.projectcalico.org.v1")), operator}
 }
 
-// releaseVersionPattern matches the version of a release.
+// releaseVersionPattern matches a version such as v1.2.3 or 1.2.3-rc.1.
 var releaseVersionPattern = regexp.MustCompile(`^[vV]?(\d{1,3})\.(\d{1,3})\.\d{1,3}(-[a-z]+\.\d{1,2})?$`)
 
-// parseMajorMinor returns the major and the minor number of a version, or zeros for another text.
+// parseMajorMinor returns the major and minor number of a version, or zeros if the version is invalid.
 func parseMajorMinor(version string) (major, minor int) {
 	if parts := releaseVersionPattern.FindStringSubmatch(version); parts != nil {
-		major, _ = strconv.Atoi(parts[1]) // they are digits
+		major, _ = strconv.Atoi(parts[1]) // the pattern matches only digits
 		minor, _ = strconv.Atoi(parts[2])
 	}
 	return major, minor
 }
 
-// supportsVersion reports whether a spec can name a version by its number.
+// supportsVersion reports whether a spec can select this version of the plugin by number.
 func (p cniPlugin) supportsVersion(version string) bool {
 	major, minor := parseMajorMinor(version)
 	knownMajor, _ := parseMajorMinor(p.knownVersions[0])
 	return major == knownMajor && minor >= p.oldestMinor
 }
 
-// isKnownVersion reports whether the release is one that the rules about its values were made for.
+// isKnownVersion reports whether the spec uses a Calico release that the rules for Calico's values were written for.
 func (c Calico) isKnownVersion() bool {
 	return !c.Chart.Known() && (!c.Version.Set || slices.Contains(calicoPlugin.knownVersions, c.Version.V))
 }
 
-// DigestKey returns the chart's key in kubernetes.digests, or "" for a packed chart that the spec names.
+// DigestKey returns the chart's key in kubernetes.digests. It returns "" for a chart archive whose path or URL is in
+// the spec.
 func (r HelmRelease) DigestKey() string {
 	switch {
 	case r.Named.Known():
@@ -112,13 +115,13 @@ func (s Spec) withDigests(releases []HelmRelease) []HelmRelease {
 	return releases
 }
 
-// CNIReleases returns the releases of the CNI plugin, with the digests that kubernetes.digests has for them.
+// CNIReleases returns the Helm releases of the CNI plugin, with their digests from kubernetes.digests.
 func (s Spec) CNIReleases() []HelmRelease { return s.withDigests(s.CNI.Releases()) }
 
-// AllReleases returns those of the CNI plugin and of the add-ons.
+// AllReleases returns the Helm releases of the CNI plugin and the add-ons.
 func (s Spec) AllReleases() []HelmRelease { return append(s.CNIReleases(), s.AddonReleases()...) }
 
-// unpinnedCNIChartURLs returns the URLs of the charts of the CNI plugin's version whose digests neither Muster nor the spec has.
+// unpinnedCNIChartURLs returns the URLs of the CNI plugin's charts whose digests are neither built in nor in the spec.
 func (s Spec) unpinnedCNIChartURLs() (urls []string) {
 	for _, r := range s.CNIReleases() {
 		if !r.Chart.Known() && r.SHA256 == "" {
@@ -128,7 +131,7 @@ func (s Spec) unpinnedCNIChartURLs() (urls []string) {
 	return urls
 }
 
-// Releases returns what Helm installs for the pod network. Flannel and manifests need no chart.
+// Releases returns the Helm releases of the CNI plugin. It returns nil for flannel and for plain manifests.
 func (c CNI) Releases() []HelmRelease {
 	switch {
 	case c.Cilium.Known():
@@ -148,11 +151,11 @@ func (c CNI) Releases() []HelmRelease {
 	return nil
 }
 
-// releases returns the charts of a version, or of the newest one if none is chosen. A chart of the user's replaces
-// all of them.
+// releases returns the Helm releases for the chosen version of a CNI plugin, or for the newest known version by
+// default. A chart that the user provides replaces all upstream charts.
 func (n NetworkChart) releases(at At, chosen Value[string], plugin cniPlugin) []HelmRelease {
 	version := chosen.V
-	if !plugin.supportsVersion(version) { // ruleNetworkChart refuses all but ""
+	if !plugin.supportsVersion(version) { // The version is unset, or ruleNetworkChart rejects it.
 		version = plugin.knownVersions[0]
 	}
 	charts := plugin.charts(version)
@@ -169,7 +172,7 @@ func (n NetworkChart) releases(at At, chosen Value[string], plugin cniPlugin) []
 	return charts
 }
 
-// AddonReleases returns what Helm installs as add-ons.
+// AddonReleases returns the Helm releases for spec.charts.
 func (s Spec) AddonReleases() (out []HelmRelease) {
 	for _, c := range s.Charts.Items {
 		out = append(out, HelmRelease{At: c.At, Name: c.Name.V, Namespace: cmp.Or(c.Namespace.V, "default"), Chart: c.Chart,
@@ -179,7 +182,7 @@ func (s Spec) AddonReleases() (out []HelmRelease) {
 	return s.withDigests(out)
 }
 
-// HelmVersion is the release of Helm that control planes fetch.
+// HelmVersion is the version of Helm that control planes download.
 const HelmVersion = "v4.3.1"
 
 var helmDigests = map[string]string{
@@ -187,7 +190,7 @@ var helmDigests = map[string]string{
 	"arm64": "8cf8f66ecbc252ac8f7f06cca68aba88508ddfde3a6a34feb1678ad1694b4f88",
 }
 
-// DownloadSource returns the URL from which control planes of an architecture fetch Helm, and the digest of the archive.
+// DownloadSource returns the URL and digest of the Helm archive for an architecture.
 func (h Helm) DownloadSource(architecture string) (url, sha256 string) {
 	if h.URL.Set {
 		return h.URL.V, h.SHA256.V

@@ -8,20 +8,20 @@ import (
 	"muster/internal/kube"
 )
 
-// Mount is a file or folder of the machine that a control plane program needs in its container, at the same path.
+// Mount is a host file or directory that a control plane component needs in its container, at the same path.
 type Mount struct {
-	// Flag is the first flag that names it.
+	// Flag is the first flag that refers to the path.
 	Flag string
 	Path string
 	// Type is the pathType of the volume: File, Directory or DirectoryOrCreate.
 	Type     string
 	ReadOnly bool
-	// Missing is true for a folder into which the program writes, and that images do not have.
+	// Missing is true for a directory that the component writes to and that OS images do not include.
 	Missing bool
 }
 
-// ComponentMounts returns what the flags of control plane programs need mounted, by the program's block in ClusterConfiguration.
-// readFile reads a file next to the spec.
+// ComponentMounts returns the mounts that the flags of control plane components require, by the component's key in
+// ClusterConfiguration. readFile reads a file next to the spec.
 func (c *Cluster) ComponentMounts(controlPlanes []Target, readFile func(string) ([]byte, error)) map[string][]Mount {
 	v := &validator{Cluster: c, facts: Facts{ReadFile: readFile}, targets: controlPlanes}
 	out := map[string][]Mount{}
@@ -33,8 +33,9 @@ func (c *Cluster) ComponentMounts(controlPlanes []Target, readFile func(string) 
 	return out
 }
 
-// requiredMounts returns what the flags of a program need, but for what kubeadm or the spec's own extraVolumes mount already. A file is
-// among them only if every control plane has it, since the kubelet does not start a program with a volume that is missing.
+// requiredMounts returns the mounts that a component's flags require, except for paths that kubeadm or the spec's
+// extraVolumes already mount. A file is mounted only if every control plane has it, because the kubelet does not start
+// a pod with a missing volume.
 func (v *validator) requiredMounts(c component) (out []Mount) {
 	if c.block == "" {
 		return nil
@@ -63,7 +64,8 @@ func (v *validator) requiredMounts(c component) (out []Mount) {
 	return out
 }
 
-// visitReferencedPaths calls add with what a configuration names, and with what the files that it names do, such as a webhook's kubeconfig.
+// visitReferencedPaths calls add for each file and socket that a config file refers to. It follows references
+// recursively, for example into a webhook's kubeconfig.
 func (v *validator) visitReferencedPaths(config File, at string, t Target, add func(string, kube.PathUse)) {
 	seen := map[string]bool{}
 	var read func(config File, at string)
@@ -85,13 +87,13 @@ func (v *validator) visitReferencedPaths(config File, at string, t Target, add f
 	read(config, at)
 }
 
-// splitCertKeyPaths returns the two files of CERTIFICATE,KEY:NAMES.
+// splitCertKeyPaths returns the two paths in a flag value of the form CERTIFICATE,KEY:NAMES.
 func splitCertKeyPaths(value string) []string {
 	files, _, _ := strings.Cut(value, ":")
 	return strings.Split(files, ",")
 }
 
-// mountForPath returns the mount through which a program reaches a path, if it needs one.
+// mountForPath returns the mount that a component needs to access a path. needed is false if no mount should be added.
 func (v *validator) mountForPath(c component, file string, use kube.PathUse) (m Mount, needed bool) {
 	if !path.IsAbs(file) || v.seesItself(c, file) {
 		return m, false
@@ -104,7 +106,7 @@ func (v *validator) mountForPath(c component, file string, use kube.PathUse) (m 
 			return m, false
 		}
 		m = Mount{Path: file, Type: "File", ReadOnly: true}
-		if v.canMountWholeDir(c, dir) { // the program then also finds a file that took the place of the first one
+		if v.canMountWholeDir(c, dir) { // With the directory mounted, the component also sees the file after it is replaced.
 			m.Path, m.Type = dir, "Directory"
 		}
 	case kube.UsesDir:
@@ -112,7 +114,7 @@ func (v *validator) mountForPath(c component, file string, use kube.PathUse) (m 
 	case kube.WritesFile:
 		m = Mount{Path: dir, Type: "DirectoryOrCreate", Missing: !slices.Contains(usualFolders, dir)}
 	case kube.DialsSocket:
-		if slices.Contains(usualFolders, dir) { // it has sockets that are not for the program
+		if slices.Contains(usualFolders, dir) { // A shared directory would expose unrelated sockets.
 			return m, false
 		}
 		m = Mount{Path: dir, Type: "DirectoryOrCreate", ReadOnly: true}
@@ -120,8 +122,8 @@ func (v *validator) mountForPath(c component, file string, use kube.PathUse) (m 
 	return m, m.Path != "/" && !v.isMountedByPatch(c, m.Path)
 }
 
-// canMountWholeDir reports whether a folder may be mounted for one file in it: it has nothing that the program must not see, and no
-// volume of the spec is inside it.
+// canMountWholeDir reports whether a directory may be mounted in place of a single file in it. The directory must not
+// contain files that the component should not see, or any of the spec's volumes.
 func (v *validator) canMountWholeDir(c component, dir string) bool {
 	shared := slices.Contains(usualFolders, dir) || inTree(v.Spec.Kubernetes.CertificatesDir.V, dir) ||
 		inTree(dir, v.Spec.Kubernetes.CertificatesDir.V) || inTree(dir, "/root") || inTree(dir, "/home") ||
@@ -131,7 +133,7 @@ func (v *validator) canMountWholeDir(c component, dir string) bool {
 	})
 }
 
-// isMountedByPatch reports whether a patch of kubeadm's own for the program's pod mounts a path.
+// isMountedByPatch reports whether a kubeadm patch for the component's pod mounts a path.
 func (v *validator) isMountedByPatch(c component, place string) bool {
 	return v.patchesPods() && slices.ContainsFunc(v.targets, func(t Target) bool {
 		return t.IsControlPlane() && slices.ContainsFunc(t.AllFiles(), func(f File) bool {
@@ -140,7 +142,7 @@ func (v *validator) isMountedByPatch(c component, place string) bool {
 	})
 }
 
-// addMount adds a mount to a list in which each path is once. What one flag only reads, another may write.
+// addMount adds a mount to the list, without duplicating paths. A path becomes writable if any flag writes to it.
 func addMount(list []Mount, m Mount) []Mount {
 	for i, known := range list {
 		if known.Path == m.Path {

@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// DefaultCNIVersions returns the newest versions of Cilium and Calico whose digests Muster has.
+// DefaultCNIVersions returns the newest versions of Cilium and Calico whose digests are built into Muster.
 func DefaultCNIVersions() (ciliumVersion, calicoVersion string) {
 	return ciliumPlugin.knownVersions[0], calicoPlugin.knownVersions[0]
 }
 
-// latestCertificateExpiry returns the time at which the last of the results of Certificates expires.
+// latestCertificateExpiry returns the latest expiry time of the certificates in a PEM bundle.
 func latestCertificateExpiry(certificates []byte) time.Time {
 	var last time.Time
 	for block, rest := pem.Decode(certificates); block != nil; block, rest = pem.Decode(rest) {

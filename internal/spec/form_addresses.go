@@ -14,10 +14,10 @@ import (
 	"muster/internal/decode"
 )
 
-// This file has the forms of addresses, and of the names of network cards. Each function returns why a text does not have the
-// form, and what to write. It returns nothing for a text that is right.
+// This file validates IP addresses, MAC addresses and NIC names. Each validate function returns an error message and
+// advice, or empty strings if the text is valid.
 
-// parseIPv4Only reads an address or a network of IPv4, and refuses a pair.
+// parseIPv4Only parses an IPv4 address or CIDR, and rejects a dual-stack pair.
 func parseIPv4Only[T any](text string) decode.Text[T] {
 	parsed := decode.Parse[T](text)
 	if len(parsed.Parts()) > 1 {
@@ -26,7 +26,7 @@ func parseIPv4Only[T any](text string) decode.Text[T] {
 	return parsed
 }
 
-// validateIPv4 is for an IPv4 address without a prefix length.
+// validateIPv4 checks an IPv4 address without a prefix length.
 func validateIPv4(text string) (what, instead string) {
 	err := parseIPv4Only[netip.Addr](text).Err
 	if err == nil {
@@ -38,7 +38,7 @@ func validateIPv4(text string) (what, instead string) {
 	return err.Error(), "use an IPv4 address such as {example}"
 }
 
-// validateReachableIPv4 is for an IPv4 address that other machines can reach.
+// validateReachableIPv4 checks for an IPv4 address that other machines can reach.
 func validateReachableIPv4(text string) (what, instead string) {
 	if address := parseIPv4Only[netip.Addr](text).Parsed; address.IsValid() && !isReachableIPv4(address) {
 		return "other machines cannot reach " + text, "use an IP address that other machines can reach"
@@ -50,7 +50,7 @@ func isReachableIPv4(a netip.Addr) bool {
 	return a.IsGlobalUnicast() && !netip.PrefixFrom(netip.AddrFrom4([4]byte{240}), 4).Contains(a) && a.As4()[0] != 0
 }
 
-// validateNetmask is for a netmask: ones followed by zeros.
+// validateNetmask checks a dotted netmask, whose bits must be ones followed by zeros.
 func validateNetmask(text string) (what, instead string) {
 	mask := parseIPv4Only[netip.Addr](text)
 	if mask.Err != nil {
@@ -59,7 +59,7 @@ func validateNetmask(text string) (what, instead string) {
 	if _, ok := maskBits(mask.Parsed); ok {
 		return "", ""
 	}
-	var masks []string // the most common ones first, because the first of the nearest is taken
+	var masks []string // The most common masks come first, so that they win a tie for the closest match.
 	for _, length := range []int{24, 16, 8, 23, 22, 21, 20, 25, 26, 27, 28, 29, 30, 19, 18, 17, 15, 14, 13, 12, 11, 10, 9, 31, 32} {
 		masks = append(masks, net.IP(net.CIDRMask(length, 32)).String())
 	}
@@ -67,7 +67,7 @@ func validateNetmask(text string) (what, instead string) {
 	return text + " is not a netmask: its bits are not ones followed by zeros", "did you mean " + near + "?"
 }
 
-// validateIPv4Prefix is for an IPv4 address with its prefix length.
+// validateIPv4Prefix checks an IPv4 address with a prefix length.
 func validateIPv4Prefix(text string) (what, instead string) {
 	if err := parseIPv4Only[netip.Prefix](text).Err; err != nil {
 		return err.Error(), "use an IP address with its prefix length, such as {example}"
@@ -75,7 +75,7 @@ func validateIPv4Prefix(text string) (what, instead string) {
 	return "", ""
 }
 
-// validateIPv4Network is for an IPv4 network, which has no bits after its prefix.
+// validateIPv4Network checks an IPv4 CIDR, which must have no host bits set.
 func validateIPv4Network(text string) (what, instead string) {
 	network := parseIPv4Only[netip.Prefix](text)
 	if network.Err != nil {
@@ -87,8 +87,8 @@ func validateIPv4Network(text string) (what, instead string) {
 	return "", ""
 }
 
-// validateIPv4ServiceSubnet is for the network of services. The API server accepts at most 20 bits of addresses, and kubeadm uses the
-// tenth address for DNS.
+// validateIPv4ServiceSubnet checks the IPv4 service subnet. The API server accepts at most 20 host bits, and kubeadm
+// uses the tenth address for DNS.
 func validateIPv4ServiceSubnet(text string) (what, instead string) {
 	network := parseIPv4Only[netip.Prefix](text).Parsed
 	if length := network.Bits(); network.IsValid() && (length < 12 || length > 28) {
@@ -97,7 +97,7 @@ func validateIPv4ServiceSubnet(text string) (what, instead string) {
 	return validateIPv4Network(text)
 }
 
-// validateRouteDestination is for the destination of a route.
+// validateRouteDestination checks the destination of a route: "default" or an IPv4 CIDR.
 func validateRouteDestination(text string) (what, instead string) {
 	if isDefaultRoute(text) {
 		return "", ""
@@ -106,10 +106,9 @@ func validateRouteDestination(text string) (what, instead string) {
 	return what, strings.Replace(instead, "use a network", "use default, or a network", 1)
 }
 
-// isDefaultRoute reports whether a destination means all networks.
 func isDefaultRoute(to string) bool { return to == "default" || to == "0.0.0.0/0" }
 
-// validateMAC is for the hardware address of a single interface.
+// validateMAC checks for a unicast MAC address that is not all zeros.
 func validateMAC(text string) (what, instead string) {
 	parsed, err := net.ParseMAC(text)
 	switch {
@@ -126,43 +125,44 @@ func validateMAC(text string) (what, instead string) {
 
 var interfaceNamePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,14}$`)
 
-// anyMACFormatPattern matches a hardware address as Linux, Windows, Cisco and hypervisors write it.
+// anyMACFormatPattern matches a MAC address in the notations of Linux, Windows, Cisco and hypervisors.
 var anyMACFormatPattern = regexp.MustCompile(`^[0-9A-Fa-f]{2}([:-]?[0-9A-Fa-f]{2}){5}$|^[0-9A-Fa-f]{4}(\.[0-9A-Fa-f]{4}){2}$`)
 
-// interfaceNameAdvice is the advice for a name that Linux refuses.
+// interfaceNameAdvice is the advice for an interface name that Linux rejects.
 const interfaceNameAdvice = "use the name that ip link shows, such as ens33"
 
-// validatePrimaryNICName is for network.interface.
+// validatePrimaryNICName checks the value of network.interface.
 func validatePrimaryNICName(name string) (what, instead string) {
 	return validateInterfaceName(name, "remove it, and set the node's mac")
 }
 
-// validateLinkName is for the names of other cards, VLANs and bonds.
+// validateLinkName checks the name of a secondary NIC, VLAN or bond.
 func validateLinkName(name string) (what, instead string) {
 	return validateInterfaceName(name, "use a name such as lan1, and set ethernets: {lan1: {match: {macaddress: ...}}} in network")
 }
 
-// validateInterfaceName is for the name of a network interface, in Linux and in all files that muster writes. byMAC is the advice
-// for a hardware address.
+// validateInterfaceName checks that an interface name is valid in Linux and in all files that Muster writes. byMAC is
+// the advice to return if the name is really a MAC address.
 func validateInterfaceName(name, byMAC string) (what, instead string) {
 	switch {
 	case anyMACFormatPattern.MatchString(name):
 		return name + " is a NIC's MAC address, and not its name", byMAC
 	case strings.Trim(name, "0123456789.") == "" || !interfaceNamePattern.MatchString(name):
-		return fmt.Sprintf("%.70q is not an interface name", name), // systemd refuses names without letters
+		return fmt.Sprintf("%.70q is not an interface name", name), // systemd rejects names without letters
 			"use at most 15 characters, such as {example}: what ip link shows before any @ or colon"
 	default:
 		return "", ""
 	}
 }
 
-// Limits for the life of a token. Bootstrap tokens are not made for more than a day. One that lives for 0 never expires.
+// Limits for the lifetime of a bootstrap token. Such tokens are not meant to last more than a day, and a token with a
+// TTL of 0 would never expire.
 const (
 	maxTokenTTL = 24 * time.Hour
 	minTokenTTL = time.Minute
 )
 
-// validateTokenTTL is for the life of a token, as a Go duration.
+// validateTokenTTL checks the lifetime of a bootstrap token, given as a Go duration.
 func validateTokenTTL(text string) (what, instead string) {
 	instead = "use 1m to 24h, such as {example}"
 	switch life, err := time.ParseDuration(text); {
@@ -177,13 +177,13 @@ func validateTokenTTL(text string) (what, instead string) {
 
 var firewallPortPattern = regexp.MustCompile(`^([0-9]{1,5})(-([0-9]{1,5}))?/(tcp|udp|sctp|dccp)$`)
 
-// validateFirewallPort is for PORT/PROTOCOL or FIRST-LAST/PROTOCOL.
+// validateFirewallPort checks for PORT/PROTOCOL or FIRST-LAST/PROTOCOL.
 func validateFirewallPort(text string) (what, instead string) {
 	parts := firewallPortPattern.FindStringSubmatch(text)
 	if parts == nil {
 		return fmt.Sprintf("%.40q is not a port of the firewall", text), "use a value such as 9100/tcp or 8000-8100/udp"
 	}
-	first, _ := strconv.Atoi(parts[1]) // they are digits
+	first, _ := strconv.Atoi(parts[1]) // the pattern matches only digits
 	last, _ := strconv.Atoi(parts[3])
 	if first < 1 || max(first, last) > 65535 || (parts[3] != "" && last < first) {
 		return "there are no ports " + text, "use ports from 1 to 65535, the smaller one first"
@@ -191,7 +191,6 @@ func validateFirewallPort(text string) (what, instead string) {
 	return "", ""
 }
 
-// validateRFC3339Time is for a time in the format of RFC 3339.
 func validateRFC3339Time(text string) (what, instead string) {
 	if _, err := time.Parse(time.RFC3339, text); err != nil {
 		return fmt.Sprintf("%q is not a time in RFC 3339", text), "use a value such as 2027-12-31T00:00:00Z, in quotes"

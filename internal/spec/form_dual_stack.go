@@ -8,13 +8,12 @@ import (
 	"muster/internal/decode"
 )
 
-// This file has the forms of values that may have IPv6 too. Most are pairs: IPv4, a comma, and IPv6.
+// This file validates values that may include IPv6. Most are dual-stack pairs of the form "IPv4,IPv6".
 
 const ipv4Expr = `([0-9]{1,3}\.){3}[0-9]{1,3}`
 
-// newDualStackPattern returns the form of a value of IPv4 that one of IPv6 may follow. four and six check the parts.
-// example is a second part,
-// and {ipv6} in the advice of six stands for it.
+// newDualStackPattern returns the Pattern for an IPv4 value that may be followed by a comma and an IPv6 value. example
+// is a sample IPv6 value, which replaces {ipv6} in the advice from validateV6.
 func newDualStackPattern(expression string, validateV4, validateV6 func(string) (what, instead string), example string) Pattern {
 	return Pattern{`^` + expression + `(,[0-9A-Fa-f:.]+(/[0-9]{1,3})?)?$`, func(text string) (what, instead string) {
 		first, second, both := strings.Cut(text, ",")
@@ -32,7 +31,7 @@ func newDualStackPattern(expression string, validateV4, validateV6 func(string) 
 	}}
 }
 
-// validateReachableIPv6 is for an IPv6 address that other machines can reach.
+// validateReachableIPv6 checks for an IPv6 address that other machines can reach.
 func validateReachableIPv6(text string) (what, instead string) {
 	switch address, _ := netip.ParseAddr(text); {
 	case !decode.IsIPv6(address):
@@ -44,7 +43,7 @@ func validateReachableIPv6(text string) (what, instead string) {
 	}
 }
 
-// validateIPv6Gateway is for the address of a router, which is often link-local.
+// validateIPv6Gateway checks the IPv6 address of a router, which may be link-local.
 func validateIPv6Gateway(text string) (what, instead string) {
 	if address, _ := netip.ParseAddr(text); decode.IsIPv6(address) && address.IsLinkLocalUnicast() {
 		return "", ""
@@ -52,7 +51,7 @@ func validateIPv6Gateway(text string) (what, instead string) {
 	return validateReachableIPv6(text)
 }
 
-// validateIPv6Network is for an IPv6 network, which has no bits after its prefix.
+// validateIPv6Network checks an IPv6 CIDR, which must have no host bits set.
 func validateIPv6Network(text string) (what, instead string) {
 	if network, err := netip.ParsePrefix(text); err != nil || !decode.IsIPv6(network.Addr()) || !network.Addr().IsGlobalUnicast() {
 		return fmt.Sprintf("%.50q is not an IPv6 network for pods or services", text), "use one such as {ipv6}"
@@ -60,7 +59,8 @@ func validateIPv6Network(text string) (what, instead string) {
 	return validateNoHostBits(text)
 }
 
-// validateIPv6ServiceSubnet is for the IPv6 network of services. kubeadm takes at most 20 bits of addresses, and at least 10 addresses.
+// validateIPv6ServiceSubnet checks the IPv6 service subnet. kubeadm accepts at most 20 host bits, and needs at least
+// 10 addresses.
 func validateIPv6ServiceSubnet(text string) (what, instead string) {
 	if network, _ := netip.ParsePrefix(text); network.IsValid() && (network.Bits() < 108 || network.Bits() > 124) {
 		return fmt.Sprintf("a service network of /%d does not work", network.Bits()),
@@ -69,7 +69,7 @@ func validateIPv6ServiceSubnet(text string) (what, instead string) {
 	return validateIPv6Network(text)
 }
 
-// validateIPAddress is for one address of either family.
+// validateIPAddress checks a single IPv4 or IPv6 address.
 func validateIPAddress(text string) (what, instead string) {
 	switch address, _ := netip.ParseAddr(text); {
 	case strings.Contains(text, ","):
@@ -83,7 +83,7 @@ func validateIPAddress(text string) (what, instead string) {
 	}
 }
 
-// validateCIDR is for one network of either family.
+// validateCIDR checks a single IPv4 or IPv6 network.
 func validateCIDR(text string) (what, instead string) {
 	if network, err := netip.ParsePrefix(text); err != nil || network.Addr().Is4In6() {
 		return fmt.Sprintf("%.50q is not a network", text),
@@ -92,7 +92,7 @@ func validateCIDR(text string) (what, instead string) {
 	return validateNoHostBits(text)
 }
 
-// validateNoHostBits is for a network that can be parsed. It has no bits after its prefix.
+// validateNoHostBits checks that a CIDR has no host bits set. The caller must have checked that the CIDR parses.
 func validateNoHostBits(text string) (what, instead string) {
 	if network, _ := netip.ParsePrefix(text); network != network.Masked() {
 		return text + " has bits set after its prefix", "use " + network.Masked().String()

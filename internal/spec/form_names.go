@@ -10,24 +10,25 @@ import (
 	"muster/internal/base/problem"
 )
 
-// This file has the forms of names. Each function returns why a text does not have the form, and what to write. It returns
-// nothing for a text that is right.
+// This file validates names. Each validate function returns an error message and advice, or empty strings if the text
+// is valid.
 
-// The forms of names in Kubernetes: RFC 1123 labels, and the qualified names of labels and taints.
+// Kubernetes name formats: RFC 1123 labels, and the qualified names of labels and taints.
 var (
 	dnsLabelPattern      = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]*[a-z0-9])?$`)
 	qualifiedNamePattern = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?$`)
 )
 
-// Limits of names, in characters.
+// Maximum lengths of names, in characters.
 const (
 	maxLabelLength     = 63
 	maxSubdomainLength = 253
-	// maxNodeNameLength is one less than Linux allows for a host name, because the kubelet also makes a label of the name.
+	// maxNodeNameLength is one less than the Linux limit for host names, because the kubelet also uses the name as a
+	// label value.
 	maxNodeNameLength = 63
 )
 
-// isDNSSubdomain reports whether a name is a DNS-1123 subdomain: labels with dots between them.
+// isDNSSubdomain reports whether a name is a DNS-1123 subdomain: labels separated by dots.
 func isDNSSubdomain(name string) bool {
 	if len(name) > maxSubdomainLength {
 		return false
@@ -40,7 +41,7 @@ func isDNSSubdomain(name string) bool {
 	return true
 }
 
-// validateDNSSubdomain is for the names of Kubernetes' objects: DNS-1123 subdomains.
+// validateDNSSubdomain checks for a DNS-1123 subdomain, the format of Kubernetes object names.
 func validateDNSSubdomain(name string) (what, instead string) {
 	if isDNSSubdomain(name) {
 		return "", ""
@@ -49,7 +50,7 @@ func validateDNSSubdomain(name string) (what, instead string) {
 		"use parts of at most 63 lower case letters, digits and dashes, with a letter or digit at both ends, and at most 253 in total")
 }
 
-// validateDNSLabel is validateDNSSubdomain for a name without dots.
+// validateDNSLabel checks for a DNS-1123 label, which has no dots.
 func validateDNSLabel(name string) (what, instead string) {
 	if isDNSSubdomain(name) && !strings.Contains(name, ".") {
 		return "", ""
@@ -58,8 +59,8 @@ func validateDNSLabel(name string) (what, instead string) {
 		suggestDNSName(name, "_ .", "use at most 63 lower case letters, digits and dashes, with a letter or digit at both ends")
 }
 
-// suggestDNSName returns the advice to write a name in lower case, with dashes in the place of some characters. If that is no DNS name
-// either, it returns another advice.
+// suggestDNSName returns advice to use the name in lower case, with the characters in breaks replaced by dashes. It
+// returns the fallback advice if the result is still not a DNS name.
 func suggestDNSName(name, breaks, otherwise string) string {
 	words := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return strings.ContainsRune(breaks, r) })
 	if meant := strings.Trim(strings.Join(words, "-"), ".-"); isDNSSubdomain(meant) {
@@ -68,17 +69,18 @@ func suggestDNSName(name, breaks, otherwise string) string {
 	return otherwise
 }
 
-// localhostNames are the names for the machine itself in each machine's /etc/hosts.
+// localhostNames are the loopback names in every machine's /etc/hosts.
 var localhostNames = []string{"localhost", "localhost.localdomain", "ip6-localhost", "ip6-loopback"}
 
-// isLocalhostName reports whether a name means the machine that looks it up. systemd resolves all names below localhost
-// in this way (RFC 6761).
+// isLocalhostName reports whether a name resolves to the local machine. systemd does this for all subdomains of
+// localhost (RFC 6761).
 func isLocalhostName(name string) bool {
 	return slices.Contains(localhostNames, name) || strings.HasSuffix(name, ".localhost") ||
 		strings.HasSuffix(name, ".localhost.localdomain")
 }
 
-// validateNodeName is for a name that becomes a Linux hostname, a Node object and the label kubernetes.io/hostname.
+// validateNodeName checks a name that is used as a Linux hostname, as a Node name, and in the label
+// kubernetes.io/hostname.
 func validateNodeName(name string) (what, instead string) {
 	switch what, instead = validateDNSSubdomain(name); {
 	case ipv4Like(name):
@@ -93,11 +95,11 @@ func validateNodeName(name string) (what, instead string) {
 	}
 }
 
-// hostnamePattern matches names that machines look up in /etc/hosts and with DNS. Unlike the names of Kubernetes' objects they may have
-// underscores and upper case letters.
+// hostnamePattern matches names that are resolved through /etc/hosts or DNS. Unlike Kubernetes object names, they may
+// contain underscores and upper case letters.
 var hostnamePattern = regexp.MustCompile(`^[A-Za-z0-9_]([A-Za-z0-9._-]*[A-Za-z0-9_])?$`)
 
-// validateHostname is for names that machines look up.
+// validateHostname checks a name that machines resolve through /etc/hosts or DNS.
 func validateHostname(name string) (what, instead string) {
 	if hostnamePattern.MatchString(name) && len(name) <= maxSubdomainLength && !strings.Contains(name, "..") {
 		return "", ""
@@ -105,7 +107,7 @@ func validateHostname(name string) (what, instead string) {
 	return validateDNSSubdomain(name)
 }
 
-// validateEtcHostsName is for names of other machines in /etc/hosts.
+// validateEtcHostsName checks the name of another machine in /etc/hosts.
 func validateEtcHostsName(name string) (what, instead string) {
 	if what, instead = validateHostname(name); what == "" && (isLocalhostName(strings.ToLower(name)) || ipv4Like(name)) {
 		return name + " already has another meaning", "choose another name"
@@ -113,7 +115,7 @@ func validateEtcHostsName(name string) (what, instead string) {
 	return what, instead
 }
 
-// validateQualifiedName is for the keys of labels and taints: PREFIX/NAME or NAME.
+// validateQualifiedName checks the key of a label or taint: NAME or PREFIX/NAME.
 func validateQualifiedName(key string) (what, instead string) {
 	prefix, name, prefixed := strings.Cut(key, "/")
 	if !prefixed {
@@ -131,7 +133,7 @@ func validateQualifiedName(key string) (what, instead string) {
 	return "", ""
 }
 
-// validateLabelValue is for the values of labels and taints.
+// validateLabelValue checks the value of a label or taint.
 func validateLabelValue(value string) (what, instead string) {
 	if value == "" || (qualifiedNamePattern.MatchString(value) && len(value) <= maxLabelLength) {
 		return "", ""
@@ -140,14 +142,15 @@ func validateLabelValue(value string) (what, instead string) {
 		"use at most 63 letters, digits, dashes, dots and underscores, with a letter or digit at both ends"
 }
 
-// sysctlKeyPattern matches a key of sysctl.d: names with dots between them. A dot inside a name is written as a slash.
+// sysctlKeyPattern matches a key in sysctl.d format: components separated by dots. A dot inside a component is written
+// as a slash.
 var sysctlKeyPattern = regexp.MustCompile(`^[a-z][A-Za-z0-9_-]*(\.[A-Za-z0-9_/*-]+)+$`)
 
-// dottedVLANSysctlPattern finds a setting of an interface such as bond0.100 that is written with dots alone. No setting has such a
-// key.
+// dottedVLANSysctlPattern matches a common mistake: a sysctl key for a VLAN interface, such as bond0.100, in which the
+// dot is not written as a slash.
 var dottedVLANSysctlPattern = regexp.MustCompile(`^(net\.[a-z0-9]+\.(?:conf|neigh)\.[A-Za-z0-9_-]+)\.([1-9][0-9]{0,3})\.([a-z][a-z0-9_]*)$`)
 
-// validateSysctlKey is for kernel settings such as vm.max_map_count and net.ipv4.conf.bond0/100.rp_filter.
+// validateSysctlKey checks a sysctl key such as vm.max_map_count or net.ipv4.conf.bond0/100.rp_filter.
 func validateSysctlKey(key string) (what, instead string) {
 	dotted := strings.NewReplacer("/", ".", ".", "/").Replace(strings.TrimPrefix(key, "/proc/sys/"))
 	switch vlan := dottedVLANSysctlPattern.FindStringSubmatch(key); {
@@ -165,16 +168,17 @@ func validateSysctlKey(key string) (what, instead string) {
 	}
 }
 
-// socketPathPattern matches the path of a socket, with or without unix://.
+// socketPathPattern matches the path of a Unix socket, with or without unix://.
 var socketPathPattern = regexp.MustCompile(`^(unix://)?(/[A-Za-z0-9._-]*[A-Za-z0-9_-])+$`)
 
 var octalModePattern = regexp.MustCompile(`^[0-7]{4}$`)
 
-// timezoneNamePattern matches the form of a time zone's name, for editors.
+// timezoneNamePattern matches the syntax of time zone names. It is used only in the JSON Schema.
 var timezoneNamePattern = regexp.MustCompile(`^[A-Z][A-Za-z0-9_+-]*(/[A-Z][A-Za-z0-9_+-]*){0,2}$`)
 
-// validateTimezone is for names of the tz database, such as Asia/Shanghai or UTC. It looks for a misspelt city only, because two
-// short names in the same area always look similar. Short names are often abbreviations such as CEST.
+// validateTimezone checks for a name in the tz database, such as Asia/Shanghai or UTC. Suggestions are based only on
+// the city, because two short names in the same area always look similar. Very short names get no fuzzy suggestion,
+// because they are often abbreviations such as CEST.
 func validateTimezone(name string) (what, instead string) {
 	if slices.Contains(timezones, name) {
 		return "", ""

@@ -11,13 +11,14 @@ import (
 	"muster/internal/base/urltext"
 )
 
-// This file has the forms of URLs, and of files next to the spec. Each function returns why a text does not have the form, and
-// what to write. It returns nothing for a text that is right.
+// This file validates URLs, image names, and paths of files next to the spec. Each validate function returns an error
+// message and advice, or empty strings if the text is valid.
 
-// shellSafeURLPattern matches URLs without quotes, white space, backslashes, and characters that shells and systemd expand.
+// shellSafeURLPattern matches URLs without quotes, white space, backslashes, or characters that shells and systemd
+// expand.
 var shellSafeURLPattern = regexp.MustCompile(`^[A-Za-z0-9:/?#\[\]@!&()*+,;=._~%-]+$`)
 
-// validateHTTPURL is for an http or https URL that every program reads in the same way.
+// validateHTTPURL checks for an http or https URL that all programs interpret in the same way.
 func validateHTTPURL(text string) (what, instead string) {
 	u, err := url.Parse(text)
 	switch {
@@ -33,7 +34,7 @@ func validateHTTPURL(text string) (what, instead string) {
 	return validateIPOrHostname(u.Hostname())
 }
 
-// validateIPOrHostname is for an address, or a name that machines can look up.
+// validateIPOrHostname checks for an IP address or a valid host name.
 func validateIPOrHostname(host string) (what, instead string) {
 	if isValidIP(host) {
 		return "", ""
@@ -44,7 +45,7 @@ func validateIPOrHostname(host string) (what, instead string) {
 	return hostMistake(host)
 }
 
-// isValidIP reports whether a text is an IP address without a zone.
+// isValidIP reports whether a string is an IP address without a zone.
 func isValidIP(text string) bool {
 	address, err := netip.ParseAddr(text)
 	return err == nil && address.Zone() == ""
@@ -55,13 +56,13 @@ func isValidPort(text string) bool {
 	return err == nil && port >= 1 && port <= 65535 && strconv.Itoa(port) == text
 }
 
-// validateNTPServer is for the name or address of an NTP server.
+// validateNTPServer checks the host name or IP address of an NTP server.
 func validateNTPServer(host string) (what, instead string) {
 	what, instead = validateIPOrHostname(host)
 	return what, instead + ", without a port"
 }
 
-// validateBaseURL is for a URL to which muster adds paths.
+// validateBaseURL checks a URL to which Muster appends paths.
 func validateBaseURL(text string) (what, instead string) {
 	if what, instead = validateHTTPURL(text); what == "" && (strings.Contains(text, "?") || strings.HasSuffix(text, "/")) {
 		return "Muster appends paths that start with a slash", "remove the query (?...) and the trailing slash"
@@ -69,7 +70,7 @@ func validateBaseURL(text string) (what, instead string) {
 	return what, instead
 }
 
-// validateMirrorURL is for the URL of a registry's mirror.
+// validateMirrorURL checks the URL of a registry mirror.
 func validateMirrorURL(text string) (what, instead string) {
 	if what, instead = validateHTTPURL(text); what == "" && strings.Contains(text, "?") {
 		return "a mirror has no query", "remove the query (?...)"
@@ -77,10 +78,12 @@ func validateMirrorURL(text string) (what, instead string) {
 	return what, instead
 }
 
-// unescapedUserinfoPattern matches a URL whose user or password has a character that ends them for every program.
+// unescapedUserinfoPattern matches a URL whose user or password contains an unescaped /, ? or #. URL parsers treat
+// these characters as the end of the host.
 var unescapedUserinfoPattern = regexp.MustCompile(`^https?://[^/?#]*[/?#][^/]*@`)
 
-// validateProxyURL is for the URL of a proxy. Its messages show no password. containerd and apt do not speak SOCKS 4.
+// validateProxyURL checks the URL of a proxy. Its messages never include the password. SOCKS 4 is rejected, because
+// containerd and apt do not support it.
 func validateProxyURL(text string) (what, instead string) {
 	web := socksSchemePattern.ReplaceAllString(text, "http://")
 	if unescapedUserinfoPattern.MatchString(web) {
@@ -100,16 +103,17 @@ var socksSchemePattern = regexp.MustCompile(`^socks5h?://`)
 
 var noProxyNamePattern = regexp.MustCompile(`^(\*|(\*?\.)?[A-Za-z0-9_]([A-Za-z0-9._-]*[A-Za-z0-9_])?(:[0-9]{1,5})?)$`)
 
-// validateNoProxyEntry is for what machines reach without a proxy: a name, which may start with a dot, an address or a network.
+// validateNoProxyEntry checks an entry of the no-proxy list: a host name with an optional leading dot, an IP address,
+// or a CIDR.
 func validateNoProxyEntry(text string) (what, instead string) {
 	if _, err := netip.ParsePrefix(text); err == nil || isValidIP(text) || noProxyNamePattern.MatchString(text) {
 		return "", ""
 	}
-	return "this is not a name, address or network", // the text may have a password
+	return "this is not a name, address or network", // The text is not quoted, because it may contain a password.
 		"use one name, address or network per entry, such as .example.com"
 }
 
-// validateLocalFilePath is for the path of a file next to the spec.
+// validateLocalFilePath checks the path of a file relative to the spec.
 func validateLocalFilePath(text string) (what, instead string) {
 	switch {
 	case isURL(text):
@@ -126,10 +130,10 @@ func validateLocalFilePath(text string) (what, instead string) {
 	}
 }
 
-// isURL reports whether a source is a URL, and not a file next to the spec.
+// isURL reports whether a source is a URL rather than a local path.
 func isURL(source string) bool { return strings.Contains(source, "://") }
 
-// validateFileOrURL is for a file next to the spec, or an http or https URL.
+// validateFileOrURL checks for a path relative to the spec, or an http or https URL.
 func validateFileOrURL(text string) (what, instead string) {
 	if isURL(text) {
 		return validateHTTPURL(text)
@@ -137,7 +141,8 @@ func validateFileOrURL(text string) (what, instead string) {
 	return validateLocalFilePath(text)
 }
 
-// validateManifestPath is for a manifest next to the spec. That from a URL has other keys.
+// validateManifestPath checks the path of a local manifest. A remote manifest must use the keys url and sha256
+// instead.
 func validateManifestPath(text string) (what, instead string) {
 	if isURL(text) {
 		return "a manifest from a URL needs its digest", "use {url: " + text + ", sha256: DIGEST}, as gen pin prints it"
@@ -145,7 +150,8 @@ func validateManifestPath(text string) (what, instead string) {
 	return validateLocalFilePath(text)
 }
 
-// validateChartLocation is for a packed chart, one in a registry, or the name of one in a repository.
+// validateChartLocation checks the value of a chart field: the path or URL of an archive, an oci:// reference, or a
+// chart name in a repository.
 func validateChartLocation(text string) (what, instead string) {
 	chart := NewChartRef(text, "", "")
 	host, repository, tag := chart.OCIReference()
@@ -169,7 +175,7 @@ const (
 	chartCredentialsAdvice  = "set username and password under the host's name in registries"
 )
 
-// validateChartRepoURL is for the URL of a Helm repository.
+// validateChartRepoURL checks the URL of a Helm repository.
 func validateChartRepoURL(text string) (what, instead string) {
 	switch {
 	case strings.HasPrefix(text, ociScheme):
@@ -182,7 +188,7 @@ func validateChartRepoURL(text string) (what, instead string) {
 	return validateHTTPURL(text)
 }
 
-// validateDigestKey is for a URL, or a chart with its version.
+// validateDigestKey checks a key of kubernetes.digests: a URL, or a chart reference with a version.
 func validateDigestKey(text string) (what, instead string) {
 	if strings.HasPrefix(text, ociScheme) {
 		return validateChartLocation(text)
@@ -190,10 +196,11 @@ func validateDigestKey(text string) (what, instead string) {
 	return validateHTTPURL(text)
 }
 
-// imageRepositoryPattern matches HOST[:PORT][/PATH]: imageRepository, or the name of an image without its tag.
+// imageRepositoryPattern matches HOST[:PORT][/PATH], the format of imageRepository and of an image name without a tag.
 var imageRepositoryPattern = regexp.MustCompile(`^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:[0-9]{1,5})?(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$`)
 
-// validateImageRepository is for what the names of images begin with. Its message shows no text, which may have a password.
+// validateImageRepository checks the repository prefix of image names. The message does not quote the text, because it
+// may contain a password.
 func validateImageRepository(text string) (what, instead string) {
 	if imageRepositoryPattern.MatchString(text) {
 		return "", ""
@@ -201,7 +208,8 @@ func validateImageRepository(text string) (what, instead string) {
 	return "the name of images is in lower case, and has no scheme, login, tag, digest or slash at its end", "use a value such as {example}"
 }
 
-// validateUntaggedImage is for an image whose tag comes from elsewhere. Without a path, what looks like a port is a tag.
+// validateUntaggedImage checks the name of an image whose tag is set elsewhere. In a name without a slash, a colon
+// starts a tag rather than a port.
 func validateUntaggedImage(text string) (what, instead string) {
 	if strings.Contains(text, ":") && !strings.Contains(text, "/") {
 		return "a tag does not belong here", "use a value such as {example}"
@@ -209,10 +217,11 @@ func validateUntaggedImage(text string) (what, instead string) {
 	return validateImageRepository(text)
 }
 
-// taggedImagePattern matches an image's name with its tag, its digest or both.
+// taggedImagePattern splits an image reference into its name, tag and digest.
 var taggedImagePattern = regexp.MustCompile(`^(.+?)(:[A-Za-z0-9_][A-Za-z0-9._-]{0,127})?(@sha256:[0-9a-f]{64})?$`)
 
-// validateTaggedImage is for an image with a tag or digest. Without them it can change at any time.
+// validateTaggedImage checks that an image reference has a tag or digest. Without either, the image could change at
+// any time.
 func validateTaggedImage(text string) (what, instead string) {
 	if m := taggedImagePattern.FindStringSubmatch(text); m == nil || !imageRepositoryPattern.MatchString(m[1]) || m[2]+m[3] == "" {
 		return "an image has a name in lower case, a tag or digest, and no scheme or login", "use a value such as {example}"

@@ -9,40 +9,41 @@ import (
 	"muster/internal/decode"
 )
 
-// AllRegistries is the name in registries whose mirrors are for each registry that has none of its own.
+// AllRegistries is the wildcard key in spec.registries. Its mirrors apply to every registry without mirrors of its
+// own.
 const AllRegistries = "*"
 
 var (
-	// nexusPathPattern matches the path that Nexus shows for a repository, also below the usual context paths. Source: "Docker
-	// Registry" in Sonatype's manual.
+	// nexusPathPattern matches the URL path of a Nexus repository, with or without one of the common context paths.
+	// Source: "Docker Registry" in Sonatype's manual.
 	nexusPathPattern = regexp.MustCompile(`^((?:/nexus[0-9]*)?/repository/([^/]+))(?:/v2)?$`)
-	// artifactoryPathPattern matches the paths that Artifactory has for a repository: that of its API, of its files and of
-	// its pages.
+	// artifactoryPathPattern matches the URL paths of an Artifactory repository: its API, its files and its web pages.
 	artifactoryPathPattern = regexp.MustCompile(
 		`^/(?:artifactory(?:/api/(?:docker|oci))?|ui/native|ui/repos/tree/General)/([^/]+)(?:/v2)?$`)
-	// harborPagePattern matches the path of a project's page in Harbor, which has the project's number and not its name.
+	// harborPagePattern matches the URL path of a project's web page in Harbor, which contains the project's number
+	// instead of its name.
 	harborPagePattern = regexp.MustCompile(`^/harbor/projects/[0-9]+(/|$)`)
 )
 
-// Mirror is a mirror of a registry. The registry API begins with /v2, and products differ in where the repository's
-// name goes.
+// Mirror is the parsed URL of a registry mirror. Registry products differ in whether the repository name comes before
+// or after the API prefix /v2.
 type Mirror struct {
-	// URL is where the names of images are appended, or the host alone.
+	// URL is the base URL to which image names are appended. It may consist of only the host.
 	URL *url.URL
-	// Repository is the name of a repository of Nexus or Artifactory, whose URL ends with /v2. Both also serve it at
-	// /v2/NAME: Artifactory by default, and Nexus from 3.83 on with path-based routing.
+	// Repository is the name of a Nexus or Artifactory repository, in which case URL ends with /v2. The repository is
+	// also served at /v2/NAME: by default in Artifactory, and with path-based routing in Nexus 3.83 and later.
 	Repository string
 }
 
-// defaultPortSuffixes has, for each scheme, the end of a host that says nothing new.
+// defaultPortSuffixes maps each URL scheme to the port suffix that can be omitted from a host.
 var defaultPortSuffixes = map[string]string{"https": ":443", "http": ":80"}
 
-// ParseMirror reads the URL of a mirror. A path is that of a repository of Nexus or Artifactory, or else that of a
-// project, which comes after /v2. Any other URL that has /v2 in its path is asked exactly there.
+// ParseMirror parses the URL of a registry mirror. It recognizes the repository paths of Nexus and Artifactory. Any
+// other path is taken as a project name and placed after /v2, unless the path already contains /v2.
 func ParseMirror(text string) Mirror {
 	u, err := url.Parse(text)
 	if err != nil {
-		return Mirror{URL: &url.URL{}} // the rules refuse it
+		return Mirror{URL: &url.URL{}} // a rule reports invalid URLs
 	}
 	u.Host = strings.TrimSuffix(strings.ToLower(u.Host), defaultPortSuffixes[u.Scheme])
 	u.Path, u.RawPath = strings.TrimRight(u.Path, "/"), ""
@@ -61,8 +62,8 @@ func ParseMirror(text string) Mirror {
 	return mirror
 }
 
-// ProjectPath returns what comes between the host and the name of an image, for runtimes that ask only below /v2/. It is
-// empty, or begins with a slash. found is false if the mirror serves nothing there.
+// ProjectPath returns the path between the host and the image name, for runtimes that only request paths under /v2/.
+// The path is empty or begins with a slash. found is false if the mirror is not served under /v2/.
 func (m Mirror) ProjectPath() (project string, found bool) {
 	if m.Repository != "" {
 		return "/" + m.Repository, true
@@ -71,7 +72,7 @@ func (m Mirror) ProjectPath() (project string, found bool) {
 	return project, !slices.Contains(strings.Split(project, "/"), "v2")
 }
 
-// MirrorURLs returns the URLs of the mirrors that are asked before a registry, in their order. ofHub are a runtime's
+// MirrorURLs returns the mirrors that are tried before a registry, in order. dockerHubMirrors holds the runtime's
 // registryMirrors.
 func (s Scope) MirrorURLs(registry string, dockerHubMirrors []string) []string {
 	var own, forAll []string

@@ -7,7 +7,7 @@ import (
 	"muster/internal/decode"
 )
 
-// normalizeValues gives values that people write in several ways the one form that the rules and the plan expect.
+// normalizeValues rewrites versions and MAC addresses to the canonical form that the rules and the plan expect.
 func (c *Cluster) normalizeValues() {
 	s := &c.Spec
 	normalizeVersion(&s.Kubernetes.Version, "v")
@@ -28,7 +28,8 @@ func normalizeVersion(version *Value[string], prefix string) {
 	}
 }
 
-// normalizeMAC writes nothing if the form is right, because copies of a spec share their lists.
+// normalizeMAC rewrites a MAC address to canonical form. It skips the write if nothing changes, because copies of a
+// spec share their lists.
 func normalizeMAC(mac *Value[string]) {
 	if parsed, err := net.ParseMAC(mac.V); err == nil && len(parsed) == 6 && parsed.String() != mac.V {
 		mac.V = parsed.String()

@@ -6,35 +6,35 @@ import (
 	"muster/profiles"
 )
 
-// Platform is what rules and plans know about a place where machines run.
+// Platform describes the cloud, hypervisor or hardware that machines run on.
 type Platform struct {
-	// UserDataLimit is the largest size of user data in bytes, or 0 if there is no limit.
+	// UserDataLimit is the maximum size of user-data in bytes, or 0 if there is no limit.
 	UserDataLimit int
-	// TakesBinary is true if user data can be any bytes, and not only text.
+	// TakesBinary is true if user-data may be binary rather than only text.
 	TakesBinary bool
-	// NetworkInMetaData is true if cloud-init reads the network from meta-data there, unless the machine boots from
-	// its seed ISO.
+	// NetworkInMetaData is true if cloud-init reads the network configuration from meta-data, unless the machine boots
+	// from a seed ISO.
 	NetworkInMetaData bool
-	// GivesProviderID is true if the step provider-id knows the platform's metadata service.
+	// GivesProviderID is true if the provider-id step supports the platform's metadata service.
 	GivesProviderID bool
-	// NamesByFQDN is true if the cloud's controller knows a server by the whole hostname in its metadata, and not by the
-	// first label.
+	// NamesByFQDN is true if the cloud controller manager identifies a server by the full hostname in its metadata,
+	// rather than by the first DNS label.
 	NamesByFQDN bool
-	// privateNICLacksIPv6 is true if a machine has IPv6 only on its public NIC, and a private network is on another
-	// one.
+	// privateNICLacksIPv6 is true if only the public NIC has IPv6, and the private network uses a separate NIC.
 	privateNICLacksIPv6 bool
-	// lacksSeedISO is true if the platform gives a machine user data, but no medium of the user's.
+	// lacksSeedISO is true if the platform passes user-data to a machine, but cannot attach the user's seed ISO.
 	lacksSeedISO bool
-	// providesSSHKey is true if the platform gives a machine the SSH key that its owner has chosen there.
+	// providesSSHKey is true if the platform installs the SSH key that the user selected on the platform.
 	providesSSHKey bool
 }
 
-// IsCloud reports whether the platform sets a machine up by itself: it gives it the owner's SSH key, and a network.
+// IsCloud reports whether the platform configures a machine's SSH key and network automatically.
 func (p Platform) IsCloud() bool { return p.providesSSHKey }
 
-// Platforms has a row for each word of the field platform. The limits are those in the platforms' documentation:
-// OpenStack takes 65,535 bytes after base64, vSphere (guestinfo) 64 KiB after base64 with the two characters before
-// it, and the others count before base64. GCE's limit is for a metadata value, and Proxmox's for a snippet.
+// Platforms describes each value of the spec's platform field. The size limits come from the platforms' documentation.
+// OpenStack allows 65,535 bytes after base64 encoding, and vSphere (guestinfo) allows 64 KiB after encoding, including
+// a two-character prefix. The other limits apply before encoding. GCE's limit is for one metadata value, and Proxmox's
+// is for one snippet.
 var Platforms = map[string]Platform{
 	"none": {},
 	"ec2": {UserDataLimit: 16 << 10, TakesBinary: true, lacksSeedISO: true, providesSSHKey: true,
@@ -53,10 +53,10 @@ var Platforms = map[string]Platform{
 	PlatformInstalled: {},
 }
 
-// hypervisorNICs are the names that systemd gives the first NIC of a VM with the hypervisor's defaults.
+// hypervisorNICs maps each hypervisor to the name that systemd gives the first NIC of a VM with default settings.
 var hypervisorNICs = map[string]string{"libvirt": "enp1s0", "proxmox": "ens18", "vsphere": "ens192"}
 
-// DefaultNICName returns the name that the first NIC usually has with a profile's image on a platform, or "" if it is unknown.
+// DefaultNICName returns the usual name of the first NIC for a profile's image on a platform, or "" if it is unknown.
 func DefaultNICName(profile *profiles.Profile, platform string) string {
 	return cmp.Or(profile.NetworkCard.V, hypervisorNICs[platform])
 }

@@ -15,16 +15,17 @@ import (
 	"muster/internal/decode"
 )
 
-// DockerHub is how the names of Docker Hub's images begin, also if people leave that out.
+// DockerHub is the canonical registry name of Docker Hub, which image names may omit.
 const DockerHub = "docker.io"
 
-// dockerHubAliases are other names of Docker Hub. Logins and mirrors at them are meant for all its images.
+// dockerHubAliases are other host names of Docker Hub. Credentials and mirrors configured for them apply to all Docker
+// Hub images.
 var dockerHubAliases = []string{"index.docker.io", "registry-1.docker.io"}
 
-// registryNamePattern is HOST[:PORT]. An IPv6 address is in brackets.
+// registryNamePattern matches HOST[:PORT]. An IPv6 address must be in brackets.
 var registryNamePattern = regexp.MustCompile(`^([A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?$`)
 
-// NormalizeRegistryName returns the name of a registry as images have it: in lower case, and docker.io for each name of Docker Hub.
+// NormalizeRegistryName lowercases a registry name, and maps the aliases of Docker Hub to docker.io.
 func NormalizeRegistryName(text string) string {
 	name := strings.ToLower(text)
 	if slices.Contains(dockerHubAliases, strings.TrimSuffix(name, ":443")) {
@@ -33,8 +34,8 @@ func NormalizeRegistryName(text string) string {
 	return name
 }
 
-// FindRegistryByURL returns the settings of the registry at a URL, with the name that the spec gives it. A URL without a port
-// means the scheme's own, which the name may have.
+// FindRegistryByURL returns the name and settings of the entry in spec.registries that matches a URL. The scheme's
+// default port may be omitted from either the URL or the entry.
 func (s Scope) FindRegistryByURL(address string) (name string, found Registry, known bool) {
 	u, err := url.Parse(address)
 	if err != nil {
@@ -52,8 +53,8 @@ func (s Scope) FindRegistryByURL(address string) (name string, found Registry, k
 	return "", Registry{}, false
 }
 
-// Credentials returns the user and password of a registry. readFile reads a file next to the spec. Without a login, or with one that
-// the rules refuse, both are empty.
+// Credentials returns the username and password of a registry. Both are empty if no credentials are set, or if the
+// rules reject them. readFile reads a file next to the spec.
 func (r Registry) Credentials(readFile func(string) ([]byte, error)) (user string, password decode.Secret) {
 	source := r.Password.Source
 	if (r.Password.Text.Set && scopeRank(r.Password.Text.Path) >= scopeRank(source.Path)) || !source.Set {
@@ -67,8 +68,8 @@ func (r Registry) Credentials(readFile func(string) ([]byte, error)) (user strin
 	return r.Username.V, password
 }
 
-// parsePasswordFile returns the password in a file. Editors and echo put a line end behind it, and some a byte order mark in front.
-// If the file cannot be one with a password, parsePasswordFile returns why, without any of its text.
+// parsePasswordFile returns the password in a file, without the trailing newline and byte order mark that editors may
+// add. For an invalid file it returns an error message and advice, which never quote the contents.
 func parsePasswordFile(data []byte) (password decode.Secret, what, instead string) {
 	text := strings.TrimRight(strings.TrimPrefix(string(decode.ToUTF8(data)), "\ufeff"), "\r\n")
 	const alone = "put only the password in it"
@@ -84,8 +85,8 @@ func parsePasswordFile(data []byte) (password decode.Secret, what, instead strin
 	}
 }
 
-// ExtractCertificates returns the certificates in a file as PEM, without texts and keys around them. The file is PEM or DER. If it has
-// none, Certificates returns why, and what to write instead.
+// ExtractCertificates returns the certificates in a PEM or DER file as PEM, without any surrounding text or keys. If
+// the file has no valid certificates, it returns an error message and advice.
 func ExtractCertificates(data []byte) (certificates []byte, what, instead string) {
 	const convert = "name the CA's certificate, as PEM or DER"
 	data = bytes.TrimPrefix(decode.ToUTF8(data), []byte("\ufeff"))
@@ -98,7 +99,7 @@ func ExtractCertificates(data []byte) (certificates []byte, what, instead string
 		der := block.Bytes
 		switch block.Type {
 		case "CERTIFICATE", "X509 CERTIFICATE":
-		case "TRUSTED CERTIFICATE": // of openssl, with its own data behind the certificate
+		case "TRUSTED CERTIFICATE": // OpenSSL's format, with extra data after the certificate
 			return nil, "has a certificate in a format of OpenSSL alone", "convert it: openssl x509 -in FILE -out NEW.crt"
 		default:
 			other = block.Type

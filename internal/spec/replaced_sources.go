@@ -10,22 +10,24 @@ import (
 	"muster/profiles"
 )
 
-// Replaces reports whether the repository has the name, or the file's name, of a source of the profile.
+// Replaces reports whether the repository overrides a package source of the profile, by having the same name or file
+// name.
 func (r Repository) Replaces(source profiles.Repository) bool {
 	return r.Name.V == source.Name.V || r.Name.V == cmp.Or(source.File.V, source.Name.V)
 }
 
-// packageSourceChecker compares a machine's repositories with the package sources of its profile and its image.
+// packageSourceChecker compares a machine's repositories with the package sources of its profile and OS image.
 type packageSourceChecker struct {
 	*validator
 	Target
 	profile *profiles.Profile
-	// unreplaced are the profile's sources that no repository replaces. stay is true if the machine still uses them.
+	// unreplaced lists the profile's sources that no repository replaces. keepsProfileSources is true if the machine
+	// still uses them.
 	unreplaced          []profiles.Repository
 	keepsProfileSources bool
-	// additional are the repositories that replace nothing.
+	// additional lists the spec's repositories that replace no source.
 	additional []Repository
-	// mirrored and unmirrored are the names of the system's sources that the spec has and lacks.
+	// mirrored lists the OS image's sources that the spec replaces, and unmirrored lists the rest.
 	mirrored, unmirrored []string
 }
 
@@ -53,7 +55,8 @@ func (v *validator) newPackageSourceChecker(t Target) *packageSourceChecker {
 	return r
 }
 
-// checkMisnamedMirrors reports a repository that looks like the mirror of a source that the machine keeps.
+// checkMisnamedMirrors warns about a repository that looks like a mirror of a profile's source, but has another name
+// and so does not replace it.
 func (r *packageSourceChecker) checkMisnamedMirrors() {
 	for _, own := range r.additional {
 		for _, source := range r.unreplaced {
@@ -65,8 +68,8 @@ func (r *packageSourceChecker) checkMisnamedMirrors() {
 	}
 }
 
-// checkDroppedSources reports the profile's sources that source: repositories leaves out. A repository with another name may
-// have their packages, and so may a file of the spec.
+// checkDroppedSources reports the profile's sources that "source: repositories" drops without a replacement. This is
+// not an error, because a repository with another name, or one defined in a file, may provide the packages.
 func (r *packageSourceChecker) checkDroppedSources() {
 	if r.keepsProfileSources || r.hasPackageSourceFile() {
 		return
@@ -91,8 +94,9 @@ func (r *packageSourceChecker) checkDroppedSources() {
 	r.warnf(r.Packages.Source.At, instead, what, problem.Names(packages), r.profile.Name.V, "the image")
 }
 
-// checkOSMirror reports a mirror of the system that does not switch the image's sources off. Next to the profile's
-// sources, one repository with such a name is a usual way to add components. Under airGapped another rule reports this.
+// checkOSMirror reports a mirror of the OS repositories that does not disable the image's package sources. A single
+// such repository next to the profile's sources is allowed, because it is a common way to add components. With
+// airGapped, another rule reports the problem.
 func (r *packageSourceChecker) checkOSMirror() {
 	if len(r.mirrored) == 0 || r.Spec.AirGapped.Known() {
 		return
@@ -111,18 +115,20 @@ func (r *packageSourceChecker) checkOSMirror() {
 	}
 }
 
-// hasPackageSourceFile reports whether a file of the spec may be a package source.
+// hasPackageSourceFile reports whether one of the machine's files may define an apt or yum repository.
 func (t Target) hasPackageSourceFile() bool {
 	return slices.ContainsFunc(t.AllFiles(), func(f File) bool { return f.Inside("/etc/apt") || f.Inside("/etc/yum.repos.d") })
 }
 
-// looksLikeMirror reports whether a repository at another host has nearly the name of a source, or its URL in its path.
+// looksLikeMirror reports whether a repository on another host has almost the same name as a source, or has the
+// source's URL in its path.
 func looksLikeMirror(own Repository, source profiles.Repository) bool {
 	if ExtractHost(own.BaseURL.V) == ExtractHost(source.BaseURL.V) {
 		return false
 	}
 	name, wanted := normalizeSourceName(own.Name.V), normalizeSourceName(source.Name.V)
-	if name == wanted || (len(wanted) > len("docker") && problem.Distance(name, wanted) == 1) { // short words differ by chance
+	// Short names can be one character apart by chance.
+	if name == wanted || (len(wanted) > len("docker") && problem.Distance(name, wanted) == 1) {
 		return true
 	}
 	_, address, _ := strings.Cut(source.BaseURL.V, "://")
@@ -130,8 +136,8 @@ func looksLikeMirror(own Repository, source profiles.Repository) bool {
 	return strings.Contains(own.BaseURL.V, "/"+fixed)
 }
 
-// normalizeSourceName returns the name of a source without its separators, and without the words that people add or leave
-// out.
+// normalizeSourceName strips separators and filler words, such as "mirror" and "stable", from the name of a package
+// source.
 func normalizeSourceName(name string) string {
 	words := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return strings.ContainsRune("-_.", r) })
 	words = slices.DeleteFunc(words, func(word string) bool {

@@ -2,7 +2,7 @@ package spec
 
 import "muster/internal/decode"
 
-// OverriddenSettings returns the settings that some machine does not get, because its role, node or pool has another value.
+// OverriddenSettings returns the settings that a role, node or pool overrides for at least one machine.
 func (c *Cluster) OverriddenSettings() (all []decode.Replacement) {
 	byRole := c.roles()
 	seen := map[string]bool{}
@@ -26,7 +26,7 @@ func (c *Cluster) OverriddenSettings() (all []decode.Replacement) {
 	return all
 }
 
-// findScopeOverrides returns what mergeScopes drops.
+// findScopeOverrides returns the values of base that mergeScopes drops.
 func findScopeOverrides(base, override Scope) []decode.Replacement {
 	all := decode.FindReplacements(base, override)
 	w, n := base.Network, override.Network

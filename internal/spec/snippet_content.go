@@ -7,13 +7,14 @@ import (
 	"muster/internal/decode"
 )
 
-// SnippetContent is what a machine's cloud-config or Butane snippets contain, in the spec's own types. Rules and derived
-// values read it through AllFiles, AllUnits and AllCommands. cloud-init or Ignition creates these items, so a plan must not.
+// SnippetContent holds the contents of a machine's cloud-config or Butane snippets, converted to the spec's types.
+// Rules and derived values read it through AllFiles, AllUnits and AllCommands. cloud-init or Ignition creates these
+// items, so a plan must not create them again.
 //
-// Each value has a path such as spec.cloudConfig[0].runcmd[2], and the line of the snippet's entry in the spec. Package
-// snippet moves a problem at such a path to the line in the snippet.
+// Each value has a path such as spec.cloudConfig[0].runcmd[2], and the line number of the snippet's entry in the spec.
+// Package snippet maps problems at such paths to the line in the snippet itself.
 type SnippetContent struct {
-	// Files have no Source. The contents of a file that the machine downloads are empty.
+	// Files never have a Source. Files that the machine downloads have empty contents.
 	Files       []File
 	Directories []Value[string]
 	Units       []Unit
@@ -22,15 +23,15 @@ type SnippetContent struct {
 	Packages []Value[string]
 	// Accounts are the users and groups that Ignition creates before it writes files.
 	Accounts []string
-	// Appended has the files that add to an existing file. Deferred has those that cloud-init writes after it has created
-	// users and installed packages.
+	// Appended identifies the files that are appended to an existing file. Deferred identifies the files that
+	// cloud-init writes after it has created users and installed packages.
 	Appended, Deferred []At
-	// Downloads are the sources that Ignition fetches over the network.
+	// Downloads are the positions of the sources that Ignition fetches over the network.
 	Downloads []At
-	// Mounts are the directories of the file systems for which Butane writes mount units.
+	// Mounts are the mount points for which Butane generates mount units.
 	Mounts          []Value[string]
 	KernelArguments []string
-	// KeepsHostKeys is true with ssh_deletekeys: false.
+	// KeepsHostKeys is true if a snippet sets ssh_deletekeys: false.
 	KeepsHostKeys bool
 }
 
@@ -66,13 +67,13 @@ func (c *SnippetContent) Add(later SnippetContent) {
 	c.KeepsHostKeys = c.KeepsHostKeys || later.KeepsHostKeys
 }
 
-// IsAppended reports whether a file is one of Appended.
+// IsAppended reports whether the snippet appends f to an existing file.
 func (c SnippetContent) IsAppended(f File) bool { return slices.Contains(c.Appended, f.At) }
 
-// IsDeferred reports whether a file is one of Deferred.
+// IsDeferred reports whether cloud-init writes f only after it has created users and installed packages.
 func (c SnippetContent) IsDeferred(f File) bool { return slices.Contains(c.Deferred, f.At) }
 
-// asScope returns the content in the form that scope rules check.
+// asScope converts the content to a Scope, so that scope rules can check it.
 func (c SnippetContent) asScope() (s Scope) {
 	s.Files.Items = c.Files
 	s.Units.Items = c.Units
@@ -99,17 +100,17 @@ func (t Target) AllCommands() []Value[string] {
 	return slices.Concat(t.FromSnippets.Commands, t.Commands.All())
 }
 
-// CommandsBeforeMounts returns those of AllCommands that run before system.mounts is mounted.
+// CommandsBeforeMounts returns the machine's commands that run before system.mounts is mounted.
 func (t Target) CommandsBeforeMounts() []Value[string] {
 	return slices.Concat(t.FromSnippets.Commands, t.Commands.BeforeMounts.Items)
 }
 
-// CommandsBeforeKubeadm returns those of AllCommands that have run when kubeadm starts.
+// CommandsBeforeKubeadm returns the machine's commands that run before kubeadm.
 func (t Target) CommandsBeforeKubeadm() []Value[string] {
 	return slices.Concat(t.FromSnippets.Commands, t.Commands.BeforeKubeadm())
 }
 
-// AllTexts returns AllCommands, and the contents of AllFiles and AllUnits. contentsOf reads a file.
+// AllTexts returns the text of all of the machine's commands, files and units. readContents returns a file's contents.
 func (t Target) AllTexts(readContents func(File) string) (texts []string) {
 	for _, command := range t.AllCommands() {
 		texts = append(texts, command.V)
@@ -125,15 +126,15 @@ func (t Target) AllTexts(readContents func(File) string) (texts []string) {
 	return texts
 }
 
-// IsInSnippet reports whether a place belongs to a snippet.
+// IsInSnippet reports whether a position is inside a cloud-config or Butane snippet.
 func IsInSnippet(at At) bool {
 	return strings.Contains(at.Path, ".cloudConfig[") || strings.Contains(at.Path, ".butane[")
 }
 
-// reportFunc is a function such as errorf or warnf.
+// reportFunc reports a problem. validator.errorf and validator.warnf are examples.
 type reportFunc func(at At, instead, format string, args ...any)
 
-// selectReportFunc returns a reporter whose severity depends on whether the place is in a snippet.
+// selectReportFunc returns a reportFunc that calls inSnippet for positions inside a snippet, and inSpec otherwise.
 func selectReportFunc(inSpec, inSnippet reportFunc) reportFunc {
 	return func(at At, instead, format string, args ...any) {
 		if IsInSnippet(at) {
@@ -144,13 +145,14 @@ func selectReportFunc(inSpec, inSnippet reportFunc) reportFunc {
 	}
 }
 
-// downgradeInSnippets is for a mistake with which a machine can still work. In a snippet it is only a notice, because earlier releases
-// accepted such snippets with -strict.
+// downgradeInSnippets wraps a reportFunc so that problems inside snippets are only notices. Use it for mistakes that a
+// machine may survive, because earlier releases accepted such snippets even with -strict.
 func (v *validator) downgradeInSnippets(inSpec reportFunc) reportFunc {
 	return selectReportFunc(inSpec, v.noticeOnce)
 }
 
-// noticeOnce reports a notice, unless the place has a problem already. Many machines can have one snippet.
+// noticeOnce reports a notice unless the position already has a problem. This avoids duplicates when many machines
+// share a snippet.
 func (v *validator) noticeOnce(at At, instead, format string, args ...any) {
 	if !v.answered(at) && !v.warned[at.Path] && !v.noticed[at.Path] {
 		v.noticed[at.Path] = true

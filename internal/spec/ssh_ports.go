@@ -9,7 +9,8 @@ import (
 	"strings"
 )
 
-// An IPv6 address with a port is in brackets. In one without a port, a colon follows the second group.
+// Regexp fragments for HOST:PORT. They do not mistake a bare IPv6 address for a host and port, because a colon follows
+// its second group. An IPv6 address with a port is in brackets.
 const (
 	hostAndColonExpr = `(?:\[[^]\s]+\]|[^:\s]+):`
 	portNumberExpr   = `([0-9]+)(?:[^\w:]|$)`
@@ -23,15 +24,16 @@ var (
 	sshSocketUnitPattern    = regexp.MustCompile(`^(/etc/systemd/system/)?sshd?\.socket(\.d/[^/]+\.conf)?$`)
 )
 
-// SSHPort is a port that the spec gives to the SSH server.
+// SSHPort is a port that the spec configures for the SSH server.
 type SSHPort struct {
 	Number int
-	// OfSocket is true if a socket unit has it, and false if sshd's configuration does.
+	// OfSocket is true if the port is set in a socket unit, and false if it is set in sshd's config.
 	OfSocket bool
 	At       At
 }
 
-// SSHPorts returns the ports in the machine's files and units, each once. contentsOf reads a file.
+// SSHPorts returns the SSH server ports in the machine's files and units, without duplicates. readContents returns a
+// file's contents.
 func (t Target) SSHPorts(readContents func(File) string) (ports []SSHPort) {
 	add := func(setting *regexp.Regexp, text string, at At) {
 		for _, found := range setting.FindAllStringSubmatch(text, -1) {
@@ -63,15 +65,16 @@ func (t Target) SSHPorts(readContents func(File) string) (ports []SSHPort) {
 	return ports
 }
 
-// scriptedSSHPortPatterns find the port in commands such as sed -i 's/^#Port 22/Port 2222/' and echo Port 2222 >>FILE. sshd ignores
-// case, but "port" is also an ordinary word and a flag, so the second pattern matches it only as a whole line of text.
+// scriptedSSHPortPatterns capture the port in commands such as sed -i 's/^#Port 22/Port 2222/' and echo Port 2222
+// >>FILE. sshd ignores case, but "port" is also an ordinary word and a flag, so the second pattern matches it only as
+// a whole config line.
 var scriptedSSHPortPatterns = []*regexp.Regexp{
 	regexp.MustCompile(`(?:\b|[/$][aci])(?:Port[ \t]+|ListenStream=(?:\S+:)?|(?i:ListenAddress)[ \t=]+` + hostAndColonExpr + `)` +
 		portNumberExpr),
 	regexp.MustCompile(`(?m)(?:^|['"/]|\becho +)(?:(?i:port)[ \t]+|Port=)([0-9]+)(?:['"/]|[ \t]*(?:[>|]|$))`),
 }
 
-// ScriptedSSHPorts returns the ports in commands, scripts and units that seem to edit the SSH server's configuration.
+// ScriptedSSHPorts returns the ports in commands, scripts and units that appear to edit the SSH server's config.
 func (t Target) ScriptedSSHPorts(readContents func(File) string) (ports []int) {
 	for _, text := range t.AllTexts(readContents) {
 		if !strings.Contains(text, "/etc/ssh/sshd_config") && !strings.Contains(text, "/ssh.socket") {
@@ -95,7 +98,8 @@ func findScriptedSSHPorts(line string) (ports []int) {
 	return ports
 }
 
-// checkSSHPortSELinuxLabel warns of a port that SELinux keeps from sshd. A socket unit is not confined in that way.
+// checkSSHPortSELinuxLabel warns about an SSH port on which SELinux does not let sshd listen. Socket units are not
+// restricted in this way.
 func (v *validator) checkSSHPortSELinuxLabel(t Target) {
 	profile := v.profile(t)
 	hasSELinux := profile.Packages.Manager.V != "apt"

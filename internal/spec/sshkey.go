@@ -8,14 +8,14 @@ import (
 	"golang.org/x/crypto/ssh"
 )
 
-// sshKeyTypes are the types of public keys that OpenSSH accepts. It refuses DSA keys from 7.0 on.
+// sshKeyTypes are the public key types that OpenSSH accepts. It rejects DSA keys from version 7.0 on.
 var sshKeyTypes = []string{
 	"ssh-ed25519", "ssh-rsa", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521", "sk-ssh-ed25519@openssh.com",
 	"sk-ecdsa-sha2-nistp256@openssh.com",
 }
 
-// validateSSHKey returns why a line is not a public key, and what to write. The line may have options before the key,
-// any comment behind it, and white space around it.
+// validateSSHKey returns an error message and advice if a line is not an SSH public key. The line may have options
+// before the key, a comment after the key, and surrounding white space.
 func validateSSHKey(line string) (what, instead string) {
 	line = strings.TrimSpace(line)
 	words := strings.Fields(line)
@@ -42,11 +42,12 @@ func IsSSHKey(line string) bool {
 	return mistake == ""
 }
 
-// isSSHKey reports whether a string needs no rules about its characters, because it goes through FormatAuthorizedKey.
+// isSSHKey reports whether the string is a valid key in an SSH key field. Such strings are exempt from the character
+// rules, because FormatAuthorizedKey escapes them.
 func (s stringValue) isSSHKey() bool { return s.form == "sshKey" && IsSSHKey(s.text) }
 
-// FormatAuthorizedKey returns the line that a machine gets for a key. It is printable ASCII, because cloud-init under Python
-// 2 fails on any other character. So a comment has \u00fc for ü.
+// FormatAuthorizedKey returns the authorized_keys line for a key. Characters other than printable ASCII are escaped,
+// such as ü as \u00fc, because cloud-init on Python 2 fails on them.
 func FormatAuthorizedKey(line string) string {
 	var out strings.Builder
 	for _, r := range strings.ReplaceAll(strings.TrimSpace(line), "\t", " ") {

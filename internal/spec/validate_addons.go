@@ -10,7 +10,7 @@ import (
 
 var addonClusterRules = []func(*validator){ruleChartName, ruleChartVersion, ruleNamedChart, ruleNetworkChart, ruleCalicoCRDs, ruleProxyNone}
 
-// maxReleaseNameLength is the largest length of a release's name in Helm.
+// maxReleaseNameLength is Helm's limit for the length of a release name.
 const maxReleaseNameLength = 53
 
 // Rule: A chart's name is unique in its namespace, and has at most 53 characters.
@@ -89,7 +89,7 @@ func ruleNetworkChart(v *validator) {
 	check(v.Spec.CNI.Calico.Version, calicoPlugin)
 }
 
-// chartVersionSuffixPattern finds the version in the file name that helm package gives to a chart, or in its tag.
+// chartVersionSuffixPattern captures the version in a chart's tag, or in an archive name from helm package.
 var chartVersionSuffixPattern = regexp.MustCompile(`[-:]v?(\d+)\.(\d+)\.\d+([^/]*\.tgz)?$`)
 
 // Rule: If chart is Calico 3.32 or later, crds has the chart with Calico's resources. Only the chart's file name tells its

@@ -13,7 +13,7 @@ import (
 	"muster/internal/decode"
 )
 
-// isSubnetOf reports whether a network is a part of another one.
+// isSubnetOf reports whether network is entirely inside outer.
 func isSubnetOf(network, outer netip.Prefix) bool {
 	return outer.Contains(network.Addr()) && network.Bits() >= outer.Bits()
 }
@@ -27,14 +27,15 @@ func ruleCiliumPools(v *validator) {
 	v.checkCiliumPools("IPv6", subnets.IPv6, 120)
 }
 
-// checkCiliumPools checks one IP family. nodeBits is the chart's default for the prefix length of a node's part.
+// checkCiliumPools checks Cilium's pod CIDRs for one IP family. nodeBits is the chart's default prefix length for a
+// node's pod CIDR.
 func (v *validator) checkCiliumPools(family string, subnet netip.Prefix, nodeBits int) {
 	values := v.Spec.CNI.Cilium.Values
 	if !values.Set || !subnet.IsValid() {
 		return
 	}
 	routed := values.Below(strings.ToLower(family) + "NativeRoutingCIDR")
-	routedNetwork, _ := netip.ParsePrefix(fmt.Sprint(routed.V)) // without one, Muster sets podSubnet
+	routedNetwork, _ := netip.ParsePrefix(fmt.Sprint(routed.V)) // If the value is not set, Muster uses podSubnet.
 	isNative := decode.Inside(values.V, "routingMode") == "native"
 	operator := values.Below("ipam", "operator")
 	list := operator.Below("clusterPool" + family + "PodCIDRList")
@@ -60,7 +61,7 @@ func (v *validator) checkCiliumPools(family string, subnet netip.Prefix, nodeBit
 		if err != nil || isSubnetOf(pool, subnet) {
 			continue
 		}
-		// Cilium allocates the nodes' parts from the start of the pool.
+		// Cilium allocates the nodes' pod CIDRs from the start of the pool.
 		allocated := netip.PrefixFrom(pool.Masked().Addr(), max(pool.Bits(), nodeBits-bits.Len(uint(len(v.targets)))+1))
 		switch {
 		case v.findNodeInNetwork(allocated) != "":
@@ -81,7 +82,7 @@ func (v *validator) checkCiliumPools(family string, subnet netip.Prefix, nodeBit
 	}
 }
 
-// findNodeInNetwork returns the name of a node with an address in a network, or "".
+// findNodeInNetwork returns the name of a node whose IP address is in network, or "".
 func (v *validator) findNodeInNetwork(network netip.Prefix) string {
 	for _, n := range v.Spec.Nodes.Items {
 		if network.Contains(n.Address.V.Parsed) || network.Contains(n.Address.V.IPv6) {
@@ -91,7 +92,8 @@ func (v *validator) findNodeInNetwork(network netip.Prefix) string {
 	return ""
 }
 
-// isBlockedByFirewall reports whether a machine has Muster's firewall, and firewallTrusted lacks a network.
+// isBlockedByFirewall reports whether the machine uses Muster's firewall, and network is not covered by
+// firewallTrusted.
 func (v *validator) isBlockedByFirewall(t Target, network netip.Prefix) bool {
 	for _, text := range decode.Strings(t.System.FirewallTrusted) {
 		if trusted, err := netip.ParsePrefix(text); err == nil && isSubnetOf(network, trusted) {

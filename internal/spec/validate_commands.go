@@ -15,7 +15,7 @@ func ruleCommandKubeadm(v *validator, s Scope) {
 		for _, words := range shell.FindCalls(command.V, "kubeadm") {
 			if len(words) > 0 && slices.Contains([]string{"init", "join", "reset"}, words[0]) && !slices.Contains(words, "phase") {
 				report := v.warnf
-				if words[0] == "reset" { // when a snippet runs, there is nothing to reset yet
+				if words[0] == "reset" { // Snippets run before kubeadm, so there is nothing to reset yet.
 					report = v.downgradeInSnippets(v.warnf)
 				}
 				report(command.At, "remove it; kubeadm's settings belong under spec.kubernetes",
@@ -28,10 +28,10 @@ func ruleCommandKubeadm(v *validator, s Scope) {
 // All returns the commands in the order in which they run.
 func (c Commands) All() []Value[string] { return slices.Concat(c.BeforeKubeadm(), c.After.Items) }
 
-// BeforeKubeadm returns the commands that have run when kubeadm starts.
+// BeforeKubeadm returns the commands that run before kubeadm.
 func (c Commands) BeforeKubeadm() []Value[string] {
 	return slices.Concat(c.BeforeMounts.Items, c.Before.Items)
 }
 
-// Texts returns the text of each of All.
+// Texts returns all commands as strings, in the order in which they run.
 func (c Commands) Texts() []string { return decode.Strings(List[Value[string]]{Items: c.All()}) }

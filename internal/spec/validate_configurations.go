@@ -13,11 +13,12 @@ import (
 	"muster/internal/kube"
 )
 
-// The rules of this file are about what is in the configuration files of control plane programs.
+// The rules in this file check the contents of the config files of control plane components.
 var configurationClusterRules = []func(*validator){ruleConfigurationContents}
 
-// requiredConfigKeys are the keys without which the program that reads a document does not start, each with an example, by the end of the
-// path of the part that has them. Source: the Validate functions of k8s.io/apiserver and Kubernetes, releases 1.17 to 1.37.
+// requiredConfigKeys lists the config keys that a component needs in order to start, each as an example "key: value".
+// The map's keys are path suffixes of the enclosing mapping. Source: the Validate functions of k8s.io/apiserver and
+// Kubernetes, releases 1.17 to 1.37.
 var requiredConfigKeys = map[string][]string{
 	"Policy": {"rules: [{level: Metadata}]"}, "Policy.rules[]": {"level: Metadata"},
 	"EncryptionConfiguration":             {"resources: [{resources: [secrets], providers: [...]}]"},
@@ -46,7 +47,7 @@ var requiredConfigKeys = map[string][]string{
 
 const encryptionKeysExample = "keys: [{name: key1, secret: ...}]"
 
-// configKindByFlag are the kinds of the documents that flags name.
+// configKindByFlag maps each flag that names a config file to the kind that the file must have.
 var configKindByFlag = map[string]string{
 	"audit-policy-file": "Policy", "admission-control-config-file": "AdmissionConfiguration",
 	"encryption-provider-config": "EncryptionConfiguration", "authentication-config": "AuthenticationConfiguration",
@@ -56,9 +57,8 @@ var configKindByFlag = map[string]string{
 	"authentication-token-webhook-config-file": "Config",
 }
 
-// configKindsByAdmissionPlugin are the kinds of the documents that admission plugins read. The others read none, or
-// one without a kind. Source: the folder
-// plugin/pkg/admission of Kubernetes, releases 1.17 to 1.35.
+// configKindsByAdmissionPlugin lists the config kinds that each admission plugin accepts. Other plugins have no
+// config, or a config without a kind. Source: plugin/pkg/admission in Kubernetes, releases 1.17 to 1.35.
 var configKindsByAdmissionPlugin = map[string][]string{
 	"PodSecurity": {"PodSecurityConfiguration"}, "EventRateLimit": {"eventratelimit/Configuration"},
 	"ResourceQuota":              {"ResourceQuotaConfiguration", "resourcequota/Configuration"},
@@ -71,7 +71,7 @@ var configKindsByAdmissionPlugin = map[string][]string{
 // such as encryption keys of the right length. The same holds for the configurations of admission plugins. Otherwise the
 // program does not start. Other keys are refused or ignored (a warning).
 func ruleConfigurationContents(v *validator) {
-	checked := map[At]bool{} // many machines may have the same file
+	checked := map[At]bool{} // many machines may share a file
 	v.forEachConfigFile(func(c component, flag string, file File, t Target) {
 		if checked[file.Path.At] || !v.versionKnown {
 			return
@@ -103,7 +103,8 @@ func ruleConfigurationContents(v *validator) {
 	})
 }
 
-// checkPluginsConfigured refuses an enabled admission plugin that needs a configuration, and has none in the file.
+// checkPluginsConfigured reports enabled admission plugins whose required configuration is missing from the admission
+// config file.
 func (v *validator) checkPluginsConfigured(whole Free, file File) {
 	k := &v.Spec.Kubernetes
 	instead := "add it to plugins in that file"
@@ -122,8 +123,8 @@ func (v *validator) checkPluginsConfigured(whole Free, file File) {
 	}
 }
 
-// checkConfigFile checks a file that a program reads as a document of one of the kinds, and returns what is in the file. reader
-// is the flag or the admission plugin that reads the file.
+// checkConfigFile checks a component's config file, which must have one of the given kinds, and returns the parsed
+// contents. reader is the flag or admission plugin that reads the file.
 func (v *validator) checkConfigFile(program, reader string, kinds []string, file File, t Target) Free {
 	var whole Free
 	var unread problem.List
@@ -133,7 +134,7 @@ func (v *validator) checkConfigFile(program, reader string, kinds []string, file
 	}
 	if unread.Failed() {
 		if at, what, instead := decode.ManifestMistake([]byte(v.fileContents(file))); what != "" && len(kinds) > 0 &&
-			nonCommentLinePattern.MatchString(v.fileContents(file)) { // some programs start with an empty file
+			nonCommentLinePattern.MatchString(v.fileContents(file)) { // some components accept an empty file
 			var mistake problem.List
 			mistake.Errorf(at, instead, "%s does not start: %s", program, what)
 			v.reportFileProblems(file, &mistake, problem.Error)
@@ -151,19 +152,19 @@ func (v *validator) checkConfigFile(program, reader string, kinds []string, file
 	return whole
 }
 
-// inferredConfigKinds are the kinds of documents that may leave out their kind, if they have an apiVersion.
+// inferredConfigKinds are the kinds whose config files may omit the kind, as long as they have an apiVersion.
 var inferredConfigKinds = []string{"Policy", "TracingConfiguration", "KubeSchedulerConfiguration"}
 
-// checkConfigKind refuses a document of a kind that its reader does not read.
+// checkConfigKind reports a config whose kind is not one of the expected kinds.
 func (v *validator) checkConfigKind(program, reader string, kinds []string, part Free) {
 	kind := configKind(part)
 	keys, _ := part.V.(map[string]any)
 	guessed := kind == "" && slices.ContainsFunc(kinds, func(wanted string) bool { return slices.Contains(inferredConfigKinds, wanted) })
 	switch {
 	case len(kinds) == 0 || slices.Contains(kinds, kind):
-	case guessed && keys["apiVersion"] != nil, kind == "" && kinds[0] == "Config", // as a kubeconfig may
+	case guessed && keys["apiVersion"] != nil, kind == "" && kinds[0] == "Config", // a kubeconfig may omit its kind
 		kinds[0] == "AdmissionConfiguration" && (keys["imagePolicy"] != nil ||
-			keys["podNodeSelectorPluginConfig"] != nil): // the old configuration of a plugin
+			keys["podNodeSelectorPluginConfig"] != nil): // a plugin's legacy config format
 	case kind == "":
 		v.errorf(part.Place("kind"), "set apiVersion and kind: "+documentName(kinds[0]),
 			"is missing, and %s does not start without it", program)
@@ -173,13 +174,14 @@ func (v *validator) checkConfigKind(program, reader string, kinds []string, part
 	}
 }
 
-// checkUnknownConfigKeys reports keys that a document does not have, also in the documents inside it.
+// checkUnknownConfigKeys reports unknown keys in a config, and in the plugin configs that it embeds.
 func (v *validator) checkUnknownConfigKeys(whole Free) {
 	kind, api := configKind(whole), whole.Text("apiVersion")
-	if versioned := path.Base(api) + "/" + kind; kube.FieldKind(versioned) != "" { // some documents differ between versions of their API
+	// Some kinds have different keys in each API version.
+	if versioned := path.Base(api) + "/" + kind; kube.FieldKind(versioned) != "" {
 		kind = versioned
 	} else if kind == "KubeSchedulerConfiguration" && strings.Contains(api, "alpha") {
-		return // it had other keys up to 1.18
+		return // the alpha API, used up to 1.18, had different keys
 	}
 	if kube.FieldKind(kind) != "" {
 		v.checkFields(whole, kind)
@@ -200,11 +202,11 @@ func (v *validator) checkUnknownConfigKeys(whole Free) {
 	}
 }
 
-// reportFileProblems reports problems of a file's contents: at their lines of a file next to the spec, or at contents.
-// Another program reads the file,
-// so people may know better.
+// reportFileProblems reports the problems found in a file's contents. They are reported at their lines in a local
+// source file, or else at the spec's contents field. check.accept can suppress them, because they depend on the
+// program that reads the file.
 func (v *validator) reportFileProblems(file File, found *problem.List, severity problem.Severity) {
-	if severity == problem.Warning && IsInSnippet(file.At) { // see lenient
+	if severity == problem.Warning && IsInSnippet(file.At) { // see downgradeInSnippets
 		severity = problem.Notice
 	}
 	for _, p := range found.Sorted() {
@@ -218,12 +220,13 @@ func (v *validator) reportFileProblems(file File, found *problem.List, severity 
 	}
 }
 
-// configKind returns the kind of a document, as kube.FieldKind has it. EncryptionConfig is an old name that kube-apiserver still reads.
+// configKind returns the kind of a config, in the form that kube.FieldKind expects. EncryptionConfig is an old name
+// that kube-apiserver still accepts.
 func configKind(document Free) string {
 	switch kind := document.Text("kind"); kind {
 	case "EncryptionConfig":
 		return "EncryptionConfiguration"
-	case "Configuration": // several admission plugins call theirs so
+	case "Configuration": // several admission plugins share this kind
 		plugin, _, _ := strings.Cut(document.Text("apiVersion"), ".")
 		return plugin + "/" + kind
 	default:
@@ -231,8 +234,8 @@ func configKind(document Free) string {
 	}
 }
 
-// checkConfigValues refuses missing keys and wrong values in a part of a document. A part may be a document itself, as
-// the configuration of an admission plugin is.
+// checkConfigValues recursively reports missing keys and invalid values in part of a config. The part may be an
+// embedded config with its own kind, such as that of an admission plugin.
 func (v *validator) checkConfigValues(program string, part Free, document string) {
 	switch value := part.V.(type) {
 	case map[string]any:
@@ -242,10 +245,10 @@ func (v *validator) checkConfigValues(program string, part Free, document string
 		v.checkConfigMapping(program, part, value, document)
 		for key := range InOrder(value) {
 			if key == "apiVersion" && value["kind"] == "EncryptionConfig" {
-				continue // the old name has the version v1
+				continue // the old kind uses apiVersion v1
 			}
 			inner := document + "." + key
-			if key == "args" && strings.HasSuffix(document, ".pluginConfig[]") { // each plugin of the scheduler has its own
+			if key == "args" && strings.HasSuffix(document, ".pluginConfig[]") { // Each scheduler plugin has its own type of args.
 				inner = fmt.Sprint(value["name"]) + "Args"
 			}
 			v.checkConfigValues(program, part.Below(key), inner)
@@ -265,7 +268,7 @@ func (v *validator) checkConfigValues(program string, part Free, document string
 			}
 			what := fmt.Sprintf("%.40q", text)
 			if strings.HasSuffix(document, ".secret") {
-				what = "this key" // no message may show it
+				what = "this key" // never print a secret
 			}
 			v.errorf(part.At, limit.Advice(), "%s does not start with %s", program, what)
 		}
@@ -327,8 +330,8 @@ func (v *validator) checkConfigMapping(program string, part Free, value map[stri
 	}
 }
 
-// checkAnonymousAuthConfig refuses settings with which the kubelet cannot ask for kube-apiserver's health, because it
-// asks without credentials.
+// checkAnonymousAuthConfig reports anonymous auth settings that would block the kubelet's health probes of
+// kube-apiserver. The probes have no credentials.
 func (v *validator) checkAnonymousAuthConfig(part Free) {
 	flag, _ := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("anonymous-auth")
 	var paths []string
@@ -345,7 +348,7 @@ func (v *validator) checkAnonymousAuthConfig(part Free) {
 	}
 }
 
-// checkKubeconfig refuses a kubeconfig whose current context, or the cluster of that context, is not in it.
+// checkKubeconfig reports a kubeconfig that does not define its current context, or that context's cluster.
 func (v *validator) checkKubeconfig(program string, part Free) {
 	named := func(list, key string, name Free) Free {
 		for _, entry := range part.Below(list).Items() {
@@ -362,7 +365,8 @@ func (v *validator) checkKubeconfig(program string, part Free) {
 	}
 }
 
-// checkAuthorizers refuses authorizers that let no node join, and those whose name is not their type's.
+// checkAuthorizers reports a list of authorizers that prevents nodes from joining, and built-in authorizers whose name
+// does not match their type.
 func (v *validator) checkAuthorizers(program string, part Free) {
 	var types []string
 	for _, authorizer := range part.Below("authorizers").Items() {

@@ -15,14 +15,14 @@ var (
 	controlPlaneClusterRules = []func(*validator){ruleEndpointFound, ruleSomePods, ruleWaitEnds}
 )
 
-// isEndpointHostsEntry reports whether an entry of hosts has the name of the endpoint, in a cluster with several control
-// planes.
+// isEndpointHostsEntry reports whether an entry of system.hosts names the control plane endpoint, in a cluster with
+// several control planes.
 func (v *validator) isEndpointHostsEntry(h Host) bool {
 	host, _, _ := splitEndpoint(v.Spec.Kubernetes.ControlPlaneEndpoint.V)
 	return len(v.ControlPlanes()) > 1 && !v.ownEndpoint() && slices.Contains(decode.Strings(h.Names), host)
 }
 
-// unreachableEndpointAdvice returns the advice for control planes that cannot reach the balancer in front of them.
+// unreachableEndpointAdvice returns the advice for control planes that cannot reach their load balancer.
 func (v *validator) unreachableEndpointAdvice() string {
 	host, _, _ := splitEndpoint(v.Spec.Kubernetes.ControlPlaneEndpoint.V)
 	return problem.AddNewClusterAlternative("give this name the IP address of a load balancer",
@@ -97,17 +97,17 @@ func ruleStaticPodAdmin(v *validator, t Target) {
 	}
 }
 
-// fileContents returns the contents of a file, from the spec or from a file next to it. It returns "" for a file from a
-// URL.
+// fileContents returns a file's contents, whether they are inline or in a file next to the spec. It returns "" for a
+// file from a URL.
 func (v *validator) fileContents(file File) string {
 	if !file.Source.Set || strings.Contains(file.Source.V, "://") || v.facts.ReadFile == nil {
 		return file.Contents.V
 	}
-	data, _ := v.facts.ReadFile(file.Source.V) // ruleSourceRead reports what cannot be read
+	data, _ := v.facts.ReadFile(file.Source.V) // ruleSourceRead reports unreadable files
 	return string(data)
 }
 
-// canScheduleWorkloads reports whether a machine runs pods without tolerations.
+// canScheduleWorkloads reports whether pods without tolerations can be scheduled on the machine.
 func (t Target) canScheduleWorkloads() bool {
 	if !t.Taints.Known() && !t.Taints.Set {
 		return !t.IsControlPlane()
@@ -126,7 +126,7 @@ func ruleSomePods(v *validator) {
 		return
 	}
 	if v.problems.Failed() {
-		return // errors come first
+		return // skip the notice until the errors are fixed
 	}
 	v.noticef(At{Path: "spec.controlPlane.taints"}, instead, "no machine runs ordinary pods: all have taints")
 }

@@ -10,17 +10,17 @@ import (
 	"muster/internal/kube"
 )
 
-// The rules of this file are about the files that control plane programs read when they start.
+// The rules in this file check the files that control plane components read at startup.
 var controlPlaneFileRules = []func(*validator){ruleAPIServerFields, ruleComponentFileThere, ruleComponentFilePath, ruleFileInConfig,
 	ruleSchedulerConfig}
 
-// isInputFileFlag reports whether a flag of a control plane program names a file which the program reads when it starts.
+// isInputFileFlag reports whether a flag names a file that a control plane component reads at startup.
 func isInputFileFlag(flag string) bool {
 	use := kube.FlagPathUse(flag)
 	return use == kube.ReadsFile || use == kube.ReadsKeyPair
 }
 
-// forEachConfigFile calls f with each file that the flags of control plane programs name and that the spec has.
+// forEachConfigFile calls f for each file in the spec that a flag of a control plane component refers to.
 func (v *validator) forEachConfigFile(f func(c component, flag string, file File, t Target)) {
 	if v.patchesPods() {
 		return
@@ -75,7 +75,8 @@ func ruleComponentFileThere(v *validator) {
 	}
 }
 
-// checkFileExists warns if a control plane lacks a file that a flag or configuration names by its path in the program's container.
+// checkFileExists warns if a control plane lacks a file that a flag or config refers to. file is the path inside the
+// component's container.
 func (v *validator) checkFileExists(c component, t Target, at At, referrer, file string) {
 	if place := v.onMachine(c.block, file); t.IsControlPlane() && !v.mayHaveFile(t, place) {
 		instead := fmt.Sprintf("add controlPlane: {files: [{path: %s, source: ./%s}]}", place, path.Base(place))
@@ -86,10 +87,10 @@ func (v *validator) checkFileExists(c component, t Target, at At, referrer, file
 	}
 }
 
-// osImageDirs are folders whose files come with the image or a package.
+// osImageDirs are directories whose files come from the OS image or from packages.
 var osImageDirs = []string{"/dev", "/proc", "/sys", "/usr", "/bin", "/lib", "/etc/ssl", "/etc/pki", "/etc/ca-certificates"}
 
-// kubeadmPKIFiles are the files that kubeadm writes into certificatesDir.
+// kubeadmPKIFiles are the files that kubeadm writes to certificatesDir.
 var kubeadmPKIFiles = []string{
 	"ca.crt", "ca.key", "apiserver.crt", "apiserver.key", "apiserver-kubelet-client.crt", "apiserver-kubelet-client.key",
 	"apiserver-etcd-client.crt", "apiserver-etcd-client.key", "front-proxy-ca.crt", "front-proxy-ca.key", "front-proxy-client.crt",
@@ -97,11 +98,12 @@ var kubeadmPKIFiles = []string{
 	"etcd/peer.key", "etcd/healthcheck-client.crt", "etcd/healthcheck-client.key",
 }
 
-// kubeadmKubeconfigFiles are the files that kubeadm and the kubelet write into /etc/kubernetes.
+// kubeadmKubeconfigFiles are the kubeconfigs that kubeadm and the kubelet write to /etc/kubernetes.
 var kubeadmKubeconfigFiles = []string{"admin.conf", "super-admin.conf", "kubelet.conf", "bootstrap-kubelet.conf", "controller-manager.conf",
 	"scheduler.conf"}
 
-// mayHaveFile reports whether a machine may have a file when kubeadm runs. The image may bring it.
+// mayHaveFile reports whether a file may exist on the machine when kubeadm runs. This includes files that the OS image
+// may provide.
 func (v *validator) mayHaveFile(t Target, file string) bool {
 	return !path.IsAbs(file) || v.isKubeadmPKIFile(file) || t.mayWriteFile(file) ||
 		(v.Spec.Kubernetes.EncryptSecrets.V && file == v.Spec.Kubernetes.encryptionConfigPath()) ||
@@ -110,13 +112,14 @@ func (v *validator) mayHaveFile(t Target, file string) bool {
 		slices.ContainsFunc(t.AllFiles(), func(f File) bool { return f.Path.V == file })
 }
 
-// isKubeadmPKIFile reports whether a path is one of kubeadmPKIFiles.
+// isKubeadmPKIFile reports whether a path is one of the files that kubeadm writes to certificatesDir.
 func (v *validator) isKubeadmPKIFile(file string) bool {
 	inside, below := strings.CutPrefix(file, v.Spec.Kubernetes.CertificatesDir.V+"/")
 	return below && slices.Contains(kubeadmPKIFiles, inside)
 }
 
-// mayWriteFile reports whether a command or unit of the machine names a file, and so may write it before kubeadm runs.
+// mayWriteFile reports whether one of the machine's commands or units mentions a file, and so may create it before
+// kubeadm runs.
 func (t Target) mayWriteFile(file string) bool {
 	named := func(text Value[string]) bool {
 		return strings.Contains(text.V, file) || strings.Contains(text.V, path.Dir(file)+"/ ")
@@ -125,21 +128,20 @@ func (t Target) mayWriteFile(file string) bool {
 		slices.ContainsFunc(t.AllUnits(), func(u Unit) bool { return named(u.Contents) })
 }
 
-// nonCommentLinePattern finds a line that is not a comment.
+// nonCommentLinePattern matches a line that is neither blank nor a comment.
 var nonCommentLinePattern = regexp.MustCompile(`(?m)^\s*[^#\s]`)
 
-// configFileRefPattern finds the files that the configuration of a program names.
+// configFileRefPattern captures the file paths in a component's config.
 var configFileRefPattern = regexp.MustCompile(
 	`\b(kubeconfig|kubeConfigFile|path|certificate-authority|client-certificate|client-key)"?:\s*["']?` +
 		`([^\s"',}\]]+\.[a-z]+)`)
 
-// configSocketRefPattern finds the sockets that the configuration of a program names, as that of encryption by KMS
-// does. A name with @ is no file:
-// all programs in the machine's network reach it.
+// configSocketRefPattern captures the socket paths in a component's config, such as a KMS endpoint. It skips abstract
+// sockets (@NAME), which are not files and are reachable from the host network.
 var configSocketRefPattern = regexp.MustCompile(`\b(endpoint|udsName)"?:\s*["']?(?:unix://)?(/[^@\s"',}\]][^\s"',}\]]*)`)
 
-// findReferencedPaths returns the files and sockets that a configuration names, by their paths in the program's container. at is the path
-// of the configuration there.
+// findReferencedPaths returns the files and sockets that a config file refers to, as paths inside the component's
+// container. at is the config file's path in the container.
 func (v *validator) findReferencedPaths(config File, at string) (files, sockets []string) {
 	text := v.fileContents(config)
 	for _, named := range configFileRefPattern.FindAllStringSubmatch(text, -1) {

@@ -35,7 +35,7 @@ func (v *validator) checkDiskSelector(s DiskSelector) {
 // acceptRandomData.
 func ruleSelectedMount(v *validator, s Scope) {
 	for _, f := range s.System.Mounts.Items {
-		if f.Device.Known() == f.DiskSelector.Known() { // ruleChoice reports it
+		if f.Device.Known() == f.DiskSelector.Known() { // ruleChoice reports if both or neither are set
 			continue
 		}
 		if f.Device.Known() && f.Label.Known() {

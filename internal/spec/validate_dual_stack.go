@@ -7,7 +7,8 @@ import (
 	"muster/internal/base/problem"
 )
 
-// The rules of this file are about clusters with IPv4 and IPv6. Their tables are in validate_network.go and validate_address.go.
+// The rules in this file check dual-stack clusters. They are registered in validate_network.go and
+// validate_address.go.
 
 // Rule: podSubnet and serviceSubnet both have IPv6, or nothing has: no address of a node, no nameserver and no flag for the size of a
 // node's part.
@@ -40,7 +41,7 @@ func ruleBothFamilies(v *validator) {
 	if flag := k.ControllerManager.ExtraArgs.Place(nodeMaskFlag6); flag.Known() {
 		places = append(places, flag)
 	}
-	if len(places) > 0 { // it is one mistake
+	if len(places) > 0 { // report only the first position, because all have the same cause
 		dualStack := fmt.Sprintf(`set podSubnet: "%s,fd00:10:244::/56" and an IPv6 network in serviceSubnet`, pods.V)
 		v.errorf(places[0], problem.AddNewClusterAlternative("remove IPv6", dualStack),
 			"this is for IPv6, and kubernetes.networking.podSubnet has none")
@@ -59,7 +60,9 @@ func ruleDualStackVersions(v *validator) {
 			"dual-stack needs Kubernetes 1.23, and this is %s",
 			v.version)
 	}
-	if v.flannelBefore(27, 4) { // given a node's IPv4 address, they look for no other: LookupExtIface in pkg/ipmatch
+	// Older versions do not detect the IPv6 address when they are given a node's IPv4 address. Source: LookupExtIface
+	// in pkg/ipmatch.
+	if v.flannelBefore(27, 4) {
 		v.programErrorf(flannel.At, "use "+DefaultFlannelVersion, "podSubnet has IPv6, and flannel finds the IPv6 address of a node "+
 			"only from v0.27.4 on")
 	}

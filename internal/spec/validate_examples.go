@@ -8,11 +8,11 @@ import (
 
 var exampleClusterRules = []func(*validator){ruleExampleAddress, ruleExampleValue, ruleKubeletTemplate}
 
-// documentationNetworks are the networks that no machine has, because they are reserved for texts (RFC 5737).
+// documentationNetworks are reserved for documentation by RFC 5737, so no real machine uses them.
 var documentationNetworks = []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("198.51.100.0/24"),
 	netip.MustParsePrefix("203.0.113.0/24")}
 
-// IsExampleAddress reports whether an address is one that no real machine has.
+// IsExampleAddress reports whether an IP address is reserved for documentation.
 func IsExampleAddress(address netip.Addr) bool {
 	return slices.ContainsFunc(documentationNetworks, func(network netip.Prefix) bool { return network.Contains(address) })
 }
@@ -28,7 +28,7 @@ func ruleExampleAddress(v *validator) {
 	}
 }
 
-// The SSH key and the web server in the manual and its examples.
+// The placeholder SSH key and web server that the manual's examples use.
 const (
 	exampleSSHKey    = "AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+ you@example.com"
 	exampleServerURL = "https://files.example.com/"
@@ -48,7 +48,7 @@ func ruleExampleValue(v *validator) {
 	}
 }
 
-// IsJinjaTemplate reports whether a value is a Jinja template of cloud-init, as in the examples of Cluster API.
+// IsJinjaTemplate reports whether a value contains a cloud-init Jinja template, as in the examples of Cluster API.
 func IsJinjaTemplate(value string) bool { return strings.Contains(value, "{{") }
 
 // Rule: The kubelet's providerID and flags are no templates of cloud-init, because nothing fills them in (a warning).

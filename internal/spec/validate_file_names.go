@@ -9,9 +9,9 @@ import (
 
 var fileNameRules = []func(*validator, Target){ruleFileLate, ruleFileGuarded}
 
-// bootTimeFiles are files that the system reads only when it starts, with the field of the spec that has their settings
-// and the programs that also read them. The first start is over when cloud-init writes files: cloud-init.service
-// starts after the network, and that after systemd-sysctl.
+// bootTimeFiles lists the files that the OS reads only at boot. Each entry has advice for the user, and a pattern for
+// the commands that reload the file. cloud-init writes files too late for the first boot: cloud-init.service starts
+// after the network, which starts after systemd-sysctl.
 var bootTimeFiles = []struct {
 	path, instead string
 	programs      *regexp.Regexp
@@ -39,7 +39,7 @@ var bootTimeFiles = []struct {
 		compileReloadPattern("nmcli|NetworkManager")},
 }
 
-// IsBootTimeFile reports whether the system reads a file only when it starts. No service reads it again.
+// IsBootTimeFile reports whether the OS reads a file only at boot, so that no service reloads it.
 func IsBootTimeFile(file string) bool {
 	for _, late := range bootTimeFiles {
 		if inTree(file, late.path) {
@@ -49,11 +49,12 @@ func IsBootTimeFile(file string) bool {
 	return false
 }
 
-// perInterfaceSysctlPattern matches a setting that udev applies to each interface when it appears, as those of pods do. Source:
-// 99-systemd.rules of systemd.
+// perInterfaceSysctlPattern matches a wildcard sysctl that udev applies to each new interface, such as a pod's.
+// Source: 99-systemd.rules of systemd.
 var perInterfaceSysctlPattern = regexp.MustCompile(`^-?net[./]ipv[46][./]conf[./][^=]*\*`)
 
-// hasOnlyPerInterfaceSysctls reports whether a file of sysctl.d has only such settings.
+// hasOnlyPerInterfaceSysctls reports whether every setting in a sysctl.d file is a wildcard that udev applies to new
+// interfaces.
 func hasOnlyPerInterfaceSysctls(text string) bool {
 	for _, line := range JoinedLines(text, "#;") {
 		if !perInterfaceSysctlPattern.MatchString(line) {
@@ -67,7 +68,7 @@ func compileReloadPattern(programs string) *regexp.Regexp {
 	return regexp.MustCompile(`\b(` + programs + `|reboot)\b`)
 }
 
-// conflictingCloudConfigKeyPattern matches the keys of cloud-config that Muster's user-data has too.
+// conflictingCloudConfigKeyPattern matches the cloud-config keys that Muster's user-data also sets.
 var conflictingCloudConfigKeyPattern = regexp.MustCompile(`(?m)^(write_files|users|bootcmd|runcmd) *:`)
 
 const networkFileAdvicePrefix = "move the settings to network, or add commands: {before: ["
@@ -84,7 +85,8 @@ func ruleFileLate(v *validator, t Target) {
 		if inTree(file.Path.V, "/etc/sysctl.d") && hasOnlyPerInterfaceSysctls(v.fileContents(file)) {
 			continue
 		}
-		if file.Link.Set && file.Path.V == "/etc/resolv.conf" { // programs read it for each lookup, and nothing writes a link anew
+		// Programs read resolv.conf for every lookup, and nothing overwrites a symlink.
+		if file.Link.Set && file.Path.V == "/etc/resolv.conf" {
 			continue
 		}
 		if file.Inside("/etc/cloud/cloud.cfg.d") && conflictingCloudConfigKeyPattern.MatchString(v.fileContents(file)) {
@@ -101,7 +103,8 @@ func ruleFileLate(v *validator, t Target) {
 	}
 }
 
-// permissionSensitiveFiles are files that their readers ignore if other users have permissions for them: any, or that to write.
+// permissionSensitiveFiles lists files that programs ignore if their mode is too permissive. mask holds the forbidden
+// permission bits.
 var permissionSensitiveFiles = []struct {
 	reader      string
 	paths       *regexp.Regexp
@@ -109,7 +112,7 @@ var permissionSensitiveFiles = []struct {
 	mode, other string
 }{
 	{"NetworkManager", regexp.MustCompile(`^/etc/NetworkManager/system-connections/`), 0o077, "0600", "read"},
-	// Enterprise Linux lets the group ssh_keys read them.
+	// Enterprise Linux lets the group ssh_keys read host keys.
 	{"the SSH server", regexp.MustCompile(`^/etc/ssh/(.+/)?ssh_host_[a-z0-9]+_key$`), 0o037, "0600", "read"},
 	{"the SSH server", regexp.MustCompile(`/\.ssh/authorized_keys$`), 0o022, "0600", "write"},
 	{"sudo", regexp.MustCompile(`^/etc/sudoers\.d/`), 0o022, "0440", "write"},
@@ -120,7 +123,7 @@ var permissionSensitiveFiles = []struct {
 // otherwise (a warning).
 func ruleFileGuarded(v *validator, t Target) {
 	for _, file := range t.AllFiles() {
-		if file.Link.Set { // it has the mode of its target
+		if file.Link.Set { // a symlink has the mode of its target
 			continue
 		}
 		mode, err := strconv.ParseInt(cmp.Or(file.Mode.V, "0644"), 8, 0)

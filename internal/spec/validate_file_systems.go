@@ -8,13 +8,14 @@ import (
 
 var fileSystemRules = []func(*validator, Scope){ruleDevicePattern, ruleFormatsDevice}
 
-// fstabFieldPattern matches a field of /etc/fstab: it has no space, and begins neither a comment nor an option of a command.
+// fstabFieldPattern matches a field of /etc/fstab. The field has no spaces, and cannot be mistaken for a comment or a
+// command-line option.
 var fstabFieldPattern = regexp.MustCompile(`^[A-Za-z0-9_/\[][!-~]*$`)
 
-// passwordOptionPattern finds the options in which SMB and Ceph take a password.
+// passwordOptionPattern matches the SMB and Ceph mount options that contain a password.
 var passwordOptionPattern = regexp.MustCompile(`(^|[, ])((pass|password2?|secret)=|user(name)?=[^,]*%)`)
 
-// validateMountOption is for one option of mount.
+// validateMountOption checks a single mount option.
 func validateMountOption(text string) (what, instead string) {
 	switch {
 	case passwordOptionPattern.MatchString(text):
@@ -36,7 +37,7 @@ func ruleDevicePattern(v *validator, s Scope) {
 	}
 }
 
-// unstableDiskNamePattern matches the names that the kernel gives to disks in the order in which it finds them.
+// unstableDiskNamePattern matches device names such as /dev/sdb, which the kernel assigns in detection order.
 var unstableDiskNamePattern = regexp.MustCompile(`^/dev/((sd|vd)[a-z]+|nvme[0-9]+n[0-9]+p?|mmcblk[0-9]+p?)[0-9]*$`)
 
 // Rule: An entry of mounts with format: true names a device below /dev. A blank disk has no label, and a server makes its

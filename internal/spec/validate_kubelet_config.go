@@ -15,15 +15,15 @@ var (
 	kubeletConfigTargetRules = []func(*validator, Target){ruleKubeletTwice, ruleKubeletSocket, ruleKubeletSwap}
 )
 
-// ConfigFields returns the fields of KubeletConfiguration that config sets, without those that a narrower place
-// removes.
+// ConfigFields returns the KubeletConfiguration fields that kubelet.config sets, except for fields that an overriding
+// scope removes.
 func (k Kubelet) ConfigFields() map[string]any {
 	fields, _ := decode.Patch(nil, k.Config.V).(map[string]any)
 	return fields
 }
 
-// mergedKubeletConfig returns what the spec sets in a machine's KubeletConfiguration: the settings of hardening, the patch
-// of the cluster over them, and kubelet.config over both.
+// mergedKubeletConfig returns the KubeletConfiguration fields that the spec sets for a machine. In rising order of
+// precedence, they come from hardening, the cluster's patch, and kubelet.config.
 func (c *Cluster) mergedKubeletConfig(t Target) any {
 	patch, _ := c.Spec.Kubernetes.Patches.Get("KubeletConfiguration")
 	document := patch.V
@@ -37,8 +37,8 @@ func (c *Cluster) mergedKubeletConfig(t Target) any {
 	return document
 }
 
-// reservedKubeletKeyAdvice returns the keys of KubeletConfiguration that have a field of the spec, or that muster sets, with the
-// advice for each. It is for people who look for such a key in the block kubelet.
+// reservedKubeletKeyAdvice returns advice for each KubeletConfiguration key that has a dedicated spec field or that
+// Muster sets. The advice is shown to users who put such a key in the kubelet block.
 var reservedKubeletKeyAdvice = sync.OnceValue(func() map[string]string {
 	all := map[string]string{}
 	for flag, instead := range reservedFlags("kubelet") {
@@ -82,7 +82,8 @@ func ruleKubeletSocket(v *validator, t Target) {
 	}
 }
 
-// isRuntimeSocket reports whether a text names the socket of a machine's container runtime. /var/run is a link to /run.
+// isRuntimeSocket reports whether a path is the socket of the machine's container runtime. /var/run and /run are
+// treated as the same directory.
 func (v *validator) isRuntimeSocket(t Target, socket string) bool {
 	plain := func(socket string) string {
 		return strings.TrimPrefix(strings.TrimPrefix(socket, "unix://"), "/var")
@@ -121,7 +122,7 @@ func ruleKubeletTwice(v *validator, t Target) {
 		if reached, value := decode.Follow(patch.V, path); len(reached) == len(path) && value != nil {
 			other = patch.Place(path...)
 		}
-		for i := range path { // a flag replaces a whole mapping, except feature gates, which are merged
+		for i := range path { // A flag replaces a whole mapping, except for feature gates, which are merged.
 			flag := kube.KubeletFlag(strings.Join(path[:i+1], "."))
 			if at := kubelet.ExtraArgs.Place(flag); flag != "feature-gates" && at.Known() {
 				other = at
@@ -148,7 +149,7 @@ func ruleKubeletTwice(v *validator, t Target) {
 	}
 }
 
-// leafPaths returns the paths of all values that are not mappings, sorted.
+// leafPaths returns the sorted paths of all nested values that are not mappings.
 func leafPaths(part any) (all [][]string) {
 	for key, value := range InOrder(part) {
 		if _, deeper := value.(map[string]any); !deeper {

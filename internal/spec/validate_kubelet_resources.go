@@ -10,7 +10,7 @@ import (
 	"muster/internal/kube"
 )
 
-// The rules of this file are about how the kubelet shares out a machine's CPUs and memory.
+// The rules in this file check how the kubelet allocates a machine's CPUs and memory.
 var kubeletResourceRules = []func(*validator, Target){rulePolicyOption, ruleReservedMemory, rulePodsEnforced}
 
 // Rule: The kubelet of the Kubernetes version has each option of its CPU manager and topology manager. Otherwise it does not start.
@@ -62,11 +62,11 @@ func ruleReservedMemory(v *validator, t Target) { // Source: validateReservedMem
 		if key == "evictionHard" && (!written || (amount == nil && v.KubeletSetting(t, "mergeDefaultEvictionSettings").V == true)) {
 			amount = "100Mi"
 		}
-		if amount != nil && !add(&needed, amount) { // such as a percentage
+		if amount != nil && !add(&needed, amount) { // the amount is not in bytes, but a percentage for example
 			return
 		}
 	}
-	if math.Abs(given-needed) >= 1 { // bytes
+	if math.Abs(given-needed) >= 1 { // ignore differences of less than one byte
 		v.programErrorf(setting.At, fmt.Sprintf("reserve %vMi in total: kubeReserved, systemReserved and evictionHard (100Mi by default) "+
 			"together", needed/(1<<20)), "the kubelet of %s does not start: reservedMemory has %vMi of memory in all",
 			t.Name.V, given/(1<<20))

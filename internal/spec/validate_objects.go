@@ -9,18 +9,18 @@ import (
 	"muster/internal/kube"
 )
 
-// The rules of this file are about the objects in manifests next to the spec: those of the pod network and of add-ons.
-// kubectl does not get past an object that it cannot apply, and tries the whole manifest again and again.
+// The rules in this file check the objects in the local manifests of the CNI plugin and the add-ons. If kubectl cannot
+// apply one object, the whole manifest is retried forever.
 var objectClusterRules = []func(*validator){ruleObjectKind}
 
-// manifestObject is one object in a manifest.
+// manifestObject is a Kubernetes object in a manifest.
 type manifestObject struct {
 	At
 	manifest  Value[string]
 	api, kind string
 }
 
-// readManifestObjects returns the objects of all manifests that can be read. Other rules report the rest.
+// readManifestObjects returns the objects in all readable local manifests. Other rules report unreadable manifests.
 func (v *validator) readManifestObjects() (all []manifestObject) {
 	for _, manifest := range v.externalSources() {
 		if manifest.kind != "manifest" ||
@@ -39,7 +39,7 @@ func (v *validator) readManifestObjects() (all []manifestObject) {
 	return all
 }
 
-// flattenObjects returns an object, or the objects of a list.
+// flattenObjects returns the object in value, or its items if the object is a List.
 func flattenObjects(value Free, manifest Value[string], at At) (all []manifestObject) {
 	o := manifestObject{At: at, manifest: manifest, api: value.Text("apiVersion"), kind: value.Text("kind")}
 	if strings.HasSuffix(o.kind, "List") {

@@ -13,19 +13,21 @@ import (
 	"muster/internal/kube"
 )
 
-// The rules of this file hold the settings of Kubernetes' programs against the tables of package kube.
+// The rules in this file check the settings of Kubernetes components against the tables in package kube.
 var programClusterRules = []func(*validator){ruleGate, ruleLimit, rulePair}
 
-// componentSettings are what the spec sets for a program: keys of a document, or flags.
+// componentSettings gives access to the flags or config keys that the spec sets for one Kubernetes component.
 type componentSettings struct {
-	// program is what messages call it, and table the name of its settings in the tables.
+	// program is the component's name in messages. table is the component name or config kind in the tables of package
+	// kube.
 	program, table string
 	get            func(key string) Free
-	// gates are the feature gates of the program.
+	// gates are the component's feature gates.
 	gates map[string]string
 }
 
-// collectComponentSettings returns those of each machine's kubelet, of kube-proxy and of the control plane's programs.
+// collectComponentSettings returns the settings of each machine's kubelet, of kube-proxy, and of the control plane
+// components.
 func (v *validator) collectComponentSettings() (all []componentSettings) {
 	if !v.versionKnown {
 		return nil
@@ -54,7 +56,7 @@ func (v *validator) collectComponentSettings() (all []componentSettings) {
 	return all
 }
 
-// newFlagLookup returns a function that finds a flag.
+// newFlagLookup returns a function that looks up a flag in args.
 func newFlagLookup(args Map[Value[string]]) func(key string) Free {
 	return func(key string) Free {
 		flag, set := args.Get(key)
@@ -65,12 +67,13 @@ func newFlagLookup(args Map[Value[string]]) func(key string) Free {
 	}
 }
 
-// newPatchLookup returns a function that finds a key in a document.
+// newPatchLookup returns a function that looks up a dotted key in a config patch.
 func newPatchLookup(patch Free) func(key string) Free {
 	return func(key string) Free { return patch.Below(strings.Split(key, ".")...) }
 }
 
-// lookupValues returns the words of a setting for package kube. In documents a duration of zero means the default.
+// lookupValues returns the values of a setting, as a kube.SettingLookupFunc. A zero duration in a config file counts
+// as unset.
 func (s componentSettings) lookupValues(key string) (words []string, written bool) {
 	setting := s.get(key)
 	if keys, mapping := setting.V.(map[string]any); mapping {
@@ -78,7 +81,7 @@ func (s componentSettings) lookupValues(key string) (words []string, written boo
 	}
 	words = textsOf(setting.V)
 	if len(words) == 1 && setting.Keys == nil && kube.FlagKind(s.table, key) == "boolean" {
-		on, _ := strconv.ParseBool(words[0]) // Kubernetes reads True and 1 as well
+		on, _ := strconv.ParseBool(words[0]) // Kubernetes also accepts True and 1
 		words[0] = strconv.FormatBool(on)
 	}
 	if text, is := setting.V.(string); is && text != "0" && setting.Keys != nil {
@@ -93,7 +96,7 @@ func (s componentSettings) lookupValues(key string) (words []string, written boo
 func ruleLimit(v *validator) {
 	all := v.collectComponentSettings()
 	for _, scope := range v.scopes {
-		for _, patch := range scope.Kubernetes.Patches.Entries { // kubeadm reads these
+		for _, patch := range scope.Kubernetes.Patches.Entries { // kubeadm validates these patches
 			if slices.Contains([]string{"ClusterConfiguration", "InitConfiguration", "JoinConfiguration"}, patch.Key) && v.versionKnown {
 				all = append(all, componentSettings{"kubeadm", patch.Key, newPatchLookup(patch.Value), nil})
 			}
@@ -114,7 +117,7 @@ func ruleLimit(v *validator) {
 	}
 }
 
-// checkLimit refuses a value with which a program does not start.
+// checkLimit reports a value that prevents a component from starting.
 func (v *validator) checkLimit(s componentSettings, limit kube.Limit, setting Free) {
 	key := limit.Key[strings.Index(limit.Key, ".")+1:]
 	key, list := strings.CutSuffix(key, "[]")
@@ -131,11 +134,11 @@ func (v *validator) checkLimit(s componentSettings, limit kube.Limit, setting Fr
 			}
 			v.tableErrorf(setting.At, instead, "%s of %s does not start with %s %.40q", s.program, v.version, key, text)
 		}
-		usual := limit.Least != "" && slices.Contains(limit.Words, text) // a range's words are the defaults
+		usual := limit.Least != "" && slices.Contains(limit.Words, text) // Words listed next to a range are the defaults.
 		usual = usual || slices.Contains([]string{"", "false", "none", "container"}, text)
 		if v.isGateDisabled(s.gates, limit.Gate) && !usual && !strings.HasPrefix(text, "0") {
 			write := "featureGates: {" + limit.Gate + ": true}"
-			if setting.Keys == nil { // a flag sets it
+			if setting.Keys == nil { // the setting comes from a flag
 				write = "feature-gates: " + limit.Gate + "=true"
 			}
 			v.tableErrorf(setting.At, "remove it, or set "+write+" as well",
@@ -149,7 +152,7 @@ func (v *validator) checkLimit(s componentSettings, limit kube.Limit, setting Fr
 func rulePair(v *validator) {
 	for _, s := range v.collectComponentSettings() {
 		if s.program == s.table && v.patchesPods() {
-			continue // the patches may change flags of the control plane's programs
+			continue // kubeadm patches may change the flags of control plane components
 		}
 		for _, pair := range v.version.PairConstraints(s.table) {
 			mistake := pair.Check(s.lookupValues)
@@ -157,7 +160,8 @@ func rulePair(v *validator) {
 				continue
 			}
 			report, setting := v.tableErrorf, s.get(mistake.Key)
-			if mistake.Key == "imageGCHighThresholdPercent" && setting.Keys == nil { // released versions of muster accept the flag
+			// Earlier releases of Muster accept this flag, so only warn.
+			if mistake.Key == "imageGCHighThresholdPercent" && setting.Keys == nil {
 				report = v.warnf
 			}
 			report(setting.At, mistake.Instead, "%s does not start %s", s.program, mistake.What)
@@ -182,7 +186,7 @@ func ruleGate(v *validator) {
 	}
 	for _, c := range v.components() {
 		if c.name == "etcd" {
-			continue // etcd has feature gates of its own
+			continue // etcd has its own set of feature gates
 		}
 		gates := parseFeatureGatesFlag(c.args)
 		for _, name := range slices.Sorted(maps.Keys(gates)) {
@@ -196,11 +200,11 @@ func ruleGate(v *validator) {
 	}
 }
 
-// checkFeatureGates refuses feature gates with which a program of the version does not start: unknown gates, gates that
-// cannot have the value, and gates that need another one. gates are the gates to check, with their values. others are
-// the gates that the program gets from elsewhere.
+// checkFeatureGates reports feature gates that prevent a component from starting: unknown gates, locked gates with the
+// wrong value, and gates with a disabled dependency. gates holds the gates to check, with their values. others holds
+// the gates that the component gets from other settings.
 func (v *validator) checkFeatureGates(at At, program string, gates, others map[string]string) {
-	if !v.versionKnown || !v.version.Known() || len(gates) == 0 { // gates come and go with each version
+	if !v.versionKnown || !v.version.Known() || len(gates) == 0 { // The gates of an unknown version cannot be checked.
 		return
 	}
 	names := slices.Sorted(maps.Keys(gates))
@@ -239,13 +243,13 @@ func (v *validator) checkFeatureGates(at At, program string, gates, others map[s
 	v.checkGateDependencies(at, program, gates, others)
 }
 
-// checkGateDependencies refuses a gate that is on, while another gate that it needs is off.
+// checkGateDependencies reports an enabled feature gate that depends on a disabled gate.
 func (v *validator) checkGateDependencies(at At, program string, gates, others map[string]string) {
 	set := map[string]string{}
 	maps.Copy(set, others)
 	maps.Copy(set, gates)
 	if set["AllAlpha"]+set["AllBeta"] != "" {
-		return // these two set many gates at once
+		return // AllAlpha and AllBeta set many gates at once
 	}
 	for _, name := range v.version.Gates() {
 		gate, _ := v.version.Gate(name)
@@ -258,17 +262,18 @@ func (v *validator) checkGateDependencies(at At, program string, gates, others m
 	}
 }
 
-// isGateDisabled reports whether the version has a feature gate, and it is sure to be off for a program with these gates.
+// isGateDisabled reports whether a feature gate exists in this version and is certainly disabled, given the gates that
+// are set.
 func (v *validator) isGateDisabled(gates map[string]string, name string) bool {
 	gate, known := v.version.Gate(name)
 	if told := cmp.Or(gates[name], gates["kube:"+name]); told != "" {
 		on, _ := strconv.ParseBool(told)
 		return known && !on
 	}
-	return known && !gate.On && gates["AllAlpha"]+gates["AllBeta"] == "" // these two set many gates at once
+	return known && !gate.On && gates["AllAlpha"]+gates["AllBeta"] == "" // AllAlpha and AllBeta set many gates at once
 }
 
-// parseFeatureGatesFlag returns the feature gates in a program's flag, such as A=true,B=false.
+// parseFeatureGatesFlag parses the feature-gates flag in args, such as A=true,B=false.
 func parseFeatureGatesFlag(args Map[Value[string]]) map[string]string {
 	flag, _ := args.Get("feature-gates")
 	gates := map[string]string{}
@@ -280,7 +285,7 @@ func parseFeatureGatesFlag(args Map[Value[string]]) map[string]string {
 	return gates
 }
 
-// featureGatesFromPatch returns the feature gates in a patch.
+// featureGatesFromPatch returns the featureGates field of a config patch.
 func featureGatesFromPatch(patch any) map[string]string {
 	gates := map[string]string{}
 	for name, value := range InOrder(patch, "featureGates") {

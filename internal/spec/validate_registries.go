@@ -29,7 +29,7 @@ func ruleRegistryName(v *validator, s Scope) {
 		}
 		if what, instead := validateRegistryName(r.Key); what != "" {
 			at := r.At
-			if strings.Contains(r.Key, "@") { // the path would show a password
+			if strings.Contains(r.Key, "@") { // the key's path would reveal the password
 				at.Path = s.Registries.Path
 			}
 			v.errorf(at, instead, "%s", what)
@@ -43,13 +43,13 @@ func ruleRegistryName(v *validator, s Scope) {
 	}
 }
 
-// validateRegistryName returns why a text is not the name of a registry, and what to write instead.
+// validateRegistryName returns an error message and advice if text is not a valid registry name.
 func validateRegistryName(text string) (what, instead string) {
 	_, port, _ := strings.Cut(text[strings.LastIndex(text, "]")+1:], ":")
 	switch {
 	case strings.Contains(text, "@"):
 		return "a registry name must not contain a user or password", "set username and password under its name in registries"
-	case slices.Contains([]string{"mirrors", "config", "configs"}, text): // as k3s and Talos have them
+	case slices.Contains([]string{"mirrors", "config", "configs"}, text): // keys from the registry config of k3s and Talos
 		return "the names of registries belong here", "use, for example, registries: {docker.io: {mirrors: [https://mirror.example.com]}}"
 	case !registryNamePattern.MatchString(text) || (port != "" && !isValidPort(port)) || len(text) > maxSubdomainLength:
 		return "this is not the name of a registry",
@@ -113,7 +113,7 @@ func ruleRegistryTwice(v *validator, t Target) {
 	}
 }
 
-// checkCA checks a file with the CA of a server, which is "registry" or "server".
+// checkCA checks a CA certificate file. server is the noun to use in messages: "registry" or "server".
 func (v *validator) checkCA(name Value[string], server string) {
 	data, read := v.readLocalFile(name, "certificate")
 	if !read {
@@ -215,7 +215,8 @@ func ruleMirrorOfRuntime(v *validator, t Target) {
 			}
 		}
 	}
-	for _, mirror := range t.registryLists()[runtime].RegistryMirrors.Items { // the runtime gets other paths as they are
+	// Paths in registryMirrors reach the runtime unchanged, except for Nexus and Artifactory repositories.
+	for _, mirror := range t.registryLists()[runtime].RegistryMirrors.Items {
 		switch u, err := url.Parse(mirror.V); {
 		case err != nil || strings.Trim(u.Path, "/") == "":
 		case ParseMirror(mirror.V).Repository != "":
@@ -228,7 +229,7 @@ func ruleMirrorOfRuntime(v *validator, t Target) {
 	}
 }
 
-// checkMirrorPath reports a path at which the machine's runtime cannot ask a mirror.
+// checkMirrorPath reports a mirror whose URL path the machine's container runtime does not support.
 func (v *validator) checkMirrorPath(t Target, text Value[string]) {
 	runtime, mirror := v.profile(t).Runtime.Name.V, ParseMirror(text.V)
 	host := mirror.URL.Scheme + "://" + mirror.URL.Host
@@ -252,8 +253,8 @@ func (v *validator) checkMirrorPath(t Target, text Value[string]) {
 	}
 }
 
-// hasDockerBefore24 reports whether the profile says that its Docker refuses a path in a mirror. Source: pull request 46944 of
-// moby.
+// hasDockerBefore24 reports whether the profile installs a Docker version before 24, which rejects mirrors with a
+// path. Source: pull request 46944 of moby.
 func (v *validator) hasDockerBefore24(t Target) bool {
 	text, _, _ := strings.Cut(v.profile(t).RuntimeVersionWith(t.Packages.Extra), ".")
 	major, err := strconv.Atoi(text)

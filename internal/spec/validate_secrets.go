@@ -7,15 +7,16 @@ import (
 	"muster/internal/decode"
 )
 
-// The rules of this file are about secrets that only say where the secret is. gen diff and golden files hide secrets, so
-// nobody would see that mistake later.
+// The rules in this file detect a path or variable that was entered in place of a secret's value. gen diff and golden
+// files hide secrets, so the mistake would otherwise go unnoticed.
 var secretClusterRules = []func(*validator){ruleSecretReference}
 
 var (
-	// secretPathPattern needs a folder or an ending, because a password in base64 can begin with a slash.
+	// secretPathPattern matches values that look like file paths. It requires a directory or a file extension, because
+	// a base64 password can begin with a slash.
 	secretPathPattern = regexp.MustCompile(`^(@?(\.\.?|~)[/\\]|@?/[a-z]+/|file:|[A-Z]:\\)[\w./\\ -]+$|` +
 		`^[\w./-]+\.(txt|pass|passwd|password|pw|secret|token|key|sops|age|env)$`)
-	// secretVariablePattern matches what shells, templates, CI systems and secret stores replace.
+	// secretVariablePattern matches the placeholders of shells, template engines, CI systems and secret stores.
 	secretVariablePattern = regexp.MustCompile(`^(\$[A-Z_][A-Z0-9_]*|\$\{.+\}|\$\(.+\)|\{\{.+\}\}|%[A-Z_]+%|\$env:\w+|` +
 		`ENC\[.+\]|(op|ref\+\w+)://.+)$`)
 )
@@ -24,7 +25,7 @@ var (
 func ruleSecretReference(v *validator) {
 	decode.Walk(v.Cluster, func(p decode.Part) bool {
 		switch value := p.Value.(type) {
-		case *Value[decode.Secret]: // a hash of such a form has an error already
+		case *Value[decode.Secret]: // A password hash that looks like a path or variable already has an error.
 			v.checkSecretIsLiteral(value.At, value.V.Reveal(), "password: {source: ./FILE}")
 		case *File:
 			if isPrivateMode(value.Mode.V) {
@@ -46,7 +47,7 @@ func (v *validator) checkSecretIsLiteral(at At, text, withSource string) {
 	}
 }
 
-// isPrivateMode reports whether an octal mode does not let everybody read.
+// isPrivateMode reports whether an octal file mode is not world-readable.
 func isPrivateMode(mode string) bool {
 	return mode != "" && strings.Contains("0123", mode[len(mode)-1:])
 }

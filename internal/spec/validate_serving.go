@@ -9,7 +9,7 @@ import (
 	"muster/internal/base/problem"
 )
 
-// The rules of this file are about where the programs of the control plane and the kubelet listen.
+// The rules in this file check the listen addresses and certificates of the control plane components and the kubelet.
 var (
 	servingTargetRules  = []func(*validator, Target){ruleServerListens, ruleEtcdListens, ruleRotation}
 	servingClusterRules = []func(*validator){ruleProbePort, ruleKubeletsSigned}
@@ -60,7 +60,7 @@ func ruleEtcdListens(v *validator, t Target) {
 			if err != nil || read.Scheme != "https" || read.Port() != port {
 				continue
 			}
-			address, _ := netip.ParseAddr(read.Hostname()) // at [::] it listens for IPv4 as well
+			address, _ := netip.ParseAddr(read.Hostname()) // on [::], etcd also accepts IPv4
 			own, _ := t.StaticAddress()
 			itself = itself || address.IsUnspecified() || address.IsLoopback() || read.Hostname() == "localhost"
 			others = others || address.IsUnspecified() || (address.IsValid() && address == own.Addr())

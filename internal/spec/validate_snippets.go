@@ -8,16 +8,17 @@ import (
 	"muster/internal/decode"
 )
 
-// snippetScopeRules are the scope rules that also check the files, units and commands of snippets. The others are about
-// the spec's own format.
+// snippetScopeRules are the scope rules that also apply to the files, units and commands of snippets. The other scope
+// rules are specific to the spec's format.
 var snippetScopeRules = []func(*validator, Scope){ruleCommandKubeadm, ruleSudoersFile, ruleFilePlace, ruleFileFolder, ruleUnitAccepted}
 
 var snippetClusterRules = []func(*validator){ruleSnippetFormat}
 
-// MergeKey returns the file or the text, so that a machine gets the snippets of all its scopes, each once.
+// MergeKey returns the snippet's path or text, so that a machine gets the snippets of all its scopes without
+// duplicates.
 func (s Snippet) MergeKey() string { return path.Clean(s.Source.V) + " " + s.Text.V.Reveal() }
 
-// Snippets returns the snippets for a format of boot configs, and those for the other one.
+// Snippets returns the machine's snippets in the given boot config format, and its snippets in the other format.
 func (m Machine) Snippets(format string) (own, others []Snippet) {
 	if format == "ignition" {
 		return m.Butane.Items, m.CloudConfig.Items
@@ -63,7 +64,7 @@ func ruleSnippetText(v *validator, s stringValue) {
 	}
 }
 
-// snippetsMayContain reports whether a snippet of the machine has one of the words, or cannot be read.
+// snippetsMayContain reports whether any of the machine's snippets contains one of the words, or cannot be read.
 func (v *validator) snippetsMayContain(t Target, words ...string) bool {
 	own, _ := t.Snippets(v.profile(t).Format.V)
 	return slices.ContainsFunc(own, func(s Snippet) bool {
@@ -72,7 +73,8 @@ func (v *validator) snippetsMayContain(t Target, words ...string) bool {
 	})
 }
 
-// ManagedPathAdvice returns what to write in place of a file that Muster or kubeadm writes on every machine, or "".
+// ManagedPathAdvice returns advice for a user who tries to write a file that Muster or kubeadm manages. It returns ""
+// for other files.
 func ManagedPathAdvice(file string) (instead string) {
 	for dir, instead := range ownedPaths {
 		if inTree(file, dir) && !slices.Contains(systemFiles, dir) {

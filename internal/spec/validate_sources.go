@@ -22,13 +22,13 @@ import (
 	"muster/internal/kube"
 )
 
-// The rules of this file are about what a spec names outside of itself: files next to it, and URLs.
+// The rules in this file check the local files and URLs that a spec refers to.
 var sourceClusterRules = []func(*validator){ruleSourceDigest, ruleSourceRead}
 
-// sha256HexPattern is a SHA-256 in lower case.
+// sha256HexPattern matches a SHA-256 digest in lower case hex.
 var sha256HexPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// urlPatternNames are the forms of fields with a URL, except that of proxies.
+// urlPatternNames are the names of the Patterns for URL fields, except for proxy URLs.
 var urlPatternNames = strings.Fields("httpURL repositoryURL baseURL mirrorURL fileOrURL chart")
 
 // Rule: A URL has no user and password, except that of a proxy.
@@ -38,14 +38,15 @@ func ruleURL(v *validator, s stringValue) {
 	}
 }
 
-// externalSource is a file next to the spec, or a URL, with its digest.
+// externalSource is a local file or URL that the spec refers to, with its digest.
 type externalSource struct {
 	// kind is "file", "manifest" or "chart".
 	kind         string
 	name, sha256 Value[string]
 }
 
-// externalSources returns all of them. A file that many machines have is there once.
+// externalSources returns all local files and URLs that the spec refers to. A file that several machines share is
+// listed once.
 func (v *validator) externalSources() []externalSource {
 	var all []externalSource
 	seen := map[At]bool{}
@@ -76,7 +77,8 @@ func (v *validator) externalSources() []externalSource {
 			all = append(all, externalSource{"chart", c.Chart, c.SHA256})
 		}
 	}
-	return slices.DeleteFunc(all, func(s externalSource) bool { return strings.HasPrefix(s.name.V, ociScheme) }) // see ruleNamedChart
+	// ruleNamedChart checks OCI charts.
+	return slices.DeleteFunc(all, func(s externalSource) bool { return strings.HasPrefix(s.name.V, ociScheme) })
 }
 
 // Rule: What machines fetch from a URL has a sha256. Text in the spec itself has none.
@@ -118,15 +120,15 @@ func ruleSourceRead(v *validator) {
 	}
 }
 
-// readLocalFile reads a file next to the spec, and reports an error if it cannot. It skips a name that another rule
-// refuses.
+// readLocalFile reads a file next to the spec, and reports an error if that fails. It skips paths that another rule
+// has rejected.
 func (v *validator) readLocalFile(name Value[string], what string) (data []byte, read bool) {
 	if v.facts.ReadFile == nil || !name.Set || v.failed[name.Path] {
 		return nil, false
 	}
 	data, err := v.facts.ReadFile(name.V)
 	if large, isLarge := errors.AsType[decode.TooLargeError](err); isLarge && what == "snippet" {
-		large.Limit = decode.MaxSize // the parser's limit is lower than the reader's
+		large.Limit = decode.MaxSize // the YAML parser has a lower limit than ReadFile
 		err = large
 	}
 	if err != nil && !errors.Is(err, ErrWithheld) {
@@ -139,7 +141,8 @@ func (v *validator) readLocalFile(name Value[string], what string) (data []byte,
 	return data, err == nil
 }
 
-// UnreadableFileAdvice returns the fix for a local file that cannot be read. what is its kind, such as "manifest".
+// UnreadableFileAdvice returns the advice for a local file that cannot be read. what is the kind of file, such as
+// "manifest".
 func UnreadableFileAdvice(what string, err error) string {
 	if !errors.As(err, new(decode.TooLargeError)) {
 		if what == "profile" {
@@ -162,10 +165,10 @@ func UnreadableFileAdvice(what string, err error) string {
 	return "check that this is the right file"
 }
 
-// ErrWithheld is the answer of Facts.ReadFile for a file that the rules are not to look at.
+// ErrWithheld is returned by Facts.ReadFile for a secret file that the rules must not read.
 var ErrWithheld = errors.New("it is secret, and is not read")
 
-// checkManifest reports a file next to the spec that kubectl could not apply.
+// checkManifest reports a local manifest that kubectl could not apply.
 func (v *validator) checkManifest(manifest Value[string], data []byte) {
 	if what := textMistake(data); strings.Contains(what, "UTF-16") || what == onlyReturns {
 		v.errorf(manifest.At, "save it as UTF-8 with Unix line endings", "Kubernetes cannot read the manifest: %s", what)
@@ -177,7 +180,7 @@ func (v *validator) checkManifest(manifest Value[string], data []byte) {
 	}
 }
 
-// chartMetadata has the keys of a Chart.yaml that decide whether Helm installs the chart.
+// chartMetadata holds the fields of Chart.yaml that determine whether Helm can install the chart.
 type chartMetadata struct {
 	At
 	Type        Value[string] `yaml:"type"`
@@ -185,13 +188,13 @@ type chartMetadata struct {
 	Version     Value[string] `yaml:"version"`
 }
 
-// ReadChartVersion returns the version of a packed chart.
+// ReadChartVersion returns the version of a chart archive.
 func ReadChartVersion(data []byte) (string, error) {
 	header, err := readChartMetadata(data)
 	return header.Version.V, err
 }
 
-// checkChart reports a chart that Helm does not install. A chart of the type library is only a part of others.
+// checkChart reports a chart that Helm would refuse to install, such as a library chart.
 func (v *validator) checkChart(name Value[string], data []byte) {
 	header, err := readChartMetadata(data)
 	if err != nil {
@@ -206,16 +209,17 @@ func (v *validator) checkChart(name Value[string], data []byte) {
 	}
 }
 
-// maxUnpackedChartSize is the most that Helm unpacks of a chart, in bytes: MaxDecompressedChartSize of its loader.
+// maxUnpackedChartSize is Helm's limit for an unpacked chart, in bytes. Source: MaxDecompressedChartSize in Helm's
+// loader.
 const maxUnpackedChartSize = 100 << 20
 
-// readChartMetadata returns the header of a packed chart, which is an archive with FOLDER/Chart.yaml.
+// readChartMetadata reads DIR/Chart.yaml from a chart archive.
 func readChartMetadata(data []byte) (header chartMetadata, err error) {
 	unpacked, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
 		return header, errors.New("it is not packed by gzip")
 	}
-	// Helm counts only the contents of files. The second limit is for an archive of endless headers.
+	// Helm's limit counts only file contents. This additional limit stops an archive with endless tar headers.
 	limited := &io.LimitedReader{R: unpacked, N: 2 * maxUnpackedChartSize}
 	left := int64(maxUnpackedChartSize)
 	found := false
@@ -242,7 +246,8 @@ func readChartMetadata(data []byte) (header chartMetadata, err error) {
 	}
 }
 
-// satisfiesKubeVersion compares a version as Helm does, which also refuses a range that it cannot read.
+// satisfiesKubeVersion reports whether a version satisfies a chart's kubeVersion constraint. As in Helm, an invalid
+// constraint is never satisfied.
 func satisfiesKubeVersion(versions string, version kube.Version) bool {
 	wanted, err := semver.NewConstraint(versions)
 	return err == nil && wanted.Check(semver.MustParse(version.String()))

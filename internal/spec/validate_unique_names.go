@@ -2,13 +2,14 @@ package spec
 
 import "net/netip"
 
-// The rules of this file are about names and addresses that only one machine may have.
+// The rules in this file check that names, IP addresses and MAC addresses are unique among the machines.
 var uniqueClusterRules = []func(*validator){ruleNameTwice, ruleMACTwice, ruleAddressTwice}
 
-// uniquenessTracker has for each value the place that has it first.
+// uniquenessTracker maps each value to the spec path that first used it.
 type uniquenessTracker map[string]string
 
-// claim reports a value that another place has already. Several nodes may inherit the same place.
+// claim records a value, and reports a problem if the value is already in use. The same path can claim a value twice
+// if several nodes inherit it.
 func (o uniquenessTracker) claim(report func(at At, instead, format string, args ...any), at At, what, value string) {
 	switch first, taken := o[value]; {
 	case !taken:
@@ -48,7 +49,7 @@ func ruleMACTwice(v *validator) {
 	}
 	for _, t := range v.targets {
 		for _, nic := range t.Network.Ethernets.Entries {
-			// The node's own card may belong to a bond. Then mac and match find the same card.
+			// The node's primary NIC may be a bond member. In that case mac and match select the same NIC.
 			own := nic.Value.Match.MACAddress
 			if t.Node != nil && own.Set && (own.V != t.Node.MAC.V || !t.bondOf(nic.Key).Known()) {
 				addresses.claim(v.errorf, own.At, "MAC address", own.V)
@@ -57,7 +58,7 @@ func ruleMACTwice(v *validator) {
 	}
 }
 
-// defaultNATGuestIP is the address that every virtual machine of VirtualBox, Vagrant and QEMU has in a network of its own.
+// defaultNATGuestIP is the IP address that VirtualBox, Vagrant and QEMU give every VM in its separate NAT network.
 var defaultNATGuestIP = netip.AddrFrom4([4]byte{10, 0, 2, 15})
 
 // Rule: No two machines have the same address. Further addresses count too, but they may be in networks that the machines do not

@@ -12,7 +12,7 @@ import (
 var unitRules = []func(*validator, Scope){ruleUnitEntry, ruleUnitAccepted}
 
 var (
-	// A character of a path that a unit's name cannot have is written as its code, such as \x2d for a dash.
+	// unitNamePattern matches the name of a systemd unit, including escapes such as \x2d for a dash in a path.
 	unitNamePattern = regexp.MustCompile(`^([A-Za-z0-9:_.-]|\\x[0-9a-f]{2})+@?([A-Za-z0-9:_.-]|\\x[0-9a-f]{2})*` +
 		`\.(service|socket|target|timer|path|mount|automount|swap|slice|scope|device)$`)
 	dropInNamePattern = regexp.MustCompile(`^[A-Za-z0-9_.@:-]+\.conf$`)
@@ -27,7 +27,7 @@ func (u Unit) allContents() []Value[string] {
 	return texts
 }
 
-// DefaultInstance returns the unit that systemctl enables in the place of a template, or "" if there is none.
+// DefaultInstance returns the instance that systemctl enables for a template unit, or "" if there is none.
 func (u Unit) DefaultInstance() string {
 	name, kind, template := strings.Cut(u.Name.V, "@.")
 	instance, section := "", ""
@@ -100,17 +100,17 @@ func ruleUnitAccepted(v *validator, s Scope) {
 }
 
 var (
-	// settingBeforeSectionPattern finds a setting before the first section, behind empty lines and comments.
+	// settingBeforeSectionPattern matches a unit file that has a setting before its first section header.
 	settingBeforeSectionPattern = regexp.MustCompile(`^(\s*([#;].*)?\n)*\s*[^\s#;\[]`)
 	mountWherePattern           = regexp.MustCompile(`(?m)^\s*Where\s*=\s*(/[^%\n]*?)\s*$`)
 	swapWhatPattern             = regexp.MustCompile(`(?m)^\s*What\s*=\s*(/[^%\n]*?)\s*$`)
-	// pathPatternByUnitType finds the path of a unit, by the kind of the unit. It ignores a path with a specifier (%), which only
-	// systemd can read.
+	// pathPatternByUnitType maps a unit suffix to the pattern that captures the unit's path. Paths with a specifier
+	// (%) are ignored, because only systemd can expand them.
 	pathPatternByUnitType = map[string]*regexp.Regexp{".mount": mountWherePattern, ".automount": mountWherePattern,
 		".swap": swapWhatPattern}
 )
 
-// EscapeSystemdPath returns a path as systemd writes it in the names of units.
+// EscapeSystemdPath escapes a path for use in a unit name, like systemd-escape --path.
 func EscapeSystemdPath(p string) string {
 	p = strings.Trim(path.Clean(p), "/")
 	if p == "" {

@@ -10,7 +10,7 @@ import (
 	"muster/profiles"
 )
 
-// The rules of this file are about the version of Kubernetes, and the programs that machines fetch for it.
+// The rules in this file check the Kubernetes version, and the binaries that machines download for it.
 var (
 	versionTargetRules  = []func(*validator, Target){ruleVersionOfProfile, ruleProgramDigests}
 	versionClusterRules = []func(*validator){ruleVersion, ruleDigests, ruleVersionNew, ruleSupported, ruleCertificatesExpire}
@@ -27,11 +27,11 @@ func ruleVersion(v *validator) {
 	if profile := v.facts.Profiles[v.foundingProfile()].Profile; profile != nil {
 		spelled, pinned := kube.Spelled(version.V), profile.PinnedVersions()
 		if tested := profile.SuggestedKubernetesVersion(); strings.TrimLeft(version.V, "vV") == tested.MinorNumber() {
-			spelled = tested.String() // the newest patch release may not have been booted
+			spelled = tested.String() // suggest the tested patch, because the newest may be untested
 		}
 		meant, unspelled := kube.Parse(spelled)
 		switch {
-		case read != kube.Version{}: // the text is a version, but an unknown one
+		case read != kube.Version{}: // the version is well-formed but unknown
 			instead = supportedVersionAdvice(profile)
 		case unspelled == nil && profile.SupportsVersion(meant) && (len(pinned) == 0 || slices.Contains(pinned, spelled)):
 			instead = "use " + spelled
@@ -50,7 +50,7 @@ func ruleVersionOfProfile(v *validator, t Target) {
 	}
 	at := v.Spec.Kubernetes.Version.At
 	if founding := v.facts.Profiles[v.foundingProfile()].Profile; founding != nil && founding.SupportsVersion(v.version) {
-		at = t.Profile.At // the version fits the cluster, so this profile is the mistake
+		at = t.Profile.At // the version fits the founder's profile, so blame this profile
 	}
 	instead := supportedVersionAdvice(profile)
 	if !v.version.Known() {
@@ -60,7 +60,7 @@ func ruleVersionOfProfile(v *validator, t Target) {
 	v.errorf(at, instead, "the profile %s does not fit %s", t.Profile.V, v.version)
 }
 
-// supportedVersionAdvice returns the advice to write a version that fits a profile.
+// supportedVersionAdvice returns advice that names the Kubernetes versions that a profile supports.
 func supportedVersionAdvice(p *profiles.Profile) string {
 	if pinned := formatNewestPinnedVersions(p); pinned != "" {
 		return "use " + pinned + ", or another profile"
@@ -68,8 +68,8 @@ func supportedVersionAdvice(p *profiles.Profile) string {
 	return fmt.Sprintf("use a version from v%s to v%s, or another profile", p.Kubernetes.Min.V, p.Kubernetes.Max.V)
 }
 
-// formatNewestPinnedVersions lists the newest patch of each minor version whose digests are known. It returns "" for a
-// profile with packages.
+// formatNewestPinnedVersions lists, for each minor version, the newest patch whose digests are known. It returns ""
+// for a profile that installs Kubernetes from packages.
 func formatNewestPinnedVersions(p *profiles.Profile) string {
 	newest := map[int]kube.Version{}
 	for _, text := range p.PinnedVersions() {
@@ -164,7 +164,7 @@ func ruleSupported(v *validator) {
 	switch newest := slices.MinFunc(all, kube.Version.Compare); {
 	case newest.IsSupported(v.facts.Now):
 		instead = "use " + newest.String() + " for a new cluster; to upgrade a running one, see docs/upgrade.md"
-	case newest.Minor > kube.NewestMinor-supportedMinors: // it had support when this gen was made
+	case newest.Minor > kube.NewestMinor-supportedMinors: // The version was supported when this gen was released.
 		instead = "update gen: with this one, the spec's profiles support no version that still gets them"
 	default:
 		return

@@ -12,8 +12,8 @@ import (
 var virtualIPRules = []func(*validator){ruleVirtualIPMoves, ruleVirtualIPFree, ruleVirtualIPNetwork,
 	ruleVirtualIPEndpoint, ruleVirtualIPListens, ruleVirtualIPProgram}
 
-// applyVirtualIPDefaults makes virtualIP the endpoint. If the endpoint is a name for it, the API servers' certificate
-// gets the address as well.
+// applyVirtualIPDefaults makes the VIP the default control plane endpoint. If the endpoint is a DNS name, the VIP is
+// added to the API server's certSANs.
 func (k *Kubernetes) applyVirtualIPDefaults(port string) {
 	address := k.VirtualIP
 	text := k.VirtualIP.V.String()
@@ -131,7 +131,7 @@ func ruleVirtualIPListens(v *validator) {
 	}
 }
 
-// downloadsKeepalivedFrom reports whether a machine fetches keepalived from a URL.
+// downloadsKeepalivedFrom reports whether the machine downloads keepalived from url.
 func (v *validator) downloadsKeepalivedFrom(t Target, url string) bool {
 	return v.Spec.Kubernetes.VirtualIP.Set && t.IsControlPlane() && v.profile(t).KeepalivedExtension(t.Architecture.V).URL == url
 }
