@@ -9,17 +9,17 @@ import (
 	"muster/internal/base/problem"
 )
 
-// The most values that a file may have with its aliases expanded. A manifest may have one more for each of its bytes,
-// so only aliases can exceed its limit.
+// Limits on the number of values in a file after its YAML aliases are expanded. The limit for a manifest grows by one
+// value per byte of the file, so only aliases can exceed it.
 const (
 	maxExpandedValues        = 1_000_000
 	maxExpandedSnippetValues = 200_000
 )
 
-// maxAliasBytes is how much text aliases may add to a file.
+// maxAliasBytes limits how many bytes the expansion of YAML aliases may add to a file.
 const maxAliasBytes = 16 << 20
 
-// aliasBudget bounds the expansion of YAML aliases. All documents of a file share one.
+// aliasBudget limits the expansion of YAML aliases. All YAML documents in a file share one budget.
 type aliasBudget struct {
 	maxValues, maxBytes int
 	values, bytes       int
@@ -33,13 +33,15 @@ func newManifestAliasBudget(file []byte) *aliasBudget {
 	return newAliasBudget(file, len(file)+maxExpandedValues)
 }
 
-// countDocument counts a document as if its aliases were expanded, and allocates nothing. It returns nil if the count, the size
-// and the depth are within the limits. Readers can then follow the document's aliases without checks of their own.
+// countDocument counts the values and bytes of a YAML document as if its aliases were expanded, without allocating
+// memory. It returns nil if the count, size and depth are within the limits. The caller can then follow the aliases
+// without further checks.
 func (b *aliasBudget) countDocument(document *yaml.Node) *problem.Problem {
 	return b.countNode(document, nil, 0)
 }
 
-// countNode reports a problem at the outermost alias, if n is reached through one. n is inside of depth lists and mappings.
+// countNode adds n and its children to the totals. depth is the nesting depth of n. If n is reached through aliases,
+// an exceeded limit is reported at the outermost alias.
 func (b *aliasBudget) countNode(n, alias *yaml.Node, depth int) *problem.Problem {
 	if n.Kind == yaml.AliasNode {
 		return b.countNode(n.Alias, cmp.Or(alias, n), depth)

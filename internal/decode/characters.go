@@ -9,7 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// ToUTF8 returns a file as UTF-8. A file in UTF-16 starts with a byte order mark; PowerShell's > writes such files.
+// ToUTF8 converts data that starts with a UTF-16 byte order mark to UTF-8, and returns other data unchanged.
+// PowerShell's > operator writes UTF-16 files.
 func ToUTF8(data []byte) []byte {
 	var order binary.ByteOrder
 	switch {
@@ -27,13 +28,15 @@ func ToUTF8(data []byte) []byte {
 	return []byte(string(utf16.Decode(units)))
 }
 
-// unicodeLineBreaks end a line for YAML but not for an editor, so the two would count lines differently.
+// unicodeLineBreaks are characters that YAML treats as line breaks but editors do not, so line numbers would not
+// match.
 var unicodeLineBreaks = []rune{0x85, 0x2028, 0x2029}
 
-// byteOrderMark is written by some editors before a text. It does not count as a character of the first line.
+// byteOrderMark is written by some editors at the start of a file. It is ignored when columns are counted.
 const byteOrderMark = "\ufeff"
 
-// findInvalidCharacter finds the first byte that YAML cannot carry, because yaml.v3 would report it without its place.
+// findInvalidCharacter returns the position of the first character that is not allowed in YAML, with a message and
+// advice. yaml.v3 would report the character without a position.
 func findInvalidCharacter(data []byte) (at At, message, instead string) {
 	const asText = "save the file as UTF-8 text; put a binary value in a separate file"
 	data = bytes.TrimPrefix(data, []byte(byteOrderMark))

@@ -11,8 +11,8 @@ import (
 	"muster/internal/base/problem"
 )
 
-// MaxDepth is how many lists and mappings may be inside each other. Each level indents all that is below it, so a few
-// kilobytes of brackets would become gigabytes in a boot config.
+// MaxDepth limits how deeply lists and mappings may be nested. Each level adds indentation to the output, so a few
+// kilobytes of brackets could otherwise grow to gigabytes in a boot config.
 const MaxDepth = 100
 
 func tooDeepProblem(at At) problem.Problem {
@@ -20,7 +20,8 @@ func tooDeepProblem(at At) problem.Problem {
 		Instead: "check for unclosed brackets, or reduce the nesting"}
 }
 
-// findTooDeepNode returns the place of the first list or mapping that is beyond the limit. n is inside of depth others.
+// findTooDeepNode returns the position of the first list or mapping that exceeds MaxDepth. depth is the nesting depth
+// of n.
 func findTooDeepNode(n *yaml.Node, depth int) (At, bool) {
 	if n.Kind == yaml.SequenceNode || n.Kind == yaml.MappingNode {
 		depth++
@@ -36,21 +37,23 @@ func findTooDeepNode(n *yaml.Node, depth int) (At, bool) {
 	return At{}, false
 }
 
-// parseMaxDepthError returns the place at which yaml.v3 has given up, if that was for its own limit of 10,000 levels.
+// parseMaxDepthError returns the position in a yaml.v3 error, and reports whether the error is about yaml.v3's nesting
+// limit of 10,000 levels.
 func parseMaxDepthError(err error) (At, bool) {
 	text, line := splitYAMLError(err)
 	return At{Line: line, Column: 1}, strings.HasPrefix(text, "exceeded max depth")
 }
 
-// prescanNestingDepth finds nesting beyond the limit before the whole text is parsed, which takes 200 bytes of memory for each
-// bracket. It counts brackets, dashes and indentation as if there were neither strings nor comments. Where that count
-// passes the limit, yaml.v3 reads the text up to there, and decides. What prescanNestingDepth misses, findTooDeepNode finds afterwards.
+// prescanNestingDepth detects nesting beyond MaxDepth without parsing the whole file, because parsing takes 200 bytes
+// of memory per bracket. It estimates the depth from brackets, dashes and indentation, and does not recognize strings
+// or comments. If the estimate is too high, yaml.v3 parses the file up to that point to confirm it. findTooDeepNode
+// later catches any nesting that this scan misses.
 func prescanNestingDepth(data []byte) (At, bool) {
-	var closing []byte // of the open brackets
-	var indents []int  // of the open blocks
+	var closing []byte // the closing character for each open bracket
+	var indents []int  // the indentation of each open block
 	offset := 0
 	for line := range bytes.Lines(data) {
-		inFront := len(closing) == 0 // of the line's first value
+		inFront := len(closing) == 0 // true until the line's first value
 		for column, c := range line {
 			if inFront && c != ' ' && c != '\r' && c != '\n' {
 				open, _ := slices.BinarySearch(indents, column)
@@ -65,11 +68,11 @@ func prescanNestingDepth(data []byte) (At, bool) {
 			case ']', '}':
 				closing = closing[:max(len(closing)-1, 0)]
 			}
-			if len(closing)+len(indents) > 2*MaxDepth { // twice, because a wrong count is mostly too high
+			if len(closing)+len(indents) > 2*MaxDepth { // The limit is doubled because the estimate tends to be too high.
 				slices.Reverse(closing)
 				end := offset + column + 1
 				if len(closing) == 0 {
-					end-- // the block's first key is not complete
+					end-- // drop the block's incomplete first key
 				}
 				var beginning yaml.Node
 				if yaml.Unmarshal(slices.Concat(data[:end], closing), &beginning) != nil {

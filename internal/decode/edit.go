@@ -11,8 +11,8 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// yamlEditor changes a file's text, which keeps people's comments and layout. It makes the same change in the tree, and
-// compares the two.
+// yamlEditor edits a YAML file as text, which preserves the user's comments and layout. It applies each change to the
+// parsed tree too, so that editYAML can verify the edited text.
 type yamlEditor struct {
 	text string
 	root *yaml.Node
@@ -22,7 +22,8 @@ var errNoSafeEdit = errors.New("gen finds no safe place for it")
 
 func editYAML(data []byte, change func(*yamlEditor) bool) ([]byte, error) {
 	var document yaml.Node
-	if yaml.Unmarshal(data, &document) != nil || len(document.Content) == 0 { // the error may quote a secret
+	// The parser's error is dropped because it may quote a secret.
+	if yaml.Unmarshal(data, &document) != nil || len(document.Content) == 0 {
 		return nil, errors.New("the file has errors")
 	}
 	e := &yamlEditor{text: string(data), root: document.Content[0]}
@@ -33,8 +34,8 @@ func editYAML(data []byte, change func(*yamlEditor) bool) ([]byte, error) {
 	return []byte(e.text), nil
 }
 
-// SetNestedString returns a file with a text below some keys, and adds the mappings on the way. If the last mapping has one of
-// the keys in replaced, the new entry takes its place.
+// SetNestedString returns the YAML file with the value at the path keys set to text. Missing parent mappings are
+// created. If the innermost mapping has a key listed in replaced, the new entry replaces that entry.
 func SetNestedString(data []byte, keys []string, text string, replaced []string) ([]byte, error) {
 	return editYAML(data, func(e *yamlEditor) bool {
 		mapping := e.root
@@ -53,7 +54,7 @@ func SetNestedString(data []byte, keys []string, text string, replaced []string)
 		for _, key := range slices.Backward(keys[1:]) {
 			value = &yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{newStringNode(key), value}}
 		}
-		if mapping.Tag == "!!null" { // as after removing the last entry
+		if mapping.Tag == "!!null" { // The key has no value, for example because its last entry was removed.
 			e.insertLines(e.startOffset(itsKey), e.formatBlock(itsKey.Column+1, keys[0], value))
 			*mapping = yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{newStringNode(keys[0]), value}}
 			return true
@@ -62,8 +63,8 @@ func SetNestedString(data []byte, keys []string, text string, replaced []string)
 	})
 }
 
-// AddSiblingEntry returns a file in which the part at a path has two entries, each a key and a text. The text of the first has
-// to be there already: alone, or under any key.
+// AddSiblingEntry returns the YAML file with the key-value pair second added next to the pair first, in the node at
+// path. The value of first must already exist, either as the node itself or under any key of the node.
 func AddSiblingEntry(data []byte, path string, first, second [2]string) ([]byte, error) {
 	return editYAML(data, func(e *yamlEditor) bool {
 		part := findNodeByPath(e.root, "", path)
@@ -106,7 +107,8 @@ func newStringNode(text string) *yaml.Node {
 	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
 }
 
-// startOffset returns the offset of a node. Only text after the node may have been changed.
+// startOffset returns the byte offset at which a node starts. It is only correct if the text before the node has not
+// been edited.
 func (e *yamlEditor) startOffset(n *yaml.Node) int {
 	rest := strings.TrimPrefix(e.text, byteOrderMark)
 	for range n.Line - 1 {
@@ -116,7 +118,7 @@ func (e *yamlEditor) startOffset(n *yaml.Node) int {
 	return len(e.text) - len(string(letters[min(n.Column-1, len(letters)):]))
 }
 
-// endOffset returns the offset after a scalar, unless that is written with escapes or in several lines.
+// endOffset returns the byte offset after a scalar. found is false if the scalar has escapes or spans several lines.
 func (e *yamlEditor) endOffset(n *yaml.Node) (offset int, found bool) {
 	_, rest, found := strings.Cut(e.text[e.startOffset(n):], n.Value)
 	return len(e.text) - len(strings.TrimLeft(rest, `"'`)), found && n.Kind == yaml.ScalarNode
@@ -129,7 +131,7 @@ func (e *yamlEditor) replaceScalar(scalar, with *yaml.Node) bool {
 	return found
 }
 
-// addEntry writes an entry at the end of a block, or after the brace that opens a mapping.
+// addEntry adds a key and value at the end of a block mapping, or after the opening brace of a flow mapping.
 func (e *yamlEditor) addEntry(mapping *yaml.Node, key string, value *yaml.Node) bool {
 	if mapping.Kind != yaml.MappingNode {
 		return false
@@ -147,7 +149,7 @@ func (e *yamlEditor) addEntry(mapping *yaml.Node, key string, value *yaml.Node) 
 	return true
 }
 
-// addEntryAfter writes an entry after a scalar value of a mapping.
+// addEntryAfter adds a key and value to a mapping, directly after the given scalar value.
 func (e *yamlEditor) addEntryAfter(mapping, scalar *yaml.Node, key string, value *yaml.Node) bool {
 	end, found := e.endOffset(scalar)
 	if mapping.Style == yaml.FlowStyle {
@@ -159,7 +161,7 @@ func (e *yamlEditor) addEntryAfter(mapping, scalar *yaml.Node, key string, value
 	return found
 }
 
-// lastLineOffset returns an offset in the last line of a block, before the comments and empty lines that follow it.
+// lastLineOffset returns a byte offset in the last line of a block, ignoring trailing comments and empty lines.
 func (e *yamlEditor) lastLineOffset(block *yaml.Node) int {
 	last := e.startOffset(block)
 	_, rest, _ := strings.Cut(e.text[last:], "\n")
@@ -183,7 +185,7 @@ func (e *yamlEditor) insertText(offset int, text string) {
 	e.text = e.text[:offset] + text + e.text[offset:]
 }
 
-// insertLines writes after the line that has an offset.
+// insertLines inserts lines after the line that contains offset.
 func (e *yamlEditor) insertLines(offset int, lines []string) {
 	lineEnd := "\n"
 	if strings.Contains(e.text, "\r\n") {
@@ -200,7 +202,8 @@ func (e *yamlEditor) formatBlock(indent int, key string, value *yaml.Node) []str
 	return append([]string{line}, e.formatBlock(indent+2, value.Content[0].Value, value.Content[1])...)
 }
 
-// formatFlow leaves out the quotes only of a word that is no number. A file in JSON stays JSON.
+// formatFlow formats a node in flow style. Strings are quoted, except for plain words that cannot be read as numbers.
+// In a JSON file all strings are quoted, so the file stays valid JSON.
 func (e *yamlEditor) formatFlow(n *yaml.Node) string {
 	if n.Kind == yaml.MappingNode {
 		var entries []string

@@ -5,7 +5,7 @@ import (
 	"muster/internal/base/problem"
 )
 
-// encryptedFileProblem is the problem of a file that is still encrypted. pipeFlag is as in Advice.
+// encryptedFileProblem returns the error for an input file that is still encrypted. pipeFlag is Advice.PipeFlag.
 func encryptedFileProblem(format encryption.Format, pipeFlag string) problem.Problem {
 	instead := format.DecryptAdvice()
 	if pipeFlag != "" && format != encryption.GitCrypt {

@@ -9,8 +9,9 @@ import (
 	"muster/internal/base/problem"
 )
 
-// ParseExternal reads a document in another program's format. The tree has no comments, aliases or merge keys, and each key
-// once. Scalars keep their style, because that program decides what yes and 0644 mean. The result is nil after an error.
+// ParseExternal parses YAML in another tool's format, such as cloud-config or Butane. The returned tree has no
+// comments, aliases, merge keys or duplicate keys. Scalars keep their quoting style, because the other tool decides
+// what yes and 0644 mean. The result is nil after an error.
 func ParseExternal(data []byte, advice Advice, problems *problem.List) *yaml.Node {
 	d := &decoder{problems: problems, advice: advice}
 	root := d.parse(data)
@@ -44,7 +45,8 @@ func (e aliasExpander) expandNode(n *yaml.Node) *yaml.Node {
 	return out
 }
 
-// resolveMergeKeys returns the keys and values of a mapping, and then those that it inherits.
+// resolveMergeKeys returns the keys and values of a mapping, followed by the entries that it inherits through the
+// merge key <<.
 func (e aliasExpander) resolveMergeKeys(mapping *yaml.Node) (all []*yaml.Node) {
 	index := map[string]int{}
 	var parents []*yaml.Node
@@ -78,7 +80,7 @@ func (e aliasExpander) resolveMergeKeys(mapping *yaml.Node) (all []*yaml.Node) {
 	return all
 }
 
-// Pairs yields the keys and values of a mapping. Anything else has none.
+// Pairs iterates over the keys and values of a mapping node. It yields nothing for other nodes.
 func Pairs(n *yaml.Node) iter.Seq2[*yaml.Node, *yaml.Node] {
 	return func(yield func(key, value *yaml.Node) bool) {
 		if n.Kind != yaml.MappingNode {
@@ -92,7 +94,7 @@ func Pairs(n *yaml.Node) iter.Seq2[*yaml.Node, *yaml.Node] {
 	}
 }
 
-// Child returns the value below some keys. If there is none, it returns a node that IsZero.
+// Child returns the node at the given path of keys, or a zero node if the path does not exist.
 func Child(n *yaml.Node, keys ...string) *yaml.Node {
 	if len(keys) == 0 {
 		return n

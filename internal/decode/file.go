@@ -7,19 +7,21 @@ import (
 	"os"
 )
 
-// The largest files that are read, in bytes. docs/support.md states them.
+// Size limits for input files, in bytes. They are documented in docs/support.md.
 const (
-	// MaxSize is for a spec, a profile, and whatever comes from a pipe or a device. A thousand nodes need less than a
-	// tenth of it.
+	// MaxSize applies to specs, profiles, and any input from a pipe or device. A spec with a thousand nodes needs less
+	// than a tenth of this size.
 	MaxSize = 16 << 20
-	// MaxSourceSize is for a file that a spec names. A boot config with a larger one could not be read back.
+	// MaxSourceSize applies to files that a spec refers to. A boot config that embeds a larger file could not be read
+	// back.
 	MaxSourceSize = 64 << 20
 )
 
-// ReadFunc returns the contents of a file. It returns a TooLargeError for more than limit bytes.
+// ReadFunc returns the contents of a file, or a TooLargeError if the file has more than limit bytes.
 type ReadFunc func(path string, limit int64) ([]byte, error)
 
-// TooLargeError is the error for a file of more than Limit bytes. Size is 0 for a pipe or a device, whose end is unknown.
+// TooLargeError is the error for a file of more than Limit bytes. Size is 0 for a pipe or device, whose size is
+// unknown.
 type TooLargeError struct{ Size, Limit int64 }
 
 func (e TooLargeError) Error() string {
@@ -29,7 +31,7 @@ func (e TooLargeError) Error() string {
 	return fmt.Sprintf("the file has %d bytes, and the limit is %d MiB", e.Size, e.Limit>>20)
 }
 
-// ReadFile is the ReadFunc of the disk.
+// ReadFile reads a file of at most limit bytes from disk. It is a ReadFunc.
 func ReadFile(path string, limit int64) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -39,7 +41,8 @@ func ReadFile(path string, limit int64) ([]byte, error) {
 	return ReadOpenFile(file, limit)
 }
 
-// ReadOpenFile reads an open file. It reads nothing of a regular file that is too large.
+// ReadOpenFile reads at most limit bytes from an open file. A regular file that is too large is rejected without being
+// read.
 func ReadOpenFile(file fs.File, limit int64) ([]byte, error) {
 	info, err := file.Stat()
 	if err != nil {
@@ -52,7 +55,7 @@ func ReadOpenFile(file fs.File, limit int64) ([]byte, error) {
 	if size > limit {
 		return nil, TooLargeError{size, limit}
 	}
-	limit = min(limit, max(size, MaxSize)) // a file of /proc calls itself empty, and may be endless
+	limit = min(limit, max(size, MaxSize)) // Files in /proc report a size of 0, but may be endless.
 	data, err := io.ReadAll(io.LimitReader(file, limit+1))
 	if int64(len(data)) > limit {
 		return nil, TooLargeError{Limit: limit}

@@ -15,8 +15,8 @@ import (
 	"muster/internal/base/problem"
 )
 
-// ParseHelmValues reads a file of values as Helm does: YAML 1.1 with anchors, whose documents are merged, and in which the
-// last of two equal keys counts. Source: LoadValues in Helm 4.2. The problem is nil for a good file.
+// ParseHelmValues parses a values file as Helm does: it accepts YAML 1.1 with anchors, merges all YAML documents, and
+// uses the last of duplicate keys. The returned problem is nil if the file is valid. Source: LoadValues in Helm 4.2.
 func ParseHelmValues(data []byte) (map[string]any, *problem.Problem) {
 	data = bytes.TrimPrefix(ToUTF8(data), []byte(byteOrderMark))
 	if format, encrypted := encryption.Detect(data); encrypted {
@@ -24,7 +24,7 @@ func ParseHelmValues(data []byte) (map[string]any, *problem.Problem) {
 	}
 	values := map[string]any{}
 	r := helmValuesParser{aliases: newAliasBudget(data, maxExpandedValues)}
-	line := 0 // lines before the document
+	line := 0 // the number of lines before the current YAML document
 	for _, document := range documents(data) {
 		read := r.decodeDocument(document)
 		if r.firstProblem != nil {
@@ -37,7 +37,8 @@ func ParseHelmValues(data []byte) (map[string]any, *problem.Problem) {
 	return values, nil
 }
 
-// MergeHelmValues merges as Helm does. Unlike Patch it keeps a null, which removes a chart's default.
+// MergeHelmValues merges two sets of chart values as Helm does. Unlike Patch it keeps nulls, because a null removes a
+// chart's default.
 func MergeHelmValues(earlier, later map[string]any) map[string]any {
 	merged := map[string]any{}
 	maps.Copy(merged, earlier)
@@ -51,7 +52,7 @@ func MergeHelmValues(earlier, later map[string]any) map[string]any {
 	return merged
 }
 
-// helmValuesParser keeps the first mistake.
+// helmValuesParser converts the YAML nodes of a Helm values file to Go values. It records only the first problem.
 type helmValuesParser struct {
 	aliases      *aliasBudget
 	firstProblem *problem.Problem
@@ -72,7 +73,7 @@ func (r *helmValuesParser) decodeDocument(text []byte) map[string]any {
 			p = problem.Problem{At: at, Message: message, Instead: instead}
 		}
 		r.firstProblem = &p
-	case len(root.Content) == 0 || root.Content[0].Tag == "!!null": // it has comments at most
+	case len(root.Content) == 0 || root.Content[0].Tag == "!!null": // The YAML document is empty or has only comments.
 	case root.Content[0].Kind != yaml.MappingNode:
 		r.recordProblem(root.Content[0], "the values of a chart are a mapping", foreign)
 	default:
@@ -114,7 +115,8 @@ func (r *helmValuesParser) decodeMapping(n *yaml.Node) map[string]any {
 	return all
 }
 
-// applyMergeKey reads the value of the key <<. For Helm it also replaces the keys before it.
+// applyMergeKey copies the mappings named by the merge key << into all. As in Helm, they overwrite keys that come
+// before the merge key.
 func (r *helmValuesParser) applyMergeKey(all map[string]any, n *yaml.Node) {
 	sources := []*yaml.Node{n}
 	if n.Kind == yaml.SequenceNode {
@@ -129,7 +131,7 @@ func (r *helmValuesParser) applyMergeKey(all map[string]any, n *yaml.Node) {
 	}
 }
 
-// The booleans that only YAML 1.1 has.
+// Words that are booleans in YAML 1.1 but not in YAML 1.2.
 var (
 	yaml11TrueWords  = strings.Fields("y Y yes Yes YES on On ON")
 	yaml11FalseWords = strings.Fields("n N no No NO off Off OFF")
@@ -146,7 +148,7 @@ func (r *helmValuesParser) decodeScalar(n *yaml.Node) any {
 		return n.Value
 	}
 	var value any
-	if n.Decode(&value) != nil { // the error quotes the value
+	if n.Decode(&value) != nil { // The parser's error is dropped because it quotes the value.
 		r.recordProblem(n, "the value does not match its tag", "remove the tag")
 	}
 	switch number := value.(type) {
@@ -168,7 +170,7 @@ type HelmIndexEntry struct {
 	URLs    []string
 }
 
-// ParseHelmIndex returns the entries of an index.yaml by the charts' names.
+// ParseHelmIndex parses the index.yaml of a Helm repository, and returns its entries by chart name.
 func ParseHelmIndex(data []byte) (map[string][]HelmIndexEntry, error) {
 	var index struct{ Entries map[string][]HelmIndexEntry }
 	if yaml.Unmarshal(data, &index) != nil || index.Entries == nil {

@@ -10,13 +10,15 @@ import (
 	"muster/internal/base/problem"
 )
 
-// MergeLayers is Overlay for files whose merged text nobody reads. It gives up comments and layout, to keep every value exact.
-// An item of a keyed list keeps the position of the one that it replaces, and a shortened block is merged like any other.
+// MergeLayers merges files like Overlay, for callers that never show the merged text to users. It drops comments and
+// layout in order to preserve every value exactly. An item of a keyed list keeps the index of the item that it
+// replaces. A block in shorthand form is merged like any other block.
 func MergeLayers[T any](files []File, problems *problem.List) *OverlayResult {
 	return (&overlayMerger{problems: problems, isLayers: true}).mergeFiles(files, reflect.TypeFor[T]())
 }
 
-// prepareForMerge applies the edits of a file to its tree, and gives the tree a form that the YAML writer does not change.
+// prepareForMerge applies f.Edits and f.Omit to the file's tree. It also normalizes comments and styles, so that
+// encoding the tree does not change any value.
 func (f File) prepareForMerge(root *yaml.Node) {
 	walkNodes(root, "", func(n *yaml.Node, path string) {
 		if value, edited := f.Edits[place(n, path)]; edited {
@@ -28,7 +30,7 @@ func (f File) prepareForMerge(root *yaml.Node) {
 		switch {
 		case n.Kind != yaml.ScalarNode:
 			n.Style = 0
-		case n.Style == yaml.LiteralStyle && canUseLiteralStyle(n.Value): // so that a problem can name a line of the text
+		case n.Style == yaml.LiteralStyle && canUseLiteralStyle(n.Value): // kept, so that problems can point into the string
 		case n.Style != 0 || strings.ContainsAny(n.Value, "\n"+unicodeLineBreakChars):
 			n.Style = yaml.DoubleQuotedStyle
 		}
@@ -40,7 +42,7 @@ func (f File) prepareForMerge(root *yaml.Node) {
 
 const unicodeLineBreakChars = "\u0085\u2028\u2029"
 
-// canUseLiteralStyle reports whether yaml.v3 reads a text back that it has written after |.
+// canUseLiteralStyle reports whether a string survives a round trip through yaml.v3 as a literal block scalar (|).
 func canUseLiteralStyle(text string) bool {
 	return text != "" && !strings.ContainsAny(text[:1], " \t\n") && !strings.ContainsAny(text, unicodeLineBreakChars)
 }
@@ -55,7 +57,8 @@ func dropKeys(mapping *yaml.Node, drop func(key string) bool) {
 	mapping.Content = kept
 }
 
-// dropMutuallyExclusiveKeys removes the keys from wide that cannot be next to a key of narrow, by the tags oneOf and atMostOne.
+// dropMutuallyExclusiveKeys removes the keys from base that conflict with a key set in override, according to the
+// oneOf and atMostOne struct tags.
 func (o *overlayMerger) dropMutuallyExclusiveKeys(base, override *yaml.Node, t reflect.Type) {
 	at, _ := t.FieldByName("At")
 	rivals := strings.FieldsFunc(at.Tag.Get("oneOf")+","+at.Tag.Get("atMostOne"), func(r rune) bool { return r == ',' })
@@ -75,7 +78,8 @@ func (o *overlayMerger) dropMutuallyExclusiveKeys(base, override *yaml.Node, t r
 	dropKeys(base, loses)
 }
 
-// mergeFreeForm lays one free part over another. A null stays, because it also removes what the other program has by default.
+// mergeFreeForm merges two free-form values recursively. Nulls are kept, because they also remove the defaults of the
+// program that reads the result.
 func (o *overlayMerger) mergeFreeForm(base, override *yaml.Node) *yaml.Node {
 	if base.Kind != yaml.MappingNode || override.Kind != yaml.MappingNode {
 		o.recordOverrides(base, override)
@@ -95,7 +99,7 @@ func (o *overlayMerger) mergeFreeForm(base, override *yaml.Node) *yaml.Node {
 	return merged
 }
 
-// restoreBaseOrder moves the items of a merged list to where wide has their keys. New ones stay at the end.
+// restoreBaseOrder sorts the items of a merged list into the order of their keys in base. New items stay at the end.
 func restoreBaseOrder(merged, base *yaml.Node, item reflect.Type) {
 	byKey := map[string]int{}
 	for i, n := range base.Content {
@@ -111,7 +115,8 @@ func restoreBaseOrder(merged, base *yaml.Node, item reflect.Type) {
 	slices.SortStableFunc(merged.Content, func(a, b *yaml.Node) int { return rank[a] - rank[b] })
 }
 
-// warnIfOverrideIsEmpty is for a mapping or a keyed list, where an empty one looks as if it removed something.
+// warnIfOverrideIsEmpty warns about an empty mapping or keyed list in an overriding file. The user may expect it to
+// clear the base value, but it has no effect.
 func (o *overlayMerger) warnIfOverrideIsEmpty(base, override *yaml.Node) {
 	if !o.isLayers || len(override.Content) > 0 || len(base.Content) == 0 {
 		return
@@ -122,7 +127,7 @@ func (o *overlayMerger) warnIfOverrideIsEmpty(base, override *yaml.Node) {
 		Instead: "set it to null to remove everything, or delete the key"})
 }
 
-// LineOrigin returns where a line of Text was written.
+// LineOrigin returns the source file and position of a line of the merged text.
 func (o *OverlayResult) LineOrigin(line int) Origin {
 	var last At
 	for at := range o.origins {

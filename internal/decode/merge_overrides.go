@@ -6,10 +6,10 @@ import (
 	"slices"
 )
 
-// Replacement is a value that Merge drops in favour of a narrower one.
+// Replacement holds the position of a base value that Merge drops, and the position of the value that overrides it.
 type Replacement struct{ Lost, By At }
 
-// FindReplacements returns the values of wide that Merge(wide, narrow) drops or changes.
+// FindReplacements returns the values of base that Merge(base, override) drops or changes.
 func FindReplacements[T any](base, override T) []Replacement {
 	var found replacementList
 	found.addFromMerge(reflect.ValueOf(&base).Elem(), reflect.ValueOf(&override).Elem())
@@ -20,7 +20,7 @@ type replacementList []Replacement
 
 func (r *replacementList) add(lost, by At) { *r = append(*r, Replacement{lost, by}) }
 
-// addFromMerge follows the cases of merge.
+// addFromMerge records the values of base that the function merge would replace. Its cases mirror the cases in merge.
 func (r *replacementList) addFromMerge(base, override reflect.Value) {
 	if base.IsZero() || override.IsZero() {
 		return
@@ -47,7 +47,7 @@ func (r *replacementList) addFromMerge(base, override reflect.Value) {
 	}
 }
 
-// forEachMatchingPair visits the elements of two lists or maps that have the same key.
+// forEachMatchingPair calls visit for each element of base and the element of override that has the same key.
 func forEachMatchingPair(base, override valueView, key func(reflect.Value) string, visit func(base, override reflect.Value)) {
 	byKey := map[string]reflect.Value{}
 	for _, element := range sliceElements(override.elements()) {
@@ -60,7 +60,7 @@ func forEachMatchingPair(base, override valueView, key func(reflect.Value) strin
 	}
 }
 
-// addFromReplacedItem compares the fields of an item with those of the item that replaces it as a whole.
+// addFromReplacedItem records the fields that differ between a list item and the item that replaces it entirely.
 func (r *replacementList) addFromReplacedItem(base, override reflect.Value) {
 	for _, f := range orderedFields(base.Type()) {
 		w, n := base.FieldByIndex(f.Index), override.FieldByIndex(f.Index)
@@ -69,7 +69,7 @@ func (r *replacementList) addFromReplacedItem(base, override reflect.Value) {
 		case hasSameContents(w, n):
 		case !w.IsZero():
 			r.add(placeOf(w), placeOf(n).Or(placeOf(override)))
-		case isValue && v.kind == kindList: // as when a user's last SSH key was removed
+		case isValue && v.kind == kindList: // For example, a user's last SSH key was removed from base.
 			r.add(placeOf(base), placeOf(n))
 		}
 	}
@@ -91,7 +91,7 @@ func (r *replacementList) addFromPatch(base, override Free) {
 	}
 }
 
-// hasSameContents compares two blocks or values without their places.
+// hasSameContents reports whether two blocks or values are equal, ignoring their positions in the file.
 func hasSameContents(a, b reflect.Value) bool {
 	return reflect.DeepEqual(flattenContents(a), flattenContents(b))
 }

@@ -7,11 +7,11 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// NamedItem is an item of a list that a later file replaces as a whole. In that file's list, an item with nothing but the
-// key "name" stands for the earlier item of this name.
+// NamedItem is implemented by the items of a list that a later file replaces entirely. The later file can keep an
+// earlier item by listing an item that has only the key "name".
 type NamedItem interface{ ItemName() string }
 
-// isNamedList reports whether the value is a list whose items are Named.
+// isNamedList reports whether the value is a list whose items implement NamedItem.
 func (v valueView) isNamedList() bool {
 	return v.kind == kindList && v.elements().Type().Elem().Implements(reflect.TypeFor[NamedItem]())
 }
@@ -25,8 +25,8 @@ func hasOnlyName(item *yaml.Node) bool {
 	return item.Kind == yaml.MappingNode && len(item.Content) == 2 && item.Content[0].Value == "name"
 }
 
-// mergeNamedList returns the later list, with the earlier items in place of their names. A name that the earlier list lacks
-// stays, so the merged text reports the keys that it is missing.
+// mergeNamedList returns the override list, with each name-only item replaced by the base item of that name. A name
+// that is not in base is kept, so that decoding the merged text reports the item's missing keys.
 func (o *overlayMerger) mergeNamedList(base, override *yaml.Node) *yaml.Node {
 	merged := o.newNodeLike(override, override)
 	for _, item := range override.Content {

@@ -6,15 +6,15 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// toolsByAPIGroup are other tools, by the end of the group in their files' apiVersion.
+// toolsByAPIGroup identifies the config files of other tools by the suffix of the API group in their apiVersion.
 var toolsByAPIGroup = map[string]string{
 	"k0sctl.k0sproject.io": "k0sctl", "k0s.k0sproject.io": "k0s", "kubeadm.k8s.io": "kubeadm", "kind.x-k8s.io": "kind",
 	"cluster.x-k8s.io": "Cluster API", "kops.k8s.io": "kOps", "eksctl.io": "eksctl", "k3d.io": "k3d", "kubekey.kubesphere.io": "KubeKey",
 	"kubelet.config.k8s.io": "the kubelet",
 }
 
-// toolsByTopLevelKeys are other tools whose files have no apiVersion, with keys that each of their files has. Keys of one file may be
-// in several rows.
+// toolsByTopLevelKeys identifies the config files of other tools that have no apiVersion. A file matches a row if it
+// has all of the row's keys, and may match several rows.
 var toolsByTopLevelKeys = []struct {
 	tool string
 	keys []string
@@ -25,7 +25,8 @@ var toolsByTopLevelKeys = []struct {
 	{"K3s", []string{"cluster-init"}},
 }
 
-// detectOtherTool returns the tool that a file is for, or "" if it is none of those that are known.
+// detectOtherTool returns the name of the tool, such as kind or Talos, that a config file was written for. It returns
+// "" if the format is not recognized.
 func detectOtherTool(root *yaml.Node) string {
 	if root.Kind != yaml.MappingNode {
 		return ""

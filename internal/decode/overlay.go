@@ -10,41 +10,43 @@ import (
 	"muster/internal/base/problem"
 )
 
-// File is a text with the name that problems show.
+// File is one input file of a merge. Name is the file name shown in error messages.
 type File struct {
 	Name string
 	Text []byte
-	// Part is true if the file has only the differences from the file before it.
+	// Part is true if the file contains only the differences from the previous file.
 	Part bool
-	// Edits are other texts for the values at some places, and Omit the paths of keys to leave out. Both are for Layers.
+	// Edits holds replacement values by position. Omit lists the paths of keys to remove. Only MergeLayers uses these
+	// two fields.
 	Edits map[At]string
 	Omit  []string
 }
 
-// Origin is a place in one of several files.
+// Origin identifies the source file and position of a merged value.
 type Origin struct {
 	File string
 	At   At
 }
 
-// OverlayResult is the result of several files, each laid over the one before it.
+// OverlayResult is the result of merging several files, each overriding the previous ones.
 type OverlayResult struct {
 	Text []byte
 	// Overrides are the values that later files have replaced or removed.
 	Overrides []Override
 
-	fileLines map[string][][]byte // the lines of each file
-	// origins has the origin of every key and value of Text. values has the origin of each value by its path.
+	fileLines map[string][][]byte // the lines of each source file, by file name
+	// origins maps the position of every key and value in Text to its origin. positionsByPath maps the path of each
+	// value to its position in Text.
 	origins         map[At]Origin
 	positionsByPath map[string]At
 }
 
-// Overlay lays files over each other, the widest first, as Merge does with structs of type T. Only Overlay can also
-// remove something: a key with the value null, or an item of a keyed list that has nulls next to its key. A field
-// with the tag own:"true" is about one file and not part of the result. With own:"last" the result has the last
-// file's value.
+// Overlay merges YAML files, the base first, by the rules that Merge applies to structs of type T. Unlike Merge, it
+// also supports removal: null removes a key, and a keyed list item whose other fields are all null removes that item.
+// A field tagged own:"true" describes a single file and is omitted from the result. A field tagged own:"last" gets its
+// value from the last file only.
 //
-// Overlay looks at all files, and returns nil if one of them has an error.
+// Overlay checks all files, and returns nil if any of them has an error.
 func Overlay[T any](files []File, problems *problem.List) *OverlayResult {
 	return (&overlayMerger{problems: problems}).mergeFiles(files, reflect.TypeFor[T]())
 }
@@ -79,22 +81,22 @@ func (o *overlayMerger) mergeFiles(files []File, t reflect.Type) *OverlayResult 
 	return o.encodeResult(merged, files)
 }
 
-// overlayMerger is one run of Overlay.
+// overlayMerger holds the state of one call to Overlay or MergeLayers.
 type overlayMerger struct {
-	// origins are the places where nodes were written.
+	// origins maps each node to its source file and position.
 	origins  map[*yaml.Node]Origin
 	problems *problem.List
-	// isLayers is true for a run of Layers.
+	// isLayers is true for MergeLayers and false for Overlay.
 	isLayers  bool
 	overrides []Override
 }
 
-// recordOrigins remembers where the nodes of a file were written.
+// recordOrigins records the source file and position of n and all its descendants.
 func (o *overlayMerger) recordOrigins(n *yaml.Node, file, path string) {
 	walkNodes(n, path, func(n *yaml.Node, path string) { o.origins[n] = Origin{file, place(n, path)} })
 }
 
-// walkNodes visits a node and everything in it, keys included, each with its path.
+// walkNodes calls visit with the path of n and of each descendant, including mapping keys.
 func walkNodes(n *yaml.Node, path string, visit func(n *yaml.Node, path string)) {
 	visit(n, path)
 	for i, child := range n.Content {
@@ -109,14 +111,15 @@ func walkNodes(n *yaml.Node, path string, visit func(n *yaml.Node, path string))
 	}
 }
 
-// dropPerFileKeys leaves out the keys with the tag own.
+// dropPerFileKeys removes the top-level keys whose fields have the struct tag "own", because they describe a single
+// file. Keys tagged own:"last" are kept in the last file.
 func dropPerFileKeys(root *yaml.Node, structure reflect.Type, last bool) *yaml.Node {
 	if len(root.Content) == 0 {
 		return root
 	}
 	fields := fieldsOf(structure)
 	var kept []*yaml.Node
-	about := root.Content[0].HeadComment // the comment at the head of the file belongs to its first key, for the YAML reader
+	about := root.Content[0].HeadComment // yaml.v3 attaches the file's header comment to the first key.
 	for i := 0; i+1 < len(root.Content); i += 2 {
 		if own := fields[root.Content[i].Value].Tag.Get("own"); own == "" || (own == "last" && last) {
 			kept = append(kept, root.Content[i], root.Content[i+1])
@@ -129,12 +132,13 @@ func dropPerFileKeys(root *yaml.Node, structure reflect.Type, last bool) *yaml.N
 	return root
 }
 
-// isExplicitNull reports whether a key's value is a written null. A key without a value is probably a mistake.
+// isExplicitNull reports whether a value is spelled out as null. A key with no value does not count, because it is
+// probably a mistake.
 func isExplicitNull(n *yaml.Node) bool {
 	return n.Kind == yaml.ScalarNode && n.Tag == "!!null" && n.Value != ""
 }
 
-// isItemRemoval reports whether an item of a keyed list has only nulls next to its key.
+// isItemRemoval reports whether all fields of a keyed list item are null, apart from its merge key.
 func isItemRemoval(n *yaml.Node) bool {
 	nulls := 0
 	for i := 1; i < len(n.Content); i += 2 {
@@ -145,7 +149,7 @@ func isItemRemoval(n *yaml.Node) bool {
 	return n.Kind == yaml.MappingNode && nulls > 0 && nulls == len(n.Content)/2-1
 }
 
-// mergeValue lays a node over another one of the same type.
+// mergeValue merges override into base. Both nodes decode to the Go type t.
 func (o *overlayMerger) mergeValue(base, override *yaml.Node, t reflect.Type) *yaml.Node {
 	if t == reflect.TypeFor[Free]() {
 		o.warnIfOverrideIsEmpty(base, override)
@@ -155,7 +159,7 @@ func (o *overlayMerger) mergeValue(base, override *yaml.Node, t reflect.Type) *y
 		base, override = o.expandShorthand(base, f.key), o.expandShorthand(override, f.key)
 		under, over := findKeyValuePair(base, f.key), findKeyValuePair(override, f.key)
 		if !o.isLayers && under != nil && over != nil && under[1].Value != over[1].Value && !isExplicitNull(over[1]) {
-			return override // settings of one kind do not apply to another
+			return override // The override selects another variant, so the base's settings do not apply.
 		}
 	}
 	switch {
@@ -174,7 +178,8 @@ func (o *overlayMerger) mergeValue(base, override *yaml.Node, t reflect.Type) *y
 	}
 }
 
-// expandShorthand writes out a block that was shortened to the value of one of its keys.
+// expandShorthand converts the shorthand VALUE to the mapping {key: VALUE}. Nodes other than scalars are returned
+// unchanged.
 func (o *overlayMerger) expandShorthand(n *yaml.Node, key string) *yaml.Node {
 	if n.Kind != yaml.ScalarNode {
 		return n
@@ -185,7 +190,7 @@ func (o *overlayMerger) expandShorthand(n *yaml.Node, key string) *yaml.Node {
 	return block
 }
 
-// keyedItemType returns the type of a list's items if they are merged by key.
+// keyedItemType returns the item type of a list that is merged by key, or nil for any other type.
 func keyedItemType(list reflect.Type) reflect.Type {
 	if v, ok := newValueView(reflect.New(list).Elem()); ok && v.isKeyedList() {
 		return v.elements().Type().Elem()
@@ -193,7 +198,7 @@ func keyedItemType(list reflect.Type) reflect.Type {
 	return nil
 }
 
-// mergeMapping lays a mapping over another one, key by key.
+// mergeMapping merges the mapping override into the mapping base, key by key.
 func (o *overlayMerger) mergeMapping(base, override *yaml.Node, t reflect.Type) *yaml.Node {
 	merged := o.newNodeLike(base, override)
 	for i := 0; i+1 < len(base.Content); i += 2 {
@@ -204,7 +209,8 @@ func (o *overlayMerger) mergeMapping(base, override *yaml.Node, t reflect.Type) 
 				continue
 			}
 			both := o.mergeValue(value, over[1], valueType(t, key.Value))
-			if key = over[0]; both != over[1] && key.HeadComment == "" { // part of what the comment is about is still there
+			// Part of the base value remains, so keep the base key's comment.
+			if key = over[0]; both != over[1] && key.HeadComment == "" {
 				key = o.newNodeLike(base.Content[i], key)
 			}
 			value = both
@@ -224,7 +230,7 @@ func (o *overlayMerger) mergeMapping(base, override *yaml.Node, t reflect.Type) 
 	return merged
 }
 
-// newNodeLike copies a node, which then counts as written where the node at was.
+// newNodeLike returns a copy of n without its children. The copy gets the origin of the node at.
 func (o *overlayMerger) newNodeLike(n, at *yaml.Node) *yaml.Node {
 	merged := *n
 	merged.Content = nil
@@ -238,7 +244,7 @@ func (o *overlayMerger) warnNothingToRemove(n *yaml.Node) {
 		Message: "there is nothing to remove here", Instead: "remove it"})
 }
 
-// findKeyValuePair returns a key of a mapping with its value, or nil.
+// findKeyValuePair returns the key node and value node for a key of a mapping, or nil if the key is missing.
 func findKeyValuePair(n *yaml.Node, key string) []*yaml.Node {
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		if n.Content[i].Value == key {
@@ -256,7 +262,7 @@ func valueType(t reflect.Type, key string) reflect.Type {
 	return fieldsOf(t)[key].Type
 }
 
-// mergeKeyedList adds items to a list. One replaces the item that has the same key.
+// mergeKeyedList adds the items of override to base. An item replaces the base item that has the same merge key.
 func (o *overlayMerger) mergeKeyedList(base, override *yaml.Node, item reflect.Type) *yaml.Node {
 	merged := o.newNodeLike(base, override)
 	over := map[string]*yaml.Node{}
@@ -293,7 +299,7 @@ func itemMergeKey(n *yaml.Node, item reflect.Type) string {
 	return v.Interface().(Keyed).MergeKey()
 }
 
-// encodeResult encodes a tree, and notes for each place of the text where its nodes come from.
+// encodeResult encodes the merged tree as YAML, and records the origin of each position in the encoded text.
 func (o *overlayMerger) encodeResult(root *yaml.Node, files []File) *OverlayResult {
 	out := &OverlayResult{Overrides: o.overrides, fileLines: map[string][][]byte{}, origins: map[At]Origin{},
 		positionsByPath: map[string]At{}}
@@ -313,23 +319,24 @@ func (o *overlayMerger) encodeResult(root *yaml.Node, files []File) *OverlayResu
 	out.Text = text.Bytes()
 	var origins []Origin
 	walkNodes(root, "", func(n *yaml.Node, _ string) { origins = append(origins, o.origins[n]) })
-	walkNodes(again.Content[0], "", func(n *yaml.Node, path string) { // in the same order
+	walkNodes(again.Content[0], "", func(n *yaml.Node, path string) { // Both trees are walked in the same order.
 		at := place(n, path)
 		out.origins[at] = origins[0]
 		origins = origins[1:]
 		if len(path) > 0 {
-			out.positionsByPath[path] = at // the key comes first
+			out.positionsByPath[path] = at // the value is visited after its key, and overwrites it
 		}
 	})
 	return out
 }
 
-// Origin returns where a place of Text was written. For a missing key that is the block around it.
+// Origin maps a position in the merged text to its source file and position. For a missing key it returns the origin
+// of the enclosing block.
 func (o *OverlayResult) Origin(at At) Origin {
 	if origin, known := o.origins[at]; known || !at.Known() {
 		return origin
 	}
-	if value, known := o.positionsByPath[at.Path]; known { // a line of a text
+	if value, known := o.positionsByPath[at.Path]; known { // The position is a line inside a multi-line string.
 		origin := o.origins[value]
 		lines := o.fileLines[origin.File]
 		if line := origin.At.Line + at.Line - value.Line; at.Line >= value.Line && line <= len(lines) {

@@ -9,7 +9,7 @@ import (
 // Override is a value that has no effect, because a later file replaces or removes it.
 type Override struct{ Lost, By Origin }
 
-// recordOverrides records the parts of wide that are lost when narrow takes its place.
+// recordOverrides records the values in base that are lost when override replaces base.
 func (o *overlayMerger) recordOverrides(base, override *yaml.Node) {
 	if hasSameValue(base, override) {
 		return
@@ -26,13 +26,14 @@ func (o *overlayMerger) recordOverrides(base, override *yaml.Node) {
 		}
 	}
 	for key, value := range Pairs(override) {
-		if value.Kind == yaml.SequenceNode && findKeyValuePair(base, key.Value) == nil { // as when a user's last SSH key was removed
+		// For example, a user's last SSH key was removed from base.
+		if value.Kind == yaml.SequenceNode && findKeyValuePair(base, key.Value) == nil {
 			o.recordLostValue(base, value)
 		}
 	}
 }
 
-// recordLostValue records one Override for each file that has contributed to a value.
+// recordLostValue records one Override for each file that contributed to the lost value.
 func (o *overlayMerger) recordLostValue(lost, by *yaml.Node) {
 	noted := map[string]bool{}
 	walkNodes(lost, "", func(n *yaml.Node, _ string) {
@@ -43,7 +44,7 @@ func (o *overlayMerger) recordLostValue(lost, by *yaml.Node) {
 	})
 }
 
-// hasSameValue ignores the layout, and the order of keys.
+// hasSameValue reports whether two nodes are equal, ignoring layout and key order.
 func hasSameValue(a, b *yaml.Node) bool {
 	if a.Kind != b.Kind || a.Value != b.Value || len(a.Content) != len(b.Content) {
 		return false

@@ -17,16 +17,17 @@ import (
 	"muster/internal/base/problem"
 )
 
-// tabIndentPattern matches a tab in the indentation of a line, or behind the dash of an item.
+// tabIndentPattern matches a tab in a line's indentation, or after the dash of a list item.
 var tabIndentPattern = regexp.MustCompile(`^[ -]*\t`)
 
 var yamlErrorPrefixPattern = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
 
-// iniFilePattern matches a text that begins, after comments, with the head of a section or with a host of Ansible and its
-// variables.
+// iniFilePattern matches a file whose first non-comment line is an INI section header, or an Ansible inventory host
+// with variables.
 var iniFilePattern = regexp.MustCompile(`^\s*([#;].*\n\s*)*(\[[A-Za-z0-9_.:-]+\]|[A-Za-z0-9_.-]+([ \t]+[a-z_]+=\S+)+)[ \t]*\r?\n`)
 
-// explainSyntaxError turns yaml.v3's error into a problem. foreign is the advice about a file of another kind.
+// explainSyntaxError converts a yaml.v3 error to a problem with a precise position and advice. wrongFileAdvice is used
+// if the file is not YAML at all.
 func explainSyntaxError(err error, data []byte, wrongFileAdvice string) problem.Problem {
 	if at, found := parseMaxDepthError(err); found {
 		return tooDeepProblem(at)
@@ -38,7 +39,7 @@ func explainSyntaxError(err error, data []byte, wrongFileAdvice string) problem.
 	text, line := splitYAMLError(err)
 	lines := bytes.SplitAfter(data, []byte("\n"))
 	if line = findSyntaxErrorLine(lines, line, text); len(bytes.TrimSpace(lines[line-1])) == 0 && line > 1 {
-		line-- // the error of an end of file is reported behind the last line
+		line-- // an error at the end of the file is reported after the last line
 	}
 	if at, ok := findNoBreakSpace(lines, line); ok {
 		return problem.Problem{At: at, Message: noBreakMessage, Instead: plainSpaces}
@@ -60,7 +61,7 @@ func explainSyntaxError(err error, data []byte, wrongFileAdvice string) problem.
 	case inlineListItemPattern.Match(shown) && text == "block sequence entries are not allowed in this context":
 		instead = "start each item on its own line with a dash, or put all items in brackets: [a, b]"
 	}
-	if strings.HasPrefix(text, "unknown anchor") { // its name may be a password without quotes
+	if strings.HasPrefix(text, "unknown anchor") { // Hide the anchor's name, because it may be an unquoted password.
 		text = "a star begins an alias here, and the file has no such value"
 	}
 	if instead == "" {
@@ -73,7 +74,7 @@ func explainSyntaxError(err error, data []byte, wrongFileAdvice string) problem.
 		Instead: cmp.Or(instead, generally)}
 }
 
-// friendlyYAMLErrors are plain words for yaml.v3's errors about frequent mistakes.
+// friendlyYAMLErrors maps common yaml.v3 error messages to messages that users can understand.
 var friendlyYAMLErrors = map[string]string{
 	"mapping values are not allowed in this context":         "a colon turns the text before it into a key, and a key is not allowed here",
 	"mapping keys are not allowed in this context":           "no key can be here",
@@ -90,13 +91,14 @@ var friendlyYAMLErrors = map[string]string{
 	"found unknown escape character":                         "a backslash between double quotes starts something that YAML does not know",
 }
 
-// inlineListItemPattern matches the dash of an item in the line of its key.
+// inlineListItemPattern matches a list item on the same line as its key, as in "key: - item".
 var inlineListItemPattern = regexp.MustCompile(`^[ -]*[A-Za-z][A-Za-z0-9_]*: +-([ \r\n]|$)`)
 
-// unclosedQuoteMessage is yaml.v3's error for a text that ends inside quotes.
+// unclosedQuoteMessage is yaml.v3's error message for input that ends inside a quoted string.
 const unclosedQuoteMessage = "found unexpected end of stream"
 
-// syntaxErrorMessage returns yaml.v3's error for the text of some lines, without the place; "" if there is none.
+// syntaxErrorMessage parses the lines, and returns yaml.v3's error message without the line number. It returns "" if
+// the lines are valid YAML.
 func syntaxErrorMessage(lines ...[]byte) string {
 	var ignored yaml.Node
 	err := yaml.Unmarshal(bytes.Join(lines, nil), &ignored)
@@ -107,8 +109,8 @@ func syntaxErrorMessage(lines ...[]byte) string {
 	return text
 }
 
-// findUnclosedQuoteLine returns the line with the quote that is still open where the last of some lines begins, or 0. The next
-// quote in the file closes it, so yaml.v3 reports the error behind that one.
+// findUnclosedQuoteLine returns the number of the line that opens a quote which is still unclosed at the start of the
+// last line, or 0. yaml.v3 reports such an error too late, after the next quote character in the file.
 func findUnclosedQuoteLine(lines [][]byte) int {
 	before := len(lines) - 1
 	if syntaxErrorMessage(lines[:before]...) != unclosedQuoteMessage {
@@ -127,14 +129,14 @@ func findUnclosedQuoteLine(lines [][]byte) int {
 }
 
 var (
-	// leadingIndicatorPattern matches a character that has a meaning of its own at the beginning of a value.
+	// leadingIndicatorPattern matches a character that has a special meaning in YAML at the start of a value.
 	leadingIndicatorPattern = regexp.MustCompile("((?:^[ -]|[:-] |[\\[{,]) *)([*&%@`])")
-	// keyColonPattern matches a colon that makes the text before it a key.
+	// keyColonPattern matches a colon that YAML reads as the end of a key.
 	keyColonPattern = regexp.MustCompile(`:([ \t\r\n]|$)`)
 )
 
-// suggestMissingQuotes says what needs quotes in the last of some lines, which fail with an error. It returns "" if the
-// lines would fail in the same way with these quotes.
+// suggestMissingQuotes returns advice on which value to quote in the last line. text is the parser's error message for
+// the lines. It returns "" if quoting would not change the error.
 func suggestMissingQuotes(lines [][]byte, text string) string {
 	before, line := bytes.Join(lines[:len(lines)-1], nil), lines[len(lines)-1]
 	if mark := leadingIndicatorPattern.FindSubmatch(line); mark != nil &&
@@ -146,7 +148,7 @@ func suggestMissingQuotes(lines [][]byte, text string) string {
 		if plain := keyColonPattern.ReplaceAll(rest, []byte(";$1")); !bytes.Equal(plain, rest) &&
 			syntaxErrorMessage(before, line[:first[1]], plain) != text {
 			const quotes = "quote the value that contains a colon"
-			if strings.Contains(text, "','") { // between braces or brackets
+			if strings.Contains(text, "','") { // The error is inside braces or brackets.
 				return "add a comma between the keys, or " + quotes
 			}
 			return quotes
@@ -155,12 +157,12 @@ func suggestMissingQuotes(lines [][]byte, text string) string {
 	return ""
 }
 
-// noBreakSpacePattern matches a no-break space where YAML needs a plain one: in the indentation, or behind a colon or
-// dash.
+// noBreakSpacePattern matches a no-break space (U+00A0) where YAML needs a normal space: in the indentation, or after
+// a colon or dash.
 var noBreakSpacePattern = regexp.MustCompile(`^[ -]*(\x{a0}|[A-Za-z0-9_./-]+: *\x{a0})`)
 
-// findNoBreakSpace looks for a no-break space at a line with a syntax error, and at the last line before it that is not
-// empty. A value can go on in the next line, and yaml.v3 then reports the error there.
+// findNoBreakSpace searches for a no-break space in the line of a syntax error and in the previous non-empty line. The
+// previous line matters because a value can continue on the next line, where yaml.v3 then reports the error.
 func findNoBreakSpace(lines [][]byte, line int) (At, bool) {
 	for i, seen := line-1, 0; i >= 0 && seen < 2; i-- {
 		if end := noBreakSpacePattern.FindIndex(lines[i]); end != nil {
@@ -173,7 +175,7 @@ func findNoBreakSpace(lines [][]byte, line int) (At, bool) {
 	return At{}, false
 }
 
-// splitYAMLError splits yaml.v3's message from the line number in front of it. For the first line there is no number.
+// splitYAMLError splits a yaml.v3 error into its message and line number. yaml.v3 omits the number for line 1.
 func splitYAMLError(err error) (text string, line int) {
 	text, line = err.Error(), 1
 	if m := yamlErrorPrefixPattern.FindStringSubmatch(text); m != nil {
@@ -185,11 +187,12 @@ func splitYAMLError(err error) (text string, line int) {
 	return text, line
 }
 
-// maxReparseBytes limits how many bytes findSyntaxErrorLine reads again.
+// maxReparseBytes limits how many bytes are parsed again in the search for the line of a syntax error.
 const maxReparseBytes = 1 << 20
 
-// findSyntaxErrorLine finds the line of a syntax error. yaml.v3 reports where the block around it begins, and counts from 0 or
-// from 1. The right line is the first one up to which the text fails in the same way.
+// findSyntaxErrorLine returns the real line of a syntax error. yaml.v3 reports the start of the enclosing block
+// instead, and counts from either 0 or 1. The real line ends the shortest prefix of the file that fails with the same
+// message.
 func findSyntaxErrorLine(lines [][]byte, reported int, text string) int {
 	reported = min(max(reported, 1), len(lines))
 	size := len(bytes.Join(lines[:reported-1], nil))
@@ -203,32 +206,33 @@ func findSyntaxErrorLine(lines [][]byte, reported int, text string) int {
 	return reported
 }
 
-// isContentLine reports whether a line has more than blanks and a comment.
+// isContentLine reports whether a line is neither blank nor a comment.
 func isContentLine(line []byte) bool {
 	text := bytes.TrimSpace(line)
 	return len(text) > 0 && text[0] != '#'
 }
 
-// missingSpacePattern matches a key whose colon has no space after it.
+// missingSpacePattern matches a key with no space after its colon.
 var missingSpacePattern = regexp.MustCompile(`^([ -]*[A-Za-z][A-Za-z0-9_]*:)([^ \t\r\n/].*\s*)$`)
 
 const missingSpaceMessage = "a space is missing after the colon"
 
 func missingSpaceAdvice(key string) string { return "use " + key + ": with a space before the value" }
 
-// lacksSpaceAfterColon reports whether a text begins with a key of a structure and a colon that has no space after it.
+// lacksSpaceAfterColon reports whether a scalar has the form "key:value" for one of the keys in fields.
 func lacksSpaceAfterColon(text string, fields map[string]reflect.StructField) (key string, lacks bool) {
 	key, _, colon := strings.Cut(text, ":")
 	_, known := fields[key]
 	return key, colon && known
 }
 
-// findWhitespaceMistake looks for a mistake that YAML reports some lines later: a key without a space after its colon, or a line that is
-// indented as few others are. It tries each mend at the last lines up to the error. If several of them help, the line whose
-// indentation the file uses least is wrong.
+// findWhitespaceMistake detects two mistakes that yaml.v3 reports several lines too late: a missing space after a
+// key's colon, and wrong indentation. It tries each fix on the last few lines up to the error, and parses again. If
+// several fixes work, it reports the line whose indentation is rarest in the file.
 func findWhitespaceMistake(lines [][]byte, line int) (found problem.Problem, ok bool) {
-	near := []int{} // the lines to try, the last first
-	// uses has how many lines have an indentation. Of two that are as rare, the odd number is the mistake.
+	near := []int{} // indexes of the lines to try, last line first
+	// uses scores each indentation width by how many lines have it. In a tie, an odd width scores lower, because it is
+	// more likely the mistake.
 	uses := map[int]int{}
 	for _, text := range lines {
 		if isContentLine(text) {
@@ -263,7 +267,7 @@ func findWhitespaceMistake(lines [][]byte, line int) (found problem.Problem, ok 
 		if uses[own] >= fewest {
 			continue
 		}
-		var wanted []int // indentations that would do
+		var wanted []int // indentation widths that fix the error
 		rare := false
 		for _, other := range near {
 			indent := countIndent(lines[other])
@@ -293,7 +297,8 @@ func findWhitespaceMistake(lines [][]byte, line int) (found problem.Problem, ok 
 	return found, fewest < math.MaxInt
 }
 
-// listItemKeyIndent returns where the keys of an item begin, if a key after some lines is below the dash of that item; else 0.
+// listItemKeyIndent returns the correct indentation for a key that is wrongly aligned with the dash of its list item.
+// It returns 0 if the key is not aligned with a dash. above holds the lines before the key.
 func listItemKeyIndent(above [][]byte, key []byte) int {
 	indent, dash := countIndent(key), []byte("- ")
 	if bytes.HasPrefix(key[indent:], dash) {
@@ -311,7 +316,7 @@ func listItemKeyIndent(above [][]byte, key []byte) int {
 	return 0
 }
 
-// maxLinesToTryFixing is how many lines misplaced tries to mend.
+// maxLinesToTryFixing limits how many lines findWhitespaceMistake tries to fix.
 const maxLinesToTryFixing = 6
 
 func countIndent(line []byte) int { return len(line) - len(bytes.TrimLeft(line, " ")) }

@@ -8,21 +8,22 @@ import (
 	"time"
 )
 
-// Text is a string with a meaning, such as a duration. It is parsed once, and prints as it was written.
+// Text is a string together with its parsed value, such as a duration. It is parsed once, and prints in its original
+// spelling.
 //
-// An address or a network may be a pair, as kubeadm writes it: IPv4, a comma, and IPv6. Parsed and String are then the
-// IPv4 part, so that code stays with IPv4 unless it asks for more.
+// An IP address or CIDR may be a dual-stack pair in kubeadm's format, "IPv4,IPv6". Parsed and String then hold only
+// the IPv4 part, so code must ask for the IPv6 part explicitly.
 type Text[T any] struct {
-	// Parsed is the zero value if Err says why the string is no T.
+	// Parsed is the parsed value. It is the zero value if Err is set.
 	Parsed T
-	// IPv6 is the second part of a pair, and the zero value for all other texts.
+	// IPv6 is the IPv6 part of a dual-stack pair, and the zero value otherwise.
 	IPv6        T
 	Err         error
 	text        string
 	isDualStack bool
 }
 
-// Parse reads a Text from a string.
+// Parse parses a string as an IP address, CIDR, duration or time, depending on T. A parse error is stored in Err.
 func Parse[T any](text string) Text[T] {
 	t := Text[T]{text: text}
 	first, second, _ := strings.Cut(text, ",")
@@ -55,7 +56,7 @@ func Parse[T any](text string) Text[T] {
 	return t
 }
 
-// textParser is a *Text.
+// textParser is implemented by *Text[T] for every T.
 type textParser interface {
 	parse(text string)
 	written() string
@@ -65,10 +66,11 @@ func (t *Text[T]) parse(text string) { *t = Parse[T](text) }
 
 func (t *Text[T]) written() string { return t.text }
 
-// String is the text as it was written, or the IPv4 part of a pair.
+// String returns the original string, or the IPv4 part of a dual-stack pair.
 func (t Text[T]) String() string { return t.Parts()[0] }
 
-// Parts returns the two parts of a pair, with IPv6 in its shortest form. Any other text has one part.
+// Parts returns the IPv4 and IPv6 parts of a dual-stack pair, with IPv6 in its shortest form. Any other value has one
+// part.
 func (t Text[T]) Parts() []string {
 	if !t.isDualStack {
 		return []string{t.text}
@@ -77,16 +79,16 @@ func (t Text[T]) Parts() []string {
 	return []string{first, fmt.Sprint(t.IPv6)}
 }
 
-// CommaSeparated returns all parts with a comma between them, as Kubernetes' programs read them.
+// CommaSeparated joins the IPv4 and IPv6 parts with a comma, as Kubernetes components expect.
 func (t Text[T]) CommaSeparated() string { return strings.Join(t.Parts(), ",") }
 
-// IsIPv6 reports whether an address is of IPv6 in the form that all programs read: without a zone, and not IPv4 inside IPv6.
+// IsIPv6 reports whether an address is plain IPv6, which all programs accept: it has no zone, and is not IPv4-mapped.
 func IsIPv6(a netip.Addr) bool { return a.Is6() && !a.Is4In6() && a.Zone() == "" }
 
-// ErrOnlyIPv4 is the mistake of a text with IPv6 where there is no place for it.
+// ErrOnlyIPv4 is the error for an IPv6 value in a field that supports only IPv4.
 var ErrOnlyIPv4 = errors.New("only IPv4 is supported here")
 
-// parseIPv4 reads an IPv4 address. The error tells what is wrong with it, without the text itself.
+// parseIPv4 parses an IPv4 address. Its errors are worded for users.
 func parseIPv4(text string) (netip.Addr, error) {
 	address, err := netip.ParseAddr(text)
 	switch {
@@ -101,10 +103,10 @@ func parseIPv4(text string) (netip.Addr, error) {
 	}
 }
 
-// hasMultipleColons tells IPv6 from an address with a port.
+// hasMultipleColons distinguishes an IPv6 address from an IPv4 address with a port.
 func hasMultipleColons(text string) bool { return strings.Count(text, ":") > 1 }
 
-// parseIPv4Prefix reads an IPv4 address with its prefix length, 1 to 32.
+// parseIPv4Prefix parses an IPv4 address with a prefix length from 1 to 32.
 func parseIPv4Prefix(text string) (netip.Prefix, error) {
 	prefix, err := netip.ParsePrefix(text)
 	switch {

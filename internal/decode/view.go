@@ -6,19 +6,19 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// viewableValue is a value of this package: a *Value, *List, *Map or *Free. Its method is all that the compiler has to repeat
-// for each type parameter in each package that uses the value. Everything else works on the view, without type
-// parameters.
+// viewableValue is implemented by *Value, *List, *Map and *Free. The compiler instantiates generic methods for each
+// type argument in each importing package. To limit that cost, the decoding and merging code is not generic and works
+// on a valueView.
 type viewableValue interface{ view() valueView }
 
-// valueView shows a value to code that does not know its type.
+// valueView gives non-generic code access to a Value, List, Map or Free.
 type valueView struct {
 	kind valueKind
 	at   *At
 	set  *bool
 	// contents points to the scalar, to the slice of items or entries, or to the Free itself.
 	contents any
-	// indent is only there for a scalar.
+	// indent is set only for scalars.
 	indent *int
 }
 
@@ -42,7 +42,8 @@ func (f *Free) view() valueView {
 	return valueView{kind: kindFree, at: &f.At, set: &f.Set, contents: f}
 }
 
-// newValueView returns the view of an addressable value. It returns false for a block.
+// newValueView returns the valueView of an addressable Value, List, Map or Free. It returns false for any other
+// struct.
 func newValueView(v reflect.Value) (valueView, bool) {
 	if t, ok := v.Addr().Interface().(viewableValue); ok {
 		return t.view(), true
@@ -50,12 +51,13 @@ func newValueView(v reflect.Value) (valueView, bool) {
 	return valueView{}, false
 }
 
-// isValueType tells values of this package from blocks.
+// isValueType reports whether t is a Value, List, Map or Free.
 func isValueType(t reflect.Type) bool {
 	return reflect.PointerTo(t).Implements(reflect.TypeFor[viewableValue]())
 }
 
-// isBlockType tells structs with keys of their own from values of this package.
+// isBlockType reports whether t is a block: a struct whose fields are YAML keys, as opposed to a Value, List, Map or
+// Free.
 func isBlockType(t reflect.Type) bool { return t.Kind() == reflect.Struct && !isValueType(t) }
 
 // elements returns the slice of a list's items or of a map's entries.
@@ -74,23 +76,23 @@ func (v valueView) isKeyedList() bool {
 	return v.kind == kindList && v.elements().Type().Elem().Implements(reflect.TypeFor[Keyed]())
 }
 
-// The fields of an Entry.
+// Field indexes of Entry, for use with reflection.
 const (
 	entryAtField = iota
 	entryKeyField
 	entryValueField
 )
 
-// collectionType describes the type of a list or map.
+// collectionType describes a List or Map type.
 type collectionType struct {
-	// elemType is the type of an item or of a key's value.
+	// elemType is the type of a list's items or a map's values.
 	elemType reflect.Type
-	// pathSegment leads to one in a path.
+	// pathSegment stands for an element in a field path: "[]" for a list, ".NAME" for a map.
 	pathSegment string
 	kind        yaml.Kind
 }
 
-// describeCollection returns false for a type that is neither a list nor a map.
+// describeCollection describes a List or Map type. It returns false for any other type.
 func describeCollection(t reflect.Type) (collectionType, bool) {
 	v, ok := newValueView(reflect.New(t).Elem())
 	switch {
