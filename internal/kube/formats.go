@@ -15,13 +15,13 @@ import (
 	"time"
 )
 
-// valueFormat is a kind of value that a program checks when it starts.
+// valueFormat is a format of setting values, such as "ip:port", that a Kubernetes component validates at startup.
 type valueFormat struct {
-	// isValid is nil if only the names fit.
+	// isValid checks a value. If it is nil, only the values from choices are valid.
 	isValid func(v Version, value string) bool
-	// advice is what to write in the place of another value; empty if nothing is.
+	// advice describes a valid value, for error messages. It may be empty.
 	advice string
-	// choices are what the version has to choose from, if it has a list.
+	// choices lists the valid values in a Kubernetes version. It is nil if the format has no such list.
 	choices func(v Version) []string
 }
 
@@ -32,7 +32,7 @@ func (f valueFormat) accepts(v Version, value string) bool {
 	return f.isValid(v, value)
 }
 
-// valueFormats are the words of limits.txt that stand for many values.
+// valueFormats maps the format names used in limits.txt to their definitions.
 var valueFormats = map[string]valueFormat{
 	"ip":       {isValid: forAllVersions(isIP), advice: "an IP address, such as 0.0.0.0"},
 	"ip:port":  {isValid: forAllVersions(isIPPort), advice: "an IP address and a port, such as 0.0.0.0:10256"},
@@ -98,10 +98,10 @@ var valueFormats = map[string]valueFormat{
 	}, choices: Version.emulatableVersions},
 }
 
-// EncryptionKeyAdvice is the value of a key in EncryptionConfiguration.
+// EncryptionKeyAdvice tells the user how to generate a key for EncryptionConfiguration.
 const EncryptionKeyAdvice = "what head -c 32 /dev/urandom | base64 prints"
 
-// base64KeyMatcher returns a check for keys in base64 of one of several lengths.
+// base64KeyMatcher returns a function that accepts base64 keys whose decoded size is one of lengths.
 func base64KeyMatcher(lengths ...int) func(string) bool {
 	return func(value string) bool {
 		key, err := base64.StdEncoding.DecodeString(value)
@@ -109,12 +109,12 @@ func base64KeyMatcher(lengths ...int) func(string) bool {
 	}
 }
 
-// forAllVersions is a check that is the same in all versions.
+// forAllVersions adapts a check that does not depend on the Kubernetes version.
 func forAllVersions(fits func(string) bool) func(Version, string) bool {
 	return func(_ Version, value string) bool { return fits(value) }
 }
 
-// listMinorVersions are minor versions, as MAJOR.MINOR.
+// listMinorVersions returns the minor versions from first to last, formatted as MAJOR.MINOR.
 func (v Version) listMinorVersions(first, last int) (all []string) {
 	for minor := first; minor <= last; minor++ {
 		all = append(all, fmt.Sprintf("%d.%d", v.Major, minor))
@@ -122,9 +122,8 @@ func (v Version) listMinorVersions(first, last int) (all []string) {
 	return all
 }
 
-// emulatableVersions returns the minor versions that a program of the version can behave like, or be compatible with.
-// 1.31 is the first that can
-// (pkg/util/compatibility of k8s.io/apiserver).
+// emulatableVersions returns the minor versions that a component of this version can emulate or be compatible with.
+// The oldest possible version is 1.31. Source: pkg/util/compatibility of k8s.io/apiserver.
 func (v Version) emulatableVersions() []string {
 	least := v.Minor - 3
 	if !v.atLeast(33) {
@@ -133,17 +132,16 @@ func (v Version) emulatableVersions() []string {
 	return v.listMinorVersions(max(least, 31), v.Minor)
 }
 
-// acceptsCORSOrigin reports whether kube-apiserver takes a pattern of cors-allowed-origins. From 1.27 on it wants both
-// ends of the host in it.
+// acceptsCORSOrigin reports whether kube-apiserver accepts a pattern in --cors-allowed-origins. From 1.27 on, the
+// pattern must be anchored at both ends of the host name.
 func (v Version) acceptsCORSOrigin(pattern string) bool {
 	_, err := regexp.Compile(pattern)
 	return err == nil && (!v.atLeast(27) || strings.Contains(pattern, "^") || strings.Contains(pattern, "//")) &&
 		(!v.atLeast(27) || strings.ContainsAny(pattern, "$:"))
 }
 
-// acceptsRuntimeConfigEntry reports whether kube-apiserver takes an entry of runtime-config: many versions of the API,
-// one, or one of its resources
-// (MergeAPIResourceConfigs of k8s.io/apiserver).
+// acceptsRuntimeConfigEntry reports whether kube-apiserver accepts an entry of --runtime-config. An entry names a set
+// of API versions, a single API version, or a resource. Source: MergeAPIResourceConfigs of k8s.io/apiserver.
 func (v Version) acceptsRuntimeConfigEntry(entry string) bool {
 	key, on, _ := strings.Cut(strings.ReplaceAll(entry, " ", ""), "=")
 	parts := strings.Split(key, "/")
@@ -155,7 +153,7 @@ func (v Version) acceptsRuntimeConfigEntry(entry string) bool {
 		return true
 	case parts[0] == "v1", strings.HasPrefix(key+"/", "api/v1/"):
 		return err == nil
-	case len(parts) == 3 && !v.atLeast(24) && parts[0] != "extensions": // ignored
+	case len(parts) == 3 && !v.atLeast(24) && parts[0] != "extensions": // before 1.24, the resource part is ignored
 		return slices.ContainsFunc(v.APIs(), func(api string) bool { return strings.HasPrefix(api, parts[0]+"/") })
 	default:
 		return err == nil && (len(parts) == 2 || (len(parts) == 3 && parts[2] == strings.ToLower(parts[2]))) &&
@@ -163,9 +161,8 @@ func (v Version) acceptsRuntimeConfigEntry(entry string) bool {
 	}
 }
 
-// PriorityAndFairnessAPIs returns the words of runtime-config by which kube-apiserver decides whether its priority and
-// fairness has its API. The
-// first one that is written decides. Source: validateAPIPriorityAndFairness, releases 1.20 to 1.37.
+// PriorityAndFairnessAPIs returns the --runtime-config keys that enable or disable the API of API Priority and
+// Fairness. The first key that is set takes precedence. Source: validateAPIPriorityAndFairness, releases 1.20 to 1.37.
 func (v Version) PriorityAndFairnessAPIs() []string {
 	const group = "flowcontrol.apiserver.k8s.io/"
 	switch {
@@ -182,16 +179,16 @@ func (v Version) PriorityAndFairnessAPIs() []string {
 	}
 }
 
-// IsQuantity reports whether Kubernetes reads a value as an amount, such as 500m or 512Mi.
+// IsQuantity reports whether a value is a Kubernetes quantity, such as 500m or 512Mi.
 var IsQuantity = regexpMatcher(`\+?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?`)
 
-// byteUnits are the units of an amount of memory.
+// byteUnits lists the suffixes of memory quantities, with their sizes in bytes.
 var byteUnits = []struct {
 	suffix string
 	bytes  float64
 }{{"Ki", 1 << 10}, {"Mi", 1 << 20}, {"Gi", 1 << 30}, {"Ti", 1 << 40}, {"k", 1e3}, {"M", 1e6}, {"G", 1e9}, {"T", 1e12}, {"", 1}}
 
-// ParseBytes reads an amount of memory, such as 512Mi.
+// ParseBytes converts a memory quantity, such as 512Mi, to bytes.
 func ParseBytes(text string) (bytes float64, ok bool) {
 	for _, unit := range byteUnits {
 		if number, fits := strings.CutSuffix(text, unit.suffix); fits {
@@ -202,7 +199,7 @@ func ParseBytes(text string) (bytes float64, ok bool) {
 	return 0, false
 }
 
-// leadingZerosPattern are those of numbers in an IPv4 address, which Kubernetes still reads.
+// leadingZerosPattern matches leading zeros in the octets of an IPv4 address. Kubernetes still accepts them.
 var leadingZerosPattern = regexp.MustCompile(`\b0+([0-9])`)
 
 func isIP(value string) bool {
@@ -222,7 +219,7 @@ func isDurationOrInteger(value string) bool {
 	return err == nil || notDuration == nil
 }
 
-// portRangePattern matches FIRST, FIRST-LAST and FIRST+MORE.
+// portRangePattern matches PORT, FIRST-LAST and FIRST+OFFSET.
 var portRangePattern = regexp.MustCompile(`^\s*([0-9]+)(?:([-+])([0-9]+))?\s*$`)
 
 func isPortRange(value string) bool {
@@ -243,7 +240,8 @@ func isURL(value string) bool {
 	return err == nil || !strings.Contains(value, ":")
 }
 
-// isIPPort takes an address alone as well, because kube-proxy adds its usual port (AppendPortIfNeeded in pkg/proxy/util).
+// isIPPort reports whether a value is IP:PORT or a bare IP address, to which kube-proxy adds its default port. Source:
+// AppendPortIfNeeded in pkg/proxy/util.
 func isIPPort(value string) bool {
 	if isIP(value) {
 		return true
@@ -259,14 +257,15 @@ func isCIDR(value string) bool {
 	return err == nil || (isIP(address) && !strings.Contains(address, ":") && isCIDR("0.0.0.0/"+bits))
 }
 
-// isCipherSuite takes Go's names, and the two that Kubernetes keeps from older releases of Go.
+// isCipherSuite reports whether a value is the name of a TLS cipher suite in Go, or one of two older Go names that
+// Kubernetes still accepts.
 func isCipherSuite(value string) bool {
 	named := func(suite *tls.CipherSuite) bool { return suite.Name == value }
 	return slices.ContainsFunc(tls.CipherSuites(), named) || slices.ContainsFunc(tls.InsecureCipherSuites(), named) ||
 		value == "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305" || value == "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305"
 }
 
-// regexpMatcher returns a check for values that match a pattern as a whole.
+// regexpMatcher returns a function that reports whether an entire value matches pattern.
 func regexpMatcher(pattern string) func(string) bool {
 	return regexp.MustCompile(`^(` + pattern + `)$`).MatchString
 }

@@ -9,43 +9,48 @@ import (
 	"sync"
 )
 
-// gatesText has a line for each feature gate of Kubernetes' programs, apart from those of etcd and kubeadm: its name, and MINOR:STATE
-// for each minor version that changed it. A state is on or off (what the gate is unless it is set), with ! where a program refuses
-// the other value, and >A,B where it also refuses the gate without A and B; gone is a gate that the version no longer has. The file
-// is made of Kubernetes' own sources by go test -tags consumers ./internal/kube -run TestGates -update -args -sources FOLDER.
+// gatesText has one line per Kubernetes feature gate, excluding the gates of etcd and kubeadm. A line has the gate's
+// name, and MINOR:STATE for each minor version that changed the gate. STATE is the default, "on" or "off", or "gone"
+// once the gate is removed. The suffix ! marks a locked gate, and >A,B marks a gate that depends on the gates A and B.
+// The file is generated from the Kubernetes sources:
+//
+//	go test -tags consumers ./internal/kube -run TestGates -update -args -sources DIR
 //
 //go:embed gates.txt
 var gatesText string
 
-// pluginsText has the admission plugins of kube-apiserver in the same form, all as on; it is made with gatesText.
+// pluginsText lists the admission plugins of kube-apiserver in the format of gatesText, all with the state "on". Both
+// files are generated together.
 //
 //go:embed plugins.txt
 var pluginsText string
 
-// apisText has the versions of APIs that kube-apiserver knows, served or not: GROUP/VERSION, and v1 for the core.
+// apisText lists the API versions that kube-apiserver knows, whether served or not, as GROUP/VERSION. The core API is
+// v1.
 //
 //go:embed apis.txt
 var apisText string
 
-// controllersText has the names of kube-controller-manager's controllers, with the older ones that it still takes.
+// controllersText lists the controllers of kube-controller-manager, including the older names that it still accepts.
 //
 //go:embed controllers.txt
 var controllersText string
 
-// kindsText has the objects that people can make, as GROUP/VERSION/KIND. Those that are off need the flag runtime-config.
+// kindsText lists the kinds of objects that users can create, as GROUP/VERSION/KIND. Kinds with the state "off" must
+// be enabled with --runtime-config.
 //
 //go:embed kinds.txt
 var kindsText string
 
-// Gate is a feature gate in one version.
+// Gate is the state of a feature gate in one Kubernetes version.
 type Gate struct {
-	// On is whether the gate is on unless it is set. Locked is whether it cannot be set to anything else.
+	// On is true if the gate is enabled by default. Locked is true if the default cannot be changed.
 	On, Locked bool
-	// Needs are the gates that have to be on as well.
+	// Needs lists the gates that this gate depends on.
 	Needs []string
 }
 
-// gateChange is what a gate is from a minor version on.
+// gateChange is the state of a feature gate from a given minor version on.
 type gateChange struct {
 	minor int
 	gone  bool
@@ -66,7 +71,7 @@ func parseGateChanges(text string) map[string][]gateChange {
 		words := strings.Fields(line)
 		for _, word := range words[1:] {
 			minor, state, _ := strings.Cut(word, ":")
-			state, needs, _ := strings.Cut(state, ">") // needs is empty for a gate that once had some
+			state, needs, _ := strings.Cut(state, ">") // needs is empty for a gate that no longer has dependencies.
 			change := gateChange{gone: state == "gone", Gate: Gate{On: strings.HasPrefix(state, "on"),
 				Locked: strings.HasSuffix(state, "!")}}
 			change.minor, _ = strconv.Atoi(minor)
@@ -79,7 +84,8 @@ func parseGateChanges(text string) map[string][]gateChange {
 	return all
 }
 
-// resolveGateState is what the last change up to a version says; known is false where the version has none.
+// resolveGateState returns the state of a gate in this version, given the gate's history. known is false if the gate
+// does not exist in this version.
 func (v Version) resolveGateState(changes []gateChange) (gate Gate, known bool) {
 	for _, change := range changes {
 		if v.atLeast(change.minor) {
@@ -89,38 +95,38 @@ func (v Version) resolveGateState(changes []gateChange) (gate Gate, known bool) 
 	return gate, known
 }
 
-// Gate tells what a feature gate is in the version; known is false where its programs do not have it.
+// Gate returns the state of a feature gate in this version. known is false if the gate does not exist in this version.
 func (v Version) Gate(name string) (gate Gate, known bool) {
 	return v.resolveGateState(gateHistory()[name])
 }
 
-// Gates are the names of the version's feature gates, sorted.
+// Gates returns the sorted names of this version's feature gates.
 func (v Version) Gates() []string { return v.knownNames(gateHistory()) }
 
-// AdmissionPlugins are the names of those that the version's kube-apiserver knows, sorted.
+// AdmissionPlugins returns the sorted names of the admission plugins in this version of kube-apiserver.
 func (v Version) AdmissionPlugins() []string { return v.knownNames(admissionPluginHistory()) }
 
-// APIs are the versions of APIs that the version's kube-apiserver knows, sorted, as its runtime-config names them.
+// APIs returns the sorted API versions that this version of kube-apiserver knows, as spelled in --runtime-config.
 func (v Version) APIs() []string { return v.knownNames(apiHistory()) }
 
-// Controllers are the names that the version's kube-controller-manager takes for its controllers, sorted.
+// Controllers returns the sorted controller names that this version of kube-controller-manager accepts.
 func (v Version) Controllers() []string { return v.knownNames(controllerHistory()) }
 
-// Kinds are the objects that the version's kube-apiserver knows, as GROUP/VERSION/KIND, sorted.
+// Kinds returns the sorted kinds that this version of kube-apiserver knows, as GROUP/VERSION/KIND.
 func (v Version) Kinds() []string { return v.knownNames(kindHistory()) }
 
-// ServesKind reports whether kube-apiserver has a kind of objects, and whether it has it without the flag runtime-config.
+// ServesKind reports whether kube-apiserver knows a kind, and whether it serves the kind without --runtime-config.
 func (v Version) ServesKind(api, kind string) (known, always bool) {
 	served, known := v.resolveGateState(kindHistory()[api+"/"+kind])
 	return known, served.On
 }
 
-// IsBuiltinAPIGroup reports whether an API, such as apps/v1, is in a group that Kubernetes itself has or had. Other groups come
-// with definitions of their own.
+// IsBuiltinAPIGroup reports whether an API version, such as apps/v1, is in a current or former built-in group of
+// Kubernetes. Other groups are defined by CRDs.
 func IsBuiltinAPIGroup(api string) bool {
 	group, _, grouped := strings.Cut(api, "/")
 	if !grouped {
-		return true // the core has no group
+		return true // the core API has no group name
 	}
 	for name := range kindHistory() {
 		if strings.HasPrefix(name, group+"/") {
@@ -130,7 +136,7 @@ func IsBuiltinAPIGroup(api string) bool {
 	return false
 }
 
-// APIsServingKind are the APIs in which the version's kube-apiserver always has a kind, sorted.
+// APIsServingKind returns the sorted API versions in which kube-apiserver serves a kind by default.
 func (v Version) APIsServingKind(kind string) (all []string) {
 	for _, name := range v.Kinds() {
 		if served, _ := v.resolveGateState(kindHistory()[name]); served.On && path.Base(name) == kind {
@@ -150,5 +156,5 @@ func (v Version) knownNames(all map[string][]gateChange) (names []string) {
 	return names
 }
 
-// HasGateInAnyVersion reports whether a feature gate is one of any version.
+// HasGateInAnyVersion reports whether a feature gate exists in any known Kubernetes version.
 func HasGateInAnyVersion(name string) bool { return len(gateHistory()[name]) > 0 }

@@ -9,14 +9,14 @@ import (
 	"muster/internal/decode"
 )
 
-// imagesText has a line for each release whose kubeadm takes another etcd or CoreDNS than the release before it of the
-// same minor version: the release, and the tags of the two images. Source: DefaultEtcdVersion, SupportedEtcdVersion and
-// CoreDNSVersion of kubeadm's constants (cmd/kubeadm/app/constants).
+// imagesText has a line for each release in which kubeadm's etcd or CoreDNS version differs from the previous patch
+// release. A line has the release and the two image tags. Source: DefaultEtcdVersion, SupportedEtcdVersion and
+// CoreDNSVersion in cmd/kubeadm/app/constants.
 //
 //go:embed images.txt
 var imagesText string
 
-// releaseImageTags are those of etcd's and CoreDNS' images, from a release on.
+// releaseImageTags holds the etcd and CoreDNS image tags that kubeadm uses from a given release on.
 type releaseImageTags struct {
 	since         Version
 	etcd, coreDNS string
@@ -25,13 +25,14 @@ type releaseImageTags struct {
 var imageTagsTable = sync.OnceValue(func() (all []releaseImageTags) {
 	for line := range strings.Lines(imagesText) {
 		words := strings.Fields(line)
-		since, _ := Parse(words[0]) // a test reads each
+		since, _ := Parse(words[0]) // a test checks that every line parses
 		all = append(all, releaseImageTags{since, words[1], words[2]})
 	}
 	return all
 })
 
-// lookupImageTags returns the last line up to the version. A patch that is newer than this file has the tags of the one before it.
+// lookupImageTags returns the etcd and CoreDNS tags for this version. A patch release that is newer than images.txt
+// gets the tags of the latest listed patch.
 func (v Version) lookupImageTags() (found releaseImageTags) {
 	for _, t := range imageTagsTable() {
 		if t.since.Minor == v.Minor && t.since.Compare(v) <= 0 {
@@ -41,27 +42,30 @@ func (v Version) lookupImageTags() (found releaseImageTags) {
 	return found
 }
 
-// newestReleaseInImageTable has the newest release that images.txt was made from, for minor versions whose newest patch came after it.
+// newestReleaseInImageTable maps a minor version to the newest release that images.txt was generated from. It lists
+// only minor versions that have had a newer release since.
 var newestReleaseInImageTable = map[int]Version{
 	37: {Major: 1, Minor: 37, Patch: 3},
 	38: {Major: 1, Minor: 38, Candidate: "-rc.0"},
 }
 
-// NewestWithKnownImageTags is the newest release of a minor version whose tags of etcd and CoreDNS are known for certain.
+// NewestWithKnownImageTags returns the newest release of a minor version whose etcd and CoreDNS tags are known for
+// certain.
 func NewestWithKnownImageTags(minor int) Version {
 	return cmp.Or(newestReleaseInImageTable[minor], NewestPatch(minor))
 }
 
-// Images are what kubeadm of the version pulls before it starts a cluster, or joins a control plane to one.
+// Images lists the container images that kubeadm pulls before it creates a cluster or joins a control plane.
 type Images struct {
-	// ControlPlane run on control planes only. Everywhere are the others.
+	// ControlPlane lists the images that only control planes need. Everywhere lists the images that all nodes need.
 	ControlPlane, Everywhere []string
-	// Guessed are those of them that have the tag of an earlier release, because this one is newer than images.txt.
+	// Guessed lists the images whose tag is taken from an earlier release, because this release is newer than
+	// images.txt.
 	Guessed []string
 }
 
-// ImagesFor returns the images for a ClusterConfiguration, as its document has it. Source: GetControlPlaneImages in
-// cmd/kubeadm/app/images of the releases from 1.15 to 1.38.
+// ImagesFor returns the images that kubeadm pulls for a decoded ClusterConfiguration. Source: GetControlPlaneImages in
+// cmd/kubeadm/app/images, releases 1.15 to 1.38.
 func (v Version) ImagesFor(cluster map[string]any) Images {
 	usual := v.DefaultImageRepository()
 	repository := cmp.Or(nestedString(cluster, "imageRepository"), usual)

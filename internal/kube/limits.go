@@ -9,42 +9,43 @@ import (
 	"time"
 )
 
-// limitsText has a line for each setting that the kubelet, kube-proxy or a program of the control plane checks when it
-// starts. The columns of a line are
+// limitsText has a line for each setting that the kubelet, kube-proxy or a control plane component validates at
+// startup. The columns are:
 //
-//   - KIND.KEY for a key of a document, or PROGRAM.FLAG. A document can be in a patch, or in a file that a flag names;
-//   - the minor versions that check it so: FROM, or FROM-TO;
-//   - what the program takes: LEAST..MOST, or WORD|WORD, or words and then a range. A word that is a key of forms stands
-//     for many values;
-//   - the feature gate that the setting needs, if there is one;
-//   - with:FLAG or with:FLAG=WORD|WORD, if the program checks the setting only when another flag is set, or has one of
-//     these words.
+//   - the setting: KIND.KEY for a config key, or COMPONENT.FLAG for a flag. The config may be a patch, or a file that
+//     a flag names;
+//   - the minor versions that the line applies to: FROM, or FROM-TO;
+//   - the accepted values: MIN..MAX, or WORD|WORD, or words followed by a range. A word that is a key of valueFormats
+//     stands for any value in that format;
+//   - optionally, the feature gate that the setting requires;
+//   - optionally with:FLAG or with:FLAG=WORD|WORD, if the setting is validated only when another flag is set, or has
+//     one of these values.
 //
-// In documents zero means the default. Source: the Validate functions of each release, and what the programs of
-// Kubernetes 1.17, 1.35 and 1.37 answer.
+// In a config file, zero means the default. Source: the Validate functions of each release, and the responses of the
+// Kubernetes 1.17, 1.35 and 1.37 binaries.
 //
 //go:embed limits.txt
 var limitsText string
 
-// Limit is what a program takes for a setting.
+// Limit describes the values that a Kubernetes component accepts for one setting.
 type Limit struct {
-	// Key is KIND.KEY, with [] behind a list whose items are meant.
+	// Key is KIND.KEY or COMPONENT.FLAG. The suffix [] means that the limit applies to each item of a list.
 	Key string
 	minorRange
-	// Least and Most bound a number or a duration; Most may be empty.
+	// Min and Max are the bounds of a number or duration. Max is empty if there is no upper bound.
 	Least, Most string
 	Words       []string
 	// Gate is the feature gate that the setting needs.
 	Gate string
-	// with are conditions for other flags.
+	// with holds the conditions on other flags under which the limit applies.
 	with    settingConditions
 	version Version
 }
 
-// minorRange are the minor versions for which a line of a table holds.
+// minorRange is the range of minor versions that a line of limits.txt or pairs.txt applies to.
 type minorRange struct{ from, to int }
 
-// parseMinorRange reads FROM or FROM-TO.
+// parseMinorRange parses FROM or FROM-TO.
 func parseMinorRange(text string) (m minorRange) {
 	from, to, ranged := strings.Cut(text, "-")
 	m.from, _ = strconv.Atoi(from)
@@ -55,10 +56,10 @@ func parseMinorRange(text string) (m minorRange) {
 	return m
 }
 
-// settingConditions are settings that have to be written, as SETTING or as SETTING=WORD|WORD.
+// settingConditions lists settings that must be set, each as SETTING or SETTING=WORD|WORD.
 type settingConditions []string
 
-// areMet gets a function that returns the value of a setting, or "".
+// areMet reports whether all conditions are true. value returns the value of a setting, or "" if it is not set.
 func (c settingConditions) areMet(value func(setting string) string) bool {
 	return !slices.ContainsFunc(c, func(condition string) bool {
 		name, words, one := strings.Cut(condition, "=")
@@ -89,7 +90,7 @@ var limitsTable = sync.OnceValue(func() (all []Limit) {
 	return all
 })
 
-// Limits are those of the version for a document's keys.
+// Limits returns this version's limits for the keys of a config kind, or for the flags of a component.
 func (v Version) Limits(kind string) (all []Limit) {
 	prefix := kind + "."
 	for _, l := range limitsTable() {
@@ -101,10 +102,11 @@ func (v Version) Limits(kind string) (all []Limit) {
 	return all
 }
 
-// IsEnforced reports whether a program checks the setting, by its other settings; an empty one is not set.
+// IsEnforced reports whether the component enforces the limit, given its other settings. value returns "" for a
+// setting that is not set.
 func (l Limit) IsEnforced(value func(setting string) string) bool { return l.with.areMet(value) }
 
-// Choices are the values to choose from; none where there are too many to name.
+// Choices returns the accepted values, or nil if they cannot be enumerated.
 func (l Limit) Choices() (names []string) {
 	for _, word := range l.Words {
 		if f, known := valueFormats[word]; !known {
@@ -116,7 +118,7 @@ func (l Limit) Choices() (names []string) {
 	return names
 }
 
-// ParseNumberOrDuration reads a number or a duration.
+// ParseNumberOrDuration parses a number, or a duration as nanoseconds.
 func ParseNumberOrDuration(text string) (amount float64, ok bool) {
 	if length, err := time.ParseDuration(text); err == nil {
 		return float64(length), true
@@ -125,14 +127,15 @@ func ParseNumberOrDuration(text string) (amount float64, ok bool) {
 	return amount, err == nil
 }
 
-// Accepts reports whether a program starts with a value, which a flag may have set. Nothing stands for the default, as does zero in a
-// document. What cannot be read is another rule's.
+// Accepts reports whether the component starts with a value. flag is true if the value comes from a flag. An empty
+// value means the default, as does zero in a config file. A number that cannot be parsed is accepted, because another
+// rule reports it.
 func (l Limit) Accepts(value string, flag bool) bool {
 	if value == "" || slices.Contains(l.Words, value) {
 		return true
 	}
 	if _, err := strconv.ParseBool(value); err == nil && slices.Contains(l.Words, "true") && slices.Contains(l.Words, "false") {
-		return true // Kubernetes reads True and 1 as well
+		return true // Kubernetes also accepts True and 1
 	}
 	if l.Least == "" {
 		return slices.ContainsFunc(l.Words, func(word string) bool { return valueFormats[word].accepts(l.version, value) })
@@ -144,7 +147,7 @@ func (l Limit) Accepts(value string, flag bool) bool {
 	return !ok || isDefault || (amount >= least && (!limited || amount <= most))
 }
 
-// Advice is what to write in the place of a value that is not taken.
+// Advice tells the user what to use instead of a rejected value.
 func (l Limit) Advice() string {
 	names := l.Choices()
 	switch {

@@ -10,23 +10,24 @@ import (
 	"sync"
 )
 
-// pairsText has settings that go together, or do not. Its first lines say how to read it.
+// pairsText lists the settings that require or exclude each other. The file's header explains its format.
 //
 //go:embed pairs.txt
 var pairsText string
 
-// PairConstraint is what a program wants of two settings.
+// PairConstraint is a constraint between two settings that a Kubernetes component checks at startup.
 type PairConstraint struct {
 	minorRange
 	setting pairOperand
-	// relation is the word of pairsText, and other has the settings that are needed, excluded or compared.
+	// relation is the operator from pairs.txt, such as "needs". other lists the settings that are required, excluded
+	// or compared.
 	relation string
 	other    []pairOperand
 	with     settingConditions
 	advice   string
 }
 
-// pairOperand is one of the settings: 5*KEY(USUAL)=WORD|WORD.
+// pairOperand is one setting in a PairConstraint. Its full syntax is MULTIPLIER*KEY(DEFAULT)=WORD|WORD.
 type pairOperand struct {
 	multiplier        float64
 	key, defaultValue string
@@ -48,7 +49,7 @@ func parsePairOperand(text string) pairOperand {
 	return s
 }
 
-// pairConstraintsTable are those of each program or document.
+// pairConstraintsTable returns the constraints in pairs.txt, by component name or config kind.
 var pairConstraintsTable = sync.OnceValue(func() map[string][]PairConstraint {
 	all := map[string][]PairConstraint{}
 	for line := range strings.Lines(pairsText) {
@@ -75,22 +76,23 @@ var pairConstraintsTable = sync.OnceValue(func() map[string][]PairConstraint {
 	return all
 })
 
-// PairConstraints are those that the version checks of a program's flags, or of the keys of a kind of document.
+// PairConstraints returns this version's constraints on the flags of a component, or on the keys of a config kind.
 func (v Version) PairConstraints(component string) []PairConstraint {
 	return slices.DeleteFunc(slices.Clone(pairConstraintsTable()[component]),
 		func(p PairConstraint) bool { return !v.Between(p.from, p.to) })
 }
 
-// SettingLookupFunc returns the words that a setting has, and whether it is written.
+// SettingLookupFunc returns the values of a setting, and reports whether the setting is set.
 type SettingLookupFunc func(key string) (words []string, written bool)
 
-// PairViolation is why a program does not start with a pair: "the kubelet does not start" and What.
+// PairViolation describes a violated PairConstraint. The field What completes the sentence "the kubelet does not start
+// ...".
 type PairViolation struct {
-	// Key is the setting to blame.
+	// Key is the setting at which the violation is reported.
 	Key, What, Instead string
 }
 
-// Check checks a pair. It returns nil if the program starts.
+// Check returns the violation of the constraint, or nil if the settings satisfy it.
 func (p PairConstraint) Check(words SettingLookupFunc) *PairViolation {
 	if !p.with.areMet(func(key string) string { list, _ := words(key); return strings.Join(list, ",") }) {
 		return nil
@@ -132,7 +134,7 @@ func (p PairConstraint) Check(words SettingLookupFunc) *PairViolation {
 	return nil
 }
 
-// checkComparison is Mistake for two numbers or durations.
+// checkComparison checks a < or <= constraint between two numbers or durations.
 func (p PairConstraint) checkComparison(words SettingLookupFunc) *PairViolation {
 	less, lessWritten := p.setting.valueOrDefault(words)
 	more, moreWritten := p.other[0].valueOrDefault(words)
@@ -163,7 +165,8 @@ func (p PairConstraint) checkComparison(words SettingLookupFunc) *PairViolation 
 	return m
 }
 
-// valueOrDefault returns the value of a setting, or its default. A side that is a number is its own value.
+// valueOrDefault returns the value of the operand's setting, or its default. If the operand is a constant, it returns
+// the constant.
 func (s pairOperand) valueOrDefault(words SettingLookupFunc) (text string, written bool) {
 	if _, number := ParseNumberOrDuration(s.key); number {
 		return s.key, false
@@ -174,8 +177,8 @@ func (s pairOperand) valueOrDefault(words SettingLookupFunc) (text string, writt
 	return s.defaultValue, false
 }
 
-// findMatch reports whether a setting has one of the words of a side, or any value if the side names none. It returns
-// the setting with the word.
+// findMatch reports whether the setting has one of the operand's values. An operand without values matches any value
+// other than "", false and 0s. findMatch also returns the setting, formatted for a message.
 func (s pairOperand) findMatch(words SettingLookupFunc) (setting string, found bool) {
 	list, written := words(s.key)
 	if !written {
@@ -190,7 +193,7 @@ func (s pairOperand) findMatch(words SettingLookupFunc) (setting string, found b
 	return s.key, len(s.words) == 0 && slices.ContainsFunc(list, isOn)
 }
 
-// formatSetting is the setting with one of its words, as a spec has it.
+// formatSetting formats the setting with the operand's value at index word, as "key: value".
 func (s pairOperand) formatSetting(word int) string {
 	if len(s.words) == 0 {
 		return s.key

@@ -6,22 +6,22 @@ import (
 	"sync"
 )
 
-// pathsText has a line for each flag of kube-apiserver, kube-controller-manager and kube-scheduler whose value is a path, with
-// what the program does there. A flag means the same in all three programs. Some flags are only in older versions.
+// pathsText lists the flags of kube-apiserver, kube-controller-manager and kube-scheduler whose value is a path, and
+// how the path is used. A flag has the same meaning in all three components. Some flags exist only in older versions.
 //
 //go:embed paths.txt
 var pathsText string
 
-// PathUse is what a program does at the path that a flag names.
+// PathUse describes how a control plane component uses the path in a flag.
 type PathUse string
 
-// The words of paths.txt.
+// The uses that appear in paths.txt.
 const (
 	ReadsFile    PathUse = "reads"
 	ReadsKeyPair PathUse = "pair"   // CERTIFICATE,KEY or CERTIFICATE,KEY:NAMES
-	WritesFile   PathUse = "writes" // and further files next to it, such as older logs
-	UsesDir      PathUse = "folder" // for files that the program makes there if they are missing
-	DialsSocket  PathUse = "socket" // of another program on the machine
+	WritesFile   PathUse = "writes" // also creates files next to it, such as rotated logs
+	UsesDir      PathUse = "folder" // creates missing files in the directory
+	DialsSocket  PathUse = "socket" // connects to another process on the machine
 )
 
 var pathUseByFlag = sync.OnceValue(func() map[string]PathUse {
@@ -33,5 +33,6 @@ var pathUseByFlag = sync.OnceValue(func() map[string]PathUse {
 	return all
 })
 
-// FlagPathUse returns what a control plane program does at the path that a flag names. It is empty for a flag that names no path.
+// FlagPathUse returns how a control plane component uses the path in a flag. It returns "" if the flag's value is not
+// a path.
 func FlagPathUse(flag string) PathUse { return pathUseByFlag()[flag] }

@@ -6,15 +6,14 @@ import (
 	"time"
 )
 
-// knownReleases are the minor versions that muster knows, with their newest patch and the last day on which they are
-// supported. The days are
-// those of https://kubernetes.io/releases/ and, for older ones, https://kubernetes.io/releases/patch-releases/. `make outdated` says which
-// rows are not up to date.
+// knownReleases lists the minor versions that Muster knows, with their newest patch and end-of-life date. The dates
+// are from https://kubernetes.io/releases/ and, for older versions, https://kubernetes.io/releases/patch-releases/.
+// `make outdated` reports rows that need an update.
 var knownReleases = map[int]struct {
 	patch int
 	ends  string
 }{
-	38: {0, "2028-02-28"}, // not read there: 14 months after its release, as for 1.32 and 1.35
+	38: {0, "2028-02-28"}, // estimated: 14 months after the release, as for 1.32 and 1.35
 	37: {4, "2027-10-28"},
 	36: {8, "2027-06-28"},
 	35: {12, "2027-02-28"},
@@ -40,24 +39,26 @@ var knownReleases = map[int]struct {
 	15: {12, "2020-05-06"},
 }
 
-// NewestPatch is the newest release of a minor version that muster knows.
+// NewestPatch returns the newest patch release of a minor version that Muster knows.
 func NewestPatch(minor int) Version {
 	return Version{Major: 1, Minor: minor, Patch: knownReleases[minor].patch}
 }
 
-// EndOfLifeDate is the last day on which the project supports the minor version, as YEAR-MONTH-DAY.
+// EndOfLifeDate returns the last day of upstream support for the minor version, as YYYY-MM-DD.
 func (v Version) EndOfLifeDate() string { return knownReleases[v.Minor].ends }
 
-// IsSupported reports whether the project supports the minor version on a day.
+// IsSupported reports whether upstream supports the minor version on the given day.
 func (v Version) IsSupported(on time.Time) bool {
 	return !v.Known() || on.Format(time.DateOnly) <= v.EndOfLifeDate()
 }
 
-// FindNewerReleases compares the releases that there are with those that muster knows, and returns a line for each difference.
+// FindNewerReleases compares the published releases with knownReleases, and returns a message for each newer minor
+// version or patch.
 func FindNewerReleases(published []string) []string {
 	newest := map[int]int{}
 	for _, text := range published {
-		if v, _ := Parse(text); v.Major == 1 && v.Candidate == "" { // one that is not known yet is read all the same
+		// Parse also returns versions that Muster does not know, along with an error.
+		if v, _ := Parse(text); v.Major == 1 && v.Candidate == "" {
 			newest[v.Minor] = max(newest[v.Minor], v.Patch)
 		}
 	}

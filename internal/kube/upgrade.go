@@ -5,12 +5,13 @@ import (
 	"strings"
 )
 
-// SupportsGenApply reports whether gen apply can change a cluster of this version. From 1.31 on, kubeadm has one format of
-// configuration, with UpgradeConfiguration.
+// SupportsGenApply reports whether gen apply can change a cluster of this version. From 1.31 on, kubeadm has a single
+// config format, which includes UpgradeConfiguration.
 func (v Version) SupportsGenApply() bool { return v.atLeast(31) }
 
-// UpgradePhaseArgs returns the arguments of kubeadm upgrade that run one phase on a node, and go with --config. In 1.31 a
-// phase lacks that flag, so all others are skipped. Source: cmd/kubeadm/app/cmd/upgrade/node.go of 1.31.0 and 1.31.4.
+// UpgradePhaseArgs returns the arguments of kubeadm upgrade that run a single phase on a node and can be combined with
+// --config. In 1.31 the phase subcommands lack --config, so the arguments skip all other phases instead. Source:
+// cmd/kubeadm/app/cmd/upgrade/node.go of 1.31.0 and 1.31.4.
 func (v Version) UpgradePhaseArgs(name string) []string {
 	if v.atLeast(32) {
 		return []string{"node", "phase", name}
@@ -20,14 +21,14 @@ func (v Version) UpgradePhaseArgs(name string) []string {
 	return []string{"node", "--skip-phases=" + strings.Join(others, ",")}
 }
 
-// HasAddonPhase reports whether kubeadm upgrade writes CoreDNS and kube-proxy in a phase of their own. In 1.31 the
-// phase control-plane writes them.
+// HasAddonPhase reports whether kubeadm upgrade has a separate phase for CoreDNS and kube-proxy. In 1.31 the
+// control-plane phase upgrades them.
 func (v Version) HasAddonPhase() bool { return v.atLeast(32) }
 
-// StaleKubeletFlags returns the flags that kubeadm has given an older kubelet, that this version refuses, and that its
-// kubeadm may leave in place. Only a whole upgrade with that of 1.35 removes the one below. A worker that was off may
-// miss that version, and a control plane that has joined with an older kubelet gets no whole upgrade. Source:
-// cmd/kubeadm/app/cmd/phases/upgrade/postupgrade.go of 1.35.12 and 1.36.2.
+// StaleKubeletFlags returns the flags that kubeadm set for an older kubelet, that this version's kubelet rejects, and
+// that kubeadm may fail to remove. Only a full upgrade with kubeadm 1.35 removes --pod-infra-container-image. A worker
+// that was powered off may skip that version, and a control plane that joined with an older kubelet gets no full
+// upgrade. Source: cmd/kubeadm/app/cmd/phases/upgrade/postupgrade.go of 1.35.12 and 1.36.2.
 func (v Version) StaleKubeletFlags(older Version) []string {
 	if v.atLeast(35) && !older.atLeast(35) {
 		return []string{"--pod-infra-container-image"}
@@ -35,13 +36,14 @@ func (v Version) StaleKubeletFlags(older Version) []string {
 	return nil
 }
 
-// SupportsContainerd1 reports whether the project supports containerd 1.x, whose CRI lacks the call RuntimeConfig (up to 1.37).
-// The kubelet of 1.38 still starts with it and takes cgroupDriver from its own configuration, and kubeadm only warns. Source:
-// getCgroupDriverFromCRI in cmd/kubelet/app, and ContainerRuntimeVersionCheck of kubeadm, in 1.38.0-rc.0.
+// SupportsContainerd1 reports whether upstream supports this version with containerd 1.x, which lacks the CRI call
+// RuntimeConfig. Support ends after 1.37. The 1.38 kubelet still starts with containerd 1.x and takes cgroupDriver
+// from its config file, and kubeadm only warns. Source: getCgroupDriverFromCRI in cmd/kubelet/app, and
+// ContainerRuntimeVersionCheck of kubeadm, in 1.38.0-rc.0.
 func (v Version) SupportsContainerd1() bool { return !v.atLeast(38) }
 
-// MinEtcdVersion returns the oldest minor version of etcd that has the flags which kubeadm writes. From 1.36 on these
-// include --feature-gates, whatever the image's tag is. Source: getEtcdCommand in cmd/kubeadm/app/phases/etcd of
+// MinEtcdVersion returns the oldest minor version of etcd that accepts the flags that kubeadm sets. From 1.36 on,
+// kubeadm sets --feature-gates regardless of the image tag. Source: getEtcdCommand in cmd/kubeadm/app/phases/etcd of
 // 1.35.12 and 1.37.3.
 func (v Version) MinEtcdVersion() string {
 	if v.atLeast(36) {
@@ -53,6 +55,6 @@ func (v Version) MinEtcdVersion() string {
 // MaxKubeletSkew is the number of minor versions by which a kubelet may be older than the API server.
 const MaxKubeletSkew = 3
 
-// EtcdUpgradePrerequisites has, for a minor version of etcd, the release that all members need before the first one gets it.
-// kubeadm does not check that. Source: etcd's upgrade guides.
+// EtcdUpgradePrerequisites maps a minor version of etcd to the release that all members must run before the upgrade to
+// that version starts. kubeadm does not check this. Source: etcd's upgrade guides.
 var EtcdUpgradePrerequisites = map[string]string{"v3.6": "v3.5.32", "v3.7": "v3.6.11"}
