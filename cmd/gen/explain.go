@@ -60,7 +60,7 @@ func (cmd *explainCommand) explainFieldOrFile(c *cobra.Command, argument string)
 		return err
 	}
 	noSpec := cmd.files.findSpec(c)
-	if isPath := strings.ContainsAny(argument, `/\:`); !isPath && (noSpec != nil || len(unknown.Near) > 0) {
+	if isPath := strings.ContainsAny(argument, `/\:`); !isPath && (noSpec != nil || len(unknown.Suggestions) > 0) {
 		return wrongUsage("%v", unknown)
 	}
 	if noSpec != nil {

@@ -113,7 +113,7 @@ func (cmd *pinCommand) pinMissingDigests(ctx context.Context, write bool) error 
 			p.Error = answer.Err.Error()
 			failed++
 		} else {
-			p.SHA256, p.Write = answer.Digest, m.Line(answer.Digest)
+			p.SHA256, p.Write = answer.Digest, m.FormatYAML(answer.Digest)
 		}
 		if write && p.Error == "" {
 			err := cmd.files.project().PinDigest(m, p.SHA256)

@@ -49,5 +49,5 @@ func exampleWorkerUserData(b *testing.B) []byte {
 		b.Fatalf("the example does not render: %v, %v", err, &problems)
 	}
 	worker := result.Machines[len(result.Machines)-1]
-	return result.File(worker, "user-data").Bytes()
+	return result.MachineFile(worker, "user-data").Bytes()
 }

@@ -54,7 +54,7 @@ func TestOnlyInstalledNodesGetAScript(t *testing.T) {
 	r := renderMixed(t)
 	for _, m := range r.Machines {
 		isInstalled := m.Config.Name != "vm"
-		if hasScript := r.File(m, layout.InstallScript).Path != ""; hasScript != isInstalled {
+		if hasScript := r.MachineFile(m, layout.InstallScript).Path != ""; hasScript != isInstalled {
 			t.Errorf("%s has a script: %t", m.Config.Name, hasScript)
 		}
 		if installsSudo := slices.Contains(m.Variables().List("PACKAGES_BASE"), "sudo"); installsSudo != isInstalled {
@@ -72,7 +72,7 @@ func TestInstallScriptHasThePlan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cfg, got, err := installsh.Read(code, r.File(r.Machines[0], layout.InstallScript).Bytes())
+	cfg, got, err := installsh.Read(code, r.MachineFile(r.Machines[0], layout.InstallScript).Bytes())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +89,7 @@ func TestInstallScriptHasThePlan(t *testing.T) {
 // A misspelt variable would be empty, and disable a check or a line of the preview.
 func TestInstallScriptReadsOnlyKnownVariables(t *testing.T) {
 	r := renderMixed(t)
-	script, _, _ := strings.Cut(string(r.File(r.Machines[1], layout.InstallScript).Bytes()), "\nexit\n")
+	script, _, _ := strings.Cut(string(r.MachineFile(r.Machines[1], layout.InstallScript).Bytes()), "\nexit\n")
 	known := map[string]bool{"BASH_SOURCE": true, "BASH_REMATCH": true, "SUDO_UID": true, "SUDO_USER": true}
 	for _, name := range templates.Variables {
 		known[strings.TrimSuffix(name, "[]")] = true

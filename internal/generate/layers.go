@@ -180,8 +180,8 @@ func decodePartialSpec(text []byte) *spec.Cluster {
 	return &c
 }
 
-// Name returns the cluster's name without merging or checking the files. It is "" if they give none.
-func (l *Layers) Name() string {
+// ClusterName returns the cluster's name without merging or checking the files. It is "" if they give none.
+func (l *Layers) ClusterName() string {
 	for _, path := range slices.Backward(l.Paths) {
 		text, _ := l.readLayer(path) // Render reports a file that cannot be read
 		if name := decodePartialSpec(text).Metadata.Name; name.Set {

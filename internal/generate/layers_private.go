@@ -30,8 +30,8 @@ func (l *Layers) PrivateValuePredicate(private func(file string) bool) func(deco
 // LayerInfo says what one file of a spec holds.
 type LayerInfo struct {
 	Name string
-	// Secret is the place of its first inline secret, and unknown if it has none that gen knows.
-	Secret decode.At
+	// FirstSecretAt is the place of its first inline secret, and unknown if it has none that gen knows.
+	FirstSecretAt decode.At
 	// HasNodes is true for a file that git has to get, because golden files have no placeholders for nodes.
 	HasNodes bool
 }

@@ -28,10 +28,10 @@ func (g *generator) replanWithoutSecrets() error {
 			standIns[name] = authority.Certificate()
 		}
 	}
-	redact.SecretValues(g.Cluster)
+	redact.ReplaceSecretValues(g.Cluster)
 	for name, p := range g.Input.Profiles {
 		if profiles.IsPath(name) {
-			redact.SecretValues(p)
+			redact.ReplaceSecretValues(p)
 		}
 	}
 	g.Input.ReadFile = func(name string) ([]byte, error) {
@@ -47,7 +47,7 @@ func (g *generator) replanWithoutSecrets() error {
 	g.Machines = plan.Build(g.Input, g.problems)
 	certificate := authority.Certificate()
 	for i := range g.Machines {
-		redact.PrivateFileContents(&g.Machines[i])
+		redact.ReplacePrivateFileContents(&g.Machines[i])
 		files := g.Machines[i].Config.Files
 		for j := range files {
 			if bytes.Equal(files[j].Contents, certificate) {
@@ -75,7 +75,7 @@ func (g *generator) replacePrivateValues() (placeholders []string) {
 		return g.readFile(name)
 	}, g.problems)
 	g.Cluster.Default(factsOf(g.Input.Profiles))
-	g.Unredacted = hidden.Left
+	g.Unredacted = hidden.Unreplaced
 	g.FilesRead = slices.DeleteFunc(g.FilesRead, func(name string) bool { // a Butane snippet also names files
 		return slices.Contains(namedBefore, name) && len(g.fileReferencePositions(name)) == 0
 	})

@@ -8,8 +8,8 @@ import (
 	"muster/internal/plan"
 )
 
-// File returns a file in the folder of a machine, or the zero value.
-func (r *Result) File(m plan.Machine, name string) outdir.File {
+// MachineFile returns a file in the folder of a machine, or the zero value.
+func (r *Result) MachineFile(m plan.Machine, name string) outdir.File {
 	path := m.Folder() + "/" + name
 	i := slices.IndexFunc(r.Tree, func(f outdir.File) bool { return f.Path == path })
 	if i < 0 {
@@ -21,7 +21,7 @@ func (r *Result) File(m plan.Machine, name string) outdir.File {
 // ServedSeedISO returns the seed ISO that gen serve writes for a node with cloud-init. It is that of the output folder,
 // unless the node has no network block: gen serve knows that the NIC with the node's MAC address has the cable.
 func (r *Result) ServedSeedISO(m plan.Machine) (outdir.File, error) {
-	seed := r.File(m, layout.SeedISO)
+	seed := r.MachineFile(m, layout.SeedISO)
 	if m.Config.Network != nil {
 		return seed, nil
 	}

@@ -47,7 +47,7 @@ func (p *Project) findSecretInputFiles(ctx context.Context, r *generate.Result) 
 	files := r.SecretFiles(p.Spec)
 	if len(p.Bases) > 0 {
 		for _, f := range p.SpecLayers().DescribeFiles(r) {
-			if f.Secret.Known() && !f.HasNodes && !isPiped(f.Name) && wouldGitCommit(ctx, f.Name) {
+			if f.FirstSecretAt.Known() && !f.HasNodes && !isPiped(f.Name) && wouldGitCommit(ctx, f.Name) {
 				files = append(files, f.Name)
 			}
 		}

@@ -101,7 +101,7 @@ func (p *Project) findOutputOwner(dir string) outputOwner {
 			return ownerThisCluster
 		}
 	}
-	switch p.SpecLayers().Name() {
+	switch p.SpecLayers().ClusterName() {
 	case "":
 		return ownerUnknown
 	case name:

@@ -152,7 +152,7 @@ func (p *Project) newPrivacyClassifier(ctx context.Context, goldenDir string) *p
 		withNodes = specFiles
 	}
 	dirs := sync.OnceValue(func() []string { return inputRecordDirs(withNodes, goldenDir, p.Out, p.OtherOut) })
-	cluster := p.SpecLayers().Name()
+	cluster := p.SpecLayers().ClusterName()
 	goldenRecords := sync.OnceValue(func() []inputRecord { return readInputRecords(dirs(), cluster, readGoldenRecord) })
 
 	others := specFiles

@@ -103,7 +103,7 @@ func (p *Project) reportUntrackedSpecFiles(ctx context.Context, r *generate.Resu
 		return
 	}
 	for _, f := range p.SpecLayers().DescribeFiles(r) {
-		if p.isPrivateSpec(f.Name) || (f.HasNodes && !f.Secret.Known()) {
+		if p.isPrivateSpec(f.Name) || (f.HasNodes && !f.FirstSecretAt.Known()) {
 			continue
 		}
 		file := realPath(f.Name)
@@ -113,7 +113,7 @@ func (p *Project) reportUntrackedSpecFiles(ctx context.Context, r *generate.Resu
 		}
 		if f.HasNodes {
 			problems.Noticef(problem.At{}, "git would add %s with the secret in %s: move that into a further -spec that git ignores",
-				f.Name, f.Secret.Path)
+				f.Name, f.FirstSecretAt.Path)
 			continue
 		}
 		problems.Noticef(problem.At{}, "golden files show the contents of %s, which git neither tracks nor ignores: if it is private, "+

@@ -18,8 +18,8 @@ import (
 // MachineFiles is what gen serve has for one node or pool.
 type MachineFiles struct {
 	Script []byte
-	// Documents are by their path below the base URL.
-	Documents map[string][]byte
+	// BootConfigs are by their path below the base URL.
+	BootConfigs map[string][]byte
 	// Assets are the paths below assets/, and Source tells people where they come from.
 	Assets []string
 	Source string
@@ -48,10 +48,10 @@ func ForMachine(m plan.Machine, doc render.Document, base string, encode Encode,
 		return MachineFiles{}, err
 	}
 	files, err := p.tree.Files()
-	served := MachineFiles{Documents: map[string][]byte{}, Assets: p.booting[0].assets, Source: strings.TrimSpace(method.Source.V)}
+	served := MachineFiles{BootConfigs: map[string][]byte{}, Assets: p.booting[0].assets, Source: strings.TrimSpace(method.Source.V)}
 	for _, f := range files {
 		if strings.HasPrefix(f.Name, m.Folder()+"/") {
-			served.Documents[f.Name] = f.Data
+			served.BootConfigs[f.Name] = f.Data
 		} else if f.Name == pxe.Script(m.Config.Pool, m.Config.Name, p.tree.Machines[0].MAC) {
 			served.Script = f.Data
 		}

@@ -61,9 +61,9 @@ func RemoveLines(text string, numbers []int) string {
 // HasPrivateLines reports whether the text has a line that is not public.
 func (m Mask) HasPrivateLines() bool { return m.hasPrivateLines }
 
-// Line returns a public line unchanged. Any other line keeps only the words at its start and end that it shares with the
+// ApplyToLine returns a public line unchanged. Any other line keeps only the words at its start and end that it shares with the
 // most similar counterpart, such as the name of a variable.
-func (m Mask) Line(line string) string {
+func (m Mask) ApplyToLine(line string) string {
 	body := strings.TrimRight(line, "\r\n")
 	if m.publicLines[body] {
 		return line
@@ -85,7 +85,7 @@ func (m Mask) ApplyToText(text string) string {
 	var out strings.Builder
 	skipping := false
 	for line := range strings.Lines(text) {
-		line = m.Line(line)
+		line = m.ApplyToLine(line)
 		rest := strings.TrimSpace(line)
 		if skipping && (rest == Mark || rest == "") {
 			continue

@@ -48,8 +48,8 @@ var clusterIdentityFields = []string{"metadata.name", "spec.kubernetes.controlPl
 
 // Replacements is what Private has done.
 type Replacements struct {
-	// Left are the places of the private texts for which no placeholder can stand, such as a node's name or IP address.
-	Left []decode.At
+	// Unreplaced are the places of the private texts for which no placeholder can stand, such as a node's name or IP address.
+	Unreplaced []decode.At
 	// Placeholders are those with a number.
 	Placeholders []string
 
@@ -64,7 +64,7 @@ func ReplacePrivateValues(c *spec.Cluster, isPrivate func(decode.Part) bool) Rep
 		if free, isFree := p.Value.(*spec.Free); isFree {
 			free.V = removePrivateKeys(*free, isPrivate)
 		} else if isUserDefinedString(p) && isPrivate(p) && !h.replaceWithPlaceholder(p) {
-			h.Left = append(h.Left, p.At)
+			h.Unreplaced = append(h.Unreplaced, p.At)
 		}
 		return true
 	})

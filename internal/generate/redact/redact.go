@@ -53,9 +53,9 @@ func hasPrivateMode(name, mode string) bool {
 	return err == nil && plan.Secret(name, fs.FileMode(bits))
 }
 
-// SecretValues replaces the secrets in a spec or a profile. Private files keep their text for the plan, which reads the paths
+// ReplaceSecretValues replaces the secrets in a spec or a profile. Private files keep their text for the plan, which reads the paths
 // in some of them: call Files afterwards.
-func SecretValues(root any) {
+func ReplaceSecretValues(root any) {
 	decode.Walk(root, func(p decode.Part) bool {
 		switch v := p.Value.(type) {
 		case *spec.File:
@@ -100,8 +100,8 @@ func isSecretFlag(keys []string) bool {
 	return len(keys) > 1 && keys[len(keys)-2] == "extraArgs" && secretNamePattern.MatchString(keys[len(keys)-1])
 }
 
-// PrivateFileContents replaces the contents of the private files that a machine has from the spec or its profile.
-func PrivateFileContents(m *plan.Machine) {
+// ReplacePrivateFileContents replaces the contents of the private files that a machine has from the spec or its profile.
+func ReplacePrivateFileContents(m *plan.Machine) {
 	var private []string
 	for _, f := range m.Target.Files.Items {
 		if isPrivateSpecFile(f) {

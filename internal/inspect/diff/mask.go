@@ -102,9 +102,9 @@ func maskHunks(hunks string, now redact.Mask, old func() redact.Mask) string {
 	for line := range strings.Lines(hunks) {
 		switch line[0] {
 		case '-':
-			line = "-" + before().Line(line[1:])
+			line = "-" + before().ApplyToLine(line[1:])
 		case '+', ' ':
-			line = line[:1] + now.Line(line[1:])
+			line = line[:1] + now.ApplyToLine(line[1:])
 		}
 		out.WriteString(line)
 	}
@@ -157,7 +157,7 @@ func (c *comparison) diffDescriptions(v bootConfigVersions, describe func(node.C
 		sign, text := line[:2], line[2:]
 		kind, _, _ := strings.Cut(text, " ")
 		if sign == "+ " || masksOld {
-			text = mask.Line(text)
+			text = mask.ApplyToLine(text)
 		}
 		if !strings.HasPrefix(text, kind+" ") {
 			text = kind + " " + redact.Mark

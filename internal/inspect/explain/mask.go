@@ -21,9 +21,9 @@ func (e *explainer) maskPrivateValues(data []byte) {
 	mask := sync.OnceValue(func() redact.Mask {
 		return redact.NewMask(string(data), e.Policy.PublicText(e.copyOf(out.File), string(data)))
 	})
-	isPublic := func(line int) bool { return line == 0 || mask().Line(lines[line-1]) == lines[line-1] }
+	isPublic := func(line int) bool { return line == 0 || mask().ApplyToLine(lines[line-1]) == lines[line-1] }
 	if out.Text != "" {
-		out.Text = urltext.Hide(mask().Line(out.Text))
+		out.Text = urltext.Hide(mask().ApplyToLine(out.Text))
 	}
 	for _, values := range [][]Value{out.Values, out.Existence} {
 		for i, v := range values {

@@ -42,15 +42,15 @@ func (f Field) Name() string { return f.Path[strings.LastIndex(f.Path, ".")+1:] 
 // NotFoundError is the error for a name that no field has.
 type NotFoundError struct {
 	Name string
-	// Near are the paths of the fields that may have been meant.
-	Near []string
+	// Suggestions are the paths of the fields that may have been meant.
+	Suggestions []string
 }
 
 func (u *NotFoundError) Error() string {
-	if len(u.Near) == 0 {
+	if len(u.Suggestions) == 0 {
 		return fmt.Sprintf("the spec has no field %q: gen help spec lists its fields", u.Name)
 	}
-	return fmt.Sprintf("the spec has no field %q, did you mean %s?", u.Name, strings.Join(u.Near, " or "))
+	return fmt.Sprintf("the spec has no field %q, did you mean %s?", u.Name, strings.Join(u.Suggestions, " or "))
 }
 
 // Find returns the fields that a name can mean: a path as messages print it, or the end of one, in any case. A whole
@@ -77,7 +77,7 @@ func Find(name string) ([]Field, error) {
 			return found, nil
 		}
 	}
-	return nil, &NotFoundError{Name: name, Near: suggestSimilarPaths(wanted, fields)}
+	return nil, &NotFoundError{Name: name, Suggestions: suggestSimilarPaths(wanted, fields)}
 }
 
 // userChosenSegmentPattern matches the parts of a path that people choose: the items of lists, and the keys of maps.

@@ -44,7 +44,7 @@ func TestUnknown(t *testing.T) {
 		"[":                            "",
 	} {
 		var unknown *NotFoundError
-		if _, err := Find(name); !errors.As(err, &unknown) || strings.Join(unknown.Near, " ") != want {
+		if _, err := Find(name); !errors.As(err, &unknown) || strings.Join(unknown.Suggestions, " ") != want {
 			t.Errorf("%q: %v, want the hint %q", name, err, want)
 		}
 	}

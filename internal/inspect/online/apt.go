@@ -232,7 +232,7 @@ func (m *machineCheck) readIndexedPackageList(ctx context.Context, dirURL, list 
 		if !isListed {
 			continue
 		}
-		if file.size > m.List {
+		if file.size > m.MaxListSize {
 			err = errTooLarge
 			continue
 		}

@@ -68,7 +68,7 @@ func (c Checker) ChartDigest(ctx context.Context, read *generate.Result, chart s
 	if err != nil {
 		return "", "", err
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.Whole)
+	ctx, cancel := context.WithTimeout(ctx, c.TotalTimeout)
 	defer cancel()
 	sources := m.Target.ChartSources(chart)
 	last := len(sources) - 1
@@ -200,7 +200,7 @@ func (d ociMetadata) chartDigests() (digests []string) {
 
 // chartDigestFromRepository hashes the download, because the digests in an index are sometimes wrong, and Helm ignores that.
 func (m *machineCheck) chartDigestFromRepository(ctx context.Context, e registryEndpoint, chart spec.ChartRef) (string, error) {
-	q := httpRequest{route: e.route, url: joinURL(e.url, "index.yaml"), authorization: e.login, limit: 4 * m.List}
+	q := httpRequest{route: e.route, url: joinURL(e.url, "index.yaml"), authorization: e.login, limit: 4 * m.MaxListSize}
 	text, err := m.fetchFullBody(ctx, q)
 	if err != nil {
 		return "", fmt.Errorf("its index.yaml: %w", err)
@@ -249,7 +249,7 @@ func findChartURLInIndex(entries []decode.HelmIndexEntry, version string) (strin
 }
 
 func (m *machineCheck) hashChartArchive(ctx context.Context, q httpRequest) (string, error) {
-	q.limit = m.List
+	q.limit = m.MaxListSize
 	packed, err := m.fetchFullBody(ctx, q)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", urltext.Hide(q.url), err)

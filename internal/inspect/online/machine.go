@@ -37,7 +37,7 @@ func (m *machineCheck) deduplicationKey() string {
 			_, _ = fmt.Fprintf(sum, "%q\n", fmt.Sprint(value)) // a hash takes everything
 		}
 	}
-	add(t.Role.V, t.Profile.V, t.Architecture.V, t.Platform.V, t.Packages.Preinstalled.V, m.OwnImage, m.runsUserCode(), m.route)
+	add(t.Role.V, t.Profile.V, t.Architecture.V, t.Platform.V, t.Packages.Preinstalled.V, m.CustomImage, m.runsUserCode(), m.route)
 	add(decode.Strings(t.Packages.Extra), mirror.StaticPodImages(m.Machine), mirror.AlternativeImageSource(m.Machine), m.uploadedFileURLs())
 	for _, name := range slices.Sorted(maps.Keys(m.settings)) {
 		if hasAnyPrefix(name, "KEY_", "PACKAGES_", "SOURCES_") || isURLSetting(name) || slices.Contains(digestSettingNames, name) {

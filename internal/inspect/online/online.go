@@ -25,18 +25,19 @@ import (
 
 // Limits say how much a check may cost.
 type Limits struct {
-	// Answer is the time for which a server may be silent, and Whole the time for the whole check.
-	Answer, Whole time.Duration
-	// Again is the pause before the second try at a server that is out of order. With 0 there is no second try.
-	Again time.Duration
-	// List is the size of the largest list of packages that is read, in bytes.
-	List int64
+	// IdleTimeout is the time for which a server may be silent, and Whole the time for the whole check.
+	IdleTimeout, TotalTimeout time.Duration
+	// RetryInterval is the pause before the second try at a server that is out of order. With 0 there is no second try.
+	RetryInterval time.Duration
+	// MaxListSize is the size of the largest list of packages that is read, in bytes.
+	MaxListSize int64
 }
 
 // ThoroughLimits is for people who have asked for the check. Quick is for those who wait for something else.
 var (
-	ThoroughLimits = Limits{Answer: 20 * time.Second, Whole: 5 * time.Minute, Again: 2 * time.Second, List: 16 << 20}
-	QuickLimits    = Limits{Answer: 4 * time.Second, Whole: 15 * time.Second, List: 2 << 20}
+	ThoroughLimits = Limits{IdleTimeout: 20 * time.Second, TotalTimeout: 5 * time.Minute, RetryInterval: 2 * time.Second,
+		MaxListSize: 16 << 20}
+	QuickLimits = Limits{IdleTimeout: 4 * time.Second, TotalTimeout: 15 * time.Second, MaxListSize: 2 << 20}
 )
 
 // maxRequestsPerHost is the number of requests that one server gets at the same time.
@@ -75,8 +76,8 @@ func (c Checker) CheckSpec(ctx context.Context, result *generate.Result, problem
 // BootingMachine is a machine that is about to boot for the first time.
 type BootingMachine struct {
 	plan.Machine
-	// OwnImage is true unless the machine is known to boot a publisher's image. Any other may have what is missing.
-	OwnImage bool
+	// CustomImage is true unless the machine is known to boot a publisher's image. Any other may have what is missing.
+	CustomImage bool
 }
 
 // CheckBeforeBoot checks what some machines fetch, without the cloud image and the files that gen writes for a web server. It
@@ -118,7 +119,7 @@ func newCheckRun(c Checker, result *generate.Result, problems *problem.List, bef
 }
 
 func (r *checkRun) checkMachines(ctx context.Context, machines []BootingMachine) Summary {
-	ctx, cancel := context.WithTimeout(ctx, r.Whole)
+	ctx, cancel := context.WithTimeout(ctx, r.TotalTimeout)
 	defer cancel()
 	var all []*machineCheck
 	seen := map[string]bool{}

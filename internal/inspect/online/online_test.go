@@ -157,7 +157,7 @@ func TestSecondTry(t *testing.T) {
 func TestSilentNetwork(t *testing.T) {
 	s := newSite(t)
 	var dials atomic.Int32
-	s.checker.Answer = 200 * time.Millisecond
+	s.checker.IdleTimeout = 200 * time.Millisecond
 	s.checker.Dial = func(context.Context, string, string) (net.Conn, error) {
 		dials.Add(1)
 		<-t.Context().Done()
@@ -179,7 +179,7 @@ func TestSilentNetwork(t *testing.T) {
 
 func TestWholeTimeLimit(t *testing.T) {
 	s := newSite(t)
-	s.checker.Whole = time.Nanosecond
+	s.checker.TotalTimeout = time.Nanosecond
 	s.beforeBoot(s.render(ubuntu, "v1.37.3", ""), false).are(`warning: .*pkgs.k8s.io \(the check has used its 1ns`,
 		`warning: .*registry.k8s.io`, `warning: .*ghcr.io`)
 }

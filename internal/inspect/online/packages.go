@@ -128,7 +128,7 @@ func (c packageCheck) readSource(ctx context.Context, s *packageSource) {
 	switch {
 	case errors.Is(err, errTooLarge):
 		s.incomplete = true
-		c.reportNotChecked(s.at, "the packages in %s, because their list has more than %d MiB", s.description(), c.List>>20)
+		c.reportNotChecked(s.at, "the packages in %s, because their list has more than %d MiB", s.description(), c.MaxListSize>>20)
 	case isInconclusive(err):
 		s.incomplete = true
 		c.reportFailure(finding{s.at, impactUncertain, s.description(), ""}, err)
@@ -312,7 +312,7 @@ const maxDecompressedListSize = 1 << 30
 func (m *machineCheck) fetchPackageList(ctx context.Context, address, name, digest string,
 	parse func(io.Reader) ([]packageEntry, error)) ([]packageEntry, error) {
 	return memoize(m.checkRun, packageListCacheKey{m.route, address}, func() ([]packageEntry, error) {
-		data, err := m.fetchFile(ctx, m.route, address, m.List)
+		data, err := m.fetchFile(ctx, m.route, address, m.MaxListSize)
 		if err != nil {
 			return nil, fmt.Errorf("its list %s: %w", name, err)
 		}

@@ -165,7 +165,7 @@ func TestPooledSources(t *testing.T) {
 		s.check(ubuntu, "v1.37.3", pooled(r.Key, `"driver=2.0-1"`)).are(
 			`^8:13: warning: spec.packages.extra\[0\]: .* has driver=2.0-1 for amd64; the newest version in \S+ is 1.10-1`)
 
-		s.checker.List = 100
+		s.checker.MaxListSize = 100
 		s.check(ubuntu, "v1.37.3", pooled(r.Key, "driver")).are(
 			`^11:\d+: notice: .*not checked: the packages in .*example.*their list has more`)
 	}

@@ -84,7 +84,7 @@ func (r *findingCollector) reportNotChecked(at problem.At, format string, args .
 // reportFinding reports a gap of a machine.
 func (m *machineCheck) reportFinding(g finding) {
 	severity := problem.Error
-	isCertain := g.impact == impactFatal && !m.OwnImage && !m.runsUserCode()
+	isCertain := g.impact == impactFatal && !m.CustomImage && !m.runsUserCode()
 	if g.impact == impactUncertain || (m.beforeBoot && !isCertain) {
 		severity = problem.Warning
 	}

@@ -111,9 +111,9 @@ func (r *checkRun) sendCached(ctx context.Context, q httpRequest) (httpResponse,
 		r.updateProgress(1, 0)
 		defer r.updateProgress(0, 1)
 		a, noAnswer := r.sendQueued(ctx, q)
-		if noAnswer != nil && noAnswer.transient && r.Again > 0 {
+		if noAnswer != nil && noAnswer.transient && r.RetryInterval > 0 {
 			select {
-			case <-time.After(r.Again):
+			case <-time.After(r.RetryInterval):
 				a, noAnswer = r.sendQueued(ctx, q)
 			case <-ctx.Done():
 			}
@@ -181,7 +181,7 @@ var (
 func (r *checkRun) send(ctx context.Context, q httpRequest, u *url.URL) (a httpResponse, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	stalled := time.AfterFunc(r.Answer, func() { cancel(errStalled) })
+	stalled := time.AfterFunc(r.IdleTimeout, func() { cancel(errStalled) })
 	defer stalled.Stop()
 
 	header := http.Header{"User-Agent": {"muster"}}
@@ -201,7 +201,7 @@ func (r *checkRun) send(ctx context.Context, q httpRequest, u *url.URL) (a httpR
 	}
 	a.host = u.Host
 	client := http.Client{Transport: r.newTransport(q.route), CheckRedirect: func(next *http.Request, before []*http.Request) error {
-		stalled.Reset(r.Answer)
+		stalled.Reset(r.IdleTimeout)
 		a.host = next.URL.Host
 		next.Header.Del("Referer") // it would have the query
 		// Go would send the login to subdomains, to other ports, and without TLS.
@@ -226,7 +226,7 @@ func (r *checkRun) send(ctx context.Context, q httpRequest, u *url.URL) (a httpR
 	a.header = response.Header
 	a.url = response.Request.URL.String()
 	a.authenticated = q.authorization != "" && !a.redirectedAway
-	err = a.readBody(response, q, func() { stalled.Reset(r.Answer) })
+	err = a.readBody(response, q, func() { stalled.Reset(r.IdleTimeout) })
 	if err != nil {
 		return a, cmp.Or(context.Cause(ctx), err)
 	}
@@ -339,9 +339,9 @@ func (r *checkRun) newNoAnswerError(host string, err error) *noAnswerError {
 	case errors.Is(err, errClusterHost):
 		noAnswer.isClusterHost = true
 	case errors.Is(err, errStalled):
-		noAnswer.reason = "nothing came for " + r.Answer.String()
+		noAnswer.reason = "nothing came for " + r.IdleTimeout.String()
 	case errors.Is(err, context.DeadlineExceeded):
-		noAnswer.reason = "the check has used its " + r.Whole.String()
+		noAnswer.reason = "the check has used its " + r.TotalTimeout.String()
 	case errors.As(err, &name):
 		noAnswer.reason = "this computer finds no IP address of " + name.Name
 	case errors.As(err, &certificate):

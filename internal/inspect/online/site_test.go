@@ -52,8 +52,8 @@ type site struct {
 func newSite(t *testing.T) *site {
 	s := &site{Publishers: publishertest.NewPublishers(t, 35, 37), t: t, folder: t.TempDir()}
 	s.checker = Checker{Limits: ThoroughLimits, Network: Network{Dial: s.Dial, Roots: s.Roots()}, Now: today}
-	s.checker.Answer = time.Minute
-	s.checker.Again = time.Millisecond
+	s.checker.IdleTimeout = time.Minute
+	s.checker.RetryInterval = time.Millisecond
 	return s
 }
 

@@ -70,7 +70,7 @@ func (m *machineCheck) readYumSource(ctx context.Context, s *packageSource, keys
 		if list.Type != "primary" {
 			continue
 		}
-		if list.Size > m.List {
+		if list.Size > m.MaxListSize {
 			return errTooLarge
 		}
 		digest := list.Checksum

@@ -19,16 +19,16 @@ import (
 // Fetcher fetches files to learn their digests. It keeps none of them.
 type Fetcher struct {
 	download.Client
-	// Size is the largest file, in bytes.
-	Size int64
-	// AtOnce is the number of files that are fetched at the same time.
-	AtOnce int
+	// MaxSize is the largest file, in bytes.
+	MaxSize int64
+	// Concurrency is the number of files that are fetched at the same time.
+	Concurrency int
 	// Progress is called after each file.
 	Progress func(done, all int)
 }
 
 // DefaultFetcher has the limits of gen pin. An archive of all images of a cluster has some gigabytes.
-var DefaultFetcher = Fetcher{Client: download.DefaultClient, Size: 32 << 30, AtOnce: 4}
+var DefaultFetcher = Fetcher{Client: download.DefaultClient, MaxSize: 32 << 30, Concurrency: 4}
 
 // DigestResult is the answer for one URL.
 type DigestResult struct {
@@ -41,7 +41,7 @@ func (f Fetcher) FetchDigests(ctx context.Context, urls []string) map[string]Dig
 	found := map[string]DigestResult{}
 	var mutex sync.Mutex
 	var fetching errgroup.Group
-	fetching.SetLimit(f.AtOnce)
+	fetching.SetLimit(f.Concurrency)
 	urls = slices.Compact(slices.Sorted(slices.Values(urls)))
 	for _, u := range urls {
 		fetching.Go(func() error {
@@ -67,12 +67,12 @@ func (f Fetcher) fetchDigest(ctx context.Context, address string) (string, error
 	}
 	defer func() { _ = body.Close() }()
 	sum := sha256.New()
-	size, err := io.Copy(sum, io.LimitReader(body, f.Size+1))
+	size, err := io.Copy(sum, io.LimitReader(body, f.MaxSize+1))
 	switch {
 	case err != nil:
 		return "", err
-	case size > f.Size:
-		return "", fmt.Errorf("the file is larger than %d bytes", f.Size)
+	case size > f.MaxSize:
+		return "", fmt.Errorf("the file is larger than %d bytes", f.MaxSize)
 	case size == 0:
 		return "", errors.New("the file is empty")
 	}

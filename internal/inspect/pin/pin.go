@@ -21,8 +21,8 @@ type MissingDigest struct {
 	// At is the place of the URL in the spec, with the path of the key to write.
 	At  problem.At
 	URL string
-	// Kind says how the digest is written.
-	Kind DigestSyntax
+	// Syntax says how the digest is written.
+	Syntax DigestSyntax
 	// Chart is known for a chart from a registry or repository. URL is then its key in kubernetes.digests.
 	Chart spec.ChartRef
 	// Outdated are the keys in kubernetes.digests for other versions of it, which the spec does not use.
@@ -85,10 +85,10 @@ func findMissingInBlock(part decode.Part) (MissingDigest, bool) {
 		m.At.Path = decode.JoinPath(part.At.Path, "sha256")
 		switch alone := source.Line == part.At.Line && source.Column == part.At.Column; {
 		case name == "File":
-			m.Kind, m.At.Path = SyntaxManifestMapping, part.At.Path
+			m.Syntax, m.At.Path = SyntaxManifestMapping, part.At.Path
 			m.urlKey = "url"
 		case name == "Chart" && alone:
-			m.Kind, m.At.Path = SyntaxChartMapping, part.At.Path
+			m.Syntax, m.At.Path = SyntaxChartMapping, part.At.Path
 		}
 		return m, true
 	}
@@ -124,7 +124,7 @@ func findMissingDigestsEntries(read *generate.Result) (all []MissingDigest) {
 		if k.hasDigest || firstUse(k.URL) != i {
 			continue
 		}
-		k.Kind = SyntaxDigestsEntry
+		k.Syntax = SyntaxDigestsEntry
 		k.At.Path = decode.JoinPath("spec.kubernetes.digests", k.URL)
 		for _, e := range read.Cluster.Spec.Kubernetes.Digests.Entries {
 			if firstUse(e.Key) < 0 && stripVersion(e.Key) == stripVersion(k.URL) {
@@ -169,10 +169,10 @@ func downloadedBinaries(read *generate.Result) (all []digestsEntry) {
 	return all
 }
 
-// Line is what to write into the spec.
-func (m MissingDigest) Line(digest string) string {
+// FormatYAML is what to write into the spec.
+func (m MissingDigest) FormatYAML(digest string) string {
 	digest = quoteIfNeeded(digest)
-	switch m.Kind {
+	switch m.Syntax {
 	case SyntaxManifestMapping:
 		return "{url: " + quoteIfNeeded(urltext.HideLogins(m.URL)) + ", sha256: " + digest + "}"
 	case SyntaxChartMapping:
@@ -186,7 +186,7 @@ func (m MissingDigest) Line(digest string) string {
 
 // InsertIntoSpec returns a file of the spec with the digest. At has to be a place in that file.
 func (m MissingDigest) InsertIntoSpec(file []byte, digest string) ([]byte, error) {
-	if m.Kind == SyntaxDigestsEntry {
+	if m.Syntax == SyntaxDigestsEntry {
 		return decode.SetNestedString(file, []string{"spec", "kubernetes", "digests", m.URL}, digest, m.Outdated)
 	}
 	return decode.AddSiblingEntry(file, strings.TrimSuffix(m.At.Path, ".sha256"), [2]string{m.urlKey, m.URL}, [2]string{"sha256", digest})

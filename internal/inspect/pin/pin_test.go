@@ -63,7 +63,7 @@ func TestOf(t *testing.T) {
 			}
 			var got []string
 			for _, m := range pin.FindMissingDigests(read) {
-				got = append(got, fmt.Sprintf("%d:%d: %s: %s", m.At.Line, m.At.Column, m.At.Path, m.Line(digest)))
+				got = append(got, fmt.Sprintf("%d:%d: %s: %s", m.At.Line, m.At.Column, m.At.Path, m.FormatYAML(digest)))
 			}
 			if all := strings.Join(got, "\n"); all != c.want {
 				t.Errorf("found\n%s, want\n%s", all, c.want)
@@ -95,7 +95,7 @@ func TestPrograms(t *testing.T) {
 	}
 	var lines []string
 	for _, m := range missing {
-		lines = append(lines, m.Line(strings.Repeat("ab", 32)))
+		lines = append(lines, m.FormatYAML(strings.Repeat("ab", 32)))
 	}
 	after, problems := read(strings.Join(lines, ", "))
 	if left := pin.FindMissingDigests(after); len(left) > 0 || problems.Failed() {
@@ -108,7 +108,7 @@ func TestDigits(t *testing.T) {
 	for digest, want := range map[string]string{strings.Repeat("1", 64): `"` + strings.Repeat("1", 64) + `"`,
 		"1e" + strings.Repeat("1", 62): `"1e` + strings.Repeat("1", 62) + `"`,
 		"a" + strings.Repeat("1", 63):  "a" + strings.Repeat("1", 63)} {
-		if got := (pin.MissingDigest{}).Line(digest); got != "sha256: "+want {
+		if got := (pin.MissingDigest{}).FormatYAML(digest); got != "sha256: "+want {
 			t.Errorf("%s, want %s", got, want)
 		}
 	}
@@ -170,7 +170,7 @@ func TestDigests(t *testing.T) {
 	for u := range want {
 		urls = append(urls, u)
 	}
-	fetcher := pin.Fetcher{Client: download.Client{Answer: time.Second, Least: 500}, Size: 1000, AtOnce: 3}
+	fetcher := pin.Fetcher{Client: download.Client{Answer: time.Second, Least: 500}, MaxSize: 1000, Concurrency: 3}
 	found := fetcher.FetchDigests(context.Background(), urls)
 	for u, text := range want {
 		got := found[u].Digest
@@ -234,7 +234,7 @@ func TestVersionsOfCharts(t *testing.T) {
 			t.Fatalf("%s without digests: %v, %v", cni, err, before.Sorted())
 		}
 		for _, m := range pin.FindMissingDigests(read) {
-			lines = append(lines, m.Line(digest))
+			lines = append(lines, m.FormatYAML(digest))
 		}
 		write()
 		result, err := generate.FromFile(file, generate.ForTests(), &after)

@@ -100,7 +100,7 @@ func (c FileSelection) BootConfigFrom(result *generate.Result) (b BootConfig) {
 		}
 	}
 	b.readFetchedFile = func(onMachine string) ([]byte, error) {
-		return result.File(c.Machine, layout.Embedded(onMachine)).Bytes(), nil
+		return result.MachineFile(c.Machine, layout.Embedded(onMachine)).Bytes(), nil
 	}
 	return b
 }

@@ -152,7 +152,7 @@ func (s *Server) serveIPXERequest(w http.ResponseWriter, r *http.Request, t *boo
 		m = &trackedMachine{bootTarget: t, installRecord: &installRecord{}}
 	}
 	below, isAsset := strings.CutPrefix(name, "assets/")
-	bootConfig, isBootConfig := t.boot.Documents[name]
+	bootConfig, isBootConfig := t.boot.BootConfigs[name]
 	isBootConfig = isBootConfig && m.needsInstall()
 	switch {
 	case isAsset && m.phase < phaseKernelFetched:

@@ -147,7 +147,7 @@ func (s *Server) prepareBootConfig(t *bootTarget, problems *problem.List) (err e
 		t.digest = fileDigest(t.seed)
 		return err
 	}
-	t.digest = fileDigest(s.Result.File(t.Machine, render.IgnitionConfig))
+	t.digest = fileDigest(s.Result.MachineFile(t.Machine, render.IgnitionConfig))
 	t.ticket = s.Bundle.NetbootURLToken(s.Result.Cluster.Metadata.Name.V, t.Folder(), t.mac())
 	t.boot, err = generate.RenderNetbootFiles(t.Machine, s.Link.url("/"+t.ticket), problems)
 	return err

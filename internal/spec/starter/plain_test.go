@@ -25,7 +25,7 @@ func TestFirstSpecsGivePlainUserData(t *testing.T) {
 				line = "\n" // of a boothook
 			}
 			for _, want := range []string{"#cloud-config\n", line + "# say TEXT: ", line + "say() {" + line + "  echo "} {
-				if !bytes.Contains(r.File(m, render.UserData).Bytes(), []byte(want)) {
+				if !bytes.Contains(r.MachineFile(m, render.UserData).Bytes(), []byte(want)) {
 					t.Errorf("the user-data of %s lacks %q", m.Config.Name, want)
 				}
 			}
