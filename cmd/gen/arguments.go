@@ -62,7 +62,7 @@ const (
 	adviceTroubleshooting = "gen status shows what a machine is waiting for; for fixes, see docs/troubleshooting.md"
 )
 
-// unknownCommandAdvice maps commands that gen does not have to advice on how to do that task.
+// unknownCommandAdvice maps the name of a nonexistent command, such as "upgrade", to advice on how to do that task.
 var unknownCommandAdvice = map[string]string{
 	"deploy": adviceFirstBoot, "install": adviceFirstBoot,
 	"provision": adviceFirstBoot, "bootstrap": adviceFirstBoot,
@@ -79,8 +79,8 @@ func hasYAMLExtension(name string) bool {
 	return strings.HasSuffix(name, ".yaml") || strings.HasSuffix(name, ".yml")
 }
 
-// requireArgumentCount returns a validator that accepts between least and most positional arguments. The parameter
-// what describes the expected arguments in the error message.
+// requireArgumentCount returns a validator for the number of positional arguments. Its error message uses the last
+// parameter to describe the expected arguments, such as "one file".
 func requireArgumentCount(least, most int, what string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
 		switch {

@@ -96,7 +96,7 @@ func (cmd *downCommand) machinesToStop(name string) (machines *vm.Cluster, secre
 	if err != nil {
 		return nil, "", err
 	}
-	// hints must use the cluster's recorded spec, because the spec in this directory may describe another cluster
+	// Hints must use the cluster's recorded spec, because the spec in this directory may describe another cluster.
 	cmd.files.setSpecFiles(cmd.proc.splitSpecList(cmp.Or(machines.SpecPath(), "FILE")))
 	cmd.files.specFlagSet = true
 	return machines, "", nil

@@ -86,8 +86,8 @@ func (cmd *restoreCommand) run(c *cobra.Command, args []string) error {
 	return cmd.restoreFrom(c.Context(), r, r, b, b)
 }
 
-// restoreFrom restores the cluster r from the backup b. named is the backup that the user passed, and appears in the
-// result; b may be a re-encrypted copy of it. owner holds the secrets that decrypt named.
+// restoreFrom restores the cluster r, and prints the remaining steps. b is the backup to send, which may be a
+// re-encrypted copy. The parameter "named" is the user's original backup, and owner holds the secrets that decrypt it.
 func (cmd *restoreCommand) restoreFrom(ctx context.Context, r, owner *operate.Cluster, b, named operate.Backup) error {
 	begun, err := cmd.files.project().ReadRestoreMarker()
 	if err != nil {

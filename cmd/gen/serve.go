@@ -89,7 +89,7 @@ func (cmd *serveCommand) runInstallServer(ctx context.Context, run *serve.Comman
 	run.Render = cmd.writeOutputForServe
 	run.Connect = func(result *generate.Result) (*operate.Cluster, error) { return cmd.cluster.connectTo(result, nil) }
 	run.Report = func(read func(*problem.List) (*generate.Result, error)) (*generate.Result, error) {
-		// use text, because the render step has already printed its problems as JSON.
+		// Print text, because the render step has already printed its problems as JSON.
 		return cmd.files.readAndReportProblems(read, false)
 	}
 	run.Answering = func(link serve.Link, page string) {

@@ -43,7 +43,7 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the file is not a boot
 			names, _ := cmd.files.completeMachines(c, args, word)
 			return names, cobra.ShellCompDirectiveDefault
 		},
-		// skip the spec lookup, because a FILE argument needs no spec.
+		// Skip the default spec lookup, because a FILE argument needs no spec.
 		PersistentPreRunE: func(*cobra.Command, []string) error { return nil },
 		RunE:              func(c *cobra.Command, args []string) error { return cmd.showBootConfig(c, args[0]) },
 	}

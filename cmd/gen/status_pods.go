@@ -30,7 +30,7 @@ func (cmd *statusCommand) runTestPods(ctx context.Context, r *operate.Cluster) (
 	cmd.ui.info("starting test pods in " + r.DescribeLocation())
 	findings, err := probe.Run(ctx, config, r.Cluster)
 	if !hasLoggedIn || errors.Is(err, session.ErrAPIUnreachable) {
-		// best effort: access may never have been granted, and the next gen apply removes leftover bindings.
+		// Ignore the error: access may never have been granted, and the next gen apply removes leftover bindings.
 		_ = r.RevokeAccess(context.WithoutCancel(ctx), config.User)
 	}
 	if ctx.Err() != nil {

@@ -83,8 +83,8 @@ func findRepositoryRoot(path string) string {
 	}
 }
 
-// isUntrackedAndUnignored reports whether git neither tracks nor ignores path. For a directory, inside names a file in
-// it. If git fails, for example because it is not installed, the result is the value of otherwise.
+// isUntrackedAndUnignored reports whether git neither tracks nor ignores path. If path is a directory, the parameter
+// "inside" names a file in it. If git fails, for example because it is not installed, the function returns fallback.
 func isUntrackedAndUnignored(ctx context.Context, top, path, inside string, fallback bool) bool {
 	question := "./" + filepath.ToSlash(filepath.Join(path, inside)) + "\x00"
 	ignored, err := runGit(ctx, top, question, "check-ignore", "-z", "--stdin")

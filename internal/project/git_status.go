@@ -38,7 +38,7 @@ func (g *gitStatusResolver) fileStatus(file string) (result gitFileStatus, err e
 		if a.localOnly && !slices.Contains(g.locallyIgnored, file) {
 			g.locallyIgnored = append(g.locallyIgnored, file)
 		}
-		// any other reason is more specific than InSubmodule.
+		// Any other reason is more specific than ReasonInSubmodule.
 		if a.excludeReason != "" && a.excludeReason != generate.ReasonInSubmodule {
 			return a, nil
 		}

@@ -143,7 +143,7 @@ func (p *Project) privacyClassifier() *privacyClassifier {
 	return p.cachedPrivacy
 }
 
-// newPrivacyClassifier creates the classifier for the project. goldenFolder is the directory of the golden files that
+// newPrivacyClassifier creates the classifier for the project. goldenDir is the directory of the golden files that
 // this run writes, or "".
 func (p *Project) newPrivacyClassifier(ctx context.Context, goldenDir string) *privacyClassifier {
 	specFiles := resolveSpecPaths(p.SpecFiles())

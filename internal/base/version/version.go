@@ -1,9 +1,14 @@
 // Package version identifies the Muster release that a binary was built from. The result is the same for a clone and a
 // source archive, and for go build and make. Start reading at Current.
 //
-// There are three sources: a linker flag that make sets, archived.txt, which git archive fills in, and Go's build
-// info. Go's build info alone is not enough, because Go records no commit in a git worktree, and refuses to read a
-// clone that another user owns.
+// The release comes from the first available source:
+//
+//   - a linker flag that make sets
+//   - archived.txt, which git archive fills in
+//   - Go's build info
+//
+// The build info alone is not enough. Go records no commit in a git worktree, and refuses to read a clone that another
+// user owns.
 package version
 
 import (
