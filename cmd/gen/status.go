@@ -120,8 +120,8 @@ func (cmd *statusCommand) checkStatus(ctx context.Context, r *operate.Cluster, w
 		if err != nil {
 			return err
 		}
-		view.Checks.Trial = found
-		view.Checks.Tried = true
+		view.Checks.ProbeFindings = found
+		view.Checks.ProbeRan = true
 	}
 	lines := status.FormatProblems(view.Problems(expected))
 	if err := cmd.printCheckResult(r, view, expected, lines); err != nil {

@@ -41,7 +41,7 @@ func (cmd *statusCommand) runTestPods(ctx context.Context, r *operate.Cluster) (
 	}
 	if err != nil {
 		text := "the test with pods failed: " + strings.Join(strings.Fields(err.Error()), " ")
-		findings = append(findings, health.Finding{Code: code.PodTestFailed, Level: health.Broken, Text: text})
+		findings = append(findings, health.Finding{Code: code.PodTestFailed, Level: health.SeverityBroken, Text: text})
 	}
 	return findings, nil
 }

@@ -66,7 +66,7 @@ func (c *Cluster) runHealthChecks(ctx context.Context, wanted health.CheckOption
 			formatCommandsInFindings(&reports[i], c.options.Hints)
 			checks.Reports = append(checks.Reports, reports[i])
 		case rendezvous.IsUnknownCall(failures[i]):
-			checks.Older = append(checks.Older, p.String())
+			checks.OutdatedControlPlanes = append(checks.OutdatedControlPlanes, p.String())
 		default:
 			checks.Failures[p.String()] = failures[i]
 		}
@@ -100,7 +100,7 @@ func (c *Cluster) Overview(ctx context.Context) *health.Overview {
 // wait for dead nodes, which may have been lost too.
 func (c *Cluster) ProblemsAfterRestore(ctx context.Context) []string {
 	mayPass := func(f health.Finding) bool {
-		return f.Level == health.Starting || (f.Level == health.Broken && f.About != health.AboutNode)
+		return f.Level == health.SeverityStarting || (f.Level == health.SeverityBroken && f.About != health.AboutNode)
 	}
 	findings, err := c.Findings(ctx)
 	for end := time.Now().Add(30 * PollInterval); slices.ContainsFunc(findings, mayPass) && time.Now().Before(end); {
@@ -112,7 +112,7 @@ func (c *Cluster) ProblemsAfterRestore(ctx context.Context) []string {
 		problems = append(problems, status.Problem{Code: code.HealthUnknown, Text: "cannot check the cluster's health: " + err.Error()})
 	}
 	for _, f := range findings {
-		if f.Level != health.Note {
+		if f.Level != health.SeverityNote {
 			problems = append(problems, status.Problem{Machine: f.Machine, Code: f.Code, Text: f.Text})
 		}
 	}

@@ -92,7 +92,7 @@ func (c *Cluster) fetchBackupIntoDir(ctx context.Context, dir string) (Backup, e
 // unusedBackupPath returns a path in a folder with a name that has about this time, and that is neither a file's nor reserved.
 func (c *Cluster) unusedBackupPath(dir, reserved string, at time.Time) string {
 	for ; ; at = at.Add(time.Second) {
-		name := backup.Description{Cluster: c.Metadata.Name.V, Time: at, Node: "fetched"}.Name()
+		name := backup.Description{Cluster: c.Metadata.Name.V, Time: at, Node: "fetched"}.FileName()
 		if _, err := os.Lstat(filepath.Join(dir, name)); err != nil && name != reserved {
 			return filepath.Join(dir, name)
 		}

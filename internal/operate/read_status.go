@@ -25,14 +25,14 @@ func (c *Cluster) ExpectedStatus() status.ExpectedCluster {
 		Now: c.options.Now()}
 	var accepting problem.List
 	c.ApplyAcceptList(&accepting)
-	_, e.AnyVersion = accepting.Accepted(c.Spec.Kubernetes.Version.At.Path)
+	_, e.AllowsUnsupportedVersion = accepting.Accepted(c.Spec.Kubernetes.Version.At.Path)
 	for _, p := range c.Spec.Pools.Items {
 		e.Pools = append(e.Pools, status.ExpectedPool{Name: p.Name.V, JoinUntil: p.JoinUntil.V.Parsed})
 	}
 	e.VirtualIP = c.healthRequirements().VirtualIP
 	for _, t := range c.Targets() {
 		if plan.WritesRecordAtFirstBoot(c.Cluster, t) {
-			e.Digested = append(e.Digested, t.Name.V)
+			e.TargetsWithDigest = append(e.TargetsWithDigest, t.Name.V)
 		}
 	}
 	return e

@@ -324,7 +324,7 @@ func (r *restoreRun) sendBackup(ctx context.Context, answers []healthResponse) e
 // nodesRemovedSinceBackup returns the Nodes that the spec lacks. A restored record names no pool, so with pools a worker counts only
 // if it is revoked.
 func (r *restoreRun) nodesRemovedSinceBackup(view status.ClusterView) (names []string) {
-	for _, name := range slices.Sorted(maps.Keys(view.Ready())) {
+	for _, name := range slices.Sorted(maps.Keys(view.NodeReadiness())) {
 		inSpec := slices.ContainsFunc(r.Spec.Nodes.Items, func(n spec.Node) bool { return n.Name.V == name })
 		inNoPool := slices.ContainsFunc(view.Nodes, func(n rendezvous.Node) bool {
 			return n.Name == name && (n.Role == spec.ControlPlane || n.Revoked)
@@ -339,7 +339,7 @@ func (r *restoreRun) nodesRemovedSinceBackup(view status.ClusterView) (names []s
 // workersAddedSinceBackup returns the spec's workers that have no Node. A kubelet registers its Node only when it starts, and
 // that Node gets another pod subnet.
 func (r *restoreRun) workersAddedSinceBackup(view status.ClusterView) (names []string) {
-	nodes := view.Ready()
+	nodes := view.NodeReadiness()
 	for _, n := range r.Spec.Nodes.Items {
 		if _, has := nodes[n.Name.V]; !has && n.Role.V != spec.ControlPlane {
 			names = append(names, n.Name.V)

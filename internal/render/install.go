@@ -34,7 +34,7 @@ func EncodeInstallScript(code []byte, cfg node.Config, installation node.Install
 
 // normalizeForInstallScript is carried for install.sh, which has the files of units among its other files.
 func normalizeForInstallScript(cfg node.Config) node.Config {
-	cfg.Files = installsh.Files(cfg)
+	cfg.Files = installsh.AllFiles(cfg)
 	out := carried(CloudInit, cfg)
 	out.InstanceID = ""
 	out.Done = ""

@@ -102,7 +102,7 @@ func TestCommentsOfPlainUserData(t *testing.T) {
 		other := ownComments.ReplaceAll(plain, []byte("${1}"))
 		other = bytes.Replace(other, []byte("\nbootcmd:\n"), []byte("\nbootcmd:\n"+comment), 1)
 		other = bytes.Replace(other, []byte("#cloud-config\n"), []byte("#cloud-config\n# other words\n"), 1)
-		if _, _, err := cloudinit.Open(other); (err == nil) != readable {
+		if _, _, err := cloudinit.SplitForDisplay(other); (err == nil) != readable {
 			t.Errorf("with the comment %q: %v", comment, err)
 		}
 	}

@@ -60,7 +60,7 @@ func TestWhichScriptGetsABoothook(t *testing.T) {
 			if files, err := render.Unpack(userData); !slices.ContainsFunc(files, isScript) {
 				t.Errorf("gen show would lack the script: %v", err)
 			}
-			if _, files, err := render.Open(render.CloudInit, userData); !slices.ContainsFunc(files, isScript) {
+			if _, files, err := render.SplitForDisplay(render.CloudInit, userData); !slices.ContainsFunc(files, isScript) {
 				t.Errorf("golden files would lack the script: %v", err)
 			}
 		})

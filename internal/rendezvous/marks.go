@@ -32,8 +32,8 @@ type MarksResponse struct {
 	Marks map[string]NodeMarks `json:"marks"`
 }
 
-// Marks returns the marks of all Nodes, by name.
-func (s *Service) Marks(ctx context.Context) (map[string]NodeMarks, error) {
+// ReadNodeMarks returns the marks of all Nodes, by name.
+func (s *Service) ReadNodeMarks(ctx context.Context) (map[string]NodeMarks, error) {
 	marks, err := s.Cluster.Marks(ctx)
 	if err != nil {
 		return nil, clusterError(err)

@@ -163,7 +163,7 @@ func (s *Service) addLabelledNodes(ctx context.Context, p *PoolRecord) error {
 	if p.Counted {
 		return nil
 	}
-	marks, err := s.Marks(ctx)
+	marks, err := s.ReadNodeMarks(ctx)
 	if err != nil {
 		return err
 	}
@@ -183,7 +183,7 @@ func (s *Service) freeStaleSlots(ctx context.Context, p *PoolRecord) error {
 	if err != nil {
 		return err
 	}
-	marks, err := s.Marks(ctx)
+	marks, err := s.ReadNodeMarks(ctx)
 	if err != nil {
 		return err
 	}
@@ -301,7 +301,7 @@ func (s *Service) trackOpenClaims(ctx context.Context) (joined []Node, err error
 }
 
 func (s *Service) labelPoolNodes(ctx context.Context, members []Node) error {
-	marks, err := s.Marks(ctx)
+	marks, err := s.ReadNodeMarks(ctx)
 	if err != nil {
 		return err
 	}

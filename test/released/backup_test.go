@@ -35,7 +35,7 @@ func TestBackupsOpen(t *testing.T) {
 		var snapshot bytes.Buffer
 		c, err := backup.Read(strings.NewReader(read(t, file)), identity, backup.TrustAnchor{Cluster: "k8s", CA: ca}, &snapshot)
 		must(t, err)
-		if c.Name() != filepath.Base(file) || c.Kubernetes != "v1.35.12" || len(c.PKI) != len(kubernetes.Shared) {
+		if c.FileName() != filepath.Base(file) || c.Kubernetes != "v1.35.12" || len(c.PKI) != len(kubernetes.Shared) {
 			t.Errorf("%s has %d keys and certificates, and says %+v", file, len(c.PKI), c.Description)
 		}
 		if c.Encryption.Path == "" || len(c.EncryptionFile.Reveal()) == 0 {

@@ -28,7 +28,7 @@ func (s *snippet) readButane(text []byte) {
 	if !s.checkVariant() {
 		return
 	}
-	if _, _, err := ignition.Translate(text); err != nil { // of the text itself, because such errors have only its lines
+	if _, _, err := ignition.TranslateSnippet(text); err != nil { // of the text itself, because such errors have only its lines
 		s.reportButaneParseError(err)
 		return
 	}
@@ -213,7 +213,7 @@ func (s *snippet) translateToIgnition() {
 		s.errorf(s.root, "save the files that it names as UTF-8", "the snippet cannot be written: %v", err)
 		return
 	}
-	translated, complaints, err := ignition.Translate(text)
+	translated, complaints, err := ignition.TranslateSnippet(text)
 	if err != nil {
 		s.reportButaneParseError(err)
 	}

@@ -122,7 +122,7 @@ func mergeSnippets(all []*snippet) (out plan.Snippets) {
 	last := all[len(all)-1]
 	if !last.isButane() {
 		out.Merged = mergeCloudConfig(all)
-	} else if err := ignition.CheckMerged(out.Merged); err != nil {
+	} else if err := ignition.CheckMergedSnippets(out.Merged); err != nil {
 		last.errorf(last.root, "change one of them", "Ignition cannot merge this with the snippets before it: %v", err)
 	}
 	return out

@@ -114,7 +114,7 @@ func (o *sectionBuilder) buildMachineSections(m plan.Machine, files []outdir.Fil
 			s[title] = o.formatContents(data)
 			continue
 		}
-		outline, written, err := render.Open(m.Profile.Format.V, data)
+		outline, written, err := render.SplitForDisplay(m.Profile.Format.V, data)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", title, err)
 		}

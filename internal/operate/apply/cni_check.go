@@ -168,7 +168,7 @@ func (c *addonExecutor) testNetworkAfter(ctx context.Context) error {
 func checkNetworkRegressions(result probe.Result, excused map[string][]string) error {
 	var lines session.Lines
 	for _, f := range result.Findings {
-		if f.Level == health.Broken && slices.Contains(probe.AllChecks, f.About) && !slices.Contains(excused[f.Machine], f.About) {
+		if f.Level == health.SeverityBroken && slices.Contains(probe.AllChecks, f.About) && !slices.Contains(excused[f.Machine], f.About) {
 			symptom, _, _ := strings.Cut(f.Text, "; ") // the advice is for a single node
 			lines.Add(f.Code, f.Machine, "("+symptom+")")
 		}
@@ -194,7 +194,7 @@ func (c *addonExecutor) probePodNetwork(ctx context.Context) (probe.Result, erro
 	result, err := probe.TestNodes(ctx, c.Session, ready)
 	for _, n := range pick.Without(c.Nodes(), ready) {
 		result.Findings = append(result.Findings,
-			health.Finding{Code: code.NodeNotReady, Level: health.Broken, Machine: n.Name, About: probe.CheckPodStart,
+			health.Finding{Code: code.NodeNotReady, Level: health.SeverityBroken, Machine: n.Name, About: probe.CheckPodStart,
 				Text: "the node is NotReady"})
 	}
 	return result, err

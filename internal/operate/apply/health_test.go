@@ -27,19 +27,19 @@ func (c *fakeCluster) findsAfter(event string, level health.Severity, machine st
 
 func TestOnlyANewProblemFailsARun(t *testing.T) {
 	c := start(t)
-	says(t, c.to(c.findsAfter("", health.Broken, "w1"), newSysctl), "w1 +warning: it hurts", succeeds)
-	says(t, c.to(c.findsAfter("w1", health.Starting, "")), "all steps are done, but the health check has no result: .*it hurts")
-	says(t, c.to(c.findsAfter("w1", health.Broken, ""), onlyAlice), "error: all steps are done, but .*it hurts")
+	says(t, c.to(c.findsAfter("", health.SeverityBroken, "w1"), newSysctl), "w1 +warning: it hurts", succeeds)
+	says(t, c.to(c.findsAfter("w1", health.SeverityStarting, "")), "all steps are done, but the health check has no result: .*it hurts")
+	says(t, c.to(c.findsAfter("w1", health.SeverityBroken, ""), onlyAlice), "error: all steps are done, but .*it hurts")
 
-	config := c.findsAfter("w1", health.Broken, "")
+	config := c.findsAfter("w1", health.SeverityBroken, "")
 	config.Spec = specWith(t, onlyAlice)
 	says(t, c.remove(t.Context(), config, remove.Request{Node: "w1"}), "error: all steps are done, but .*it hurts")
 }
 
 func TestANewProblemStopsAtItsMachine(t *testing.T) {
 	c := start(t)
-	says(t, c.to(c.findsAfter("cp1", health.Broken, "cp1"), newSysctl), "error: cp1: .*it hurts")
-	says(t, c.to(c.findsAfter("", health.Broken, "cp1"), newSysctl), "error: cp1: .*it hurts")
+	says(t, c.to(c.findsAfter("cp1", health.SeverityBroken, "cp1"), newSysctl), "error: cp1: .*it hurts")
+	says(t, c.to(c.findsAfter("", health.SeverityBroken, "cp1"), newSysctl), "error: cp1: .*it hurts")
 	says(t, c.Events, "!w1")
 }
 
@@ -129,7 +129,7 @@ func TestOldProblemThatADrainMovesIsNotNew(t *testing.T) {
 	c := start(t)
 	for movable, want := range map[bool]string{true: succeeds, false: "has a new problem"} {
 		c.Machines["w1"].Answers["reboot"] = dueKernel
-		finding := health.Finding{Level: health.Broken, Machine: "w1", About: "metrics-server", Movable: movable}
+		finding := health.Finding{Level: health.SeverityBroken, Machine: "w1", About: "metrics-server", Movable: movable}
 		c.On("w1 cordoned true", func() { finding.Machine = "cp1" })
 		config := Config{Reboot: true}
 		config.Common.Findings = func(context.Context) ([]health.Finding, error) {

@@ -46,8 +46,9 @@ func (l *life) untidy() (_ session.Config, tidy func()) {
 		l.Lock()
 		defer l.Unlock()
 		return []health.Finding{
-			{Level: health.Broken, Machine: hosts["metrics-server"], About: "metrics-server", Text: "it is not Ready", Movable: true},
-			{Level: health.Note, Machine: hosts["typo"], About: "images", Text: "a pod cannot pull its image"},
+			{Level: health.SeverityBroken, Machine: hosts["metrics-server"], About: "metrics-server", Text: "it is not Ready",
+				Movable: true},
+			{Level: health.SeverityNote, Machine: hosts["typo"], About: "images", Text: "a pod cannot pull its image"},
 		}, nil
 	}
 	return config, func() {

@@ -127,10 +127,10 @@ func (t *networkTest) startPod(ctx context.Context, m *testNode) error {
 		return err
 	}
 	if facts.Trimmed("firewall") == "lost" {
-		m.addFinding(code.FirewallRulesMissing, health.Risk, "firewall", FirewallMissingMessage)
+		m.addFinding(code.FirewallRulesMissing, health.SeverityRisk, "firewall", FirewallMissingMessage)
 	}
 	for directory := range strings.FieldsSeq(facts["missing-mounts"]) {
-		m.addFinding(code.MountFailed, health.Broken, "mounts",
+		m.addFinding(code.MountFailed, health.SeverityBroken, "mounts",
 			"%s is not mounted; reconnect or replace its disk: see docs/disk-replace.md",
 			directory)
 	}
@@ -211,7 +211,7 @@ func (t *networkTest) testServiceAndDNS(ctx context.Context, m *testNode) error 
 		return err
 	}
 	if !reached {
-		m.addFinding(code.ServiceUnreachable, health.Broken, CheckServices,
+		m.addFinding(code.ServiceUnreachable, health.SeverityBroken, CheckServices,
 			"a new pod cannot reach a new Service; restart the node's kube-proxy pod, or its CNI pod "+
 				"if that replaces kube-proxy")
 		return nil
@@ -222,7 +222,7 @@ func (t *networkTest) testServiceAndDNS(ctx context.Context, m *testNode) error 
 		return err
 	}
 	if !resolves {
-		m.addFinding(code.DNSUnavailable, health.Broken, CheckDNS,
+		m.addFinding(code.DNSUnavailable, health.SeverityBroken, CheckDNS,
 			"a new pod cannot resolve names; check the node's firewall and its sysctl "+
 				"net.bridge.bridge-nf-call-iptables, and see kubectl -n kube-system logs -l k8s-app=kube-dns")
 		return nil

@@ -49,11 +49,12 @@ func (m *testNode) addFinding(cause code.Code, level health.Severity, check, for
 func (m *testNode) evaluatePodStart() {
 	switch {
 	case errors.Is(m.failure, session.ErrNodeFull):
-		m.addFinding(code.NotTested, health.Note, CheckPodStart, "not tested, because %v", m.failure)
+		m.addFinding(code.NotTested, health.SeverityNote, CheckPodStart, "not tested, because %v", m.failure)
 	case errors.Is(m.failure, session.ErrPodRefused):
-		m.addFinding(code.PodTestFailed, health.Broken, CheckPodStart, "%v", m.failure)
+		m.addFinding(code.PodTestFailed, health.SeverityBroken, CheckPodStart, "%v", m.failure)
 	case m.failure != nil:
-		m.addFinding(code.PodTestFailed, health.Broken, CheckPodStart, "the test pod failed: %v; see kubectl describe node %s", m.failure,
+		m.addFinding(code.PodTestFailed, health.SeverityBroken, CheckPodStart, "the test pod failed: %v; see kubectl describe node %s",
+			m.failure,
 			m.Name)
 	default:
 		m.passed = append(m.passed, CheckPodStart)
@@ -76,10 +77,11 @@ func (m *testNode) evaluatePeerTraffic() {
 	case m.failure != nil:
 		return
 	case m.failedWithAllPeers(CheckPodTraffic):
-		m.addFinding(code.PodNetworkBroken, health.Broken, CheckPodTraffic, "a new pod cannot reach pods on other nodes; %s", seeNetwork)
+		m.addFinding(code.PodNetworkBroken, health.SeverityBroken, CheckPodTraffic, "a new pod cannot reach pods on other nodes; %s",
+			seeNetwork)
 		return
 	case len(lost) > 0:
-		m.addFinding(code.PodNetworkBroken, health.Broken, CheckPodTraffic, "a new pod cannot reach a pod on %s; %s",
+		m.addFinding(code.PodNetworkBroken, health.SeverityBroken, CheckPodTraffic, "a new pod cannot reach a pod on %s; %s",
 			session.JoinNames(lost),
 			seeNetwork)
 		return
@@ -87,11 +89,11 @@ func (m *testNode) evaluatePeerTraffic() {
 	m.passed = append(m.passed, CheckPodTraffic)
 	switch lost := m.unreachedPeers(CheckLargePackets); {
 	case len(lost) > 0:
-		m.addFinding(code.LargePacketsDropped, health.Broken, CheckLargePackets,
+		m.addFinding(code.LargePacketsDropped, health.SeverityBroken, CheckLargePackets,
 			"large packets to pods on %s are dropped (pod MTU %d); lower the MTU of the CNI plugin, "+
 				"or fix the MTU between the nodes", session.JoinNames(lost), m.mtu)
 	case m.udpUnavailable:
-		m.addFinding(code.NotTested, health.Note, CheckLargePackets,
+		m.addFinding(code.NotTested, health.SeverityNote, CheckLargePackets,
 			"large packets were not tested, because a small UDP packet to another pod got no ICMP reply")
 	default:
 		m.passed = append(m.passed, CheckLargePackets)

@@ -60,7 +60,7 @@ func (r *healthTracker) hasMovedFromOtherNode(f health.Finding) bool {
 
 // isBrokenFinding leaves out the mark of a broken machine, which the run reads itself.
 func isBrokenFinding(f health.Finding) bool {
-	return f.Level == health.Broken && f.About != health.AboutChange
+	return f.Level == health.SeverityBroken && f.About != health.AboutChange
 }
 
 // warnOfProblems reads the first report, and writes its findings into the plan.
@@ -163,7 +163,7 @@ func (s *Session) checkAtEnd(ctx context.Context, work Work) error {
 	return s.Await(ctx, max(s.Timeout, podStartupPolls*s.Pause), func() error {
 		err := s.Await(ctx, s.Timeout, func() error {
 			found, unknown := s.readHealth(ctx)
-			starting = s.newFindingLines(found, func(f health.Finding) bool { return f.Level == health.Starting })
+			starting = s.newFindingLines(found, func(f health.Finding) bool { return f.Level == health.SeverityStarting })
 			if broken := s.newFindingLines(found, isBrokenFinding); len(broken) > 0 {
 				return fmt.Errorf("the cluster has a new problem: %w", broken.AsError())
 			}

@@ -15,12 +15,12 @@ import (
 // CheckResults are the answers to the question whether the cluster works.
 type CheckResults struct {
 	Reports []health.Report
-	// Older are the control planes whose rendezvous has no such check, and Failures say why others gave no report.
-	Older    []string
-	Failures map[string]error
+	// OutdatedControlPlanes are the control planes whose rendezvous has no such check, and Failures say why others gave no report.
+	OutdatedControlPlanes []string
+	Failures              map[string]error
 	// Trial is what short-lived pods have found, if Tried is true.
-	Tried bool
-	Trial []health.Finding
+	ProbeRan      bool
+	ProbeFindings []health.Finding
 }
 
 // ReadError says why no control plane has read the cluster's objects, or is nil.
@@ -28,7 +28,7 @@ func (c CheckResults) ReadError() error {
 	switch {
 	case slices.ContainsFunc(c.Reports, func(r health.Report) bool { return r.Read }):
 		return nil
-	case len(c.Older) > 0:
+	case len(c.OutdatedControlPlanes) > 0:
 		return health.ErrOutdatedRendezvous
 	case len(c.Reports) > 0:
 		return errors.New("no API server is ready")
@@ -39,12 +39,14 @@ func (c CheckResults) ReadError() error {
 // CanRunProbePods is false if a new pod would only show again, and slowly, that a part of the whole cluster is down.
 func (c CheckResults) CanRunProbePods() bool {
 	isOutage := func(f health.Finding) bool {
-		return f.Level == health.Broken && (f.Machine == "" || c.ReadError() != nil)
+		return f.Level == health.SeverityBroken && (f.Machine == "" || c.ReadError() != nil)
 	}
 	return !slices.ContainsFunc(health.Merge(c.Reports), isOutage)
 }
 
-func (c CheckResults) findings() []health.Finding { return append(health.Merge(c.Reports), c.Trial...) }
+func (c CheckResults) findings() []health.Finding {
+	return append(health.Merge(c.Reports), c.ProbeFindings...)
+}
 
 // hasAPIFinding reports whether a control plane has told its own API server from the endpoint.
 func (c CheckResults) hasAPIFinding(node string) bool {
@@ -52,7 +54,7 @@ func (c CheckResults) hasAPIFinding(node string) bool {
 }
 
 func isBrokenByChange(f health.Finding) bool {
-	return f.About == health.AboutChange && f.Level == health.Broken
+	return f.About == health.AboutChange && f.Level == health.SeverityBroken
 }
 
 func (c CheckResults) hasFinding(level health.Severity, machine, about string) bool {
@@ -111,7 +113,7 @@ func (v ClusterView) Notes(e ExpectedCluster) []Problem {
 		const unread = "the Leases, pressure conditions, pods, workloads and webhooks were not read, because "
 		notes = append(notes, Problem{"", code.HealthUnknown, unread + err.Error()})
 	}
-	for _, name := range v.Checks.Older {
+	for _, name := range v.Checks.OutdatedControlPlanes {
 		notes = append(notes, Problem{name, code.RendezvousOutdated,
 			"its own API server was not asked, because its rendezvous is of an earlier release"})
 	}
@@ -120,7 +122,7 @@ func (v ClusterView) Notes(e ExpectedCluster) []Problem {
 			", ") + ", because " +
 			health.ErrOutdatedRendezvous.Error()})
 	}
-	if len(v.Checks.Older) > 0 {
+	if len(v.Checks.OutdatedControlPlanes) > 0 {
 		notes = append(notes, v.findUnknownBootConfigs(e)...)
 	}
 	return append(notes, Problem{"", code.NotTested, "not tested: " + v.Checks.describeUntested()})
@@ -141,7 +143,7 @@ func (c CheckResults) missingChecks() []string {
 func (c CheckResults) describeUntested() string {
 	const never = "image pulls, volumes, external traffic and DNS names, and whether your workloads answer"
 	switch {
-	case c.Tried:
+	case c.ProbeRan:
 		return "IPv6, " + never
 	case !c.CanRunProbePods():
 		return "the pod network and cluster DNS (fix the problems first), " + never

@@ -33,7 +33,7 @@ func (s *site) losesVIP() {
 
 func TestVerdictWithChecks(t *testing.T) {
 	const unread = "note: cluster: the Leases.* were not read.*earlier release\nnote: cp1: its own API server was not asked"
-	older := CheckResults{Older: []string{"cp1"}, Tried: true}
+	older := CheckResults{OutdatedControlPlanes: []string{"cp1"}, ProbeRan: true}
 	withoutBackup := func(age time.Duration) func(*site) {
 		return func(s *site) {
 			s.ControlPlanes[0].Backups.EveryHours = 12
@@ -44,30 +44,31 @@ func TestVerdictWithChecks(t *testing.T) {
 		cause func(*site)
 		want  string
 	}{
-		{func(s *site) { s.Checks.Tried = false }, "note: cluster: not tested: the pod network"},
+		{func(s *site) { s.Checks.ProbeRan = false }, "note: cluster: not tested: the pod network"},
 		{func(s *site) { s.Checks = older }, unread},
 		{func(s *site) { s.Checks.Reports[0].Checks = nil }, "note: cluster: no rendezvous reports a check of .*workloads, because"},
 		{func(s *site) { s.Checks.Reports = append(s.Checks.Reports, health.Report{Node: "cp2", Read: true}) }, ""},
 		{func(s *site) { s.Checks.Failures = map[string]error{"cp2": errors.New("late")} }, "cp2: it has not checked the cluster: late"},
-		{func(s *site) { s.finds(health.Broken, "", "DNS") }, "cluster: found DNS"},
-		{func(s *site) { s.finds(health.Risk, "w1", "DNS") }, "w1: found DNS"},
-		{func(s *site) { s.finds(health.Starting, "", "DNS") }, "note: cluster: found DNS"},
+		{func(s *site) { s.finds(health.SeverityBroken, "", "DNS") }, "cluster: found DNS"},
+		{func(s *site) { s.finds(health.SeverityRisk, "w1", "DNS") }, "w1: found DNS"},
+		{func(s *site) { s.finds(health.SeverityStarting, "", "DNS") }, "note: cluster: found DNS"},
 		{func(s *site) {
 			s.ready["w1"] = false
-			s.finds(health.Broken, "w1", health.AboutNode)
+			s.finds(health.SeverityBroken, "w1", health.AboutNode)
 		}, "w1: NotReady"},
 		{func(s *site) {
 			s.ready["w1"] = false
-			s.finds(health.Broken, "w1", health.AboutChange)
+			s.finds(health.SeverityBroken, "w1", health.AboutChange)
 		}, "w1: found change\nw1: NotReady"},
 		{func(s *site) {
 			s.ready["p1"] = false
-			s.finds(health.Starting, "p1", health.AboutNode)
+			s.finds(health.SeverityStarting, "p1", health.AboutNode)
 		}, "note: p1: found node"},
 		{func(s *site) { s.Checks.Reports[0].Refused = map[string]string{"p2": "forbidden: full"} }, "p2: .*is refused: full"},
 		{func(s *site) {
 			s.losesVIP()
-			s.Checks.Reports[0].Local = []health.Finding{{Level: health.Broken, Machine: "cp1", About: health.AboutEndpoint, Text: "VIP"}}
+			s.Checks.Reports[0].Local = []health.Finding{{Level: health.SeverityBroken, Machine: "cp1", About: health.AboutEndpoint,
+				Text: "VIP"}}
 		}, "cluster: VIP"},
 		{func(s *site) {
 			s.losesVIP()
@@ -99,14 +100,14 @@ func TestVerdictWithChecks(t *testing.T) {
 	} {
 		s := soundSite()
 		s.Now = now
-		s.expected.Digested = []string{"w1"}
-		s.Checks = CheckResults{Reports: []health.Report{{Node: "cp1", Read: true, Checks: health.OptionalChecks}}, Tried: true}
+		s.expected.TargetsWithDigest = []string{"w1"}
+		s.Checks = CheckResults{Reports: []health.Report{{Node: "cp1", Read: true, Checks: health.OptionalChecks}}, ProbeRan: true}
 		c.cause(s)
 		lines := FormatProblems(s.Problems(s.expected))
 		for _, note := range FormatProblems(s.Notes(s.expected)) {
 			lines = append(lines, "note: "+note)
 		}
-		if s.Checks.Tried {
+		if s.Checks.ProbeRan {
 			if last := lines[len(lines)-1]; !strings.Contains(last, "not tested: IPv6, image pulls") {
 				t.Errorf("the last line is %s", last)
 			}

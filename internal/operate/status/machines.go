@@ -9,8 +9,8 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// Ready says of each Node whether it is Ready. It is nil if no API server answers.
-func (v ClusterView) Ready() map[string]bool {
+// NodeReadiness says of each Node whether it is Ready. It is nil if no API server answers.
+func (v ClusterView) NodeReadiness() map[string]bool {
 	for _, h := range v.ControlPlanes {
 		if h.Ready != nil {
 			return h.Ready
@@ -36,13 +36,13 @@ func (v ClusterView) poolName(name string) string {
 
 // poolMachines returns the machines of a pool that have a Node.
 func (v ClusterView) poolMachines(pool string) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(v.Ready())), func(name string) bool { return v.poolName(name) != pool })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(v.NodeReadiness())), func(name string) bool { return v.poolName(name) != pool })
 }
 
 // WithoutDepartedMachines returns the view without the machines that have left. The store keeps their records. If no API server
 // answers, nobody knows who has left.
 func (v ClusterView) WithoutDepartedMachines(e ExpectedCluster) ClusterView {
-	ready := v.Ready()
+	ready := v.NodeReadiness()
 	if ready == nil || v.Failure != nil {
 		return v
 	}
@@ -77,7 +77,7 @@ func (v ClusterView) WithoutDepartedMachines(e ExpectedCluster) ClusterView {
 
 // WriteTable writes one line for each machine and pool, with the column READY.
 func (v ClusterView) WriteTable(w io.Writer) error {
-	ready := v.Ready()
+	ready := v.NodeReadiness()
 	return v.WriteTableWithReady(w, func(name string) string {
 		switch {
 		case ready == nil:

@@ -23,14 +23,14 @@ type ExpectedCluster struct {
 	Pools                []ExpectedPool
 	// Version is that of Kubernetes. It counts if no control plane tells its own.
 	Version string
-	// AnyVersion is true if the spec accepts that its version has no support.
-	AnyVersion bool
+	// AllowsUnsupportedVersion is true if the spec accepts that its version has no support.
+	AllowsUnsupportedVersion bool
 	// BootDigests are those of the spec's boot configs, by node or pool. They are nil if the spec was not planned.
 	BootDigests map[string]string
-	// Digested are the nodes and pools whose first boot writes that digest on the Node.
-	Digested  []string
-	VirtualIP string
-	Now       time.Time
+	// TargetsWithDigest are the nodes and pools whose first boot writes that digest on the Node.
+	TargetsWithDigest []string
+	VirtualIP         string
+	Now               time.Time
 }
 
 // ExpectedPool is a pool of the spec.
@@ -85,7 +85,7 @@ type problemCollector struct {
 }
 
 func (v ClusterView) newProblemCollector(e ExpectedCluster) *problemCollector {
-	return &problemCollector{ClusterView: v, Expected: e, ready: v.Ready(), problems: []Problem{}, hasRootCause: map[string]bool{}}
+	return &problemCollector{ClusterView: v, Expected: e, ready: v.NodeReadiness(), problems: []Problem{}, hasRootCause: map[string]bool{}}
 }
 
 // Problems returns all problems, one for each cause.
@@ -231,7 +231,7 @@ func (c *problemCollector) checkNodes() {
 		case !c.mayBelongToPool(name):
 			c.addRootCause(code.NodeNotInSpec, name, "it is in the cluster and not in the spec; add it to the spec, or run %s",
 				c.removeCommandHint(name))
-		case !c.ready[name] && !c.Checks.hasFinding(health.Starting, name, health.AboutNode):
+		case !c.ready[name] && !c.Checks.hasFinding(health.SeverityStarting, name, health.AboutNode):
 			c.reportNotReady(name)
 		}
 	}
@@ -239,7 +239,7 @@ func (c *problemCollector) checkNodes() {
 
 func (c *problemCollector) checkCordons() {
 	for _, name := range slices.Sorted(maps.Keys(c.Marks)) {
-		if c.Marks[name].Cordoned && !c.hasRootCause[name] && !c.Checks.hasFinding(health.Broken, name, health.AboutChange) {
+		if c.Marks[name].Cordoned && !c.hasRootCause[name] && !c.Checks.hasFinding(health.SeverityBroken, name, health.AboutChange) {
 			c.add(code.ChangeUnfinished, name,
 				"gen apply or gen remove has cordoned it and not finished; if the command is no longer running, run it again")
 		}
@@ -369,7 +369,7 @@ func (c *problemCollector) checkVersionSupport() {
 	}
 	for _, text := range versions {
 		version, _ := kube.Parse(text) // one that is newer than gen counts as supported
-		if !version.IsSupported(c.Expected.Now) && !c.Expected.AnyVersion {
+		if !version.IsSupported(c.Expected.Now) && !c.Expected.AllowsUnsupportedVersion {
 			c.add(code.KubernetesUnsupported, "", "Kubernetes %s has had no security fixes since %s; see docs/upgrade.md",
 				version.MinorNumber(),
 				version.EndOfLifeDate())
@@ -388,7 +388,7 @@ func (v ClusterView) findOutdatedBootConfigs(e ExpectedCluster) (problems []Prob
 			problems = append(problems, Problem{name, code.BootConfigOutdated, text})
 		}
 	}
-	if len(v.Checks.Older) == 0 { // else the last gen apply was of a release that left no mark, and Notes has the line
+	if len(v.Checks.OutdatedControlPlanes) == 0 { // else the last gen apply was of a release that left no mark, and Notes has the line
 		problems = append(problems, v.findUnknownBootConfigs(e)...)
 	}
 	return problems
@@ -400,7 +400,7 @@ const digestGracePeriod = 2 * time.Minute
 // findUnknownBootConfigs returns the machines that gen apply has never compared, and that do not say what they have booted from.
 func (v ClusterView) findUnknownBootConfigs(e ExpectedCluster) (problems []Problem) {
 	for _, name := range slices.Sorted(maps.Keys(v.Marks)) {
-		if v.Marks[name].BootConfig == "" && slices.Contains(e.Digested, cmp.Or(v.poolName(name), name)) &&
+		if v.Marks[name].BootConfig == "" && slices.Contains(e.TargetsWithDigest, cmp.Or(v.poolName(name), name)) &&
 			!v.isRecentlyBooted(name, digestGracePeriod) {
 			text := "its Node does not name its boot config, which may be an outdated one of an earlier release; run " +
 				v.Hints.Quoted("apply")

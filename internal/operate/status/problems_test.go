@@ -151,7 +151,7 @@ func TestOneLineForEachCause(t *testing.T) {
 			s.Pools[0].Revoked = true
 		}, ""},
 		"old version":      {func(s *site) { s.ControlPlanes[1].Kubernetes = "v1.30.1" }, "cluster: Kubernetes 1.30 has had no security"},
-		"accepted version": {func(s *site) { s.expected.Version, s.expected.AnyVersion = "v1.30.1", true }, ""},
+		"accepted version": {func(s *site) { s.expected.Version, s.expected.AllowsUnsupportedVersion = "v1.30.1", true }, ""},
 		"outdated": {func(s *site) {
 			s.expected.BootDigests = map[string]string{"w1": "3", "burst": "4", "cp1": "5"}
 		}, "p1 and w1: the spec has changed since its boot config"},

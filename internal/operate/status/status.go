@@ -72,7 +72,7 @@ type MachineProgress struct {
 
 // Machines returns the machines with these names.
 func (v ClusterView) Machines(names []string) []MachineProgress {
-	ready := v.Ready()
+	ready := v.NodeReadiness()
 	nodes := map[string]rendezvous.Node{}
 	for _, n := range v.Nodes {
 		nodes[n.Name] = n

@@ -34,13 +34,13 @@ func parseUserData(body []byte) (user userData, err error) {
 	var files []writeFile
 	body = bytes.TrimPrefix(body, []byte(writeFilesKey))
 	for bytes.HasPrefix(body, []byte(entryPrefix)) {
-		entry := firstEntry(body)
+		entry := firstListEntry(body)
 		body = body[len(entry):]
 		cache := &smallEntryCache
 		if len(entry) >= payload.LargeFileSize {
 			cache = &largeEntryCache
 		}
-		file, err := cache.Get(entry, func() (writeFile, error) { return parseEntry(entry) })
+		file, err := cache.Get(entry, func() (writeFile, error) { return parseWriteFilesEntry(entry) })
 		if err != nil {
 			return user, fmt.Errorf("entry %d of write_files: %w", len(files)+1, err)
 		}
@@ -53,8 +53,8 @@ func parseUserData(body []byte) (user userData, err error) {
 	return user, nil
 }
 
-// firstEntry returns the first line, and the lines that are indented below it.
-func firstEntry(lines []byte) []byte {
+// firstListEntry returns the first line, and the lines that are indented below it.
+func firstListEntry(lines []byte) []byte {
 	end := 0
 	for line := range bytes.Lines(lines) {
 		if end > 0 && line[0] != '\n' && !bytes.HasPrefix(line, []byte(entryIndent)) {
@@ -65,7 +65,7 @@ func firstEntry(lines []byte) []byte {
 	return lines[:end]
 }
 
-func parseEntry(entry []byte) (writeFile, error) {
+func parseWriteFilesEntry(entry []byte) (writeFile, error) {
 	var list []writeFile
 	if err := yaml.Unmarshal(entry, &list); err != nil {
 		return writeFile{}, err

@@ -28,9 +28,9 @@ type Diagnostic struct {
 	IsFatal bool
 }
 
-// Translate has Butane check a snippet, and make the contents of a node.Snippet. These are nil if a complaint is fatal. The
+// TranslateSnippet has Butane check a snippet, and make the contents of a node.Snippet. These are nil if a complaint is fatal. The
 // error is for a text that Butane cannot read at all, and may quote it.
-func Translate(butane []byte) (contents []byte, diagnostics []Diagnostic, err error) {
+func TranslateSnippet(butane []byte) (contents []byte, diagnostics []Diagnostic, err error) {
 	translated, report, err := config.TranslateBytes(butane, common.TranslateBytesOptions{TranslateOptions: options, Raw: true})
 	for _, entry := range report.Entries {
 		c := Diagnostic{Message: entry.Message, IsFatal: entry.Kind.IsFatal()}
@@ -76,8 +76,8 @@ func nestedObject(value any, keys ...string) map[string]any {
 	return nestedObject(object[keys[0]], keys[1:]...)
 }
 
-// CheckMerged merges translated snippets as Ignition will, and returns why it would refuse the result.
-func CheckMerged(snippets []node.Snippet) error {
+// CheckMergedSnippets merges translated snippets as Ignition will, and returns why it would refuse the result.
+func CheckMergedSnippets(snippets []node.Snippet) error {
 	var merged types.Config
 	for _, s := range snippets {
 		child, _, err := v3_6.ParseCompatibleVersion(s.Contents)
@@ -96,7 +96,7 @@ func CheckMerged(snippets []node.Snippet) error {
 
 // IgnitionSpecVersion returns the version of Ignition's specification that Butane makes of a variant and version, or "".
 func (b Butane) IgnitionSpecVersion() string {
-	empty, _, _ := Translate(fmt.Appendf(nil, "{variant: %q, version: %q}", b.Variant, b.Version))
+	empty, _, _ := TranslateSnippet(fmt.Appendf(nil, "{variant: %q, version: %q}", b.Variant, b.Version))
 	var made struct{ Ignition struct{ Version string } }
 	if json.Unmarshal(empty, &made) != nil {
 		return ""

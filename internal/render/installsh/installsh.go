@@ -52,7 +52,7 @@ func Encode(code []byte, cfg node.Config, installation node.Installation) []byte
 	body = append(body, settingsMarker...)
 	body = appendSettings(body, newScriptSettings(cfg, installation))
 	body = append(body, filesMarker...)
-	for _, f := range Files(cfg) {
+	for _, f := range AllFiles(cfg) {
 		body = appendFile(body, f)
 	}
 	for _, p := range cfg.Programs { // last, so that the script finds the other files without reading megabytes
@@ -70,8 +70,8 @@ func formatChecksumLine(body []byte) []byte {
 	return fmt.Appendf(nil, checksumLineFormat, sum.Sum(nil))
 }
 
-// Files returns all files that a script writes, including those of units.
-func Files(cfg node.Config) []node.File {
+// AllFiles returns all files that a script writes, including those of units.
+func AllFiles(cfg node.Config) []node.File {
 	files := slices.Clone(cfg.Files)
 	for _, u := range cfg.Units {
 		files = append(files, u.Files()...)

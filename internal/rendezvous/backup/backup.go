@@ -122,14 +122,14 @@ const fileSuffix = ".tar.gz.age"
 // timestampLayout is the form of the time in such a name. It has no colon, which scp and rclone would take for a host.
 const timestampLayout = "20060102T150405Z"
 
-// Name returns the usual name of the backup's file. Names of one cluster sort by time.
-func (d Description) Name() string {
+// FileName returns the usual name of the backup's file. Names of one cluster sort by time.
+func (d Description) FileName() string {
 	return d.Cluster + "_" + d.Time.UTC().Format(timestampLayout) + "_" + d.Node + fileSuffix
 }
 
 var fileNamePattern = regexp.MustCompile(`^.+_\d{8}T\d{6}Z_.+` + regexp.QuoteMeta(fileSuffix) + `$`)
 
-// IsFileName reports whether a file's name has the form of Description.Name.
+// IsFileName reports whether a file's name has the form of Description.FileName.
 func IsFileName(name string) bool { return fileNamePattern.MatchString(name) }
 
 // ParseIdentity reads the key that opens the backups of a cluster.

@@ -93,7 +93,8 @@ func TestWhatIsWrittenIsRead(t *testing.T) {
 		var got bytes.Buffer
 		c, err := Read(bytes.NewReader(file), identity, k.trust, &got)
 		must(t, err)
-		if !bytes.Equal(got.Bytes(), snapshot) || c.Name() != "k8s_20270102T030405Z_cp1.tar.gz.age" || c.Encryption != sample.Encryption ||
+		if !bytes.Equal(got.Bytes(), snapshot) || c.FileName() != "k8s_20270102T030405Z_cp1.tar.gz.age" ||
+			c.Encryption != sample.Encryption ||
 			len(c.PKI) != 2 || c.Revision != 1 || string(c.PKI["etcd/ca.key"].Reveal()) != "another one" ||
 			string(c.EncryptionFile.Reveal()) != "a test's configuration" {
 			t.Errorf("another backup is read: %+v", c)

@@ -93,7 +93,7 @@ func (f Dir) writeIndex(all []LocalBackup) error {
 	return durable.WriteJSON(f.indexPath(), append([]LocalBackup{}, all...))
 }
 
-// parseFileName is the reverse of Description.Name.
+// parseFileName is the reverse of Description.FileName.
 func parseFileName(name string) (d Description, named bool) {
 	parts := strings.Split(strings.TrimSuffix(name, fileSuffix), "_")
 	if len(parts) != 3 {
@@ -101,7 +101,7 @@ func parseFileName(name string) (d Description, named bool) {
 	}
 	made, err := time.Parse(timestampLayout, parts[1])
 	d = Description{Cluster: parts[0], Time: made, Node: parts[2]}
-	return d, err == nil && d.Name() == name
+	return d, err == nil && d.FileName() == name
 }
 
 // Lock keeps other programs on this machine from adding backups until unlock is called.
@@ -132,7 +132,7 @@ const maxMissingBackups = 100
 // Add adds a backup, and then removes those that were made first until keep are left. The last one of each other history
 // stays, and does not count. If Add fails, the folder is as it was. The caller has the Lock.
 func (f Dir) Add(c Contents, recipient string, keep int, write func(io.Writer) error) (string, error) {
-	added := LocalBackup{Path: filepath.Join(string(f), c.Name()), Time: c.Time, Recipient: recipient, History: c.HistoryID()}
+	added := LocalBackup{Path: filepath.Join(string(f), c.FileName()), Time: c.Time, Recipient: recipient, History: c.HistoryID()}
 	all, _ := f.readIndex()
 	older := slices.DeleteFunc(slices.Clone(all), func(k LocalBackup) bool { return k.Path == added.Path })
 	if _, err := os.Lstat(added.Path); err == nil && len(older) == len(all) {

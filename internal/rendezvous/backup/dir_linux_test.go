@@ -19,7 +19,7 @@ func madeOn(day int) Contents {
 	return Contents{Description: Description{Cluster: "k8s", Node: "cp1", Time: time.Date(2027, 1, day, 0, 0, 0, 0, time.UTC)}}
 }
 
-func nameOn(day int) string { return madeOn(day).Name() }
+func nameOn(day int) string { return madeOn(day).FileName() }
 
 func writeText(w io.Writer) error {
 	_, err := io.WriteString(w, "whole")

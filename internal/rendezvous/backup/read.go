@@ -63,7 +63,7 @@ func Read(r io.Reader, identity age.Identity, trust TrustAnchor, snapshot io.Wri
 		return Contents{}, ErrNotBackup
 	}
 	var db boltChecker
-	entries, sums, err := unpack(buffered, identity, io.MultiWriter(snapshot, &db))
+	entries, sums, err := unpackArchive(buffered, identity, io.MultiWriter(snapshot, &db))
 	switch {
 	case errors.As(err, new(*age.NoIdentityMatchError)):
 		return Contents{}, ErrWrongKey
@@ -107,8 +107,8 @@ func PeekDescription(r io.Reader, identity age.Identity) (Description, error) {
 	return d, nil
 }
 
-// unpack returns the entries but the snapshot, and the digests of all entries that are to be signed.
-func unpack(r io.Reader, identity age.Identity, snapshot io.Writer) (entries map[string][]byte, sums []byte, err error) {
+// unpackArchive returns the entries but the snapshot, and the digests of all entries that are to be signed.
+func unpackArchive(r io.Reader, identity age.Identity, snapshot io.Writer) (entries map[string][]byte, sums []byte, err error) {
 	plain, err := age.Decrypt(r, identity)
 	if err != nil {
 		return nil, nil, err
@@ -141,7 +141,7 @@ func unpack(r io.Reader, identity age.Identity, snapshot io.Writer) (entries map
 		}
 		entries[name] = data
 		if name != sumsEntry && name != signerEntry && name != signatureEntry {
-			sums = appendSum(sums, sum.Sum(nil), name)
+			sums = appendChecksumLine(sums, sum.Sum(nil), name)
 		}
 	}
 	// gzip and age check their ends only when these are read.

@@ -93,9 +93,9 @@ func (a *archiveWriter) add(name string, from io.Reader, size int64) {
 	}
 	sum := sha256.New()
 	_, a.err = io.Copy(io.MultiWriter(a.tar, sum), from)
-	a.sums = appendSum(a.sums, sum.Sum(nil), name)
+	a.sums = appendChecksumLine(a.sums, sum.Sum(nil), name)
 }
 
-func appendSum(sums, digest []byte, name string) []byte {
+func appendChecksumLine(sums, digest []byte, name string) []byte {
 	return fmt.Appendf(sums, "%x  %s\n", digest, name)
 }

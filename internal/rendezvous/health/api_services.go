@@ -24,9 +24,9 @@ func (c *clusterChecker) checkAPIServices() {
 		switch {
 		case available.Status != "False":
 		case !c.isOlderThan(available.LastTransitionTime, apiServiceGracePeriod):
-			c.add(code.APIServiceUnavailable, Note, "", name, "the APIService %s is not available yet", name)
+			c.add(code.APIServiceUnavailable, SeverityNote, "", name, "the APIService %s is not available yet", name)
 		default:
-			c.add(code.APIServiceUnavailable, Risk, "", name,
+			c.add(code.APIServiceUnavailable, SeverityRisk, "", name,
 				"the APIService %s is unavailable (%s), so namespaces cannot be deleted; fix the Service %s/%s, or "+
 					"run kubectl delete apiservice %[1]s", name, available.Reason, backend.Namespace, backend.Name)
 		}

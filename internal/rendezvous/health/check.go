@@ -18,16 +18,16 @@ const CheckTimeout = 12 * time.Second
 type ControlPlane struct {
 	Name string
 	// Client has an administrator's credential. Own and Endpoint are the URLs of its API server, and of the cluster's API.
-	Client        *http.Client
-	Own, Endpoint string
-	Now           time.Time
+	Client                *http.Client
+	LocalURL, EndpointURL string
+	Now                   time.Time
 }
 
 // Check starts no pod, and changes nothing.
 func Check(ctx context.Context, p ControlPlane, wanted CheckOptions) Report {
 	ctx, cancel := context.WithTimeout(ctx, CheckTimeout)
 	defer cancel()
-	local, endpoint := apiClient{p.Client, p.Own}, apiClient{p.Client, p.Endpoint}
+	local, endpoint := apiClient{p.Client, p.LocalURL}, apiClient{p.Client, p.EndpointURL}
 	if wanted.OnlyOverview {
 		return Report{Node: p.Name, Overview: readOverview(ctx, local)}
 	}
@@ -38,7 +38,7 @@ func Check(ctx context.Context, p ControlPlane, wanted CheckOptions) Report {
 	}()
 	report := Report{Node: p.Name, Checks: OptionalChecks}
 	if err := local.checkReady(ctx); err != nil {
-		report.Local = []Finding{{Code: code.APIServerUnavailable, Level: Broken, Machine: p.Name, About: AboutLocalAPIServer,
+		report.Local = []Finding{{Code: code.APIServerUnavailable, Level: SeverityBroken, Machine: p.Name, About: AboutLocalAPIServer,
 			Text: fmt.Sprintf("its API server is not ready: %v; see journalctl -u kubelet and /var/log/pods there", err)}}
 		report.Read = <-endpointErr == nil
 		if report.Read {
@@ -49,8 +49,8 @@ func Check(ctx context.Context, p ControlPlane, wanted CheckOptions) Report {
 	report.Read = true
 	report.Cluster = checkCluster(ctx, local, wanted, p.Now)
 	if <-endpointErr != nil {
-		report.Local = []Finding{{Code: code.APIEndpointUnavailable, Level: Broken, Machine: p.Name, About: AboutEndpoint,
-			Text: wanted.describeDeadEndpoint(p.Endpoint)}}
+		report.Local = []Finding{{Code: code.APIEndpointUnavailable, Level: SeverityBroken, Machine: p.Name, About: AboutEndpoint,
+			Text: wanted.describeDeadEndpoint(p.EndpointURL)}}
 	}
 	return report
 }
@@ -101,7 +101,8 @@ func checkCluster(ctx context.Context, a apiClient, wanted CheckOptions, now tim
 }
 
 func (c *clusterChecker) reportReadError(err error) {
-	c.add(code.HealthUnknown, Broken, "", AboutReadError, "it could not be checked: %v; try again, or see /var/log/pods on a control plane",
+	c.add(code.HealthUnknown, SeverityBroken, "", AboutReadError,
+		"it could not be checked: %v; try again, or see /var/log/pods on a control plane",
 		err)
 }
 

@@ -34,12 +34,13 @@ func (c *clusterChecker) checkDNS() {
 	switch {
 	case c.hasReadyEndpoint(c.dns):
 	case !c.options.DNS && c.dns.Metadata.Name == "":
-		c.add(code.NotTested, Note, "", "DNS", "its DNS is not checked, because it has no Service kube-dns")
+		c.add(code.NotTested, SeverityNote, "", "DNS", "its DNS is not checked, because it has no Service kube-dns")
 	case !c.isOlderThan(c.dns.Metadata.CreationTimestamp, dnsStartupGracePeriod) && slices.ContainsFunc(pods, c.isStarting):
-		c.add(code.DNSStarting, Starting, "", "DNS", "its DNS is still starting")
+		c.add(code.DNSStarting, SeverityStarting, "", "DNS", "its DNS is still starting")
 	default:
-		c.add(code.DNSUnavailable, Broken, "", "DNS", "no pod of CoreDNS serves, so pods resolve no names; see kubectl -n kube-system get "+
-			"deployments,services,pods -l k8s-app=kube-dns")
+		c.add(code.DNSUnavailable, SeverityBroken, "", "DNS",
+			"no pod of CoreDNS serves, so pods resolve no names; see kubectl -n kube-system get "+
+				"deployments,services,pods -l k8s-app=kube-dns")
 	}
 }
 
@@ -52,7 +53,7 @@ func (c *clusterChecker) checkDNSSpread(ctx context.Context) error {
 		return c.api.get(ctx, path, plainJSON, into)
 	})
 	if p := placement.Movable; p != nil {
-		c.add(code.DNSSingleNode, Risk, p.Spec.NodeName, "DNS", "it has all pods of CoreDNS, so names fail if it is lost; run "+
+		c.add(code.DNSSingleNode, SeverityRisk, p.Spec.NodeName, "DNS", "it has all pods of CoreDNS, so names fail if it is lost; run "+
 			"kubectl -n kube-system delete pod %s, or `gen apply`", p.Metadata.Name)
 	}
 	return err

@@ -30,14 +30,14 @@ type CheckOptions struct {
 type Severity string
 
 const (
-	// Broken is something that does not work, or that should have been read and could not be.
-	Broken Severity = "broken"
-	// Risk needs a person, although the cluster works.
-	Risk Severity = "risk"
-	// Starting is a part of the system that has not had its time yet.
-	Starting Severity = "starting"
-	// Note is no problem of the cluster.
-	Note Severity = "note"
+	// SeverityBroken is something that does not work, or that should have been read and could not be.
+	SeverityBroken Severity = "broken"
+	// SeverityRisk needs a person, although the cluster works.
+	SeverityRisk Severity = "risk"
+	// SeverityStarting is a part of the system that has not had its time yet.
+	SeverityStarting Severity = "starting"
+	// SeverityNote is no problem of the cluster.
+	SeverityNote Severity = "note"
 )
 
 // The subjects that callers treat in their own way.
@@ -67,7 +67,7 @@ type Finding struct {
 func (f Finding) String() string { return cmp.Or(f.Machine, "cluster") + ": " + f.Text }
 
 // IsProblem reports whether a person has to act.
-func (f Finding) IsProblem() bool { return f.Level == Broken || f.Level == Risk }
+func (f Finding) IsProblem() bool { return f.Level == SeverityBroken || f.Level == SeverityRisk }
 
 // HasSameCause reports whether two findings have the same cause.
 func (f Finding) HasSameCause(other Finding) bool {

@@ -154,7 +154,7 @@ func planeWith(t *testing.T, node, edits string) ControlPlane {
 	if err := yaml.Unmarshal([]byte(text), &a); err != nil {
 		t.Fatal(err)
 	}
-	return ControlPlane{Name: node, Client: &http.Client{Transport: a}, Own: "https://own", Endpoint: "https://endpoint", Now: now}
+	return ControlPlane{Name: node, Client: &http.Client{Transport: a}, LocalURL: "https://own", EndpointURL: "https://endpoint", Now: now}
 }
 
 func wantFindings(t *testing.T, what, want string, reports ...Report) {

@@ -38,13 +38,13 @@ func legacyClusterFindingCode(f Finding) code.Code {
 		return code.AllNodesCordoned
 	case f.About == "kube-controller-manager", f.About == "kube-scheduler":
 		return code.LeaderMissing
-	case f.About == "DNS" && f.Level == Note:
+	case f.About == "DNS" && f.Level == SeverityNote:
 		return code.NotTested
-	case f.About == "DNS" && f.Level == Starting:
+	case f.About == "DNS" && f.Level == SeverityStarting:
 		return code.DNSStarting
 	case f.About == "DNS":
 		return code.DNSUnavailable
-	case isWebhook && f.Level == Note:
+	case isWebhook && f.Level == SeverityNote:
 		return code.WebhookUnavailable
 	case isWebhook:
 		return code.WebhookBlocking
@@ -57,11 +57,11 @@ func legacyClusterFindingCode(f Finding) code.Code {
 // legacyNodeFindingCode derives the code of a finding about one node. New checks do not belong here.
 func legacyNodeFindingCode(f Finding) code.Code {
 	switch {
-	case f.About == AboutNode && f.Level == Starting:
+	case f.About == AboutNode && f.Level == SeverityStarting:
 		return code.NodeStarting
 	case f.About == AboutNode:
 		return code.NodeNotReady
-	case f.About == AboutChange && f.Level == Broken:
+	case f.About == AboutChange && f.Level == SeverityBroken:
 		return code.ChangeBrokeNode
 	case f.About == AboutChange:
 		return code.ChangeUnfinished
@@ -79,7 +79,7 @@ func legacyNodeFindingCode(f Finding) code.Code {
 		return code.PodSandboxFailed
 	case f.About == "DNS":
 		return code.DNSSingleNode
-	case f.Level == Starting:
+	case f.Level == SeverityStarting:
 		return code.SystemPodStarting
 	}
 	return code.SystemPodUnhealthy

@@ -38,7 +38,7 @@ func (c *clusterChecker) checkLeaders() {
 				slices.Contains(p.Spec.Containers[0].Command, "--leader-elect=false")
 		}
 		if slices.ContainsFunc(c.systemLeases.Items, hasExpired) && !slices.ContainsFunc(c.systemPods, needsNoLease) {
-			c.add(code.LeaderMissing, Broken, "", leader.name,
+			c.add(code.LeaderMissing, SeverityBroken, "", leader.name,
 				"no %s holds its Lease, so %s; see kubectl -n kube-system logs -l component=%[1]s",
 				leader.name, leader.loss)
 		}
@@ -62,12 +62,13 @@ func (c *clusterChecker) checkNodes() {
 		name := n.Metadata.Name
 		switch {
 		case c.isJoining(n):
-			c.add(code.NodeStarting, Starting, name, AboutNode, "the node has just joined, and is not Ready yet")
+			c.add(code.NodeStarting, SeverityStarting, name, AboutNode, "the node has just joined, and is not Ready yet")
 		case !n.Status.Conditions.isTrue("Ready"):
-			c.add(code.NodeNotReady, Broken, name, AboutNode, "NotReady; see kubectl describe node %s", name)
+			c.add(code.NodeNotReady, SeverityBroken, name, AboutNode, "NotReady; see kubectl describe node %s", name)
 		case silent[name]:
-			c.add(code.NodeNotReady, Broken, name, AboutNode, "its kubelet is silent, although its Node is Ready; switch it on, or see "+
-				"journalctl -u kubelet there")
+			c.add(code.NodeNotReady, SeverityBroken, name, AboutNode,
+				"its kubelet is silent, although its Node is Ready; switch it on, or see "+
+					"journalctl -u kubelet there")
 		default:
 			c.alive[name] = true
 			c.checkTaints(n)
@@ -75,7 +76,7 @@ func (c *clusterChecker) checkNodes() {
 		c.checkUnfinishedChange(n)
 		for _, bad := range unhealthyNodeConditions {
 			if c.alive[name] && n.Status.Conditions.isTrue(bad.name) {
-				c.add(code.NodePressure, Broken, name, bad.name, "%s, so %s", bad.name, bad.advice)
+				c.add(code.NodePressure, SeverityBroken, name, bad.name, "%s, so %s", bad.name, bad.advice)
 			}
 		}
 	}
@@ -102,7 +103,8 @@ func (c *clusterChecker) checkTaints(n node) {
 	}
 	for _, t := range n.Spec.Taints {
 		if advice[t.Key] != "" && c.isOlderThan(n.readySince(), nodeStartupGracePeriod) {
-			c.add(code.NodeTainted, Risk, name, t.Key, "the node is Ready, but the taint %s keeps pods off it; %s", t.Key, advice[t.Key])
+			c.add(code.NodeTainted, SeverityRisk, name, t.Key, "the node is Ready, but the taint %s keeps pods off it; %s", t.Key,
+				advice[t.Key])
 		}
 	}
 }
@@ -115,18 +117,18 @@ func (c *clusterChecker) checkUnfinishedChange(n node) {
 	isAtWork := func(l lease) bool { return l.Metadata.Name == rendezvous.OperationLeaseName && !c.hasExpired(l) }
 	switch {
 	case baseline.Broken != "" && !c.alive[name]:
-		c.add(code.ChangeBrokeNode, Broken, name, AboutChange,
+		c.add(code.ChangeBrokeNode, SeverityBroken, name, AboutChange,
 			"it is unhealthy since gen apply changed it: %s; fix it through SSH or its console, then run "+
 				"`gen apply`", truncateMessage(baseline.Broken))
 	case baseline.Broken != "":
-		c.add(code.ChangeBrokeNode, Broken, name, AboutChange,
+		c.add(code.ChangeBrokeNode, SeverityBroken, name, AboutChange,
 			"it is unhealthy since gen apply changed it: %s; fix it or publish a fixed package, then run "+
 				"`gen apply -patch -reboot %s`", truncateMessage(baseline.Broken), name)
 	case slices.ContainsFunc(c.systemLeases.Items, isAtWork):
 	case mark != "":
-		c.add(code.ChangeUnfinished, Risk, name, AboutChange, "gen apply did not finish changing it; run the same command again")
+		c.add(code.ChangeUnfinished, SeverityRisk, name, AboutChange, "gen apply did not finish changing it; run the same command again")
 	case n.Metadata.Annotations[rendezvous.EvictedAnnotation] != "":
-		c.add(code.ChangeUnfinished, Risk, name, AboutChange,
+		c.add(code.ChangeUnfinished, SeverityRisk, name, AboutChange,
 			"a run has stopped before its workloads and machines had recovered; to check them again, "+
 				"run `gen apply`")
 	}
@@ -148,7 +150,7 @@ func (c *clusterChecker) checkCordons() {
 		}
 	}
 	if cordoned != "" {
-		c.add(code.AllNodesCordoned, Risk, "", "cordons", "all nodes that take ordinary pods are cordoned; run kubectl uncordon %s",
+		c.add(code.AllNodesCordoned, SeverityRisk, "", "cordons", "all nodes that take ordinary pods are cordoned; run kubectl uncordon %s",
 			cordoned)
 	}
 }

@@ -94,8 +94,8 @@ type endpoints struct {
 	Subsets  []struct{ Addresses []struct{ NodeName string } }
 }
 
-// table is what kubectl get -o wide prints. It has a thirtieth of the objects' size.
-type table struct {
+// podTable is what kubectl get -o wide prints. It has a thirtieth of the objects' size.
+type podTable struct {
 	ColumnDefinitions []struct{ Name string }
 	Rows              []struct{ Cells []any }
 }
@@ -111,7 +111,7 @@ type clusterObjects struct {
 	nodeLeases, systemLeases objectList[lease]
 	systemPods               []pod
 	pendingPods              objectList[pod]
-	runningPods              table
+	runningPods              podTable
 	dns                      endpoints
 	apiServices              objectList[apiService]
 	mutating, validating     objectList[webhookConfiguration]

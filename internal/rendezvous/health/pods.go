@@ -96,14 +96,14 @@ func (c *clusterChecker) checkSystemPods() {
 		switch {
 		case !c.alive[p.Spec.NodeName], p.isTerminated(), !p.isSystemPod():
 		case slices.ContainsFunc(p.containerStatuses(), c.isCrashing):
-			add(code.SystemPodUnhealthy, Broken, "crashes; "+p.kubectlHint("logs --all-containers"))
+			add(code.SystemPodUnhealthy, SeverityBroken, "crashes; "+p.kubectlHint("logs --all-containers"))
 		case p.Status.Conditions.isTrue("Ready"):
 		case p.waitingReason() != "":
-			add(code.SystemPodUnhealthy, Broken, "cannot start: "+p.waitingReason()+"; "+p.kubectlHint("describe pod"))
+			add(code.SystemPodUnhealthy, SeverityBroken, "cannot start: "+p.waitingReason()+"; "+p.kubectlHint("describe pod"))
 		case c.isStarting(p):
-			add(code.SystemPodStarting, Starting, "is still starting")
+			add(code.SystemPodStarting, SeverityStarting, "is still starting")
 		default:
-			add(code.SystemPodUnhealthy, Broken, "is not Ready; "+p.kubectlHint("describe pod"))
+			add(code.SystemPodUnhealthy, SeverityBroken, "is not Ready; "+p.kubectlHint("describe pod"))
 		}
 	}
 }
@@ -120,13 +120,13 @@ func (c *clusterChecker) checkMissingPods() {
 		}
 		for _, daemon := range c.options.Daemons {
 			if !slices.Contains(runs[name], daemon) {
-				c.add(code.SystemPodUnhealthy, Broken, name, daemon,
+				c.add(code.SystemPodUnhealthy, SeverityBroken, name, daemon,
 					"it has no pod of %s; see whether kubectl get daemonsets -A has that for this node", daemon)
 			}
 		}
 		for _, leader := range leaderElectedComponents {
 			if slices.Contains(runs[name], AboutLocalAPIServer) && !slices.Contains(runs[name], leader.name) {
-				c.add(code.SystemPodUnhealthy, Broken, name, leader.name,
+				c.add(code.SystemPodUnhealthy, SeverityBroken, name, leader.name,
 					"it has no pod of %s; see /etc/kubernetes/manifests and journalctl -u kubelet there",
 					leader.name)
 			}
@@ -155,7 +155,7 @@ func (c *clusterChecker) checkPodIPs() {
 		address, _ := netip.ParseAddr(cell(row.Cells, "IP")) // <none> is in no subnet
 		if subnet := subnets[node]; c.alive[node] && subnet.IsValid() && c.options.PodSubnet.Contains(address) &&
 			!subnet.Contains(address) {
-			c.add(code.PodNetworkBroken, Broken, node, aboutPodNetwork,
+			c.add(code.PodNetworkBroken, SeverityBroken, node, aboutPodNetwork,
 				"the pod %s has %s, outside the node's subnet %s, so other nodes do not reach it; "+
 					"reboot the machine", cell(row.Cells, "Name"), address, subnet)
 		}
@@ -168,7 +168,7 @@ func (c *clusterChecker) checkIgnoredPods() {
 		bound := cmp.Or(p.Status.Conditions.find("PodScheduled").LastTransitionTime, p.Metadata.CreationTimestamp)
 		if c.alive[p.Spec.NodeName] && !p.isTerminated() && p.ownerName("Node") == "" && p.Status.StartTime.IsZero() &&
 			c.isOlderThan(bound, podReadyGracePeriod) {
-			c.add(code.KubeletIgnoresPod, Broken, p.Spec.NodeName, "kubelet",
+			c.add(code.KubeletIgnoresPod, SeverityBroken, p.Spec.NodeName, "kubelet",
 				"its kubelet does not start the pod %s/%s; see journalctl -u kubelet there",
 				p.Metadata.Namespace, p.Metadata.Name)
 		}
@@ -179,7 +179,8 @@ func (c *clusterChecker) checkIgnoredPods() {
 func (c *clusterChecker) checkImagePulls() {
 	for _, p := range c.pendingPods.Items {
 		if c.alive[p.Spec.NodeName] && !p.isTerminated() && strings.Contains(p.waitingReason(), "ImagePull") {
-			c.add(code.ImagePullFailed, Note, p.Spec.NodeName, "images", "a pod cannot pull its image; %s", p.kubectlHint("describe pod"))
+			c.add(code.ImagePullFailed, SeverityNote, p.Spec.NodeName, "images", "a pod cannot pull its image; %s",
+				p.kubectlHint("describe pod"))
 		}
 	}
 }
@@ -189,7 +190,7 @@ func (c *clusterChecker) checkImagePulls() {
 func (c *clusterChecker) checkSandboxes(ctx context.Context) error {
 	waiting := slices.DeleteFunc(slices.Clone(c.pendingPods.Items), func(p pod) bool {
 		networkStarts := func(f Finding) bool {
-			return f.Level == Starting && f.Machine == p.Spec.NodeName && slices.Contains(c.options.Daemons, f.About)
+			return f.Level == SeverityStarting && f.Machine == p.Spec.NodeName && slices.Contains(c.options.Daemons, f.About)
 		}
 		return !c.alive[p.Spec.NodeName] || p.isTerminated() || p.Status.PodIP != "" || !c.isOlderThan(p.startTime(), sandboxGracePeriod) ||
 			slices.ContainsFunc(c.findings, networkStarts)
@@ -209,11 +210,11 @@ func (c *clusterChecker) checkSandboxes(ctx context.Context) error {
 		switch why := failed[p.Metadata.UID]; {
 		case why == "" || pulling[p.Metadata.UID] != "":
 		case nodeWideErrorPattern.MatchString(why) && !p.requestsCustomNetwork():
-			c.add(code.PodNetworkBroken, Broken, p.Spec.NodeName, aboutPodNetwork,
+			c.add(code.PodNetworkBroken, SeverityBroken, p.Spec.NodeName, aboutPodNetwork,
 				"the node cannot start a pod: %s; %s, and reboot the machine if its subnet "+
 					"has changed", truncateMessage(why), p.kubectlHint("describe pod"))
 		default:
-			c.add(code.PodSandboxFailed, Note, p.Spec.NodeName, "sandbox", "a pod cannot start: %s; %s", truncateMessage(why),
+			c.add(code.PodSandboxFailed, SeverityNote, p.Spec.NodeName, "sandbox", "a pod cannot start: %s; %s", truncateMessage(why),
 				p.kubectlHint("describe pod"))
 		}
 	}

@@ -53,7 +53,7 @@ func (c *clusterChecker) checkWebhooks(ctx context.Context) error {
 			return err
 		}
 		if !serves { // it may only be for the custom resources of an operator that is scaled to zero
-			c.add(code.WebhookUnavailable, Note, "", w.configuration,
+			c.add(code.WebhookUnavailable, SeverityNote, "", w.configuration,
 				"the webhook %s rejects the requests that it matches, because its Service %s/%s has no "+
 					"Ready pod", w.Name, s.Namespace, s.Name)
 		}
@@ -65,7 +65,7 @@ func (c *clusterChecker) checkWebhooks(ctx context.Context) error {
 }
 
 func (c *clusterChecker) reportBlockingWebhook(w webhook, why string) {
-	c.add(code.WebhookBlocking, Broken, "", w.configuration,
+	c.add(code.WebhookBlocking, SeverityBroken, "", w.configuration,
 		"the webhook %s blocks new workloads: %s; fix its server, or run kubectl delete %s",
 		w.Name, why, w.configuration)
 }

@@ -47,7 +47,7 @@ func (c *clusterChecker) checkWorkloads(ctx context.Context) error {
 			if isOfSystem || wanted == 0 || w.Status.ReadyReplicas+w.Status.NumberReady > 0 || !w.Metadata.DeletionTimestamp.IsZero() {
 				continue
 			}
-			c.add(code.WorkloadUnavailable, Note, "", resource+"/"+namespace+"/"+name,
+			c.add(code.WorkloadUnavailable, SeverityNote, "", resource+"/"+namespace+"/"+name,
 				"the %s %s/%s has 0 of %d pods Ready; see kubectl -n %[2]s describe %[5]s %[3]s", kind, namespace, name, wanted, resource)
 		}
 	}

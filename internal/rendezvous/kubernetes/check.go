@@ -26,10 +26,10 @@ func (c *Cluster) Check(ctx context.Context, node string, wanted health.CheckOpt
 	transport.DisableKeepAlives = false // its requests share one connection
 	transport.ForceAttemptHTTP2 = true
 	transport.IdleConnTimeout = time.Second
-	controlPlane := health.ControlPlane{Name: node, Client: a.http, Endpoint: a.server, Now: now}
+	controlPlane := health.ControlPlane{Name: node, Client: a.http, EndpointURL: a.server, Now: now}
 	manifest, _ := c.readStaticPodManifest("kube-apiserver") // without it no API server runs here, which Check says
 	if address := lastFlagValue(advertiseAddressPattern, manifest); address != "" {
-		controlPlane.Own = "https://" + net.JoinHostPort(address, cmp.Or(lastFlagValue(securePortPattern, manifest), "6443"))
+		controlPlane.LocalURL = "https://" + net.JoinHostPort(address, cmp.Or(lastFlagValue(securePortPattern, manifest), "6443"))
 	}
 	return health.Check(ctx, controlPlane, wanted), nil
 }

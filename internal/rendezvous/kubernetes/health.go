@@ -16,9 +16,9 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// Ready says of each Node object whether it is Ready. It asks for the table of kubectl get nodes, because the objects
+// NodeReadiness says of each Node object whether it is Ready. It asks for the table of kubectl get nodes, because the objects
 // of a large cluster have many megabytes.
-func (c *Cluster) Ready(ctx context.Context) (map[string]bool, error) {
+func (c *Cluster) NodeReadiness(ctx context.Context) (map[string]bool, error) {
 	var table struct {
 		Rows []struct {
 			Cells []any `json:"cells"` // the name, then such as "Ready,SchedulingDisabled"

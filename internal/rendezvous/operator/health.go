@@ -59,7 +59,7 @@ func (p *ControlPlane) Check(ctx context.Context, wanted health.CheckOptions) (h
 // nodeReadiness says which nodes are Ready. For a minute after a restore Kubernetes says what the backup says, also of machines
 // that are lost. So in a restored cluster a kubelet must have been heard of since.
 func (p *ControlPlane) nodeReadiness(ctx context.Context, marker backup.RestoreMarker) (map[string]bool, error) {
-	ready, err := p.Cluster.Ready(ctx)
+	ready, err := p.Cluster.NodeReadiness(ctx)
 	if err != nil || marker.SHA256 == "" {
 		return ready, err
 	}

@@ -227,7 +227,7 @@ func TestBackupsOfAnEarlierRelease(t *testing.T) {
 	info, err := os.Stat(os.DevNull)
 	must(t, err)
 	timer.now = info.ModTime().AddDate(1, 0, 0)
-	earlier = []string{backup.Description{Cluster: "k8s", Node: "cp1", Time: timer.now.Add(-time.Hour)}.Name()}
+	earlier = []string{backup.Description{Cluster: "k8s", Node: "cp1", Time: timer.now.Add(-time.Hour)}.FileName()}
 	timer.put(earlier...)
 	must(t, timer.fire(4*24))
 	timer.wantFiles(earlier, 5)

@@ -294,7 +294,7 @@ func (s *Server) status(r request) (any, error) {
 	case "cluster":
 		return s.handleCheck(r)
 	case "nodes":
-		marks, err := s.Service.Marks(r.Context())
+		marks, err := s.Service.ReadNodeMarks(r.Context())
 		return rendezvous.MarksResponse{Marks: marks}, err
 	}
 	return s.Service.Status(r.Context())

@@ -92,7 +92,7 @@ func (c *Cluster) Findings(context.Context) (found []health.Finding, _ error) {
 	c.Lock()
 	defer c.Unlock()
 	for _, name := range c.namesWhere(func(m *Machine) bool { return !m.Node.Ready() || m.Answers["problem"] != "" }) {
-		finding := health.Finding{Level: health.Broken, Machine: name, About: health.AboutNode, Text: "NotReady"}
+		finding := health.Finding{Level: health.SeverityBroken, Machine: name, About: health.AboutNode, Text: "NotReady"}
 		if m := c.Machines[name]; m.Node.Ready() {
 			finding.About = "kubelet"
 			finding.Text = m.Answers["problem"]

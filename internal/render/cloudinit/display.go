@@ -7,10 +7,10 @@ import (
 	"muster/internal/node"
 )
 
-// Open takes user-data apart for people to read. The outline is the unpacked configuration without write_files, and after it
+// SplitForDisplay takes user-data apart for people to read. The outline is the unpacked configuration without write_files, and after it
 // each program's boothook without the program. It is the same for both forms, so a script in a boothook is just a file. The
 // digest of the files is left out of it, because it changes with every one of them.
-func Open(userData []byte) (outline []byte, files []node.File, err error) {
+func SplitForDisplay(userData []byte) (outline []byte, files []node.File, err error) {
 	configuration, hooked, err := splitHooks(userData)
 	if err != nil {
 		return nil, nil, err

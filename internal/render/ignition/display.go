@@ -12,9 +12,9 @@ import (
 	"muster/internal/node"
 )
 
-// Open takes a document apart for people to read. The outline is the unpacked document as YAML, without files and the
+// SplitForDisplay takes a document apart for people to read. The outline is the unpacked document as YAML, without files and the
 // texts of units. These are in files, where a program has its digest for contents.
-func Open(document []byte) (outline []byte, files []node.File, err error) {
+func SplitForDisplay(document []byte) (outline []byte, files []node.File, err error) {
 	parsed, err := parse(document)
 	if err != nil {
 		return nil, nil, err
