@@ -50,7 +50,7 @@ func (e aliasExpander) expandNode(n *yaml.Node) *yaml.Node {
 func (e aliasExpander) resolveMergeKeys(mapping *yaml.Node) (all []*yaml.Node) {
 	index := map[string]int{}
 	var parents []*yaml.Node
-	for key, value := range Pairs(mapping) {
+	for key, value := range MappingEntries(mapping) {
 		switch i, twice := index[key.Value]; {
 		case key.Kind != yaml.ScalarNode:
 			e.problems.Errorf(place(key, ""), "put a text with braces in quotes", "a key has to be a string, not %s", describe(key))
@@ -70,7 +70,7 @@ func (e aliasExpander) resolveMergeKeys(mapping *yaml.Node) (all []*yaml.Node) {
 		if parent.Kind != yaml.MappingNode {
 			e.problems.Errorf(place(parent, ""), "let << name a mapping", noMapping, describe(parent))
 		}
-		for key, value := range Pairs(parent) {
+		for key, value := range MappingEntries(parent) {
 			if _, own := index[key.Value]; !own {
 				index[key.Value] = len(all)
 				all = append(all, key, value)
@@ -80,8 +80,8 @@ func (e aliasExpander) resolveMergeKeys(mapping *yaml.Node) (all []*yaml.Node) {
 	return all
 }
 
-// Pairs iterates over the keys and values of a mapping node. It yields nothing for other nodes.
-func Pairs(n *yaml.Node) iter.Seq2[*yaml.Node, *yaml.Node] {
+// MappingEntries iterates over the keys and values of a mapping node. It yields nothing for other nodes.
+func MappingEntries(n *yaml.Node) iter.Seq2[*yaml.Node, *yaml.Node] {
 	return func(yield func(key, value *yaml.Node) bool) {
 		if n.Kind != yaml.MappingNode {
 			return
@@ -94,14 +94,14 @@ func Pairs(n *yaml.Node) iter.Seq2[*yaml.Node, *yaml.Node] {
 	}
 }
 
-// Child returns the node at the given path of keys, or a zero node if the path does not exist.
-func Child(n *yaml.Node, keys ...string) *yaml.Node {
+// LookupNode returns the node at the given path of keys, or a zero node if the path does not exist.
+func LookupNode(n *yaml.Node, keys ...string) *yaml.Node {
 	if len(keys) == 0 {
 		return n
 	}
-	for key, value := range Pairs(n) {
+	for key, value := range MappingEntries(n) {
 		if key.Value == keys[0] {
-			return Child(value, keys[1:]...)
+			return LookupNode(value, keys[1:]...)
 		}
 	}
 	return &yaml.Node{}

@@ -70,7 +70,7 @@ func (o *overlayMerger) dropMutuallyExclusiveKeys(base, override *yaml.Node, t r
 		return
 	}
 	loses := func(key string) bool { return slices.Contains(rivals, key) && findKeyValuePair(override, key) == nil }
-	for key, value := range Pairs(base) {
+	for key, value := range MappingEntries(base) {
 		if loses(key.Value) {
 			o.recordLostValue(value, override)
 		}

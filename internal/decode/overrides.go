@@ -18,14 +18,14 @@ func (o *overlayMerger) recordOverrides(base, override *yaml.Node) {
 		o.recordLostValue(base, override)
 		return
 	}
-	for key, value := range Pairs(base) {
+	for key, value := range MappingEntries(base) {
 		if over := findKeyValuePair(override, key.Value); over != nil {
 			o.recordOverrides(value, over[1])
 		} else {
 			o.recordLostValue(value, override)
 		}
 	}
-	for key, value := range Pairs(override) {
+	for key, value := range MappingEntries(override) {
 		// For example, a user's last SSH key was removed from base.
 		if value.Kind == yaml.SequenceNode && findKeyValuePair(base, key.Value) == nil {
 			o.recordLostValue(base, value)
@@ -52,7 +52,7 @@ func hasSameValue(a, b *yaml.Node) bool {
 	if a.Kind != yaml.MappingNode {
 		return slices.EqualFunc(a.Content, b.Content, hasSameValue)
 	}
-	for key, value := range Pairs(a) {
+	for key, value := range MappingEntries(a) {
 		if other := findKeyValuePair(b, key.Value); other == nil || !hasSameValue(value, other[1]) {
 			return false
 		}

@@ -59,12 +59,12 @@ func Parse[T any](text string) Text[T] {
 // textParser is implemented by *Text[T] for every T.
 type textParser interface {
 	parse(text string)
-	written() string
+	originalText() string
 }
 
 func (t *Text[T]) parse(text string) { *t = Parse[T](text) }
 
-func (t *Text[T]) written() string { return t.text }
+func (t *Text[T]) originalText() string { return t.text }
 
 // String returns the original string, or the IPv4 part of a dual-stack pair.
 func (t Text[T]) String() string { return t.Parts()[0] }

@@ -32,7 +32,7 @@ func (p Part) Scalar() (value any, set bool) {
 	}
 	v := of.view()
 	if text, ok := v.contents.(textParser); ok {
-		return text.written(), *v.set
+		return text.originalText(), *v.set
 	}
 	return reflect.ValueOf(v.contents).Elem().Interface(), *v.set
 }

@@ -33,8 +33,8 @@ type Limit struct {
 	Key string
 	minorRange
 	// Min and Max are the bounds of a number or duration. Max is empty if there is no upper bound.
-	Least, Most string
-	Words       []string
+	Min, Max string
+	Words    []string
 	// Gate is the feature gate that the setting needs.
 	Gate string
 	// with holds the conditions on other flags under which the limit applies.
@@ -74,8 +74,8 @@ var limitsTable = sync.OnceValue(func() (all []Limit) {
 		l.Words = strings.Split(words[2], "|")
 		last := len(l.Words) - 1
 		if least, most, bounds := strings.Cut(l.Words[last], ".."); bounds {
-			l.Least = least
-			l.Most = most
+			l.Min = least
+			l.Max = most
 			l.Words = l.Words[:last]
 		}
 		for _, word := range words[3:] {
@@ -137,12 +137,12 @@ func (l Limit) Accepts(value string, flag bool) bool {
 	if _, err := strconv.ParseBool(value); err == nil && slices.Contains(l.Words, "true") && slices.Contains(l.Words, "false") {
 		return true // Kubernetes also accepts True and 1
 	}
-	if l.Least == "" {
+	if l.Min == "" {
 		return slices.ContainsFunc(l.Words, func(word string) bool { return valueFormats[word].accepts(l.version, value) })
 	}
 	amount, ok := ParseNumberOrDuration(value)
-	least, _ := ParseNumberOrDuration(l.Least)
-	most, limited := ParseNumberOrDuration(l.Most)
+	least, _ := ParseNumberOrDuration(l.Min)
+	most, limited := ParseNumberOrDuration(l.Max)
 	isDefault := amount == 0 && !flag
 	return !ok || isDefault || (amount >= least && (!limited || amount <= most))
 }
@@ -151,10 +151,10 @@ func (l Limit) Accepts(value string, flag bool) bool {
 func (l Limit) Advice() string {
 	names := l.Choices()
 	switch {
-	case l.Least != "" && l.Most == "":
-		return "use " + l.Least + " or more"
-	case l.Least != "":
-		return "use " + l.Least + " to " + l.Most
+	case l.Min != "" && l.Max == "":
+		return "use " + l.Min + " or more"
+	case l.Min != "":
+		return "use " + l.Min + " to " + l.Max
 	case valueFormats[l.Words[0]].advice != "":
 		return "use " + valueFormats[l.Words[0]].advice
 	case len(names) == 0:

@@ -32,8 +32,8 @@ type cniPlugin struct {
 }
 
 var (
-	ciliumPlugin = cniPlugin{[]string{"1.20.2", "1.19.5"}, 14, ciliumCharts}
-	calicoPlugin = cniPlugin{[]string{"v3.32.1"}, 26, calicoCharts}
+	ciliumPlugin = cniPlugin{[]string{"1.20.2", "1.19.5"}, 14, ciliumReleases}
+	calicoPlugin = cniPlugin{[]string{"v3.32.1"}, 26, calicoReleases}
 )
 
 const (
@@ -56,12 +56,12 @@ func newUpstreamRelease(name, namespace, url string) HelmRelease {
 	return HelmRelease{Name: name, Namespace: namespace, Chart: Value[string]{V: url, Set: true}, SHA256: chartDigests[url]}
 }
 
-func ciliumCharts(version string) []HelmRelease {
+func ciliumReleases(version string) []HelmRelease {
 	return []HelmRelease{newUpstreamRelease("cilium", "kube-system", ciliumURL+"cilium-"+version+".tgz")}
 }
 
-// calicoCharts returns the chart of the Tigera operator. From Calico 3.32 on, the separate CRD chart comes first.
-func calicoCharts(version string) []HelmRelease {
+// calicoReleases returns the chart of the Tigera operator. From Calico 3.32 on, the separate CRD chart comes first.
+func calicoReleases(version string) []HelmRelease {
 	url := func(chart string) string { return calicoURL + version + "/" + chart + "-" + version + ".tgz" }
 	operator := newUpstreamRelease("calico", calicoNamespace, url("tigera-operator"))
 	if _, minor := parseMajorMinor(version); minor < 32 {

@@ -29,7 +29,7 @@ func validateSSHKey(line string) (what, instead string) {
 		return "OpenSSH no longer accepts DSA keys", "generate an ssh-ed25519 key"
 	case !whole:
 		return "this is not a whole SSH public key", "paste the whole line of the .pub file, which starts with ssh-ed25519 or another type"
-	case strings.ContainsFunc(strings.Join(options, ","), needsEscape):
+	case strings.ContainsFunc(strings.Join(options, ","), isNotPrintableASCII):
 		return "the options before this key are not printable ASCII", "move such a text into a script, and name that with command="
 	default:
 		return "", ""
@@ -51,7 +51,7 @@ func (s stringValue) isSSHKey() bool { return s.form == "sshKey" && IsSSHKey(s.t
 func FormatAuthorizedKey(line string) string {
 	var out strings.Builder
 	for _, r := range strings.ReplaceAll(strings.TrimSpace(line), "\t", " ") {
-		if needsEscape(r) {
+		if isNotPrintableASCII(r) {
 			out.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))
 		} else {
 			out.WriteRune(r)
@@ -60,7 +60,7 @@ func FormatAuthorizedKey(line string) string {
 	return out.String()
 }
 
-func needsEscape(r rune) bool { return r < ' ' || r > '~' }
+func isNotPrintableASCII(r rune) bool { return r < ' ' || r > '~' }
 
 // AuthorizedKeys returns the lines of the user's authorized_keys.
 func (u User) AuthorizedKeys() (lines []string) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-var exampleClusterRules = []func(*validator){ruleExampleAddress, ruleExampleValue, ruleKubeletTemplate}
+var placeholderValueRules = []func(*validator){ruleExampleAddress, ruleExampleValue, ruleKubeletTemplate}
 
 // documentationNetworks are reserved for documentation by RFC 5737, so no real machine uses them.
 var documentationNetworks = []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("198.51.100.0/24"),

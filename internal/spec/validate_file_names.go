@@ -7,7 +7,7 @@ import (
 	"strconv"
 )
 
-var fileNameRules = []func(*validator, Target){ruleFileLate, ruleFileGuarded}
+var wellKnownFileRules = []func(*validator, Target){ruleFileLate, ruleFileGuarded}
 
 // bootTimeFiles lists the files that the OS reads only at boot. Each entry has advice for the user, and a pattern for
 // the commands that reload the file. cloud-init writes files too late for the first boot: cloud-init.service starts
@@ -16,27 +16,30 @@ var bootTimeFiles = []struct {
 	path, instead string
 	programs      *regexp.Regexp
 }{
-	{"/etc/sysctl.d", "move the settings to system.sysctl", compileReloadPattern("sysctl")},
-	{"/etc/sysctl.conf", "move the settings to system.sysctl", compileReloadPattern("sysctl")},
-	{"/etc/modules-load.d", "move the modules to system.modules", compileReloadPattern("modprobe|systemd-modules-load")},
-	{"/etc/modules", "move the modules to system.modules", compileReloadPattern("modprobe|systemd-modules-load")},
-	{"/etc/tmpfiles.d", "add commands: {before: [systemd-tmpfiles --create]}", compileReloadPattern("systemd-tmpfiles")},
-	{"/etc/sysusers.d", "add commands: {before: [systemd-sysusers]}", compileReloadPattern("systemd-sysusers")},
-	{"/etc/binfmt.d", "add commands: {before: [systemctl restart systemd-binfmt]}", compileReloadPattern("systemd-binfmt|update-binfmts")},
-	{"/etc/udev/hwdb.d", "add commands: {before: [systemd-hwdb update && udevadm trigger]}", compileReloadPattern("systemd-hwdb|udevadm")},
-	{"/etc/udev/rules.d", "add commands: {before: [udevadm control --reload && udevadm trigger]}", compileReloadPattern("udevadm")},
+	{"/etc/sysctl.d", "move the settings to system.sysctl", newReloadCommandPattern("sysctl")},
+	{"/etc/sysctl.conf", "move the settings to system.sysctl", newReloadCommandPattern("sysctl")},
+	{"/etc/modules-load.d", "move the modules to system.modules", newReloadCommandPattern("modprobe|systemd-modules-load")},
+	{"/etc/modules", "move the modules to system.modules", newReloadCommandPattern("modprobe|systemd-modules-load")},
+	{"/etc/tmpfiles.d", "add commands: {before: [systemd-tmpfiles --create]}", newReloadCommandPattern("systemd-tmpfiles")},
+	{"/etc/sysusers.d", "add commands: {before: [systemd-sysusers]}", newReloadCommandPattern("systemd-sysusers")},
+	{"/etc/binfmt.d", "add commands: {before: [systemctl restart systemd-binfmt]}",
+		newReloadCommandPattern("systemd-binfmt|update-binfmts")},
+	{"/etc/udev/hwdb.d", "add commands: {before: [systemd-hwdb update && udevadm trigger]}",
+		newReloadCommandPattern("systemd-hwdb|udevadm")},
+	{"/etc/udev/rules.d", "add commands: {before: [udevadm control --reload && udevadm trigger]}", newReloadCommandPattern("udevadm")},
 	{"/etc/default/grub.d", "move kernel arguments to system.kernelArguments, or add commands: {before: [update-grub, reboot]}",
-		compileReloadPattern("update-grub|grub-mkconfig")},
+		newReloadCommandPattern("update-grub|grub-mkconfig")},
 	{"/etc/default/grub", "move kernel arguments to system.kernelArguments, or add commands: {before: [update-grub, reboot]}",
-		compileReloadPattern("update-grub|grub2?-mkconfig")},
-	{"/etc/resolv.conf", "use network.nameservers and network.search", compileReloadPattern("resolv[.]conf")},
-	{"/etc/netplan", networkFileAdvicePrefix + "netplan apply]}", compileReloadPattern("netplan")},
-	{"/etc/network", networkFileAdvicePrefix + "ifup INTERFACE]}", compileReloadPattern("ifup|networking")},
-	{"/etc/systemd/network", networkFileAdvicePrefix + "networkctl reload]}", compileReloadPattern("networkctl|systemd-networkd|udevadm")},
+		newReloadCommandPattern("update-grub|grub2?-mkconfig")},
+	{"/etc/resolv.conf", "use network.nameservers and network.search", newReloadCommandPattern("resolv[.]conf")},
+	{"/etc/netplan", networkFileAdvicePrefix + "netplan apply]}", newReloadCommandPattern("netplan")},
+	{"/etc/network", networkFileAdvicePrefix + "ifup INTERFACE]}", newReloadCommandPattern("ifup|networking")},
+	{"/etc/systemd/network", networkFileAdvicePrefix + "networkctl reload]}",
+		newReloadCommandPattern("networkctl|systemd-networkd|udevadm")},
 	{"/etc/sysconfig/network-scripts", networkFileAdvicePrefix + "nmcli connection reload]}",
-		compileReloadPattern("nmcli|ifup|NetworkManager|network")},
+		newReloadCommandPattern("nmcli|ifup|NetworkManager|network")},
 	{"/etc/NetworkManager/system-connections", networkFileAdvicePrefix + "nmcli connection reload]}",
-		compileReloadPattern("nmcli|NetworkManager")},
+		newReloadCommandPattern("nmcli|NetworkManager")},
 }
 
 // IsBootTimeFile reports whether the OS reads a file only at boot, so that no service reloads it.
@@ -64,7 +67,7 @@ func hasOnlyPerInterfaceSysctls(text string) bool {
 	return text != ""
 }
 
-func compileReloadPattern(programs string) *regexp.Regexp {
+func newReloadCommandPattern(programs string) *regexp.Regexp {
 	return regexp.MustCompile(`\b(` + programs + `|reboot)\b`)
 }
 

@@ -11,7 +11,7 @@ import (
 
 // The rules in this file check the objects in the local manifests of the CNI plugin and the add-ons. If kubectl cannot
 // apply one object, the whole manifest is retried forever.
-var objectClusterRules = []func(*validator){ruleObjectKind}
+var manifestObjectRules = []func(*validator){ruleObjectKind}
 
 // manifestObject is a Kubernetes object in a manifest.
 type manifestObject struct {

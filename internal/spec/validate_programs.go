@@ -14,7 +14,7 @@ import (
 )
 
 // The rules in this file check the settings of Kubernetes components against the tables in package kube.
-var programClusterRules = []func(*validator){ruleGate, ruleLimit, rulePair}
+var componentSettingRules = []func(*validator){ruleGate, ruleLimit, rulePair}
 
 // componentSettings gives access to the flags or config keys that the spec sets for one Kubernetes component.
 type componentSettings struct {
@@ -134,7 +134,7 @@ func (v *validator) checkLimit(s componentSettings, limit kube.Limit, setting Fr
 			}
 			v.tableErrorf(setting.At, instead, "%s of %s does not start with %s %.40q", s.program, v.version, key, text)
 		}
-		usual := limit.Least != "" && slices.Contains(limit.Words, text) // Words listed next to a range are the defaults.
+		usual := limit.Min != "" && slices.Contains(limit.Words, text) // Words listed next to a range are the defaults.
 		usual = usual || slices.Contains([]string{"", "false", "none", "container"}, text)
 		if v.isGateDisabled(s.gates, limit.Gate) && !usual && !strings.HasPrefix(text, "0") {
 			write := "featureGates: {" + limit.Gate + ": true}"

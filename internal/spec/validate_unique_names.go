@@ -3,7 +3,7 @@ package spec
 import "net/netip"
 
 // The rules in this file check that names, IP addresses and MAC addresses are unique among the machines.
-var uniqueClusterRules = []func(*validator){ruleNameTwice, ruleMACTwice, ruleAddressTwice}
+var uniquenessRules = []func(*validator){ruleNameTwice, ruleMACTwice, ruleAddressTwice}
 
 // uniquenessTracker maps each value to the spec path that first used it.
 type uniquenessTracker map[string]string

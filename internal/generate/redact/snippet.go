@@ -43,10 +43,10 @@ func Snippet(contents []byte) []byte {
 	if root == nil || root.Kind != yaml.MappingNode {
 		return []byte(SnippetPlaceholder)
 	}
-	for _, entry := range decode.Child(root, "write_files").Content {
+	for _, entry := range decode.LookupNode(root, "write_files").Content {
 		decodeWriteFilesEntry(entry)
 	}
-	for key, value := range decode.Pairs(root) {
+	for key, value := range decode.MappingEntries(root) {
 		redactYAMLNode(value, !slices.Contains(partlyRedactedKeys, key.Value))
 	}
 	hidden, err := cloudinit.MarshalSnippet(root)
@@ -59,7 +59,7 @@ func Snippet(contents []byte) []byte {
 // decodeWriteFilesEntry decodes an entry of write_files, so that secrets are found in it.
 func decodeWriteFilesEntry(entry *yaml.Node) {
 	file, err := cloudinit.DecodeWriteFilesEntry(entry)
-	switch content := decode.Child(entry, "content"); {
+	switch content := decode.LookupNode(entry, "content"); {
 	case err != nil:
 		setQuotedScalar(content, Mark)
 	case len(file.Contents) == 0 || payload.IsText(file.Contents):
@@ -67,7 +67,7 @@ func decodeWriteFilesEntry(entry *yaml.Node) {
 	default:
 		setQuotedScalar(content, fmt.Sprintf("binary, %d bytes, sha256 %x", len(file.Contents), sha256.Sum256(file.Contents)))
 	}
-	setQuotedScalar(decode.Child(entry, "encoding"), "text/plain")
+	setQuotedScalar(decode.LookupNode(entry, "encoding"), "text/plain")
 }
 
 func setQuotedScalar(n *yaml.Node, text string) {
@@ -79,7 +79,7 @@ func redactYAMLNode(n *yaml.Node, secret bool) {
 	switch {
 	case n.Kind == yaml.MappingNode:
 		private := isPrivateFileEntry(n)
-		for key, value := range decode.Pairs(n) {
+		for key, value := range decode.MappingEntries(n) {
 			isContents := slices.Contains([]string{"content", "contents", "append", "source"}, key.Value)
 			redactYAMLNode(value, secret || (private && isContents) || isSecretName(key.Value) ||
 				nestedSecretKeyPattern.MatchString(key.Value))
@@ -120,10 +120,10 @@ func redactCommandArguments(command *yaml.Node) {
 // isPrivateFileEntry reports whether a mapping is a file with a private mode. A number without a leading 0 may be meant as octal
 // or as decimal, so it counts as private.
 func isPrivateFileEntry(n *yaml.Node) bool {
-	mode := decode.Child(n, "permissions")
+	mode := decode.LookupNode(n, "permissions")
 	if mode.IsZero() {
-		mode = decode.Child(n, "mode")
+		mode = decode.LookupNode(n, "mode")
 	}
 	isDecimal := mode.Tag == "!!int" && !strings.HasPrefix(mode.Value, "0")
-	return isDecimal || hasPrivateMode(decode.Child(n, "path").Value, strings.TrimPrefix(mode.Value, "0o"))
+	return isDecimal || hasPrivateMode(decode.LookupNode(n, "path").Value, strings.TrimPrefix(mode.Value, "0o"))
 }

@@ -32,7 +32,7 @@ func (s *snippet) readButane(text []byte) {
 		s.reportButaneParseError(err)
 		return
 	}
-	for key, value := range decode.Pairs(decode.Child(s.root, "storage")) {
+	for key, value := range decode.MappingEntries(decode.LookupNode(s.root, "storage")) {
 		switch {
 		case isEmpty(value):
 		case key.Value == "trees":
@@ -42,16 +42,16 @@ func (s *snippet) readButane(text []byte) {
 			s.warnAboutDiskChanges(key)
 		}
 	}
-	if device := decode.Child(s.root, "boot_device"); !isEmpty(device) {
+	if device := decode.LookupNode(s.root, "boot_device"); !isEmpty(device) {
 		s.warnAboutDiskChanges(device)
 	}
-	if other := decode.Child(s.root, "ignition", "config", "replace"); !isEmpty(other) {
+	if other := decode.LookupNode(s.root, "ignition", "config", "replace"); !isEmpty(other) {
 		s.errorf(other, "list that config's Butane under butane", "a snippet adds to Muster's config, and cannot replace it")
 	}
 	for _, other := range listItems(s.root, "ignition", "config", "merge") {
 		s.warnf(other, "list its Butane under butane", "gen does not check this config, which can replace Muster's files and erase disks")
 	}
-	s.dropHostNameFile(decode.Child(s.root, "storage", "files"))
+	s.dropHostNameFile(decode.LookupNode(s.root, "storage", "files"))
 	s.embedLocalFiles(s.root)
 	s.translateToIgnition()
 	s.lowerIgnitionVersion()
@@ -59,19 +59,19 @@ func (s *snippet) readButane(text []byte) {
 	s.recordStorage()
 	s.recordUnits()
 	for _, user := range listItems(s.root, "passwd", "users") {
-		name := decode.Child(user, "name")
+		name := decode.LookupNode(user, "name")
 		s.addResource("user:"+name.Value, name)
 	}
 }
 
 // checkVariant reports whether Butane has the snippet's variant and version.
 func (s *snippet) checkVariant() bool {
-	variant, version := decode.Child(s.root, "variant"), decode.Child(s.root, "version")
+	variant, version := decode.LookupNode(s.root, "variant"), decode.LookupNode(s.root, "version")
 	own := ignition.Butane{Variant: s.profile.Butane.Variant.V, Version: s.profile.Butane.Version.V}
 	instead := fmt.Sprintf("set variant: %s and version: %s", own.Variant, own.Version)
 	needed := ignition.Butane{Variant: variant.Value, Version: version.Value}.IgnitionSpecVersion()
 	switch {
-	case !decode.Child(s.root, "ignition", "version").IsZero() && variant.IsZero():
+	case !decode.LookupNode(s.root, "ignition", "version").IsZero() && variant.IsZero():
 		s.errorf(s.root, "use the Butane config that it was generated from", "this is an Ignition config")
 	case variant.IsZero() || version.IsZero():
 		s.errorf(s.root, instead+"; cloud-config belongs under cloudConfig", "Butane needs a variant and a version")
@@ -86,7 +86,7 @@ func (s *snippet) checkVariant() bool {
 // lowerIgnitionVersion gives a newer snippet the profile's version of Ignition's specification, if it needs no more. Upstream
 // examples always have the latest version, which older images reject.
 func (s *snippet) lowerIgnitionVersion() {
-	variant, version := decode.Child(s.root, "variant"), decode.Child(s.root, "version")
+	variant, version := decode.LookupNode(s.root, "variant"), decode.LookupNode(s.root, "version")
 	own := ignition.Butane{Variant: s.profile.Butane.Variant.V, Version: s.profile.Butane.Version.V}
 	needed := ignition.Butane{Variant: variant.Value, Version: version.Value}.IgnitionSpecVersion()
 	if needed <= own.IgnitionSpecVersion() {
@@ -141,14 +141,14 @@ func (s *snippet) embedLocalFiles(n *yaml.Node) {
 		s.embedLocalFiles(inner)
 	}
 	var kept []*yaml.Node
-	for key, value := range decode.Pairs(n) {
+	for key, value := range decode.MappingEntries(n) {
 		name, isLocal := inlineKeyByLocalKey[key.Value]
 		if !isLocal || isEmpty(value) {
 			kept = append(kept, key, value)
 			continue
 		}
 		s.replacePathWithContents(name, value)
-		if written := decode.Child(n, name); written.IsZero() {
+		if written := decode.LookupNode(n, name); written.IsZero() {
 			key.Value = name
 			kept = append(kept, key, value)
 		} else if written.Kind == yaml.SequenceNode {
@@ -231,7 +231,7 @@ func (s *snippet) translateToIgnition() {
 func closestNodeOnPath(n *yaml.Node, keys []string) *yaml.Node {
 	at := n
 	for _, name := range keys {
-		next := decode.Child(n, name)
+		next := decode.LookupNode(n, name)
 		i, err := strconv.Atoi(name)
 		switch {
 		case !next.IsZero():
@@ -249,18 +249,18 @@ func closestNodeOnPath(n *yaml.Node, keys []string) *yaml.Node {
 
 func (s *snippet) recordStorage() {
 	for _, entry := range slices.Concat(listItems(s.root, "storage", "files"), listItems(s.root, "storage", "links")) {
-		name := decode.Child(entry, "path")
+		name := decode.LookupNode(entry, "path")
 		s.addResource(path.Clean(name.Value), name)
-		if script := decode.Child(entry, "contents", "inline"); diskOverwritePattern.MatchString(script.Value) {
+		if script := decode.LookupNode(entry, "contents", "inline"); diskOverwritePattern.MatchString(script.Value) {
 			s.warnAboutDiskChanges(script)
 		}
 	}
 	for _, entry := range listItems(s.root, "storage", "directories") {
-		name := decode.Child(entry, "path")
+		name := decode.LookupNode(entry, "path")
 		s.addResource(path.Clean(name.Value)+"/", name)
 	}
 	for _, entry := range listItems(s.root, "storage", "filesystems") {
-		if name := decode.Child(entry, "path"); !name.IsZero() {
+		if name := decode.LookupNode(entry, "path"); !name.IsZero() {
 			s.addResource("mount:"+path.Clean(name.Value), name)
 		}
 	}
@@ -268,18 +268,18 @@ func (s *snippet) recordStorage() {
 
 func (s *snippet) recordUnits() {
 	for _, unit := range listItems(s.root, "systemd", "units") {
-		name, contents := decode.Child(unit, "name"), decode.Child(unit, "contents")
+		name, contents := decode.LookupNode(unit, "name"), decode.LookupNode(unit, "contents")
 		if !isEmpty(contents) {
 			s.addResource(node.UnitFolder+name.Value, name)
 		}
 		if diskOverwritePattern.MatchString(contents.Value) {
 			s.warnAboutDiskChanges(contents)
 		}
-		if !isEmpty(decode.Child(unit, "enabled")) || !isEmpty(decode.Child(unit, "mask")) {
+		if !isEmpty(decode.LookupNode(unit, "enabled")) || !isEmpty(decode.LookupNode(unit, "mask")) {
 			s.addResource("unit:"+name.Value, name)
 		}
 		for _, dropIn := range listItems(unit, "dropins") {
-			file := decode.Child(dropIn, "name")
+			file := decode.LookupNode(dropIn, "name")
 			s.addResource(node.UnitFolder+name.Value+".d/"+file.Value, file)
 		}
 	}

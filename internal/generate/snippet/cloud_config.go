@@ -42,21 +42,21 @@ const adviceRebootAlternatives = "use packages: {upgrade: true} for updates, or 
 
 func (s *snippet) readCloudConfig() {
 	for _, key := range []string{"variant", "ignition"} {
-		if n := decode.Child(s.root, key); !n.IsZero() {
+		if n := decode.LookupNode(s.root, key); !n.IsZero() {
 			s.errorf(n, "name Butane under butane, for Flatcar and Fedora CoreOS", "this is no cloud-config: it is for Ignition")
 			return
 		}
 	}
-	if users := decode.Child(s.root, "users"); users.Tag == "!!str" { // names with commas, which an item may have too
+	if users := decode.LookupNode(s.root, "users"); users.Tag == "!!str" { // names with commas, which an item may have too
 		names := *users
 		*users = yaml.Node{Kind: yaml.SequenceNode, Content: []*yaml.Node{&names}}
 	}
-	for key, value := range decode.Pairs(s.root) {
+	for key, value := range decode.MappingEntries(s.root) {
 		if !isEmpty(value) {
 			s.checkTopLevelKey(key, value)
 		}
 	}
-	s.dropHostNameFile(decode.Child(s.root, "write_files"))
+	s.dropHostNameFile(decode.LookupNode(s.root, "write_files"))
 	if reboot := s.trailingRebootCommand(); reboot != nil {
 		s.warnAboutIgnoredReboot(reboot)
 	}
@@ -96,7 +96,7 @@ func (s *snippet) checkTopLevelKey(key, value *yaml.Node) {
 		}
 	case "power_state":
 		switch {
-		case isFalse(decode.Child(value, "condition")):
+		case isFalse(decode.LookupNode(value, "condition")):
 		case s.isIgnoredKey(key.Value, value):
 			s.warnAboutIgnoredReboot(key)
 		default:
@@ -137,13 +137,13 @@ func isTrue(n *yaml.Node) bool {
 }
 
 func (s *snippet) checkWriteFilesEntry(entry *yaml.Node) {
-	name := decode.Child(entry, "path")
+	name := decode.LookupNode(entry, "path")
 	if name.Tag != "!!str" {
 		s.errorf(entry, "set path and content", "this file has no path")
 		return
 	}
 	s.addResource(path.Join("/", name.Value), name)
-	if content := decode.Child(entry, "content"); diskOverwritePattern.MatchString(content.Value) {
+	if content := decode.LookupNode(entry, "content"); diskOverwritePattern.MatchString(content.Value) {
 		s.warnAboutDiskChanges(content)
 	}
 }
@@ -203,10 +203,10 @@ func (s *snippet) checkCommand(command *yaml.Node) {
 }
 
 func (s *snippet) recordUsers() {
-	for _, user := range slices.Concat(listItems(s.root, "users"), []*yaml.Node{decode.Child(s.root, "user")}) {
+	for _, user := range slices.Concat(listItems(s.root, "users"), []*yaml.Node{decode.LookupNode(s.root, "user")}) {
 		names := user
 		if user.Kind == yaml.MappingNode {
-			names = decode.Child(user, "name")
+			names = decode.LookupNode(user, "name")
 		}
 		if !isEmpty(user) && !isEmpty(names) && names.Kind == yaml.ScalarNode && names.Tag != "!!str" {
 			s.errorf(names, "put it in quotes", "YAML does not parse this name as a string")
@@ -224,18 +224,18 @@ func (s *snippet) recordUsers() {
 
 // recordPackageSources names files as cloud-init's cc_apt_configure.py and cc_yum_add_repo.py do.
 func (s *snippet) recordPackageSources() {
-	for key, source := range decode.Pairs(decode.Child(s.root, "apt", "sources")) {
+	for key, source := range decode.MappingEntries(decode.LookupNode(s.root, "apt", "sources")) {
 		name := key
-		if own := decode.Child(source, "filename"); !own.IsZero() {
+		if own := decode.LookupNode(source, "filename"); !own.IsZero() {
 			name = own
 		}
-		if line := decode.Child(source, "source"); !line.IsZero() {
+		if line := decode.LookupNode(source, "source"); !line.IsZero() {
 			s.recordPackageSource("/etc/apt/sources.list.d/"+strings.TrimSuffix(path.Base(name.Value), ".list")+".list", name, line.Value)
 		}
 	}
-	for key, repository := range decode.Pairs(decode.Child(s.root, "yum_repos")) {
+	for key, repository := range decode.MappingEntries(decode.LookupNode(s.root, "yum_repos")) {
 		text := "[" + key.Value + "]\n"
-		for setting, value := range decode.Pairs(repository) {
+		for setting, value := range decode.MappingEntries(repository) {
 			line := flattenToLine(value)
 			if isFalse(value) {
 				line = "0"

@@ -131,9 +131,9 @@ var networkConfigPathPattern = regexp.MustCompile(`^/etc/.*\.(network|nmconnecti
 // checkUnitCollisions refuses another state of a unit than the plan has or needs.
 func (s *snippet) checkUnitCollisions(m plan.Machine) {
 	for _, unit := range listItems(s.root, "systemd", "units") {
-		name := decode.Child(unit, "name")
-		enabled := decode.Child(unit, "enabled")
-		mask := decode.Child(unit, "mask")
+		name := decode.LookupNode(unit, "name")
+		enabled := decode.LookupNode(unit, "enabled")
+		mask := decode.LookupNode(unit, "mask")
 		isOff := isFalse(enabled) || isTrue(mask)
 		if isOff && strings.HasPrefix(name.Value, "muster") {
 			s.reportCollision(name, spec.At{}, "remove it", "needs "+name.Value)
@@ -151,7 +151,7 @@ func (s *snippet) checkUnitCollisions(m plan.Machine) {
 }
 
 func (s *snippet) checkKernelArguments(c *spec.Cluster, m plan.Machine) {
-	arguments := decode.Child(s.root, "kernel_arguments")
+	arguments := decode.LookupNode(s.root, "kernel_arguments")
 	for _, argument := range listItems(arguments, "should_not_exist") {
 		if slices.Contains(m.Config.KernelArguments, argument.Value) {
 			s.reportCollision(argument, m.Target.System.KernelArguments.At, adviceKeepOne, "adds this argument")
@@ -168,12 +168,12 @@ func (s *snippet) checkKernelArguments(c *spec.Cluster, m plan.Machine) {
 // checkSettingCollisions compares the keys of cloud-config with the fields that mean the same.
 func (s *snippet) checkSettingCollisions(c *spec.Cluster, m plan.Machine) {
 	t := m.Target
-	for key, value := range decode.Pairs(s.root) {
+	for key, value := range decode.MappingEntries(s.root) {
 		switch name := key.Value; {
 		case isEmpty(value):
 		case name == "timezone" && t.System.Timezone.Set && t.System.Timezone.V != value.Value:
 			s.reportCollision(key, t.System.Timezone.At, adviceKeepOne, "sets another time zone")
-		case name == "ntp" && t.System.NTP.Known() && !isFalse(decode.Child(value, "enabled")):
+		case name == "ntp" && t.System.NTP.Known() && !isFalse(decode.LookupNode(value, "enabled")):
 			s.reportCollision(key, t.System.NTP.At, adviceKeepOne, "configures the time service too")
 		case name == "swap" && t.System.Swap.V == "disabled" && createsSwap(value):
 			s.reportCollision(key, t.System.Swap.At, "set system: {swap: keep}", "disables swap")
@@ -187,8 +187,8 @@ var zeroSizePattern = regexp.MustCompile(`^(0+[A-Za-z]*)?$`)
 
 // createsSwap follows handle_swapcfg in cloud-init's cc_mounts.py, which needs a size and a file name. The name has a default.
 func createsSwap(swap *yaml.Node) bool {
-	size := decode.Child(swap, "size")
-	name := decode.Child(swap, "filename")
+	size := decode.LookupNode(swap, "size")
+	name := decode.LookupNode(swap, "filename")
 	hasName := name.IsZero() || (!isEmpty(name) && name.Value != "")
 	return hasName && !isEmpty(size) && !isFalse(size) && !zeroSizePattern.MatchString(size.Value)
 }
@@ -197,9 +197,10 @@ func createsSwap(swap *yaml.Node) bool {
 func (s *snippet) checkPackageUpgrade(m plan.Machine) {
 	reboots := slices.ContainsFunc(s.set.byTarget[m.Target.At.Path], func(other *snippet) bool {
 		return other.root != nil &&
-			(isTrue(decode.Child(other.root, "package_reboot_if_required")) || isTrue(decode.Child(other.root, "apt_reboot_if_required")))
+			(isTrue(decode.LookupNode(other.root, "package_reboot_if_required")) ||
+				isTrue(decode.LookupNode(other.root, "apt_reboot_if_required")))
 	})
-	for key, value := range decode.Pairs(s.root) {
+	for key, value := range decode.MappingEntries(s.root) {
 		upgrades := (key.Value == "package_upgrade" || key.Value == "apt_upgrade") && !isEmpty(value) && !isFalse(value)
 		if upgrades && !reboots && !m.Target.Packages.Upgrade.V {
 			s.warnf(key, "set packages: {upgrade: true} in the spec",
@@ -207,7 +208,7 @@ func (s *snippet) checkPackageUpgrade(m plan.Machine) {
 		}
 	}
 	for _, entry := range listItems(s.root, "write_files") {
-		if appends := decode.Child(entry, "append"); reboots && isTrue(appends) && !isTrue(decode.Child(entry, "defer")) {
+		if appends := decode.LookupNode(entry, "append"); reboots && isTrue(appends) && !isTrue(decode.LookupNode(entry, "defer")) {
 			s.noticef(appends, "add defer: true to the file, or replace package_reboot_if_required with the spec's packages.upgrade",
 				"if cloud-init reboots after its updates, it appends this text a second time")
 		}

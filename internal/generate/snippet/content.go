@@ -87,7 +87,7 @@ func (s *snippet) stringValueAt(n *yaml.Node, text string) spec.Value[string] {
 }
 
 func (s *snippet) childStringValue(parent *yaml.Node, key string) spec.Value[string] {
-	n := decode.Child(parent, key)
+	n := decode.LookupNode(parent, key)
 	if isEmpty(n) {
 		return spec.Value[string]{}
 	}
@@ -95,13 +95,13 @@ func (s *snippet) childStringValue(parent *yaml.Node, key string) spec.Value[str
 }
 
 func (s *snippet) childBoolValue(parent *yaml.Node, key string) spec.Value[bool] {
-	n := decode.Child(parent, key)
+	n := decode.LookupNode(parent, key)
 	return spec.Value[bool]{At: s.registerPosition(n), V: isTrue(n), Set: !isEmpty(n)}
 }
 
 // childOrSelf returns the value of a key, or the mapping if it lacks the key.
 func childOrSelf(mapping *yaml.Node, key string) *yaml.Node {
-	if child := decode.Child(mapping, key); !child.IsZero() {
+	if child := decode.LookupNode(mapping, key); !child.IsZero() {
 		return child
 	}
 	return mapping
@@ -124,11 +124,11 @@ func (s *snippet) collectCloudConfig() {
 		name, _, _ := strings.Cut(flattenToLine(entry), " ") // a list also has the version
 		s.content.Packages = append(s.content.Packages, s.stringValueAt(entry, name))
 	}
-	s.content.KeepsHostKeys = isFalse(decode.Child(s.root, "ssh_deletekeys"))
+	s.content.KeepsHostKeys = isFalse(decode.LookupNode(s.root, "ssh_deletekeys"))
 }
 
 func (s *snippet) collectWriteFilesEntry(entry *yaml.Node) {
-	if decode.Child(entry, "path").Tag != "!!str" { // readFile reports it
+	if decode.LookupNode(entry, "path").Tag != "!!str" { // readFile reports it
 		return
 	}
 	file := s.newFileFromEntry(entry)
@@ -142,10 +142,10 @@ func (s *snippet) collectWriteFilesEntry(entry *yaml.Node) {
 		file.Mode = s.stringValueAt(childOrSelf(entry, "permissions"), fmt.Sprintf("%04o", uint32(written.Mode)))
 		file.Contents = s.stringValueAt(childOrSelf(entry, "content"), string(written.Contents))
 	}
-	if isTrue(decode.Child(entry, "defer")) {
+	if isTrue(decode.LookupNode(entry, "defer")) {
 		s.content.Deferred = append(s.content.Deferred, file.At)
 	}
-	if isTrue(decode.Child(entry, "append")) {
+	if isTrue(decode.LookupNode(entry, "append")) {
 		s.content.Appended = append(s.content.Appended, file.At)
 	}
 	s.collectFile(file)
@@ -153,7 +153,7 @@ func (s *snippet) collectWriteFilesEntry(entry *yaml.Node) {
 
 // withOctalMode returns an entry of write_files whose permissions are octal. For cloud-init, the number 420 is 0644.
 func withOctalMode(entry *yaml.Node) *yaml.Node {
-	permissions := decode.Child(entry, "permissions")
+	permissions := decode.LookupNode(entry, "permissions")
 	var mode int
 	if permissions.Tag != "!!int" || permissions.Decode(&mode) != nil {
 		return entry
@@ -221,10 +221,10 @@ func (s *snippet) collectButane() {
 		s.content.Units = append(s.content.Units, unit)
 	}
 	for _, account := range slices.Concat(listItems(s.root, "passwd", "users"), listItems(s.root, "passwd", "groups")) {
-		s.content.Accounts = append(s.content.Accounts, decode.Child(account, "name").Value)
+		s.content.Accounts = append(s.content.Accounts, decode.LookupNode(account, "name").Value)
 	}
 	for _, entry := range listItems(s.root, "storage", "filesystems") {
-		if isTrue(decode.Child(entry, "with_mount_unit")) {
+		if isTrue(decode.LookupNode(entry, "with_mount_unit")) {
 			s.content.Mounts = append(s.content.Mounts, s.newFileFromEntry(entry).Path)
 		}
 	}
@@ -242,7 +242,7 @@ func (s *snippet) collectDownloads(n *yaml.Node) {
 	for _, inner := range n.Content {
 		s.collectDownloads(inner)
 	}
-	if source := decode.Child(n, "source"); remoteSourcePattern.MatchString(source.Value) {
+	if source := decode.LookupNode(n, "source"); remoteSourcePattern.MatchString(source.Value) {
 		s.content.Downloads = append(s.content.Downloads, s.registerPosition(source))
 	}
 }
@@ -251,15 +251,15 @@ func (s *snippet) collectButaneFile(entry *yaml.Node) {
 	file := s.newFileFromEntry(entry)
 	file.Mode.At = file.At
 	var mode int
-	if n := decode.Child(entry, "mode"); !isEmpty(n) && n.Decode(&mode) == nil { // Butane reports other values
+	if n := decode.LookupNode(entry, "mode"); !isEmpty(n) && n.Decode(&mode) == nil { // Butane reports other values
 		file.Mode = s.stringValueAt(n, fmt.Sprintf("%04o", mode))
 	}
-	file.Owner = s.childStringValue(decode.Child(entry, "user"), "name")
-	if group := s.childStringValue(decode.Child(entry, "group"), "name"); group.Set {
+	file.Owner = s.childStringValue(decode.LookupNode(entry, "user"), "name")
+	if group := s.childStringValue(decode.LookupNode(entry, "group"), "name"); group.Set {
 		file.Owner = spec.Value[string]{At: file.Owner.Or(group.At), V: cmp.Or(file.Owner.V, "root") + ":" + group.V, Set: true}
 	}
 	resources := listItems(entry, "append")
-	if contents := decode.Child(entry, "contents"); isEmpty(contents) {
+	if contents := decode.LookupNode(entry, "contents"); isEmpty(contents) {
 		s.content.Appended = append(s.content.Appended, file.At)
 	} else {
 		resources = slices.Concat([]*yaml.Node{contents}, resources)
@@ -276,10 +276,10 @@ func (s *snippet) collectButaneFile(entry *yaml.Node) {
 
 // decodeButaneResource returns the text of a Butane resource, or "" if the machine downloads it.
 func (s *snippet) decodeButaneResource(resource *yaml.Node) string {
-	if inline := decode.Child(resource, "inline"); !isEmpty(inline) {
+	if inline := decode.LookupNode(resource, "inline"); !isEmpty(inline) {
 		return inline.Value
 	}
-	data, err := ignition.DecodeDataURL(decode.Child(resource, "source").Value, decode.Child(resource, "compression").Value)
+	data, err := ignition.DecodeDataURL(decode.LookupNode(resource, "source").Value, decode.LookupNode(resource, "compression").Value)
 	if err != nil {
 		s.noticef(resource, "check its source and compression", "gen cannot decode this file, and so does not check its content")
 	}

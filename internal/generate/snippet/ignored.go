@@ -40,7 +40,7 @@ func (s *snippet) isIgnoredKey(key string, value *yaml.Node) bool {
 	case "merge_how", "merge_type", "manage_etc_hosts":
 		return true
 	case "power_state":
-		return decode.Child(value, "mode").Value == "reboot"
+		return decode.LookupNode(value, "mode").Value == "reboot"
 	case "create_hostname_file":
 		return isFalse(value) && slices.Contains(s.hostNameKeys, key)
 	}
@@ -49,7 +49,7 @@ func (s *snippet) isIgnoredKey(key string, value *yaml.Node) bool {
 
 // checkHostName warns about the ignored keys that would have made a difference.
 func (s *snippet) checkHostName(m plan.Machine) {
-	for key, value := range decode.Pairs(s.root) {
+	for key, value := range decode.MappingEntries(s.root) {
 		switch name := key.Value; {
 		case isEmpty(value), !slices.Contains(s.hostNameKeys, name), !s.isIgnoredKey(name, value):
 		case value.Value == m.Config.Hostname, name == "preserve_hostname" && isFalse(value):
@@ -62,7 +62,7 @@ func (s *snippet) checkHostName(m plan.Machine) {
 // dropHostNameFile removes /etc/hostname from a list of files.
 func (s *snippet) dropHostNameFile(files *yaml.Node) {
 	files.Content = slices.DeleteFunc(files.Content, func(entry *yaml.Node) bool {
-		name := decode.Child(entry, "path")
+		name := decode.LookupNode(entry, "path")
 		if files.Kind != yaml.SequenceNode || path.Join("/", name.Value) != "/etc/hostname" {
 			return false
 		}

@@ -43,7 +43,7 @@ func (s *snippet) prepareForMerge() *yaml.Node {
 	out := &yaml.Node{Kind: yaml.MappingNode}
 	reboot := s.trailingRebootCommand()
 	isIgnored := func(item *yaml.Node) bool { return isEmpty(item) || item == reboot }
-	for key, value := range decode.Pairs(s.root) {
+	for key, value := range decode.MappingEntries(s.root) {
 		isShared := slices.Contains(cloudinit.SharedListKeys, key.Value)
 		if isShared {
 			value = &yaml.Node{Kind: yaml.SequenceNode, Content: slices.DeleteFunc(slices.Clone(value.Content), isIgnored)}
@@ -78,14 +78,14 @@ func mergeYAMLNodes(earlier, later *yaml.Node) *yaml.Node {
 		return &yaml.Node{Kind: yaml.SequenceNode, Content: slices.Concat(earlier.Content, later.Content)}
 	}
 	out := &yaml.Node{Kind: yaml.MappingNode}
-	for key, value := range decode.Pairs(earlier) {
-		if decode.Child(later, key.Value).IsZero() {
+	for key, value := range decode.MappingEntries(earlier) {
+		if decode.LookupNode(later, key.Value).IsZero() {
 			out.Content = append(out.Content, key, value)
 		}
 	}
-	for key, value := range decode.Pairs(later) {
+	for key, value := range decode.MappingEntries(later) {
 		if !slices.Contains(positionalListKeys, key.Value) {
-			value = mergeYAMLNodes(decode.Child(earlier, key.Value), value)
+			value = mergeYAMLNodes(decode.LookupNode(earlier, key.Value), value)
 		}
 		out.Content = append(out.Content, key, value)
 	}
@@ -117,8 +117,8 @@ func (t lineOriginTracer) verifyAndTrace(meant, read *yaml.Node) bool {
 	if meant.Kind == yaml.ScalarNode {
 		t.recordLineOrigins(meant, read)
 	}
-	for key, value := range decode.Pairs(meant) {
-		if !t.verifyAndTrace(value, decode.Child(read, key.Value)) {
+	for key, value := range decode.MappingEntries(meant) {
+		if !t.verifyAndTrace(value, decode.LookupNode(read, key.Value)) {
 			return false
 		}
 	}

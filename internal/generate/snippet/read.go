@@ -87,7 +87,7 @@ func (s *snippet) recordYAMLPaths(n *yaml.Node, path string) {
 	if n.Style&yaml.TaggedStyle != 0 && (!supportedTagPattern.MatchString(n.Tag) || n.Decode(new(any)) != nil) {
 		s.errorf(n, "use the plain value, in quotes if it begins with !", "machines cannot read this value with its tag")
 	}
-	for key, value := range decode.Pairs(n) {
+	for key, value := range decode.MappingEntries(n) {
 		s.recordYAMLPaths(key, decode.JoinPath(path, key.Value))
 		s.recordYAMLPaths(value, s.paths[key])
 	}
@@ -100,7 +100,7 @@ var supportedTagPattern = regexp.MustCompile(`^!!(str|int|float|bool|null|binary
 
 // listItems returns those of the list below some keys. Anything else has none.
 func listItems(n *yaml.Node, keys ...string) []*yaml.Node {
-	if list := decode.Child(n, keys...); list.Kind == yaml.SequenceNode {
+	if list := decode.LookupNode(n, keys...); list.Kind == yaml.SequenceNode {
 		return list.Content
 	}
 	return nil
