@@ -64,8 +64,8 @@ func (cn *clusterConnector) addClusterFlags(c *cobra.Command) {
 	}
 }
 
-// targetFromFlags returns the cluster that -local, -real or -via selects, or local.Unnamed if none of these flags is
-// set.
+// targetFromFlags returns the cluster that -local, -real or -via selects, or local.Unspecified if none of these flags
+// is set.
 func (cn *clusterConnector) targetFromFlags() (local.ClusterKind, error) {
 	named := cn.files.target.real || len(cn.files.via) > 0
 	switch {
@@ -85,7 +85,7 @@ func (cn *clusterConnector) targetFromFlags() (local.ClusterKind, error) {
 //
 // If both clusters are possible, the user must pass -real or -local. Commands that were released without this rule
 // pass their original default as fallback, so existing scripts continue with a warning. All other commands pass
-// local.Unnamed.
+// local.Unspecified.
 func (cn *clusterConnector) chooseCluster(fallback local.ClusterKind) (*generate.Result, *vm.Cluster, error) {
 	named, err := cn.targetFromFlags()
 	if err != nil {
@@ -130,7 +130,7 @@ func (cn *clusterConnector) chooseCluster(fallback local.ClusterKind) (*generate
 	return result, nil, nil
 }
 
-// adviceChooseCluster is appended to the message of local.ErrUnnamed.
+// adviceChooseCluster is appended to the message of local.ErrAmbiguousCluster.
 const adviceChooseCluster = "add -real for the real cluster, or -local for the virtual machines"
 
 func (cn *clusterConnector) warnAmbiguousTarget(taken local.ClusterKind) {

@@ -95,7 +95,7 @@ func (cmd *removeCommand) removeNode(ctx context.Context, request remove.Request
 		return cmd.revokeAccessIfAPIUnreachable(ctx, r, config, err)
 	}
 	err = errors.Join(err, cmd.ui.printResult(plan))
-	if err != nil && !errors.Is(err, session.ErrFinalCheckFailed) { // ErrAfterAllSteps means that the node was removed anyway
+	if err != nil && !errors.Is(err, session.ErrFinalCheckFailed) { // if only the final check failed, the node is removed
 		return fmt.Errorf("%w\ngen: stopped in %s", err, place)
 	}
 	if cmd.Common.DryRun {

@@ -150,9 +150,9 @@ func (cmd *statusCommand) printCheckResult(r *operate.Cluster, view status.Clust
 	return err
 }
 
-// loadExpectedState returns the state that the spec expects, and adds the Nodes' marks to view. It computes boot
-// config digests only if a Node records one. A failure only causes a warning, because the rest of the status is still
-// useful.
+// loadExpectedState returns the state that the spec expects, and adds Muster's Node labels and annotations to view. It
+// computes boot config digests only if a Node records one. A failure only causes a warning, because the rest of the
+// status is still useful.
 func (cmd *statusCommand) loadExpectedState(ctx context.Context, r *operate.Cluster, view *status.ClusterView) status.ExpectedCluster {
 	expected := r.ExpectedStatus()
 	err := r.AddNodeMetadata(ctx, view)

@@ -43,7 +43,7 @@ func (cmd *clustersCommand) run(*cobra.Command, []string) error {
 
 func (cmd *clustersCommand) printClusters(all []vm.ClusterUsage) error {
 	if len(all) == 0 {
-		dir, _ := vm.StateDir() // cannot fail: vm.List has just read this directory
+		dir, _ := vm.StateDir() // cannot fail: vm.ListClusters has just read this directory
 		cmd.ui.infof("%s has no clusters: %s up creates one", dir, executableName())
 		return nil
 	}
