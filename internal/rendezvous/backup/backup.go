@@ -1,9 +1,9 @@
-// Package backup owns the files of backups: their format, the folder in which a control plane keeps them, and what
-// documents say about making and restoring them. It does not know where their contents come from.
+// Package backup defines the backup file format, the directory in which a control plane keeps its backups, and the
+// backup and restore settings in boot configs. Callers supply the data to back up. Start reading at Write and Read.
 //
-// A backup is a tar.gz that is encrypted with age, so that people can open it without gen. It is written and read as a
-// stream, and nothing in it has to be on a disk unencrypted. age does not say who wrote a file, so the control plane
-// signs the digests of all entries. docs/backup.md lists the entries.
+// A backup is a tar.gz archive encrypted with age, so that users can open it without gen. It is written and read as a
+// stream, so no unencrypted data has to touch a disk. age does not authenticate the author, so the control plane signs
+// the digests of all entries. docs/backup.md lists the entries.
 package backup
 
 import (
@@ -18,10 +18,11 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// FormatVersion is the version of the format. It is raised if earlier releases would restore a backup wrongly.
+// FormatVersion is the version of the backup format. Increase it if earlier releases would restore new backups
+// incorrectly.
 const FormatVersion = 1
 
-// The entries of a backup, in their order. The shared certificates come after the description, below pkiDir.
+// These are the names of a backup's archive entries, in order. The shared certificates are stored under pkiDir.
 const (
 	descriptionEntry = "backup.json"
 	pkiDir           = "pki/"
@@ -32,38 +33,42 @@ const (
 	signatureEntry   = "SHA256SUMS.sig"
 )
 
-// Description says what a backup is of.
+// Description is the metadata of a backup, stored as backup.json.
 type Description struct {
 	Format  int    `json:"format"`
 	Cluster string `json:"cluster"`
-	// Node is the control plane that made the backup, and Time is when, by its clock.
+	// Node is the control plane that created the backup, and Time is the creation time by that machine's clock.
 	Node string    `json:"node"`
 	Time time.Time `json:"time"`
-	// Muster, Kubernetes and Etcd are the versions that ran there.
+	// Muster, Kubernetes and Etcd are the versions that ran on that control plane.
 	Muster     string `json:"muster"`
 	Kubernetes string `json:"kubernetes"`
 	Etcd       string `json:"etcd"`
-	// Leaderless is true if the machine's etcd had no leader. Other members may have had newer data then.
+	// Leaderless is true if the local etcd member had no leader, so other members may have had newer data.
 	Leaderless bool `json:"leaderless,omitempty"`
-	// Alarms are those of etcd, such as NOSPACE and CORRUPT, and EtcdCluster is its cluster ID, which a restore changes.
+	// Alarms lists etcd's active alarms, such as NOSPACE and CORRUPT. EtcdCluster is etcd's cluster ID, which a
+	// restore changes.
 	Alarms      []string `json:"alarms,omitempty"`
 	EtcdCluster string   `json:"etcdCluster,omitempty"`
-	// Endpoint is HOST:PORT of the API, and Addresses are those of the control planes in the machine's document.
+	// Endpoint is the API's HOST:PORT. Addresses lists the IP addresses of the control planes in the machine's boot
+	// config.
 	Endpoint  string   `json:"endpoint"`
 	Addresses []string `json:"addresses"`
-	// Encryption is set if the API server encrypts at rest.
+	// Encryption is set if the API server uses encryption at rest.
 	Encryption Encryption `json:"encryption,omitzero"`
 	Networks   Networks   `json:"networks,omitzero"`
-	// Revoked is nil if it is not known what was revoked, as in the backups of earlier releases.
+	// Revoked is nil if the revocations are unknown, as in backups from earlier releases.
 	Revoked *RevokedNames `json:"revoked,omitempty"`
-	// NewCAs is true in a copy for gen up or gen restore -new-cas. Its objects know only the original's CAs.
+	// NewCAs is true in a copy of a backup that was made for gen up or gen restore -new-cas. The Kubernetes objects in
+	// such a copy still refer to the original CAs.
 	NewCAs bool `json:"newCAs,omitempty"`
 }
 
-// IsCorrupt reports whether etcd had found that its members have different data.
+// IsCorrupt reports whether etcd had raised the CORRUPT alarm, which means that its members' data differed.
 func (d Description) IsCorrupt() bool { return slices.Contains(d.Alarms, "CORRUPT") }
 
-// SuspectReason says why the data may be old or wrong, or is empty. Such a backup must not take the place of another one.
+// SuspectReason returns why the backup's data may be stale or wrong, or "". A suspect backup must not replace an older
+// backup.
 func (d Description) SuspectReason() string {
 	switch {
 	case d.IsCorrupt():
@@ -74,41 +79,45 @@ func (d Description) SuspectReason() string {
 	return ""
 }
 
-// Networks are the cluster's networks as kubeadm's configuration writes them. What is not known is empty.
+// Networks holds the cluster's subnets and DNS domain, in the format of kubeadm's configuration. Unknown values are
+// empty.
 type Networks struct {
 	PodSubnet     string `json:"podSubnet,omitempty"`
 	ServiceSubnet string `json:"serviceSubnet,omitempty"`
 	DNSDomain     string `json:"dnsDomain,omitempty"`
 }
 
-// RevokedNames has the names of the nodes and pools whose credentials were revoked.
+// RevokedNames lists the nodes and pools whose credentials were revoked.
 type RevokedNames struct {
 	Nodes []string `json:"nodes,omitempty"`
 	Pools []string `json:"pools,omitempty"`
 }
 
-// Encryption says where the configuration of encryption at rest is.
+// Encryption locates the API server's configuration file for encryption at rest.
 type Encryption struct {
-	// Flag is the value of the API server's flag, which is a path in its container. Path is the file on the machine.
+	// Flag is the value of --encryption-provider-config, a path in the API server's container. Path is the same file's
+	// path on the host.
 	Flag string `json:"flag"`
 	Path string `json:"path"`
 }
 
-// Contents is everything in a backup but etcd's snapshot.
+// Contents is everything in a backup except the etcd snapshot.
 type Contents struct {
 	Description
-	// PKI has the certificates and keys that all control planes share, by their path in kubeadm's folder.
+	// PKI holds the certificates and keys that all control planes share, by path relative to kubeadm's PKI directory.
 	PKI map[string]credential.Secret
-	// EncryptionFile is the file of Description.Encryption.
+	// EncryptionFile is the contents of the file that Description.Encryption names.
 	EncryptionFile credential.Secret
-	// Revision is etcd's latest revision. Read finds it in the snapshot, and Write ignores it.
+	// Revision is etcd's latest revision. Read takes it from the snapshot, and Write ignores it.
 	Revision int64
-	// ZeroedPages counts the pages of zeros inside values, which Read finds. They are damage, or somebody's binary data.
+	// ZeroedPages is the number of all-zero pages that Read found inside etcd values. Such pages are either corruption
+	// or a user's binary data.
 	ZeroedPages int
 }
 
-// HistoryID tells the lives of a cluster apart, in which etcd counts its revisions. A restore changes etcd's cluster ID. A
-// new cluster at the same address has the same ID, but another key of service accounts. It is empty if the ID is not known.
+// HistoryID identifies one incarnation of a cluster, within which etcd revisions are comparable. It combines etcd's
+// cluster ID, which a restore changes, with the service account key, which differs in a new cluster at the same IP
+// address. It returns "" if the cluster ID is unknown.
 func (c Contents) HistoryID() string {
 	if c.EtcdCluster == "" {
 		return ""
@@ -116,23 +125,24 @@ func (c Contents) HistoryID() string {
 	return fmt.Sprintf("%s/%.8x", c.EtcdCluster, sha256.Sum256(c.PKI["sa.pub"].Reveal()))
 }
 
-// fileSuffix ends the names of backups.
+// fileSuffix is the file name extension of backups.
 const fileSuffix = ".tar.gz.age"
 
-// timestampLayout is the form of the time in such a name. It has no colon, which scp and rclone would take for a host.
+// timestampLayout is the time format in a backup's file name. It has no colon, because scp and rclone would parse the
+// name as HOST:PATH.
 const timestampLayout = "20060102T150405Z"
 
-// FileName returns the usual name of the backup's file. Names of one cluster sort by time.
+// FileName returns the backup's default file name. The names of one cluster's backups sort by time.
 func (d Description) FileName() string {
 	return d.Cluster + "_" + d.Time.UTC().Format(timestampLayout) + "_" + d.Node + fileSuffix
 }
 
 var fileNamePattern = regexp.MustCompile(`^.+_\d{8}T\d{6}Z_.+` + regexp.QuoteMeta(fileSuffix) + `$`)
 
-// IsFileName reports whether a file's name has the form of Description.FileName.
+// IsFileName reports whether name has the format of Description.FileName.
 func IsFileName(name string) bool { return fileNamePattern.MatchString(name) }
 
-// ParseIdentity reads the key that opens the backups of a cluster.
+// ParseIdentity parses the age private key that decrypts a cluster's backups.
 func ParseIdentity(key credential.Secret) (*age.X25519Identity, error) {
 	return age.ParseX25519Identity(string(key.Reveal()))
 }

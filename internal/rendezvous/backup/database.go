@@ -8,58 +8,59 @@ import (
 	"math"
 )
 
-// The file format of bbolt, in which etcd keeps its data. Source: internal/common of go.etcd.io/bbolt 1.4.3.
+// These constants describe the file format of bbolt, etcd's storage engine. Source: internal/common of
+// go.etcd.io/bbolt 1.4.3.
 const (
 	boltMagic, boltVersion                       = 0xED0CDAED, 2
 	branchPage, leafPage, metaPage, freelistPage = 0x01, 0x02, 0x04, 0x10
-	// A page begins with its id, its kind, the number of its elements, and the number of further pages that belong to it.
+	// A page header holds the page's ID, type, element count and number of overflow pages.
 	headerSize, elementSize = 16, 16
 	metaSize                = headerSize + 64
 	noFreelist              = math.MaxUint64
-	// The value of a bucket begins with its root page. If that is 0, its only page follows.
+	// A bucket's value starts with the ID of its root page. If the ID is 0, the bucket's only page follows inline.
 	bucketFlag, bucketSize = 0x01, 16
 )
 
-// Limits far beyond what etcd writes. Without them a damaged page could take all memory.
+// These limits are far above anything that etcd writes. They keep a corrupt page from exhausting memory.
 const maxPageSize, maxNodeSize, maxDepth = 1 << 20, 1 << 28, 64
 
 var littleEndian = binary.LittleEndian
 
-// boltChecker checks etcd's database while it streams past. bbolt's own check needs the unencrypted data in a file, and
-// panics or faults at damage, in goroutines of its own.
+// boltChecker verifies etcd's bbolt database as a stream. bbolt's built-in check needs the unencrypted data in a file.
+// On corrupt data it also panics or segfaults, in goroutines that it starts itself.
 //
-// The pages come in the order of the file, and only the end shows which are in use. So Write keeps the outline of all
-// that looks like a node of a tree, and check walks these outlines. Pages have no checksums, so the only damage
-// that shows inside a value is a page of zeros.
+// Pages arrive in file order, and which pages are in use is known only at the end. So Write keeps an outline of every
+// page that looks like a B+tree node, and check walks the outlines. Pages have no checksums, so the only detectable
+// corruption inside a value is an all-zero page.
 type boltChecker struct {
 	boltMeta
-	// window has the bytes from the page with the id next on.
+	// window buffers the unprocessed bytes. next is the ID of the first page in the buffer.
 	window []byte
 	next   uint64
 	nodes  map[uint64]*nodeOutline
 	free   []uint64
-	// hasReadFreelist is true if the list of free pages was where the meta page says.
+	// hasReadFreelist is true if a valid freelist was found at the page that the meta page names.
 	hasReadFreelist bool
-	// zeroed is the number of pages of zeros inside values. check sets it.
+	// zeroed is the number of all-zero pages inside values. The check method sets it.
 	zeroed int
 	err    error
 }
 
-// boltMeta is a meta page. Each database has two, of which the later one counts.
+// boltMeta is a bbolt meta page. A database has two, and the page with the higher transaction ID is current.
 type boltMeta struct{ pageSize, root, freelist, pages, transaction uint64 }
 
-// nodeOutline is what the walk needs of a node.
+// nodeOutline holds the parts of a B+tree node that treeWalker needs.
 type nodeOutline struct {
 	pages       uint64
-	size        uint64      // of what is used of these pages, in bytes
-	zeroed      int         // pages
-	bitmaps     []byteRange // values that are mostly zeros
-	first, last []byte      // keys; nil if it is empty
-	// children are the nodes below a branch, and buckets are those in a leaf.
+	size        uint64      // bytes used in these pages
+	zeroed      int         // number of all-zero pages
+	bitmaps     []byteRange // allocation bitmaps, which are mostly zeros
+	first, last []byte      // lowest and highest key; nil in an empty node
+	// children is set for a branch node, and buckets for a leaf node.
 	children, buckets []nodeRef
 }
 
-// nodeRef leads to a node, with its lowest key or the name of its bucket.
+// nodeRef points to a B+tree node. key is the node's lowest key, or the name of the bucket whose root it is.
 type nodeRef struct {
 	key    []byte
 	page   uint64
@@ -70,7 +71,8 @@ func newDatabaseError(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrDatabaseDamaged, fmt.Sprintf(format, args...))
 }
 
-// Write never fails, because the rest of the backup has to be read too.
+// Write implements io.Writer. It never fails, even on corrupt data, because the caller must still read the rest of the
+// backup.
 func (d *boltChecker) Write(p []byte) (int, error) {
 	if d.err != nil || (d.nodes != nil && d.next >= d.pages) {
 		return len(p), nil
@@ -87,13 +89,13 @@ func (d *boltChecker) Write(p []byte) (int, error) {
 			}
 			d.readNode(d.window[:size], pages)
 		}
-		// Only one page is dropped: this node may be a freed one, whose further pages have other nodes by now.
+		// Advance by only one page: this node may have been freed, and its overflow pages reused by other nodes.
 		d.window, d.next = d.window[d.pageSize:], d.next+1
 	}
 	return len(p), nil
 }
 
-// readMeta reports whether the meta pages are read.
+// readMeta parses both meta pages, and reports whether it succeeded. It returns false while the buffer is too short.
 func (d *boltChecker) readMeta() bool {
 	if len(d.window) < metaSize {
 		return false
@@ -141,7 +143,8 @@ func (d *boltChecker) readNode(data []byte, pages uint64) {
 	}
 }
 
-// readFreelist counts the list's own pages as free, because no node may have them either.
+// readFreelist records the free pages. It includes the pages of the freelist itself, because no node may use them
+// either.
 func (d *boltChecker) readFreelist(data []byte, pages uint64) {
 	count, ids := uint64(littleEndian.Uint16(data[10:])), data[headerSize:]
 	if count == math.MaxUint16 {
@@ -158,7 +161,8 @@ func (d *boltChecker) readFreelist(data []byte, pages uint64) {
 	}
 }
 
-// parseNode returns nil unless data are a branch or a leaf whose keys are sorted, and follow each other without a gap.
+// parseNode returns the outline of a branch or leaf node. It returns nil if data is neither, or if the keys are not
+// sorted and contiguous.
 func parseNode(data []byte, inline bool) *nodeOutline {
 	if len(data) < headerSize {
 		return nil
@@ -212,7 +216,7 @@ func parseNode(data []byte, inline bool) *nodeOutline {
 	return o
 }
 
-// check walks all trees, and returns etcd's latest revision.
+// check verifies all B+trees of the database, and returns etcd's latest revision.
 func (d *boltChecker) check() (revision int64, err error) {
 	switch {
 	case d.err != nil:
@@ -243,16 +247,17 @@ func (d *boltChecker) check() (revision int64, err error) {
 	return int64(binary.BigEndian.Uint64(last)), nil
 }
 
-// treeWalker is one walk through all trees.
+// treeWalker holds the state of one traversal of all B+trees.
 type treeWalker struct {
 	nodes map[uint64]*nodeOutline
-	taken []bool // by page
-	// lastKeys has the highest key of each bucket, by its path.
+	taken []bool // indexed by page ID
+	// lastKeys maps each bucket's path to the bucket's highest key.
 	lastKeys map[string][]byte
 	zeroed   int
 }
 
-// visit checks a node and all below it. Its keys have to be from low on, and below high unless that is nil.
+// visit verifies a node and its descendants. All keys must be in the range [low, high). A nil high means no upper
+// bound.
 func (w *treeWalker) visit(to nodeRef, bucket string, low, high []byte, depth int) error {
 	o := to.inline
 	if to.page != 0 {

@@ -16,24 +16,26 @@ import (
 	"muster/internal/base/durable"
 )
 
-// Dir is where a control plane keeps its backups. It may be on a server, with the backups of other machines, and of
-// a lost one that had the same names. So only the files that this machine has listed count, and only those are removed.
-// The list, the notes and the lock are next to the folder, on the machine's own disk.
+// Dir is the directory in which a control plane keeps its backups. It may be a network share that also holds backups
+// of other machines, even of a lost machine with the same name. So each machine keeps an index of its backups, and
+// lists or deletes only indexed files. The index, the LastRun file and the lock file are next to the directory, on the
+// local disk.
 type Dir string
 
-// LocalBackup is one of this machine's backups.
+// LocalBackup is the index entry of a backup that this machine created.
 type LocalBackup struct {
 	Path string    `json:"path"`
 	Time time.Time `json:"time"`
-	// Recipient is the key that it is encrypted for. It is not known of the backups of earlier releases.
+	// Recipient is the public key for which the backup is encrypted. It is empty for backups from earlier releases.
 	Recipient string `json:"recipient,omitempty"`
-	// History is that of its Contents. It is not known of the backups of earlier releases either.
+	// History is the backup's Contents.HistoryID. It is empty for backups from earlier releases.
 	History string `json:"history,omitempty"`
 }
 
 func (f Dir) indexPath() string { return string(f) + ".own.json" }
 
-// readIndex returns the list, and whether there is one. A damaged list counts as none, so that backups go on.
+// readIndex returns the index of this machine's backups, and whether the index exists. A corrupt index counts as
+// missing, so that backups continue.
 func (f Dir) readIndex() (all []LocalBackup, found bool) {
 	if durable.ReadJSON(f.indexPath(), &all) != nil {
 		return nil, false
@@ -41,7 +43,7 @@ func (f Dir) readIndex() (all []LocalBackup, found bool) {
 	return all, all != nil
 }
 
-// partitionByExistence tells the backups that are in the folder from those that are not.
+// partitionByExistence separates the backups whose files exist from the backups whose files are missing.
 func partitionByExistence(all []LocalBackup) (present, absent []LocalBackup, err error) {
 	for _, k := range all {
 		switch _, err := os.Lstat(k.Path); {
@@ -56,22 +58,23 @@ func partitionByExistence(all []LocalBackup) (present, absent []LocalBackup, err
 	return present, absent, nil
 }
 
-// List returns this machine's backups in the order in which they were made, whatever the clock said.
+// List returns this machine's backups in creation order, regardless of their timestamps.
 func (f Dir) List() ([]LocalBackup, error) {
 	all, _ := f.readIndex()
 	present, _, err := partitionByExistence(all)
 	return present, err
 }
 
-// FindUnindexed returns the backups that an earlier release has made here, if there is no list yet. They have this machine's
-// names, are on the same file system as the file setUp, and are younger than it. On a server they could be anybody's.
+// FindUnindexed returns the backups that an earlier release created on this machine, if no index exists yet. Such a
+// backup has this cluster's and node's names, is newer than the file setUp, and is on the same file system as setUp.
+// Files on a network share are skipped, because another machine may have created them.
 func (f Dir) FindUnindexed(cluster, node, setUp string) (all []LocalBackup, err error) {
 	var mark, dir syscall.Stat_t
 	if _, found := f.readIndex(); found || syscall.Stat(setUp, &mark) != nil || syscall.Stat(string(f), &dir) != nil ||
 		mark.Dev != dir.Dev {
 		return nil, nil
 	}
-	entries, err := os.ReadDir(string(f)) // sorted by name, and so by time
+	entries, err := os.ReadDir(string(f)) // sorted by name, and therefore by time
 	for _, e := range entries {
 		d, named := parseFileName(e.Name())
 		if named && d.Cluster == cluster && d.Node == node && d.Time.Unix() >= int64(mark.Mtim.Sec) {
@@ -81,7 +84,8 @@ func (f Dir) FindUnindexed(cluster, node, setUp string) (all []LocalBackup, err 
 	return all, err
 }
 
-// InitIndex begins the list with the result of Unlisted. The caller has the Lock.
+// InitIndex creates the index from the result of FindUnindexed, unless the index exists. The caller must hold the
+// Lock.
 func (f Dir) InitIndex(unlisted []LocalBackup) error {
 	if _, found := f.readIndex(); found {
 		return nil
@@ -93,7 +97,7 @@ func (f Dir) writeIndex(all []LocalBackup) error {
 	return durable.WriteJSON(f.indexPath(), append([]LocalBackup{}, all...))
 }
 
-// parseFileName is the reverse of Description.FileName.
+// parseFileName is the inverse of Description.FileName.
 func parseFileName(name string) (d Description, named bool) {
 	parts := strings.Split(strings.TrimSuffix(name, fileSuffix), "_")
 	if len(parts) != 3 {
@@ -104,7 +108,7 @@ func parseFileName(name string) (d Description, named bool) {
 	return d, err == nil && d.FileName() == name
 }
 
-// Lock keeps other programs on this machine from adding backups until unlock is called.
+// Lock prevents other processes on this machine from adding backups until unlock is called.
 func (f Dir) Lock() (unlock func(), err error) {
 	if err := os.MkdirAll(string(f), 0o700); err != nil {
 		return nil, err
@@ -113,7 +117,7 @@ func (f Dir) Lock() (unlock func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	unlock = func() { _ = lock.Close() } // nothing was written
+	unlock = func() { _ = lock.Close() } // nothing was written, so the error is irrelevant
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		unlock()
 		return nil, fmt.Errorf("another backup is being made in %s: %w", f, err)
@@ -121,16 +125,17 @@ func (f Dir) Lock() (unlock func(), err error) {
 	return unlock, nil
 }
 
-// MinFreeDiskBytes is the room in bytes that a backup leaves on the disk. etcd is mostly on the same one, and ends if it cannot
-// add a file of 64 MB to its log.
+// MinFreeDiskBytes is the disk space that a backup must leave free. etcd usually shares the disk, and exits if it
+// cannot create a 64 MB WAL file.
 const MinFreeDiskBytes = 256 << 20
 
-// maxMissingBackups is how many backups stay in the list although their files are not there. They come back if the folder was
-// only not mounted.
+// maxMissingBackups limits the index entries whose files are missing. Such entries are kept, because the directory may
+// only be unmounted.
 const maxMissingBackups = 100
 
-// Add adds a backup, and then removes those that were made first until keep are left. The last one of each other history
-// stays, and does not count. If Add fails, the folder is as it was. The caller has the Lock.
+// Add writes a new backup, and then deletes the oldest backups until keep remain. The newest backup of every other
+// HistoryID is never deleted, and does not count toward keep. If writing fails, the directory is unchanged. The caller
+// must hold the Lock.
 func (f Dir) Add(c Contents, recipient string, keep int, write func(io.Writer) error) (string, error) {
 	added := LocalBackup{Path: filepath.Join(string(f), c.FileName()), Time: c.Time, Recipient: recipient, History: c.HistoryID()}
 	all, _ := f.readIndex()
@@ -142,13 +147,14 @@ func (f Dir) Add(c Contents, recipient string, keep int, write func(io.Writer) e
 	if err != nil {
 		return "", err
 	}
-	parts, _ := filepath.Glob(filepath.Join(string(f), "."+c.Cluster+"_*_"+c.Node+fileSuffix+".*")) // of killed runs, see durable.Write
+	// Find the temporary files that durable.Write left behind in killed runs.
+	parts, _ := filepath.Glob(filepath.Join(string(f), "."+c.Cluster+"_*_"+c.Node+fileSuffix+".*"))
 	for _, part := range parts {
 		if err := os.Remove(part); err != nil {
 			return "", err
 		}
 	}
-	// It is listed first, so that a power cut leaves no backup that nobody removes.
+	// Update the index first, so that a power cut cannot leave an unindexed backup, which would never be deleted.
 	if err := f.writeIndex(append(older, added)); err != nil {
 		return "", err
 	}
@@ -168,8 +174,9 @@ func (f Dir) Add(c Contents, recipient string, keep int, write func(io.Writer) e
 	return added.Path, errors.Join(err, f.writeIndex(append(left, added)))
 }
 
-// prunableBackups returns the backups whose place a new one of this history may take. After a restore, the last backup from
-// before it has data that the cluster has lost.
+// prunableBackups returns the backups that may be deleted in favor of a new backup with the given HistoryID. It
+// excludes the newest backup of every other HistoryID, because the last backup before a restore has data that the
+// cluster has since lost.
 func prunableBackups(present []LocalBackup, history string) []LocalBackup {
 	last := map[string]LocalBackup{}
 	for _, k := range present {
@@ -180,7 +187,7 @@ func prunableBackups(present []LocalBackup, history string) []LocalBackup {
 	})
 }
 
-// diskReserveWriter is a file that leaves Reserve free.
+// diskReserveWriter writes to a file, and fails if the disk has less than MinFreeDiskBytes free.
 type diskReserveWriter struct{ file *os.File }
 
 func (s diskReserveWriter) Write(p []byte) (int, error) {
@@ -195,20 +202,20 @@ func (s diskReserveWriter) Write(p []byte) (int, error) {
 	return s.file.Write(p)
 }
 
-// LastRun are what a control plane remembers of its last run.
+// LastRun is the saved result of a control plane's most recent backup run.
 type LastRun struct {
-	// Copied is the path of the last backup that the command has copied.
+	// Copied is the path of the last backup that Settings.Command copied off the machine.
 	Copied string `json:"copied,omitempty"`
-	// Failure says why the last run failed.
+	// Failure is the error message of the last run, or empty.
 	Failure string `json:"failure,omitempty"`
 }
 
-// ReadLastRun returns what Note wrote last.
+// ReadLastRun returns the result that WriteLastRun saved.
 func (f Dir) ReadLastRun() (LastRun, error) {
 	var n LastRun
 	err := durable.ReadJSON(string(f)+".json", &n)
 	return n, err
 }
 
-// WriteLastRun replaces the notes.
+// WriteLastRun saves the result of a backup run, and replaces the previous result.
 func (f Dir) WriteLastRun(n LastRun) error { return durable.WriteJSON(string(f)+".json", n) }

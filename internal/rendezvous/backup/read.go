@@ -20,7 +20,7 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// Why Read refuses a file.
+// Read returns these errors when it rejects a file.
 var (
 	ErrNotBackup          = errors.New("this is not a backup: it is not encrypted with age")
 	ErrWrongKey           = errors.New("this backup is of another cluster: the key of this one does not open it")
@@ -30,30 +30,31 @@ var (
 	ErrNewerFormat        = errors.New("a newer release of Muster made this backup: use a newer gen")
 )
 
-// Limits for what is read into memory, which is all but the snapshot.
+// These limits apply to the entries that are read into memory, which are all except the snapshot.
 const (
 	maxEntrySize = 1 << 20
 	maxEntries   = 64
 )
 
-// ageMagic begins every file of age.
+// ageMagic is the start of every age-encrypted file.
 const ageMagic = "age-encryption.org/v1"
 
-// HasAgeHeader reports whether a file begins as a backup does.
+// HasAgeHeader reports whether a file starts with the age header, as every backup does.
 func HasAgeHeader(r *bufio.Reader) bool {
-	start, _ := r.Peek(len(ageMagic)) // a shorter file is none
+	start, _ := r.Peek(len(ageMagic)) // a shorter file fails the comparison
 	return string(start) == ageMagic
 }
 
-// TrustAnchor says whose backups are accepted: those that a control plane of Cluster has signed.
+// TrustAnchor defines which backups are accepted: backups signed by a control plane of Cluster.
 type TrustAnchor struct {
 	Cluster string
 	// CA is the rendezvous CA.
 	CA *x509.Certificate
 }
 
-// Read reads a whole backup, checks it, and walks its database. It writes etcd's snapshot to snapshot meanwhile. That
-// must not be used unless Read succeeds. With ErrDatabaseDamaged the Contents are returned too, and are signed.
+// Read decrypts a whole backup, and verifies its signature and its etcd database. It streams the etcd snapshot to the
+// snapshot writer, whose data must not be used unless Read succeeds. With ErrDatabaseDamaged, Read still returns the
+// verified Contents.
 func Read(r io.Reader, identity age.Identity, trust TrustAnchor, snapshot io.Writer) (Contents, error) {
 	buffered := bufio.NewReader(r)
 	if _, err := buffered.Peek(1); err != nil && err != io.EOF {
@@ -67,10 +68,10 @@ func Read(r io.Reader, identity age.Identity, trust TrustAnchor, snapshot io.Wri
 	switch {
 	case errors.As(err, new(*age.NoIdentityMatchError)):
 		return Contents{}, ErrWrongKey
-	case errors.As(err, new(*fs.PathError)): // a disk failed, and not the backup
+	case errors.As(err, new(*fs.PathError)): // an I/O error, not a damaged backup
 		return Contents{}, err
 	case err != nil:
-		return Contents{}, ErrDamaged // the libraries' errors may quote the contents
+		return Contents{}, ErrDamaged // The libraries' errors are dropped, because they may quote the contents.
 	}
 	signer, ok := trust.verifySignature(sums, entries)
 	if !ok {
@@ -85,7 +86,7 @@ func Read(r io.Reader, identity age.Identity, trust TrustAnchor, snapshot io.Wri
 	return c, err
 }
 
-// PeekDescription reads only what a backup says of itself at its beginning. Nothing of that is checked.
+// PeekDescription reads only the Description at the start of a backup. It does not verify the signature.
 func PeekDescription(r io.Reader, identity age.Identity) (Description, error) {
 	plain, err := age.Decrypt(io.LimitReader(r, maxEntrySize), identity)
 	if err != nil {
@@ -107,7 +108,8 @@ func PeekDescription(r io.Reader, identity age.Identity) (Description, error) {
 	return d, nil
 }
 
-// unpackArchive returns the entries but the snapshot, and the digests of all entries that are to be signed.
+// unpackArchive decrypts a backup and streams its snapshot. It returns the other entries, and the checksum lines that
+// the signature must cover.
 func unpackArchive(r io.Reader, identity age.Identity, snapshot io.Writer) (entries map[string][]byte, sums []byte, err error) {
 	plain, err := age.Decrypt(r, identity)
 	if err != nil {
@@ -144,14 +146,14 @@ func unpackArchive(r io.Reader, identity age.Identity, snapshot io.Writer) (entr
 			sums = appendChecksumLine(sums, sum.Sum(nil), name)
 		}
 	}
-	// gzip and age check their ends only when these are read.
+	// Read to the end, because gzip and age verify their trailers only then.
 	if n, err := io.Copy(io.Discard, io.LimitReader(unpacked, maxEntrySize)); err != nil || n == maxEntrySize {
 		return nil, nil, errors.Join(ErrDamaged, err)
 	}
 	return entries, sums, nil
 }
 
-// verifySignature returns the name of the control plane that has signed the digests.
+// verifySignature verifies the signature of the checksums, and returns the name of the control plane that signed them.
 func (t TrustAnchor) verifySignature(sums []byte, entries map[string][]byte) (string, bool) {
 	block, _ := pem.Decode(entries[signerEntry])
 	if block == nil || !bytes.Equal(sums, entries[sumsEntry]) {
@@ -166,7 +168,7 @@ func (t TrustAnchor) verifySignature(sums []byte, entries map[string][]byte) (st
 	return id.Name, err == nil && id.Role == credential.ControlPlane
 }
 
-// parseContents ignores entries that it does not know, because later releases may add some.
+// parseContents converts archive entries to Contents. It ignores unknown entries, because later releases may add some.
 func parseContents(entries map[string][]byte, signer, cluster string) (Contents, error) {
 	c := Contents{PKI: map[string]credential.Secret{}, EncryptionFile: credential.NewSecret(entries[encryptionEntry])}
 	err := json.Unmarshal(entries[descriptionEntry], &c.Description)
@@ -187,7 +189,8 @@ func parseContents(entries map[string][]byte, signer, cluster string) (Contents,
 	return c, nil
 }
 
-// ExtractFileKey returns the key of one backup, which opens no other. r is the beginning of its file.
+// ExtractFileKey returns the age file key of a backup, which decrypts only that backup. r needs to provide only the
+// file's header.
 func ExtractFileKey(r io.Reader, identity age.Identity) (credential.Secret, error) {
 	header, err := age.ExtractHeader(r)
 	if err != nil {
@@ -197,7 +200,7 @@ func ExtractFileKey(r io.Reader, identity age.Identity) (credential.Secret, erro
 	return credential.NewSecret(key), err
 }
 
-// IdentityFromFileKey returns the identity that opens the backup with this ExtractFileKey.
+// IdentityFromFileKey returns an age identity that decrypts the single backup with this file key. See ExtractFileKey.
 func IdentityFromFileKey(key credential.Secret) age.Identity {
 	return age.NewInjectedFileKeyIdentity(key.Reveal())
 }

@@ -5,31 +5,34 @@ import (
 	"time"
 )
 
-// Files in the documents of control planes. They are not a part of the rendezvous' configuration, because programs of
-// earlier releases refuse unknown keys there.
+// These files are written by the boot configs of control planes. They are separate from the rendezvous configuration
+// file, because earlier releases reject unknown keys in that file.
 const (
-	// SettingsPath has the Settings. It is missing if the spec switches the timer off, and on machines of earlier releases.
+	// SettingsPath is the file with the Settings. It is missing if the spec disables the backup timer, and on machines
+	// set up by earlier releases.
 	SettingsPath = "/etc/muster/rendezvous/backup.json"
-	// RestoreMarkerPath has the Mark. Only gen restore writes documents with it.
+	// RestoreMarkerPath is the file with the RestoreMarker. Only the boot configs from gen restore contain it.
 	RestoreMarkerPath = "/etc/muster/rendezvous/restore.json"
 )
 
-// Settings say how a control plane makes backups by itself.
+// Settings configures the automatic backups of a control plane.
 type Settings struct {
 	// Recipient is the public key for which backups are encrypted.
 	Recipient string `json:"recipient"`
-	// EveryHours is the time between two backups, and Keep the number of those that stay on the machine.
+	// EveryHours is the interval between backups. Keep is the number of backups to keep on the machine.
 	EveryHours int `json:"everyHours"`
 	Keep       int `json:"keep"`
-	// Command is a command of bash that copies a backup off the machine. {} stands for the file.
+	// Command is a bash command that copies a backup off the machine. {} stands for the backup's path.
 	Command string `json:"command,omitempty"`
 }
 
-// placeholderPattern matches {}, and as a whole the action of find that has a {} of its own.
+// placeholderPattern matches the {} placeholder in Command. It also matches a whole find action, such as -exec, so
+// that find's {} is not replaced.
 var placeholderPattern = regexp.MustCompile(`\s-(exec|execdir|ok|okdir)\s(?s:.*?)(\\;|';'|";"|\{\}['"]?\s+\+)|\{\}`)
 
-// CommandFor returns the Command for one backup. The path gets no quotes, because the command may have its own around
-// {}. It needs none: it is made of the names of the cluster and of the node, never of what is in the folder.
+// CommandFor returns Command with {} replaced by path. The path is not quoted, because the command may already quote
+// {}. No quoting is needed, because the path is built from the cluster and node names, never from the directory's
+// contents.
 func (s Settings) CommandFor(path string) string {
 	return placeholderPattern.ReplaceAllStringFunc(s.Command, func(found string) string {
 		if found == "{}" {
@@ -39,20 +42,20 @@ func (s Settings) CommandFor(path string) string {
 	})
 }
 
-// RestoreMarker makes a blank control plane wait for one backup. Such a machine never makes an empty cluster.
+// RestoreMarker makes a blank control plane wait for a specific backup, instead of creating an empty cluster.
 type RestoreMarker struct {
-	// SHA256 and Size are those of the backup's file.
+	// SHA256 and Size identify the backup file.
 	SHA256 string `json:"sha256"`
 	Size   int64  `json:"size"`
-	// Began is the time at which the restore began, in seconds since 1970. It tells the restored cluster from the lost
-	// one, and from those of other restores.
+	// Began is the Unix time at which the restore started. It distinguishes the restored cluster from the lost
+	// cluster, and from other restores.
 	Began int64 `json:"began"`
-	// PeerURL is where other members reach this machine's etcd. It differs from one document to the next.
+	// PeerURL is the URL at which other etcd members reach this machine. It differs for each control plane.
 	PeerURL string `json:"peerURL"`
-	// Encryption has the backup's Flag, and the Path that the spec gives this flag on the machine. The backup's file of
-	// encryption at rest is written there, and nowhere else.
+	// Encryption holds the backup's Flag, and the host Path that the spec maps the flag to. The backup's encryption
+	// configuration is written only to this Path.
 	Encryption Encryption `json:"encryption,omitzero"`
 }
 
-// Time returns Began as a time.
+// Time returns Began as a time.Time.
 func (m RestoreMarker) Time() time.Time { return time.Unix(m.Began, 0) }

@@ -8,11 +8,11 @@ import (
 	"io"
 )
 
-// errSnapshotDamaged says that a snapshot is not whole.
+// errSnapshotDamaged means that an etcd snapshot has the wrong size or checksum.
 var errSnapshotDamaged = errors.New("etcd's snapshot is cut short or damaged")
 
-// verifyingSnapshotReader passes etcd's snapshot on. A snapshot ends with the SHA-256 of all that is before it. If that does
-// not fit, the reader ends with errSnapshotDamaged.
+// verifyingSnapshotReader reads an etcd snapshot and verifies the SHA-256 at its end. On a mismatch, Read returns
+// errSnapshotDamaged.
 type verifyingSnapshotReader struct {
 	from io.Reader
 	size int64

@@ -20,9 +20,9 @@ import (
 	"filippo.io/age"
 )
 
-// Write writes a backup that only the owner of recipient can open. signer is the credential of this control plane. If
-// Write fails, what it has written cannot be opened, except after ErrDatabaseDamaged: that backup is whole, so
-// that its reader learns the cause too.
+// Write writes a backup that is encrypted for recipient and signed with signer, this control plane's credential. If
+// Write fails, the output cannot be decrypted. The exception is ErrDatabaseDamaged: the backup is then complete, so
+// that its reader can find the same cause.
 func Write(w io.Writer, recipient age.Recipient, signer tls.Certificate, c Contents, snapshot io.Reader, size int64) error {
 	key, ok := signer.PrivateKey.(crypto.Signer)
 	if !ok {
@@ -37,7 +37,7 @@ func Write(w io.Writer, recipient age.Recipient, signer tls.Certificate, c Conte
 	if err != nil {
 		return err
 	}
-	packed, _ := gzip.NewWriterLevel(encrypted, gzip.BestSpeed) // fails only for a wrong level
+	packed, _ := gzip.NewWriterLevel(encrypted, gzip.BestSpeed) // fails only for an invalid level
 	a := &archiveWriter{tar: tar.NewWriter(packed), time: c.Time.Truncate(time.Second)}
 	a.addBytes(descriptionEntry, append(description, '\n'))
 	for _, name := range slices.Sorted(maps.Keys(c.PKI)) {
@@ -71,7 +71,8 @@ func Write(w io.Writer, recipient age.Recipient, signer tls.Certificate, c Conte
 	return err
 }
 
-// archiveWriter writes entries, and collects their digests as sha256sum prints them. After an error it does nothing.
+// archiveWriter writes tar entries, and collects their digests in sha256sum's format. After the first error, all calls
+// do nothing.
 type archiveWriter struct {
 	tar  *tar.Writer
 	time time.Time

@@ -6,15 +6,15 @@ import (
 	"slices"
 )
 
-// byteRange is a part of a node, in bytes from the node's start.
+// byteRange is a range of bytes, relative to the start of a B+tree node.
 type byteRange struct{ from, to uint64 }
 
-// bitmapKeyPattern matches the keys under which Kubernetes keeps one bit for each IP address and node port of services.
-// Source: pkg/registry/core/rest/storage_core.go of Kubernetes 1.35.12.
+// bitmapKeyPattern matches the etcd keys of the allocation bitmaps for Service IP addresses and node ports. Source:
+// pkg/registry/core/rest/storage_core.go of Kubernetes 1.35.12.
 var bitmapKeyPattern = regexp.MustCompile(`/ranges/(serviceips|secondaryserviceips|servicenodeports)$`)
 
-// isBitmap reports whether a value of etcd has such a key. The value is a protobuf message, which begins with the tag
-// of its first field, the key's length and the key.
+// isBitmap reports whether an etcd record has a key that matches bitmapKeyPattern. The record is a protobuf message
+// that starts with a field tag, the key's length and the key.
 func isBitmap(value []byte) bool {
 	const keyTag = 0x0a
 	if len(value) < 2 || value[0] != keyTag {
@@ -25,8 +25,8 @@ func isBitmap(value []byte) bool {
 	return length <= len(rest) && bitmapKeyPattern.Match(rest[:length])
 }
 
-// countZeroedPages counts the pages of a node that have only zeros, and are not inside a bitmap. The last page may have only
-// the last bytes of a value, and the objects of Kubernetes end with a zero or two.
+// countZeroedPages counts a B+tree node's all-zero pages, except pages inside an allocation bitmap. A last page with
+// only a few used bytes is skipped, because Kubernetes objects end with one or two zero bytes.
 func countZeroedPages(node []byte, pageSize uint64, bitmaps []byteRange) (count int) {
 	const telling = 8
 	size := uint64(len(node))
