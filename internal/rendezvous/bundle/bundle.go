@@ -1,6 +1,7 @@
-// Package bundle reads and keeps script bundles. A bundle is the text of all first-boot scripts, for machines whose boot
-// config has no room for them. gen appends it to the rendezvous binary, so the binary is built without any script, and
-// cannot have stale ones. Machines ask for a bundle by its SHA-256, and check it themselves.
+// Package bundle reads and stores script bundles. A bundle contains all first-boot scripts, for machines whose boot
+// config is too small to hold them. gen appends the bundle to the rendezvous binary, so the binary is compiled without
+// scripts and cannot contain stale ones. Machines request a bundle by its SHA-256, and verify it themselves. Start
+// reading at New and Dir.
 package bundle
 
 import (
@@ -16,19 +17,19 @@ import (
 	"muster/internal/base/durable"
 )
 
-// trailerFormat ends a bundle. It has the size of the text before it.
+// trailerFormat is the last line of a bundle. It records the size of the scripts before it.
 const trailerFormat = "# Muster's scripts: %010d bytes\n"
 
-// New returns the bundle with a text.
+// New creates a bundle by appending the trailer to the scripts' text.
 func New(text []byte) []byte { return fmt.Appendf(slices.Clip(text), trailerFormat, len(text)) }
 
-// Digest returns the name of a bundle.
+// Digest returns the SHA-256 that identifies a bundle, in hex.
 func Digest(bundle []byte) string { return fmt.Sprintf("%x", sha256.Sum256(bundle)) }
 
-// ErrNoBundle is for a binary that comes from the compiler, and not from gen.
+// ErrNoBundle means that a binary has no bundle, because it came straight from the compiler and not from gen.
 var ErrNoBundle = errors.New("the binary carries no scripts: take the one that gen rendezvous writes")
 
-// readFromBinary returns the bundle at the end of a binary.
+// readFromBinary returns the bundle that is appended to a binary.
 func readFromBinary(binary string) ([]byte, error) {
 	f, err := os.Open(binary)
 	if err != nil {
@@ -55,11 +56,11 @@ func readFromBinary(binary string) ([]byte, error) {
 	return New(text), nil
 }
 
-// Dir has the bundles of all binaries that have run on a control plane. None is ever deleted, because a pool's launch
-// template outlives an update of the rendezvous.
+// Dir is a directory with the bundles of all rendezvous binaries that have run on a control plane. Bundles are never
+// deleted, because a pool's launch template may request an old bundle after the rendezvous is updated.
 type Dir string
 
-// AddFromBinary adds the bundle of a binary.
+// AddFromBinary copies the bundle that is appended to a binary into the directory.
 func (f Dir) AddFromBinary(binary string) error {
 	bundle, err := readFromBinary(binary)
 	if err != nil {
@@ -73,7 +74,7 @@ func (f Dir) AddFromBinary(binary string) error {
 
 var digestPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// Get returns a bundle. The error is fs.ErrNotExist if it is missing or damaged.
+// Get returns the bundle with the given digest. It returns fs.ErrNotExist if the bundle is missing or corrupt.
 func (f Dir) Get(digest string) ([]byte, error) {
 	if !digestPattern.MatchString(digest) {
 		return nil, fs.ErrNotExist
