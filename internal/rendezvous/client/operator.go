@@ -16,13 +16,13 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// Access gives a person the rights of an administrator, or ends them.
+// Access grants or revokes a user's cluster-admin rights.
 func (c *Client) Access(ctx context.Context, asked rendezvous.AccessRequest) (rendezvous.AccessResponse, error) {
 	return post[rendezvous.AccessResponse](ctx, c, "/v1/operator/access", asked)
 }
 
-// Health returns what the control plane that answers sees by itself. A program of an earlier release ignores the
-// question, so that is reported like a call that it lacks.
+// Health returns the local health report of the control plane that responds. Earlier releases ignore the query
+// parameter, which Health reports as an unknown call.
 func (c *Client) Health(ctx context.Context) (rendezvous.Health, error) {
 	answer, err := get[rendezvous.HealthResponse](ctx, c, "/v1/status?of=machine")
 	if err != nil {
@@ -34,7 +34,8 @@ func (c *Client) Health(ctx context.Context) (rendezvous.Health, error) {
 	return *answer.Machine, nil
 }
 
-// Marks returns the marks of all Nodes. An earlier release ignores the question, as it does that of Health.
+// Marks returns Muster's labels and annotations of all Nodes. For an earlier release, it returns an unknown-call
+// error.
 func (c *Client) Marks(ctx context.Context) (map[string]rendezvous.NodeMarks, error) {
 	answer, err := get[rendezvous.MarksResponse](ctx, c, "/v1/status?of=nodes")
 	if err != nil {
@@ -46,7 +47,7 @@ func (c *Client) Marks(ctx context.Context) (map[string]rendezvous.NodeMarks, er
 	return answer.Marks, nil
 }
 
-// Check asks whether the cluster works. An earlier release ignores the question, as it does that of Health.
+// Check runs the cluster health checks on a control plane. For an earlier release, it returns an unknown-call error.
 func (c *Client) Check(ctx context.Context, wanted health.CheckOptions) (health.Report, error) {
 	text, err := json.Marshal(wanted)
 	if err != nil {
@@ -62,7 +63,8 @@ func (c *Client) Check(ctx context.Context, wanted health.CheckOptions) (health.
 	return *answer.Health, nil
 }
 
-// Backup writes a new backup of the first server to w. It asks no other server. After an error, w may have a part of it.
+// Backup requests a new backup from the first server, without failover, and writes the backup to w. After an error, w
+// may hold partial data.
 func (c *Client) Backup(ctx context.Context, asked rendezvous.BackupRequest, w io.Writer) error {
 	body, err := json.Marshal(asked)
 	if err != nil {
@@ -71,15 +73,16 @@ func (c *Client) Backup(ctx context.Context, asked rendezvous.BackupRequest, w i
 	return c.stream(ctx, "/v1/operator/backup", http.Header{"Content-Type": {"application/json"}}, bytes.NewReader(body), w)
 }
 
-// Restore sends a backup and its key to the first server, which has to wait for it. It asks no other server.
+// Restore uploads a backup and its file key to the first server, without failover. That server must be waiting for the
+// backup.
 func (c *Client) Restore(ctx context.Context, key credential.Secret, backup io.Reader) error {
 	return c.stream(ctx, "/v1/operator/restore", http.Header{
 		"Content-Type": {"application/octet-stream"}, rendezvous.FileKeyHeader: {base64.StdEncoding.EncodeToString(key.Reveal())},
-		"Expect": {"100-continue"}, // a refusal comes before the backup is sent
+		"Expect": {"100-continue"}, // Let the server refuse before the backup is uploaded.
 	}, backup, io.Discard)
 }
 
-// streamIdleTimeout is how long a backup may make no progress on its way. It is longer than the server's own limits.
+// streamIdleTimeout is how long a backup transfer may stall. It is longer than the server's timeouts.
 const streamIdleTimeout = 2 * time.Minute
 
 func (c *Client) stream(ctx context.Context, path string, header http.Header, body io.Reader, answer io.Writer) error {
@@ -103,7 +106,7 @@ func (c *Client) stream(ctx context.Context, path string, header http.Header, bo
 	if err != nil {
 		return unreached(server, err)
 	}
-	defer func() { _ = response.Body.Close() }() // it is only read, so an error means nothing
+	defer func() { _ = response.Body.Close() }() // The body is only read, so a Close error is irrelevant.
 	if response.StatusCode != http.StatusOK {
 		_, err := read(server, response)
 		return err
@@ -115,7 +118,8 @@ func (c *Client) stream(ctx context.Context, path string, header http.Header, bo
 	return err
 }
 
-// idleTimeoutReader is a reader that starts a timer anew whenever it is read, and remembers its own failure.
+// idleTimeoutReader resets an idle timer on every Read. It records read errors, so that the caller can distinguish
+// them from write errors.
 type idleTimeoutReader struct {
 	from      io.Reader
 	idleTimer *time.Timer

@@ -14,13 +14,14 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// Probe lets a control plane that waits for a backup look for the API of the lost cluster.
+// Probe asks a control plane that is waiting for a backup whether an API server of the lost cluster still responds.
 func (c *Client) Probe(ctx context.Context, asked rendezvous.ProbeRequest) (rendezvous.ProbeResponse, error) {
 	return post[rendezvous.ProbeResponse](ctx, c, "/v1/operator/probe", asked)
 }
 
-// FindAPIServer returns the first of these HOST:PORT at which a server has a certificate from this CA, or "". It sends nothing
-// but the handshake of TLS. Names and dates do not count, because such a cluster can still hold a VIP.
+// FindAPIServer returns the first HOST:PORT in addresses whose server presents a certificate from ca, or "". It
+// performs only a TLS handshake. It ignores host names and expiry, because a cluster with an invalid certificate can
+// still hold a VIP.
 func FindAPIServer(ctx context.Context, addresses []string, ca []byte) string {
 	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: &tls.Config{
 		InsecureSkipVerify: true, // VerifyConnection checks the issuer
