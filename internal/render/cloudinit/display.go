@@ -7,9 +7,10 @@ import (
 	"muster/internal/node"
 )
 
-// SplitForDisplay takes user-data apart for people to read. The outline is the unpacked configuration without write_files, and after it
-// each program's boothook without the program. It is the same for both forms, so a script in a boothook is just a file. The
-// digest of the files is left out of it, because it changes with every one of them.
+// SplitForDisplay splits user-data into its files and an outline, for users to read. The outline is the decompressed
+// cloud-config without write_files, followed by each binary's boothook without the binary. The result is the same for
+// both text styles, so a script in a boothook is returned as an ordinary file. The outline omits the digest of the
+// files, because the digest changes whenever any file does.
 func SplitForDisplay(userData []byte) (outline []byte, files []node.File, err error) {
 	configuration, hooked, err := splitHooks(userData)
 	if err != nil {

@@ -6,9 +6,10 @@ import (
 	"muster/internal/node"
 )
 
-// saveOriginalsScript saves what the image has at some paths, before write_files replaces it. gen apply brings that back when
-// a file leaves the spec: templates/scripts/originals.sh describes the folders. The folder gets its name last, so after
-// a power cut it has either all originals or does not exist. If it fails, they are unknown, and the boot goes on.
+// saveOriginalsScript saves the image's files at the given paths before write_files replaces them. gen apply restores
+// an original when its file is removed from the spec; templates/scripts/originals.sh describes the layout. The
+// directory is renamed into place last, so after a power cut it is either complete or missing. If saving fails, the
+// originals are unknown and the boot continues.
 const saveOriginalsScript = `to=$1; shift
 [ ! -e "$to" ] || exit 0
 (
@@ -31,7 +32,7 @@ exit 0
 
 var saveOriginalsCommand = shellCommand(saveOriginalsScript, "originals", node.OriginalsFolder)
 
-// prependSaveOriginals puts the command that saves these paths before the others of bootcmd.
+// prependSaveOriginals inserts saveOriginalsCommand for the paths at the start of bootcmd.
 func prependSaveOriginals(bootCmd []command, paths []string) []command {
 	if len(paths) == 0 {
 		return bootCmd
@@ -39,7 +40,8 @@ func prependSaveOriginals(bootCmd []command, paths []string) []command {
 	return append([]command{slices.Concat(saveOriginalsCommand, command(texts(paths)))}, bootCmd...)
 }
 
-// readBootAndOriginals is readBoot for a document that may have the command of prependSaveOriginals.
+// readBootAndOriginals is like readBoot, but also accepts a leading saveOriginalsCommand and returns that command's
+// paths.
 func (doc userData) readBootAndOriginals() (b boot, paths []string, err error) {
 	if len(doc.BootCmd) > 0 && hasPrefix(doc.BootCmd[0], saveOriginalsCommand) {
 		paths = textStrings(doc.BootCmd[0][len(saveOriginalsCommand):])

@@ -6,8 +6,8 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// ReadableSnippet returns the result of MarshalSnippet with characters in place of their escapes, for people to read. A
-// text that is not YAML stays as it is.
+// ReadableSnippet replaces the Unicode escapes in the output of MarshalSnippet with their characters, for display. It
+// returns invalid YAML unchanged.
 func ReadableSnippet(text []byte) []byte {
 	var document yaml.Node
 	if !bytes.Contains(text, []byte(`\U`)) || yaml.Unmarshal(text, &document) != nil || len(document.Content) == 0 {

@@ -6,9 +6,9 @@ import (
 	"muster/internal/node"
 )
 
-// resolverCommand writes node.ResolvedFile in bootcmd, and restarts systemd-resolved, which has started before
-// cloud-init. runcmd would be too late for a snippet's packages. Some images with netplan, such as Raspberry Pi OS, have
-// NetworkManager and no systemd-resolved, so they get the same settings in NetworkManager's syntax.
+// resolverCommand writes node.ResolvedFile and restarts systemd-resolved, which starts before cloud-init. It runs in
+// bootcmd, because runcmd runs after a snippet's packages are installed. Some netplan images, such as Raspberry Pi OS,
+// have NetworkManager instead of systemd-resolved. They get the same settings in NetworkManager's syntax.
 var resolverCommand = shellCommand(`[ ! -s "$1" ] || exit 0
 mkdir -p "${1%/*}" && printf %s "$2" >"$1"
 if systemctl -q is-enabled systemd-resolved.service 2>/dev/null; then
@@ -19,7 +19,8 @@ elif [ -d /etc/NetworkManager/conf.d ]; then
   systemctl --no-block try-reload-or-restart NetworkManager.service
 fi`, "resolver", node.ResolvedFile)
 
-// resolverCommands returns resolverCommand with the file's contents, or nothing if the machine has no such file.
+// resolverCommands returns resolverCommand with the contents of node.ResolvedFile as its argument, or nil if files
+// lacks that file.
 func resolverCommands(files []node.File) []command {
 	i := slices.IndexFunc(files, func(f node.File) bool { return f.Path == node.ResolvedFile })
 	if i < 0 {
@@ -28,7 +29,6 @@ func resolverCommands(files []node.File) []command {
 	return []command{slices.Concat(resolverCommand, command{text(files[i].Contents)})}
 }
 
-// withoutResolverCommand returns bootcmd without resolverCommand.
 func withoutResolverCommand(bootCmd []command) []command {
 	return slices.DeleteFunc(slices.Clone(bootCmd), func(c command) bool { return hasPrefix(c, resolverCommand) })
 }

@@ -12,18 +12,19 @@ import (
 	"muster/internal/node"
 )
 
-// A snippet is a part of the one cloud-config, because cloud-init lets a second one replace the lists of the first. Its lines
-// are between these two, so that they can be read back. A key that Muster has written already is a comment there.
+// These markers enclose the lines of the user's snippet, so that the snippet can be read back. The snippet is merged
+// into Muster's cloud-config, because the lists of a second cloud-config would replace the lists of the first. Between
+// the markers, a key that Muster has already written is commented out.
 const (
 	snippetStartMarker = "# From the spec's cloudConfig:\n"
 	snippetEndMarker   = "# End of cloudConfig.\n"
 )
 
-// SharedListKeys are the keys to which both Muster and a snippet add items, in their order in user-data.
+// SharedListKeys are the cloud-config lists to which both Muster and a snippet add items, in their order in user-data.
 var SharedListKeys = []string{"write_files", "users", "bootcmd", "runcmd"}
 
-// MarshalSnippet writes a mapping as the contents of a node.Snippet: in ASCII and block style, with SharedListKeys first.
-// None of these may be empty.
+// MarshalSnippet encodes a YAML mapping as the contents of a node.Snippet: ASCII only, in block style, with
+// SharedListKeys first. None of the shared lists may be empty.
 func MarshalSnippet(root *yaml.Node) ([]byte, error) {
 	sorted := normalizeYAMLStyle(root)
 	pairs := slices.Collect(slices.Chunk(sorted.Content, 2))
@@ -35,7 +36,7 @@ func MarshalSnippet(root *yaml.Node) ([]byte, error) {
 		if isASCII(r) {
 			ascii = append(ascii, byte(r))
 		} else {
-			ascii = fmt.Appendf(ascii, `\U%08X`, r) // restyled has put it in double quotes
+			ascii = fmt.Appendf(ascii, `\U%08X`, r) // normalizeYAMLStyle has double-quoted the string, so the escape is valid.
 		}
 	}
 	return ascii, err
@@ -50,8 +51,9 @@ func keySortOrder(key string) int {
 	return len(SharedListKeys)
 }
 
-// normalizeYAMLStyle returns a copy of a tree. Words without quotes stay so, because cloud-init reads YAML 1.1, where no is a boolean. It
-// fails on a bare = or <<.
+// normalizeYAMLStyle returns a copy of a YAML tree in block style, with uniform quoting. Unquoted scalars stay
+// unquoted, because cloud-init reads YAML 1.1, where a bare no is a boolean. A bare = or << is quoted, because
+// cloud-init fails on it.
 func normalizeYAMLStyle(n *yaml.Node) *yaml.Node {
 	out := &yaml.Node{Kind: n.Kind, Value: n.Value}
 	for _, inner := range n.Content {
@@ -75,10 +77,10 @@ func normalizeYAMLStyle(n *yaml.Node) *yaml.Node {
 	return out
 }
 
-// anyUnsharedKey stands for all keys but SharedListKeys.
+// anyUnsharedKey makes appendSnippet select all keys that are not in SharedListKeys.
 const anyUnsharedKey = ""
 
-// appendSnippet writes the lines that the snippet has for a key. begun is true if that list has its key already.
+// appendSnippet appends the snippet's lines for a top-level key. begun is true if Muster has already written the key.
 func (doc userData) appendSnippet(to []byte, key string, begun bool) []byte {
 	var lines []byte
 	inside := false
@@ -100,7 +102,8 @@ func (doc userData) appendSnippet(to []byte, key string, begun bool) []byte {
 	return append(append(to, lines...), snippetEndMarker...)
 }
 
-// splitSnippet is the inverse of appendSnippet. numbers has the line of the document for each line of the snippet.
+// splitSnippet separates Muster's lines from the snippet's lines, and is the inverse of appendSnippet. numbers holds
+// the user-data line number of each snippet line.
 func splitSnippet(document []byte) (own, snippet []byte, numbers []int) {
 	if !bytes.Contains(document, []byte("\n"+snippetStartMarker)) {
 		return document, nil, nil
@@ -121,24 +124,26 @@ func splitSnippet(document []byte) (own, snippet []byte, numbers []int) {
 	return own, snippet, numbers
 }
 
-// LineInSnippet returns the line of the snippet that a line of plain user-data is, or 0. Both count from 1.
+// LineInSnippet converts a line number in plain user-data to a line number in the snippet. Both start at 1. It returns
+// 0 for a line outside the snippet.
 func LineInSnippet(userData []byte, line int) int {
 	_, _, numbers := splitSnippet(userData)
 	return slices.Index(numbers, line) + 1
 }
 
-// deferredFileSuffix is behind the name of a file with node.File.AfterSnippets until then. apt ignores such a file without a word.
+// deferredFileSuffix is appended to the name of a file with node.File.AfterSnippets until runcmd renames the file. apt
+// silently ignores files with this suffix.
 const deferredFileSuffix = ".muster.disabled"
 
 var activateDeferredFilesCommand = shellCommand(`for file; do mv -fT "$file`+deferredFileSuffix+`" "$file"; done`, "release")
 
-// rerunSnippetModulesCommand follows repairScript. If that makes cloud-init repeat Muster's modules, it repeats the snippet's too, except
-// the one that formats disks.
+// rerunSnippetModulesCommand runs after repairScript. If repairScript makes cloud-init repeat Muster's modules, this
+// command makes cloud-init repeat the snippet's modules too, except disk_setup, which formats disks.
 var rerunSnippetModulesCommand = shellCommand(`cd /var/lib/cloud/instance/sem && [ ! -e config_scripts_user ] && [ ! -e "$1" ] || exit 0
 find . \( -name 'config_*' -o -name update_sources \) ! -name config_disk_setup ! -name 'config_scripts_*' -delete
 `, "repeat")
 
-// withSnippet adds a machine's snippet, and the commands that go with one.
+// withSnippet adds the machine's snippet to the user-data, with the helper commands that a snippet needs.
 func (doc userData) withSnippet(cfg node.Config) userData {
 	if len(cfg.Snippets) == 0 {
 		return doc
@@ -156,7 +161,7 @@ func (doc userData) withSnippet(cfg node.Config) userData {
 	return doc
 }
 
-// withoutSnippet is the inverse of withSnippet. It leaves commands that it does not know for readBoot to refuse.
+// withoutSnippet is the inverse of withSnippet. It keeps unknown commands, which readBoot then rejects.
 func (doc userData) withoutSnippet() userData {
 	last := len(doc.BootCmd) - 1
 	if last < 0 || len(doc.RunCmd) == 0 || !hasPrefix(doc.BootCmd[last], rerunSnippetModulesCommand) ||
@@ -174,7 +179,7 @@ func (doc userData) withoutSnippet() userData {
 	return doc
 }
 
-// DecodeWriteFilesEntry returns what an entry of write_files writes. An error shows no contents.
+// DecodeWriteFilesEntry returns the file that a write_files entry creates. Errors never quote the file's contents.
 func DecodeWriteFilesEntry(entry *yaml.Node) (node.File, error) {
 	var s rawWriteFile
 	if entry.Decode(&s) != nil {

@@ -7,27 +7,27 @@ import (
 	"muster/internal/render/payload"
 )
 
-// textStyle is a way to write the texts of user-data. Both forms are ASCII, because Python's MIME parser, which cloud-init uses,
-// changes other characters.
+// textStyle defines how file contents and scripts are written in user-data. Both styles produce only ASCII, because
+// cloud-init uses Python's MIME parser, which alters other characters.
 type textStyle struct {
-	// isText reports whether a file is written as a string. Others are in base64.
+	// isText reports whether a file is written as a YAML string instead of base64.
 	isText func(contents []byte) bool
-	// appendValue writes a key at the depth of entryIndent, and its value.
+	// appendValue appends a key and its value. The key must be indented by entryIndent.
 	appendValue func(to []byte, key string, value text) []byte
-	// entries and values have the results for large files.
+	// entries and values cache the encodings of large files.
 	entries payload.Cache[writeFile]
 	values  payload.Cache[[]byte]
 }
 
 var (
-	// plainStyle encodes only binaries.
+	// plainStyle uses base64 only for binary files.
 	plainStyle = &textStyle{isText: payload.IsText, appendValue: appendReadableValue}
-	// compactStyle also encodes the texts that the simplest literal block cannot carry.
+	// compactStyle also uses base64 for text that does not fit the simplest YAML literal block.
 	compactStyle = &textStyle{isText: payload.Plain[[]byte], appendValue: appendCompactValue}
 )
 
-// appendCompactValue writes a key and its value like text.MarshalYAML. For ASCII the escapes of a Go string are those of
-// YAML. Bytes that are not UTF-8 would differ, but no text has them.
+// appendCompactValue appends a key and its value, formatted as text.MarshalYAML does. It uses Go's string escapes,
+// which match YAML's. They would differ for invalid UTF-8, which no value contains.
 func appendCompactValue(to []byte, key string, value text) []byte {
 	to = append(to, key...)
 	if !payload.Plain(value) {
@@ -36,7 +36,7 @@ func appendCompactValue(to []byte, key string, value text) []byte {
 	return appendLiteralBlock(to, string(value))
 }
 
-// appendReadableValue writes a key and its value, with a line of YAML for each line of the value.
+// appendReadableValue appends a key and its value, with one YAML line for each line of the value.
 func appendReadableValue(to []byte, key string, value text) []byte {
 	switch s := string(value); {
 	case !strings.Contains(s, "\n"):
@@ -48,8 +48,9 @@ func appendReadableValue(to []byte, key string, value text) []byte {
 	}
 }
 
-// fitsLiteralBlock reports whether a text is printable ASCII and tabs, and has more than line feeds. White space at the end of a line
-// needs quotes, because nobody sees it in a block, and editors remove it.
+// fitsLiteralBlock reports whether s can be written as a YAML literal block: s has only printable ASCII, tabs and line
+// feeds, and not only line feeds. Trailing white space needs quotes instead, because it is invisible and editors
+// remove it.
 func fitsLiteralBlock(s string) bool {
 	for line := range strings.SplitSeq(s, "\n") {
 		if strings.HasSuffix(line, " ") || strings.HasSuffix(line, "\t") {
@@ -60,11 +61,11 @@ func fitsLiteralBlock(s string) bool {
 	return !strings.ContainsFunc(s, needsEscape) && strings.Trim(s, "\n") != ""
 }
 
-// appendLiteralBlock writes a literal block.
+// appendLiteralBlock appends s as a YAML literal block.
 func appendLiteralBlock(to []byte, s string) []byte {
 	to = append(to, '|')
 	if s[0] == ' ' || s[0] == '\t' || s[0] == '\n' {
-		to = append(to, '2') // the indentation, which readers would take from the first line
+		to = append(to, '2') // State the indentation, because parsers would infer it from the first line.
 	}
 	if strings.HasSuffix(s, "\n\n") {
 		to = append(to, '+')
@@ -82,8 +83,8 @@ func appendLiteralBlock(to []byte, s string) []byte {
 	return to
 }
 
-// appendQuotedLines writes a string in double quotes. A backslash at the end of a line joins it with the next one, without the
-// blanks that this begins with.
+// appendQuotedLines appends s as a multi-line, double-quoted YAML string. Each line ends with a backslash, which makes
+// YAML drop the line break and the next line's indentation.
 func appendQuotedLines(to []byte, s string) []byte {
 	to = append(to, '"')
 	for line := range strings.Lines(s) {

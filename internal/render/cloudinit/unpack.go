@@ -27,19 +27,20 @@ import (
 var (
 	mimeHeaderPattern        = regexp.MustCompile(`^(?i:MIME-Version|Content-Type):`)
 	cloudConfigHeaderPattern = regexp.MustCompile(`^#cloud-config\r?\n`)
-	// fileBoothookPattern matches the script of a boothook with a file, in every release. Its groups are the path and the mode.
+	// fileBoothookPattern matches the script of a boothook that installs a file, in the format of any release. The
+	// groups capture the file's path and mode.
 	fileBoothookPattern = regexp.MustCompile(`^#!/bin/sh\nfile=(.*)\nmode=([0-7]+)\n(?s:.*?)\nexit\n`)
 )
 
-// maxNestingDepth is how often user-data may be wrapped in messages and gzip. Ours is wrapped twice.
+// maxNestingDepth limits the layers of MIME and gzip around user-data. Muster's user-data has two layers.
 const maxNestingDepth = 8
 
-// IsUserData reports whether data begins like one of the forms of user-data.
+// IsUserData reports whether data starts like user-data: with a gzip, MIME or #cloud-config header.
 func IsUserData(data []byte) bool {
 	return bytes.HasPrefix(data, []byte(gzipMagic)) || mimeHeaderPattern.Match(data) || cloudConfigHeaderPattern.Match(data)
 }
 
-// Unpack returns the parts of user-data: see render.Unpack.
+// Unpack returns the files, settings and scripts in user-data. See render.Unpack.
 func Unpack(userData []byte) ([]node.File, error) { return unpackNested(userData, 0) }
 
 func unpackNested(data []byte, depth int) ([]node.File, error) {
@@ -58,7 +59,7 @@ func unpackNested(data []byte, depth int) ([]node.File, error) {
 	case mimeHeaderPattern.Match(data):
 		message, err := mail.ReadMessage(bytes.NewReader(data))
 		if err != nil {
-			return nil, errors.New("its MIME header cannot be read") // the error quotes a line
+			return nil, errors.New("its MIME header cannot be read") // The original error would quote the input.
 		}
 		return unpackMIMEPart(textproto.MIMEHeader(message.Header), message.Body, depth+1)
 	case cloudConfigHeaderPattern.Match(data):
@@ -68,7 +69,8 @@ func unpackNested(data []byte, depth int) ([]node.File, error) {
 }
 
 func unpackMIMEPart(header textproto.MIMEHeader, body io.Reader, depth int) (all []node.File, err error) {
-	kind, parameters, _ := mime.ParseMediaType(header.Get("Content-Type")) // without a type the first bytes decide
+	// Without a Content-Type, the format is detected from the first bytes.
+	kind, parameters, _ := mime.ParseMediaType(header.Get("Content-Type"))
 	if strings.EqualFold(header.Get("Content-Transfer-Encoding"), "base64") {
 		body = base64.NewDecoder(base64.StdEncoding, body)
 	}
@@ -84,11 +86,11 @@ func unpackMIMEPart(header textproto.MIMEHeader, body io.Reader, depth int) (all
 	}
 	for parts := multipart.NewReader(body, parameters["boundary"]); ; {
 		part, err := parts.NextPart()
-		if err == io.EOF { // a message that is cut off gives an error that wraps this one
+		if err == io.EOF { // Do not use errors.Is: the error for a truncated message wraps io.EOF.
 			return all, nil
 		}
 		if err != nil {
-			return nil, errors.New("its MIME message is damaged or cut off") // the error may quote a line
+			return nil, errors.New("its MIME message is damaged or cut off") // The original error may quote the input.
 		}
 		found, err := unpackMIMEPart(part.Header, part, depth+1)
 		if err != nil {
@@ -98,7 +100,8 @@ func unpackMIMEPart(header textproto.MIMEHeader, body io.Reader, depth int) (all
 	}
 }
 
-// unpackScript returns a part that is no configuration, and the file that it installs.
+// unpackScript unpacks a part of user-data that is not a cloud-config. For one of Muster's boothooks, it returns the
+// script and the file that the script installs.
 func unpackScript(data []byte) ([]node.File, error) {
 	hook := fileBoothookPattern.FindSubmatch(data)
 	if hook == nil {
@@ -114,7 +117,7 @@ func unpackScript(data []byte) ([]node.File, error) {
 
 var errInvalidWriteFiles = errors.New("write_files is not a list of files")
 
-// unpackCloudConfig returns a configuration without write_files, and then its snippet and its files.
+// unpackCloudConfig returns a cloud-config's settings without write_files, followed by its snippet and its files.
 func unpackCloudConfig(data []byte) ([]node.File, error) {
 	data, snippet, _ := splitSnippet(bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n")))
 	var document yaml.Node
@@ -130,7 +133,7 @@ func unpackCloudConfig(data []byte) ([]node.File, error) {
 		if top.Content[i].Value != "write_files" {
 			continue
 		}
-		if top.Content[i+1].Decode(&entries) != nil { // the error quotes values
+		if top.Content[i+1].Decode(&entries) != nil { // The original error would quote values.
 			return nil, errInvalidWriteFiles
 		}
 		top.Content = slices.Delete(top.Content, i, i+2)
@@ -155,7 +158,8 @@ func unpackCloudConfig(data []byte) ([]node.File, error) {
 	return all, nil
 }
 
-// useLiteralBlocks makes literal blocks of the scripts that the compact form has in quotes.
+// useLiteralBlocks switches multi-line strings to YAML literal blocks. The compact style writes scripts as quoted
+// strings, which are hard to read.
 func useLiteralBlocks(n *yaml.Node) {
 	if strings.Contains(n.Value, "\n") {
 		n.Style = yaml.LiteralStyle
@@ -165,10 +169,10 @@ func useLiteralBlocks(n *yaml.Node) {
 	}
 }
 
-// rawWriteFile is an entry of write_files that anybody may have written.
+// rawWriteFile is a write_files entry from any source, not necessarily from Muster.
 type rawWriteFile struct{ Path, Permissions, Owner, Encoding, Content string }
 
-// decode decodes an entry like cloud-init's module write_files.
+// decode converts the entry to a file, as cloud-init's write_files module does.
 func (s rawWriteFile) decode() (f node.File, err error) {
 	f = node.File{Path: path.Join("/", s.Path), Contents: []byte(s.Content)}
 	f.Owner, f.Group, _ = strings.Cut(s.Owner, ":")

@@ -9,7 +9,7 @@ import (
 	"muster/internal/render/payload"
 )
 
-// The forms of large files, on their way back from user-data.
+// These caches hold the parsed and decoded contents of large files, for reading user-data back.
 var (
 	largeEntryCache     payload.Cache[writeFile]
 	plainContentsCache  payload.Cache[[]byte]
@@ -17,10 +17,11 @@ var (
 	gzipContentsCache   payload.Cache[[]byte]
 )
 
-// smallEntryCache is apart from largeEntryCache, because the files that only one machine has fill it again and again.
+// smallEntryCache is separate from largeEntryCache, because small per-machine files would keep evicting the large
+// entries.
 var smallEntryCache payload.Cache[writeFile]
 
-// How the lines of write_files begin.
+// These constants are the line prefixes in the write_files section.
 const (
 	writeFilesKey = "write_files:\n"
 	entryPrefix   = "  - "
@@ -29,7 +30,8 @@ const (
 	blockIndent   = entryIndent + "  "
 )
 
-// parseUserData is yaml.Unmarshal, which gets each entry of write_files by itself, and once for all machines that have it.
+// parseUserData unmarshals a cloud-config. It parses each write_files entry separately and caches the result, so an
+// entry that many machines share is parsed once.
 func parseUserData(body []byte) (user userData, err error) {
 	var files []writeFile
 	body = bytes.TrimPrefix(body, []byte(writeFilesKey))
@@ -53,7 +55,7 @@ func parseUserData(body []byte) (user userData, err error) {
 	return user, nil
 }
 
-// firstListEntry returns the first line, and the lines that are indented below it.
+// firstListEntry returns the first entry of a YAML list: the first line and the indented lines below it.
 func firstListEntry(lines []byte) []byte {
 	end := 0
 	for line := range bytes.Lines(lines) {
