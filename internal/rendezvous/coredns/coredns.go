@@ -1,5 +1,6 @@
-// Package coredns gets CoreDNS onto a second node. Its pods all go to the first node that is Ready, and Kubernetes never
-// moves a pod by itself. kubeadm's Deployment prefers different nodes, so it is enough to evict one of them.
+// Package coredns spreads the CoreDNS pods over at least two nodes. All pods are scheduled on the first node that
+// becomes Ready, and Kubernetes never rebalances them. kubeadm's Deployment prefers different nodes, so evicting one
+// pod is enough. Start reading at InspectPlacement and Spreader.
 package coredns
 
 import (
@@ -12,18 +13,19 @@ import (
 
 const podsPath = "/api/v1/namespaces/kube-system/pods"
 
-// GetFunc reads a path of the Kubernetes API.
+// GetFunc sends a GET request to the Kubernetes API, and decodes the response.
 type GetFunc func(ctx context.Context, path string, into any) error
 
-// Placement says where the pods of CoreDNS are.
+// Placement describes how the CoreDNS pods are distributed over the nodes.
 type Placement struct {
-	// Spread is true if they are on several nodes, and Ready if all of them answer there.
+	// Spread is true if the pods run on more than one node. Ready is true if the pods are spread and all are Ready.
 	Spread, Ready bool
-	// Movable is the pod to evict, if all are on one node although another one can take it. Otherwise it is nil.
+	// Movable is the pod to evict if all pods share one node and another node could run one. Otherwise it is nil.
 	Movable *Pod
 }
 
-// InspectPlacement reads the Nodes only if all pods are on one of them. It names no pod during a rollout or a drain.
+// InspectPlacement returns the placement of the CoreDNS pods. It lists Nodes only if all pods share one node. During a
+// rollout or a drain, it selects no pod for eviction.
 func InspectPlacement(ctx context.Context, get GetFunc) (Placement, error) {
 	var list struct{ Items []Pod }
 	if err := get(ctx, podsPath+"?labelSelector=k8s-app%3Dkube-dns", &list); err != nil {
@@ -45,7 +47,8 @@ func InspectPlacement(ctx context.Context, get GetFunc) (Placement, error) {
 	return Placement{Movable: &pod}, nil
 }
 
-// choosePodToEvict never takes the only pod that answers. Control planes that look at the same time choose the same one.
+// choosePodToEvict prefers a pod that is not Ready, so it never picks the only Ready pod. The choice is deterministic,
+// so control planes that run concurrently pick the same pod.
 func choosePodToEvict(pods []Pod) Pod {
 	slices.SortFunc(pods, func(a, b Pod) int { return cmp.Compare(a.Metadata.Name, b.Metadata.Name) })
 	return pods[max(slices.IndexFunc(pods, Pod.isUnready), 0)]
@@ -67,7 +70,8 @@ func canMove(ctx context.Context, get GetFunc, pod Pod) (bool, error) {
 	return !slices.ContainsFunc(nodes, isDrained) && slices.ContainsFunc(nodes, isOther), nil
 }
 
-// isActiveReplica reports whether the pod is of kubeadm's Deployment, and stays.
+// isActiveReplica reports whether the pod belongs to kubeadm's CoreDNS Deployment, and is neither terminating nor
+// finished.
 func (p Pod) isActiveReplica() bool {
 	ends := p.Metadata.DeletionTimestamp != "" || p.Status.Phase == "Failed" || p.Status.Phase == "Succeeded"
 	return !ends && strings.HasPrefix(p.replicaSet(), "coredns-")

@@ -29,13 +29,14 @@ type node struct {
 	Status struct{ Conditions conditions }
 }
 
-// canSchedule also counts a taint with PreferNoSchedule, which the scheduler weighs higher than the wish for different nodes.
+// canSchedule reports whether the node would accept the pod. A PreferNoSchedule taint also rules the node out, because
+// the scheduler weighs such a taint higher than pod anti-affinity.
 func (n node) canSchedule(pod Pod) bool {
 	repels := func(t taint) bool { return !slices.ContainsFunc(pod.Spec.Tolerations, t.isToleratedBy) }
 	return n.Status.Conditions.isReady() && !n.Spec.Unschedulable && !slices.ContainsFunc(n.Spec.Taints, repels)
 }
 
-// Pod is a pod of CoreDNS.
+// Pod holds the fields of a CoreDNS pod that this package needs.
 type Pod struct {
 	Metadata struct {
 		Name, UID, DeletionTimestamp string
@@ -73,14 +74,15 @@ type nodeSelectorRequirement struct {
 	Values        []string
 }
 
-// nodeSelectors returns label selectors, of which a Node has to meet one. The API server evaluates them.
+// nodeSelectors converts the pod's node selector and affinity to label selectors, for the API server to evaluate. An
+// eligible Node matches at least one selector.
 func (p Pod) nodeSelectors() (selectors []string) {
 	terms := p.Spec.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.NodeSelectorTerms
 	if len(terms) == 0 {
 		terms = []nodeSelectorTerm{{}}
 	}
 	for _, t := range terms {
-		if len(t.MatchFields) > 0 { // the user has chosen the node by its name
+		if len(t.MatchFields) > 0 { // the user has pinned the pod to a node by name
 			continue
 		}
 		var parts []string

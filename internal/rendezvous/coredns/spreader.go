@@ -6,33 +6,34 @@ import (
 	"time"
 )
 
-// spreadTimeout is how long a node that has joined may need until it takes pods.
+// spreadTimeout is how long the Spreader waits for a newly joined node to accept pods.
 const spreadTimeout = time.Hour
 
-// podStartGracePeriod is how long after a join a pod that is not ready counts as starting. It may be the first to answer, so
-// its eviction would keep a new cluster without DNS for longer.
+// podStartGracePeriod is how long after a join an unready pod is not evicted. The pod may be the first to serve DNS,
+// so evicting it would delay DNS in a new cluster.
 const podStartGracePeriod = time.Minute
 
-// Cluster has the calls that a Spreader makes.
+// Cluster is the part of the Kubernetes API that a Spreader uses.
 type Cluster interface {
 	Get(ctx context.Context, path string, into any) error
-	// EvictSystemPod evicts a pod of kube-system, unless that is gone already.
+	// EvictSystemPod evicts a pod in kube-system. It succeeds if the pod is already gone.
 	EvictSystemPod(ctx context.Context, name, uid string) error
 }
 
-// Spreader evicts at most one pod for each join, so it cannot restart DNS for ever. It does nothing at other times.
+// Spreader evicts a CoreDNS pod after a node joins, if all pods share one node. It evicts at most one pod per join, so
+// it cannot restart DNS endlessly.
 type Spreader struct {
 	cluster Cluster
 	log     *slog.Logger
 	joins   chan struct{}
 }
 
-// NewSpreader returns a Spreader, which works while Run does.
+// NewSpreader returns a Spreader. Call Run to start it.
 func NewSpreader(cluster Cluster, log *slog.Logger) *Spreader {
 	return &Spreader{cluster: cluster, log: log, joins: make(chan struct{}, 1)}
 }
 
-// NotifyJoin says that a node has joined. It does not wait.
+// NotifyJoin signals that a node has joined. It never blocks.
 func (s *Spreader) NotifyJoin() {
 	select {
 	case s.joins <- struct{}{}:
@@ -40,7 +41,7 @@ func (s *Spreader) NotifyJoin() {
 	}
 }
 
-// Run ends with ctx.
+// Run handles join notifications until ctx is canceled.
 func (s *Spreader) Run(ctx context.Context) {
 	var joined time.Time
 	var again <-chan time.Time
