@@ -9,22 +9,23 @@ import (
 	"strings"
 )
 
-// LabelsHeader is the HTTP header in which a worker sends the labels that the spec gives to it and that a kubelet may not set. They
-// are signed like a grant, so a worker cannot choose them. They are no part of the grant, because released versions of the rendezvous
-// refuse a grant with more in it, and ignore this header.
+// LabelsHeader is the HTTP header in which a worker sends the labels from the spec that a kubelet is not allowed to
+// set. The labels are signed like a grant, so a worker cannot choose them. They are separate from the grant, because
+// released versions of the rendezvous reject unknown fields in a grant, but ignore this header.
 const LabelsHeader = "Muster-Labels"
 
 const labelsSigningContext = "muster labels v1\n"
 
-// maxLabelsLength is in bytes. The rendezvous takes headers of 8 KiB, with the grant.
+// maxLabelsLength is the maximum size of LabelsHeader's value in bytes. The rendezvous accepts 8 KiB of headers in
+// total, including the grant.
 const maxLabelsLength = 6 << 10
 
-// ErrInvalidLabels is what VerifyLabels returns for a text that was not made for this grant.
+// ErrInvalidLabels is returned by VerifyLabels if the labels were not signed for the request's grant.
 var ErrInvalidLabels = errors.New("the labels are not those that gen has signed for this machine: use its document as gen wrote it")
 
 type labelsPayload struct {
 	Cluster string            `json:"cluster"`
-	Serial  string            `json:"serial"` // of the grant
+	Serial  string            `json:"serial"` // the grant's serial number
 	Labels  map[string]string `json:"labels"`
 }
 
@@ -42,7 +43,8 @@ func SignLabels(ca *ecdsa.PrivateKey, id Identity, labels map[string]string) (st
 	return text, err
 }
 
-// VerifyLabels returns the labels in LabelsHeader. id is the identity that the grant of the same request proves.
+// VerifyLabels verifies the value of LabelsHeader, and returns the labels. id is the identity from the verified grant
+// of the same request.
 func VerifyLabels(ca *x509.Certificate, id Identity, header string) (map[string]string, error) {
 	payload, err := verify(ca, labelsSigningContext, header, maxLabelsLength)
 	if err != nil {
@@ -55,8 +57,8 @@ func VerifyLabels(ca *x509.Certificate, id Identity, header string) (map[string]
 	return text.Labels, nil
 }
 
-// ParseUnverifiedLabels returns the labels that a worker's file of headers asks for. It does not check their signature, so it is for
-// messages only.
+// ParseUnverifiedLabels returns the labels in a worker's file of HTTP headers. It does not verify the signature, so
+// use the result only in messages.
 func ParseUnverifiedLabels(headers []byte) map[string]string {
 	_, value, _ := strings.Cut(string(headers), LabelsHeader+": ")
 	signed, _, _ := strings.Cut(value, ".")
