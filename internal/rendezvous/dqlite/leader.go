@@ -11,11 +11,11 @@ import (
 	"github.com/canonical/go-dqlite/v2/client"
 )
 
-// leaderCheckTimeout limits the check of an idle connection, whose other end may have lost power.
+// leaderCheckTimeout limits the check of an idle connection, whose peer may have lost power.
 const leaderCheckTimeout = time.Second
 
-// leaderConn is a connection to the member that was the leader at the last call. Finding the leader takes a TLS
-// handshake with each member, so Members keeps the connection for its next call.
+// leaderConn is a connection to the member that was the leader when the connection was last used. Node.Members reuses
+// the connection, because finding the leader takes a TLS handshake with each member.
 type leaderConn struct {
 	*client.Client
 	address string
@@ -29,14 +29,14 @@ func (n *Node) connectToLeader(ctx context.Context) (*client.Client, error) {
 	return c, nil
 }
 
-// takeLeaderConn returns the idle connection if it still leads to the leader, or else a new one. The caller closes it, or
-// passes it to keepLeaderConn.
+// takeLeaderConn returns the idle connection if its peer is still the leader, or else a new connection. The caller
+// must close the connection or pass it to keepLeaderConn.
 func (n *Node) takeLeaderConn(ctx context.Context) (*leaderConn, error) {
 	if idle := n.idle.Swap(nil); idle != nil {
 		if address, err := leaderAddress(ctx, idle.Client); err == nil && address == idle.address {
 			return idle, nil
 		}
-		_ = idle.Close() // nothing is pending on it
+		_ = idle.Close() // no request is in flight, so the error is irrelevant
 	}
 	c, err := n.connectToLeader(ctx)
 	if err != nil {
@@ -49,14 +49,14 @@ func (n *Node) takeLeaderConn(ctx context.Context) (*leaderConn, error) {
 	return &leaderConn{c, address}, nil
 }
 
-// keepLeaderConn makes c the idle connection, and closes the previous one. c may be nil.
+// keepLeaderConn stores c as the idle connection, and closes the previous idle connection. c may be nil.
 func (n *Node) keepLeaderConn(c *leaderConn) {
 	if previous := n.idle.Swap(c); previous != nil {
-		_ = previous.Close() // nothing is pending on it
+		_ = previous.Close() // no request is in flight, so the error is irrelevant
 	}
 }
 
-// leaderAddress asks a member who the leader is.
+// leaderAddress asks a member for the address of the current leader.
 func leaderAddress(ctx context.Context, c *client.Client) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, leaderCheckTimeout)
 	defer cancel()

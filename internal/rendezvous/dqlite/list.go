@@ -11,14 +11,15 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// Timers list the same records every few seconds, and the leader is usually another machine. So a member keeps the last
-// result for each prefix, and transfers only the records that have changed. Records are never deleted and their versions
-// only grow, so a range of keys is unchanged if the sum of its versions is.
+// Periodic tasks list the same records every few seconds, and the leader is usually another machine. So each member
+// caches the last result for each prefix, and fetches only the changed records. Records are never deleted and their
+// versions only increase, so a key range is unchanged if the sum of its versions is unchanged.
 
-// maxUnsplitRecords is the number of known records up to which a changed range is read again, and not split.
+// maxUnsplitRecords is the largest number of cached records for which a changed key range is read whole instead of
+// being bisected.
 const maxUnsplitRecords = 16
 
-// listCache has the last result of List for each prefix. The slices are never modified.
+// listCache holds the last result of List for each prefix. The slices are never modified.
 type listCache struct {
 	mu       sync.Mutex
 	byPrefix map[string][]rendezvous.Record
@@ -39,7 +40,7 @@ func (c *listCache) set(prefix string, records []rendezvous.Record) {
 	c.byPrefix[prefix] = records
 }
 
-// keyRange has the keys from first up to, but not including, end.
+// keyRange is the half-open range of keys [first, end).
 type keyRange struct{ first, end string }
 
 // List implements rendezvous.Store.
@@ -60,7 +61,8 @@ func (s *Store) List(ctx context.Context, prefix string) ([]rendezvous.Record, e
 	return records, nil
 }
 
-// refreshRange returns the current records of a range, given an earlier result for it. It finds the changes by bisection.
+// refreshRange returns the current records in a key range. known is the cached result for the range, and changes are
+// found by bisection.
 func (s *Store) refreshRange(ctx context.Context, keys keyRange, known []rendezvous.Record) ([]rendezvous.Record, error) {
 	var knownSum, sum int64
 	for _, r := range known {

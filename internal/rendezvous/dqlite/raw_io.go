@@ -10,15 +10,16 @@ import (
 	"unsafe"
 )
 
-// rawConn reads and writes without telling Go's scheduler about the system calls, which is safe because the socket never
-// blocks. Raft's heartbeats pass through the links 30 times a second. In an idle process, each ordinary system call wakes
-// the runtime's monitor thread (entersyscall in runtime/proc.go), which costs more CPU time than the heartbeat itself.
+// rawConn is a net.Conn that uses raw system calls, which bypass Go's scheduler. This is safe because the socket never
+// blocks. Raft heartbeats cross these connections 30 times a second. In an idle process, each ordinary system call
+// wakes the runtime's monitor thread (entersyscall in runtime/proc.go), which costs more CPU time than the heartbeat
+// itself.
 type rawConn struct {
 	net.Conn
 	socket syscall.RawConn
 }
 
-// withRawIO returns a rawConn, or conn itself if it is no open socket.
+// withRawIO wraps conn in a rawConn. It returns conn unchanged if conn is not an open socket.
 func withRawIO(conn net.Conn) net.Conn {
 	withSocket, ok := conn.(syscall.Conn)
 	if !ok {
@@ -54,7 +55,8 @@ func (c rawConn) Write(p []byte) (int, error) {
 	return written, nil
 }
 
-// rawReadOrWrite makes one successful read or write call. whenReady waits for the socket, and heeds deadlines and Close.
+// rawReadOrWrite performs one read or write system call, and retries on EINTR and EAGAIN. whenReady waits for the
+// socket, and respects deadlines and Close.
 func rawReadOrWrite(whenReady func(func(fd uintptr) bool) error, call uintptr, p []byte) (int, error) {
 	var n uintptr
 	var errno syscall.Errno
@@ -75,7 +77,7 @@ func rawReadOrWrite(whenReady func(func(fd uintptr) bool) error, call uintptr, p
 	return int(n), nil
 }
 
-// rawListener accepts connections with withRawIO.
+// rawListener is a net.Listener that wraps each accepted connection in a rawConn.
 type rawListener struct{ net.Listener }
 
 func (l rawListener) Accept() (net.Conn, error) {
