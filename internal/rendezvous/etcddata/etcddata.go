@@ -1,9 +1,11 @@
-// Package etcddata turns a snapshot of etcd into the data folder of a new cluster with one member.
+// Package etcddata converts an etcd snapshot into the data directory of a new single-member cluster. Start reading at
+// Restore.
 //
-// etcdutl does that too, but the images of Kubernetes do not all have it, older ones cannot raise the revision, and its
-// library would double the size of the rendezvous. So this package writes the same: it changes the few records in the
-// database that tie it to the old members, and begins a new log. TestRealEtcd of package operator tries the result with
-// etcd 3.4 to 3.7. Source of the formats: etcdutl/snapshot, server/storage/schema and server/storage/wal of etcd 3.7.0.
+// etcdutl can do the same, but some Kubernetes images lack it, older versions cannot raise the revision, and its
+// library would double the size of the rendezvous binary. So this package produces the same result: it rewrites the
+// few database records that refer to the old members, and starts a new write-ahead log (WAL). TestRealEtcd in package
+// operator tests the result with etcd 3.4 to 3.7. Source of the formats: etcdutl/snapshot, server/storage/schema and
+// server/storage/wal of etcd 3.7.0.
 package etcddata
 
 import (
@@ -22,7 +24,7 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// etcdMember is the only member of the new cluster, as the database has it.
+// etcdMember is the only member of the new cluster, in the JSON format of etcd's members bucket.
 type etcdMember struct {
 	ID       uint64   `json:"id"`
 	PeerURLs []string `json:"peerURLs"`
@@ -30,11 +32,11 @@ type etcdMember struct {
 	cluster  uint64
 }
 
-// Restore makes the data folder of the member with this name and peer URL. fill writes the snapshot and checks it. began
-// is the time of the restore. After a failure the folder has to be emptied.
+// Restore creates the data directory of an etcd member with the given name and peer URL. fill must write and verify
+// the snapshot. began is the start time of the restore. After a failure, the caller must empty the directory.
 //
-// The cluster gets a random id. etcd would make it from the peer URL, and would then take machines of the lost cluster
-// for its members.
+// The cluster ID is random. etcd would derive it from the peer URL, and would then accept machines of the lost cluster
+// as members.
 func Restore(dir, name, peerURL string, began time.Time, fill func(io.Writer) error) error {
 	m, memberDir := etcdMember{ID: rand.Uint64(), PeerURLs: []string{peerURL}, Name: name, cluster: rand.Uint64()},
 		filepath.Join(dir, "member")
@@ -64,7 +66,7 @@ func Restore(dir, name, peerURL string, began time.Time, fill func(io.Writer) er
 	return m.writeSnapshotAndWAL(memberDir)
 }
 
-// writeDatabase writes the snapshot without the digest at its end.
+// writeDatabase writes the snapshot to path, without its trailing SHA-256.
 func writeDatabase(path string, fill func(io.Writer) error) (err error) {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
@@ -81,8 +83,8 @@ func writeDatabase(path string, fill func(io.Writer) error) (err error) {
 	return file.Truncate(size - sha256.Size)
 }
 
-// resetMembership removes the old members and their alarms, and sets how far the log is applied. With the old position
-// etcd would skip the entries of its new log, and every write would hang.
+// resetMembership replaces the old members with m, clears their alarms, and resets the applied Raft index. With the
+// old index, etcd would skip the entries of its new log, and every write would hang.
 func (m etcdMember) resetMembership(tx *bbolt.Tx) error {
 	for _, name := range []string{"members", "members_removed", "alarm"} {
 		if tx.Bucket([]byte(name)) != nil {
@@ -103,17 +105,18 @@ func (m etcdMember) resetMembership(tx *bbolt.Tx) error {
 		"consistent_index": binary.BigEndian.AppendUint64(nil, firstIndex), "term": binary.BigEndian.AppendUint64(nil, firstTerm),
 		"confState": fmt.Appendf(nil, `{"voters":[%d],"auto_leave":false}`, m.ID),
 	} {
-		if meta.Get([]byte(key)) != nil { // etcd 3.4 has only the first one
+		if meta.Get([]byte(key)) != nil { // etcd 3.4 has only consistent_index
 			err = errors.Join(err, meta.Put([]byte(key), value))
 		}
 	}
 	return errors.Join(err, tx.Bucket([]byte("members")).Put(fmt.Appendf(nil, "%x", m.ID), record))
 }
 
-// raiseRevision goes on with a revision that no client has seen, and marks all earlier ones as compacted. Kubelets and
-// controllers that survived then read everything anew. Otherwise they would keep what they saw after the backup.
+// raiseRevision jumps to a revision that no client has seen, and marks all earlier revisions as compacted. This forces
+// surviving kubelets and controllers to relist. Otherwise their caches would keep objects from after the backup.
 //
-// The revision follows the clock, so that it is also higher than those of an earlier restore of the same backup.
+// The revision is derived from the clock, so that it also exceeds the revisions of an earlier restore of the same
+// backup.
 func raiseRevision(tx *bbolt.Tx, began time.Time) error {
 	const leastStep, perSecond = 1_000_000_000, 10_000
 	keys := tx.Bucket([]byte("key"))

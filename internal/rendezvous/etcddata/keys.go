@@ -11,7 +11,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// DeleteKeys removes all revisions of the keys that match. The folder is one of Restore, which no etcd has opened yet.
+// DeleteKeys removes all revisions of the matching keys. dir must have been created by Restore, and not yet opened by
+// etcd.
 func DeleteKeys(dir string, keys *regexp.Regexp) error {
 	db, err := bbolt.Open(filepath.Join(dir, "member", "snap", "db"), 0o600, &bbolt.Options{NoFreelistSync: true})
 	if err != nil {
@@ -39,9 +40,10 @@ func matchingRevisions(records *bbolt.Bucket, keys *regexp.Regexp) (revisions []
 	return revisions
 }
 
-// recordKey returns the first field of the protobuf message mvccpb.KeyValue. The record of raiseRevision has none.
+// recordKey returns the key of an encoded mvccpb.KeyValue message. It returns nil for the empty record that
+// raiseRevision writes.
 func recordKey(record []byte) []byte {
-	const firstField = 1<<3 | 2 // a field with a length
+	const firstField = 1<<3 | 2 // protobuf tag: field 1, length-delimited
 	rest, found := bytes.CutPrefix(record, []byte{firstField})
 	length, size := binary.Uvarint(rest)
 	if !found || size <= 0 || length > uint64(len(rest)-size) {

@@ -13,11 +13,12 @@ import (
 	"muster/internal/base/durable"
 )
 
-// The new log begins after a snapshot of Raft at this index and term. A member that joins cannot get the start of the log
-// then, and is sent the whole database. With a log that etcd begins by itself it would join without any of the data.
+// The new WAL starts after a Raft snapshot at this index and term. A joining member then cannot replay the log from
+// the start, so it receives the whole database. If etcd created the WAL itself, the member would join without any of
+// the restored data.
 const firstIndex, firstTerm = 1, 1
 
-// writeSnapshotAndWAL writes that snapshot, and a log that has nothing after it.
+// writeSnapshotAndWAL writes the initial Raft snapshot, and a WAL with no entries after that snapshot.
 func (m etcdMember) writeSnapshotAndWAL(dir string) error {
 	store, err := m.encodeV2Store()
 	if err != nil {
@@ -40,7 +41,8 @@ func (m etcdMember) writeSnapshotAndWAL(dir string) error {
 		durable.Replace(filepath.Join(dir, "wal", fmt.Sprintf("%016x-%016x.wal", 0, 0)), l.data))
 }
 
-// encodeV2Store returns the store of etcd's version 2 with this member. Before 3.6 etcd takes its members from there.
+// encodeV2Store returns an etcd v2 store that lists only this member. Before 3.6, etcd reads its membership from the
+// v2 store.
 func (m etcdMember) encodeV2Store() ([]byte, error) {
 	type node struct {
 		Path, Value string
@@ -63,7 +65,8 @@ func (m etcdMember) encodeV2Store() ([]byte, error) {
 
 var castagnoliTable = crc32.MakeTable(crc32.Castagnoli)
 
-// walFile is a file of etcd's write-ahead log. Each record has the checksum of all data up to it, and is filled up to eight bytes.
+// walFile builds a file of etcd's write-ahead log. Each record has a running checksum of all data so far, and is
+// padded to a multiple of eight bytes.
 type walFile struct {
 	data []byte
 	sum  uint32
@@ -82,7 +85,7 @@ func (l *walFile) add(kind uint64, data []byte) {
 	l.data = slices.Concat(binary.LittleEndian.AppendUint64(l.data, length), record, make([]byte, filling))
 }
 
-// encodeVarintField and nested encode one field of a protocol buffer.
+// encodeVarintField and encodeBytesField each encode one protobuf field.
 func encodeVarintField(field byte, value uint64) []byte {
 	return binary.AppendUvarint([]byte{field << 3}, value)
 }
