@@ -7,8 +7,8 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// CheckQuorum implements rendezvous.Members. dqlite itself removes any member, and a store that has lost its quorum by
-// that cannot take the change back.
+// CheckQuorum implements rendezvous.Members. The check is needed because dqlite removes any member on request, and a
+// store that loses its quorum that way cannot undo the removal.
 func (f *Formation) CheckQuorum(ctx context.Context, node string) error {
 	leaving, err := f.Service.MemberAddress(ctx, node)
 	if err != nil || leaving == "" {
@@ -25,7 +25,7 @@ func (f *Formation) CheckQuorum(ctx context.Context, node string) error {
 	}
 	answering := f.reachableVoters(ctx)
 	if !answering[leaving] {
-		return nil // it has no vote that the others could miss
+		return nil // Removing an unreachable member cannot reduce the available votes.
 	}
 	living := 0
 	var silent []string
@@ -41,7 +41,7 @@ func (f *Formation) CheckQuorum(ctx context.Context, node string) error {
 	return rendezvous.CheckQuorum(node, living, silent)
 }
 
-// reachableVoters returns the addresses of the control planes that hold this store and can vote in it now.
+// reachableVoters returns the addresses of the control planes that respond, hold this store, and are not revoked.
 func (f *Formation) reachableVoters(ctx context.Context) map[string]bool {
 	addresses := map[string]bool{f.Address: true}
 	for name, a := range f.ask(ctx) {

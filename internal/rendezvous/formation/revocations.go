@@ -14,41 +14,46 @@ import (
 )
 
 const (
-	// revocationPollInterval is how often the list of revoked nodes is read. Decisions read the store itself.
+	// revocationPollInterval is how often the list of revoked nodes is read from the store. Decisions read the store
+	// directly, not this cached list.
 	revocationPollInterval = 3 * time.Second
-	// memberRemovalTimeout is how long a revoked control plane may delay its own removal from the store's members.
+	// memberRemovalTimeout is how long a revoked control plane may delay its removal from the store before its
+	// connections are refused anyway.
 	memberRemovalTimeout = 10 * time.Second
 )
 
-// RevocationTracker are the revoked nodes that this machine refuses. One of two members has to agree to its own removal, so a
-// node is refused only after its member was removed, or if it delays that.
+// RevocationTracker tracks the revoked nodes whose connections this machine refuses. In a two-member store, a member
+// must vote for its own removal. So a revoked node is refused only after its member is removed, or after
+// memberRemovalTimeout.
 //
-// A file keeps the list for the next start of the service. A member that starts without it would let a revoked control
-// plane in, and that one could remove its own revocation from the store.
+// The list is saved to a file for the next start of the service. Without the file, a restarted member would accept a
+// revoked control plane, which could then delete its revocation from the store.
 type RevocationTracker struct {
 	file string
 	log  *slog.Logger
 
 	mu          sync.Mutex
 	refused     []string // sorted
-	written     bool     // the file has the refused nodes
-	writeFailed bool     // the file could not be written
+	written     bool     // the file matches refused
+	writeFailed bool     // the last write of the file failed
 	known       map[string]revokedNode
-	// status is what the store said last, or nil. It has a file of its own, because earlier releases read the other.
+	// status is the last credential status read from the store, or nil. It is saved in a separate file, because
+	// earlier releases read the file of refused nodes.
 	status            *rendezvous.CredentialStatus
-	savedStatus       *rendezvous.CredentialStatus // what that file has
-	statusWriteFailed bool                         // that file could not be written
+	savedStatus       *rendezvous.CredentialStatus // the contents of statusFile
+	statusWriteFailed bool                         // the last write of statusFile failed
 	admitted          rendezvous.AdmittedControlPlanes
 }
 
-// revokedNode is what is known of a node that is revoked in the store.
+// revokedNode tracks the removal of a node that is revoked in the store.
 type revokedNode struct {
-	since        time.Time // when it was seen first
-	removed      bool      // it is no member
-	removalError string    // why it could not be removed
+	since        time.Time // when this machine first saw the revocation
+	removed      bool      // the node is not a member of the store
+	removalError string    // why the last removal failed
 }
 
-// LoadRevocationTracker reads the files of the last start. People who remove file remove all that this machine refuses.
+// LoadRevocationTracker loads the state that the previous run saved. If file is missing, the status file is ignored
+// too, so a user can clear all refusals by deleting file.
 func LoadRevocationTracker(file string, log *slog.Logger) (*RevocationTracker, error) {
 	r := &RevocationTracker{file: file, log: log}
 	err := durable.ReadJSON(file, &r.refused)
@@ -65,7 +70,8 @@ func LoadRevocationTracker(file string, log *slog.Logger) (*RevocationTracker, e
 
 func (r *RevocationTracker) statusFile() string { return r.file + ".json" }
 
-// AdmitOnly refuses all other control planes until the store says who is admitted. A restore begins like this.
+// AdmitOnly refuses all control planes except the named ones, until the store's list of admitted control planes is
+// read. It is called at the start of a restore.
 func (r *RevocationTracker) AdmitOnly(names []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -74,14 +80,15 @@ func (r *RevocationTracker) AdmitOnly(names []string) {
 	}
 }
 
-// IsUnadmitted reports whether this machine refuses a control plane only because the cluster was restored without it.
+// IsUnadmitted reports whether a control plane is refused only because the cluster was restored without it, and not
+// because it is revoked.
 func (r *RevocationTracker) IsUnadmitted(name string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return !r.isRevoked(name) && r.admitted.Excludes(name)
 }
 
-// LastKnown returns what the store said last, or nil if this machine has never read it.
+// LastKnown returns the revocations that were last read from the store, or nil if this machine has never read them.
 func (r *RevocationTracker) LastKnown() *rendezvous.Revocations {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -91,7 +98,7 @@ func (r *RevocationTracker) LastKnown() *rendezvous.Revocations {
 	return &r.status.Revocations
 }
 
-// IsRefused reports whether this machine refuses a control plane.
+// IsRefused reports whether this machine refuses a control plane, either as revoked or as not admitted.
 func (r *RevocationTracker) IsRefused(name string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -103,9 +110,9 @@ func (r *RevocationTracker) isRevoked(name string) bool {
 	return refused
 }
 
-// Watch follows the list in the store until ctx ends, and calls refused after each look. A store that is being made
-// again, has lost data or has no leader has no list. Then the last known one counts, because a revoked node may be the
-// reason that there is no leader.
+// Watch polls the store's revocations until ctx is canceled, and calls refused after each poll. The revocations are
+// unreadable while the store is being rebuilt, has lost data or has no leader. The last known list then stays in
+// effect, because a revoked node may be the reason why there is no leader.
 func (r *RevocationTracker) Watch(ctx context.Context, service *rendezvous.Service, refused func()) {
 	for {
 		if status, err := service.ReadCredentialStatus(ctx); err == nil {
@@ -120,7 +127,7 @@ func (r *RevocationTracker) Watch(ctx context.Context, service *rendezvous.Servi
 	}
 }
 
-// saveStatus takes over the Standing, and writes it down for backups and for the next start.
+// saveStatus stores the credential status in memory, and saves it to disk for backups and for the next start.
 func (r *RevocationTracker) saveStatus(status rendezvous.CredentialStatus) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -137,7 +144,8 @@ func (r *RevocationTracker) saveStatus(status rendezvous.CredentialStatus) {
 	r.statusWriteFailed = err != nil
 }
 
-// trackRevoked takes over the list from the store.
+// trackRevoked replaces the tracked nodes with the store's list of revoked nodes, and keeps the removal state of nodes
+// that are already tracked.
 func (r *RevocationTracker) trackRevoked(names []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -151,13 +159,13 @@ func (r *RevocationTracker) trackRevoked(names []string) {
 	r.known = known
 }
 
-// updateRefused updates the refused nodes. If the file cannot be written, no name leaves them, because after a restart this
-// member would refuse a node that the others let vote.
+// updateRefused recomputes and saves the list of refused nodes. If saving fails, no name is removed from the list.
+// Otherwise, after a restart, this member would refuse a node that the other members allow to vote.
 func (r *RevocationTracker) updateRefused() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.known == nil {
-		return // the store was not read yet
+		return // the store has not been read yet
 	}
 	var names []string
 	for name, node := range r.known {
@@ -183,7 +191,8 @@ func (r *RevocationTracker) updateRefused() {
 	r.writeFailed = err != nil
 }
 
-// RemoveRevokedMembers removes the members of revoked nodes until ctx ends, if the call that revoked them did not.
+// RemoveRevokedMembers removes revoked nodes from the store's members until ctx is canceled. It is the fallback for
+// revoke calls that did not remove the member.
 func (r *RevocationTracker) RemoveRevokedMembers(ctx context.Context, members rendezvous.Members) {
 	for pause(ctx, revocationPollInterval) {
 		for _, name := range r.pendingRemovals() {
@@ -194,8 +203,8 @@ func (r *RevocationTracker) RemoveRevokedMembers(ctx context.Context, members re
 	}
 }
 
-// pendingRemovals returns the nodes whose member has to be removed. It leaves out nodes that were revoked a moment ago, because the
-// call that revokes a node also removes its member.
+// pendingRemovals returns the revoked nodes that may still be members of the store. It skips nodes that were just
+// revoked, because the revoke call also removes the member.
 func (r *RevocationTracker) pendingRemovals() (names []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -207,13 +216,13 @@ func (r *RevocationTracker) pendingRemovals() (names []string) {
 	return names
 }
 
-// recordRemoval writes down whether a member was removed. It logs each reason once.
+// recordRemoval records the result of removing a member. It logs an error only if the error has changed.
 func (r *RevocationTracker) recordRemoval(name string, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	node, revoked := r.known[name]
 	if !revoked {
-		return // it was reopened meanwhile
+		return // the node was reopened in the meantime
 	}
 	if err != nil && err.Error() != node.removalError {
 		node.removalError = err.Error()
