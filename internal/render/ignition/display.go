@@ -12,8 +12,9 @@ import (
 	"muster/internal/node"
 )
 
-// SplitForDisplay takes a document apart for people to read. The outline is the unpacked document as YAML, without files and the
-// texts of units. These are in files, where a program has its digest for contents.
+// SplitForDisplay splits an Ignition config into its files and an outline, for users to read. The outline is the
+// decompressed config as YAML, without files and unit contents. Units are returned as files. The contents of a binary
+// are replaced by its digest.
 func SplitForDisplay(document []byte) (outline []byte, files []node.File, err error) {
 	parsed, err := parse(document)
 	if err != nil {
@@ -48,7 +49,7 @@ func SplitForDisplay(document []byte) (outline []byte, files []node.File, err er
 	return outline, files, err
 }
 
-// buildOutline returns an unpacked document as YAML, without files and the texts of units.
+// buildOutline converts a decompressed Ignition config to YAML, without files and unit contents.
 func buildOutline(document []byte) ([]byte, error) {
 	var tree map[string]any
 	if err := json.Unmarshal(document, &tree); err != nil {

@@ -11,14 +11,15 @@ import (
 	"muster/internal/node"
 )
 
-// Names of NetworkManager's files begin and end like this, with the interface's name between.
+// The path of a NetworkManager keyfile is keyfilePrefix, the interface name, and keyfileSuffix.
 const (
 	keyfilePrefix = "/etc/NetworkManager/system-connections/muster-"
 	keyfileSuffix = ".nmconnection"
 )
 
-// networkManagerKeyfiles returns the files with which NetworkManager sets up n: nm-settings-keyfile(5). NetworkManager ignores
-// files that others than root can read. As with systemd-networkd, udev names an interface that is found by its MAC.
+// networkManagerKeyfiles returns the NetworkManager keyfiles that configure the network; see nm-settings-keyfile(5).
+// NetworkManager ignores keyfiles that non-root users can read. As with systemd-networkd, udev names a NIC that is
+// selected by MAC address.
 func networkManagerKeyfiles(n node.Network) []node.File {
 	var all []node.File
 	add := func(l node.Link, f unitFile) {
@@ -46,7 +47,7 @@ func networkManagerKeyfiles(n node.Network) []node.File {
 			f[0].set("master", bond)
 			f[0].set("slave-type", "bond")
 		}
-		if len(bonds) == 0 { // otherwise the bond has the addresses
+		if len(bonds) == 0 { // A member of a bond has no IP settings.
 			f = append(f, ipSections(e.Link)...)
 		}
 		add(e.Link, f)
@@ -54,8 +55,8 @@ func networkManagerKeyfiles(n node.Network) []node.File {
 	return all
 }
 
-// connectionSections returns the beginning of every interface's file. The MTU of bonds and VLANs is in the section of
-// ethernets too.
+// connectionSections returns the sections that start every keyfile. The MTU goes into the ethernet section, even for
+// bonds and VLANs.
 func connectionSections(kind string, l node.Link) unitFile {
 	f := unitFile{{"connection", []setting{{"id", l.Name}, {"type", kind}, {"interface-name", l.Name}}}}
 	if l.MTU != 0 {
@@ -64,8 +65,9 @@ func connectionSections(kind string, l node.Link) unitFile {
 	return f
 }
 
-// ipSections returns an interface's settings for IPv4 and IPv6. Without a section for IPv6, NetworkManager uses what
-// routers announce, as systemd-networkd does. An interface that only carries others would wait for that.
+// ipSections returns an interface's ipv4 and ipv6 sections. Without an ipv6 section, NetworkManager uses router
+// advertisements, as systemd-networkd does. An interface without IP settings, such as the parent of a VLAN, gets IPv6
+// disabled, so that it does not wait for advertisements.
 func ipSections(l node.Link) unitFile {
 	ipv4, ipv6 := section{name: "ipv4"}, section{name: "ipv6"}
 	switch {
@@ -122,20 +124,20 @@ func ipSections(l node.Link) unitFile {
 		ipv4.set("ignore-auto-dns", "true")
 	}
 	if !l.Optional && ipv4.settings[0].value != "disabled" {
-		ipv4.set("may-fail", "false") // it is up only when it has its IPv4 address
+		ipv4.set("may-fail", "false") // The interface counts as up only when it has its IPv4 address.
 	}
 	if len(ipv6.settings) == 0 {
 		if ipv4.settings[0].value != "disabled" {
 			return unitFile{ipv4}
 		}
 		ipv6.set("method", "disabled")
-	} else if !l.Gateway6.IsValid() { // the addresses come in addition to what routers announce
+	} else if !l.Gateway6.IsValid() { // Use router advertisements in addition to the static IP addresses.
 		ipv6.settings = slices.Insert(ipv6.settings, 0, setting{"method", "auto"})
 	}
 	return unitFile{ipv4, ipv6}
 }
 
-// formatNonZero returns a number, or nothing for 0.
+// formatNonZero formats n in decimal, or returns "" for 0.
 func formatNonZero(n int) string {
 	if n == 0 {
 		return ""
@@ -143,12 +145,13 @@ func formatNonZero(n int) string {
 	return strconv.Itoa(n)
 }
 
-// readKeyfiles is the inverse of keyfiles. It reads what it knows. The rest is right too, because the caller makes
-// the files again and compares.
+// readKeyfiles is the inverse of networkManagerKeyfiles. It parses only the keys that it knows. To detect any other
+// content, it generates the files again and compares them.
 func readKeyfiles(files []node.File) (*node.Network, error) {
 	r := keyfileReader{macs: map[string]string{}, members: map[string][]string{}}
 	n := &node.Network{}
-	slices.SortFunc(files, func(a, b node.File) int { return strings.Compare(b.Path, a.Path) }) // names of cards come first
+	// Reverse order puts the .link files, which name the NICs, first.
+	slices.SortFunc(files, func(a, b node.File) int { return strings.Compare(b.Path, a.Path) })
 	for _, f := range files {
 		parsed, err := parseUnitFile(string(f.Contents))
 		if err != nil {
@@ -176,7 +179,7 @@ func readKeyfiles(files []node.File) (*node.Network, error) {
 
 type keyfileReader struct {
 	parser
-	// macs are the addresses of interfaces that udev names. members are the interfaces of bonds.
+	// macs maps each NIC that udev names to its MAC address. members maps each bond to its NICs.
 	macs    map[string]string
 	members map[string][]string
 }
@@ -237,7 +240,7 @@ func (r *keyfileReader) add(path string, f unitFile, n *node.Network) {
 	}
 }
 
-// formatKeyfileList writes a list like a keyfile, with a semicolon after each item. list reads one.
+// formatKeyfileList formats a list in keyfile syntax, with a semicolon after each item.
 func formatKeyfileList(items []string) string {
 	if len(items) == 0 {
 		return ""

@@ -13,14 +13,16 @@ import (
 	"muster/internal/render/payload"
 )
 
-// Butane, JSON and Ignition's parser would go through a large data URL ten times for each machine. So they get a stand-in,
-// and read decodes the URL itself. None of our URLs has a media type, and none needs escapes in JSON.
+// Large data URLs are replaced by placeholders while Butane, the JSON library and Ignition's parser run, because
+// together they would scan each URL ten times per machine. The read function decodes the URLs directly. Muster's URLs
+// have no media type, so they cannot be mistaken for a placeholder, and they need no JSON escapes.
 const (
 	placeholderURLPrefix = "data:text/plain,"
 	sourceKey            = `"source":`
 )
 
-// sourceURLPrefix returns the text before each URL in a document. In indented JSON a blank follows the key.
+// sourceURLPrefix returns the JSON text that precedes each source URL in an Ignition config. Indented JSON has a space
+// after the key.
 func sourceURLPrefix(document []byte) string {
 	if bytes.HasPrefix(document, []byte("{\n")) {
 		return sourceKey + ` "`
@@ -28,14 +30,14 @@ func sourceURLPrefix(document []byte) string {
 	return sourceKey + `"`
 }
 
-// The forms of large files, on their way into a document and back.
+// These caches hold the encoded and decoded contents of large files.
 var (
 	compressedURLCache, plainURLCache, textURLCache payload.Cache[butane.Resource]
 	plainContentsCache                              payload.Cache[[]byte]
 	gzipContentsCache                               payload.Cache[[]byte]
 )
 
-// memoizeLarge returns carry(contents), which is made once if they are large.
+// memoizeLarge wraps toResource so that its results for large files are cached.
 func memoizeLarge(c *payload.Cache[butane.Resource], toResource func([]byte) butane.Resource) func([]byte) butane.Resource {
 	return func(contents []byte) butane.Resource {
 		r, _ := payload.ConvertCached(c, contents, func(contents []byte) (butane.Resource, error) { return toResource(contents), nil })
@@ -43,16 +45,16 @@ func memoizeLarge(c *payload.Cache[butane.Resource], toResource func([]byte) but
 	}
 }
 
-// largeURLs are the URLs of a document that have a stand-in, in their order.
+// largeURLs lists the large data URLs of an Ignition config that were replaced by placeholders, in order.
 type largeURLs []string
 
-// addPlaceholder returns the stand-in for a URL.
+// addPlaceholder records a URL and returns its placeholder.
 func (l *largeURLs) addPlaceholder(url string) string {
 	*l = append(*l, url)
 	return placeholderURLPrefix + strconv.Itoa(len(*l)-1)
 }
 
-// extractFromConfig returns a copy of a configuration with stand-ins.
+// extractFromConfig returns a copy of a Butane config in which placeholders replace the large URLs.
 func (l *largeURLs) extractFromConfig(doc butane.Config) butane.Config {
 	doc.Storage.Files = slices.Clone(doc.Storage.Files)
 	resources := []*butane.Resource{&doc.Ignition.Config.Replace}
@@ -71,7 +73,7 @@ func (l *largeURLs) extractFromConfig(doc butane.Config) butane.Config {
 	return doc
 }
 
-// restoreInJSON returns a translated document with the URLs in the place of their stand-ins.
+// restoreInJSON replaces the placeholders in a translated Ignition config with the original URLs.
 func (l *largeURLs) restoreInJSON(document []byte) (all payload.Pieces, err error) {
 	start := sourceURLPrefix(document)
 	for i, url := range *l {
@@ -88,10 +90,11 @@ func (l *largeURLs) restoreInJSON(document []byte) (all payload.Pieces, err erro
 	return append(all, payload.Piece{Data: document}), nil
 }
 
-// urlBytesCache has the results of sharedURLBytes.
+// urlBytesCache caches the results of sharedURLBytes.
 var urlBytesCache payload.Cache[[]byte]
 
-// sharedURLBytes returns the same memory for all machines that have a text. A packed document is one machine's own.
+// sharedURLBytes converts a URL to bytes, and returns the same slice for all machines that have the URL. Base64 URLs
+// are not cached, because a compressed Ignition config is specific to one machine.
 func sharedURLBytes(url string) []byte {
 	if strings.HasPrefix(url, base64URL) {
 		return []byte(url)
@@ -100,7 +103,8 @@ func sharedURLBytes(url string) []byte {
 	return shared
 }
 
-// extractFromJSON returns a document with stand-ins. What we would not have written stays, for the parser to judge.
+// extractFromJSON returns a copy of an Ignition config in which placeholders replace the large URLs. A URL that Muster
+// would not have written stays in place, so that the parser validates it.
 func (l *largeURLs) extractFromJSON(document []byte) (short []byte) {
 	start := sourceURLPrefix(document)
 	if bytes.Contains(document, []byte(start+placeholderURLPrefix)) {
@@ -122,7 +126,7 @@ func (l *largeURLs) extractFromJSON(document []byte) (short []byte) {
 	}
 }
 
-// restoreInConfig gives a parsed document its URLs back.
+// restoreInConfig replaces the placeholders in a parsed Ignition config with the original URLs.
 func (l *largeURLs) restoreInConfig(parsed *types.Config) error {
 	sources := []*string{parsed.Ignition.Config.Replace.Source}
 	for _, child := range parsed.Ignition.Config.Merge {

@@ -20,16 +20,16 @@ import (
 	"muster/internal/render/payload"
 )
 
-// Diagnostic is an entry of Butane's report.
+// Diagnostic is an error or warning from Butane's validation report.
 type Diagnostic struct {
-	// Keys lead to the value. An item of a list has its index.
+	// Keys is the path to the value that the diagnostic is about. A list item is identified by its index.
 	Keys    []string
 	Message string
 	IsFatal bool
 }
 
-// TranslateSnippet has Butane check a snippet, and make the contents of a node.Snippet. These are nil if a complaint is fatal. The
-// error is for a text that Butane cannot read at all, and may quote it.
+// TranslateSnippet validates a Butane snippet and translates it to the contents of a node.Snippet. contents is nil if
+// any diagnostic is fatal. An error means that Butane cannot parse the snippet at all, and may quote the snippet.
 func TranslateSnippet(butane []byte) (contents []byte, diagnostics []Diagnostic, err error) {
 	translated, report, err := config.TranslateBytes(butane, common.TranslateBytesOptions{TranslateOptions: options, Raw: true})
 	for _, entry := range report.Entries {
@@ -52,7 +52,8 @@ func TranslateSnippet(butane []byte) (contents []byte, diagnostics []Diagnostic,
 	return contents, diagnostics, err
 }
 
-// enableOverwriteByDefault lets the files of a config overwrite, unless they say otherwise: see file.
+// enableOverwriteByDefault sets overwrite on each file of an Ignition config that has contents and does not set the
+// field. Ignition runs again after a power cut, and would otherwise fail on the files of its first run.
 func enableOverwriteByDefault(translated []byte) ([]byte, error) {
 	var tree map[string]any
 	if err := json.Unmarshal(translated, &tree); err != nil {
@@ -67,7 +68,7 @@ func enableOverwriteByDefault(translated []byte) ([]byte, error) {
 	return canonical(tree, oneLine)
 }
 
-// nestedObject returns the object below some keys of JSON, or nil.
+// nestedObject returns the JSON object at a path of keys, or nil.
 func nestedObject(value any, keys ...string) map[string]any {
 	object, _ := value.(map[string]any)
 	if len(keys) == 0 {
@@ -76,7 +77,8 @@ func nestedObject(value any, keys ...string) map[string]any {
 	return nestedObject(object[keys[0]], keys[1:]...)
 }
 
-// CheckMergedSnippets merges translated snippets as Ignition will, and returns why it would refuse the result.
+// CheckMergedSnippets merges translated snippets as Ignition does at boot, and returns an error if Ignition would
+// reject the result.
 func CheckMergedSnippets(snippets []node.Snippet) error {
 	var merged types.Config
 	for _, s := range snippets {
@@ -94,7 +96,8 @@ func CheckMergedSnippets(snippets []node.Snippet) error {
 	return nil
 }
 
-// IgnitionSpecVersion returns the version of Ignition's specification that Butane makes of a variant and version, or "".
+// IgnitionSpecVersion returns the Ignition specification version that this Butane variant and version translate to, or
+// "" if Butane does not know them.
 func (b Butane) IgnitionSpecVersion() string {
 	empty, _, _ := TranslateSnippet(fmt.Appendf(nil, "{variant: %q, version: %q}", b.Variant, b.Version))
 	var made struct{ Ignition struct{ Version string } }
@@ -104,8 +107,8 @@ func (b Butane) IgnitionSpecVersion() string {
 	return made.Ignition.Version
 }
 
-// DowngradeSpecVersion returns a translated snippet with an older version of Ignition's specification, and reports whether
-// Ignition reads the same config from both.
+// DowngradeSpecVersion sets an older Ignition specification version in a translated snippet. It also reports whether
+// Ignition still reads the same config from the result.
 func DowngradeSpecVersion(translated []byte, version string) (older []byte, isSame bool) {
 	want, _, err := v3_6.ParseCompatibleVersion(translated)
 	var tree map[string]any
@@ -121,7 +124,7 @@ func DowngradeSpecVersion(translated []byte, version string) (older []byte, isSa
 	return older, err == nil && reflect.DeepEqual(got, want)
 }
 
-// DecodeDataURL returns the contents of a data URL, or nil for any other source.
+// DecodeDataURL returns the decompressed contents of a data URL, or nil for any other kind of URL.
 func DecodeDataURL(source, compression string) ([]byte, error) {
 	resource := types.Resource{Source: &source, Compression: &compression}
 	if !isInline(resource) {
@@ -130,13 +133,14 @@ func DecodeDataURL(source, compression string) ([]byte, error) {
 	return decodeInlineResource(resource)
 }
 
-// IsReservedPath reports whether the encoder may write a path that no configuration names.
+// IsReservedPath reports whether the Ignition encoder may write a file of its own at path, in addition to the files of
+// the node.Config.
 func IsReservedPath(path string) bool {
 	begins := func(prefix string) bool { return strings.HasPrefix(path, prefix) }
 	return path == syncFile || path == resultFile || slices.ContainsFunc([]string{virtualPrefix, ethernetPrefix, keyfilePrefix}, begins)
 }
 
-// inlineSnippets returns the configs that a document carries and merges.
+// inlineSnippets returns the configs that are embedded in ignition.config.merge as data URLs.
 func inlineSnippets(parsed types.Config) (all []node.Snippet, err error) {
 	for _, child := range parsed.Ignition.Config.Merge {
 		if !isInline(child) {
@@ -151,7 +155,7 @@ func inlineSnippets(parsed types.Config) (all []node.Snippet, err error) {
 	return all, nil
 }
 
-// readableSnippetFiles is inlineSnippets for people.
+// readableSnippetFiles returns the embedded snippets of an Ignition config as YAML files, for display.
 func readableSnippetFiles(parsed types.Config) (parts []node.File, err error) {
 	all, err := inlineSnippets(parsed)
 	if err != nil {
@@ -167,7 +171,8 @@ func readableSnippetFiles(parsed types.Config) (parts []node.File, err error) {
 	return parts, nil
 }
 
-// ReadableSnippet returns a translated snippet as YAML, with texts in place of data URLs. YAML stays as it is.
+// ReadableSnippet converts a translated snippet to YAML, and decodes its data URLs to text. Input that is already YAML
+// is returned unchanged.
 func ReadableSnippet(snippet []byte) ([]byte, error) {
 	if !bytes.HasPrefix(snippet, []byte("{")) {
 		return snippet, nil
@@ -198,7 +203,7 @@ func decodeInlineSources(value any) {
 	if !isInline(resource) {
 		return
 	}
-	clear(object) // a digest would help to guess a secret in the text
+	clear(object) // Drop the verification hash too, because it could help to guess a secret in the file.
 	switch data, err := decodeInlineResource(resource); {
 	case err != nil:
 		object["damaged"] = true

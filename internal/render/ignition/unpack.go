@@ -13,7 +13,7 @@ import (
 	"muster/internal/render/payload"
 )
 
-// Unpack returns the parts of a config: see render.Unpack.
+// Unpack returns the files, units and settings in an Ignition config. See render.Unpack.
 func Unpack(document []byte) ([]node.File, error) {
 	parsed, err := parseLenient(document)
 	if err != nil {
@@ -51,7 +51,7 @@ func Unpack(document []byte) ([]node.File, error) {
 	return append([]node.File{{Path: "ignition", Contents: settings}}, files...), err
 }
 
-// parseLenient is parse without the warnings, and without Ignition's report, which quotes values.
+// parseLenient is like parse, but ignores warnings. Its errors omit Ignition's report, which quotes values.
 func parseLenient(document []byte) (types.Config, error) {
 	var large largeURLs
 	parsed, _, err := v3_6.ParseCompatibleVersion(large.extractFromJSON(document))
@@ -64,7 +64,8 @@ func parseLenient(document []byte) (types.Config, error) {
 
 func isInline(r types.Resource) bool { return strings.HasPrefix(or(r.Source, ""), "data:") }
 
-// decodeInlineResource is read for the gzip of any program.
+// decodeInlineResource returns the contents of a resource with a data URL. Unlike the read function, it accepts gzip
+// data from any compressor.
 func decodeInlineResource(r types.Resource) ([]byte, error) {
 	data, err := decodeURL(*r.Source)
 	if err != nil {
