@@ -1,14 +1,14 @@
-// Package installsh encodes a machine as install.sh, the script for a machine whose OS is already installed, and reads
-// such a script back. It decides nothing, and gets the script's code from its caller.
+// Package installsh encodes a node.Config as install.sh, the script for a machine whose OS is already installed, and
+// reads such a script back. The caller supplies the script's shell code. Start reading at Encode and Read.
 //
 // A script has these parts, in this order:
 //
-//  1. A header. Its second line has the SHA-256 of all other lines.
-//  2. The code.
-//  3. The settings, as assignments of quoted values.
-//  4. The call of main, and exit.
-//  5. The files, as comments that bash never reads. A line that begins with "#=" has the mode, owner, encoding, SHA-256
-//     and path of a file. The lines that begin with "#|" after it are the contents.
+//   - A header. Its second line has the SHA-256 of all other lines.
+//   - The shell code.
+//   - The settings, as assignments of quoted values.
+//   - The call of main, and exit.
+//   - The files, as comments that bash never reads. A line that begins with "#=" has a file's mode, owner, encoding,
+//     SHA-256 and path. The following lines, which begin with "#|", are the file's contents.
 package installsh
 
 import (
@@ -39,13 +39,13 @@ const (
 
 	encodingText   = "text"
 	encodingBase64 = "base64"
-	// encodingGzip is for programs: gzip, and then base64.
+	// encodingGzip is gzip followed by base64. It is used for binaries.
 	encodingGzip = "gzip"
-	// bytesPerBase64Line is the number of bytes in a line of base64.
+	// bytesPerBase64Line is the number of input bytes that one line of base64 encodes.
 	bytesPerBase64Line = 720
 )
 
-// Encode returns the script for a configuration that package render has checked.
+// Encode returns install.sh for cfg. The render package must have validated cfg.
 func Encode(code []byte, cfg node.Config, installation node.Installation) []byte {
 	body := fmt.Appendf(nil, introCommentFormat, cfg.Hostname)
 	body = append(body, code...)
@@ -55,14 +55,14 @@ func Encode(code []byte, cfg node.Config, installation node.Installation) []byte
 	for _, f := range AllFiles(cfg) {
 		body = appendFile(body, f)
 	}
-	for _, p := range cfg.Programs { // last, so that the script finds the other files without reading megabytes
+	for _, p := range cfg.Programs { // Binaries come last, so that the script finds the other files without reading megabytes.
 		body = appendFileHeader(body, node.File{Path: p.Path, Mode: p.Mode}, encodingGzip, p.SHA256)
 		body = appendBase64(body, p.Gzip)
 	}
 	return slices.Concat([]byte(shebangLine), formatChecksumLine(body), body)
 }
 
-// formatChecksumLine returns the second line of a script with these further lines.
+// formatChecksumLine returns the script's second line, which has the SHA-256 of the shebang line and body.
 func formatChecksumLine(body []byte) []byte {
 	sum := sha256.New()
 	sum.Write([]byte(shebangLine))
@@ -70,7 +70,7 @@ func formatChecksumLine(body []byte) []byte {
 	return fmt.Appendf(nil, checksumLineFormat, sum.Sum(nil))
 }
 
-// AllFiles returns all files that a script writes, including those of units.
+// AllFiles returns all files that the script writes, including the files of systemd units.
 func AllFiles(cfg node.Config) []node.File {
 	files := slices.Clone(cfg.Files)
 	for _, u := range cfg.Units {
@@ -79,8 +79,8 @@ func AllFiles(cfg node.Config) []node.File {
 	return files
 }
 
-// scriptSettings are the variables of a script. The lists that describe links have the same length, and so have those that
-// describe users.
+// scriptSettings holds the values of the script's shell variables. The link* slices are parallel arrays, and so are
+// the user* slices.
 type scriptSettings struct {
 	node.Installation
 	hostname, start                          string
@@ -91,7 +91,7 @@ type scriptSettings struct {
 	userPasswords, userGroups, userKeysLines []string
 }
 
-// shellVariable is the name of a setting in the script. It has either text or list.
+// shellVariable binds a variable name in the script to a field of scriptSettings. Exactly one of text and list is set.
 type shellVariable struct {
 	name string
 	text *string
@@ -187,7 +187,8 @@ func appendFile(to []byte, f node.File) []byte {
 	return to
 }
 
-// isPrintableText reports whether contents are complete lines of text, which a terminal shows as they are.
+// isPrintableText reports whether contents is UTF-8 text that ends with a line feed, and has no control characters
+// except tabs and line feeds.
 func isPrintableText(contents []byte) bool {
 	isControl := func(r rune) bool { return unicode.IsControl(r) && r != '\n' && r != '\t' }
 	return bytes.HasSuffix(contents, []byte("\n")) && utf8.Valid(contents) && !bytes.ContainsFunc(contents, isControl)

@@ -15,11 +15,11 @@ import (
 	"muster/internal/render/payload"
 )
 
-// IsScript reports whether data begins like install.sh.
+// IsScript reports whether data starts with the header of install.sh.
 func IsScript(data []byte) bool { return bytes.HasPrefix(data, []byte(shebangLine+"CHECKSUM=")) }
 
-// Read is the inverse of Encode. The files of units are returned among the other files, so units have only their
-// states. An error never shows contents.
+// Read is the inverse of Encode. Unit files are returned as ordinary files, so the returned units have only a name and
+// a state. Errors never quote file contents.
 func Read(code, script []byte) (node.Config, node.Installation, error) {
 	assignments, stored, err := splitScript(code, script)
 	if err != nil {
@@ -41,7 +41,7 @@ func Read(code, script []byte) (node.Config, node.Installation, error) {
 	return cfg, s.Installation, nil
 }
 
-// splitScript checks the header and the code of a script, and returns its settings and its files.
+// splitScript verifies a script's header and shell code, and returns the settings section and the files section.
 func splitScript(code, script []byte) (assignments, stored []byte, err error) {
 	lines := bytes.SplitAfterN(script, []byte("\n"), 3)
 	if len(lines) < 3 || string(lines[0]) != shebangLine || !bytes.Equal(lines[1], formatChecksumLine(lines[2])) {
@@ -63,12 +63,13 @@ func splitScript(code, script []byte) (assignments, stored []byte, err error) {
 	return assignments, stored, nil
 }
 
-// readSettings parses the settings as bash does. It refuses anything that bash would expand or run.
+// readSettings parses the settings section as bash does. It rejects anything that bash would expand or run.
 func readSettings(text string) (*scriptSettings, error) {
 	s := &scriptSettings{}
 	variables := s.variables()
 	assignments, others, err := shell.ParseAssignments(text)
-	if err != nil || len(others) > 0 || len(assignments) != len(variables) { // the parser's error may quote a password hash
+	// The parser's error is dropped, because it may quote a password hash.
+	if err != nil || len(others) > 0 || len(assignments) != len(variables) {
 		return nil, errors.New("the settings are not plain assignments")
 	}
 	for i, v := range variables {
@@ -87,7 +88,7 @@ func readSettings(text string) (*scriptSettings, error) {
 	return s, nil
 }
 
-// config returns the configuration without its files.
+// config converts the settings to a node.Config without files.
 func (s *scriptSettings) config() (node.Config, error) {
 	if !haveSameLength(s.linkPaths, s.linkTargets) ||
 		!haveSameLength(s.userNames, s.userShells, s.userOwnGroups, s.userPasswords, s.userGroups, s.userKeysLines) {
@@ -120,7 +121,7 @@ func haveSameLength(first []string, others ...[]string) bool {
 	return !slices.ContainsFunc(others, func(other []string) bool { return len(other) != len(first) })
 }
 
-// readFile adds a file or program to a configuration. section begins after the fileHeaderPrefix.
+// readFile parses one file or binary and adds it to cfg. section starts after the fileHeaderPrefix.
 func readFile(section []byte, cfg *node.Config) error {
 	heading, lines, _ := bytes.Cut(section, []byte("\n"))
 	words := strings.SplitN(string(heading), " ", 5)
