@@ -6,11 +6,12 @@ import (
 	"errors"
 )
 
-// Places in an image (ECMA-119, 8.4 and 9.1).
+// These are byte offsets and flags in an ISO 9660 image (ECMA-119, 8.4 and 9.1).
 const (
 	descriptorOffset = 16 * sectorSize
 	rootRecordOffset = descriptorOffset + 156
-	// recordNameOffset follows the name's length. recordFlagsOffset has recordFlagDirectory.
+	// In a directory record, the name's length is the byte before recordNameOffset. recordFlagDirectory is a bit in
+	// the byte at recordFlagsOffset.
 	recordNameOffset    = 33
 	recordFlagsOffset   = 25
 	recordFlagDirectory = 2
@@ -18,12 +19,12 @@ const (
 
 var errDamaged = errors.New("the ISO image is damaged or cut off")
 
-// IsImage reports whether data begins like an ISO 9660 image.
+// IsImage reports whether data starts like an ISO 9660 image.
 func IsImage(data []byte) bool {
 	return len(data) >= descriptorOffset+sectorSize && bytes.HasPrefix(data[descriptorOffset:], []byte("\x01CD001"))
 }
 
-// ReadRootFiles returns the files in an image's top folder with their Rock Ridge names, and without their modes.
+// ReadRootFiles returns the files in an image's root directory, with their Rock Ridge names but without their modes.
 func ReadRootFiles(image []byte) (files []File, err error) {
 	if !IsImage(image) {
 		return nil, errDamaged
@@ -65,7 +66,8 @@ func readExtent(image, record []byte) ([]byte, error) {
 	return image[start:end], nil
 }
 
-// recordFileName returns the name in a record's entry NM, or else its ISO 9660 name.
+// recordFileName returns the name in a directory record's Rock Ridge NM entry, or the ISO 9660 name if there is no
+// such entry.
 func recordFileName(record []byte) string {
 	end := recordNameOffset + int(record[recordNameOffset-1])
 	entries := record[min(end+end%2, len(record)):]
