@@ -2,7 +2,8 @@ package kubernetes
 
 import "syscall"
 
-// diskSpace returns the free and all bytes of a folder's file system. Both are 0, for unknown, if the folder is not there.
+// diskSpace returns the free and total bytes of the file system that contains dir. Both are 0, meaning unknown, if dir
+// does not exist.
 func diskSpace(dir string) (free, size int64) {
 	var disk syscall.Statfs_t
 	if syscall.Statfs(dir, &disk) != nil {

@@ -2,5 +2,5 @@
 
 package kubernetes
 
-// diskSpace knows nothing: control planes run Linux.
+// diskSpace is a stub for other operating systems. Control planes always run Linux.
 func diskSpace(string) (free, size int64) { return 0, 0 }

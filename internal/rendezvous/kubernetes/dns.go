@@ -11,7 +11,8 @@ func (c *Cluster) Get(ctx context.Context, path string, into any) error {
 	return c.api(ctx, http.MethodGet, path, plainJSON, nil, into)
 }
 
-// EvictSystemPod implements coredns.Cluster. The body has no apiVersion, so each version of Kubernetes takes its own.
+// EvictSystemPod implements coredns.Cluster. The request omits apiVersion, so that each Kubernetes version uses the
+// Eviction version that it serves.
 func (c *Cluster) EvictSystemPod(ctx context.Context, name, uid string) error {
 	type object = map[string]any
 	body := object{"metadata": object{"name": name}, "deleteOptions": object{"preconditions": object{"uid": uid}}}

@@ -12,12 +12,13 @@ import (
 	"muster/internal/base/durable"
 )
 
-// EncryptionFile is the file in kubeadm's folder of certificates with which the API server encrypts Secrets at rest. Only
-// clusters with kubernetes.encryptSecrets have it. A control plane that joins gets it with the Shared files.
+// EncryptionFile is the name of Muster's EncryptionConfiguration in kubeadm's PKI directory. It exists only in
+// clusters with kubernetes.encryptSecrets. A joining control plane receives it with the Shared files.
 const EncryptionFile = "muster-encryption.yaml"
 
-// encryptionConfigTemplate has the provider identity last, so that the Secrets of a backup without encryption can still be read.
-// The key has a line of its own, because kube-bench copies the line after "providers:" into its report.
+// encryptionConfigTemplate is the format string for EncryptionFile. The identity provider comes last, so that Secrets
+// from an unencrypted backup stay readable. The key is on a separate line, because kube-bench copies the line after
+// "providers:" into its report.
 const encryptionConfigTemplate = `# Made by Muster on the first control plane. Without this key nobody can read the cluster's Secrets.
 apiVersion: apiserver.config.k8s.io/v1
 kind: EncryptionConfiguration
@@ -29,7 +30,8 @@ resources:
       - identity: {}
 `
 
-// CreateEncryptionConfig writes EncryptionFile with a new key. It never replaces a file, because that may be the one of a backup.
+// CreateEncryptionConfig writes EncryptionFile with a new key. It never replaces an existing file, which may have been
+// restored from a backup.
 func CreateEncryptionConfig(pki string) error {
 	path := filepath.Join(pki, EncryptionFile)
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {

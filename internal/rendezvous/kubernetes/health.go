@@ -16,12 +16,12 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// NodeReadiness says of each Node object whether it is Ready. It asks for the table of kubectl get nodes, because the objects
-// of a large cluster have many megabytes.
+// NodeReadiness maps each Node's name to whether the Node is Ready. It requests the Table format of kubectl get nodes,
+// because the full objects of a large cluster take many megabytes.
 func (c *Cluster) NodeReadiness(ctx context.Context) (map[string]bool, error) {
 	var table struct {
 		Rows []struct {
-			Cells []any `json:"cells"` // the name, then such as "Ready,SchedulingDisabled"
+			Cells []any `json:"cells"` // the name, then a status such as "Ready,SchedulingDisabled"
 		} `json:"rows"`
 	}
 	if err := c.api(ctx, http.MethodGet, "/api/v1/nodes?includeObject=None", "application/json;as=Table;g=meta.k8s.io;v=v1", nil,
@@ -37,7 +37,8 @@ func (c *Cluster) NodeReadiness(ctx context.Context) (map[string]bool, error) {
 	return ready, nil
 }
 
-// NodesWithoutHeartbeatSince returns the nodes whose kubelets have not renewed their Lease since a time, by their own clocks.
+// NodesWithoutHeartbeatSince returns the nodes whose kubelet has not renewed its Lease since the given time. Renewal
+// times come from the kubelets' clocks.
 func (c *Cluster) NodesWithoutHeartbeatSince(ctx context.Context, since time.Time) (names []string, err error) {
 	var list struct {
 		Items []struct {
@@ -54,7 +55,7 @@ func (c *Cluster) NodesWithoutHeartbeatSince(ctx context.Context, since time.Tim
 	return names, err
 }
 
-// The certificates that kubeadm makes in the PKI folder.
+// These are the certificates that kubeadm creates in the PKI directory.
 var (
 	kubeadmCertificateFiles = []string{"apiserver.crt", "apiserver-etcd-client.crt", "apiserver-kubelet-client.crt",
 		"front-proxy-client.crt",
@@ -62,7 +63,8 @@ var (
 	kubeadmCAFiles = []string{"ca.crt", "front-proxy-ca.crt", "etcd/ca.crt"}
 )
 
-// EarliestExpiringCertificates returns the certificate that expires first, of kubeadm's own and that in admin.conf, and the CA that does.
+// EarliestExpiringCertificates returns the certificate that expires first, and the CA that expires first. It considers
+// kubeadm's certificates and the client certificate in admin.conf.
 func (c *Cluster) EarliestExpiringCertificates() (first, ca rendezvous.CertificateHealth, err error) {
 	a, err := c.access()
 	if err != nil {
@@ -71,7 +73,7 @@ func (c *Cluster) EarliestExpiringCertificates() (first, ca rendezvous.Certifica
 	first = rendezvous.CertificateHealth{File: filepath.Base(c.AdminConf), NotBefore: a.own.NotBefore, NotAfter: a.own.NotAfter}
 	for _, name := range slices.Concat(kubeadmCertificateFiles, kubeadmCAFiles) {
 		certificate, err := readCertificate(filepath.Join(c.PKI, name))
-		if errors.Is(err, fs.ErrNotExist) { // people may have left out a phase of kubeadm
+		if errors.Is(err, fs.ErrNotExist) { // the user may have skipped a kubeadm phase
 			continue
 		}
 		if err != nil {
@@ -103,7 +105,7 @@ func readCertificate(path string) (*x509.Certificate, error) {
 	return certificate, nil
 }
 
-// Endpoint returns HOST:PORT of the API and the cluster's CA, as admin.conf has them.
+// Endpoint returns the API's HOST:PORT and the cluster's CA from admin.conf.
 func (c *Cluster) Endpoint() (endpoint string, ca []byte, err error) {
 	a, err := c.access()
 	return strings.TrimPrefix(a.server, "https://"), a.ca, err

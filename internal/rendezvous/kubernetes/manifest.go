@@ -10,16 +10,16 @@ import (
 	"strings"
 )
 
-// APIServerManifest is what the static pod of this machine's API server says. It knows of upgrades and of changes by hand, which
-// the machine's document does not.
+// APIServerManifest holds settings from the static pod manifest of the local API server. Unlike the machine's boot
+// config, the manifest reflects upgrades and manual changes.
 type APIServerManifest struct {
-	// Version is the tag of the image, or "" if that is no version of Kubernetes.
+	// Version is the image tag, or "" if the tag is not a Kubernetes version.
 	Version string
-	// EncryptionFlag is the value of encryption-provider-config, and EncryptionFile that file's path on the machine.
+	// EncryptionFlag is the value of --encryption-provider-config. EncryptionFile is the same file's path on the host.
 	EncryptionFlag, EncryptionFile string
 }
 
-// ReadAPIServerManifest reads the API server's static pod, which is next to admin.conf.
+// ReadAPIServerManifest parses kube-apiserver.yaml in the manifests directory next to admin.conf.
 func (c *Cluster) ReadAPIServerManifest() (APIServerManifest, error) {
 	data, err := readFile(filepath.Join(filepath.Dir(c.AdminConf), "manifests", "kube-apiserver.yaml"))
 	if err != nil {
@@ -36,8 +36,9 @@ var (
 	volumeKeyPattern      = regexp.MustCompile(`\b(name|mountPath|path|subPath): *["']?([^\s"',}]+)`)
 )
 
-// parseManifest has no parser of YAML, for the reason that parseKubeconfig gives. It needs each volume and each mount as
-// an item of a list that begins a line, as kubeadm and Kubernetes' documentation write them.
+// parseManifest uses regular expressions, because a YAML parser would make the binary too large (see parseKubeconfig).
+// Each volume and volume mount must be a list item that starts a line, as in the manifests from kubeadm and the
+// Kubernetes documentation.
 func parseManifest(text string) (m APIServerManifest) {
 	text = yamlCommentPattern.ReplaceAllString(text, "")
 	if match := imageVersionPattern.FindStringSubmatch(text); match != nil {
@@ -49,7 +50,7 @@ func parseManifest(text string) (m APIServerManifest) {
 	}
 	m.EncryptionFlag = flags[len(flags)-1][1]
 	m.EncryptionFile = m.EncryptionFlag
-	var mount map[string]string // the innermost one that has the file
+	var mount map[string]string // the innermost volume mount that contains the file
 	onMachine := map[string]string{}
 	for _, item := range listItemPattern.Split(text, -1) {
 		keys := map[string]string{}

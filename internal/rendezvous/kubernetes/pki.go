@@ -10,8 +10,8 @@ import (
 	"muster/internal/base/durable"
 )
 
-// WritePKIFile writes a file into the PKI folder with the modes that kubeadm init gives: everybody can read a
-// certificate, and only root anything else.
+// WritePKIFile writes a file into the PKI directory with the same modes as kubeadm init: certificates are
+// world-readable, and all other files are readable only by root.
 func WritePKIFile(pki, name string, data []byte) error {
 	path := filepath.Join(pki, filepath.FromSlash(name))
 	var made []string

@@ -17,12 +17,12 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// servingWatchTimeout is how long one watch lasts. Each watch begins with all requests that exist, so a failed answer is
-// tried again.
+// servingWatchTimeout is the duration of one watch on CSRs. Each watch starts by listing all existing CSRs, so failed
+// approvals are retried.
 const servingWatchTimeout = 30 * time.Second
 
 const (
-	certificatesV1      = "certificates.k8s.io/v1" // from Kubernetes 1.19 on
+	certificatesV1      = "certificates.k8s.io/v1" // Kubernetes 1.19 and later
 	certificatesV1beta1 = "certificates.k8s.io/v1beta1"
 )
 
@@ -30,7 +30,7 @@ func signingRequestsPath(apiVersion string) string {
 	return "/apis/" + apiVersion + "/certificatesigningrequests"
 }
 
-// signingRequest has the fields of a CertificateSigningRequest that are used here.
+// signingRequest holds the fields of a CertificateSigningRequest (CSR) that this package uses.
 type signingRequest struct {
 	APIVersion string `json:"apiVersion"`
 	Metadata   struct {
@@ -46,12 +46,12 @@ type signingRequest struct {
 		Groups     []string `json:"groups"`
 	} `json:"spec"`
 	Status struct {
-		Conditions []any `json:"conditions"` // empty until somebody has approved or denied the request
+		Conditions []any `json:"conditions"` // empty until the request is approved or denied
 	} `json:"status"`
 }
 
-// parsePendingServingRequest reads a CertificateSigningRequest. It returns false if it is not one for a serving certificate that
-// nobody has answered. Before Kubernetes 1.18 requests name no signer, so the user and the usages decide.
+// parsePendingServingRequest parses a CSR, and reports whether it is a pending request for a kubelet serving
+// certificate. Before Kubernetes 1.18, CSRs have no signer name, so the user name and usages identify such a request.
 func parsePendingServingRequest(object []byte) (rendezvous.ServingRequest, bool, error) {
 	var r signingRequest
 	if err := json.Unmarshal(object, &r); err != nil {
@@ -66,8 +66,8 @@ func parsePendingServingRequest(object []byte) (rendezvous.ServingRequest, bool,
 		Groups: r.Spec.Groups, Usages: r.Spec.Usages, PEM: r.Spec.Request, Object: object}, true, nil
 }
 
-// ServingRequests implements rendezvous.Cluster. It uses a watch, from which it reads one request after the other. A
-// list of all requests would be large when many machines join.
+// ServingRequests implements rendezvous.Cluster. It streams the CSRs from a watch, because a list would be large when
+// many machines join.
 func (c *Cluster) ServingRequests(ctx context.Context, answer func(rendezvous.ServingRequest) error) error {
 	a, err := c.access()
 	if err != nil {
@@ -81,14 +81,14 @@ func (c *Cluster) ServingRequests(ctx context.Context, answer func(rendezvous.Se
 	if err != nil {
 		return err
 	}
-	defer func() { _ = response.Body.Close() }() // it is only read, so an error means nothing
+	defer func() { _ = response.Body.Close() }() // The body is only read, so a Close error is irrelevant.
 	for events := json.NewDecoder(response.Body); ; {
 		var event struct {
 			Type   string          `json:"type"`
 			Object json.RawMessage `json:"object"`
 		}
 		switch err := events.Decode(&event); {
-		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF): // servingWatchTimeout is over
+		case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF): // the watch has timed out
 			return nil
 		case err != nil:
 			return fmt.Errorf("the requests for serving certificates: %w", err)
@@ -110,8 +110,8 @@ func (c *Cluster) ServingRequests(ctx context.Context, answer func(rendezvous.Se
 	}
 }
 
-// getWithVersionFallback calls get with the path of the requests for serving certificates. Before Kubernetes 1.19 there is only
-// the API v1beta1, and before 1.18 the server cannot select by signer.
+// getWithVersionFallback calls get with the v1 API path of serving CSRs, and falls back to v1beta1 before Kubernetes
+// 1.19. The fallback has no signer selector, because servers before 1.18 do not support it.
 func getWithVersionFallback[T any](get func(path string) (T, error)) (T, error) {
 	answer, err := get(signingRequestsPath(certificatesV1) + "?fieldSelector=" +
 		url.QueryEscape("spec.signerName="+rendezvous.ServingSigner))
@@ -121,8 +121,8 @@ func getWithVersionFallback[T any](get func(path string) (T, error)) (T, error) 
 	return answer, err
 }
 
-// AnswerServing implements rendezvous.Cluster. It sends the object back that was checked. That has a uid and a
-// resourceVersion, so the API server refuses the answer if the request was changed or made anew meanwhile.
+// AnswerServing implements rendezvous.Cluster. It sends back exactly the object that was checked. The object has a uid
+// and a resourceVersion, so the API server rejects the update if the CSR was changed or recreated in the meantime.
 func (c *Cluster) AnswerServing(ctx context.Context, request rendezvous.ServingRequest, refusal error) (bool, error) {
 	var r signingRequest
 	var object map[string]any
@@ -151,7 +151,7 @@ func (c *Cluster) AnswerServing(ctx context.Context, request rendezvous.ServingR
 	return err == nil, err
 }
 
-// pageSize is the number of requests in one answer. A request has some 2 KB.
+// pageSize is the number of CSRs in one page of a list. A CSR is about 2 KB.
 const pageSize = 500
 
 // DenyServing implements rendezvous.Cluster.
@@ -173,7 +173,7 @@ func (c *Cluster) DenyServing(ctx context.Context, node string, refusal error) e
 			return err
 		}
 		for _, item := range page.Items {
-			item["apiVersion"], item["kind"] = page.APIVersion, "CertificateSigningRequest" // lists leave both out
+			item["apiVersion"], item["kind"] = page.APIVersion, "CertificateSigningRequest" // list items omit both fields
 			object, err := json.Marshal(item)
 			if err != nil {
 				return err
@@ -195,8 +195,8 @@ func (c *Cluster) DenyServing(ctx context.Context, node string, refusal error) e
 	}
 }
 
-// APIServer implements rendezvous.Cluster. Besides the hosts in the certificate it returns the one in admin.conf. The
-// common name counts too, because old clients take it for a host.
+// APIServer implements rendezvous.Cluster. It returns the hosts in the API server's certificate and the host in
+// admin.conf. It includes the certificate's common name, because old clients treat that as a host name.
 func (c *Cluster) APIServer() (rendezvous.APIServerHosts, error) {
 	var api rendezvous.APIServerHosts
 	a, err := c.access()

@@ -44,12 +44,12 @@ func (c *Cluster) readEtcdStatus(ctx context.Context) (health rendezvous.EtcdHea
 	return health, gateway, nil
 }
 
-// snapshotIdleTimeout is how long etcd may send nothing of a snapshot. The whole one may take as long as it needs.
+// snapshotIdleTimeout is how long etcd may stall while it sends a snapshot. The total duration is not limited.
 const snapshotIdleTimeout = time.Minute
 
-// Snapshot is a snapshot of etcd while it arrives. Its bytes are those of the file of etcdctl snapshot save.
+// Snapshot streams an etcd snapshot. The bytes are the same as in a file from "etcdctl snapshot save".
 type Snapshot struct {
-	// Size is in bytes, and Etcd is what the member said just before.
+	// Size is in bytes. Etcd is the member's status just before the snapshot.
 	Size int64
 	Etcd rendezvous.EtcdHealth
 
@@ -59,7 +59,7 @@ type Snapshot struct {
 	rest      []byte
 }
 
-// OpenSnapshot begins a snapshot of this machine's member of etcd. The caller has to close it.
+// OpenSnapshot starts a snapshot of the local etcd member. The caller must close the snapshot.
 func (c *Cluster) OpenSnapshot(ctx context.Context) (*Snapshot, error) {
 	health, gateway, err := c.readEtcdStatus(ctx)
 	if err != nil {
@@ -81,11 +81,11 @@ func (c *Cluster) OpenSnapshot(ctx context.Context) (*Snapshot, error) {
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	s.Size = int64(len(s.rest)) + remaining + sha256.Size // etcd does not count the digest that it sends last
+	s.Size = int64(len(s.rest)) + remaining + sha256.Size // etcd's byte count excludes the trailing SHA-256
 	return s, nil
 }
 
-// readChunk reads one part, and returns the number of bytes that etcd has still to send.
+// readChunk reads the next chunk of the snapshot, and returns the number of bytes that remain.
 func (s *Snapshot) readChunk() (remaining int64, err error) {
 	var part struct {
 		Result *struct {
@@ -118,5 +118,5 @@ func (s *Snapshot) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// Close ends the snapshot. It does no harm to etcd if the snapshot was not read to its end.
+// Close stops the transfer. Closing a partly read snapshot does not harm etcd.
 func (s *Snapshot) Close() error { return s.body.Close() }

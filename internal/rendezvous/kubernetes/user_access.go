@@ -22,8 +22,8 @@ const (
 	clusterRoleBindingsPath = "/apis/" + rbacAPIGroup + "/v1/clusterrolebindings"
 )
 
-// EnsureAdminBinding makes a ClusterRoleBinding that lets a group administer the cluster, unless one with this name exists. It
-// returns the groups of the binding that exists afterwards.
+// EnsureAdminBinding creates a ClusterRoleBinding that gives a group the cluster-admin role, unless a binding with
+// this name exists. It returns the groups of the new or existing binding.
 func (c *Cluster) EnsureAdminBinding(ctx context.Context, name, group string) ([]string, error) {
 	type object = map[string]any
 	var binding struct {
@@ -47,8 +47,8 @@ func (c *Cluster) EnsureAdminBinding(ctx context.Context, name, group string) ([
 	return groups, err
 }
 
-// DeleteAdminBinding deletes a ClusterRoleBinding, and reports whether there was one. It fails if the binding is still there
-// afterwards, because a binding that waits for a finalizer still gives its rights.
+// DeleteAdminBinding deletes a ClusterRoleBinding, and reports whether the binding existed. It fails if a finalizer
+// delays the deletion, because the binding still grants access until then.
 func (c *Cluster) DeleteAdminBinding(ctx context.Context, name string) (bool, error) {
 	path := clusterRoleBindingsPath + "/" + url.PathEscape(name)
 	err := c.api(ctx, http.MethodDelete, path, plainJSON, nil, nil)
@@ -68,14 +68,16 @@ func (c *Cluster) DeleteAdminBinding(ctx context.Context, name string) (bool, er
 	return true, err
 }
 
-// ErrNotSigned says that a request was approved, and that Kubernetes did not sign it.
+// ErrNotSigned means that a certificate signing request (CSR) was approved, but not signed in time.
 var ErrNotSigned = errors.New("the request was approved, and kube-controller-manager has not signed it")
 
-// signingTimeout is how long Sign waits for kube-controller-manager. A new leader takes over after 15 seconds.
+// signingTimeout is how long SignClientCertificate waits for kube-controller-manager. It allows for a leader failover,
+// which takes 15 seconds.
 const signingTimeout = 20 * time.Second
 
-// SignClientCertificate returns a client certificate for a request that the caller has checked, in PEM. Kubernetes signs it, so the
-// cluster's audit log has it. Before 1.22 Kubernetes cannot limit the life, so Sign uses the CA's key itself there.
+// SignClientCertificate returns a PEM client certificate for a CSR that the caller has validated. It uses the
+// Kubernetes CSR API, so that the audit log records the certificate. Before 1.22 that API cannot limit the lifetime,
+// so the certificate is signed directly with the CA key.
 func (c *Cluster) SignClientCertificate(ctx context.Context, request *x509.CertificateRequest, life time.Duration) ([]byte, error) {
 	version, err := c.Version(ctx)
 	if err != nil {
@@ -119,7 +121,7 @@ func (c *Cluster) SignClientCertificate(ctx context.Context, request *x509.Certi
 	return nil, ErrNotSigned
 }
 
-// signWithCAKey signs as kubeadm kubeconfig user does.
+// signWithCAKey signs a client certificate directly with the cluster's CA key, as "kubeadm kubeconfig user" does.
 func (c *Cluster) signWithCAKey(ctx context.Context, request *x509.CertificateRequest, life time.Duration) ([]byte, error) {
 	now, err := c.now(ctx)
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// Encryption implements rendezvous.Cluster. A file that cannot be read here must not keep others from joining: they may
-// be meant to replace this machine.
+// Encryption implements rendezvous.Cluster. An unreadable file is reported in the Unknown field and not as an error.
+// It must not block other control planes from joining, because they may be replacing this machine.
 func (c *Cluster) Encryption(context.Context) (rendezvous.Encryption, error) {
 	if !c.Joined() {
 		return rendezvous.Encryption{}, rendezvous.ErrNoCluster
@@ -35,12 +35,14 @@ func (c *Cluster) Encryption(context.Context) (rendezvous.Encryption, error) {
 
 var (
 	wordPattern = regexp.MustCompile(`[\w+/=*][-\w+/=*.]*`)
-	// keyOrProviderPattern has the key as its second group, if that is plain base64 of the length of a key.
+	// keyOrProviderPattern matches the identity and kms providers, and secret fields. The second group captures the
+	// secret if it is plain base64 of a valid key length.
 	keyOrProviderPattern = regexp.MustCompile(`\b(identity|kms|secret)["']?\s*:(?:\s*["']?` +
 		`([\w+/]{22}==|[\w+/]{43}=|[\w+/]{32})(?:["',}]|\s+[-}]|\s+\w+:|\s*$))?`)
 )
 
-// describeEncryption has no parser of YAML, for the reason that parseKubeconfig gives.
+// describeEncryption returns the digests of an EncryptionConfiguration file and of its keys. It uses regular
+// expressions, because a YAML parser would make the binary too large (see parseKubeconfig).
 func describeEncryption(file string) (rendezvous.Encryption, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -60,7 +62,7 @@ func encryptionKeyDigests(text string) (keys []string) {
 		switch {
 		case match[1] != "secret":
 			keys = append(keys, match[1])
-		case match[2] == "": // such as an anchor or a block
+		case match[2] == "": // The key is not plain base64, but for example a YAML anchor or block.
 			return nil
 		default:
 			keys = append(keys, encryptionDigest(match[2]))
@@ -69,9 +71,9 @@ func encryptionKeyDigests(text string) (keys []string) {
 	return keys
 }
 
-// CompareEncryption compares this machine's file with that of the cluster. It fails if it is certain that the API server
-// would not start, or that one could not read what the other writes. Other differences are a warning, because files
-// differ while a key is rotated.
+// CompareEncryption compares this machine's EncryptionConfiguration with the cluster's. It fails if the local API
+// server certainly would not start, or if one API server could not read another's data. Other differences cause only a
+// warning, because the files differ during a key rotation.
 func CompareEncryption(theirs rendezvous.Encryption) (warning string, err error) {
 	if theirs.Unknown != "" {
 		return "encryption at rest is not compared with the cluster's, whose control plane says: " + theirs.Unknown, nil
