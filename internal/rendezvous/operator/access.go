@@ -13,7 +13,7 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// Access gives a person the rights of an administrator and signs their certificate, or ends their rights.
+// Access grants a user cluster-admin rights and signs their client certificate, or revokes their rights.
 func (p *ControlPlane) Access(ctx context.Context, asked rendezvous.AccessRequest) (rendezvous.AccessResponse, error) {
 	if err := rendezvous.CheckUserName(asked.User); err != nil {
 		return rendezvous.AccessResponse{}, err
@@ -76,8 +76,8 @@ func (p *ControlPlane) grantAccess(ctx context.Context, name, requestText string
 	return access, nil
 }
 
-// parseAndCheckCSR returns a request for a certificate that names this user and this group, and nothing else. With another
-// group, such as that of kubeadm's administrators, nobody could end the rights.
+// parseAndCheckCSR parses a certificate signing request, and verifies that it names only the given user and group.
+// Rights from any other group, such as kubeadm's administrators, could not be revoked.
 func parseAndCheckCSR(text, user, group string) (*x509.CertificateRequest, error) {
 	block, _ := pem.Decode([]byte(text))
 	if block == nil {

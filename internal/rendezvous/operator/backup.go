@@ -17,7 +17,7 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// Backup writes a new backup for the operator. It writes nothing until etcd has begun to send its snapshot.
+// Backup streams a new backup to the operator. It writes nothing to w until etcd has started to send its snapshot.
 func (p *ControlPlane) Backup(ctx context.Context, asked rendezvous.BackupRequest, w io.Writer) error {
 	recipient, err := age.ParseX25519Recipient(asked.Recipient)
 	if err != nil {
@@ -33,13 +33,14 @@ func (p *ControlPlane) Backup(ctx context.Context, asked rendezvous.BackupReques
 		err = backup.Write(w, recipient, p.Credential, contents, snapshot, snapshot.Size)
 		if errors.Is(err, backup.ErrDatabaseDamaged) {
 			p.Log.Warn("the backup is worthless", "why", err)
-			return nil // the operator finds the same, and can say it
+			return nil // The backup is complete, so gen finds the same damage and reports it.
 		}
 		return err
 	})
 }
 
-// collectBackupContents returns everything that belongs into a backup. The caller has to close the snapshot.
+// collectBackupContents gathers the contents of a backup, and opens an etcd snapshot. The caller must close the
+// snapshot.
 func (p *ControlPlane) collectBackupContents(ctx context.Context) (c backup.Contents, snapshot *kubernetes.Snapshot, err error) {
 	shared, err := p.Cluster.SharedFiles()
 	if err != nil {

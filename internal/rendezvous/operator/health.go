@@ -11,10 +11,11 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-// healthTimeout is how long Health waits for etcd and the API server. People ask when these are in trouble.
+// healthTimeout is how long Health waits for etcd and the API server. It is short, because users often ask for health
+// when these are down.
 const healthTimeout = 5 * time.Second
 
-// Health returns what this machine sees.
+// Health returns this control plane's local health report.
 func (p *ControlPlane) Health(ctx context.Context) rendezvous.Health {
 	h := rendezvous.Health{Node: p.Config.Node, InCluster: p.Cluster.Joined(), Readmits: true, Now: p.Now()}
 	note := func(errs ...error) {
@@ -40,14 +41,15 @@ func (p *ControlPlane) Health(ctx context.Context) rendezvous.Health {
 	wg.Go(func() { h.Ready, apiErr = p.nodeReadiness(ctx, marker) })
 	h.Backups, backupsErr = p.backupHealth()
 	h.Certificate, h.CA, certificatesErr = p.Cluster.EarliestExpiringCertificates()
-	manifest, _ := p.Cluster.ReadAPIServerManifest() // without it the version is unknown, and the API server does not answer
+	// Without the manifest, the version stays empty and the API server is reported as down.
+	manifest, _ := p.Cluster.ReadAPIServerManifest()
 	h.Kubernetes = manifest.Version
 	wg.Wait()
 	note(etcdErr, apiErr, backupsErr, certificatesErr)
 	return h
 }
 
-// Check says whether the cluster works.
+// Check runs the cluster health checks. It returns an empty report if this machine has not joined.
 func (p *ControlPlane) Check(ctx context.Context, wanted health.CheckOptions) (health.Report, error) {
 	if !p.Cluster.Joined() {
 		return health.Report{Node: p.Config.Node}, nil
@@ -56,8 +58,9 @@ func (p *ControlPlane) Check(ctx context.Context, wanted health.CheckOptions) (h
 	return report, p.wrapUnavailable(err)
 }
 
-// nodeReadiness says which nodes are Ready. For a minute after a restore Kubernetes says what the backup says, also of machines
-// that are lost. So in a restored cluster a kubelet must have been heard of since.
+// nodeReadiness maps each Node's name to whether the Node is Ready. For a minute after a restore, Kubernetes reports
+// the status from the backup, even for lost machines. So in a restored cluster, a Node counts as Ready only if its
+// kubelet has sent a heartbeat since the restore.
 func (p *ControlPlane) nodeReadiness(ctx context.Context, marker backup.RestoreMarker) (map[string]bool, error) {
 	ready, err := p.Cluster.NodeReadiness(ctx)
 	if err != nil || marker.SHA256 == "" {
@@ -75,8 +78,8 @@ func (p *ControlPlane) nodeReadiness(ctx context.Context, marker backup.RestoreM
 	return ready, nil
 }
 
-// restoreStartTime returns when the restore began. The mark's time is from the operator's clock. If that is ahead, the first boot
-// of this machine counts, which wrote the mark's file.
+// restoreStartTime returns when the restore began. The marker's time comes from the operator's clock. If that time is
+// in the future, the marker file's modification time is used, which is this machine's first boot.
 func (p *ControlPlane) restoreStartTime(marker backup.RestoreMarker) time.Time {
 	if info, err := os.Stat(p.Config.Beside(backup.RestoreMarkerPath)); err == nil && marker.Time().After(p.Now()) {
 		return info.ModTime()

@@ -1,6 +1,6 @@
-// Package operator does on one control plane what the operator's computer asks for: rights for a person, a backup, a
-// restore, and the machine's health. The timer for backups and the first boot use it too. None of it needs the store, so
-// it all works when the store has no majority. Package server decides who may call it.
+// Package operator implements the requests that gen sends to one control plane with the operator credential: user
+// access, backup, restore and health. The backup timer and the first boot also use it. Nothing in it needs the store,
+// so it works while the store has no quorum. Package server authorizes the callers. Start reading at ControlPlane.
 package operator
 
 import (
@@ -19,30 +19,32 @@ import (
 	"muster/internal/rendezvous/kubernetes"
 )
 
-// ControlPlane is this control plane.
+// ControlPlane performs operator requests on the local control plane.
 type ControlPlane struct {
 	Config  config.Config
 	Cluster *kubernetes.Cluster
-	// CA is the rendezvous CA, and Credential this machine's own.
+	// CA is the rendezvous CA. Credential is this machine's certificate and key.
 	CA         *x509.Certificate
 	Credential tls.Certificate
 	Log        *slog.Logger
 	Now        func() time.Time
-	// Revocations returns what is revoked, or nil if this machine does not know.
+	// Revocations returns the revoked nodes and pools, or nil if they are unknown.
 	Revocations func(context.Context) *rendezvous.Revocations
 
 	// streaming is held while a backup is sent or received.
 	streaming sync.Mutex
 }
 
-// RestoreMarker returns the mark of a restore in this machine's document, or the zero value.
+// RestoreMarker returns the restore marker from this machine's boot config, or the zero value if the boot config is
+// not for a restore.
 func (p *ControlPlane) RestoreMarker() (backup.RestoreMarker, error) {
 	var marker backup.RestoreMarker
 	err := durable.ReadJSON(p.Config.Beside(backup.RestoreMarkerPath), &marker)
 	return marker, err
 }
 
-// wrapUnavailable tells the operator why this control plane cannot do something. Another one may.
+// wrapUnavailable converts an error to CodeUnavailable, so that the client may try another control plane. A
+// rendezvous.Error is returned unchanged.
 func (p *ControlPlane) wrapUnavailable(err error) error {
 	var e *rendezvous.Error
 	switch {
@@ -54,7 +56,7 @@ func (p *ControlPlane) wrapUnavailable(err error) error {
 	return rendezvous.Errorf(rendezvous.CodeUnavailable, "%s: %v", p.Config.Node, err)
 }
 
-// withStreamLock lets one backup be sent or received at a time.
+// withStreamLock runs a backup transfer. It fails immediately if another transfer is in progress.
 func (p *ControlPlane) withStreamLock(do func() error) error {
 	if !p.streaming.TryLock() {
 		return rendezvous.Errorf(rendezvous.CodeUnavailable, "%s is busy with another backup: ask again", p.Config.Node)

@@ -23,25 +23,27 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// The backup of a restore stays on the disk until kubeadm has ended, so that the machine goes on after a power cut. It
-// is encrypted as it came. Its key is written first, so a machine that has the file has both.
+// restoreDir returns the directory that holds the uploaded backup, still encrypted, and its key. The files stay until
+// kubeadm has finished, so that the restore can resume after a power cut. The key is written first, so it exists
+// whenever the backup does.
 func (p *ControlPlane) restoreDir() string        { return p.Config.DataDir + ".restore" }
 func (p *ControlPlane) restoreBackupPath() string { return filepath.Join(p.restoreDir(), "backup.age") }
 func (p *ControlPlane) restoreKeyPath() string    { return filepath.Join(p.restoreDir(), "key") }
 
-// restoreRevocationsPath has the backup's revocations, so that the commit need not read the whole backup again.
+// restoreRevocationsPath returns the file with a copy of the backup's revocations, so that committing kubeadm init
+// does not need to read the whole backup again.
 func (p *ControlPlane) restoreRevocationsPath() string {
 	return filepath.Join(p.restoreDir(), "revoked.json")
 }
 
-// RestoredRevocations returns those of the backup that the machine got.
+// RestoredRevocations returns the revocations in the uploaded backup.
 func (p *ControlPlane) RestoredRevocations() (revoked rendezvous.Revocations, err error) {
 	err = durable.ReadJSON(p.restoreRevocationsPath(), &revoked)
 	return revoked, err
 }
 
-// Probe looks for the API of the lost cluster. It finds nothing once this machine has the backup, because the API that
-// answers may then be the restored one.
+// Probe searches for a running API server of the lost cluster. It finds nothing once this machine has the backup,
+// because a responding API server may then belong to the restored cluster.
 func (p *ControlPlane) Probe(ctx context.Context, asked rendezvous.ProbeRequest) (rendezvous.ProbeResponse, error) {
 	if marker, err := p.RestoreMarker(); err != nil || marker.SHA256 == "" || !p.IsWaitingForBackup() {
 		return rendezvous.ProbeResponse{}, p.wrapUnavailable(err)
@@ -55,13 +57,15 @@ func (p *ControlPlane) Probe(ctx context.Context, asked rendezvous.ProbeRequest)
 	return rendezvous.ProbeResponse{Found: client.FindAPIServer(ctx, addresses, []byte(asked.CA))}, nil
 }
 
-// IsWaitingForBackup reports whether a machine with a Mark still needs its backup.
+// IsWaitingForBackup reports whether this machine has neither received a backup nor joined. The result is meaningful
+// only on a machine with a restore marker.
 func (p *ControlPlane) IsWaitingForBackup() bool {
 	_, err := os.Stat(p.restoreBackupPath())
 	return err != nil && !p.Cluster.Joined()
 }
 
-// Restore takes the backup that this machine's document waits for. If the machine has it already, nothing changes.
+// Restore receives and verifies the backup that the restore marker names. It does nothing if the machine already has
+// the backup.
 func (p *ControlPlane) Restore(key credential.Secret, r io.Reader) error {
 	return p.withStreamLock(func() error {
 		marker, err := p.RestoreMarker()
@@ -95,8 +99,9 @@ func (p *ControlPlane) trustAnchor() backup.TrustAnchor {
 	return backup.TrustAnchor{Cluster: p.Config.Cluster, CA: p.CA}
 }
 
-// unpackReceivedBackup reads the backup that the machine got, and writes the file of encryption at rest to its place. That file may be
-// newer than the one in the user-data. The place is that of the mark, because the backup's signer could name any.
+// unpackReceivedBackup reads the uploaded backup, and installs its EncryptionConfiguration, which may be newer than
+// the copy in the boot config. The destination path comes from the restore marker, because the backup's signer could
+// name any path.
 func (p *ControlPlane) unpackReceivedBackup(snapshot io.Writer) (backup.Contents, error) {
 	marker, err := p.RestoreMarker()
 	if err != nil {
@@ -120,20 +125,25 @@ func (p *ControlPlane) unpackReceivedBackup(snapshot io.Writer) (backup.Contents
 		return c, nil
 	}
 	if have, _ := os.ReadFile(path); bytes.Equal(have, c.EncryptionFile.Reveal()) {
-		return c, nil // with the owner and the mode of the spec
+		return c, nil // keep the owner and mode that the spec has set
 	}
 	return c, durable.Replace(path, c.EncryptionFile.Reveal())
 }
 
-// staleAfterNewCAsPattern matches the objects that a cluster with new CAs has to make anew. A pod that started with the old
-// kube-root-ca.crt would never trust the API server. Without it, the pod waits until the controller manager has published
-// the new one. The old leaders' Leases would delay that, by minutes if their machines were emulated.
-// The API server only adds CAs to extension-apiserver-authentication, so extension API servers would trust the old ones.
+// staleAfterNewCAsPattern matches the etcd keys that a restore with new CAs must delete, so that Kubernetes recreates
+// them:
+//
+//   - kube-root-ca.crt: a pod that starts with the old CA never trusts the API server. Without the ConfigMap, the pod
+//     waits until the controller manager publishes the new CA.
+//   - The leader election Leases: the old Leases would delay that publication, by minutes if their holders were
+//     emulated machines.
+//   - extension-apiserver-authentication: the API server only adds CAs to it, so extension API servers would still
+//     trust the old CAs.
 var staleAfterNewCAsPattern = regexp.MustCompile(
 	`/(configmaps/[^/]+/kube-root-ca\.crt|configmaps/kube-system/extension-apiserver-authentication|` +
 		`leases/kube-system/kube-(controller-manager|scheduler))$`)
 
-// RestoreBeforeInit puts the backup where kubeadm init finds it: the shared certificates, and etcd's data.
+// RestoreBeforeInit installs the backup's shared certificates and etcd data at the paths where kubeadm init uses them.
 func (p *ControlPlane) RestoreBeforeInit(marker backup.RestoreMarker, etcdDir string) error {
 	var c backup.Contents
 	if err := etcddata.Restore(etcdDir, p.Config.Node, marker.PeerURL, marker.Time(), func(w io.Writer) (err error) {
@@ -159,14 +169,15 @@ func (p *ControlPlane) RestoreBeforeInit(marker backup.RestoreMarker, etcdDir st
 	return nil
 }
 
-// VerifyBeforeJoin makes sure that the cluster whose certificates the machine got is that of the backup. A blank control plane
-// with an ordinary document may have made an empty one.
+// VerifyBeforeJoin verifies that this machine is about to join the restored cluster. A blank control plane with an
+// ordinary boot config may have created an empty cluster instead.
 func (p *ControlPlane) VerifyBeforeJoin() error {
 	c, err := p.unpackReceivedBackup(io.Discard)
 	if err != nil {
 		return err
 	}
-	got, err := os.ReadFile(filepath.Join(p.Config.PKI, "sa.pub")) // the spec may bring the same CA to both clusters
+	// Compare sa.pub, because the spec may give both clusters the same CA.
+	got, err := os.ReadFile(filepath.Join(p.Config.PKI, "sa.pub"))
 	if err == nil && !bytes.Equal(got, c.PKI["sa.pub"].Reveal()) {
 		err = errors.New("the cluster that runs is not that of the backup: switch all control planes off, and boot them blank " +
 			"with the documents of gen restore")
@@ -174,5 +185,5 @@ func (p *ControlPlane) VerifyBeforeJoin() error {
 	return err
 }
 
-// RemoveRestoreFiles removes the backup and its key, when kubeadm has ended.
+// RemoveRestoreFiles deletes the uploaded backup and its key. Call it after kubeadm has finished.
 func (p *ControlPlane) RemoveRestoreFiles() error { return os.RemoveAll(p.restoreDir()) }

@@ -17,18 +17,20 @@ import (
 
 func (p *ControlPlane) backupDir() backup.Dir { return backup.Dir(p.Config.Backups()) }
 
-// readBackupSettings returns the zero value if the machine's document has none.
+// readBackupSettings returns the settings for automatic backups, or the zero value if the machine's boot config has
+// none.
 func (p *ControlPlane) readBackupSettings() (backup.Settings, error) {
 	var s backup.Settings
 	err := durable.ReadJSON(p.Config.Beside(backup.SettingsPath), &s)
 	return s, err
 }
 
-// CommandRunner runs a command of bash.
+// CommandRunner runs a bash command.
 type CommandRunner func(ctx context.Context, command string) error
 
-// RunLocalBackup makes a backup in this machine's folder, and lets the spec's command copy it. With onlyDue it makes none if
-// the last one is young enough, and only repeats a copy that failed. The timer calls it like that every hour.
+// RunLocalBackup creates a backup in this machine's backup directory, and runs the spec's command to copy it off the
+// machine. If onlyDue is set and the last backup is recent, it only retries a failed copy. The hourly timer sets
+// onlyDue.
 func (p *ControlPlane) RunLocalBackup(ctx context.Context, onlyDue bool, run CommandRunner) error {
 	s, err := p.readBackupSettings()
 	if err != nil {
@@ -42,7 +44,7 @@ func (p *ControlPlane) RunLocalBackup(ctx context.Context, onlyDue bool, run Com
 		return err
 	}
 	defer unlock()
-	was, _ := p.backupDir().ReadLastRun() // damaged notes must not keep a backup from being made
+	was, _ := p.backupDir().ReadLastRun() // A corrupt file must not prevent a backup.
 	notes := backup.LastRun{Copied: was.Copied}
 	newest, err := p.addBackup(ctx, s, onlyDue)
 	if s.Command != "" && newest != "" && newest != notes.Copied {
@@ -62,10 +64,12 @@ func (p *ControlPlane) RunLocalBackup(ctx context.Context, onlyDue bool, run Com
 	return errors.Join(err, p.backupDir().WriteLastRun(notes))
 }
 
-// backupDueMargin is half the time between two runs of the timer. Without it each backup would come an hour late.
+// backupDueMargin makes a backup due slightly early, by half the timer's period. Without the margin, each backup would
+// run an hour late.
 const backupDueMargin = 30 * time.Minute
 
-// addBackup returns the path of the newest backup, also with an error if there is an older one.
+// addBackup creates a backup if needed, and returns the path of the newest backup. On error, it returns the path of
+// the previous backup, if any.
 func (p *ControlPlane) addBackup(ctx context.Context, s backup.Settings, onlyDue bool) (newest string, err error) {
 	unlisted, err := p.unindexedBackups()
 	if err != nil {
@@ -89,7 +93,8 @@ func (p *ControlPlane) addBackup(ctx context.Context, s backup.Settings, onlyDue
 		return newest, err
 	}
 	defer snapshot.Close()
-	// A member that is damaged, cut off, or left of a lost cluster must not push good backups out.
+	// A backup from an etcd member that is corrupt, partitioned, or left over from a lost cluster must not replace
+	// good backups.
 	keep := s.Keep
 	if doubt := contents.SuspectReason(); doubt != "" && onlyDue {
 		return newest, fmt.Errorf("%s; the timer makes no such backup, gen backup takes it all the same", doubt)
@@ -111,8 +116,8 @@ func (p *ControlPlane) unindexedBackups() ([]backup.LocalBackup, error) {
 	return p.backupDir().FindUnindexed(p.Config.Cluster, p.Config.Node, p.Config.Done)
 }
 
-// lastBackup returns the last backup, or the zero value. It leaves out those from a clock that was ahead, and those
-// that only former secrets open.
+// lastBackup returns the newest local backup, or the zero value. It ignores backups with a time in the future, and
+// backups that are encrypted for earlier cluster secrets.
 func (p *ControlPlane) lastBackup(s backup.Settings) (last backup.LocalBackup, err error) {
 	unlisted, unread := p.unindexedBackups()
 	kept, err := p.backupDir().List()
