@@ -9,11 +9,12 @@ import (
 	"github.com/klauspost/compress/flate"
 )
 
-// LargeFileSize is the size in bytes from which a file is encoded, compressed and parsed once for all machines that have it.
-// Smaller files gain more from being compressed together.
+// LargeFileSize is the minimum size in bytes of a file that is encoded, compressed and parsed only once for all
+// machines. Smaller files gain more from being compressed together.
 const LargeFileSize = 8 << 10
 
-// ConvertCached returns convert(contents). If they are Large, convert runs once, and nobody may change its result.
+// ConvertCached returns convert(contents). For contents of at least LargeFileSize bytes the result is cached, so
+// callers must not modify it.
 func ConvertCached[T ~string | ~[]byte, V any](c *Cache[V], contents T, convert func(T) (V, error)) (V, error) {
 	if len(contents) < LargeFileSize {
 		return convert(contents)
@@ -21,16 +22,17 @@ func ConvertCached[T ~string | ~[]byte, V any](c *Cache[V], contents T, convert 
 	return get(c, contents, func() (V, error) { return convert(contents) })
 }
 
-// Piece is a part of a document. Shared is true for a Large file, which other documents probably have too.
+// Piece is a part of a boot config. Shared is true for a large file, which other machines' boot configs probably
+// contain too.
 type Piece struct {
 	Data   []byte
 	Shared bool
 }
 
-// Pieces are a document.
+// Pieces is a boot config, split into consecutive parts.
 type Pieces []Piece
 
-// Size returns the size of the document in bytes.
+// Size returns the total size of all pieces in bytes.
 func (all Pieces) Size() (size int) {
 	for _, p := range all {
 		size += len(p.Data)
@@ -46,7 +48,7 @@ func (all Pieces) Parts() (parts [][]byte) {
 	return parts
 }
 
-// Bytes returns the document in one piece.
+// Bytes returns the concatenation of all pieces.
 func (all Pieces) Bytes() []byte { return bytes.Join(all.Parts(), nil) }
 
 var deflateCache Cache[[]byte]
@@ -54,8 +56,8 @@ var deflateCache Cache[[]byte]
 // finalDeflateBlock is an empty block that ends a deflate stream (RFC 1951, 3.2.6).
 const finalDeflateBlock = "\x03\x00"
 
-// Gzip returns the document as one gzip member, in which each piece is compressed by itself, as pigz does it. That makes
-// it a few percent larger than the function Gzip does.
+// Gzip compresses the pieces into one gzip member. Each piece is compressed independently, as pigz does. The result is
+// a few percent larger than the result of the package-level Gzip.
 func (all Pieces) Gzip() []byte {
 	parts := [][]byte{[]byte(gzipHeader)}
 	var sum uint32
@@ -74,7 +76,7 @@ func (p Piece) deflateBlocks() []byte {
 	return blocks
 }
 
-// deflate returns blocks that refer to nothing before them, and end at a whole byte.
+// deflate compresses data into deflate blocks that do not refer to earlier data, and that end on a byte boundary.
 func deflate(data []byte) []byte {
 	blocks := bytes.NewBuffer(make([]byte, 0, len(data)/2))
 	w := writers.Get().(*flate.Writer)
@@ -85,13 +87,14 @@ func deflate(data []byte) []byte {
 	return blocks.Bytes()
 }
 
-// pieceEndMarker is the length of the empty stored block with which deflate ends a piece (RFC 1951, 3.2.4).
+// pieceEndMarker ends every compressed piece. It is the length field of the empty stored block that a flush writes
+// (RFC 1951, 3.2.4).
 const pieceEndMarker = "\x00\x00\xff\xff"
 
 var inflateCache Cache[[]byte]
 
-// inflatePieces is inflate, which unpacks a Large piece once for all documents that have it. The bytes of pieceEndMarker may also
-// be inside a block. Then a piece cannot be read by itself, and the stream is read as a whole.
+// inflatePieces decompresses a deflate stream piece by piece, and caches the large pieces. If pieceEndMarker happens
+// to occur inside a block, that piece fails to decompress, and the whole stream is decompressed at once instead.
 func inflatePieces(stream []byte) ([]byte, error) {
 	if !bytes.HasSuffix(stream, []byte(pieceEndMarker+finalDeflateBlock)) {
 		return inflate(stream)
