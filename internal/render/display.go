@@ -6,8 +6,8 @@ import (
 	"muster/internal/render/ignition"
 )
 
-// SplitForDisplay takes user-data or an Ignition config apart for people to read: into the files that it writes, and an outline of
-// everything else. Nothing in them is packed, so they have whatever secrets the boot config has.
+// SplitForDisplay splits user-data or an Ignition config into the files that it writes and an outline of everything
+// else, for users to read. The results are decompressed and not redacted, so they contain the boot config's secrets.
 func SplitForDisplay(format string, bootConfig []byte) (outline []byte, files []node.File, err error) {
 	switch format {
 	case CloudInit:

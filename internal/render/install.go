@@ -9,8 +9,8 @@ import (
 	"muster/internal/render/installsh"
 )
 
-// EncodeInstallScript encodes cfg as install.sh, with the code that all such scripts share. Like Encode, it returns the
-// script only if reading it back gives cfg. The script cannot carry a network or snippets.
+// EncodeInstallScript encodes cfg as install.sh. code is the shell code that all install scripts share. Like Encode,
+// it fails unless reading the script back yields cfg. The script cannot contain network settings or snippets.
 func EncodeInstallScript(code []byte, cfg node.Config, installation node.Installation) ([]byte, error) {
 	refused := &problem.List{}
 	check(cfg, refused)
@@ -23,7 +23,8 @@ func EncodeInstallScript(code []byte, cfg node.Config, installation node.Install
 		return nil, fmt.Errorf("%s: reading install.sh back: %w", cfg.Name, err)
 	}
 	differing := differences(normalizeForInstallScript(cfg), normalizeForInstallScript(read))
-	if fmt.Sprint(installation) != fmt.Sprint(readInstallation) { // an empty list equals a missing one
+	// Comparing the printed values treats empty and nil lists as equal.
+	if fmt.Sprint(installation) != fmt.Sprint(readInstallation) {
 		differing = append(differing, "the checks of the machine")
 	}
 	if len(differing) > 0 {
@@ -32,7 +33,8 @@ func EncodeInstallScript(code []byte, cfg node.Config, installation node.Install
 	return script, nil
 }
 
-// normalizeForInstallScript is carried for install.sh, which has the files of units among its other files.
+// normalizeForInstallScript reduces cfg to the settings that install.sh can represent, for comparison. In install.sh,
+// unit files are ordinary files.
 func normalizeForInstallScript(cfg node.Config) node.Config {
 	cfg.Files = installsh.AllFiles(cfg)
 	out := carried(CloudInit, cfg)

@@ -11,11 +11,12 @@ import (
 	"muster/internal/render/installsh"
 )
 
-// Unpack takes user-data or an Ignition config apart, in any form, and also in the base64 in which platforms return it. Unlike
-// ReadBack and Open it does not demand today's bytes, so it takes boot configs that were edited or are of another release.
+// Unpack splits user-data or an Ignition config into its parts. The input may be compressed, or base64-encoded as
+// cloud platforms return it. Unlike ReadBack and SplitForDisplay, Unpack accepts boot configs that were edited or that
+// another release wrote.
 //
-// Parts with an absolute path are files of the machine. The others are settings and scripts, and their path is a name such as
-// cloud-config. Nothing in them is packed or hidden. An error shows no contents.
+// Parts with an absolute path are files on the machine. The other parts are settings and scripts, with a name such as
+// cloud-config as their path. All parts are decompressed, and not redacted. Errors never quote contents.
 func Unpack(bootConfig []byte) (parts []node.File, err error) {
 	if decoded, err := base64.StdEncoding.AppendDecode(nil, bytes.TrimSpace(bootConfig)); err == nil {
 		bootConfig = decoded
