@@ -6,20 +6,21 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// purposeBackup is a part of the promise of derivationSalt: with another one no backup could be opened any more.
+// purposeBackup is an input of the key derivation. It must never change, or existing backups could not be decrypted.
 const purposeBackup = "backup key"
 
-// BackupKey derives the key that opens the cluster's backups, as the text that age reads. Control planes have only its
-// public half.
+// BackupKey derives the private key that decrypts the cluster's backups, in age's text format. Control planes have
+// only the public key.
 func (a *Authority) BackupKey() credential.Secret {
 	const x25519Size = 32
 	key := a.bundle.derive(x25519Size, a.cluster, purposeBackup)
 	return credential.NewSecret([]byte(strings.ToUpper(encodeBech32("age-secret-key-", key))))
 }
 
-// encodeBech32 encodes data as BIP 173 says. The library of age reads this form, and writes it only for random keys.
+// encodeBech32 encodes data as specified in BIP 173. The age library parses this format, but writes it only for keys
+// that the library generates.
 func encodeBech32(prefix string, data []byte) string {
-	var groups []byte // of five bits
+	var groups []byte // 5-bit groups
 	held, bits := 0, 0
 	for _, b := range data {
 		held = held<<8&0xfff | int(b)

@@ -8,7 +8,8 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// ReaderCredential is a read-only credential, which is enough for gen status. It has no seed, so nothing can be derived from it.
+// ReaderCredential is a read-only credential, which is enough for gen status. It contains no seed, so no other
+// credential can be derived from it.
 type ReaderCredential struct {
 	// Cluster and Fingerprint identify the cluster and the bundle that issued the credential.
 	Cluster, Fingerprint string
@@ -17,8 +18,8 @@ type ReaderCredential struct {
 	Pair credential.KeyPair
 }
 
-// ReadOnlyError is the error of Load and Read for the file of a Reader. It carries the credential, because a pipe can
-// be read only once.
+// ReadOnlyError is returned by Load and Read if the file holds a ReaderCredential instead of a bundle. The error
+// carries the credential, because the file may be a pipe, which can be read only once.
 type ReadOnlyError struct{ Reader *ReaderCredential }
 
 func (ReadOnlyError) Error() string {
@@ -48,7 +49,7 @@ func (a *Authority) ReaderCredential() (*ReaderCredential, error) {
 	return &ReaderCredential{Cluster: a.cluster, Fingerprint: a.bundle.Fingerprint(), CA: a.Certificate(), Pair: pair}, nil
 }
 
-// Create writes a new file, as Bundle.Create does.
+// Create writes the credential to a new file, in the same way as Bundle.Create.
 func (r *ReaderCredential) Create(path string) error {
 	text, err := json.MarshalIndent(readerCredentialFile{
 		APIVersion:  fileAPIVersion,
@@ -68,7 +69,8 @@ func (r *ReaderCredential) Create(path string) error {
 
 var errReaderDamaged = errors.New("the read-only credential is damaged: create a new one with the -reader flag of gen secrets")
 
-// newReadOnlyError returns a ReadOnlyError, unless the file cannot be used at all.
+// newReadOnlyError parses the file of a ReaderCredential, and returns the credential in a ReadOnlyError. It returns a
+// different error if the file is invalid.
 func newReadOnlyError(text []byte) error {
 	var f readerCredentialFile
 	if json.Unmarshal(text, &f) != nil {
