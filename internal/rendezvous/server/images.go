@@ -8,12 +8,12 @@ import (
 	"regexp"
 )
 
-// imageLinePattern matches the image of a container in a manifest that gen has written.
+// imageLinePattern matches a container image in a manifest that gen has written.
 var imageLinePattern = regexp.MustCompile(`(?m)^[ -]*image: "?([^"\s]+)"?$`)
 
-// handleImages lists the container images of the CNI plugin, one on a line, so that a worker can pull them while it waits for
-// kubeadm init. Any credential will do, and the store is not asked. Charts, values and the spec's own manifests may be
-// secret, so they are not read.
+// handleImages lists the CNI plugin's container images, one per line, so that a worker can pull them while it waits
+// for kubeadm init. It accepts any valid credential, and does not use the store. It does not read charts, Helm values
+// or the spec's manifests, because these may be secret.
 func (s *Server) handleImages(request) (any, error) {
 	if list, err := os.ReadFile(s.CNIImages); !errors.Is(err, fs.ErrNotExist) {
 		return list, err

@@ -14,23 +14,24 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// ControlPlane is what a control plane does without the store. Package operator has the real one.
+// ControlPlane handles the requests that do not need the store. operator.ControlPlane implements it.
 type ControlPlane interface {
-	// Access gives a person the rights of an administrator, or ends them.
+	// Access grants or revokes a user's cluster-admin rights.
 	Access(ctx context.Context, asked rendezvous.AccessRequest) (rendezvous.AccessResponse, error)
-	// Backup writes a new backup.
+	// Backup writes a new backup to w.
 	Backup(ctx context.Context, asked rendezvous.BackupRequest, w io.Writer) error
-	// Restore takes the backup that this machine waits for, and its key. It reads no more than that backup has.
+	// Restore receives the backup that this machine is waiting for, and the backup's key. It reads at most the
+	// backup's expected size.
 	Restore(key credential.Secret, r io.Reader) error
-	// Probe looks for the API of the cluster whose backup this machine waits for.
+	// Probe searches for a running API server of the cluster that is being restored.
 	Probe(ctx context.Context, asked rendezvous.ProbeRequest) (rendezvous.ProbeResponse, error)
-	// Health returns what this machine sees by itself.
+	// Health returns this control plane's local health report.
 	Health(ctx context.Context) rendezvous.Health
-	// Check says whether the cluster works.
+	// Check runs the cluster health checks.
 	Check(ctx context.Context, wanted health.CheckOptions) (health.Report, error)
 }
 
-// streamIdleTimeout is how long a backup may make no progress on its way. The whole one may take as long as it needs.
+// streamIdleTimeout is how long a backup transfer may stall. The total duration is not limited.
 const streamIdleTimeout = time.Minute
 
 func requireOperator(id rendezvous.Identity) error {
@@ -75,7 +76,8 @@ func (s *Server) handleProbe(r request) (any, error) {
 	return s.Plane.Probe(r.Context(), body)
 }
 
-// streamingEndpoint is endpoint for the operator's calls whose body or answer is a backup. h answers by itself, unless it fails.
+// streamingEndpoint returns the handler for an operator-only call that uploads or downloads a backup. h writes the
+// response body, if any. An error from h becomes an error response, or aborts a response that has already started.
 func (s *Server) streamingEndpoint(h func(*httpStream, request) error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id, err := s.identify(r)
@@ -93,7 +95,8 @@ func (s *Server) streamingEndpoint(h func(*httpStream, request) error) http.Hand
 		switch {
 		case err != nil && both.sending:
 			s.Log.Warn("a call broke off", "call", r.URL.Path, "error", err)
-			panic(http.ErrAbortHandler) // cuts the connection, so that the client cannot take this for the end
+			// Abort the connection, so that the client cannot mistake the partial response for a complete one.
+			panic(http.ErrAbortHandler)
 		case err != nil:
 			s.fail(w, r, err)
 		case both.sending:
@@ -121,7 +124,7 @@ func (s *Server) handleRestore(from *httpStream, r request) error {
 	return s.Plane.Restore(credential.NewSecret(key), from)
 }
 
-// httpStream reads a request's body and writes its answer, with deadlines that move with the data.
+// httpStream reads a request body and writes the response. Every Read and Write extends the connection's deadlines.
 type httpStream struct {
 	w       http.ResponseWriter
 	r       *http.Request
@@ -133,7 +136,7 @@ func (s *httpStream) Read(p []byte) (int, error) {
 	if err := connection.SetReadDeadline(deadline); err != nil {
 		return 0, err
 	}
-	// The answer comes after the last byte, and after the disk has taken all of them.
+	// Extend the write deadline too, because the response is sent only after the whole upload is on disk.
 	if err := connection.SetWriteDeadline(deadline.Add(writeTimeout)); err != nil {
 		return 0, err
 	}
@@ -155,5 +158,5 @@ func (s *httpStream) Write(p []byte) (int, error) {
 	if err != nil {
 		return n, err
 	}
-	return n, connection.Flush() // so that the client can tell an answer that broke off from none
+	return n, connection.Flush() // Flush, so that the client can distinguish a truncated response from no response.
 }

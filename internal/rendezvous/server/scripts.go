@@ -7,7 +7,8 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// handleScripts sends a bundle of scripts. It has nothing of the cluster, so any credential will do, and the store is not asked.
+// handleScripts serves a script bundle by its digest. A bundle has no cluster-specific data, so any valid credential
+// is accepted, and the store is not used.
 func (s *Server) handleScripts(r request) (any, error) {
 	bundle, err := s.Scripts.Get(r.PathValue("digest"))
 	if errors.Is(err, fs.ErrNotExist) {
