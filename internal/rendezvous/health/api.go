@@ -15,18 +15,18 @@ import (
 
 const (
 	plainJSON = "application/json"
-	// maxResponseSize has room for the system's pods of some thousand nodes.
+	// maxResponseSize is large enough for the system pods of several thousand nodes.
 	maxResponseSize = 256 << 20
 	readyzTimeout   = 5 * time.Second
 )
 
-// apiClient is one address of the API.
+// apiClient is a minimal Kubernetes API client for one server URL.
 type apiClient struct {
 	client *http.Client
 	url    string
 }
 
-// statusError is an answer that is no success.
+// statusError is an unsuccessful HTTP response from the API server.
 type statusError struct {
 	code    int
 	Message string
@@ -60,7 +60,7 @@ func (a apiClient) call(ctx context.Context, method, path, accept, body string, 
 	return answer.Decode(into)
 }
 
-// get leaves into as it is if the cluster has no such object, or its version no such path.
+// get decodes the object at path. If the object or its API does not exist, get returns nil and leaves into unchanged.
 func (a apiClient) get(ctx context.Context, path, accept string, into any) error {
 	err := a.call(ctx, http.MethodGet, path, accept, "", into)
 	if refused, is := errors.AsType[*statusError](err); err == nil || (is && refused.code == http.StatusNotFound) {
@@ -79,7 +79,8 @@ func (a apiClient) checkReady(ctx context.Context) error {
 	return a.get(ctx, "/readyz", "*/*", nil)
 }
 
-// truncateMessage returns the end of another program's message, which is where the cause is.
+// truncateMessage shortens another component's error message. It keeps the end of the message, which has the root
+// cause.
 func truncateMessage(message string) string {
 	const most = 160
 	text := []rune(strings.Join(strings.Fields(message), " "))

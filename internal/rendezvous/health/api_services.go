@@ -6,7 +6,8 @@ import (
 	"muster/internal/base/code"
 )
 
-// apiServiceGracePeriod is how long the server of an APIService may be unavailable, as while its pod moves.
+// apiServiceGracePeriod is how long an APIService may be unavailable before that counts as a problem, for example
+// while its pod is rescheduled.
 const apiServiceGracePeriod = time.Minute
 
 type apiService struct {
@@ -15,7 +16,8 @@ type apiService struct {
 	Status   struct{ Conditions conditions }
 }
 
-// checkAPIServices finds aggregated APIs without a server. Pods work without them, so they fail no run of gen apply.
+// checkAPIServices reports unavailable aggregated APIs. Pods run without these APIs, so the findings never fail gen
+// apply.
 func (c *clusterChecker) checkAPIServices() {
 	for _, a := range c.apiServices.Items {
 		name := a.Metadata.Name

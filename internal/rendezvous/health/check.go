@@ -11,19 +11,20 @@ import (
 	"muster/internal/base/panics"
 )
 
-// CheckTimeout is how long Check takes at most.
+// CheckTimeout is the maximum duration of Check.
 const CheckTimeout = 12 * time.Second
 
-// ControlPlane is the control plane that checks.
+// ControlPlane describes the control plane that runs the checks.
 type ControlPlane struct {
 	Name string
-	// Client has an administrator's credential. Own and Endpoint are the URLs of its API server, and of the cluster's API.
+	// Client has cluster-admin credentials. LocalURL is the URL of this machine's API server, and EndpointURL is the
+	// URL of the cluster's API endpoint.
 	Client                *http.Client
 	LocalURL, EndpointURL string
 	Now                   time.Time
 }
 
-// Check starts no pod, and changes nothing.
+// Check runs the cluster health checks from one control plane. It starts no pods and changes nothing.
 func Check(ctx context.Context, p ControlPlane, wanted CheckOptions) Report {
 	ctx, cancel := context.WithTimeout(ctx, CheckTimeout)
 	defer cancel()
@@ -55,7 +56,7 @@ func Check(ctx context.Context, p ControlPlane, wanted CheckOptions) Report {
 	return report
 }
 
-// KeepalivedAdvice is the next step if the VIP does not answer.
+// KeepalivedAdvice is the troubleshooting hint for a VIP that does not respond.
 const KeepalivedAdvice = "see systemctl status keepalived on the control planes"
 
 func (w CheckOptions) describeDeadEndpoint(url string) string {
@@ -66,14 +67,14 @@ func (w CheckOptions) describeDeadEndpoint(url string) string {
 	return text + "point its load balancer or DNS name at a healthy control plane"
 }
 
-// clusterChecker collects the findings about the cluster's objects.
+// clusterChecker inspects the cluster's objects and collects findings.
 type clusterChecker struct {
 	clusterObjects
 	api      apiClient
 	options  CheckOptions
 	now      time.Time
 	findings []Finding
-	// alive are the nodes whose kubelets work. What the API says of other nodes' pods is old.
+	// alive marks the nodes whose kubelet is healthy. The status of pods on other nodes is stale.
 	alive map[string]bool
 }
 
@@ -110,7 +111,8 @@ func (c *clusterChecker) add(cause code.Code, level Severity, machine, about, fo
 	c.addFinding(Finding{Code: cause, Level: level, Machine: machine, About: about, Text: fmt.Sprintf(format, args...)})
 }
 
-// addFinding keeps the first finding of each cause, unless a later one is worse.
+// addFinding records at most one finding for each cause. The first finding wins, unless it is not a problem and a
+// later finding is.
 func (c *clusterChecker) addFinding(f Finding) {
 	for i, earlier := range c.findings {
 		if !earlier.HasSameCause(f) {

@@ -10,13 +10,14 @@ import (
 )
 
 const (
-	// dnsStartupGracePeriod is how long a new cluster may be without DNS, while a pod of it starts.
+	// dnsStartupGracePeriod is how long a new cluster may have no DNS while a CoreDNS pod is starting.
 	dnsStartupGracePeriod = 15 * time.Minute
-	// dnsSpreadGracePeriod is how long a new node may be without a pod of CoreDNS, while another node has all.
+	// dnsSpreadGracePeriod is how long after a node becomes Ready all CoreDNS pods may still share one node.
 	dnsSpreadGracePeriod = 2 * time.Minute
 )
 
-// hasReadyEndpoint reports whether a Service has a Ready pod. The status of a pod on a dead node is old.
+// hasReadyEndpoint reports whether a Service has a Ready pod. It ignores pods on dead nodes, because their status is
+// stale.
 func (c *clusterChecker) hasReadyEndpoint(e endpoints) bool {
 	for _, subset := range e.Subsets {
 		for _, address := range subset.Addresses {

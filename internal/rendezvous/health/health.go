@@ -1,5 +1,8 @@
-// Package health is the one definition of a cluster that works. Each control plane runs Check, because it needs no new
-// credential for that, which a dead controller manager would not sign. gen status, apply, remove and restore merge the reports.
+// Package health is the single definition of a healthy cluster. gen status, apply, remove and restore all use it.
+// Start reading at Check and Merge.
+//
+// Each control plane runs Check, and gen merges the reports. The checks run on the control planes because these need
+// no new credential, which a dead controller manager could not sign.
 package health
 
 import (
@@ -11,36 +14,36 @@ import (
 	"muster/internal/base/code"
 )
 
-// CheckOptions is what the spec says about the cluster.
+// CheckOptions describes what the spec expects of the cluster, and selects the checks to run.
 type CheckOptions struct {
-	// DNS is true if the cluster has kubeadm's CoreDNS.
+	// DNS is true if the cluster should run kubeadm's CoreDNS.
 	DNS bool `json:"dns,omitempty"`
-	// Daemons are the DaemonSets of which each node needs a pod.
+	// Daemons names the DaemonSets that must have a pod on every node.
 	Daemons []string `json:"daemons,omitempty"`
-	// PodSubnet is set if pods get their IP addresses from their Node's part of it.
+	// PodSubnet is the cluster's pod subnet. It is set only if pods get their IP addresses from their Node's podCIDR.
 	PodSubnet netip.Prefix `json:"podSubnet,omitzero"`
 	VirtualIP string       `json:"virtualIP,omitempty"`
-	// Workloads asks for the users' workloads too, which gen apply counts itself.
+	// Workloads enables the check of user workloads. gen apply tracks these workloads itself.
 	Workloads bool `json:"workloads,omitempty"`
-	// OnlyOverview asks for an Overview in place of all checks.
+	// OnlyOverview skips all checks, and requests an Overview instead.
 	OnlyOverview bool `json:"onlyOverview,omitempty"`
 }
 
-// Severity says what a finding means for people.
+// Severity classifies how serious a finding is.
 type Severity string
 
 const (
-	// SeverityBroken is something that does not work, or that should have been read and could not be.
+	// SeverityBroken means that a component does not work, or that its state could not be read.
 	SeverityBroken Severity = "broken"
-	// SeverityRisk needs a person, although the cluster works.
+	// SeverityRisk means that the cluster works, but the user has to act.
 	SeverityRisk Severity = "risk"
-	// SeverityStarting is a part of the system that has not had its time yet.
+	// SeverityStarting means that a system component is still within its startup grace period.
 	SeverityStarting Severity = "starting"
-	// SeverityNote is no problem of the cluster.
+	// SeverityNote marks information that is not a problem of the cluster.
 	SeverityNote Severity = "note"
 )
 
-// The subjects that callers treat in their own way.
+// These are the values of Finding.About that callers handle specially.
 const (
 	AboutNode           = "node"
 	AboutChange         = "change"
@@ -49,53 +52,55 @@ const (
 	AboutReadError      = "reading"
 )
 
-// Finding is one thing to say.
+// Finding is one result of a health check.
 type Finding struct {
-	// Code is empty in the reports of releases up to c24c573b, until FillMissingCodes sets it.
+	// Code is empty in reports from releases up to c24c573b, until FillMissingCodes sets it.
 	Code  code.Code `json:"code,omitzero"`
 	Level Severity  `json:"level"`
-	// Machine is empty for the whole cluster.
+	// Machine is the affected node. It is empty for a cluster-wide finding.
 	Machine string `json:"machine,omitempty"`
-	// About stays the same while the cause does. Text may change, as with the name of a pod.
+	// About identifies the cause, and is stable across runs. Text may change, for example when it names a pod.
 	About string `json:"about"`
-	// Text says what is wrong, and what to do.
+	// Text describes the problem and the fix.
 	Text string `json:"text"`
-	// Movable is true for the pod of a Deployment, which takes its problem along to another node.
+	// Movable is true if the finding is about a Deployment's pod, whose problem follows the pod to another node.
 	Movable bool `json:"movable,omitempty"`
 }
 
 func (f Finding) String() string { return cmp.Or(f.Machine, "cluster") + ": " + f.Text }
 
-// IsProblem reports whether a person has to act.
+// IsProblem reports whether the user has to act on the finding.
 func (f Finding) IsProblem() bool { return f.Level == SeverityBroken || f.Level == SeverityRisk }
 
-// HasSameCause reports whether two findings have the same cause.
+// HasSameCause reports whether two findings are about the same machine and cause.
 func (f Finding) HasSameCause(other Finding) bool {
 	return f.Machine == other.Machine && f.About == other.About
 }
 
-// Report is what one control plane has found.
+// Report holds the findings of one control plane.
 type Report struct {
 	Node string `json:"node"`
-	// Local is what only this control plane can know.
+	// Local holds the findings that only this control plane can make, about its API server and its connection to the
+	// API endpoint.
 	Local []Finding `json:"own,omitempty"`
-	// Read is true if an API server has answered. Cluster is what its objects show.
+	// Read is true if an API server responded. Cluster holds the findings about the cluster's objects.
 	Read    bool      `json:"read"`
 	Cluster []Finding `json:"cluster,omitempty"`
-	// Checks lists those of OptionalChecks that this rendezvous has. It is empty for the releases up to c24c573b.
+	// Checks lists the OptionalChecks that this rendezvous implements. It is empty for releases up to c24c573b.
 	Checks   []string  `json:"checks,omitempty"`
 	Overview *Overview `json:"overview,omitempty"`
-	// Refused says why its rendezvous refuses machines of pools, by their names.
+	// Refused maps the name of each pool machine that this rendezvous refused to the reason.
 	Refused map[string]string `json:"refused,omitempty"`
 }
 
-// OptionalChecks names the checks that an earlier rendezvous with a Report may lack. Add each new check.
+// OptionalChecks names the checks that the Report of an earlier release may lack. Add every new check to this list.
 var OptionalChecks = []string{"APIServices", "taints", "workloads"}
 
-// ErrOutdatedRendezvous says that a rendezvous cannot make a Report.
+// ErrOutdatedRendezvous means that a rendezvous is too old to produce a Report.
 var ErrOutdatedRendezvous = errors.New(`the rendezvous is of an earlier release; see docs/upgrade.md, "Update the rendezvous"`)
 
-// ReportResponse is the answer to a request for a Report. Earlier releases answer with a StatusReport, which has no such key.
+// ReportResponse is the HTTP response body that carries a Report. Earlier releases respond with a StatusReport
+// instead, so Health stays nil.
 type ReportResponse struct {
 	Health *Report `json:"health"`
 }
@@ -104,7 +109,7 @@ func hasFindingAbout(findings []Finding, about string) bool {
 	return slices.ContainsFunc(findings, func(f Finding) bool { return f.About == about })
 }
 
-// Merge returns one finding for each cause.
+// Merge combines the reports of several control planes, with one finding for each cause.
 func Merge(reports []Report) []Finding {
 	var local []Finding
 	var best Report
@@ -125,7 +130,8 @@ func Merge(reports []Report) []Finding {
 		if !endpointWorks && f.About == AboutEndpoint {
 			f.Machine = ""
 		}
-		follows := !endpointWorks && f.About == AboutNode // kubelets report through the endpoint
+		// Kubelets report through the API endpoint, so its outage explains the findings about nodes.
+		follows := !endpointWorks && f.About == AboutNode
 		if !follows && !slices.ContainsFunc(merged, f.HasSameCause) {
 			merged = append(merged, f)
 		}

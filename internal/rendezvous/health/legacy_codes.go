@@ -6,7 +6,7 @@ import (
 	"muster/internal/base/code"
 )
 
-// FillMissingCodes sets the codes that a rendezvous of a release up to c24c573b does not report.
+// FillMissingCodes derives the Code of each finding that has none. Releases up to c24c573b do not send codes.
 func (r *Report) FillMissingCodes() {
 	for i, f := range r.Local {
 		switch {
@@ -28,7 +28,8 @@ func (r *Report) FillMissingCodes() {
 	}
 }
 
-// legacyClusterFindingCode derives the code of a finding about the whole cluster. New checks do not belong here.
+// legacyClusterFindingCode derives the code of a cluster-wide finding from an earlier release. Do not add new checks
+// to this function.
 func legacyClusterFindingCode(f Finding) code.Code {
 	isWebhook := strings.Contains(f.About, "webhookconfiguration")
 	switch {
@@ -54,7 +55,8 @@ func legacyClusterFindingCode(f Finding) code.Code {
 	return code.APIServiceUnavailable
 }
 
-// legacyNodeFindingCode derives the code of a finding about one node. New checks do not belong here.
+// legacyNodeFindingCode derives the code of a node's finding from an earlier release. Do not add new checks to this
+// function.
 func legacyNodeFindingCode(f Finding) code.Code {
 	switch {
 	case f.About == AboutNode && f.Level == SeverityStarting:

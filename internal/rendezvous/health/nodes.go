@@ -10,10 +10,12 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// leaseGracePeriod is the time that a successor has to take a Lease over, and that the clocks of control planes may differ.
+// leaseGracePeriod is added to a Lease's duration. It allows for a new leader to take over, and for clock skew between
+// control planes.
 const leaseGracePeriod = 10 * time.Second
 
-// hasExpired also goes by the API server's note of the last write, because the holder's clock may be behind.
+// hasExpired reports whether a Lease was not renewed in time. It also considers the API server's timestamps in
+// managedFields, because the holder's clock may be behind.
 func (c *clusterChecker) hasExpired(l lease) bool {
 	renewed := l.Spec.RenewTime
 	for _, write := range l.Metadata.ManagedFields {
@@ -24,7 +26,7 @@ func (c *clusterChecker) hasExpired(l lease) bool {
 	return c.isOlderThan(renewed, time.Duration(l.Spec.LeaseDurationSeconds)*time.Second+leaseGracePeriod)
 }
 
-// leaderElectedComponents are the programs of which one copy works at a time, and what stops without it.
+// leaderElectedComponents lists the components that use leader election, each with the effect of having no leader.
 var leaderElectedComponents = []struct{ name, loss string }{
 	{"kube-controller-manager", "no pods are created, and failed nodes go unnoticed"},
 	{"kube-scheduler", "no pods are scheduled"},
@@ -45,7 +47,7 @@ func (c *clusterChecker) checkLeaders() {
 	}
 }
 
-// unhealthyNodeConditions are those of a Ready node, with what they mean and what to do.
+// unhealthyNodeConditions lists the conditions that indicate a problem on a Ready node, each with its effect and fix.
 var unhealthyNodeConditions = []struct{ name, advice string }{
 	{"DiskPressure", "it evicts pods and takes no new ones; free some disk space, and wait five minutes"},
 	{"MemoryPressure", "it evicts pods; move some away, or give it more memory"},
@@ -83,17 +85,18 @@ func (c *clusterChecker) checkNodes() {
 	c.checkCordons()
 }
 
-// nodeStartupGracePeriod is how long a node may take to become Ready, and again to lose its startup taints.
+// nodeStartupGracePeriod is how long a new node may take to become Ready. The same period applies again to removing
+// its startup taints.
 const nodeStartupGracePeriod = 5 * time.Minute
 
-// isJoining reports whether a new Node has never been Ready.
+// isJoining reports whether a Node was created recently and has never been Ready.
 func (c *clusterChecker) isJoining(n node) bool {
 	ready, created := n.Status.Conditions.find("Ready"), n.Metadata.CreationTimestamp
 	return ready.Status == "False" && !c.isOlderThan(created, nodeStartupGracePeriod) &&
 		ready.LastTransitionTime.Sub(created) < leaseGracePeriod
 }
 
-// checkTaints finds taints that a Ready node should have lost.
+// checkTaints reports taints that should have been removed from a Ready node.
 func (c *clusterChecker) checkTaints(n node) {
 	name := n.Metadata.Name
 	advice := map[string]string{
@@ -109,11 +112,12 @@ func (c *clusterChecker) checkTaints(n node) {
 	}
 }
 
-// checkUnfinishedChange names a machine that gen apply has changed, and that has not passed its check since.
+// checkUnfinishedChange reports a machine that gen apply has changed, and that has not passed a health check since.
 func (c *clusterChecker) checkUnfinishedChange(n node) {
 	name, mark := n.Metadata.Name, n.Metadata.Annotations[rendezvous.BaselineAnnotation]
 	var baseline struct{ Broken string }
-	_ = json.Unmarshal([]byte(mark), &baseline) // a damaged mark is an unfinished change, and gen apply says what to do
+	// A malformed annotation counts as an unfinished change, and gen apply prints the fix.
+	_ = json.Unmarshal([]byte(mark), &baseline)
 	isAtWork := func(l lease) bool { return l.Metadata.Name == rendezvous.OperationLeaseName && !c.hasExpired(l) }
 	switch {
 	case baseline.Broken != "" && !c.alive[name]:
@@ -134,7 +138,8 @@ func (c *clusterChecker) checkUnfinishedChange(n node) {
 	}
 }
 
-// checkCordons takes a cordon for a person's choice, unless it leaves no node for new pods.
+// checkCordons reports a problem only if all nodes that accept ordinary pods are cordoned. Other cordons are assumed
+// to be intentional.
 func (c *clusterChecker) checkCordons() {
 	reserves := func(t taint) bool {
 		return t.Effect != "PreferNoSchedule" && !strings.HasPrefix(t.Key, "node.kubernetes.io/")
@@ -143,7 +148,7 @@ func (c *clusterChecker) checkCordons() {
 	for _, n := range c.nodes.Items {
 		switch {
 		case slices.ContainsFunc(n.Spec.Taints, reserves):
-		case !n.Spec.Unschedulable, n.Metadata.Annotations[rendezvous.CordonAnnotation] != "": // gen's own has its line
+		case !n.Spec.Unschedulable, n.Metadata.Annotations[rendezvous.CordonAnnotation] != "": // gen's cordon is reported elsewhere
 			return
 		default:
 			cordoned = n.Metadata.Name

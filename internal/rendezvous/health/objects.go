@@ -88,24 +88,25 @@ type pod struct {
 	}
 }
 
-// endpoints are read in place of EndpointSlices, which Kubernetes has only from 1.21 on.
+// endpoints is a Kubernetes Endpoints object. EndpointSlices are not used, because they need Kubernetes 1.21 or later.
 type endpoints struct {
 	Metadata metadata
 	Subsets  []struct{ Addresses []struct{ NodeName string } }
 }
 
-// podTable is what kubectl get -o wide prints. It has a thirtieth of the objects' size.
+// podTable is a pod list in the API's Table format, which kubectl get -o wide prints. It is about a thirtieth of the
+// size of the full objects.
 type podTable struct {
 	ColumnDefinitions []struct{ Name string }
 	Rows              []struct{ Cells []any }
 }
 
-// systemNamespaces have the pods of Kubernetes, and of the CNI plugins that Muster installs.
+// systemNamespaces lists the namespaces of Kubernetes components, and of the CNI plugins that Muster installs.
 var systemNamespaces = [...]string{"kube-system", "kube-flannel", "calico-system", calicoOperatorNamespace}
 
 const calicoOperatorNamespace = "tigera-operator"
 
-// clusterObjects are what every check reads.
+// clusterObjects holds the Kubernetes objects that are read once and shared by all checks.
 type clusterObjects struct {
 	nodes                    objectList[node]
 	nodeLeases, systemLeases objectList[lease]
@@ -119,7 +120,7 @@ type clusterObjects struct {
 
 func (o *clusterObjects) read(ctx context.Context, a apiClient, wanted CheckOptions) error {
 	const (
-		cached    = "?resourceVersion=0" // spares etcd
+		cached    = "?resourceVersion=0" // read from the watch cache instead of etcd
 		leases    = "/apis/coordination.k8s.io/v1/namespaces/"
 		admission = "/apis/admissionregistration.k8s.io/v1/"
 		inPhase   = "/api/v1/pods" + cached + "&fieldSelector=spec.nodeName%21%3D,status.phase%3D"

@@ -8,23 +8,23 @@ import (
 	"slices"
 )
 
-// Overview spares a rolling run the lists of all Nodes and controllers, which it would otherwise fetch at each step. Its
-// size depends only on the number of incomplete workloads.
+// Overview is a compact summary of the cluster's Nodes and workloads. A rolling update fetches it at each step,
+// instead of listing all Nodes and controllers. Its size depends only on the number of incomplete workloads.
 type Overview struct {
 	// Nodes is the NodeDigest of all Nodes.
 	Nodes string `json:"nodes"`
-	// Incomplete are the ReplicaSets and StatefulSets that have fewer Ready pods than spec.replicas.
+	// Incomplete lists the ReplicaSets and StatefulSets that have fewer Ready pods than spec.replicas.
 	Incomplete []Workload `json:"incomplete,omitempty"`
 }
 
-// Workload names a controller of pods.
+// Workload identifies a pod controller, such as a ReplicaSet.
 type Workload struct {
 	Namespace string `json:"namespace"`
 	Kind      string `json:"kind"`
 	Name      string `json:"name"`
 }
 
-// NodeDigest gets the condition Ready of each Node, by the Node's UID.
+// NodeDigest returns a hash of all Nodes' readiness. ready maps each Node's UID to its Ready condition.
 func NodeDigest(ready map[string]bool) string {
 	digest := sha256.New()
 	for _, uid := range slices.Sorted(maps.Keys(ready)) {
@@ -33,7 +33,8 @@ func NodeDigest(ready map[string]bool) string {
 	return fmt.Sprintf("%x", digest.Sum(nil))
 }
 
-// readOverview returns nil if it cannot read all lists. The run then reads them itself, and reports the error.
+// readOverview builds the Overview, or returns nil if any list cannot be read. gen then reads the lists itself, and
+// reports the error.
 func readOverview(ctx context.Context, a apiClient) *Overview {
 	var nodes objectList[node]
 	if a.checkReady(ctx) != nil || a.get(ctx, "/api/v1/nodes?resourceVersion=0", plainJSON, &nodes) != nil {

@@ -13,7 +13,8 @@ import (
 	"muster/internal/base/code"
 )
 
-// The times that a pod has to get its network, to get Ready once it runs, and to pull its images.
+// These grace periods limit how long a pod may take to get its sandbox, to become Ready once it runs, and to pull its
+// images.
 const (
 	sandboxGracePeriod   = 30 * time.Second
 	podReadyGracePeriod  = time.Minute
@@ -29,7 +30,8 @@ func (p pod) ownerName(kind string) string {
 	return ""
 }
 
-// componentName is a name that the pod's successor has too.
+// componentName returns a name that stays the same when the pod is replaced, such as the name of its DaemonSet or
+// Deployment.
 func (p pod) componentName() string {
 	if p.ownerName("Node") != "" || p.Metadata.Labels["tier"] == "control-plane" {
 		return strings.TrimSuffix(p.Metadata.Name, "-"+p.Spec.NodeName)
@@ -42,7 +44,7 @@ func (p pod) isTerminated() bool {
 	return p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed" || !p.Metadata.DeletionTimestamp.IsZero()
 }
 
-// isSystemPod tells the system's pods from whatever else people and gen run in its namespaces.
+// isSystemPod distinguishes cluster components from other pods that users or gen run in the system namespaces.
 func (p pod) isSystemPod() bool {
 	lasts := p.ownerName("ReplicaSet") != "" || p.ownerName("Node") != "" || p.Metadata.Labels["tier"] == "control-plane"
 	isCritical := strings.HasPrefix(p.Spec.PriorityClassName, "system-") || p.Metadata.Namespace == calicoOperatorNamespace
@@ -59,7 +61,7 @@ func (p pod) kubectlHint(verb string) string {
 	return fmt.Sprintf("see kubectl -n %s %s %s", p.Metadata.Namespace, verb, p.Metadata.Name)
 }
 
-// waitingReason returns why a container cannot be made, such as ImagePullBackOff, or "".
+// waitingReason returns why one of the pod's containers cannot start, such as ImagePullBackOff, or "".
 func (p pod) waitingReason() string {
 	for _, s := range p.containerStatuses() {
 		if reason := s.State.Waiting.Reason; reason != "" && reason != "ContainerCreating" && reason != "PodInitializing" {
@@ -69,7 +71,8 @@ func (p pod) waitingReason() string {
 	return ""
 }
 
-// isCrashing also knows a container between two crashes, when it is Ready if it has no probe.
+// isCrashing reports whether a container is in a crash loop. It also detects a container that is running between two
+// crashes, which is Ready if it has no probe.
 func (c *clusterChecker) isCrashing(s containerStatus) bool {
 	last := s.LastState.Terminated
 	lasted := last.FinishedAt.Sub(last.StartedAt)
@@ -136,8 +139,8 @@ func (c *clusterChecker) checkMissingPods() {
 
 const aboutPodNetwork = "pod network"
 
-// checkPodIPs finds a machine whose Node has got another subnet, as by a restore. Pods in the machine's own network
-// are outside of the cluster's pod subnet.
+// checkPodIPs reports pods whose IP address is outside their Node's podCIDR, which can change in a restore. It skips
+// IP addresses outside the cluster's pod subnet, because host-network pods have these.
 func (c *clusterChecker) checkPodIPs() {
 	subnets := map[string]netip.Prefix{}
 	for _, n := range c.nodes.Items {
@@ -152,7 +155,7 @@ func (c *clusterChecker) checkPodIPs() {
 	}
 	for _, row := range c.runningPods.Rows {
 		node := cell(row.Cells, "Node")
-		address, _ := netip.ParseAddr(cell(row.Cells, "IP")) // <none> is in no subnet
+		address, _ := netip.ParseAddr(cell(row.Cells, "IP")) // "<none>" gives the zero Addr, which no subnet contains
 		if subnet := subnets[node]; c.alive[node] && subnet.IsValid() && c.options.PodSubnet.Contains(address) &&
 			!subnet.Contains(address) {
 			c.add(code.PodNetworkBroken, SeverityBroken, node, aboutPodNetwork,
@@ -162,7 +165,8 @@ func (c *clusterChecker) checkPodIPs() {
 	}
 }
 
-// checkIgnoredPods finds a kubelet that crashes at each start, but only after it has renewed its Lease.
+// checkIgnoredPods reports kubelets that do not start their scheduled pods. This detects a kubelet that renews its
+// Lease at each start and then crashes.
 func (c *clusterChecker) checkIgnoredPods() {
 	for _, p := range c.pendingPods.Items {
 		bound := cmp.Or(p.Status.Conditions.find("PodScheduled").LastTransitionTime, p.Metadata.CreationTimestamp)
@@ -175,7 +179,8 @@ func (c *clusterChecker) checkIgnoredPods() {
 	}
 }
 
-// checkImagePulls finds no problem of the cluster, because a mistyped image looks like a registry that is down.
+// checkImagePulls reports failed image pulls as notes, not as problems, because a mistyped image name cannot be
+// distinguished from a registry outage.
 func (c *clusterChecker) checkImagePulls() {
 	for _, p := range c.pendingPods.Items {
 		if c.alive[p.Spec.NodeName] && !p.isTerminated() && strings.Contains(p.waitingReason(), "ImagePull") {
@@ -185,8 +190,8 @@ func (c *clusterChecker) checkImagePulls() {
 	}
 }
 
-// checkSandboxes finds the pods that their node cannot start. Only events tell them from those that wait for a volume
-// or an image.
+// checkSandboxes reports pods whose sandbox cannot be created. It reads events, because only events distinguish these
+// pods from pods that wait for a volume or an image.
 func (c *clusterChecker) checkSandboxes(ctx context.Context) error {
 	waiting := slices.DeleteFunc(slices.Clone(c.pendingPods.Items), func(p pod) bool {
 		networkStarts := func(f Finding) bool {
@@ -202,7 +207,7 @@ func (c *clusterChecker) checkSandboxes(ctx context.Context) error {
 	if err != nil || len(failed) == 0 {
 		return err
 	}
-	pulling, err := c.eventMessages(ctx, "Pulling") // these have got their sandbox at a later try
+	pulling, err := c.eventMessages(ctx, "Pulling") // A pod that is pulling images got its sandbox on a retry.
 	if err != nil {
 		return err
 	}
@@ -221,12 +226,13 @@ func (c *clusterChecker) checkSandboxes(ctx context.Context) error {
 	return nil
 }
 
-// nodeWideErrorPattern matches the errors of containerd, CRI-O and cri-dockerd that any pod would get. Others may be one pod's mistake,
-// such as an unknown RuntimeClass or a tiny memory limit.
+// nodeWideErrorPattern matches the sandbox errors of containerd, CRI-O and cri-dockerd that would affect every pod on
+// the node. Other errors may be specific to one pod, such as an unknown RuntimeClass or a tiny memory limit.
 var nodeWideErrorPattern = regexp.MustCompile(
 	`network for (sandbox|pod)|pod network|sandbox image|pulling image|no space left|read-only file system`)
 
-// requestsCustomNetwork reports whether a pod asks Multus, Calico or Cilium for a network or an IP address that may not exist.
+// requestsCustomNetwork reports whether a pod asks Multus, Calico or Cilium for a specific network or IP address,
+// which may not exist.
 func (p pod) requestsCustomNetwork() bool {
 	for key := range p.Metadata.Annotations {
 		if customNetworkPattern.MatchString(key) {
@@ -239,7 +245,7 @@ func (p pod) requestsCustomNetwork() bool {
 var customNetworkPattern = regexp.MustCompile(
 	`^(k8s\.v1\.cni\.cncf\.io/networks$|v1\.multus-cni\.io/|cni\.projectcalico\.org/ip|ipam\.cilium\.io/)`)
 
-// eventMessages returns the last message with a reason, by the UID of its object.
+// eventMessages returns the last message of the events with the given reason, by the UID of the involved object.
 func (c *clusterChecker) eventMessages(ctx context.Context, reason string) (map[string]string, error) {
 	var events objectList[struct {
 		InvolvedObject struct{ UID string }

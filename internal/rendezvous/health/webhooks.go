@@ -20,13 +20,14 @@ type webhook struct {
 	Name, FailurePolicy string
 	Rules               []struct{}
 	ClientConfig        struct{ Service serviceRef }
-	// configuration is the kind and name of its object, for kubectl.
+	// configuration is the kind and name of the webhook's configuration object, as arguments for kubectl.
 	configuration string
 }
 
 type serviceRef struct{ Namespace, Name string }
 
-// failClosedWebhooks returns the webhooks without whose answer the API refuses requests.
+// failClosedWebhooks returns the webhooks with failurePolicy Fail. While such a webhook is down, the API server
+// rejects the matching requests.
 func failClosedWebhooks(kind string, configurations []webhookConfiguration) (all []webhook) {
 	for _, c := range configurations {
 		for _, w := range c.Webhooks {
@@ -41,7 +42,7 @@ func failClosedWebhooks(kind string, configurations []webhookConfiguration) (all
 
 func (c *clusterChecker) checkWebhooks(ctx context.Context) error {
 	webhooks := slices.Concat(failClosedWebhooks("mutating", c.mutating.Items), failClosedWebhooks("validating", c.validating.Items))
-	asked := map[serviceRef]bool{{}: true} // a webhook with a URL has no Service
+	asked := map[serviceRef]bool{{}: true} // Skip webhooks that have a URL instead of a Service.
 	for _, w := range webhooks {
 		s := w.ClientConfig.Service
 		if asked[s] {
@@ -52,7 +53,9 @@ func (c *clusterChecker) checkWebhooks(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if !serves { // it may only be for the custom resources of an operator that is scaled to zero
+		// This is only a note, because the webhook may cover only the custom resources of an operator that is scaled
+		// to zero.
+		if !serves {
 			c.add(code.WebhookUnavailable, SeverityNote, "", w.configuration,
 				"the webhook %s rejects the requests that it matches, because its Service %s/%s has no "+
 					"Ready pod", w.Name, s.Namespace, s.Name)
@@ -76,12 +79,15 @@ func (c *clusterChecker) hasBackend(ctx context.Context, s serviceRef) (bool, er
 	if err := c.api.get(ctx, namespace+"/endpoints/"+s.Name, plainJSON, &e); err != nil || e.Metadata.Name != "" {
 		return c.hasReadyEndpoint(e), err
 	}
-	var found struct{ Metadata metadata } // a Service without a selector leads to something that only a call can judge
+	// A Service without a selector may have no Endpoints, and only a request could test its backend. Assume that the
+	// backend exists.
+	var found struct{ Metadata metadata }
 	err := c.api.get(ctx, namespace+"/services/"+s.Name, plainJSON, &found)
 	return found.Metadata.Name != "", err
 }
 
-// The objects of the dry runs. The pod passes the strictest level of Pod Security, which comes before validating webhooks.
+// These are the objects that dryRunAdmission submits. The pod meets the restricted Pod Security level, because Pod
+// Security runs before validating webhooks.
 const (
 	dryRunPod = `{"metadata": {"generateName": "muster-check-", "labels": {"app": "muster-check"}}, "spec": {"containers": [
 		{"name": "none", "image": "registry.k8s.io/pause:3.10", "securityContext": {"runAsNonRoot": true, "capabilities": {"drop": ["ALL"]},
@@ -90,7 +96,8 @@ const (
 		"spec": {"selector": {"matchLabels": {"app": "muster-check"}}, "template": ` + dryRunPod + `}}`
 )
 
-// dryRunAdmission finds a webhook for pods or Deployments that cannot be called. One that denies works.
+// dryRunAdmission creates a pod and a Deployment as dry runs, and reports a webhook that the API server cannot call. A
+// webhook that denies the request counts as working.
 func (c *clusterChecker) dryRunAdmission(ctx context.Context, webhooks []webhook) error {
 	for _, try := range []struct{ path, object string }{
 		{"/api/v1/namespaces/default/pods", dryRunPod}, {"/apis/apps/v1/namespaces/default/deployments", dryRunDeployment},

@@ -17,7 +17,7 @@ type workload struct {
 			Spec struct{ PriorityClassName string }
 		}
 	}
-	// A DaemonSet has DesiredNumberScheduled and NumberReady.
+	// DesiredNumberScheduled and NumberReady are set only for a DaemonSet.
 	Status struct{ ReadyReplicas, DesiredNumberScheduled, NumberReady int }
 }
 
@@ -27,8 +27,8 @@ func listWorkloads(ctx context.Context, a apiClient, kind string) ([]workload, e
 	return all.Items, err
 }
 
-// checkWorkloads lists the workloads that want pods, and have no Ready one. These are notes, because a user's broken
-// workload is no problem of the cluster. checkSystemPods reports the system's own workloads.
+// checkWorkloads reports user workloads that should have pods but have no Ready pod. The findings are only notes,
+// because a broken user workload is not a cluster problem. checkSystemPods covers the system workloads.
 func (c *clusterChecker) checkWorkloads(ctx context.Context) error {
 	if !c.options.Workloads {
 		return nil
