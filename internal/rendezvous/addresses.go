@@ -11,29 +11,29 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// These own addresses too. No node can have such a name.
+// These are the owners of IP addresses that do not belong to a node. Neither is a valid node name.
 const (
 	ownerAPIServer = "the API"
 	ownerGateway   = "a gateway"
 )
 
-// IPv6Suffix follows the name of a node in Service.Addresses for its IPv6 address. No node can have such a name, so an earlier
-// release that reads it approves nothing for that address.
+// IPv6Suffix is appended to a node's name to form the key of its IPv6 address in Service.Addresses. Such a key is not
+// a valid node name, so an earlier release approves no certificate for that address.
 const IPv6Suffix = "/ipv6"
 
-// gatewayNodeThreshold is the number of nodes in the cluster that enrolled from one address, from which on the address is taken for
+// gatewayNodeThreshold is the number of nodes that must enrol from one IP address before the address is assumed to be
 // a gateway's.
 const gatewayNodeThreshold = 5
 
-// addressRecord says which machines enrolled from an address, which is the key of the record. If there are several,
-// one of them may have got the address from another one by DHCP, they may be behind a gateway, or a pod on one of them
-// sent the request. So none of them is known to have the address.
+// addressRecord lists the machines that enrolled from one IP address, which is the record's key. If there are several
+// machines, none is considered the owner: DHCP may have reassigned the address, the machines may be behind a gateway,
+// or a pod may have sent the request.
 type addressRecord struct {
-	// addressClaim is for control planes with the program of commit 9495d7a0, which take the address for this machine's.
-	// It is empty if that is not certain.
+	// addressClaim is kept for control planes that run the binary of commit 9495d7a0, which treat this machine as the
+	// address's owner. It is empty if the owner is uncertain.
 	addressClaim
 	Enrolled []addressClaim `json:"enrolled,omitempty"`
-	Shared   bool           `json:"shared,omitempty"` // by more machines than are listed
+	Shared   bool           `json:"shared,omitempty"` // more machines use the address than Enrolled lists
 }
 
 type addressClaim struct {
@@ -48,12 +48,13 @@ func (r addressRecord) claims() []addressClaim {
 	return append([]addressClaim{r.addressClaim}, r.Enrolled...)
 }
 
-// addressOwners returns whose an address is, by what this control plane knows: a control plane's, the API's, that of the worker
-// to which the spec gives it, or else of those that enrolled from there. If there are several owners, it is not known
-// whose it is. Addresses in Node objects do not count, because kubelets write them.
+// addressOwners returns the owners of an IP address, as far as this control plane knows. In order of precedence, they
+// are a control plane, the API server, the worker that has the address in the spec, or the machines that enrolled from
+// the address. Several owners mean that the true owner is unknown. Addresses in Node objects are ignored, because
+// kubelets write them.
 func (s *Service) addressOwners(ctx context.Context, address netip.Addr) ([]string, error) {
 	if !address.IsGlobalUnicast() {
-		return nil, nil // loopback and link-local addresses mean another machine everywhere
+		return nil, nil // Loopback and link-local addresses do not identify a single machine.
 	}
 	record, _, err := load[addressRecord](ctx, s.Store, addressPrefix+address.String())
 	if err != nil {
@@ -99,9 +100,10 @@ func (s *Service) addressOwners(ctx context.Context, address netip.Addr) ([]stri
 	return slices.Compact(owners), nil
 }
 
-// checkAddressClaim reports whether a claim to an address still counts, and whether it is a control plane's. It ends when the name
-// goes to another machine, when the machine enrols from another address, or when the node has left the cluster. A
-// control plane keeps its address until it is revoked, because clients look for the API there.
+// checkAddressClaim reports whether a claim to an IP address is still valid, and whether the claimant is a control
+// plane. A claim ends when another machine takes the node's name, when the machine enrols from another address, or
+// when the node leaves the cluster. A control plane keeps its address until it is revoked, because clients expect the
+// API server at that address.
 func (s *Service) checkAddressClaim(ctx context.Context, c addressClaim, address netip.Addr) (holds, isControlPlane bool, err error) {
 	node, _, err := load[Node](ctx, s.Store, nodePrefix+c.Node)
 	if err != nil || (c.Machine != "" && c.Machine != node.Machine) {
@@ -121,8 +123,8 @@ func (s *Service) checkAddressClaim(ctx context.Context, c addressClaim, address
 	return object.UID != "", isControlPlane, nil
 }
 
-// recordEnrolmentAddress writes down the address from which a machine enrolled. For a control plane, that is the address in its
-// certificate.
+// recordEnrolmentAddress records the IP address from which a machine enrolled. For a control plane, it records the
+// address in the machine's certificate.
 func (s *Service) recordEnrolmentAddress(ctx context.Context, id Identity, name, machine string) error {
 	if len(id.Addresses) == 0 || !id.Addresses[0].IsGlobalUnicast() {
 		return nil
@@ -173,8 +175,8 @@ func (s *Service) specAddresses() map[string]netip.Addr {
 	return s.Addresses()
 }
 
-// isControlPlaneNode reports whether a node is a control plane. A machine of a pool may have taken the name of one that was added
-// to the spec later.
+// isControlPlaneNode reports whether a node is a control plane. The name alone is not enough, because a pool's machine
+// may have taken a name that the spec later gave to a control plane.
 func (s *Service) isControlPlaneNode(name string, node Node) bool {
 	return node.Role == credential.ControlPlane || (s.isControlPlaneName(name) && node.Role != credential.Worker)
 }

@@ -5,46 +5,48 @@ import (
 	"slices"
 )
 
-// Revocations has the names of the nodes and pools whose credentials are revoked.
+// Revocations lists the nodes and pools whose credentials are revoked.
 type Revocations struct {
 	Nodes []string `json:"nodes,omitempty"`
 	Pools []string `json:"pools,omitempty"`
 }
 
-// CredentialStatus says whose credentials count.
+// CredentialStatus lists the revoked credentials, and the control planes that are admitted after a restore.
 type CredentialStatus struct {
 	Revocations
 	Admitted AdmittedControlPlanes `json:"admitted,omitempty"`
 }
 
-// AdmittedControlPlanes are the only control planes whose credentials count in a restored cluster: those of the restore's user-data, and
-// those that the operator has reopened since. It is empty in other clusters.
+// AdmittedControlPlanes is the allowlist of control planes in a restored cluster: the control planes in the restore's
+// boot configs, and any that the operator has reopened since. It is empty in a cluster that was never restored.
 //
-// A backup cannot know what was revoked after it, and a certificate does not say when it was made. So a control plane
-// that is added to the spec looks the same as one whose user-data has leaked.
+// The allowlist is needed because a backup lacks later revocations, and a certificate does not show when it was
+// issued. So a control plane that was added to the spec cannot be distinguished from a control plane whose boot config
+// has leaked.
 type AdmittedControlPlanes []string
 
-// Excludes reports whether a control plane is not admitted.
+// Excludes reports whether the allowlist is in use and lacks the named control plane.
 func (a AdmittedControlPlanes) Excludes(name string) bool {
 	return len(a) > 0 && !slices.Contains(a, name)
 }
 
-// NewNotAdmittedError is the refusal of a control plane that Admitted lacks.
+// NewNotAdmittedError returns the error for a control plane that is not in AdmittedControlPlanes.
 func NewNotAdmittedError(name string) *Error {
 	return Errorf(CodeRevoked, "this cluster was restored without the control plane %s; `gen reopen %s` admits it", name, name)
 }
 
-// admittedRecord is the record of keyAdmitted.
+// admittedRecord is the store record at keyAdmitted.
 type admittedRecord struct {
 	ControlPlanes AdmittedControlPlanes `json:"controlPlanes"`
 }
 
-// ReadCredentialStatus reads the store. The answer may be stale.
+// ReadCredentialStatus reads the revocations and the admitted control planes from the store. The result may be stale.
 func (s *Service) ReadCredentialStatus(ctx context.Context) (status CredentialStatus, err error) {
 	if err := s.Whole(ctx); err != nil {
 		return status, err
 	}
-	// This is read first: a restore is committed only after it has written its revocations.
+	// Read the admitted control planes first. A restore writes its revocations before it commits, so the later reads
+	// include them.
 	if status.Admitted, err = s.readAdmitted(ctx); err != nil {
 		return status, err
 	}
@@ -71,7 +73,7 @@ func (s *Service) readAdmitted(ctx context.Context) (AdmittedControlPlanes, erro
 	return record.ControlPlanes, err
 }
 
-// CheckAdmitted returns an error if the cluster was restored without this control plane. The answer may be stale.
+// CheckAdmitted returns an error if the cluster was restored without the named control plane. The result may be stale.
 func (s *Service) CheckAdmitted(ctx context.Context, name string) error {
 	admitted, err := s.readAdmitted(ctx)
 	if err == nil && admitted.Excludes(name) {
@@ -80,17 +82,17 @@ func (s *Service) CheckAdmitted(ctx context.Context, name string) error {
 	return err
 }
 
-// CanDiscoverStore reports whether a control plane that is not admitted may learn that the store exists. New control planes that
-// hear of no store would make a cluster of their own.
+// CanDiscoverStore reports whether a control plane that is not admitted may learn that the store exists. New control
+// planes that find no store would create a second cluster.
 func (s *Service) CanDiscoverStore(ctx context.Context, name string) bool {
 	if _, err := s.Committed(ctx); err != nil {
-		return false // a restore has not written its revocations yet
+		return false // The restore may not have written its revocations yet.
 	}
 	revoked, err := s.Revoked(ctx, name)
 	return err == nil && !revoked
 }
 
-// admitControlPlane adds a name to the Admitted, and reports whether they refused it before.
+// admitControlPlane adds a name to the admitted control planes, and reports whether the name was excluded before.
 func (s *Service) admitControlPlane(ctx context.Context, name string) (added bool, err error) {
 	_, err = update(ctx, s.Store, keyAdmitted, func(r *admittedRecord, _ int64) (bool, error) {
 		if added = r.ControlPlanes.Excludes(name); added {

@@ -5,15 +5,15 @@ import (
 	"slices"
 )
 
-// cachedNodeList is the last list of Node objects that Gone has read.
+// cachedNodeList is the list of Node objects that FindDeletedNodes read last.
 type cachedNodeList struct {
 	objects map[string]NodeMarks
-	joined  []string // the names that had joined at that time
+	joined  []string // the nodes that had joined when the list was read
 }
 
-// FindDeletedNodes returns the names of those records that have joined, and whose Node object no longer exists. It is called for
-// each scrape of the metrics, so it lists the Nodes only if their number or the joined names have changed. While the API
-// server does not respond, it returns its last result.
+// FindDeletedNodes returns the names of the nodes that have joined, but whose Node object no longer exists. It runs on
+// every metrics scrape, so it lists the Nodes only if their count or the joined names have changed. If the API server
+// does not respond, it returns the previous result.
 func (s *Service) FindDeletedNodes(ctx context.Context, records []Node) map[string]bool {
 	var joined []string
 	for _, n := range records {

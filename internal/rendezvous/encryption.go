@@ -2,21 +2,22 @@ package rendezvous
 
 import "context"
 
-// Encryption describes the user's own EncryptionConfiguration on a control plane, without its keys. It is zero if there
-// is none.
+// Encryption summarizes a user-provided EncryptionConfiguration on a control plane, without revealing its keys. It is
+// the zero value if there is no such file.
 type Encryption struct {
-	// File is its path on the machine.
+	// File is the configuration's path on the host.
 	File string `json:"file,omitempty"`
-	// Digest is that of its words, without comments and layout.
+	// Digest is a hash of the file that ignores comments and formatting.
 	Digest string `json:"digest,omitempty"`
-	// Keys are the digests of its keys, and the words identity and kms, in the order of the file. The API server writes
-	// with the first. They are empty if they cannot be told with certainty.
+	// Keys lists the digest of each key, and "identity" or "kms" for these providers, in file order. The API server
+	// encrypts with the first entry. Keys is empty if the file cannot be parsed reliably.
 	Keys []string `json:"keys,omitempty"`
-	// Unknown says why the file or the API server's manifest could not be read.
+	// Unknown is the error message if the file or the API server's manifest could not be read.
 	Unknown string `json:"unknown,omitempty"`
 }
 
-// Encryption lets a control plane compare its file with that of this one before it joins.
+// Encryption returns a summary of the local EncryptionConfiguration, which a joining control plane compares with its
+// own file.
 func (s *Service) Encryption(ctx context.Context, id Identity) (Encryption, error) {
 	if err := s.checkControlPlane(ctx, id, nil); err != nil {
 		return Encryption{}, err

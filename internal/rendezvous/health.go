@@ -2,95 +2,99 @@ package rendezvous
 
 import "time"
 
-// Health is what one control plane sees by itself, without the store.
+// Health is the local health report of one control plane. It does not depend on the store.
 type Health struct {
 	Node string `json:"node"`
-	// InCluster is true if kubeadm has ended on this machine. Without it only Restore and Readmits are set.
+	// InCluster is true if kubeadm has finished on this machine. If it is false, the fields about backups,
+	// certificates, etcd and Kubernetes are not set.
 	InCluster bool `json:"inCluster"`
-	// Restore is set if the machine's document was written by gen restore.
+	// Restore is set if gen restore wrote the machine's boot config.
 	Restore RestoreHealth `json:"restore,omitzero"`
 	Backups BackupHealth  `json:"backups,omitzero"`
-	// Certificate is the one of kubeadm's certificates that ends first.
+	// Certificate is the kubeadm certificate that expires first.
 	Certificate CertificateHealth `json:"certificate,omitzero"`
-	// CA is the one of the cluster's CAs that expires first. Earlier releases do not send it.
+	// CA is the cluster CA that expires first. Earlier releases do not send it.
 	CA   CertificateHealth `json:"ca,omitzero"`
 	Etcd EtcdHealth        `json:"etcd,omitzero"`
 	// Kubernetes is the version of this machine's API server. Earlier releases do not send it.
 	Kubernetes string `json:"kubernetes,omitempty"`
-	// Ready says of each Node object whether it is Ready. It is nil if the API does not answer.
+	// Ready maps each Node's name to whether the Node is Ready. It is nil if the API server does not respond.
 	Ready map[string]bool `json:"ready,omitempty"`
-	// Readmits says that a join token ends the policy RemovalPolicyName. Earlier releases do not do that.
+	// Readmits is true if creating a join token deletes the node's removal policy (see RemovalPolicyName). Earlier
+	// releases do not delete the policy.
 	Readmits bool `json:"readmits,omitempty"`
-	// Problems say what could not be found out.
+	// Problems lists the errors that occurred while this report was collected.
 	Problems []string `json:"problems,omitempty"`
-	// Now is the time on this machine.
+	// Now is the current time by this machine's clock.
 	Now time.Time `json:"now"`
 }
 
-// The beginnings of two of Health.Problems, in all releases.
+// These prefixes identify two kinds of messages in Health.Problems. They are the same in all releases.
 const (
 	APIUnreachablePrefix  = "the API server does not answer"
 	EtcdUnreachablePrefix = "etcd does not answer"
 )
 
-// HealthResponse is the answer to a request for Health. Earlier releases answer with a StatusReport, which has no such key.
+// HealthResponse is the HTTP response body that carries a Health. Earlier releases respond with a StatusReport
+// instead, so Machine stays nil.
 type HealthResponse struct {
 	Machine *Health `json:"machine"`
 }
 
-// RestoreHealth says how far a machine is with a restore.
+// RestoreHealth describes a machine's progress in a restore.
 type RestoreHealth struct {
-	// Began is that of backup.RestoreMarker.
+	// Began is the Unix time at which the restore started, from backup.RestoreMarker.
 	Began int64 `json:"began"`
-	// WaitsForBackup is true until the machine has the backup.
+	// WaitsForBackup is true until the machine has received the backup.
 	WaitsForBackup bool `json:"waits"`
 }
 
-// BackupHealth is about the backups that a control plane makes by itself.
+// BackupHealth describes a control plane's automatic backups.
 type BackupHealth struct {
-	// EveryHours is 0 if it makes none.
+	// EveryHours is the backup interval, or 0 if automatic backups are disabled.
 	EveryHours int       `json:"everyHours"`
 	Last       time.Time `json:"last,omitzero"`
 	// Copied is true if the spec's command has copied the last backup off the machine.
 	Copied bool `json:"copied"`
-	// Failure says why the last run failed.
+	// Failure is the error message of the last backup run, or empty.
 	Failure string `json:"failure,omitempty"`
 }
 
-// CertificateHealth names a certificate and its end.
+// CertificateHealth holds a certificate's file name and validity period.
 type CertificateHealth struct {
 	File     string    `json:"file"`
 	NotAfter time.Time `json:"ends"`
-	// NotBefore is zero for a CA, and from earlier releases.
+	// NotBefore is zero for a CA, and in reports from earlier releases.
 	NotBefore time.Time `json:"begins,omitzero"`
 }
 
-// EtcdHealth is what the machine's member of etcd says about itself.
+// EtcdHealth is the status of the local etcd member.
 type EtcdHealth struct {
 	Version string `json:"version"`
-	// Size is that of the database in bytes. At Quota etcd refuses writes. Quota is 0 if it is not known.
+	// Size is the database size in bytes. Quota is the size at which etcd refuses writes, or 0 if unknown.
 	Size      int64 `json:"size"`
 	Quota     int64 `json:"quota,omitempty"`
 	HasLeader bool  `json:"hasLeader"`
-	// ClusterID is in hexadecimal, as etcdctl shows it.
+	// ClusterID is in hexadecimal, as etcdctl prints it.
 	ClusterID string `json:"clusterID,omitempty"`
-	// Alarms are such as NOSPACE and CORRUPT.
+	// Alarms lists the active alarms, such as NOSPACE and CORRUPT.
 	Alarms []string `json:"alarms,omitempty"`
 
-	// Earlier releases do not send the following keys.
+	// Earlier releases do not send the fields below.
 
-	// InUse is the part of Size that has data. The rest is freed by a defragmentation.
+	// InUse is the part of Size that holds data. Defragmentation frees the rest.
 	InUse int64 `json:"inUse,omitempty"`
-	// DiskFree and DiskSize are the bytes of the file system with the data. DiskSize is 0 if they are not known.
+	// DiskFree and DiskSize are the free and total bytes of the file system with etcd's data. DiskSize is 0 if they
+	// are unknown.
 	DiskFree int64 `json:"diskFree,omitempty"`
 	DiskSize int64 `json:"diskSize,omitempty"`
-	// Members are nil without a leader.
+	// Members is nil if etcd has no leader.
 	Members []EtcdMemberHealth `json:"members,omitempty"`
-	// External is true if the API server uses an etcd on other machines. Nothing else is set then.
+	// External is true if the API server uses etcd on other machines. No other field is set in that case.
 	External bool `json:"external,omitempty"`
 }
 
-// EtcdMemberHealth is one member of etcd.
+// EtcdMemberHealth is one entry in etcd's member list.
 type EtcdMemberHealth struct {
 	// Name is empty until the member has started.
 	Name    string `json:"name"`

@@ -3,36 +3,39 @@ package rendezvous
 import "context"
 
 const (
-	// PoolLabel has the pool of a Node. A kubelet cannot set it. It is in etcd, so it outlasts the store.
+	// PoolLabel is the Node label with the name of the node's pool. A kubelet cannot set it. It is stored in etcd, so
+	// it survives the loss of the store.
 	PoolLabel = "node-restriction.kubernetes.io/muster-pool"
-	// BootConfigAnnotation has the digest of the boot config from which a Node has joined. gen apply writes BootConfigApplied in
-	// the place of one that is outdated or missing.
+	// BootConfigAnnotation holds the digest of the boot config with which a Node joined. gen apply replaces an
+	// outdated or missing digest with BootConfigApplied.
 	BootConfigAnnotation = "muster-boot-config"
 	BootConfigApplied    = "applied"
-	// CordonAnnotation is on a Node that gen has cordoned, until gen uncordons it.
+	// CordonAnnotation marks a Node that gen has cordoned, until gen uncordons the Node.
 	CordonAnnotation = "muster-apply-cordoned"
-	// BaselineAnnotation is on a Node from before gen apply changes it until it works again. It has JSON, whose key broken
-	// says what a change has broken.
+	// BaselineAnnotation is set on a Node before gen apply changes the machine, and removed when the machine is
+	// healthy again. The value is JSON, whose "broken" key describes any failure that the change caused.
 	BaselineAnnotation = "muster-apply-baseline"
-	// EvictedAnnotation is on a Node from before its drain until the evicted pods are replaced.
+	// EvictedAnnotation is set on a Node before a drain, and removed when the evicted pods have been replaced.
 	EvictedAnnotation = "muster-apply-evicted"
-	// OperationLeaseName is the Lease in kube-system that gen apply and gen remove hold. The renewal timers of all releases heed it.
+	// OperationLeaseName is the Lease in kube-system that gen apply and gen remove hold while they run. The
+	// certificate renewal timers of all releases respect this Lease.
 	OperationLeaseName = "muster-renew-certificates"
 )
 
-// NodeMarks are what PoolLabel and the annotations say of one Node.
+// NodeMarks holds the values of Muster's label and annotations on one Node.
 type NodeMarks struct {
 	Pool       string `json:"pool,omitempty"`
 	BootConfig string `json:"bootConfig,omitempty"`
 	Cordoned   bool   `json:"cordoned,omitempty"`
 }
 
-// MarksResponse is the answer to a request for the Marks. Earlier releases answer with a StatusReport, which has no such key.
+// MarksResponse is the HTTP response body that carries the NodeMarks of all Nodes. Earlier releases respond with a
+// StatusReport instead, so Marks stays nil.
 type MarksResponse struct {
 	Marks map[string]NodeMarks `json:"marks"`
 }
 
-// ReadNodeMarks returns the marks of all Nodes, by name.
+// ReadNodeMarks returns Muster's labels and annotations of all Nodes, by Node name.
 func (s *Service) ReadNodeMarks(ctx context.Context) (map[string]NodeMarks, error) {
 	marks, err := s.Cluster.Marks(ctx)
 	if err != nil {

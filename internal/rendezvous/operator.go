@@ -5,38 +5,38 @@ import (
 	"time"
 )
 
-// UserCertificateLifetime is how long the certificate in a person's kubeconfig lasts.
+// UserCertificateLifetime is the validity period of the client certificate in a user's kubeconfig.
 const UserCertificateLifetime = 30 * 24 * time.Hour
 
-// UserNamePrefix begins a person's name in Kubernetes, and the name of their ClusterRoleBinding. It keeps the names of
-// Kubernetes' own users out.
+// UserNamePrefix is the prefix of a user's Kubernetes name, and of their ClusterRoleBinding's name. It prevents
+// collisions with built-in Kubernetes users.
 const UserNamePrefix = "muster:"
 
-// AccessRequest gives a person the rights of an administrator, or ends them.
+// AccessRequest asks a control plane to grant or revoke a user's cluster-admin rights.
 type AccessRequest struct {
-	// User is the person's name, without UserNamePrefix.
+	// User is the user's name, without UserNamePrefix.
 	User string `json:"user"`
-	// Request is a request for a certificate in PEM. Its subject has the user's name in Kubernetes and Access.Group. So a
-	// client first calls without it, to learn the group.
+	// Request is a certificate signing request in PEM. Its subject must contain the user's Kubernetes name and
+	// AccessResponse.Group. So a client first calls with an empty Request, to learn the group.
 	Request string `json:"request,omitempty"`
-	// Revoke deletes the person's ClusterRoleBinding.
+	// Revoke deletes the user's ClusterRoleBinding.
 	Revoke bool `json:"revoke,omitempty"`
 }
 
-// AccessResponse is the answer to an AccessRequest.
+// AccessResponse is the response to an AccessRequest.
 type AccessResponse struct {
-	// Group is the subject of the person's ClusterRoleBinding. Each new binding has another one, so certificates from before a
-	// revocation stay worthless when the person gets new rights.
+	// Group is the subject of the user's ClusterRoleBinding. Each new binding gets a random group, so certificates
+	// from before a revocation stay useless if the user gets access again.
 	Group string `json:"group,omitempty"`
-	// CA is the cluster's CA, and Certificate the person's, in PEM.
+	// CA is the cluster's CA certificate, and Certificate is the user's client certificate. Both are in PEM.
 	CA          string `json:"ca,omitempty"`
 	Certificate string `json:"certificate,omitempty"`
 }
 
 var userPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._@-]{0,44}$`)
 
-// CheckUserName refuses what cannot be the name of a person. With prefix and suffix it has to fit the 64 characters of a
-// certificate's subject.
+// CheckUserName returns an error for an invalid user name. The name must fit into the 64 characters of a certificate
+// subject field, together with UserNamePrefix and the group's random suffix.
 func CheckUserName(name string) error {
 	if !userPattern.MatchString(name) {
 		return Errorf(CodeInvalid, "user %.64q: write up to 45 lower-case letters, digits and . _ @ -, such as alice", name)
@@ -46,25 +46,27 @@ func CheckUserName(name string) error {
 
 // BackupRequest asks a control plane for a new backup.
 type BackupRequest struct {
-	// Recipient is the public key of age for which the backup is encrypted.
+	// Recipient is the age public key for which the backup is encrypted.
 	Recipient string `json:"recipient"`
 }
 
-// ProbeRequest asks a control plane that waits for a backup whether the lost cluster still runs. The machine is in the
-// cluster's network, which the operator's computer may not be.
+// ProbeRequest asks a control plane that is waiting for a backup whether the lost cluster is still running. The
+// control plane does the probing, because the operator's computer may be outside the cluster's network.
 type ProbeRequest struct {
 	// CA is the cluster's CA in PEM.
 	CA string `json:"ca"`
-	// Addresses are HOST:PORT at which the API was. The machine adds the control planes of its user-data, with each of Ports.
+	// Addresses lists the former HOST:PORT addresses of the API. The machine also tries each control plane in its boot
+	// config, on each port in Ports.
 	Addresses []string `json:"addresses"`
 	Ports     []int    `json:"ports"`
 }
 
-// ProbeResponse is the answer to a ProbeRequest.
+// ProbeResponse is the response to a ProbeRequest.
 type ProbeResponse struct {
-	// Found is HOST:PORT at which the cluster's API answers, or empty.
+	// Found is the HOST:PORT at which an API server of the cluster responded, or empty.
 	Found string `json:"found,omitempty"`
 }
 
-// FileKeyHeader has the key of the backup that is sent for a restore, in base64. It opens no other backup.
+// FileKeyHeader is the HTTP header with the base64 file key of a backup that is uploaded for a restore. The key
+// decrypts only that backup.
 const FileKeyHeader = "Muster-File-Key"

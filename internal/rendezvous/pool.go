@@ -12,22 +12,23 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// abandonedClaimTimeout is how long the record of a claim has to stay unchanged until its machine counts as gone. Its token has
-// long expired by then.
+// abandonedClaimTimeout is how long an open claim's record must stay unchanged before the machine counts as gone. The
+// machine's join token has long expired by then.
 const abandonedClaimTimeout = 2 * MaxTokenTTL
 
-// PoolRecord is the record of one pool.
+// PoolRecord is the store's record of one pool.
 type PoolRecord struct {
 	Name string `json:"name"`
-	// Members are the names that have a place. A machine that is gone stays among them until the pool is full.
+	// Members lists the node names that hold a slot in the pool. A machine that is gone keeps its slot until the pool
+	// is full.
 	Members []string `json:"members,omitempty"`
 	Revoked bool     `json:"revoked,omitempty"`
-	// Counted is true when the Nodes with the pool's label were added to Members. A store that was made after a restore,
-	// or after the loss of the earlier one, does not know them otherwise.
+	// Counted is true once the Nodes with the pool's label have been added to Members. A store that was recreated,
+	// after a restore or after losing its data, has no other way to learn about these Nodes.
 	Counted bool `json:"counted,omitempty"`
 }
 
-// State returns open or revoked.
+// State returns "open" or "revoked".
 func (p *PoolRecord) State() string {
 	if p.Revoked {
 		return "revoked"
@@ -43,31 +44,32 @@ func (p *PoolRecord) checkNotRevoked(pool string) error {
 	return nil
 }
 
-// add gives a name a place, and reports whether it had none.
+// add adds a name to Members, and reports whether the name is new.
 func (p *PoolRecord) add(name string) bool {
 	before := len(p.Members)
 	p.Members = appendNew(p.Members, name)
 	return len(p.Members) != before
 }
 
-// Remove frees the place of a name.
+// Remove removes a name from Members, and reports whether the name was present.
 func (p *PoolRecord) Remove(name string) bool {
 	before := len(p.Members)
 	p.Members = slices.DeleteFunc(p.Members, func(m string) bool { return m == name })
 	return len(p.Members) != before
 }
 
-// nodeNameState is what is known about a name when a machine asks for it.
+// nodeNameState holds the store record and the Node object for a name that a machine wants to claim.
 type nodeNameState struct {
 	record  Node
 	version int64
 	object  NodeObject
-	// takeover is true if the name's earlier machine is gone, and the pool's machine that asks may have the name.
+	// takeover is true if the name's previous machine is gone, so the requesting pool machine may reuse the name.
 	takeover bool
 }
 
-// inspectNodeName reads the record before the Node object. In the other order, a machine that joins between the two reads
-// would look like one that has joined and left.
+// inspectNodeName reads the state of a node name, and decides whether a pool machine may take the name over. It reads
+// the record before the Node object. In the opposite order, a machine that joins between the two reads would appear to
+// have joined and left.
 func (s *Service) inspectNodeName(ctx context.Context, id Identity, name string, claim Claim) (nodeNameState, error) {
 	record, version, err := load[Node](ctx, s.Store, nodePrefix+name)
 	if err != nil {
@@ -87,7 +89,7 @@ func (s *Service) inspectNodeName(ctx context.Context, id Identity, name string,
 	case record.Pool != "":
 		own := record.Pool == id.Name && record.Machine == claim.Machine
 		seen.takeover = !own && s.isClaimAbandoned(name, version)
-	case record.Closed && record.Machine == "" && record.Role == credential.Worker: // made from the cluster's Nodes
+	case record.Closed && record.Machine == "" && record.Role == credential.Worker: // a record rebuilt from the cluster's Nodes
 		_, inSpec := s.specAddresses()[name]
 		seen.takeover = !inSpec
 	}
@@ -98,13 +100,14 @@ func (s *Service) isClaimAbandoned(name string, version int64) bool {
 	return s.silent(nodePrefix+name, version) >= abandonedClaimTimeout
 }
 
-// resetForTakeover prepares a takeover. The claim has to follow in the same write, or any credential for the name would be
-// valid again.
+// resetForTakeover clears the previous machine from the record. The caller must store the new claim in the same write,
+// or every credential for the name would become valid again.
 func (n *Node) resetForTakeover() {
 	*n = Node{Name: n.Name, Role: n.Role, Tokens: n.Tokens, Reopened: n.Reopened}
 }
 
-// admitToPool gives a machine a place in its pool. It checks the name first, so that a refused name takes no place.
+// admitToPool gives a machine a slot in its pool. It checks the node name first, so that a refused name does not use
+// up a slot.
 func (s *Service) admitToPool(ctx context.Context, id Identity, name string, claim Claim, seen nodeNameState) error {
 	if id.Pool == nil {
 		return nil
@@ -119,15 +122,15 @@ func (s *Service) admitToPool(ctx context.Context, id Identity, name string, cla
 	}
 	_, err := update(ctx, s.Store, poolPrefix+id.Name, func(p *PoolRecord, _ int64) (bool, error) {
 		if seen.takeover {
-			p.Remove(name) // the machine is a new one, so joinUntil applies
+			p.Remove(name) // This is a new machine, so joinUntil must apply.
 		}
 		return s.assignPoolSlot(ctx, p, id, name)
 	})
 	return err
 }
 
-// assignPoolSlot adds a name to the pool if maxNodes and joinUntil allow it. It returns whether the record has to be written.
-// A name that the pool already has may come back after joinUntil, for example after its machine was off.
+// assignPoolSlot adds a name to the pool if maxNodes and joinUntil allow it, and reports whether the record changed.
+// An existing member may return after joinUntil, for example after its machine was powered off.
 func (s *Service) assignPoolSlot(ctx context.Context, p *PoolRecord, id Identity, name string) (bool, error) {
 	if err := p.checkNotRevoked(id.Name); err != nil {
 		return false, err
@@ -158,7 +161,7 @@ func (s *Service) assignPoolSlot(ctx context.Context, p *PoolRecord, id Identity
 	return true, nil
 }
 
-// addLabelledNodes adds the Nodes with the pool's label to its members, once in each store.
+// addLabelledNodes adds the Nodes with the pool's label to the pool's members. It does so only once per store.
 func (s *Service) addLabelledNodes(ctx context.Context, p *PoolRecord) error {
 	if p.Counted {
 		return nil
@@ -176,8 +179,9 @@ func (s *Service) addLabelledNodes(ctx context.Context, p *PoolRecord) error {
 	return nil
 }
 
-// freeStaleSlots frees the places of machines that are gone. It reads the records before the Nodes, as inspectNodeName does. It may
-// drop a machine that was admitted and has not claimed its name yet; checkClaim then looks for a place again.
+// freeStaleSlots frees the slots of machines that are gone. Like inspectNodeName, it reads the records before the
+// Nodes. It may drop a machine that was admitted but has not claimed its name yet; checkClaim then assigns a slot
+// again.
 func (s *Service) freeStaleSlots(ctx context.Context, p *PoolRecord) error {
 	records, err := s.nodeRecords(ctx)
 	if err != nil {
@@ -198,8 +202,8 @@ func (s *Service) freeStaleSlots(ctx context.Context, p *PoolRecord) error {
 	return nil
 }
 
-// closeClaimWithoutSlot closes the claim of a machine that has lost its place in the pool, so that the next machine may take the
-// name over at once. The caller has deleted the token.
+// closeClaimWithoutSlot closes the claim of a machine that has lost its pool slot, so that the next machine can reuse
+// the name immediately. The caller must have deleted the join token.
 func (s *Service) closeClaimWithoutSlot(ctx context.Context, name, token string) {
 	_, err := update(ctx, s.Store, nodePrefix+name, func(n *Node, _ int64) (bool, error) {
 		if n.Revoked || !slices.Equal(n.Tokens, []string{token}) {
@@ -214,7 +218,8 @@ func (s *Service) closeClaimWithoutSlot(ctx context.Context, name, token string)
 	}
 }
 
-// ensurePoolMember counts a machine that has joined, also if it was so slow that its place was freed.
+// ensurePoolMember adds a machine that has joined to its pool's members, even if the machine was so slow that its slot
+// was freed.
 func (s *Service) ensurePoolMember(ctx context.Context, id Identity, name string) error {
 	if id.Pool == nil {
 		return nil
@@ -248,11 +253,12 @@ func (s *Service) nodeRecords(ctx context.Context) (map[string]versionedNode, er
 	return nodes, nil
 }
 
-// poolCheckInterval is the time between two looks at the pools.
+// poolCheckInterval is how often MaintainPools reads the pools.
 const poolCheckInterval = time.Minute
 
-// MaintainPools labels the Nodes of pools that joined through an earlier release, and then watches the open claims until ctx
-// ends. So abandonedClaimTimeout begins with a claim's last change, and not with the next machine, which stops at a refusal.
+// MaintainPools adds PoolLabel to Nodes that joined through an earlier release, and then tracks open claims until ctx
+// is canceled. Tracking makes abandonedClaimTimeout start at a claim's last change. Otherwise the timeout would start
+// when the next machine asks, and that machine gives up when it is refused.
 func (s *Service) MaintainPools(ctx context.Context) {
 	labelled := false
 	for {
@@ -272,7 +278,8 @@ func (s *Service) MaintainPools(ctx context.Context) {
 	}
 }
 
-// trackOpenClaims notes the versions of the pools' open claims. It returns the records of the machines that have joined.
+// trackOpenClaims records the current version of each open pool claim, so that abandoned claims can be detected. It
+// returns the records of the pool machines that have joined.
 func (s *Service) trackOpenClaims(ctx context.Context) (joined []Node, err error) {
 	pools, err := list[PoolRecord](ctx, s.Store, poolPrefix)
 	if err != nil || len(pools) == 0 {
@@ -292,7 +299,8 @@ func (s *Service) trackOpenClaims(ctx context.Context) (joined []Node, err error
 	}
 	for _, p := range pools {
 		for _, name := range p.Members {
-			if n := records[name]; n.Pool == "" && !n.Closed { // admitted, and then its request broke off
+			// The machine got a slot, but its request was interrupted before the claim.
+			if n := records[name]; n.Pool == "" && !n.Closed {
 				s.silent(nodePrefix+name, n.version)
 			}
 		}

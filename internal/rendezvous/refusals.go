@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// A refused machine asks again within five minutes. The refusals are few, and only in memory, because machines choose their names.
+// These constants limit the refused enrolments that are remembered. A refused machine retries within five minutes.
+// Refusals are capped and kept only in memory, because machines choose their own names.
 const (
 	refusalRetention = 6 * time.Minute
 	maxRefusals      = 20
@@ -16,7 +17,8 @@ type refusedEnrolment struct {
 	at  time.Time
 }
 
-// recordEnrolmentResult remembers a refusal that only a person can end.
+// recordEnrolmentResult remembers a refused enrolment if the user has to act on the refusal. A successful enrolment
+// clears the entry.
 func (s *Service) recordEnrolmentResult(name string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -40,7 +42,7 @@ func (s *Service) pruneRefusals() {
 	maps.DeleteFunc(s.refusals, func(_ string, r refusedEnrolment) bool { return s.now().Sub(r.at) > refusalRetention })
 }
 
-// RecentRefusals says why this control plane has refused machines of pools in the last minutes, by their names.
+// RecentRefusals maps the name of each pool machine that this control plane has recently refused to the reason.
 func (s *Service) RecentRefusals() map[string]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -6,27 +6,29 @@ import (
 	"strings"
 )
 
-// ReleaseHeader is the header with the release of the control plane that answers. FirstRelease does not send it.
+// ReleaseHeader is the HTTP response header with the control plane's Muster version. FirstRelease is the version to
+// assume if the header is missing.
 const (
 	ReleaseHeader = "Muster-Release"
 	FirstRelease  = "v0.0.0-20261220131123-adb4383727bc"
 )
 
-// APIDocsSuffix is the end of the message with which a control plane refuses a call or a body that it does not know. It is
-// the same in every release, because AddVersionSkewHint looks for it.
+// APIDocsSuffix ends the error message for an unknown call or request body. It must be the same in every release,
+// because AddVersionSkewHint matches it.
 const APIDocsSuffix = ": see docs/rendezvous-api.md"
 
-// NewUnknownCallError is the refusal of a call that a control plane does not know. Its text is the same in every release.
+// NewUnknownCallError returns the error for an API call that the control plane does not implement. Its text must be
+// the same in every release.
 func NewUnknownCallError() *Error { return Errorf(CodeNotFound, "there is no such call"+APIDocsSuffix) }
 
-// IsUnknownCall reports whether an error is NewUnknownCallError.
+// IsUnknownCall reports whether err was created by NewUnknownCallError.
 func IsUnknownCall(err error) bool {
 	var e *Error
 	return errors.As(err, &e) && e.Code == CodeNotFound && strings.HasPrefix(e.Message, NewUnknownCallError().Message)
 }
 
-// AddVersionSkewHint adds the releases of server and client to a refusal that comes from their difference. theirs is the
-// value of the answer's ReleaseHeader.
+// AddVersionSkewHint appends the server's and the client's versions to an error that a version mismatch may have
+// caused. theirs is the value of the response's ReleaseHeader, and ours is the client's version.
 func (e *Error) AddVersionSkewHint(server, theirs, ours string) {
 	if theirs == "" {
 		theirs = FirstRelease

@@ -8,10 +8,11 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// DropPreRestoreMembers removes the answers of control planes that hold the store of a cluster which a restore has replaced. Such
-// a machine was given up, and somebody has switched it on again. It counts like one that does not answer.
+// DropPreRestoreMembers deletes from answers the control planes that hold the store of a cluster that a restore has
+// replaced. Such a machine was considered lost and then powered on again. It is treated as if it did not respond.
 //
-// Only machines that took part in the restore know its time. Those that joined later are known by their store.
+// Only the machines that took part in a restore know the restore's time. Machines that joined later are recognized by
+// their store's UID.
 func DropPreRestoreMembers(self Membership, answers map[string]Membership) {
 	var latest int64
 	if !self.InCluster {
@@ -28,7 +29,7 @@ func DropPreRestoreMembers(self Membership, answers map[string]Membership) {
 	})
 }
 
-// isRestoring reports whether this machine has the user-data of a restore whose init is not committed yet.
+// isRestoring reports whether this machine booted for a restore, and the restore's kubeadm init is not committed yet.
 func (s *Service) isRestoring(ctx context.Context) (bool, error) {
 	if s.RestoredNodes == nil || s.knowsCommitted() {
 		return false, nil
@@ -40,14 +41,14 @@ func (s *Service) isRestoring(ctx context.Context) (bool, error) {
 	return false, err
 }
 
-// wasRestored reports whether the cluster has come from a backup.
+// wasRestored reports whether the cluster was restored from a backup.
 func (s *Service) wasRestored(ctx context.Context) (bool, error) {
 	_, version, err := load[admittedRecord](ctx, s.Store, keyAdmitted)
 	return version != 0, err
 }
 
-// lockDownRestoredCluster writes down whose credentials do not count in a cluster that a control plane has just restored. This is
-// done before the init is committed, and nobody can enrol until then.
+// lockDownRestoredCluster closes the enrolments of the restored nodes, applies the backup's revocations, and records
+// the admitted control planes. It runs before kubeadm init is committed, and no machine can enrol until that commit.
 func (s *Service) lockDownRestoredCluster(ctx context.Context, restorer string) error {
 	if restoring, err := s.isRestoring(ctx); !restoring {
 		return err
@@ -96,8 +97,8 @@ func (s *Service) applyRevocations(ctx context.Context, revoked Revocations) err
 	return nil
 }
 
-// closeRestoredEnrolments closes the enrolment of the restored nodes, so that their user-data stays worth nothing. The control planes
-// of the spec stay open, because they join anew.
+// closeRestoredEnrolments closes the enrolment of each restored node, so that its boot config cannot be used to join
+// again. The spec's control planes stay open, because they must rejoin.
 func (s *Service) closeRestoredEnrolments(ctx context.Context, nodes map[string]Role) error {
 	for name, role := range nodes {
 		if slices.Contains(s.ControlPlanes(), name) {
@@ -117,8 +118,9 @@ func (s *Service) closeRestoredEnrolments(ctx context.Context, nodes map[string]
 	return nil
 }
 
-// closeIfJoinedSinceBackup closes the enrolment of a worker that has a kubelet in a restored cluster, although no machine
-// has enrolled with its name. It joined after the backup, so lockDownRestoredCluster has not seen its Node.
+// closeIfJoinedSinceBackup closes the enrolment of a worker whose kubelet runs in a restored cluster, although the
+// store has no enrolment for the worker. Such a worker joined after the backup, so lockDownRestoredCluster did not see
+// its Node.
 func (s *Service) closeIfJoinedSinceBackup(ctx context.Context, name string, object NodeObject) error {
 	if object.BootID == "" || slices.Contains(s.ControlPlanes(), name) {
 		return nil

@@ -9,12 +9,13 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// seedRevocations writes into a store that is being made what the spec lists as revoked, and what this machine remembers of
-// the store before it. Nothing is decided in a store until it is formed, so these credentials never count there.
+// seedRevocations writes the known revocations into a new store: the spec's list, and the revocations that this
+// machine saved from the previous store. A store makes no decisions until it is formed, so these credentials are never
+// accepted.
 func (s *Service) seedRevocations(ctx context.Context) error {
 	record, _, err := load[StoreRecord](ctx, s.Store, keyCluster)
 	if err != nil || record.UID != "" {
-		return err // the operator may have reopened some of them in this store
+		return err // The store is already formed, and the operator may have reopened some of the names.
 	}
 	if err := s.applyRevocations(ctx, s.Listed); err != nil || s.Remembered == nil {
 		return err
@@ -25,8 +26,8 @@ func (s *Service) seedRevocations(ctx context.Context) error {
 	return nil
 }
 
-// RevokeListed brings the spec's list into a store that another machine has formed, or that is older than the list. It
-// returns when that is done, or when ctx ends.
+// RevokeListed applies the spec's revocations to a store that another machine formed, or that is older than the spec's
+// list. It retries until it succeeds or ctx is canceled.
 func (s *Service) RevokeListed(ctx context.Context) {
 	lastError := ""
 	for {
@@ -34,7 +35,7 @@ func (s *Service) RevokeListed(ctx context.Context) {
 		if err == nil {
 			return
 		}
-		if CodeOf(err) == CodeConflict && err.Error() != lastError { // other errors are usual while the store starts
+		if CodeOf(err) == CodeConflict && err.Error() != lastError { // Other errors are expected while the store starts.
 			lastError = err.Error()
 			s.Log.Warn("a name in the spec's list is not revoked yet", "why", err)
 		}
@@ -69,8 +70,8 @@ func (s *Service) tryRevokeListed(ctx context.Context) error {
 	return errors.Join(failures...)
 }
 
-// recordReopened is called before the operator's revocation of a record ends. A control plane may still have an older
-// list, which must not revoke the name again.
+// recordReopened records that the operator is reopening a revoked node or pool. This stops a control plane with an
+// outdated revocation list from revoking the name again. Call it before clearing the revocation.
 func (s *Service) recordReopened(ctx context.Context, key string) error {
 	record, _, err := load[struct{ Revoked bool }](ctx, s.Store, key)
 	if err != nil || !record.Revoked {

@@ -13,27 +13,29 @@ import (
 )
 
 const (
-	// servingPollInterval is the pause between two calls of Cluster.ServingRequests, also after one that failed.
+	// servingPollInterval is the pause between two calls of Cluster.ServingRequests, whether the first call succeeded
+	// or failed.
 	servingPollInterval = 5 * time.Second
-	// maxConcurrentApprovals is how many answers are sent at the same time. If a thousand workers join at once, the API server
-	// has other work too.
+	// maxConcurrentApprovals limits the concurrent approvals and denials, so that a thousand workers that join at once
+	// do not overload the API server.
 	maxConcurrentApprovals = 8
-	// refusalRecheckInterval is how long a refused request is not looked at again. A kubelet makes a new one every 15 minutes, and
-	// Kubernetes keeps each for a day.
+	// refusalRecheckInterval is how long a refused request is skipped before it is checked again. A kubelet creates a
+	// new request every 15 minutes, and Kubernetes keeps each request for a day.
 	refusalRecheckInterval = 5 * time.Minute
-	// refusalLogInterval is how long a reason is not logged again for a node, counted from the last request that had it.
+	// refusalLogInterval suppresses repeated log lines. A node's refusal reason is logged again only if the reason has
+	// not occurred for this long.
 	refusalLogInterval = time.Hour
 )
 
-// ServingApprovalState says how the approval of serving certificates goes on this control plane.
+// ServingApprovalState describes this control plane's progress in approving kubelet serving certificates.
 type ServingApprovalState struct {
-	// Waiting is the number of requests that nobody has answered.
+	// Waiting is the number of requests that are neither approved nor denied.
 	Waiting int
-	// Checked is when all requests were last looked at, zero if that never succeeded.
+	// Checked is the last time at which all requests were checked, or zero if no check has succeeded yet.
 	Checked time.Time
 }
 
-// ServingApprovalState returns the state of the approvals, or nil if AnswerServingRequests does not run.
+// ServingApprovalState returns the state of the approval loop, or nil if AnswerServingRequests is not running.
 func (s *Service) ServingApprovalState() *ServingApprovalState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -46,10 +48,10 @@ func (s *Service) setServingApprovalState(state *ServingApprovalState) {
 	s.serving = state
 }
 
-// servingRefusals are the requests that were refused lately. They forget what is old.
+// servingRefusals remembers recently refused certificate requests, to limit rechecks and log lines.
 type servingRefusals struct {
-	recheckAt  map[string]time.Time // by the request's UID: when it is looked at again
-	logAgainAt map[string]time.Time // by node and reason: when it may be logged again
+	recheckAt  map[string]time.Time // by request UID
+	logAgainAt map[string]time.Time // by node and reason
 }
 
 func (r *servingRefusals) prune() {
@@ -59,7 +61,8 @@ func (r *servingRefusals) prune() {
 	}
 }
 
-// shouldLog reports whether this reason has to be logged for this user.
+// shouldLog reports whether a refusal reason should be logged for a user, and restarts the reason's
+// refusalLogInterval.
 func (r *servingRefusals) shouldLog(user string, reason error) bool {
 	key := user + " " + reason.Error()
 	_, logged := r.logAgainAt[key]
@@ -67,13 +70,14 @@ func (r *servingRefusals) shouldLog(user string, reason error) bool {
 	return !logged
 }
 
-// AnswerServingRequests approves the serving certificates of kubelets until ctx ends. All control planes do this at
-// the same time. If another one was faster, nothing changes.
+// AnswerServingRequests approves or denies requests for kubelet serving certificates until ctx is canceled. All
+// control planes run this loop concurrently. A request that another control plane has already answered stays
+// unchanged.
 func (s *Service) AnswerServingRequests(ctx context.Context) {
 	refused := servingRefusals{recheckAt: map[string]time.Time{}, logAgainAt: map[string]time.Time{}}
 	state := ServingApprovalState{}
 	s.setServingApprovalState(&state)
-	logged := map[string]bool{} // the errors since the last round that succeeded
+	logged := map[string]bool{} // the errors logged since the last successful round
 	for {
 		waiting, err := s.answerServingRound(ctx, &refused)
 		switch {
@@ -94,7 +98,8 @@ func (s *Service) AnswerServingRequests(ctx context.Context) {
 	}
 }
 
-// answerServingRound looks at all requests once, and at those that come meanwhile. It returns how many still wait.
+// answerServingRound processes all pending requests, and the requests that arrive during the watch. It returns the
+// number of requests that are still pending.
 func (s *Service) answerServingRound(ctx context.Context, refused *servingRefusals) (int, error) {
 	refused.prune()
 	waiting := map[string]bool{}
@@ -138,14 +143,14 @@ func (s *Service) answerServingRound(ctx context.Context, refused *servingRefusa
 	return len(waiting) + int(failed.Load()), err
 }
 
-// collectServingFacts collects what decide needs for this request. These are reads, so they may be old for a moment.
+// collectServingFacts reads the data that checkServingRequest needs for a request. The data may be slightly stale.
 func (s *Service) collectServingFacts(ctx context.Context, r ServingRequest) (servingFacts, error) {
 	f := servingFacts{owners: map[netip.Addr][]string{}}
 	name, addresses, err := r.validate()
 	if err != nil {
-		return f, nil // decide refuses it whatever the facts are
+		return f, nil // checkServingRequest refuses an invalid request regardless of the facts.
 	}
-	if err := s.checkStore(ctx); err != nil { // a store that lost data may not know who is revoked
+	if err := s.checkStore(ctx); err != nil { // A store that lost data may be missing revocations.
 		return f, err
 	}
 	if f.node, _, err = load[Node](ctx, s.Store, nodePrefix+name); err != nil {
@@ -171,7 +176,7 @@ func (s *Service) collectServingFacts(ctx context.Context, r ServingRequest) (se
 			return f, err
 		}
 		if !slices.Equal(f.owners[address], []string{name}) {
-			break // decide refuses this address, and a request may have thousands
+			break // Stop early: checkServingRequest refuses this IP address, and a request may list thousands.
 		}
 	}
 	return f, nil

@@ -13,7 +13,7 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// ServingSigner is the name of the signer for kubelets' serving certificates.
+// ServingSigner is the Kubernetes signer name for kubelet serving certificates.
 const ServingSigner = "kubernetes.io/kubelet-serving"
 
 const (
@@ -22,30 +22,30 @@ const (
 	authenticatedGroup = "system:authenticated"
 )
 
-// ServingRequest is a kubelet's request for its serving certificate, as the Kubernetes API shows it.
+// ServingRequest is a kubelet's CertificateSigningRequest for its serving certificate.
 type ServingRequest struct {
-	Name   string // of the CertificateSigningRequest
+	Name   string // the name of the CertificateSigningRequest
 	UID    string
 	Signer string
-	// User and Groups say who asked. The API server sets them.
+	// User and Groups identify the requester. The API server sets them.
 	User   string
 	Groups []string
 	Usages []string
 	PEM    []byte
-	// Object is the whole CertificateSigningRequest, from which the fields above were read. Cluster.AnswerServing sends
-	// it back, so that an answer counts only for exactly what was checked.
+	// Object is the raw CertificateSigningRequest from which the other fields were read. Cluster.AnswerServing sends
+	// Object back, so that an approval applies only to the exact version that was checked.
 	Object []byte
 }
 
-// servingUsages are the sets of usages that Kubernetes' signer accepts, sorted. The first one is for RSA keys.
-// https://kubernetes.io/docs/reference/access-authn-authz/certificate-signing-requests/#kubernetes-signers
+// servingUsages lists the sorted sets of key usages that the Kubernetes signer accepts. The first set is for RSA keys.
+// See https://kubernetes.io/docs/reference/access-authn-authz/certificate-signing-requests/#kubernetes-signers
 var servingUsages = [][]string{
 	{"digital signature", "key encipherment", "server auth"},
 	{"digital signature", "server auth"},
 }
 
-// validate returns the name of the node that asks, and the addresses that it asks for. It returns an error if the request
-// is wrong whatever this control plane knows.
+// validate runs the checks that depend only on the request itself. It returns the requesting node's name and the
+// requested IP addresses.
 func (r ServingRequest) validate() (string, []netip.Addr, error) {
 	name, isNode := strings.CutPrefix(r.User, nodeUserPrefix)
 	switch {
@@ -67,7 +67,7 @@ func (r ServingRequest) validate() (string, []netip.Addr, error) {
 	if err != nil {
 		return name, nil, fmt.Errorf("it cannot be read: %w", err)
 	}
-	// Names has every part of the subject, so its length shows also a second common name.
+	// Names lists every attribute of the subject, so the length check also catches a second common name.
 	if s := csr.Subject; s.CommonName != r.User || !slices.Equal(s.Organization, []string{nodesGroup}) || len(s.Names) != 2 {
 		return name, nil, fmt.Errorf("its subject is %.300q, not O=%s,CN=%s", s, nodesGroup, r.User)
 	}
@@ -86,15 +86,15 @@ func (r ServingRequest) validate() (string, []netip.Addr, error) {
 		addresses = append(addresses, address.Unmap())
 	}
 	if address, err := netip.ParseAddr(name); err == nil {
-		addresses = append(addresses, address) // some programs take a DNS name such as 192.0.2.1 for the address
+		addresses = append(addresses, address) // Some clients treat a DNS name such as 192.0.2.1 as an IP address.
 	}
 	return name, addresses, nil
 }
 
 var subjectAltNameOID = asn1.ObjectIdentifier{2, 5, 29, 17}
 
-// hasOnlyDNSAndIPNames reports whether the request has no extension but one with DNS names and IP addresses. crypto/x509 leaves
-// out some other kinds of names, so they are counted here.
+// hasOnlyDNSAndIPNames reports whether the request's only extension is a subjectAltName with only DNS names and IP
+// addresses. It counts the raw names, because crypto/x509 drops some other kinds of names.
 func hasOnlyDNSAndIPNames(csr *x509.CertificateRequest) bool {
 	var names []asn1.RawValue
 	for _, e := range csr.Extensions {
@@ -105,25 +105,26 @@ func hasOnlyDNSAndIPNames(csr *x509.CertificateRequest) bool {
 	return len(csr.Extensions) <= 1 && len(names) == len(csr.DNSNames)+len(csr.IPAddresses)
 }
 
-// servingFacts are what a decision about one request rests on, besides the request itself.
+// servingFacts holds the cluster state that checkServingRequest needs in addition to the request.
 type servingFacts struct {
-	// node is the record of the node that asks, and plane says whether it is a control plane.
+	// node is the store record of the requesting node.
 	node           Node
 	isControlPlane bool
-	// isNameTaken is true if the spec gives the name to another machine.
+	// isNameTaken is true if the spec assigns the node's name to another machine.
 	isNameTaken bool
 	api         APIServerHosts
-	// serviceNamespaces are the namespaces that have a Service with the first part of the node's name.
+	// serviceNamespaces lists the namespaces that have a Service named like the first label of the node's name.
 	serviceNamespaces []string
-	// owners says whose the addresses in the request are, see Service.addressOwners.
+	// owners maps each requested IP address to its owners. See Service.addressOwners.
 	owners map[netip.Addr][]string
 }
 
-// errNeedsManualApproval is a part of the refusals of requests that may be right, although this control plane cannot know that.
+// errNeedsManualApproval is wrapped in the refusal of a request that may be legitimate, but that this control plane
+// cannot verify.
 var errNeedsManualApproval = errors.New("if that is right, approve the node's newest request with kubectl certificate approve")
 
-// checkServingRequest returns the reason why a request must not be approved, or nil. If the reason has CodeRevoked, the request is
-// of a machine that lost its credential, and has to be denied.
+// checkServingRequest returns nil if a request may be approved, or else the reason. An error with CodeRevoked means
+// that the node's credential is revoked, and the request must be denied.
 func checkServingRequest(r ServingRequest, f servingFacts) error {
 	name, addresses, err := r.validate()
 	if err != nil {
@@ -135,7 +136,7 @@ func checkServingRequest(r ServingRequest, f servingFacts) error {
 	if f.node.Reopened > 0 && f.node.State() == "open" && f.node.Machine == "" {
 		return fmt.Errorf("%s was reopened, and no machine has enrolled since; %w", name, errNeedsManualApproval)
 	}
-	if !f.isControlPlane { // the names of control planes are in the certificate of the API too
+	if !f.isControlPlane { // Skip control planes, because the API server's certificate contains their names.
 		if f.isNameTaken {
 			return fmt.Errorf("the spec gives the name %s to another machine", name)
 		}
@@ -159,18 +160,18 @@ func checkServingRequest(r ServingRequest, f servingFacts) error {
 	return nil
 }
 
-// APIServerHosts has the names and addresses at which clients look for the API.
+// APIServerHosts lists the DNS names and IP addresses at which clients reach the API server.
 type APIServerHosts struct {
 	Names     []string
 	Addresses []netip.Addr
 }
 
-// localhostNames are the names that mean the machine that looks them up, in the /etc/hosts of Linux distributions.
+// localhostNames are the names that Linux distributions map to the loopback address in /etc/hosts.
 var localhostNames = []string{"localhost", "localhost.localdomain", "localhost4", "localhost4.localdomain4", "localhost6",
 	"localhost6.localdomain6", "ip6-localhost", "ip6-loopback"}
 
-// checkReservedName returns an error if no machine but a control plane may have this name, because clients look for the API, for
-// a Service or for themselves there.
+// checkReservedName returns an error if a worker must not get a certificate for name, because the name refers to the
+// API server, a Service, a pod or localhost.
 func (a APIServerHosts) checkReservedName(name string) error {
 	if slices.Contains(localhostNames, name) || strings.HasSuffix(name, ".localhost") {
 		return fmt.Errorf("the name %s means each machine itself", name)
@@ -196,7 +197,7 @@ func (a APIServerHosts) checkReservedName(name string) error {
 	return nil
 }
 
-// matchesWildcard reports whether the API server's certificate is valid for this name by a wildcard.
+// matchesWildcard reports whether a wildcard in the API server's certificate matches name.
 func (a APIServerHosts) matchesWildcard(name string) bool {
 	_, parent, _ := strings.Cut(name, ".")
 	return slices.ContainsFunc(a.Names, func(host string) bool {
@@ -204,8 +205,8 @@ func (a APIServerHosts) matchesWildcard(name string) bool {
 	})
 }
 
-// isServiceName reports whether pods reach a Service at this name, which is NAME or NAME.NAMESPACE. namespaces are those
-// that have a Service called NAME.
+// isServiceName reports whether name resolves to a Service inside pods, as SERVICE or SERVICE.NAMESPACE. namespaces
+// lists the namespaces that have a Service called SERVICE.
 func isServiceName(name string, namespaces []string) bool {
 	_, namespace, found := strings.Cut(name, ".")
 	return (!found && len(namespaces) > 0) || slices.Contains(namespaces, namespace)
