@@ -9,10 +9,11 @@ import (
 
 var addonStepPattern = regexp.MustCompile(`^bootstrap .*\b(addons|network-charts|cni)$`)
 
-// applyAddonsStep is the step under which a control plane reports a failure of gen apply.
+// applyAddonsStep is the step name under which a control plane reports that gen apply failed to install an add-on.
 const applyAddonsStep = "apply addons"
 
-// checkAddons reports a first boot or a gen apply that has failed to install an add-on. The node may well be Ready.
+// checkAddons reports add-ons that failed to install during a first boot or gen apply. The Node may be Ready despite
+// the failure.
 func (c *problemCollector) checkAddons() {
 	apply := c.Hints.Quoted("apply")
 	for _, name := range c.Expected.ControlPlanes {
@@ -27,7 +28,7 @@ func (c *problemCollector) checkAddons() {
 		case !addonStepPattern.MatchString(record.Step):
 		case start >= 0:
 			c.addRootCause(code.AddonFailed, name, "its first boot cannot finish: %s; correct the spec, and run %s", failure[start:], apply)
-		default: // the scripts of earlier releases report only the command that has failed
+		default: // The scripts of earlier releases report only the command that failed.
 			c.addRootCause(code.AddonFailed, name, "its first boot cannot install an add-on; run %s, which retries it and prints the error",
 				apply)
 		}

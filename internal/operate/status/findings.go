@@ -12,18 +12,20 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-// CheckResults are the answers to the question whether the cluster works.
+// CheckResults holds the results of the cluster health checks, from all control planes and from probe pods.
 type CheckResults struct {
 	Reports []health.Report
-	// OutdatedControlPlanes are the control planes whose rendezvous has no such check, and Failures say why others gave no report.
+	// OutdatedControlPlanes lists the control planes whose rendezvous is too old to run the checks. Failures holds the
+	// error of every other control plane that sent no report.
 	OutdatedControlPlanes []string
 	Failures              map[string]error
-	// Trial is what short-lived pods have found, if Tried is true.
+	// ProbeRan is true if probe pods were started. ProbeFindings holds their findings.
 	ProbeRan      bool
 	ProbeFindings []health.Finding
 }
 
-// ReadError says why no control plane has read the cluster's objects, or is nil.
+// ReadError returns the reason why no control plane could read the cluster's objects. It returns nil if at least one
+// could.
 func (c CheckResults) ReadError() error {
 	switch {
 	case slices.ContainsFunc(c.Reports, func(r health.Report) bool { return r.Read }):
@@ -36,7 +38,8 @@ func (c CheckResults) ReadError() error {
 	return errors.New("no rendezvous has given a report")
 }
 
-// CanRunProbePods is false if a new pod would only show again, and slowly, that a part of the whole cluster is down.
+// CanRunProbePods reports whether probe pods are worth starting. During a cluster-wide outage they would only confirm
+// the outage, and slowly.
 func (c CheckResults) CanRunProbePods() bool {
 	isOutage := func(f health.Finding) bool {
 		return f.Level == health.SeverityBroken && (f.Machine == "" || c.ReadError() != nil)
@@ -48,7 +51,8 @@ func (c CheckResults) findings() []health.Finding {
 	return append(health.Merge(c.Reports), c.ProbeFindings...)
 }
 
-// hasAPIFinding reports whether a control plane has told its own API server from the endpoint.
+// hasAPIFinding reports whether a control plane's report already has a finding about its local API server or the API
+// endpoint.
 func (c CheckResults) hasAPIFinding(node string) bool {
 	return slices.ContainsFunc(c.Reports, func(r health.Report) bool { return r.Node == node && len(r.Local) > 0 })
 }
@@ -63,7 +67,8 @@ func (c CheckResults) hasFinding(level health.Severity, machine, about string) b
 	})
 }
 
-// checkBrokenChanges hides none of the machine's other problems, because they say what the change has broken.
+// checkBrokenChanges reports the machines that gen apply has broken. It does not suppress their other problems,
+// because these show what the change broke.
 func (c *problemCollector) checkBrokenChanges() {
 	for _, f := range pick.Where(c.Checks.findings(), isBrokenByChange) {
 		c.add(f.Code, f.Machine, "%s", f.Text)
@@ -101,7 +106,7 @@ func (c *problemCollector) describeJoinRefusal(name, refusal string) string {
 	return "it asks to join, and is refused: " + refusal
 }
 
-// Notes say what the verdict does not cover, and what is no problem of the cluster.
+// Notes returns informational messages: findings that are not cluster problems, and the checks that did not run.
 func (v ClusterView) Notes(e ExpectedCluster) []Problem {
 	notes := []Problem{}
 	for _, f := range v.Checks.findings() {
@@ -128,7 +133,8 @@ func (v ClusterView) Notes(e ExpectedCluster) []Problem {
 	return append(notes, Problem{"", code.NotTested, "not tested: " + v.Checks.describeUntested()})
 }
 
-// missingChecks returns the checks that none of the reports lists. It is empty if there is no report, which has its own note.
+// missingChecks returns the optional checks that no control plane ran. It returns nil if no control plane read the
+// cluster, because that case has a separate note.
 func (c CheckResults) missingChecks() []string {
 	if c.ReadError() != nil {
 		return nil

@@ -13,8 +13,8 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// FormatHealthTable returns a table with the last backup, the certificates and etcd of each control plane that is in the cluster.
-// Below it is one line for everything that needs a person.
+// FormatHealthTable returns a table with the last backup, certificate expiry and etcd state of each control plane that
+// has joined. One line follows the table for each warning.
 func (v ClusterView) FormatHealthTable() string {
 	var rows, notes []string
 	for _, h := range v.ControlPlanes {
@@ -30,7 +30,7 @@ func (v ClusterView) FormatHealthTable() string {
 	for _, name := range slices.Sorted(maps.Keys(v.Silent)) {
 		if v.refusesConnections(name) {
 			notes = append(notes, name+": "+notListeningMessage)
-		} else if v.Init.Committed != nil { // before that, the table of machines says enough
+		} else if v.Init.Committed != nil { // before kubeadm init is committed, the machine table shows the cause
 			notes = append(notes, name+": "+v.Silent[name])
 		}
 	}
@@ -38,7 +38,7 @@ func (v ClusterView) FormatHealthTable() string {
 	if len(rows) > 0 {
 		t := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 		fmt.Fprintf(t, "CONTROL PLANE\tLAST BACKUP\tCERTIFICATES EXPIRE\tETCD\tFREE DISK\n%s\n", strings.Join(rows, "\n"))
-		_ = t.Flush() // a Builder never fails
+		_ = t.Flush() // a strings.Builder never fails
 	}
 	for _, note := range notes {
 		text.WriteString(terminal.Masked(note) + "\n")
@@ -94,7 +94,7 @@ func formatDiskCell(e rendezvous.EtcdHealth) string {
 	return FormatSize(e.DiskFree) + " of " + FormatSize(e.DiskSize)
 }
 
-// FormatSize is a number of bytes for people.
+// FormatSize formats a number of bytes in KiB, MiB or GiB.
 func FormatSize(bytes int64) string {
 	switch {
 	case bytes >= 1<<30:
@@ -105,22 +105,24 @@ func FormatSize(bytes int64) string {
 	return fmt.Sprintf("%d KiB", (bytes+1023)>>10)
 }
 
-// The times before a certificate expires from which people are told. A new CA has to reach every machine and client.
+// These periods set how long before an expiry the warnings start. A CA needs more notice, because its replacement must
+// reach every machine and client.
 const (
 	expiryWarningPeriod   = 30 * 24 * time.Hour
 	caExpiryWarningPeriod = 365 * 24 * time.Hour
 )
 
-// firstBackupGracePeriod is how long the timer may wait for the end of a first boot, and then take for a backup.
+// firstBackupGracePeriod is how long a new control plane may have no backup. The backup timer waits for the first boot
+// to finish, and the backup itself takes time.
 const firstBackupGracePeriod = 30 * time.Minute
 
-// isRecentlyBooted reports whether a machine has made the last step of its first boot within some time.
+// isRecentlyBooted reports whether a machine reached its latest first-boot step within the given duration.
 func (v ClusterView) isRecentlyBooted(name string, within time.Duration) bool {
 	since := v.nodeRecord(name).Since
 	return !since.IsZero() && v.Now.Sub(since) < within
 }
 
-// wasRemoved reports whether a control plane has started with its old disk after gen remove or gen reopen.
+// wasRemoved reports whether a control plane has booted from its old disk after gen remove or gen reopen.
 func (v ClusterView) wasRemoved(h rendezvous.Health) bool {
 	record := v.nodeRecord(h.Node)
 	return h.InCluster && record.Reopened > 0 && record.Machine == "" && !record.Closed
@@ -128,8 +130,9 @@ func (v ClusterView) wasRemoved(h rendezvous.Health) bool {
 
 const removedControlPlaneMessage = "it was removed from the cluster, and has started with its old disk; wipe it, and boot it with a new boot config"
 
-// certificateWarnings leaves the timer half of its time: renew-certificates.sh begins in the last 30 days, or in the
-// last third of a shorter life.
+// certificateWarnings returns a warning if a certificate expires soon. With automatic renewal, it warns only after
+// half of the renewal window has passed. renew-certificates.sh renews in the last 30 days, or in the last third of a
+// shorter lifetime.
 func (v ClusterView) certificateWarnings(c rendezvous.CertificateHealth, now time.Time) []code.Message {
 	limit, advice := expiryWarningPeriod, `see docs/certificates.md`
 	if v.RenewsCertificates {
@@ -143,7 +146,7 @@ func (v ClusterView) certificateWarnings(c rendezvous.CertificateHealth, now tim
 		c.NotAfter.UTC().Format(time.DateOnly), advice)}
 }
 
-// classifyProblem classifies a problem that a control plane reports as text.
+// classifyProblem assigns a code to a problem that a control plane reported as plain text.
 func classifyProblem(reported string) code.Message {
 	switch {
 	case strings.HasPrefix(reported, rendezvous.APIUnreachablePrefix):
@@ -171,7 +174,7 @@ func (v ClusterView) controlPlaneWarnings(h rendezvous.Health) (notes []code.Mes
 			code.BackupOverdue.Message("a backup is overdue: see systemctl status muster-backup.timer muster-backup.service there"))
 	}
 	ca := h.CA
-	if strings.HasSuffix(h.Certificate.File, "ca.crt") { // earlier releases name a CA only here
+	if strings.HasSuffix(h.Certificate.File, "ca.crt") { // Earlier releases report a CA only in the Certificate field.
 		ca = h.Certificate
 	}
 	if !ca.NotAfter.IsZero() && ca.NotAfter.Sub(h.Now) < caExpiryWarningPeriod {
@@ -188,7 +191,7 @@ func (v ClusterView) controlPlaneWarnings(h rendezvous.Health) (notes []code.Mes
 
 const noQuorumMessage = "etcd has no quorum: power on more than half of the control planes"
 
-// People are told when etcd has filled this much of its quota, and when this much of its disk is left.
+// These thresholds trigger warnings about etcd's quota usage and free disk space.
 const (
 	maxQuotaUsedPercent = 80
 	minDiskFreePercent  = 10

@@ -9,7 +9,7 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// NodeReadiness says of each Node whether it is Ready. It is nil if no API server answers.
+// NodeReadiness maps each Node's name to whether the Node is Ready. It returns nil if no API server responds.
 func (v ClusterView) NodeReadiness() map[string]bool {
 	for _, h := range v.ControlPlanes {
 		if h.Ready != nil {
@@ -19,7 +19,7 @@ func (v ClusterView) NodeReadiness() map[string]bool {
 	return nil
 }
 
-// nodeRecord returns the record of a name, or the zero value.
+// nodeRecord returns a node's record from the store, or the zero value.
 func (v ClusterView) nodeRecord(name string) rendezvous.Node {
 	for i := range v.Nodes {
 		if v.Nodes[i].Name == name {
@@ -29,18 +29,18 @@ func (v ClusterView) nodeRecord(name string) rendezvous.Node {
 	return rendezvous.Node{}
 }
 
-// poolName returns the pool of a machine, or "". After a restore only the Node's label has it.
+// poolName returns the pool of a machine, or "". After a restore, only the Node's label names the pool.
 func (v ClusterView) poolName(name string) string {
 	return cmp.Or(v.nodeRecord(name).Pool, v.Marks[name].Pool)
 }
 
-// poolMachines returns the machines of a pool that have a Node.
+// poolMachines returns the names of a pool's machines that have a Node.
 func (v ClusterView) poolMachines(pool string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(v.NodeReadiness())), func(name string) bool { return v.poolName(name) != pool })
 }
 
-// WithoutDepartedMachines returns the view without the machines that have left. The store keeps their records. If no API server
-// answers, nobody knows who has left.
+// WithoutDepartedMachines returns a copy of the view without the machines that have left the cluster, whose records
+// stay in the store. If no API server responds, departures are unknown and the view is unchanged.
 func (v ClusterView) WithoutDepartedMachines(e ExpectedCluster) ClusterView {
 	ready := v.NodeReadiness()
 	if ready == nil || v.Failure != nil {
@@ -57,7 +57,7 @@ func (v ClusterView) WithoutDepartedMachines(e ExpectedCluster) ClusterView {
 			return false
 		}
 		if n.Pool != "" {
-			return n.Closed || !placed[n.Name] // the others are joining
+			return n.Closed || !placed[n.Name] // A pool member with an open record is still joining.
 		}
 		return !n.Revoked && n.Machine == "" && (n.Closed || n.Reopened > 0)
 	})
@@ -70,12 +70,12 @@ func (v ClusterView) WithoutDepartedMachines(e ExpectedCluster) ClusterView {
 	}
 	for i, p := range v.Pools {
 		v.Pools[i].Members = v.poolMachines(p.Name)
-		v.Pools[i].Counted = false // it is the rendezvous' own note
+		v.Pools[i].Counted = false // Counted is internal to the rendezvous.
 	}
 	return v
 }
 
-// WriteTable writes one line for each machine and pool, with the column READY.
+// WriteTable writes a table with one row for each machine and pool, including a READY column.
 func (v ClusterView) WriteTable(w io.Writer) error {
 	ready := v.NodeReadiness()
 	return v.WriteTableWithReady(w, func(name string) string {

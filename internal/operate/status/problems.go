@@ -17,38 +17,38 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// ExpectedCluster is what the spec says that the cluster should be.
+// ExpectedCluster describes the cluster that the spec defines.
 type ExpectedCluster struct {
 	Nodes, ControlPlanes []string
 	Pools                []ExpectedPool
-	// Version is that of Kubernetes. It counts if no control plane tells its own.
+	// Version is the spec's Kubernetes version. It is used only if no control plane reports a running version.
 	Version string
-	// AllowsUnsupportedVersion is true if the spec accepts that its version has no support.
+	// AllowsUnsupportedVersion is true if the spec accepts a Kubernetes version that is out of support.
 	AllowsUnsupportedVersion bool
-	// BootDigests are those of the spec's boot configs, by node or pool. They are nil if the spec was not planned.
+	// BootDigests maps each node and pool to the digest of its boot config. It is nil if the spec was not planned.
 	BootDigests map[string]string
-	// TargetsWithDigest are the nodes and pools whose first boot writes that digest on the Node.
+	// TargetsWithDigest lists the nodes and pools whose first boot records the boot config's digest on the Node.
 	TargetsWithDigest []string
 	VirtualIP         string
 	Now               time.Time
 }
 
-// ExpectedPool is a pool of the spec.
+// ExpectedPool is a pool that the spec defines.
 type ExpectedPool struct {
 	Name      string
 	JoinUntil time.Time
 }
 
-// Problem is something that needs a person.
+// Problem is a condition of the cluster that the user has to fix.
 type Problem struct {
-	// Machine is a node or a pool. It is empty for the whole cluster.
+	// Machine is the name of a node or pool. It is empty for a cluster-wide problem.
 	Machine string    `json:"machine"`
 	Code    code.Code `json:"code"`
-	// Text says what is wrong, and what to do.
+	// Text describes the problem and the fix.
 	Text string `json:"text"`
 }
 
-// FormatProblems returns one line for each text, with all machines that have it.
+// FormatProblems returns one line for each distinct problem text, prefixed with all affected machines.
 func FormatProblems(problems []Problem) []string {
 	var texts, lines []string
 	machines := map[string][]string{}
@@ -64,7 +64,8 @@ func FormatProblems(problems []Problem) []string {
 	return lines
 }
 
-// ProblemsNotInTables returns the problems that the two tables and their notes do not show.
+// ProblemsNotInTables returns the problems that are not already shown by the machine table, or by the health table and
+// its warnings.
 func (v ClusterView) ProblemsNotInTables(e ExpectedCluster) []Problem {
 	c := v.newProblemCollector(e)
 	c.checkControlPlanes()
@@ -74,13 +75,14 @@ func (v ClusterView) ProblemsNotInTables(e ExpectedCluster) []Problem {
 	return append(c.problems, v.findOutdatedBootConfigs(e)...)
 }
 
-// problemCollector collects the problems of one View.
+// problemCollector compares a ClusterView with the spec, and collects the problems.
 type problemCollector struct {
 	ClusterView
 	Expected ExpectedCluster
 	ready    map[string]bool
 	problems []Problem
-	// hasRootCause are the machines that have their line. What follows from its cause gets no further one.
+	// hasRootCause marks the machines whose root cause is already reported. Symptoms of that cause are not reported
+	// again.
 	hasRootCause map[string]bool
 }
 
@@ -88,7 +90,7 @@ func (v ClusterView) newProblemCollector(e ExpectedCluster) *problemCollector {
 	return &problemCollector{ClusterView: v, Expected: e, ready: v.NodeReadiness(), problems: []Problem{}, hasRootCause: map[string]bool{}}
 }
 
-// Problems returns all problems, one for each cause.
+// Problems returns all problems of the cluster, one for each root cause.
 func (v ClusterView) Problems(e ExpectedCluster) []Problem {
 	c := v.newProblemCollector(e)
 	c.checkBrokenChanges()
@@ -119,7 +121,7 @@ func (c *problemCollector) addRootCause(cause code.Code, machine, format string,
 	}
 }
 
-// unreachableControlPlanes returns the control planes that were asked and did not answer.
+// unreachableControlPlanes returns the control planes that were queried and did not respond.
 func (c *problemCollector) unreachableControlPlanes() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.Silent)), func(name string) bool { return c.OutdatedRendezvous[name] })
 }
@@ -164,7 +166,7 @@ func (c *problemCollector) describeUnreachable(name string) string {
 	switch {
 	case c.refusesConnections(name):
 		return notListeningMessage
-	case !slices.Contains(c.Expected.ControlPlanes, name): // an address of -via
+	case !slices.Contains(c.Expected.ControlPlanes, name): // The name is a host that the user passed with -via.
 		return c.Silent[name] + "; power the machine on, or correct -via"
 	case c.Failure == nil && c.ready != nil && c.nodeRecord(name).Name == "" && !c.hasNode(name):
 		return c.Silent[name] + "; it has never joined: boot it with its boot config, or remove it from the spec"
@@ -172,7 +174,8 @@ func (c *problemCollector) describeUnreachable(name string) string {
 	return fmt.Sprintf("%s; power it on, or %s if it is permanently lost", c.Silent[name], c.lostMachineAdvice(name))
 }
 
-// lostMachineAdvice says what to do about a dead machine. The only control plane cannot be removed.
+// lostMachineAdvice returns the fix for a permanently lost machine. If the machine is the only control plane, the fix
+// is a restore instead of a removal.
 func (c *problemCollector) lostMachineAdvice(name string) string {
 	if slices.Equal(c.Expected.ControlPlanes, []string{name}) {
 		return `restore a backup (docs/backup.md, "Restore")`
@@ -195,7 +198,7 @@ func (c *problemCollector) checkControlPlaneHealth(h rendezvous.Health, noQuorum
 		case note.Code == code.EtcdNoQuorum && noQuorum:
 			c.hasRootCause[h.Node] = true
 		case isAPIProblem && (noQuorum || etcdDown || c.Checks.hasAPIFinding(h.Node)):
-		case isAPIProblem && len(c.unreachableControlPlanes()) > 0 && c.ready == nil: // the endpoint may be the silent one's address
+		case isAPIProblem && len(c.unreachableControlPlanes()) > 0 && c.ready == nil: // the endpoint may be an unreachable machine
 		case isAPIProblem && c.Expected.VirtualIP != "":
 			c.addRootCause(note.Code, h.Node, "%s; it was asked at the VIP, so %s, and then /var/log/pods", note, health.KeepalivedAdvice)
 		case isAPIProblem, note.Code == code.EtcdUnavailable:
@@ -213,7 +216,8 @@ func (c *problemCollector) checkNodes() {
 		ready, exists := c.ready[m.Name]
 		switch {
 		case c.ready == nil && (c.Failure != nil || c.nodeRecord(m.Name).Closed || m.Role == credential.Worker):
-			// Nothing is known. The line of the API, or that of a control plane that has not joined, says why.
+			// The machine's state is unknown. The cause is reported for the API server, or for a control plane that
+			// has not joined.
 		case exists && c.nodeRecord(m.Name).Revoked:
 			c.reportRevoked(m.Name)
 		case ready, c.mayBeUnreachable(m.Name):
@@ -246,7 +250,7 @@ func (c *problemCollector) checkCordons() {
 	}
 }
 
-// mayBeUnreachable reports whether a control plane may be the one at an address of -via that does not answer.
+// mayBeUnreachable reports whether a control plane could be behind an unreachable host that the user passed with -via.
 func (c *problemCollector) mayBeUnreachable(name string) bool {
 	answered := slices.ContainsFunc(c.ControlPlanes, func(h rendezvous.Health) bool { return h.Node == name })
 	unnamed := slices.ContainsFunc(c.unreachableControlPlanes(),
@@ -287,7 +291,8 @@ func (c *problemCollector) describeMissingNode(m MachineProgress) string {
 	return m.Advice
 }
 
-// mayBelongToPool reports whether a Node is of one of the spec's pools, or nothing can say that it is not.
+// mayBelongToPool reports whether a Node belongs to one of the spec's pools. It also returns true if that cannot be
+// ruled out.
 func (c *problemCollector) mayBelongToPool(name string) bool {
 	if pool := c.poolName(name); pool != "" {
 		return slices.ContainsFunc(c.Expected.Pools, func(p ExpectedPool) bool { return p.Name == pool })
@@ -297,7 +302,7 @@ func (c *problemCollector) mayBelongToPool(name string) bool {
 	return len(c.Expected.Pools) > 0 && (restored || c.Failure != nil)
 }
 
-// checkEtcdMembers compares the members of etcd with the control planes of the spec.
+// checkEtcdMembers compares etcd's member list with the control planes of the spec.
 func (c *problemCollector) checkEtcdMembers() {
 	var first rendezvous.Health
 	for _, h := range c.ControlPlanes {
@@ -368,7 +373,7 @@ func (c *problemCollector) checkVersionSupport() {
 		versions = []string{c.Expected.Version}
 	}
 	for _, text := range versions {
-		version, _ := kube.Parse(text) // one that is newer than gen counts as supported
+		version, _ := kube.Parse(text) // A version that is newer than gen counts as supported.
 		if !version.IsSupported(c.Expected.Now) && !c.Expected.AllowsUnsupportedVersion {
 			c.add(code.KubernetesUnsupported, "", "Kubernetes %s has had no security fixes since %s; see docs/upgrade.md",
 				version.MinorNumber(),
@@ -378,7 +383,8 @@ func (c *problemCollector) checkVersionSupport() {
 	}
 }
 
-// findOutdatedBootConfigs returns the machines that have joined from another boot config than the spec's.
+// findOutdatedBootConfigs reports the machines that joined with a boot config that differs from the spec's current
+// one.
 func (v ClusterView) findOutdatedBootConfigs(e ExpectedCluster) (problems []Problem) {
 	for _, name := range slices.Sorted(maps.Keys(v.Marks)) {
 		has := v.Marks[name].BootConfig
@@ -388,16 +394,19 @@ func (v ClusterView) findOutdatedBootConfigs(e ExpectedCluster) (problems []Prob
 			problems = append(problems, Problem{name, code.BootConfigOutdated, text})
 		}
 	}
-	if len(v.Checks.OutdatedControlPlanes) == 0 { // else the last gen apply was of a release that left no mark, and Notes has the line
+	// With an outdated rendezvous, the last gen apply was of a release that did not annotate Nodes. Notes reports
+	// these machines instead.
+	if len(v.Checks.OutdatedControlPlanes) == 0 {
 		problems = append(problems, v.findUnknownBootConfigs(e)...)
 	}
 	return problems
 }
 
-// digestGracePeriod is how long a machine may take to write its digest after it has joined.
+// digestGracePeriod is how long a machine may take after joining to record its boot config's digest on its Node.
 const digestGracePeriod = 2 * time.Minute
 
-// findUnknownBootConfigs returns the machines that gen apply has never compared, and that do not say what they have booted from.
+// findUnknownBootConfigs reports the machines whose Node has no boot config digest, and that gen apply has never
+// compared with the spec.
 func (v ClusterView) findUnknownBootConfigs(e ExpectedCluster) (problems []Problem) {
 	for _, name := range slices.Sorted(maps.Keys(v.Marks)) {
 		if v.Marks[name].BootConfig == "" && slices.Contains(e.TargetsWithDigest, cmp.Or(v.poolName(name), name)) &&

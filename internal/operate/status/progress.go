@@ -12,26 +12,27 @@ import (
 	"muster/internal/base/terminal"
 )
 
-// ProgressDisplay shows one View after the other. On a terminal it redraws a table, and elsewhere it prints a line for each change.
+// ProgressDisplay prints a series of ClusterViews. On a terminal it redraws a table. Otherwise it prints one line for
+// each change.
 type ProgressDisplay struct {
 	Out io.Writer
-	// Size returns the columns and lines of the terminal. It is nil if Out is none.
+	// Size returns the terminal's dimensions. It is nil if Out is not a terminal.
 	Size func() (columns, lines int)
 
-	last map[string]string // the last line of each machine, and of the cluster
+	last map[string]string // the latest status line, by machine or cluster
 	seen map[string]bool
 	live terminal.LiveText
-	// changed is when a line last changed, and reminded when a log last said that none has.
+	// changed is the time of the last status change, and reminded is the time of the last "still waiting" line.
 	changed, reminded time.Time
 }
 
-// reminderInterval is how long a watch stays silent at most.
+// reminderInterval is the longest time that a ProgressDisplay goes without output.
 const reminderInterval = time.Minute
 
 var numberPattern = regexp.MustCompile(`[0-9]+`)
 
-// Show shows the machines of a view, and reports whether there is anything new. What a machine has said before is not
-// new, so that one that fails again and again does not look like progress.
+// Show prints the machines' progress, and reports whether any status is new. A status that a machine has had before is
+// not new, so that repeated failures do not count as progress.
 func (w *ProgressDisplay) Show(now time.Time, v ClusterView, machines []MachineProgress) (news bool) {
 	if w.last == nil {
 		w.last, w.seen = map[string]string{}, map[string]bool{}
@@ -42,7 +43,7 @@ func (w *ProgressDisplay) Show(now time.Time, v ClusterView, machines []MachineP
 		}
 		w.last[name] = step + rest
 		w.changed = now
-		key := name + " " + numberPattern.ReplaceAllString(step+rest, "0") // times and counts of tries
+		key := name + " " + numberPattern.ReplaceAllString(step+rest, "0") // Ignore times and retry counts.
 		news, w.seen[key] = news || !w.seen[key], true
 		if w.Size == nil {
 			fmt.Fprintln(w.Out, terminal.Masked(fmt.Sprintf("%s %s: %s%s%s", now.Format(time.TimeOnly), name, step, since, rest)))
@@ -74,7 +75,8 @@ func (w *ProgressDisplay) Show(now time.Time, v ClusterView, machines []MachineP
 	return news
 }
 
-// stillWaitingMessage says for how long nothing has changed. It is empty for a short time.
+// stillWaitingMessage returns a message about how long nothing has changed. It returns "" until reminderInterval has
+// passed.
 func (w *ProgressDisplay) stillWaitingMessage(now time.Time) string {
 	quiet := now.Sub(w.changed)
 	if quiet < reminderInterval {
@@ -83,7 +85,7 @@ func (w *ProgressDisplay) stillWaitingMessage(now time.Time) string {
 	return fmt.Sprintf("still waiting, with no change for %d min", int(quiet.Minutes()))
 }
 
-// printReminder shows in a log that gen has not got stuck itself.
+// printReminder prints a periodic "still waiting" line, so that a log shows that gen itself does not hang.
 func (w *ProgressDisplay) printReminder(now time.Time, machines []MachineProgress) {
 	waiting := w.stillWaitingMessage(now)
 	first := slices.IndexFunc(machines, func(m MachineProgress) bool { return !m.Ready })
@@ -95,7 +97,7 @@ func (w *ProgressDisplay) printReminder(now time.Time, machines []MachineProgres
 	fmt.Fprintln(w.Out, terminal.Masked(fmt.Sprintf("%s %s; %s: %s", now.Format(time.TimeOnly), waiting, m.Name, m.Step)))
 }
 
-// describeError is the last error and what to do about it.
+// describeError formats the machine's last error and the suggested fix.
 func (m MachineProgress) describeError() string {
 	if m.Advice == "" {
 		return "last error: " + m.Error
@@ -103,13 +105,14 @@ func (m MachineProgress) describeError() string {
 	return "last error: " + m.Error + "; what to do: " + m.Advice
 }
 
-// PrintLine prints a line that stays. On a terminal the next table comes below it.
+// PrintLine prints a line that redrawing does not erase. On a terminal, the next table appears below the line.
 func (w *ProgressDisplay) PrintLine(to io.Writer, line string) {
 	w.live.Erase()
 	fmt.Fprintln(to, terminal.Masked(line))
 }
 
-// drawTable replaces the table. If the terminal is too low for all machines, those that are not Ready come first.
+// drawTable redraws the table. If the terminal has too few lines for all machines, it shows only machines that are not
+// Ready.
 func (w *ProgressDisplay) drawTable(v ClusterView, machines []MachineProgress, waiting string) {
 	_, room := w.Size()
 	ready := 0
@@ -142,7 +145,7 @@ func (w *ProgressDisplay) drawTable(v ClusterView, machines []MachineProgress, w
 		}
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", m.Name, m.Role, ready, m.Step, m.Since, m.WaitsFor)
 	}
-	_ = t.Flush() // a Builder never fails
+	_ = t.Flush() // a strings.Builder never fails
 	if left := len(machines) - len(rows); left > 0 {
 		fmt.Fprintf(&text, "and %d more\n", left)
 	}
@@ -153,7 +156,8 @@ func (w *ProgressDisplay) drawTable(v ClusterView, machines []MachineProgress, w
 	w.live.Draw(text.String())
 }
 
-// DescribeUnreadyMachines says of each machine that is not Ready where it is, and what to do.
+// DescribeUnreadyMachines returns one line for each machine that is not Ready, with its current step and the suggested
+// fix.
 func DescribeUnreadyMachines(machines []MachineProgress) string {
 	const most = 20
 	var lines []string

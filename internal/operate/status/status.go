@@ -1,5 +1,6 @@
-// Package status shows people how far the machines of a cluster are, and how its control planes are. It gets the
-// answers of the rendezvous, and asks nobody itself.
+// Package status formats the join progress of a cluster's machines and the health of its control planes. It makes no
+// network calls: the caller passes in the responses of the rendezvous. Start reading at ClusterView and its Problems
+// method.
 package status
 
 import (
@@ -15,62 +16,66 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// ClusterView is everything that the control planes said at one time.
+// ClusterView is a snapshot of everything that the control planes reported.
 type ClusterView struct {
-	// StatusReport has all machines of the spec, also those that the rendezvous has not heard of.
+	// StatusReport lists all machines of the spec, including machines that have never contacted the rendezvous.
 	rendezvous.StatusReport
-	// ControlPlanes are those that told their health, and Silent says of the others why they did not, by name.
+	// ControlPlanes holds the health reports that were received. Silent maps each other control plane to the reason
+	// why it sent no report.
 	ControlPlanes []rendezvous.Health `json:"controlPlanes,omitempty"`
 	Silent        map[string]string   `json:"silent,omitempty"`
-	// Failure says why there is no report of the store.
+	// Failure is the error from reading the store's StatusReport, or nil.
 	Failure error `json:"-"`
-	// OutdatedRendezvous are those of Silent that answer, but with the rendezvous of a release that tells no health.
+	// OutdatedRendezvous marks the control planes in Silent that responded, but whose rendezvous is too old to report
+	// health.
 	OutdatedRendezvous map[string]bool `json:"-"`
-	// StoreProblems say what is wrong with the store on single control planes, if each was asked.
+	// StoreProblems maps a control plane to the problem of its store member. It is set only if every control plane was
+	// queried.
 	StoreProblems map[string]string `json:"-"`
-	// Marks are nil unless they were asked for.
+	// Marks holds Muster's labels and annotations of each Node. It is nil unless the caller requested them.
 	Marks map[string]rendezvous.NodeMarks `json:"-"`
-	// Checks are empty unless they were asked for.
+	// Checks is empty unless the caller requested health checks.
 	Checks CheckResults `json:"-"`
-	// RenewsCertificates is true if a timer renews the certificates.
+	// RenewsCertificates is true if a timer renews the certificates automatically.
 	RenewsCertificates bool `json:"-"`
-	// Hints formats the commands that problems suggest.
+	// Hints formats the gen commands that problem texts suggest.
 	Hints hint.Formatter `json:"-"`
 }
 
-// adviceSeparator separates an error from its advice.
+// adviceSeparator separates an error message from the suggested fix.
 const adviceSeparator = "; what to do: "
 
-// StepNoContact is the step of a machine that has not called the rendezvous.
+// StepNoContact is the step shown for a machine that has never contacted the rendezvous.
 const StepNoContact = "not heard of yet"
 
-// stepPreparing is the step of a control plane that refuses connections before it has called the rendezvous.
+// stepPreparing is the step shown for a control plane that is powered on, but still refuses connections and has not
+// contacted the rendezvous.
 const stepPreparing = "on, preparing"
 
-// refusesConnections reports whether a control plane refuses connections, in the words of Unix or of Windows. It is on then: a
-// machine that is off does not answer at all.
+// refusesConnections reports whether connecting to a control plane failed with the Unix or Windows "connection
+// refused" error. Such a machine is powered on, because a machine that is off does not respond at all.
 func (v ClusterView) refusesConnections(name string) bool {
 	return strings.Contains(v.Silent[name], "connection refused") || strings.Contains(v.Silent[name], "actively refused")
 }
 
-// notListeningMessage says what to do about a control plane that refuses connections.
+// notListeningMessage is the advice for a control plane that refuses connections.
 const notListeningMessage = "the machine is on, but its rendezvous does not listen, which starts after the packages are installed: " +
 	"see its console, or journalctl -u muster-prepare -u muster-rendezvous there"
 
-// MachineProgress is how far one machine is.
+// MachineProgress describes how far one machine is with joining the cluster.
 type MachineProgress struct {
 	Name string
 	Role rendezvous.Role
-	// Ready is true if it has joined, and Kubernetes says that it is Ready.
+	// Ready is true if the machine has joined and its Node is Ready.
 	Ready bool
 	Step  string
-	// Since is how long it has been at the step.
+	// Since is the formatted time that the machine has spent in the current step.
 	Since string
-	// WaitsFor names whom it waits for, Error is its last one, and Advice says what to do about either.
+	// WaitsFor names what blocks the machine, Error is the machine's last error, and Advice suggests a fix for either.
 	WaitsFor, Error, Advice string
 }
 
-// Machines returns the machines with these names.
+// Machines returns the progress of the named machines.
 func (v ClusterView) Machines(names []string) []MachineProgress {
 	ready := v.NodeReadiness()
 	nodes := map[string]rendezvous.Node{}
@@ -84,7 +89,8 @@ func (v ClusterView) Machines(names []string) []MachineProgress {
 		if n.Step == StepNoContact && v.refusesConnections(name) {
 			m.Step = stepPreparing
 		}
-		// A restored cluster has the Node of a control plane before that has joined anew. A worker may have joined by hand.
+		// In a restored cluster, a control plane's Node exists before the machine has rejoined, so its enrolment must
+		// be closed too. A worker may have joined manually, without an enrolment.
 		if m.Ready = ready[name] && (n.Closed || n.Role == credential.Worker); !m.Ready {
 			m.WaitsFor, m.Advice = v.describeWait(n, ready != nil)
 		}
@@ -98,7 +104,7 @@ func (v ClusterView) Machines(names []string) []MachineProgress {
 	return all
 }
 
-// describeWait returns whom a machine that is not Ready waits for, and what to do if that takes too long.
+// describeWait returns what blocks a machine that is not Ready, and advice in case the wait takes too long.
 func (v ClusterView) describeWait(n rendezvous.Node, apiAnswers bool) (whom, advice string) {
 	own := slices.IndexFunc(v.ControlPlanes, func(h rendezvous.Health) bool { return h.Node == n.Name })
 	silent := slices.Sorted(maps.Keys(v.Silent))
@@ -133,7 +139,7 @@ func (v ClusterView) describeWait(n rendezvous.Node, apiAnswers bool) (whom, adv
 	return "", "see its console"
 }
 
-// Summary is one line about the whole cluster.
+// Summary returns a one-line status of the whole cluster.
 func (v ClusterView) Summary() string {
 	var refusal *rendezvous.Error
 	switch {
