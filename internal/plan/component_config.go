@@ -15,11 +15,11 @@ type ComponentConfig struct {
 	Path string
 	// Value has maps with string keys, slices and scalars. It may be shared, so nobody changes it.
 	Value any
-	// Own is Value as muster writes it without the spec's patch. Only the configuration of the container runtime has it.
-	Own any
-	// Where returns the place of a key in the spec. For a key that the spec does not have, that is the nearest place
+	// Unpatched is Value as muster writes it without the spec's patch. Only the configuration of the container runtime has it.
+	Unpatched any
+	// PositionOf returns the place of a key in the spec. For a key that the spec does not have, that is the nearest place
 	// above it.
-	Where func(keys ...string) problem.At
+	PositionOf func(keys ...string) problem.At
 }
 
 // recordComponentConfig keeps a configuration for package advice. parts are the spec's own parts of it, the last of which wins.
@@ -36,7 +36,7 @@ func (m *machine) recordComponentConfig(program, path string, value any, parts .
 		}
 		return parts[0].Place(keys...)
 	}
-	m.documents = append(m.documents, ComponentConfig{Program: program, Path: path, Value: value, Where: where})
+	m.documents = append(m.documents, ComponentConfig{Program: program, Path: path, Value: value, PositionOf: where})
 }
 
 // patchRuntimeConfig returns the configuration of the container runtime with the spec's patch, and keeps both for package advice.
@@ -45,6 +45,7 @@ func (m *machine) patchRuntimeConfig(program string, own map[string]any, patch s
 	if patch.Set {
 		value = decode.Patch(own, patch.V)
 	}
-	m.documents = append(m.documents, ComponentConfig{Program: program, Path: m.runtime.Config, Value: value, Own: own, Where: patch.Place})
+	m.documents = append(m.documents, ComponentConfig{Program: program, Path: m.runtime.Config, Value: value, Unpatched: own,
+		PositionOf: patch.Place})
 	return value
 }

@@ -19,9 +19,9 @@ import (
 // are in Settings.
 type ImmutableConfig struct {
 	Version kube.Version
-	// Needs are the files and folders that the control plane's components read on each control plane. One that joins takes
+	// RequiredPaths are the files and folders that the control plane's components read on each control plane. One that joins takes
 	// these paths from the cluster, and the contents from its own boot config.
-	Needs []RequiredPath
+	RequiredPaths []RequiredPath
 	// CNI names the CNI plugin by the DaemonSets and Deployments in its manifests, or by its chart. It is empty if the spec
 	// installs none.
 	CNI []string
@@ -125,7 +125,7 @@ func (l *ImmutableConfig) addClusterConfiguration(c decode.Free) {
 	l.PodSubnet = c.Text("networking", "podSubnet")
 	for _, key := range []string{"caFile", "certFile", "keyFile"} {
 		if file := c.Text("etcd", "external", key); file != "" {
-			l.Needs = append(l.Needs, RequiredPath{"etcd.external", key, file})
+			l.RequiredPaths = append(l.RequiredPaths, RequiredPath{"etcd.external", key, file})
 		}
 	}
 	for _, component := range []string{"apiServer", "controllerManager", "scheduler"} {
@@ -140,13 +140,13 @@ func (l *ImmutableConfig) addComponentPaths(component string, block decode.Free)
 		files, _, _ := strings.Cut(flag.value, ":") // as in CERTIFICATE,KEY:NAMES
 		for file := range strings.SplitSeq(files, ",") {
 			if path.IsAbs(file) {
-				l.Needs = append(l.Needs, RequiredPath{component, flag.name, resolveHostPath(path.Clean(file), volumes)})
+				l.RequiredPaths = append(l.RequiredPaths, RequiredPath{component, flag.name, resolveHostPath(path.Clean(file), volumes)})
 			}
 		}
 	}
 	for _, volume := range volumes {
 		if kind := volume.Text("pathType"); kind == "File" || kind == "Directory" {
-			l.Needs = append(l.Needs, RequiredPath{component, "", path.Clean(volume.Text("hostPath"))})
+			l.RequiredPaths = append(l.RequiredPaths, RequiredPath{component, "", path.Clean(volume.Text("hostPath"))})
 		}
 	}
 }

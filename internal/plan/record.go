@@ -183,5 +183,5 @@ func digestOfSetFields(block any) string {
 func ListRequiredPaths(configuration map[string]any) []RequiredPath {
 	var l ImmutableConfig
 	l.addClusterConfiguration(decode.Free{V: configuration})
-	return l.Needs
+	return l.RequiredPaths
 }

@@ -128,7 +128,7 @@ func TestDocuments(t *testing.T) {
 		if got, want := fmt.Sprint(document.Value), fmt.Sprint(written); err != nil || got != want {
 			t.Errorf("%s: the document is %s, and the file has %s: %v", c.program, got, want, err)
 		}
-		if at := document.Where(c.place); at.Line != 10 || !strings.HasSuffix(at.Path, "."+c.place) {
+		if at := document.PositionOf(c.place); at.Line != 10 || !strings.HasSuffix(at.Path, "."+c.place) {
 			t.Errorf("%s: %s is at %v", c.program, c.place, at)
 		}
 	}
@@ -145,7 +145,7 @@ func TestKubeletDocument(t *testing.T) {
 		last := machines[i].Documents[len(machines[i].Documents)-1]
 		value := last.Value.(map[string]any)
 		got := fmt.Sprint(value["maxOpenFiles"], value["registryBurst"], " ", value["cgroupDriver"], " at ",
-			last.Where("maxOpenFiles").Line)
+			last.PositionOf("maxOpenFiles").Line)
 		if got != want {
 			t.Errorf("machine %d: got %s, want %s", i, got, want)
 		}

@@ -21,11 +21,11 @@ func (c clusterChange) componentFileWarnings() (all []string) {
 	}
 	was, is := before[0].immutable, now[0].immutable
 	var reported []string
-	for _, need := range was.Needs {
+	for _, need := range was.RequiredPaths {
 		if slices.ContainsFunc(reported, func(file string) bool { return isAtOrBelow(file, need.Path) }) {
 			continue
 		}
-		stillNeeded := slices.ContainsFunc(is.Needs, func(n plan.RequiredPath) bool { return n.Path == need.Path })
+		stillNeeded := slices.ContainsFunc(is.RequiredPaths, func(n plan.RequiredPath) bool { return n.Path == need.Path })
 		if need.Flag == "encryption-provider-config" && !stillNeeded { // unsupportedChangeWarnings has that
 			reported = append(reported, need.Path)
 			continue

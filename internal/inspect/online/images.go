@@ -29,11 +29,11 @@ func (m *machineCheck) checkImages(ctx context.Context, images []mirror.Image) {
 func (m *machineCheck) checkImage(ctx context.Context, image mirror.Image) {
 	g := finding{m.imagePosition(image), impactFatal, "the container image " + image.Name, "correct its name or version, or copy it there"}
 	// Another CNI plugin's manifests may have pods that no node needs.
-	image.OfAddon = image.OfAddon || (image.At.Known() && m.result.Cluster.Spec.CNI.Manifests.Set)
-	if image.OfAddon {
+	image.IsAddon = image.IsAddon || (image.At.Known() && m.result.Cluster.Spec.CNI.Manifests.Set)
+	if image.IsAddon {
 		g.impact = impactDegraded
 	}
-	if image.Guessed {
+	if image.TagIsGuessed {
 		g.impact = impactUncertain
 		g.advice = "copy it there, unless kubeadm config images list prints another tag"
 		at := m.result.Cluster.Spec.Kubernetes.Version.At.Or(g.at)
@@ -58,7 +58,7 @@ func (m *machineCheck) checkImage(ctx context.Context, image mirror.Image) {
 			g.advice = "the machines will pull it from " + e.host() + ", if they reach that"
 			m.reportFailure(g, errors.New(strings.Join(refusals, ", and ")))
 			return
-		case err == nil && image.Guessed:
+		case err == nil && image.TagIsGuessed:
 			return
 		case err == nil:
 			m.recordVerified(artifactImage, image.Name+" "+m.Target.Architecture.V)
@@ -69,7 +69,7 @@ func (m *machineCheck) checkImage(ctx context.Context, image mirror.Image) {
 			refusals = append(refusals, err.Error())
 		}
 		// A pod may have a pull secret, and a selector for nodes of another architecture.
-		if isInconclusive(err) || (image.OfAddon && !errors.Is(err, errNotFound)) {
+		if isInconclusive(err) || (image.IsAddon && !errors.Is(err, errNotFound)) {
 			g.impact = impactUncertain
 		}
 	}

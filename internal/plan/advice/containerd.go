@@ -21,7 +21,7 @@ var containerdRules = []func(*checker, plan.Machine){ruleContainerdKey, ruleCont
 
 // criRuntimePluginName returns the plugin that has the runtimes.
 func criRuntimePluginName(config plan.ComponentConfig) string {
-	if fmt.Sprint(decode.Inside(config.Own, "version")) == "3" {
+	if fmt.Sprint(decode.Inside(config.Unpatched, "version")) == "3" {
 		return plan.CRIRuntimePlugin
 	}
 	return plan.CRIGRPCPlugin
@@ -51,7 +51,7 @@ var freeFormTables = []string{"plugins", "runtimes", "options", "configs", "mirr
 // does not know has no effect (a warning).
 func ruleContainerdKey(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, "containerd")
-	version := fmt.Sprint(decode.Inside(config.Own, "version"))
+	version := fmt.Sprint(decode.Inside(config.Unpatched, "version"))
 	var check func(value any, path []string)
 	check = func(value any, path []string) {
 		for key, inner := range spec.InOrder(value) {
@@ -60,11 +60,11 @@ func ruleContainerdKey(c *checker, m plan.Machine) {
 			wantType, known := containerdKeyTypes()[parent+" "+key]
 			switch {
 			case known && describeType(inner) != wantType:
-				c.reportError(config.Where(below...), "use "+wantType, "%s is %s, and containerd does not start with it", key,
+				c.reportError(config.PositionOf(below...), "use "+wantType, "%s is %s, and containerd does not start with it", key,
 					describeType(inner))
 			case !known && (len(path) == 0 || !slices.Contains(freeFormTables, path[len(path)-1])):
 				if near := suggestContainerdKey(parent, key); near != "" {
-					c.warn(config.Where(below...), "did you mean "+near+"?", "containerd ignores the key %s", key)
+					c.warn(config.PositionOf(below...), "did you mean "+near+"?", "containerd ignores the key %s", key)
 				}
 			default:
 				check(inner, below)
@@ -116,7 +116,7 @@ func ruleContainerdSocket(c *checker, m plan.Machine) {
 		commandOrUnitMentions(m, address) { // as a command that makes a link does
 		return
 	}
-	c.reportError(config.Where("grpc", "address"), "remove it, or set kubernetes: {criSocket: unix://"+address+"} as well",
+	c.reportError(config.PositionOf("grpc", "address"), "remove it, or set kubernetes: {criSocket: unix://"+address+"} as well",
 		"the kubelet of %s does not find containerd at this socket", m.Config.Name)
 }
 
@@ -137,11 +137,11 @@ func rulePluginName(c *checker, m plan.Machine) {
 		}
 	}
 	for name := range spec.InOrder(config.Value, "plugins") {
-		check(name, config.Where("plugins", name))
+		check(name, config.PositionOf("plugins", name))
 	}
 	disabled, _ := decode.Inside(config.Value, "disabled_plugins").([]any)
 	for _, entry := range disabled {
-		name, at := fmt.Sprint(entry), config.Where("disabled_plugins")
+		name, at := fmt.Sprint(entry), config.PositionOf("disabled_plugins")
 		if slices.Contains([]string{"cri", plan.CRIGRPCPlugin, plan.CRIRuntimePlugin, plan.CRIImagesPlugin}, name) {
 			c.reportError(at, "remove it", "without the plugin %s the kubelet starts no pods", name)
 		}
@@ -163,7 +163,7 @@ func rulePluginOfVersion(c *checker, m plan.Machine) {
 			// 2.x reads them in version 2 of the file too.
 			old := strings.HasPrefix(m.Profile.RuntimeVersionWith(m.Target.Packages.Extra), "1.")
 			if old && decode.Inside(config.Value, "plugins", name) != nil {
-				c.reportError(config.Where("plugins", name), "use "+plan.CRIGRPCPlugin,
+				c.reportError(config.PositionOf("plugins", name), "use "+plan.CRIGRPCPlugin,
 					"version 2 of containerd's file, which the profile writes, does not have the plugin %s", name)
 			}
 		}
@@ -171,7 +171,7 @@ func rulePluginOfVersion(c *checker, m plan.Machine) {
 	}
 	for key := range spec.InOrder(config.Value, "plugins", plan.CRIGRPCPlugin) {
 		if !slices.Contains(criStreamingKeys, key) {
-			c.reportError(config.Where("plugins", plan.CRIGRPCPlugin, key),
+			c.reportError(config.PositionOf("plugins", plan.CRIGRPCPlugin, key),
 				"move it under "+plan.CRIRuntimePlugin+", or under "+plan.CRIImagesPlugin+" if it is about images",
 				"version 3 of containerd's file, which the profile writes, ignores %s here", key)
 		}
@@ -186,7 +186,7 @@ func ruleRegistryTLS(c *checker, m plan.Machine) {
 		path := []string{"plugins", plugin, "registry", "configs"}
 		for registry, settings := range spec.InOrder(config.Value, path...) {
 			if decode.Inside(settings, "tls") != nil {
-				c.reportError(config.Where(append(path, registry, "tls")...), "remove it, and set ca or insecure under registries",
+				c.reportError(config.PositionOf(append(path, registry, "tls")...), "remove it, and set ca or insecure under registries",
 					"containerd does not accept tls here")
 			}
 		}
@@ -202,7 +202,7 @@ func ruleRuntimes(c *checker, m plan.Machine) {
 	runtimes := nestedMap(config.Value, append(path, "runtimes")...)
 	for name := range spec.InOrder(runtimes) {
 		kind, typed := decode.Inside(runtimes[name], "runtime_type").(string)
-		at := config.Where(append(path, "runtimes", name)...)
+		at := config.PositionOf(append(path, "runtimes", name)...)
 		switch {
 		case name == "runc": // muster's own, which the rules of runtime.go check
 		case !typed:
@@ -215,7 +215,7 @@ func ruleRuntimes(c *checker, m plan.Machine) {
 	defaultRuntime, _ := decode.Inside(config.Value, append(path, "default_runtime_name")...).(string)
 	if defaultRuntime != "" && defaultRuntime != "runc" && runtimes[defaultRuntime] == nil &&
 		decode.Inside(config.Value, "imports") == nil {
-		c.reportError(config.Where(append(path, "default_runtime_name")...),
+		c.reportError(config.PositionOf(append(path, "default_runtime_name")...),
 			"next to it, add runtimes: {"+defaultRuntime+": {runtime_type: io.containerd.runc.v2, options: {SystemdCgroup: true}}}, with "+
 				"the options that it needs", "containerd has no runtime %q", defaultRuntime)
 	}

@@ -54,7 +54,7 @@ func ruleDockerKey(c *checker, m plan.Machine) {
 	first := strings.HasPrefix(version, "19.") || strings.HasPrefix(version, "20.")
 	for key, value := range spec.InOrder(daemon.Value) {
 		wantType, known := dockerKeyTypes()[key]
-		switch at := daemon.Where(key); {
+		switch at := daemon.PositionOf(key); {
 		case !known || (first && slices.Contains(keysMissingInDocker20, key)):
 			instead := "remove it, unless your Docker is newer and supports it"
 			if near := problem.Nearest(key, slices.Sorted(maps.Keys(dockerKeyTypes()))); near != "" && !known {
@@ -97,7 +97,7 @@ func (f dockerValueFormat) firstMismatch(value any) (text string, found bool) {
 func (c *checker) checkDockerMapValues(daemon plan.ComponentConfig, mapping, wantType, instead string) {
 	for key, item := range spec.InOrder(daemon.Value, mapping) {
 		if describeType(item) != wantType {
-			c.reportError(daemon.Where(mapping, key), fmt.Sprintf(instead, key, item),
+			c.reportError(daemon.PositionOf(mapping, key), fmt.Sprintf(instead, key, item),
 				"each value of %s is %s, and Docker does not start with %s", mapping, wantType, describeType(item))
 		}
 	}
@@ -121,7 +121,7 @@ func ruleDockerHosts(c *checker, m plan.Machine) {
 		return strings.Contains(f.Path, "/docker.service") && start != nil && !dockerHostFlagPattern.Match(start[1])
 	}
 	if !slices.ContainsFunc(m.AllFiles(), frees) {
-		c.reportError(daemon.Where("hosts"), "remove it; the systemd service sets the socket", "hosts is set by Muster")
+		c.reportError(daemon.PositionOf("hosts"), "remove it; the systemd service sets the socket", "hosts is set by Muster")
 	}
 }
 
@@ -130,13 +130,13 @@ func ruleDockerSetting(c *checker, m plan.Machine) {
 	daemon := patchedRuntimeConfig(m, "docker")
 	const empty = "images that containerd stores for Docker may stay empty after a power cut"
 	if daemon.Value != nil && decode.Inside(daemon.Value, "storage-driver") == nil { // from Docker 29 on
-		c.warn(daemon.Where("storage-driver"), "remove it", empty)
+		c.warn(daemon.PositionOf("storage-driver"), "remove it", empty)
 	}
 	if decode.Inside(daemon.Value, "features", "containerd-snapshotter") == true {
-		c.warn(daemon.Where("features", "containerd-snapshotter"), "remove it", empty)
+		c.warn(daemon.PositionOf("features", "containerd-snapshotter"), "remove it", empty)
 	}
 	if user, _ := decode.Inside(daemon.Value, "userns-remap").(string); user != "" {
-		c.warn(daemon.Where("userns-remap"), "remove it",
+		c.warn(daemon.PositionOf("userns-remap"), "remove it",
 			"Docker starts no pods in the machine's network with it, and so no control plane and no kube-proxy")
 	}
 }

@@ -21,7 +21,7 @@ var reservedKeyParents = [][]string{nil, {"plugins", plan.CRIGRPCPlugin}, {"plug
 // runtime or the spec does not
 // change it. What muster writes alone needs no check on every machine.
 func patchedRuntimeConfig(m plan.Machine, runtime string) plan.ComponentConfig {
-	i := slices.IndexFunc(m.Documents, func(d plan.ComponentConfig) bool { return d.Own != nil && d.Where().Known() })
+	i := slices.IndexFunc(m.Documents, func(d plan.ComponentConfig) bool { return d.Unpatched != nil && d.PositionOf().Known() })
 	if i < 0 || m.Runtime.Name != runtime {
 		return plan.ComponentConfig{}
 	}
@@ -32,14 +32,14 @@ func patchedRuntimeConfig(m plan.Machine, runtime string) plan.ComponentConfig {
 // the cgroup driver, which has to be the kubelet's. They may have the value that muster writes anyway.
 func ruleRuntimeOwned(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, m.Runtime.Name)
-	if config.Own == nil {
+	if config.Unpatched == nil {
 		return
 	}
 	for key, instead := range spec.Reserved(m.Runtime.Name + ":") {
 		keys := strings.Split(key, ".")
 		var own any
 		for _, block := range reservedKeyParents {
-			if value := decode.Inside(config.Own, slices.Concat(block, keys)...); value != nil {
+			if value := decode.Inside(config.Unpatched, slices.Concat(block, keys)...); value != nil {
 				own = value
 			}
 		}
@@ -50,7 +50,7 @@ func ruleRuntimeOwned(c *checker, m plan.Machine) {
 			path := slices.Concat(block, keys)
 			value := decode.Inside(config.Value, path...)
 			if value != nil && fmt.Sprint(value) != fmt.Sprint(own) && (own != nil || !isEmptyValue(value)) {
-				c.reportError(config.Where(path...), instead, "%s is set by Muster", keys[len(keys)-1])
+				c.reportError(config.PositionOf(path...), instead, "%s is set by Muster", keys[len(keys)-1])
 			}
 		}
 	}
@@ -69,14 +69,15 @@ func ruleRuntimeKept(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, m.Runtime.Name)
 	var check func(path []string)
 	check = func(path []string) {
-		for key := range spec.InOrder(config.Own, path...) {
+		for key := range spec.InOrder(config.Unpatched, path...) {
 			below := append(slices.Clip(path), key)
 			switch {
 			case slices.Contains(optionalDockerKeys, key):
-			case nestedMap(config.Own, below...) != nil && nestedMap(config.Value, below...) == nil:
-				c.reportError(config.Where(below...), "add keys under it, or remove it", "this removes Muster's settings under %s", key)
+			case nestedMap(config.Unpatched, below...) != nil && nestedMap(config.Value, below...) == nil:
+				c.reportError(config.PositionOf(below...), "add keys under it, or remove it", "this removes Muster's settings under %s",
+					key)
 			case decode.Inside(config.Value, below...) == nil:
-				c.reportError(config.Where(below...), "set a value, or remove it", "this removes Muster's value of %s", key)
+				c.reportError(config.PositionOf(below...), "set a value, or remove it", "this removes Muster's value of %s", key)
 			default:
 				check(below)
 			}

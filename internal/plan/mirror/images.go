@@ -15,10 +15,10 @@ type Image struct {
 	Name string
 	// At is the place in the spec of the manifest that names it, if there is one.
 	At problem.At
-	// OfAddon is true if the nodes become Ready without it.
-	OfAddon bool
-	// Guessed is true if kubeadm may ask for another tag.
-	Guessed bool
+	// IsAddon is true if the nodes become Ready without it.
+	IsAddon bool
+	// TagIsGuessed is true if kubeadm may ask for another tag.
+	TagIsGuessed bool
 }
 
 // ClusterImages returns the images that a control plane makes every machine pull, and those for control planes alone.
@@ -28,7 +28,7 @@ func ClusterImages(controlPlane plan.Machine) (allNodeImages, controlPlaneImages
 	ofKubeadm := func(names []string) []Image {
 		all := newImageList(names, problem.At{}, false)
 		for i, image := range all {
-			all[i].Guessed = slices.Contains(of.Guessed, image.Name)
+			all[i].TagIsGuessed = slices.Contains(of.Guessed, image.Name)
 		}
 		return all
 	}
@@ -81,7 +81,7 @@ func newImageList(names []string, at problem.At, ofAddon bool) (all []Image) {
 	unique := stringSet{}
 	unique.add(names...)
 	for _, name := range unique.sorted() {
-		all = append(all, Image{Name: name, At: at, OfAddon: ofAddon})
+		all = append(all, Image{Name: name, At: at, IsAddon: ofAddon})
 	}
 	return all
 }

@@ -130,7 +130,8 @@ func (m *MachineDiff) isUserFile(file string) bool {
 func (m *MachineDiff) isClusterKeyFile(file string) bool {
 	name := strings.TrimPrefix(strings.TrimSuffix(file, path.Ext(file)), m.CertificatesDir()+"/")
 	return slices.Contains([]string{"ca", "sa", "front-proxy-ca", "etcd/ca"}, name) ||
-		slices.ContainsFunc(m.Immutable.Needs, func(n plan.RequiredPath) bool { return n.Path == file && n.KeyMismatchEffect() != "" })
+		slices.ContainsFunc(m.Immutable.RequiredPaths,
+			func(n plan.RequiredPath) bool { return n.Path == file && n.KeyMismatchEffect() != "" })
 }
 
 // CertificatesDir returns kubeadm's folder of certificates.
@@ -142,7 +143,7 @@ func (w *DesiredState) CertificatesDir() string {
 func (w *DesiredState) StaticPodsReading(file string) (pods []string) {
 	of := map[string]string{"apiServer": "kube-apiserver", "etcd.external": "kube-apiserver",
 		"controllerManager": "kube-controller-manager", "scheduler": "kube-scheduler"}
-	for _, n := range w.Immutable.Needs {
+	for _, n := range w.Immutable.RequiredPaths {
 		if strings.HasPrefix(file+"/", n.Path+"/") {
 			pods = append(pods, of[n.Component])
 		}

@@ -15,7 +15,7 @@ func (m *MachineDiff) PostponeRequiredFiles(needs []plan.RequiredPath) (notAppli
 	m.Differences = slices.DeleteFunc(m.Differences, func(d Difference) bool {
 		held := slices.ContainsFunc(needs, func(n plan.RequiredPath) bool {
 			return (n.Path == d.Key && (d.New == "" || n.Flag == "encryption-provider-config")) ||
-				(d.New == "" && strings.HasPrefix(d.Key, n.Path+"/") && !slices.Contains(m.Immutable.Needs, n))
+				(d.New == "" && strings.HasPrefix(d.Key, n.Path+"/") && !slices.Contains(m.Immutable.RequiredPaths, n))
 		})
 		if held {
 			notApplied = append(notApplied, d.Key+" stays as it is while the ConfigMap kubeadm-config names it")
