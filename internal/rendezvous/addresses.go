@@ -11,7 +11,8 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// These are the owners of IP addresses that do not belong to a node. Neither is a valid node name.
+// These pseudo-owners stand for the API server and for a gateway in the result of addressOwners. Neither is a valid
+// node name.
 const (
 	ownerAPIServer = "the API"
 	ownerGateway   = "a gateway"
@@ -29,8 +30,8 @@ const gatewayNodeThreshold = 5
 // machines, none is considered the owner: DHCP may have reassigned the address, the machines may be behind a gateway,
 // or a pod may have sent the request.
 type addressRecord struct {
-	// addressClaim is kept for control planes that run the binary of commit 9495d7a0, which treat this machine as the
-	// address's owner. It is empty if the owner is uncertain.
+	// The embedded addressClaim names the sole owner of the IP address, or is empty if the owner is uncertain. It
+	// exists for compatibility with the rendezvous of commit 9495d7a0.
 	addressClaim
 	Enrolled []addressClaim `json:"enrolled,omitempty"`
 	Shared   bool           `json:"shared,omitempty"` // more machines use the address than Enrolled lists

@@ -45,8 +45,8 @@ func (s *Service) ReadCredentialStatus(ctx context.Context) (status CredentialSt
 	if err := s.Whole(ctx); err != nil {
 		return status, err
 	}
-	// Read the admitted control planes first. A restore writes its revocations before it commits, so the later reads
-	// include them.
+	// The order matters. A restore writes its revocations before it commits, so reading the admitted control planes
+	// first ensures that the revocations read below are complete.
 	if status.Admitted, err = s.readAdmitted(ctx); err != nil {
 		return status, err
 	}

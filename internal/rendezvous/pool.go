@@ -256,9 +256,9 @@ func (s *Service) nodeRecords(ctx context.Context) (map[string]versionedNode, er
 // poolCheckInterval is how often MaintainPools reads the pools.
 const poolCheckInterval = time.Minute
 
-// MaintainPools adds PoolLabel to Nodes that joined through an earlier release, and then tracks open claims until ctx
-// is canceled. Tracking makes abandonedClaimTimeout start at a claim's last change. Otherwise the timeout would start
-// when the next machine asks, and that machine gives up when it is refused.
+// MaintainPools runs until ctx is canceled. It first adds PoolLabel to Nodes that joined through an earlier release.
+// It then polls the open claims, so that abandonedClaimTimeout starts at a claim's last change. Without polling, the
+// timeout would start only when another machine asks to join, and that machine would be refused and stop.
 func (s *Service) MaintainPools(ctx context.Context) {
 	labelled := false
 	for {

@@ -2,8 +2,8 @@ package rendezvous
 
 import "strings"
 
-// CheckQuorum returns an error if removing the running member named leaving would cost the store its quorum. living is
-// the number of other members that respond, and silent lists the members that do not.
+// CheckQuorum returns an error if the store would lose its quorum without a running member. leaving names that member.
+// living is the number of other members that respond, and silent lists the members that do not.
 func CheckQuorum(leaving string, living int, silent []string) error {
 	if len(silent) == 0 || living > len(silent) {
 		return nil

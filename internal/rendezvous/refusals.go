@@ -42,7 +42,7 @@ func (s *Service) pruneRefusals() {
 	maps.DeleteFunc(s.refusals, func(_ string, r refusedEnrolment) bool { return s.now().Sub(r.at) > refusalRetention })
 }
 
-// RecentRefusals maps the name of each pool machine that this control plane has recently refused to the reason.
+// RecentRefusals returns the reasons why this control plane has recently refused pool machines, by machine name.
 func (s *Service) RecentRefusals() map[string]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -216,8 +216,8 @@ func (c *problemCollector) checkNodes() {
 		ready, exists := c.ready[m.Name]
 		switch {
 		case c.ready == nil && (c.Failure != nil || c.nodeRecord(m.Name).Closed || m.Role == credential.Worker):
-			// The machine's state is unknown. The cause is reported for the API server, or for a control plane that
-			// has not joined.
+			// The machine's state is unknown. Another problem reports the cause: an unavailable API server, or a
+			// control plane that has not joined.
 		case exists && c.nodeRecord(m.Name).Revoked:
 			c.reportRevoked(m.Name)
 		case ready, c.mayBeUnreachable(m.Name):
@@ -394,7 +394,7 @@ func (v ClusterView) findOutdatedBootConfigs(e ExpectedCluster) (problems []Prob
 			problems = append(problems, Problem{name, code.BootConfigOutdated, text})
 		}
 	}
-	// With an outdated rendezvous, the last gen apply was of a release that did not annotate Nodes. Notes reports
+	// An outdated rendezvous implies that the last gen apply was too old to annotate Nodes. In that case, Notes lists
 	// these machines instead.
 	if len(v.Checks.OutdatedControlPlanes) == 0 {
 		problems = append(problems, v.findUnknownBootConfigs(e)...)

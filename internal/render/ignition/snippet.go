@@ -133,8 +133,8 @@ func DecodeDataURL(source, compression string) ([]byte, error) {
 	return decodeInlineResource(resource)
 }
 
-// IsReservedPath reports whether the Ignition encoder may write a file of its own at path, in addition to the files of
-// the node.Config.
+// IsReservedPath reports whether path is reserved for a file that the Ignition encoder itself generates, such as a
+// network configuration file.
 func IsReservedPath(path string) bool {
 	begins := func(prefix string) bool { return strings.HasPrefix(path, prefix) }
 	return path == syncFile || path == resultFile || slices.ContainsFunc([]string{virtualPrefix, ethernetPrefix, keyfilePrefix}, begins)

@@ -21,8 +21,8 @@ import (
 )
 
 // Write writes a backup that is encrypted for recipient and signed with signer, this control plane's credential. If
-// Write fails, the output cannot be decrypted. The exception is ErrDatabaseDamaged: the backup is then complete, so
-// that its reader can find the same cause.
+// Write fails, the output cannot be decrypted. The exception is ErrDatabaseDamaged: the backup is still completed, so
+// that Read reports the same error.
 func Write(w io.Writer, recipient age.Recipient, signer tls.Certificate, c Contents, snapshot io.Reader, size int64) error {
 	key, ok := signer.PrivateKey.(crypto.Signer)
 	if !ok {

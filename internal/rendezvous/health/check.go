@@ -111,8 +111,8 @@ func (c *clusterChecker) add(cause code.Code, level Severity, machine, about, fo
 	c.addFinding(Finding{Code: cause, Level: level, Machine: machine, About: about, Text: fmt.Sprintf(format, args...)})
 }
 
-// addFinding records at most one finding for each cause. The first finding wins, unless it is not a problem and a
-// later finding is.
+// addFinding records at most one finding for each cause. It keeps the first finding, except that a problem replaces an
+// informational finding.
 func (c *clusterChecker) addFinding(f Finding) {
 	for i, earlier := range c.findings {
 		if !earlier.HasSameCause(f) {

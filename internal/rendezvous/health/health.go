@@ -1,8 +1,8 @@
 // Package health is the single definition of a healthy cluster. gen status, apply, remove and restore all use it.
 // Start reading at Check and Merge.
 //
-// Each control plane runs Check, and gen merges the reports. The checks run on the control planes because these need
-// no new credential, which a dead controller manager could not sign.
+// Each control plane runs Check, and gen merges the reports. Running the checks in gen would need a new client
+// certificate, which cannot be signed while the controller manager is down.
 package health
 
 import (
@@ -89,7 +89,7 @@ type Report struct {
 	// Checks lists the OptionalChecks that this rendezvous implements. It is empty for releases up to c24c573b.
 	Checks   []string  `json:"checks,omitempty"`
 	Overview *Overview `json:"overview,omitempty"`
-	// Refused maps the name of each pool machine that this rendezvous refused to the reason.
+	// Refused holds the reasons why this rendezvous refused pool machines, by machine name.
 	Refused map[string]string `json:"refused,omitempty"`
 }
 

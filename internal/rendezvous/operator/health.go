@@ -11,8 +11,8 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-// healthTimeout is how long Health waits for etcd and the API server. It is short, because users often ask for health
-// when these are down.
+// healthTimeout is how long Health waits for etcd and the API server. It is short, because users often check the
+// health during an outage.
 const healthTimeout = 5 * time.Second
 
 // Health returns this control plane's local health report.
