@@ -156,7 +156,7 @@ func (n *node) run(ctx context.Context, listener net.Listener) error {
 		served = n.server.Serve(ctx, listener)
 	})
 	requests.Go(func() { n.service.Watch(ctx) })
-	requests.Go(func() { n.service.RevokeListed(ctx) })
+	requests.Go(func() { n.service.ApplySpecRevocations(ctx) })
 	requests.Go(func() { n.service.MaintainPools(ctx) })
 	requests.Go(func() { n.dns.Run(ctx) })
 	if n.cfg.ApprovesServing() {

@@ -70,13 +70,13 @@ func (c *Client) Backup(ctx context.Context, asked rendezvous.BackupRequest, w i
 	if err != nil {
 		return err
 	}
-	return c.stream(ctx, "/v1/operator/backup", http.Header{"Content-Type": {"application/json"}}, bytes.NewReader(body), w)
+	return c.postStream(ctx, "/v1/operator/backup", http.Header{"Content-Type": {"application/json"}}, bytes.NewReader(body), w)
 }
 
 // Restore uploads a backup and its file key to the first server, without failover. That server must be waiting for the
 // backup.
 func (c *Client) Restore(ctx context.Context, key credential.Secret, backup io.Reader) error {
-	return c.stream(ctx, "/v1/operator/restore", http.Header{
+	return c.postStream(ctx, "/v1/operator/restore", http.Header{
 		"Content-Type": {"application/octet-stream"}, rendezvous.FileKeyHeader: {base64.StdEncoding.EncodeToString(key.Reveal())},
 		"Expect": {"100-continue"}, // Let the server refuse before the backup is uploaded.
 	}, backup, io.Discard)
@@ -85,7 +85,7 @@ func (c *Client) Restore(ctx context.Context, key credential.Secret, backup io.R
 // streamIdleTimeout is how long a backup transfer may stall. It is longer than the server's timeouts.
 const streamIdleTimeout = 2 * time.Minute
 
-func (c *Client) stream(ctx context.Context, path string, header http.Header, body io.Reader, answer io.Writer) error {
+func (c *Client) postStream(ctx context.Context, path string, header http.Header, body io.Reader, answer io.Writer) error {
 	server := c.servers[0]
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

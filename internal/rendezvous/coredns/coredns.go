@@ -32,7 +32,7 @@ func InspectPlacement(ctx context.Context, get GetFunc) (Placement, error) {
 		return Placement{}, err
 	}
 	pods := slices.DeleteFunc(list.Items, func(p Pod) bool { return !p.isActiveReplica() })
-	isUnsettled := func(p Pod) bool { return p.Spec.NodeName == "" || p.replicaSet() != pods[0].replicaSet() }
+	isUnsettled := func(p Pod) bool { return p.Spec.NodeName == "" || p.replicaSetName() != pods[0].replicaSetName() }
 	if len(pods) < 2 || slices.ContainsFunc(pods, isUnsettled) {
 		return Placement{}, nil
 	}
@@ -40,7 +40,7 @@ func InspectPlacement(ctx context.Context, get GetFunc) (Placement, error) {
 		return Placement{Spread: true, Ready: !slices.ContainsFunc(pods, Pod.isUnready)}, nil
 	}
 	pod := choosePodToEvict(pods)
-	moves, err := canMove(ctx, get, pod)
+	moves, err := canRunOnOtherNode(ctx, get, pod)
 	if err != nil || !moves {
 		return Placement{}, err
 	}
@@ -56,7 +56,7 @@ func choosePodToEvict(pods []Pod) Pod {
 
 func (p Pod) isUnready() bool { return !p.Status.Conditions.isReady() }
 
-func canMove(ctx context.Context, get GetFunc, pod Pod) (bool, error) {
+func canRunOnOtherNode(ctx context.Context, get GetFunc, pod Pod) (bool, error) {
 	var nodes []node
 	for _, selector := range pod.nodeSelectors() {
 		var list struct{ Items []node }
@@ -74,5 +74,5 @@ func canMove(ctx context.Context, get GetFunc, pod Pod) (bool, error) {
 // finished.
 func (p Pod) isActiveReplica() bool {
 	ends := p.Metadata.DeletionTimestamp != "" || p.Status.Phase == "Failed" || p.Status.Phase == "Succeeded"
-	return !ends && strings.HasPrefix(p.replicaSet(), "coredns-")
+	return !ends && strings.HasPrefix(p.replicaSetName(), "coredns-")
 }

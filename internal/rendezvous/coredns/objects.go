@@ -58,7 +58,7 @@ type Pod struct {
 	}
 }
 
-func (p Pod) replicaSet() string {
+func (p Pod) replicaSetName() string {
 	for _, owner := range p.Metadata.OwnerReferences {
 		if owner.Kind == "ReplicaSet" {
 			return owner.Name

@@ -54,7 +54,7 @@ func (s *Spreader) Run(ctx context.Context) {
 		case <-again:
 		}
 		waited := time.Since(joined)
-		done, err := s.spread(ctx, waited)
+		done, err := s.tryEvictPod(ctx, waited)
 		switch {
 		case done:
 			again = nil
@@ -66,7 +66,7 @@ func (s *Spreader) Run(ctx context.Context) {
 	}
 }
 
-func (s *Spreader) spread(ctx context.Context, waited time.Duration) (done bool, err error) {
+func (s *Spreader) tryEvictPod(ctx context.Context, waited time.Duration) (done bool, err error) {
 	placement, err := InspectPlacement(ctx, s.cluster.Get)
 	pod := placement.Movable
 	if pod == nil {

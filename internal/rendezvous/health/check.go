@@ -84,7 +84,7 @@ func checkCluster(ctx context.Context, a apiClient, wanted CheckOptions, now tim
 		c.reportReadError(err)
 		return c.findings
 	}
-	c.checkLeaders()
+	c.checkLeaderLeases()
 	c.checkNodes()
 	c.checkSystemPods()
 	c.checkMissingPods()

@@ -32,7 +32,7 @@ var leaderElectedComponents = []struct{ name, loss string }{
 	{"kube-scheduler", "no pods are scheduled"},
 }
 
-func (c *clusterChecker) checkLeaders() {
+func (c *clusterChecker) checkLeaderLeases() {
 	for _, leader := range leaderElectedComponents {
 		hasExpired := func(l lease) bool { return l.Metadata.Name == leader.name && c.hasExpired(l) }
 		needsNoLease := func(p pod) bool {

@@ -151,8 +151,8 @@ func (c *Cluster) AnswerServing(ctx context.Context, request rendezvous.ServingR
 	return err == nil, err
 }
 
-// pageSize is the number of CSRs in one page of a list. A CSR is about 2 KB.
-const pageSize = 500
+// csrPageSize is the number of CSRs in one page of a list. A CSR is about 2 KB.
+const csrPageSize = 500
 
 // DenyServing implements rendezvous.Cluster.
 func (c *Cluster) DenyServing(ctx context.Context, node string, refusal error) error {
@@ -165,7 +165,7 @@ func (c *Cluster) DenyServing(ctx context.Context, node string, refusal error) e
 	}
 	for next := ""; ; {
 		page, err := getWithVersionFallback(func(path string) (page list, err error) {
-			path += fmt.Sprintf("&limit=%d&continue=%s", pageSize, url.QueryEscape(next))
+			path += fmt.Sprintf("&limit=%d&continue=%s", csrPageSize, url.QueryEscape(next))
 			err = c.api(ctx, http.MethodGet, path, plainJSON, nil, &page)
 			return page, err
 		})

@@ -26,12 +26,12 @@ func (s *Service) seedRevocations(ctx context.Context) error {
 	return nil
 }
 
-// RevokeListed applies the spec's revocations to a store that another machine formed, or that is older than the spec's
+// ApplySpecRevocations applies the spec's revocations to a store that another machine formed, or that is older than the spec's
 // list. It retries until it succeeds or ctx is canceled.
-func (s *Service) RevokeListed(ctx context.Context) {
+func (s *Service) ApplySpecRevocations(ctx context.Context) {
 	lastError := ""
 	for {
-		err := s.tryRevokeListed(ctx)
+		err := s.tryApplySpecRevocations(ctx)
 		if err == nil {
 			return
 		}
@@ -47,7 +47,7 @@ func (s *Service) RevokeListed(ctx context.Context) {
 	}
 }
 
-func (s *Service) tryRevokeListed(ctx context.Context) error {
+func (s *Service) tryApplySpecRevocations(ctx context.Context) error {
 	status, err := s.ReadCredentialStatus(ctx)
 	if err != nil {
 		return err

@@ -50,12 +50,12 @@ func TestNewStoreKnowsWhatIsRevoked(t *testing.T) {
 func TestListDoesNotUndoAReopening(t *testing.T) {
 	s := committed(t)
 	s.Listed = listed
-	s.RevokeListed(t.Context())
+	s.ApplySpecRevocations(t.Context())
 	s.wantRevoked("after a start with the list", listed)
 	if err := errors.Join(s.Reopen(t.Context(), operator, "w1", false), s.ReopenPool(t.Context(), operator, "spot")); err != nil {
 		t.Fatal(err)
 	}
-	s.RevokeListed(t.Context())
+	s.ApplySpecRevocations(t.Context())
 	if err := s.Form(t.Context(), "uid", "cp0"); err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +82,7 @@ func TestListAndReopenKeepTheQuorum(t *testing.T) {
 		wantCode(t, "reopen", s.Reopen(t.Context(), operator, "cp1", true), rendezvous.CodeConflict)
 		s.wantEtcdMembers(2)
 		s.Listed = rendezvous.Revocations{Nodes: []string{"cp1", "w1"}}
-		go s.RevokeListed(t.Context())
+		go s.ApplySpecRevocations(t.Context())
 		time.Sleep(time.Minute)
 		s.wantRevoked("while the store needs cp1", rendezvous.Revocations{Nodes: []string{"w1"}})
 		time.Sleep(time.Hour)
