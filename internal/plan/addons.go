@@ -12,23 +12,23 @@ import (
 	"muster/internal/spec"
 )
 
-// Addon is a manifest that kubectl applies. With a namespace it is a chart that Helm installs.
+// Addon is a manifest that kubectl applies or, if Namespace is set, a chart that Helm installs.
 type Addon struct {
 	Name, Namespace string
-	// File is the path on control planes. If URL is set, the machine fetches the file from there, and it must have
-	// the digest SHA256.
+	// File is the add-on's path on control planes. If URL is set, the machine downloads the file from URL and verifies
+	// it against SHA256.
 	File, URL, SHA256 string
-	// Values is the path of the chart's values, if it has any.
+	// Values is the path of the chart's Helm values file, or empty.
 	Values string
-	// Chart is known for a chart from a registry or repository. Helm pulls it from the first of Sources that has it,
-	// unless URL leads to a copy.
+	// Chart is set for a chart from a registry or repository. Helm tries Sources in order, unless URL points to a copy
+	// of the chart.
 	Chart   spec.ChartRef
 	Sources []spec.ChartSource
-	// DefaultNamespace is for the objects of a manifest that name none.
+	// DefaultNamespace is the namespace for manifest objects that do not set one.
 	DefaultNamespace string
 }
 
-// HelmArguments returns the arguments of Helm that name Chart, as a shell reads them.
+// HelmArguments returns the shell-quoted Helm arguments that select the add-on's chart.
 func (a Addon) HelmArguments() string {
 	words := append([]string{a.Chart.Chart}, a.Chart.HelmFlags()...)
 	for i, word := range words {
@@ -44,7 +44,7 @@ func (a Addon) chartKey() string {
 	return a.Chart.DigestKey()
 }
 
-// planAddons gives control planes the charts of the pod network, and the add-ons. The machine that ran kubeadm init
+// planAddons adds the CNI plugin's charts and the spec's add-ons to control planes. The machine that ran kubeadm init
 // installs them.
 func (m *machine) planAddons() {
 	m.markCNIInterfacesUnmanaged()
@@ -58,7 +58,7 @@ func (m *machine) planAddons() {
 		if !release.Chart.Known() {
 			release.Chart.V = m.airGapMirrorURL(release.Chart.V)
 		}
-		if i == len(network)-1 { // the others only define kinds
+		if i == len(network)-1 { // the earlier charts only install CRDs
 			release.Values = spec.Free{At: release.At, V: m.chart.merged(), Set: true}
 		}
 		all = append(all, m.addChartAddon(len(all), release))
@@ -115,7 +115,7 @@ func (m *machine) setAddonVariables(all []Addon) {
 	setIfUsed("ADDON_DEFAULT_NAMESPACES", column(func(a Addon) string { return a.DefaultNamespace }))
 }
 
-// releaseNamespaces returns the namespaces of charts, and that of kube-proxy.
+// releaseNamespaces returns the namespaces of the Helm releases, plus kube-system for kube-proxy.
 func releaseNamespaces(releases []spec.HelmRelease) []string {
 	names := []string{"kube-system"}
 	for _, r := range releases {
@@ -126,8 +126,8 @@ func releaseNamespaces(releases []spec.HelmRelease) []string {
 	return names
 }
 
-// markCNIInterfacesUnmanaged keeps networkd and NetworkManager away from the interfaces and routing rules of Cilium and Calico.
-// Each of the two services reads its own files. Profiles do the same for flannel.
+// markCNIInterfacesUnmanaged stops networkd and NetworkManager from managing the interfaces and routing rules of
+// Cilium and Calico. It writes the files for both services. For flannel, the profiles provide such files.
 func (m *machine) markCNIInterfacesUnmanaged() {
 	var name string
 	var interfaces []string
@@ -146,12 +146,13 @@ func (m *machine) markCNIInterfacesUnmanaged() {
 	m.addText("/etc/systemd/network/05-muster-"+name+".network",
 		"[Match]\nName="+strings.Join(interfaces, " ")+"\n\n[Link]\nUnmanaged=yes\n", at)
 	m.addText("/etc/systemd/networkd.conf.d/muster-"+name+".conf", "[Network]\nManageForeignRoutingPolicyRules=no\n", at)
-	// NetworkManager reads its files in the order of their names, and the one of a profile would replace this list.
+	// NetworkManager reads its files in alphabetical order. The zz- prefix prevents a profile's file from replacing
+	// this list.
 	m.addText("/etc/NetworkManager/conf.d/zz-muster-"+name+".conf",
 		"[keyfile]\nunmanaged-devices+=interface-name:"+strings.Join(interfaces, ";interface-name:")+"\n", at)
 }
 
-// addonsDir is the folder of manifests and charts of add-ons.
+// addonsDir is the subdirectory for the add-ons' manifests and charts.
 const addonsDir = "addons"
 
 func (m *machine) addManifestAddon(i int, manifest spec.Manifest) Addon {
@@ -192,7 +193,8 @@ func (m *machine) addChartAddon(i int, release spec.HelmRelease) Addon {
 	return a
 }
 
-// copyAddonFile copies a file next to the spec to the machine. Only root can read it there, because it may have secrets.
+// copyAddonFile copies a file from next to the spec to the machine, and returns its path on the machine. Only root can
+// read the copy, because it may contain secrets.
 func (m *machine) copyAddonFile(name string, source spec.Value[string]) string {
 	data, err := m.ReadFile(source.V)
 	if err != nil {

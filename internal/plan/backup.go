@@ -10,8 +10,9 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-// planBackups lets a control plane write backups by itself. The timer fires every hour, and the program knows whether
-// one is due. So a failure is soon mended, and restarts of the machine push no older backup out.
+// planBackups sets up automatic backups on a control plane. The timer fires every hour, and the rendezvous binary
+// decides whether a backup is due. A failed backup is therefore retried soon, and reboots do not rotate out older
+// backups.
 func (m *machine) planBackups() {
 	b := m.Cluster.Spec.Backup
 	if m.programPath() == "" || b.Keep.V == 0 {
@@ -46,7 +47,8 @@ WantedBy=timers.target
 `})
 }
 
-// backupVariableExport sets $BACKUP for a command that names it. It does so by {}, which the rendezvous of every release replaces.
+// backupVariableExport returns a shell line that exports $BACKUP if the command uses that variable. The value is the
+// placeholder {}, which the rendezvous of every release replaces.
 func backupVariableExport(command string) string {
 	if strings.Contains(command, "$BACKUP") || strings.Contains(command, "${BACKUP") {
 		return "export BACKUP={}\n"
@@ -54,7 +56,8 @@ func backupVariableExport(command string) string {
 	return ""
 }
 
-// backupCommandPrelude gives the spec's command for backups the programs and the proxy that its other commands have.
+// backupCommandPrelude returns shell lines that give backup.command the same PATH and proxy settings as the spec's
+// other commands.
 func (m *machine) backupCommandPrelude() (lines string) {
 	if bin := m.profile.Paths.Bin; bin.Set {
 		lines += "PATH=" + shell.QuoteIfNeeded(bin.V) + ":$PATH\n"
@@ -66,7 +69,7 @@ func (m *machine) backupCommandPrelude() (lines string) {
 	return lines
 }
 
-// addJSONFile adds a file with a value for the rendezvous.
+// addJSONFile adds a file with the value encoded as JSON. The rendezvous reads such files.
 func (m *machine) addJSONFile(f node.File, value any) {
 	var text strings.Builder
 	encoder := json.NewEncoder(&text)

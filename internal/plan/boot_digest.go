@@ -8,24 +8,25 @@ import (
 	"muster/internal/spec"
 )
 
-// The keys of a record that BootDigest leaves out, and the exceptions. A difference in the others means that gen apply
-// has work to do. The step bootstrap/boot-digest has the same patterns.
+// These patterns match the record keys that BootDigest excludes, and the exceptions that it includes anyway. A change
+// in an included key means that gen apply has work to do. The step bootstrap/boot-digest uses the same patterns.
 var (
 	bootDigestExcludePattern = compileGlobs(
-		// These change with a newer gen or a further node, or only the first boot uses them.
+		// These files change with a newer gen or an additional node, or are used only by the first boot.
 		"*muster*", "*keepalived*", "/etc/hosts",
-		// cloud-init or the system may change these before the record is written.
+		// cloud-init or the OS may change these files before the record is written.
 		"/run/*", "/tmp/*", "*/authorized_keys", "/etc/ssh/sshd_config", "/etc/hostname", "/etc/resolv.conf", "/etc/fstab",
 		"/etc/apt/sources.list", "/etc/apt/*.sources",
 		"/etc/systemd/network*", "/etc/NetworkManager/*", "/etc/netplan/*", "/etc/network/*", "/etc/sysconfig/network-scripts/*")
 	bootDigestIncludePattern = compileGlobs(joinFile, "/etc/muster/patches/*", "/etc/muster/time/*", "/etc/sudoers.d/*")
 )
 
-// bootDigestVariables have the settings of a spec that are in no other file than the ConfFile.
+// bootDigestVariables are the node.conf variables that BootDigest includes. Their settings appear in no other file.
 var bootDigestVariables = []string{"KUBERNETES_VERSION", "PACKAGES_EXTRA", "MODULES", "TIMEZONE", "OFFLOAD", "FIREWALL_PORTS",
 	"DOWNLOAD_PATHS", "DOWNLOAD_SHA256", "IMAGE_SHA256"}
 
-// compileGlobs matches whole texts as the shell's case does: a * is any text.
+// compileGlobs returns a regexp that matches any of the patterns in full. As in the shell's case statement, * matches
+// any text.
 func compileGlobs(patterns ...string) *regexp.Regexp {
 	for i, pattern := range patterns {
 		patterns[i] = strings.ReplaceAll(regexp.QuoteMeta(pattern), `\*`, ".*")
@@ -37,8 +38,8 @@ func isInBootDigest(key string) bool {
 	return key != "/etc/muster/patches/README" && (bootDigestIncludePattern.MatchString(key) || !bootDigestExcludePattern.MatchString(key))
 }
 
-// BootDigest returns what the first boot computes from its record, and writes on its Node. Nodes keep it, so later
-// releases have to compute the same.
+// BootDigest returns the digest that the first boot computes from the machine's record and stores on its Node. Nodes
+// keep the digest, so later releases must compute the same value.
 func (m Machine) BootDigest(cluster *spec.Cluster) string {
 	parts := m.Facts(cluster)
 	files := slices.Clone(m.Config.Files)
@@ -46,14 +47,14 @@ func (m Machine) BootDigest(cluster *spec.Cluster) string {
 		files = append(files, u.Files()...)
 	}
 	for _, f := range files {
-		if isInBootDigest(f.Path) { // the others may be large
+		if isInBootDigest(f.Path) { // skip hashing excluded files, which may be large
 			parts[f.Path] = FileDigest(f)
 		}
 	}
 	var lines []string
 	for key, value := range parts {
 		if strings.HasPrefix(key, "/") {
-			value, _, _ = strings.Cut(value, ":") // a link's fact goes on like a file's mode and owner
+			value, _, _ = strings.Cut(value, ":") // keep only the digest: a symlink's value also has a mode and an owner
 		}
 		if isInBootDigest(key) {
 			lines = append(lines, value+" "+key)

@@ -11,15 +11,15 @@ import (
 	"muster/templates"
 )
 
-// ScriptBundle has the scripts that gen appends to the rendezvous binary. It does not depend on the spec, so a running control
-// plane also has the steps of a worker that is added later.
+// ScriptBundle contains the scripts that gen appends to the rendezvous binary. The bundle does not depend on the spec,
+// so a running control plane can also serve the steps of a worker that is added later.
 type ScriptBundle struct {
 	Text       []byte
 	digest     string
 	rangeCache payload.Cache[string]
 }
 
-// NewScriptBundle returns the bundle of this gen.
+// NewScriptBundle builds the bundle from the scripts embedded in this binary.
 func NewScriptBundle() (*ScriptBundle, error) {
 	scripts, err := templates.AllScripts()
 	if err != nil {
@@ -29,8 +29,8 @@ func NewScriptBundle() (*ScriptBundle, error) {
 	return &ScriptBundle{Text: text, digest: bundle.Digest(text)}, nil
 }
 
-// byteRanges returns the parts of the bundle that make up a script, as words OFFSET+LENGTH. It returns "" if they would save no
-// room, as for a script with values of the spec.
+// byteRanges returns the ranges of the bundle that make up a script, as space-separated OFFSET+LENGTH pairs. It
+// returns "" if the ranges would save no space, for example for a script that contains values from the spec.
 func (b *ScriptBundle) byteRanges(script []byte) string {
 	pieces, _ := b.rangeCache.Get(script, func() (string, error) {
 		var words []string
@@ -47,10 +47,10 @@ func (b *ScriptBundle) byteRanges(script []byte) string {
 	return pieces
 }
 
-// minAverageRangeBytes is the average length in bytes from which pieces are worth their words.
+// minAverageRangeBytes is the average range length below which listing ranges saves too little space.
 const minAverageRangeBytes = 32
 
-// BundleDigestFromIndex returns the digest of the bundle that the text of a FetchIndex names.
+// BundleDigestFromIndex returns the bundle's digest, given the contents of a FetchIndex file.
 func BundleDigestFromIndex(index []byte) string {
 	digest, _, _ := strings.Cut(string(index), " ")
 	return digest

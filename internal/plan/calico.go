@@ -12,32 +12,34 @@ import (
 
 const useIPTablesAdvice = "set kubernetes: {proxy: {mode: iptables}}"
 
-// calicoNetworkPath returns the keys of a value below calicoNetworkPath of Calico's Installation.
+// calicoNetworkPath returns the Helm value path installation.calicoNetwork, followed by keys.
 func calicoNetworkPath(keys ...string) []string {
 	return append([]string{"installation", "calicoNetwork"}, keys...)
 }
 
-// deriveCalicoValues finds the values for Calico's operator. Source: operator.tigera.io/v1 Installation with its defaults and
-// checks (pkg/controller/installation and ippool of tigera/operator 1.42), and charts/tigera-operator of 3.32.
+// deriveCalicoValues derives the Helm values for Calico's operator from the spec. Source: operator.tigera.io/v1
+// Installation with its defaults and checks (pkg/controller/installation and ippool of tigera/operator 1.42), and
+// charts/tigera-operator of 3.32.
 func (s *shared) deriveCalicoValues() {
 	v := &s.chart
 	var pools []any
 	for i, subnet := range s.Cluster.Spec.Kubernetes.Networking.PodSubnet.V.Parts() {
 		pool, detection := object{"cidr": subnet}, "nodeAddressAutodetectionV4"
 		if i > 0 {
-			pool["natOutgoing"], detection = "Enabled", "nodeAddressAutodetectionV6" // for IPv4 that is the default
+			pool["natOutgoing"], detection = "Enabled", "nodeAddressAutodetectionV6" // natOutgoing is the default only for IPv4
 		}
 		if v.usesCalicoIPAM() {
 			pool["encapsulation"] = "VXLAN"
 		}
 		pools = append(pools, pool)
-		// The operator takes one way to find a node's address, and creates no Calico with two.
+		// The operator accepts only one IP autodetection method, and does not install Calico if two are set.
 		if !v.isSetByUser(calicoNetworkPath(detection)...) {
 			v.set("NodeInternalIP", calicoNetworkPath(detection, "kubernetes")...)
 		}
 	}
 	v.set(pools, calicoNetworkPath("ipPools")...)
-	// It would mount a folder below /usr, which is read-only on some systems. It is only for policies at the application layer.
+	// FlexVolume would mount a directory below /usr, which is read-only on some OSes. Only application layer policies
+	// need it.
 	v.set("None", "installation", "flexVolumePath")
 	if bin := s.cniBinDir(); bin != defaultCNIBinDir {
 		v.set(bin, "installation", "cni", "binDir")
@@ -49,13 +51,13 @@ func (s *shared) deriveCalicoValues() {
 	if v.get(calicoNetworkPath("linuxDataplane")...) == "BPF" {
 		s.deriveCalicoInterfaces()
 	}
-	if v.canDisableBGP() { // each node would wait for another one at port 179
+	if v.canDisableBGP() { // with BGP enabled, each node would wait for a peer on port 179
 		v.set("Disabled", calicoNetworkPath("bgp")...)
 	}
 }
 
-// deriveCalicoDataplane chooses the same kind of rules as kube-proxy has. Without kube-proxy Calico does its work, and
-// needs the endpoint to find the API.
+// deriveCalicoDataplane selects the Calico dataplane that matches kube-proxy's mode. Without kube-proxy, Calico's eBPF
+// dataplane handles Services, and needs the control plane endpoint to reach the API server.
 func (s *shared) deriveCalicoDataplane() {
 	v := &s.chart
 	proxy := s.Cluster.Spec.Kubernetes.Proxy.Mode
@@ -81,8 +83,9 @@ func (s *shared) deriveCalicoDataplane() {
 	}
 }
 
-// checkCalicoEndpoint reports an API host that is only in the machines' /etc/hosts. Before 3.32 the operator also
-// passes it to pods on the pod network. Source: https://github.com/projectcalico/calico/issues/7165.
+// checkCalicoEndpoint reports an API server host name that resolves only through the machines' /etc/hosts. Before
+// 3.32, the operator also passes that name to pods on the pod network. Source:
+// https://github.com/projectcalico/calico/issues/7165.
 func (s *shared) checkCalicoEndpoint() {
 	calico := s.Cluster.Spec.CNI.Calico
 	if !calico.Before(32) || !s.names.endpointIsOurs || s.chart.get("kubernetesServiceEndpoint", "host") != s.names.endpointHost {
@@ -93,8 +96,8 @@ func (s *shared) checkCalicoEndpoint() {
 		"IP address of a control plane", s.names.endpointHost)
 }
 
-// calicoDefaultInterfaces are the interfaces to which Felix attaches its eBPF programs by default. Before 3.30 its own
-// tunnels are listed too. Source: BPFDataIfacePattern in felix/config/config_params.go of 3.29 to 3.32.
+// These patterns match the interfaces to which Calico's Felix attaches its eBPF programs by default. Before 3.30, the
+// default also lists Calico's tunnels. Source: BPFDataIfacePattern in felix/config/config_params.go of 3.29 to 3.32.
 const (
 	calicoDefaultInterfaces = `(en|wl|ww|sl|ib)[Popsx].*|(eth|wlan|wwan|bond).*`
 	calicoTunnelInterfaces  = `tunl0$|vxlan.calico$|vxlan-v6.calico$|wireguard.cali$|wg-v6.cali$`
@@ -102,8 +105,8 @@ const (
 
 var calicoDefaultInterfacePattern = regexp.MustCompile(`^(` + calicoDefaultInterfaces + `)`)
 
-// deriveCalicoInterfaces adds the interfaces of the spec that Felix would ignore, such as lan0 and vlan31. Nothing
-// would serve NodePorts and load balancers there.
+// deriveCalicoInterfaces extends Felix's interface pattern with the spec's interfaces that the default does not match,
+// such as lan0 and vlan31. Otherwise NodePorts and load balancers would not work on those interfaces.
 func (s *shared) deriveCalicoInterfaces() {
 	others := map[string]bool{}
 	for _, t := range s.targets {
@@ -127,27 +130,29 @@ func (s *shared) deriveCalicoInterfaces() {
 	s.chart.set(object{"enabled": true, "bpfDataIfacePattern": "^(" + strings.Join(parts, "|") + ")"}, "defaultFelixConfiguration")
 }
 
-// usesCalicoIPAM reports whether Calico itself gives pods their addresses. With other plugins the operator refuses VXLAN.
+// usesCalicoIPAM reports whether Calico assigns the pods' IP addresses. With other plugins, the operator rejects
+// VXLAN.
 func (v chartValues) usesCalicoIPAM() bool {
 	plugin, addresses := v.get("installation", "cni", "type"), v.get("installation", "cni", "ipam", "type")
 	return (plugin == nil || plugin == "Calico") && (addresses == nil || addresses == "Calico")
 }
 
-// calicoEncapsulationOverhead returns how many bytes Calico adds to a packet at most. The header of IPv6 has 20 more than that of IPv4.
+// calicoEncapsulationOverhead returns the maximum number of bytes that Calico adds to a packet. An IPv6 header is 20
+// bytes longer than an IPv4 header.
 func (s *shared) calicoEncapsulationOverhead() int {
 	switch dual := s.Cluster.DualStack(); {
 	case dual && s.chart.felixSetting("wireguardEnabledV6") == true:
 		return 80
 	case dual:
-		return 70 // of VXLAN
+		return 70 // VXLAN over IPv6
 	case s.chart.felixSetting("wireguardEnabled") == true:
 		return 60
 	default:
-		return 50 // of VXLAN
+		return 50 // VXLAN over IPv4
 	}
 }
 
-// felixSetting returns a setting of the program that runs on each node, or nil if its default holds.
+// felixSetting returns a setting of Felix, Calico's node agent, or nil if the default applies.
 func (v chartValues) felixSetting(key string) any {
 	if !v.isTrue("defaultFelixConfiguration", "enabled") {
 		return nil
@@ -155,13 +160,13 @@ func (v chartValues) felixSetting(key string) any {
 	return v.get("defaultFelixConfiguration", key)
 }
 
-// canDisableBGP reports whether all packets between machines go through VXLAN.
+// canDisableBGP reports whether all of Calico's traffic between machines goes through VXLAN.
 func (v chartValues) canDisableBGP() bool {
 	vxlan, other := v.calicoPoolEncapsulations()
 	return vxlan && !other && v.get(calicoNetworkPath("linuxDataplane")...) != "VPP"
 }
 
-// calicoPoolEncapsulations reports whether some pools of addresses use VXLAN, and whether some do not.
+// calicoPoolEncapsulations reports whether any IP pool uses VXLAN, and whether any IP pool does not.
 func (v chartValues) calicoPoolEncapsulations() (vxlan, other bool) {
 	pools, _ := v.get(calicoNetworkPath("ipPools")...).([]any)
 	for _, item := range pools {
@@ -175,8 +180,8 @@ func (v chartValues) calicoPoolEncapsulations() (vxlan, other bool) {
 	return vxlan, other
 }
 
-// calicoPorts returns the ports that Calico needs between machines, and those at which others read its metrics. Sources:
-// the page on Calico's system requirements, and felix/config of 3.32.
+// calicoPorts returns the ports that Calico needs between machines, and its metrics ports. Sources: Calico's system
+// requirements page, and felix/config of 3.32.
 func (v chartValues) calicoPorts(dualStack bool) []string {
 	var ports []string
 	felixPort := func(key string, defaultValue int) string {
@@ -186,12 +191,13 @@ func (v chartValues) calicoPorts(dualStack bool) []string {
 		return fmt.Sprint(defaultValue)
 	}
 	vxlan, other := v.calicoPoolEncapsulations()
-	if vxlan || v.get(calicoNetworkPath("linuxDataplane")...) == "BPF" { // which also sends packets for NodePorts through VXLAN
+	// The eBPF dataplane also sends NodePort traffic through VXLAN.
+	if vxlan || v.get(calicoNetworkPath("linuxDataplane")...) == "BPF" {
 		ports = append(ports, felixPort("vxlanPort", 4789)+"/udp")
 	}
 	ports = append(ports, "5473/tcp") // Typha
 	if other {
-		ports = append(ports, "4") // IPIP, which is the default of a pool. Systems have several names for this protocol
+		ports = append(ports, "4") // IPIP, the default for an IP pool; given by number because its name differs between OSes
 	}
 	if v.get(calicoNetworkPath("bgp")...) != "Disabled" {
 		ports = append(ports, "179/tcp")

@@ -12,8 +12,8 @@ import (
 	"muster/internal/spec"
 )
 
-// chartSources returns the places from which Helm tries to pull a chart. It leaves out a registry outside an air-gapped
-// site if that has a mirror.
+// chartSources returns the sources from which Helm tries to pull a chart. It omits a registry outside the air-gapped
+// site if that registry has a mirror.
 func (m *machine) chartSources(chart spec.ChartRef) []spec.ChartSource {
 	all := m.ChartSources(chart)
 	last := len(all) - 1
@@ -24,14 +24,14 @@ func (m *machine) chartSources(chart spec.ChartRef) []spec.ChartSource {
 	return all
 }
 
-// planChartPulls tells pull_chart of addons.sh what to try, in order. Helm does not read the container runtime's settings,
-// so it gets the CAs and logins of registries in files of its own.
+// planChartPulls writes the ordered pull attempts for pull_chart in addons.sh. Helm does not read the container
+// runtime's settings, so it gets separate files with the registries' CAs and credentials.
 func (m *machine) planChartPulls(addons []Addon) {
 	if !slices.ContainsFunc(addons, func(a Addon) bool { return len(a.Sources) > 0 }) {
 		return
 	}
 	registries := m.configuredRegistries()
-	logins := slices.Clone(registries) // the index of a repository may lead to any of them
+	logins := slices.Clone(registries) // a repository's index may refer to any of the registries
 	var indexes, cas, arguments []string
 	var repositories []any
 	for i, a := range addons {
@@ -44,7 +44,7 @@ func (m *machine) planChartPulls(addons []Addon) {
 				repositories = append(repositories, object{"name": alias, "url": source.Repo, "insecure_skip_tls_verify": source.Insecure,
 					"username": r.username, "password": r.password.Reveal()})
 			} else {
-				r.name, _, _ = source.OCIReference() // Helm does not know that port 443 may be left out
+				r.name, _, _ = source.OCIReference() // Helm treats HOST and HOST:443 as different registries
 				logins = append(logins, r)
 			}
 			for _, words := range helmPullArguments(source) {
@@ -63,7 +63,8 @@ func (m *machine) planChartPulls(addons []Addon) {
 	m.addChartRepositories(repositories)
 }
 
-// helmPullArguments returns those of helm pull for each try at a source. No word has a blank.
+// helmPullArguments returns the arguments of helm pull for each attempt on a source. No single argument contains a
+// space.
 func helmPullArguments(source spec.ChartSource) []string {
 	chart := source.Chart + " --version " + source.Version
 	const unverified, plain = " --insecure-skip-tls-verify", " --plain-http"
@@ -78,7 +79,7 @@ func helmPullArguments(source spec.ChartSource) []string {
 	return []string{chart + unverified}
 }
 
-// addChartCA returns the path of a registry's CA, or "" if it has none.
+// addChartCA adds a registry's CA file for Helm and returns its path, or "" if the registry has no CA.
 func (m *machine) addChartCA(r registry, written []string) string {
 	if r.ca == nil {
 		return ""
@@ -90,7 +91,8 @@ func (m *machine) addChartCA(r registry, written []string) string {
 	return file
 }
 
-// addChartRepositories writes what helm repo add would, because helm pull --repo takes a password only as an argument.
+// addChartRepositories writes the repositories.yaml that helm repo add would create. helm pull --repo is not used,
+// because it accepts a password only as a command-line argument.
 func (m *machine) addChartRepositories(repositories []any) {
 	if len(repositories) == 0 {
 		return

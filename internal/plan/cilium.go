@@ -9,10 +9,10 @@ import (
 	"muster/internal/spec"
 )
 
-// deriveCiliumValues finds the values for Cilium. Source: install/kubernetes/cilium of 1.19 and 1.20.
+// deriveCiliumValues derives Cilium's Helm values from the spec. Source: install/kubernetes/cilium of 1.19 and 1.20.
 func (s *shared) deriveCiliumValues() {
 	v, subnet := &s.chart, s.Cluster.Spec.Kubernetes.Networking.PodSubnet.V.String()
-	v.set("kubernetes", "ipam", "mode") // each node has its part of the pod network from Kubernetes
+	v.set("kubernetes", "ipam", "mode") // Kubernetes assigns each node its pod CIDR
 	if v.get("ipam", "mode") == "cluster-pool" {
 		v.set([]any{subnet}, "ipam", "operator", "clusterPoolIPv4PodCIDRList")
 	}
@@ -21,11 +21,11 @@ func (s *shared) deriveCiliumValues() {
 	}
 	if v.usesNativeRouting() {
 		v.setNativeRoutingCIDR(subnet, "IPv4")
-		// Somebody has to tell each machine the way to the pods of the others.
+		// Each machine needs routes to the other machines' pods, either from BGP or as direct node routes.
 		if directRoutes := v.get("autoDirectNodeRoutes"); (directRoutes == nil && !v.isTrue("bgpControlPlane", "enabled")) ||
 			directRoutes == true {
 			v.set(true, "autoDirectNodeRoutes")
-			v.set(true, "directRoutingSkipUnreachable") // a machine in another network is no error
+			v.set(true, "directRoutingSkipUnreachable") // tolerate machines in another network
 		}
 	}
 	if bin := s.cniBinDir(); bin != defaultCNIBinDir {
@@ -37,34 +37,36 @@ func (s *shared) deriveCiliumValues() {
 		v.set(false, "kubeProxyReplacement")
 	}
 	s.deriveCiliumAPIEndpoint()
-	if len(s.targets) == 1 { // two replicas of the operator do not fit on one node
+	if len(s.targets) == 1 { // two replicas of the operator cannot run on one node
 		v.set(int64(1), "operator", "replicas")
 	}
 	if mtu := s.smallestMTU(); mtu > 0 {
 		v.set(int64(mtu), "MTU")
 	}
 	if v.isTrue("hubble", "ui", "enabled") && !v.isTrue("hubble", "ui", "standalone", "enabled") {
-		v.set(true, "hubble", "relay", "enabled") // the chart refuses the pages of Hubble without it
+		v.set(true, "hubble", "relay", "enabled") // the chart rejects the Hubble UI without the relay
 	}
 	if !s.Cluster.Spec.CNI.Cilium.Chart.Set {
 		s.checkRemovedCiliumValues()
 	}
 }
 
-// deriveCiliumIPv6 gives pods addresses of IPv6 too.
+// deriveCiliumIPv6 derives the Helm values that give pods IPv6 addresses.
 func (s *shared) deriveCiliumIPv6() {
 	v, subnet := &s.chart, s.Cluster.Spec.Kubernetes.Networking.PodSubnet.V.IPv6.String()
 	v.set(true, "ipv6", "enabled")
 	if v.get("ipam", "mode") == "cluster-pool" {
 		v.set([]any{subnet}, "ipam", "operator", "clusterPoolIPv6PodCIDRList")
-		v.set(int64(s.Cluster.IPv6NodeMask()), "ipam", "operator", "clusterPoolIPv6MaskSize") // the chart's /120 gives too many parts
+		// The chart's default of /120 yields too many node ranges.
+		v.set(int64(s.Cluster.IPv6NodeMask()), "ipam", "operator", "clusterPoolIPv6MaskSize")
 	}
 	if v.usesNativeRouting() {
 		v.setNativeRoutingCIDR(subnet, "IPv6")
 	}
 }
 
-// setNativeRoutingCIDR sets the native routing CIDR of an IP family. An agent that masquerades does not start without it.
+// setNativeRoutingCIDR sets the native routing CIDR of an IP family. With masquerading, the Cilium agent does not
+// start without this value.
 func (v *chartValues) setNativeRoutingCIDR(subnet, family string) {
 	key := strings.ToLower(family) + "NativeRoutingCIDR"
 	usesPodSubnet := slices.Contains([]string{"kubernetes", "cluster-pool"}, v.getString("ipam", "mode"))
@@ -75,12 +77,14 @@ func (v *chartValues) setNativeRoutingCIDR(subnet, family string) {
 	v.set(subnet, key)
 }
 
-// usesNativeRouting reports whether Cilium sends the packets of pods without a tunnel. Up to 1.14 the value was called tunnel.
+// usesNativeRouting reports whether Cilium routes pod traffic without a tunnel. Up to 1.14, routingMode was called
+// tunnel.
 func (v chartValues) usesNativeRouting() bool {
 	return v.get("routingMode") == "native" || v.get("tunnel") == "disabled"
 }
 
-// checkRemovedCiliumValues refuses values of older releases, which many guides have. Source: "fail" in the templates of the chart of 1.20.
+// checkRemovedCiliumValues rejects Helm values that Cilium has removed but many guides still show. Source: "fail" in
+// the templates of the chart of 1.20.
 func (s *shared) checkRemovedCiliumValues() {
 	const message = "Helm does not install Cilium: its chart has no %s any more"
 	v, problems := s.chart, s.problems
@@ -91,7 +95,7 @@ func (s *shared) checkRemovedCiliumValues() {
 	default:
 		problems.ProgramErrorf(v.user.Place("tunnel"), "set tunnelProtocol: "+tunnel, message, "tunnel")
 	}
-	// Without kube-proxy only true is accepted in any case.
+	// Without kube-proxy, requireWithoutKubeProxy has already rejected every value except true.
 	replaces := fmt.Sprint(v.get("kubeProxyReplacement"))
 	if !s.isKubeProxyDisabled() && !slices.Contains([]string{"true", "false", "<nil>", ""}, replaces) {
 		problems.ProgramErrorf(v.user.Place("kubeProxyReplacement"), "remove it: it is derived from kubernetes.proxy.mode", message,
@@ -99,11 +103,11 @@ func (s *shared) checkRemovedCiliumValues() {
 	}
 }
 
-// ciliumPorts returns the ports that Cilium needs between machines, and those at which others read its metrics. Source:
-// "Firewall Rules" in Cilium's system requirements, and the host ports of the chart of 1.20.
+// ciliumPorts returns the ports that Cilium needs between machines, and its metrics ports. Source: "Firewall Rules" in
+// Cilium's system requirements, and the host ports of the chart of 1.20.
 func (v chartValues) ciliumPorts() []string {
 	var ports []string
-	// With native routing these two still send some packets through a tunnel.
+	// Geneve DSR dispatch and the egress gateway use a tunnel even with native routing.
 	if !v.usesNativeRouting() || v.get("loadBalancer", "dsrDispatch") == "geneve" || v.isTrue("egressGateway", "enabled") {
 		defaultValue := 8472 // VXLAN
 		if v.get("tunnelProtocol") == "geneve" || v.get("tunnel") == "geneve" {
@@ -142,9 +146,8 @@ func (v chartValues) ciliumPorts() []string {
 	return ports
 }
 
-// ciliumServiceMonitors are the parts of Cilium that may have an object of the kind ServiceMonitor, with whether each
-// has metrics by default.
-// Source: the conditions in the templates of the chart of 1.20.
+// ciliumServiceMonitors lists the Cilium components that can have a ServiceMonitor, and whether each enables metrics
+// by default. Source: the conditions in the templates of the chart of 1.20.
 var ciliumServiceMonitors = []struct {
 	keys  []string
 	usual bool
@@ -153,8 +156,9 @@ var ciliumServiceMonitors = []struct {
 	{[]string{"hubble", "relay", "prometheus"}, false}, {[]string{"hubble", "metrics"}, false},
 }
 
-// checkCiliumCRDs reports kinds that Cilium's chart needs and nobody defines. Helm does not install a chart without them, and
-// without a pod network no add-on can bring them. Kinds in manifests are defined before the pod network.
+// checkCiliumCRDs reports CRDs that Cilium's chart needs and that no manifest defines. Helm does not install the chart
+// without them, and add-ons are installed only after the CNI plugin. CRDs in spec.manifests are the exception: they
+// are applied before the CNI plugin.
 func (s *shared) checkCiliumCRDs() {
 	v := s.chart
 	const instead = "add a manifest that defines it to spec.manifests, or remove it"
@@ -179,13 +183,14 @@ func (s *shared) checkCiliumCRDs() {
 	}
 }
 
-// hasCRDsForGroup reports whether a manifest defines kinds of an API group. It may be in one that machines fetch.
+// hasCRDsForGroup reports whether a manifest of the spec defines CRDs of an API group. A manifest given by URL is
+// assumed to define them.
 func (s *shared) hasCRDsForGroup(group string) bool {
 	return slices.ContainsFunc(s.Cluster.Spec.Manifests.Items, func(manifest spec.Manifest) bool {
 		if manifest.URL.Set {
 			return true
 		}
-		text, _ := s.ReadFile(manifest.File.V) // a file that cannot be read is reported with its machine
+		text, _ := s.ReadFile(manifest.File.V) // a read error is reported when the machine is planned
 		return bytes.Contains(text, []byte("CustomResourceDefinition")) && bytes.Contains(text, []byte(group))
 	})
 }

@@ -17,7 +17,7 @@ const (
 	ciliumAPIPortKey = "k8sServicePort"
 )
 
-// getString returns the chart's value below some keys, or "" if it has none.
+// getString returns the Helm value at the key path as a string, or "" if it is not set.
 func (v chartValues) getString(keys ...string) string {
 	if value := v.get(keys...); value != nil {
 		return fmt.Sprint(value)
@@ -25,8 +25,8 @@ func (v chartValues) getString(keys ...string) string {
 	return ""
 }
 
-// setRequired is set for a value without which Cilium does not start. It also replaces an empty value, which a copy of the
-// chart's default values has.
+// setRequired sets a Helm value that Cilium needs to start. Unlike set, it also overrides an empty user value, as
+// found in a copy of the chart's default values.
 func (v *chartValues) setRequired(value any, key string) {
 	if v.isSetByUser(key) && v.getString(key) == "" {
 		v.user.V = decode.Patch(v.user.V, object{key: nil})
@@ -34,8 +34,8 @@ func (v *chartValues) setRequired(value any, key string) {
 	v.set(value, key)
 }
 
-// deriveCiliumAPIEndpoint tells Cilium where the API server is. With kube-proxy, an empty host works too: Cilium then uses the
-// Service "kubernetes".
+// deriveCiliumAPIEndpoint sets the API server's host and port for Cilium. With kube-proxy, an empty host also works:
+// Cilium then uses the Service "kubernetes".
 func (s *shared) deriveCiliumAPIEndpoint() {
 	v := &s.chart
 	hasOtherWay := v.getString("k8sServiceHostRef", "name") != "" || v.getString("k8s", "apiServerURLs") != "" ||
@@ -44,7 +44,7 @@ func (s *shared) deriveCiliumAPIEndpoint() {
 	case s.isKubeProxyDisabled() && !hasOtherWay:
 		v.setRequired(s.names.endpointHost, ciliumAPIHostKey)
 		v.set(s.names.endpointPort, ciliumAPIPortKey)
-	case !v.isSetByUser("k8sServiceHostRef"): // the chart refuses both
+	case !v.isSetByUser("k8sServiceHostRef"): // the chart rejects k8sServiceHostRef together with k8sServiceHost
 		v.set(s.names.endpointHost, ciliumAPIHostKey)
 		v.set(s.names.endpointPort, ciliumAPIPortKey)
 	}
@@ -54,8 +54,8 @@ func (s *shared) deriveCiliumAPIEndpoint() {
 	}
 }
 
-// checkCiliumAPIEndpoint reports an API host or port that the spec does not have. Messages quote neither, because the values may
-// be private.
+// checkCiliumAPIEndpoint reports an API server host or port in Cilium's values that matches nothing in the spec. The
+// messages quote neither, because the values may be private.
 func (s *shared) checkCiliumAPIEndpoint(host, port string) {
 	const fix = "remove " + ciliumAPIHostKey + " and " + ciliumAPIPortKey + ": Muster sets them to the control plane endpoint"
 	k := &s.Cluster.Spec.Kubernetes
@@ -80,7 +80,7 @@ func (s *shared) checkCiliumAPIEndpoint(host, port string) {
 			return
 		}
 	}
-	address, _ := netip.ParseAddr(host) // a name is in no subnet
+	address, _ := netip.ParseAddr(host) // a host name yields an invalid address, which is in no subnet
 	switch isService := k.Networking.ServiceSubnet.V.Parsed.Contains(address) || strings.HasPrefix(host, "kubernetes.default"); {
 	case isService && s.isKubeProxyDisabled():
 		s.problems.Warnf(at, fix, "Cilium cannot reach the API server through a Service, because the cluster has no kube-proxy")
@@ -91,14 +91,14 @@ func (s *shared) checkCiliumAPIEndpoint(host, port string) {
 	}
 }
 
-// nodeHasNameOrIP reports whether a name or an IP address belongs to a node.
+// nodeHasNameOrIP reports whether host is the node's name, one of its aliases or one of its IP addresses.
 func nodeHasNameOrIP(t spec.Target, host string) bool {
 	n := t.Node
 	return n != nil && slices.Contains(append(decode.Strings(n.Aliases), n.Name.V, n.Address.V.String(), n.Address.V.IPv6.String()), host)
 }
 
-// mayServeAPI reports whether a machine's API server has a port, or whether a file, unit or command mentions the port, as the
-// configuration of a local load balancer does.
+// mayServeAPI reports whether the machine's API server listens on the port, or whether a file, unit or command
+// mentions the port, such as the configuration of a local load balancer.
 func (s *shared) mayServeAPI(t spec.Target, port string) bool {
 	if t.IsControlPlane() && port == strconv.Itoa(t.Kubernetes.APIServer.BindPort.V) {
 		return true

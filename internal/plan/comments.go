@@ -6,11 +6,13 @@ import (
 	"muster/templates"
 )
 
-// HasComments reports whether Muster's scripts have their indentation and comments. Build plans them without.
+// HasComments reports whether Muster's scripts in this plan include their indentation and comments. Build plans them
+// without either.
 func (m Machine) HasComments() bool { return m.commented }
 
-// WithComments returns a copy of the machine whose scripts have their indentation and comments, or lack them.
-// BootDigest stays the same, so a script that counts for it stays compact. Only a profile's own folder has such a one.
+// WithComments returns a copy of the machine with its scripts in the commented or the compact variant. Scripts that
+// BootDigest covers stay compact, so that the digest does not change. Such scripts exist only if a profile has a
+// custom script directory.
 func (m Machine) WithComments(commented bool) Machine {
 	m.commented = commented
 	m.Config.Files = slices.Clone(m.Config.Files)

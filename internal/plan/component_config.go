@@ -6,23 +6,25 @@ import (
 	"muster/internal/spec"
 )
 
-// ComponentConfig is the configuration of a program as values, with everything that the spec and the profile merge into it.
-// Package advice checks it.
+// ComponentConfig is the parsed configuration of one component, after the settings of the spec and the profile are
+// merged in. Package advice checks it.
 type ComponentConfig struct {
-	// Program is the program that reads it: containerd, dockerd, crio, kubeadm, kubelet or kube-proxy.
+	// Program is the component that reads the configuration: containerd, dockerd, crio, kubeadm, kubelet or
+	// kube-proxy.
 	Program string
 	// Path is the path of the file on the machine.
 	Path string
-	// Value has maps with string keys, slices and scalars. It may be shared, so nobody changes it.
+	// Value consists of maps with string keys, slices and scalars. It may be shared, and must not be modified.
 	Value any
-	// Unpatched is Value as muster writes it without the spec's patch. Only the configuration of the container runtime has it.
+	// Unpatched is Value without the spec's patch. It is set only for the container runtime.
 	Unpatched any
-	// PositionOf returns the place of a key in the spec. For a key that the spec does not have, that is the nearest place
-	// above it.
+	// PositionOf returns the position of a key in the spec. If the spec does not set the key, it returns the position
+	// of the nearest parent.
 	PositionOf func(keys ...string) problem.At
 }
 
-// recordComponentConfig keeps a configuration for package advice. parts are the spec's own parts of it, the last of which wins.
+// recordComponentConfig saves a configuration for package advice. parts are the spec's patches of the configuration,
+// and later patches take precedence.
 func (m *machine) recordComponentConfig(program, path string, value any, parts ...spec.Free) {
 	where := func(keys ...string) problem.At {
 		for i := len(parts) - 1; i > 0; i-- {
@@ -39,7 +41,8 @@ func (m *machine) recordComponentConfig(program, path string, value any, parts .
 	m.documents = append(m.documents, ComponentConfig{Program: program, Path: path, Value: value, PositionOf: where})
 }
 
-// patchRuntimeConfig returns the configuration of the container runtime with the spec's patch, and keeps both for package advice.
+// patchRuntimeConfig applies the spec's patch to the container runtime's configuration and returns the result. It
+// saves both versions for package advice.
 func (m *machine) patchRuntimeConfig(program string, own map[string]any, patch spec.Free) any {
 	value := any(own)
 	if patch.Set {

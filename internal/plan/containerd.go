@@ -15,16 +15,16 @@ import (
 	"muster/internal/spec"
 )
 
-// The plugins that make up CRI. Version 2 of containerd's file has one of them. Version 3 has all three, and there the
-// first only configures streaming.
+// These are the IDs of containerd's CRI plugins. Version 2 of config.toml has only CRIGRPCPlugin. Version 3 has all
+// three, and CRIGRPCPlugin then configures only streaming.
 const (
 	CRIGRPCPlugin    = "io.containerd.grpc.v1.cri"
 	CRIRuntimePlugin = "io.containerd.cri.v1.runtime"
 	CRIImagesPlugin  = "io.containerd.cri.v1.images"
 )
 
-// planContainerd writes the whole config.toml, because packages bring one that disables the CRI plugin. It also
-// writes a hosts.toml for each registry that the spec configures.
+// planContainerd writes a complete config.toml, because the packaged file disables the CRI plugin. It also writes a
+// hosts.toml for each registry that the spec configures.
 func (m *machine) planContainerd() {
 	registries := m.configuredRegistries()
 	config := m.containerdConfig()
@@ -33,7 +33,8 @@ func (m *machine) planContainerd() {
 	if m.Containerd.Config.Set {
 		written = decode.Patch(written, m.Containerd.Config.V)
 	}
-	m.patchRuntimeConfig("containerd", config, m.Containerd.Config) // without muster's logins, which nobody may print
+	// config excludes the registry credentials, which must never be printed.
+	m.patchRuntimeConfig("containerd", config, m.Containerd.Config)
 	text, err := toml.Marshal(written)
 	if err != nil {
 		m.problems.Errorf(m.Containerd.Config.At, "use values that TOML supports: no nulls in lists, and one type per list",
@@ -42,20 +43,20 @@ func (m *machine) planContainerd() {
 	}
 	mode := fs.FileMode(0o644)
 	if m.Containerd.Config.Set || len(logins) > 0 {
-		mode = 0o600 // it may hold passwords of registries
+		mode = 0o600 // the file may contain registry passwords
 	}
 	m.addFile(node.File{Path: m.runtime.Config, Mode: mode, Contents: text, At: m.Containerd.At})
 	m.addRegistryCAs(spec.RegistryFolder, registries)
 	m.addRegistryHostsFiles(registries)
 }
 
-// containerdLogins returns the part of config.toml with the logins of registries. containerd looks for them by the host of a URL,
-// and uses them unless the kubelet sends a login of a pod.
+// containerdLogins returns the part of config.toml with the registry credentials. containerd looks them up by host,
+// and uses them unless the kubelet sends a pod's credentials.
 func (m *machine) containerdLogins(registries []registry) map[string]any {
 	configs := map[string]any{}
 	for _, r := range registries {
 		if r.hasLogin() {
-			if !r.insecure { // that warns below
+			if !r.insecure { // addRegistryHostsFile warns about insecure registries
 				m.warnAboutIPv6Registries(r.at, r.name)
 			}
 			configs[registryAPIHost(r.name)] = map[string]any{"auth": map[string]any{"username": r.username,
@@ -72,8 +73,8 @@ func (m *machine) containerdLogins(registries []registry) map[string]any {
 	return map[string]any{"plugins": map[string]any{plugin: map[string]any{"registry": map[string]any{"configs": configs}}}}
 }
 
-// warnAboutIPv6Registries warns of what containerd cannot read as the name of a table: before version 2 its TOML
-// library takes no brackets there.
+// warnAboutIPv6Registries warns if a registry name contains an IPv6 address. Before containerd 2, its TOML library
+// rejects brackets in table names.
 func (m *machine) warnAboutIPv6Registries(at problem.At, names ...string) {
 	if m.profile.Containerd.ConfigVersion.V < 3 && strings.Contains(strings.Join(names, ""), "[") {
 		m.problems.Warnf(at, "use a host name, and add this IP address to system.hosts",
@@ -81,7 +82,7 @@ func (m *machine) warnAboutIPv6Registries(at problem.At, names ...string) {
 	}
 }
 
-// registryAPIHost returns the host that serves the images of a registry.
+// registryAPIHost returns the host that serves a registry's images.
 func registryAPIHost(registry string) string {
 	if registry == spec.DockerHub {
 		return "registry-1.docker.io"
@@ -90,7 +91,7 @@ func registryAPIHost(registry string) string {
 }
 
 // containerdConfig returns config.toml without the spec's patch. Versions 2 and 3 of the file have different CRI
-// plugins, and different names for the sandbox image.
+// plugins, and different keys for the sandbox image.
 func (m *machine) containerdConfig() map[string]any {
 	pause := m.version.PauseImage(m.imageRepository())
 	runc := map[string]any{
@@ -118,18 +119,19 @@ func (m *machine) containerdConfig() map[string]any {
 	return map[string]any{"version": int64(2), "plugins": map[string]any{CRIGRPCPlugin: runtime}}
 }
 
-// registryHostsFile is what the hosts.toml of one registry says.
+// registryHostsFile describes containerd's hosts.toml for one registry.
 type registryHostsFile struct {
 	registry string
-	// mirrors are asked first. own are URLs of the registry itself, if its name is not enough.
+	// mirrors are tried first. serverURLs are URLs of the registry itself, needed if containerd cannot derive them
+	// from the name.
 	mirrors, serverURLs []string
-	// overridesMirrors is true if the mirrors for all registries are not for this one.
+	// overridesMirrors is true if the wildcard registry's mirrors do not apply to this registry.
 	overridesMirrors bool
 	at               problem.At
 }
 
-// addRegistryHostsFiles writes a hosts.toml for each registry that containerd does not reach by its name alone. containerd
-// reads only one file for a registry, so the mirrors for all registries are also in each file that has none.
+// addRegistryHostsFiles writes a hosts.toml for each registry that needs more than containerd's defaults. containerd
+// reads only one file per registry, so the wildcard registry's mirrors are copied into each file that has no mirrors.
 func (m *machine) addRegistryHostsFiles(registries []registry) {
 	var files []*registryHostsFile
 	fileOf := func(registry string, at problem.At) *registryHostsFile {
@@ -171,8 +173,8 @@ func (m *machine) addRegistryHostsFiles(registries []registry) {
 	}
 }
 
-// reliesOnMissingHostsFile reports whether a hosts.toml would take away what containerd does for a registry without one: it
-// reads files of the spec, and it also tries http for the machine itself.
+// reliesOnMissingHostsFile reports whether adding a hosts.toml would disable a fallback for the registry. Without that
+// file, containerd reads the spec's files in the registry directory, and also tries plain HTTP for localhost.
 func (m *machine) reliesOnMissingHostsFile(registry string) bool {
 	dirs, host := []string{registry, defaultHostsDir}, registry
 	if name, port, err := net.SplitHostPort(registry); err == nil {
@@ -184,16 +186,17 @@ func (m *machine) reliesOnMissingHostsFile(registry string) bool {
 	})
 }
 
-// defaultHostsDir is the folder that containerd reads for registries without one of their own, from 1.6.17 on.
+// defaultHostsDir is the directory that containerd 1.6.17 and later reads for registries that have no directory.
 const defaultHostsDir = "_default"
 
-// addRegistryHostsFile writes the hosts.toml of one registry without a TOML encoder, which would sort the hosts. containerd asks them in
-// the order of the file, and the registry itself last. The rules accept only URLs and host names, so quotes are enough.
+// addRegistryHostsFile writes the hosts.toml of one registry. It uses no TOML encoder, because an encoder would sort
+// the hosts: containerd tries them in file order, and the registry itself last. Validation accepts only URLs and host
+// names, so simple quoting is safe.
 //
-// A mirror's login is a header, because containerd sends a mirror the login of a pod if the kubelet has one for the registry.
-// The login in config.toml is for mirrors that want a token, and for the registry itself. containerd is going to drop
-// that setting (RELEASES.md says 2.4). So the registry is listed once more with the header, after a try that lets a
-// pod's login win.
+// A mirror's credentials are set as a header, because containerd would otherwise send the mirror a pod's credentials
+// for the registry. The credentials in config.toml serve mirrors that require a token, and the registry itself.
+// containerd plans to remove that setting (in 2.4, according to RELEASES.md). The registry is therefore listed a
+// second time with the header, after an entry that gives a pod's credentials precedence.
 func (m *machine) addRegistryHostsFile(f registryHostsFile, registries []registry) {
 	var b strings.Builder
 	dir, server := defaultHostsDir, "https://"+registryAPIHost(f.registry)
@@ -210,7 +213,7 @@ func (m *machine) addRegistryHostsFile(f registryHostsFile, registries []registr
 	}
 	hosts := slices.Concat(f.mirrors, f.serverURLs)
 	m.warnAboutIPv6Registries(f.at, hosts...)
-	withLogin := server + "/v2" // another name for the same URL
+	withLogin := server + "/v2" // a second spelling of the same URL, because TOML keys must be unique
 	if own.hasLogin() && (m.profile.Containerd.ConfigVersion.V >= 3 || !strings.Contains(server, "[")) {
 		hosts = append(hosts, server, withLogin)
 	}
@@ -220,7 +223,7 @@ func (m *machine) addRegistryHostsFile(f registryHostsFile, registries []registr
 			continue
 		}
 		fmt.Fprintf(&b, "\n[host.%q]\n  capabilities = [\"pull\", \"resolve\"]\n", h)
-		if strings.Contains(h, "/v2/") { // containerd would add another /v2 behind what follows
+		if strings.Contains(h, "/v2/") { // containerd would otherwise append another /v2 to the path
 			b.WriteString("  override_path = true\n")
 		}
 		r, _ := m.findRegistryByURL(registries, h)
@@ -237,7 +240,8 @@ func (m *machine) addRegistryHostsFile(f registryHostsFile, registries []registr
 	m.addFile(node.File{Path: spec.RegistryFolder + "/" + dir + "/hosts.toml", Mode: mode, Contents: []byte(b.String()), At: f.at})
 }
 
-// isInsecureRegistry reports whether the certificate at a URL is not checked, because its host is one of insecureRegistries.
+// isInsecureRegistry reports whether the URL's host is listed in insecureRegistries, which disables certificate
+// verification.
 func isInsecureRegistry(r spec.RegistryLists, address string) bool {
 	_, host, _ := strings.Cut(strings.ToLower(address), "://")
 	host, _, _ = strings.Cut(host, "/")

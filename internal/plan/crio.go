@@ -13,14 +13,15 @@ import (
 	"muster/templates"
 )
 
-// crioRegistriesFile is a file that CRI-O reads in addition to those of packages.
+// crioRegistriesFile is a drop-in that CRI-O reads in addition to the packaged registry configuration.
 const crioRegistriesFile = "/etc/containers/registries.conf.d/muster.conf"
 
-// crioAuthFile has the logins of registries. CRI-O uses them for each pull for which the kubelet sends none, and for mirrors.
+// crioAuthFile holds the registry credentials. CRI-O uses them for mirrors, and for pulls for which the kubelet sends
+// no credentials.
 const crioAuthFile = "/etc/crio/registry-logins.json"
 
-// planCRIO writes a file that CRI-O merges over the one of its package, which has the paths of the package's
-// programs. Source of the keys: docs/crio.conf.5.md of CRI-O 1.37.
+// planCRIO writes a drop-in that CRI-O merges over the packaged configuration, which has the paths of the package's
+// binaries. Source of the keys: docs/crio.conf.5.md of CRI-O 1.37.
 func (m *machine) planCRIO() {
 	image := map[string]any{"pause_image": m.version.PauseImage(m.imageRepository())}
 	registries := m.configuredRegistries()
@@ -38,13 +39,13 @@ func (m *machine) planCRIO() {
 	if settings := m.crioRegistryEntries(registries); len(settings) > 0 {
 		m.addTOMLFile(crioRegistriesFile, map[string]any{"registry": settings}, m.CRIO.At.Or(m.Registries.At))
 	}
-	// After a power cut some layers of images may have empty files, and CRI-O does not notice. Until the machine is
-	// set up, crio wipe therefore removes the images. Later the operator decides.
+	// After a power cut, image layers may contain empty files, and CRI-O does not notice. crio wipe therefore removes
+	// the images at each start until the machine is set up. After that, wiping is the administrator's decision.
 	m.addUnit(node.Unit{Name: m.runtime.Service, DropIns: []node.DropIn{{Name: "10-muster.conf", Contents: "[Service]\n" +
 		"ExecStartPre=/bin/sh -c '[ -e " + templates.SetUp + " ] || crio wipe'\n"}}})
 }
 
-// crioRegistryEntries returns the registries of the spec in the form of containers-registries.conf(5).
+// crioRegistryEntries returns the spec's registries in the format of containers-registries.conf(5).
 func (m *machine) crioRegistryEntries(registries []registry) (settings []any) {
 	add := func(name string, mirrors []string, insecure bool) {
 		entry := map[string]any{"location": name}
@@ -69,14 +70,14 @@ func (m *machine) crioRegistryEntries(registries []registry) (settings []any) {
 	}
 	for i, r := range registries {
 		if i == hub {
-			r.mirrors = append(listed, r.mirrors...) // the rules accept one of the two
+			r.mirrors = append(listed, r.mirrors...) // validation allows only one of the two lists
 		}
 		add(r.name, r.mirrors, r.insecure)
 	}
 	return settings
 }
 
-// crioMirrors returns the mirrors of a registry. A mirror has no scheme there, and CRI-O itself adds /v2/ to its address.
+// crioMirrors returns a registry's mirrors in CRI-O's format: without a scheme, and without the /v2/ that CRI-O adds.
 func (m *machine) crioMirrors(urls []string, registries []registry) (mirrors []any) {
 	for _, mirror := range urls {
 		scheme, location, _ := strings.Cut(mirror, "://")
@@ -92,7 +93,7 @@ func (m *machine) crioMirrors(urls []string, registries []registry) (mirrors []a
 	return mirrors
 }
 
-// addTOMLFile adds a TOML file that everybody can read.
+// addTOMLFile adds a world-readable TOML file.
 func (m *machine) addTOMLFile(path string, value any, at problem.At) {
 	text, err := toml.Marshal(value)
 	if err != nil {

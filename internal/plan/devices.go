@@ -11,23 +11,24 @@ import (
 )
 
 var (
-	// mountUnitPattern matches the name of a unit that uses a device, and the path of its file or drop-in.
+	// mountUnitPattern matches the name of a mount or swap unit, and the path of its unit file or drop-in.
 	mountUnitPattern    = regexp.MustCompile(`\.(mount|swap)(\.d/[^/]+)?$`)
 	mountSettingPattern = regexp.MustCompile(`(?m)^[ \t]*(What|Options)[ \t]*=(.*)$`)
-	// localDevicePattern leaves out servers, and the folders of bind mounts.
+	// localDevicePattern matches local block devices, but not network shares or the directories of bind mounts.
 	localDevicePattern = regexp.MustCompile(`^(/dev/|(PART)?(UUID|LABEL)=)`)
 )
 
-// MountedDevices returns the devices that the spec mounts on a machine: with system.mounts, with a unit, or through
-// /etc/fstab or /etc/crypttab. It includes those of options such as logdev= and device=, and the disks from which
-// commands.beforeMounts may make volumes.
+// MountedDevices returns the devices that the spec mounts on a machine through system.mounts, a unit, /etc/fstab or
+// /etc/crypttab. It includes devices in mount options such as logdev= and device=, and the disks from which
+// commands.beforeMounts may create volumes.
 func (m Machine) MountedDevices() (devices []string) {
 	for _, mount := range m.Target.System.Mounts.Items {
 		devices = append(devices, mount.FstabSource())
 		devices = append(devices, devicesInOptions(decode.Strings(mount.Options))...)
 	}
 	for _, disk := range DisksInCommands(m.Target.Commands.BeforeMounts.Items) {
-		if n := m.Target.Node; n == nil || !n.Disk.Set || !IsOnDisk(disk, n.Disk.V) { // a command may add a partition to the system's
+		// skip the OS disk, to which a command may add a partition.
+		if n := m.Target.Node; n == nil || !n.Disk.Set || !IsOnDisk(disk, n.Disk.V) {
 			devices = append(devices, disk)
 		}
 	}
@@ -53,10 +54,10 @@ func (m Machine) MountedDevices() (devices []string) {
 	return devices
 }
 
-// diskPathPattern matches the names of real disks and their partitions.
+// diskPathPattern matches the device paths of physical disks and their partitions.
 var diskPathPattern = regexp.MustCompile(`/dev/(disk/by-(id|path)/[-\w.:+]+|(sd|vd|xvd)[a-z]+[0-9]*|nvme[0-9]+n[0-9p]+)`)
 
-// DisksInCommands returns the disks and partitions that commands name.
+// DisksInCommands returns the disks and partitions that the commands mention.
 func DisksInCommands(commands []spec.Value[string]) (disks []string) {
 	for _, command := range commands {
 		disks = append(disks, diskPathPattern.FindAllString(command.V, -1)...)
@@ -64,8 +65,8 @@ func DisksInCommands(commands []spec.Value[string]) (disks []string) {
 	return disks
 }
 
-// IsOnDisk reports whether a device is a disk or one of its partitions. It goes by the names of udev and the kernel:
-// ID-part4, sda4, and nvme0n1p4 after a digit.
+// IsOnDisk reports whether device is the disk or one of its partitions. It follows the naming of udev and the kernel:
+// ID-part4, sda4, and nvme0n1p4 if the disk's name ends in a digit.
 func IsOnDisk(device, disk string) bool {
 	const digits = "0123456789"
 	switch {
@@ -79,8 +80,8 @@ func IsOnDisk(device, disk string) bool {
 	return device != disk && strings.TrimRight(device, digits) == disk
 }
 
-// isUserDefinedUnit reports whether the spec or the profile writes a unit or one of its drop-ins. Plans make units of files in systemd's
-// folder.
+// isUserDefinedUnit reports whether the spec or the profile defines the unit or one of its drop-ins. Files in
+// systemd's unit directory count too, because they are planned as units.
 func isUserDefinedUnit(m Machine, name string) bool {
 	isOfUnit := func(file string) bool { return strings.Contains(file, "/"+name) }
 	return slices.ContainsFunc(m.Target.Units.Items, func(u spec.Unit) bool { return u.Name.V == name }) ||
@@ -120,10 +121,11 @@ func devicesInCrypttab(text string) (devices []string) {
 	return devices
 }
 
-// osMountPoints are where an image mounts its own file systems.
+// osMountPoints are the directories at which an OS image mounts its file systems.
 var osMountPoints = []string{"/", "/usr", "/boot", "/boot/efi", "/efi"}
 
-// devicesInFstab leaves out the image's own file systems, which a whole fstab has to list too.
+// devicesInFstab returns the local devices in an fstab. It omits the OS image's file systems, which a complete fstab
+// must also list.
 func devicesInFstab(text string) (devices []string) {
 	var own []string
 	for line := range strings.Lines(text) {

@@ -11,10 +11,10 @@ import (
 	"muster/internal/node"
 )
 
-// SizeLimitedLogDrivers are Docker's log drivers whose options limit the size of the logs.
+// SizeLimitedLogDrivers are the Docker log drivers whose options can limit the log size.
 var SizeLimitedLogDrivers = []string{"json-file", "local"}
 
-// planDocker writes daemon.json, and the CAs and logins of registries.
+// planDocker writes daemon.json, and the registries' CAs and credentials.
 func (m *machine) planDocker() {
 	daemon := map[string]any{
 		"exec-opts":      []any{"native.cgroupdriver=systemd"},
@@ -25,13 +25,13 @@ func (m *machine) planDocker() {
 	mirrors, insecure := m.runtimeMirrorURLs(m.Docker.RegistryLists), decode.Strings(m.Docker.InsecureRegistries)
 	registries := m.configuredRegistries()
 	for _, r := range registries {
-		mirrors = append(mirrors, r.mirrors...) // of Docker Hub: the rules refuse others
+		mirrors = append(mirrors, r.mirrors...) // validation allows mirrors only for Docker Hub
 		if r.insecure {
 			insecure = append(insecure, r.name)
 		}
 	}
 	for i, mirror := range mirrors {
-		mirrors[i] = strings.TrimSuffix(mirror, "/v2") // which Docker adds
+		mirrors[i] = strings.TrimSuffix(mirror, "/v2") // Docker appends /v2
 	}
 	if m.confinesContainers(m.Target) {
 		daemon["selinux-enabled"] = true
@@ -60,12 +60,12 @@ func (m *machine) planDocker() {
 	m.addDockerLogins(registries)
 }
 
-// kubeletAuthFile is where the kubelet looks for logins, which it sends to the container runtime with its pulls.
+// kubeletAuthFile holds the registry credentials that the kubelet sends to the container runtime with each pull.
 const kubeletAuthFile = "/var/lib/kubelet/config.json"
 
-// addDockerLogins lets everybody who pulls images with Docker use the kubelet's file with logins, because Docker itself keeps
-// none. kubeadm sends none either, so a command pulls its images before it runs. cri-dockerd pulls the pause image, and looks
-// for a login in its working folder (NewDockerKeyring in core/sandbox_helpers.go of cri-dockerd 0.3).
+// addDockerLogins writes kubeletAuthFile and makes every Docker client use it, because dockerd stores no credentials.
+// kubeadm sends no credentials, so a command pulls its images before kubeadm runs. cri-dockerd pulls the pause image,
+// and looks for credentials in its working directory (NewDockerKeyring in core/sandbox_helpers.go of cri-dockerd 0.3).
 func (m *machine) addDockerLogins(registries []registry) {
 	logins := dockerAuthJSON(registries, dockerAuthKey)
 	if logins == nil {

@@ -10,20 +10,21 @@ import (
 	"muster/internal/node"
 )
 
-// An emulated CPU takes ten to thirty times as long as a real one. Kubernetes' time limits then stop programs that are
-// only slow, and each restart adds to the load. This file has what such machines get. The spec's own values win.
+// This file has the settings for machines with an emulated CPU, which is ten to thirty times slower than a real one.
+// Kubernetes' timeouts would kill processes that are merely slow, and each restart would add load. Values in the spec
+// override these settings.
 
-// emulationKubeadmTimeouts replace kubeadm's limits of one to five minutes.
+// emulationKubeadmTimeouts replace kubeadm's default timeouts of one to five minutes.
 var emulationKubeadmTimeouts = object{"controlPlaneComponentHealthCheck": "30m", "discovery": "30m", "etcdAPICall": "30m",
 	"kubeletHealthCheck": "30m", "kubernetesAPICall": "30m", "tlsBootstrap": "30m"}
 
-// emulationLeaderElectionFlags keep a leader from giving up while the API server is busy. After a restart it waits for its old lease, so
-// they cannot be much longer.
+// emulationLeaderElectionFlags keep a leader from losing its lease while the API server is busy. The durations cannot
+// be much longer, because a restarted component waits for its old lease to expire.
 var emulationLeaderElectionFlags = map[string]string{"leader-elect-lease-duration": "3m", "leader-elect-renew-deadline": "150s",
 	"leader-elect-retry-period": "15s"}
 
 const (
-	// emulationStaticPodPatch lets a probe fail for 15 minutes, and spends memory in place of time for collecting garbage.
+	// emulationStaticPodPatch lets probes fail for 15 minutes, and trades memory for less garbage collection.
 	emulationStaticPodPatch = `spec:
   containers:
     - name: NAME
@@ -31,19 +32,20 @@ const (
       livenessProbe: {failureThreshold: 90}
       startupProbe: {failureThreshold: 180}
 `
-	// singleThreadEnv spares a Go program the threads that spin and wake each other. Only the API server has work for more.
+	// singleThreadEnv stops a Go program from running threads that only spin and wake each other. Only the API server
+	// has enough work for several threads.
 	singleThreadEnv = `, {name: GOMAXPROCS, value: "1"}`
-	// emulationReadinessProbe replaces one probe a second, which costs an emulated CPU a good part of that second.
+	// emulationReadinessProbe replaces the default of one probe per second, which uses much of an emulated CPU's time.
 	emulationReadinessProbe = "      readinessProbe: {periodSeconds: 10}\n"
 
 	emulationSystemdConfig = "[Manager]\nDefaultTimeoutStartSec=20min\n"
-	// emulationServiceDropIn makes processes switch less often, because QEMU then has to look up all translated code again. Go's
-	// timers cause most switches. Containers inherit the slack from their runtime.
+	// emulationServiceDropIn reduces context switches, because QEMU has to look up all translated code again after
+	// each switch. Go's timers cause most switches. Containers inherit the timer slack from the container runtime.
 	emulationServiceDropIn = "[Service]\nTimerSlackNSec=20ms\nEnvironment=GOGC=300 GOMAXPROCS=1\n"
 	emulationStepEnv       = "Environment=MUSTER_POLL=10 MUSTER_WAIT=1200\n"
 )
 
-// planEmulation writes the files of an emulated machine.
+// planEmulation adds the drop-ins and static pod patches for a machine with an emulated CPU.
 func (m *machine) planEmulation() {
 	if !m.Emulated {
 		return
@@ -72,7 +74,7 @@ func (m *machine) planEmulation() {
 			if pod == "kube-apiserver" || (pod == "etcd" && m.version.ProbesEtcdReadiness()) {
 				patch += emulationReadinessProbe
 			}
-			// kubeadm applies patches in the order of their names, so NAME.yaml of the spec comes after this one.
+			// kubeadm applies patches in alphabetical order, so the spec's NAME.yaml overrides this patch.
 			m.addText(path.Join(dir, pod+"-0-muster-emulation.yaml"), patch, m.At)
 		}
 	}
@@ -82,7 +84,8 @@ func (m *machine) needsEmulationPatches() bool {
 	return m.Emulated && m.IsControlPlane() && m.version.PatchesInConfig()
 }
 
-// withEmulationSettings adds to a document of kubeadm, before the spec's patch is merged over it.
+// withEmulationSettings adds the settings for an emulated CPU to a kubeadm configuration. The spec's patch is merged
+// afterwards.
 func (m *machine) withEmulationSettings(document object) object {
 	if !m.Emulated {
 		return document
@@ -90,7 +93,7 @@ func (m *machine) withEmulationSettings(document object) object {
 	var more object
 	switch kind := document["kind"]; {
 	case kind == "ClusterConfiguration" && m.version.TimeoutsInConfig():
-		more = object{"encryptionAlgorithm": "ECDSA-P256"} // a signature by RSA costs thirty of these
+		more = object{"encryptionAlgorithm": "ECDSA-P256"} // an RSA signature takes thirty times as long
 	case kind == "ClusterConfiguration":
 		more = object{"apiServer": object{"timeoutForControlPlane": emulationKubeadmTimeouts["controlPlaneComponentHealthCheck"]}}
 	case (kind == "InitConfiguration" || kind == "JoinConfiguration") && m.version.TimeoutsInConfig():
@@ -103,8 +106,8 @@ func (m *machine) withEmulationSettings(document object) object {
 	return decode.Patch(document, more).(object)
 }
 
-// extendLeaderElectionLeases adds to the flags of the scheduler or the controller manager. The three times depend on each other, so
-// a spec that has any flag about the election gets none of them.
+// extendLeaderElectionLeases adds emulationLeaderElectionFlags to the flags of the scheduler or controller manager.
+// The three durations depend on each other, so none is added if the spec sets any leader election flag.
 func (m *machine) extendLeaderElectionLeases(args map[string]string) {
 	if !m.Emulated {
 		return
@@ -117,7 +120,7 @@ func (m *machine) extendLeaderElectionLeases(args map[string]string) {
 	maps.Copy(args, emulationLeaderElectionFlags)
 }
 
-// extendNodeMonitorGracePeriod keeps the controller manager from taking a busy node for a dead one.
+// extendNodeMonitorGracePeriod keeps the controller manager from treating a busy emulated node as dead.
 func (m *machine) extendNodeMonitorGracePeriod(args map[string]string) {
 	if m.Emulated && args["node-monitor-grace-period"] == "" {
 		args["node-monitor-grace-period"] = "5m"

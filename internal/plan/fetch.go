@@ -14,41 +14,44 @@ import (
 	"muster/templates"
 )
 
-// FetchList names the files that a machine fetches because its boot config has no room for them. Each line has a
-// SHA-256, a mode and a path.
+// FetchList is the path of the list of files that a machine downloads because they do not fit into its boot config.
+// Each line has a SHA-256, a mode and a path.
 const FetchList = etcFolder + "/fetch.list"
 
-// FetchIndex says where the files of FetchList are in the Bundle. Only machines that fetch the bundle have it.
+// FetchIndex is the path of the index that locates the FetchList files in the ScriptBundle. Only machines that
+// download the bundle have an index.
 const FetchIndex = etcFolder + "/fetch.index"
 
-// LastResortFetchFiles are files without a secret that nothing reads before the first step. They describe the cluster, so they are
-// fetched only if a boot config fits in no other way. Their room makes up for what boot configs have gained since the
-// first release that fetched scripts.
+// LastResortFetchFiles contain no secrets, and nothing reads them before the first step. They describe the cluster, so
+// machines download them only if the boot config would not fit otherwise. The saved space offsets the growth of boot
+// configs since the first release that downloaded scripts.
 var LastResortFetchFiles = []string{SysctlFile, CAFile, certificateFile}
 
-// FileDigest returns the name under which a fetched file is served: its SHA-256.
+// FileDigest returns the SHA-256 of a file's contents. Machines download files by this digest.
 func FileDigest(f node.File) string {
 	sum := sha256.Sum256(f.Contents)
 	return hex.EncodeToString(sum[:])
 }
 
-// FetchedFiles returns the files that the machine fetches. A machine as Build plans it has none.
+// FetchedFiles returns the files that the machine downloads instead of getting them in its boot config. A machine
+// fresh from Build has none.
 func (m Machine) FetchedFiles() []node.File {
 	return slices.DeleteFunc(slices.Clone(m.Config.Files), func(f node.File) bool { return !f.Fetched })
 }
 
-// FetchesBundle reports whether the machine cuts the files that it fetches from the Bundle. Nobody has to serve them then.
+// FetchesBundle reports whether the machine extracts its FetchedFiles from the ScriptBundle. No separate file server
+// is needed then.
 func (m Machine) FetchesBundle() bool { return m.bundle != nil }
 
-// CanFetchBundle reports whether the machine can get the Bundle: a worker from the rendezvous, and a control plane from
-// rendezvous.url.
+// CanFetchBundle reports whether the machine can download the ScriptBundle: a worker from the rendezvous, and a
+// control plane from rendezvous.url.
 func (m Machine) CanFetchBundle(c *spec.Cluster) bool {
 	return !c.Spec.Kubernetes.DryRun.V && (!m.Target.IsControlPlane() || c.Spec.Rendezvous.Delivery.V == "url")
 }
 
-// WithFetchFromFilesURL returns a copy of the machine that fetches Muster's own files from the cluster's folder of served
-// files: the scripts, and flannel's manifest. They have no secret, and nothing of the user's files. more are the
-// paths of further files to fetch.
+// WithFetchFromFilesURL returns a copy of the machine that downloads Muster's scripts and flannel's manifest from the
+// cluster's file server. These files contain no secrets and nothing from the user's files. more lists the paths of
+// additional files to download.
 func (m Machine) WithFetchFromFilesURL(c *spec.Cluster, more ...string) Machine {
 	m = m.withFetchedFiles(func(f node.File) bool {
 		return f.Template != "" || f.Path == manifests+"/flannel.yaml" || slices.Contains(more, f.Path)
@@ -62,7 +65,7 @@ func (m Machine) WithFetchFromFilesURL(c *spec.Cluster, more ...string) Machine 
 	return m
 }
 
-// WithFetchFromBundle returns a copy of the machine that cuts its scripts from the bundle.
+// WithFetchFromBundle returns a copy of the machine that extracts its scripts from the downloaded bundle.
 func (m Machine) WithFetchFromBundle(b *ScriptBundle) Machine {
 	m = m.withFetchedFiles(func(f node.File) bool { return f.Template != "" && b.byteRanges(f.Contents) != "" })
 	m.bundle = b
@@ -77,7 +80,8 @@ func (m Machine) WithFetchFromBundle(b *ScriptBundle) Machine {
 	return m
 }
 
-// WithSameFetchAs returns a copy of the machine that fetches the same files as another plan of it, in the same way.
+// WithSameFetchAs returns a copy of the machine that downloads the same files, from the same source, as another plan
+// of that machine.
 func (m Machine) WithSameFetchAs(other Machine, c *spec.Cluster) Machine {
 	var paths []string
 	for _, f := range other.FetchedFiles() {
@@ -93,12 +97,13 @@ func (m Machine) WithSameFetchAs(other Machine, c *spec.Cluster) Machine {
 	}
 }
 
-// withFetchedFiles returns a copy of the machine that fetches some files. Muster's units lose their comments, which take room too.
+// withFetchedFiles returns a copy of the machine that downloads the selected files. It also strips the comments from
+// Muster's units to save space.
 //
-// muster-prepare.service fetches them, and no unit of its own. So whatever the spec or the image orders before that
-// unit, such as a VPN, counts for the fetch too. muster-modules.service does not wait
-// for the fetch, because it may bring up a part of the network, and because the container runtime would then wait for
-// the network at every boot. At the first boot its work is done after the fetch.
+// muster-prepare.service does the download, rather than a separate unit. Anything that the spec or the image orders
+// before that unit, such as a VPN, is therefore ready for the download. muster-modules.service does not wait for the
+// download: it may bring up part of the network, and the container runtime would then wait for the network at every
+// boot. At the first boot, the modules are loaded after the download instead.
 func (m Machine) withFetchedFiles(fetched func(node.File) bool) Machine {
 	scripts := m.Profile.Paths.Scripts.V
 	runner, fetcher := path.Join(scripts, "muster.sh"), path.Join(scripts, "fetch-scripts.sh")
@@ -134,7 +139,7 @@ func (m Machine) withFetchedFiles(fetched func(node.File) bool) Machine {
 	return m
 }
 
-// ParseFetchList returns the digests in the text of a FetchList, by the paths of their files.
+// ParseFetchList parses the contents of a FetchList file into a map from file path to digest.
 func ParseFetchList(list []byte) map[string]string {
 	digests := map[string]string{}
 	for line := range strings.Lines(string(list)) {

@@ -12,9 +12,9 @@ import (
 	"muster/internal/spec"
 )
 
-// planFileSystems notes the lines of /etc/fstab for system.mounts. With nofail a machine whose disk is missing still starts, so that
-// people can log in. The runtime and the kubelet then stay off if their own data are on that disk, and do not begin anew in the empty
-// folder below it.
+// planFileSystems plans the /etc/fstab lines for system.mounts. With nofail, a machine still boots if a disk is
+// missing, so that users can log in. If the missing disk holds data of the container runtime or the kubelet, that
+// service stays stopped rather than starting afresh in the empty mount point.
 func (m *machine) planFileSystems() {
 	mounts := sortInMountOrder(m.System.Mounts.Items)
 	if len(mounts) == 0 {
@@ -25,7 +25,7 @@ func (m *machine) planFileSystems() {
 		options := append(decode.Strings(f.Options), "nofail", "x-systemd.before=kubelet.service")
 		check := 0
 		if !hasMountOption(f, "bind", "rbind") && (strings.HasPrefix(f.Device.V, "/dev/") || strings.Contains(f.FstabSource(), "=")) {
-			check = 2 // by fsck, after the root file system
+			check = 2 // fsck checks it after the root file system
 		}
 		dir := strings.ReplaceAll(f.Path.V, `\`, `\134`)
 		lines = append(lines, fmt.Sprintf("%s %s %s %s 0 %d", f.FstabSource(), dir, f.FSType.V, strings.Join(options, ","), check))
@@ -50,8 +50,8 @@ func hasMountOption(f spec.FileSystem, options ...string) bool {
 	return slices.ContainsFunc(decode.Strings(f.Options), func(option string) bool { return slices.Contains(options, option) })
 }
 
-// sortInMountOrder returns file systems by path, and bind mounts last. But each one comes after those that have its
-// folder, or the folder or image that it mounts.
+// sortInMountOrder sorts file systems by path, with bind mounts last. A mount always follows the mounts that contain
+// its mount point, or its source directory or image file.
 func sortInMountOrder(mounts []spec.FileSystem) (ordered []spec.FileSystem) {
 	mounts = slices.SortedFunc(slices.Values(mounts), func(a, b spec.FileSystem) int { return strings.Compare(a.Path.V, b.Path.V) })
 	seen := map[string]bool{}
@@ -78,13 +78,13 @@ func sortInMountOrder(mounts []spec.FileSystem) (ordered []spec.FileSystem) {
 	return ordered
 }
 
-// bootTimeMounts returns the file systems that are meant to be there all the time.
+// bootTimeMounts returns the file systems without the option noauto, in mount order.
 func (m *machine) bootTimeMounts() []spec.FileSystem {
 	return slices.DeleteFunc(sortInMountOrder(m.System.Mounts.Items), func(f spec.FileSystem) bool { return hasMountOption(f, "noauto") })
 }
 
-// mountDependencyLines returns lines for a unit's [Unit], with which each of its starts tries again to mount what is missing.
-// The unit also runs if that fails.
+// mountDependencyLines returns Wants= and After= lines for a unit, so that each start of the unit retries missing
+// mounts. The unit runs even if a mount fails.
 func (m *machine) mountDependencyLines() string {
 	var units []string
 	for _, f := range m.bootTimeMounts() {
@@ -96,8 +96,9 @@ func (m *machine) mountDependencyLines() string {
 	return fmt.Sprintf("Wants=%[1]s\nAfter=%[1]s\n", strings.Join(units, " "))
 }
 
-// mountCheckScript returns lines of bash that fail unless the file systems that a command names are mounted. They try to
-// mount them first, because systemd has another name for a mount whose path has a link, such as /mnt on Fedora CoreOS.
+// mountCheckScript returns bash lines that fail unless the file systems that the command mentions are mounted. The
+// lines try to mount them first, because systemd uses a different unit name for a mount whose path contains a symlink,
+// such as /mnt on Fedora CoreOS.
 func (m *machine) mountCheckScript(command string) (lines string) {
 	for _, f := range m.bootTimeMounts() {
 		if regexp.MustCompile(`(^|[\s"'=>])` + regexp.QuoteMeta(f.Path.V) + `($|[\s"'/;&|)])`).MatchString(command) {
@@ -108,7 +109,8 @@ func (m *machine) mountCheckScript(command string) (lines string) {
 	return lines
 }
 
-// customRuntimeDataDirs returns the folders to which the spec moves the runtime's data.
+// customRuntimeDataDirs returns the container runtime's data directories that the spec sets, quoted for a systemd
+// unit.
 func (m *machine) customRuntimeDataDirs() []string {
 	var roots []string
 	for _, value := range []any{decode.Inside(m.Containerd.Config.V, "root"), decode.Inside(m.Docker.Daemon.V, "data-root"),

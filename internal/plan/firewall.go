@@ -14,13 +14,12 @@ import (
 	"muster/internal/spec"
 )
 
-// firewallMode returns what happens to the firewall: disabled, ports or keep.
+// firewallMode returns the effective value of system.firewall: disabled, ports or keep.
 func (m *machine) firewallMode() string { return or(m.System.Firewall, m.profile.Defaults.Firewall).V }
 
-// allowTrafficToPodsScript lets in what others send to the addresses of pods. With kube-proxy firewalld sees that a
-// packet went to the port of a
-// service, and lets it through. It does not see that if the pod network takes the place of kube-proxy. The last part of the policy shows
-// that it is whole.
+// allowTrafficToPodsScript adds a firewalld policy that accepts traffic to pod IP addresses. With kube-proxy,
+// firewalld recognizes and accepts packets that were sent to a Service port. It cannot recognize them if the CNI
+// plugin replaces kube-proxy. The egress zone is added last, so its presence shows that the policy is complete.
 const allowTrafficToPodsScript = `firewall-cmd --quiet --policy=muster --query-egress-zone=trusted && exit
 firewall-cmd --quiet --permanent --new-policy=muster
 for part in set-target=ACCEPT add-ingress-zone=ANY add-egress-zone=trusted; do
@@ -28,12 +27,12 @@ for part in set-target=ACCEPT add-ingress-zone=ANY add-egress-zone=trusted; do
 done
 firewall-cmd --quiet --reload`
 
-// disableIPv6RPFilterScript switches off firewalld's test of the way back for IPv6 packets. With br_netfilter that test drops the packets
-// between pods on one bridge. Source: issue 1235 of firewalld.
+// disableIPv6RPFilterScript disables firewalld's IPv6 reverse path filter. With br_netfilter, that filter drops
+// packets between pods on the same bridge. Source: issue 1235 of firewalld.
 const disableIPv6RPFilterScript = `sed -i --follow-symlinks -e '$a IPv6_rpfilter=no' -e '/^IPv6_rpfilter=/d' /etc/firewalld/firewalld.conf &&
   firewall-cmd --quiet --reload`
 
-// planFirewall notes what the scripts do with the firewall (S3).
+// planFirewall plans how the first-boot scripts configure the firewall (S3 in test/golden/procedure.md).
 func (m *machine) planFirewall() {
 	for key, list := range map[string]spec.List[spec.Value[string]]{
 		"firewallPorts": m.System.FirewallPorts, "firewallTrusted": m.System.FirewallTrusted, "firewallFrom": m.System.FirewallFrom,
@@ -54,13 +53,14 @@ func (m *machine) planFirewall() {
 	}
 }
 
-// needsNftablesTable reports whether the machine has muster's table for nftables. Next to firewalld it is only for
-// firewallFrom: firewalld lets in every packet whose destination kube-proxy has changed, before it looks at any rule.
+// needsNftablesTable reports whether the machine gets Muster's nftables table. With firewalld, the table only enforces
+// firewallFrom, because firewalld accepts every packet that kube-proxy has DNATed before it evaluates any rule.
 func (m *machine) needsNftablesTable() bool {
 	return m.firewallManager() == "nftables" || (m.firewallManager() == "firewalld" && len(m.System.FirewallFrom.Items) > 0)
 }
 
-// firewallManager returns the program that lets only the cluster's ports in, or "" if the machine needs none.
+// firewallManager returns the firewall that restricts traffic to the cluster's ports (firewalld or nftables), or "" if
+// the machine needs none.
 func (m *machine) firewallManager() string {
 	if m.firewallMode() != "ports" {
 		return ""
@@ -68,13 +68,14 @@ func (m *machine) firewallManager() string {
 	return m.profile.Firewall.Manager.V
 }
 
-// disablesImageFirewalls reports whether the image's firewalls are switched off. Next to muster's own table they would still drop packets.
+// disablesImageFirewalls reports whether the first boot disables the OS image's firewall services. They would
+// otherwise drop packets that Muster's nftables table accepts.
 func (m *machine) disablesImageFirewalls() bool {
 	return m.firewallMode() == "disabled" || m.firewallManager() == "nftables"
 }
 
-// firewallAllowList are what a firewall lets in besides port 22: ports as PORT/PROTOCOL, whole protocols, and
-// everything from some networks.
+// firewallAllowList lists the traffic that the firewall accepts besides port 22: ports as PORT/PROTOCOL, entire
+// protocols, and trusted source networks.
 type firewallAllowList struct{ ports, protocols, sources []string }
 
 func (m *machine) firewallAllowList() firewallAllowList {
@@ -115,8 +116,8 @@ func (m *machine) planFirewalld(o firewallAllowList) {
 	m.checkFirewalldWithEnvoy()
 }
 
-// checkFirewalldWithEnvoy reports Cilium's Ingress and Gateway API behind closed ports. firewalld has no rule that
-// matches the mark of Envoy's packets.
+// checkFirewalldWithEnvoy reports that firewalld blocks Cilium's Ingress and Gateway API if the spec opens no ports.
+// firewalld has no rule that matches the mark on Envoy's packets.
 func (m *machine) checkFirewalldWithEnvoy() {
 	if !m.Cluster.Spec.CNI.Cilium.Known() || len(m.System.FirewallPorts.Items) > 0 {
 		return
@@ -130,8 +131,8 @@ func (m *machine) checkFirewalldWithEnvoy() {
 	}
 }
 
-// userFacingPorts returns those of firewallPorts that are not only for the cluster's machines: the ports of services, of the API, and
-// of gen's commands.
+// userFacingPorts returns the subset of firewallPorts that clients outside the cluster use: NodePorts, the API
+// server's port, and the rendezvous port for gen's commands.
 func (m *machine) userFacingPorts() []string {
 	ports := []string{m.nodePortRange() + "/tcp", m.nodePortRange() + "/udp"}
 	if m.IsControlPlane() {
@@ -142,8 +143,8 @@ func (m *machine) userFacingPorts() []string {
 	return ports
 }
 
-// firewallPorts returns the ports that other machines of the cluster have to reach, as firewalld writes them, and
-// protocols without ports. Source: kubernetes.io, "Ports and Protocols". flannel's vxlan uses 8472/udp, and wireguard
+// firewallPorts returns the ports that the cluster's other machines must reach, in firewalld's notation, and protocols
+// that have no ports. Source: kubernetes.io, "Ports and Protocols". flannel's vxlan uses 8472/udp, and wireguard
 // 51820/udp.
 func (m *machine) firewallPorts() []string {
 	kubelet, services := "10250", m.nodePortRange()
@@ -176,7 +177,7 @@ func (m *machine) firewallPorts() []string {
 	return ports
 }
 
-// nodePortRange returns the range of the ports of services, which kube-apiserver reads as FIRST-LAST or FIRST+MORE.
+// nodePortRange returns the NodePort range as FIRST-LAST. kube-apiserver's flag also accepts the form FIRST+OFFSET.
 func (m *machine) nodePortRange() string {
 	text, set := m.Cluster.Spec.Kubernetes.APIServer.ExtraArgs.Get("service-node-port-range")
 	if !set {
@@ -191,8 +192,8 @@ func (m *machine) nodePortRange() string {
 	return fmt.Sprintf("%d-%d", from, from+size)
 }
 
-// kubeProxyPorts returns the port of an address at which kube-proxy listens, if other machines reach it. host and port are the usual
-// ones. kube-proxy takes an address without a port too.
+// kubeProxyPorts returns the port of the kube-proxy bind address named by key, unless that address is a loopback
+// address. host and port are the defaults. kube-proxy also accepts a bind address without a port.
 func (m *machine) kubeProxyPorts(key, host, port string) []string {
 	patch, _ := m.Kubernetes.Patches.Get("KubeProxyConfiguration")
 	value := decode.Inside(patch.V, key)
@@ -208,7 +209,7 @@ func (m *machine) kubeProxyPorts(key, host, port string) []string {
 	return []string{port + "/tcp"}
 }
 
-// etcdMetricsPorts returns the ports at which other machines read etcd's metrics.
+// etcdMetricsPorts returns etcd's metrics ports that other machines can reach.
 func (m *machine) etcdMetricsPorts() []string {
 	urls, _ := m.Cluster.Spec.Kubernetes.Etcd.ExtraArgs.Get("listen-metrics-urls")
 	var ports []string
@@ -220,7 +221,7 @@ func (m *machine) etcdMetricsPorts() []string {
 	return ports
 }
 
-// isLoopbackHost reports whether only the machine itself reaches a host.
+// isLoopbackHost reports whether host is localhost or a loopback IP address.
 func isLoopbackHost(host string) bool {
 	address, err := netip.ParseAddr(host)
 	return host == "localhost" || (err == nil && address.IsLoopback())

@@ -10,8 +10,9 @@ import (
 	"muster/internal/spec"
 )
 
-// removesImageIPTablesRules reports whether the first boot removes the iptables rules that refuse all traffic. The machine could
-// not tell the image's from those of the spec's files and units. Commands run later. EC2 has no room for the step.
+// removesImageIPTablesRules reports whether the first boot removes the OS image's reject-all iptables rules. It does
+// not if the spec's files or units have such rules, because the machine could not distinguish them from the image's.
+// The spec's commands are safe, because they run later. On EC2, the step does not fit into user-data.
 func (m *machine) removesImageIPTablesRules() bool {
 	limit := spec.Platforms[m.Platform.V].UserDataLimit
 	if !m.disablesImageFirewalls() || m.profile.Format.V != "cloud-init" || (limit > 0 && limit <= 16<<10) {
@@ -26,7 +27,8 @@ var (
 	selectiveRulePattern = regexp.MustCompile(`\s(-[sdio]|--(source|destination|[sd]port)\S*|INVALID|OUTPUT)\s`)
 )
 
-// hasRejectAllRule reports whether a file may have a rule or policy of iptables that refuses packets of any address and port.
+// hasRejectAllRule reports whether a file may contain an iptables rule or policy that rejects packets regardless of IP
+// address and port.
 func hasRejectAllRule(f node.File) bool {
 	if !bytes.Contains(f.Contents, []byte("INPUT")) && !bytes.Contains(f.Contents, []byte("FORWARD")) {
 		return false
@@ -36,7 +38,8 @@ func hasRejectAllRule(f node.File) bool {
 		func(rule []byte) bool { return rejectRulePattern.Match(rule) && !selectiveRulePattern.Match(rule) })
 }
 
-// RemovesIPTablesRulesIn reports whether a text has iptables rules that the first boot removes once they are saved.
+// RemovesIPTablesRulesIn reports whether text contains iptables rules that the first boot would remove if they were
+// saved.
 func (m Machine) RemovesIPTablesRulesIn(text string) bool {
 	planned := machine{Target: m.Target, profile: m.Profile, config: m.Config}
 	planned.config.Files = slices.DeleteFunc(slices.Clone(m.Config.Files), func(f node.File) bool { return !f.At.Known() })

@@ -15,7 +15,7 @@ import (
 	"muster/internal/spec"
 )
 
-// Keys of Settings, and their beginnings.
+// Keys and key prefixes of ControlPlaneSettings.
 const (
 	clusterConfigPrefix         = "ClusterConfiguration."
 	apiServerFlagPrefix         = clusterConfigPrefix + "apiServer.extraArgs."
@@ -41,33 +41,35 @@ const (
 	proxyCIDRKey            = "KubeProxyConfiguration.clusterCIDR"
 )
 
-// Advice that several refusals share.
+// Text that several error messages about immutable settings share.
 const (
 	restoreValueAdvice = "restore the previous value, or create a new cluster"
-	// MoveControlPlanesAdvice is the advice for control planes that get other IP addresses.
+	// MoveControlPlanesAdvice tells the user how to change the IP addresses of control planes.
 	MoveControlPlanesAdvice = `restore the previous value, or replace one machine at a time (see "Replace a control plane" in docs/nodes.md). ` +
 		`If all of them move, take a backup and restore it on blank machines (see "Restore" in docs/backup.md)`
-	// RotateKeysAdvice is the advice for files with the cluster's keys.
+	// RotateKeysAdvice tells the user how to replace files that hold the cluster's keys.
 	RotateKeysAdvice = "rotate them manually, as the Kubernetes documentation describes"
 
 	invalidTokensReason = "the tokens of all pods become invalid, also those of kube-proxy, CoreDNS and the CNI plugin"
 	restoreKeysAdvice   = "restore the previous keys, or " + RotateKeysAdvice
 )
 
-// immutableSetting is something that a cluster gets when it is made, and that it cannot change while it runs.
+// immutableSetting describes a setting that is fixed when a cluster is created, and cannot change on a running
+// cluster.
 type immutableSetting struct {
-	// keys are patterns of keys in Settings. Only the first one that changes is reported.
+	// keys are glob patterns for keys of ControlPlaneSettings. Only the first changed key is reported.
 	keys []string
-	// name is what messages call it. Without a name they have the last element of the key.
+	// name is the setting's name in messages. It defaults to the last element of the key.
 	name string
-	// manualEntry is its entry in the manual's list, unless another row's covers it.
+	// manualEntry is the setting's entry in the manual's table. It is empty if another row's entry covers the setting.
 	manualEntry string
 	reason      string
-	// advice gets the old value. If it is nil, the advice is restoreValueAdvice.
+	// advice returns the suggested fix, given the old value. If advice is nil, restoreValueAdvice is used.
 	advice func(was string) string
-	// derivedFrom are keys of earlier rows whose change brings this one along. Their refusal says enough.
+	// derivedFrom lists keys of earlier rows that this setting changes with. If one of those keys is reported, this
+	// row is not.
 	derivedFrom []string
-	// isSafeChange reports whether the cluster can take this change of a key. It may be nil.
+	// isSafeChange reports whether a running cluster supports this particular change of the key. It may be nil.
 	isSafeChange func(was, is ControlPlaneSettings, key string) bool
 }
 
@@ -75,8 +77,8 @@ func keyList(keys ...string) []string { return keys }
 
 func constantAdvice(advice string) func(string) string { return func(string) string { return advice } }
 
-// immutableSettings is the one table of the values that a running cluster cannot change. gen apply refuses what it lists, and
-// gen diff, render and golden warn of the same in the same words.
+// immutableSettings lists all values that cannot change on a running cluster. gen apply rejects such changes. gen
+// diff, gen render and gen golden warn about them with the same messages.
 var immutableSettings = []immutableSetting{
 	{keys: keyList("var:CLUSTER"), name: "metadata.name", manualEntry: "`metadata.name`",
 		reason: "the credentials of its machines have the old name"},
@@ -151,7 +153,8 @@ var immutableSettings = []immutableSetting{
 	{keys: keyList("KubeletConfiguration.staticPodPath"), manualEntry: "`staticPodPath`",
 		reason: "its kubelets would stop the control plane"},
 
-	// kube-apiserver signs with its first issuer, and accepts all of them. It accepts a token that has one of its audiences.
+	// kube-apiserver signs tokens with its first issuer, and accepts all of its issuers. It accepts a token that has
+	// any of its audiences.
 	{keys: keyList(issuersKey), manualEntry: "service account keys; removing their issuer or audience",
 		reason: invalidTokensReason,
 		advice: constantAdvice("restore the previous value, and put the new issuer before it with a kubeadm patch for kube-apiserver"),
@@ -168,12 +171,13 @@ func isEitherDryRun(was, is ControlPlaneSettings, _ string) bool {
 	return was.valueOrDefault(dryRunKey) != "false" || is.valueOrDefault(dryRunKey) != "false"
 }
 
-// isEitherUnset is for what only control planes of a real cluster have.
+// isEitherUnset reports whether the old or the new value is empty. It is for keys that workers and dry runs do not
+// have.
 func isEitherUnset(was, is ControlPlaneSettings, key string) bool {
 	return was[key] == "" || is[key] == ""
 }
 
-// hasCommonListItem reports whether a list keeps one of its items.
+// hasCommonListItem reports whether the old and the new comma-separated list share an item.
 func hasCommonListItem(was, is ControlPlaneSettings, key string) bool {
 	kept := strings.Split(is.valueOrDefault(key), ",")
 	return slices.ContainsFunc(strings.Split(was.valueOrDefault(key), ","), func(item string) bool { return slices.Contains(kept, item) })
@@ -189,8 +193,8 @@ func rendezvousPortAdvice(was string) string {
 		was, config.Path)
 }
 
-// specFieldsForEndpoint returns what a spec has to say to get an endpoint. Muster's own name is in /etc/hosts only if it follows
-// from the cluster's name.
+// specFieldsForEndpoint returns, for use in a message, the spec fields that produce the given control plane endpoint.
+// Muster's generated host name is added to /etc/hosts only if it is derived from clusterName.
 func specFieldsForEndpoint(endpoint string) string {
 	host, port, _ := strings.Cut(endpoint, ":")
 	name := strings.TrimSuffix(strings.TrimPrefix(host, "api."), ".muster")
@@ -200,12 +204,12 @@ func specFieldsForEndpoint(endpoint string) string {
 	return fmt.Sprintf("controlPlaneEndpoint: %q", endpoint)
 }
 
-// ImmutableSettingRefusals returns a message for each change of a fixed setting: what has changed, why a running cluster cannot take
-// that, and after the first semicolon what to do.
+// ImmutableSettingRefusals returns an error message for each changed immutable setting. Each message states the change
+// and why a running cluster does not support it. The fix follows the first semicolon.
 func ImmutableSettingRefusals(was, is ControlPlaneSettings) (all []string) {
 	either := maps.Clone(was)
 	maps.Copy(either, is)
-	// A default that follows another setting is no change of its own.
+	// Ignore a default value that changes only because it is derived from another setting.
 	changed := slices.DeleteFunc(slices.Sorted(maps.Keys(either)), func(key string) bool {
 		return was[key] == is[key] || was.valueOrDefault(key) == is.valueOrDefault(key)
 	})
@@ -238,7 +242,7 @@ func (f immutableSetting) refusalMessage(key, was, is string) string {
 	if f.advice != nil {
 		advice = f.advice(was)
 	}
-	if key == hardeningKey { // its value is the path of a script
+	if key == hardeningKey { // the stored value is a script path, so print the spec's value instead
 		is = "cis"
 	}
 	return formatRefusal(cmp.Or(f.name, key[strings.LastIndex(key, ".")+1:]), was, is, f.reason, advice)
@@ -250,7 +254,8 @@ func formatRefusal(what, was, is, why, advice string) string {
 	return urltext.HideLogins(text)
 }
 
-// CNIChangeRefusals returns a message if the CNI plugin or its backend is another one, or if pods would get other IP addresses.
+// CNIChangeRefusals returns error messages if the CNI plugin or its backend changes, or if pods would get different IP
+// addresses.
 func CNIChangeRefusals(was, is ImmutableConfig) []string {
 	inBoth := func(name string) bool { return slices.Contains(is.CNI, name) }
 	name := func(workloads []string) string {
@@ -268,7 +273,8 @@ func CNIChangeRefusals(was, is ImmutableConfig) []string {
 	return ipamChangeRefusals(was, is)
 }
 
-// VersionChangeRefusals returns a message if control planes with versions from oldest to newest cannot get the next one.
+// VersionChangeRefusals returns an error message if control planes that run versions from oldest to newest cannot move
+// to version next.
 func VersionChangeRefusals(oldest, newest, next kube.Version) []string {
 	switch {
 	case newest.Compare(next) > 0:
@@ -281,7 +287,8 @@ func VersionChangeRefusals(oldest, newest, next kube.Version) []string {
 	return nil
 }
 
-// keyMismatchEffects are the flags whose files have to be the same on all control planes, with what happens otherwise.
+// keyMismatchEffects maps each flag whose key file must be identical on all control planes to the consequence of a
+// mismatch.
 var keyMismatchEffects = map[string]string{
 	"encryption-provider-config":       "the two cannot read each other's encrypted Secrets",
 	"service-account-key-file":         "the two refuse each other's tokens of service accounts",
@@ -289,10 +296,11 @@ var keyMismatchEffects = map[string]string{
 	"service-account-private-key-file": "the two refuse each other's tokens of service accounts",
 }
 
-// KeyMismatchEffect says what happens if two control planes have different files at the path, or "" if it has no keys.
+// KeyMismatchEffect describes what happens if two control planes have different files at this path. It returns "" if
+// the file holds no shared keys.
 func (n RequiredPath) KeyMismatchEffect() string { return keyMismatchEffects[n.Flag] }
 
-// ImmutableRecordParts returns the parts of a machine's record that have fixed settings.
+// ImmutableRecordParts returns the names of the parts of a machine's record that contain immutable settings.
 func ImmutableRecordParts() (parts []string) {
 	for _, row := range immutableSettings {
 		for _, key := range row.keys {

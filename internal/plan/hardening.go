@@ -7,8 +7,8 @@ import (
 	"muster/templates"
 )
 
-// planHardening adds the script that sets the modes and owners of the CIS benchmark. It runs before each start of the
-// kubelet, because a new package resets them. If it fails there, the kubelet still starts.
+// planHardening adds the script that sets the file modes and owners that the CIS benchmark requires. The script runs
+// before each start of the kubelet, because package upgrades reset them. The kubelet starts even if the script fails.
 func (m *machine) planHardening() {
 	if !m.Cluster.IsHardened() {
 		return

@@ -9,8 +9,8 @@ import (
 	"muster/internal/node"
 )
 
-// pinnedPackages returns the extra packages that have a version, as the spec writes them. With apt it leaves out those
-// that are held together with Kubernetes.
+// pinnedPackages returns the entries of packages.extra that specify a version. With apt, it omits packages that are
+// already held together with Kubernetes.
 func (m *machine) pinnedPackages() []string {
 	p := m.profile.Packages
 	var held []string
@@ -24,12 +24,12 @@ func (m *machine) pinnedPackages() []string {
 	})
 }
 
-// yumMainSectionPattern matches yum's configuration up to the place for more excluded packages: the end of their line in [main], or
-// else the section's title.
+// yumMainSectionPattern matches yum's configuration up to where excluded packages are inserted: the end of the exclude
+// line in [main], or else the end of the [main] header.
 var yumMainSectionPattern = regexp.MustCompile(`(?m)^\[main\].*((?:\n(?:[^\[\n].*)?)*?\nexclude(?:pkgs)?[ \t]*=.*)?`)
 
-// withYumExcludes returns the contents of a file of the spec. If it is yum's configuration, it gets the names that the step
-// holds-yum would add. gen apply would take these for an edit by hand.
+// withYumExcludes returns the contents of a file from the spec. If the file is yum's configuration, it adds the
+// excludes that the step holds-yum would add. Otherwise gen apply would report those excludes as drift.
 func (m *machine) withYumExcludes(f node.File) []byte {
 	if f.Path != "/etc/dnf/dnf.conf" && f.Path != "/etc/yum.conf" {
 		return f.Contents

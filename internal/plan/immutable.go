@@ -15,37 +15,39 @@ import (
 	"muster/internal/kube"
 )
 
-// ImmutableConfig is what a cluster gets when it is made, and cannot change by a new manifest or a new machine. Its single values
-// are in Settings.
+// ImmutableConfig is the configuration that is fixed when a cluster is created, and that a new manifest or machine
+// cannot change. Scalar settings of this kind are in ControlPlaneSettings.
 type ImmutableConfig struct {
 	Version kube.Version
-	// RequiredPaths are the files and folders that the control plane's components read on each control plane. One that joins takes
-	// these paths from the cluster, and the contents from its own boot config.
+	// RequiredPaths are the files and directories that the control plane components read. A joining control plane
+	// takes these paths from the cluster, and their contents from its boot config.
 	RequiredPaths []RequiredPath
-	// CNI names the CNI plugin by the DaemonSets and Deployments in its manifests, or by its chart. It is empty if the spec
-	// installs none.
+	// CNI identifies the CNI plugin by the names of the DaemonSets and Deployments in its manifests, or by its chart's
+	// name. It is empty if the spec installs no plugin.
 	CNI []string
-	// CNIUnknown is true if a manifest of the plugin has no objects, as a redacted one in golden files.
+	// CNIUnknown is true if a manifest of the CNI plugin contains no objects, such as a redacted manifest in golden
+	// files.
 	CNIUnknown bool
-	// Backend is flannel's.
+	// Backend is flannel's backend type.
 	Backend string
-	// PodSubnet has a comma between its IP families.
+	// PodSubnet has one CIDR per IP family, separated by a comma.
 	PodSubnet string
 	IPAM      IPAM
-	// ValuesFile has the Helm values of the CNI plugin on a control plane, if it is a chart.
+	// ValuesFile is the path of the CNI plugin's Helm values on a control plane. It is empty unless the plugin is a
+	// chart.
 	ValuesFile string
 }
 
-// RequiredPath is a path on control planes that ClusterConfiguration names.
+// RequiredPath is a file or directory that ClusterConfiguration refers to, and that must exist on each control plane.
 type RequiredPath struct {
-	// Component is its block in ClusterConfiguration, such as apiServer.
+	// Component is the ClusterConfiguration section that refers to the path, such as apiServer.
 	Component string
-	// Flag names the file. It is empty for a volume.
+	// Flag is the flag that refers to the path. It is empty for a volume.
 	Flag string
 	Path string
 }
 
-// readRequiredFile reads a file that the machine has to have. The error names it by its path on the machine.
+// readRequiredFile reads a file that must exist on the machine. Errors include the file's path on the machine.
 func readRequiredFile(read func(onMachine string) ([]byte, error), file string) ([]byte, error) {
 	text, err := read(file)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -57,7 +59,7 @@ func readRequiredFile(read func(onMachine string) ([]byte, error), file string) 
 	return text, nil
 }
 
-// readControlPlaneFiles returns the variables of a control plane, and its configurations of kubeadm.
+// readControlPlaneFiles returns a control plane's node.conf variables and its kubeadm configurations.
 func readControlPlaneFiles(read func(onMachine string) ([]byte, error)) (Variables, []map[string]any, error) {
 	text, err := readRequiredFile(read, ConfFile)
 	if err != nil {
@@ -78,7 +80,8 @@ func readControlPlaneFiles(read func(onMachine string) ([]byte, error)) (Variabl
 	return conf, documents, nil
 }
 
-// ReadImmutableConfig reads it from the files of a control plane, which any release may have written.
+// ReadImmutableConfig reads an ImmutableConfig from a control plane's files, which any Muster release may have
+// written.
 func ReadImmutableConfig(read func(onMachine string) ([]byte, error)) (l ImmutableConfig, err error) {
 	conf, documents, err := readControlPlaneFiles(read)
 	if err != nil {
@@ -94,13 +97,13 @@ func ReadImmutableConfig(read func(onMachine string) ([]byte, error)) (l Immutab
 		}
 	}
 	names := conf["ADDON_NAMES"]
-	charts, _ := strconv.Atoi(conf.Text("ADDONS_OF_NETWORK")) // it is empty for none
+	charts, _ := strconv.Atoi(conf.Text("ADDONS_OF_NETWORK")) // an empty value means 0
 	if charts > 0 && charts <= len(names) {
-		l.CNI = append(l.CNI, names[charts-1]) // those before it bring namespaces and CRDs
+		l.CNI = append(l.CNI, names[charts-1]) // the earlier add-ons only create namespaces and CRDs
 	}
 	if values := conf["ADDON_VALUES"]; charts > 0 && charts <= len(values) {
 		l.ValuesFile = values[charts-1]
-		text, _ := read(l.ValuesFile) // gen apply asks a machine only for the file of the spec's plugin
+		text, _ := read(l.ValuesFile) // the file may be missing: gen apply reads only the values file of the spec's plugin
 		for _, document := range decode.Objects(text) {
 			l.SetIPAMFromValues(document)
 		}
@@ -120,7 +123,7 @@ func ReadImmutableConfig(read func(onMachine string) ([]byte, error)) (l Immutab
 	return l, nil
 }
 
-// addClusterConfiguration takes what a ClusterConfiguration says.
+// addClusterConfiguration records the pod subnet and the required paths of a ClusterConfiguration.
 func (l *ImmutableConfig) addClusterConfiguration(c decode.Free) {
 	l.PodSubnet = c.Text("networking", "podSubnet")
 	for _, key := range []string{"caFile", "certFile", "keyFile"} {
@@ -133,11 +136,12 @@ func (l *ImmutableConfig) addClusterConfiguration(c decode.Free) {
 	}
 }
 
-// addComponentPaths takes the paths in a component's flags, and the volumes without which the kubelet does not start it.
+// addComponentPaths records the paths in a component's flags, and the host volumes that must exist for the kubelet to
+// start the component.
 func (l *ImmutableConfig) addComponentPaths(component string, block decode.Free) {
 	volumes := block.Below("extraVolumes").Items()
 	for _, flag := range parseExtraArgs(block.Below("extraArgs")) {
-		files, _, _ := strings.Cut(flag.value, ":") // as in CERTIFICATE,KEY:NAMES
+		files, _, _ := strings.Cut(flag.value, ":") // some flags have the form CERTIFICATE,KEY:NAMES
 		for file := range strings.SplitSeq(files, ",") {
 			if path.IsAbs(file) {
 				l.RequiredPaths = append(l.RequiredPaths, RequiredPath{component, flag.name, resolveHostPath(path.Clean(file), volumes)})
@@ -153,7 +157,8 @@ func (l *ImmutableConfig) addComponentPaths(component string, block decode.Free)
 
 type componentFlag struct{ name, value string }
 
-// parseExtraArgs returns the entries of extraArgs, which is a list from kubeadm's v1beta4 on, and a map before.
+// parseExtraArgs returns the flags in extraArgs, which is a list in kubeadm's v1beta4 and later, and a map in earlier
+// versions.
 func parseExtraArgs(args decode.Free) (flags []componentFlag) {
 	for _, item := range args.Items() {
 		flags = append(flags, componentFlag{item.Text("name"), item.Text("value")})
@@ -165,7 +170,7 @@ func parseExtraArgs(args decode.Free) (flags []componentFlag) {
 	return flags
 }
 
-// resolveHostPath returns the path on the machine of a file in a component's container.
+// resolveHostPath translates a path in a component's container to the path on the machine.
 func resolveHostPath(file string, volumes []decode.Free) string {
 	for _, volume := range volumes {
 		if below, inside := strings.CutPrefix(file+"/", path.Clean(volume.Text("mountPath"))+"/"); inside {
@@ -175,7 +180,8 @@ func resolveHostPath(file string, volumes []decode.Free) string {
 	return file
 }
 
-// addCNIObject takes what an object in a manifest of the CNI plugin says.
+// addCNIObject records the workload name, IPAM settings or flannel backend from one object in the CNI plugin's
+// manifest.
 func (l *ImmutableConfig) addCNIObject(o decode.Free) {
 	switch o.Text("kind") {
 	case "List":
@@ -196,7 +202,7 @@ func (l *ImmutableConfig) addCNIObject(o decode.Free) {
 			l.IPAM = ciliumIPAM(o.Below("data"))
 		}
 		var flannel struct{ Backend struct{ Type string } }
-		if json.Unmarshal([]byte(o.Text("data", "net-conf.json")), &flannel) == nil { // other ConfigMaps lack that key
+		if json.Unmarshal([]byte(o.Text("data", "net-conf.json")), &flannel) == nil { // only flannel's ConfigMap has this key
 			l.Backend = flannel.Backend.Type
 		}
 	}

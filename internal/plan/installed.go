@@ -9,7 +9,8 @@ import (
 	"muster/internal/spec"
 )
 
-// installScriptSettings returns what install.sh checks and announces, or nil for a machine that gets no such script.
+// installScriptSettings returns the settings that install.sh checks and prints, or nil if the machine does not use
+// install.sh.
 func (m *machine) installScriptSettings() *node.Installation {
 	if !m.IsInstalled() {
 		return nil
@@ -30,7 +31,7 @@ func (m *machine) installScriptSettings() *node.Installation {
 	}
 }
 
-// portsForProtocol returns the ports and ranges of one protocol in a list of PORT/PROTOCOL.
+// portsForProtocol returns the ports and port ranges of one protocol from a list of PORT/PROTOCOL entries.
 func portsForProtocol(protocol string, openings []string) (ports []string) {
 	for _, opening := range openings {
 		if port, matches := strings.CutSuffix(opening, "/"+protocol); matches {

@@ -11,17 +11,17 @@ import (
 	"muster/internal/decode"
 )
 
-// IPAM is how Cilium or Calico assigns IP addresses to pods. Nodes keep the ranges that they were given, so a running
-// cluster can only get more pools.
+// IPAM describes how Cilium or Calico assigns IP addresses to pods. Nodes keep their assigned ranges, so the only
+// change that a running cluster supports is adding pools.
 type IPAM struct {
-	// Plugin is empty for other CNI plugins, and if the settings are not known.
+	// Plugin is "Cilium" or "Calico". It is empty for other CNI plugins, and if the settings are unknown.
 	Plugin, Mode string
 	Pools        []AddressPool
 }
 
-// AddressPool is a network from which nodes get their ranges.
+// AddressPool is a CIDR from which the CNI plugin allocates each node's pod IP range.
 type AddressPool struct {
-	// CIDR is not valid if golden files redact it.
+	// CIDR is invalid if it was redacted, as in golden files.
 	CIDR netip.Prefix
 	// NodeBits is the prefix length of a node's range: Cilium's mask size, or Calico's block size.
 	NodeBits string
@@ -37,7 +37,7 @@ func (l *ImmutableConfig) SetIPAMFromValues(values map[string]any) {
 	}
 }
 
-// scalarText returns a string, number or boolean as text. It is empty if the value is not set.
+// scalarText returns the string, number or boolean at the key path as text, or "" if it is not set.
 func scalarText(f decode.Free, keys ...string) string {
 	if value := decode.Inside(f.V, keys...); value != nil {
 		return fmt.Sprint(value)
@@ -45,7 +45,8 @@ func scalarText(f decode.Free, keys ...string) string {
 	return ""
 }
 
-// spaceSeparatedText returns a list of strings with spaces between them. Cilium's chart also takes such a text.
+// spaceSeparatedText joins a list of strings with spaces. It returns a plain string unchanged, because Cilium's chart
+// accepts both forms.
 func spaceSeparatedText(f decode.Free) string {
 	texts := []string{f.Text()}
 	for _, item := range f.Items() {
@@ -56,14 +57,14 @@ func spaceSeparatedText(f decode.Free) string {
 
 func parseAddressPools(cidrs, nodeBits string) (pools []AddressPool) {
 	for text := range strings.FieldsSeq(strings.ReplaceAll(cidrs, ",", " ")) {
-		cidr, _ := netip.ParsePrefix(text) // see AddressPool.CIDR
+		cidr, _ := netip.ParsePrefix(text) // a redacted CIDR stays invalid
 		pools = append(pools, AddressPool{cidr.Masked(), nodeBits})
 	}
 	return pools
 }
 
-// ciliumChartIPAM reads the values as the chart turns them into the ConfigMap cilium-config. Source: values.yaml and
-// templates/cilium-configmap.yaml of the chart of 1.20.
+// ciliumChartIPAM derives the IPAM settings from Cilium's Helm values, the way the chart renders them into the
+// ConfigMap cilium-config. Source: values.yaml and templates/cilium-configmap.yaml of the chart of 1.20.
 func ciliumChartIPAM(values decode.Free) IPAM {
 	operator := values.Below("ipam", "operator")
 	config := map[string]any{
@@ -92,7 +93,7 @@ func ciliumChartIPAM(values decode.Free) IPAM {
 	return ipam
 }
 
-// ciliumIPAM reads the data of the ConfigMap cilium-config.
+// ciliumIPAM reads the IPAM settings from the data of the ConfigMap cilium-config.
 func ciliumIPAM(config decode.Free) IPAM {
 	ipam := IPAM{Plugin: "Cilium", Mode: cmp.Or(scalarText(config, "ipam"), "cluster-pool")}
 	if ipam.Mode != "cluster-pool" {
@@ -109,7 +110,8 @@ func ciliumIPAM(config decode.Free) IPAM {
 	return ipam
 }
 
-// calicoIPAM reads the spec of an Installation. Without ipPools the operator makes a pool of each part of podSubnet.
+// calicoIPAM reads the IPAM settings from the spec of Calico's Installation object. Without ipPools, the operator
+// creates one pool for each CIDR in podSubnet.
 func calicoIPAM(installation decode.Free, podSubnet string) IPAM {
 	mode := cmp.Or(installation.Text("cni", "ipam", "type"), installation.Text("cni", "type"), "Calico")
 	ipam := IPAM{Plugin: "Calico", Mode: mode}
@@ -123,7 +125,8 @@ func calicoIPAM(installation decode.Free, podSubnet string) IPAM {
 	return ipam.withDefaultCalicoBlockSizes()
 }
 
-// calicoNodeIPAM reads the variables of the DaemonSet calico-node in Calico's own manifest. It creates its pools only once.
+// calicoNodeIPAM reads the IPAM settings from the environment of the DaemonSet calico-node in Calico's upstream
+// manifest. calico-node creates its pools only once.
 func calicoNodeIPAM(daemonSet decode.Free, podSubnet string) IPAM {
 	variables := map[string]string{}
 	for _, container := range daemonSet.Below("spec", "template", "spec", "containers").Items() {
@@ -152,12 +155,14 @@ func (ipam IPAM) withDefaultCalicoBlockSizes() IPAM {
 	return ipam
 }
 
-// isRedacted reports whether a text is a placeholder of golden files, such as REDACTED. No real value is in capitals.
+// isRedacted reports whether text is a placeholder from golden files, such as REDACTED. No real value is all
+// uppercase.
 func isRedacted(text string) bool {
 	return strings.ToLower(text) != text && strings.ToUpper(text) == text
 }
 
-// ipamChangeRefusals returns a message if the IPAM mode changes, and one for each pool that is removed or resized.
+// ipamChangeRefusals returns an error message if the IPAM mode changes, or one for each pool that is removed or
+// resized.
 func ipamChangeRefusals(before, now ImmutableConfig) (all []string) {
 	const keepPools = "restore the previous value: a running cluster can only get additional pools"
 	was, is := before.IPAM, now.IPAM
@@ -178,7 +183,7 @@ func ipamChangeRefusals(before, now ImmutableConfig) (all []string) {
 		i := slices.Index(cidrs, old.CIDR.String())
 		followsSubnet := before.PodSubnet != now.PodSubnet && slices.Contains(strings.Split(before.PodSubnet, ","), old.CIDR.String())
 		switch {
-		case !old.CIDR.IsValid(), followsSubnet: // podSubnet has its own refusal
+		case !old.CIDR.IsValid(), followsSubnet: // a changed podSubnet is reported separately
 		case i < 0:
 			all = append(all, formatRefusal(was.Plugin+"'s pool", old.CIDR.String(), strings.Join(cidrs, ", "),
 				"its nodes keep their ranges of the old pool", keepPools))

@@ -6,13 +6,13 @@ import (
 	"muster/internal/decode"
 )
 
-// grubDropInFile is the last file that grub-mkconfig of Debian reads, also after those of images that have no number,
-// such as hetzner.cfg. GRUB_CMDLINE_LINUX_DEFAULT comes last on the kernel's command line, where it wins over the
-// image's own arguments.
+// grubDropInFile is named so that Debian's grub-mkconfig reads it last, even after unnumbered files of the image such
+// as hetzner.cfg. It sets GRUB_CMDLINE_LINUX_DEFAULT, which comes last on the kernel command line and so overrides the
+// image's arguments.
 const grubDropInFile = "/etc/default/grub.d/zz-muster.cfg"
 
-// planKernelArguments gives the kernel its arguments. Ignition gives them to the boot loader and restarts the machine before anything else.
-// With cloud-init a step does.
+// planKernelArguments plans system.kernelArguments. Ignition passes the arguments to the boot loader and reboots
+// before anything else runs. With cloud-init, a first-boot step does this.
 func (m *machine) planKernelArguments() {
 	arguments := m.System.KernelArguments
 	switch {

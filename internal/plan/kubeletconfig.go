@@ -13,10 +13,10 @@ import (
 	"muster/templates"
 )
 
-// kubeletPatchFile is the file name by which kubeadm finds a merge patch of KubeletConfiguration.
+// kubeletPatchFile is the file name under which kubeadm expects a merge patch for KubeletConfiguration.
 const kubeletPatchFile = "kubeletconfiguration+merge.yaml"
 
-// planSharedKubeletConfig makes the KubeletConfiguration of the cluster.
+// planSharedKubeletConfig builds the cluster-wide KubeletConfiguration.
 func (s *shared) planSharedKubeletConfig() {
 	s.kubelet = object{"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration", "cgroupDriver": "systemd"}
 	if slices.ContainsFunc(s.targets, func(t spec.Target) bool { return t.System.Swap.V == "keep" }) {
@@ -27,8 +27,8 @@ func (s *shared) planSharedKubeletConfig() {
 	maps.Copy(s.kubelet, s.Cluster.HardenedKubeletConfig())
 }
 
-// kubeletConfigOverrides returns the machine's own fields of KubeletConfiguration: kubelet.config, and the eviction thresholds that
-// it would lose.
+// kubeletConfigOverrides returns the machine-specific fields of KubeletConfiguration: kubelet.config, plus the default
+// eviction thresholds that kubelet.config would drop.
 func (m *machine) kubeletConfigOverrides() object {
 	shared, _ := m.patched(m.kubelet)
 	own := m.Kubernetes.Kubelet.ConfigFields()
@@ -36,8 +36,8 @@ func (m *machine) kubeletConfigOverrides() object {
 	return decode.Patch(own, missing).(object)
 }
 
-// planKubeletConfig writes kubelet.config as a patch of the configuration that all machines share. If the version of
-// kubeadm cannot patch that, a script merges the patch before each start of the kubelet.
+// planKubeletConfig writes kubelet.config as a patch of the cluster-wide KubeletConfiguration. If this kubeadm version
+// cannot apply such a patch, a script merges it before each start of the kubelet.
 func (m *machine) planKubeletConfig() {
 	config := m.Kubernetes.Kubelet
 	shared, patch := m.patched(m.kubelet)
@@ -68,8 +68,8 @@ func (m *machine) planKubeletConfig() {
 	}
 }
 
-// kubeadmPatchDir returns the folder in which kubeadm looks for patches when it reads one of its documents: the one that
-// the spec names, or muster's own.
+// kubeadmPatchDir returns the patch directory for a kubeadm configuration of the given kind: the directory that the
+// spec sets, or else Muster's.
 func (m *machine) kubeadmPatchDir(kind string) string {
 	patch, _ := m.Kubernetes.Patches.Get(kind)
 	document, _ := decode.Patch(nil, patch.V).(object)
@@ -78,7 +78,7 @@ func (m *machine) kubeadmPatchDir(kind string) string {
 	return cmp.Or(dir, ownPatches)
 }
 
-// withKubeadmPatchDir adds the folder with Muster's own patches to a document of kubeadm.
+// withKubeadmPatchDir sets patches.directory in a kubeadm configuration if Muster writes patches for the machine.
 func (m *machine) withKubeadmPatchDir(document any, kind string) any {
 	ofKubelet := m.version.PatchesKubelet() && len(m.kubeletConfigOverrides()) > 0
 	hasPatches := ofKubelet || m.needsUnconfinedStaticPods() || m.needsEmulationPatches()

@@ -7,12 +7,13 @@ import (
 	"muster/internal/node"
 )
 
-// openFilesLimitDropIn is for the runtime's services, whose limit pods inherit. The unit of containerd 2 leaves it at 1,024, at which
-// Envoy fails. Older units set no bound, and programs that close every possible file then hang. The name comes before
-// those of the user's drop-ins, so that these apply.
+// openFilesLimitDropIn sets the open file limit of the container runtime's services, which pods inherit. The unit of
+// containerd 2 leaves the limit at 1,024, which is too low for Envoy. Older units set no limit, and programs that
+// close every possible file descriptor then hang. The name sorts first, so that the user's drop-ins override it.
 var openFilesLimitDropIn = node.DropIn{Name: "00-muster.conf", Contents: "[Service]\nLimitNOFILE=1048576\n"}
 
-// planOpenFilesLimit sets the limit of open files, except for a unit that the spec or the profile has with its own.
+// planOpenFilesLimit adds openFilesLimitDropIn to the runtime's services, except to units for which the spec or the
+// profile sets a limit.
 func (m *machine) planOpenFilesLimit() {
 	taken := func(d node.DropIn) bool { return d.Name == openFilesLimitDropIn.Name }
 	for _, service := range m.runtime.services() {
@@ -26,8 +27,9 @@ func (m *machine) planOpenFilesLimit() {
 	}
 }
 
-// inotifyLimits returns the limits of inotify, which all pods of one user share. At Linux's 128 instances they fail with
-// "too many open files". A limit that a file or command of the spec sets is left out, because Muster's settings come last.
+// inotifyLimits returns the sysctls that raise the inotify limits, which all pods of one user share. With Linux's
+// default of 128 instances, pods fail with "too many open files". A limit that a file or command of the spec sets is
+// omitted, because Muster's value would override it.
 func (m *machine) inotifyLimits() map[string]string {
 	var texts []string
 	for _, command := range m.AllCommands() {
@@ -39,7 +41,7 @@ func (m *machine) inotifyLimits() map[string]string {
 		}
 		texts = append(texts, f.Contents.V)
 		if f.Source.Set && !isURL(f.Source.V) {
-			data, _ := m.ReadFile(f.Source.V) // addExtraFiles reports an error
+			data, _ := m.ReadFile(f.Source.V) // addExtraFiles reports read errors
 			texts = append(texts, string(data))
 		}
 	}

@@ -7,11 +7,12 @@ import (
 	"muster/internal/node"
 )
 
-// MemoryManagerDropIn is on machines whose kubelet has the static memory manager.
+// MemoryManagerDropIn is the path of the kubelet drop-in for machines that use the static memory manager.
 const MemoryManagerDropIn = node.UnitFolder + "kubelet.service.d/20-muster-memory.conf"
 
-// planMemoryManager removes the static memory manager's state while no pod runs, as after a boot. The memory of a NUMA
-// node can differ from boot to boot, and the kubelet does not start then (Kubernetes' issue 131253).
+// planMemoryManager deletes the static memory manager's state file if the kubelet starts while no pod runs, as after a
+// boot. A NUMA node's memory size can differ between boots, and the kubelet then fails to start (Kubernetes issue
+// 131253).
 func (m *machine) planMemoryManager() {
 	policy := m.Cluster.KubeletSetting(m.Target, "memoryManagerPolicy")
 	if policy.V != "Static" {

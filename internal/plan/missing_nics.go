@@ -9,8 +9,9 @@ import (
 	"muster/templates"
 )
 
-// planMissingNICs lets the machine say if it lacks a NIC of the spec. That is a unit and no step: steps wait for the
-// network, and a machine that lacks only one NIC of a bond still joins. A cloud sets up the network itself.
+// planMissingNICs adds a unit that reports NICs that the spec lists but the machine lacks. It is a unit rather than a
+// step, because steps wait for the network, and a machine that lacks only one NIC of a bond can still join. Cloud
+// machines are skipped, because the cloud configures their network.
 func (m *machine) planMissingNICs(ethernets []node.Ethernet) {
 	if spec.Platforms[m.Platform.V].IsCloud() {
 		return

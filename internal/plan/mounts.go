@@ -9,8 +9,8 @@ import (
 	"muster/internal/spec"
 )
 
-// withExtraVolumes adds to ClusterConfiguration what the flags of control plane programs need mounted into their containers. The
-// spec's own volumes stay.
+// withExtraVolumes adds extraVolumes to a ClusterConfiguration for the host paths that the control plane components'
+// flags refer to. The spec's volumes are kept.
 func (m *machine) withExtraVolumes(document any, kind string) any {
 	if kind != "ClusterConfiguration" {
 		return document
@@ -32,7 +32,8 @@ func (m *machine) withExtraVolumes(document any, kind string) any {
 	return document
 }
 
-// uniqueVolumeName returns a name that no other volume has. kubeadm itself has a volume "kubeconfig", which is also a flag.
+// uniqueVolumeName returns an unused volume name for a mount. The name has a prefix, because "kubeconfig" is both a
+// flag and one of kubeadm's volumes.
 func uniqueVolumeName(mount spec.Mount, volumes []any) string {
 	name := "muster-" + mount.Flag
 	for i := 2; ; i++ {
@@ -43,8 +44,8 @@ func uniqueVolumeName(mount spec.Mount, volumes []any) string {
 	}
 }
 
-// planHostPathDirs makes the folders into which control plane programs write. The kubelet would make them too, but everybody
-// could read them then.
+// planHostPathDirs creates the host directories that control plane components write to. The kubelet would also create
+// them, but world-readable.
 func (m *machine) planHostPathDirs() {
 	if !m.IsControlPlane() {
 		return
@@ -60,7 +61,8 @@ func (m *machine) planHostPathDirs() {
 	}
 }
 
-// ComponentMounts returns what the flags of control plane components need mounted, by the block in ClusterConfiguration.
+// ComponentMounts returns the host paths that the control plane components' flags need mounted, keyed by
+// ClusterConfiguration section.
 func (in Input) ComponentMounts() map[string][]spec.Mount {
 	return in.Cluster.ComponentMounts(in.withSnippets(in.Cluster.ControlPlaneTargets()), in.ReadFile)
 }

@@ -8,19 +8,20 @@ import (
 	"muster/internal/base/hint"
 )
 
-// DigestVariableByURLVariable has the variables of ConfFile with digests, by those with the URLs.
+// DigestVariableByURLVariable maps each node.conf variable that holds URLs to the variable that holds their digests.
 var DigestVariableByURLVariable = map[string]string{"ADDON_URLS": "ADDON_SHA256", "BINARY_URLS": "BINARY_DIGESTS",
 	"DOWNLOAD_URLS": "DOWNLOAD_SHA256",
 	"HELM_URL":      "HELM_SHA256", "IMAGE_URLS": "IMAGE_SHA256"}
 
-// MovedFile is a file with a new source and its old digest. A machine that has the old file keeps it, and a new one fails
-// unless the new source has the same file.
+// MovedFile is a download whose source has changed while its digest has not. An existing machine keeps its copy, but a
+// new machine fails unless the new source serves the same file.
 type MovedFile struct{ Source, Digest string }
 
-// MovedFiles returns the files with a new URL. before and now return a variable of two versions of a ConfFile.
+// MovedFiles returns the downloads whose URL has changed while their digest has not. before and now look up a variable
+// in the old and the new node.conf.
 func MovedFiles(before, now func(name string) []string) (all []MovedFile) {
 	for _, urls := range slices.Sorted(maps.Keys(DigestVariableByURLVariable)) {
-		if urls == "BINARY_URLS" { // their digests are looked up by the publishers' URLs
+		if urls == "BINARY_URLS" { // the digests of binaries are looked up by upstream URL
 			continue
 		}
 		digests := DigestVariableByURLVariable[urls]
@@ -34,8 +35,8 @@ func MovedFiles(before, now func(name string) []string) (all []MovedFile) {
 	return all
 }
 
-// StaleChartDigests has a message for each chart with the digest of another version, as after replacing the version
-// everywhere in the spec. That is never right, because a chart's file contains its version.
+// StaleChartDigests returns a message for each chart whose version has changed while its digest has not, as after a
+// search and replace in the spec. Such a digest is always wrong, because a chart archive contains its version.
 func StaleChartDigests(before, now func(name string) []string, hints hint.Formatter) (messages []string) {
 	old := pairSourcesWithDigests(before("ADDON_CHARTS"), before("ADDON_SHA256"))
 	for _, chart := range pairSourcesWithDigests(now("ADDON_CHARTS"), now("ADDON_SHA256")) {
@@ -50,7 +51,8 @@ func StaleChartDigests(before, now func(name string) []string, hints hint.Format
 	return messages
 }
 
-// chartVersion returns what Helm compares of the version in a chart's key.
+// chartVersion returns the chart version in Source as Helm compares it: without a leading v and without build
+// metadata.
 func (m MovedFile) chartVersion() string {
 	version, _, _ := strings.Cut(m.Source[strings.LastIndexByte(m.Source, ':')+1:], "+")
 	return strings.TrimPrefix(version, "v")

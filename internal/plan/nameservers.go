@@ -8,12 +8,12 @@ import (
 	"muster/internal/node"
 )
 
-// assignNameserversToLink moves the nameservers away from the node's own link if that link may have no route to them.
-// systemd-resolved sends a link's queries only through that link. If the spec does not determine one link for all
-// nameservers, they become global ones, for which the routing table decides. Listing them on several links would give
-// pods each nameserver several times.
+// assignNameserversToLink moves the nameservers from the node's primary link to the link that routes to them, because
+// systemd-resolved sends a link's queries only through that link. If the spec determines no single link for all
+// nameservers, they become global nameservers, and the routing table decides. Listing them on several links would give
+// pods duplicate nameservers.
 func (m *machine) assignNameserversToLink(network *node.Network, own *node.Link) {
-	if m.profile.NetworkManager() { // these systems have a plain resolv.conf, which has no links
+	if m.profile.NetworkManager() { // these OSes use a plain resolv.conf, without per-link nameservers
 		return
 	}
 	links := slices.DeleteFunc(network.Links(), func(l *node.Link) bool { return !l.DHCP4 && len(l.Addresses) == 0 })
@@ -32,7 +32,7 @@ func (m *machine) assignNameserversToLink(network *node.Network, own *node.Link)
 	if through == nil || through[0] == own {
 		return
 	}
-	if own.DHCP4 { // only global nameservers take precedence over those that this link gets
+	if own.DHCP4 { // only global nameservers take precedence over this link's nameservers from DHCP
 		m.planGlobalNameservers(own)
 		return
 	}
@@ -42,8 +42,9 @@ func (m *machine) assignNameserversToLink(network *node.Network, own *node.Link)
 	own.Search = nil
 }
 
-// candidateLinksTo returns the links through which the machine may route packets to an address. Subnets and routes from
-// DHCP and from IPv6 routers are unknown here, so only a static subnet rules them out.
+// candidateLinksTo returns the links through which the machine may route packets to an IP address. Routes from DHCP
+// and IPv6 routers are unknown at plan time, so links with such routes are excluded only if the IP address is in a
+// static subnet.
 func candidateLinksTo(address netip.Addr, links []*node.Link) []*node.Link {
 	longest := -1
 	for _, l := range links {
@@ -58,14 +59,15 @@ func candidateLinksTo(address netip.Addr, links []*node.Link) []*node.Link {
 	})
 }
 
-// longestRoutePrefix returns the prefix length of a link's most specific static route to an address, or -1.
+// longestRoutePrefix returns the prefix length of the link's most specific static route to an IP address, or -1.
 func longestRoutePrefix(l *node.Link, address netip.Addr) int {
 	prefixes := slices.Clone(l.Addresses)
 	for _, r := range l.Routes {
 		prefixes = append(prefixes, r.To)
 	}
 	for _, gateway := range []netip.Addr{l.Gateway, l.Gateway6} {
-		prefixes = append(prefixes, netip.PrefixFrom(gateway, 0)) // without a gateway this prefix contains nothing
+		// An unset gateway yields an invalid prefix, which matches nothing.
+		prefixes = append(prefixes, netip.PrefixFrom(gateway, 0))
 	}
 	return longestPrefix(prefixes, address)
 }

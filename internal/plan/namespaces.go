@@ -6,12 +6,12 @@ import (
 	"muster/internal/spec"
 )
 
-// namespacesFile is the manifest with the namespaces of the pod network.
+// namespacesFile is the name of the manifest that creates the CNI plugin's namespaces.
 const namespacesFile = "namespaces.yaml"
 
-// addPrivilegedNamespaces writes a manifest that allows privileged pods in some namespaces, and returns its path. Pod networks and
-// kube-proxy need such pods, and the cluster may forbid them everywhere else, with a configuration of the admission plugin
-// PodSecurity. Helm would make a namespace without this label.
+// addPrivilegedNamespaces adds a manifest that allows privileged pods in the given namespaces, and returns its path.
+// CNI plugins and kube-proxy need privileged pods, which the cluster's PodSecurity admission configuration may forbid
+// by default. Helm would create the namespaces without the required label.
 func (m *machine) addPrivilegedNamespaces(names ...string) string {
 	var all []any
 	for _, name := range names {
@@ -25,12 +25,13 @@ func (m *machine) addPrivilegedNamespaces(names ...string) string {
 	return m.addManifest(node.File{Path: namespacesFile, Mode: 0o644, Contents: text, At: m.Cluster.Spec.CNI.At})
 }
 
-// privilegedPodSecurityLabel returns the label of a namespace whose pods may do everything.
+// privilegedPodSecurityLabel returns the namespace label that allows privileged pods.
 func privilegedPodSecurityLabel() object {
 	return object{"pod-security.kubernetes.io/enforce": "privileged"}
 }
 
-// hasAdmissionConfig reports whether the spec configures what pods may do in the whole cluster.
+// hasAdmissionConfig reports whether the spec sets an admission configuration file, which may restrict pods
+// cluster-wide.
 func hasAdmissionConfig(c *spec.Cluster) bool {
 	_, configured := c.Spec.Kubernetes.APIServer.ExtraArgs.Get("admission-control-config-file")
 	return configured

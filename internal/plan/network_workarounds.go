@@ -11,12 +11,12 @@ import (
 	"muster/internal/node"
 )
 
-// This file makes up for what cloud-init loses when it sets up a network. planNetworkd does the same for
-// systemd-networkd.
+// This file works around network settings that cloud-init drops. The workarounds for systemd-networkd are in
+// planNetworkd.
 
-// planNICNames sees to it that NICs which are found by their MAC address have their names, at every boot. cloud-init
-// renames them only until the machine is in the cluster, because it is switched off then. Its files for netplan and
-// sysconfig also tell udev the names. Those for networkd and NetworkManager do not.
+// planNICNames ensures that NICs matched by MAC address get their names at every boot. cloud-init renames them only
+// until the machine has joined, because Muster then disables cloud-init. cloud-init's netplan and sysconfig renderers
+// also pass the names to udev, but its networkd and NetworkManager renderers do not.
 func (m *machine) planNICNames(ethernets []node.Ethernet) {
 	if m.profile.Format.V != "cloud-init" {
 		return
@@ -34,16 +34,16 @@ func (m *machine) planNICNames(ethernets []node.Ethernet) {
 	m.conf.setList("NIC_NAMES", m.nicNames)
 }
 
-// udevLinkFile tells udev the name of a NIC.
+// udevLinkFile returns a .link file with which udev names a NIC by its MAC address.
 func udevLinkFile(e node.Ethernet) node.File {
 	return node.File{Path: "/etc/systemd/network/30-muster-" + e.Name + ".link", Mode: 0o644, At: e.At,
 		Contents: []byte("[Match]\nPermanentMACAddress=" + e.MAC + "\nKind=!*\n\n[Link]\nName=" + e.Name + "\n")}
 }
 
-// WithDHCPByMAC returns the configuration of a node without a network block, in which the NIC with the node's MAC address
-// asks DHCP. Without a network-config cloud-init takes the first NIC by name, which may have no cable.
+// WithDHCPByMAC returns the configuration for a node without a network block, with DHCP enabled on the NIC that has
+// the node's MAC address. Without a network-config, cloud-init picks the first NIC by name, which may be unplugged.
 //
-// The NIC keeps its name, which the spec may use, if netplan or a recent cloud-init finds it by its address
+// The NIC keeps its name, which the spec may refer to, if netplan or a recent cloud-init can match it by MAC address
 // (handle_ethernets in cloudinit/net/network_state.py). Older renderers need a name.
 func (m Machine) WithDHCPByMAC() node.Config {
 	mac := m.Target.Node.MAC
@@ -60,12 +60,12 @@ func (m Machine) WithDHCPByMAC() node.Config {
 	return cfg
 }
 
-// planNetworkManager notes the settings that the step network-manager makes with nmcli.
+// planNetworkManager plans the settings that the step network-manager applies with nmcli, because cloud-init cannot:
 //
-//   - cloud-init's renderer network-manager loses the metric of DHCP before 26.2, and two settings of bonds in 26.2
-//     too.
-//   - No way to write an IPv6 gateway fits all releases of the renderer sysconfig. They deprecate gateway6 from 22.4
-//     on. From a route to ::/0, 22.2 to 22.4 make one to ::/64, and 21.1 fails without writing any file.
+//   - cloud-init's network-manager renderer drops the DHCP route metric before 26.2. It drops two bond options, even
+//     in 26.2.
+//   - No notation for an IPv6 gateway works with all releases of the sysconfig renderer. gateway6 is deprecated since
+//     22.4. Releases 22.2 to 22.4 turn a route to ::/0 into a route to ::/64, and 21.1 fails without writing any file.
 func (m *machine) planNetworkManager(network *node.Network) {
 	if m.profile.Format.V != "cloud-init" {
 		return
@@ -96,7 +96,8 @@ func (m *machine) planNetworkManager(network *node.Network) {
 	m.conf.setList("NETWORK_SETTINGS", m.networkSettings)
 }
 
-// bondOptionsForNmcli returns the options as nmcli takes them. It refuses lacp_rate for modes without LACP.
+// bondOptionsForNmcli returns the bond options that cloud-init drops, in nmcli's syntax. nmcli rejects lacp_rate for
+// modes without LACP.
 func bondOptionsForNmcli(b node.Bond) string {
 	var options []string
 	if b.LACPRate != "" && b.Mode == "802.3ad" {
@@ -108,12 +109,12 @@ func bondOptionsForNmcli(b node.Bond) string {
 	return strings.Join(options, ",")
 }
 
-// vlanIDPattern finds the ID in the name of a VLAN, as the readers of ifcfg files do: make_vlan_setting in
+// vlanIDPattern extracts the VLAN ID from an interface name, as the ifcfg parser does: make_vlan_setting in
 // nms-ifcfg-rh-reader.c of NetworkManager 1.52.
 var vlanIDPattern = regexp.MustCompile(`^(?:vlan|[^.]*\.)([0-9]+)$`)
 
-// checkVLANNames refuses a VLAN that would get another ID, or none. For systems with yum the renderer sysconfig writes
-// no VLAN_ID.
+// checkVLANNames rejects a VLAN whose name does not contain its ID. On yum-based OSes, the sysconfig renderer writes
+// no VLAN_ID, so the ID is derived from the name.
 func (m *machine) checkVLANNames(vlans []node.VLAN) {
 	if m.profile.NetworkRenderer.V != "sysconfig" || m.profile.Packages.Manager.V != "yum" {
 		return
@@ -121,7 +122,7 @@ func (m *machine) checkVLANNames(vlans []node.VLAN) {
 	for _, v := range vlans {
 		id, has := 0, "has none"
 		if found := vlanIDPattern.FindStringSubmatch(v.Name); found != nil {
-			id, _ = strconv.Atoi(found[1]) // a name has at most 15 characters
+			id, _ = strconv.Atoi(found[1]) // cannot overflow: an interface name has at most 15 characters
 			has = fmt.Sprint("says ", id)
 		}
 		if id == v.ID {

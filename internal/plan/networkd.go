@@ -8,10 +8,11 @@ import (
 	"muster/internal/node"
 )
 
-// planNetworkd writes the files of systemd-networkd for cards with several addresses or routes, because cloud-init writes
-// them wrongly: up to 22.3 all addresses are in one section, and up to 22.4 all routes are. networkd then takes only the
-// last ones, and no default route. So cloud-init sets up what it can, the machine's own address and its default route.
-// Muster's files, which networkd prefers by their names, have everything. They come into force with muster-modules.service.
+// planNetworkd writes systemd-networkd files for NICs with several IP addresses or routes, which cloud-init renders
+// incorrectly. cloud-init puts all addresses into one section up to 22.3, and all routes up to 22.4. networkd then
+// uses only the last of each, and no default route. cloud-init therefore configures only the machine's primary IP
+// address and default route. Muster's files have the full configuration, sort before cloud-init's, and take effect
+// when muster-modules.service starts.
 func (m *machine) planNetworkd(network *node.Network) {
 	if m.profile.Format.V != "cloud-init" || m.profile.NetworkRenderer.V != "networkd" {
 		return
@@ -30,7 +31,8 @@ func (m *machine) planNetworkd(network *node.Network) {
 			routes++
 		}
 		if len(nic.Addresses) < 2 && routes < 2 {
-			if nic.WithoutCarrier { // for all starts but the first: cloud-init writes this file when the network is online
+			// helps only from the second boot on, because cloud-init writes this file once the network is online.
+			if nic.WithoutCarrier {
 				m.addText("/etc/systemd/network/10-cloud-init-"+nic.Name+".network.d/muster.conf",
 					"[Network]\n"+configureWithoutCarrierLine, nic.At)
 			}
@@ -40,7 +42,7 @@ func (m *machine) planNetworkd(network *node.Network) {
 		nic.Addresses = nic.Addresses[:min(1, len(nic.Addresses))]
 		nic.Routes = defaultRoute(nic.Link)
 		written = true
-		nic.Gateway6 = netip.Addr{} // its address is not the first
+		nic.Gateway6 = netip.Addr{} // only the first IP address is left, and it is not IPv6
 	}
 	if written {
 		m.addUnit(node.Unit{Name: "muster-modules.service", DropIns: []node.DropIn{{Name: "10-muster-network.conf",
@@ -48,10 +50,10 @@ func (m *machine) planNetworkd(network *node.Network) {
 	}
 }
 
-// configureWithoutCarrierLine is networkd's line for node.Link.WithoutCarrier.
+// configureWithoutCarrierLine is the networkd setting for node.Link.WithoutCarrier.
 const configureWithoutCarrierLine = "ConfigureWithoutCarrier=yes\n"
 
-// defaultRoute returns the route of an interface for all other networks, if it has one and no gateway.
+// defaultRoute returns the link's default route from its Routes, or nil if it has none or has a Gateway.
 func defaultRoute(l node.Link) []node.Route {
 	for _, r := range l.Routes {
 		if r.To.Bits() == 0 && !l.Gateway.IsValid() {
@@ -61,7 +63,7 @@ func defaultRoute(l node.Link) []node.Route {
 	return nil
 }
 
-// networkdFile returns the .network file of a card. The card has its name already: see planNICNames.
+// networkdFile returns the .network file of a NIC. The file matches the NIC by the name that planNICNames has ensured.
 func networkdFile(nic node.Ethernet) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "[Match]\nName=%s\n", nic.Name)

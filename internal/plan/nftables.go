@@ -9,16 +9,17 @@ import (
 	"muster/internal/node"
 )
 
-// nftablesFile has muster's table for nftables. The step prepare/firewall-table names it too.
+// nftablesFile is the path of Muster's nftables table. The step prepare/firewall-table uses the same path.
 const nftablesFile = etcFolder + "/firewall.nft"
 
-// envoyMarkMatch matches the packets that Cilium redirects to its proxy, for Ingress, the Gateway API and layer 7 policies.
-// They keep their destination, and are not tracked. Source: MARK_MAGIC_TO_PROXY in bpf/lib/common.h of Cilium 1.20.
+// envoyMarkMatch matches the packets that Cilium redirects to Envoy for Ingress, the Gateway API and layer 7 policies.
+// These packets keep their destination and bypass conntrack. Source: MARK_MAGIC_TO_PROXY in bpf/lib/common.h of Cilium
+// 1.20.
 const envoyMarkMatch = "meta mark & 0xf00 == 0x200"
 
-// planNftables writes muster's table and the unit that loads it. It leaves all other tables alone, and does not filter
-// what the machine forwards: that is for kube-proxy and the pod network. The file's first two lines remove an earlier
-// table, also if there is none.
+// planNftables writes Muster's nftables table and the unit that loads it. It does not touch other tables, and leaves
+// forwarded traffic to kube-proxy and the CNI plugin. The file's first two lines delete the previous table, and
+// succeed even if none exists.
 func (m *machine) planNftables() {
 	var b strings.Builder
 	chain := func(name string, rules []string) {
@@ -34,7 +35,7 @@ func (m *machine) planNftables() {
 	b.WriteString("}\n")
 	at := m.System.Firewall.At
 	m.addText(nftablesFile, b.String(), at)
-	// It starts before the network. nftables.service comes first, because its usual file removes all tables.
+	// The unit starts before the network, but after nftables.service, whose default configuration flushes all tables.
 	m.addUnit(node.Unit{Name: "muster-firewall.service", At: at, Contents: `[Unit]
 Description=Muster: let in only the cluster's ports
 DefaultDependencies=no
@@ -52,8 +53,8 @@ ExecStop=-/usr/sbin/nft delete table inet muster
 [Install]
 WantedBy=multi-user.target
 `})
-	// A machine whose table did not load stays NotReady, and starts no pods. One whose unit was stopped on purpose
-	// does.
+	// If the table failed to load, the kubelet does not start, so the Node stays NotReady. If the firewall unit was
+	// stopped on purpose, the kubelet does start.
 	m.addUnit(node.Unit{Name: "kubelet.service", At: at, DropIns: []node.DropIn{{Name: "20-muster-firewall.conf", Contents: `[Unit]
 After=muster-firewall.service
 
@@ -62,17 +63,17 @@ ExecStartPre=/bin/sh -c 'if systemctl is-failed --quiet muster-firewall; then ec
 `}}})
 }
 
-// inputChainRules drop what comes to the machine itself and is not among the openings. Port 546 is for DHCPv6. A packet
-// whose destination was changed is for a service whose pod has hostNetwork.
+// inputChainRules returns rules that drop traffic to the machine unless firewallAllowList allows it. Port 546 is for
+// DHCPv6. DNATed packets are accepted for Services whose pods use hostNetwork.
 func (m *machine) inputChainRules() []string {
 	o, priority := m.firewallAllowList(), 10
 	if m.usesIPVS() {
-		priority = 110 // the addresses of services are the machine's own then, and ipvs takes their packets away at 99
+		priority = 110 // in IPVS mode Service IPs are local addresses, and IPVS takes their packets at priority 99
 	}
 	rules := []string{fmt.Sprintf("type filter hook input priority %d; policy drop;", priority)}
 	if senders := m.vrrpPeerIPs(); len(senders) > 0 {
-		// Neither pods nor trusted networks may talk to keepalived. The multicast address is left to other VRRP
-		// routers.
+		// Only control planes may send VRRP to keepalived, not pods or trusted networks. VRRP multicast is left alone
+		// for other routers.
 		rules = append(rules, fmt.Sprintf("meta l4proto %s ip saddr { %s } accept", vrrpProtocolNumber, strings.Join(senders, ", ")),
 			fmt.Sprintf("meta l4proto %s ip daddr != 224.0.0.18 drop", vrrpProtocolNumber))
 	}
@@ -91,9 +92,10 @@ func (m *machine) inputChainRules() []string {
 	return rules
 }
 
-// ipvsHostNetworkRules lets in what ipvs has passed to a pod with hostNetwork on this machine. ipvs does not mark such a
-// connection as kube-proxy's other modes do. It began at a NodePort, or at another address than the machine's, which is
-// not known for a machine of a pool.
+// ipvsHostNetworkRules returns rules that accept traffic that IPVS has forwarded to a local hostNetwork pod. Unlike
+// kube-proxy's other modes, IPVS does not mark such connections as DNATed. The rules match the original destination
+// instead: a NodePort, or an IP address other than the machine's. The IP address of a machine in a pool is unknown, so
+// only NodePorts match.
 func (m *machine) ipvsHostNetworkRules() []string {
 	rules := []string{"meta l4proto { tcp, udp } ct original proto-dst " + m.nodePortRange() + " accept"}
 	if m.Node != nil && m.Node.Address.Set {
@@ -105,9 +107,9 @@ func (m *machine) ipvsHostNetworkRules() []string {
 	return rules
 }
 
-// preroutingChainRules keep SSH, the API, the rendezvous and NodePorts from all but firewallFrom and the trusted networks.
-// They run after connection tracking (-200), and before kube-proxy changes the destination (-100): packets for
-// NodePorts never come to the chain input.
+// preroutingChainRules returns rules that restrict SSH, the API server, the rendezvous and NodePorts to firewallFrom
+// and the trusted networks. The rules run after conntrack (-200) and before kube-proxy's DNAT (-100), because NodePort
+// packets never reach the input chain.
 func (m *machine) preroutingChainRules() []string {
 	return slices.Concat(
 		[]string{"type filter hook prerouting priority -150; policy accept;", "ct state established,related accept", "iif lo accept"},
@@ -117,12 +119,13 @@ func (m *machine) preroutingChainRules() []string {
 		rulesForPorts("fib daddr type local ", slices.Concat([]string{"22/tcp"}, m.sshFirewallPorts(), m.userFacingPorts()), "drop"))
 }
 
-// routedTrafficRules stop a neighbour that has added a route to the pod or Service subnet, for example to reach the API
-// through its Service.
+// routedTrafficRules returns rules that block a neighbouring host that has added a route to the pod or Service subnet,
+// for example to reach the API server through its Service.
 func (m *machine) routedTrafficRules() []string {
 	networking := m.Cluster.Spec.Kubernetes.Networking
 	if m.cniHandlesServices() {
-		// A packet for a LoadBalancer Service or a hostPort already has its pod's address, just like a routed packet.
+		// A packet for a LoadBalancer Service or a hostPort already has the pod's IP address, so the pod subnet cannot
+		// be blocked.
 		return rulesForNetworks("daddr", networking.ServiceSubnet.V.Parts(), "drop")
 	}
 	rules := rulesForNetworks("daddr", m.ownNetworks(), "drop")
@@ -133,8 +136,8 @@ func (m *machine) routedTrafficRules() []string {
 	return rules
 }
 
-// cniHandlesServices reports whether the CNI plugin can translate the addresses of Services, which eBPF programs do
-// before netfilter sees a packet. Cilium and Calico can also do so next to kube-proxy.
+// cniHandlesServices reports whether the CNI plugin translates Service IPs with eBPF, before netfilter sees a packet.
+// Cilium and Calico can also do this while kube-proxy runs.
 func (m *machine) cniHandlesServices() bool {
 	cni := m.Cluster.Spec.CNI
 	switch {
@@ -148,7 +151,8 @@ func (m *machine) cniHandlesServices() bool {
 	return false
 }
 
-// rulesForNetworks returns a rule for each network. side is saddr or daddr, and action is the rest of the rule.
+// rulesForNetworks returns an nftables rule for each network. side is saddr or daddr, and action is the rest of the
+// rule.
 func rulesForNetworks(side string, networks []string, action string) (rules []string) {
 	for _, network := range networks {
 		rules = append(rules, fmt.Sprintf("%s %s %s %s", nftAddressFamily(network), side, network, action))
@@ -156,7 +160,7 @@ func rulesForNetworks(side string, networks []string, action string) (rules []st
 	return rules
 }
 
-// rulesForPorts returns a rule for each PORT/PROTOCOL, which begins with a further condition.
+// rulesForPorts returns an nftables rule for each PORT/PROTOCOL entry. Each rule is prefixed with condition.
 func rulesForPorts(condition string, ports []string, verdict string) (rules []string) {
 	for _, opening := range ports {
 		port, protocol, _ := strings.Cut(opening, "/")

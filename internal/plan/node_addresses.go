@@ -8,14 +8,15 @@ import (
 	"muster/templates"
 )
 
-// planNodeAddresses lets a machine of a dual-stack cluster wait for its IPv6 address before kubeadm runs, and say so if it gets
-// none. If the spec does not have that address, the machine looks for it before each start of the kubelet.
+// planNodeAddresses makes a dual-stack machine wait for its IPv6 address before kubeadm runs, and report if it gets
+// none. If the spec does not set the IPv6 address, the machine detects it before each start of the kubelet.
 func (m *machine) planNodeAddresses() {
 	var given []string
 	if m.Node != nil && m.Node.Address.Set {
 		given = m.Node.Address.V.Parts()
 	}
-	if !m.Cluster.DualStack() || (len(given) == 0 && m.HasCloudProvider()) { // which tells the cluster both addresses
+	// The cloud provider reports both IP addresses to the cluster.
+	if !m.Cluster.DualStack() || (len(given) == 0 && m.HasCloudProvider()) {
 		return
 	}
 	if len(m.names.controlPlanes) == 0 { // gen explain also plans a spec without its nodes
@@ -32,7 +33,8 @@ func (m *machine) planNodeAddresses() {
 	if m.IPv6Address().IsValid() {
 		return
 	}
-	// If the router is gone at a later start, the script says so, and the kubelet starts with the addresses that it had.
+	// If the IPv6 router is gone at a later start, the script reports that, and the kubelet starts with its previous
+	// IP addresses.
 	m.addUnit(node.Unit{Name: "kubelet.service", At: at, DropIns: []node.DropIn{{Name: "20-muster-addresses.conf",
 		Contents: "[Service]\nExecStartPre=-" + command("kubelet") + "\n"}}})
 	if m.Cluster.AsksServingCertificate(m.Target) {

@@ -7,8 +7,9 @@ import (
 
 const offloadUdevRule = `ACTION=="add|move", SUBSYSTEM=="net", KERNEL=="%[1]s", RUN+="/usr/sbin/ethtool -K %[1]s%[2]s"` + "\n"
 
-// planOffload lets udev call ethtool whenever an interface appears or gets its name. So it also holds for the interfaces of the pod
-// network, and with every program that sets up networks. The step prepare/offload does the same for those that are there already.
+// planOffload adds udev rules that run ethtool whenever an interface appears or is renamed. udev also covers the CNI
+// plugin's interfaces, and works with any network manager. The step prepare/offload handles interfaces that already
+// exist.
 func (m *machine) planOffload() {
 	var rules strings.Builder
 	var calls []string

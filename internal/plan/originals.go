@@ -6,7 +6,7 @@ import (
 	"muster/internal/spec"
 )
 
-// planOriginalFileBackups lets the first boot save what the image has at the paths of the spec's files and units.
+// planOriginalFileBackups makes the first boot save the OS image's files that the spec's files and units overwrite.
 func (m *machine) planOriginalFileBackups() {
 	for _, f := range m.Target.Files.Items {
 		m.config.Originals = append(m.config.Originals, f.Path.V)

@@ -9,11 +9,11 @@ import (
 	"muster/internal/node"
 )
 
-// staticPods are those of a control plane, by the names with which their patches begin.
+// staticPods are the control plane's static pods, by the names that kubeadm uses as patch targets.
 var staticPods = []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"}
 
-// planKubeadmPatchDirs makes the folders that kubeadm's documents name for its patches. kubeadm fails on a machine without the
-// folder, and workers have none if all patches are for the programs of control planes.
+// planKubeadmPatchDirs creates the patch directories that the kubeadm configurations refer to. kubeadm fails if the
+// directory is missing, which happens on workers if all patches are for control plane components.
 func (m *machine) planKubeadmPatchDirs() {
 	kinds := []string{"JoinConfiguration"}
 	if m.IsControlPlane() {

@@ -8,18 +8,19 @@ import (
 	"muster/internal/spec"
 )
 
-// chartValues are the values for the chart of a pod network.
+// chartValues holds the Helm values for the CNI plugin's chart.
 type chartValues struct {
-	// user are the user's values, which win.
+	// user holds the values from the spec, which override the derived values.
 	user spec.Free
-	// derived are those that follow from the spec.
+	// derived holds the values that Muster derives from the rest of the spec.
 	derived any
-	// keepsNulls passes a null on to Helm, as files of values expect. Otherwise it only removes a derived value.
+	// keepsNulls passes null values on to Helm, as values files expect. If it is false, a null only removes a derived
+	// value.
 	keepsNulls bool
 }
 
-// planCNIChartValues finds the values for the chart of the pod network, if it has one. They are the same for all machines,
-// and the ports in the firewall follow from them.
+// planCNIChartValues derives the Helm values for the CNI plugin, if the plugin is a chart. The values are the same for
+// all machines, and determine which firewall ports are opened.
 func (s *shared) planCNIChartValues() {
 	switch cni := s.Cluster.Spec.CNI; {
 	case cni.Cilium.Known():
@@ -38,12 +39,13 @@ func (s *shared) planCNIChartValues() {
 	}
 }
 
-// minKubernetesMinorForCNICharts is the oldest minor version of Kubernetes for the releases whose charts muster knows.
-// Cilium's charts say so
-// (kubeVersion in Chart.yaml), and Calico's operator makes an object of policy/v1, which came with 1.21.
+// minKubernetesMinorForCNICharts is the oldest Kubernetes minor version that the built-in Cilium and Calico charts
+// support. Cilium's charts declare it (kubeVersion in Chart.yaml). Calico's operator creates a policy/v1 object, which
+// needs 1.21.
 const minKubernetesMinorForCNICharts = 21
 
-// checkKubernetesVersionForChart refuses a version of Kubernetes that a pod network does not work with, unless the user chose its chart.
+// checkKubernetesVersionForChart rejects a Kubernetes version that is too old for the CNI plugin, unless the spec sets
+// a custom chart.
 func (s *shared) checkKubernetesVersionForChart(network string, at problem.At, chart spec.Value[string]) {
 	if s.version.Between(0, minKubernetesMinorForCNICharts-1) && !chart.Set {
 		s.problems.Errorf(at, problem.AddNewClusterAlternative("use a newer version of Kubernetes", "set cni: {flannel: {}}"),
@@ -51,7 +53,8 @@ func (s *shared) checkKubernetesVersionForChart(network string, at problem.At, c
 	}
 }
 
-// checkKernelSupportsBPF warns if the kernel of a profile cannot run the pod network. An image may have another kernel.
+// checkKernelSupportsBPF warns if a profile's kernel is too old for an eBPF-based CNI plugin. It only warns, because
+// the actual image may have a newer kernel.
 func (s *shared) checkKernelSupportsBPF(at problem.At, instead string) {
 	for _, t := range s.targets {
 		if p := s.Profiles[t.Profile.V]; p.LacksBPF.V {
@@ -61,7 +64,7 @@ func (s *shared) checkKernelSupportsBPF(at problem.At, instead string) {
 	}
 }
 
-// set sets a value below some keys, unless the user has another one.
+// set sets the derived Helm value at the key path. A value from the user takes precedence.
 func (v *chartValues) set(value any, keys ...string) {
 	for i := len(keys) - 1; i >= 0; i-- {
 		value = object{keys[i]: value}
@@ -69,7 +72,8 @@ func (v *chartValues) set(value any, keys ...string) {
 	v.derived = decode.Patch(v.derived, value)
 }
 
-// requireWithoutKubeProxy sets a value, and refuses another one of the user's: nobody would do the work of kube-proxy then.
+// requireWithoutKubeProxy sets a Helm value that a cluster without kube-proxy needs for Services to work. It reports
+// an error if the user has set a different value.
 func (v *chartValues) requireWithoutKubeProxy(problems *problem.List, value any, keys ...string) {
 	if reached, own := decode.Follow(v.user.V, keys); len(reached) == len(keys) && fmt.Sprint(own) != fmt.Sprint(value) {
 		problems.Errorf(v.user.Place(keys...), problem.AddNewClusterAlternative("remove it", "change kubernetes.proxy.mode"),
@@ -78,19 +82,19 @@ func (v *chartValues) requireWithoutKubeProxy(problems *problem.List, value any,
 	v.set(value, keys...)
 }
 
-// isSetByUser reports whether the user has a value below some keys, be it null.
+// isSetByUser reports whether the user has set the Helm value at the key path, even to null.
 func (v chartValues) isSetByUser(keys ...string) bool {
 	reached, _ := decode.Follow(v.user.V, keys)
 	return len(reached) == len(keys)
 }
 
-// get returns the value that the chart gets below some keys, or nil if the chart's default holds.
+// get returns the merged Helm value at the key path, or nil if the chart's default applies.
 func (v chartValues) get(keys ...string) any { return decode.Inside(v.merged(), keys...) }
 
-// isTrue reports whether the chart gets true below some keys.
+// isTrue reports whether the merged Helm value at the key path is true.
 func (v chartValues) isTrue(keys ...string) bool { return fmt.Sprint(v.get(keys...)) == "true" }
 
-// portOrDefault returns the number that the chart gets below some keys. Without one it is the chart's default.
+// portOrDefault returns the port number at the key path, or defaultValue if no port is set.
 func (v chartValues) portOrDefault(defaultValue int, keys ...string) string {
 	if text := fmt.Sprint(v.get(keys...)); text != "<nil>" && text != "0" && text != "" {
 		return text
@@ -98,7 +102,7 @@ func (v chartValues) portOrDefault(defaultValue int, keys ...string) string {
 	return fmt.Sprint(defaultValue)
 }
 
-// merged returns the values that the chart gets.
+// merged returns the derived Helm values with the user's values merged over them.
 func (v chartValues) merged() any {
 	if !v.user.Set {
 		return v.derived
@@ -109,8 +113,8 @@ func (v chartValues) merged() any {
 	return decode.Patch(v.derived, v.user.V)
 }
 
-// smallestMTU returns the MTU that all machines have, or 0 if the spec sets none and the pod network finds it by itself.
-// Larger packets would be lost on the way to the machine with the smallest one.
+// smallestMTU returns the smallest MTU of all machines, because larger packets would be dropped on the way to that
+// machine. It returns 0 if the spec sets no MTU, in which case the CNI plugin detects the MTU.
 func (s *shared) smallestMTU() int {
 	smallest, set := defaultMTU, false
 	for i, t := range s.targets {
@@ -128,11 +132,11 @@ func (s *shared) smallestMTU() int {
 	return smallest
 }
 
-// defaultMTU is the MTU of a card for which the spec sets none.
+// defaultMTU is the MTU of a NIC for which the spec sets none.
 const defaultMTU = 1500
 
-// nodeMTU returns the MTU that the spec sets for the interface with a machine's own address, or 0. The cards of pools are not
-// set up by the spec.
+// nodeMTU returns the MTU that the spec sets for the interface with the machine's IP address, or 0. It returns 0 for
+// pools, whose NICs the spec does not configure.
 func nodeMTU(t spec.Target) int {
 	if t.Node == nil {
 		return 0
@@ -147,11 +151,12 @@ func nodeMTU(t spec.Target) int {
 	return t.Network.MTU.V
 }
 
-// isKubeProxyDisabled reports whether the cluster has no kube-proxy.
+// isKubeProxyDisabled reports whether the cluster runs without kube-proxy.
 func (s *shared) isKubeProxyDisabled() bool { return s.Cluster.Spec.Kubernetes.Proxy.Mode.V == "none" }
 
-// defaultCNIBinDir is where the container runtime looks for CNI plugins unless it is told otherwise, and where pod networks put theirs.
+// defaultCNIBinDir is the default directory in which CNI plugins install their binaries, and in which the container
+// runtime looks for them.
 const defaultCNIBinDir = "/opt/cni/bin"
 
-// cniBinDir returns the folder of CNI plugins, which is the same on all machines: see checkCNIBin.
+// cniBinDir returns the directory of the CNI binaries. checkCNIBin ensures that it is the same on all machines.
 func (s *shared) cniBinDir() string { return s.Profiles[s.targets[0].Profile.V].Paths.CNIBin.V }

@@ -5,27 +5,28 @@ import (
 	"slices"
 )
 
-// ProxyMode returns the mode of kube-proxy, or "" for a cluster without it.
+// ProxyMode returns kube-proxy's mode, or "" if the cluster has no kube-proxy.
 func (s ControlPlaneSettings) ProxyMode() string { return s[proxyModeKey] }
 
-// ProxyCleansUpOldMode reports whether a kube-proxy that starts in one mode removes the rules of another one.
-// Source: platformCleanup in cmd/kube-proxy/app/server_linux.go.
+// ProxyCleansUpOldMode reports whether kube-proxy, started in the new mode, removes the rules of the old mode. Source:
+// platformCleanup in cmd/kube-proxy/app/server_linux.go.
 func ProxyCleansUpOldMode(was, is string) bool {
 	return was != "" && is != "" && (was == "nftables") != (is == "nftables")
 }
 
-// ProxyModeChange is a change of kube-proxy's mode, with what may speak against it.
+// ProxyModeChange describes a change of kube-proxy's mode, and the circumstances that may forbid it.
 type ProxyModeChange struct {
 	From, To string
-	// Upgrades is true if the control plane gets another version too.
+	// Upgrades is true if the control plane's Kubernetes version changes in the same run.
 	Upgrades bool
-	// ByDefault is true if the spec is known to name no mode. Boot configs do not show that.
+	// ByDefault is true if the spec is known not to set a mode. This cannot be determined from boot configs.
 	ByDefault bool
-	// Workloads has the names of the CNI plugin's chart or workloads, and may have others.
+	// Workloads has the names of the CNI plugin's chart or workloads. It may also include unrelated workloads.
 	Workloads []string
 }
 
-// Refusals returns a message if this cluster cannot take a move that the table of fixed settings allows.
+// Refusals returns an error message if this cluster does not support a mode change that immutableSettings allows in
+// general.
 func (m ProxyModeChange) Refusals() []string {
 	refuse := func(why, more string) []string {
 		return []string{formatRefusal("proxy.mode", m.From, m.To, why, setProxyModeAdvice(m.From)+more)}

@@ -10,17 +10,18 @@ import (
 	"muster/internal/spec"
 )
 
-// prePullsImages reports whether the machine pulls container images before kubeadm or the kubelet needs them. With
-// images.preload it probably has them. On EC2 a worker's boot config has no room for their names.
+// prePullsImages reports whether the machine pulls container images before kubeadm or the kubelet needs them. It does
+// not with images.preload, which probably provides the images, or on an EC2 worker, whose user-data has no space for
+// the image names.
 func (m *machine) prePullsImages() bool {
 	limit := spec.Platforms[m.Platform.V].UserDataLimit
 	tight := limit > 0 && limit <= 16<<10 && !m.IsControlPlane()
 	return !tight && len(m.Images.Preload.Items) == 0 && !m.Cluster.Spec.Kubernetes.DryRun.V
 }
 
-// planImagePrePulls lists the images that the machine cannot find out itself. A control plane asks kubeadm, and reads the CNI
-// plugin's objects. A worker asks the rendezvous for the CNI plugin's images, because a new version of the plugin must not
-// change the boot configs of workers.
+// planImagePrePulls lists the images to pre-pull that the machine cannot discover itself. A control plane discovers
+// images from kubeadm and the CNI plugin's manifests. A worker gets the CNI plugin's images from the rendezvous,
+// because upgrading the plugin must not change the workers' boot configs.
 func (m *machine) planImagePrePulls() {
 	if !m.prePullsImages() {
 		return
@@ -32,19 +33,20 @@ func (m *machine) planImagePrePulls() {
 	patched, _ := m.patched(m.clusterConfiguration())
 	cluster, _ := patched.(object)
 	images := m.version.ImagesFor(cluster).Everywhere
-	// A tag of CoreDNS that the spec names must not change the boot configs of workers either.
+	// A CoreDNS tag in the spec must not change the workers' boot configs either.
 	if decode.Inside(cluster, "dns", "imageTag") != nil {
 		images = slices.DeleteFunc(images, func(image string) bool { return strings.Contains(image, "/coredns:") })
 	}
 	m.conf.setList("NEEDED_IMAGES", images)
 }
 
-// calicoChartVersionPattern matches the version at the end of the name of Calico's chart, with its minor and patch numbers.
+// calicoChartVersionPattern matches the version at the end of a Calico chart reference, and captures its minor and
+// patch numbers.
 var calicoChartVersionPattern = regexp.MustCompile(`[-:]v?(3\.(\d{1,3})\.(\d{1,3}))(\.tgz)?$`)
 
-// calicoImages returns the images that Calico's operator starts before the pod network works. It returns nil for another
-// plugin, for a release whose images are unknown, and for values that choose other images. Source: pkg/components of
-// tigera/operator 1.30 to 1.42.
+// calicoImages returns the images that Calico's operator must start before the pod network works. It returns nil for
+// another CNI plugin, for a release whose images are unknown, and if the Helm values select other images. Source:
+// pkg/components of tigera/operator 1.30 to 1.42.
 func (m *machine) calicoImages() []string {
 	releases := m.Cluster.Spec.CNI.Releases()
 	if !m.Cluster.Spec.CNI.Calico.Known() || len(releases) == 0 {

@@ -15,15 +15,16 @@ import (
 
 func (m *machine) writesRecord() bool { return WritesRecordAtFirstBoot(m.Cluster, m.Target) }
 
-// WritesRecordAtFirstBoot reports whether the first boot writes down what it was given, for gen apply. On EC2 user-data has no
-// room for that, and the first gen apply writes the record.
+// WritesRecordAtFirstBoot reports whether the first boot writes the record of its configuration that gen apply
+// compares with. On EC2, user-data has no space for this, so the first gen apply writes the record.
 func WritesRecordAtFirstBoot(cluster *spec.Cluster, target spec.Target) bool {
 	limit := spec.Platforms[target.Platform.V].UserDataLimit
-	version, _ := kube.Parse(cluster.Spec.Kubernetes.Version.V) // the rules refuse other texts
+	version, _ := kube.Parse(cluster.Spec.Kubernetes.Version.V) // validation rejects invalid versions
 	return (limit == 0 || limit > 16<<10) && version.SupportsGenApply() && !cluster.Spec.Kubernetes.DryRun.V
 }
 
-// planRecord notes the paths of all files, whose digests the machine computes, and the facts.
+// planRecord adds the inputs of the machine's record to node.conf: the paths of all files, which the machine hashes,
+// and the Facts.
 func (m *machine) planRecord() {
 	if !m.writesRecord() {
 		return
@@ -47,8 +48,8 @@ func (m *machine) planRecord() {
 	m.conf.setList("RECORD_MARKS", m.labelAndTaintNames())
 }
 
-// labelAndTaintNames returns the names of the spec's labels and taints, as a record has them. The first boot writes them on its
-// Node, where they outlast the machine.
+// labelAndTaintNames returns the names of the spec's labels and taints, in the record's format. The first boot stores
+// them on the Node, so that they survive the loss of the machine.
 func (m *machine) labelAndTaintNames() (names []string) {
 	for _, label := range m.Labels.Entries {
 		names = append(names, "label:"+label.Key)
@@ -60,7 +61,8 @@ func (m *machine) labelAndTaintNames() (names []string) {
 	return names
 }
 
-// WithoutRecord returns a copy of the machine whose first boot writes no record, and whether it would have written one.
+// WithoutRecord returns a copy of the machine whose first boot writes no record. had reports whether the original
+// writes one.
 func (m Machine) WithoutRecord() (_ Machine, had bool) {
 	m.Config.Originals = nil
 	m.Config.Files = slices.Clone(m.Config.Files)
@@ -68,7 +70,8 @@ func (m Machine) WithoutRecord() (_ Machine, had bool) {
 		if f.Path != ConfFile {
 			continue
 		}
-		if end := bytes.LastIndex(f.Contents, []byte("\nRECORD_FILES=(")); end >= 0 { // planRecord comes last
+		// The RECORD_ variables are the last in node.conf.
+		if end := bytes.LastIndex(f.Contents, []byte("\nRECORD_FILES=(")); end >= 0 {
 			m.Config.Files[i].Contents = f.Contents[:end+1]
 			had = true
 		}
@@ -76,8 +79,8 @@ func (m Machine) WithoutRecord() (_ Machine, had bool) {
 	return m, had
 }
 
-// Facts returns what a machine gets that none of its files shows. Values have no spaces. Machines keep their facts,
-// so later releases have to compute the same ones.
+// Facts returns the machine's settings that are not visible in any of its files. Values contain no spaces. Machines
+// store their facts, so later releases must compute the same values.
 func (m Machine) Facts(c *spec.Cluster) map[string]string {
 	t := m.Target
 	facts := map[string]string{
@@ -118,7 +121,7 @@ func (m Machine) Facts(c *spec.Cluster) map[string]string {
 	for _, u := range m.Config.Units {
 		facts["unit:"+u.Name] = unitState(u.Enabled, u.Mask)
 	}
-	for _, u := range t.Units.Items { // the boot config leaves some to the first boot
+	for _, u := range t.Units.Items { // first-boot steps, not the boot config, enable or disable some units
 		if state := unitState(ifSet(u.Enabled), u.Mask.V); state != "" {
 			facts["unit:"+u.Name.V] = state
 		}
@@ -127,7 +130,7 @@ func (m Machine) Facts(c *spec.Cluster) map[string]string {
 	return facts
 }
 
-// unitState returns the word of systemctl is-enabled, or "" if the unit stays as the system has it.
+// unitState returns the state as systemctl is-enabled prints it, or "" if the unit keeps the OS's default.
 func unitState(enabled *bool, masked bool) string {
 	switch {
 	case masked:
@@ -140,12 +143,13 @@ func unitState(enabled *bool, masked bool) string {
 	return "disabled"
 }
 
-// SSHKeyFactName returns the name of the fact for a line of authorized_keys. Options and comments do not change it.
+// SSHKeyFactName returns the key in Facts for a line of authorized_keys. The line's options and comment do not affect
+// it.
 func SSHKeyFactName(user, line string) string {
 	return "key:" + user + ":" + ShortDigest(ExtractPublicKey(line))
 }
 
-// ExtractPublicKey returns the encoded public key in a line of authorized_keys, or "".
+// ExtractPublicKey returns the base64 public key from a line of authorized_keys, or "".
 func ExtractPublicKey(line string) string {
 	for word := range strings.FieldsSeq(line) {
 		if strings.HasPrefix(word, "AAAA") && len(word) > 40 {
@@ -155,7 +159,7 @@ func ExtractPublicKey(line string) string {
 	return ""
 }
 
-// ShortDigest returns enough of a SHA-256 to notice a change. It is empty for an empty text.
+// ShortDigest returns a truncated SHA-256 that is long enough to detect changes. It returns "" for empty text.
 func ShortDigest(text string) string {
 	if text == "" {
 		return ""
@@ -163,7 +167,8 @@ func ShortDigest(text string) string {
 	return fmt.Sprintf("%.4x", sha256.Sum256([]byte(text)))
 }
 
-// digestOfSetFields does not depend on fields that are not set, nor on the order of keys.
+// digestOfSetFields returns a short digest of the fields that are set in a block of the spec. The order of keys does
+// not affect it.
 func digestOfSetFields(block any) string {
 	values := map[string][]any{}
 	decode.Walk(block, func(p decode.Part) bool {
@@ -179,7 +184,7 @@ func digestOfSetFields(block any) string {
 	return ShortDigest(fmt.Sprint(values))
 }
 
-// ListRequiredPaths returns the paths on control planes that a ClusterConfiguration names.
+// ListRequiredPaths returns the paths on control planes that a ClusterConfiguration refers to.
 func ListRequiredPaths(configuration map[string]any) []RequiredPath {
 	var l ImmutableConfig
 	l.addClusterConfiguration(decode.Free{V: configuration})

@@ -13,15 +13,15 @@ import (
 	"muster/internal/spec"
 )
 
-// registry is a registry of the spec, with what the files next to the spec say about it.
+// registry is a container registry from the spec, with its CA and credentials read from the referenced files.
 type registry struct {
-	// name is how the names of its images begin.
+	// name is the registry part of an image name, such as docker.io.
 	name string
-	// mirrors are URLs at which the names of images are appended. ownMirrors is true if the spec has a list, also an
-	// empty one.
+	// mirrors are base URLs to which image names are appended. overridesMirrors is true if the spec sets a list of
+	// mirrors, even an empty one.
 	mirrors          []string
 	overridesMirrors bool
-	// ca has certificates as PEM.
+	// ca holds PEM-encoded certificates.
 	ca       []byte
 	insecure bool
 	username string
@@ -29,7 +29,7 @@ type registry struct {
 	at       problem.At
 }
 
-// configuredRegistries returns the registries of the spec, in its order.
+// configuredRegistries returns the spec's registries, in the order of the spec.
 func (m *machine) configuredRegistries() []registry {
 	var all []registry
 	for _, e := range m.Registries.Entries {
@@ -43,7 +43,7 @@ func (m *machine) configuredRegistries() []registry {
 			if err != nil {
 				m.problems.Errorf(e.Value.CA.At, "name a file next to the spec", "the certificate cannot be read: %v", err)
 			}
-			r.ca, _, _ = spec.ExtractCertificates(data) // the rules refuse a file without one
+			r.ca, _, _ = spec.ExtractCertificates(data) // validation rejects a file without a certificate
 		}
 		r.username, r.password = e.Value.Credentials(m.ReadFile)
 		all = append(all, r)
@@ -51,7 +51,8 @@ func (m *machine) configuredRegistries() []registry {
 	return all
 }
 
-// runtimeMirrorURLs returns the registryMirrors of a runtime. Only those of Nexus and Artifactory get another path.
+// runtimeMirrorURLs returns a container runtime's registryMirrors as normalized URLs. The path is rewritten only for
+// Nexus and Artifactory mirrors.
 func (m *machine) runtimeMirrorURLs(lists spec.RegistryLists) []string {
 	mirrors := decode.Strings(lists.RegistryMirrors)
 	for i := range mirrors {
@@ -63,9 +64,8 @@ func (m *machine) runtimeMirrorURLs(lists spec.RegistryLists) []string {
 	return mirrors
 }
 
-// normalizeRegistryURL returns a URL with the host as registries has it. Runtimes look for CAs and logins by this
-// text, and do not know that
-// port 443 may be left out.
+// normalizeRegistryURL spells the URL's host as spec.registries does. Container runtimes look up CAs and credentials
+// by the exact text, and treat HOST and HOST:443 as different hosts.
 func (m *machine) normalizeRegistryURL(address string) string {
 	name, _, known := m.FindRegistryByURL(address)
 	u, err := url.Parse(address)
@@ -76,16 +76,16 @@ func (m *machine) normalizeRegistryURL(address string) string {
 	return u.String()
 }
 
-// hasLogin reports whether machines log in to the registry.
+// hasLogin reports whether the spec has credentials for the registry.
 func (r registry) hasLogin() bool { return r.username != "" }
 
-// basicAuth returns the login as HTTP's basic authentication and the login files of runtimes have it.
+// basicAuth returns USERNAME:PASSWORD in base64, as HTTP basic authentication and the runtimes' auth files expect it.
 func (r registry) basicAuth() string {
 	return base64.StdEncoding.EncodeToString([]byte(r.username + ":" + r.password.Reveal()))
 }
 
-// dockerAuthJSON returns the logins in the format of `docker login`, or nil if there are none. nameOf returns the name by which the
-// reader of the file looks for a registry.
+// dockerAuthJSON returns the registry credentials in the file format of `docker login`, or nil if there are none.
+// nameOf returns the key under which the file's consumer looks up a registry.
 func dockerAuthJSON(registries []registry, nameOf func(registry) string) []byte {
 	logins := map[string]any{}
 	for _, r := range registries {
@@ -103,7 +103,7 @@ func dockerAuthJSON(registries []registry, nameOf func(registry) string) []byte 
 	return append(text, '\n')
 }
 
-// dockerAuthKey returns a registry's name as docker login writes it.
+// dockerAuthKey returns the key under which docker login stores a registry's credentials.
 func dockerAuthKey(r registry) string {
 	if r.name == spec.DockerHub {
 		return "https://index.docker.io/v1/"
@@ -111,7 +111,7 @@ func dockerAuthKey(r registry) string {
 	return r.name
 }
 
-// addRegistryCAs writes the CA of each registry into a folder with the registry's name, where the runtime looks for it.
+// addRegistryCAs writes each registry's CA to DIR/REGISTRY/ca.crt, where the container runtime looks for it.
 func (m *machine) addRegistryCAs(dir string, registries []registry) {
 	for _, r := range registries {
 		if r.ca != nil {
@@ -122,7 +122,7 @@ func (m *machine) addRegistryCAs(dir string, registries []registry) {
 
 func registryCAPath(dir string, r registry) string { return dir + "/" + r.name + "/ca.crt" }
 
-// findRegistryByURL returns the registry of the spec at a URL.
+// findRegistryByURL returns the configured registry that a URL points to.
 func (m *machine) findRegistryByURL(registries []registry, address string) (registry, bool) {
 	name, _, known := m.FindRegistryByURL(address)
 	i := slices.IndexFunc(registries, func(r registry) bool { return known && r.name == name })

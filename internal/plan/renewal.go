@@ -7,18 +7,19 @@ import (
 	"muster/templates"
 )
 
-// renewalUnitName is the name of the service that renews certificates, and of its timer.
+// renewalUnitName is the name of the service and the timer that renew certificates.
 const renewalUnitName = "muster-renew-certificates"
 
-// waitForFirstBootLine is a line for the services of timers. It waits until the first boot has ended, so that the first backup has
-// the add-ons. But a step may fail for ever in a cluster that works, so it waits 15 minutes at most after kubeadm has ended.
+// waitForFirstBootLine makes a timer's service wait until the first boot has finished, so that the first backup
+// includes the add-ons. A step can fail indefinitely in a working cluster, so the wait ends at most 15 minutes after
+// kubeadm has finished.
 const waitForFirstBootLine = "ExecStartPre=/bin/sh -c 'until [ -e " + templates.SetUp + " ] || " +
 	"find /var/lib/muster/init.done /var/lib/muster/join.done -mmin +15 2>/dev/null | grep -q .; do sleep 5; done'"
 
-// planCertificateRenewal lets a control plane renew kubeadm's certificates before they end. The timer also fires soon
-// after each start, so that a
-// renewal goes on after a power cut. At the first boot that run waits for its end, and then learns which key the users'
-// copies of admin.conf have. The kubelet starts even if its drop-in fails.
+// planCertificateRenewal makes a control plane renew kubeadm's certificates before they expire. The timer also fires
+// soon after each boot, so that a renewal resumes after a power cut. The very first run waits for the first boot to
+// finish, and then learns which key the users' copies of admin.conf have. The kubelet starts even if the command in
+// its drop-in fails.
 func (m *machine) planCertificateRenewal() {
 	k := m.Cluster.Spec.Kubernetes
 	if !k.RenewCertificates.V || !m.IsControlPlane() || k.DryRun.V {

@@ -12,28 +12,30 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-// kubeadmAddonPhase is the part of kubeadm init that installs CoreDNS and kube-proxy. A restore skips it, because it would
-// undo what people have changed in them. kubeadm then disables both, which the step bootstrap/restored takes back.
+// kubeadmAddonPhase is the phase of kubeadm init that installs CoreDNS and kube-proxy. A restore skips the phase,
+// because it would revert the user's changes to both add-ons. kubeadm then marks both as disabled, and the step
+// bootstrap/restored enables them again.
 const kubeadmAddonPhase = "addon"
 
-// planRestore marks the document of a control plane, so that it waits for the backup.
+// planRestore adds the restore marker to a control plane's boot config, so that the machine waits for the backup.
 func (m *machine) planRestore() {
 	if m.Restore == nil || !m.IsControlPlane() {
 		return
 	}
 	mark := *m.Restore
-	mark.PeerURL = "https://" + net.JoinHostPort(m.localAPIEndpoint()["advertiseAddress"].(string), "2380") // as kubeadm makes it
+	// The same peer URL as kubeadm's.
+	mark.PeerURL = "https://" + net.JoinHostPort(m.localAPIEndpoint()["advertiseAddress"].(string), "2380")
 	mark.Encryption.Path = m.encryptionConfigHostPath(mark.Encryption.Flag)
 	m.addJSONFile(node.File{Path: backup.RestoreMarkerPath, Mode: 0o644}, mark)
 	if !m.version.SkipsPhasesInConfig() {
 		m.conf.setList("INIT_FLAGS", []string{"--skip-phases=" + kubeadmAddonPhase})
 	}
-	if m.version.ProxyInConfig() { // older formats have no keys that disable add-ons
+	if m.version.ProxyInConfig() { // older kubeadm API versions cannot mark add-ons as disabled
 		m.conf.setList("KUBEADM_ADDONS", m.restoredAddons())
 	}
 }
 
-// restoredAddons returns the add-ons that kubeadm would install if this were no restore.
+// restoredAddons returns the add-ons that kubeadm would install without a restore.
 func (m *machine) restoredAddons() []string {
 	byKind := map[any]any{}
 	for _, f := range m.config.Files {
@@ -44,15 +46,16 @@ func (m *machine) restoredAddons() []string {
 		}
 	}
 	skipped := nestedList(byKind["InitConfiguration"], "skipPhases")
-	// WithRestoreSettings has added the last one.
+	// drop the last phase, which withRestoreSettings has added
 	return EnabledKubeadmAddons(byKind["ClusterConfiguration"], skipped[:max(len(skipped)-1, 0)])
 }
 
-// encryptionFlagPattern matches the API server's flag in kubeadm's configuration, in a static pod and in a patch.
+// encryptionFlagPattern matches the API server's encryption-provider-config flag in kubeadm's configuration, a static
+// pod or a patch.
 var encryptionFlagPattern = regexp.MustCompile(`encryption-provider-config[\s"',:=-]+(?:value["':\s]+)?(/[^\s"',\]}]+)`)
 
-// encryptionConfigHostPath returns the file on the machine that the API server reads for this value of encryption-provider-config.
-// It returns "" unless the machine's files give the flag this value.
+// encryptionConfigHostPath translates a value of encryption-provider-config to the file's path on the machine. It
+// returns "" unless one of the machine's files sets the flag to this value.
 func (m *machine) encryptionConfigHostPath(flag string) string {
 	named := false
 	inner := ""
@@ -69,7 +72,8 @@ func (m *machine) encryptionConfigHostPath(flag string) string {
 		for _, match := range encryptionFlagPattern.FindAllSubmatch(f.Contents, -1) {
 			named = named || string(match[1]) == flag
 		}
-		if f.Path != InitFile && !strings.HasPrefix(path.Base(f.Path), "kube-apiserver") { // the name of kubeadm's patches
+		// kubeadm's API server patches have this prefix.
+		if f.Path != InitFile && !strings.HasPrefix(path.Base(f.Path), "kube-apiserver") {
 			continue
 		}
 		for _, o := range decode.Objects(f.Contents) {
@@ -89,7 +93,7 @@ func (m *machine) encryptionConfigHostPath(flag string) string {
 	return file
 }
 
-// volumeMountHostPath returns what a container's volumeMount mounts of the machine, or "".
+// volumeMountHostPath returns the host path that a container's volumeMount refers to, or "".
 func volumeMountHostPath(use any, volumes []any) string {
 	name, _ := decode.Inside(use, "name").(string)
 	below, _ := decode.Inside(use, "subPath").(string)
@@ -106,7 +110,8 @@ func nestedList(document any, keys ...string) []any {
 	return items
 }
 
-// withRestoreSettings lets kubeadm init go on with restored data.
+// withRestoreSettings patches InitConfiguration so that kubeadm init accepts the restored etcd data and skips the
+// add-ons.
 func (m *machine) withRestoreSettings(document any, kind string) any {
 	if m.Restore == nil || kind != "InitConfiguration" {
 		return document

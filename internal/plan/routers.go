@@ -6,15 +6,16 @@ import (
 	"muster/internal/node"
 )
 
-// skipRouterAdvertisementWait lets cards without DHCP start without waiting for a router of IPv6. Up to systemd 253
-// networkd calls such a card
-// configured only when a router has announced itself, or after 12 seconds. It does not wait if it may set the card up without a cable,
-// and still follows a router that announces itself later. The network is online only with a cable, as before. Source: link_check_ready
-// in networkd-link.c of 249, 252 and 254. NetworkManager does not wait for IPv6.
+// skipRouterAdvertisementWait lets NICs without DHCP come up without waiting for an IPv6 router advertisement. Up to
+// systemd 253, networkd considers such a NIC configured only after an advertisement, or after 12 seconds. With
+// ConfigureWithoutCarrier, networkd does not wait, and still accepts later advertisements. The network still counts as
+// online only with a carrier. Source: link_check_ready in networkd-link.c of 249, 252 and 254. NetworkManager does not
+// wait for IPv6.
 //
-// Such a card keeps its routes when it loses its cable. So a card whose default route another one would replace is left as it is.
+// With this setting, a NIC keeps its routes when it loses carrier. It is therefore not set on a NIC whose default
+// route should fail over to another NIC.
 func skipRouterAdvertisementWait(network *node.Network) {
-	links := slices.DeleteFunc(network.Links(), func(l *node.Link) bool { // a card in a bond has no IPv6
+	links := slices.DeleteFunc(network.Links(), func(l *node.Link) bool { // a bond member has no IPv6 address
 		return slices.ContainsFunc(network.Bonds, func(b node.Bond) bool { return slices.Contains(b.Interfaces, l.Name) })
 	})
 	for _, l := range links {
@@ -24,7 +25,7 @@ func skipRouterAdvertisementWait(network *node.Network) {
 	}
 }
 
-// mayHaveDefaultRoute reports whether an interface may have a default route.
+// mayHaveDefaultRoute reports whether a link has a default route, or may get one from DHCP.
 func mayHaveDefaultRoute(l *node.Link) bool {
 	return l.DHCP4 || l.Gateway.IsValid() || defaultRoute(*l) != nil
 }

@@ -8,8 +8,9 @@ import (
 	"muster/internal/spec"
 )
 
-// planServiceRestarts notes the spec's settings that cloud-init writes while the image's services run. The machine finds out
-// which services these are. Ignition writes them before any service starts.
+// planServiceRestarts lists the spec's configuration files that cloud-init writes while the image's services are
+// already running. The machine determines which services must be restarted. Ignition needs no list, because it writes
+// files before any service starts.
 func (m *machine) planServiceRestarts() {
 	if m.profile.Format.V != "cloud-init" {
 		return
@@ -30,7 +31,8 @@ func (m *machine) planServiceRestarts() {
 	m.conf.setList("LATE_FILES", m.lateFiles)
 }
 
-// mayNeedServiceRestart is false for the files whose readers Muster starts itself, and for those that a rule warns of.
+// mayNeedServiceRestart reports whether a running service may already have read the file. It is false for files of
+// services that Muster starts, and for files that a validation rule warns about.
 func (m *machine) mayNeedServiceRestart(file string) bool {
 	if name, isUnit := strings.CutPrefix(file, node.UnitFolder); isUnit {
 		unit, _, isDropIn := strings.Cut(name, ".d/")

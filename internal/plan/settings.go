@@ -16,12 +16,13 @@ import (
 	"muster/internal/rendezvous/config"
 )
 
-// ControlPlaneSettings are the values of a control plane that the table of fixed settings is about. A key is the kind of one of
-// kubeadm's configurations with the path of a value in it, or the name of a part in a machine's record with the path of a
-// value in that part. The items of a list, and the values of a repeated flag, are joined with commas.
+// ControlPlaneSettings is a flat map of a control plane's settings, used to detect changes of immutableSettings. A key
+// is a dotted path that starts with the kind of a kubeadm configuration, such as
+// ClusterConfiguration.networking.podSubnet, or with the name of a part of the machine's record. List items and the
+// values of a repeated flag are joined with commas.
 type ControlPlaneSettings map[string]string
 
-// The keys of Settings that are in no configuration of kubeadm.
+// Keys of ControlPlaneSettings that do not start with a kubeadm configuration kind.
 const (
 	AdvertiseAddressKey = "apiEndpoint.advertiseAddress"
 	BindPortKey         = "apiEndpoint.bindPort"
@@ -29,10 +30,10 @@ const (
 	RaftPortKey         = "rendezvousPorts.raftPort"
 )
 
-// keepalivedVIPPattern finds the address in a keepalived.conf that Muster has written.
+// keepalivedVIPPattern extracts the VIP from a keepalived.conf that Muster has written.
 var keepalivedVIPPattern = regexp.MustCompile(`virtual_ipaddress \{\s+(\S+)/32\s+\}\s+track_script \{\s+api\s`)
 
-// ReadControlPlaneSettings reads them from the files of a control plane, which any release may have written.
+// ReadControlPlaneSettings reads the settings from a control plane's files, which any Muster release may have written.
 func ReadControlPlaneSettings(read func(onMachine string) ([]byte, error)) (ControlPlaneSettings, error) {
 	conf, documents, err := readControlPlaneFiles(read)
 	if err != nil {
@@ -69,7 +70,8 @@ func ReadControlPlaneSettings(read func(onMachine string) ([]byte, error)) (Cont
 	return s, nil
 }
 
-// ReadRendezvousConfig reads the settings of the rendezvous from the files of a control plane. A dry run has none.
+// ReadRendezvousConfig reads the rendezvous configuration from a control plane's files. The file does not exist for a
+// dry run.
 func ReadRendezvousConfig(read func(onMachine string) ([]byte, error)) (served config.Config, err error) {
 	text, err := readRequiredFile(read, config.Path)
 	if err != nil {
@@ -82,7 +84,7 @@ func ReadRendezvousConfig(read func(onMachine string) ([]byte, error)) (served c
 	return served, nil
 }
 
-// AddKubeadmConfig adds the values of one of kubeadm's configurations, which may be nil.
+// AddKubeadmConfig adds the values of one kubeadm configuration. document may be nil.
 func (s ControlPlaneSettings) AddKubeadmConfig(document map[string]any) {
 	kind, _ := document["kind"].(string)
 	s.addFlattened(kind, document)
@@ -109,13 +111,14 @@ func (s ControlPlaneSettings) addFlattened(key string, value any) {
 		}
 	case nil:
 	default:
-		if text := fmt.Sprint(v); text != "false" { // kubeadm leaves out what is false
+		if text := fmt.Sprint(v); text != "false" { // kubeadm omits false values
 			s[key] = strings.TrimPrefix(s[key]+","+text, ",")
 		}
 	}
 }
 
-// EtcdDirectories returns where etcd has its data on a control plane, or nil if the cluster has an external etcd.
+// EtcdDirectories returns etcd's data and WAL directories on a control plane, or nil if the cluster uses an external
+// etcd.
 func (s ControlPlaneSettings) EtcdDirectories() []string {
 	if s[etcdEndpointsKey] != "" {
 		return nil
@@ -124,7 +127,7 @@ func (s ControlPlaneSettings) EtcdDirectories() []string {
 	return []string{data, cmp.Or(s[etcdFlagPrefix+"wal-dir"], data)}
 }
 
-// valueOrDefault returns a setting, or the default of kubeadm or of the component.
+// valueOrDefault returns a setting's value or, if it is not set, the default of kubeadm or the component.
 func (s ControlPlaneSettings) valueOrDefault(key string) string {
 	if s[key] != "" {
 		return s[key]

@@ -8,8 +8,9 @@ import (
 	"muster/internal/decode"
 )
 
-// planGracefulShutdown lets systemd wait for the kubelet when the machine shuts down. The kubelet writes such a file itself, as
-// 99-kubelet.conf. On Debian and Ubuntu unattended-upgrades brings another one, which is read later and allows 30 seconds.
+// planGracefulShutdown makes systemd-logind wait for the kubelet's shutdown grace period. The kubelet writes such a
+// drop-in itself, 99-kubelet.conf. On Debian and Ubuntu, however, unattended-upgrades ships a drop-in that sorts later
+// and allows only 30 seconds.
 func (m *machine) planGracefulShutdown() {
 	period := m.shutdownGracePeriod()
 	if period <= 0 || m.profile.Packages.Manager.V != "apt" {
@@ -19,10 +20,10 @@ func (m *machine) planGracefulShutdown() {
 		m.Kubernetes.Kubelet.At)
 }
 
-// shutdownGracePeriod returns how long the kubelet gives pods to end when the machine shuts down.
+// shutdownGracePeriod returns how long the kubelet gives pods to terminate when the machine shuts down.
 func (m *machine) shutdownGracePeriod() time.Duration {
 	text, _ := m.Cluster.KubeletSetting(m.Target, "shutdownGracePeriod").V.(string)
-	period, _ := time.ParseDuration(text) // the rules refuse other texts
+	period, _ := time.ParseDuration(text) // validation rejects invalid durations
 	steps, _ := m.Cluster.KubeletSetting(m.Target, "shutdownGracePeriodByPodPriority").V.([]any)
 	for _, step := range steps {
 		seconds, _ := decode.Inside(step, "shutdownGracePeriodSeconds").(int64)

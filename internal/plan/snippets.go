@@ -10,19 +10,20 @@ import (
 	"muster/internal/spec"
 )
 
-// SnippetsFile tells gen apply what a machine's snippets were: their Digest, and a line for each of their Parts. It is secret,
-// because a digest helps to guess a password.
+// SnippetsFile describes a machine's snippets for gen apply: Snippets.Digest on the first line, then one line for each
+// of Snippets.Parts. Only root can read the file, because the digest could help to guess a password.
 const SnippetsFile = etcFolder + "/snippets"
 
-// Snippets are the cloud-config or Butane of one machine.
+// Snippets holds the user's cloud-config or Butane snippets for one machine.
 type Snippets struct {
 	Merged []node.Snippet
-	// Digest does not depend on comments, line ends or the names of files. Machines keep it, so later releases have to
-	// compute the same.
+	// Digest identifies the snippets, ignoring comments, line endings and file names. Machines store the digest, so
+	// later releases must compute the same value.
 	Digest string
-	// Parts are what the snippets make: paths, unit:NAME, user:NAME, mount:PATH, and key:KEY for the image's own user.
+	// Parts lists what the snippets create: file paths, unit:NAME, user:NAME, mount:PATH, and key:KEY for the image's
+	// default user.
 	Parts []string
-	// Content is what rules and derived values read.
+	// Content is the parsed content of the snippets, for use by validation rules and derived values.
 	Content spec.SnippetContent
 }
 
@@ -49,12 +50,14 @@ func (m Machine) AllFiles() []node.File {
 	return files
 }
 
-// DisablesOtherPackageSources reports whether the first boot disables the package sources of the image and of snippets.
+// DisablesOtherPackageSources reports whether the first boot disables the package sources of the OS image and of
+// snippets.
 func (m Machine) DisablesOtherPackageSources() bool { return m.mirrorsSystem }
 
-// planSnippets follows all files. Snippets run before the first-boot steps, which fetch the keys of package sources. A source
-// without its key would make their apt-get update fail. The runtime's configuration is also written after them, because
-// many snippets follow kubeadm guides that replace it.
+// planSnippets adds the user's snippets, and must run after all other files are added. It defers some files until the
+// snippets have run. Package sources are deferred because their keys are downloaded by later first-boot steps, and a
+// source without its key would make a snippet's apt-get update fail. The container runtime's configuration is deferred
+// because many snippets follow kubeadm guides that overwrite it.
 func (m *machine) planSnippets() {
 	own := m.Input.Snippets[m.At.Path]
 	if len(own.Merged) == 0 {

@@ -8,7 +8,7 @@ import (
 	"muster/internal/spec"
 )
 
-// nonDefaultSSHPorts returns the machine's SSH ports, without 22. Firewalls let that one in anyway.
+// nonDefaultSSHPorts returns the machine's SSH ports except 22, which the firewall always allows.
 func (m *machine) nonDefaultSSHPorts() (ports []int) {
 	add := func(port int) {
 		if port != 22 && !slices.Contains(ports, port) {
@@ -24,7 +24,7 @@ func (m *machine) nonDefaultSSHPorts() (ports []int) {
 	return ports
 }
 
-// sshFirewallPorts returns nonDefaultSSHPorts as PORT/PROTOCOL.
+// sshFirewallPorts returns nonDefaultSSHPorts as PORT/PROTOCOL entries.
 func (m *machine) sshFirewallPorts() (openings []string) {
 	for _, port := range m.nonDefaultSSHPorts() {
 		openings = append(openings, fmt.Sprintf("%d/tcp", port))
@@ -32,8 +32,8 @@ func (m *machine) sshFirewallPorts() (openings []string) {
 	return openings
 }
 
-// planSSHSocket gives the ports of sshd's configuration to the socket that listens in its place, unless the spec takes
-// care of that socket.
+// planSSHSocket copies the ports from sshd's configuration to the socket unit of a socket-activated sshd, unless the
+// spec configures that socket.
 func (m *machine) planSSHSocket() {
 	socket := m.profile.SSHSocket.V
 	ports := m.SSHPorts(m.contentsOf)
@@ -43,7 +43,8 @@ func (m *machine) planSSHSocket() {
 	if slices.ContainsFunc(ports, func(p spec.SSHPort) bool { return p.OfSocket }) {
 		return
 	}
-	// Machines from earlier releases ignore a snippet's port, so gen apply must not take away the port that their users know.
+	// Machines created by earlier releases ignore a snippet's port. Keep port 22 too, so that gen apply does not close
+	// the port that their users connect to.
 	if !slices.ContainsFunc(ports, func(p spec.SSHPort) bool { return p.Number == 22 || !spec.IsInSnippet(p.At) }) {
 		ports = append(ports, spec.SSHPort{Number: 22})
 	}

@@ -7,23 +7,24 @@ import (
 	"muster/internal/spec"
 )
 
-// SymlinkRecordMode stands in a machine's record where a file has its mode.
+// SymlinkRecordMode replaces the file mode in a symlink's entry in the machine's record.
 const SymlinkRecordMode = "link"
 
-// SymlinkRecordValue returns the value of a symbolic link in a machine's record. It has the form of a file's, with the target in
-// place of the contents.
+// SymlinkRecordValue returns a symlink's entry in the machine's record. It has the same format as a file's entry, with
+// the link target hashed in place of the contents.
 func SymlinkRecordValue(target string) string {
 	return FileDigest(node.File{Contents: []byte(target + "\n")}) + ":" + SymlinkRecordMode + ":root:root"
 }
 
-// addSymlink adds a link to the machine, unless its path has a file already.
+// addSymlink adds a symlink to the machine. It reports an error if the path is already taken.
 func (m *machine) addSymlink(l node.Symlink) {
 	if !m.refuseTaken(l.Path, l.At) {
 		m.config.Symlinks = append(m.config.Symlinks, l)
 	}
 }
 
-// linkSysctlConf makes the link by which other systems read /etc/sysctl.conf at every boot.
+// linkSysctlConf adds the symlink in /etc/sysctl.d that makes the OS read /etc/sysctl.conf at every boot, for OSes
+// that lack it.
 func (m *machine) linkSysctlConf() {
 	const link = "/etc/sysctl.d/99-sysctl.conf"
 	index := func(file string) int {

@@ -14,16 +14,17 @@ import (
 	"muster/profiles"
 )
 
-// updateCATrustLine is a line of muster-prepare.service. The step trust comes too late for the scripts that the machine
-// fetches, because it is one of them.
+// updateCATrustLine makes muster-prepare.service update the CA trust store before it downloads the scripts. The step
+// trust would run too late, because it is one of the downloaded scripts.
 const updateCATrustLine = "ExecStartPre=-/bin/sh -c 'update-ca-trust || update-ca-certificates'\n"
 
-// trustAnchorGlob returns the pattern of the files from which a system takes CAs, or "" if its profile does not say.
+// trustAnchorGlob returns the glob for the files from which the OS reads trusted CAs, or "" if the profile defines
+// none.
 func trustAnchorGlob(p *profiles.Profile) string {
 	return cmp.Or(p.Paths.TrustedCAs.V, packageManagers[p.Packages.Manager.V].anchors)
 }
 
-// IsTrustAnchor reports whether a system takes CAs from a file. Debian also looks into folders below its own.
+// IsTrustAnchor reports whether the OS reads trusted CAs from the file. Debian also searches subdirectories.
 func IsTrustAnchor(p *profiles.Profile, file string) bool {
 	pattern := trustAnchorGlob(p)
 	dir, suffix, starred := strings.Cut(pattern, "*")
@@ -32,7 +33,7 @@ func IsTrustAnchor(p *profiles.Profile, file string) bool {
 		(!strings.Contains(name, "/") || pattern == packageManagers["apt"].anchors)
 }
 
-// isInTrustAnchorDir reports whether a file is in the folder from which this system or another one takes CAs.
+// isInTrustAnchorDir reports whether a file is in the trusted CA directory of this OS or of any other supported OS.
 func (m *machine) isInTrustAnchorDir(file string) bool {
 	for _, manager := range packageManagers {
 		if strings.HasPrefix(file, path.Dir(manager.anchors)+"/") {
@@ -42,8 +43,8 @@ func (m *machine) isInTrustAnchorDir(file string) bool {
 	return IsTrustAnchor(m.profile, file)
 }
 
-// planTrustedCAs puts trustedCAs where the system takes CAs from. It does the same with a copy of each file of the spec that
-// is meant as a CA, but that this system would not take, because of its folder, its suffix or its encoding.
+// planTrustedCAs installs trustedCAs in the OS's trust store. It also installs a copy of each CA file in the spec that
+// this OS would ignore because of its directory, suffix or encoding.
 func (m *machine) planTrustedCAs() {
 	for _, name := range m.TrustedCAs.Items {
 		data, err := m.ReadFile(name.V)
@@ -57,7 +58,7 @@ func (m *machine) planTrustedCAs() {
 			continue
 		}
 		contents := []byte(m.contentsOf(f))
-		isPEM := len(contents) == 0 || bytes.Contains(contents, []byte("-----BEGIN")) // a URL or a link is taken for PEM
+		isPEM := len(contents) == 0 || bytes.Contains(contents, []byte("-----BEGIN")) // a URL or symlink is assumed to be PEM
 		switch {
 		case IsTrustAnchor(m.profile, f.Path.V) && isPEM:
 			m.trustFiles = append(m.trustFiles, f.Path.V)
@@ -74,15 +75,15 @@ func (m *machine) planTrustedCAs() {
 	m.conf.setList("TRUST_FILES", m.trustFiles)
 }
 
-// addTrustAnchors writes a file for each certificate, because OpenSSL finds none in a file that has several.
+// addTrustAnchors writes each certificate to a separate file, because OpenSSL ignores a file that contains several.
 func (m *machine) addTrustAnchors(data []byte, at problem.At) {
-	certificates, _, _ := spec.ExtractCertificates(data) // the rules refuse a file of trustedCAs without one
+	certificates, _, _ := spec.ExtractCertificates(data) // validation rejects a trustedCAs file without a certificate
 	for block, rest := pem.Decode(certificates); block != nil; block, rest = pem.Decode(rest) {
 		m.addText(m.allocateTrustAnchorPath(at), string(pem.EncodeToMemory(block)), at)
 	}
 }
 
-// allocateTrustAnchorPath returns a path for one more CA, and notes it.
+// allocateTrustAnchorPath returns an unused path for a CA file, and adds the path to trustFiles.
 func (m *machine) allocateTrustAnchorPath(at problem.At) string {
 	dir, suffix, starred := strings.Cut(trustAnchorGlob(m.profile), "*")
 	if !starred {

@@ -8,7 +8,7 @@ import (
 	"muster/internal/spec"
 )
 
-// addSpecFile adds a file of the spec.
+// addSpecFile adds one of the spec's files to the machine, as a unit if it is a systemd unit file.
 func (m *machine) addSpecFile(f node.File) {
 	f.Contents = m.withYumExcludes(f)
 	if !m.tryAddFileAsUnit(f) {
@@ -16,8 +16,8 @@ func (m *machine) addSpecFile(f node.File) {
 	}
 }
 
-// tryAddFileAsUnit adds a file of the spec in the folder of systemd's units as a unit or drop-in, because documents carry such
-// files as units. It returns false for all other files, and for one that only root may read.
+// tryAddFileAsUnit adds a file in systemd's unit directory as a unit or drop-in, because boot configs list units
+// separately from files. It returns false for any other file, and for a file that only root may read.
 func (m *machine) tryAddFileAsUnit(f node.File) bool {
 	name, inside := strings.CutPrefix(f.Path, node.UnitFolder)
 	if !inside || f.Mode&0o004 == 0 || f.Owner+f.Group != "" {
@@ -56,8 +56,8 @@ func unitDropIns(u spec.Unit) (all []node.DropIn) {
 	return all
 }
 
-// enableDefaultInstances enables the instance that an enabled template names, as systemctl enable does. The template's own name would
-// not do: systemctl start refuses it, and Ignition does not read DefaultInstance.
+// enableDefaultInstances enables the DefaultInstance of each enabled template unit, as systemctl enable does. Enabling
+// the template itself would not work: systemctl start rejects its name, and Ignition does not read DefaultInstance.
 func (m *machine) enableDefaultInstances() {
 	for _, u := range m.Units.Items {
 		if instance := u.DefaultInstance(); instance != "" && u.Enabled.V {

@@ -12,32 +12,36 @@ import (
 	"muster/templates"
 )
 
-// keepalivedName is the program that moves kubernetes.virtualIP between the control planes, and its package.
+// keepalivedName is the name of keepalived's binary, service and package. keepalived moves kubernetes.virtualIP
+// between the control planes.
 const (
 	keepalivedName = "keepalived"
-	// KeepalivedConfigFile names all control planes.
+	// KeepalivedConfigFile is keepalived's main configuration, which lists all control planes.
 	KeepalivedConfigFile = "/etc/keepalived/keepalived.conf"
-	// keepalivedNICFile is the part that says which network card has the machine's address. It is written at each start.
+	// keepalivedNICFile is an included file that names the NIC with the machine's IP address. It is rewritten at each
+	// start of keepalived.
 	keepalivedNICFile = "/etc/keepalived/muster-card.conf"
-	// keepalivedSysextFile is the system extension if it is unpacked, in a folder from which systemd takes none into use.
+	// keepalivedSysextFile is the path of keepalived's system extension if the binary is only copied out of it.
+	// systemd does not activate extensions in this directory.
 	keepalivedSysextFile = "/var/lib/muster/keepalived.raw"
 )
 
-// hasVirtualIP reports whether the machine may get kubernetes.virtualIP.
+// hasVirtualIP reports whether the machine runs keepalived, and so may hold kubernetes.virtualIP.
 func (m *machine) hasVirtualIP() bool {
 	return m.IsControlPlane() && m.Cluster.Spec.Kubernetes.VirtualIP.Set
 }
 
-// unpacksKeepalived reports whether keepalived is copied out of its system extension. The extension has no labels of
-// SELinux, and would lie over /usr/bin and /usr/lib, which confined programs then cannot enter.
+// unpacksKeepalived reports whether the keepalived binary is copied out of its system extension. The extension has no
+// SELinux labels, so merging it over /usr/bin and /usr/lib would lock confined processes out of those directories.
 func (m *machine) unpacksKeepalived() bool {
 	return m.isSELinuxEnforcing(m.Target) && !m.profile.Packages.Manager.Set && !m.Packages.Preinstalled.V
 }
 
-// vrrpProtocolNumber is the IP protocol of keepalived's messages. firewalld 0.6 knows it by its number only.
+// vrrpProtocolNumber is the IP protocol number of VRRP, which keepalived uses. firewalld 0.6 does not know the
+// protocol by name.
 const vrrpProtocolNumber = "112"
 
-// vrrpPeerIPs returns the addresses from which the machine takes keepalived's messages, or none if it has no
+// vrrpPeerIPs returns the IP addresses from which the machine accepts VRRP packets, or nil if it does not run
 // keepalived.
 func (m *machine) vrrpPeerIPs() []string {
 	if !m.hasVirtualIP() {
@@ -50,10 +54,9 @@ func (m *machine) vrrpPeerIPs() []string {
 	return senders
 }
 
-// countOldKeepalivedNodes returns how many control planes have keepalived before 1.3.6. With version 3 of VRRP its
-// checksums are not those of
-// later releases. And it computes each over the one before, so that only its first, third and fifth peer get a right one. Source:
-// vrrp_send_adv of 1.3.5.
+// countOldKeepalivedNodes counts the control planes with keepalived older than 1.3.6. Those releases compute VRRPv3
+// checksums differently from later releases. They also include the previous checksum in the next, so only the first,
+// third and fifth peer get a valid one. Source: vrrp_send_adv of 1.3.5.
 func (m *machine) countOldKeepalivedNodes() (count int) {
 	for _, t := range m.targets {
 		if t.IsControlPlane() && m.Profiles[t.Profile.V].LacksVRRP3.V {
@@ -63,11 +66,14 @@ func (m *machine) countOldKeepalivedNodes() (count int) {
 	return count
 }
 
-// planVirtualIP writes keepalived's configuration. The machines talk to each other by unicast, so that clusters in one network do not
-// meet. A machine takes no part while its API server does not answer and another one does. So the address follows the API servers,
-// also to the first one of a new cluster. As long as none answers, one machine has it all the same. nopreempt leaves the address where it
-// is until its machine fails. The script ends by itself: a short timeout would take busy machines for ones without an API server, and then
-// nobody has the address.
+// planVirtualIP writes keepalived's configuration.
+//
+//   - Peers use unicast, so that clusters in the same network do not interfere.
+//   - A machine leaves the election while its API server is down and another is up. The VIP therefore follows the API
+//     servers, including the first one of a new cluster. While no API server is up, one machine still holds the VIP.
+//   - nopreempt keeps the VIP on a machine until that machine fails.
+//   - The check script limits its own run time. A short keepalived timeout would treat busy machines as failed, and
+//     leave the VIP unassigned.
 func (m *machine) planVirtualIP() {
 	if !m.hasVirtualIP() {
 		return
@@ -77,15 +83,17 @@ func (m *machine) planVirtualIP() {
 	priority := 0
 	for i, n := range m.names.controlPlanes {
 		if n.Name.V == m.Name.V {
-			// Equal priorities would let two machines take over at once. The first ones stay the same when control planes are added.
+			// Equal priorities would let two machines take over at once. Existing machines keep their priority when
+			// control planes are added.
 			priority = max(240-20*i, 1)
 			continue
 		}
 		peers = append(peers, n.Address.V.String())
 		servers = append(servers, net.JoinHostPort(n.Address.V.String(), strconv.Itoa(m.Kubernetes.APIServer.BindPort.V)))
 	}
-	// Without a peer keepalived would use multicast. Only the VIP's holder sends, so adverts to the VIP stay on the machine.
-	// The kubelet's firewall rule blocks those to 127.0.0.1, and keepalived 2 logs each one.
+	// Without a peer, keepalived would use multicast. Only the VIP's holder sends adverts, so adverts to the VIP stay
+	// on the machine. Adverts to 127.0.0.1 are blocked by the kubelet's firewall rule, and keepalived 2 logs each
+	// failure.
 	if len(peers) == 0 && m.countOldKeepalivedNodes() == 0 {
 		peers = []string{k.VirtualIP.V.String()}
 	} else if len(peers) == 0 {
@@ -96,12 +104,12 @@ func (m *machine) planVirtualIP() {
 	between := "\n    "
 	switch old := m.countOldKeepalivedNodes(); {
 	case old == len(m.names.controlPlanes):
-		between += "127.0.0.1" + between // every second message has a wrong checksum, and goes to nobody
+		between += "127.0.0.1" + between // every second advert has a wrong checksum, so send those to localhost
 	case old > 0:
-		version, interval = 2, "1" // which has only whole seconds
+		version, interval = 2, "1" // VRRPv2 supports only whole seconds
 	}
-	// From 2.3 on keepalived runs without the check if a folder in the program's path is a link, as /bin is, and /opt
-	// on Fedora CoreOS. Source: check_security in lib/notify.c of 2.3.3.
+	// keepalived 2.3 and later skips the check script if a directory in the executable's path is a symlink, such as
+	// /bin, or /opt on Fedora CoreOS. Source: check_security in lib/notify.c of 2.3.3.
 	check := strings.Join(append([]string{"/usr/bin/bash", script, "check", m.names.endpointPort}, servers...), " ")
 	text := fmt.Sprintf(`global_defs {
   vrrp_version %d
@@ -145,7 +153,8 @@ vrrp_instance api {
 			program = path.Join(cmp.Or(m.profile.Paths.Bin.V, "/usr/local/bin"), keepalivedName)
 			arguments = append(arguments, keepalivedSysextFile, program)
 		}
-		// The extension's own unit is for keepalived in the background, and a drop-in of the extension for any unit of this name.
+		// The extension's unit runs keepalived in the background, and its drop-in applies to any unit of this name.
+		// Override both.
 		start = "Type=simple\nExecStart=\nExecStart=" + program + " --dont-fork\n"
 		m.addUnit(node.Unit{Name: keepalivedName + ".service", At: k.VirtualIP.At, Contents: `[Unit]
 Description=keepalived, which gives a control plane the address of the API

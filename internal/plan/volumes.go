@@ -8,7 +8,7 @@ import (
 	"muster/internal/spec"
 )
 
-// diskSelectorLines returns a line of MOUNTS_SELECTED for each mount with a diskSelector.
+// diskSelectorLines returns one MOUNTS_SELECTED entry for each mount that has a diskSelector.
 func (m *machine) diskSelectorLines() (lines []string) {
 	for _, f := range sortInMountOrder(m.System.Mounts.Items) {
 		if f.DiskSelector.Known() {
@@ -20,7 +20,8 @@ func (m *machine) diskSelectorLines() (lines []string) {
 	return lines
 }
 
-// planDiskSelectors notes the selectors of mounts, and the devices that they have to leave to other parts of the spec.
+// planDiskSelectors writes the mounts' disk selectors to node.conf, along with the devices that they must not select
+// because the spec uses them elsewhere.
 func (m *machine) planDiskSelectors() {
 	volumes := m.diskSelectorLines()
 	if len(volumes) == 0 {
