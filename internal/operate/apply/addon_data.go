@@ -12,10 +12,11 @@ import (
 	"muster/internal/operate/apply/drift"
 )
 
-// Helm deletes the objects that have left a chart. gen protects those that hold data during each upgrade, whatever the
-// plan has predicted, and afterwards deletes only the ones that -overwrite names.
+// Helm deletes the objects that were removed from a chart. During each upgrade, gen protects the objects that hold
+// data (drift.DataHolder: PVCs, PVs, Namespaces and their owners), whatever the plan has predicted. Afterwards it
+// deletes only the objects that the user named with -overwrite.
 
-// plannedDeletion is an object that gen deletes once it is no longer in its chart.
+// plannedDeletion is a data-holding object that gen deletes once the deployed chart no longer contains the object.
 type plannedDeletion struct {
 	owner addon
 	drift.DataHolder
@@ -25,7 +26,8 @@ func (r *runRequest) isDeletionApproved(h drift.DataHolder) bool {
 	return slices.Contains(r.Overwrite, h.Ref())
 }
 
-// planLeftoverData lists the holders that have left a chart in an earlier run.
+// planLeftoverData adds to the plan the data-holding objects that an earlier run removed from a chart, but did not
+// delete.
 func (p *clusterPlanner) planLeftoverData(a addon, found addonInspection) {
 	if found.driftReason != "" || len(found.Deployed) == 0 {
 		return
@@ -43,7 +45,7 @@ func (p *clusterPlanner) planLeftoverObject(a addon, h drift.DataHolder) {
 	}
 }
 
-// planDataLeavingChart lists the holders that the spec's chart lacks.
+// planDataLeavingChart adds to the plan the data-holding objects that the spec's version of a chart does not contain.
 func (p *clusterPlanner) planDataLeavingChart(a addon, found addonInspection) {
 	if len(found.Deployed) > 0 {
 		p.planHookRecreation()
@@ -67,7 +69,8 @@ func (p *clusterPlanner) planDataLeavingChart(a addon, found addonInspection) {
 	}
 }
 
-// planHookRecreation lists the holders that Helm may recreate in an upgrade. Helm does not note the release on a hook.
+// planHookRecreation adds to the plan the data-holding upgrade hooks that -overwrite names, which Helm may delete and
+// recreate. It checks the hooks of all charts, because Helm does not record the release on a hook.
 func (p *clusterPlanner) planHookRecreation() {
 	for _, h := range pick.Where(p.clusterObjects.holders, drift.DataHolder.IsUpgradeHook) {
 		if p.isDeletionApproved(h) {
@@ -92,7 +95,8 @@ func (p *clusterPlanner) planDeleteOrKeep(a addon, h drift.DataHolder, event str
 	}
 }
 
-// plannedObjects returns what an add-on has after this run, as far as the plan knows.
+// plannedObjects returns the objects that an add-on will have after this run. If the new chart was not rendered, it
+// returns the currently declared objects.
 func (p *clusterPlanner) plannedObjects(a addon) []drift.Object {
 	found := p.inspections[a.digest]
 	if found.rendered.objects != nil {
@@ -101,7 +105,8 @@ func (p *clusterPlanner) plannedObjects(a addon) []drift.Object {
 	return found.declaredObjects()
 }
 
-// addonUsingNamespace returns an add-on that the deletion of a Namespace would damage, or "".
+// addonUsingNamespace returns the name of an add-on that has its release or an object in the Namespace h. It returns
+// "" if no add-on does, or if h is not a Namespace.
 func (s *clusterState) addonUsingNamespace(h drift.DataHolder, objectsOf func(addon) []drift.Object) string {
 	if h.Kind != "Namespace" {
 		return ""
@@ -115,7 +120,8 @@ func (s *clusterState) addonUsingNamespace(h drift.DataHolder, objectsOf func(ad
 	return ""
 }
 
-// unapprovedClaims returns the claims that would be lost with a Namespace or a volume, and that -overwrite does not name.
+// unapprovedClaims returns the PersistentVolumeClaims that would be lost with the Namespace or PersistentVolume h, and
+// that -overwrite does not name.
 func (r *runRequest) unapprovedClaims(h drift.DataHolder, all []drift.DataHolder) (refs []string) {
 	for _, other := range all {
 		if h.Contains(other) && !r.isDeletionApproved(other) {
@@ -125,7 +131,9 @@ func (r *runRequest) unapprovedClaims(h drift.DataHolder, all []drift.DataHolder
 	return refs
 }
 
-// protectData does not fail for an object that stays in its chart, so that a broken webhook cannot block its own fix.
+// protectData sets Helm's keep policy on the data-holding objects of the charts that this run installs. It ignores a
+// failure for an object that -overwrite names. It also ignores a failure for an object that stays in its chart, so
+// that a broken webhook cannot block its own fix.
 func (c *addonExecutor) protectData(ctx context.Context) error {
 	releases, err := c.readReleases(ctx, c.addons)
 	if err != nil {
@@ -142,7 +150,8 @@ func (c *addonExecutor) protectData(ctx context.Context) error {
 	return nil
 }
 
-// unprotectData makes an upgraded release equal to a new one. Helm no longer knows the objects that have left the chart.
+// unprotectData removes the keep policy that protectData has set, so that an upgraded release equals a fresh
+// installation. This is safe for the objects that were removed from the chart, because Helm no longer tracks them.
 func (c *addonExecutor) unprotectData(ctx context.Context, releases map[string]drift.Release) {
 	for _, a := range c.addons {
 		r := releases[a.name]
@@ -157,8 +166,9 @@ func (c *addonExecutor) unprotectData(ctx context.Context, releases map[string]d
 	}
 }
 
-// deleteApprovedData reads the releases and claims again, because only the deployed revisions prove that an object has left its
-// chart, and that no chart uses a Namespace.
+// deleteApprovedData deletes the data-holding objects that -overwrite names. It first reads the releases and claims
+// again, because only the deployed revisions prove that an object was removed from its chart, and that no chart uses a
+// Namespace.
 func (c *addonExecutor) deleteApprovedData(ctx context.Context) error {
 	releases, err := c.readReleases(ctx, c.listAddons())
 	if err != nil {
@@ -190,7 +200,7 @@ func (c *addonExecutor) deleteApprovedData(ctx context.Context) error {
 	return nil
 }
 
-// readReleases returns the releases of the charts among the add-ons, by name.
+// readReleases returns the Helm release of each add-on that is a chart, keyed by the add-on's name.
 func (c *addonExecutor) readReleases(ctx context.Context, addons []addon) (map[string]drift.Release, error) {
 	charts := pick.Where(addons, func(a addon) bool { return a.isChart })
 	if len(charts) == 0 {

@@ -19,22 +19,23 @@ import (
 	"muster/internal/spec"
 )
 
-// addonInspection is what the cluster has of an add-on.
+// addonInspection is the result of comparing an add-on with its live objects in the cluster.
 type addonInspection struct {
 	drift.Comparison
-	// driftReason says why only -overwrite may install the add-on. It is empty if nobody else has changed it.
+	// driftReason explains why installing the add-on requires -overwrite. It is empty if the add-on has not drifted.
 	driftReason string
-	// objects are those of a manifest.
+	// objects are the parsed objects of an add-on that is a manifest.
 	objects []drift.Object
-	// revisions are those of a chart's release, and wanted is what the spec gives Helm. Its version may be unknown.
+	// revisions are the Helm revisions of the chart's release. wanted has the chart version and values from the spec;
+	// its version is empty if unknown.
 	revisions []drift.Revision
 	wanted    drift.ChartInputs
 	drift.Release
-	// rendered is made only for a release that has holders, and that the run would upgrade.
+	// rendered is set only for a release that has data-holding objects, and that the run would upgrade.
 	rendered renderedChart
 }
 
-// clusterWideObjects are lists of the whole cluster.
+// clusterWideObjects caches the workloads and the data-holding objects of all namespaces.
 type clusterWideObjects struct {
 	workloads []workload
 	holders   []drift.DataHolder
@@ -45,23 +46,24 @@ func (i addonInspection) declaredObjects() []drift.Object {
 	return slices.Concat(i.objects, i.Deployed)
 }
 
-// isDeployedAsSpecified reports whether the release is deployed with the spec's version and values.
+// isDeployedAsSpecified reports whether the release is deployed with the spec's chart version and values.
 func (i addonInspection) isDeployedAsSpecified() bool {
 	return len(i.revisions) == 1 && i.revisions[0].IsDeployed() && i.revisions[0].Inputs() == i.wanted
 }
 
-// hasOtherFailedRevision reports whether a failed revision with other inputs may have changed some objects.
+// hasOtherFailedRevision reports whether the release has a failed revision whose version or values differ from the
+// spec. Such a revision may have changed some objects.
 func (i addonInspection) hasOtherFailedRevision() bool {
 	return slices.ContainsFunc(i.revisions, func(r drift.Revision) bool { return !r.IsDeployed() && r.Inputs() != i.wanted })
 }
 
-// addonInspector compares add-ons with the cluster. It changes nothing.
+// addonInspector compares the spec's add-ons with the cluster. It is read-only.
 type addonInspector struct {
 	*session.Session
 	*clusterState
 }
 
-// inspectAll looks at each release, and at the objects of the add-ons that the run would install.
+// inspectAll inspects the Helm release of each chart, and the objects of the add-ons that the run would install.
 func (in *addonInspector) inspectAll(ctx context.Context) error {
 	for _, a := range in.listAddons() {
 		found := in.inspect(ctx, a)
@@ -73,7 +75,8 @@ func (in *addonInspector) inspectAll(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// inspect reports an error as drift, so that it blocks no other change.
+// inspect compares one add-on with the cluster. It reports an error as drift of that add-on, so that the error blocks
+// no other change.
 func (in *addonInspector) inspect(ctx context.Context, a addon) (found addonInspection) {
 	var err error
 	switch {
@@ -123,7 +126,7 @@ func (in *addonInspector) inspectChart(ctx context.Context, a addon) (found addo
 			return found, err
 		}
 	}
-	if a.isCNI { // Calico's operator fills in defaults, and maintains the CRDs of its own version
+	if a.isCNI { // Edits by Calico's operator are not drift: it fills in defaults, and maintains the CRDs of its version.
 		found.Edits = pick.Where(found.Edits, func(e drift.FieldEdit) bool { return e.Manager != "operator" })
 	}
 	blocking := pick.Where(found.Edits, func(e drift.FieldEdit) bool {
@@ -136,7 +139,8 @@ func (in *addonInspector) inspectChart(ctx context.Context, a addon) (found addo
 	return found, nil
 }
 
-// readClusterWideObjects lists the objects that the inspections of all charts need, once.
+// readClusterWideObjects lists the workloads and data-holding objects once, and caches them for the inspections of all
+// charts.
 func (in *addonInspector) readClusterWideObjects(ctx context.Context) (*clusterWideObjects, error) {
 	if in.clusterObjects != nil {
 		return in.clusterObjects, nil
@@ -153,8 +157,8 @@ func (in *addonInspector) readClusterWideObjects(ctx context.Context) (*clusterW
 	return in.clusterObjects, nil
 }
 
-// describeGitOpsDrift finds a controller that manages a chart's workloads. Argo CD writes no Helm revision, and Flux may store
-// its revisions in another namespace.
+// describeGitOpsDrift returns a message if a GitOps controller manages one of a chart's workloads, or "". It checks
+// field managers, because Argo CD writes no Helm revision, and Flux may store its revisions in another namespace.
 func describeGitOpsDrift(a addon, all []workload) string {
 	for _, w := range all {
 		if managers := pick.Where(w.Metadata.FieldManagers("f:spec"), drift.IsGitOpsManager); w.Release() == a.name && len(managers) > 0 {
@@ -173,7 +177,7 @@ func describeRevisionDrift(r drift.Revision, wanted drift.ChartInputs) string {
 	return text + ", and the spec has " + cmp.Or(wanted.Version, "a chart that cannot be downloaded")
 }
 
-// describeFieldEdits names one field of each object, and CRDs first.
+// describeFieldEdits lists one edited field for each object. CRDs come first.
 func describeFieldEdits(edits []drift.FieldEdit) string {
 	schemas := pick.Where(edits, drift.FieldEdit.IsCRDSchemaEdit)
 	seen := map[drift.ID]bool{}
@@ -197,7 +201,8 @@ func describeLostCRDFields(losses []drift.PrunedField) string {
 
 func (in *addonInspector) inspectManifest(ctx context.Context, a addon) (found addonInspection, err error) {
 	text, err := in.readAddonFile(ctx, a.fileDigest, a.url)
-	if errors.Is(err, errAddonFileUnavailable) { // this run may bring the CA or proxy for it, and looks again before it installs
+	// This run may install the CA or proxy that the download needs. recheckDrift tries again before the installation.
+	if errors.Is(err, errAddonFileUnavailable) {
 		return found, nil
 	}
 	if err != nil {
@@ -225,13 +230,15 @@ func (in *addonInspector) inspectManifest(ctx context.Context, a addon) (found a
 func (in *addonInspector) readOldManifestObjects(ctx context.Context) []drift.Object {
 	all := []drift.Object{}
 	for _, old := range pick.Where(in.addonsOnDisk, func(a addon) bool { return !a.isChart }) {
-		text, _ := in.readAddonFile(ctx, old.fileDigest, old.url) // without it, changed objects count as drift
+		// If the old manifest is unavailable, changed objects count as drift.
+		text, _ := in.readAddonFile(ctx, old.fileDigest, old.url)
 		all = append(all, drift.ParseManifest(text, old.namespace)...)
 	}
 	return all
 }
 
-// helmInputs returns inputs without a version, which match no revision, if a file cannot be read.
+// helmInputs returns the chart version and values of an add-on. If a file cannot be read, the result may lack the
+// version, and then matches no revision.
 func (in *addonInspector) helmInputs(ctx context.Context, a addon) drift.ChartInputs {
 	var values object
 	if a.valuesDigest != "" {
@@ -243,7 +250,8 @@ func (in *addonInspector) helmInputs(ctx context.Context, a addon) drift.ChartIn
 			values = document
 		}
 	}
-	chart, _ := in.readAddonFile(ctx, a.fileDigest, a.url) // only Helm can pull a chart that has a name and a version
+	// This fails for a chart that is given by name and version, which only Helm can pull.
+	chart, _ := in.readAddonFile(ctx, a.fileDigest, a.url)
 	version, _ := spec.ReadChartVersion(chart)
 	return drift.NewChartInputs(cmp.Or(version, a.version), values)
 }
@@ -259,7 +267,8 @@ func (r *runRequest) revisionDigest(revision drift.Revision) string {
 
 var errAddonFileUnavailable = errors.New("the control plane cannot download its file, or the file has another digest")
 
-// readAddonFile returns a chart, values or a manifest from the spec, from the founder's disk, or from a URL.
+// readAddonFile returns the chart, values file or manifest with the given SHA-256. It takes the file from the spec,
+// from the founder's disk, or from a URL.
 func (in *addonInspector) readAddonFile(ctx context.Context, digest, url string) ([]byte, error) {
 	if text, known := in.addonFiles[digest]; known {
 		return text, nil

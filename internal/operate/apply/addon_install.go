@@ -14,21 +14,23 @@ import (
 	"muster/templates"
 )
 
-// addonExecutor changes what runs in pods: the spec's add-ons, and those of kubeadm.
+// addonExecutor applies the changes to the spec's add-ons and to kubeadm's add-ons (CoreDNS and kube-proxy).
 type addonExecutor struct{ *planExecutor }
 
-// takeFieldOwnership has to run before the machines get new manifests, because the old ones are the proof.
+// takeFieldOwnership makes Muster the field manager of the add-on objects that it has installed earlier. It must run
+// before the machines get new manifests, because only the old manifests prove that Muster wrote these fields.
 func (c *planExecutor) takeFieldOwnership(ctx context.Context) {
 	for _, a := range c.wantedAddons {
 		for _, claim := range c.inspections[a.digest].Claims {
-			if err := claim.Apply(ctx, c.API); err != nil { // a webhook that is down must not block its own fix
+			if err := claim.Apply(ctx, c.API); err != nil { // only warn: a webhook that is down must not block its own fix
 				c.Progressf("  warning: a later change of the add-on %s may be reported as drift: %v", a.name, err)
 			}
 		}
 	}
 }
 
-// installAddons finds the files on the machine, where the phase before has put them.
+// installAddons installs the new and changed add-ons, and waits for their pods. An earlier phase must have copied
+// their files to the founder.
 func (c *addonExecutor) installAddons(ctx context.Context) error {
 	if err := c.controlPlane.AwaitReconnects(ctx); err != nil {
 		return err
@@ -66,7 +68,8 @@ func (c *addonExecutor) installAddons(ctx context.Context) error {
 	return c.record.Save(ctx, c.API)
 }
 
-// cleanUpAfterUpgrades reads what the job has deployed, and cleans up after it.
+// cleanUpAfterUpgrades reads the releases that the job has deployed, and removes the temporary data protection. It
+// also removes the field managers of Flux and Argo CD from the add-ons that -overwrite names.
 func (c *addonExecutor) cleanUpAfterUpgrades(ctx context.Context) error {
 	releases, err := c.readReleases(ctx, c.addons)
 	if err != nil {
@@ -98,7 +101,8 @@ func (c *addonExecutor) cleanUpAfterUpgrades(ctx context.Context) error {
 	return nil
 }
 
-// recheckDrift is needed because the machines may have taken hours since the plan.
+// recheckDrift inspects the add-ons again just before their installation, because updating the machines may have taken
+// hours since the plan was made.
 func (c *addonExecutor) recheckDrift(ctx context.Context) error {
 	inspector := &addonInspector{c.Session, c.clusterState}
 	c.clusterObjects = nil
@@ -129,7 +133,8 @@ func (c *addonExecutor) addonJob() *applyJob {
 	for _, a := range c.addons {
 		j.Add(a.variable, a.item)
 		found := c.inspections[a.digest]
-		// Helm's client-side patch of a custom resource ignores the live object, and so would not reset it.
+		// Helm's client-side patch of a custom resource ignores the live object, so an upgrade without force would not
+		// reset it.
 		if a.isChart && (c.isOverwriteRequested(a) || found.hasOtherFailedRevision()) {
 			j.Add("forced_addons", a.item)
 		}
@@ -144,7 +149,8 @@ func (c *addonExecutor) addonJob() *applyJob {
 	return j
 }
 
-// recordRevisions records the revisions that the job has written, also failed ones, and reports the CRDs that it has kept.
+// recordRevisions marks the Helm revisions that the job has written as trusted, including failed ones. It also warns
+// about the CRDs that the job did not replace.
 func (c *addonExecutor) recordRevisions(ctx context.Context) error {
 	if !slices.ContainsFunc(c.addons, func(a addon) bool { return a.isChart }) {
 		return nil

@@ -34,18 +34,19 @@ func (p *clusterPlanner) compareAddons(founder *comparedMachine, wanted []addon)
 }
 
 func (p *clusterPlanner) planAddons(wanted []addon) {
-	// Calico's CRDs must not change without its operator.
+	// If one CNI add-on is blocked by drift, postpone all of them. Calico's CRDs must not change without its operator.
 	holdsCNI := slices.ContainsFunc(wanted, func(a addon) bool { return a.isCNI && p.needsInstall(a) && p.isBlockedByDrift(a) })
 	names := addonNamesByDigest(p.wantedAddons)
 	for _, a := range wanted {
-		// An old form is forgotten before the new one is installed. If that fails halfway, the old spec installs it again.
+		// Remove the add-on's old digest from the record before the new version is installed. If the installation
+		// fails halfway, applying the old spec then reinstalls the old version.
 		if p.planAddon(a, a.isCNI && holdsCNI) {
 			maps.DeleteFunc(p.record.Addons, func(digest, name string) bool { return name == a.name && names[digest] == "" })
 		}
 	}
 }
 
-// needsInstall reports whether the run would install an add-on if nobody else had changed it.
+// needsInstall reports whether the run would install an add-on, provided that the add-on has not drifted.
 func (s *clusterState) needsInstall(a addon) bool {
 	return !slices.Contains(s.Keep, a.name) && (s.record.Addons[a.digest] == "" || s.isOverwriteRequested(a))
 }
@@ -56,7 +57,8 @@ func (s *clusterState) isBlockedByDrift(a addon) bool {
 	return s.inspections[a.digest].driftReason != "" && !s.isOverwriteRequested(a)
 }
 
-// planAddon returns false if the add-on differs from the spec, and stays as it is for now.
+// planAddon decides whether to keep, skip or install an add-on. It returns false if the add-on differs from the spec,
+// but this run cannot install it.
 func (p *clusterPlanner) planAddon(a addon, isHeld bool) bool {
 	found := p.inspections[a.digest]
 	state, hasState := p.record.AddonStates[a.name]
@@ -103,7 +105,8 @@ func driftAdvice(a addon, found addonInspection) string {
 		shell.QuoteIfNeeded(a.name))
 }
 
-// trustRevisions lets later runs replace these revisions, when the files that prove them to be Muster's are gone.
+// trustRevisions records that Muster has created these Helm revisions. Later runs may then replace the revisions, even
+// after the files that prove their origin are gone.
 func (s *clusterState) trustRevisions(a addon, revisions []drift.Revision) {
 	state := s.record.AddonStates[a.name]
 	state.Revisions = nil
@@ -150,13 +153,13 @@ func (p *clusterPlanner) planInstallation(a addon, found addonInspection) {
 	}
 }
 
-// restartsCiliumAgents reports whether Cilium's values make the chart restart its agents after a change.
+// restartsCiliumAgents reports whether Cilium's Helm values make the chart restart its agents after a change.
 func restartsCiliumAgents(values []byte) bool {
 	set, unreadable := decode.ParseHelmValues(values)
 	return unreadable == nil && set["rollOutCiliumPods"] == true
 }
 
-// versionSuffix returns the end of the plan's line.
+// versionSuffix returns the chart version, or its change, to append to the add-on's line in the plan.
 func (i addonInspection) versionSuffix() string {
 	switch {
 	case len(i.revisions) == 0 || i.wanted.Version == "":
@@ -175,7 +178,7 @@ func (p *clusterPlanner) warnAboutRemovedAddons(wanted []addon) {
 		case slices.ContainsFunc(p.addons, func(a addon) bool { return a.isChart && path.Base(a.name) == path.Base(name) }):
 			advice = "Helm cannot move a release, so the new one fails if both have the same cluster-scoped objects; " +
 				`see docs/addon-upgrades.md, "Move a chart to another namespace"`
-		case len(p.addons) > 0: // another namespace or file name makes another add-on
+		case len(p.addons) > 0: // a new namespace or file name makes gen treat an add-on as a different one
 			advice = "if a new add-on replaces it, do not delete it as a whole, because they may share objects such as CRDs"
 		}
 		p.plan.Warnings.Addf(code.Leftover, "", "the add-on %s has left the spec, and stays in the cluster: %s", name, advice)

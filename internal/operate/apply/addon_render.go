@@ -17,7 +17,7 @@ import (
 	"muster/templates"
 )
 
-// renderedChart has the objects that the spec's chart will have, or the reason why they are unknown.
+// renderedChart has the objects that the spec's chart renders to, or the error that prevented the rendering.
 type renderedChart struct {
 	objects []drift.Object
 	err     error
@@ -25,7 +25,7 @@ type renderedChart struct {
 
 func (f renderedChart) contains(h drift.DataHolder) bool { return h.IsDeclaredIn(f.objects) }
 
-// renderChart lets the founder's Helm render the spec's chart in a temporary directory.
+// renderChart runs Helm on the founder to render the spec's chart in a temporary directory.
 func (in *addonInspector) renderChart(ctx context.Context, a addon) renderedChart {
 	files, err := in.packChart(a)
 	if err != nil {
@@ -46,7 +46,8 @@ func (in *addonInspector) renderChart(ctx context.Context, a addon) renderedChar
 	return renderedChart{objects: drift.ParseManifest([]byte(manifest), a.namespace)}
 }
 
-// packChart returns a tar archive with the spec's node.conf, values and registry settings, and the chart if gen has it.
+// packChart returns a tar archive with the spec's node.conf, Helm values and registry settings. The archive includes
+// the chart if gen has a local copy.
 func (s *clusterState) packChart(a addon) ([]byte, error) {
 	founder := s.founder()
 	files := map[string][]byte{plan.ConfFile: founder.ConfText()}

@@ -11,12 +11,13 @@ import (
 	"muster/internal/operate/session"
 )
 
-// gen status has no access to the Kubernetes API. So a control plane reports a failed add-on as its progress, as during
-// the first boot, and a later run clears the report.
+// gen status has no access to the Kubernetes API. A control plane therefore includes an add-on failure in its progress
+// report, as it does during the first boot. A later run clears the report.
 
 func reportsAddonFailure(m *comparedMachine) bool { return m.Observed.ReportsAddonFailure() }
 
-// hasUnfinishedAddons is true from the start of an installation until it has passed its checks, or is accepted.
+// hasUnfinishedAddons reports whether an add-on installation has started, and has neither passed its checks nor been
+// accepted with -keep.
 func (s *clusterState) hasUnfinishedAddons() bool {
 	for _, state := range s.record.AddonStates {
 		if state.Unfinished {
@@ -26,7 +27,8 @@ func (s *clusterState) hasUnfinishedAddons() bool {
 	return s.record.NetworkTest != nil
 }
 
-// planClearingAddonFailures is for a failed add-on that the user has accepted, or has removed from the spec.
+// planClearingAddonFailures plans to clear the failure that gen status reports, once the user has accepted the failed
+// add-on or removed it from the spec.
 func (d *planDraft) planClearingAddonFailures() {
 	for _, m := range d.machines {
 		if reportsAddonFailure(m) && len(d.addons) == 0 && !d.hasUnfinishedAddons() {
@@ -35,7 +37,7 @@ func (d *planDraft) planClearingAddonFailures() {
 	}
 }
 
-// withFailureReport returns a phase that also reports its failure to gen status.
+// withFailureReport wraps an installation phase, so that gen status shows the phase's failure.
 func (c *addonExecutor) withFailureReport(install func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		failure := install(ctx)
@@ -50,7 +52,8 @@ func (c *addonExecutor) withFailureReport(install func(context.Context) error) f
 	}
 }
 
-// summarizeFailure returns one line. A job prints the failures that retries cannot fix last.
+// summarizeFailure returns a one-line summary of an error. For a failed job, it uses the last add-on failure in the
+// log, because a job prints the permanent failures last.
 func summarizeFailure(err error) string {
 	summary := session.WithoutAdvice(err)
 	if job, is := errors.AsType[*session.JobFailure](err); is {

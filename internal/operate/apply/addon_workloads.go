@@ -13,7 +13,7 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// workload is a Deployment or a StatefulSet. Of a DaemonSet it has only the metadata.
+// workload is a Deployment or a StatefulSet. It can also hold a DaemonSet, of which only the metadata is meaningful.
 type workload struct {
 	drift.ReleaseObject
 	Spec struct {
@@ -29,7 +29,8 @@ type workload struct {
 
 func (w workload) String() string { return w.Kind + " " + w.Metadata.Namespace + "/" + w.Metadata.Name }
 
-// isRolledOut follows kubectl rollout status. A workload whose pods are replaced manually has no rollout.
+// isRolledOut uses the same conditions as kubectl rollout status. A paused workload, or one with the OnDelete
+// strategy, counts as rolled out.
 func (w workload) isRolledOut() bool {
 	if w.Spec.Paused || w.Spec.UpdateStrategy.Type == "OnDelete" {
 		return true
@@ -42,7 +43,8 @@ func (w workload) isGenerationObserved() bool {
 	return w.Status.ObservedGeneration >= w.Metadata.Generation
 }
 
-// isDegraded reports whether it runs with fewer pods than it wants, as Cilium's operator does on a single node.
+// isDegraded reports whether some but not all of the desired pods are available. Cilium's operator is always degraded
+// on a single node.
 func (w workload) isDegraded() bool {
 	return w.isGenerationObserved() && w.Status.AvailableReplicas > 0 && w.Status.AvailableReplicas < w.Spec.Replicas
 }
@@ -62,7 +64,8 @@ func listWorkloads(ctx context.Context, api *kubeapi.Client, kinds ...string) (a
 	return all, nil
 }
 
-// addonWorkloads returns the workloads that an add-on declares, and those that operators have created for its objects.
+// addonWorkloads returns the workloads that an add-on declares, and the workloads that operators have created for the
+// add-on's objects.
 func (s *clusterState) addonWorkloads(a addon, all []workload) []workload {
 	declared := s.inspections[a.digest].declaredObjects()
 	return pick.Where(all, func(w workload) bool {
@@ -70,7 +73,8 @@ func (s *clusterState) addonWorkloads(a addon, all []workload) []workload {
 	})
 }
 
-// skipOrphanedWorkloads reports the workloads that Helm no longer tracks, such as those of a failed upgrade. No run waits for them.
+// skipOrphanedWorkloads warns about the workloads that Helm has created but no longer tracks, for example after a
+// failed upgrade. No run waits for their rollout.
 func (c *addonExecutor) skipOrphanedWorkloads(a addon, all []workload) {
 	found := c.inspections[a.digest]
 	for _, w := range all {
@@ -86,7 +90,8 @@ func (c *addonExecutor) skipOrphanedWorkloads(a addon, all []workload) {
 	}
 }
 
-// recordWorkloadBaseline keeps the notes of an unfinished run, so that a second run does not accept what the first one has broken.
+// recordWorkloadBaseline records which workloads lack pods before the add-ons are installed. It keeps the baseline of
+// an unfinished run, so that a second run does not accept the damage done by the first.
 func (c *addonExecutor) recordWorkloadBaseline(ctx context.Context) error {
 	all, err := listWorkloads(ctx, c.API, "Deployment", "StatefulSet")
 	if err != nil {
@@ -108,8 +113,8 @@ func (c *addonExecutor) recordWorkloadBaseline(ctx context.Context) error {
 	return nil
 }
 
-// awaitWorkloads waits for the add-ons' Deployments and StatefulSets, as long as they make progress. One pod is enough for
-// a workload that lacked some before.
+// awaitWorkloads waits for the add-ons' Deployments and StatefulSets, as long as they make progress. A workload that
+// already lacked pods before the installation needs only one available pod.
 func (c *addonExecutor) awaitWorkloads(ctx context.Context) error {
 	for _, a := range c.addons {
 		var open []workload

@@ -16,36 +16,37 @@ import (
 	"muster/internal/plan"
 )
 
-// addonDir has the charts, values and manifests on control planes.
+// addonDir is the directory on control planes that holds charts, Helm values and manifests.
 const addonDir = "/etc/muster/manifests/"
 
-// addon is a manifest or a chart. It is known by its contents, because its index changes when another one is added.
+// addon is a manifest or a Helm chart. A digest of its contents identifies it, because its index changes when another
+// add-on is inserted.
 type addon struct {
 	name, digest string
-	// variable is the array of the job that gets item.
+	// variable is the name of the job's array variable to which item is added to install the add-on.
 	variable, item string
 	isChart, isCNI bool
-	// namespace is a chart's, or the default of a manifest.
+	// namespace is the release namespace of a chart, or the default namespace of a manifest.
 	namespace string
 	// file is the path of the chart or manifest on a control plane.
 	file string
-	// fileDigest is the SHA-256 of the chart or manifest. The other fields may be empty.
+	// fileDigest is the SHA-256 of the chart or manifest. valuesDigest, url and version may be empty.
 	fileDigest, valuesDigest, url, version string
 }
 
-// addonInventory is what a run knows about the add-ons.
+// addonInventory is a run's information about the add-ons.
 type addonInventory struct {
-	// addonsOnDisk are those of the founder's files before the run.
+	// wantedAddons come from the spec. addonsOnDisk come from the founder's files, as they were before the run.
 	wantedAddons, addonsOnDisk []addon
-	// addonFiles has charts, values and manifests by their SHA-256.
+	// addonFiles has the contents of charts, values files and manifests, keyed by their SHA-256.
 	addonFiles map[string][]byte
-	// inspections are by the add-ons' digests.
+	// inspections is keyed by the add-on's digest.
 	inspections map[string]addonInspection
-	// clusterObjects is nil until an inspection needs it.
+	// clusterObjects is a cache. It is nil until an inspection needs it.
 	clusterObjects *clusterWideObjects
-	// deletions are the objects that leave a chart, and that -overwrite names.
+	// deletions are the data-holding objects that were removed from a chart, and that -overwrite names.
 	deletions []plannedDeletion
-	// lacksAddonRecord is true if neither the cluster nor a machine knows what was installed.
+	// lacksAddonRecord is true if neither the cluster's record nor a machine shows which add-ons were installed.
 	lacksAddonRecord bool
 	// onlyCNI is true if the run only repairs the CNI plugin.
 	onlyCNI bool
@@ -57,10 +58,10 @@ func (r *runRequest) parseAddons(conf change.NodeConf, files change.Record) (all
 		all = append(all, addon{name: path.Base(file), digest: r.saltedDigest("add-on", of(file)), variable: "cni_files", item: file,
 			isCNI: true, file: file, fileDigest: of(file)})
 	}
-	ofCNI, _ := strconv.Atoi(conf.Text("ADDONS_OF_NETWORK")) // it is empty for none
+	ofCNI, _ := strconv.Atoi(conf.Text("ADDONS_OF_NETWORK")) // the variable is empty if there are none
 	for i, row := range conf.Rows("ADDON_NAMES", "ADDON_NAMESPACES", "ADDON_FILES", "ADDON_SHA256", "ADDON_VALUES",
 		"ADDON_DEFAULT_NAMESPACES", "ADDON_URLS", "ADDON_CHARTS") {
-		source, _, _ := strings.Cut(row[0], "?") // a URL may have a login or a signature
+		source, _, _ := strings.Cut(row[0], "?") // drop the query, which may contain credentials or a signature
 		fileDigest := cmp.Or(row[3], of(row[2]))
 		a := addon{variable: "addons", item: strconv.Itoa(i), isChart: row[1] != "", isCNI: i < ofCNI, namespace: cmp.Or(row[1], row[5]),
 			file: row[2], fileDigest: strings.ToLower(fileDigest), valuesDigest: of(row[4]), url: row[6]}
@@ -72,7 +73,8 @@ func (r *runRequest) parseAddons(conf change.NodeConf, files change.Record) (all
 	return all
 }
 
-// listAddons returns the spec's add-ons. Its first call also completes the record with what the founder knows.
+// listAddons returns the spec's add-ons. The first call also initializes the add-on inventory, and completes the
+// cluster's record from the founder's files.
 func (s *clusterState) listAddons() []addon {
 	if s.addonFiles != nil {
 		return s.wantedAddons
@@ -98,13 +100,14 @@ func (s *clusterState) listAddons() []addon {
 	return s.wantedAddons
 }
 
-// recordWithQuotedManifests returns a machine's parts with the digests that the CNI plugin's manifests have without literal blocks.
-// Earlier releases wrote flannel's so, and a cluster that has got it need not get the same objects again.
+// recordWithQuotedManifests returns a machine's desired record, with the digests that the CNI manifests have when they
+// use quoted strings instead of YAML literal blocks. Earlier releases wrote flannel's manifest that way, and a cluster
+// with that form does not need a reinstallation.
 func recordWithQuotedManifests(m *change.MachineDiff) change.Record {
 	parts := maps.Clone(m.Desired)
 	for _, file := range m.Conf.List("MANIFESTS") {
 		f := m.Files[file]
-		if f.Source != "" { // the user's, as it is
+		if f.Source != "" { // a manifest from the user is never reformatted
 			continue
 		}
 		var objects []any
@@ -127,7 +130,7 @@ func addonNamesByDigest(addons []addon) map[string]string {
 	return names
 }
 
-// replacedAddonDigest returns the digest of the add-on that a new one replaces, or "".
+// replacedAddonDigest returns the digest of the installed add-on that next replaces, or "".
 func (c *clusterWideState) replacedAddonDigest(next addon) string {
 	for _, digest := range slices.Sorted(maps.Keys(c.record.Addons)) {
 		if c.record.Addons[digest] == next.name && addonNamesByDigest(c.wantedAddons)[digest] == "" {
@@ -137,7 +140,8 @@ func (c *clusterWideState) replacedAddonDigest(next addon) string {
 	return ""
 }
 
-// checkImmutableCNISettings refuses another CNI plugin than the one in the founder's files, and other pools than the plugin has.
+// checkImmutableCNISettings refuses the run if the spec has a different CNI plugin than the founder's files, or
+// different IP pools than the installed plugin.
 func (p *clusterPlanner) checkImmutableCNISettings(founder *comparedMachine) {
 	if slices.Contains(p.Keep, "cni") {
 		return
@@ -157,14 +161,14 @@ func (p *clusterPlanner) checkImmutableCNISettings(founder *comparedMachine) {
 	}
 }
 
-// deployedCNIValues returns the values of the CNI plugin's release, which may be older or newer than a machine's files. It
-// returns nil if there is no release, or if it has drifted and the run leaves it alone.
+// deployedCNIValues returns the Helm values of the CNI plugin's release, which may be older or newer than a machine's
+// files. It returns nil if no release is deployed, or if the release has drifted and this run does not overwrite it.
 func (p *clusterPlanner) deployedCNIValues() object {
 	charts := pick.Where(p.wantedAddons, func(a addon) bool { return a.isCNI && a.isChart })
 	if len(charts) == 0 {
 		return nil
 	}
-	plugin := charts[len(charts)-1] // those before it bring CRDs
+	plugin := charts[len(charts)-1] // any earlier charts only install CRDs
 	revisions := p.inspections[plugin.digest].revisions
 	if len(revisions) == 0 || !revisions[0].IsDeployed() || p.isBlockedByDrift(plugin) {
 		return nil
@@ -172,7 +176,8 @@ func (p *clusterPlanner) deployedCNIValues() object {
 	return revisions[0].Values
 }
 
-// checkTunnelPorts keeps a firewall from cutting the pod network, because machines change before add-ons do.
+// checkTunnelPorts refuses to close tunnel ports in the same run that changes the CNI plugin. Machines change before
+// add-ons, so the firewall would break the pod network of the old plugin.
 func (p *clusterPlanner) checkTunnelPorts(cni []addon) {
 	if !slices.ContainsFunc(cni, func(a addon) bool { return p.record.Addons[a.digest] == "" }) {
 		return

@@ -1,8 +1,10 @@
-// Package apply takes a running cluster to its spec. It keeps no state on this computer: each run derives its work from
-// the records of the machines and of the cluster.
+// Package apply implements gen apply, which makes a running cluster match its spec. It keeps no state on the local
+// computer: each run derives its work from the records on the machines and in the cluster.
 //
-// A reader turns the request into a survey. The planners and the checker write the plan from that alone, and an
-// inquirer adds what only the cluster can say. Then the changers carry it out, with the jobs of a jobBuilder.
+// Start reading at Run. A clusterReader reads the cluster into a clusterState. From that state alone, clusterPlanner
+// and machinePlanner write the plan, and planChecker validates it. preflight adds the checks that have to query the
+// cluster. phaseSchedule.phases then orders the work, which the executors carry out with the jobs of a jobBuilder.
+// Rotate is the entry point for a rotation of the secrets.
 package apply
 
 import (
@@ -16,43 +18,46 @@ import (
 	"muster/internal/operate/session"
 )
 
-// Config is one run.
+// Config has the inputs and options of one run.
 type Config struct {
 	Common session.Config
 	Spec   *generate.Result
-	// Release is that of this gen.
+	// Release is the version of the running gen binary.
 	Release version.Release
-	// By names the person or the CI job for later runs, whose plans say whose change they take back.
+	// By identifies the user or CI job that started the run. Later plans print it when they revert one of this run's
+	// changes.
 	By string
-	// Names are the nodes and pools to change. Without any, all are.
+	// Names are the nodes and pools to change. If it is empty, the run changes all machines.
 	Names []string
-	// Pools has the pools of machines, by the names of their Nodes: as the rendezvous knows them, and in Assigned as
-	// people have said.
+	// Pools and Assigned map Node names to pool names. Pools comes from the rendezvous, and Assigned from the command
+	// line.
 	Pools, Assigned map[string]string
 	change.UserChoices
-	// Format has the mount points for which a blank disk may be formatted.
+	// Format lists the mount points for which a blank disk may be formatted.
 	Format          []string
 	Reboot, NoDrain bool
-	// Patch installs the system's updates.
+	// Patch enables the installation of OS updates.
 	Patch          bool
 	MaxUnavailable rolling.MaxUnavailable
-	// Between is a command for this computer's shell. The run waits for its success before it disturbs a machine.
+	// Between is a command for the local shell. The run waits for the command to succeed before it disrupts a machine.
 	Between string
-	// Revoked are the nodes that the rendezvous refuses.
+	// Revoked lists the nodes that the rendezvous refuses.
 	Revoked []string
-	// Unadmitted are the spec's control planes that a restored cluster refuses, and Admit ends that.
+	// Unadmitted lists the spec's control planes that a restored cluster refuses to let join. Admit allows one of them
+	// to join.
 	Unadmitted []string
 	Admit      func(ctx context.Context, name string) error
-	// Evict has the pods without a controller that a drain may end, as NAMESPACE/NAME.
+	// Evict lists the pods without a controller that a drain may evict, as NAMESPACE/NAME.
 	Evict []string
-	// Salt is a secret of the cluster. It keeps people who read the digest of a chart's values from guessing these.
-	// The first run stores it in the cluster, and later runs use that one.
+	// Salt is a secret key for the digests in the cluster's record. It prevents readers of the record from guessing a
+	// chart's values. The first run stores the salt in the cluster, and later runs use the stored salt.
 	Salt []byte
-	// Backup fetches a backup. If it is nil, the run takes none.
+	// Backup fetches a backup of the cluster. If it is nil, the run takes no backup.
 	Backup func(context.Context) error
 }
 
-// Run looks at the cluster, shows the plan, and carries it out. It returns the plan if it came as far as showing one.
+// Run reads the cluster, shows the plan, and executes it. Run returns the plan if the plan was shown, even after an
+// error.
 func Run(ctx context.Context, config Config) (*session.Plan, error) {
 	asked, err := newRunRequest(config)
 	if err != nil {
@@ -75,7 +80,8 @@ func Run(ctx context.Context, config Config) (*session.Plan, error) {
 	return session.Run(ctx, config.Common, config.Spec.Cluster, asked.withSecretsRecord(operation))
 }
 
-// planRun reads the cluster and its machines, and makes the plan. It creates only pods.
+// planRun reads the cluster and its machines, and builds the plan. It changes nothing in the cluster, apart from
+// creating helper pods.
 func planRun(ctx context.Context, s *session.Session, asked *runRequest) (*phaseSchedule, error) {
 	controlPlane := rolling.NewControlPlane(s)
 	drainer := rolling.NewDrainer(controlPlane, rolling.DrainConsent{Evict: asked.Evict})

@@ -9,7 +9,7 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// hasOldBootDigest reports whether gen status names the machine for its boot config.
+// hasOldBootDigest reports whether gen status lists the machine as having booted with an outdated boot config.
 func (r *runRequest) hasOldBootDigest(m *comparedMachine) bool {
 	noted := m.Object.Metadata.Annotations[rendezvous.BootConfigAnnotation]
 	if noted == "" {
@@ -18,7 +18,8 @@ func (r *runRequest) hasOldBootDigest(m *comparedMachine) bool {
 	return noted != rendezvous.BootConfigApplied && noted != m.Plan.BootDigest(r.Spec.Cluster)
 }
 
-// planBootAnnotation gives the plan a change if it has none for the machine, as after a restore of its old Node.
+// planBootAnnotation plans to update the outdated boot annotation of a Node, if the plan has no other change for that
+// machine. This happens after a restore has brought back the machine's old Node.
 func (p *machinePlanner) planBootAnnotation(m *comparedMachine) {
 	isAbout := func(line session.Line) bool { return line.Machine == m.Name }
 	if p.hasOldBootDigest(m) && !slices.ContainsFunc(p.plan.Changes, isAbout) {

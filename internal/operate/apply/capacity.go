@@ -20,16 +20,18 @@ const mebibyte = 1 << 20
 
 var numberPattern = regexp.MustCompile(`\d+`)
 
-// firstNumber returns the first number of a machine's answer, or 0.
+// firstNumber returns the first decimal number in a machine's output, or 0.
 func firstNumber(answer string) int {
 	n, _ := strconv.Atoi(numberPattern.FindString(answer))
 	return n
 }
 
-// downloadMarginMiB is the MiB above the kubelet's threshold at which a machine stops a download.
+// downloadMarginMiB is the safety margin above the kubelet's eviction threshold. A machine aborts a download when its
+// free disk space falls into this margin.
 const downloadMarginMiB = 32
 
-// minFreeDiskMiB returns the variable disk_floor of templates/scripts/room.sh.
+// minFreeDiskMiB returns the free disk space at which the machine aborts a download. It is the value of disk_floor in
+// templates/scripts/room.sh.
 func (m *comparedMachine) minFreeDiskMiB() string {
 	return strconv.Itoa(m.diskEvictionThreshold(firstNumber(m.Observed["free"])) + downloadMarginMiB)
 }
@@ -38,9 +40,10 @@ func (m *comparedMachine) diskFloorAssignment() string {
 	return session.FormatBashArrays(map[string][]string{"disk_floor": {m.minFreeDiskMiB()}})
 }
 
-// diskSpaceNeeded returns the MiB of the downloads whose size is known, and the subject and verb for a message.
+// diskSpaceNeeded returns the MiB needed by the downloads whose size is known. The second result is a phrase for
+// messages, such as "the updates need".
 func (m *comparedMachine) diskSpaceNeeded() (int, string) {
-	const version = 1024 // its packages and images
+	const version = 1024 // MiB for the packages and images of a Kubernetes version
 	switch hasUpdates := m.getsOSUpdates && m.updates.size > 0; {
 	case m.installsKubelet && hasUpdates:
 		return version + m.updates.size, "a new version and the updates need"
@@ -52,7 +55,8 @@ func (m *comparedMachine) diskSpaceNeeded() (int, string) {
 	return 0, ""
 }
 
-// checkDiskSpace keeps the downloads, which all machines do at once, from making their kubelets evict pods.
+// checkDiskSpace refuses the run if a machine lacks the disk space for its downloads or for kubeadm's copy of etcd.
+// All machines download at the same time, so full disks would make all kubelets evict pods.
 func (c *planChecker) checkDiskSpace(m *comparedMachine) {
 	needed, need := m.diskSpaceNeeded()
 	free := firstNumber(m.Observed["free"])
@@ -75,8 +79,8 @@ func (c *planChecker) checkDiskSpace(m *comparedMachine) {
 	}
 }
 
-// diskEvictionThreshold returns the next threshold of the kubelet below the MiB that are free. One that is higher is for another
-// disk, or has been crossed already.
+// diskEvictionThreshold returns the kubelet's highest disk eviction threshold, in MiB, that is below the free space. A
+// higher threshold applies to another disk, or has already been crossed.
 func (m *comparedMachine) diskEvictionThreshold(free int) (floor int) {
 	has := decode.Free{V: change.FindYAMLDocument([]byte(m.Observed[change.KubeletConfigFile]), "KubeletConfiguration")}
 	thresholds := m.kubeletMapSetting(has, "evictionHard", "eviction-hard")
@@ -93,7 +97,8 @@ func (m *comparedMachine) diskEvictionThreshold(free int) (floor int) {
 	return floor
 }
 
-// kubeletSetting returns a setting of the kubelet. Its flag wins over the key of its configuration.
+// kubeletSetting returns the value of a kubelet setting. The command-line flag takes precedence over the key in the
+// KubeletConfiguration.
 func (m *comparedMachine) kubeletSetting(config decode.Free, key, flag string) string {
 	if planned := m.Desired["flag:"+flag]; planned != "" {
 		return strings.TrimPrefix(planned, "--"+flag+"=")
@@ -106,7 +111,7 @@ func (m *comparedMachine) kubeletSetting(config decode.Free, key, flag string) s
 
 var keyValuePattern = regexp.MustCompile(`([\w.-]+)[=<]([^,\s]+)`)
 
-// kubeletMapSetting is kubeletSetting for a map.
+// kubeletMapSetting is like kubeletSetting, for a setting whose value is a map.
 func (m *comparedMachine) kubeletMapSetting(config decode.Free, key, flag string) map[string]string {
 	pairs := map[string]string{}
 	if m.Desired["flag:"+flag] != "" {
@@ -122,8 +127,8 @@ func (m *comparedMachine) kubeletMapSetting(config decode.Free, key, flag string
 	return pairs
 }
 
-// checkPodsStillFit drains a machine that becomes too small for its pods. A kubelet that starts admits them anew, and ends those
-// that do not fit, whatever their disruption budgets say.
+// checkPodsStillFit plans a drain if the machine's pods no longer fit its new kubelet settings. A restarted kubelet
+// admits all pods again, and terminates the ones that do not fit, regardless of their disruption budgets.
 func (in *preflight) checkPodsStillFit(ctx context.Context, m *comparedMachine) error {
 	if m.needsDrain || (!m.writesKubeletConfig && !m.HasEffect(change.EffectKubelet) && !m.RestartsKubeletForHugePages()) {
 		return nil
@@ -145,7 +150,8 @@ func (in *preflight) checkPodsStillFit(ctx context.Context, m *comparedMachine) 
 	return nil
 }
 
-// describeShortage says what the machine will have too little of. It is empty if all pods fit.
+// describeShortage describes the limit or resource that the pods will exceed under the next kubelet configuration. It
+// returns "" if all pods fit.
 func (m *comparedMachine) describeShortage(pods []kubeapi.Pod, next decode.Free) string {
 	most := cmp.Or(kubeapi.ParseQuantity(m.kubeletSetting(next, "maxPods", "max-pods"), 0), 110)
 	if perCore := kubeapi.ParseQuantity(m.kubeletSetting(next, "podsPerCore", "pods-per-core"), 0) * m.Capacity("cpu"); perCore > 0 {
@@ -166,7 +172,7 @@ func (m *comparedMachine) describeShortage(pods []kubeapi.Pod, next decode.Free)
 	return ""
 }
 
-// reservedAmount returns the part of a resource that pods cannot request. Source: GetNodeAllocatableReservation in
+// reservedAmount returns the amount of a resource that pods cannot request. Source: GetNodeAllocatableReservation in
 // pkg/kubelet/cm of 1.35.12.
 func (m *comparedMachine) reservedAmount(config decode.Free, resource string) (sum float64) {
 	if cpus := m.kubeletSetting(config, "reservedSystemCPUs", "reserved-cpus"); resource == "cpu" && cpus != "" {
@@ -189,7 +195,7 @@ func (m *comparedMachine) reservedAmount(config decode.Free, resource string) (s
 			sum += m.Capacity(name)
 		}
 	}
-	if resource == "memory" && m.RestartsKubeletForHugePages() { // of the usual size
+	if resource == "memory" && m.RestartsKubeletForHugePages() { // assumes the default page size of 2 MiB
 		sum += float64(firstNumber(m.NewHugePages()))*2*mebibyte - m.Capacity("hugepages-2Mi")
 	}
 	return sum

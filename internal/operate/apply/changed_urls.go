@@ -10,8 +10,9 @@ import (
 	"muster/internal/plan"
 )
 
-// checkChangedURLs refuses a new URL or version with the digest of the old one. Machines know their files by digest, so
-// they would keep the old file, and a new machine would fail. The first machine with such a URL downloads it.
+// checkChangedURLs refuses a new URL or version that still has the digest of the old file. Machines identify files by
+// digest, so existing machines would keep the old file, and a new machine would fail to verify the new one. The first
+// machine with such a URL downloads the file to compare the digests.
 func (in *preflight) checkChangedURLs(ctx context.Context) error {
 	var asked []plan.MovedFile
 	for _, m := range in.machines {

@@ -20,7 +20,7 @@ import (
 
 const apiDowntimeWarning = "with fewer than three control planes the API is away while its parts restart; that alone stops no pod"
 
-// planChecker finds what speaks against a plan in what the run knows already.
+// planChecker adds refusals and warnings to a plan. It uses only the state that the run has already read.
 type planChecker struct{ *planDraft }
 
 func (c *planChecker) checkVersions() {
@@ -55,8 +55,8 @@ func (c *planChecker) checkVersions() {
 	}
 }
 
-// checkGenVersion keeps an older gen from taking back what a newer one has brought. Boot configs do not name their gen, but
-// the rendezvous has its version.
+// checkGenVersion prevents an older gen from downgrading the files that a newer gen has installed. Boot configs do not
+// contain gen's version, so the check also uses the version of the rendezvous binary.
 func (c *planChecker) checkGenVersion() {
 	own, newest := c.Release.Version, c.record.Gen
 	for _, m := range c.comparedControlPlanes() {
@@ -80,12 +80,12 @@ func (c *planChecker) checkGenVersion() {
 	}
 }
 
-// nextKubeletConfig returns the KubeletConfiguration that a machine gets.
+// nextKubeletConfig returns the KubeletConfiguration that a machine will have after the run.
 func (c *clusterWideState) nextKubeletConfig(m *comparedMachine) decode.Free {
 	return decode.Free{V: decode.Patch(c.kubelet.next.Value, m.Plan.Target.Kubernetes.Kubelet.ConfigFields())}
 }
 
-// checkKubeletConfig finds what would keep the kubelet from starting again.
+// checkKubeletConfig checks for settings that would prevent the kubelet from restarting.
 func (c *planChecker) checkKubeletConfig(m *comparedMachine) {
 	if !m.writesKubeletConfig {
 		return
@@ -116,7 +116,8 @@ func (c *planChecker) checkKubeletConfig(m *comparedMachine) {
 	}
 }
 
-// warnAboutEvictionThresholds names new thresholds of eviction. A newer gen may add one although the spec is the same.
+// warnAboutEvictionThresholds warns about new or changed hard eviction thresholds. A newer gen may add a threshold
+// even if the spec is unchanged.
 func (c *planChecker) warnAboutEvictionThresholds(m *comparedMachine, has decode.Free) {
 	for _, d := range pick.Where(m.Plan.Documents, func(d plan.ComponentConfig) bool { return d.Path == change.KubeletConfigFile }) {
 		thresholds, _ := decode.Inside(d.Value, "evictionHard").(object)
@@ -129,7 +130,7 @@ func (c *planChecker) warnAboutEvictionThresholds(m *comparedMachine, has decode
 	}
 }
 
-// checkPinnedEtcd finds a tag of etcd that lacks the flags which the new kubeadm gives it.
+// checkPinnedEtcd refuses a pinned etcd image tag that is too old for the flags that the new kubeadm passes to etcd.
 func (c *planChecker) checkPinnedEtcd() {
 	tag := decode.Free{V: c.kubeadm.next.Value}.Text("etcd", "local", "imageTag")
 	has, oldest := etcdVersion(tag), c.version.MinEtcdVersion()
@@ -141,7 +142,8 @@ func (c *planChecker) checkPinnedEtcd() {
 	}
 }
 
-// checkEditedKubeadmFiles finds edits by hand in the files that kubeadm writes anew.
+// checkEditedKubeadmFiles refuses the run if kubeadm would overwrite manual edits of the static pod manifests or of
+// the kubelet's configuration.
 func (c *planChecker) checkEditedKubeadmFiles(m *comparedMachine) {
 	const encryption = "encryption-provider-config"
 	manifest := m.Observed[change.APIServerManifest]
@@ -168,7 +170,8 @@ func (c *planChecker) checkEditedKubeadmFiles(m *comparedMachine) {
 	}
 }
 
-// isAPIServerFlagPlanned reports whether the cluster's configuration or a patch of the API server has a flag.
+// isAPIServerFlagPlanned reports whether the next ClusterConfiguration, or a patch file for the API server, contains a
+// flag.
 func (c *clusterWideState) isAPIServerFlagPlanned(m *comparedMachine, flag string) bool {
 	for file, f := range m.Files {
 		if strings.Contains(file, "/kube-apiserver") && strings.Contains(string(f.Contents), flag) {

@@ -13,34 +13,37 @@ import (
 	"muster/internal/plan"
 )
 
-// kubeadmConfigMap is one of kubeadm's ConfigMaps.
+// kubeadmConfigMap tracks one of the ConfigMaps kubeadm-config, kubelet-config and kube-proxy during a run.
 type kubeadmConfigMap struct {
 	kind, name, key string
-	// live is what the cluster has, proven the same without a trial, and want what the spec plans.
+	// live is the configuration in the cluster. confirmed is live without the change that an earlier run left on
+	// trial. want is the configuration from the spec.
 	live, confirmed, want object
-	// next is what the cluster gets.
+	// next is the configuration after the run: the spec's changes merged into the cluster's configuration.
 	next change.MergeResult
-	// pendingBeforeTrial is set while this run's change is on trial.
+	// pendingBeforeTrial saves the record's PendingWork for a rollback. It is set only while this run's change is on
+	// trial on the first machine.
 	pendingBeforeTrial map[string][]string
-	// written is true once the ConfigMap has next.
+	// written is true once this run has started to write next to the ConfigMap.
 	written bool
 }
 
-// clusterWideState is the part of a run that is about no single machine.
+// clusterWideState is the state of a run that belongs to no single machine: the cluster's record, kubeadm's
+// ConfigMaps, and the add-ons.
 type clusterWideState struct {
 	record                  change.ClusterRecord
 	kubeadm, kubelet, proxy kubeadmConfigMap
-	// pendingWork is the record's, with the work that this run adds.
+	// pendingWork is the record's PendingWork plus the work that this run adds.
 	pendingWork map[string][]string
-	// addons are those that the run installs.
+	// addons lists the add-ons that this run installs.
 	addons []addon
 	addonInventory
-	// valueChanges are those of the ConfigMaps and add-ons.
+	// valueChanges lists this run's changes to ConfigMaps and add-ons, for the run history.
 	valueChanges  []valueChange
 	kubeadmAddons []kubeadmAddon
-	// upgradesKubeadmAddons is true if kubeadm has to upgrade one of kubeadmAddons.
+	// upgradesKubeadmAddons is true if CoreDNS or kube-proxy is outdated, so that kubeadm has to upgrade it.
 	upgradesKubeadmAddons bool
-	// movesDNSPod is true if all pods of CoreDNS are on one node without need.
+	// movesDNSPod is true if all CoreDNS pods run on one node, although another node could run one of them.
 	movesDNSPod bool
 }
 
@@ -61,7 +64,8 @@ func (c *clusterWideState) hasPendingWork(work string, m *comparedMachine) bool 
 	return slices.Contains(c.pendingWork[work], m.Name)
 }
 
-// workCompletedBy returns the pieces of work that a machine has done once it runs with a configuration.
+// workCompletedBy returns the keys of PendingWork that are complete for a machine once it runs with a ConfigMap's new
+// contents.
 func (c *clusterWideState) workCompletedBy(of *kubeadmConfigMap) []string {
 	work := []string{of.kind}
 	switch of {
@@ -99,7 +103,7 @@ func (p *clusterPlanner) compareCluster() {
 	for _, c := range p.kubeadmConfigMaps() {
 		c.want = change.FindYAMLDocument(initFile, c.kind)
 	}
-	addons := p.listAddons() // while a missing record is still empty
+	addons := p.listAddons() // must come before initClusterRecord, because listAddons detects a missing record by its being empty
 	if len(p.record.LastApplied) == 0 {
 		p.initClusterRecord(founder)
 	}
@@ -120,7 +124,7 @@ func (p *clusterPlanner) compareCluster() {
 
 func (p *clusterPlanner) compareConfigMap(c *kubeadmConfigMap, initFile []byte) {
 	c.next = change.MergeResult{Value: c.live}
-	if c.live == nil || c.want == nil { // a cluster without kube-proxy
+	if c.live == nil || c.want == nil { // for example, a cluster without kube-proxy
 		return
 	}
 	tried, onTrial := p.record.Trials[c.kind]
@@ -128,7 +132,8 @@ func (p *clusterPlanner) compareConfigMap(c *kubeadmConfigMap, initFile []byte) 
 	keeps := slices.Contains(p.Keep, c.name)
 	merged := change.Merge(p.record.LastApplied[c.kind], c.confirmed, c.want, keeps)
 	p.plan.Refusals.Add(code.SettingImmutable, "", change.ImmutableSettingRefusals(c.confirmed, merged.Value)...)
-	if c == &p.kubeadm { // this is no change of the spec, so nothing refuses it
+	// This follows the check for immutable settings, because it is not a change of the spec and must not be refused.
+	if c == &p.kubeadm {
 		merged.Value = p.reenableKubeadmAddons(merged.Value, initFile)
 	}
 	next := change.Merge(c.live, c.live, merged.Value, false)
@@ -172,7 +177,7 @@ func (p *clusterPlanner) describeChangedSettings(keys []string, from, to object)
 	return strings.Join(texts, ", ")
 }
 
-// workRequiredBy returns what nodes have to do for the changes of a configuration.
+// workRequiredBy returns the work that a ConfigMap's changes require, as node names keyed by the kind of work.
 func (s *clusterState) workRequiredBy(c *kubeadmConfigMap) map[string][]string {
 	var names []string
 	for _, m := range s.allNodes {
@@ -200,7 +205,7 @@ func (s *clusterState) workRequiredBy(c *kubeadmConfigMap) map[string][]string {
 		}
 	}
 	if c == &s.kubeadm && s.hasAllControlPlanes() && (s.upgradesKubeadmAddons || c.live["kubernetesVersion"] != s.version.String()) {
-		work[change.WorkImages] = names // kubeadm upgrades CoreDNS and kube-proxy with the last control plane
+		work[change.WorkImages] = names // kubeadm upgrades CoreDNS and kube-proxy together with the last control plane
 	}
 	return work
 }

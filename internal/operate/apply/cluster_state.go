@@ -11,17 +11,17 @@ import (
 	"muster/internal/operate/session"
 )
 
-// clusterState is what a run has found in the cluster.
+// clusterState is the state of the cluster and its machines, as a run has read it.
 type clusterState struct {
 	*runRequest
 	*clusterWideState
-	// allNodes are the cluster's Nodes, and readings has one entry for each of them.
+	// allNodes lists the cluster's Nodes. nodeStates has one entry for each Node.
 	allNodes   session.Nodes
 	nodeStates []*nodeState
-	// machines are those that this run may change.
+	// machines lists the machines that this run may change.
 	machines []*comparedMachine
 	jobs     *jobBuilder
-	// onlyUsers is true if the run leaves all else to a later one.
+	// onlyUsers is true if the run changes only user accounts, and postpones all other changes.
 	onlyUsers bool
 }
 
@@ -30,22 +30,24 @@ func newClusterState(asked *runRequest, found *clusterWideState, nodeStates []*n
 		jobs: &jobBuilder{asked, found}}
 }
 
-// nodeState is the result of a look at a Node.
+// nodeState is the result of reading one Node's machine.
 type nodeState struct {
 	*session.Node
-	// machine is nil if it was not compared. If the run was to change it, trouble says why.
+	// machine is nil if the machine was skipped or could not be read. In the second case, err has the reason.
 	machine *comparedMachine
 	err     error
 }
 
-// comparedMachine is a Node that was compared with its plan.
+// comparedMachine is a Node, together with its machine's differences from the spec and the work that the machine
+// needs.
 type comparedMachine struct {
 	*session.Node
 	*change.MachineDiff
-	// firstBoot is nil if it has ended.
+	// firstBoot is nil if the first boot has finished.
 	firstBoot *unfinishedFirstBoot
 	updates   osUpdates
-	// pods are those that a drain would move. They are read only if the taints alone show no other place for them.
+	// pods lists the pods that a drain would evict. They are read only if the Nodes' taints alone do not show another
+	// node that can run them.
 	pods []kubeapi.Pod
 	machineWork
 }
@@ -63,7 +65,7 @@ func (s *clusterState) comparedControlPlanes() []*comparedMachine {
 	return pick.Where(comparedMachines(s.nodeStates), func(m *comparedMachine) bool { return m.IsControlPlane })
 }
 
-// founder returns the control plane whose first boot is nearest to that of the cluster.
+// founder returns the control plane that ran kubeadm init, or else the oldest control plane.
 func (s *clusterState) founder() *comparedMachine {
 	controlPlanes := s.comparedControlPlanes()
 	if i := slices.IndexFunc(controlPlanes, func(m *comparedMachine) bool { return m.Observed.RanKubeadmInit() }); i >= 0 {
@@ -74,7 +76,8 @@ func (s *clusterState) founder() *comparedMachine {
 	})
 }
 
-// hasAllControlPlanes reports whether the run may change what all machines share.
+// hasAllControlPlanes reports whether every readable control plane takes part in the run. Only such a run may change
+// cluster-wide settings and add-ons.
 func (s *clusterState) hasAllControlPlanes() bool {
 	return !slices.ContainsFunc(s.nodeStates, func(n *nodeState) bool {
 		return n.IsControlPlane && n.err == nil && !slices.Contains(s.machines, n.machine)
@@ -83,7 +86,8 @@ func (s *clusterState) hasAllControlPlanes() bool {
 
 const needsAllControlPlanesHint = "that needs a run in which all control planes take part"
 
-// lacksBinaryVersion reports whether the binary of kubeadm or of the kubelet on the machine's disk has another version.
+// lacksBinaryVersion reports whether the kubeadm or kubelet binary on the machine's disk differs from the given
+// version.
 func (m *comparedMachine) lacksBinaryVersion(program string, version kube.Version) bool {
 	return session.ExtractVersion(m.Observed[program]) != version
 }

@@ -13,7 +13,8 @@ import (
 	"muster/internal/operate/session"
 )
 
-// The meaning of these objects' fields is from core_controller.go and status.go of Calico's operator, v1.42.3.
+// API paths of Calico's objects. The meaning of their fields is taken from core_controller.go and status.go of
+// Calico's operator, v1.42.3.
 const (
 	calicoInstallationPath = "/apis/operator.tigera.io/v1/installations/default"
 	calicoStatusPath       = "/apis/operator.tigera.io/v1/tigerastatuses/calico"
@@ -31,17 +32,19 @@ type calicoObject struct {
 	}
 }
 
-// errCalicoPending is no failure at the timeout: values can choose another operator than the spec's version has, and a
-// node that is off holds up every rollout.
+// errCalicoPending means that the Calico operator has not finished. It causes only a warning at the timeout: Helm
+// values can select a different operator version than the spec has, and a node that is powered off blocks every
+// rollout.
 var errCalicoPending = errors.New("the Calico operator has not finished")
 
-// awaitCalico waits as long as calico-node makes progress. Helm only changes the operator and its Installation, so a test
-// right after Helm would test the old network.
+// awaitCalico waits for the rollout of calico-node, as long as it makes progress. Helm changes only the operator and
+// its Installation, so a network test right after Helm would still test the old network.
 func (c *addonExecutor) awaitCalico(ctx context.Context) error {
 	c.Progressf("  waiting for the Calico operator")
 	updates, last := 0, 0
 	err := c.AwaitProgress(ctx, func() time.Duration { return c.Timeout }, func() (int, error) {
-		operator := c.checkCalicoOperator(ctx) // first, because it writes the DaemonSet before its own status
+		// Check the operator first, because it writes the DaemonSet before it updates its own status.
+		operator := c.checkCalicoOperator(ctx)
 		var agents kubeapi.DaemonSet
 		if err := c.API.Get(ctx, calicoNodePath, &agents); err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) {
 			return updates, err
@@ -67,8 +70,8 @@ func (c *addonExecutor) awaitCalico(ctx context.Context) error {
 	return err
 }
 
-// checkCalicoOperator fails until the operator has applied the current Installation. An upgrade may leave that unchanged,
-// and then only the version shows that the new operator is at work.
+// checkCalicoOperator returns an error until the operator has applied the current Installation. An upgrade may leave
+// the Installation unchanged. Only the reported version then shows that the new operator is running.
 func (c *addonExecutor) checkCalicoOperator(ctx context.Context) error {
 	var installation, status calicoObject
 	err := c.API.Get(ctx, calicoInstallationPath, &installation)

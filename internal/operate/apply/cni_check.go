@@ -20,7 +20,9 @@ func isCNIAddon(a addon) bool { return a.isCNI }
 
 func (s *clusterState) changesCNI() bool { return slices.ContainsFunc(s.addons, isCNIAddon) }
 
-// needsNetworkTest is also true after a change that has not passed its test, so that repeating the command does not accept it.
+// needsNetworkTest reports whether the run tests the pod network. It is true if the run changes the CNI plugin. It is
+// also true while an earlier CNI change has not passed its test, so that repeating the command does not accept that
+// change.
 func (s *clusterState) needsNetworkTest() bool {
 	return s.changesCNI() || (s.record.NetworkTest != nil && s.hasAllControlPlanes())
 }
@@ -40,7 +42,8 @@ func (d *planDraft) planNetworkTest() {
 	}
 }
 
-// installAddonsAndTestNetwork is installAddons, with real traffic before and after a change of the CNI plugin.
+// installAddonsAndTestNetwork installs the add-ons. If the CNI plugin changes, it tests the pod network with real
+// traffic before and after the change.
 func (c *addonExecutor) installAddonsAndTestNetwork(ctx context.Context) error {
 	if !c.needsNetworkTest() {
 		return c.installAddons(ctx)
@@ -66,12 +69,12 @@ func (c *addonExecutor) cniRollbackAdvice() string {
 	return "to roll back, restore the previous cni settings in the spec and its files, then run:\n    " + c.Hints.Command("apply")
 }
 
-// cniFailure is a failure of the CNI plugin's own add-on or pods.
+// cniFailure wraps an error that comes from the CNI plugin's add-on or pods.
 type cniFailure struct{ error }
 
 func (f cniFailure) Unwrap() error { return f.error }
 
-// markIfCNIFailure marks the error if the CNI plugin is among the add-ons that have failed.
+// markIfCNIFailure wraps err in a cniFailure if the CNI plugin is among the failed add-ons.
 func markIfCNIFailure(err error, failed ...addon) error {
 	if err != nil && slices.ContainsFunc(failed, isCNIAddon) {
 		return cniFailure{err}
@@ -79,7 +82,8 @@ func markIfCNIFailure(err error, failed ...addon) error {
 	return err
 }
 
-// testNetworkBefore keeps the result of an earlier run, whose change may have broken the network since.
+// testNetworkBefore records which network checks pass before the CNI change. It keeps the baseline of an earlier run,
+// because that run's change may have broken the network.
 func (c *addonExecutor) testNetworkBefore(ctx context.Context) error {
 	if c.record.NetworkTest != nil {
 		return nil
@@ -97,7 +101,8 @@ func (c *addonExecutor) testNetworkBefore(ctx context.Context) error {
 	return c.record.Save(ctx, c.API)
 }
 
-// requireNetworkTest makes runs test the pod network until the checks that passed before a CNI change pass again.
+// requireNetworkTest stores a NetworkTest in the cluster's record. Every run then tests the pod network, until the
+// checks that passed before the CNI change pass again.
 func (s *clusterState) requireNetworkTest(before probe.Result) {
 	if s.record.NetworkTest != nil || !s.changesCNI() {
 		return
@@ -140,7 +145,7 @@ func (c *addonExecutor) rollOutCNI(ctx context.Context) error {
 	return nil
 }
 
-// testNetworkAfter repeats the test until the timeout, because routes take a while to reach all nodes.
+// testNetworkAfter retries the network test until the timeout, because routes take a while to reach all nodes.
 func (c *addonExecutor) testNetworkAfter(ctx context.Context) error {
 	c.Progressf("  testing the pod network after the change")
 	var result probe.Result
@@ -169,7 +174,7 @@ func checkNetworkRegressions(result probe.Result, excused map[string][]string) e
 	var lines session.Lines
 	for _, f := range result.Findings {
 		if f.Level == health.SeverityBroken && slices.Contains(probe.AllChecks, f.About) && !slices.Contains(excused[f.Machine], f.About) {
-			symptom, _, _ := strings.Cut(f.Text, "; ") // the advice is for a single node
+			symptom, _, _ := strings.Cut(f.Text, "; ") // drop the advice, which assumes that only one node is affected
 			lines.Add(f.Code, f.Machine, "("+symptom+")")
 		}
 	}
@@ -185,7 +190,8 @@ func (c *addonExecutor) printProbeWarnings(result probe.Result) {
 	}
 }
 
-// probePodNetwork counts a node that is not Ready as a failure, because a CNI plugin can cause that.
+// probePodNetwork tests the pod network with real traffic. A node that is not Ready counts as a failure, because a
+// broken CNI plugin can make a node NotReady.
 func (c *addonExecutor) probePodNetwork(ctx context.Context) (probe.Result, error) {
 	if err := session.InParallel(c.RefreshNode)(ctx, c.Nodes()); err != nil {
 		return probe.Result{}, err

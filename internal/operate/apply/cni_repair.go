@@ -14,8 +14,9 @@ import (
 	"muster/internal/operate/session"
 )
 
-// planCNIRepair returns a run that only installs the CNI plugin, if the spec changes it while a control plane is NotReady
-// for lack of it. Otherwise it returns nil. Any other job would be rolled back, because its machine is not healthy.
+// planCNIRepair plans a run that installs only the CNI plugin. It returns nil unless the spec changes the plugin while
+// a control plane is NotReady for lack of a working plugin. In that state, any other job would be rolled back, because
+// its machine is unhealthy.
 func planCNIRepair(ctx context.Context, s *session.Session, asked *runRequest) (*session.Work, error) {
 	lacks, err := isControlPlaneMissingCNI(ctx, s)
 	if err != nil || !lacks {
@@ -79,7 +80,7 @@ func newCNIRepairDraft(found *clusterState) *planDraft {
 	p := &clusterPlanner{d}
 	p.checkImmutableCNISettings(founder)
 	p.planAddons(pick.Where(d.listAddons(), isCNIAddon))
-	d.requireNetworkTest(probe.Result{}) // for the run that has to follow
+	d.requireNetworkTest(probe.Result{}) // the next run, which applies the rest of the spec, performs the test
 	(&planChecker{d}).checkGenVersion()
 	if d.takesBackup() {
 		d.plan.Changes = slices.Insert(d.plan.Changes, 0, session.Line{Text: "backup"})
@@ -117,7 +118,8 @@ func (c *addonExecutor) awaitNodeReady(ctx context.Context, m *comparedMachine) 
 	})
 }
 
-// addTemporaryAddonFiles gives the machine the spec's charts, manifests and sources only while the job runs.
+// addTemporaryAddonFiles adds the spec's charts, manifests and download sources to the job. The machine restores its
+// previous files when the job ends.
 func (j *applyJob) addTemporaryAddonFiles() {
 	j.Add("restore_files", "true")
 	j.addDownloadSources()

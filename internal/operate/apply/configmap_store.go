@@ -16,15 +16,15 @@ import (
 	"muster/internal/operate/session"
 )
 
-// configMapStore changes kubeadm's ConfigMaps, and keeps the cluster's record in step with them.
+// configMapStore updates kubeadm's ConfigMaps, and keeps the cluster's record consistent with them.
 type configMapStore struct {
 	*session.Session
 	*clusterState
-	// recordMutex guards the cluster's record while the machines of a batch work.
+	// recordMutex guards the cluster's record while the machines of a batch are updated in parallel.
 	recordMutex sync.Mutex
 }
 
-// markWorkDone takes a piece of a machine's work out of the record.
+// markWorkDone removes a machine from one kind of pending work, and saves the cluster's record.
 func (s *configMapStore) markWorkDone(ctx context.Context, work string, m *comparedMachine) error {
 	s.recordMutex.Lock()
 	defer s.recordMutex.Unlock()
@@ -32,7 +32,8 @@ func (s *configMapStore) markWorkDone(ctx context.Context, work string, m *compa
 	return s.record.Save(ctx, s.API)
 }
 
-// mergeIntoConfigMap brings the changes between two forms of a configuration into its ConfigMap, whatever else has changed there.
+// mergeIntoConfigMap applies the differences between from and to to a ConfigMap. It preserves any other changes that
+// the ConfigMap has.
 func (s *configMapStore) mergeIntoConfigMap(ctx context.Context, c *kubeadmConfigMap, from, to object) error {
 	for {
 		live, version, err := c.read(ctx, s.API)
@@ -40,7 +41,7 @@ func (s *configMapStore) mergeIntoConfigMap(ctx context.Context, c *kubeadmConfi
 			return err
 		}
 		merged := change.Merge(from, live, to, false)
-		if key := "kubernetesVersion"; live[key] != to[key] { // an upgrade that was undone
+		if key := "kubernetesVersion"; live[key] != to[key] { // the version differs after an upgrade was rolled back
 			merged.Value[key] = to[key]
 		} else if len(merged.Changed) == 0 {
 			return nil
@@ -57,8 +58,9 @@ func (s *configMapStore) mergeIntoConfigMap(ctx context.Context, c *kubeadmConfi
 	}
 }
 
-// runWithNewConfig does a machine's work for a configuration. The first machine is the trial: the ConfigMap changes
-// just before it, and changes back if it fails. If gen is killed meanwhile, the next run finds the trial in the record.
+// runWithNewConfig calls do, which applies a ConfigMap's new contents to one machine. The first machine is a trial:
+// the ConfigMap is updated just before that machine changes, and is rolled back if the machine's job fails. If gen is
+// killed in between, the next run finds the trial in the cluster's record.
 func (s *configMapStore) runWithNewConfig(ctx context.Context, c *kubeadmConfigMap, m *comparedMachine, do func() error) error {
 	s.recordMutex.Lock()
 	err := s.beginTrial(ctx, c)
@@ -95,7 +97,8 @@ func (s *configMapStore) beginTrial(ctx context.Context, c *kubeadmConfigMap) er
 		return nil
 	}
 	c.written = true
-	if err := s.mergeIntoConfigMap(ctx, c, c.live, c.confirmed); err != nil { // the record has room for one trial
+	// First roll back an earlier run's trial, because the record holds only one trial per ConfigMap.
+	if err := s.mergeIntoConfigMap(ctx, c, c.live, c.confirmed); err != nil {
 		return err
 	}
 	c.pendingBeforeTrial = maps.Clone(s.record.PendingWork)
@@ -114,7 +117,8 @@ func (s *configMapStore) rollBackTrial(ctx context.Context, c *kubeadmConfigMap,
 	}
 	s.Progressf("  the ConfigMap %s is as it was", c.name)
 	s.record.PendingWork = c.pendingBeforeTrial
-	if c == &s.proxy && m.switchesProxyMode { // no job undoes that if gen is killed now
+	// Record that this kube-proxy must switch back, because no job would roll it back if gen were killed now.
+	if c == &s.proxy && m.switchesProxyMode {
 		work := change.WorkLeaveProxyMode(s.nextProxyMode())
 		s.record.PendingWork[work] = append(slices.Clone(s.record.PendingWork[work]), m.Name)
 	}

@@ -9,7 +9,7 @@ import (
 	"muster/internal/operate/apply/change"
 )
 
-// containerdVersion is empty for another runtime.
+// containerdVersion returns the version of the running containerd, or "" if the machine uses another runtime.
 func (m *comparedMachine) containerdVersion() string {
 	version, is := strings.CutPrefix(m.Object.Status.NodeInfo.ContainerRuntimeVersion, "containerd://")
 	if !is {
@@ -18,10 +18,11 @@ func (m *comparedMachine) containerdVersion() string {
 	return strings.TrimPrefix(version, "v")
 }
 
-// majorVersionPattern finds the first number of a version, which may have an epoch.
+// majorVersionPattern captures the major version of a package version, which may begin with an epoch.
 var majorVersionPattern = regexp.MustCompile(`^(?:\d+:)?(\d+)\.`)
 
-// changesContainerdMajorVersion reports whether an update has another major version than the containerd that runs.
+// changesContainerdMajorVersion reports whether a package update installs a different major version of containerd than
+// the running one.
 func (m *comparedMachine) changesContainerdMajorVersion(name, version string) bool {
 	runs, gets := m.containerdVersion(), majorVersionPattern.FindStringSubmatch(version)
 	isContainerd := slices.Contains([]string{"containerd", "containerd.io", "moby-containerd"}, name)
@@ -35,7 +36,8 @@ func (m *comparedMachine) versionedPackageName(name, version string) string {
 	return name + "=" + version
 }
 
-// planContainerd comes after the reboot is decided, without which the spec's packages wait.
+// planContainerd plans the installation of the spec's containerd packages. It must run after planReboot, which
+// postpones these packages if the machine does not reboot.
 func (p *machinePlanner) planContainerd(m *comparedMachine) {
 	if m.HasEffect(change.EffectContainerdPackage) {
 		m.containerdPackages = m.Conf.List("PACKAGES_RUNTIME")
@@ -47,7 +49,8 @@ func (p *machinePlanner) planContainerd(m *comparedMachine) {
 	}
 }
 
-// addContainerdPackages also names the packages that may be removed: the old ones, and in an undo the new ones.
+// addContainerdPackages adds the containerd packages to install. It also lists the packages that the job may remove:
+// the old ones, and for a rollback the new ones.
 func (j *applyJob) addContainerdPackages() {
 	if j.containerdPackages == nil {
 		return

@@ -13,13 +13,15 @@ import (
 	"muster/internal/rendezvous/coredns"
 )
 
-// canSpreadDNS reports whether the cluster has a second node and kubeadm's CoreDNS, and the run may touch that.
+// canSpreadDNS reports whether the cluster has at least two nodes and kubeadm's CoreDNS, and the user has not passed
+// -keep coredns.
 func (s *clusterState) canSpreadDNS() bool {
 	isDNS := func(a kubeadmAddon) bool { return a.name == "coredns" && a.isManagedByKubeadm() }
 	return len(s.allNodes) > 1 && slices.ContainsFunc(s.kubeadmAddons, isDNS) && !slices.Contains(s.Keep, "coredns")
 }
 
-// checkDNSPlacement leaves CoreDNS alone in a run for some machines.
+// checkDNSPlacement plans to move a CoreDNS pod if all of them run on one node. It does nothing in a run that is
+// limited to some machines.
 func (in *preflight) checkDNSPlacement(ctx context.Context) error {
 	if !in.canSpreadDNS() || len(in.Names) > 0 {
 		return nil
@@ -32,7 +34,8 @@ func (in *preflight) checkDNSPlacement(ctx context.Context) error {
 	return err
 }
 
-// needsDNSSpreadPhase is also true if the run itself may gather the pods on one node, or open a second node to them.
+// needsDNSSpreadPhase reports whether the run has to spread the CoreDNS pods at its end. This includes a run that may
+// itself gather the pods on one node, or make a second node schedulable.
 func (s *clusterState) needsDNSSpreadPhase() bool {
 	shifts := func(m *comparedMachine) bool {
 		return m.needsDrain || rolling.IsCordonedByGen(m.Node) || hasChangesAt(change.StageNode)(m)
@@ -40,7 +43,8 @@ func (s *clusterState) needsDNSSpreadPhase() bool {
 	return s.canSpreadDNS() && (s.movesDNSPod || s.writesKubeadmAddons() || slices.ContainsFunc(s.machines, shifts))
 }
 
-// findMovableDNSPod looks several times, because a Node keeps the taint of its cordon for a moment.
+// findMovableDNSPod returns a CoreDNS pod that could move to another node, or nil. It tries several times, because a
+// Node keeps the unschedulable taint for a moment after it is uncordoned.
 func (c *addonExecutor) findMovableDNSPod(ctx context.Context) (*coredns.Pod, error) {
 	for range 3 {
 		placement, err := coredns.InspectPlacement(ctx, c.API.Get)
@@ -54,7 +58,8 @@ func (c *addonExecutor) findMovableDNSPod(ctx context.Context) (*coredns.Pod, er
 	return nil, nil
 }
 
-// spreadDNSPods evicts one pod at most. It only warns if that does not help, because names resolve as before.
+// spreadDNSPods evicts at most one CoreDNS pod, so that CoreDNS runs on two nodes. If the eviction does not help, it
+// only warns, because DNS still works as before.
 func (c *addonExecutor) spreadDNSPods(ctx context.Context) error {
 	if pod, err := c.findMovableDNSPod(ctx); pod == nil {
 		return err
@@ -62,7 +67,7 @@ func (c *addonExecutor) spreadDNSPods(ctx context.Context) error {
 	if err := c.controlPlane.AwaitReconnects(ctx); err != nil {
 		return err
 	}
-	pod, err := c.findMovableDNSPod(ctx) // another one may have become unready meanwhile
+	pod, err := c.findMovableDNSPod(ctx) // check again, because another CoreDNS pod may have become unready during the wait
 	if pod == nil {
 		return err
 	}

@@ -28,7 +28,8 @@ func (c *machineExecutor) download(ctx context.Context, m *comparedMachine) erro
 	return c.runJob(ctx, c.jobs.downloadJob(m))
 }
 
-// downloadJob has the new package sources and mirrors only while it runs, so a gap leaves all machines as they were.
+// downloadJob returns the job that downloads a machine's packages, files and images in advance. The new package
+// sources and mirrors are in place only while the job runs, so a missing download leaves all machines unchanged.
 func (b *jobBuilder) downloadJob(m *comparedMachine) *applyJob {
 	j := b.newJob(m, templates.StepFiles, templates.StepDownload)
 	j.Add("restore_files", "true")
@@ -64,7 +65,8 @@ func (b *jobBuilder) downloadJob(m *comparedMachine) *applyJob {
 	return j
 }
 
-// addDownloadSources writes the files that say where packages and images come from.
+// addDownloadSources adds to the job the changed files that downloads need, such as package sources and registry
+// mirrors.
 func (j *applyJob) addDownloadSources() {
 	for _, d := range j.Differences {
 		if _, carried := j.Files[d.Key]; d.NeededForDownload && (carried || (d.New == "" && j.OnDisk[d.Key] != "")) {
@@ -75,7 +77,8 @@ func (j *applyJob) addDownloadSources() {
 	j.removeStalePackageKeys()
 }
 
-// removeStalePackageKeys removes the files of package keys that get another fingerprint, so that the step fetches them.
+// removeStalePackageKeys makes the job delete the package signing keys whose fingerprint has changed in the spec, so
+// that the job fetches them again.
 func (j *applyJob) removeStalePackageKeys() {
 	if !j.ChangesKey("var:KEY_FILES") && !j.ChangesKey("var:KEY_FINGERPRINTS") {
 		return
@@ -103,9 +106,9 @@ func (b *jobBuilder) imagesToPull(m *comparedMachine) (images []string) {
 	return images
 }
 
-// encodeImagePullRequests returns messages of gRPC for the runtime's PullImage: one without a login, which ImageStatus takes too,
-// and one for each login in containerd's new configuration. containerd sends a login only to the host that it names.
-// Source: api.proto of k8s.io/cri-api.
+// encodeImagePullRequests returns gRPC messages for the CRI method PullImage. The first message has no credentials,
+// and is also valid for ImageStatus. One more follows for each registry login in containerd's new configuration.
+// containerd sends a login only to the host that the login names. Source: api.proto of k8s.io/cri-api.
 func (m *comparedMachine) encodeImagePullRequests(image string) [][]byte {
 	field := func(number byte, value string) string {
 		return string(binary.AppendUvarint([]byte{number<<3 | 2}, uint64(len(value)))) + value

@@ -10,19 +10,20 @@ import (
 	"muster/internal/operate/session"
 )
 
-// planDraft is a plan that is being written. It has no way into the cluster.
+// planDraft is a plan under construction, together with the cluster state that it is based on. It has no API client,
+// so it cannot read or change the cluster.
 type planDraft struct {
 	*clusterState
 	plan *session.Plan
 }
 
-// clusterPlanner decides what all machines share: kubeadm's ConfigMaps, and the add-ons.
+// clusterPlanner plans the cluster-wide changes: kubeadm's ConfigMaps, and the add-ons.
 type clusterPlanner struct{ *planDraft }
 
-// machinePlanner decides the work of each machine.
+// machinePlanner plans the work of each machine.
 type machinePlanner struct{ *planDraft }
 
-// newPlanDraft returns the changes that take a cluster to its spec.
+// newPlanDraft plans the changes that make a cluster match its spec.
 func newPlanDraft(found *clusterState) *planDraft {
 	d := &planDraft{found, session.NewPlan(found.Spec.Cluster.Metadata.Name.V, found.version)}
 	d.selectMachines()
@@ -39,7 +40,8 @@ func newPlanDraft(found *clusterState) *planDraft {
 	return d
 }
 
-// selectMachines finds the machines that the run may change, and names all others.
+// selectMachines selects the machines that the run may change. The plan explains why any other requested machine is
+// skipped.
 func (d *planDraft) selectMachines() {
 	for _, n := range d.nodeStates {
 		rolling.WarnIfBroken(d.plan, n.Node)
@@ -57,7 +59,7 @@ func (d *planDraft) selectMachines() {
 		case m.Plan.Target.Packages.Preinstalled.V &&
 			(m.lacksBinaryVersion("kubelet", d.version) || m.lacksBinaryVersion("kubeadm", d.version)):
 			advice := "replace the machine, or install kubeadm and the kubelet manually"
-			if m.IsControlPlane { // kubeadm join would start a kubelet that is newer than its API server
+			if m.IsControlPlane { // on a replacement machine, kubeadm join would start a kubelet that is newer than its API server
 				advice = `upgrade it manually (docs/by-hand.md), because a new control plane keeps the cluster's version`
 			}
 			d.plan.NotApplied.Addf(code.ImagePreinstalled, m.Name,

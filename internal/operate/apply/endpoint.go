@@ -15,7 +15,8 @@ import (
 
 const hostsFile = "/etc/hosts"
 
-// endpointHost is the API's name in a cluster without a VIP or controlPlaneEndpoint. Only /etc/hosts has it.
+// endpointHost returns the API server's hostname in a cluster without a VIP or controlPlaneEndpoint. The name resolves
+// only through /etc/hosts.
 func (r *runRequest) endpointHost() string {
 	return spec.OwnEndpointHost(r.Spec.Cluster.Spec.Kubernetes.ClusterName.V)
 }
@@ -31,8 +32,9 @@ func lookUpInHosts(name, hosts string) (addresses []string) {
 	return addresses
 }
 
-// planEndpointRestarts finds the machines whose /etc/hosts gains or loses a control plane. A pod has the copy from its
-// start. The record has this work before the file changes, because nothing shows it afterwards.
+// planEndpointRestarts plans pod restarts on the machines whose /etc/hosts gains or loses a control plane, because a
+// pod keeps the copy of /etc/hosts from its start. The pending restart is recorded before the file changes, because it
+// cannot be detected afterwards.
 func (p *clusterPlanner) planEndpointRestarts() {
 	host := p.endpointHost()
 	for _, m := range p.machines {
@@ -47,7 +49,8 @@ func (p *clusterPlanner) planEndpointRestarts() {
 	}
 }
 
-// usesEndpointHost reports whether a pod finds the API by its copy of the machine's /etc/hosts.
+// usesEndpointHost reports whether a pod resolves the API server's hostname through its copy of the machine's
+// /etc/hosts.
 func (r *runRequest) usesEndpointHost(pod kubeapi.Pod) bool {
 	if pod.Metadata.Namespace == "kube-system" && pod.Metadata.Labels["k8s-app"] == "kube-proxy" {
 		return true
@@ -62,7 +65,8 @@ func (r *runRequest) usesEndpointHost(pod kubeapi.Pod) bool {
 	return false
 }
 
-// restartEndpointClients replaces these pods of DaemonSets, one after the other.
+// restartEndpointClients replaces, one at a time, the machine's DaemonSet pods that resolve the API server through
+// /etc/hosts.
 func (c *addonExecutor) restartEndpointClients(ctx context.Context, m *comparedMachine) error {
 	if err := c.RefreshNode(ctx, m.Node); err != nil {
 		return err

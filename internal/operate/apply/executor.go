@@ -9,7 +9,7 @@ import (
 	"muster/internal/operate/session"
 )
 
-// planExecutor is what the phases share. It sends jobs, and keeps the records.
+// planExecutor has the state that all phases share. It sends jobs to machines, and saves the records.
 type planExecutor struct {
 	*session.Session
 	*clusterState
@@ -33,7 +33,8 @@ func (c *planExecutor) runJob(ctx context.Context, j *applyJob) error {
 	return nil
 }
 
-// saveRecords writes down what the plan has found out, before the files change from which it did.
+// saveRecords saves the cluster's and the machines' records as planning has reconstructed them. It must run before any
+// job changes the files from which they were reconstructed.
 func (c *planExecutor) saveRecords(ctx context.Context) error {
 	if err := c.saveSalt(ctx, c.API); err != nil {
 		return err

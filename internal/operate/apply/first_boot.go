@@ -12,15 +12,17 @@ import (
 	"muster/internal/operate/session"
 )
 
-// unfinishedFirstBoot is a control plane's first boot that has not got past the add-ons. gen apply pauses it, installs the add-ons in
-// its place, and resumes it.
+// unfinishedFirstBoot describes a control plane whose first boot is still installing the add-ons. gen apply pauses the
+// first boot, installs the add-ons itself, and then resumes the first boot.
 type unfinishedFirstBoot struct {
 	hasCNIManifests bool
-	// installed has the indexes of the other add-ons that it has installed.
+	// installed lists the indexes of the add-ons that the first boot has already installed, apart from the CNI
+	// manifests.
 	installed []string
 }
 
-// hasInstalled is true for each add-on if the first boot has ended, and f is nil.
+// hasInstalled reports whether the first boot has installed an add-on. A nil receiver stands for a finished first
+// boot, which has installed all add-ons.
 func (f *unfinishedFirstBoot) hasInstalled(a addon) bool {
 	return f == nil || slices.Contains(f.installed, a.item) || (a.variable == "cni_files" && f.hasCNIManifests)
 }
@@ -29,7 +31,8 @@ func firstBootError(hints hint.Formatter) error {
 	return errors.New("its first boot has not ended: see " + hints.Command("status"))
 }
 
-// readFirstBoot fails if the first boot is at any other step.
+// readFirstBoot reads the progress of an unfinished first boot. It returns an error unless the machine is a control
+// plane that is installing the add-ons.
 func (r *clusterReader) readFirstBoot(ctx context.Context, n *session.Node) (*unfinishedFirstBoot, error) {
 	if !n.IsControlPlane {
 		return nil, firstBootError(r.Hints)

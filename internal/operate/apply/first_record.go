@@ -14,9 +14,9 @@ import (
 	"muster/internal/plan"
 )
 
-// initClusterRecord finds out what a cluster without a record was given. Only a machine that has run kubeadm init knows:
-// kubeadm join takes the cluster's settings, whatever the machine's files say. A restore takes kube-proxy's from the
-// backup.
+// initClusterRecord reconstructs the last-applied configurations of a cluster that has no record. Only the files of
+// the machine that ran kubeadm init are reliable, because kubeadm join uses the cluster's settings and ignores the
+// machine's files. After a restore, kube-proxy's configuration comes from the backup instead.
 func (p *clusterPlanner) initClusterRecord(founder *comparedMachine) {
 	initFile := []byte(founder.Observed[plan.InitFile])
 	restored := founder.wasRestoredFromBackup()
@@ -40,7 +40,7 @@ func (m *comparedMachine) wasRestoredFromBackup() bool {
 	return slices.Contains(skipped, any("addon"))
 }
 
-// initAddonRecord lists the add-ons that the founder's first boot has installed.
+// initAddonRecord initializes the cluster's record with the add-ons that the founder's first boot has installed.
 func (s *clusterState) initAddonRecord(founder *comparedMachine) {
 	s.record.Addons = map[string]string{}
 	s.lacksAddonRecord = !founder.Observed.RanKubeadmInit() || founder.wasRestoredFromBackup()
@@ -49,11 +49,11 @@ func (s *clusterState) initAddonRecord(founder *comparedMachine) {
 	}
 }
 
-// proxyKeysSetByKubeadm are the keys of kube-proxy's configuration to which kubeadm gives a value by itself.
+// proxyKeysSetByKubeadm are the keys of the KubeProxyConfiguration that kubeadm sets automatically.
 var proxyKeysSetByKubeadm = []string{"apiVersion", "kind", "bindAddress", "clusterCIDR", "clientConnection.kubeconfig"}
 
-// resolveRestoredProxySettings asks about the settings of kube-proxy that the backup has and the spec lacks. They are edits by
-// hand, or from an older spec.
+// resolveRestoredProxySettings requires -overwrite or -keep for kube-proxy settings that the restored backup has and
+// the spec lacks. Such settings may be manual edits, or may come from an older spec.
 func (p *clusterPlanner) resolveRestoredProxySettings() {
 	c := &p.proxy
 	extra := extraProxySettings("", c.live, c.want)
@@ -71,7 +71,8 @@ func (p *clusterPlanner) resolveRestoredProxySettings() {
 	}
 }
 
-// extraProxySettings returns the settings of a block of kube-proxy's configuration that are neither kubeadm's nor wanted.
+// extraProxySettings returns the non-empty settings in live that are neither in want nor set by kubeadm. at is the
+// path of this block in the KubeProxyConfiguration.
 func extraProxySettings(at string, live, want object) object {
 	extra := object{}
 	for key, value := range live {
@@ -88,7 +89,8 @@ func extraProxySettings(at string, live, want object) object {
 	return extra
 }
 
-// settingsAlsoInCluster returns the keys of a configuration that the cluster has too. kubeadm leaves out empty values.
+// settingsAlsoInCluster returns the settings in given that have the same value in the cluster. An empty value matches
+// a missing key, because kubeadm omits empty values.
 func settingsAlsoInCluster(given, live object) object {
 	if given == nil {
 		return nil
@@ -108,7 +110,8 @@ func settingsAlsoInCluster(given, live object) object {
 	return shared
 }
 
-// warnAboutExtraFlags names the flags of the control plane that stay, because nothing says whether an older spec had them.
+// warnAboutExtraFlags warns about control plane flags that are in the cluster but not in the spec. The flags are kept,
+// because no record shows whether an older spec has set them.
 func (p *clusterPlanner) warnAboutExtraFlags() {
 	wanted, given := change.FlattenSettings(p.kubeadm.want), change.FlattenSettings(p.record.LastApplied[p.kubeadm.kind])
 	extra := pick.Where(slices.Sorted(maps.Keys(change.FlattenSettings(p.kubeadm.live))), func(key string) bool {

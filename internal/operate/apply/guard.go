@@ -11,34 +11,34 @@ import (
 	"muster/internal/operate/session"
 )
 
-// This file tells the rolling.Guard what each batch of gen apply does.
+// This file connects the batches of gen apply to rolling.Guard, which stops the run if the cluster degrades.
 
 func (m *comparedMachine) stopsPods() bool {
 	return m.needsDrain || m.getsOSUpdates || m.needsReboot || m.stopsContainers()
 }
 
-// onlyChangesUsers reports whether a machine's visit does nothing but change accounts and SSH keys.
+// onlyChangesUsers reports whether updating a machine changes nothing but user accounts and SSH keys.
 func (b *jobBuilder) onlyChangesUsers(m *comparedMachine) bool {
 	isOther := func(d change.Difference) bool { return d.Effect != change.EffectUsers }
 	return m.HasEffect(change.EffectUsers) && !b.isDisruptive(m) && !m.stopsPods() && len(m.mounts) == 0 &&
 		!slices.ContainsFunc(m.At(change.StageMachine), isOther)
 }
 
-// hasUnverifiedWorkloads reports whether an earlier run has stopped before the pods that it ended were replaced. A node that
-// is still cordoned gets that check in its own turn.
+// hasUnverifiedWorkloads reports whether an earlier run ended before it saw Ready replacements for the pods that it
+// had stopped. Nodes that gen has left cordoned do not count, because they are checked when their batch runs.
 func (s *clusterState) hasUnverifiedWorkloads() bool {
 	return slices.ContainsFunc(s.allNodes,
 		func(n *session.Node) bool { return rolling.HasEvictionRecord(n) && !rolling.IsCordonedByGen(n) })
 }
 
-// hasCordonedMachine reports whether this run still has to uncordon a machine. Until then workloads cannot be judged,
-// because they may depend on a pod that only that machine can run.
+// hasCordonedMachine reports whether this run still has to uncordon a machine. Until then, the health of workloads
+// cannot be checked, because they may depend on a pod that only the cordoned machine can run.
 func (c *machineExecutor) hasCordonedMachine() bool {
 	return slices.ContainsFunc(session.NodesOf(session.StillInCluster(c.machines)), rolling.IsCordonedByGen)
 }
 
-// checkEarlierRuns holds up only batches that stop pods. Any other change may be urgent, or be the fix, such as a new
-// registry password.
+// checkEarlierRuns returns an error while a workload that an earlier run has disrupted is still unhealthy. It blocks
+// only batches that stop pods. Any other change may be urgent, or may be the fix, such as a new registry password.
 func (c *machineExecutor) checkEarlierRuns(ctx context.Context, batch []*comparedMachine) error {
 	if slices.ContainsFunc(batch, (*comparedMachine).stopsPods) && !c.hasCordonedMachine() {
 		named := pick.Where(batch, func(m *comparedMachine) bool { return slices.Contains(c.Names, m.Name) })
@@ -50,7 +50,8 @@ func (c *machineExecutor) checkEarlierRuns(ctx context.Context, batch []*compare
 	return c.guard.ResumeTracking(session.NodesOf(resumed)...)
 }
 
-// drainAndCheckBatch drains the machines of a batch that get a drain, and returns nil if the batch's changes may begin.
+// drainAndCheckBatch drains the machines of a batch that need a drain, and then checks the cluster's health again. The
+// batch's changes may begin only if it returns nil.
 func (c *machineExecutor) drainAndCheckBatch(ctx context.Context, batch []*comparedMachine) error {
 	drained := session.NodesOf(pick.Where(batch, willBeDrained))
 	if err := c.drainer.Drain(ctx, drained...); err != nil {
@@ -60,7 +61,7 @@ func (c *machineExecutor) drainAndCheckBatch(ctx context.Context, batch []*compa
 	if err := session.InParallelUnlimited(complete)(ctx, batch); err != nil {
 		return err
 	}
-	if len(drained) > 0 { // the drain may have taken minutes
+	if len(drained) > 0 { // check again, because the drain may have taken minutes
 		if err := c.guard.Check(ctx); err != nil {
 			return err
 		}

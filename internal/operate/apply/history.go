@@ -17,23 +17,25 @@ import (
 	"muster/internal/operate/apply/change"
 )
 
-// The record has to fit into a ConfigMap.
+// These limits on the run history keep the cluster's record small enough for a ConfigMap.
 const (
 	maxRecordedRuns   = 50
 	maxReplacedValues = 10_000
 )
 
-// valueChange is a part of the cluster or of a machine that this run gives another value.
+// valueChange is a setting, file or add-on whose value this run changes. The run history is built from these changes.
 type valueChange struct {
 	machine, title string
-	// subject is the same in each run. was and is may be secrets.
+	// subject identifies the changed item, and is stable across runs. was and is are the old and new values, and may
+	// be secrets.
 	subject, was, is string
-	// hostsSubject is set if the part loses a node that was removed, so that it may be as before that node was added. It is
-	// the machine's /etc/hosts, whose marks tell which runs have added or removed nodes.
+	// hostsSubject is set if the change drops a removed node, which may restore the value from before that node was
+	// added. It is the subject of the machine's /etc/hosts, whose history shows which runs have added or removed
+	// nodes. Reverting these runs causes no warning.
 	hostsSubject string
 }
 
-// historyChecker compares a plan with the cluster's earlier runs.
+// historyChecker compares a plan with the cluster's earlier runs, to detect reverted changes.
 type historyChecker struct{ *planDraft }
 
 func (r *runRequest) saltedDigest(kind string, texts ...string) string {
@@ -46,7 +48,8 @@ func (r *runRequest) valueID(part, value string) string {
 	return r.saltedDigest("part", part)[:10] + ":" + r.saltedDigest("value", part, value)[:10]
 }
 
-// machineValueChanges leaves out Muster's own files, which only follow from the other parts and from the release of gen.
+// machineValueChanges returns a machine's differences as valueChanges. It omits Muster's scripts, units and binary,
+// which are derived from the other settings and from gen's version.
 func (h *historyChecker) machineValueChanges(m *comparedMachine) (edits []valueChange) {
 	losesRemovedNode := slices.ContainsFunc(h.Revoked, func(name string) bool {
 		return lookUpInHosts(name, m.Observed[hostsFile]) != nil && lookUpInHosts(name, string(m.Files[hostsFile].Contents)) == nil
@@ -66,13 +69,14 @@ func (h *historyChecker) machineValueChanges(m *comparedMachine) (edits []valueC
 
 func (m *comparedMachine) historySubject(key string) string { return m.Plan.Folder() + " " + key }
 
-// containsNodeAddresses reports whether a part has the addresses of other nodes.
+// containsNodeAddresses reports whether a difference concerns a file or setting that lists the IP addresses of other
+// nodes.
 func containsNodeAddresses(d change.Difference) bool {
 	return d.Key == hostsFile || slices.Contains([]string{"virtualIP", "firewall", "rendezvous"}, d.Name)
 }
 
-// checkHistory warns if a part gets back a value that an earlier run has replaced, as with a spec from an old branch.
-// It compares parts and not whole specs, because that branch mostly has a change of its own too.
+// checkHistory warns if the run restores a value that an earlier run has replaced, as happens with a spec from an old
+// branch. It compares single values and not whole specs, because such a branch usually also has a new change.
 func (h *historyChecker) checkHistory() {
 	edits := h.valueChanges
 	for _, m := range h.machines {
@@ -109,7 +113,8 @@ func (h *historyChecker) warnAboutReverts(edits []valueChange) {
 	}
 }
 
-// revertedRuns returns the run that has replaced a value, and the later ones that have changed the same part.
+// revertedRuns returns the indexes of the run that replaced a value, and of the later runs that changed the same
+// subject.
 func (h *historyChecker) revertedRuns(mark string) (runs []int) {
 	for i, past := range h.record.Runs {
 		if slices.Contains(past.Replaced, mark) || (len(runs) > 0 && past.HasChangedSubject(mark)) {
@@ -119,15 +124,16 @@ func (h *historyChecker) revertedRuns(mark string) (runs []int) {
 	return runs
 }
 
-// recordRun adds this run to the record, which is saved only after people have said yes.
+// recordRun adds this run to the history in the cluster's record. The record is saved only after the user has
+// confirmed the plan.
 func (h *historyChecker) recordRun(edits []valueChange) {
 	this := change.PastRun{By: cmp.Or(h.By, "somebody"), At: time.Now().UTC().Format("2006-01-02 15:04:05 UTC")}
 	settled := map[string]bool{}
 	for _, e := range edits {
 		was := h.valueID(e.subject, e.was)
 		this.Replaced = append(this.Replaced, was)
-		settled[was] = true                        // a run that failed has this mark too
-		settled[h.valueID(e.subject, e.is)] = true // this value is no longer outdated
+		settled[was] = true                        // an earlier, failed run may have recorded the same value
+		settled[h.valueID(e.subject, e.is)] = true // the new value no longer counts as replaced
 	}
 	slices.Sort(this.Replaced)
 	this.Replaced = slices.Compact(this.Replaced)
@@ -145,12 +151,12 @@ func (h *historyChecker) recordRun(edits []valueChange) {
 	h.record.Runs = runs[oldest:]
 }
 
-// CurrentUserAtHost names the person for whom a CI job runs, or the account and the computer.
+// CurrentUserAtHost returns USER@HOST for the run history. In a CI job, USER is the person who triggered the job.
 func CurrentUserAtHost() string {
 	name := cmp.Or(os.Getenv("GITHUB_ACTOR"), os.Getenv("GITLAB_USER_LOGIN"), os.Getenv("SUDO_USER"))
 	if account, err := user.Current(); name == "" && err == nil {
 		name = account.Username
 	}
-	host, _ := os.Hostname() // the name alone helps too
+	host, _ := os.Hostname() // the user name alone is still useful
 	return strings.Trim(name+"@"+host, "@")
 }

@@ -12,15 +12,15 @@ import (
 
 const stagingDir = "/var/lib/muster/apply/staged"
 
-// applyJob changes a machine that was compared with its plan.
+// applyJob is a job that applies differences to one machine.
 type applyJob struct {
 	*session.Job
 	*comparedMachine
-	// record and disk are the machine's record and files after the job.
+	// record and disk describe the machine's record and files as they will be after the job.
 	record, disk change.Record
 }
 
-// jobBuilder turns differences into jobs. It sends none, so that the plan can look at them too.
+// jobBuilder builds jobs from differences. It never sends a job, so the planners can also use it to inspect the jobs.
 type jobBuilder struct {
 	*runRequest
 	*clusterWideState
@@ -34,7 +34,7 @@ func (b *jobBuilder) newJob(m *comparedMachine, steps ...templates.JobStep) *app
 	return j
 }
 
-// addDifferences puts differences into the job, with the steps that they need.
+// addDifferences adds differences to the job, together with the steps that apply them.
 func (j *applyJob) addDifferences(differences []change.Difference) {
 	for _, d := range differences {
 		j.record[d.Key] = d.New
@@ -49,11 +49,11 @@ func (j *applyJob) addDifferences(differences []change.Difference) {
 }
 
 func (j *applyJob) addPlannedFile(d change.Difference) {
-	if d.ChangesTrustStore() { // also in the job that only borrows the file for its downloads
+	if d.ChangesTrustStore() { // this also applies to the download job, which installs the file only temporarily
 		j.Steps = append(j.Steps, templates.StepTrust)
 	}
 	f, carried := j.Files[d.Key]
-	isGiven := j.LastApplied[d.Key] != "" // an earlier job of this run may have had the same difference
+	isGiven := j.LastApplied[d.Key] != "" // an earlier job of this run may already have applied the difference
 	if d.New != "" && !isGiven {
 		j.Add("new_files", d.Key)
 	}
@@ -76,7 +76,8 @@ func (j *applyJob) attachFile(contents []byte) (source string) {
 	return "job/" + name
 }
 
-// addFileWrite gives a file the value of a record. Without a source the path gets back what the system had there.
+// addFileWrite makes the job write a file, with the mode and owner in the record value. With an empty source, the job
+// restores the OS's original file, or deletes the file if there was none.
 func (j *applyJob) addFileWrite(file, value, source string) {
 	j.Steps = append(j.Steps, templates.StepFiles)
 	j.Add("file_paths", file)
@@ -87,7 +88,7 @@ func (j *applyJob) addFileWrite(file, value, source string) {
 	j.disk[file] = value
 }
 
-// finalize adds the record, and returns what the job has to know of its machine.
+// finalize adds the machine's new record to the job, and returns the machine's settings that the job's scripts need.
 func (j *applyJob) finalize() session.MachineSetup {
 	j.Contents["record"] = j.record.Bytes()
 	return session.MachineSetup{Manager: j.packageManager(), Runtime: j.Plan.Runtime.Service, Conf: j.NextNodeConf()}

@@ -22,20 +22,22 @@ import (
 
 const kubeSystemAppsPath = "/apis/apps/v1/namespaces/kube-system"
 
-// builtinFieldManagers are the field managers of kubeadm and of the first boot's steps.
+// builtinFieldManagers are the field managers of kubeadm and of Muster's first boot. Their writes do not count as
+// manual edits.
 var builtinFieldManagers = []string{"kubeadm", templates.FieldManager}
 
-// kubeadmAddon is CoreDNS or kube-proxy.
+// kubeadmAddon is an add-on that kubeadm installs: CoreDNS or kube-proxy.
 type kubeadmAddon struct {
-	// name is that of its object, its container and its image. key is its block in the ClusterConfiguration.
+	// name is the name of the add-on's workload, container and image. key is the add-on's key in the
+	// ClusterConfiguration.
 	name, kind, key string
-	// app is the label k8s-app of its pods.
+	// app is the value of the k8s-app label on the add-on's pods.
 	app string
-	// workload is nil if the cluster does not have it.
+	// workload is nil if the add-on is not installed in the cluster.
 	workload *kubeadmAddonWorkload
 }
 
-// kubeadmAddonWorkload is a Deployment or a DaemonSet.
+// kubeadmAddonWorkload is the Deployment of CoreDNS or the DaemonSet of kube-proxy.
 type kubeadmAddonWorkload struct {
 	Metadata kubeapi.Metadata
 	Spec     struct {
@@ -64,7 +66,8 @@ func (a kubeadmAddon) isDisabledIn(configuration object) bool {
 	return decode.Inside(configuration, a.key, "disabled") == true
 }
 
-// isManagedByKubeadm reports whether the cluster has the add-on, and not only another one with its name.
+// isManagedByKubeadm reports whether the add-on exists and comes from kubeadm, as opposed to another workload with the
+// same name.
 func (a kubeadmAddon) isManagedByKubeadm() bool {
 	if a.workload == nil {
 		return false
@@ -73,8 +76,9 @@ func (a kubeadmAddon) isManagedByKubeadm() bool {
 	return len(managers) == 0 || slices.Contains(managers, "kubeadm")
 }
 
-// reenableKubeadmAddons returns a ClusterConfiguration without the marks of a restore. That skips kubeadm's phase addon, for
-// which kubeadm disables both add-ons in all later upgrades. Releases up to 5a62eba5 left it so.
+// reenableKubeadmAddons returns the ClusterConfiguration without the dns.disabled and proxy.disabled keys that a
+// restore has left. A restore skips kubeadm's addon phase, so kubeadm disables both add-ons for all later upgrades.
+// Releases up to 5a62eba5 did not remove these keys.
 func (p *clusterPlanner) reenableKubeadmAddons(next object, initFile []byte) object {
 	skipped, _ := change.FindYAMLDocument(initFile, "InitConfiguration")["skipPhases"].([]any)
 	wanted := plan.EnabledKubeadmAddons(p.kubeadm.want, skipped)
@@ -103,7 +107,7 @@ func imageTag(image string) string {
 	return "v" + strings.TrimPrefix(tag, "v")
 }
 
-// describeVersionLag says that an add-on is older than the one that kubeadm installs. It is empty otherwise.
+// describeVersionLag returns "NAME OLD -> NEW" if an add-on is older than the version that kubeadm installs, or "".
 func (s *clusterState) describeVersionLag(a kubeadmAddon) string {
 	if !a.isManagedByKubeadm() || s.mayPatchImage(a) {
 		return ""
@@ -119,7 +123,7 @@ func (s *clusterState) describeVersionLag(a kubeadmAddon) string {
 	return ""
 }
 
-// mayPatchImage reports whether one of kubeadm's patch files may choose the add-on's image.
+// mayPatchImage reports whether one of kubeadm's patch files may set the add-on's image.
 func (r *runRequest) mayPatchImage(a kubeadmAddon) bool {
 	target := strings.ToLower(strings.ReplaceAll(a.name, "-", "") + a.kind)
 	for _, w := range r.desired {
@@ -132,7 +136,8 @@ func (r *runRequest) mayPatchImage(a kubeadmAddon) bool {
 	return false
 }
 
-// planKubeadmAddonUpgrades finds the add-ons that an upgrade has left behind.
+// planKubeadmAddonUpgrades plans to upgrade CoreDNS and kube-proxy if an earlier upgrade has left them at an old
+// version.
 func (p *clusterPlanner) planKubeadmAddonUpgrades() {
 	for _, a := range p.kubeadmAddons {
 		lag := p.describeVersionLag(a)
@@ -154,21 +159,23 @@ func (p *clusterPlanner) planKubeadmAddonUpgrades() {
 	}
 }
 
-// writesKubeadmAddons reports whether kubeadm writes CoreDNS and kube-proxy anew in this run.
+// writesKubeadmAddons reports whether kubeadm rewrites CoreDNS and kube-proxy in this run.
 func (s *clusterState) writesKubeadmAddons() bool {
 	return slices.ContainsFunc(s.machines, func(m *comparedMachine) bool {
 		return m.runsFullUpgrade || (m.runsKubeadm && !s.version.HasAddonPhase())
 	})
 }
 
-// upgradesKubernetes reports whether any part of Kubernetes gets another version or image. An earlier run may have begun that.
+// upgradesKubernetes reports whether any Kubernetes component gets a different version or image. This includes an
+// upgrade that an earlier run has started.
 func (s *clusterState) upgradesKubernetes() bool {
 	return slices.ContainsFunc(s.machines, func(m *comparedMachine) bool {
 		return m.installsKubelet || s.isOutdatedControlPlane(m) || s.hasPendingWork(change.WorkImages, m)
 	})
 }
 
-// checkKubeadmAddonEdits names the edits that kubeadm will replace. The API server knows who has written each field.
+// checkKubeadmAddonEdits warns about manual edits of CoreDNS and kube-proxy that kubeadm will overwrite. The objects'
+// managedFields show who has written each field.
 func (in *preflight) checkKubeadmAddonEdits(ctx context.Context) error {
 	if !in.writesKubeadmAddons() {
 		return nil
@@ -180,7 +187,8 @@ func (in *preflight) checkKubeadmAddonEdits(ctx context.Context) error {
 		}
 	}
 	for _, a := range in.kubeadmAddons {
-		if a.workload != nil && !a.isDisabledIn(in.kubeadm.next.Value) { // neither kubectl scale nor rollout restart is an edit
+		// Check only the pod spec, so that kubectl scale and kubectl rollout restart do not count as edits.
+		if a.workload != nil && !a.isDisabledIn(in.kubeadm.next.Value) {
 			warn("the "+a.kind+" "+a.name, a.workload.Metadata, "f:spec", "f:template", "f:spec")
 		}
 	}
@@ -189,8 +197,8 @@ func (in *preflight) checkKubeadmAddonEdits(ctx context.Context) error {
 	return err
 }
 
-// awaitKubeadmAddons is needed because kubeadm does not wait for their new pods. An upgrade drains no machine without
-// them. Other runs only warn, because the add-ons have the versions that they had.
+// awaitKubeadmAddons waits for the new pods of CoreDNS and kube-proxy, which kubeadm does not do. In an upgrade, a
+// failure stops the run before any machine is drained. Other runs only warn, because the add-ons keep their versions.
 func (c *addonExecutor) awaitKubeadmAddons(ctx context.Context) error {
 	limit := c.Timeout
 	if !c.upgradesKubernetes() {
@@ -214,8 +222,8 @@ func (c *addonExecutor) awaitKubeadmAddons(ctx context.Context) error {
 	return nil
 }
 
-// checkAddonStaysReady looks several times, because kube-proxy has no readiness probe, and is Ready for a moment before each crash.
-// It counts the new pods.
+// checkAddonStaysReady checks an add-on several times in a row, and returns the number of updated pods. One check is
+// not enough, because kube-proxy has no readiness probe, and is briefly Ready before each crash.
 func (c *addonExecutor) checkAddonStaysReady(ctx context.Context, index int) (updated int, err error) {
 	for range 5 {
 		if err := c.readKubeadmAddons(ctx, c.API); err != nil {
@@ -231,7 +239,9 @@ func (c *addonExecutor) checkAddonStaysReady(ctx context.Context, index int) (up
 	return updated, nil
 }
 
-// checkAddonReady leaves out the Nodes that are not Ready. One of these also holds up a rollout.
+// checkAddonReady returns an error unless an add-on is rolled out and its pods are Ready. It ignores pods on Nodes
+// that are not Ready. While such a Node exists, it also accepts an incomplete rollout, because the Node blocks the
+// rollout.
 func (c *addonExecutor) checkAddonReady(ctx context.Context, a kubeadmAddon) (updated int, err error) {
 	nodes, err := kubeapi.List[kubeapi.Node](ctx, c.API, "/api/v1/nodes")
 	if err != nil {
@@ -257,7 +267,7 @@ func (c *addonExecutor) checkAddonReady(ctx context.Context, a kubeadmAddon) (up
 	return updated, nil
 }
 
-// rolloutStatus counts the pods of the newest template, and reports whether no others are to be replaced.
+// rolloutStatus returns the number of pods with the newest template, and whether the rollout is complete.
 func (a kubeadmAddon) rolloutStatus() (updated int, whole bool) {
 	if a.workload == nil || a.workload.Spec.UpdateStrategy.Type == "OnDelete" {
 		return 0, true

@@ -9,30 +9,32 @@ import (
 	"muster/internal/operate/apply/change"
 )
 
-// With kubeletCAFlag an API server reaches only the kubelets whose serving certificate that CA has signed. gen apply
-// goes that way too.
+// kubeletCAFlag makes an API server connect only to kubelets whose serving certificate the given CA has signed. gen
+// apply also reaches machines through that connection.
 const kubeletCAFlag = "kubelet-certificate-authority"
 
-// changesKubeletCAFlag reports whether the API servers get kubeletCAFlag, or another value of it. Machines then change
-// first.
+// changesKubeletCAFlag reports whether the run adds kubeletCAFlag to the API servers, or changes its value. In that
+// case, the kubelets must change before the API servers.
 func (s *clusterState) changesKubeletCAFlag() bool {
 	if slices.Contains(s.kubeadm.next.Changed, "apiServer.extraArgs."+kubeletCAFlag) {
 		return strings.Contains(fmt.Sprint(s.kubeadm.next.Value), kubeletCAFlag)
 	}
-	return slices.ContainsFunc(s.machines, func(m *comparedMachine) bool { // a patch file may bring it
+	return slices.ContainsFunc(s.machines, func(m *comparedMachine) bool { // a patch file may add the flag
 		manifest := m.Observed[change.APIServerManifest]
 		return m.runsKubeadm && manifest != "" && !strings.Contains(manifest, kubeletCAFlag) && s.isAPIServerFlagPlanned(m, kubeletCAFlag)
 	})
 }
 
-// changesKubeletsFirst is false in an upgrade, because no kubelet may be newer than an API server.
+// changesKubeletsFirst reports whether the kubelets change before the control plane, as a new kubeletCAFlag requires.
+// It is false in an upgrade, because no kubelet may be newer than an API server.
 func (s *clusterState) changesKubeletsFirst() bool {
 	return s.changesKubeletCAFlag() && !slices.ContainsFunc(s.machines, func(m *comparedMachine) bool {
 		return s.isOutdatedControlPlane(m) || (m.runsKubeadm && m.installsKubeadm)
 	})
 }
 
-// checkKubeletServingCerts keeps the API servers from checking a kubelet that has not asked for its certificate yet.
+// checkKubeletServingCerts refuses the run if the API servers would get kubeletCAFlag before every kubelet has
+// requested a serving certificate.
 func (c *planChecker) checkKubeletServingCerts() {
 	if !c.changesKubeletCAFlag() {
 		return

@@ -17,33 +17,39 @@ import (
 	"muster/templates"
 )
 
-// machineWork is what a machine needs besides its differences. It follows from the versions that run, and not from a record,
-// because people may have upgraded by hand.
+// machineWork is the work that a machine needs in addition to its differences from the spec. It is derived from the
+// running versions and not from a record, because users may have upgraded the machine manually.
 type machineWork struct {
-	// etcdPatchImage is the image that etcd gets before kubeadm runs.
+	// etcdPatchImage is the image of an intermediate etcd patch release, to which etcd is upgraded before kubeadm
+	// runs.
 	etcdPatchImage string
-	// runsKubeadm is true if kubeadm writes the static pods, and runsFullUpgrade if it writes CoreDNS and kube-proxy too.
+	// runsKubeadm is true if kubeadm rewrites the static pods. runsFullUpgrade is true if kubeadm also rewrites
+	// CoreDNS and kube-proxy.
 	runsKubeadm, runsFullUpgrade bool
-	// writesEtcd is false if nothing of etcd changes, because kubeadm may restart it all the same.
+	// writesEtcd is true if kubeadm may rewrite etcd's static pod. It is false if etcd is unchanged, because kubeadm
+	// might otherwise restart etcd needlessly.
 	writesEtcd                       bool
 	installsKubeadm, installsKubelet bool
 	writesKubeletConfig              bool
 	needsDrain, needsReboot          bool
-	// crioPackages are set if the machine gets another CRI-O.
+	// crioPackages is set if the machine gets a different version of CRI-O.
 	crioPackages []string
-	// containerdPackages has packages if the machine gets another containerd.
+	// containerdPackages is set if the machine gets different containerd packages.
 	containerdPackages []string
-	// getsOSUpdates is true if it gets the system's updates.
-	getsOSUpdates bool
-	// pinsNodeName is true if its kubelet may still take the node's name from the hostname.
+	getsOSUpdates      bool
+	// pinsNodeName is true if the kubelet may still derive the Node's name from the hostname, so that the job has to
+	// pin the name.
 	pinsNodeName bool
-	// switchesProxyMode is true if its kube-proxy may run in another mode than the cluster's next one.
+	// switchesProxyMode is true if the machine's kube-proxy may be running in a different mode than the cluster has
+	// after this run.
 	switchesProxyMode bool
-	// packageKeyExpiries is set if the machine gets extended copies of package keys. It has the new end of each key, or 0.
+	// packageKeyExpiries is set if the machine gets renewed package signing keys. It has the new expiry time of each
+	// key, or 0 for a key that is not renewed.
 	packageKeyExpiries []string
-	// staysUnfinished is true if an earlier run has stopped at it, and this run only changes its users.
+	// staysUnfinished is true if an earlier run stopped at this machine, and this run changes only the machine's
+	// users.
 	staysUnfinished bool
-	// mounts are those that its job sets up.
+	// mounts lists the mounts that the machine's job sets up.
 	mounts []mountDecision
 }
 
@@ -77,7 +83,7 @@ func (m *comparedMachine) needsNodeUpdate() bool {
 
 func willBeDrained(m *comparedMachine) bool { return m.needsDrain }
 
-// isDisruptive reports whether a machine's visit drains it, or restarts something on it.
+// isDisruptive reports whether updating a machine drains it, reboots it, or restarts one of its services.
 func (b *jobBuilder) isDisruptive(m *comparedMachine) bool {
 	if m.needsDrain || m.needsReboot || m.writesKubeletConfig {
 		return true
@@ -94,7 +100,7 @@ func (m *comparedMachine) getsNoExecuteTaint() bool {
 	})
 }
 
-// planMachine finds a machine's work, and writes it into the plan.
+// planMachine determines the work that a machine needs, and adds it to the plan.
 func (p *machinePlanner) planMachine(m *comparedMachine) {
 	if m.IsControlPlane {
 		p.plan.NotApplied.Add(code.ChangePostponed, m.Name, m.PostponeRequiredFiles(plan.ListRequiredPaths(p.kubeadm.next.Value))...)
@@ -169,7 +175,7 @@ func (p *machinePlanner) planControlPlane(m *comparedMachine) {
 	}
 }
 
-// etcdVersion returns vMAJOR.MINOR.PATCH of an image of etcd.
+// etcdVersion returns the version in an etcd image reference, as vMAJOR.MINOR.PATCH.
 func etcdVersion(image string) string {
 	image, _, _ = strings.Cut(image, "@")
 	version, _, _ := strings.Cut(image[strings.LastIndex(image, ":")+1:], "-")
@@ -204,14 +210,16 @@ func (p *machinePlanner) planEtcdUpgrade(m *comparedMachine) {
 	}
 }
 
-// checkDrainTargets is false if no other machine takes a machine's pods. It refuses the run if one would, but is out of service.
+// checkDrainTargets reports whether any other node could run a machine's pods. If all such nodes are cordoned or
+// unhealthy, it also adds a refusal to the plan.
 func (d *planDraft) checkDrainTargets(m *comparedMachine) bool {
 	others := rolling.AlternativeNodes(d.allNodes, m.Node, m.pods)
 	visited := session.NodesOf(d.machines)
 	if slices.ContainsFunc(others, func(n *session.Node) bool { return rolling.CanAcceptPods(n, visited) }) {
 		return true
 	}
-	if len(others) > 0 && !rolling.IsCordonedByGen(m.Node) { // a drained one has to get the update that mends it
+	// A machine that gen has already cordoned must still get the update that may fix it.
+	if len(others) > 0 && !rolling.IsCordonedByGen(m.Node) {
 		advice := "uncordon or fix"
 		if slices.ContainsFunc(others, func(n *session.Node) bool { return rolling.BrokenReason(n) != "" }) {
 			advice = "fix"
@@ -223,7 +231,7 @@ func (d *planDraft) checkDrainTargets(m *comparedMachine) bool {
 	return len(others) > 0
 }
 
-// mayBreakPodNetwork reports whether a machine's visit changes something that its pods' traffic can depend on.
+// mayBreakPodNetwork reports whether updating a machine changes anything that the traffic of its pods may depend on.
 func (m *comparedMachine) mayBreakPodNetwork() bool {
 	return m.restartsRuntime() || m.getsOSUpdates || m.needsReboot ||
 		slices.ContainsFunc(m.At(change.StageMachine), func(d change.Difference) bool {

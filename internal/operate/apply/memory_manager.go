@@ -9,7 +9,8 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// checkReservedMemory only warns, because people may have deleted the static memory manager's state already.
+// checkReservedMemory warns that the static memory manager prevents the kubelet from starting after reservedMemory has
+// changed. It does not refuse the run, because the user may already have deleted the manager's state file.
 func (c *planChecker) checkReservedMemory(m *comparedMachine, has, next decode.Free) {
 	staysStatic := has.Text("memoryManagerPolicy") == "Static" && next.Text("memoryManagerPolicy") == "Static"
 	if staysStatic && !maps.Equal(reservedMemory(has), reservedMemory(next)) {
@@ -20,7 +21,8 @@ func (c *planChecker) checkReservedMemory(m *comparedMachine, has, next decode.F
 	}
 }
 
-// reservedMemory returns the bytes for each NUMA node and resource, because kubeadm may write an amount in another unit.
+// reservedMemory returns the reserved bytes for each NUMA node and resource. The amounts are parsed, because kubeadm
+// may write them in another unit.
 func reservedMemory(config decode.Free) map[string]float64 {
 	amounts := map[string]float64{}
 	entries, _ := decode.Inside(config.V, "reservedMemory").([]any)

@@ -14,17 +14,20 @@ import (
 	"muster/internal/operate/session"
 )
 
-// downloadQuery asks a machine whether its mirrors have what it would download. templates/scripts/missing-downloads.sh answers it.
+// downloadQuery asks a machine whether its mirrors have the packages, files and images that it would download.
+// templates/scripts/missing-downloads.sh answers the query.
 type downloadQuery struct {
 	script string
-	// titles name the items of the script's arrays. They have no URL, because one may be signed.
+	// titles has a display name for each item of the script's arrays. The names contain no URLs, because a URL may be
+	// signed.
 	titles map[string][]string
 	answer string
 }
 
 var sourceFilePattern = regexp.MustCompile(`^/etc/(apt/(sources\.list|preferences)\.d|dnf/vars|yum\.repos\.d|containerd/certs\.d)/`)
 
-// sourceVariables returns the variables with which a machine copies its package sources and mirrors, as the spec has them.
+// sourceVariables returns the script variables from which a machine builds a temporary copy of the spec's package
+// sources and mirrors.
 func (b *jobBuilder) sourceVariables(m *comparedMachine) map[string][]string {
 	j := b.newJob(m)
 	j.addDownloadSources()
@@ -57,7 +60,7 @@ func (b *jobBuilder) newDownloadQuery(m *comparedMachine) *downloadQuery {
 	for _, address := range urls {
 		ask("urls", address, "the file "+urlFileName(address))
 	}
-	// An archive may have any image, and the question would take the old proxy.
+	// Otherwise skip the images: a new archive may contain any image, and the query would use the old proxy.
 	if len(archives) == 0 && !m.HasEffect(change.EffectHTTPProxy) {
 		for _, image := range needs["images"] {
 			ask("images", image, "the image "+image)
@@ -67,13 +70,14 @@ func (b *jobBuilder) newDownloadQuery(m *comparedMachine) *downloadQuery {
 	return q
 }
 
-// urlFileName returns the last part of a URL's path.
+// urlFileName returns the last element of a URL's path.
 func urlFileName(address string) string {
 	address, _, _ = strings.Cut(address, "?")
 	return path.Base(address[strings.LastIndex(address, "@")+1:])
 }
 
-// checkMissingDownloads lets one machine ask for all that need the same. The download later runs on each of them.
+// checkMissingDownloads refuses the run if a mirror lacks a package, file or image. Among machines with identical
+// downloads, only one queries its mirrors. The download phase later runs on every machine.
 func (in *preflight) checkMissingDownloads(ctx context.Context) error {
 	var askers []*comparedMachine
 	inquiries := map[*comparedMachine]*downloadQuery{}
@@ -109,7 +113,8 @@ func (in *preflight) checkMissingDownloads(ctx context.Context) error {
 	return err
 }
 
-// listItemsWithVerdict lists the items that have a verdict. If the call has failed, all are unknown.
+// listItemsWithVerdict returns the titles of the items with the given verdict, separated by commas. If the query has
+// failed, every item is "unknown".
 func (q *downloadQuery) listItemsWithVerdict(verdict string) string {
 	var titles []string
 	for _, array := range []string{"packages", "urls", "images"} {

@@ -16,19 +16,22 @@ import (
 	"muster/templates"
 )
 
-// mountDecision is what a machine would do to set a mount up.
+// mountDecision describes how a machine would set up a mount, or why it cannot.
 type mountDecision struct {
 	change.Mount
-	// problem is empty if the mount can be set up. disk then describes what is mounted.
+	// problem is empty if the mount can be set up. In that case, disk describes the device to mount.
 	problem, disk string
 	formats       bool
-	// switchesFileSystem is true if the disk has another file system than the one that was last mounted at this path.
+	// switchesFileSystem is true if the disk has a different file system than the one that was last mounted at this
+	// path.
 	switchesFileSystem bool
-	// answer is the machine's own line. The job formats nothing unless the machine gives the same line again.
+	// answer is the machine's decision, exactly as printed. The job decides again, and formats nothing unless its
+	// decision is identical.
 	answer string
 }
 
-// checkFormatFlag catches a misspelt path, which would otherwise do nothing.
+// checkFormatFlag rejects a -format-disk path that is not in system.mounts. A misspelt path would otherwise be
+// ignored.
 func (r *runRequest) checkFormatFlag() error {
 	for _, path := range r.Format {
 		if !slices.ContainsFunc(r.desired, func(w *change.DesiredState) bool { return w.HasMount(path) }) {
@@ -38,8 +41,9 @@ func (r *runRequest) checkFormatFlag() error {
 	return nil
 }
 
-// choicesFor lets -format-disk replace a missing disk only on a node that the command names. A run that adds the same mount
-// to other nodes must not give up a disk that is only late.
+// choicesFor returns the user's choices for one node. -format-disk may replace a missing disk only on a node that the
+// command line names. Otherwise a run that adds the same mount to other nodes could replace a disk that is merely slow
+// to appear.
 func (r *runRequest) choicesFor(node string) change.UserChoices {
 	choices := r.UserChoices
 	if slices.Contains(r.Names, node) {
@@ -48,7 +52,7 @@ func (r *runRequest) choicesFor(node string) change.UserChoices {
 	return choices
 }
 
-// examineDisks asks a machine which disks its new mounts would get.
+// examineDisks asks a machine which disks it would use for its new mounts.
 func (r *clusterReader) examineDisks(ctx context.Context, m *comparedMachine) error {
 	if len(m.MountsToSetUp()) == 0 {
 		return nil
@@ -65,7 +69,7 @@ func (m *comparedMachine) planMountsScript() string {
 	return string(templates.PlanMountsScript()) + session.FormatBashArrays(variables) + "plan_mounts"
 }
 
-// mountVariables limits the first boot's variables to some mounts.
+// mountVariables returns the variables of the first boot's mount script, restricted to the given mounts.
 func (m *comparedMachine) mountVariables(mounts []change.Mount) map[string][]string {
 	var lines, selected, replaced, oldSources, attached []string
 	for _, mount := range mounts {
@@ -78,7 +82,7 @@ func (m *comparedMachine) mountVariables(mounts []change.Mount) map[string][]str
 		}
 	}
 	for _, volume := range m.Object.Status.VolumesAttached {
-		_, id, _ := strings.Cut(volume.Name, "^") // kubernetes.io/csi/DRIVER^ID
+		_, id, _ := strings.Cut(volume.Name, "^") // the name has the form kubernetes.io/csi/DRIVER^ID
 		attached = append(attached, id)
 	}
 	needs := map[string][]string{
@@ -90,7 +94,7 @@ func (m *comparedMachine) mountVariables(mounts []change.Mount) map[string][]str
 	return needs
 }
 
-// mountDecisionPattern matches what decide_mounts in templates/scripts/add-mounts.sh prints.
+// mountDecisionPattern matches the output of decide_mounts in templates/scripts/add-mounts.sh.
 var mountDecisionPattern = regexp.MustCompile(`(?m)^(\S+) (format|mount|switch|refuse) \S+ \S+ (.*(?:\n .*)*)`)
 
 func (m *comparedMachine) decideMount(mount change.Mount) mountDecision {
@@ -116,7 +120,8 @@ func (m *comparedMachine) decideMount(mount change.Mount) mountDecision {
 	return mountDecision{Mount: mount, problem: "the machine did not report its disks: run the same command again"}
 }
 
-// describeImmovableData says why the data of a running node's own services cannot get another disk.
+// describeImmovableData explains why the data of etcd, the kubelet or the container runtime cannot move to another
+// disk while the node runs.
 func describeImmovableData(owner, path string, isUnmounted bool) string {
 	text := change.ImmovableDataReason(owner) + ": "
 	if isUnmounted {
@@ -125,13 +130,14 @@ func describeImmovableData(owner, path string, isUnmounted bool) string {
 	return text + change.ReplaceNodeAdvice
 }
 
-// canSetUpMount reports whether the run can set the mount up.
+// canSetUpMount reports whether a mount has no problem, and -format-disk allows any formatting that it needs.
 func (r *runRequest) canSetUpMount(d mountDecision) bool {
 	return d.problem == "" && (!d.formats || slices.Contains(r.Format, d.Path))
 }
 
-// postponedMount returns the first new mount that a machine does not get in this run, or "". Software that is installed
-// before its mount writes to the OS disk, and its files then block the mount. The node's own data is no reason to wait.
+// postponedMount returns the first new mount point that a machine does not get in this run, or "". Software that is
+// installed before its mount writes to the OS disk, and these files then block the mount. Mounts for etcd, the kubelet
+// or the runtime are ignored, because new software need not wait for them.
 func (r *runRequest) postponedMount(m *comparedMachine) string {
 	for _, mount := range m.MountsToSetUp() {
 		if !r.canSetUpMount(m.decideMount(mount)) && m.ServiceWithDataOn(mount.Path) == "" {
@@ -141,7 +147,7 @@ func (r *runRequest) postponedMount(m *comparedMachine) string {
 	return ""
 }
 
-// mountBlockingAddon describes a postponed mount for which a new add-on has to wait, or returns "".
+// mountBlockingAddon returns "PATH on NODE" for a postponed mount that a new add-on has to wait for, or "".
 func (d *planDraft) mountBlockingAddon(a addon) string {
 	if a.isCNI || d.replacedAddonDigest(a) != "" || d.record.Addons[a.digest] != "" || len(d.inspections[a.digest].revisions) > 0 {
 		return ""
@@ -154,7 +160,8 @@ func (d *planDraft) mountBlockingAddon(a addon) string {
 	return ""
 }
 
-// postponeMountDependents keeps new units from starting without a mount. Installed add-ons are not held back.
+// postponeMountDependents postpones a machine's new units while one of its mounts is postponed. Add-ons that are
+// already installed are still changed, with a warning.
 func (p *machinePlanner) postponeMountDependents(m *comparedMachine) {
 	path := p.postponedMount(m)
 	if path == "" {
@@ -169,7 +176,7 @@ func (p *machinePlanner) postponeMountDependents(m *comparedMachine) {
 	}
 }
 
-// planMounts sets up all new mounts of a machine or none, because one may depend on another.
+// planMounts plans either all new mounts of a machine or none, because one mount may depend on another.
 func (p *machinePlanner) planMounts(m *comparedMachine) {
 	p.postponeMountDependents(m)
 	var ready []mountDecision
@@ -204,7 +211,8 @@ func (p *machinePlanner) planMounts(m *comparedMachine) {
 	p.warnAboutMounts(m)
 }
 
-// acceptMount writes into the plan why a mount is not set up. A problem stops the whole run only if -format-disk names the mount.
+// acceptMount reports whether a mount can be set up, and otherwise adds the reason to the plan. A problem stops the
+// whole run only if -format-disk names the mount.
 func (p *machinePlanner) acceptMount(m *comparedMachine, d mountDecision) bool {
 	switch {
 	case p.canSetUpMount(d):

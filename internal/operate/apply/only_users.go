@@ -11,8 +11,9 @@ import (
 	"muster/internal/operate/session"
 )
 
-// fallBackToUserChanges replaces a plan that cannot run by one that only changes users, so that no leaked key has to wait. A control
-// plane is healthy only while etcd has its quorum, so one is enough.
+// fallBackToUserChanges replaces a blocked plan with a plan that changes only users, so that removing a leaked SSH key
+// never has to wait. One healthy control plane is enough, because a control plane is healthy only while etcd has
+// quorum.
 func (in *preflight) fallBackToUserChanges(ctx context.Context, unhealthy session.Nodes) error {
 	isUsable := func(m *comparedMachine) bool { return !slices.Contains(unhealthy, m.Node) }
 	getsUsers := func(m *comparedMachine) bool { return isUsable(m) && m.HasEffect(change.EffectUsers) }
@@ -23,7 +24,7 @@ func (in *preflight) fallBackToUserChanges(ctx context.Context, unhealthy sessio
 	if obstacle == "" {
 		return nil
 	}
-	untouched, err := readClusterWideState(ctx, in.API) // the first plan has written into the record
+	untouched, err := readClusterWideState(ctx, in.API) // read the record again, because the first plan has modified it in memory
 	if err != nil {
 		return err
 	}
@@ -45,7 +46,8 @@ func (in *preflight) fallBackToUserChanges(ctx context.Context, unhealthy sessio
 	return nil
 }
 
-// findRunBlocker says what may stop the run before all machines have their users. It is empty if nothing does.
+// findRunBlocker describes a condition that may stop the run before the users of all machines are updated. It returns
+// "" if there is none.
 func (in *preflight) findRunBlocker(ctx context.Context, unhealthy session.Nodes) string {
 	const runAgain = ": run the same command again for the rest"
 	if len(unhealthy) > 0 {
@@ -75,8 +77,8 @@ func (in *preflight) findRunBlocker(ctx context.Context, unhealthy session.Nodes
 	return ""
 }
 
-// usersOnlyPhase is for the plan of fallBackToUserChanges. The machines at which an earlier run has stopped go last, and without a Visit,
-// so they keep their marks and cordons.
+// usersOnlyPhase returns the phase for a plan from fallBackToUserChanges. Machines at which an earlier run stopped are
+// changed last, and without a rolling.NodeUpdate, so that they stay cordoned and marked as unfinished or broken.
 func (s *phaseSchedule) usersOnlyPhase(executor *machineExecutor) session.Phase {
 	unfinished := pick.Where(s.machines, func(m *comparedMachine) bool { return m.staysUnfinished })
 	batcher := s.batcher

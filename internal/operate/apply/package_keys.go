@@ -14,19 +14,20 @@ import (
 	"muster/templates"
 )
 
-// packageKeyQuery asks a machine whether its expiring package keys have extended copies. key_offers in
-// templates/scripts/keys.sh answers it.
+// packageKeyQuery asks a machine whether its expiring package signing keys are available with a later expiry date.
+// key_offers in templates/scripts/keys.sh answers the query.
 type packageKeyQuery struct {
 	conf   change.NodeConf
 	script string
-	// machines have the same keys with the same dates. The first one asks for all.
+	// machines all have the same keys with the same expiry dates. Only the first machine runs the query.
 	machines []*comparedMachine
 	answer   string
 	err      error
 }
 
-// checkPackageKeys plans the renewal of package keys. A key expires while the spec stays the same, so no difference shows it.
-// Only a copy that exists is a change, or else the cluster would not agree with its spec until the publisher has one.
+// checkPackageKeys plans the renewal of package signing keys. A key expires without any change of the spec, so no
+// difference shows the expiry. A renewal is planned only if a renewed key exists. Otherwise the cluster would count as
+// out of sync until upstream publishes one.
 func (in *preflight) checkPackageKeys(ctx context.Context) error {
 	var askers []*comparedMachine
 	inquiries := map[*comparedMachine]*packageKeyQuery{}
@@ -61,7 +62,7 @@ func (in *preflight) checkPackageKeys(ctx context.Context) error {
 	return err
 }
 
-// newPackageKeyQuery asks with the URLs that the machine has after this run.
+// newPackageKeyQuery builds a query that uses the key URLs that the machine will have after this run.
 func newPackageKeyQuery(m *comparedMachine) (*packageKeyQuery, error) {
 	conf, err := change.ParseNodeConf(string(m.NextNodeConf()))
 	if err != nil {

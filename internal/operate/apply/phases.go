@@ -10,7 +10,7 @@ import (
 	"muster/internal/operate/session"
 )
 
-// phaseSchedule puts the work of a plan in order.
+// phaseSchedule orders the work of a plan into phases.
 type phaseSchedule struct {
 	*planExecutor
 	plan    *session.Plan
@@ -31,7 +31,8 @@ func (s *phaseSchedule) phases() []session.Phase {
 	}
 	forAddons, forControlPlanes := &addonExecutor{s.planExecutor}, &controlPlaneExecutor{s.planExecutor}
 	forMachines := &machineExecutor{planExecutor: s.planExecutor, drainer: s.drainer, guard: s.guard, rebootsDue: &s.plan.RebootsDue}
-	// In an upgrade, kube-proxy and CoreDNS are done before the first drain. Otherwise they may need what machines get.
+	// In an upgrade, kube-proxy and CoreDNS are updated before the first drain. In other runs they are updated after
+	// the machines, because they may depend on the machines' changes.
 	upgrades := s.upgradesKubernetes()
 	onlyRestarts := func(m *comparedMachine) bool { return s.hasPendingWork(s.proxy.kind, m) && !m.switchesProxyMode }
 	proxy := batched("kube-proxy", onlyRestarts, everyMachine, forAddons.restartProxy)
@@ -45,7 +46,7 @@ func (s *phaseSchedule) phases() []session.Phase {
 		batched("control planes", func(m *comparedMachine) bool { return m.runsKubeadm }, everyMachine,
 			forControlPlanes.changeControlPlane),
 	}
-	// A worker tries the updates first, because the cluster can spare it more easily.
+	// A worker gets the OS updates first, because losing a worker harms the cluster less than losing a control plane.
 	visits := s.batcher.SplitIntoBatches(pick.Where(s.machines, (*comparedMachine).needsNodeUpdate), s.jobs.isDisruptive, s.Patch &&
 		!upgrades)
 	visitor := s.batcher
@@ -85,13 +86,15 @@ func (s *phaseSchedule) phases() []session.Phase {
 		session.NewPhase("DNS on two nodes", s.needsDNSSpreadPhase(), forAddons.spreadDNSPods),
 		of("notes on Nodes", s.hasOldBootDigest, session.InParallelWithProgress(s.Poller, forMachines.markBootConfigApplied)),
 		session.NewPhase("admission", len(s.controlPlanesToAdmit()) > 0, forControlPlanes.admitControlPlanes),
-		// Jobs that install packages fetch the keys themselves. So this is the last change, and its failure holds up none.
+		// Jobs that install packages fetch the keys themselves. Renewing the keys can therefore come last, where a
+		// failure blocks no other change.
 		of("package keys", func(m *comparedMachine) bool { return m.packageKeyExpiries != nil },
 			session.InParallelWithProgress(s.Poller, forMachines.renewPackageKeys)),
 	})
 }
 
-// runFinalChecks also covers the records of earlier runs, which hold up only the batches that stop pods.
+// runFinalChecks verifies at the end of the run that the cluster has not degraded. It includes the workloads that
+// earlier runs have disrupted, which during the run block only the batches that stop pods.
 func (s *phaseSchedule) runFinalChecks(ctx context.Context) error {
 	if s.onlyUsers {
 		return nil

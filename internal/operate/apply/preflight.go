@@ -13,7 +13,7 @@ import (
 	"muster/internal/operate/session"
 )
 
-// preflight asks the cluster and its machines what speaks against a plan.
+// preflight runs the checks of a plan that have to query the cluster or its machines.
 type preflight struct {
 	*session.Session
 	*planDraft
@@ -22,7 +22,7 @@ type preflight struct {
 	guard        *rolling.Guard
 }
 
-// check adds to the plan all that speaks against it.
+// check runs all checks, and adds their refusals and warnings to the plan.
 func (in *preflight) check(ctx context.Context) error {
 	known := &planChecker{in.planDraft}
 	known.checkVersions()
@@ -62,7 +62,7 @@ func (in *preflight) check(ctx context.Context) error {
 		in.checkKubeadmAddonEdits(ctx), in.checkDNSPlacement(ctx), in.checkChangedURLs(ctx))
 }
 
-// checkDrains says what the drains will cost, and what may hold them up.
+// checkDrains adds to the plan how the drains will affect workloads, and what may block the drains.
 func (in *preflight) checkDrains(ctx context.Context) error {
 	if in.hasUnverifiedWorkloads() {
 		in.plan.Changes.Add("", "check that the pods which an earlier run stopped have Ready replacements")
@@ -79,7 +79,8 @@ func (in *preflight) checkDrains(ctx context.Context) error {
 var deprecatedAPIMetricPattern = regexp.MustCompile(
 	`(?m)^apiserver_requested_deprecated_apis\{group="(.*?)",removed_release="1\.(\d+)",resource="(.*?)",.*version="(.*?)"`)
 
-// checkRemovedAPIs knows only the calls that one API server has had since its start.
+// checkRemovedAPIs warns about the use of APIs that the new Kubernetes version removes. It sees only the requests that
+// one API server has received since its start.
 func (in *preflight) checkRemovedAPIs(ctx context.Context) error {
 	if session.ExtractVersion(in.plan.ClusterVersion).Minor >= in.version.Minor {
 		return nil

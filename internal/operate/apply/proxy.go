@@ -18,8 +18,8 @@ func proxyPodsPath(m *comparedMachine) string {
 	return kubeapi.KubeSystemPath + "/pods?labelSelector=k8s-app%3Dkube-proxy&fieldSelector=spec.nodeName%3D" + m.Name
 }
 
-// checkProxyFeatureGates finds gates that people have put into the ConfigMap, and with which the new kube-proxy does not
-// start.
+// checkProxyFeatureGates refuses the run if kube-proxy's ConfigMap has a manually added feature gate that prevents the
+// new kube-proxy from starting.
 func (c *planChecker) checkProxyFeatureGates() {
 	gates, _ := c.proxy.next.Value["featureGates"].(object)
 	if !c.writesKubeadmAddons() {
@@ -35,8 +35,8 @@ func (c *planChecker) checkProxyFeatureGates() {
 	}
 }
 
-// commonProxySettings returns a configuration of kube-proxy that suits its old and its new version. It lacks the keys that
-// leave, and those that come, and has the next values of feature gates.
+// commonProxySettings returns a kube-proxy configuration that both the old and the new version accept. The result has
+// only the keys that are in both has and next. Feature gates get their values from next, and all other keys from has.
 func commonProxySettings(has, next object, isGates bool) object {
 	both := object{}
 	for key, value := range has {
@@ -61,10 +61,11 @@ func (s *clusterState) transitionalProxyConfig() change.MergeResult {
 	return change.Merge(c.confirmed, c.confirmed, commonProxySettings(c.confirmed, c.next.Value, false), false)
 }
 
-// removeOldProxySettings comes before kubeadm, which gives all nodes the new kube-proxy with whatever the ConfigMap has.
+// removeOldProxySettings removes the obsolete settings from kube-proxy's ConfigMap. It must run before kubeadm, which
+// rolls out the new kube-proxy to all nodes with the ConfigMap as it is.
 func (s *configMapStore) removeOldProxySettings(ctx context.Context) error {
 	c, both := &s.proxy, s.transitionalProxyConfig().Value
-	if c.written { // with a new mode, and so without a new version
+	if c.written { // only a mode switch writes the ConfigMap this early, and a run with a mode switch has no new version
 		return nil
 	}
 	s.record.PendingWork[c.kind] = s.pendingWork[c.kind]
@@ -80,8 +81,8 @@ func (s *configMapStore) removeOldProxySettings(ctx context.Context) error {
 	return s.record.Save(ctx, s.API)
 }
 
-// restartProxy does not leave it to the DaemonSet. kube-proxy has no readiness probe, so a rollout would go on
-// although each new pod ends at once.
+// restartProxy restarts kube-proxy on one machine, and waits for the new pod. A DaemonSet rollout would be unsafe:
+// kube-proxy has no readiness probe, so the rollout would continue even if every new pod crashed.
 func (c *addonExecutor) restartProxy(ctx context.Context, m *comparedMachine) error {
 	if err := c.RefreshNode(ctx, m.Node); err != nil {
 		return err
@@ -103,19 +104,22 @@ func (c *addonExecutor) replaceProxyPod(ctx context.Context, m *comparedMachine)
 	if err := c.API.Delete(ctx, selected); err != nil {
 		return err
 	}
-	// A kube-proxy removes the rules of the other mode before it fails, so waiting longer would prolong an outage.
+	// Stop waiting for a crashing pod after a mode switch. kube-proxy removes the old mode's rules before it fails, so
+	// waiting would prolong the outage.
 	givesUp := func(pod kubeapi.Pod) bool { return m.switchesProxyMode && isCrashLooping(pod) }
 	return c.awaitStablePod(ctx, selected, func(pod kubeapi.Pod) bool { return pod.Ready() || givesUp(pod) },
 		&session.JobFailure{Step: "kube-proxy", Log: "kube-proxy does not keep running on " + m.Name})
 }
 
-// isCrashLooping is for a new pod.
+// isCrashLooping reports whether a pod is not Ready and has restarted at least twice. The result is meaningful only
+// for a new pod.
 func isCrashLooping(pod kubeapi.Pod) bool {
 	return !pod.IsTerminating() && !pod.Ready() && len(pod.Status.ContainerStatuses) > 0 &&
 		pod.Status.ContainerStatuses[0].RestartCount >= 2
 }
 
-// awaitStablePod waits until a list has a good pod several times in a row.
+// awaitStablePod polls the pod list at the API path list, until it contains a pod that satisfies isGood several times
+// in a row.
 func (c *addonExecutor) awaitStablePod(ctx context.Context, list string, isGood func(kubeapi.Pod) bool, failure error) error {
 	steady := 0
 	return c.AwaitProgress(ctx, func() time.Duration { return c.Timeout }, func() (int, error) {

@@ -21,12 +21,15 @@ import (
 	"muster/internal/operate/session"
 )
 
-// proxyModePhases returns the phases in which kube-proxy changes its mode: one before the machines' jobs, and one after them.
+// proxyModePhases returns the phases in which kube-proxy switches its mode: one before the machines' jobs, and one
+// after them.
 //
-// The firewall rules for ipvs suit every mode, but the others block LoadBalancer addresses under ipvs. So a machine gets
-// these rules before kube-proxy enters ipvs, and loses them after it has left. A machine at which an earlier run has
-// stopped does not wait for the others' rules, and a broken one not even for its own, because its kube-proxy may be what
-// keeps it from passing the gate.
+// The firewall rules for ipvs work in every mode, but the rules for other modes block LoadBalancer addresses under
+// ipvs. A machine therefore gets the ipvs rules before kube-proxy switches to ipvs, and loses them after kube-proxy
+// has switched away.
+//
+// A machine at which an earlier run stopped does not wait for the other machines' rules. A broken machine does not
+// even wait for its own rules, because its kube-proxy may be the reason that it fails its health checks.
 func (s *phaseSchedule) proxyModePhases() (early, late []session.Phase) {
 	needsRules := slices.ContainsFunc(s.machines, (*comparedMachine).GainsIPVS)
 	moving := pick.Where(s.machines, func(m *comparedMachine) bool { return m.switchesProxyMode })
@@ -44,7 +47,7 @@ func (s *phaseSchedule) proxyModePhases() (early, late []session.Phase) {
 	return phase(pick.Without(moving, waiting)), phase(waiting)
 }
 
-// proxyModeSwitcher restarts kube-proxy in another mode. kube-proxy itself removes the old mode's rules.
+// proxyModeSwitcher restarts kube-proxy in a different mode. kube-proxy itself removes the old mode's rules.
 type proxyModeSwitcher struct{ *addonExecutor }
 
 func (c *proxyModeSwitcher) switchBatch(ctx context.Context, batch []*comparedMachine) error {
@@ -66,7 +69,7 @@ func (c *proxyModeSwitcher) switchMachine(ctx context.Context, m *comparedMachin
 		return c.gate.At(m).End(ctx)
 	case !errors.As(err, new(*session.JobFailure)):
 		return err
-	case c.proxy.pendingBeforeTrial != nil: // it was the trial
+	case c.proxy.pendingBeforeTrial != nil: // this was the first machine, so the ConfigMap has been rolled back
 		return c.rollBackMachine(ctx, m, err)
 	}
 	return c.gate.At(m).MarkBroken(ctx, fmt.Errorf("%w\n  the ConfigMap keeps %s mode: to move all nodes back, apply the old proxy.mode",
@@ -82,7 +85,8 @@ func (c *proxyModeSwitcher) rollBackMachine(ctx context.Context, m *comparedMach
 		c.gate.At(m).UncordonIfHealthy(ctx, false))
 }
 
-// restartAndVerify gets the configuration that the ConfigMap has. It returns a JobFailure if the machine does not work with it.
+// restartAndVerify restarts kube-proxy on a machine, and returns a JobFailure if the machine is then unhealthy.
+// configuration must be the current contents of kube-proxy's ConfigMap.
 func (c *proxyModeSwitcher) restartAndVerify(ctx context.Context, m *comparedMachine, configuration object) error {
 	c.PrintStep(m.Node, "restart in %s mode", change.ConfiguredProxyMode(configuration))
 	if err := c.replaceProxyPod(ctx, m); err != nil {
@@ -100,7 +104,8 @@ func (c *proxyModeSwitcher) restartAndVerify(ctx context.Context, m *comparedMac
 	return &session.JobFailure{Step: "kube-proxy", Objection: err}
 }
 
-// checkRunningMode fails if the machine has a kube-proxy that does not answer with a configuration's mode.
+// checkRunningMode returns an error unless the machine's kube-proxy reports the mode in configuration. A machine
+// without a kube-proxy pod passes.
 func (c *proxyModeSwitcher) checkRunningMode(ctx context.Context, m *comparedMachine, configuration object) error {
 	pods, err := kubeapi.List[kubeapi.Pod](ctx, c.API, proxyPodsPath(m))
 	if err != nil || len(pods) == 0 {
@@ -123,10 +128,11 @@ func (c *proxyModeSwitcher) checkRunningMode(ctx context.Context, m *comparedMac
 	return nil
 }
 
-// lastLogEntryPattern matches the end of a log of klog, which indents the further lines of an entry.
+// lastLogEntryPattern matches the last entry of a klog log. klog indents the continuation lines of an entry.
 var lastLogEntryPattern = regexp.MustCompile(`.*(\n[ \t].*)*$`)
 
-// readLastLogEntry returns the last entry of a pod's log, which the way back deletes.
+// readLastLogEntry returns the last entry of a pod's log for an error message, because the rollback deletes the pod
+// and its log.
 func (c *proxyModeSwitcher) readLastLogEntry(ctx context.Context, pod kubeapi.Pod) string {
 	var text []byte
 	if err := c.API.Get(ctx, pod.Path()+"/log?tailLines=20&limitBytes=20000", &text); err != nil {
@@ -136,7 +142,8 @@ func (c *proxyModeSwitcher) readLastLogEntry(ctx context.Context, pod kubeapi.Po
 	return terminal.Masked(strings.Join(strings.Fields(entry), " "))
 }
 
-// proxyModeURL returns where a machine asks its own kube-proxy. metricsBindAddress may lack the port.
+// proxyModeURL returns the URL at which a machine can query the mode of its local kube-proxy. metricsBindAddress may
+// lack the port.
 func proxyModeURL(configuration object) string {
 	settings := decode.Free{V: configuration}
 	host, port, err := net.SplitHostPort(settings.Text("metricsBindAddress"))

@@ -15,12 +15,12 @@ import (
 	"muster/internal/plan"
 )
 
-// nextProxyMode returns the mode that kube-proxy's ConfigMap has after the run.
+// nextProxyMode returns the mode that kube-proxy's ConfigMap will have after the run.
 func (c *clusterWideState) nextProxyMode() string {
 	return change.ConfiguredProxyMode(c.proxy.next.Value)
 }
 
-// confirmedProxyMode returns the mode that it has now, without a trial.
+// confirmedProxyMode returns the current mode in kube-proxy's ConfigMap, ignoring a change that is still on trial.
 func (c *clusterWideState) confirmedProxyMode() string {
 	return change.ConfiguredProxyMode(c.proxy.confirmed)
 }
@@ -29,8 +29,9 @@ func (c *clusterWideState) hasPendingModeSwitch(m *comparedMachine) bool {
 	return slices.ContainsFunc(change.ProxyModes, func(mode string) bool { return c.hasPendingWork(change.WorkLeaveProxyMode(mode), m) })
 }
 
-// planKubeProxy also doubts a machine whose files are for another mode, although no record names it: it may have joined
-// during a run, or people may have edited the ConfigMap.
+// planKubeProxy plans the restart or mode switch of a machine's kube-proxy. It also plans a switch without pending
+// work in the record, if the machine's files are for another mode. That machine may have joined during a run, or a
+// user may have edited the ConfigMap.
 func (p *machinePlanner) planKubeProxy(m *comparedMachine) {
 	mode := p.nextProxyMode()
 	isWanted := mode == change.ConfiguredProxyMode(p.proxy.want)
@@ -51,7 +52,8 @@ func (p *machinePlanner) planKubeProxy(m *comparedMachine) {
 	}
 }
 
-// checkProxyMode looks at the DaemonSets, because people may have installed the CNI plugin themselves.
+// checkProxyMode checks whether kube-proxy can switch its mode. It detects the CNI plugin from the cluster's
+// DaemonSets, because users may have installed the plugin themselves.
 func (in *preflight) checkProxyMode(ctx context.Context) error {
 	known := &planChecker{in.planDraft}
 	known.checkUnfinishedModeSwitch()
@@ -80,7 +82,8 @@ func (c *planChecker) refuseUnsupportedModeSwitch(daemonSets []string) (refused 
 	return len(refusals) > 0
 }
 
-// checkUnfinishedModeSwitch is about the nodes that an earlier run has left in another mode than the ConfigMap's.
+// checkUnfinishedModeSwitch refuses an upgrade or an incompatible mode switch while an earlier run has left nodes in a
+// different mode than the ConfigMap has.
 func (c *planChecker) checkUnfinishedModeSwitch() {
 	const finish = "first apply proxy: {mode: %s} to it with the cluster's version, or remove it with %s"
 	controlPlanes := c.comparedControlPlanes()
@@ -142,7 +145,8 @@ func (c *planChecker) warnAboutIPVSFirewalls() {
 	}
 }
 
-// warnAboutNodePorts does not set nodePortAddresses, because a new cluster from the spec would not have it.
+// warnAboutNodePorts warns that in nftables mode, NodePorts answer only at a node's primary IP address. gen does not
+// set nodePortAddresses automatically, because a new cluster from the same spec would not have that setting.
 func (c *planChecker) warnAboutNodePorts() {
 	if c.confirmedProxyMode() == "iptables" && decode.Inside(c.proxy.confirmed, "iptables", "localhostNodePorts") != false {
 		c.plan.Warnings.Add(code.NodePortsRestricted, "",
@@ -164,7 +168,8 @@ func (c *planChecker) warnAboutNodePorts() {
 			"[%s]}} under kubernetes", where, everywhere)
 }
 
-// additionalIPAddresses names those that the spec gives machines besides their own.
+// additionalIPAddresses describes the IP addresses that the spec assigns to machines in addition to their node IPs,
+// such as the VIP.
 func (r *runRequest) additionalIPAddresses() (places []string) {
 	if vip := r.Spec.Cluster.Spec.Kubernetes.VirtualIP; vip.Set {
 		places = append(places, fmt.Sprint("the VIP ", vip.V))

@@ -15,7 +15,7 @@ import (
 	"muster/internal/plan"
 )
 
-// clusterReader compares the machines with their plans.
+// clusterReader reads the cluster, and compares each machine with its desired state.
 type clusterReader struct {
 	*session.Session
 	*runRequest
@@ -33,7 +33,9 @@ func (r *clusterReader) read(ctx context.Context) (*clusterState, error) {
 	if err := session.InParallelWithProgress(r.Poller, r.readMachine)(ctx, all[len(controlPlanes):]); err != nil {
 		return nil, err
 	}
-	found, err := readClusterWideState(ctx, r.API) // only now, because a job of an earlier run may have changed it
+	// Read this after the machines, because a job of an earlier run may have changed the ConfigMaps while gen waited
+	// for it.
+	found, err := readClusterWideState(ctx, r.API)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +62,8 @@ func (r *clusterReader) readEvictablePods(ctx context.Context, machines []*compa
 	return nil
 }
 
-// readControlPlanes fails unless the cluster has the named nodes, and a control plane that was made from the spec's secrets.
+// readControlPlanes reads all control planes. It returns an error if the command line has an unknown node or pool, if
+// a control plane was created with other secrets, or if no control plane can be read.
 func (r *clusterReader) readControlPlanes(ctx context.Context, controlPlanes []*nodeState) error {
 	for _, name := range slices.AppendSeq(slices.Clone(r.Names), maps.Keys(r.Assigned)) {
 		if r.desiredStateFor(name, true) == nil && !r.Nodes().Has(name) {
@@ -81,7 +84,8 @@ var (
 	errNotInSpec    = errors.New("it is not in the spec")
 )
 
-// readMachine fails only if the run must not even show a plan.
+// readMachine compares one machine with the spec, and stores any failure in m.err. It returns an error only if the run
+// must stop without showing a plan.
 func (r *clusterReader) readMachine(ctx context.Context, m *nodeState) error {
 	isKnown := r.desiredStateFor(m.Name, false) != nil || r.Pools[m.Name] != ""
 	if !m.IsControlPlane && isKnown && !r.isSelected(m) {
@@ -143,8 +147,9 @@ func (r *clusterReader) compareMachine(ctx context.Context, m *nodeState) error 
 	return r.examineDisks(ctx, m.machine)
 }
 
-// checkReady lets people name a machine that is not Ready while its kubelet runs, because a job can still mend that one.
-// Unnamed it would end every run whose spec does not mend it.
+// checkReady returns an error for a Node that is not Ready, unless its kubelet runs and the user has named it. A job
+// can still fix such a machine. It must be named explicitly, because it would otherwise make every run fail whose spec
+// does not fix it.
 func (r *clusterReader) checkReady(m *nodeState) error {
 	kubeletRuns := !m.IsKubeletUnreachable()
 	switch {
@@ -158,7 +163,8 @@ func (r *clusterReader) checkReady(m *nodeState) error {
 		`docs/apply.md, "A machine that is not Ready"`, r.Hints.Command("remove", "-off", m.Name))
 }
 
-// inspectionScript returns the call that reads a machine with one of these plans.
+// inspectionScript returns the shell code that reads the state of a machine. It covers the files and units of all
+// candidates, because the machine's pool may not be known yet.
 func inspectionScript(candidates []*change.DesiredState) string {
 	variables := map[string][]string{}
 	for _, w := range candidates {
@@ -169,8 +175,9 @@ func inspectionScript(candidates []*change.DesiredState) string {
 	return session.FormatBashArrays(variables) + "look"
 }
 
-// inspectWhenIdle reads a machine of this cluster on which no job runs. It waits for the job of a run that was stopped, but
-// never confirms it, because nobody has said yes to this run yet.
+// inspectWhenIdle reads the state of a machine once no job is running on it, and verifies that the machine belongs to
+// this cluster. It waits for the job of an interrupted run, but never confirms that job, because the user has not
+// approved this run yet.
 func (r *clusterReader) inspectWhenIdle(ctx context.Context, m *nodeState, candidates []*change.DesiredState) (change.ObservedState,
 	error) {
 	answers, err := r.Call(ctx, m.Node, min(r.ScaleTimeout(120*r.Pause), r.Timeout), inspectionScript(candidates), nil)

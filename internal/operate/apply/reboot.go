@@ -13,12 +13,14 @@ import (
 	"muster/internal/operate/rolling"
 )
 
-// pendingRebootReasons returns why the machine's system waits for a reboot. templates/scripts/reboot.sh finds that out.
+// pendingRebootReasons returns the reasons why the machine's OS needs a reboot, as templates/scripts/reboot.sh reports
+// them.
 func pendingRebootReasons(seen change.ObservedState) []string {
 	return pick.Where(strings.Split(seen["reboot"], "\n"), func(cause string) bool { return cause != "" })
 }
 
-// planReboot returns what a reboot is for. Only the spec's own changes make a run without -reboot exit with 1.
+// planReboot decides whether a machine reboots, and if so returns the reasons. Without -reboot, a reboot that a spec
+// change needs makes the run exit with status 1. A reboot that only the OS needs causes a warning.
 func (p *machinePlanner) planReboot(m *comparedMachine) string {
 	awaited, due := m.ChangesAwaitingReboot(), pendingRebootReasons(m.Observed)
 	if m.containerdPackages != nil {
@@ -32,7 +34,8 @@ func (p *machinePlanner) planReboot(m *comparedMachine) string {
 	if m.needsReboot {
 		return causes
 	}
-	m.Postpone(change.EffectKernelArguments) // with a wrong one all machines would fail later, each at its next boot
+	// Without a reboot, a wrong kernel argument would go unnoticed, and each machine would fail at its next boot.
+	m.Postpone(change.EffectKernelArguments)
 	m.Postpone(change.EffectContainerdPackage)
 	if len(awaited) > 0 {
 		p.plan.NotApplied.Addf(code.RebootRequired, m.Name, "%s, until the machine restarts: add -reboot", strings.Join(awaited, ", "))
@@ -43,7 +46,8 @@ func (p *machinePlanner) planReboot(m *comparedMachine) string {
 	return ""
 }
 
-// rebootIfDue asks a machine that has got updates whether they need a reboot.
+// rebootIfDue reboots a machine if the plan says so, or if its OS updates need a reboot and the user passed -reboot.
+// Without -reboot, it only reports that a reboot is due.
 func (c *machineExecutor) rebootIfDue(ctx context.Context, m *comparedMachine) error {
 	if m.needsReboot {
 		return c.reboot(ctx, m)
@@ -67,7 +71,7 @@ func (c *machineExecutor) rebootIfDue(ctx context.Context, m *comparedMachine) e
 }
 
 func (c *machineExecutor) reboot(ctx context.Context, m *comparedMachine) error {
-	if m.hasJob() { // the job may have taken minutes
+	if m.hasJob() { // check again, because the job may have taken minutes
 		if err := c.guard.Check(ctx); err != nil {
 			return errors.Join(fmt.Errorf("it is not rebooted: %w", err), c.gate.At(m).UncordonIfHealthy(ctx, true))
 		}

@@ -10,16 +10,18 @@ import (
 	"muster/internal/operate/session"
 )
 
-// runRequest is what people ask for. It does not change during the run.
+// runRequest is the user's Config, together with the desired states that are derived from the spec. It does not change
+// once planning has begun.
 type runRequest struct {
 	Config
 	version  kube.Version
 	desired  []*change.DesiredState
 	jobMaker session.JobFactory
-	// storedSecrets is read before anything else. rotation is nil in an ordinary run.
+	// storedSecrets is read from the cluster before anything else. rotation is nil unless the run rotates the secrets.
 	storedSecrets secretsRecord
 	rotation      *Rotation
-	// specSalt is derived from the spec's secrets, whereas Salt becomes the cluster's.
+	// specSalt is the salt derived from the spec's secrets. In contrast, Config.Salt is replaced with the salt that
+	// the cluster has stored.
 	specSalt []byte
 }
 
@@ -41,7 +43,7 @@ func newRunRequest(config Config) (*runRequest, error) {
 	return r, r.checkFormatFlag()
 }
 
-// desiredStateFor returns the plan of a node or of a pool, or nil.
+// desiredStateFor returns the desired state of a node or a pool, or nil if the spec has no such name.
 func (r *runRequest) desiredStateFor(name string, pool bool) *change.DesiredState {
 	for _, w := range r.desired {
 		if w.Plan.Config.Name == name && w.Plan.Config.Pool == pool {
@@ -51,7 +53,8 @@ func (r *runRequest) desiredStateFor(name string, pool bool) *change.DesiredStat
 	return nil
 }
 
-// isSelected reports whether the command line means a machine. One whose pool is unknown may be in any pool that it names.
+// isSelected reports whether the command line selects a machine. A machine whose pool is unknown is selected by any
+// pool name, because it may belong to that pool.
 func (r *runRequest) isSelected(m *nodeState) bool {
 	if len(r.Names) == 0 || slices.Contains(r.Names, m.Name) {
 		return true

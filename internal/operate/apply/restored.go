@@ -6,15 +6,15 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// RestoredCluster is a cluster that was restored from a backup of its earlier secrets.
+// RestoredCluster is a cluster that was restored from a backup, which was taken while the cluster had older secrets.
 type RestoredCluster struct {
 	API *kubeapi.Client
-	// User is the caller, who keeps access.
+	// User is the caller, whose access is not revoked.
 	User string
-	// Fingerprint and CA belong to the current secrets.
+	// Fingerprint and CA identify the current secrets.
 	Fingerprint string
 	CA          []byte
-	// OldCA and OldSalt belong to the backup's secrets.
+	// OldCA and OldSalt come from the backup's secrets.
 	OldCA, OldSalt []byte
 	Progressf      func(format string, args ...any)
 }

@@ -24,8 +24,9 @@ func (c *addonExecutor) recordDaemonSetBaseline(ctx context.Context) error {
 	return c.record.Save(ctx, c.API)
 }
 
-// awaitDaemonSetRollouts waits for the DaemonSets that add-ons have changed, such as the CNI plugin's, as long as they make
-// progress. It leaves out one that lacked a pod before, because a node that is off holds up a rollout.
+// awaitDaemonSetRollouts waits for the DaemonSets that add-ons have changed, such as the CNI plugin's, as long as they
+// make progress. It ignores a DaemonSet that already lacked a pod before, because a node that is powered off blocks a
+// rollout.
 func (c *addonExecutor) awaitDaemonSetRollouts(ctx context.Context) error {
 	for most := -1; ; {
 		var open []kubeapi.DaemonSet
@@ -58,8 +59,8 @@ func (c *addonExecutor) awaitDaemonSetRollouts(ctx context.Context) error {
 	}
 }
 
-// addonsOwningDaemonSets returns the add-ons that declare the DaemonSets. If one is in none, such as that of an operator, it
-// may belong to any add-on of the run.
+// addonsOwningDaemonSets returns the add-ons that declare the DaemonSets. If no add-on declares one of them, for
+// example because an operator created it, the result is all add-ons of the run.
 func (c *addonExecutor) addonsOwningDaemonSets(sets []kubeapi.DaemonSet) (owners []addon) {
 	for _, d := range sets {
 		set := drift.ReleaseObject{APIVersion: "apps/v1", Kind: "DaemonSet"}

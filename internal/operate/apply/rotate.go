@@ -11,31 +11,32 @@ import (
 	"muster/templates"
 )
 
-// Rotation moves a cluster to the secrets that the spec was rendered with.
+// Rotation describes a rotation from a cluster's old secrets to the secrets with which the spec was rendered.
 type Rotation struct {
 	// OldCA is the certificate of the old rendezvous CA. It is nil if the old secrets are lost.
 	OldCA []byte
 	// OldSalt is the Config.Salt of the old secrets, or nil.
 	OldSalt []byte
-	// OldIsEarlier is true if the old secrets were created before the new ones, so the flags are not swapped.
+	// OldIsEarlier is true if the old secrets were created before the new ones, which shows that -secrets and
+	// -old-secrets are not swapped.
 	OldIsEarlier bool
 	RotationVerifier
 }
 
-// RotationVerifier calls the rendezvous of the control planes from this computer.
+// RotationVerifier verifies a rotation by calling the rendezvous of each control plane from the local computer.
 type RotationVerifier interface {
-	// Reachable returns the control planes that answer, whichever secrets they have.
+	// Reachable returns the control planes whose rendezvous answers, with either the old or the new secrets.
 	Reachable(ctx context.Context) []string
-	// CheckRotated fails unless a control plane accepts the new secrets and rejects the old ones.
+	// CheckRotated returns an error unless a control plane accepts the new secrets and rejects the old ones.
 	CheckRotated(ctx context.Context, node string) error
-	// CheckStore fails unless all of these control planes use one store, which has quorum.
+	// CheckStore returns an error unless all the given control planes use the same store, and that store has quorum.
 	CheckStore(ctx context.Context, nodes []string) error
-	// CheckBackup fails until a control plane has a scheduled backup for the new key.
+	// CheckBackup returns an error until a control plane has taken a scheduled backup with the new key.
 	CheckBackup(ctx context.Context, node string) error
 }
 
-// hasOldSecrets reports whether a control plane has the old secrets. If they are lost, the cluster's name has to be enough
-// here, and the plan compares the IP address.
+// hasOldSecrets reports whether a control plane has the secrets that the rotation replaces. If the old secrets are
+// lost, it compares only the cluster's name, and classifyControlPlane later compares the IP address.
 func (r *Rotation) hasOldSecrets(w *change.DesiredState, seen change.ObservedState) bool {
 	if r.OldCA != nil {
 		return seen[plan.CAFile] == string(r.OldCA)
@@ -44,12 +45,14 @@ func (r *Rotation) hasOldSecrets(w *change.DesiredState, seen change.ObservedSta
 	return err == nil && conf.Text("CLUSTER") == w.Conf.Text("CLUSTER")
 }
 
-// belongsToCluster reports whether a machine belongs to the spec's cluster.
+// belongsToCluster reports whether a machine belongs to the spec's cluster. During a rotation, the machine may still
+// have the old secrets.
 func (r *runRequest) belongsToCluster(w *change.DesiredState, seen change.ObservedState) bool {
 	return w.IsSameCluster(seen) || (r.rotation != nil && r.rotation.hasOldSecrets(w, seen))
 }
 
-// Rotate is Run for a rotation. It applies nothing else, so that no other change of the spec can delay it.
+// Rotate plans and executes a rotation of the cluster's secrets, as Run does for other changes. It applies no other
+// change of the spec, so that nothing can delay the rotation.
 func Rotate(ctx context.Context, config Config, rotation Rotation) (*session.Plan, error) {
 	asked, err := newRunRequest(config)
 	if err != nil {
@@ -72,18 +75,19 @@ func Rotate(ctx context.Context, config Config, rotation Rotation) (*session.Pla
 	return shown, err
 }
 
-// secretsRotator is one run of Rotate.
+// secretsRotator holds the state of one call of Rotate.
 type secretsRotator struct {
 	*session.Session
 	*runRequest
-	// fingerprint is that of the new secrets.
+	// fingerprint identifies the new secrets.
 	fingerprint string
 	plan        *session.Plan
-	// controlPlanes are the control planes that take part, and pending those that still need their job.
+	// controlPlanes take part in the rotation. pending is the subset that still needs new credentials.
 	controlPlanes, pending []*comparedMachine
-	// down are the control planes that have failed since the rotation began.
+	// down lists the control planes that have become NotReady since the rotation began.
 	down session.Nodes
-	// needsRevocation is false if an earlier run has revoked the kubeconfigs, so that those issued since stay valid.
+	// needsRevocation is false if an earlier run has already revoked the kubeconfigs. Kubeconfigs that were issued
+	// since then stay valid.
 	needsRevocation bool
 }
 
@@ -94,7 +98,7 @@ func (r *secretsRotator) phases() []session.Phase {
 			return session.Sequentially(r.replaceCredentials)(ctx, r.pending)
 		}),
 		session.NewPhase("verify", true, r.verifyControlPlanes),
-		// Any earlier, the old secrets could create kubeconfigs and tokens again.
+		// Revoke only after the verification. Until then, the old secrets could create new kubeconfigs and tokens.
 		session.NewPhase("revoke", r.needsRevocation, r.revokeAndFinish),
 		session.NewPhase("store", true, r.awaitStoreQuorum),
 		session.NewPhase("scheduled backups", true, func(ctx context.Context) error {
@@ -113,8 +117,8 @@ func (r *secretsRotator) recordStart(ctx context.Context) error {
 	return r.storedSecrets.save(ctx, r.API)
 }
 
-// replaceCredentials changes only the lines of these files in the machine's record. The comparison has derived other
-// lines from a spec that this run does not apply.
+// replaceCredentials installs the new credential files on a control plane. It updates only the entries for these files
+// in the machine's stored record. The comparison has derived other entries from a spec that this run does not apply.
 func (r *secretsRotator) replaceCredentials(ctx context.Context, m *comparedMachine) error {
 	j := (&jobBuilder{runRequest: r.runRequest}).newJob(m, templates.StepCredentials, templates.StepConfirm)
 	record := change.ParseRecord(m.Observed[change.RecordFile])
@@ -178,7 +182,8 @@ func (r *secretsRotator) awaitStoreQuorum(ctx context.Context) error {
 	return r.Await(ctx, r.Timeout, func() error { return r.rotation.CheckStore(ctx, names) })
 }
 
-// startBackup only warns about a backup that fails, because the timer retries it, and gen status reports it.
+// startBackup starts a control plane's scheduled backup. A failed backup causes only a warning, because the timer
+// retries it, and gen status reports it.
 func (r *secretsRotator) startBackup(ctx context.Context, m *comparedMachine) error {
 	if !m.keepsBackupSettings() {
 		return nil

@@ -33,16 +33,17 @@ func (b roleBinding) hasSubjectWithPrefix(prefix string) bool {
 	return slices.ContainsFunc(b.Subjects, func(s bindingSubject) bool { return strings.HasPrefix(s.Name, prefix) })
 }
 
-// isKubeconfigBinding reports whether the rendezvous created the binding, for gen kubeconfig or for a run.
+// isKubeconfigBinding reports whether the rendezvous has created the binding, for gen kubeconfig or for a run's
+// temporary access.
 func (b roleBinding) isKubeconfigBinding() bool {
 	return b.Metadata.Namespace == "" && strings.HasPrefix(b.Metadata.Name, rendezvous.UserNamePrefix) &&
 		b.hasSubjectWithPrefix(b.Metadata.Name+":")
 }
 
-// credentialRevoker deletes the credentials that Muster has issued.
+// credentialRevoker revokes the kubeconfigs and join tokens that Muster has issued.
 type credentialRevoker struct {
 	api *kubeapi.Client
-	// user is the caller, whose binding is deleted at the end of the run.
+	// user is the caller. The caller's binding is kept, because the session deletes it at the end of the run.
 	user      string
 	progressf func(format string, args ...any)
 }
@@ -51,7 +52,7 @@ func (r credentialRevoker) shouldRevoke(b roleBinding) bool {
 	return b.isKubeconfigBinding() && b.Metadata.Name != rendezvous.UserNamePrefix+r.user
 }
 
-// Kubernetes authorizes a request only when it begins.
+// openConnectionsWarning is needed because Kubernetes authorizes a request only when the request begins.
 const openConnectionsWarning = "not ended: open watches, and exec and port-forward sessions\n" +
 	`to end them, restart the API servers afterwards: see docs/rotate-secrets.md, "End open connections"`
 
@@ -95,7 +96,8 @@ func (r credentialRevoker) revokeAll(ctx context.Context) error {
 	return errors.Join(r.revokeKubeconfigs(ctx), r.deleteJoinTokens(ctx))
 }
 
-// revokeKubeconfigs checks the result, because a binding with a finalizer still grants access.
+// revokeKubeconfigs deletes the ClusterRoleBindings of Muster's kubeconfigs. It then checks that they are gone,
+// because a binding with a finalizer still grants access.
 func (r credentialRevoker) revokeKubeconfigs(ctx context.Context) error {
 	before, err := kubeapi.List[roleBinding](ctx, r.api, clusterRoleBindingsPath)
 	if err != nil {
@@ -115,7 +117,8 @@ func (r credentialRevoker) revokeKubeconfigs(ctx context.Context) error {
 	return err
 }
 
-// deleteJoinTokens keeps the bootstrap tokens that people or other controllers have created.
+// deleteJoinTokens deletes Muster's bootstrap tokens. It keeps the tokens that users or other controllers have
+// created.
 func (r credentialRevoker) deleteJoinTokens(ctx context.Context) error {
 	type token struct {
 		Metadata kubeapi.Metadata

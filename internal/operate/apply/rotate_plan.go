@@ -16,7 +16,7 @@ import (
 
 const rendezvousUnitFile = "/etc/systemd/system/muster-rendezvous.service"
 
-// outdatedCredentials returns the files of a control plane that a rotation still has to replace.
+// outdatedCredentials returns the paths of the files that a rotation still has to replace on a control plane.
 func (m *comparedMachine) outdatedCredentials() []string {
 	files := []string{plan.CAFile, "/etc/muster/rendezvous/node.crt", "/etc/muster/rendezvous/node.key"}
 	if m.OnDisk[backup.SettingsPath] != "" {
@@ -33,7 +33,8 @@ func (m *comparedMachine) keepsBackupSettings() bool {
 	return m.OnDisk[backup.SettingsPath] != "" && m.Desired[backup.SettingsPath] != ""
 }
 
-// buildPlan reads only the control planes, because a worker that has joined needs no credential of Muster.
+// buildPlan plans the rotation. It reads only the control planes, because a worker needs none of Muster's credentials
+// after it has joined.
 func (r *secretsRotator) buildPlan(ctx context.Context) error {
 	if err := r.readSecretsRecord(ctx, r.API); err != nil {
 		return err
@@ -62,7 +63,7 @@ func (r *secretsRotator) buildPlan(ctx context.Context) error {
 	hasOldCA := func(m *comparedMachine) bool { return !m.IsSameCluster(m.Observed) }
 	r.needsRevocation = r.storedSecrets.isRotating() || slices.ContainsFunc(comparedMachines(nodeStates), hasOldCA)
 	isRecorded := string(r.storedSecrets.RotatedTo) == r.fingerprint
-	if !isRecorded && r.rotation.OldIsEarlier { // a restore has brought back the kubeconfigs of the old secrets
+	if !isRecorded && r.rotation.OldIsEarlier { // a restore has made the kubeconfigs of the old secrets valid again
 		r.needsRevocation = true
 	}
 	if !r.needsRevocation && !isRecorded {
@@ -89,8 +90,9 @@ func (r *secretsRotator) buildPlan(ctx context.Context) error {
 	return nil
 }
 
-// classifyControlPlane decides whether a control plane can take part. One that is down does not stop a rotation that has begun:
-// the others need the same secrets to regain the store's quorum, without which gen remove cannot remove it.
+// classifyControlPlane decides whether a control plane takes part in the rotation, is skipped, or blocks the rotation.
+// A control plane that is down does not block a rotation that has already begun. The remaining ones need identical
+// secrets to regain the store's quorum, without which gen remove cannot remove the failed one.
 func (r *secretsRotator) classifyControlPlane(n *nodeState) {
 	switch m := n.machine; {
 	case n.isDeadControlPlane() && r.storedSecrets.isRotating():
@@ -112,7 +114,8 @@ func (r *secretsRotator) classifyControlPlane(n *nodeState) {
 	}
 }
 
-// findUnjoinedControlPlanes reports the control planes that trust the old secrets, and have no Node through which to change that.
+// findUnjoinedControlPlanes returns a refusal for each control plane that trusts the old secrets but has no Node.
+// Without a Node, gen cannot send it a job.
 func (r *secretsRotator) findUnjoinedControlPlanes(ctx context.Context, reachable []string) (lines session.Lines) {
 	for _, name := range reachable {
 		if !r.Nodes().ControlPlanes().Has(name) && r.rotation.CheckRotated(ctx, name) != nil {
@@ -165,7 +168,8 @@ func (r *secretsRotator) warnAboutBootConfigs() {
 	}
 }
 
-// warnAboutLostSalt is for a record of an earlier release, whose digests depend on the lost file.
+// warnAboutLostSalt warns if the digests in the cluster's record depend on the lost secrets file. That is the case if
+// an earlier release, which stored no salt, wrote the record.
 func (r *secretsRotator) warnAboutLostSalt(ctx context.Context) error {
 	if r.rotation.OldCA != nil || len(r.storedSecrets.Salt) > 0 {
 		return nil

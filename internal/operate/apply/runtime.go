@@ -16,18 +16,20 @@ func (m *comparedMachine) restartsRuntime() bool {
 	return m.ChangesRuntimeConfig() || m.crioPackages != nil || m.containerdPackages != nil
 }
 
-// stopsContainers is also true for another CRI-O, which removes the containers of an older minor version.
+// stopsContainers reports whether a change of the container runtime stops the machine's containers. This includes a
+// new CRI-O, which removes the containers of an older minor version.
 func (m *comparedMachine) stopsContainers() bool {
 	return m.HasEffect(change.EffectDocker) || m.HasEffect(change.EffectDockerTrustedCAs) || m.crioPackages != nil ||
 		m.containerdPackages != nil
 }
 
-// addedPackages leaves out those of the runtime, which are never installed without a drain.
+// addedPackages returns the packages that were added to packages.extra. It omits the container runtime's packages,
+// which are never installed without a drain.
 func (m *comparedMachine) addedPackages() []string {
 	return pick.Without(m.AddedItems("PACKAGES_EXTRA"), m.Conf.List("PACKAGES_RUNTIME"))
 }
 
-// planCRIO gives CRI-O the minor version of Kubernetes, unless the spec names a version.
+// planCRIO plans to upgrade CRI-O to the minor version of Kubernetes, unless the spec pins a version.
 func (p *machinePlanner) planCRIO(m *comparedMachine) {
 	runs, isCRIO := strings.CutPrefix(m.Object.Status.NodeInfo.ContainerRuntimeVersion, "cri-o://")
 	minor := p.version.MinorNumber()
@@ -50,7 +52,8 @@ func (p *machinePlanner) planCRIO(m *comparedMachine) {
 	}
 }
 
-// checkRuntimeRestart lets no setting stop the pods of a machine that cannot be drained, unless people have asked for it.
+// checkRuntimeRestart refuses a runtime change that stops the containers of a machine that cannot be drained. The
+// change is allowed if the user passed -no-drain, or if the machine reboots anyway.
 func (p *machinePlanner) checkRuntimeRestart(m *comparedMachine) {
 	if !m.stopsContainers() {
 		return

@@ -24,27 +24,32 @@ const (
 	secretsRecordName     = "muster-applied"
 )
 
-// secretsRecord is the part of the cluster's record that has to outlive a secrets file. It is the data of a Secret.
+// secretsRecord has the salt and the state of rotations, which must survive the replacement or loss of a secrets file.
+// It is stored as the data of a Secret.
 type secretsRecord struct {
-	// Salt is the key of all digests in the cluster's record. With another one, every add-on would seem to have changed.
+	// Salt is the HMAC key of all digests in the cluster's record. With a different salt, every add-on would appear to
+	// have changed.
 	Salt []byte `json:"salt"`
-	// RotatingTo is the fingerprint of an unfinished rotation's new secrets, and RotatedTo that of the last finished one.
+	// RotatingTo is the fingerprint of an unfinished rotation's new secrets. RotatedTo is the same for the last
+	// finished rotation.
 	RotatingTo []byte `json:"rotatingTo"`
 	RotatedTo  []byte `json:"rotatedTo"`
-	// RotatingFrom has the secrets that an unfinished rotation replaces, and Retired those that finished ones have replaced.
+	// RotatingFrom lists the secrets that an unfinished rotation replaces. Retired lists the secrets that finished
+	// rotations have replaced.
 	RotatingFrom caDigests `json:"rotatingFrom"`
 	Retired      caDigests `json:"retired"`
 }
 
-// caDigests identifies secrets by their rendezvous CA, because the fingerprint of a lost file is unknown.
+// caDigests identifies secrets files by the SHA-256 of their rendezvous CA, because the fingerprint of a lost file is
+// unknown.
 type caDigests []string
 
 func caDigest(certificate []byte) string { return fmt.Sprintf("%x", sha256.Sum256(certificate)) }
 
-// MarshalJSON returns a value of a Secret, with one digest on each line.
+// MarshalJSON encodes the digests as a value in a Secret's data, with one digest per line.
 func (d caDigests) MarshalJSON() ([]byte, error) { return json.Marshal([]byte(strings.Join(d, "\n"))) }
 
-// UnmarshalJSON reads what MarshalJSON returns.
+// UnmarshalJSON decodes the output of MarshalJSON.
 func (d *caDigests) UnmarshalJSON(text []byte) error {
 	var lines []byte
 	err := json.Unmarshal(text, &lines)
@@ -52,7 +57,8 @@ func (d *caDigests) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// withRotationStarted returns the record of a rotation from oldCAs to newCA, which may reverse an unfinished one.
+// withRotationStarted returns the record for a rotation from oldCAs to newCA. The new rotation may reverse an
+// unfinished one.
 func (s secretsRecord) withRotationStarted(salt []byte, fingerprint string, newCA []byte, oldCAs ...[]byte) secretsRecord {
 	from := slices.Clone(s.RotatingFrom)
 	for _, ca := range oldCAs {
@@ -69,17 +75,17 @@ func (s secretsRecord) withRotationFinished() secretsRecord {
 	return secretsRecord{Salt: s.Salt, RotatedTo: s.RotatingTo, Retired: slices.Concat(s.Retired, pick.Without(s.RotatingFrom, s.Retired))}
 }
 
-// errSecretsRetired is for the secrets file of the spec.
+// errSecretsRetired means that a finished rotation has replaced the spec's secrets file.
 var errSecretsRetired = errors.New("this secrets file is retired, because a rotation has replaced it: get the current secrets file and spec")
 
-// rendezvousCA returns the rendezvous CA of the spec's secrets.
+// rendezvousCA returns the rendezvous CA certificate of the spec's secrets.
 func (r *runRequest) rendezvousCA() []byte {
 	i := slices.IndexFunc(r.desired, func(w *change.DesiredState) bool { return w.Plan.Target.IsControlPlane() })
 	return r.desired[i].Files[plan.CAFile].Contents
 }
 
-// hasRetiredSecrets reports whether a finished rotation has replaced the spec's secrets. Earlier releases recorded no retired
-// secrets, but the salt shows which ones the cluster once had.
+// hasRetiredSecrets reports whether a finished rotation has replaced the spec's secrets. Earlier releases recorded no
+// retired secrets, so it also checks whether the stored salt was derived from the spec's secrets.
 func (r *runRequest) hasRetiredSecrets() bool {
 	if slices.Contains(r.storedSecrets.Retired, caDigest(r.rendezvousCA())) {
 		return true
@@ -88,7 +94,8 @@ func (r *runRequest) hasRetiredSecrets() bool {
 	return rotatedTo != "" && rotatedTo != r.Spec.Input.Rendezvous.Secrets.Fingerprint() && bytes.Equal(r.storedSecrets.Salt, r.specSalt)
 }
 
-// readSecretsRecord replaces the request's salt with the cluster's, if it has one.
+// readSecretsRecord reads the secretsRecord from the cluster. If the cluster has stored a salt, that salt replaces
+// r.Salt.
 func (r *runRequest) readSecretsRecord(ctx context.Context, api *kubeapi.Client) error {
 	var secret struct{ Data secretsRecord }
 	err := api.Get(ctx, kubeSystemSecretsPath+"/"+secretsRecordName, &secret)
@@ -113,7 +120,8 @@ func (s secretsRecord) save(ctx context.Context, api *kubeapi.Client) error {
 	return err
 }
 
-// saveSalt runs before the cluster needs it, because the secrets file may be lost by then.
+// saveSalt stores the salt in the cluster. It runs long before a rotation needs the stored salt, because the secrets
+// file may be lost by then.
 func (r *runRequest) saveSalt(ctx context.Context, api *kubeapi.Client) error {
 	if bytes.Equal(r.storedSecrets.Salt, r.Salt) {
 		return nil
@@ -123,7 +131,8 @@ func (r *runRequest) saveSalt(ctx context.Context, api *kubeapi.Client) error {
 	return record.save(ctx, api)
 }
 
-// withSecretsRecord gives an operation the cluster's salt, and makes it report an unfinished rotation.
+// withSecretsRecord wraps an operation, so that it uses the cluster's salt, and reports retired secrets or an
+// unfinished rotation.
 func (r *runRequest) withSecretsRecord(operation session.Operation) session.Operation {
 	return func(ctx context.Context, s *session.Session) (session.Work, error) {
 		if err := r.readSecretsRecord(ctx, s.API); err != nil {

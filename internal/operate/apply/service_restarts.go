@@ -2,7 +2,7 @@ package apply
 
 import "muster/templates"
 
-// addServiceRestarts lets the services that run read their changed files.
+// addServiceRestarts makes the job restart or reload the running services that read a changed file.
 func (j *applyJob) addServiceRestarts() {
 	for _, r := range j.UnitsToRestartOrReload() {
 		j.Steps = append(j.Steps, templates.StepReaders)

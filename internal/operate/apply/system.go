@@ -9,7 +9,8 @@ import (
 	"muster/internal/operate/apply/change"
 )
 
-// addTimeFileBackups names the files that the first boot's step writes, so that an undo has them.
+// addTimeFileBackups makes the job back up the files that the first boot's time step writes, so that a rollback can
+// restore them.
 func (j *applyJob) addTimeFileBackups() {
 	if !j.HasEffect(change.EffectTime) {
 		return
@@ -26,7 +27,7 @@ func (j *applyJob) addKernelArguments() {
 	j.Add("arguments_dropped", j.RemovedItems("KERNEL_ARGUMENTS")...)
 }
 
-// addFirewalldRules names rules as the options of firewall-cmd do.
+// addFirewalldRules adds the firewalld rules to open and to close, in the syntax of firewall-cmd's options.
 func (j *applyJob) addFirewalldRules() {
 	for _, kind := range []struct{ variable, option string }{
 		{"FIREWALL_PORTS", "port="}, {"FIREWALL_PROTOCOLS", "protocol="}, {"FIREWALL_SOURCES", "source="}, {"FIREWALL_RULES", "rich-rule="},
@@ -50,7 +51,7 @@ type portRange struct {
 	protocol    string
 }
 
-// parsePortRange reads FIRST[-LAST]/PROTOCOL, which the spec's rules have checked.
+// parsePortRange parses FIRST[-LAST]/PROTOCOL. It ignores errors, because the spec's rules have validated the text.
 func parsePortRange(text string) (p portRange) {
 	text, p.protocol, _ = strings.Cut(text, "/")
 	first, last, _ := strings.Cut(text, "-")

@@ -12,21 +12,23 @@ import (
 	"muster/templates"
 )
 
-// isDeadControlPlane reports whether a control plane was not read, because it is not Ready.
+// isDeadControlPlane reports whether the Node is a control plane that is not Ready and could not be read.
 func (n *nodeState) isDeadControlPlane() bool {
 	return n.IsControlPlane && n.err != nil && !n.Object.Ready()
 }
 
-// awaitsRepair reports whether a broken machine gets something that it cannot be judged by until its visit ends.
+// awaitsRepair reports whether the machine is marked broken, and this run installs OS updates on it or reboots it. Its
+// health can then be checked only after the whole update.
 func (m *comparedMachine) awaitsRepair() bool {
 	return (m.getsOSUpdates || m.needsReboot) && rolling.BrokenReason(m.Node) != ""
 }
 
-// skipsHealthCheck reports whether a machine keeps its job's changes even if it is unhealthy afterwards.
+// skipsHealthCheck reports whether a machine keeps its job's changes even if the machine is unhealthy afterwards.
 func (m *comparedMachine) skipsHealthCheck() bool { return m.awaitsRepair() || m.staysUnfinished }
 
-// checkControlPlaneHealth refuses the run for control planes that are dead or unhealthy, and returns these. A dead one does not
-// stop harmless changes, and a broken one not its own mending.
+// checkControlPlaneHealth refuses the run if control planes are dead or unhealthy, and returns their Nodes. A dead
+// control plane does not block changes that restart nothing. A broken control plane does not block the OS update or
+// reboot that may fix it.
 func (in *preflight) checkControlPlaneHealth(ctx context.Context) (unhealthyNodes session.Nodes, err error) {
 	dead := pick.Where(in.nodeStates, (*nodeState).isDeadControlPlane)
 	in.controlPlane.IgnoreHealth(session.NodesOf(dead))
@@ -37,13 +39,15 @@ func (in *preflight) checkControlPlaneHealth(ctx context.Context) (unhealthyNode
 					"one off, and it is not Ready: repair it, or remove it with "+in.Hints.Command("remove", "-off", n.Name))
 		}
 	}
-	// It goes before the other control planes only if no other one is unfinished.
+	// Excuse a broken control plane only if it is the only unfinished one. Only then is it certain to be updated
+	// before the other control planes.
 	unfinished := pick.Where(in.machines, func(m *comparedMachine) bool { return m.IsControlPlane && rolling.HasUnfinishedChange(m.Node) })
 	if len(unfinished) == 1 && unfinished[0].awaitsRepair() {
 		in.controlPlane.IgnoreHealth(session.NodesOf(unfinished))
 	}
 	var unhealthy session.Lines
-	err = in.Await(ctx, 120*in.Pause, func() (err error) { // a controller that has lost its Lease needs a minute to be Ready again
+	// A controller that has lost its Lease needs a minute to become Ready again.
+	err = in.Await(ctx, 120*in.Pause, func() (err error) {
 		if unhealthy, err = in.controlPlane.Problems(ctx, session.NodesOf(in.comparedControlPlanes())); err != nil ||
 			len(in.plan.Refusals) > 0 {
 			return err
@@ -59,7 +63,7 @@ func (in *preflight) checkControlPlaneHealth(ctx context.Context) (unhealthyNode
 	})), nil
 }
 
-// isNonDisruptiveRun reports whether the run restarts nothing, and cannot cut a control plane off.
+// isNonDisruptiveRun reports whether the run restarts nothing, and cannot make a control plane unreachable.
 func (s *clusterState) isNonDisruptiveRun() bool {
 	changesShared := slices.ContainsFunc(s.kubeadmConfigMaps(), func(c *kubeadmConfigMap) bool { return len(c.next.Changed) > 0 })
 	return !changesShared && len(s.addons) == 0 && !slices.ContainsFunc(s.machines, func(m *comparedMachine) bool {
@@ -69,10 +73,11 @@ func (s *clusterState) isNonDisruptiveRun() bool {
 	})
 }
 
-// needsEarlyRecheck reports whether a machine that an earlier run has broken has to be judged before its own turn,
-// because other machines change earlier.
+// needsEarlyRecheck reports whether a machine that an earlier run has broken must be checked at the start of this run.
+// That is necessary if control planes would change before that machine's batch.
 func (s *clusterState) needsEarlyRecheck(m *comparedMachine) bool {
-	if rolling.BrokenReason(m.Node) == "" || m.runsKubeadm { // then it is the first of them
+	// A broken machine that runs kubeadm is the first control plane to change anyway.
+	if rolling.BrokenReason(m.Node) == "" || m.runsKubeadm {
 		return false
 	}
 	return slices.ContainsFunc(s.machines, func(other *comparedMachine) bool {

@@ -16,15 +16,16 @@ import (
 	"muster/templates"
 )
 
-// osUpdates is a machine's answer to the call of that name. templates/scripts/list-updates.sh has its format.
+// osUpdates lists the OS updates that are available to a machine. It is parsed from the output of
+// templates/scripts/list-updates.sh.
 type osUpdates struct {
-	// packages are "NAME VERSION".
+	// Each item of packages has the form "NAME VERSION".
 	packages, kept, failures []string
 	otherRelease             string
 	interrupted, listed      bool
-	// oldKernels are the packages that the system's own limit removes.
+	// oldKernels lists the kernel packages that exceed the OS's limit on installed kernels, and will be removed.
 	oldKernels []string
-	// These are MiB.
+	// These sizes are in MiB.
 	bootFree, bootNeeded, bootFreed, size int
 	knowsBootSpace, hasReleasever         bool
 }
@@ -66,7 +67,8 @@ func (m *comparedMachine) packageManager() string { return m.Plan.Profile.Packag
 // packageListTimeout is how long a machine may take to fetch its package lists.
 const packageListTimeout = 5 * time.Minute
 
-// readOSUpdates asks each machine, because no two need have the same packages.
+// readOSUpdates lists the available OS updates if the user passed -patch. It queries every selected machine, because
+// their installed packages may differ.
 func (r *clusterReader) readOSUpdates(ctx context.Context, all []*nodeState, jobs *jobBuilder) error {
 	if !r.Patch {
 		return nil
@@ -93,7 +95,7 @@ func (r *clusterReader) readOSUpdates(ctx context.Context, all []*nodeState, job
 
 var (
 	kernelPackagePattern = regexp.MustCompile(`^(linux-image-|kernel(-core|[0-9.]*)? )`)
-	// kubernetesPackagePattern are the packages whose versions only the spec chooses.
+	// kubernetesPackagePattern matches the packages whose versions only the spec may change.
 	kubernetesPackagePattern = regexp.MustCompile(`^(kubeadm|kubelet|kubectl|cri-o) `)
 )
 
@@ -167,7 +169,8 @@ func (p *machinePlanner) checkOSUpdates(m *comparedMachine) {
 	}
 }
 
-// irreversibleChanges names what no undo takes back.
+// irreversibleChanges lists the machine's changes that a rollback cannot revert: OS updates, added packages, and
+// changes that a reboot activates.
 func (m *comparedMachine) irreversibleChanges() (items []string) {
 	if m.getsOSUpdates {
 		items = m.updates.packages
@@ -189,7 +192,7 @@ func (j *applyJob) addOSUpdates() {
 	}
 }
 
-// planLines returns the plan's lines for the updates.
+// planLines returns the lines that describe the OS updates in the plan.
 func (u osUpdates) planLines() (lines []string) {
 	if u.interrupted {
 		lines = append(lines, "finish an interrupted installation of packages, and install all updates")
@@ -205,7 +208,8 @@ func (u osUpdates) planLines() (lines []string) {
 	return lines
 }
 
-// wrapList lists items after a title, in lines that fit next to the names of machines.
+// wrapList returns a title followed by comma-separated items. The lines are wrapped to fit next to the plan's column
+// of machine names.
 func wrapList(title string, items []string) string {
 	const width = 100
 	lines := []string{title}
