@@ -12,18 +12,17 @@ import (
 	"muster/internal/spec"
 )
 
-// Artifact is something that a mirror needs.
+// Artifact is a container image, chart, package source or file that must be copied to a mirror.
 type Artifact struct {
-	// From is where its publisher has it, and To where machines ask for it. From is empty if the spec has the only name
-	// that gen knows for it: it is on no mirror, or gen does not know its publisher.
+	// From is the upstream location, and To is the location that machines download from. From is empty if the artifact
+	// is not mirrored, or if gen does not know its upstream.
 	From, To string
-	// Suite is that of a source for apt, with its components.
+	// Suite is an apt source's suite, followed by its components.
 	Suite string
-	// Repo and Version are those of a chart.
+	// Repo and Version are set only for charts.
 	Repo, Version string
 }
 
-// artifactSet has nothing twice.
 type artifactSet map[Artifact]bool
 
 func (c artifactSet) add(from, to, suite string) {
@@ -40,9 +39,10 @@ func (c artifactSet) sorted() []Artifact {
 	})
 }
 
-// ImageArtifacts returns the container images of some machines. all are the machines of the whole cluster.
+// ImageArtifacts returns the container images that the given machines pull. all lists every machine in the cluster.
 func ImageArtifacts(cluster *spec.Cluster, machines, all []plan.Machine) []Artifact {
-	controlPlane := all[slices.IndexFunc(all, func(m plan.Machine) bool { return m.Target.IsControlPlane() })] // a spec has one
+	// A valid spec has a control plane.
+	controlPlane := all[slices.IndexFunc(all, func(m plan.Machine) bool { return m.Target.IsControlPlane() })]
 	allNodeImages, controlPlaneImages := ClusterImages(controlPlane)
 	originals := upstreamImageNames(cluster, controlPlane)
 	found := artifactSet{}
@@ -54,7 +54,7 @@ func ImageArtifacts(cluster *spec.Cluster, machines, all []plan.Machine) []Artif
 	return found.sorted()
 }
 
-// upstreamImageNames returns the publishers' names of the images that a spec can rename, by the names in the cluster.
+// upstreamImageNames maps the names of the images that a spec can override to their upstream names.
 func upstreamImageNames(cluster *spec.Cluster, controlPlane plan.Machine) map[string]string {
 	configuration := clusterConfiguration(controlPlane)
 	own := controlPlane.Version.ImagesFor(configuration)
@@ -67,7 +67,7 @@ func upstreamImageNames(cluster *spec.Cluster, controlPlane plan.Machine) map[st
 	return originals
 }
 
-// withoutKey returns a copy of a mapping without a key, at any depth.
+// withoutKey returns a copy of a map with the key removed at every depth.
 func withoutKey(mapping map[string]any, unwanted string) map[string]any {
 	kept := maps.Clone(mapping)
 	delete(kept, unwanted)
@@ -79,7 +79,7 @@ func withoutKey(mapping map[string]any, unwanted string) map[string]any {
 	return kept
 }
 
-// normalizeImageName returns the name of an image with its registry, and with a tag or a digest but not both.
+// normalizeImageName returns an image's fully qualified name, with a tag or a digest but not both.
 func normalizeImageName(image string) string {
 	name, err := reference.ParseDockerRef(image)
 	if err != nil {
@@ -88,7 +88,7 @@ func normalizeImageName(image string) string {
 	return name.String()
 }
 
-// ImageRegistry returns the registry in the name of an image. It returns "" for a text that is no such name.
+// ImageRegistry returns the registry part of an image name, or "" if the name is invalid.
 func ImageRegistry(image string) string {
 	name, err := reference.ParseDockerRef(image)
 	if err != nil {
@@ -97,7 +97,8 @@ func ImageRegistry(image string) string {
 	return spec.NormalizeRegistryName(reference.Domain(name))
 }
 
-// mirroredImageName returns the name of an image at the first place where a machine asks for it.
+// mirroredImageName returns an image's name on the first mirror that the machine tries, or its normalized name if
+// there is no mirror.
 func mirroredImageName(m plan.Machine, image string) string {
 	registry := ImageRegistry(image)
 	mirrors := RegistryMirrorURLs(m, registry)
@@ -106,14 +107,14 @@ func mirroredImageName(m plan.Machine, image string) string {
 	}
 	first := spec.ParseMirror(mirrors[0])
 	project, found := first.ProjectPath()
-	if !found { // no name of an image leads to this path
+	if !found { // the mirror's path cannot be expressed in an image name
 		return normalizeImageName(image)
 	}
 	_, rest, _ := strings.Cut(normalizeImageName(image), "/")
 	return first.URL.Host + project + "/" + rest
 }
 
-// ChartArtifacts returns the charts that some machines have from registries and repositories.
+// ChartArtifacts returns the charts that the given machines get from registries and repositories.
 func ChartArtifacts(machines []plan.Machine) []Artifact {
 	found := artifactSet{}
 	for _, m := range machines {
@@ -132,7 +133,8 @@ func ChartArtifacts(machines []plan.Machine) []Artifact {
 	return found.sorted()
 }
 
-// PackageSourceArtifacts returns the package sources of some machines, with their architectures in place of the variables.
+// PackageSourceArtifacts returns the package sources of the given machines, with architecture variables such as
+// $basearch expanded.
 func PackageSourceArtifacts(cluster *spec.Cluster, machines []plan.Machine) []Artifact {
 	found := artifactSet{}
 	for _, m := range machines {
@@ -155,21 +157,21 @@ func PackageSourceArtifacts(cluster *spec.Cluster, machines []plan.Machine) []Ar
 	return found.sorted()
 }
 
-// RPMArchitectures has rpm's names of the architectures.
+// RPMArchitectures maps Go's architecture names to rpm's.
 var RPMArchitectures = map[string]string{"amd64": "x86_64", "arm64": "aarch64"}
 
 func isHTTPURL(url string) bool {
 	return strings.HasPrefix(url, "https://") || strings.HasPrefix(url, "http://")
 }
 
-// FileArtifacts returns the files of some machines. Several copies of a key may have one destination, which needs them
-// all.
+// FileArtifacts returns the files that the given machines download. Several upstream versions of a signing key may
+// share one destination, which must then contain all of them.
 func FileArtifacts(cluster *spec.Cluster, machines []plan.Machine) []Artifact {
 	found := artifactSet{}
 	for _, m := range machines {
 		settings := m.Variables()
 		originals := upstreamFileURLs(m, settings)
-		urls := slices.DeleteFunc(FileURLs(m), func(url string) bool { // ChartArtifacts has these
+		urls := slices.DeleteFunc(FileURLs(m), func(url string) bool { // ChartArtifacts lists the charts
 			return slices.ContainsFunc(m.Addons, func(a plan.Addon) bool { return a.Chart.Known() && a.URL == url })
 		})
 		for _, url := range settings["KEY_URLS"] {
@@ -191,8 +193,8 @@ func FileArtifacts(cluster *spec.Cluster, machines []plan.Machine) []Artifact {
 	return found.sorted()
 }
 
-// upstreamFileURLs returns the publishers' URLs of the files that gen recognizes by a digest or a fingerprint, by the
-// URLs on the machine.
+// upstreamFileURLs maps the machine's download URLs to upstream URLs, for the files that gen recognizes by digest or
+// key fingerprint.
 func upstreamFileURLs(m plan.Machine, settings map[string][]string) map[string][]string {
 	originals := map[string][]string{}
 	if url, digest := (spec.Helm{}).DownloadSource(m.Target.Architecture.V); slices.Contains(settings["HELM_SHA256"], digest) {

@@ -10,18 +10,19 @@ import (
 	"muster/internal/spec"
 )
 
-// Image is a container image, with the reason why a machine pulls it.
+// Image is a container image that a machine pulls.
 type Image struct {
 	Name string
-	// At is the place in the spec of the manifest that names it, if there is one.
+	// At is the position in the spec of the manifest that refers to the image, if any.
 	At problem.At
-	// IsAddon is true if the nodes become Ready without it.
+	// IsAddon is true if Nodes become Ready without the image.
 	IsAddon bool
-	// TagIsGuessed is true if kubeadm may ask for another tag.
+	// TagIsGuessed is true if kubeadm may pull a different tag.
 	TagIsGuessed bool
 }
 
-// ClusterImages returns the images that a control plane makes every machine pull, and those for control planes alone.
+// ClusterImages derives the cluster's images from a control plane's plan: the images that any machine may pull, and
+// the images that only control planes pull.
 func ClusterImages(controlPlane plan.Machine) (allNodeImages, controlPlaneImages []Image) {
 	settings := controlPlane.Variables()
 	of := controlPlane.Version.ImagesFor(clusterConfiguration(controlPlane))
@@ -52,7 +53,7 @@ func MachineImages(m plan.Machine, allNodeImages, controlPlaneImages []Image) []
 	return all
 }
 
-// StaticPodImages returns the images of a machine's own static pods.
+// StaticPodImages returns the images of the static pods that the spec and its snippets add to a machine.
 func StaticPodImages(m plan.Machine) []Image {
 	var ofSpec []string
 	var ofSnippets []Image
@@ -68,7 +69,7 @@ func StaticPodImages(m plan.Machine) []Image {
 	return append(newImageList(ofSpec, m.Target.Files.At, true), ofSnippets...)
 }
 
-// AddonManifestImages returns the images of an add-on's manifest.
+// AddonManifestImages returns the container images in an add-on's manifest.
 func AddonManifestImages(manifest []byte, at problem.At) []Image {
 	return newImageList(containerImageNames(manifest), at, true)
 }

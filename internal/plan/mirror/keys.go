@@ -8,19 +8,21 @@ import (
 	"muster/internal/kube"
 )
 
-// minorVersionInURLPattern splits a URL at the last minor version in its path, as fetch_minors in templates/scripts/keys.sh does.
+// minorVersionInURLPattern splits a URL at the last minor version in its path, as fetch_minors in
+// templates/scripts/keys.sh does.
 var minorVersionInURLPattern = regexp.MustCompile(`^([^/]*//[^?#]*/v1\.)([1-9][0-9]{0,2})(/.*)$`)
 
-// keyURLsPerMinorVersion returns the URLs of a key that a mirror needs for a cluster: that of the cluster's minor version, whose
-// copy fits the signature of its packages, and those up to the newest one, which has the latest extension. It leaves
-// out the versions between the cluster's and the URL's, because machines go on past these if they are missing.
+// keyURLsPerMinorVersion returns the versioned URLs of a package signing key that a mirror needs. The key of the
+// cluster's minor version matches the packages' signatures. The keys of later versions are included because the newest
+// has the latest expiry date. Versions between the cluster's and the URL's are omitted, because machines skip them if
+// they are missing.
 func keyURLsPerMinorVersion(url string, version kube.Version) []string {
 	parts := minorVersionInURLPattern.FindStringSubmatch(url)
 	if parts == nil {
 		return nil
 	}
-	named, _ := strconv.Atoi(parts[2]) // the pattern has only digits
-	if named < kube.OldestMinor {      // it is the version of another program
+	named, _ := strconv.Atoi(parts[2]) // the pattern matches only digits
+	if named < kube.OldestMinor {      // not a Kubernetes version
 		return nil
 	}
 	with := func(minor int) string { return fmt.Sprint(parts[1], minor, parts[3]) }
@@ -31,7 +33,7 @@ func keyURLsPerMinorVersion(url string, version kube.Version) []string {
 	return urls
 }
 
-// replaceMinorVersion returns the URL of a key with the minor version that another URL has in its path.
+// replaceMinorVersion returns url with its minor version replaced by the minor version in other.
 func replaceMinorVersion(url, other string) string {
 	return minorVersionInURLPattern.ReplaceAllString(url, "${1}"+minorVersionInURLPattern.FindStringSubmatch(other)[2]+"${3}")
 }

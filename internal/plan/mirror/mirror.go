@@ -1,9 +1,9 @@
-// Package mirror lists what the machines of a cluster fetch at their first boot, so that a mirror for sites without the
-// internet can be filled from it. It reads what the machines read: their settings, kubeadm's configuration and the
-// manifests.
+// Package mirror lists everything that a cluster's machines download at their first boot, so that users can fill a
+// mirror for an air-gapped site. Start reading at ListDownloads.
 //
-// A list that is made from the spec would have to repeat every decision of the plan, and would forget the next one.
-// So whatever a step fetches has to be named in node.conf.
+// The package reads the same inputs as the machines: node.conf, kubeadm's configuration and the manifests. Deriving
+// the list from the spec would duplicate every decision of package plan, and miss new ones. Everything that a step
+// downloads must therefore be named in node.conf.
 package mirror
 
 import (
@@ -17,29 +17,30 @@ import (
 	"muster/internal/plan"
 )
 
-// DownloadList is what machines fetch. Each list is sorted, and has nothing twice.
+// DownloadList lists everything that machines download. Each field is sorted and has no duplicates.
 type DownloadList struct {
-	// Images are the names of container images, as the machines ask for them.
+	// Images are the container image names that the machines pull.
 	Images []string
-	// Packages are what the machines give to apt or yum, which installs their dependencies too.
+	// Packages are the names that the machines pass to apt or yum. Dependencies are not listed.
 	Packages []string
-	// URLs are the addresses of files: keys of package sources, programs, archives of images, charts and manifests.
+	// URLs are the files to download: package signing keys, binaries, image archives, charts and manifests.
 	URLs []string
 	// NamedCharts are the arguments of helm pull for each chart from a registry or repository.
 	NamedCharts []string
-	// KeyCopies are further addresses at which machines look for the keys in URLs. They need not exist.
+	// KeyCopies are additional URLs at which machines look for the signing keys in URLs. These need not exist.
 	KeyCopies []string
-	// Sources are the addresses of the package sources that muster writes.
+	// Sources are the URLs of the package sources that Muster configures.
 	Sources []string
-	// UsesImageSources is true if a machine also uses the package sources of its image.
+	// UsesImageSources is true if a machine also uses the package sources of its OS image.
 	UsesImageSources bool
-	// Charts are those whose images are not in Images, because Helm makes their manifests on the machine.
+	// Charts are the charts whose images are missing from Images, because Helm renders them on the machine.
 	Charts []plan.Addon
-	// Manifests are the addresses of those whose images are not in Images, because the machine fetches the manifest.
+	// Manifests are the URLs of manifests whose images are missing from Images, because only the machine downloads
+	// them.
 	Manifests []string
 }
 
-// ListDownloads returns what some machines of a cluster fetch. all are the machines of the whole cluster.
+// ListDownloads returns everything that the given machines download. all lists every machine in the cluster.
 func ListDownloads(version kube.Version, machines, all []plan.Machine) DownloadList {
 	images := stringSet{}
 	packages := stringSet{}
@@ -74,7 +75,7 @@ func ListDownloads(version kube.Version, machines, all []plan.Machine) DownloadL
 		}
 	}
 	runsControlPlane := slices.ContainsFunc(machines, func(m plan.Machine) bool { return m.Target.IsControlPlane() })
-	for _, m := range all { // what the cluster runs can be on every machine
+	for _, m := range all { // cluster workloads can be scheduled on any machine
 		if !m.Target.IsControlPlane() {
 			continue
 		}
@@ -102,7 +103,7 @@ func ListDownloads(version kube.Version, machines, all []plan.Machine) DownloadL
 		Charts: slices.SortedFunc(maps.Values(charts), func(a, b plan.Addon) int { return strings.Compare(a.Name, b.Name) })}
 }
 
-// FileURLs returns the URLs of the files that a machine fetches, without those that gen itself writes.
+// FileURLs returns the URLs of the files that a machine downloads, except the files that gen generates.
 func FileURLs(m plan.Machine) []string {
 	urls := stringSet{}
 	for name, values := range m.Variables() {
@@ -120,10 +121,10 @@ func FileURLs(m plan.Machine) []string {
 
 func isURL(text string) bool { return strings.Contains(text, "://") }
 
-// generatedFileURLVariables has the settings with addresses of what gen itself writes.
+// generatedFileURLVariables are the node.conf variables whose URLs point to files that gen generates.
 var generatedFileURLVariables = map[string]bool{"RENDEZVOUS_URL": true, "FILES_URL": true}
 
-// stringSet has words that are not empty, and addresses that are on no image.
+// stringSet is a set of strings whose add method ignores empty strings and file:// URLs.
 type stringSet map[string]bool
 
 func (s stringSet) add(words ...string) {
@@ -136,19 +137,20 @@ func (s stringSet) add(words ...string) {
 
 func (s stringSet) sorted() []string { return slices.Sorted(maps.Keys(s)) }
 
-// profilePackages returns the packages that a machine installs, without the spec's own.
+// profilePackages returns the packages that a machine installs, except the spec's packages.extra.
 func profilePackages(m plan.Machine, settings map[string][]string) []string {
 	var all []string
 	for _, list := range []string{"PACKAGES_BASE", "PACKAGES_RUNTIME", "PACKAGES_KUBERNETES", "KERNEL_MODULES"} {
 		all = append(all, settings[list]...)
 	}
-	if m.Profile.Packages.Manager.V == "apt" && len(settings["KEY_FILES"]) > 0 { // what fetches and checks the keys
+	// these packages download and verify the signing keys.
+	if m.Profile.Packages.Manager.V == "apt" && len(settings["KEY_FILES"]) > 0 {
 		all = append(all, "ca-certificates", "curl", "gpg")
 	}
 	return all
 }
 
-// fileContents returns a file of a machine, or nil.
+// fileContents returns the contents of a planned file, or nil.
 func fileContents(m plan.Machine, path string) []byte {
 	i := slices.IndexFunc(m.Config.Files, func(f node.File) bool { return f.Path == path })
 	if i < 0 {
@@ -157,7 +159,7 @@ func fileContents(m plan.Machine, path string) []byte {
 	return m.Config.Files[i].Contents
 }
 
-// clusterConfiguration returns what a control plane would give to kubeadm init.
+// clusterConfiguration returns the ClusterConfiguration that a control plane would pass to kubeadm init.
 func clusterConfiguration(m plan.Machine) map[string]any {
 	for _, object := range decode.Objects(fileContents(m, plan.InitFile)) {
 		if object["kind"] == "ClusterConfiguration" {
@@ -167,7 +169,7 @@ func clusterConfiguration(m plan.Machine) map[string]any {
 	return nil
 }
 
-// containerImageNames returns the images of a manifest's containers.
+// containerImageNames returns the images of all containers and init containers in a manifest.
 func containerImageNames(manifest []byte) (all []string) {
 	var walk func(value any)
 	walk = func(value any) {

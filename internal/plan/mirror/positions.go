@@ -9,10 +9,11 @@ import (
 	"muster/internal/spec"
 )
 
-// SpecPositions has the first place of each text that a spec writes. It leads from a URL or an image back to the spec.
+// SpecPositions maps each string value in a spec to the position of its first occurrence. It is used to trace a URL or
+// an image back to the spec.
 type SpecPositions map[string]problem.At
 
-// IndexSpecPositions returns the places of a spec.
+// IndexSpecPositions returns the positions of all string values in a spec.
 func IndexSpecPositions(cluster *spec.Cluster) SpecPositions {
 	all := SpecPositions{}
 	decode.Walk(cluster, func(part decode.Part) bool {
@@ -24,7 +25,8 @@ func IndexSpecPositions(cluster *spec.Cluster) SpecPositions {
 	return all
 }
 
-// ImagePosition returns the place of an image's name, or else of the longest beginning of it, such as an imageRepository.
+// ImagePosition returns the position of an image name in the spec, or else of its longest prefix, such as an
+// imageRepository.
 func (p SpecPositions) ImagePosition(name string) problem.At {
 	for end := len(name); end > 0; end = strings.LastIndexAny(name[:end], "/:@") {
 		at := p[name[:end]]

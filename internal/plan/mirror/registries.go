@@ -10,10 +10,10 @@ import (
 	"muster/internal/spec"
 )
 
-// RuntimeConfigPaths have the settings of container runtimes.
+// RuntimeConfigPaths are the path prefixes of the container runtimes' configuration files.
 var RuntimeConfigPaths = []string{"/etc/containerd/", "/etc/docker/", "/etc/crio/", "/etc/containers/", "/var/lib/kubelet/config.json"}
 
-// LegacyRegistryLists returns the older settings of the machine's runtime for registries.
+// LegacyRegistryLists returns the older, runtime-specific registry settings for the machine's container runtime.
 func LegacyRegistryLists(m plan.Machine) spec.RegistryLists {
 	switch m.Runtime.Name {
 	case "docker":
@@ -25,12 +25,13 @@ func LegacyRegistryLists(m plan.Machine) spec.RegistryLists {
 	}
 }
 
-// RegistryMirrorURLs returns the URLs of the mirrors that a machine asks before a registry, in their order.
+// RegistryMirrorURLs returns the URLs of the mirrors that a machine tries before the registry, in order.
 func RegistryMirrorURLs(m plan.Machine, registry string) []string {
 	return m.Target.MirrorURLs(registry, decode.Strings(LegacyRegistryLists(m).RegistryMirrors))
 }
 
-// AlternativeImageSource says why the machine may get an image without the registries and their mirrors, or returns "".
+// AlternativeImageSource describes how the machine might get an image without the registries and their mirrors, or
+// returns "". The text completes a message that ends in "unless".
 func AlternativeImageSource(m plan.Machine) string {
 	t := m.Target
 	own := slices.IndexFunc(t.AllFiles(), func(f spec.File) bool {

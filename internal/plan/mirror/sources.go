@@ -10,21 +10,22 @@ import (
 	"muster/internal/spec"
 )
 
-// PackageSource is a package source in one of a machine's files.
+// PackageSource is an apt or yum repository that one of a machine's files defines.
 type PackageSource struct {
-	// Name is that of its section for yum, and that of its file for apt.
+	// Name is the section name for yum, and the file's base name for apt.
 	Name string
-	// URL may have variables of the package manager. Suite is for apt, and has the components after the suite.
+	// URL may contain package manager variables. Suite is an apt source's suite, followed by its components.
 	URL, Suite string
-	// IsIndirect is true if the URL leads to a list of servers or to a key, and not to packages.
+	// IsIndirect is true if URL points to a mirror list or a signing key rather than to packages.
 	IsIndirect bool
-	// File is the path of the file.
+	// File is the path of the file that defines the source.
 	File string
-	// signedBy and trusted are options of apt.
+	// signedBy and trusted are apt's options signed-by and trusted.
 	signedBy, trusted string
 }
 
-// PackageSources returns the package sources in the machine's files for apt and yum. An image has others of its own.
+// PackageSources returns the apt and yum sources in the machine's planned files. The OS image's sources are not
+// included.
 func PackageSources(m plan.Machine) (all []PackageSource) {
 	for _, f := range m.AllFiles() {
 		if !spec.IsInSnippet(f.At) || !m.DisablesOtherPackageSources() {
@@ -34,7 +35,7 @@ func PackageSources(m plan.Machine) (all []PackageSource) {
 	return all
 }
 
-// ParsePackageSources returns the package sources in a file.
+// ParsePackageSources returns the apt or yum sources that a file defines.
 func ParsePackageSources(f node.File) []PackageSource {
 	switch isApt := strings.HasPrefix(f.Path, "/etc/apt/sources.list"); {
 	case isApt && path.Ext(f.Path) == ".list":
@@ -47,8 +48,9 @@ func ParsePackageSources(f node.File) []PackageSource {
 	return nil
 }
 
-// ConflictsWith reports whether apt rejects two files for having one repository with different options. apt reads files in
-// the order of their names, and only the first may lack signed-by. Source: the behaviour of apt 2.6.
+// ConflictsWith reports whether apt would reject the two sources, because they define the same repository with
+// different options. apt reads files in alphabetical order, and only the first may omit signed-by. Source: the
+// behaviour of apt 2.6.
 func (s PackageSource) ConflictsWith(other PackageSource) bool {
 	if s.File == other.File || s.aptRepositoryID() != other.aptRepositoryID() {
 		return false
@@ -60,14 +62,14 @@ func (s PackageSource) ConflictsWith(other PackageSource) bool {
 	return s.trusted != other.trusted || (s.signedBy != other.signedBy && first.signedBy != "")
 }
 
-// aptRepositoryID returns what identifies a repository for apt.
+// aptRepositoryID returns the URL without its scheme, and the suite. apt identifies a repository by this pair.
 func (s PackageSource) aptRepositoryID() [2]string {
 	_, location, _ := strings.Cut(s.URL, ":")
 	suite, _, _ := strings.Cut(s.Suite, " ")
 	return [2]string{strings.TrimRight(location, "/"), suite}
 }
 
-// UsesOSImageSources reports whether a machine that installs packages also uses the package sources of its image.
+// UsesOSImageSources reports whether the machine installs packages while its OS image's package sources are enabled.
 func UsesOSImageSources(m plan.Machine) bool {
 	return m.Profile.Packages.Manager.Set && !m.Target.Packages.Preinstalled.V && !m.DisablesOtherPackageSources()
 }
@@ -87,7 +89,7 @@ func parseAptLines(f node.File) (all []PackageSource) {
 	return all
 }
 
-// parseAptStanzas reads the deb822 form of sources.list(5).
+// parseAptStanzas parses the deb822 format of sources.list(5).
 func parseAptStanzas(f node.File) (all []PackageSource) {
 	name := strings.TrimSuffix(path.Base(f.Path), ".sources")
 	for stanza := range strings.SplitSeq(string(f.Contents), "\n\n") {
@@ -122,7 +124,8 @@ func parseYumSections(f node.File) (all []PackageSource) {
 	return all
 }
 
-// parseKeyValueLines returns the values of lines like KEY=VALUE, by their keys in lower case. An indented line continues a value.
+// parseKeyValueLines parses lines like KEY=VALUE into a map with lowercase keys. An indented line continues the
+// previous value.
 func parseKeyValueLines(text, separator string) map[string]string {
 	fields := map[string]string{}
 	key := ""
