@@ -2,12 +2,12 @@ package profiles
 
 import "muster/internal/kube"
 
-// bootTestedVersions are releases of Kubernetes with which a test cluster has booted: the newest, and then the newest for profiles
-// that end earlier. test/docs compares what gen init writes with the results of the end-to-end cases.
+// bootTestedVersions are Kubernetes releases with which a test cluster has booted: the newest release first, then the
+// newest for profiles with a lower maximum version. test/docs checks gen init's output against the end-to-end results.
 var bootTestedVersions = []kube.Version{{Major: 1, Minor: 37, Patch: 3}, {Major: 1, Minor: 17, Patch: 4}}
 
-// SuggestedKubernetesVersion is the version of Kubernetes for a new cluster: the newest one that the profile fits and that has booted.
-// A user's profile that fits none of these gets its newest version.
+// SuggestedKubernetesVersion returns the version for a new cluster: the newest of bootTestedVersions that the profile
+// supports. If a custom profile supports none of them, it returns the profile's newest version.
 func (p *Profile) SuggestedKubernetesVersion() kube.Version {
 	newest := p.Newest()
 	for _, version := range bootTestedVersions {

@@ -13,16 +13,16 @@ import (
 	"muster/internal/kube"
 )
 
-// anyVersionKey is the key of binaries for versions that have no key of their own.
+// anyVersionKey is the fallback key in a profile's binaries, for Kubernetes versions that are not listed explicitly.
 const anyVersionKey = "v{version}"
 
-// digestsFile has a line for each program or archive, as sha256sum or sha512sum writes it, with the address in the place of a file's name.
-// `make digests` adds to it.
+// digestsFile has one line for each binary or archive, in the format of sha256sum or sha512sum, with a URL in place of
+// the file name. `make digests` adds new entries.
 //
 //go:embed digests.txt
 var digestsFile string
 
-// digestsByURL are those of digestsFile, by address.
+// digestsByURL returns digestsFile as a map from URL to digest.
 var digestsByURL = sync.OnceValue(func() map[string]string {
 	all := map[string]string{}
 	for line := range strings.Lines(digestsFile) {
@@ -32,10 +32,11 @@ var digestsByURL = sync.OnceValue(func() map[string]string {
 	return all
 })
 
-// versionPattern finds versions in addresses.
+// versionPattern matches a version such as v1.34.4 in a URL.
 var versionPattern = regexp.MustCompile(`v[0-9]+\.[0-9]+\.[0-9]+\b`)
 
-// versionsWithDigests are all versions that the list of digests names, sorted. Not all of them are Kubernetes' own.
+// versionsWithDigests returns all versions that appear in digestsFile, sorted. Some are versions of other projects
+// than Kubernetes.
 var versionsWithDigests = sync.OnceValue(func() []kube.Version {
 	var all []kube.Version
 	for url := range digestsByURL() {
@@ -47,25 +48,27 @@ var versionsWithDigests = sync.OnceValue(func() []kube.Version {
 	return slices.Compact(all)
 })
 
-// BinaryDownload is a program, or an archive of programs, for one version of Kubernetes and one architecture.
+// BinaryDownload is a binary, or an archive of binaries, for one Kubernetes version and one architecture.
 type BinaryDownload struct {
-	// Path is the program's path, or the folder that an archive is unpacked into.
+	// Path is the binary's path, or the directory into which an archive is unpacked.
 	Path string
-	// Extract is Whole for an archive, the name of one file in it if machines take only that, and empty for a program itself.
+	// Extract is ExtractAll to unpack an entire archive, a file name to extract only that file, and empty if the
+	// download is the binary itself.
 	Extract string
-	// URL is empty if the profile has no build for the architecture. Digest is a SHA-256 or SHA-512, and empty if none is known.
+	// URL is empty if the profile has no build for the architecture. Digest is a SHA-256 or SHA-512, or empty if it is
+	// unknown.
 	URL, Digest string
 }
 
-// ExtractAll says that all of an archive is unpacked.
+// ExtractAll is the value of BinaryDownload.Extract that unpacks the entire archive.
 const ExtractAll = "."
 
-// kubernetesBinaryURLPattern matches the address of one of Kubernetes' programs.
+// kubernetesBinaryURLPattern matches the upstream URL of a Kubernetes binary.
 var kubernetesBinaryURLPattern = regexp.MustCompile(`^https://dl\.k8s\.io/release/(v[0-9.]+)/bin/linux/([a-z0-9]+)/(kube[a-z]+)$`)
 
-// OrFromReleaseArchive returns the program as it is if its digest is known. Otherwise it returns the program out of
-// the archive of its release, if
-// the digest of that is known and the program keeps its name.
+// OrFromReleaseArchive returns p unchanged if its digest is known. Otherwise it returns a download that extracts the
+// binary from the Kubernetes release archive, provided that the archive's digest is known and the binary is not
+// renamed.
 func (p BinaryDownload) OrFromReleaseArchive() BinaryDownload {
 	archive := kubernetesBinaryURLPattern.ReplaceAllString(p.URL, "https://dl.k8s.io/$1/kubernetes-node-linux-$2.tar.gz")
 	name := path.Base(p.URL)
@@ -75,9 +78,8 @@ func (p BinaryDownload) OrFromReleaseArchive() BinaryDownload {
 	return p
 }
 
-// BinaryDownloads are the programs that a machine of an architecture fetches. Without Kubernetes' own, which the
-// profile may not have for the
-// version, they are not complete.
+// BinaryDownloads returns the binaries that a machine of the given architecture downloads. complete is false if the
+// profile has no Kubernetes binaries for the version.
 func (p *Profile) BinaryDownloads(version kube.Version, architecture string) (programs []BinaryDownload, complete bool) {
 	binaries, complete := p.Binaries.Get(version.String())
 	if !complete {
@@ -90,13 +92,15 @@ func (p *Profile) BinaryDownloads(version kube.Version, architecture string) (pr
 	return programs, complete || !p.Binaries.Set
 }
 
-// KeepalivedExtension is the system extension with keepalived for an architecture. Its URL is empty if the profile has none.
+// KeepalivedExtension returns the download of keepalived's system extension for an architecture. Its URL is empty if
+// the profile has none.
 func (p *Profile) KeepalivedExtension(architecture string) BinaryDownload {
 	source, _ := p.Keepalived.Sources.Get(architecture)
 	return p.Keepalived.resolveDownload(source, kube.Version{})
 }
 
-// resolveDownload is what a machine fetches from a source. Its digest is the source's own one, or the one that Muster supports.
+// resolveDownload returns the download of this binary from a source. It uses the source's sha256 if that is set, and
+// Muster's built-in digest otherwise.
 func (b Binary) resolveDownload(source Source, version kube.Version) BinaryDownload {
 	url := version.Fill(source.URL.V)
 	p := BinaryDownload{Path: b.Path.V, URL: url, Digest: digestsByURL()[url]}
@@ -109,9 +113,8 @@ func (b Binary) resolveDownload(source Source, version kube.Version) BinaryDownl
 	return p
 }
 
-// PinnedVersions are the versions of Kubernetes whose programs the profile fetches with a digest that is known for
-// every architecture. It is
-// empty for a profile with packages.
+// PinnedVersions returns the Kubernetes versions whose binaries have known digests for all of the profile's
+// architectures. It is empty for a profile that installs Kubernetes from packages.
 func (p *Profile) PinnedVersions() []string {
 	var all []string
 	for _, e := range p.Binaries.Entries {
@@ -129,7 +132,7 @@ func (p *Profile) PinnedVersions() []string {
 	return all
 }
 
-// SupportsVersion reports whether a version of Kubernetes is in the range of the profile.
+// SupportsVersion reports whether a Kubernetes version is within the profile's range.
 func (p *Profile) SupportsVersion(version kube.Version) bool {
 	return version.Fits(kube.MinorOf(p.Kubernetes.Min.V), kube.MinorOf(p.Kubernetes.Max.V))
 }
@@ -145,9 +148,8 @@ func hasDigests(programs []Binary, version kube.Version) bool {
 	return true
 }
 
-// ReportMissingDigests returns a line for each newest patch among the releases that there are which a built-in profile
-// fits, and cannot fetch
-// since its digests are not known.
+// ReportMissingDigests takes a list of upstream Kubernetes releases. For the newest patch of each minor version, it
+// returns one message per built-in profile that supports the release but lacks its digests.
 func ReportMissingDigests(there []string) []string {
 	newest := map[int]kube.Version{}
 	for _, text := range there {
@@ -157,7 +159,7 @@ func ReportMissingDigests(there []string) []string {
 	}
 	var lines []string
 	for _, name := range Names(Builtin) {
-		data, _ := Builtin.ReadFile(name + ".yaml") // it is there
+		data, _ := Builtin.ReadFile(name + ".yaml") // Names lists only files that exist
 		p := Read(data, name+".yaml", &problem.List{})
 		for _, v := range newest {
 			if p.Binaries.Set && p.SupportsVersion(v) && !slices.Contains(p.PinnedVersions(), v.String()) {

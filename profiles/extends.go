@@ -10,33 +10,35 @@ import (
 	"muster/internal/decode"
 )
 
-// MergeKey makes files add up by path.
+// MergeKey returns the path, by which files are merged when a profile extends another.
 func (f File) MergeKey() string { return f.Path.V }
 
-// MergeKey makes units add up by name.
+// MergeKey returns the name, by which units are merged when a profile extends another.
 func (u Unit) MergeKey() string { return u.Name.V }
 
-// MergeKey makes package sources add up by name.
+// MergeKey returns the name, by which repositories are merged when a profile extends another.
 func (r Repository) MergeKey() string { return r.Name.V }
 
-// MergedYAML is a profile as one text, with everything that it extends.
+// MergedYAML is the YAML of a profile, merged with all profiles that it extends.
 type MergedYAML struct {
 	Data []byte
-	// Files are the files that it was made of, by the name that problems are reported under.
+	// Files holds the contents of the merged files, keyed by the file name that error messages use.
 	Files map[string][]byte
-	// file is the profile's own file, and overlaid what came of several.
+	// file is the name of the profile's top-level file. overlaid is the merge result, or nil if the profile extends
+	// nothing.
 	file     string
 	overlaid *decode.OverlayResult
-	// builtin are the files that muster brings, and extends is where the profile's own file names the next one.
+	// builtin marks the files that are built into Muster. extends is the position of the extends key in the top-level
+	// file.
 	builtin map[string]bool
 	extends decode.At
-	// alias is the name by which the user's files extend a built-in one.
+	// alias is the name under which the user's files extend a built-in profile.
 	alias string
-	// lineage is that of the profile.
+	// lineage is the value for Profile.Lineage.
 	lineage []string
 }
 
-// Origin is where a place of the text was written.
+// Origin maps a position in the merged YAML to the file and position that it came from.
 func (t *MergedYAML) Origin(at decode.At) decode.Origin {
 	if t.overlaid == nil || !at.Known() {
 		return decode.Origin{File: t.file, At: at}
@@ -44,27 +46,27 @@ func (t *MergedYAML) Origin(at decode.At) decode.Origin {
 	return t.overlaid.Origin(at)
 }
 
-// fileHeader is what a file says about itself before anything else is read.
+// fileHeader holds the keys of a profile file that are read before the rest.
 type fileHeader struct {
 	decode.At
 	Extends text       `yaml:"extends"`
 	Aliases list[text] `yaml:"aliases"`
 }
 
-// parseHeader reads a file's header. Whatever is wrong in the file is reported when all of it is read.
+// parseHeader reads a profile file's header. It ignores errors, which are reported when the whole file is parsed.
 func parseHeader(data []byte) fileHeader {
 	var h fileHeader
 	decode.Some(&h, data)
 	return h
 }
 
-// Resolve merges a profile with those that it extends. It returns nil after it reported an error, as far as that can be told without
-// the merged text: Parse finds the others.
+// Resolve merges a profile with the profiles that it extends. It reports errors that prevent merging, and then returns
+// nil. Parse reports all other errors.
 func Resolve(data []byte, file string, problems *problem.List) *MergedYAML {
 	return ResolveWith(decode.ReadFile, data, file, problems)
 }
 
-// ResolveWith is Resolve for files that read returns.
+// ResolveWith is like Resolve, but uses read to load files.
 func ResolveWith(read decode.ReadFunc, data []byte, file string, problems *problem.List) *MergedYAML {
 	t := &MergedYAML{Data: data, Files: map[string][]byte{file: data}, file: file, builtin: map[string]bool{}}
 	layers := []decode.File{{Name: file, Text: data}}
@@ -102,7 +104,7 @@ func ResolveWith(read decode.ReadFunc, data []byte, file string, problems *probl
 	return t
 }
 
-// readBaseProfile reads the profile that another one extends.
+// readBaseProfile reads the profile that an extends key refers to.
 func readBaseProfile(read decode.ReadFunc, extends text, file string, above []decode.File, problems *problem.List) (decode.File, bool) {
 	refuse := func(instead, format string, args ...any) (decode.File, bool) {
 		own := problem.List{File: file}
@@ -110,7 +112,7 @@ func readBaseProfile(read decode.ReadFunc, extends text, file string, above []de
 		problems.Add(own.Sorted()[0])
 		return decode.File{}, false
 	}
-	if !extends.Set { // Overlay reports that
+	if !extends.Set { // decode.Overlay reports the invalid value
 		return decode.File{}, false
 	}
 	name := extends.V
@@ -124,7 +126,7 @@ func readBaseProfile(read decode.ReadFunc, extends text, file string, above []de
 	switch {
 	case err == nil && same < 0:
 		return decode.File{Name: next, Text: data}, true
-	case err == nil && !bytes.Equal(above[same].Text, data): // a file of the user's own that is called like a built-in one
+	case err == nil && !bytes.Equal(above[same].Text, data): // the user's file has the same name as a built-in profile
 		return decode.File{Name: "built-in " + next, Text: data}, true
 	case err == nil:
 		return refuse("extend another profile, or repeat the keys instead", "%s extends this file in turn", name)
@@ -139,7 +141,7 @@ func readBaseProfile(read decode.ReadFunc, extends text, file string, above []de
 	}
 }
 
-// Parse reads the text and holds it to rules. Problems are reported where the mistakes were written.
+// Parse decodes the merged YAML and applies the rules. Problems are reported at their position in the original files.
 func (t *MergedYAML) Parse(problems *problem.List, rules ...func(*Profile, *problem.List)) *Profile {
 	own := problem.List{File: t.file}
 	p := &Profile{}
@@ -149,7 +151,7 @@ func (t *MergedYAML) Parse(problems *problem.List, rules ...func(*Profile, *prob
 	p.applyRules(rules, &own)
 	for _, found := range own.Sorted() {
 		origin := t.Origin(found.At)
-		if t.builtin[origin.File] { // where nobody can mend what does not fit the user's own file
+		if t.builtin[origin.File] { // users cannot edit a built-in file, so report the problem in their file
 			at := t.nearestPosition(found.Path)
 			origin = decode.Origin{File: t.file, At: decode.At{Path: found.Path, Line: at.Line, Column: at.Column}}
 		}
@@ -159,7 +161,8 @@ func (t *MergedYAML) Parse(problems *problem.List, rules ...func(*Profile, *prob
 	return p
 }
 
-// nearestPosition returns the place of the smallest part around a path that the profile's own file has, or else of extends.
+// nearestPosition returns the position of path, or of its nearest parent, in the profile's top-level file. It falls
+// back to the position of the extends key.
 func (t *MergedYAML) nearestPosition(path string) decode.At {
 	own, places := &Profile{}, map[string]decode.At{}
 	decode.IntoPart(own, t.Files[t.file], &problem.List{})
@@ -167,7 +170,7 @@ func (t *MergedYAML) nearestPosition(path string) decode.At {
 		places[part.At.Path] = part.At
 		return true
 	})
-	if item := listIndexPattern.FindStringIndex(path); item != nil { // it has another number there
+	if item := listIndexPattern.FindStringIndex(path); item != nil { // list indexes differ between the merged YAML and the file
 		path = path[:item[0]]
 	}
 	for ; path != ""; path = decode.ParentPath(path) {
@@ -180,8 +183,8 @@ func (t *MergedYAML) nearestPosition(path string) decode.At {
 
 var listIndexPattern = regexp.MustCompile(`\[[0-9]`)
 
-// CheckWithoutBase holds to rules what a file says itself, without the profiles that it extends: so much can be told
-// if they cannot be merged.
+// CheckWithoutBase applies the rules to one file, ignoring the profiles that it extends. It is the fallback if the
+// profiles cannot be merged.
 func CheckWithoutBase(data []byte, file string, problems *problem.List, rules ...func(*Profile, *problem.List)) {
 	own := problem.List{File: file}
 	p := &Profile{}
@@ -192,7 +195,8 @@ func CheckWithoutBase(data []byte, file string, problems *problem.List, rules ..
 	}
 }
 
-// applyRules applies the rules. They are silent about values that could not be read; a file that is no profile has none.
+// applyRules runs the rules on the profile. Rules ignore values that failed to decode. No rule runs if the file is not
+// a profile at all.
 func (p *Profile) applyRules(rules []func(*Profile, *problem.List), problems *problem.List) {
 	p.migrateRuntimeService(problems)
 	if !p.Known() || (!p.Name.Known() && !p.Extends.Known() && !p.Format.Known()) {

@@ -30,12 +30,14 @@ type ImageSource struct {
 	SHA256 text `yaml:"sha256" pattern:"digest" example:"b967f1fa0e36621c402d38bb560eb4a943954d5cf5a00e5150842f6f5da73455"`
 }
 
-// UseAliasImage gives a profile the image of the name by which a spec has found it: Alma's for alma9-containerd.
+// UseAliasImage selects the OS image for the alias by which a spec refers to the profile, such as AlmaLinux for
+// alma9-containerd.
 func (p *Profile) UseAliasImage(name string) {
 	p.applyAliasImage(name, func(ImageSource) bool { return false })
 }
 
-// applyAliasImage keeps the sources that are the user's own.
+// applyAliasImage replaces the profile's image sources with the alias's, but keeps the sources for which own returns
+// true.
 func (p *Profile) applyAliasImage(name string, own func(ImageSource) bool) {
 	for _, alias := range p.Image.Aliases.Entries {
 		if !strings.HasPrefix(name, alias.Key) {

@@ -2,8 +2,8 @@ package profiles
 
 import _ "embed"
 
-// JSONSchema is the shape of a profile's file as a JSON Schema of draft 7, for editors. It is made from this package's types and comments
-// by cmd/specdoc (make docs).
+// JSONSchema is the JSON Schema (draft 7) of a profile file, for editors. cmd/specdoc generates it from this package's
+// types and comments (make docs).
 //
 //go:embed schema.json
 var JSONSchema []byte

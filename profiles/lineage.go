@@ -6,8 +6,8 @@ import (
 	"muster/internal/decode"
 )
 
-// sameOSLineage returns the names of the profiles in layers, of which each extends the one before it, that are for the same operating
-// system as the last one. Ubuntu's profile extends Debian's, and is for another system.
+// sameOSLineage returns the names of the profiles in layers that are for the same OS as the last layer. Each layer
+// extends the previous one. For example, Ubuntu's profile extends Debian's, but Debian is not in Ubuntu's lineage.
 func sameOSLineage(layers []decode.File) (names []string) {
 	var releases []string
 	var variant string
@@ -36,6 +36,6 @@ func sameOSLineage(layers []decode.File) (names []string) {
 	return names
 }
 
-// Lineage returns the names of the profile and of those that it extends for the same operating system. It is empty for a profile
-// that extends none.
+// Lineage returns the names of the profile and of its base profiles for the same OS. It is empty if the profile
+// extends nothing.
 func (p *Profile) Lineage() []string { return p.lineage }

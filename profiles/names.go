@@ -10,12 +10,14 @@ import (
 	"muster/internal/base/problem"
 )
 
-// IsPath reports whether a value of profile is the path of a file, and not the name of a built-in profile.
+// IsPath reports whether a value of the spec's profile field is a file path rather than the name of a built-in
+// profile.
 func IsPath(profile string) bool {
 	return strings.HasPrefix(profile, "./") || strings.HasPrefix(profile, "../") || strings.HasPrefix(profile, "/")
 }
 
-// LooksLikePath reports whether somebody meant a path, but did not write ./ before it. The advice is what to write.
+// LooksLikePath reports whether a profile name is probably a path that lacks the leading ./, or a URL. advice is the
+// suggested fix.
 func LooksLikePath(profile string) (advice string, looks bool) {
 	if strings.Contains(profile, "://") {
 		return "download the file, and use its path", true
@@ -23,16 +25,16 @@ func LooksLikePath(profile string) (advice string, looks bool) {
 	return "use ./" + profile, strings.Contains(profile, "/") || strings.HasSuffix(profile, ".yaml")
 }
 
-// osNamePattern finds the name of the operating system at the start of a profile's name.
+// osNamePattern matches the OS name at the start of a profile's name.
 var osNamePattern = regexp.MustCompile(`^[a-z]*`)
 
-// nonAlphanumericPattern finds characters that a profile's name does not have in its part for the operating system.
+// nonAlphanumericPattern matches the characters that never appear in the OS part of a profile's name.
 var nonAlphanumericPattern = regexp.MustCompile(`[^a-z0-9]`)
 
-// UnknownNameAdvice returns the advice for a name that no built-in profile has.
+// UnknownNameAdvice returns the suggested fix for a profile name that is not built in.
 func UnknownNameAdvice(name string, names []string) string {
 	near := problem.Nearest(name, names)
-	if near != "" && problem.Distance(name, near) <= 2 { // a typing error
+	if near != "" && problem.Distance(name, near) <= 2 { // probably a typo
 		return "did you mean " + near + "?"
 	}
 	const own = "for another OS create mine.yaml, with extends: %s and what differs, and select it with " +
@@ -45,7 +47,7 @@ func UnknownNameAdvice(name string, names []string) string {
 	if len(related) == 0 {
 		return "gen profiles lists all names; " + fmt.Sprintf(own, "NAME")
 	}
-	letters := nonAlphanumericPattern.ReplaceAllString(strings.ToLower(name), "") // ubuntu-24.04 is ubuntu2404
+	letters := nonAlphanumericPattern.ReplaceAllString(strings.ToLower(name), "") // ubuntu-24.04 becomes ubuntu2404
 	closer := slices.DeleteFunc(slices.Clone(related), func(n string) bool { return !strings.HasPrefix(n, letters) })
 	if len(closer) > 0 {
 		related = closer
@@ -55,7 +57,8 @@ func UnknownNameAdvice(name string, names []string) string {
 	return "did you mean " + meant + "? Or " + fmt.Sprintf(own, related[0])
 }
 
-// ResolveRelativePath returns the path of a file that a spec or profile names, as seen from the current folder.
+// ResolveRelativePath resolves name relative to the directory of file, which is a spec or a profile. An absolute name
+// is returned unchanged.
 func ResolveRelativePath(file, name string) string {
 	if filepath.IsAbs(name) {
 		return name

@@ -8,10 +8,11 @@ import (
 	"muster/internal/decode"
 )
 
-// rpmVersionPattern finds the version in NAME-VERSION, which may have an epoch or be a pattern.
+// rpmVersionPattern matches the version in NAME-VERSION. The version may have an epoch, a wildcard or a placeholder.
 var rpmVersionPattern = regexp.MustCompile(`-([0-9]+([.:*].*)?|\{.*)$`)
 
-// ParseName returns the name of a package as a spec or the profile writes it, and whether a version follows the name.
+// ParseName returns the package name from a package entry in a spec or profile, and whether the entry also has a
+// version.
 func (p Packages) ParseName(written string) (name string, hasVersion bool) {
 	if p.Manager.V == "yum" {
 		name = rpmVersionPattern.ReplaceAllString(written, "")
@@ -23,8 +24,8 @@ func (p Packages) ParseName(written string) (name string, hasVersion bool) {
 	return written, false
 }
 
-// replacesRuntimePackage reports whether a package of a spec takes the place of one of Runtime: as another version of it, or as one of
-// Replacements.
+// replacesRuntimePackage reports whether an entry of packages.extra replaces a package of the container runtime. It
+// does if it is another version of that package, or is listed for it in Replacements.
 func (p Packages) replacesRuntimePackage(extra, own string) bool {
 	name, _ := p.ParseName(extra)
 	ownName, _ := p.ParseName(own)
@@ -32,8 +33,8 @@ func (p Packages) replacesRuntimePackage(extra, own string) bool {
 	return (name == ownName && extra != name) || slices.Contains(decode.Strings(replaced), ownName)
 }
 
-// RuntimePackagesWith returns the runtime's packages for a machine with extra packages: those of the profile that stay, and
-// those of extra that replace the others.
+// RuntimePackagesWith returns the container runtime's packages for a machine with extra packages. kept lists the
+// profile's packages that remain, and chosen lists the extra packages that replace the others.
 func (p Packages) RuntimePackagesWith(extra []string) (kept, chosen []string) {
 	kept = decode.Strings(p.Runtime)
 	for _, written := range extra {
@@ -46,8 +47,8 @@ func (p Packages) RuntimePackagesWith(extra []string) (kept, chosen []string) {
 	return kept, chosen
 }
 
-// RuntimeVersionWith returns RuntimeVersion, or "" if extra packages replace the runtime itself, which is the first of
-// its packages.
+// RuntimeVersionWith returns RuntimeVersion, or "" if an extra package replaces the container runtime's main package,
+// which is the first in Packages.Runtime.
 func (p *Profile) RuntimeVersionWith(extra list[text]) string {
 	own := p.Packages.Runtime.Items
 	if len(own) > 0 && slices.ContainsFunc(extra.Items, func(e text) bool { return p.Packages.replacesRuntimePackage(e.V, own[0].V) }) {

@@ -11,7 +11,8 @@ import (
 	"muster/internal/kube"
 )
 
-// Check reports with what no machine of the profile would come up. The comments of the rules are in docs/profile.md.
+// Check reports mistakes in the profile that would break every machine. The rules' comments are published in
+// docs/profile.md.
 func (p *Profile) Check(problems *problem.List) {
 	for _, rule := range []func(*Profile, *problem.List){ruleVersionRange, ruleButane, ruleAbsolutePaths, rulePackageVersion,
 		rulePlaceholder, ruleBinarySource,
@@ -20,7 +21,7 @@ func (p *Profile) Check(problems *problem.List) {
 	}
 }
 
-// CheckAll reports also what only some specs would meet, for people who write a profile.
+// CheckAll is like Check, but also reports mistakes that affect only some specs. It is meant for authors of profiles.
 func (p *Profile) CheckAll(problems *problem.List) {
 	p.Check(problems)
 	for _, rule := range []func(*Profile, *problem.List){ruleDefaultVersion, ruleContainerdConfigVersion, ruleInstallsKubernetes,
@@ -30,7 +31,7 @@ func (p *Profile) CheckAll(problems *problem.List) {
 	}
 }
 
-// minorVersionPattern finds the minor version in what people write for one.
+// minorVersionPattern extracts MAJOR.MINOR from variants such as v1.34, 1.34.2 and 1.34.x.
 var minorVersionPattern = regexp.MustCompile(`^v?(1\.[0-9]+)(\.[0-9x]+)?$`)
 
 // Rule: min and max of kubernetes are minor versions, and min is not the newer one.
@@ -55,17 +56,18 @@ func ruleVersionRange(p *Profile, problems *problem.List) {
 
 // Rule: a profile with format: ignition says what Butane makes its documents for.
 func ruleButane(p *Profile, problems *problem.List) {
-	if p.Format.V == "ignition" && !p.Butane.Known() && !p.Extends.Known() { // which a merged profile does not have
+	if p.Format.V == "ignition" && !p.Butane.Known() && !p.Extends.Known() { // a merged profile has no extends key
 		problems.Errorf(problem.At{Path: "butane", Line: p.Line, Column: p.Column},
 			"use, for example, butane: {variant: flatcar, version: 1.1.0}", "is missing")
 	}
 }
 
-// SchemaPatterns has the expressions of the forms that only profiles have, for the JSON Schema. The others are those of package spec.
+// SchemaPatterns holds the regular expressions for the pattern tags that only profiles use, for the JSON Schema.
+// Package spec defines all other patterns.
 var SchemaPatterns = map[string]string{"programFolder": binaryDirPattern.String(), "digest": sha256Pattern.String(),
 	"minorVersion": `^1\.[0-9]{1,2}$`}
 
-// binaryDirPattern is a path that a unit and a script take without quotes.
+// binaryDirPattern matches an absolute path that needs no quoting in a unit or a script.
 var binaryDirPattern = regexp.MustCompile(`^(/[A-Za-z0-9._-]+)+$`)
 
 // Rule: paths are absolute. The folders paths.scripts and paths.bin have only letters, digits, and . _ - / in them.
@@ -109,7 +111,7 @@ func ruleReadOnlyPaths(p *Profile, problems *problem.List) {
 	}
 }
 
-// allBinaries are the programs that are fetched for any version.
+// allBinaries returns the binaries that the profile downloads, across all Kubernetes versions.
 func (p *Profile) allBinaries() []Binary {
 	all := slices.Clone(p.Programs.Items)
 	for _, version := range p.Binaries.Entries {
@@ -258,7 +260,7 @@ func ruleIPForwarding(p *Profile, problems *problem.List) {
 	}
 }
 
-// architectureAliases are those of machines, with other names that people know them by.
+// architectureAliases maps common architecture names to Muster's names. Muster's names map to "".
 var architectureAliases = map[string]string{"amd64": "", "arm64": "", "x86_64": "amd64", "x86-64": "amd64", "aarch64": "arm64",
 	"armv8": "arm64"}
 

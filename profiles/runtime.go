@@ -24,7 +24,7 @@ type Runtime struct {
 	Needs list[text] `yaml:"needs" example:"[docker.socket, containerd.service]"`
 }
 
-// migrateRuntimeService reads runtimeService as runtime.service.
+// migrateRuntimeService moves the value of runtimeService to runtime.service. It reports an error if both are set.
 func (p *Profile) migrateRuntimeService(problems *problem.List) {
 	if p.Runtime.Service.Known() && p.RuntimeService.Known() {
 		problems.Errorf(p.RuntimeService.At, "keep one of the two", "runtime.service says already which unit the runtime is")

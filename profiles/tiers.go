@@ -9,7 +9,7 @@ import (
 //go:embed tiers.txt
 var tiersFile string
 
-// profilesInTier returns the profiles on those lines of tiers.txt that begin with the word.
+// profilesInTier returns the profile names on the lines of tiers.txt that start with word.
 func profilesInTier(word string) []string {
 	var names []string
 	for line := range strings.Lines(tiersFile) {
@@ -23,7 +23,7 @@ func profilesInTier(word string) []string {
 // Recommended is the profile that the manual and the menu of gen init recommend for new clusters.
 var Recommended = profilesInTier("recommended")[0]
 
-// SupportTier says how well a built-in profile is tested. test/docs compares the tiers with docs/support.md.
+// SupportTier describes how well a built-in profile is tested. test/docs compares the tiers with docs/support.md.
 type SupportTier int
 
 // The tiers of the support matrix.
@@ -37,7 +37,7 @@ func (t SupportTier) String() string {
 	return [...]string{Tested: "tested", PartlyTested: "partly tested", NotTested: "not tested"}[t]
 }
 
-// TierOf returns the tier of a built-in profile.
+// TierOf returns the support tier of a built-in profile.
 func TierOf(name string) SupportTier {
 	switch {
 	case slices.Contains(profilesInTier("tested"), name):

@@ -11,10 +11,11 @@ import (
 //go:embed verifiers.txt
 var verifiersFile string
 
-// SignatureVerifier is a program that checks the signatures of package lists or packages. verifiers.txt describes each.
+// SignatureVerifier is the tool with which apt or yum verifies the signatures of package lists or packages.
+// verifiers.txt describes each tool.
 type SignatureVerifier string
 
-// The verifiers.
+// The signature verifiers that apt and yum use.
 const (
 	GPGV       SignatureVerifier = "gpgv"
 	SQV        SignatureVerifier = "sqv"
@@ -24,7 +25,7 @@ const (
 
 var verifiersByPackageManager = map[string][]SignatureVerifier{"apt": {GPGV, SQV}, "yum": {RPM, RPMSequoia}}
 
-// Verifiers returns those that the profile's machines may have.
+// Verifiers returns the signature verifiers that the profile's machines may use.
 func (p *Profile) Verifiers() []SignatureVerifier {
 	possible := verifiersByPackageManager[p.Packages.Manager.V]
 	var known []SignatureVerifier
