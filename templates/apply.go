@@ -2,7 +2,7 @@ package templates
 
 import "slices"
 
-// ApplyScript returns the script that runs a job of gen apply. It also has the first boot's steps whose functions
+// ApplyScript returns the script that runs a job of gen apply. It includes the first-boot steps whose functions
 // ApplySteps call. manager is the machine's package manager, or empty.
 func ApplyScript(manager string) ([]byte, error) {
 	called := []string{"prepare/packages-" + manager, "prepare/binaries", "prepare/images", "prepare/runtime-containerd",
@@ -20,7 +20,7 @@ func ApplyScript(manager string) ([]byte, error) {
 		compactTemplateLines("scripts/shorthands.sh"), compactTemplateLines("scripts/apply.sh"))), err
 }
 
-// ApplyCalls returns the functions that gen apply calls on a machine through its pod.
+// ApplyCalls returns the shell functions that gen apply calls on a machine through a pod on that machine.
 func ApplyCalls() []byte {
 	return textOf(slices.Concat(declareVariables(slices.Concat(Variables, CallVariables)),
 		compactTemplateLines("scripts/lib.sh"), compactTemplateLines("scripts/record.sh"), compactTemplateLines("scripts/cluster.sh"),
@@ -36,7 +36,8 @@ func ApplyCalls() []byte {
 		compactTemplateLines("scripts/calls.sh")))
 }
 
-// RenderChartScript returns the call render_chart, which needs ApplyCalls. It is sent only when a plan needs it.
+// RenderChartScript returns the shell function render_chart, which depends on ApplyCalls. It is sent to a machine only
+// when needed.
 func RenderChartScript() []byte {
 	return textOf(slices.Concat(compactTemplateLines("scripts/fetch.sh"), compactTemplateLines("scripts/addons.sh"),
 		compactTemplateLines("scripts/crds.sh"),

@@ -1,25 +1,25 @@
 package templates
 
-// JobStep is a step of a job on a running machine.
+// JobStep is one step of a gen apply job, which runs on an existing machine.
 type JobStep struct {
 	Step
 	Impact StepImpact
 }
 
-// StepImpact is the most that a step does to a machine.
+// StepImpact is the most disruptive effect that a step can have on a machine.
 type StepImpact int
 
 const (
-	// ImpactNoRestart steps restart no service.
+	// ImpactNoRestart means that the step restarts no service.
 	ImpactNoRestart StepImpact = iota
-	// ImpactRestart steps may restart one.
+	// ImpactRestart means that the step may restart a service.
 	ImpactRestart
-	// ImpactIrreversible steps may restart one, and have no undo.
+	// ImpactIrreversible means that the step may restart a service, and cannot be rolled back.
 	ImpactIrreversible
 )
 
-// The steps run in this order, and a job has some of them. Those of the phase prepare run once more, with the old
-// settings, if the job is undone.
+// A job runs a subset of these steps, in this order. If the job is rolled back, the steps of the phase prepare run
+// again with the old settings.
 var (
 	StepNodeName = registerJobStep(ImpactNoRestart, "apply", "node-name", "machines without NameDropIn")
 	StepAccounts = registerJobStep(ImpactNoRestart, "apply", "accounts", "new users")
@@ -27,7 +27,7 @@ var (
 	StepFiles    = registerJobStep(ImpactNoRestart, "apply", "files", "every job")
 	StepTrust    = registerJobStep(ImpactRestart, "apply", "trust", "trustedCAs")
 	StepDownload = registerJobStep(ImpactRestart, "apply", "download", "packages, binaries, files and images that later jobs need")
-	// StepKernelArguments comes before a package can run update-grub.
+	// StepKernelArguments must run before a package can call update-grub.
 	StepKernelArguments = registerJobStep(ImpactRestart, "apply", "kernel-arguments", "system.kernelArguments with cloud-init")
 	StepOldKernels      = registerJobStep(ImpactIrreversible, "apply", "old-kernels", "-patch")
 	StepPackages        = registerJobStep(ImpactRestart, "apply", "packages", "added packages.extra")
@@ -66,7 +66,7 @@ var (
 	StepLeave         = registerJobStep(ImpactRestart, "apply", "leave", "gen remove")
 )
 
-// ApplySteps are all steps of jobs, in the order in which they run.
+// ApplySteps lists all job steps in the order in which they run.
 var ApplySteps []JobStep
 
 func registerJobStep(impact StepImpact, phase, name, purpose string) JobStep {

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// JobVariables are all variables that gen writes into job.conf, besides those of JobOverrides. A name that ends in []
-// is an array. Tests compare the list with the scripts, and with package apply.
+// JobVariables lists the variables that gen writes into job.conf, in addition to JobOverrides. A name that ends in []
+// is an array. Tests compare the list with the scripts and with package apply.
 var JobVariables = []string{
 	"id", "node", "version", "manager", "rendezvous_port", "restore_files", "steps[]",
 	"file_paths[]", "file_sources[]", "file_modes[]", "file_owners[]", "file_seen[]", "new_files[]", "also_kept[]", "stale_keys[]",
@@ -22,26 +22,27 @@ var JobVariables = []string{
 	"node_uid", "servers[]", "retired_units[]",
 }
 
-// JobOverrides are the variables of the first boot to which job.conf may give other values.
+// JobOverrides lists the first-boot variables that job.conf may override.
 var JobOverrides = []string{
 	"WAIT", "POLL", "BOOT_LOADER", "PACKAGES_BASE[]", "PACKAGES_RUNTIME[]", "PACKAGES_KUBERNETES[]", "PACKAGES_EXTRA[]",
 	"BINARY_PATHS[]", "BINARY_EXTRACT[]", "BINARY_URLS[]", "BINARY_DIGESTS[]",
 	"MOUNTS[]", "MOUNTS_FORMAT[]", "MOUNTS_NAMED[]", "MOUNTS_SELECTED[]", "MOUNTS_RANDOM[]", "MOUNTS_IN_CLOUD",
 }
 
-// IsJobVariable reports whether job.conf may have a variable.
+// IsJobVariable reports whether job.conf may set the variable.
 func IsJobVariable(name string) bool {
 	return slices.ContainsFunc(slices.Concat(JobVariables, JobOverrides), func(v string) bool { return v == name || v == name+"[]" })
 }
 
-// CallVariables are all variables that gen sets for a function of ApplyCalls, besides some of Variables.
+// CallVariables lists the variables that gen sets for the functions in ApplyCalls, in addition to the node.conf
+// Variables.
 var CallVariables = []string{
 	"paths[]", "texts[]", "units[]", "services[]",
 	"manager", "packages[]", "urls[]", "images[]", "source_paths[]", "source_texts[]", "disk_floor",
 }
 
-// declareVariables returns lines that make variables empty, because node.conf and gen leave out empty ones. From there on,
-// any other variable has to be set before it is read.
+// declareVariables returns shell lines that initialize the variables as empty, because node.conf and gen omit empty
+// values. After these lines, reading any other unset variable is an error.
 func declareVariables(variables []string) []Line {
 	var assignments []string
 	for _, v := range variables {

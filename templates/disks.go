@@ -2,10 +2,11 @@ package templates
 
 import "slices"
 
-// DiskFunctionsScript returns the functions that say what a disk is, and whether it is blank.
+// DiskFunctionsScript returns the shell functions that describe a disk and check whether it is blank.
 func DiskFunctionsScript() string { return string(textOf(templateLines("scripts/disks.sh"))) }
 
-// PlanMountsScript returns the call plan_mounts, which needs ApplyCalls. Few runs make it, so other calls do not carry it.
+// PlanMountsScript returns the shell function plan_mounts, which depends on ApplyCalls. It is separate because few
+// runs need it.
 func PlanMountsScript() []byte {
 	return textOf(slices.Concat([]Line{{Text: "step() { :; }"}}, compactTemplateLines("scripts/disks.sh"),
 		compactTemplateLines("scripts/prepare/volumes.sh"),

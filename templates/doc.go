@@ -1,20 +1,22 @@
-// Package templates has the scripts and systemd units of the first boot: the steps, and the runner that runs them. The
-// scripts are the same for all machines. What differs is in /etc/muster/node.conf, which the plan writes. Nothing here
-// knows a spec or a profile.
+// Package templates contains the shell scripts and systemd units that run on machines, at the first boot and for gen
+// apply. The scripts are the same for all machines. Machine-specific settings are in /etc/muster/node.conf, which
+// package plan writes. This package knows nothing about specs or profiles. Start reading at Steps and Script.
 //
-// Each step has its own file here. A machine gets one file, muster.sh, with its steps: thirty small files would not
-// compress well. The file keeps the comments and indentation if the boot config has room for them: see Forms.
+// Each step is a separate file in this package. A machine gets its steps in a single file, muster.sh, because thirty
+// small files would not compress well. muster.sh keeps its comments and indentation if they fit into the boot config:
+// see ScriptVariants.
 //
-// The script of gen image is made in the same way: of steps of the first boot, those in scripts/image, and image.sh in
-// place of main.sh.
+// The script for gen image is assembled in the same way, from first-boot steps, the steps in scripts/image, and
+// image.sh in place of main.sh.
 //
-// A machine has no tool for JSON before its packages are installed, so tell in lib.sh, claim in worker.sh and
-// deployment in nginx.sh put it together from texts. No value there may need an escape: node names are DNS-1123
-// labels, the machine-id is hexadecimal, image names have no quote or backslash, and tell removes other characters
-// from an error. Any other value belongs in node.conf.
+// A machine has no JSON tool until its packages are installed. The shell functions tell (lib.sh), claim (worker.sh)
+// and deployment (nginx.sh) therefore build JSON by concatenating strings, and their values must never need escaping.
+// Node names are DNS-1123 labels, the machine-id is hexadecimal, image names contain no quote or backslash, and tell
+// strips such characters from error messages. Any other value belongs in node.conf.
 //
-// Steps and the agent call muster.sh reset, and not kubeadm reset, which empties folders in which the spec may have
-// files. kubeadm reset also finds etcd's data by a manifest that a power cut may have emptied. Up to 1.25 it then
-// keeps the data, and later it deletes the default folder, even on an old disk that has a cluster's data. So a
-// machine writes etcd.ours if /var/lib/etcd was empty before kubeadm, and only then empties it.
+// Steps and the agent call "muster.sh reset" instead of "kubeadm reset", which empties directories that may contain
+// the spec's files. kubeadm reset also locates etcd's data through a manifest that a power cut may have emptied. In
+// that case it keeps the data up to 1.25, and in later versions deletes the default directory, even on a reused disk
+// that holds a cluster's data. A machine therefore writes the marker etcd.ours if /var/lib/etcd was empty before
+// kubeadm ran, and empties the directory only if the marker exists.
 package templates

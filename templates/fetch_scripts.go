@@ -6,28 +6,29 @@ import (
 	"strings"
 )
 
-// FetcherScript returns the script that fetches the other scripts, if a boot config has no room for them.
+// FetcherScript returns the script that downloads the other scripts if they do not fit into the boot config.
 func FetcherScript() []byte {
 	return []byte(StripComments(string(embedded("scripts/fetch-scripts.sh"))))
 }
 
-// BundleFetcherScript returns what FetcherScript needs next to it, as fetch-bundle.sh, if there is no folder to fetch from.
+// BundleFetcherScript returns fetch-bundle.sh, which FetcherScript needs in the same directory if the cluster has no
+// file server to download from.
 func BundleFetcherScript() []byte {
 	return []byte(StripComments(string(embedded("scripts/fetch-bundle.sh"))))
 }
 
-// FetchDoneFile is a file that exists when FetcherScript has fetched everything.
+// FetchDoneFile is the marker file that FetcherScript creates once it has downloaded everything.
 const FetchDoneFile = "/var/lib/muster/fetched"
 
-// StripComments returns one of Muster's scripts or units without indentation and lines of comment. Each line keeps its
-// number, for gen explain.
+// StripComments removes indentation and comment lines from one of Muster's scripts or units. Line numbers are
+// preserved for gen explain.
 func StripComments(text string) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {
 		line = strings.TrimLeft(line, " ")
 		if strings.HasPrefix(line, "# ") {
 			line = "\n"
-			if out.Len() == 0 { // a text that begins with a blank line would be in base64, which takes more room
+			if out.Len() == 0 { // a text that starts with a blank line would be encoded in base64, which is larger
 				line = "#\n"
 			}
 		}
@@ -36,11 +37,11 @@ func StripComments(text string) string {
 	return out.String()
 }
 
-// IsBuiltinUnit reports whether a unit is one of Units.
+// IsBuiltinUnit reports whether name is one of the systemd units that Units returns.
 func IsBuiltinUnit(name string) bool { return units.Lookup(name) != nil }
 
-// AllScripts returns a text from which the scripts of any machine can be cut: muster.sh with all steps, and each script
-// that runs by itself.
+// AllScripts returns the text from which any machine's scripts can be extracted: muster.sh with all steps, followed by
+// each standalone script.
 func AllScripts() ([]byte, error) {
 	all, err := Script(Steps)
 	if err != nil {

@@ -1,7 +1,7 @@
 package templates
 
-// ImageSteps are the steps that bake an image, in the order in which they run. Those of the phase prepare find
-// nothing to do when a machine of the image boots.
+// ImageSteps are the steps that build an OS image for gen image, in the order in which they run. The steps of the
+// phase prepare then have nothing left to do when a machine boots from that image.
 var ImageSteps = []Step{
 	{"image", "files", "every image"},
 	{"prepare", "image-sources", "packages.repositories with a mirror of the system"},
@@ -16,12 +16,12 @@ var ImageSteps = []Step{
 	{"image", "clean", "every image"},
 }
 
-// ImageVariables are what the settings of an image have in addition to some of Variables.
+// ImageVariables lists the variables that an image build uses in addition to the node.conf Variables.
 var ImageVariables = []string{"DATA_ROOT", "HOSTS[]", "RUNTIME_SETTINGS", "DOCKER_LOGINS", "TRUSTS"}
 
-// ImageScript returns the script that bakes an image, without its first lines. These have to define three functions:
-// settings assigns the variables and SECRETS, proxy_settings those of the spec's proxy, and files calls lend for each
-// file.
+// ImageScript returns the script that builds an OS image, without its header. The caller's header must define three
+// shell functions: "settings" assigns the variables and SECRETS, "proxy_settings" assigns the spec's proxy variables,
+// and "files" calls "lend" to install each temporary file.
 func ImageScript(steps []Step) ([]byte, error) {
 	lines, err := defining(steps)
 	for _, file := range []string{"scripts/image/erased.sh", "scripts/image/in-use.sh", "scripts/image.sh"} {

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// RestoreIndentation returns the compact form of one of Muster's scripts with the indentation of its templates. It has the same
-// lines as that form. Any other text stays as it is.
+// RestoreIndentation adds the templates' indentation back to the compact variant of one of Muster's scripts, without
+// adding lines. Any other text is returned unchanged.
 func RestoreIndentation(script []byte) []byte {
 	commented := RestoreComments(script)
 	if bytes.Equal(commented, script) {
@@ -17,7 +17,7 @@ func RestoreIndentation(script []byte) []byte {
 	var out []byte
 	for line := range strings.Lines(string(script)) {
 		i := slices.IndexFunc(source, func(original string) bool { return compactLine(original) == strings.TrimSuffix(line, "\n") })
-		if i >= 0 { // the header is in no template
+		if i >= 0 { // the header lines come from no template
 			indentation := len(source[i]) - len(strings.TrimLeft(source[i], " \t"))
 			out = append(out, source[i][:indentation]...)
 			source = source[i+1:]

@@ -6,10 +6,10 @@ import (
 	"strings"
 )
 
-// installScriptParts are the files of install.sh, after the one that checks its integrity.
+// installScriptParts are the templates that make up install.sh, in order. They follow integrity.sh.
 var installScriptParts = []string{"contents", "checks", "ssh", "logins", "workloads", "preview", "ledger", "users", "main"}
 
-// installSharedFunctions are the functions that install.sh shares with the steps.
+// installSharedFunctions lists the shell functions that install.sh copies from the steps' scripts.
 var installSharedFunctions = []struct {
 	file      string
 	functions []string
@@ -23,8 +23,8 @@ var installSharedFunctions = []struct {
 	{"scripts/image/in-use.sh", []string{"signs_of_containers", "signs_in_processes", "callers", "inherited"}},
 }
 
-// InstallScriptCode returns the code of install.sh, which is the same for all nodes. It checks the script's integrity and
-// defines the function main, but does not call it.
+// InstallScriptCode returns the part of install.sh that is the same for all nodes. It checks the script's integrity
+// and defines the function main, but does not call main.
 func InstallScriptCode() ([]byte, error) {
 	lines := templateLines("scripts/install/integrity.sh")
 	for _, part := range installScriptParts {
@@ -43,7 +43,7 @@ func InstallScriptCode() ([]byte, error) {
 	return textOf(lines), nil
 }
 
-// extractShellFunction returns the definition of a shell function in a template, with the comment above it.
+// extractShellFunction returns the definition of a shell function in a template, including the comment above it.
 func extractShellFunction(file, name string) ([]Line, error) {
 	lines := templateLines(file)
 	first := slices.IndexFunc(lines, func(l Line) bool { return strings.HasPrefix(l.Text, name+"() ") })

@@ -1,7 +1,8 @@
 package templates
 
-// MissingNICsTemplate is the file of MissingNICsScript. A machine cannot fetch it, because it is for one without a network.
+// MissingNICsTemplate is the template of MissingNICsScript. The script is never downloaded, because it must work on a
+// machine without a network.
 const MissingNICsTemplate = "scripts/missing-nics.sh"
 
-// MissingNICsScript returns the script that says which NICs of the spec a machine lacks.
+// MissingNICsScript returns the script that reports which of the spec's NICs a machine lacks.
 func MissingNICsScript() []byte { return embedded(MissingNICsTemplate) }

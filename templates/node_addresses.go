@@ -1,4 +1,4 @@
 package templates
 
-// NodeAddressesScript returns the script that finds a machine's addresses of IPv4 and IPv6.
+// NodeAddressesScript returns the script that detects a machine's IPv4 and IPv6 addresses.
 func NodeAddressesScript() []byte { return embedded("scripts/node-addresses.sh") }

@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// RenewalTemplate is the main part of the script that renews the certificates of a control plane.
+// RenewalTemplate is the main template of the script that renews a control plane's certificates.
 const RenewalTemplate = "scripts/renew-certificates.sh"
 
-// RenewCertificatesScript returns the compact script that renews the certificates of a control plane.
+// RenewCertificatesScript returns the compact script that renews a control plane's certificates.
 func RenewCertificatesScript() []byte { return textOf(compactScript(renewalScriptBody())) }
 
-// renewalScriptBody returns the body of that script. Of the libraries it has only the functions that it calls, because the
-// size of user-data is limited.
+// renewalScriptBody returns the body of the certificate renewal script. It includes only the library functions that
+// the script calls, because the size of user-data is limited.
 func renewalScriptBody() []Line {
 	return slices.Concat(
 		extractShellFunctions("scripts/lib.sh", "load_conf", "wait_for", "rename_synced", "synchronised", "in_container"),
@@ -20,7 +20,8 @@ func renewalScriptBody() []Line {
 		templateSection(RenewalTemplate))
 }
 
-// extractShellFunctions returns the lines that define some functions of a template, each with the comment above it.
+// extractShellFunctions returns the definitions of the named shell functions in a template, each with the comment
+// above it.
 func extractShellFunctions(file string, names ...string) (lines []Line) {
 	inside := false
 	var comment []Line

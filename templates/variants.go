@@ -8,28 +8,30 @@ import (
 	"sync"
 )
 
-// The first lines of a script that is joined from templates, in each of its forms.
+// The header lines of an assembled script. The second line identifies the compact or the commented variant.
 const (
 	shebang         = "#!/bin/bash"
 	compactHeader   = "# gen show prints this file with its comments."
 	commentedHeader = "# gen made this file from its templates. The machine's settings are in /etc/muster/node.conf."
 )
 
-// ScriptVariants are the two texts of a script, which bash takes for the same. Nobody may change them.
+// ScriptVariants holds the compact and the commented text of a script, which behave identically in bash. The slices
+// are shared, and must not be modified.
 type ScriptVariants struct {
-	// Compact has no indentation, comments or blank lines. Plans have this one.
+	// Compact has no indentation, comments or blank lines. plan.Build uses this variant.
 	Compact   []byte
 	Commented []byte
 }
 
-// variantsCache has the results of VariantsOf, because a thousand machines have only a few different scripts.
+// variantsCache caches the results of VariantsOf, because a thousand machines share only a few distinct scripts.
 var variantsCache = struct {
 	sync.Mutex
 	byText map[string]ScriptVariants
 }{byText: map[string]ScriptVariants{}}
 
-// VariantsOf takes muster.sh or the script of the renewal in either form. Any other text is both of its forms. So is a
-// script that was edited, or that another gen has made.
+// VariantsOf returns both variants of muster.sh or of the certificate renewal script, given either variant. Any other
+// text is returned unchanged as both variants, including a script that was edited or that another gen version
+// generated.
 func VariantsOf(text []byte) ScriptVariants {
 	if !hasHeader(text, compactHeader) && !hasHeader(text, commentedHeader) {
 		return ScriptVariants{text, text}
@@ -48,7 +50,8 @@ func VariantsOf(text []byte) ScriptVariants {
 	return forms
 }
 
-// LineOrigins returns the lines of a script that VariantsOf knows, with the templates that they come from.
+// LineOrigins returns the lines of muster.sh or of the certificate renewal script, each with the template that it
+// comes from.
 func LineOrigins(script []byte) ([]Line, error) {
 	form := compactScript
 	if hasHeader(script, commentedHeader) {
@@ -65,7 +68,8 @@ func hasHeader(text []byte, header string) bool {
 	return bytes.HasPrefix(text, []byte(shebang+"\n"+header+"\n"))
 }
 
-// rebuildScriptBody returns muster.sh with the steps that a script lists, or the script of the renewal if it has no list.
+// rebuildScriptBody assembles the body of muster.sh from the steps that script lists. If script has no step list, it
+// returns the body of the certificate renewal script.
 func rebuildScriptBody(script []byte) []Line {
 	_, list, found := strings.Cut(string(script), "\n"+stepList)
 	if !found {
@@ -74,7 +78,7 @@ func rebuildScriptBody(script []byte) []Line {
 	list, _, _ = strings.Cut(list, ")\n")
 	labels := strings.Fields(list)
 	isAbsent := func(s Step) bool { return !slices.Contains(labels, s.label()) }
-	body, _ := join(slices.DeleteFunc(slices.Clone(Steps), isAbsent)) // each of Steps exists
+	body, _ := join(slices.DeleteFunc(slices.Clone(Steps), isAbsent)) // cannot fail, because every entry of Steps has a template
 	return body
 }
 
@@ -86,8 +90,8 @@ func commentedScript(body []Line) []Line {
 	return append([]Line{{Text: shebang}, {Text: commentedHeader}}, body...)
 }
 
-// templateLines returns the lines of a template, or nil if there is none. It leaves out the name of the shell, which
-// shellcheck takes only at the top of a file.
+// templateLines returns the lines of a template, or nil if the template does not exist. It omits the directive
+// "shellcheck shell=", which shellcheck accepts only at the top of a file.
 func templateLines(file string) (lines []Line) {
 	text, err := FS.ReadFile(file)
 	if err != nil {
@@ -101,12 +105,12 @@ func templateLines(file string) (lines []Line) {
 	return lines
 }
 
-// templateSection returns the lines of a template below its name.
+// templateSection returns the lines of a template, preceded by a heading with its file name.
 func templateSection(file string) []Line {
 	return append([]Line{{}, {Text: "# ---- " + file}}, templateLines(file)...)
 }
 
-// compactTemplateLines returns the lines of a template in the compact form.
+// compactTemplateLines returns the lines of a template without indentation, comments and blank lines.
 func compactTemplateLines(file string) []Line { return compactLines(templateLines(file)) }
 
 func compactLines(lines []Line) (kept []Line) {
@@ -119,9 +123,9 @@ func compactLines(lines []Line) (kept []Line) {
 	return kept
 }
 
-// compactLine returns a line of a template in the compact form, or "" for a comment or a blank line. It keeps shellcheck's
-// directives, so that the result passes shellcheck too. A test makes sure that no template has a string or
-// here-document over several lines, or a string with " # ".
+// compactLine strips the indentation and the comment from a template line, and returns "" if no code remains. It keeps
+// shellcheck directives, so that the result also passes shellcheck. A test ensures that no template has a multi-line
+// string or here-document, or a string that contains " # ".
 func compactLine(line string) string {
 	code, _, _ := strings.Cut(strings.TrimSpace(line), " # ")
 	if strings.HasPrefix(code, "#") && !strings.HasPrefix(code, "# shellcheck disable=") && code != "# shellcheck source=/dev/null" {
@@ -130,7 +134,8 @@ func compactLine(line string) string {
 	return code
 }
 
-// RestoreComments returns any of Muster's scripts with its comments, also those that only boot configs without room have.
+// RestoreComments returns the commented variant of any of Muster's scripts, including FetcherScript and
+// BundleFetcherScript.
 func RestoreComments(text []byte) []byte {
 	switch {
 	case bytes.Equal(text, FetcherScript()):
