@@ -1,9 +1,9 @@
-// Package advice checks planned machines. It sees the files, units and configurations that a machine gets, with
-// everything that muster, the profile and the spec put into them. So its rules need no guess about what muster writes.
-// Package spec has the rules about the spec itself.
+// Package advice checks planned machines for settings that would fail or have no effect. Its rules see the final
+// files, units and configurations of a machine, including everything that Muster and the profile add. Rules about the
+// spec itself are in package spec. Start reading at Check.
 //
-// A rule is a function whose comment starts with "Rule:". It is listed in a table at the top of its file, and has cases in a
-// file of testdata. contributing/development.md says what a new rule needs.
+// A rule is a function whose comment starts with "Rule:". It is listed in a table at the top of its file, and has test
+// cases in testdata. contributing/development.md describes how to add a rule.
 package advice
 
 import (
@@ -18,12 +18,13 @@ import (
 	"muster/internal/spec"
 )
 
-// rules check one machine each, in this order.
+// rules lists all rules in the order in which they run on each machine.
 var rules = slices.Concat(runtimeRules, containerdRules, containerdVersionRules, dockerRules, systemRules, kernelRules, firewallRules,
 	containerdDropInRules, diskRules, mountOrderRules, networkRules, sshAccessRules, immutableOSRules, airGapRules, sourceRules,
 	revertedSnippetRules)
 
-// Check reports what keeps planned machines from coming up, or has no effect on them.
+// Check runs all rules on the planned machines. It reports settings that would prevent a machine from coming up, or
+// that would have no effect.
 func Check(cluster *spec.Cluster, machines []plan.Machine, problems *problem.List) {
 	c := &checker{cluster: cluster, machines: machines, problems: problems, reported: map[string]bool{}, noticed: map[string]bool{}}
 	for _, p := range problems.Sorted() {
@@ -38,20 +39,22 @@ func Check(cluster *spec.Cluster, machines []plan.Machine, problems *problem.Lis
 	}
 }
 
-// checker is one run of the rules.
+// checker holds the state of one call to Check.
 type checker struct {
 	cluster  *spec.Cluster
 	machines []plan.Machine
 	problems *problem.List
-	// reported has the paths with a problem. One mistake gives one problem, also if many machines have it.
+	// reported holds the spec paths that already have an error or warning. A mistake is reported once, even if it
+	// affects many machines.
 	reported map[string]bool
-	// noticed has the paths with a notice, which must not hide a warning.
+	// noticed holds the spec paths that already have a notice. It is separate from reported, so that a notice does not
+	// suppress a warning.
 	noticed map[string]bool
-	// airGap is nil until a machine of an air-gapped site is checked.
+	// airGap is created on first use, and only for air-gapped clusters.
 	airGap *airGapChecker
 }
 
-// reportError reports an error: another program does not work with what is at the place.
+// reportError reports a setting that another program would fail on, unless the same spec path already has a problem.
 func (c *checker) reportError(at problem.At, instead, format string, args ...any) {
 	if !c.reported[at.Path] {
 		c.reported[at.Path] = true
@@ -59,7 +62,7 @@ func (c *checker) reportError(at problem.At, instead, format string, args ...any
 	}
 }
 
-// warn reports a warning.
+// warn reports a warning, unless the same spec path already has a problem.
 func (c *checker) warn(at problem.At, instead, format string, args ...any) {
 	if !c.reported[at.Path] {
 		c.reported[at.Path] = true
@@ -67,7 +70,7 @@ func (c *checker) warn(at problem.At, instead, format string, args ...any) {
 	}
 }
 
-// notice reports something with which the machine works.
+// notice reports a minor issue that does not stop the machine from working.
 func (c *checker) notice(at problem.At, instead, format string, args ...any) {
 	if !c.reported[at.Path] && !c.noticed[at.Path] {
 		c.noticed[at.Path] = true
@@ -75,8 +78,8 @@ func (c *checker) notice(at problem.At, instead, format string, args ...any) {
 	}
 }
 
-// warnUnlessInSnippet is warn for a mistake with which a machine can still work. In a snippet it is only a notice, because earlier
-// releases accepted such snippets with -strict.
+// warnUnlessInSnippet warns about a mistake that does not always break the machine. In a snippet it reports only a
+// notice, because earlier releases accepted such snippets with -strict.
 func (c *checker) warnUnlessInSnippet(at problem.At, instead, format string, args ...any) {
 	if spec.IsInSnippet(at) {
 		c.notice(at, instead, format, args...)
@@ -85,17 +88,18 @@ func (c *checker) warnUnlessInSnippet(at problem.At, instead, format string, arg
 	c.warn(at, instead, format, args...)
 }
 
-// fileContents returns the text of one of a machine's files, or "".
+// fileContents returns the contents of a planned file, or "" if the machine has no such file.
 func fileContents(m plan.Machine, file string) (text string) {
 	for _, f := range m.AllFiles() {
 		if f.Path == file {
-			text += string(f.Contents) // snippets can append
+			text += string(f.Contents) // snippets can append to a file
 		}
 	}
 	return text
 }
 
-// componentConfig returns the configuration of a program, or an empty one if the machine has none.
+// componentConfig returns the machine's configuration for a component such as the kubelet, or the zero value if there
+// is none.
 func componentConfig(m plan.Machine, program string) plan.ComponentConfig {
 	i := slices.IndexFunc(m.Documents, func(d plan.ComponentConfig) bool { return d.Program == program })
 	if i < 0 {
@@ -104,13 +108,14 @@ func componentConfig(m plan.Machine, program string) plan.ComponentConfig {
 	return m.Documents[i]
 }
 
-// nestedMap returns a mapping inside a configuration, or nil.
+// nestedMap returns the map at the key path, or nil.
 func nestedMap(value any, keys ...string) map[string]any {
 	mapping, _ := decode.Inside(value, keys...).(map[string]any)
 	return mapping
 }
 
-// commandOrUnitMentions reports whether a command before kubeadm or a unit has a text, such as the path of a file that it may write.
+// commandOrUnitMentions reports whether text, such as a file path, appears in a unit or in a command that runs before
+// kubeadm.
 func commandOrUnitMentions(m plan.Machine, text string) bool {
 	return slices.ContainsFunc(m.Target.CommandsBeforeKubeadm(), func(c spec.Value[string]) bool { return strings.Contains(c.V, text) }) ||
 		slices.ContainsFunc(m.Target.FromSnippets.Units, func(u spec.Unit) bool { return strings.Contains(u.Contents.V, text) }) ||

@@ -34,20 +34,22 @@ func ruleAirGapped(c *checker, m plan.Machine) {
 	c.airGap.checkCommands(m)
 }
 
-// airGapChecker is what the checks of all machines in an air-gapped site share.
+// airGapChecker checks that machines connect only to hosts inside the air-gapped site. One instance serves all
+// machines.
 type airGapChecker struct {
 	spec.AirGapped
 	spec      *spec.Spec
 	problems  *problem.List
 	positions mirror.SpecPositions
-	// allNodeImages and controlPlaneImages are the cluster's container images.
+	// allNodeImages and controlPlaneImages are the cluster's container images, grouped by the machines that pull them.
 	allNodeImages, controlPlaneImages []mirror.Image
-	// reported has the paths and hosts with a problem.
+	// reported holds the pairs of spec path and host that already have a problem.
 	reported map[[2]string]bool
 }
 
 func newAirGapChecker(c *checker) *airGapChecker {
-	first := slices.IndexFunc(c.machines, func(m plan.Machine) bool { return m.Target.IsControlPlane() }) // a spec has one
+	// A valid spec has a control plane.
+	first := slices.IndexFunc(c.machines, func(m plan.Machine) bool { return m.Target.IsControlPlane() })
 	s := &airGapChecker{AirGapped: c.cluster.Spec.AirGapped, spec: &c.cluster.Spec, problems: c.problems,
 		positions: mirror.IndexSpecPositions(c.cluster),
 		reported:  map[[2]string]bool{}}
@@ -55,17 +57,17 @@ func newAirGapChecker(c *checker) *airGapChecker {
 	return s
 }
 
-// hostAccess is a reason for which a machine connects to a host.
+// hostAccess describes one connection from a machine to a host, and its purpose.
 type hostAccess struct {
 	at problem.At
-	// address is a URL or a host.
+	// address is a URL, a host name or an IP address.
 	address       string
 	what, instead string
-	// unless says why the machine may do without the host, or is empty.
+	// unless describes when the machine does not need the host. If it is set, the problem is only a warning.
 	unless string
 }
 
-// checkHost reports a host outside the site, once for each place in the spec.
+// checkHost reports a host outside the air-gapped site, once for each position in the spec.
 func (s *airGapChecker) checkHost(m plan.Machine, u hostAccess) {
 	host := spec.ExtractHost(u.address)
 	key := [2]string{u.at.Path, host}
@@ -75,7 +77,7 @@ func (s *airGapChecker) checkHost(m plan.Machine, u hostAccess) {
 	s.reported[key] = true
 	instead := u.instead + "; or add " + host + " to airGapped.hosts if it is inside"
 	const what = "%s is outside the air-gapped site, and machines need it for %s"
-	if spec.IsInSnippet(u.at) { // see advise
+	if spec.IsInSnippet(u.at) { // only a notice: earlier releases accepted such snippets with -strict
 		s.problems.Add(problem.Problem{Severity: problem.Notice, At: u.at, Instead: instead, Message: fmt.Sprintf(what, host, u.what)})
 		return
 	}
@@ -86,19 +88,20 @@ func (s *airGapChecker) checkHost(m plan.Machine, u hostAccess) {
 	s.problems.ProgramErrorf(u.at, instead, what, host, u.what)
 }
 
-// fieldPosition returns the place of a field. One that the spec lacks is shown at airGapped.
+// fieldPosition returns the position of a field, or the position of airGapped if the spec does not set the field.
 func (s *airGapChecker) fieldPosition(at problem.At, path string) problem.At {
 	return at.Or(problem.At{Path: path, Line: s.Line, Column: s.Column})
 }
 
-// downloadAccess returns the use of a URL. If the spec does not write it, Muster or the profile has chosen it.
+// downloadAccess returns the hostAccess for downloading a URL. A URL that is not in the spec comes from Muster or the
+// profile, and is reported at airGapped.mirror.
 func (s *airGapChecker) downloadAccess(m plan.Machine, url, what string) hostAccess {
 	u := hostAccess{at: s.positions[url], address: url, what: what, instead: "use the URL of a copy inside the site"}
 	switch {
 	case !u.at.Known():
 		u.at = s.fieldPosition(s.Mirror.At, "spec.airGapped.mirror")
 		u.instead = "set mirror: URL under airGapped, and fill that mirror as docs/air-gapped.md shows"
-	case s.Mirror.Set && !strings.ContainsAny(url, "?@"): // these may have a secret
+	case s.Mirror.Set && !strings.ContainsAny(url, "?@"): // do not print a URL whose query or user info may hold a secret
 		u.instead = "use " + s.MirrorURL(url, m.Target.System.Hosts.Items)
 	}
 	return u
@@ -126,7 +129,8 @@ func (s *airGapChecker) checkPackageSources(m plan.Machine) {
 	if len(lacking) == 0 {
 		instead = "list their names under packages.imageSources in the profile, and add those to packages.repositories"
 	}
-	// The path is not that of the repositories, where check.accept would also silence their URLs.
+	// Report at packages.source, because a check.accept entry for packages.repositories would also silence problems
+	// with their URLs.
 	at := s.fieldPosition(m.Target.Packages.Source.At, "spec.packages.source")
 	const what = "machines of profile %s keep the package sources of their image, which are outside the air-gapped site"
 	if hasOwnFile {
@@ -165,7 +169,8 @@ func (s *airGapChecker) checkCharts(m plan.Machine) {
 	}
 }
 
-// checkImages takes no offence at a registry that has a mirror. A runtime asks it only for what the mirror lacks.
+// checkImages checks the hosts from which the machine pulls container images. A registry that has a mirror is
+// accepted, because the runtime contacts it only for images that the mirror lacks.
 func (s *airGapChecker) checkImages(m plan.Machine) {
 	unless := mirror.AlternativeImageSource(m)
 	for _, image := range mirror.MachineImages(m, s.allNodeImages, s.controlPlaneImages) {
@@ -184,7 +189,7 @@ func (s *airGapChecker) checkImages(m plan.Machine) {
 	}
 }
 
-// mirrorAdvice says how a machine gets the images of a registry from a mirror.
+// mirrorAdvice returns a suggestion for how to pull a registry's images from a mirror.
 func mirrorAdvice(m plan.Machine, registry string) string {
 	if m.Runtime.Name == "docker" && registry != spec.DockerHub {
 		return "Docker has no mirrors for this registry, so name a copy: with kubernetes.imageRepository, under cni.flannel, " +
@@ -198,7 +203,8 @@ func mirrorAdvice(m plan.Machine, registry string) string {
 
 func isWildcardRegistry(e decode.Entry[spec.Registry]) bool { return e.Key == spec.AllRegistries }
 
-// checkUnknownAddonImages is for add-ons whose manifests only the machine sees. Their images can be in any registry.
+// checkUnknownAddonImages checks charts and remote manifests, whose contents gen cannot see. Their images can be in
+// any registry.
 func (s *airGapChecker) checkUnknownAddonImages(m plan.Machine) {
 	hidden := map[problem.At]string{}
 	for _, release := range s.spec.AllReleases() {
@@ -225,7 +231,7 @@ func (s *airGapChecker) checkUnknownAddonImages(m plan.Machine) {
 	}
 }
 
-// checkServers is for the hosts that the spec names in fields of their own.
+// checkServers checks the hosts that have dedicated fields in the spec, such as NTP servers, nameservers and proxies.
 func (s *airGapChecker) checkServers(m plan.Machine) {
 	system := m.Target.System
 	check := func(what string, values ...spec.Value[string]) {
@@ -248,7 +254,7 @@ func (s *airGapChecker) checkServers(m plan.Machine) {
 	}
 }
 
-// timeSyncPattern matches the paths and units with which a spec takes care of the clock by itself.
+// timeSyncPattern matches the file paths and unit names with which a spec configures time synchronization manually.
 var timeSyncPattern = regexp.MustCompile(`chrony|timesyncd|\bntp`)
 
 func (s *airGapChecker) checkTimeServers(m plan.Machine) {
@@ -261,7 +267,8 @@ func (s *airGapChecker) checkTimeServers(m plan.Machine) {
 	}
 }
 
-// commandURLPattern matches a URL up to the end of its host, unless a variable is a part of that.
+// commandURLPattern matches a URL up to the end of its host name. It does not match if the host name contains a shell
+// variable.
 var commandURLPattern = regexp.MustCompile(`https?://([^\s/'"]*@)?[A-Za-z0-9.-]+([\s/:'";)|]|$)`)
 
 func (s *airGapChecker) checkCommands(m plan.Machine) {

@@ -15,11 +15,12 @@ import (
 	"muster/internal/spec"
 )
 
-// containerdRules check containerd's configuration on machines whose spec changes it.
+// containerdRules check containerd's configuration on machines for which the spec patches it.
 var containerdRules = []func(*checker, plan.Machine){ruleContainerdKey, ruleContainerdSocket, rulePluginName,
 	rulePluginOfVersion, ruleRegistryTLS, ruleRuntimes}
 
-// criRuntimePluginName returns the plugin that has the runtimes.
+// criRuntimePluginName returns the ID of the plugin that configures runtimes, which depends on the version of
+// config.toml.
 func criRuntimePluginName(config plan.ComponentConfig) string {
 	if fmt.Sprint(decode.Inside(config.Unpatched, "version")) == "3" {
 		return plan.CRIRuntimePlugin
@@ -27,13 +28,14 @@ func criRuntimePluginName(config plan.ComponentConfig) string {
 	return plan.CRIGRPCPlugin
 }
 
-// containerdKeysFile has a line for each key of config.toml: the version of the file, the type of the value, and the
-// keys that lead to it. It is what containerd config default prints, in the versions 1.6 and 2.
+// containerdKeysFile has one line for each key of config.toml: the config version, the value's type, and the key path.
+// It is derived from the output of "containerd config default" in containerd 1.6 and 2.
 //
 //go:embed containerd-keys.txt
 var containerdKeysFile string
 
-// containerdKeyTypes returns the types of the values, by the version of the file and the keys with spaces between them.
+// containerdKeyTypes returns the value type of each config.toml key. The map's keys are the config version and the key
+// path, joined with spaces.
 var containerdKeyTypes = sync.OnceValue(func() map[string]string {
 	types := map[string]string{}
 	for line := range strings.Lines(containerdKeysFile) {
@@ -43,7 +45,7 @@ var containerdKeyTypes = sync.OnceValue(func() map[string]string {
 	return types
 })
 
-// freeFormTables are the last keys of mappings whose keys people choose.
+// freeFormTables are the config.toml tables whose keys the user chooses.
 var freeFormTables = []string{"plugins", "runtimes", "options", "configs", "mirrors", "headers", "stream_processors", "proxy_plugins",
 	"timeouts", "runtime_config"}
 
@@ -74,8 +76,8 @@ func ruleContainerdKey(c *checker, m plan.Machine) {
 	check(config.Value, nil)
 }
 
-// suggestContainerdKey returns the key of a mapping that an unknown one probably means. It returns "" for a key that any other mapping has,
-// because a later containerd may have it here too.
+// suggestContainerdKey returns the known key in a table that is most similar to an unknown key. It returns "" if the
+// key exists in any other table, because a later containerd may accept it in this table too.
 func suggestContainerdKey(mapping, unknown string) string {
 	var keys []string
 	for _, path := range slices.Sorted(maps.Keys(containerdKeyTypes())) {
@@ -89,7 +91,7 @@ func suggestContainerdKey(mapping, unknown string) string {
 	return problem.Nearest(unknown, keys)
 }
 
-// describeType returns the type of a value in the words of the tables.
+// describeType returns a value's type as the tables of containerd and Docker keys spell it, such as "a string".
 func describeType(value any) string {
 	switch value.(type) {
 	case bool:
@@ -109,18 +111,18 @@ func describeType(value any) string {
 func ruleContainerdSocket(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, "containerd")
 	address, _ := decode.Inside(config.Value, "grpc", "address").(string)
-	join := componentConfig(m, "kubeadm") // the first document is JoinConfiguration
+	join := componentConfig(m, "kubeadm") // the first YAML document is JoinConfiguration
 	socket, _ := decode.Inside(join.Value, "nodeRegistration", "criSocket").(string)
 	socket = strings.TrimPrefix(socket, "unix://")
 	if address == "" || strings.TrimPrefix(address, "/var") == strings.TrimPrefix(socket, "/var") ||
-		commandOrUnitMentions(m, address) { // as a command that makes a link does
+		commandOrUnitMentions(m, address) { // a command may create a symlink to the socket
 		return
 	}
 	c.reportError(config.PositionOf("grpc", "address"), "remove it, or set kubernetes: {criSocket: unix://"+address+"} as well",
 		"the kubelet of %s does not find containerd at this socket", m.Config.Name)
 }
 
-// fullPluginNamePattern matches the full name of a plugin, which containerd's file needs from version 2 on.
+// fullPluginNamePattern matches a fully qualified plugin name, which config.toml requires since version 2.
 var fullPluginNamePattern = regexp.MustCompile(`^[^.]+(\.[^.]+){3,}$`)
 
 // Rule: containerd.config has the full names of plugins, also of those that it disables. With a short name containerd 1.x does
@@ -149,8 +151,8 @@ func rulePluginName(c *checker, m plan.Machine) {
 	}
 }
 
-// criStreamingKeys are all keys of plan.CRIGRPCPlugin in version 3 of the file. Source: ServerConfig in internal/cri/config of
-// containerd 2.1.
+// criStreamingKeys are the only keys that plan.CRIGRPCPlugin has in version 3 of config.toml. Source: ServerConfig in
+// internal/cri/config of containerd 2.1.
 var criStreamingKeys = []string{"disable_tcp_service", "stream_server_address", "stream_server_port", "stream_idle_timeout",
 	"enable_tls_streaming", "x509_key_pair_streaming"}
 
@@ -160,7 +162,7 @@ func rulePluginOfVersion(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, "containerd")
 	if criRuntimePluginName(config) == plan.CRIGRPCPlugin {
 		for _, name := range []string{plan.CRIRuntimePlugin, plan.CRIImagesPlugin} {
-			// 2.x reads them in version 2 of the file too.
+			// containerd 2.x reads these plugins even in version 2 of config.toml.
 			old := strings.HasPrefix(m.Profile.RuntimeVersionWith(m.Target.Packages.Extra), "1.")
 			if old && decode.Inside(config.Value, "plugins", name) != nil {
 				c.reportError(config.PositionOf("plugins", name), "use "+plan.CRIGRPCPlugin,
@@ -204,7 +206,7 @@ func ruleRuntimes(c *checker, m plan.Machine) {
 		kind, typed := decode.Inside(runtimes[name], "runtime_type").(string)
 		at := config.PositionOf(append(path, "runtimes", name)...)
 		switch {
-		case name == "runc": // muster's own, which the rules of runtime.go check
+		case name == "runc": // Muster configures runc, and the rules in runtime.go check it
 		case !typed:
 			c.reportError(at, "add runtime_type: io.containerd.runc.v2 and options: {SystemdCgroup: true} to it",
 				"containerd cannot start the runtime %s without its type", name)

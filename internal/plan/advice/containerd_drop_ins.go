@@ -18,15 +18,16 @@ var containerdDropInRules = []func(*checker, plan.Machine){ruleDropInImported, r
 
 const removeDropInAdvice = "move its settings to containerd.config, and remove the file"
 
-// containerdDropIn is a file of the spec with settings for containerd.
+// containerdDropIn is a file from the spec that contains containerd settings.
 type containerdDropIn struct {
 	path spec.Value[string]
-	// settings are empty if the machine downloads the file, or if it is no TOML.
+	// settings is empty if the machine downloads the file, or if the file is not valid TOML.
 	settings   map[string]any
 	isImported bool
 }
 
-// containerdDropIns returns the files that containerd imports, and those that look as if it should.
+// containerdDropIns returns the spec's files that containerd imports, and files that look like drop-ins but are not
+// imported.
 func containerdDropIns(m plan.Machine) []containerdDropIn {
 	if m.Runtime.Name != "containerd" {
 		return nil
@@ -34,7 +35,7 @@ func containerdDropIns(m plan.Machine) []containerdDropIn {
 	patterns := containerdImportGlobs(m.Runtime.Config, componentConfig(m, "containerd").Value)
 	imports := func(file string) bool {
 		return slices.ContainsFunc(patterns, func(pattern string) bool {
-			matches, _ := path.Match(pattern, file) // a wrong pattern imports nothing
+			matches, _ := path.Match(pattern, file) // a malformed pattern imports nothing
 			return matches
 		})
 	}
@@ -56,7 +57,7 @@ func containerdDropIns(m plan.Machine) []containerdDropIn {
 	return all
 }
 
-// parsePlannedTOML returns the settings in a planned file, or nil if there is no such file with TOML.
+// parsePlannedTOML parses a planned file as TOML. It returns nil if the file is missing or invalid.
 func parsePlannedTOML(m plan.Machine, file string) (settings map[string]any) {
 	if toml.Unmarshal([]byte(fileContents(m, file)), &settings) != nil {
 		return nil
@@ -64,7 +65,7 @@ func parsePlannedTOML(m plan.Machine, file string) (settings map[string]any) {
 	return settings
 }
 
-// containerdImportGlobs returns the absolute patterns of the files that a configuration imports.
+// containerdImportGlobs returns the entries of a containerd configuration's imports list as absolute globs.
 func containerdImportGlobs(file string, settings any) (patterns []string) {
 	listed, _ := decode.Inside(settings, "imports").([]any)
 	for _, entry := range listed {
@@ -81,7 +82,7 @@ func containerdImportGlobs(file string, settings any) (patterns []string) {
 // containerd 2.2, whose default configuration imports conf.d, reads only the imports in its file (a warning).
 func ruleDropInImported(c *checker, m plan.Machine) {
 	for _, d := range containerdDropIns(m) {
-		signs := []string{d.path.V, "containerd/conf.d", "imports", "nvidia-ctk"} // which adds an import of conf.d
+		signs := []string{d.path.V, "containerd/conf.d", "imports", "nvidia-ctk"} // nvidia-ctk adds an import of conf.d
 		if !d.isImported && !slices.ContainsFunc(signs, func(text string) bool { return commandOrUnitMentions(m, text) }) {
 			c.warnUnlessInSnippet(d.path.At, removeDropInAdvice, "containerd ignores this file, because %s does not import it",
 				m.Runtime.Config)
@@ -117,10 +118,11 @@ func ruleDropInKeepsSettings(c *checker, m plan.Machine) {
 	}
 }
 
-// containerdDefaults are settings of muster that containerd has by itself too.
+// containerdDefaults are the settings that Muster writes with containerd's default value, so losing them is harmless.
 var containerdDefaults = map[string]any{"default_runtime_name": "runc", "conf_dir": "/etc/cni/net.d"}
 
-// keysLostByReplacement returns the last key of each setting that a replacement lacks. The cgroup driver has to keep its value too.
+// keysLostByReplacement returns the leaf keys of settings that replacement lacks. SystemdCgroup also counts as lost if
+// replacement sets it to false.
 func keysLostByReplacement(settings, replacement any) (lost []string) {
 	for key, value := range spec.InOrder(settings) {
 		kept := decode.Inside(replacement, key)

@@ -12,7 +12,7 @@ import (
 // containerdVersionRules compare the versions of containerd and Kubernetes.
 var containerdVersionRules = []func(*checker, plan.Machine){ruleContainerd1}
 
-// containerd1PackagePattern matches a package of containerd with a version 1.x, as apt and yum take it.
+// containerd1PackagePattern matches an apt or yum package name that pins containerd to version 1.x.
 var containerd1PackagePattern = regexp.MustCompile(`^(moby-containerd|containerd|containerd\.io)[=-]([0-9]+:)?1\.`)
 
 // Rule: Machines have containerd 2 from Kubernetes 1.38 on. The kubelet still starts with 1.x, without support (a warning).

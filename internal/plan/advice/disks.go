@@ -36,15 +36,16 @@ func ruleMountOfSystemDisk(c *checker, m plan.Machine) {
 
 var partitionToolPattern = regexp.MustCompile(`\b(s?[fg]disk|parted|repart)\b`)
 
-// mayCreatePartitions reports whether a command before the mounts, a unit, or a file that these may run or read, names a
-// program that makes partitions.
+// mayCreatePartitions reports whether a partitioning tool is mentioned in a unit, a file, or a command that runs
+// before the mounts.
 func mayCreatePartitions(m plan.Machine) bool {
 	if slices.ContainsFunc(m.Target.CommandsBeforeMounts(),
 		func(c spec.Value[string]) bool { return partitionToolPattern.MatchString(c.V) }) {
 		return true
 	}
 	return slices.ContainsFunc(m.AllFiles(), func(f node.File) bool {
-		isMusters := f.Template != "" || strings.HasPrefix(f.Path, "/etc/muster/") // which has the commands
+		// /etc/muster also holds the commands that run after the mounts.
+		isMusters := f.Template != "" || strings.HasPrefix(f.Path, "/etc/muster/")
 		return !isMusters && (partitionToolPattern.MatchString(f.Path) || partitionToolPattern.Match(f.Contents))
 	})
 }

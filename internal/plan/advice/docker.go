@@ -17,8 +17,8 @@ import (
 
 var dockerRules = []func(*checker, plan.Machine){ruleDockerKey, ruleDockerHosts, ruleDockerSetting}
 
-// Keys that Docker 26 does not have, or that Docker 20.10 does not have. Source: the type Config in daemon/config of Docker 20.10.24,
-// 26.1.4, 28.5.2 and 29.
+// These daemon.json keys exist only before Docker 26, only after Docker 26, or not yet in Docker 20.10. Source: the
+// type Config in daemon/config of Docker 20.10.24, 26.1.4, 28.5.2 and 29.
 var (
 	olderDockerKeys = strings.Fields("cluster-advertise cluster-store cluster-store-opts deprecated-key-path graph oom-score-adjust")
 	newerDockerKeys = strings.Fields("allow-direct-routing apparmor-profile bip6 bridge-accept-fwmark default-stop-timeout " +
@@ -26,7 +26,7 @@ var (
 	keysMissingInDocker20 = slices.Concat(newerDockerKeys, strings.Fields("cdi-spec-dirs default-network-opts log-format proxies"))
 )
 
-// dockerValueFormat is the form of a value of daemon.json, or of each item of a list.
+// dockerValueFormat is the required format of a daemon.json value, or of each item if the value is a list.
 type dockerValueFormat struct {
 	pattern *regexp.Regexp
 	instead string
@@ -34,7 +34,7 @@ type dockerValueFormat struct {
 
 var nonNegativeFormat = dockerValueFormat{regexp.MustCompile(`^[0-9]+$`), "0 or more"}
 
-// dockerValueFormats are the forms that dockerd --validate of Docker 26 demands, by key.
+// dockerValueFormats maps daemon.json keys to the formats that dockerd --validate requires in Docker 26.
 var dockerValueFormats = map[string]dockerValueFormat{
 	"log-level":             {regexp.MustCompile(`(?i)^(trace|debug|info|warn|error|fatal|panic)?$`), "debug, info, warn, error or fatal"},
 	"log-format":            {regexp.MustCompile(`^(text|json)?$`), "text or json"},
@@ -78,7 +78,7 @@ func ruleDockerKey(c *checker, m plan.Machine) {
 	}
 }
 
-// firstMismatch returns the first text in a value that does not have the form.
+// firstMismatch returns the value, or its first list item, that does not match the format.
 func (f dockerValueFormat) firstMismatch(value any) (text string, found bool) {
 	items, list := value.([]any)
 	if !list {
@@ -92,8 +92,8 @@ func (f dockerValueFormat) firstMismatch(value any) (text string, found bool) {
 	return "", false
 }
 
-// checkDockerMapValues refuses values of another type in a mapping of daemon.json. instead is the advice, for a key and its
-// value.
+// checkDockerMapValues rejects entries of a daemon.json map whose type is not wantType. instead is a format string for
+// the suggested fix, and receives the key and the value.
 func (c *checker) checkDockerMapValues(daemon plan.ComponentConfig, mapping, wantType, instead string) {
 	for key, item := range spec.InOrder(daemon.Value, mapping) {
 		if describeType(item) != wantType {
@@ -104,7 +104,8 @@ func (c *checker) checkDockerMapValues(daemon plan.ComponentConfig, mapping, wan
 }
 
 var (
-	// dockerdExecStartPattern finds the command with which a drop-in starts Docker, and dockerHostFlagPattern its sockets there.
+	// dockerdExecStartPattern captures dockerd's arguments in a drop-in. dockerHostFlagPattern matches -H or --host
+	// among them.
 	dockerdExecStartPattern = regexp.MustCompile(`(?m)^\s*ExecStart\s*=\s*\S*dockerd\b((?:[^\\\n]|\\.|\\\n)*)`)
 	dockerHostFlagPattern   = regexp.MustCompile(`\s(-H|--host)\b`)
 )
@@ -129,7 +130,8 @@ func ruleDockerHosts(c *checker, m plan.Machine) {
 func ruleDockerSetting(c *checker, m plan.Machine) {
 	daemon := patchedRuntimeConfig(m, "docker")
 	const empty = "images that containerd stores for Docker may stay empty after a power cut"
-	if daemon.Value != nil && decode.Inside(daemon.Value, "storage-driver") == nil { // from Docker 29 on
+	// Docker 29 and later then uses containerd's image store.
+	if daemon.Value != nil && decode.Inside(daemon.Value, "storage-driver") == nil {
 		c.warn(daemon.PositionOf("storage-driver"), "remove it", empty)
 	}
 	if decode.Inside(daemon.Value, "features", "containerd-snapshotter") == true {
@@ -141,7 +143,7 @@ func ruleDockerSetting(c *checker, m plan.Machine) {
 	}
 }
 
-// dockerKeyTypes returns the type of each key's value. It is "" for a key that only other versions than Docker 26 have.
+// dockerKeyTypes returns the value type of each daemon.json key. The type is "" for keys that Docker 26 does not have.
 var dockerKeyTypes = sync.OnceValue(func() map[string]string {
 	types := map[string]string{}
 	for _, key := range slices.Concat(olderDockerKeys, newerDockerKeys) {

@@ -10,9 +10,10 @@ import (
 var firewallRules = []func(*checker, plan.Machine){ruleOpenToAll, ruleNoTrustedNetworks}
 
 var (
-	// carrierGradeNATRange are the addresses behind a provider's own translation (RFC 6598). Nobody reaches them from outside.
+	// carrierGradeNATRange is the shared address space of RFC 6598, which is not reachable from the internet.
 	carrierGradeNATRange = netip.MustParsePrefix("100.64.0.0/10")
-	// placeholderIPRange are the addresses that gen init writes. Another rule says that they have to be replaced.
+	// placeholderIPRange contains the example IP addresses that gen init writes. Another rule tells the user to
+	// replace them.
 	placeholderIPRange = netip.MustParsePrefix("192.0.2.0/24")
 )
 
@@ -34,7 +35,7 @@ func ruleOpenToAll(c *checker, m plan.Machine) {
 		instead = "set system: {firewall: ports, firewallTrusted: [NETWORK OF THE MACHINES]}"
 	}
 	at := n.Address.At
-	at.Path = "spec.system.firewall" // so that all machines give one warning
+	at.Path = "spec.system.firewall" // one path for all machines, so that the warning appears once
 	c.warn(at, instead+"; or set {firewall: disabled}, if a firewall in front of the machines protects them",
 		"%s has the public IP address %s, and disables its firewall", m.Config.Name, addresses[public])
 }

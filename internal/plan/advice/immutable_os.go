@@ -13,8 +13,8 @@ import (
 	"muster/internal/spec"
 )
 
-// immutableOSRules are about the limits of Ignition, and those that a profile lists under paths. They give notices,
-// because an older release of the OS, or a DHCP server that the spec does not use, makes the same spec work.
+// immutableOSRules check the limitations of Ignition, and the path restrictions that a profile lists. They report only
+// notices, because the same spec works on an older OS release, or with a DHCP server that the spec does not mention.
 var immutableOSRules = []func(*checker, plan.Machine){ruleEarlyDownload, ruleNoExec, ruleReadOnlyLink, ruleNestedMounts}
 
 // Rule: A machine without DHCP downloads nothing in its initramfs, where the static network is not yet set up (a notice).
@@ -38,10 +38,12 @@ func ruleEarlyDownload(c *checker, m plan.Machine) {
 	}
 }
 
-// downloadEntryPattern matches a line that is no comment, and does not remove an entry with a leading minus.
+// downloadEntryPattern matches a line that requests a download: it is not a comment, and does not start with the minus
+// that removes an entry.
 var downloadEntryPattern = regexp.MustCompile(`(?m)^[ \t]*[^#\s-]`)
 
-// hasInitramfsNetwork reports whether the spec shows that the initramfs has a network. Clouds and network boots have DHCP.
+// hasInitramfsNetwork reports whether the spec implies that the initramfs has a network. Clouds and PXE boots have
+// DHCP.
 func hasInitramfsNetwork(c *checker, m plan.Machine) bool {
 	if m.Config.Network == nil || spec.Platforms[m.Target.Platform.V].IsCloud() || c.cluster.Spec.PXE.Known() {
 		return true
@@ -64,14 +66,14 @@ func ruleNoExec(c *checker, m plan.Machine) {
 	}
 }
 
-// commandPrefixPattern matches what precedes a program in a shell command, in a unit, and in a udev rule.
+// commandPrefixPattern matches the text before an executable's path in a shell command, a systemd unit or a udev rule.
 const commandPrefixPattern = `(?m)(?:^|[;&|({]|\b(?:sudo|exec|nohup|env|time|if|then|else|do|until|while|sh -e?c)\s|` +
 	`\bExec\w+=[-@+!:]*|\b(?:RUN|PROGRAM)\+?==?)[ \t]*["']?`
 
-// isExecuted reports whether the texts run a file as a program. An executable file that no text mentions is assumed to
-// be run by people or by a service, except for those that login shells read.
+// isExecuted reports whether the file is run directly by a command in texts. An executable file that texts does not
+// mention is assumed to be run by a user or a service, unless it is in /etc/profile.d or /etc/systemd.
 func isExecuted(f spec.File, texts string) bool {
-	mode, _ := strconv.ParseUint(f.Mode.V, 8, 32) // 0 without a mode
+	mode, _ := strconv.ParseUint(f.Mode.V, 8, 32) // an unset mode yields 0
 	if !strings.Contains(texts, f.Path.V) {
 		return mode&0o111 != 0 && !f.Inside("/etc/profile.d") && !f.Inside("/etc/systemd")
 	}

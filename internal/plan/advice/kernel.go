@@ -13,23 +13,24 @@ import (
 	"muster/internal/spec"
 )
 
-// kernelRules are about files, units and commands of the spec that take away what Kubernetes needs of the kernel and the
-// network.
+// kernelRules check for files, units and commands in the spec that break kernel or network settings that Kubernetes
+// needs.
 var kernelRules = []func(*checker, plan.Machine){ruleForwardingStays, ruleModulesLoad, ruleRulesetStays, ruleCgroupVersion,
 	ruleNamingScheme, ruleAnnouncedAddress}
 
-// userText is a text of the spec or a snippet that does something on the machine.
+// userText is a command, or the contents of a file or unit, from the spec or a snippet.
 type userText struct {
 	at   problem.At
 	text string
-	// file is the path on the machine, if it is a file. early is true for a command that runs before kubeadm.
+	// file is the path on the machine, if the text is a file. beforeKubeadm is true for a command that runs before
+	// kubeadm.
 	file          string
 	beforeKubeadm bool
-	// isScript is true for a command, and for a file that is a script.
+	// isScript is true for commands and for script files.
 	isScript bool
 }
 
-// collectUserTexts returns the contents of the machine's files and units, and its commands.
+// collectUserTexts returns the user's files, units and commands for a machine, with comment lines removed.
 func collectUserTexts(m plan.Machine) []userText {
 	var all []userText
 	for _, f := range m.Target.AllFiles() {
@@ -62,22 +63,23 @@ func collectUserTexts(m plan.Machine) []userText {
 	return all
 }
 
-// commentLinePattern matches lines that no program reads.
+// commentLinePattern matches lines that start with # or a semicolon.
 var commentLinePattern = regexp.MustCompile(`(?m)^\s*[#;].*$`)
 
-// disableForwardingPattern finds settings with which the machine forwards no packets, or kube-proxy does not see those of pods.
+// disableForwardingPattern matches settings that disable IP forwarding, or that hide bridged pod traffic from
+// kube-proxy's rules.
 var disableForwardingPattern = regexp.MustCompile(`\bnet[./]ipv4[./](ip_forward|conf[./](all|default)[./]forwarding)\s*=\s*["']?0\b|` +
 	`\bnet[./]bridge[./]bridge-nf-call-ip6?tables\s*=\s*["']?0\b|\becho ["']?0["']? *> *"?/proc/sys/net/ipv4/ip_forward`)
 
 // Rule: No file, unit or command switches off the forwarding of packets. Muster switches it on again before kubeadm runs and
 // at each start, but not when somebody applies that file later (a warning).
 func ruleForwardingStays(c *checker, m plan.Machine) {
-	// Sysctl --system reads the files of this folder in the order of their names, and then sysctl.conf.
+	// sysctl --system reads /etc/sysctl.d in alphabetical order, and then sysctl.conf
 	for _, s := range collectUserTexts(m) {
 		overruled := path.Dir(s.file) == path.Dir(plan.SysctlFile) && s.file < plan.SysctlFile
 		if found := disableForwardingPattern.FindString(s.text); found != "" && !overruled {
 			report := c.warn
-			if s.isScript && !strings.Contains(s.text, ">") { // the setting does not reach a file
+			if s.isScript && !strings.Contains(s.text, ">") { // the script does not write the setting to a file
 				report = c.warnUnlessInSnippet
 			}
 			report(s.at, "remove it", "pods reach nothing while the machine forwards no packets, as %q wants", found)
@@ -86,9 +88,10 @@ func ruleForwardingStays(c *checker, m plan.Machine) {
 }
 
 var (
-	// flushRulesetPattern finds commands that delete all rules of the machine. Without a chain, iptables deletes those of all chains.
+	// flushRulesetPattern matches commands that flush all firewall rules. iptables -F without a chain flushes every
+	// chain.
 	flushRulesetPattern = regexp.MustCompile(`\bflush ruleset\b|\biptables(-nft|-legacy)?( +-w)?( +-t +\w+)? +(-F|--flush) *($|[;&|\n])`)
-	// loadNftablesPattern finds what loads the file of nftables.
+	// loadNftablesPattern matches commands that load /etc/nftables.conf or another nftables file.
 	loadNftablesPattern = regexp.MustCompile(`\bnft +(-f|--file)\b|\bnftables\b`)
 )
 
@@ -108,7 +111,7 @@ func ruleRulesetStays(c *checker, m plan.Machine) {
 	}
 }
 
-// cgroupV1ArgumentPattern finds arguments of the kernel that bring back version 1 of cgroups.
+// cgroupV1ArgumentPattern matches kernel arguments that enable cgroup v1.
 var cgroupV1ArgumentPattern = regexp.MustCompile(
 	`\bsystemd\.unified_cgroup_hierarchy=(0|no|false|off)\b|\bsystemd\.legacy_systemd_cgroup_controller\b`)
 
@@ -126,7 +129,8 @@ func ruleCgroupVersion(c *checker, m plan.Machine) {
 }
 
 var (
-	// kernelNICNamePattern and predictableNICNamePattern match the names of NICs with net.ifnames=0, and without it.
+	// kernelNICNamePattern matches NIC names with net.ifnames=0. predictableNICNamePattern matches udev's default
+	// names.
 	kernelNICNamePattern      = regexp.MustCompile(`^eth[0-9]+$`)
 	predictableNICNamePattern = regexp.MustCompile(`^en([opsPXadcu][0-9]|x[0-9a-f]{12})`)
 )
@@ -156,11 +160,11 @@ func ruleNamingScheme(c *checker, m plan.Machine) {
 }
 
 var (
-	// arpVIPConfigPattern finds the configuration of keepalived and of kube-vip that moves an address by telling the other machines of the
-	// network. notifyScriptPattern finds what moves it by other means.
+	// arpVIPConfigPattern matches a keepalived or kube-vip configuration that moves a VIP by gratuitous ARP.
+	// notifyScriptPattern matches a notify script, which may move the VIP through a cloud API instead.
 	arpVIPConfigPattern = regexp.MustCompile(`(?m)^\s*virtual_ipaddress\b|\bvip_arp\b`)
 	notifyScriptPattern = regexp.MustCompile(`\bnotify(_master)?\b`)
-	// cloudsWithoutGratuitousARP do not pass on such announcements.
+	// cloudsWithoutGratuitousARP are the platforms whose networks do not forward gratuitous ARP.
 	cloudsWithoutGratuitousARP = []string{"ec2", "gce", "azure", "digitalocean", "hetzner"}
 )
 

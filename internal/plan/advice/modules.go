@@ -9,8 +9,8 @@ import (
 	"muster/internal/plan"
 )
 
-// blockedModulePattern finds the lines of modprobe.d that run a command which loads nothing, or that make the name an alias of
-// no module. "blacklist" does not keep modprobe from loading a module by its name. Source: modprobe.d(5).
+// blockedModulePattern matches modprobe.d lines that block a module: "install MODULE /bin/false" and the like, or
+// "alias MODULE off". "blacklist" does not stop modprobe from loading a module by name. Source: modprobe.d(5).
 var blockedModulePattern = regexp.MustCompile(`(?m)(?:^[ \t]*|["']|\\n)(install[ \t]+([\w-]+)[ \t]+(?:\S*/)?(?:false|true|exit)\b|` +
 	`alias[ \t]+([\w-]+)[ \t]+off\b)`)
 
@@ -38,7 +38,7 @@ func ruleModulesLoad(c *checker, m plan.Machine) {
 	}
 }
 
-// kernelModuleDependencies are modules that others need, by these. Source: modules.dep of Linux 6.1.
+// kernelModuleDependencies maps a kernel module to the modules that it depends on. Source: modules.dep of Linux 6.1.
 var kernelModuleDependencies = map[string][]string{
 	"br_netfilter": {"bridge", "stp", "llc"},
 	"nf_conntrack": {"nf_defrag_ipv4", "nf_defrag_ipv6"},
@@ -46,7 +46,8 @@ var kernelModuleDependencies = map[string][]string{
 	"wireguard":    {"udp_tunnel", "ip6_udp_tunnel"},
 }
 
-// needsKernelModule reports whether Muster loads a module, or whether kube-proxy or the CNI plugin has the kernel load it.
+// needsKernelModule reports whether Muster, kube-proxy or the CNI plugin loads the module, directly or as a
+// dependency.
 func needsKernelModule(m plan.Machine, module string) bool {
 	plain := strings.NewReplacer("-", "_").Replace
 	return slices.ContainsFunc(m.NeededModules, func(needed string) bool {

@@ -30,7 +30,8 @@ func ruleMountAwaitsCommand(c *checker, m plan.Machine) {
 	}
 }
 
-// commandWithReferencedFiles returns a command, and the contents of the spec's files that it names.
+// commandWithReferencedFiles returns a command, followed by the contents of the spec's files that the command
+// mentions.
 func commandWithReferencedFiles(m plan.Machine, command string) string {
 	texts := []string{command}
 	for _, f := range m.Target.AllFiles() {
@@ -41,8 +42,8 @@ func commandWithReferencedFiles(m plan.Machine, command string) string {
 	return strings.Join(texts, "\n")
 }
 
-// deviceCreationCommands are kinds of devices, and the commands that make them. If the device's pattern has a group, the command
-// has to have that word too.
+// deviceCreationCommands pairs device name patterns with the commands that create such devices. If the device pattern
+// has a capture group, the command must also contain the captured word.
 var deviceCreationCommands = []struct{ device, command *regexp.Regexp }{
 	{regexp.MustCompile(`^/dev/(?:md|disk/by-id/md-)`), regexp.MustCompile(`\bmdadm\b.* (--create|--assemble|-[CA])`)},
 	{regexp.MustCompile(`^/dev/(?:[^/]+/|disk/by-id/dm-name-)(?:[^/]*-)?([^/-]+)$`),
@@ -57,7 +58,7 @@ var deviceCreationCommands = []struct{ device, command *regexp.Regexp }{
 
 var formatToolPattern = regexp.MustCompile(`\b(mkfs|mke2fs|e2label)\b`)
 
-// mayCreateMountSource reports whether a text of bash seems to make what a mount needs.
+// mayCreateMountSource reports whether a shell script appears to create the device or file system that a mount needs.
 func mayCreateMountSource(text string, f spec.FileSystem) bool {
 	has := func(word string) bool {
 		return strings.Contains(text, word) && regexp.MustCompile(`(^|\W)`+regexp.QuoteMeta(word)+`($|[^\w/])`).MatchString(text)

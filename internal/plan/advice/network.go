@@ -10,7 +10,7 @@ import (
 	"muster/internal/plan"
 )
 
-// networkRules are about the settings of DNS and SSH.
+// networkRules check DNS and SSH settings.
 var networkRules = []func(*checker, plan.Machine){ruleThreeNameservers, ruleHostKeyStays}
 
 // Rule: A machine has at most three nameservers, because the kubelet gives pods no more (a notice).

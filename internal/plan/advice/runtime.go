@@ -10,16 +10,15 @@ import (
 	"muster/internal/spec"
 )
 
-// runtimeRules compare the configuration of the container runtime with the one that muster writes without the spec's patch.
+// runtimeRules compare the container runtime's configuration before and after the spec's patch.
 var runtimeRules = []func(*checker, plan.Machine){ruleRuntimeOwned, ruleRuntimeKept}
 
-// reservedKeyParents are the blocks of a runtime's configuration in which a reserved key may be.
+// reservedKeyParents are the sections of a runtime's configuration that may contain a key reserved for Muster.
 var reservedKeyParents = [][]string{nil, {"plugins", plan.CRIGRPCPlugin}, {"plugins", plan.CRIRuntimePlugin},
 	{"plugins", plan.CRIImagesPlugin}}
 
-// patchedRuntimeConfig returns the configuration of a container runtime, or an empty one if the machine has another
-// runtime or the spec does not
-// change it. What muster writes alone needs no check on every machine.
+// patchedRuntimeConfig returns the named container runtime's configuration. It returns the zero value if the machine
+// uses another runtime or the spec has no patch, because Muster's unpatched configuration needs no check.
 func patchedRuntimeConfig(m plan.Machine, runtime string) plan.ComponentConfig {
 	i := slices.IndexFunc(m.Documents, func(d plan.ComponentConfig) bool { return d.Unpatched != nil && d.PositionOf().Known() })
 	if i < 0 || m.Runtime.Name != runtime {
@@ -43,7 +42,7 @@ func ruleRuntimeOwned(c *checker, m plan.Machine) {
 				own = value
 			}
 		}
-		if own == nil && m.Runtime.Name == "docker" { // its lists of registries take the place of fields that the spec does not have
+		if own == nil && m.Runtime.Name == "docker" { // docker.daemon may list registries if the spec's registry fields are not set
 			continue
 		}
 		for _, block := range reservedKeyParents {
@@ -56,12 +55,13 @@ func ruleRuntimeOwned(c *checker, m plan.Machine) {
 	}
 }
 
-// isEmptyValue reports whether a value means the same as none. A configuration that a program prints has many of them.
+// isEmptyValue reports whether a value is equivalent to unset. Configurations dumped by a runtime contain many such
+// values.
 func isEmptyValue(value any) bool {
 	return slices.Contains([]string{"", "false", "[]", "map[]"}, fmt.Sprint(value))
 }
 
-// optionalDockerKeys are keys of muster's daemon.json without which Docker works too.
+// optionalDockerKeys are the keys in Muster's daemon.json that the spec may remove, because Docker works without them.
 var optionalDockerKeys = []string{"log-driver", "log-opts", "storage-driver"}
 
 // Rule: docker.daemon, containerd.config and crio.config remove nothing that muster writes and the kubelet needs.

@@ -58,7 +58,7 @@ func ruleSourceConflicts(c *checker, m plan.Machine) {
 	}
 }
 
-// aptSourcesWrittenByScript finds commands like: echo "deb URL SUITE" >FILE.
+// aptSourcesWrittenByScript returns the apt sources that a script adds with commands like: echo "deb URL SUITE" >FILE.
 func aptSourcesWrittenByScript(script string) (sources []mirror.PackageSource) {
 	for line := range strings.Lines(strings.ReplaceAll(script, "\\\n", " ")) {
 		sources = append(sources, parsePackageSources(aptListFilePattern.FindString(line), debLinePattern.FindString(line))...)

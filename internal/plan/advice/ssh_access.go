@@ -18,20 +18,22 @@ var sshAccessRules = []func(*checker, plan.Machine){ruleSSHAdmitsUsers}
 
 const sshdConfigFile = "/etc/ssh/sshd_config"
 
-// Sources: sshd_config(5), and allowed_user in auth.c of OpenSSH 9.2. Keywords ignore letter case, and names do not.
+// These patterns parse sshd's settings. Keywords are case-insensitive, and user and group names are case-sensitive.
+// Sources: sshd_config(5), and allowed_user in auth.c of OpenSSH 9.2.
 var (
 	sshdLinePattern = regexp.MustCompile(`^(\w+)[ \t=]+(.*?)(?:[ \t]#.*)?$`)
-	// sshAccessInCommandPattern finds a setting in commands such as echo 'AllowUsers deploy' >>FILE.
+	// sshAccessInCommandPattern matches an sshd access setting in commands such as echo 'AllowUsers deploy' >>FILE.
 	sshAccessInCommandPattern = regexp.MustCompile(`(?i)((?:allow|deny)(?:users|groups))[ \t=]+([^'"\n>|;/\\]+)`)
 )
 
-// sshAccessList has the patterns of all lines with one keyword, such as AllowUsers, and the place of the first line.
+// sshAccessList holds the name patterns from all lines with one sshd keyword, such as AllowUsers, and the position of
+// the first line.
 type sshAccessList struct {
 	patterns []string
 	at       problem.At
 }
 
-// sshAccessLists has the lists by their keywords, in lower case.
+// sshAccessLists maps each lowercase sshd keyword to its list.
 type sshAccessLists map[string]*sshAccessList
 
 // Rule: AllowUsers, AllowGroups, DenyUsers and DenyGroups of the SSH server lock out no user of the spec (a notice).
@@ -76,7 +78,7 @@ func (l *sshAccessList) locksOut(keyword string, user node.User, m plan.Machine)
 
 func (l *sshAccessList) matches(names ...string) bool {
 	for _, pattern := range l.patterns {
-		// sshd knows only * and ?, and the names have no slash.
+		// Escape everything except * and ?, which are sshd's only wildcards. User and group names contain no slash.
 		literal := strings.NewReplacer(`\`, `\\`, "[", `\[`).Replace(pattern)
 		for _, name := range names {
 			if matched, _ := path.Match(literal, name); matched { // the pattern is well formed
@@ -87,7 +89,7 @@ func (l *sshAccessList) matches(names ...string) bool {
 	return false
 }
 
-// userGroups returns the user's primary group, and the groups in the spec.
+// userGroups returns the user's primary group, and the groups that the spec lists for the user.
 func userGroups(user node.User, m plan.Machine) []string {
 	groups := []string{user.Name}
 	if user.NoOwnGroup {
@@ -101,7 +103,8 @@ func userGroups(user node.User, m plan.Machine) []string {
 	return groups
 }
 
-// mayJoinOtherGroups reports whether the image, a command or a snippet may add a user to groups that the spec lacks.
+// mayJoinOtherGroups reports whether the image, a command or a snippet may add the user to groups that the spec does
+// not list.
 func mayJoinOtherGroups(user string, m plan.Machine) bool {
 	if m.Profile.Format.V == "ignition" && user == "core" {
 		return true
@@ -119,12 +122,13 @@ func mayJoinOtherGroups(user string, m plan.Machine) bool {
 	})
 }
 
-// allSpecTexts returns the commands, files and units of the spec and its snippets.
+// allSpecTexts returns the text of all commands, files and units in the spec and its snippets.
 func allSpecTexts(m plan.Machine) []string {
 	return m.Target.AllTexts(func(f spec.File) string { return fileContents(m, f.Path.V) })
 }
 
-// parseSSHAccessLists reads the settings from the SSH server's files, and from commands that edit those files.
+// parseSSHAccessLists collects the access settings from sshd's configuration files, and from commands that edit those
+// files.
 func parseSSHAccessLists(m plan.Machine) sshAccessLists {
 	access := sshAccessLists{}
 	readsDropIns := !m.Profile.OldKernel() // OpenSSH 7.4 of CentOS 7 has no Include
@@ -150,8 +154,8 @@ func parseSSHAccessLists(m plan.Machine) sshAccessLists {
 	return access
 }
 
-// addFromConfig adds the settings of one file. A Match block applies only to some logins: it may admit a user, and never
-// locks one out for certain.
+// addFromConfig adds the settings of one sshd configuration file. A Match block applies only to some logins, so its
+// Allow settings are assumed to admit everyone, and its Deny settings are ignored.
 func (a sshAccessLists) addFromConfig(text string, at problem.At) {
 	inMatch := false
 	for line := range strings.Lines(text) {
@@ -171,7 +175,8 @@ func (a sshAccessLists) addFromConfig(text string, at problem.At) {
 	}
 }
 
-// addPatterns notes the patterns of a line. USER@HOST admits the user, but denies only some of the user's logins.
+// addPatterns adds the name patterns of one line. USER@HOST counts in Allow settings, but not in Deny settings, where
+// it blocks only some of the user's logins.
 func (a sshAccessLists) addPatterns(keyword, patterns string, at problem.At) {
 	if a[keyword] == nil {
 		a[keyword] = &sshAccessList{at: at}
@@ -179,7 +184,7 @@ func (a sshAccessLists) addPatterns(keyword, patterns string, at problem.At) {
 	allows := strings.HasPrefix(keyword, "allow")
 	for word := range strings.FieldsSeq(patterns) {
 		pattern, host, hasHost := strings.Cut(strings.Trim(word, `"'`), "@")
-		if allows && strings.ContainsAny(pattern, "$`") { // a command computes the name
+		if allows && strings.ContainsAny(pattern, "$`") { // the shell computes the name, so it could be any user
 			pattern = "*"
 		}
 		if allows || !hasHost || host == "*" {

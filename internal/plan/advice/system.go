@@ -13,11 +13,12 @@ import (
 	"muster/internal/spec"
 )
 
-// systemRules are about units, commands and mounts that take away what the machine needs.
+// systemRules check for units, commands and mounts that disable, hide or overwrite something that the machine needs.
 var systemRules = []func(*checker, plan.Machine){ruleUnitNeeded, ruleMountOverSystem, ruleFileSystemHides,
 	ruleCommandStops, ruleCommandOverwrites}
 
-// requiredNodeUnits returns the units without which a machine is no node.
+// requiredNodeUnits returns the units that a Kubernetes node needs: the kubelet, the container runtime and the
+// runtime's dependencies.
 func requiredNodeUnits(m plan.Machine) []string {
 	return slices.Concat([]string{"kubelet.service", m.Runtime.Service}, m.Runtime.Needs)
 }
@@ -42,33 +43,34 @@ func ruleUnitNeeded(c *checker, m plan.Machine) {
 	}
 }
 
-// networkUnits returns the units that set up a machine's network and find names.
+// networkUnits returns the units that the machine needs for networking and DNS.
 func networkUnits(m plan.Machine) []string {
 	asksOwnServer := func(text string) bool { return strings.Contains(text, "resolv.conf") }
 	otherNetwork := func(p spec.Value[string]) bool {
 		return strings.HasPrefix(p.V, "ifupdown") || strings.HasPrefix(p.V, "network-manager")
 	}
 	switch {
-	case m.Profile.OldKernel(): // CentOS 7 has network.service as well, and guides switch NetworkManager off
+	case m.Profile.OldKernel(): // CentOS 7 also has network.service, and guides disable NetworkManager
 		return nil
 	case m.Profile.NetworkManager():
 		return []string{"NetworkManager.service"}
 	case slices.ContainsFunc(m.Target.AllFiles(), func(f spec.File) bool { return asksOwnServer(f.Path.V) }) ||
 		slices.ContainsFunc(m.Target.CommandsBeforeKubeadm(), func(c spec.Value[string]) bool { return asksOwnServer(c.V) }):
 		return nil
-	case m.Profile.Packages.Manager.V == "", slices.ContainsFunc(m.Target.Packages.Extra.Items, otherNetwork): // it may have NetworkManager
+	case m.Profile.Packages.Manager.V == "", slices.ContainsFunc(m.Target.Packages.Extra.Items, otherNetwork): // networkd optional
 		return []string{"systemd-resolved.service"}
 	default:
 		return []string{"systemd-resolved.service", "systemd-networkd.service"}
 	}
 }
 
-// mountWherePattern finds the folder of a mount unit. It ignores one with a specifier (%), which only systemd can read.
+// mountWherePattern captures the mount point of a mount unit. It does not match paths with a % specifier, which only
+// systemd can expand.
 var mountWherePattern = regexp.MustCompile(`(?m)^\s*Where\s*=\s*(/[^%\n]*?)\s*$`)
 
 // Rule: No unit mounts a disk over the system's own folders, or over those with muster's files, which it hides (a warning).
 func ruleMountOverSystem(c *checker, m plan.Machine) {
-	needed := essentialDirs(m, m.Profile.Format.V == "cloud-init") // which starts the unit when the system already runs
+	needed := essentialDirs(m, m.Profile.Format.V == "cloud-init") // cloud-init starts the unit when the OS is already running
 	for _, unit := range m.Target.AllUnits() {
 		dir := mountWherePattern.FindStringSubmatch(unit.Contents.V)
 		if dir == nil || path.Ext(unit.Name.V) != ".mount" || dir[1] == "/" {
@@ -111,7 +113,8 @@ func ruleFileSystemHides(c *checker, m plan.Machine) {
 	}
 }
 
-// essentialDirs returns folders that a machine needs. running adds those that get their files when the system runs.
+// essentialDirs returns the directories that a mount must not hide. If running is true, it includes directories that
+// are populated at run time.
 func essentialDirs(m plan.Machine, running bool) []string {
 	dirs := []string{"/usr/bin", "/etc/muster", m.Profile.Paths.Scripts.V}
 	if running {
@@ -120,7 +123,7 @@ func essentialDirs(m plan.Machine, running bool) []string {
 	return dirs
 }
 
-// firstPathUnder returns the first of some paths that is a folder or is in it, or "".
+// firstPathUnder returns the first of paths that is dir or is inside dir, or "".
 func firstPathUnder(dir string, paths []string) string {
 	for _, p := range paths {
 		if strings.HasPrefix(p+"/", path.Clean(dir)+"/") {
@@ -148,11 +151,11 @@ func ruleCommandStops(c *checker, m plan.Machine) {
 }
 
 var (
-	// writtenFilePattern and sedEditedFilePattern find the file that a command changes.
+	// writtenFilePattern and sedEditedFilePattern capture the path of the file that a command modifies.
 	writtenFilePattern   = regexp.MustCompile(`(?:>|\btee(?: +-a| --append)?) *(/[\w./-]+)`)
 	sedEditedFilePattern = regexp.MustCompile(`\bsed +-i.* (/[\w./-]+)`)
 	absolutePathPattern  = regexp.MustCompile(`/[\w./-]+`)
-	// fileWritePrefixPattern matches the part of a command before the file that it changes.
+	// fileWritePrefixPattern matches the part of a command that precedes the path of a file that the command writes.
 	fileWritePrefixPattern = regexp.MustCompile(`(>|\btee\b[^|;&]*|\b(sed|perl)\b.* -(\w*i|-in-place).*|` +
 		`\b(cp|mv|install|ln) ([^|;&]* )?[^-\s|;&][^\s|;&]* |\b(curl|wget)\b.* -\w*[oO]) *["']?$`)
 )
@@ -196,7 +199,8 @@ func findFilePaths(pattern *regexp.Regexp, command string) (files []string) {
 	return files
 }
 
-// changesRuntimeConfig reports whether a text seems to change the container runtime's configuration file.
+// changesRuntimeConfig reports whether a command, script or unit appears to modify the container runtime's
+// configuration file.
 func changesRuntimeConfig(s userText, config string) bool {
 	for _, line := range spec.JoinedLines(s.text, "#") {
 		for _, found := range absolutePathPattern.FindAllStringIndex(line, -1) {

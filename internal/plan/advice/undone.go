@@ -13,7 +13,7 @@ import (
 	"muster/internal/spec"
 )
 
-// revertedSnippetRules are about what a snippet sets up and Muster's steps, which run later, revert.
+// revertedSnippetRules check for settings in snippets that Muster's later first-boot steps revert.
 var revertedSnippetRules = []func(*checker, plan.Machine){ruleFirewallUndone, ruleUnitUndone, ruleSettingUndone, ruleSysctlUndone}
 
 // snippetTexts returns the commands, files and units of a machine's snippets.
@@ -26,7 +26,7 @@ func snippetTexts(m plan.Machine) []userText {
 
 var execStartPattern = regexp.MustCompile(`(?m)^\s*ExecStart\w*=[-+!:@]*(.*)`)
 
-// invocationArgs returns the arguments with which a command, a script or a unit runs a program.
+// invocationArgs returns the arguments of each invocation of program in a command, script or unit.
 func (s userText) invocationArgs(program string) (calls [][]string) {
 	if !strings.Contains(s.text, program) {
 		return nil
@@ -40,13 +40,13 @@ func (s userText) invocationArgs(program string) (calls [][]string) {
 	return calls
 }
 
-// runsSubcommand reports whether a program is called with one of some first arguments.
+// runsSubcommand reports whether program is invoked with one of verbs as its first argument.
 func (s userText) runsSubcommand(program string, verbs ...string) bool {
 	return slices.ContainsFunc(s.invocationArgs(program),
 		func(words []string) bool { return len(words) > 0 && slices.Contains(verbs, words[0]) })
 }
 
-// startsUnit reports whether a text starts or enables a unit.
+// startsUnit reports whether a command, script or unit starts or enables the given unit.
 func (s userText) startsUnit(unit string) bool {
 	isUnit := func(word string) bool { return word == unit || word+".service" == unit }
 	isVerb := func(word string) bool { return slices.Contains([]string{"enable", "start", "restart"}, word) }
@@ -57,7 +57,8 @@ func (s userText) startsUnit(unit string) bool {
 
 var ufwEnabledPattern = regexp.MustCompile(`(?m)^ENABLED=["']?yes`)
 
-// findFirewallSetup returns the place where snippets enable a firewall service, or else where they configure it.
+// findFirewallSetup returns the position at which a snippet enables the firewall service or, failing that, configures
+// it.
 func findFirewallSetup(m plan.Machine, texts []userText, service string) spec.At {
 	for _, unit := range m.Target.FromSnippets.Units {
 		if unit.Name.V == service && unit.Enabled.V {
@@ -70,7 +71,7 @@ func findFirewallSetup(m plan.Machine, texts []userText, service string) spec.At
 			return s.at
 		}
 	}
-	for _, s := range texts { // firewalld's package enables it
+	for _, s := range texts { // installing firewalld enables it, so configuring it is enough
 		calls := slices.Concat(s.invocationArgs("firewall-cmd"), s.invocationArgs("firewall-offline-cmd"))
 		if service == "firewalld.service" && (len(calls) > 0 || strings.HasPrefix(s.file, "/etc/firewalld/")) {
 			return s.at
@@ -95,7 +96,8 @@ func ruleFirewallUndone(c *checker, m plan.Machine) {
 			c.warn(at, fix, message, service)
 			continue
 		}
-		for _, name := range m.Target.FromSnippets.Packages { // those of nftables and iptables are also installed for their tools
+		// The nftables and iptables packages are often installed only for their tools.
+		for _, name := range m.Target.FromSnippets.Packages {
 			if name.V+".service" == service && (name.V == "ufw" || name.V == "firewalld") {
 				c.notice(name.At, fix, message, service)
 			}
@@ -153,7 +155,7 @@ func ruleSettingUndone(c *checker, m plan.Machine) {
 		if !f.Inside("/var/lib/cloud/scripts/per-boot") {
 			continue
 		}
-		report := c.notice // earlier releases accepted it under files with -strict
+		report := c.notice // earlier releases accepted such a script in spec.files with -strict
 		if spec.IsInSnippet(f.At) {
 			report = c.warn
 		}
