@@ -12,7 +12,8 @@ import (
 	"muster/internal/plan"
 )
 
-// classify returns what a difference in a part needs. Paths that the profile or the spec chooses come before the table.
+// classify returns the Effect that handles a change of a record key. Paths that the profile or the spec configures
+// take precedence over the patterns in Effects.
 func (m *MachineDiff) classify(key string) *Effect {
 	if m.movesToSnippet(key) {
 		return effectSnippets
@@ -54,7 +55,8 @@ func (m *MachineDiff) classify(key string) *Effect {
 
 const hostnameOverrideKey = "flag:hostname-override"
 
-// keepsNodeName reports whether the spec only adds or drops the flag with the name that the kubelet gets anyway.
+// keepsNodeName reports whether the spec only adds or removes a --hostname-override flag whose value is the hostname.
+// The Node's name then stays the same.
 func (m *MachineDiff) keepsNodeName() bool {
 	return m.LastApplied[hostnameOverrideKey]+m.Desired[hostnameOverrideKey] == "--hostname-override="+m.Plan.Config.Hostname
 }
@@ -76,7 +78,7 @@ func (m *MachineDiff) classifyConfiguredPath(key string) *Effect {
 		return effectClusterKeys
 	case slices.Contains([]string{builtinPatchesDir, m.Desired["patches"], m.LastApplied["patches"]}, path.Dir(key)):
 		return m.classifyPatchFile(path.Base(key))
-	case m.Desired[key] != "" && len(m.StaticPodsReading(key)) > 0: // a file goes only when no component needs it any more
+	case m.Desired[key] != "" && len(m.StaticPodsReading(key)) > 0: // a file is deleted only once no component needs it
 		return EffectControlPlane
 	case m.Files[key].Template != "", isSymlink(m.Desired[key]) && !m.isUserFile(key):
 		return effectMusterFiles
@@ -84,15 +86,15 @@ func (m *MachineDiff) classifyConfiguredPath(key string) *Effect {
 	return nil
 }
 
-// hasEquivalentNoProxy reports whether NO_PROXY only gains or loses nodes in networks that it has anyway. The control plane
-// reaches nodes by their IP addresses, so it need not restart for each new one.
+// hasEquivalentNoProxy reports whether NO_PROXY only gains or loses nodes that one of its CIDRs covers anyway. The
+// control plane reaches nodes by their IP addresses, so it need not restart for each new node.
 func (m *MachineDiff) hasEquivalentNoProxy() bool {
 	was := strings.Split(strings.Join(ParseBashValues(m.LastApplied["var:NO_PROXY"]), ""), ",")
 	is := strings.Split(m.Conf.Text("NO_PROXY"), ",")
 	changed := pick.Without(append(pick.Without(was, is), pick.Without(is, was)...),
 		append(m.LiveConf.List("NODES"), m.Conf.List("NODES")...))
 	for _, entry := range is {
-		network, _ := netip.ParsePrefix(entry) // for a name it contains nothing
+		network, _ := netip.ParsePrefix(entry) // a hostname gives an invalid prefix, which contains no IP address
 		changed = slices.DeleteFunc(changed, func(text string) bool {
 			address, err := netip.ParseAddr(text)
 			return err == nil && network.Contains(address)
@@ -111,7 +113,7 @@ func (m *MachineDiff) classifyPatchFile(name string) *Effect {
 	return EffectFiles
 }
 
-// isUserFile reports whether the spec or the profile names a file.
+// isUserFile reports whether the files list of the spec or of the profile contains a path.
 func (m *MachineDiff) isUserFile(file string) bool {
 	for _, f := range m.Plan.Target.Files.Items {
 		if f.Path.V == file {
@@ -126,7 +128,8 @@ func (m *MachineDiff) isUserFile(file string) bool {
 	return false
 }
 
-// isClusterKeyFile reports whether the cluster would lose its identity or its Secrets with another file at this path.
+// isClusterKeyFile reports whether a file holds a CA, the service account key, or an encryption key. Replacing it
+// would make the cluster lose its identity or its Secrets.
 func (m *MachineDiff) isClusterKeyFile(file string) bool {
 	name := strings.TrimPrefix(strings.TrimSuffix(file, path.Ext(file)), m.CertificatesDir()+"/")
 	return slices.Contains([]string{"ca", "sa", "front-proxy-ca", "etcd/ca"}, name) ||
@@ -134,12 +137,12 @@ func (m *MachineDiff) isClusterKeyFile(file string) bool {
 			func(n plan.RequiredPath) bool { return n.Path == file && n.KeyMismatchEffect() != "" })
 }
 
-// CertificatesDir returns kubeadm's folder of certificates.
+// CertificatesDir returns kubeadm's certificate directory.
 func (w *DesiredState) CertificatesDir() string {
 	return path.Clean(cmp.Or(w.Conf.Text("CERTIFICATES_DIR"), "/etc/kubernetes/pki"))
 }
 
-// StaticPodsReading returns the static pods that read a file when they start.
+// StaticPodsReading returns the names of the static pods that read a file when they start.
 func (w *DesiredState) StaticPodsReading(file string) (pods []string) {
 	of := map[string]string{"apiServer": "kube-apiserver", "etcd.external": "kube-apiserver",
 		"controllerManager": "kube-controller-manager", "scheduler": "kube-scheduler"}

@@ -12,63 +12,67 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// ClusterRecordName is the ConfigMap in kube-system with the cluster's record. It is in etcd, so a restore brings the
-// record that fits the backup.
+// ClusterRecordName is the name of the ConfigMap in kube-system that stores the ClusterRecord. The record is in etcd,
+// so restoring a backup also restores the matching record.
 const ClusterRecordName = "muster-applied"
 
-// ClusterRecord is what the cluster as a whole was given last. The files of a control plane cannot say that, because
-// one that joined later has a newer spec than the cluster.
+// ClusterRecord has the cluster-wide state that gen has last applied. A control plane's files cannot show this state,
+// because a control plane that joined later has a newer spec than the cluster.
 type ClusterRecord struct {
-	// LastApplied has the spec's configurations by their kind.
+	// LastApplied has the spec's kubeadm, kubelet and kube-proxy configurations as last applied, keyed by their kind.
 	LastApplied map[string]kubeapi.Object `yaml:"given"`
-	// Trials are the changes of ConfigMaps that have not yet worked on any machine, by kind.
+	// Trials has the ConfigMap changes that have not yet succeeded on any machine, keyed by the configuration's kind.
 	Trials map[string]ConfigMapTrial `yaml:"trials"`
-	// PendingWork has the nodes that still need a piece of work: a kind of configuration, or one of those below.
+	// PendingWork lists the nodes that still need each kind of work. A key is a configuration's kind, one of the Work
+	// constants, or a result of WorkLeaveProxyMode.
 	PendingWork map[string][]string `yaml:"awaited"`
-	// DroppedCertSANs have left certSANs. Other names in a certificate stay, because people may have added them by hand.
+	// DroppedCertSANs lists the names that were removed from certSANs. A new certificate keeps all other names of the
+	// old one, because users may have added them manually.
 	DroppedCertSANs []string `yaml:"droppedNames"`
-	// Addons has the names of manifests and charts by their digests.
+	// Addons maps the digests of the installed manifests and charts to their names.
 	Addons map[string]string `yaml:"addons"`
-	// AddonStates has further facts about add-ons, by their names. Records of earlier releases lack it.
+	// AddonStates is keyed by the add-on's name. Records of earlier releases lack this field.
 	AddonStates map[string]AddonState `yaml:"addonStates,omitempty"`
-	// Rollouts has the generations of the DaemonSets that were whole before add-ons were installed, by their UIDs.
-	// It stays until they are whole again, so that a second run does not accept what the first one has broken.
+	// Rollouts maps the UID of each DaemonSet that was fully rolled out before an add-on installation to its
+	// generation. It is kept until these DaemonSets are rolled out again, so that a second run does not accept the
+	// damage done by the first.
 	Rollouts map[string]int `yaml:"rollouts,omitempty"`
-	// Gen is the version of the gen that has changed the cluster last.
+	// Gen is the version of the gen binary that last changed the cluster.
 	Gen string `yaml:"gen,omitempty"`
-	// NetworkTest is set from before a change of the CNI plugin until the pod network has passed its test.
+	// NetworkTest is set before the CNI plugin changes, and is cleared once the pod network has passed its test.
 	NetworkTest *NetworkTest `yaml:"networkTest,omitempty"`
-	// Runs are the last ones, the oldest first.
+	// Runs is the history of recent runs, oldest first.
 	Runs []PastRun `yaml:"runs,omitempty"`
 }
 
-// AddonState is what later runs have to know about an add-on.
+// AddonState is the information about an add-on that is kept between runs.
 type AddonState struct {
 	// Revisions has salted digests of the chart versions and values that Muster may replace.
 	Revisions []string `yaml:"revisions,omitempty,flow"`
-	// Kept is the digest that the add-on had in the spec when the user passed -keep.
+	// Kept is the add-on's digest in the spec at the time when the user passed -keep.
 	Kept string `yaml:"kept,omitempty"`
-	// Unfinished is true from the start of an installation until its pods are Ready.
+	// Unfinished is true from the start of an installation until the add-on's pods are Ready.
 	Unfinished bool `yaml:"unfinished,omitempty"`
-	// Degraded has the UIDs of the workloads that lacked some of their pods before that installation.
+	// Degraded has the UIDs of the workloads that already lacked pods before the unfinished installation.
 	Degraded []string `yaml:"degraded,omitempty,flow"`
 }
 
-// ConfigMapTrial is a ConfigMap before and after a change.
+// ConfigMapTrial has the contents of a ConfigMap before and after a change that has not yet succeeded on any machine.
 type ConfigMapTrial struct {
 	Before kubeapi.Object `yaml:"before"`
 	After  kubeapi.Object `yaml:"after"`
 }
 
-// NetworkTest is the state of the pod network before a change of the CNI plugin.
+// NetworkTest is the baseline for the pod network test: the results from before a change of the CNI plugin.
 type NetworkTest struct {
-	// Addon is the name with which -keep accepts the change.
+	// Addon is the add-on name that the user can pass to -keep to accept the change without a passing test.
 	Addon string `yaml:"addon"`
-	// Excused has the checks of package probe that did not pass, by node.
+	// Excused lists, for each node, the checks of package probe that did not pass before the change.
 	Excused map[string][]string `yaml:"excused"`
 }
 
-// The pieces of work in Awaited.
+// The keys of ClusterRecord.PendingWork for a new API server certificate, new etcd settings, new images, and new IP
+// addresses of the API endpoint.
 const (
 	WorkCertificate = "certificate"
 	WorkEtcd        = "etcd"
@@ -76,27 +80,29 @@ const (
 	WorkEndpoint    = "endpoint"
 )
 
-// PastRun is a run that has changed the cluster.
+// PastRun is an entry in the history of the runs that have changed the cluster.
 type PastRun struct {
 	By string `yaml:"by"`
 	At string `yaml:"at"`
-	// Replaced has a mark for each value that the run has replaced: the digests of the part and of the value.
+	// Replaced identifies each value that the run has replaced, as SUBJECT:VALUE. Both halves are salted digests, and
+	// the subject is the changed setting, file or add-on.
 	Replaced []string `yaml:"replaced,flow"`
 }
 
-// HasChangedSubject reports whether the run has replaced any value of the part that a mark is about.
+// HasChangedSubject reports whether the run has replaced any value of the same subject as mark, which has the format
+// of an item of Replaced.
 func (p PastRun) HasChangedSubject(mark string) bool {
 	part, _, _ := strings.Cut(mark, ":")
 	return slices.ContainsFunc(p.Replaced, func(other string) bool { return strings.HasPrefix(other, part) })
 }
 
-// NewClusterRecord returns an empty one.
+// NewClusterRecord returns an empty ClusterRecord.
 func NewClusterRecord() ClusterRecord {
 	return ClusterRecord{LastApplied: map[string]kubeapi.Object{}, Trials: map[string]ConfigMapTrial{}, PendingWork: map[string][]string{},
 		AddonStates: map[string]AddonState{}}
 }
 
-// ReadClusterRecord returns an empty record if the cluster has none.
+// ReadClusterRecord reads the record from its ConfigMap. It returns an empty record if the ConfigMap does not exist.
 func ReadClusterRecord(ctx context.Context, api *kubeapi.Client) (ClusterRecord, error) {
 	record := NewClusterRecord()
 	found, err := api.ReadConfigMap(ctx, ClusterRecordName)
@@ -110,7 +116,7 @@ func ReadClusterRecord(ctx context.Context, api *kubeapi.Client) (ClusterRecord,
 	return record, nil
 }
 
-// Save writes the record into the cluster.
+// Save creates or updates the record's ConfigMap.
 func (r *ClusterRecord) Save(ctx context.Context, api *kubeapi.Client) error {
 	text, err := yaml.Marshal(r)
 	if err != nil {

@@ -15,54 +15,57 @@ import (
 	"muster/internal/plan"
 )
 
-// UserChoices are what people have named with -overwrite and -keep.
+// UserChoices has the arguments of -overwrite and -keep, with which the user resolves conflicts.
 type UserChoices struct {
 	Overwrite, Keep []string
-	// Replace has the mount points that may get another disk, if they are missing.
+	// Replace lists the mount points that may get a different disk, if nothing is mounted at them.
 	Replace []string
 }
 
 func (c UserChoices) overwrites(name string) bool { return slices.Contains(c.Overwrite, name) }
 func (c UserChoices) keeps(name string) bool      { return slices.Contains(c.Keep, name) }
 
-// Findings are what a comparison has to tell people, besides the changes.
+// Findings are the messages for the user that a comparison produces in addition to the differences.
 type Findings struct{ NotApplied, Refusals, Warnings []code.Message }
 
-// Difference is a part that gets another value.
+// Difference is a record key whose value changes, together with the Effect that handles the change.
 type Difference struct {
 	Key, Old, New string
 	*Effect
 }
 
-// MachineDiff is the comparison of one machine.
+// MachineDiff is the result of comparing one machine with its desired state.
 type MachineDiff struct {
 	*DesiredState
 	Findings
 	Observed ObservedState
-	// LiveConf is the machine's node.conf, and OnDisk has its files.
+	// LiveConf is the machine's current node.conf. OnDisk has the digest, mode and owner of its current files.
 	LiveConf NodeConf
 	OnDisk   Record
-	// LastApplied is what the machine was given last, and Desired what the spec plans.
+	// LastApplied is the state that was last applied to the machine. Desired is the state that the spec describes.
 	LastApplied, Desired Record
-	// LacksRecord is true if the machine has no record.
+	// LacksRecord is true if the machine has no record, so that LastApplied was inferred from its files.
 	LacksRecord bool
-	// NeedsReplacement is true if the plan is for another kind of machine. There are no Differences then.
+	// NeedsReplacement is true if the spec describes a different kind of machine, for example with another role or OS.
+	// Differences is then empty.
 	NeedsReplacement bool
 	Differences      []Difference
-	// Kept are the parts that stay as they are because of -keep. LastApplied has the plan's values for them.
+	// Kept has the titles of the differences that -keep skips. LastApplied gets their desired values, so later runs do
+	// not report them again.
 	Kept []string
-	// KeepsLabelsOrTaints is true if some of them are labels or taints.
+	// KeepsLabelsOrTaints is true if Kept includes a label or a taint.
 	KeepsLabelsOrTaints bool
 	choices             UserChoices
-	// breaking has the texts of the differences that are breaking changes. NotApplied has them too, unless the machine is unfit.
+	// breaking has the messages about breaking changes. They are also in NotApplied, unless NeedsReplacement is true.
 	breaking []string
-	// liveLabelsAndTaints are the labels and taints that the Node has, or nil if it was not read.
+	// liveLabelsAndTaints has the Node's current labels and taints. It is nil if the Node was not read.
 	liveLabelsAndTaints Record
-	// startupPathCache has the results of startupPaths.
+	// startupPathCache caches the results of startupPaths, keyed by service.
 	startupPathCache map[string][]string
 }
 
-// Compare finds the differences between a machine and its plan. architecture is the one of its Node.
+// Compare finds the differences between a machine and its desired state. architecture is the CPU architecture that the
+// machine's Node reports.
 func Compare(w *DesiredState, observed ObservedState, architecture string, choices UserChoices) (_ *MachineDiff, err error) {
 	w = w.withMatchingScriptForms(observed)
 	m := &MachineDiff{DesiredState: w, Observed: observed, OnDisk: ParseRecord(observed["files"]), Desired: maps.Clone(w.entries),
@@ -79,10 +82,12 @@ func Compare(w *DesiredState, observed ObservedState, architecture string, choic
 	if err := m.loadLabelsAndTaints(); err != nil {
 		return nil, err
 	}
-	if m.OnDisk[w.rendezvousBinary] != "" { // the manual has told people to replace it by hand
+	// Trust the binary on disk rather than the record, because the manual has told users to replace it manually.
+	if m.OnDisk[w.rendezvousBinary] != "" {
 		m.LastApplied[w.rendezvousBinary] = m.OnDisk[w.rendezvousBinary]
 	}
-	if w.rendezvousBinary != "" || w.Conf.Text("ARCHITECTURE") != "" { // packages fit any machine
+	// The architecture matters only for binaries, not for packages.
+	if w.rendezvousBinary != "" || w.Conf.Text("ARCHITECTURE") != "" {
 		m.LastApplied["architecture"] = architecture
 		m.Desired["architecture"] = w.Plan.Target.Architecture.V
 	}
@@ -107,8 +112,8 @@ func Compare(w *DesiredState, observed ObservedState, architecture string, choic
 	return m, nil
 }
 
-// acceptExtendedProfile takes a profile that extends the recorded one for the same: what it changes shows in the other
-// parts. The record keeps the machine's first profile, so that the spec can return to it.
+// acceptExtendedProfile treats a profile that extends the recorded profile as unchanged. Its actual changes appear
+// under other record keys. The record keeps the machine's first profile, so that the spec can return to that profile.
 func (m *MachineDiff) acceptExtendedProfile() {
 	for _, name := range m.Plan.Profile.Lineage() {
 		if plan.ShortDigest(name) == m.LastApplied["profile"] {
@@ -117,7 +122,8 @@ func (m *MachineDiff) acceptExtendedProfile() {
 	}
 }
 
-// findDifferences returns the parts whose plan has changed, and that matter to a machine that runs.
+// findDifferences returns the record keys whose desired value differs from the last-applied value. It omits the keys
+// that do not matter to a running machine.
 func (m *MachineDiff) findDifferences() (all []Difference) {
 	for _, key := range pick.Without(sortedKeys(m.LastApplied, m.Desired),
 		[]string{"format", "reboot", nodeCopyKey, formerLabelsAndTaintsKey}) {
@@ -129,14 +135,16 @@ func (m *MachineDiff) findDifferences() (all []Difference) {
 		if d.Class == Refused && !m.isImmutableChange(key) {
 			d.Effect = effectMusterFiles
 		}
-		if d.Class == FirstBootOnly || (d.Effect == effectUnknown && d.New == "") { // the second is a variable of an earlier release
+		// A removed key without a known effect is a variable of an earlier release.
+		if d.Class == FirstBootOnly || (d.Effect == effectUnknown && d.New == "") {
 			continue
 		}
-		if d.Effect == effectRootSize && d.Old == "" { // the disk has no data partition, or an earlier release has installed it
+		// The disk has no data partition, or an earlier release has installed the machine.
+		if d.Effect == effectRootSize && d.Old == "" {
 			continue
 		}
 		if f, planned := m.Files[key]; planned && d.Effect != EffectMounts && !f.At.Known() && (d.Name == "disks" || d.Name == "network") {
-			continue // a newer profile has it, and no change of the spec is lost
+			continue // the file comes from a newer profile and not from the spec, so skipping it loses no change of the spec
 		}
 		if m.isNetworkFileOnlyRerendered(key) {
 			continue
@@ -149,14 +157,15 @@ func (m *MachineDiff) findDifferences() (all []Difference) {
 	return all
 }
 
-// isNetworkFileOnlyRerendered reports whether a file differs only because a newer gen renders the same network settings differently.
-// The machine has joined with its present files, and keeps them.
+// isNetworkFileOnlyRerendered reports whether a file differs only because a newer gen renders the same network
+// settings differently. The machine has joined with its current files, and keeps them.
 func (m *MachineDiff) isNetworkFileOnlyRerendered(file string) bool {
 	isRendered := file == node.ResolvedFile || matchesGlob("/etc/systemd/network/05-muster-*.network", file)
 	return isRendered && !m.isUserFile(file) && m.LastApplied["network"] == m.Desired["network"]
 }
 
-// whyNotApplicable says why this machine cannot get a difference of a kind that others can get.
+// whyNotApplicable explains why a difference cannot be applied to this machine, although its effect normally can be.
+// It returns "" if there is no such reason.
 func (m *MachineDiff) whyNotApplicable(d Difference) string {
 	removed := func(key string) bool { return m.LastApplied[key] != "" && m.Desired[key] == "" }
 	switch {
@@ -198,7 +207,8 @@ func (m *MachineDiff) markAsKept(d Difference) {
 	m.KeepsLabelsOrTaints = m.KeepsLabelsOrTaints || isLabelOrTaintKey(d.Key)
 }
 
-// resolveDifference applies a difference, unless that would destroy something which nobody has named.
+// resolveDifference plans to apply a difference, or skips it because of -keep. If applying it would destroy a manual
+// edit or a foreign file, it adds a refusal unless the user passed -overwrite.
 func (m *MachineDiff) resolveDifference(d Difference) {
 	if strings.HasPrefix(d.Key, "stranger:") {
 		m.resolveUnknownSSHKey(d)
@@ -217,7 +227,8 @@ func (m *MachineDiff) resolveDifference(d Difference) {
 	}
 }
 
-// resolveUnknownSSHKey is for a key of unknown origin: on a machine that had no record, or of a removed user.
+// resolveUnknownSSHKey handles an SSH key of unknown origin, which is removed only with -overwrite. Such a key was
+// found on a machine without a record, or belongs to a user who was removed from the spec.
 func (m *MachineDiff) resolveUnknownSSHKey(d Difference) {
 	found := m.SSHKeysFor(d.Key)
 	switch {
@@ -234,17 +245,18 @@ func (m *MachineDiff) resolveUnknownSSHKey(d Difference) {
 	}
 }
 
-// fileByKeyKind has the files that hold parts which are no files.
+// fileByKeyKind maps the prefix of a record key that is not a path to the file that stores its value.
 var fileByKeyKind = map[string]string{"var": plan.ConfFile, "flag": kubeletFlagsFile, "password": "/etc/shadow"}
 
-// findConflict says why a difference needs a decision, and by which path people make it.
+// findConflict explains why a difference needs the user's decision. It also returns the path to pass to -overwrite or
+// -keep. why is empty if there is no conflict.
 func (m *MachineDiff) findConflict(d Difference) (place, why string) {
 	const edited = "was edited on the machine, and the spec changes it too"
 	if !path.IsAbs(d.Key) {
 		kind, _, _ := strings.Cut(d.Key, ":")
 		place = fileByKeyKind[kind]
 		switch has := m.liveValue(d.Key); {
-		case d.Key == mountsRecordKey: // -keep disks leaves the old value in node.conf
+		case d.Key == mountsRecordKey: // not a conflict, because -keep disks leaves the old value in node.conf
 		case place == "" || has == d.New || (kind == "password" && d.New == ""):
 		case has != d.Old, kind == "password" && m.LacksRecord && has != "":
 			return place, edited
@@ -271,7 +283,8 @@ func (m *MachineDiff) findConflict(d Difference) (place, why string) {
 	return d.Key, why
 }
 
-// editedTimeConfig returns the file of the image's own time service, if it was a copy of a part and is none any more.
+// editedTimeConfig returns the configuration file of the OS image's time service, if Muster has copied the changed
+// file to it, and the copy has since been edited. Otherwise it returns "".
 func (m *MachineDiff) editedTimeConfig(d Difference) string {
 	config, was := m.TimeServiceConfigs()[d.Key], ParseFileMetadata(d.Old).Digest
 	if was == "" || !strings.HasPrefix(m.Observed[TimeServersFile], was) || ParseFileMetadata(m.OnDisk[config]).Digest == was {
@@ -280,14 +293,16 @@ func (m *MachineDiff) editedTimeConfig(d Difference) string {
 	return config
 }
 
-// onlyGainsLines reports whether a plain list of settings keeps all that it has, as when a newer gen adds a default.
+// onlyGainsLines reports whether a file with one setting per line keeps all its current lines, as when a newer gen
+// adds a default.
 func (m *MachineDiff) onlyGainsLines(d Difference) bool {
 	has, read := m.Observed[d.Key]
 	isList := d.Effect == EffectSysctl || d.Name == "modules" || d.Key == m.Plan.Profile.Paths.KubeletEnvironment.V
 	return read && isList && len(pick.Without(strings.Split(has, "\n"), strings.Split(string(m.Files[d.Key].Contents), "\n"))) == 0
 }
 
-// liveValue returns the value that the machine has for a variable, a flag of the kubelet or a password.
+// liveValue returns the machine's current value for the record key of a node.conf variable, a kubelet flag or a
+// password.
 func (m *MachineDiff) liveValue(key string) string {
 	switch kind, name, _ := strings.Cut(key, ":"); kind {
 	case "var":
@@ -299,7 +314,8 @@ func (m *MachineDiff) liveValue(key string) string {
 	return fmt.Sprintf("%.8s", m.Observed[key])
 }
 
-// diffExcerpt shows some lines in which a file differs, if everybody on the machine can read both forms.
+// diffExcerpt returns some of the lines in which a file differs from the spec. It returns "" unless both versions have
+// the mode 644, because other files may contain secrets.
 func (m *MachineDiff) diffExcerpt(file string) (text string) {
 	has, read := m.Observed[file]
 	if !read || ParseFileMetadata(m.OnDisk[file]).Mode != "644" || m.Files[file].Mode != 0o644 {
@@ -321,7 +337,8 @@ func (m *MachineDiff) diffExcerpt(file string) (text string) {
 	return text
 }
 
-// reportUnapplied has one line for each kind of difference that is not applied.
+// reportUnapplied adds one message for each group of differences that is not applied. If a difference needs a new
+// machine, it also discards all other differences.
 func (m *MachineDiff) reportUnapplied(left []Difference) {
 	m.NeedsReplacement = slices.ContainsFunc(left, func(d Difference) bool { return d.Class == NeedsNewMachine })
 	if m.NeedsReplacement {
@@ -332,10 +349,10 @@ func (m *MachineDiff) reportUnapplied(left []Difference) {
 	for _, group := range groupByEffectName(left) {
 		e := group[0].Effect
 		if i := slices.IndexFunc(group, func(d Difference) bool { return d.Key == mountsRecordKey }); i >= 0 {
-			e = group[i].Effect // it says what happens to the data
+			e = group[i].Effect // this effect explains what happens to the data
 		}
 		text := m.summarizeGroup(group) + "; " + e.Does
-		if e != effectVolumeKeys { // a key that was rotated on the machine is no difference
+		if e != effectVolumeKeys { // a disk key needs no -keep, because a key that was rotated on the machine is not a difference
 			text += fmt.Sprintf(" (if you have changed it manually, add -keep %s)", shell.QuoteIfNeeded(e.Name))
 		}
 		if e.breaking {
@@ -354,22 +371,22 @@ func (m *MachineDiff) reportUnapplied(left []Difference) {
 	}
 }
 
-// At returns the differences of a stage.
+// At returns the differences that are applied in a stage.
 func (m *MachineDiff) At(stage Stage) []Difference {
 	return slices.DeleteFunc(slices.Clone(m.Differences), func(d Difference) bool { return d.Stage != stage })
 }
 
-// HasEffect reports whether a difference has an effect.
+// HasEffect reports whether any of the machine's differences has the given effect.
 func (m *MachineDiff) HasEffect(e *Effect) bool {
 	return slices.ContainsFunc(m.Differences, func(d Difference) bool { return d.Effect == e })
 }
 
-// ChangesKey reports whether a part is among the differences.
+// ChangesKey reports whether the machine has a difference for a record key.
 func (m *MachineDiff) ChangesKey(key string) bool {
 	return slices.ContainsFunc(m.Differences, func(d Difference) bool { return d.Key == key })
 }
 
-// AddedItems returns the items that an array of node.conf gets.
+// AddedItems returns the items that this run adds to an array in node.conf.
 func (m *MachineDiff) AddedItems(name string) []string {
 	if !m.ChangesKey("var:" + name) {
 		return nil
@@ -377,7 +394,7 @@ func (m *MachineDiff) AddedItems(name string) []string {
 	return pick.Without(m.Conf.List(name), ParseBashValues(m.LastApplied["var:"+name]))
 }
 
-// RemovedItems returns the items that an array of node.conf loses.
+// RemovedItems returns the items that this run removes from an array in node.conf.
 func (m *MachineDiff) RemovedItems(name string) []string {
 	if !m.ChangesKey("var:" + name) {
 		return nil

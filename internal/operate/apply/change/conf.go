@@ -9,15 +9,17 @@ import (
 	"muster/internal/base/shell"
 )
 
-// NodeConf is a node.conf of any release, which people may have edited.
+// NodeConf is a parsed node.conf, the file with a machine's bash variables. It may come from any release, and users
+// may have edited it.
 type NodeConf struct {
-	// assigned has the right side of each assignment, in the quoting of this release. Empty ones are left out.
+	// assigned maps each variable to the right-hand side of its assignment, in this release's quoting. Empty variables
+	// are omitted.
 	assigned map[string]string
-	// others are the statements that are no plain assignments.
+	// others has the statements that are not plain assignments.
 	others []string
 }
 
-// ParseNodeConf returns an error that quotes nothing, because the text may have a password.
+// ParseNodeConf parses the text of a node.conf. Its error never quotes the text, which may contain a password.
 func ParseNodeConf(text string) (NodeConf, error) {
 	c := NodeConf{assigned: map[string]string{}}
 	assignments, others, err := shell.ParseAssignments(text)
@@ -36,7 +38,7 @@ func ParseNodeConf(text string) (NodeConf, error) {
 	return c, nil
 }
 
-// FormatBashArray returns values as an array of bash.
+// FormatBashArray formats values as a bash array literal.
 func FormatBashArray(values []string) string {
 	words := make([]string, len(values))
 	for i, value := range values {
@@ -45,7 +47,7 @@ func FormatBashArray(values []string) string {
 	return "(" + strings.Join(words, " ") + ")"
 }
 
-// ParseBashValues returns the values in the right side of an assignment.
+// ParseBashValues returns the values in the right-hand side of a bash assignment, which is a word or an array.
 func ParseBashValues(assigned string) []string {
 	if assigned == "" {
 		return nil
@@ -57,11 +59,11 @@ func ParseBashValues(assigned string) []string {
 	return assignments[0].Values
 }
 
-// List returns the items of an array, and Text the value of another variable.
+// List returns the items of an array variable. Text returns the value of a scalar variable.
 func (c NodeConf) List(name string) []string { return ParseBashValues(c.assigned[name]) }
 func (c NodeConf) Text(name string) string   { return strings.Join(c.List(name), " ") }
 
-// Rows returns arrays that belong together as one row for each item of the first.
+// Rows zips parallel array variables. It returns one row for each item of the first array.
 func (c NodeConf) Rows(names ...string) [][]string {
 	rows := make([][]string, len(c.List(names[0])))
 	for _, name := range names {
@@ -73,7 +75,8 @@ func (c NodeConf) Rows(names ...string) [][]string {
 	return rows
 }
 
-// NextNodeConf returns the machine's node.conf with the variables that are applied. Without edits it is the plan's.
+// NextNodeConf returns the machine's current node.conf, updated with the variables that this run applies. If the
+// result has no manual edits, it is the planned file, byte for byte.
 func (m *MachineDiff) NextNodeConf() []byte {
 	assigned := maps.Clone(m.LiveConf.assigned)
 	for _, d := range m.Differences {

@@ -11,7 +11,7 @@ import (
 	"muster/internal/plan"
 )
 
-// Title names a part for people. It has no value that could be a secret.
+// Title returns a display name for a difference. The name contains no value that could be a secret.
 func (m *MachineDiff) Title(d Difference) string {
 	switch kind, name, _ := strings.Cut(d.Key, ":"); kind {
 	case "key", "stranger":
@@ -50,7 +50,7 @@ func groupByEffectName(all []Difference) (groups [][]Difference) {
 	return groups
 }
 
-// summarizeGroup names differences of one effect.
+// summarizeGroup describes, in one line, a group of differences that have the same effect name.
 func (m *MachineDiff) summarizeGroup(group []Difference) string {
 	var titles []string
 	for _, d := range group {
@@ -96,7 +96,7 @@ func (m *MachineDiff) summarizeGroup(group []Difference) string {
 	return strings.TrimSuffix(group[0].Name+": "+strings.Join(slices.Compact(titles), ", "), ": ")
 }
 
-// describeItemChanges names what an array of node.conf gains and loses.
+// describeItemChanges lists the items that a difference adds to or removes from an array in node.conf.
 func describeItemChanges(d Difference) (titles []string) {
 	for _, item := range pick.Without(ParseBashValues(d.New), ParseBashValues(d.Old)) {
 		titles = append(titles, "add "+item)
@@ -107,10 +107,10 @@ func describeItemChanges(d Difference) (titles []string) {
 	return titles
 }
 
-// PlanLines describes what the machine gets.
+// PlanLines describes the machine's changes as lines for the plan.
 func (m *MachineDiff) PlanLines() (lines []string) {
 	for _, group := range groupByEffectName(m.Differences) {
-		if group[0].Effect == EffectMounts { // package apply lists each mount with its disk
+		if group[0].Effect == EffectMounts { // package apply prints each mount itself, together with its disk
 			continue
 		}
 		line := m.summarizeGroup(group)
@@ -133,7 +133,8 @@ func (m *MachineDiff) PlanLines() (lines []string) {
 	return lines
 }
 
-// addWarnings names what stays on the machine although people may expect otherwise.
+// addWarnings warns about side effects and leftovers that users may not expect, such as a removed package that stays
+// installed.
 func (m *MachineDiff) addWarnings() {
 	warn := func(cause code.Code, format string, args ...any) {
 		m.Warnings = append(m.Warnings, cause.Messagef(format, args...))
@@ -186,7 +187,7 @@ func (m *MachineDiff) addWarnings() {
 	}
 }
 
-// hasExtraPackage reports whether packages.extra has a package, with any version or without one.
+// hasExtraPackage reports whether packages.extra lists a package, ignoring versions.
 func (m *MachineDiff) hasExtraPackage(written string) bool {
 	name, _ := m.Plan.Profile.Packages.ParseName(written)
 	return slices.ContainsFunc(m.Conf.List("PACKAGES_EXTRA"), func(other string) bool {
@@ -195,7 +196,8 @@ func (m *MachineDiff) hasExtraPackage(written string) bool {
 	})
 }
 
-// ChangesAwaitingReboot returns what takes effect only when the machine restarts: of this run, or of an earlier one.
+// ChangesAwaitingReboot describes the changes that take effect only after a reboot. It includes the changes of earlier
+// runs since the last boot.
 func (m *MachineDiff) ChangesAwaitingReboot() (what []string) {
 	if boot, earlier, _ := strings.Cut(m.LastApplied["reboot"], "\n"); earlier != "" && boot == m.Observed.Trimmed("boot") {
 		what = strings.Split(earlier, "\n")
@@ -235,7 +237,8 @@ func (m *MachineDiff) ChangesAwaitingReboot() (what []string) {
 	return slices.Compact(what)
 }
 
-// parseOffloadFeatures reads OFFLOAD, whose items are an interface, and pairs of a feature and its state.
+// parseOffloadFeatures returns "FEATURE of NIC" for each feature in the variable OFFLOAD. An item of OFFLOAD is a NIC
+// name, followed by pairs of a feature and its state.
 func parseOffloadFeatures(assigned string) (features []string) {
 	for _, call := range ParseBashValues(assigned) {
 		words := strings.Fields(call)
@@ -246,8 +249,8 @@ func parseOffloadFeatures(assigned string) (features []string) {
 	return features
 }
 
-// CheckKernelArguments returns an error unless the kernel runs with the arguments that the machine was given last. A
-// container does not answer, because its kernel is the host's.
+// CheckKernelArguments returns an error unless the running kernel has all last-applied kernel arguments. A machine
+// that is a container always passes, because it runs the host's kernel and reports no command line.
 func (m *MachineDiff) CheckKernelArguments(observed ObservedState) error {
 	line, answered := observed["cmdline"]
 	if missing := pick.Without(ParseBashValues(m.LastApplied["var:KERNEL_ARGUMENTS"]), strings.Fields(line)); answered && len(missing) > 0 {

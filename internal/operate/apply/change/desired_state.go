@@ -16,7 +16,7 @@ import (
 	"muster/templates"
 )
 
-// Files on machines that a comparison reads.
+// Paths of the files on a machine that Compare reads.
 const (
 	RecordFile        = "/var/lib/muster/record"
 	initDoneFile      = "/var/lib/muster/init.done"
@@ -25,22 +25,23 @@ const (
 	kubeletFlagsFile  = "/var/lib/kubelet/kubeadm-flags.env"
 	APIServerManifest = "/etc/kubernetes/manifests/kube-apiserver.yaml"
 	KubeletConfigFile = "/var/lib/kubelet/config.yaml"
-	// TimeServersFile has the digest of the text that the image's own time service has got.
+	// TimeServersFile has the digest of the configuration that Muster has last copied to the OS image's time service.
 	TimeServersFile = "/var/lib/muster/time.servers"
 )
 
-// DesiredState is the plan of a node or a pool.
+// DesiredState is the plan of a node or a pool, indexed for comparison with a machine.
 type DesiredState struct {
 	Plan plan.Machine
 	Conf NodeConf
-	// Files has the planned files with those of units and the rendezvous, but without node.conf.
+	// Files has the planned files by path. It includes unit files and the rendezvous binary, but not node.conf.
 	Files map[string]node.File
-	// Immutable is empty for workers.
+	// Immutable has the settings that a running cluster cannot change. It is empty for workers.
 	Immutable        plan.ImmutableConfig
 	confText         []byte
 	rendezvousBinary string
 	hideValues       bool
-	// entries lacks the registration, which depends on whether the machine has founded the cluster.
+	// entries is the desired record without kubeadm's node registration, which depends on whether the machine is the
+	// founder.
 	entries Record
 }
 
@@ -76,10 +77,10 @@ func NewDesiredState(p plan.Machine, in plan.Input) (_ *DesiredState, err error)
 	return w, nil
 }
 
-// ConfText returns the planned node.conf.
+// ConfText returns the contents of the planned node.conf.
 func (w *DesiredState) ConfText() []byte { return w.confText }
 
-// addRendezvousBinary makes the rendezvous a file, however the first boot gets it.
+// addRendezvousBinary adds the rendezvous binary to Files, regardless of how the first boot obtains the binary.
 func (w *DesiredState) addRendezvousBinary(in plan.Input) error {
 	w.rendezvousBinary = w.Conf.Text("RENDEZVOUS_PROGRAM")
 	for _, p := range w.Plan.Config.Programs {
@@ -101,8 +102,9 @@ func (w *DesiredState) addRendezvousBinary(in plan.Input) error {
 	return err
 }
 
-// InspectionVariables returns the variables of the call look, which say what it has to read for this plan: the digests of paths,
-// the texts of others, the states of units, and the units of services.
+// InspectionVariables returns the inputs of the shell function look, which reads a machine's state. They list the
+// files to hash (paths), the files to return (texts), the units whose state is needed (units), and the services whose
+// unit files are needed (services).
 func (w *DesiredState) InspectionVariables() map[string][]string {
 	var unitNames []string
 	texts := []string{RecordFile, initDoneFile, firstBootDoneFile, templates.SetUp, kubeletFlagsFile, KubeletConfigFile, plan.ConfFile,
@@ -131,7 +133,8 @@ func (w *DesiredState) InspectionVariables() map[string][]string {
 	return map[string][]string{"paths": paths, "texts": texts, "units": unitNames, "services": w.criticalServices()}
 }
 
-// TimeServiceConfigs returns the files of the time services that an image may have, by the planned files with their texts.
+// TimeServiceConfigs covers the time services that an OS image may have. It maps each planned file to the service's
+// configuration file, to which the machine copies it.
 func (w *DesiredState) TimeServiceConfigs() map[string]string {
 	configs := map[string]string{}
 	for _, other := range w.Conf.List("TIME_OTHERS") {
@@ -142,27 +145,28 @@ func (w *DesiredState) TimeServiceConfigs() map[string]string {
 	return configs
 }
 
-// ObservedState has the answers of the call look, by their names. The name of a file's text is its path.
+// ObservedState is a machine's state as the shell function look reports it, keyed by the name of each output. The
+// contents of a file are keyed by the file's path.
 type ObservedState map[string]string
 
-// Trimmed returns an answer of one line.
+// Trimmed returns a one-line output without the surrounding whitespace.
 func (s ObservedState) Trimmed(name string) string { return strings.TrimSpace(s[name]) }
 
-// HasLine reports whether an answer has a line.
+// HasLine reports whether the named output contains exactly this line.
 func (s ObservedState) HasLine(name, line string) bool {
 	return strings.Contains("\n"+s[name], "\n"+line+"\n")
 }
 
-// RanKubeadmInit reports whether the machine has run kubeadm init.
+// RanKubeadmInit reports whether the machine has founded the cluster with kubeadm init.
 func (s ObservedState) RanKubeadmInit() bool { return s[initDoneFile] != "" }
 
-// ReportsAddonFailure reports whether gen status shows an add-on's failure as the machine's progress.
+// ReportsAddonFailure reports whether the machine's progress in gen status shows an add-on failure.
 func (s ObservedState) ReportsAddonFailure() bool { return s[addonsFailedFile] != "" }
 
-// IsSetUp reports whether the first boot has stopped changing the machine.
+// IsSetUp reports whether the first boot has finished changing the machine.
 func (s ObservedState) IsSetUp() bool { return cmp.Or(s[templates.SetUp], s[firstBootDoneFile]) != "" }
 
-// ReadFile returns the text of a file.
+// ReadFile returns the observed contents of a file, or fs.ErrNotExist.
 func (s ObservedState) ReadFile(file string) ([]byte, error) {
 	text, exists := s[file]
 	if !exists {
@@ -171,9 +175,10 @@ func (s ObservedState) ReadFile(file string) ([]byte, error) {
 	return []byte(text), nil
 }
 
-// IsSameCluster reports whether a machine belongs to the cluster of this plan. A control plane shows that by its secrets, although
-// people may have removed the rendezvous' files. A worker has shown it by being a Node of these control planes: its own
-// files are those of its first boot, also after the cluster has got new secrets.
+// IsSameCluster reports whether a machine belongs to the cluster of this desired state. A control plane is identified
+// by its rendezvous CA, or by node.conf if users have removed the rendezvous' files. For a worker, the cluster's name
+// is enough, because it is a Node of these control planes. A worker's files date from its first boot, even after a
+// rotation of the secrets.
 func (w *DesiredState) IsSameCluster(s ObservedState) bool {
 	has, err := ParseNodeConf(s[plan.ConfFile])
 	isNamed := err == nil && has.Text("CLUSTER") == w.Conf.Text("CLUSTER")
@@ -193,7 +198,8 @@ func (s ObservedState) registrationConfig() (file, kind string) {
 	return joinConfigFile, "JoinConfiguration"
 }
 
-// PlannedRegistration returns the planned form of the configuration with which the machine came into the cluster.
+// PlannedRegistration returns the planned InitConfiguration if the machine is the founder, and otherwise the planned
+// JoinConfiguration.
 func (m *MachineDiff) PlannedRegistration() decode.Free {
 	file, kind := m.Observed.registrationConfig()
 	return decode.Free{V: FindYAMLDocument(m.Files[file].Contents, kind)}

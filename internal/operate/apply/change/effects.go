@@ -1,5 +1,8 @@
-// Package change compares three things: what a machine or a cluster was given last, what it has, and what the spec
-// plans now. It says what gen apply does about each difference. It reaches no machine.
+// Package change compares three states of a machine or a cluster: the last-applied state, the live state, and the
+// state that the spec describes. It decides how gen apply handles each difference. It never connects to a machine.
+//
+// Start reading at Compare, which returns a MachineDiff, and at the table Effects. Merge does the same comparison for
+// kubeadm's ConfigMaps.
 package change
 
 import (
@@ -11,23 +14,24 @@ import (
 	"muster/templates"
 )
 
-// EffectClass says whether a difference is applied.
+// EffectClass determines whether a difference is applied, ignored, only reported, or refused.
 type EffectClass int
 
 const (
-	// Applied differences reach the machine.
+	// Applied differences are applied to the machine.
 	Applied EffectClass = iota
-	// FirstBootOnly parts have done their work at the first boot, so a difference means nothing to a machine that runs.
+	// FirstBootOnly differences are ignored, because the setting matters only during the first boot.
 	FirstBootOnly
-	// NotApplied differences are reported, and the machine gets the others.
+	// NotApplied differences are only reported. The machine's other differences are still applied.
 	NotApplied
-	// NeedsNewMachine differences are reported, and the machine gets nothing, because the rest of its plan depends on them.
+	// NeedsNewMachine differences are only reported. They block all other differences of the machine, because the rest
+	// of its plan depends on them.
 	NeedsNewMachine
 	// Refused differences stop the run.
 	Refused
 )
 
-// Stage is a visit to a machine. A stage is done or undone as a whole.
+// Stage groups the differences that are applied to a machine together. A stage succeeds or is rolled back as a whole.
 type Stage int
 
 const (
@@ -37,25 +41,27 @@ const (
 	StageNode
 )
 
-// Effect is what a kind of difference needs.
+// Effect describes how gen apply handles one kind of difference.
 type Effect struct {
-	// Name is what plans call it, and what -keep takes. Fields and Does are its row in the manual.
+	// Name appears in plans, and is the argument for -keep. Fields and Does are the two columns of the effect's row in
+	// the manual.
 	Name, Fields, Does string
 	Class              EffectClass
 	Stage              Stage
-	// Steps run after the files are written.
+	// Steps are the job steps that run after the files are written.
 	Steps []templates.JobStep
-	// ManagedByMuster is true for files that are replaced without asking on a machine without a record.
+	// ManagedByMuster is true for files that gen replaces without -overwrite on a machine that has no record.
 	ManagedByMuster bool
-	// NeededForDownload is true for files that the downloads need.
+	// NeededForDownload is true for files that must be in place before packages and images are downloaded.
 	NeededForDownload bool
-	// breaking is true if data stays behind, or if the next reinstall cannot succeed.
+	// breaking is true if the change leaves data behind on the old disk, or makes the next reinstall fail.
 	breaking bool
-	// canBeKept is true if -keep takes its name although it can be applied.
+	// canBeKept is true if the user can skip the change with -keep NAME, although gen can apply it.
 	canBeKept bool
-	// patterns are patterns of the keys in a record. A * matches any text.
+	// patterns has the space-separated patterns of the record keys that have this effect. A * matches any text.
 	patterns string
-	// featureFile is a file that switches the feature on. Only a feature that is on and stays on is changed.
+	// featureFile is a file whose presence enables the feature. gen apply changes a feature only if it is enabled both
+	// on the machine and in the spec.
 	featureFile string
 }
 
@@ -71,7 +77,7 @@ type jobSteps = []templates.JobStep
 
 var stepConfirm = templates.StepConfirm
 
-// The effects that code asks for by name.
+// These effects have variables because other code refers to them.
 var (
 	EffectUsers = &Effect{Name: "users", Fields: "`users`", Does: "keys, passwords, groups and sudo change at once",
 		Steps:    jobSteps{templates.StepAccounts, templates.StepLogins},
@@ -154,7 +160,7 @@ var (
 	effectUnknown = &Effect{Name: "unknown", Class: NotApplied, Does: "gen apply does not know what this needs: " + replaceAdvice}
 )
 
-// Effects are all effects. The first one whose pattern matches a key is that key's.
+// Effects lists the effects in order of precedence. A record key gets the first effect that has a matching pattern.
 var Effects = []*Effect{
 	{Name: "first boot", Class: FirstBootOnly,
 		Fields: "`check`, `pxe`, `packages.upgrade`, `disk`, `diskSelector`, a mount's `format`, `maxNodes`, `joinUntil`, " +
@@ -233,7 +239,7 @@ var Effects = []*Effect{
 	{Fields: "`kubernetes.version`", Does: "an [upgrade](upgrade.md), with drains for a minor version"},
 }
 
-// matches reports whether a key fits one of the effect's patterns.
+// matches reports whether a record key matches one of the effect's patterns.
 func (e *Effect) matches(key string) bool {
 	for pattern := range strings.FieldsSeq(e.patterns) {
 		if matchesGlob(pattern, key) {
@@ -256,7 +262,7 @@ func matchesGlob(pattern, key string) bool {
 	return false
 }
 
-// MarkdownTable returns the manual's table of what is applied.
+// MarkdownTable returns the manual's table of how gen apply handles each change of the spec.
 func MarkdownTable() string {
 	var b strings.Builder
 	b.WriteString("| A change of | What happens |\n|---|---|\n")

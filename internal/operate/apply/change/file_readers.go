@@ -7,18 +7,21 @@ import (
 	"muster/internal/spec"
 )
 
-// FileReader is an active unit that has read a file which changes. readers_of in templates/scripts/readers.sh finds it.
+// FileReader is an active systemd unit that has read a file that this run changes. readers_of in
+// templates/scripts/readers.sh finds these units.
 type FileReader struct{ Action, Unit, File string }
 
-// isRestartedOrReloaded reports whether a job lets the unit read the file again. If not, the file waits for a reboot.
+// isRestartedOrReloaded reports whether a job restarts or reloads the unit. If not, the changed file takes effect at
+// the next reboot.
 func (r FileReader) isRestartedOrReloaded() bool {
 	return r.Action == "restart" || r.Action == "reload"
 }
 
-// isCryptsetupUnit reports whether the unit has opened an encrypted volume with the file. An open volume no longer needs it.
+// isCryptsetupUnit reports whether the unit has used the file to unlock an encrypted volume. An unlocked volume no
+// longer needs the file.
 func (r FileReader) isCryptsetupUnit() bool { return strings.HasPrefix(r.Unit, "systemd-cryptsetup@") }
 
-// changedFileReaders leaves out the units that the spec stops.
+// changedFileReaders returns the active units that have read a changed file. It omits the units that the spec stops.
 func (m *MachineDiff) changedFileReaders() (all []FileReader) {
 	for line := range strings.Lines(m.Observed["readers"]) {
 		words := strings.Fields(line)
@@ -36,7 +39,8 @@ func (m *MachineDiff) changedFileReaders() (all []FileReader) {
 	return all
 }
 
-// UnitsToRestartOrReload returns the units that restart or reload because of their files, each once.
+// UnitsToRestartOrReload returns the units that restart or reload because one of their files changes. Each unit
+// appears once.
 func (m *MachineDiff) UnitsToRestartOrReload() (renewed []FileReader) {
 	for _, r := range m.changedFileReaders() {
 		if r.isRestartedOrReloaded() && !slices.ContainsFunc(renewed, func(known FileReader) bool { return known.Unit == r.Unit }) {
@@ -46,7 +50,7 @@ func (m *MachineDiff) UnitsToRestartOrReload() (renewed []FileReader) {
 	return renewed
 }
 
-// isReadAtBoot reports whether the change of one of the spec's files takes effect only when the machine restarts.
+// isReadAtBoot reports whether a change of one of the spec's files takes effect only after a reboot.
 func (m *MachineDiff) isReadAtBoot(file string) bool {
 	if file == "/etc/resolv.conf" || isGRUBSourceFile(file) {
 		return false
@@ -55,7 +59,8 @@ func (m *MachineDiff) isReadAtBoot(file string) bool {
 		slices.ContainsFunc(m.changedFileReaders(), func(r FileReader) bool { return r.File == file && !r.isRestartedOrReloaded() })
 }
 
-// isGRUBSourceFile reports whether a file is one from which a command makes GRUB's configuration. No reboot does that.
+// isGRUBSourceFile reports whether GRUB's configuration is generated from a file. A reboot does not regenerate the
+// configuration.
 func isGRUBSourceFile(file string) bool {
 	return strings.HasPrefix(file, "/etc/default/grub") || strings.HasPrefix(file, "/etc/grub.d/")
 }

@@ -15,26 +15,29 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// A Node is in etcd, and a machine's record on its disk, so a restore takes only one of them back. A Node therefore has
-// its own copy of the labels and taints that it was given. While the two agree, whatever else the Node has is an edit
-// by hand. Otherwise it gets those of the spec again.
+// A Node is stored in etcd, but a machine's record is on its disk, so a restore rolls back only the Node. Each Node
+// therefore has an annotation with a copy of its last-applied labels and taints. While this copy matches the record,
+// any other difference on the Node is a manual edit. Otherwise the spec's labels and taints are applied again.
 const (
-	// AppliedAnnotation has the copy.
+	// AppliedAnnotation is the Node annotation with the copy of the last-applied labels and taints.
 	AppliedAnnotation = "muster-applied"
-	// FirstBootAnnotation has the names of the labels and taints that the Node was made with. Earlier releases, and
-	// machines without a record, write none.
+	// FirstBootAnnotation lists the names of the labels and taints with which the Node was created. Earlier releases,
+	// and machines without a record, do not write it.
 	FirstBootAnnotation = "muster-first-boot"
-	// nodeCopyKey says in a record whether the Node was given a copy. Records of earlier releases lack it.
+	// nodeCopyKey is the record key that shows whether AppliedAnnotation was written to the Node. Records of earlier
+	// releases lack this key.
 	nodeCopyKey = "nodeCopy"
-	// nodeCopyMissing is its value while the Node has only the labels and taints of the first boot.
+	// These are the values of nodeCopyKey. nodeCopyMissing means that the Node has only the labels and taints of the
+	// first boot.
 	nodeCopyMissing, nodeCopyWritten = "none", "given"
-	// formerLabelsAndTaintsKey has the labels and taints that have left the spec, and that a restore may bring back.
+	// formerLabelsAndTaintsKey is the record key for the labels and taints that were removed from the spec, and that a
+	// restore may bring back.
 	formerLabelsAndTaintsKey = "nodeFormer"
-	// observedNodeKey has the Node among the answers of a machine.
+	// observedNodeKey is the key of the Node's JSON in an ObservedState.
 	observedNodeKey = "node"
 )
 
-// AddNode lets Compare see the labels and taints that the machine's Node has.
+// AddNode stores the machine's Node in the observed state, so that Compare can check its labels and taints.
 func (s ObservedState) AddNode(node kubeapi.Node) error {
 	text, err := json.Marshal(node)
 	s[observedNodeKey] = string(text)
@@ -45,20 +48,22 @@ func isLabelOrTaintKey(key string) bool {
 	return strings.HasPrefix(key, "label:") || strings.HasPrefix(key, "taint:")
 }
 
-// startupTaintPattern matches taints that a controller removes when it is ready, such as node.cilium.io/agent-not-ready.
+// startupTaintPattern matches taints that a controller removes once it is ready, such as
+// node.cilium.io/agent-not-ready.
 var startupTaintPattern = regexp.MustCompile(`^taint:.*(not-?ready|uninitialized|unregistered|startup)`)
 
 func isStartupTaint(key string) bool { return startupTaintPattern.MatchString(key) }
 
-// kubeadmLabelAndTaintKeys are those that kubeadm's manual tells people to remove from a control plane that is to run pods.
+// kubeadmLabelAndTaintKeys are the taint and the label that kubeadm's documentation tells users to remove, so that a
+// control plane can run workloads.
 var kubeadmLabelAndTaintKeys = []string{"taint:node-role.kubernetes.io/control-plane:NoSchedule",
 	"label:node.kubernetes.io/exclude-from-external-load-balancers"}
 
-// LabelsAndTaintsJSON returns the labels and taints of a record, as the value of AppliedAnnotation.
+// LabelsAndTaintsJSON returns a record's labels and taints as JSON, which is the value of AppliedAnnotation.
 func (r Record) LabelsAndTaintsJSON() string {
 	marks := maps.Clone(r)
 	maps.DeleteFunc(marks, func(key, value string) bool { return !isLabelOrTaintKey(key) || value == "" })
-	text, _ := json.Marshal(marks) // strings always encode
+	text, _ := json.Marshal(marks) // encoding a map of strings cannot fail
 	return string(text)
 }
 
@@ -82,7 +87,8 @@ func (m *MachineDiff) loadLabelsAndTaints() error {
 	return nil
 }
 
-// rebaseLabelsAndTaints makes the Node's own labels and taints the base, if it is not the one that the record describes.
+// rebaseLabelsAndTaints uses the Node's live labels and taints as the last-applied ones, if the machine's record does
+// not describe this Node. That happens after a restore, or after the Node was registered again.
 func (m *MachineDiff) rebaseLabelsAndTaints(node kubeapi.Node) {
 	given := node.Metadata.Annotations[AppliedAnnotation]
 	isOfFirstBoot := !m.isNodeOlderThanMachine(node) && !m.wasNodeRegisteredAgain(node)
@@ -91,7 +97,8 @@ func (m *MachineDiff) rebaseLabelsAndTaints(node kubeapi.Node) {
 	}
 	isRestored := given != "" || m.LastApplied[nodeCopyKey] == nodeCopyWritten
 	var copied Record
-	_ = json.Unmarshal([]byte(given), &copied) // most Nodes have none, and a damaged copy only leaves old labels in place
+	// Ignore the error: most Nodes lack the annotation, and a damaged one only leaves old labels in place.
+	_ = json.Unmarshal([]byte(given), &copied)
 	former := strings.Fields(m.LastApplied[formerLabelsAndTaintsKey])
 	if given == "" && m.isNodeOlderThanMachine(node) {
 		former = append(former, strings.Fields(node.Metadata.Annotations[FirstBootAnnotation])...)
@@ -108,8 +115,8 @@ func (m *MachineDiff) rebaseLabelsAndTaints(node kubeapi.Node) {
 	}
 }
 
-// addDesiredJoinLabels is for the labels that kubeadm and the rendezvous set once, and that no spec has to name. They become
-// a part of the record only when the Node has lost them, or the spec had a value of its own.
+// addDesiredJoinLabels adds to Desired the labels that kubeadm and the rendezvous set when a node joins, and that no
+// spec has to list. A label is added only if the Node has lost it, or if the record already has a value for it.
 func (m *MachineDiff) addDesiredJoinLabels(node kubeapi.Node) {
 	labels := map[string]string{rendezvous.WorkerLabel: ""}
 	if m.Plan.Target.IsControlPlane() {
@@ -126,22 +133,23 @@ func (m *MachineDiff) addDesiredJoinLabels(node kubeapi.Node) {
 	}
 }
 
-// maxClockSkew is how far the clocks of a machine and an API server may differ.
+// maxClockSkew is the tolerated difference between the clocks of a machine and an API server.
 const maxClockSkew = 5 * time.Second
 
-// isNodeOlderThanMachine is true after a restore, for a machine that has replaced another one since the backup.
+// isNodeOlderThanMachine reports whether the Node was created before kubeadm started on the machine. That happens
+// after a restore, if the machine has replaced another one since the backup.
 func (m *MachineDiff) isNodeOlderThanMachine(node kubeapi.Node) bool {
 	return m.nodeCreationDelay(node, "kubeadm-began") < -maxClockSkew
 }
 
-// wasNodeRegisteredAgain is true if the kubelet has made the Node anew, with only the labels that it may set. That follows
-// kubectl delete node, and the restore of a backup from before the machine has joined.
+// wasNodeRegisteredAgain reports whether the kubelet has recreated the Node, which then has only the labels that a
+// kubelet may set. That happens after kubectl delete node, or after restoring a backup from before the machine joined.
 func (m *MachineDiff) wasNodeRegisteredAgain(node kubeapi.Node) bool {
 	return m.nodeCreationDelay(node, "kubeadm-ended") > maxClockSkew
 }
 
-// nodeCreationDelay returns the time from a moment that the machine has answered to the creation of its Node. It is 0 if one
-// of them is unknown, as for a machine that was joined by hand.
+// nodeCreationDelay returns the time from an observed Unix timestamp of the machine to the creation of its Node. It
+// returns 0 if either time is unknown, as for a machine that was joined manually.
 func (m *MachineDiff) nodeCreationDelay(node kubeapi.Node, answer string) time.Duration {
 	created, err := time.Parse(time.RFC3339, node.Metadata.CreationTimestamp)
 	if err != nil {
@@ -155,7 +163,8 @@ func (m *MachineDiff) nodeCreationDelay(node kubeapi.Node, answer string) time.D
 	return created.Sub(time.Unix(moment, 0))
 }
 
-// RecordLabelsAndTaints writes into the base that the Node gets these differences, and a copy of its labels and taints.
+// RecordLabelsAndTaints updates LastApplied with the given label and taint differences, and records that the Node gets
+// AppliedAnnotation.
 func (m *MachineDiff) RecordLabelsAndTaints(differences []Difference) {
 	former := strings.Fields(m.LastApplied[formerLabelsAndTaintsKey])
 	for _, d := range differences {

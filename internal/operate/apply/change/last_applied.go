@@ -13,10 +13,12 @@ import (
 	"muster/internal/plan"
 )
 
-// recordFormatVersion is in the records that gen has written. That of a first boot lacks the parts that files show.
+// recordFormatVersion marks the records that gen apply has written. The record of a first boot has no version, and
+// lacks the entries that can be derived from the machine's files.
 const recordFormatVersion = "1"
 
-// loadLastApplied finds out what the machine was given last.
+// loadLastApplied sets LastApplied from the machine's record. It completes a missing record, or the record of a first
+// boot, from the machine's files.
 func (m *MachineDiff) loadLastApplied() error {
 	record, damaged := parseRecord(m.Observed[RecordFile])
 	if format := record["format"]; format != recordFormatVersion && format != "" {
@@ -45,12 +47,13 @@ func (m *MachineDiff) loadLastApplied() error {
 	m.LastApplied.addNodeConf(conf)
 	file, kind := m.Observed.registrationConfig()
 	m.LastApplied.addRegistration(decode.Free{V: FindYAMLDocument([]byte(m.Observed[file]), kind)})
-	m.LastApplied["rendezvousPorts"] = m.Desired["rendezvousPorts"] // for a machine whose rendezvous was removed
+	m.LastApplied["rendezvousPorts"] = m.Desired["rendezvousPorts"] // fallback for a machine whose rendezvous was removed
 	m.LastApplied.addRendezvousPorts([]byte(m.Observed[rendezvousConfigFile]))
 	return nil
 }
 
-// inferLastApplied makes a base from a machine that has no record. Of the files that the plan lacks it has only rules of sudo.
+// inferLastApplied reconstructs LastApplied for a machine that has no record. It cannot find files that an earlier
+// spec has written and the current spec lacks, except for Muster's sudoers files.
 func (m *MachineDiff) inferLastApplied() {
 	for key, wanted := range m.entries {
 		kind, name, _ := strings.Cut(key, ":")
@@ -97,7 +100,8 @@ func (m *MachineDiff) inferLastApplied() {
 	}
 }
 
-// inferFormerUsers finds the users of an earlier spec by what Muster has written for them.
+// inferFormerUsers adds the users of an earlier spec to LastApplied. It finds them in node.conf and in Muster's
+// sudoers files.
 func (m *MachineDiff) inferFormerUsers() {
 	users := slices.Concat(m.LiveConf.List("PASSWORD_USERS"), m.LiveConf.List("KUBECONFIG_USERS"))
 	for file, value := range m.OnDisk {
@@ -113,7 +117,8 @@ func (m *MachineDiff) inferFormerUsers() {
 	}
 }
 
-// recordRemovedUsersSSHKeys keeps each later run naming the keys with which a removed user still logs in.
+// recordRemovedUsersSSHKeys records the SSH keys with which a user who was removed from the spec can still log in.
+// Every later run then reports these keys.
 func (m *MachineDiff) recordRemovedUsersSSHKeys() {
 	for _, k := range m.SSHKeys() {
 		if m.LastApplied["user:"+k.User] != "" && m.Desired["user:"+k.User] == "" && m.LastApplied[k.RecordKey] == "" {
@@ -122,16 +127,16 @@ func (m *MachineDiff) recordRemovedUsersSSHKeys() {
 	}
 }
 
-// HasUser reports whether the machine has an account that is not one of the system's own.
+// HasUser reports whether the machine has an account with this name. System accounts do not count.
 func (m *MachineDiff) HasUser(name string) bool {
 	_, has := m.Observed["groups:"+name]
 	return has
 }
 
-// SSHKey is a line of authorized_keys on a machine.
+// SSHKey is one line of an authorized_keys file on a machine.
 type SSHKey struct{ User, File, Line, RecordKey string }
 
-// SSHKeys returns the SSH keys of all users of the machine.
+// SSHKeys returns the authorized SSH keys of all users of the machine.
 func (m *MachineDiff) SSHKeys() (all []SSHKey) {
 	for _, name := range sortedKeys(m.Observed) {
 		rest, is := strings.CutPrefix(name, "keys:")
@@ -148,20 +153,21 @@ func (m *MachineDiff) SSHKeys() (all []SSHKey) {
 	return all
 }
 
-// String names a key by its end and its comment.
+// String identifies an SSH key by its last characters, its comment and its user.
 func (k SSHKey) String() string {
 	key := plan.ExtractPublicKey(k.Line)
 	_, comment, _ := strings.Cut(k.Line, key)
 	return fmt.Sprintf("SSH key ...%s%s of %s", key[max(len(key)-8, 0):], comment, k.User)
 }
 
-// SSHKeysFor returns the lines on the machine that a part of the kind key or stranger means.
+// SSHKeysFor returns the machine's authorized_keys lines that match a record key with the prefix "key:" or
+// "stranger:".
 func (m *MachineDiff) SSHKeysFor(part string) []SSHKey {
 	_, name, _ := strings.Cut(part, ":")
 	return slices.DeleteFunc(m.SSHKeys(), func(k SSHKey) bool { return k.RecordKey != "key:"+name })
 }
 
-// PlannedSSHKey returns the spec's line for a part of the kind key.
+// PlannedSSHKey returns the spec's authorized_keys line for a record key with the prefix "key:".
 func (w *DesiredState) PlannedSSHKey(part string) SSHKey {
 	for _, u := range w.Plan.Config.Users {
 		for _, line := range slices.Backward(u.SSHAuthorizedKeys) {

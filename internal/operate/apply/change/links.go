@@ -6,13 +6,13 @@ import (
 	"muster/internal/plan"
 )
 
-// observedDirValue is what the call look answers for a folder.
+// observedDirValue is the value that the shell function look reports for a path that is a directory.
 const observedDirValue = "folder"
 
 func isSymlink(value string) bool { return ParseFileMetadata(value).Mode == plan.SymlinkRecordMode }
 
-// loadSymlinks describes a link as itself where the plan or the record has one. Elsewhere OnDisk has the file that a link
-// points to, because boot configs write through the links of an image.
+// loadSymlinks makes OnDisk describe the symlink itself at each path where the plan or the record has a symlink. At
+// other paths, OnDisk describes the symlink's target, because boot configs write through the symlinks of an OS image.
 func (m *MachineDiff) loadSymlinks() {
 	recorded := ParseRecord(m.Observed[RecordFile])
 	for file, value := range ParseRecord(m.Observed["links"]) {
@@ -23,7 +23,8 @@ func (m *MachineDiff) loadSymlinks() {
 	}
 }
 
-// removedParentSymlink returns a link that has left the plan and still leads a path elsewhere, or "".
+// removedParentSymlink returns a parent directory of file that was removed from the plan as a symlink, but still is
+// one on the machine. It returns "" if there is none.
 func (m *MachineDiff) removedParentSymlink(file string) string {
 	for dir := path.Dir(file); path.IsAbs(file) && dir != "/"; dir = path.Dir(dir) {
 		if isSymlink(m.OnDisk[dir]) && isSymlink(m.LastApplied[dir]) && m.Desired[dir] == "" {
@@ -33,7 +34,7 @@ func (m *MachineDiff) removedParentSymlink(file string) string {
 	return ""
 }
 
-// LinkTarget returns what a planned link points to, or "" if the plan has no link there.
+// LinkTarget returns the target of the planned symlink at a path, or "" if the plan has no such symlink.
 func (w *DesiredState) LinkTarget(file string) string {
 	for _, l := range w.Plan.Config.Symlinks {
 		if l.Path == file {

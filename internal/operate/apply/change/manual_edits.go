@@ -13,16 +13,16 @@ import (
 	"muster/internal/plan"
 )
 
-// manualEdit is a part that the spec does not change, and that the machine does not have as the spec says.
+// manualEdit is drift: a file or setting that is unchanged in the spec, but differs on the machine.
 type manualEdit struct {
 	Difference
-	// overwriteName is what -overwrite takes, and what says how the machine differs.
+	// overwriteName is the argument of -overwrite that reverts the edit. description explains how the machine differs.
 	overwriteName, description string
 }
 
 const driftKeptSuffix = ", and this drift is kept"
 
-// resolveManualEdits names each edit by hand, or takes it back if -overwrite names its place.
+// resolveManualEdits warns about each manual edit, or plans to revert the edit if -overwrite names it.
 func (m *MachineDiff) resolveManualEdits() {
 	var variables []string
 	for _, key := range sortedKeys(m.LiveConf.assigned, m.Conf.assigned) {
@@ -72,7 +72,8 @@ func (m *MachineDiff) findManualEdits() (all []manualEdit) {
 	return append(all, m.findAddedSSHKeys()...)
 }
 
-// findManualEdit returns an edit without a text if the machine has a part as planned, or if that cannot be seen.
+// findManualEdit compares one record key with the machine. The result has an empty description if the machine matches
+// the spec, or if gen cannot tell.
 func (m *MachineDiff) findManualEdit(key string) manualEdit {
 	if path.IsAbs(key) {
 		return manualEdit{Difference{Old: m.OnDisk[key]}, key, m.describeFileDrift(key)}
@@ -118,12 +119,13 @@ func (m *MachineDiff) findManualEdit(key string) manualEdit {
 	return manualEdit{}
 }
 
-// willHaveUser reports whether a user of the spec has an account after this run.
+// willHaveUser reports whether a user of the spec will have an account after this run.
 func (m *MachineDiff) willHaveUser(user string) bool {
 	return m.HasUser(user) || m.choices.overwrites("/etc/passwd")
 }
 
-// accountOverwriteName lets a deleted user come back with all that the spec gives them.
+// accountOverwriteName returns the -overwrite argument for an edit of a user's account. For a deleted user it is
+// always /etc/passwd, so that one flag restores the user with their groups, password and keys.
 func (m *MachineDiff) accountOverwriteName(user, place string) string {
 	if !m.HasUser(user) {
 		return "/etc/passwd"
@@ -131,7 +133,8 @@ func (m *MachineDiff) accountOverwriteName(user, place string) string {
 	return place
 }
 
-// hasPasswordHash reports whether the spec has a password of the form whose digest the machine tells.
+// hasPasswordHash reports whether the spec gives a user a password hash that begins with "$". The machine reports a
+// digest only for such hashes.
 func (m *MachineDiff) hasPasswordHash(user string) bool {
 	for _, u := range m.Plan.Config.Users {
 		if u.Name == user {
@@ -172,7 +175,8 @@ func (m *MachineDiff) findSSHKeyEdit(key, user string) manualEdit {
 	return manualEdit{}
 }
 
-// isSSHKeyLinePlanned reports whether the spec has a key with the same options and comment. cloud-init changes its spaces.
+// isSSHKeyLinePlanned reports whether the spec has the same SSH key, with the same options and comment. It ignores
+// whitespace, which cloud-init changes.
 func (m *MachineDiff) isSSHKeyLinePlanned(k SSHKey) bool {
 	isSame := func(line string) bool { return slices.Equal(strings.Fields(line), strings.Fields(k.Line)) }
 	return slices.ContainsFunc(m.Plan.Config.Users, func(u node.User) bool {
@@ -180,7 +184,8 @@ func (m *MachineDiff) isSSHKeyLinePlanned(k SSHKey) bool {
 	})
 }
 
-// authorizedKeysFile returns the name by which people decide about a user's keys.
+// authorizedKeysFile returns the path of a user's authorized_keys file, which is also the argument for -overwrite and
+// -keep.
 func (m *MachineDiff) authorizedKeysFile(user string) string {
 	for _, name := range sortedKeys(m.Observed) {
 		if file, is := strings.CutPrefix(name, "keys:"+user+":"); is {
@@ -190,7 +195,7 @@ func (m *MachineDiff) authorizedKeysFile(user string) string {
 	return "~" + user + "/.ssh/authorized_keys"
 }
 
-// findAddedSSHKeys returns the keys with which the spec's users can log in although no spec had them.
+// findAddedSSHKeys returns the SSH keys that were added manually to the accounts of the spec's users.
 func (m *MachineDiff) findAddedSSHKeys() (all []manualEdit) {
 	for _, k := range m.SSHKeys() {
 		if m.isFromSnippet("key:" + plan.ExtractPublicKey(k.Line)) {
@@ -206,7 +211,8 @@ func (m *MachineDiff) findAddedSSHKeys() (all []manualEdit) {
 	return all
 }
 
-// describeUnreadableSSHKeys says which file with a user's SSH keys cannot be read, and why. It is empty if all can.
+// describeUnreadableSSHKeys explains which authorized_keys file of a user cannot be read, and why. It returns "" if
+// all are readable.
 func (m *MachineDiff) describeUnreadableSSHKeys(user string) string {
 	for _, name := range sortedKeys(m.Observed) {
 		if file, is := strings.CutPrefix(name, "unread:"+user+":"); is {
@@ -220,8 +226,8 @@ func (m *MachineDiff) describeUnreadableSSHKeys(user string) string {
 	return ""
 }
 
-// reportUnreadableSSHKeys names each user of the spec, or of an earlier one, whose keys are unknown. Their keys stay in the
-// record, so that a later run removes those that have left the spec.
+// reportUnreadableSSHKeys reports each current or former user of the spec whose SSH keys cannot be read. The keys stay
+// in the record, so that a later run can delete the ones that were removed from the spec.
 func (m *MachineDiff) reportUnreadableSSHKeys() {
 	for _, key := range sortedKeys(m.LastApplied, m.Desired) {
 		kind, name, _ := strings.Cut(key, ":")
@@ -238,7 +244,8 @@ func (m *MachineDiff) reportUnreadableSSHKeys() {
 	}
 }
 
-// involvesUnreadableSSHKeys reports whether a difference is about a user's keys that cannot be read.
+// involvesUnreadableSSHKeys reports whether a difference concerns an SSH key of a user whose authorized_keys cannot be
+// read.
 func (m *MachineDiff) involvesUnreadableSSHKeys(d Difference) bool {
 	kind, name, _ := strings.Cut(d.Key, ":")
 	user, _, _ := strings.Cut(name, ":")

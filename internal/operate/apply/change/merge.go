@@ -12,16 +12,17 @@ import (
 	"muster/internal/decode"
 )
 
-// MergeResult is a configuration of the cluster with the spec's changes.
+// MergeResult is a live configuration with the spec's changes merged into it.
 type MergeResult struct {
 	Value map[string]any
-	// Changed are the paths of the keys that get another value. Conflicts are those that people have edited too.
+	// Changed lists the paths of the keys that get a new value. Conflicts lists the paths that both the spec and a
+	// manual edit have changed.
 	Changed, Conflicts []string
 	keepEdits          bool
 }
 
-// Merge brings the changes from base to want into live, key by key. live also has kubeadm's defaults, and what people
-// have edited. In a conflict want wins, unless keepEdits is set.
+// Merge does a three-way merge: it applies the changes between base and want to live, key by key. live also contains
+// kubeadm's defaults and manual edits. In a conflict, want wins unless keepEdits is set.
 func Merge(base, live, want map[string]any, keepEdits bool) MergeResult {
 	m := MergeResult{keepEdits: keepEdits}
 	m.Value = m.mergeMaps("", base, live, want)
@@ -32,7 +33,7 @@ func (m *MergeResult) mergeMaps(at string, base, live, want map[string]any) map[
 	merged := map[string]any{}
 	maps.Copy(merged, live)
 	for _, key := range sortedKeys(base, want) {
-		if at == "" && (key == "apiVersion" || key == "kubernetesVersion") { // kubeadm writes them
+		if at == "" && (key == "apiVersion" || key == "kubernetesVersion") { // kubeadm manages these two keys
 			continue
 		}
 		merged[key] = m.mergeValue(strings.TrimPrefix(at+"."+key, "."), base[key], live[key], want[key])
@@ -43,7 +44,7 @@ func (m *MergeResult) mergeMaps(at string, base, live, want map[string]any) map[
 	return merged
 }
 
-// isNamedList reports whether a path is that of a list whose items people add one by one.
+// isNamedList reports whether the list at a path is merged item by item, because users add single items to it.
 func isNamedList(at string) bool {
 	return slices.Contains([]string{"extraArgs", "extraEnvs", "extraVolumes", "certSANs"}, at[strings.LastIndex(at, ".")+1:])
 }
@@ -64,7 +65,8 @@ func (m *MergeResult) mergeValue(at string, base, live, want any) any {
 		}
 		return nil
 	}
-	// A value that the spec never had may be kubeadm's default, and kubeadm leaves out empty values.
+	// Two cases are not conflicts: a value that the spec never set may be kubeadm's default, and kubeadm omits empty
+	// values.
 	maybeDefault := base == nil && !isNamedList(at[:max(strings.LastIndex(at, "."), 0)])
 	leftOut := live == nil && slices.Contains([]string{"", "0", "false", "[]"}, fmt.Sprint(base))
 	if !isEquivalent(base, live) && !maybeDefault && !leftOut {
@@ -93,7 +95,8 @@ func (m *MergeResult) mergeNamedList(at string, base, live, want any) any {
 	return items
 }
 
-// groupItemsByName returns the items of a list for each name, since a flag may be repeated. Before kubeadm's v1beta4 flags were a map.
+// groupItemsByName groups the items of a list by name, because a flag may be repeated. It also accepts a map, which is
+// the format of flags before kubeadm's v1beta4.
 func groupItemsByName(list any) (named map[string]any, order []string) {
 	items, _ := list.([]any)
 	flags, _ := list.(map[string]any)
@@ -103,7 +106,7 @@ func groupItemsByName(list any) (named map[string]any, order []string) {
 	named = map[string]any{}
 	for _, item := range items {
 		name, isText := item.(string)
-		if block, isBlock := item.(map[string]any); isBlock && block["readOnly"] == false { // kubeadm leaves it out
+		if block, isBlock := item.(map[string]any); isBlock && block["readOnly"] == false { // kubeadm omits readOnly: false
 			block = maps.Clone(block)
 			delete(block, "readOnly")
 			item = block
@@ -120,7 +123,8 @@ func groupItemsByName(list any) (named map[string]any, order []string) {
 	return named, order
 }
 
-// isEquivalent compares values that went through YAML, JSON or kubeadm, which writes 1m as 1m0s.
+// isEquivalent compares values that have passed through YAML, JSON or kubeadm. Durations are compared by length,
+// because kubeadm writes 1m as 1m0s.
 func isEquivalent(a, b any) bool {
 	first, errFirst := time.ParseDuration(fmt.Sprint(a))
 	second, errSecond := time.ParseDuration(fmt.Sprint(b))

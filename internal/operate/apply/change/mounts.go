@@ -12,11 +12,12 @@ import (
 
 const (
 	mountsRecordKey = "var:MOUNTS"
-	// diskSelectorSourcePrefix begins the source of a mount with a diskSelector.
+	// diskSelectorSourcePrefix is the prefix of the fstab source of a mount that has a diskSelector.
 	diskSelectorSourcePrefix = "PARTLABEL=" + spec.VolumePrefix
 )
 
-// EffectMounts is the effect of new entries in system.mounts. Package apply adds the step, after it has examined the disks.
+// EffectMounts is the effect of new entries in system.mounts. It has no steps, because package apply adds the mount
+// step after examining the disks.
 var EffectMounts = &Effect{Name: "disks", Fields: "new entries of `system.mounts`", canBeKept: true,
 	Does: "mounted without a drain; a blank disk is formatted [only with `-format-disk`](disks.md)"}
 
@@ -25,7 +26,7 @@ var effectRootSize = &Effect{Name: "rootSize", Class: NotApplied, Fields: "`root
 
 // Mount is an entry of system.mounts.
 type Mount struct {
-	// Line is its line for /etc/fstab.
+	// Line is the mount's line in /etc/fstab.
 	Line, Source, Path, Type string
 }
 
@@ -47,13 +48,13 @@ func findMount(mounts []Mount, path string) (_ Mount, found bool) {
 	return Mount{}, false
 }
 
-// HasMount reports whether the plan mounts something at a path.
+// HasMount reports whether the desired state has a mount at a path.
 func (w *DesiredState) HasMount(path string) bool {
 	_, found := findMount(parseMounts(w.entries), path)
 	return found
 }
 
-// MountedPaths returns the mount points that the machine was given, and that are not missing.
+// MountedPaths returns the last-applied mount points that are currently mounted.
 func (m *MachineDiff) MountedPaths() (paths []string) {
 	for _, mount := range parseMounts(m.LastApplied) {
 		paths = append(paths, mount.Path)
@@ -61,26 +62,26 @@ func (m *MachineDiff) MountedPaths() (paths []string) {
 	return pick.Without(paths, m.MissingMounts())
 }
 
-// MissingMounts returns the mount points that the machine was given, and at which nothing is mounted.
+// MissingMounts returns the last-applied mount points at which nothing is mounted.
 func (m *MachineDiff) MissingMounts() []string { return strings.Fields(m.Observed["missing-mounts"]) }
 
-// ReplacesMount reports whether the user has asked to set a missing mount up again.
+// ReplacesMount reports whether a mount is missing, and the user has asked to set it up again with -format-disk.
 func (m *MachineDiff) ReplacesMount(path string) bool {
 	return slices.Contains(m.choices.Replace, path) && slices.Contains(m.MissingMounts(), path) && m.HasMount(path)
 }
 
-// OldMountSource returns the source with which the machine was given a mount point.
+// OldMountSource returns the last-applied fstab source of a mount point.
 func (m *MachineDiff) OldMountSource(path string) string {
 	old, _ := findMount(parseMounts(m.LastApplied), path)
 	return old.Source
 }
 
-// isNewMount reports whether the machine was not given a mount in this form.
+// isNewMount reports whether no identical mount was last applied to the machine.
 func (m *MachineDiff) isNewMount(mount Mount) bool {
 	return !slices.Contains(parseMounts(m.LastApplied), mount)
 }
 
-// MountsToSetUp returns the new and the replaced mounts, in the order in which they are mounted.
+// MountsToSetUp returns the new and the replaced mounts, in mount order.
 func (m *MachineDiff) MountsToSetUp() []Mount {
 	return slices.DeleteFunc(parseMounts(m.Desired), func(mount Mount) bool {
 		if m.isNewMount(mount) {
@@ -90,8 +91,9 @@ func (m *MachineDiff) MountsToSetUp() []Mount {
 	})
 }
 
-// classifyMountChange returns nil for other parts, and if system.mounts has not changed. The drop-ins come with the first
-// mount, and go with the last.
+// classifyMountChange returns the effect of a change of system.mounts. It returns nil for unrelated record keys, and
+// if system.mounts is unchanged. The systemd drop-ins for mounts count as related, because they are added with the
+// first mount and removed with the last.
 func (m *MachineDiff) classifyMountChange(key string) *Effect {
 	if (key != mountsRecordKey && !strings.HasSuffix(key, "/20-muster-mounts.conf")) || m.isUnchangedInSpec(mountsRecordKey) {
 		return nil
@@ -116,8 +118,9 @@ func (m *MachineDiff) classifyMountChange(key string) *Effect {
 		Does: strings.Join(reasons, "; ") + `: see docs/disk-replace.md, "Change or remove a mount"`}
 }
 
-// describeMountChange says what the spec's change of an existing mount means for its data. It is empty if the mount is
-// unchanged, or is replaced on request. breaking is true if a reinstall would not mount the old data.
+// describeMountChange explains what the spec's change of an existing mount means for its data. why is empty if the
+// mount is unchanged, or if the user has asked to replace it. breaking is true if a reinstall would not mount the old
+// data.
 func (m *MachineDiff) describeMountChange(old Mount) (why string, breaking bool) {
 	planned := parseMounts(m.Desired)
 	now, stays := findMount(planned, old.Path)
@@ -146,7 +149,8 @@ func (m *MachineDiff) describeMountChange(old Mount) (why string, breaking bool)
 	return old.Path + " gets other options, and keeps its data", false
 }
 
-// predictSkippedMounts lists the new mounts that a run cannot set up, or may leave out without -format-disk.
+// predictSkippedMounts describes the new mounts that gen apply cannot set up, or may skip unless the user passes
+// -format-disk.
 func (m *MachineDiff) predictSkippedMounts() (texts []string) {
 	for _, mount := range parseMounts(m.Desired) {
 		formats := strings.HasPrefix(mount.Source, diskSelectorSourcePrefix) || slices.Contains(m.Conf.List("MOUNTS_FORMAT"), mount.Source)
@@ -162,7 +166,7 @@ func (m *MachineDiff) predictSkippedMounts() (texts []string) {
 	return texts
 }
 
-// ChangedFileBelow returns a file that this run writes below a mount point, or "".
+// ChangedFileBelow returns the path of a file below a mount point that this run changes, or "".
 func (m *MachineDiff) ChangedFileBelow(mount Mount) string {
 	for _, d := range m.Differences {
 		if isWithinDir(d.Key, mount.Path) {

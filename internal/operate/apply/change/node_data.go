@@ -11,16 +11,19 @@ import (
 	"muster/internal/plan"
 )
 
-// ReplaceNodeAdvice is the advice for a mount that has a ServiceWithDataOn.
+// ReplaceNodeAdvice is the advice for changing a mount that holds the data of etcd, the kubelet or the container
+// runtime.
 const ReplaceNodeAdvice = "replace the node, as docs/nodes.md describes"
 
-// ImmovableDataReason says why a mount that has a ServiceWithDataOn gets no other disk.
+// ImmovableDataReason explains why a mount with a service's data cannot get a different disk. owner is a result of
+// ServiceWithDataOn.
 func ImmovableDataReason(owner string) string {
 	return "it holds the data of " + owner + ", which cannot move while the node runs"
 }
 
-// ServiceWithDataOn returns the service of the node itself whose data is on a mount: etcd, the kubelet or the container runtime.
-// It returns "" for other mounts. These services keep their old directory open, and lose their state at their next start.
+// ServiceWithDataOn returns "etcd", "the kubelet" or "the container runtime" if a mount holds that service's data, and
+// otherwise "". If such a mount changed, the service would keep its old directory open, and lose its state at its next
+// start.
 func (m *MachineDiff) ServiceWithDataOn(mountPoint string) string {
 	overlaps := func(location string) bool {
 		return isWithinDir(location, mountPoint) || isWithinDir(mountPoint, location)
@@ -51,7 +54,8 @@ func (m *MachineDiff) etcdDirs() []string {
 	return settings.EtcdDirectories()
 }
 
-// kubeletPodsDir is the part of the kubelet's root that only it uses. Local volumes may be mounted next to it.
+// kubeletPodsDir returns the pods directory in the kubelet's root directory, which only the kubelet uses. The rest of
+// the root directory may contain mounts for local volumes.
 func (m *MachineDiff) kubeletPodsDir() string {
 	root, _ := m.Plan.Target.Kubernetes.Kubelet.ExtraArgs.Get("root-dir")
 	return path.Join(cmp.Or(root.V, "/var/lib/kubelet"), "pods")
@@ -75,7 +79,7 @@ func (m *MachineDiff) runtimeRootDir() string {
 	return cmp.Or(dir, defaultValue)
 }
 
-// resolveLocations returns a directory, and the paths to which the spec's links and bind mounts lead it.
+// resolveLocations returns a directory, and all paths to which the spec's symlinks and bind mounts redirect it.
 func (m *MachineDiff) resolveLocations(dir string) []string {
 	leadsTo := map[string]string{}
 	for _, link := range m.Plan.Config.Symlinks {
@@ -90,7 +94,7 @@ func (m *MachineDiff) resolveLocations(dir string) []string {
 		}
 	}
 	locations := []string{path.Clean(dir)}
-	for _, from := range slices.Repeat(sortedKeys(leadsTo), 2) { // one may lead to another
+	for _, from := range slices.Repeat(sortedKeys(leadsTo), 2) { // two passes, because one link or bind mount may lead to another
 		for _, l := range pick.Where(locations, func(l string) bool { return isWithinDir(l, from) }) {
 			locations = append(locations, pick.Without([]string{path.Join(leadsTo[from], strings.TrimPrefix(l, from))}, locations)...)
 		}

@@ -9,8 +9,9 @@ import (
 	"muster/internal/plan"
 )
 
-// PostponeRequiredFiles keeps the files that the cluster's configuration needs after the run. That may differ from the spec's: people
-// edit it, and a run with some control planes leaves it as it is.
+// PostponeRequiredFiles drops the differences that would delete a file, or change an encryption configuration, that
+// kubeadm-config still needs after the run. That ConfigMap may differ from the spec: users edit it, and a run without
+// all control planes does not update it.
 func (m *MachineDiff) PostponeRequiredFiles(needs []plan.RequiredPath) (notApplied []string) {
 	m.Differences = slices.DeleteFunc(m.Differences, func(d Difference) bool {
 		held := slices.ContainsFunc(needs, func(n plan.RequiredPath) bool {
@@ -31,7 +32,8 @@ var (
 	tunnelRulePattern       = regexp.MustCompile(`(udp dport|l4proto) (\{[^}]*|\S+)`)
 )
 
-// hasRiskyKernelArgumentChange reports whether the kernel's arguments change the network or the way to the disk. No undo would run.
+// hasRiskyKernelArgumentChange reports whether the new kernel arguments could change the NICs' names or settings, or
+// hide the root disk. Such a machine might not boot or be reachable, so no rollback would run.
 func (m *MachineDiff) hasRiskyKernelArgumentChange() bool {
 	was, is := ParseBashValues(m.LastApplied["var:KERNEL_ARGUMENTS"]), m.Conf.List("KERNEL_ARGUMENTS")
 	dropped := pick.Without(was, is)
@@ -39,7 +41,8 @@ func (m *MachineDiff) hasRiskyKernelArgumentChange() bool {
 		slices.ContainsFunc(append(pick.Without(is, was), dropped...), nicArgumentPattern.MatchString)
 }
 
-// ClosedTunnelPorts returns the UDP ports and the protocols that the firewall stops letting in.
+// ClosedTunnelPorts returns the UDP ports and the IP protocols that the firewall will no longer allow. A CNI plugin
+// may need them for its tunnels.
 func (m *MachineDiff) ClosedTunnelPorts() []string {
 	closed := slices.DeleteFunc(m.RemovedItems("FIREWALL_PORTS"), func(port string) bool { return !strings.HasSuffix(port, "/udp") })
 	if table := "/etc/muster/firewall.nft"; m.ChangesKey(table) {
@@ -61,7 +64,8 @@ func parseTunnelPorts(table string) (open []string) {
 	return open
 }
 
-// PostponeNewUnits leaves the units that this run would enable and start to a later run, and returns their names.
+// PostponeNewUnits drops the differences of the units that this run would enable and start, so that a later run
+// applies them. It returns the units' names.
 func (m *MachineDiff) PostponeNewUnits() (names []string) {
 	for _, d := range m.Differences {
 		if name := unitNameForKey(d.Key); d.Effect == EffectUnits && d.Key == "unit:"+name && d.New == "enabled" {
@@ -74,14 +78,15 @@ func (m *MachineDiff) PostponeNewUnits() (names []string) {
 	return names
 }
 
-// unitNameForKey returns the name of the unit to which a state, a unit file or a drop-in belongs.
+// unitNameForKey returns the name of the systemd unit for a record key, which is a unit state, a unit file or a
+// drop-in.
 func unitNameForKey(key string) string {
 	name := strings.TrimPrefix(strings.TrimPrefix(key, "unit:"), unitDir)
 	name, _, _ = strings.Cut(name, ".d/")
 	return name
 }
 
-// Postpone leaves the differences of an effect to a later run.
+// Postpone drops all differences with the given effect, so that a later run applies them.
 func (m *MachineDiff) Postpone(e *Effect) {
 	m.Differences = slices.DeleteFunc(m.Differences, func(d Difference) bool { return d.Effect == e })
 }

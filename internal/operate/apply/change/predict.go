@@ -19,15 +19,15 @@ import (
 	"muster/internal/plan"
 )
 
-// UnappliedChanges has one line for each change that gen apply would report as not applied.
+// UnappliedChanges has one message for each change that gen apply would report as not applied.
 type UnappliedChanges struct {
-	// Breaking are the changes that leave data behind, or block a reinstall.
+	// Breaking lists the changes that leave data behind, or block a reinstall. Others lists the rest.
 	Breaking, Others []string
 }
 
-// PredictUnapplied returns what gen apply would report as not applied, if the machines were made with the boot configs of before.
-// It is for the commands that reach no cluster. now describes the planned machines in the same way as before, so that
-// what golden files redact is no difference.
+// PredictUnapplied predicts, without contacting a cluster, which changes gen apply would report as not applied. It
+// assumes that the machines were created from the boot configs in before. now must describe the planned machines in
+// the same form as before, so that values that golden files redact do not count as differences.
 func PredictUnapplied(before, now []diff.Member, machines []plan.Machine, in plan.Input, hints hint.Formatter) (forecast UnappliedChanges) {
 	was, is := membersByName(before), membersByName(now)
 	var texts, breaking, unread []string
@@ -79,8 +79,8 @@ func membersByName(members []diff.Member) map[memberKey]diff.Member {
 	return all
 }
 
-// predictForMachine compares one machine. Its base is the plan, with the old values of the parts that differ between its two
-// boot configs.
+// predictForMachine makes the prediction for one machine. As the last-applied state, it uses the desired state, with
+// the old values of the keys that differ between the two boot configs.
 func predictForMachine(before, now diff.Member, p plan.Machine, in plan.Input) (UnappliedChanges, error) {
 	old, err := parseBootConfig(before)
 	if err != nil {
@@ -100,7 +100,8 @@ func predictForMachine(before, now diff.Member, p plan.Machine, in plan.Input) (
 	changed := slices.DeleteFunc(sortedKeys(old.LastApplied, planned.LastApplied), func(key string) bool {
 		return old.LastApplied[key] == planned.LastApplied[key]
 	})
-	if len(pick.Without(changed, []string{"/etc/hosts", "var:NODES"})) == 0 { // each new node changes these on all machines
+	// adding a node changes these two keys on every machine.
+	if len(pick.Without(changed, []string{"/etc/hosts", "var:NODES"})) == 0 {
 		return UnappliedChanges{}, nil
 	}
 
@@ -110,7 +111,8 @@ func predictForMachine(before, now diff.Member, p plan.Machine, in plan.Input) (
 	}
 	m.Desired = maps.Clone(m.entries)
 	m.Desired.addRegistration(m.PlannedRegistration())
-	if (m.rendezvousBinary != "" || m.Conf.Text("ARCHITECTURE") != "") && before.Architecture != "" { // packages fit any machine
+	// The architecture matters only for binaries, not for packages.
+	if (m.rendezvousBinary != "" || m.Conf.Text("ARCHITECTURE") != "") && before.Architecture != "" {
 		m.Desired["architecture"] = now.Architecture
 	} else {
 		changed = pick.Without(changed, []string{"architecture"})
@@ -128,7 +130,8 @@ func predictForMachine(before, now diff.Member, p plan.Machine, in plan.Input) (
 		Others: append(pick.Without(code.Texts(m.NotApplied), m.breaking), m.predictSkippedMounts()...)}, nil
 }
 
-// withEmptyRendezvousBinary has an empty rendezvous binary. Unpacking the real one takes long, and gen apply can always bring it.
+// withEmptyRendezvousBinary returns the input with an empty stub as the rendezvous binary. Unpacking the real binary
+// is slow, and gen apply can always apply a change of it.
 func withEmptyRendezvousBinary(in plan.Input) plan.Input {
 	in.Rendezvous.Program = func(string) (node.Program, error) {
 		var empty bytes.Buffer
@@ -138,7 +141,8 @@ func withEmptyRendezvousBinary(in plan.Input) plan.Input {
 	return in
 }
 
-// parseBootConfig returns a machine whose LastApplied has the variables and the registration of a boot config.
+// parseBootConfig returns a MachineDiff whose LastApplied has a boot config's node.conf variables and kubeadm node
+// registration.
 func parseBootConfig(member diff.Member) (*MachineDiff, error) {
 	text, err := member.Read(plan.ConfFile)
 	if err != nil {
@@ -150,7 +154,7 @@ func parseBootConfig(member diff.Member) (*MachineDiff, error) {
 	}
 	m.LastApplied.addNodeConf(m.LiveConf)
 	m.LastApplied["architecture"] = member.Architecture
-	join, _ := member.Read(joinConfigFile) // a dry run has none
+	join, _ := member.Read(joinConfigFile) // the file is missing in a dry run
 	m.LastApplied.addRegistration(decode.Free{V: FindYAMLDocument(join, "JoinConfiguration")})
 	return m, nil
 }
@@ -164,7 +168,7 @@ func (m *MachineDiff) addBootConfigFiles(member diff.Member, paths []string) {
 		if _, known := m.Observed[file]; known || file == plan.ConfFile {
 			continue
 		}
-		if text, err := member.Read(file); err == nil { // any other file counts as added or removed
+		if text, err := member.Read(file); err == nil { // a file that cannot be read counts as added or removed
 			m.Observed[file] = string(text)
 			m.LastApplied[file] = fileRecordValue(node.File{Contents: text})
 		}

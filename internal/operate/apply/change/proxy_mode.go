@@ -6,20 +6,22 @@ import (
 	"muster/internal/plan"
 )
 
-// ProxyModes are those of kube-proxy.
+// ProxyModes lists the modes of kube-proxy.
 var ProxyModes = []string{"ipvs", "iptables", "nftables"}
 
-// WorkLeaveProxyMode returns the piece of work in Awaited for the nodes whose kube-proxy may still run in a former mode.
+// WorkLeaveProxyMode returns the key in ClusterRecord.PendingWork for the nodes whose kube-proxy may still run in a
+// former mode.
 func WorkLeaveProxyMode(mode string) string { return "leave " + mode }
 
-// ConfiguredProxyMode returns the mode in a KubeProxyConfiguration, or "" if that is nil.
+// ConfiguredProxyMode returns the mode in a KubeProxyConfiguration, or "" if the configuration is nil.
 func ConfiguredProxyMode(configuration map[string]any) string {
 	settings := plan.ControlPlaneSettings{}
 	settings.AddKubeadmConfig(configuration)
 	return settings.ProxyMode()
 }
 
-// GainsIPVS and LosesIPVS report whether the machine gets or loses the kernel modules and firewall rules of that mode.
+// GainsIPVS and LosesIPVS report whether the machine gets or loses the kernel modules and firewall rules for
+// kube-proxy's ipvs mode.
 func (m *MachineDiff) GainsIPVS() bool {
 	return m.ChangesKey("var:IPVS") && m.Conf.Text("IPVS") == "true"
 }
@@ -29,7 +31,8 @@ func (m *MachineDiff) LosesIPVS() bool {
 
 var proxyModeVariablePattern = regexp.MustCompile(`(?m)^KUBE_PROXY_MODE="(ipvs|iptables|nftables)"$`)
 
-// FormerProxyMode returns the mode for which the files were made that this run replaces, or "".
+// FormerProxyMode returns the kube-proxy mode that the machine's current files are for, if this run replaces these
+// files. Otherwise it returns "".
 func (m *MachineDiff) FormerProxyMode() string {
 	if m.LosesIPVS() {
 		return "ipvs"
@@ -41,7 +44,8 @@ func (m *MachineDiff) FormerProxyMode() string {
 	return ""
 }
 
-// effectiveModules returns the items of MODULES, with the one that only moves between that list and the script for ipvs.
+// effectiveModules returns the items of a MODULES value. If ipvs is enabled or disabled, it adds nf_conntrack, which
+// only moves between MODULES and the ipvs script, and so stays loaded.
 func (m *MachineDiff) effectiveModules(assigned string) []string {
 	if m.ChangesKey("var:IPVS") {
 		return append(ParseBashValues(assigned), "nf_conntrack")

@@ -18,12 +18,13 @@ import (
 	"muster/internal/rendezvous/config"
 )
 
-// Record has the parts of a machine's plan. A key is the path of a file, a fact of package plan, or begins with var:,
-// flag:, label: or taint:. A part that does not exist has the empty value.
+// Record describes the files and settings of a machine as key-value pairs. A record key is a file path, a key of
+// plan.Machine.Facts, or a name with the prefix var:, flag:, label: or taint:. The prefix stranger: marks an SSH key
+// of unknown origin. An empty value means that the file or setting does not exist.
 type Record map[string]string
 
-// ParseRecord reads lines of a value, a space and a key. It passes over other lines: Compare refuses a machine whose
-// stored record has one.
+// ParseRecord parses lines of the form "VALUE KEY", and ignores malformed lines. Compare, in contrast, refuses a
+// machine whose stored record has a malformed line.
 func ParseRecord(text string) Record {
 	r, _ := parseRecord(text)
 	return r
@@ -42,7 +43,7 @@ func parseRecord(text string) (r Record, damaged bool) {
 	return r, damaged
 }
 
-// Bytes returns what ParseRecord reads.
+// Bytes encodes the record in the format that ParseRecord parses.
 func (r Record) Bytes() (text []byte) {
 	for _, key := range slices.Sorted(maps.Keys(r)) {
 		if r[key] != "" {
@@ -52,10 +53,10 @@ func (r Record) Bytes() (text []byte) {
 	return text
 }
 
-// FileMetadata is the value of a file in a Record.
+// FileMetadata is the parsed record value of a file.
 type FileMetadata struct{ Digest, Mode, Owner string }
 
-// ParseFileMetadata splits the value of a file.
+// ParseFileMetadata parses the record value of a file, which has the form DIGEST:MODE:OWNER.
 func ParseFileMetadata(value string) (d FileMetadata) {
 	d.Digest, value, _ = strings.Cut(value, ":")
 	d.Mode, d.Owner, _ = strings.Cut(value, ":")
@@ -72,13 +73,14 @@ func fileRecordValue(f node.File) string {
 	return fmt.Sprintf("%s:%o:%s:%s", plan.FileDigest(f), uint32(mode), cmp.Or(f.Owner, "root"), cmp.Or(f.Group, "root"))
 }
 
-// addNodeConf adds the parts that a node.conf has.
+// addNodeConf adds the variables of a node.conf to the record, together with the downloaded files and binaries that
+// they list.
 func (r Record) addNodeConf(c NodeConf) {
 	for name, value := range c.assigned {
 		r["var:"+name] = value
 	}
 	for _, f := range c.Rows("DOWNLOAD_PATHS", "DOWNLOAD_SHA256", "DOWNLOAD_MODES", "DOWNLOAD_OWNERS") {
-		mode, _ := strconv.ParseUint(f[2], 8, 32) // the spec's rules have checked it
+		mode, _ := strconv.ParseUint(f[2], 8, 32) // the spec's rules have validated the mode
 		r[f[0]] = fmt.Sprintf("%s:%o:%s", strings.ToLower(f[1]), mode, f[3])
 	}
 	others := ""
@@ -87,12 +89,13 @@ func (r Record) addNodeConf(c NodeConf) {
 			others += b[3]
 		}
 	}
-	if others != "" { // the first release has other variables
+	if others != "" { // the first release used other variables, so its machines have no such entry
 		r["binaries"] = plan.ShortDigest(others)
 	}
 }
 
-// IsKubernetesBinary reports whether the path, member and URL of a binary are those of one that follows Kubernetes' version.
+// IsKubernetesBinary reports whether a binary follows the Kubernetes version: kubeadm, kubelet, kubectl or crictl. row
+// has the binary's path, archive member and URL.
 func IsKubernetesBinary(row []string) bool {
 	return slices.ContainsFunc(row, func(text string) bool {
 		name, _, _ := strings.Cut(path.Base(text), "-")
@@ -100,7 +103,8 @@ func IsKubernetesBinary(row []string) bool {
 	})
 }
 
-// addRegistration adds the parts of the InitConfiguration or JoinConfiguration with which the machine came into the cluster.
+// addRegistration adds the kubelet flags, labels, taints, patch directory and API endpoint from the machine's
+// InitConfiguration or JoinConfiguration.
 func (r Record) addRegistration(c decode.Free) {
 	flags, _ := groupItemsByName(decode.Inside(c.V, "nodeRegistration", "kubeletExtraArgs"))
 	for name, items := range flags {
@@ -128,7 +132,7 @@ func (r Record) addRegistration(c decode.Free) {
 		return
 	}
 	r["apiEndpoint"] = fmt.Sprint(endpoint)
-	if taints.V == nil { // kubeadm's default
+	if taints.V == nil { // kubeadm's default taint for control planes
 		r["taint:node-role.kubernetes.io/control-plane:NoSchedule"] = "="
 	}
 	const label = "label:node.kubernetes.io/exclude-from-external-load-balancers"
@@ -137,15 +141,16 @@ func (r Record) addRegistration(c decode.Free) {
 	}
 }
 
-// addRendezvousPorts adds the settings that all control planes have to share.
+// addRendezvousPorts adds the ports from the rendezvous configuration, which must be the same on all control planes.
 func (r Record) addRendezvousPorts(text []byte) {
 	var c config.Config
-	if json.Unmarshal(text, &c) == nil { // workers have none, and with a damaged file no rendezvous starts
+	// Ignore errors: workers have no such file, and the rendezvous does not start with a damaged one.
+	if json.Unmarshal(text, &c) == nil {
 		r["rendezvousPorts"] = fmt.Sprint(c.Port, ",", c.RaftPort)
 	}
 }
 
-// FindYAMLDocument returns the object of a kind in a file of kubeadm, or nil.
+// FindYAMLDocument returns the first document of the given kind in a kubeadm configuration file, or nil.
 func FindYAMLDocument(text []byte, kind string) map[string]any {
 	for _, object := range decode.Objects(text) {
 		if object["kind"] == kind {

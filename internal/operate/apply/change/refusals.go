@@ -8,7 +8,8 @@ import (
 	"muster/internal/plan"
 )
 
-// ImmutableSettingRefusals says which changes between two forms of one of kubeadm's configurations a running cluster cannot take.
+// ImmutableSettingRefusals compares two versions of a kubeadm, kubelet or kube-proxy configuration. It returns a
+// message for each change that a running cluster does not allow.
 func ImmutableSettingRefusals(was, is map[string]any) []string {
 	before, after := plan.ControlPlaneSettings{}, plan.ControlPlaneSettings{}
 	before.AddKubeadmConfig(was)
@@ -16,8 +17,8 @@ func ImmutableSettingRefusals(was, is map[string]any) []string {
 	return plan.ImmutableSettingRefusals(before, after)
 }
 
-// isImmutableChange reports whether the table of package plan refuses the change of a part. A machine with another role is
-// replaced instead.
+// isImmutableChange reports whether package plan's table of immutable settings refuses the change of a record key. It
+// is false if the machine's role changes, because that machine has to be replaced instead.
 func (m *MachineDiff) isImmutableChange(key string) bool {
 	changed := maps.Clone(m.LastApplied)
 	changed[key] = m.Desired[key]
@@ -25,7 +26,8 @@ func (m *MachineDiff) isImmutableChange(key string) bool {
 		len(plan.ImmutableSettingRefusals(m.LastApplied.immutableSettings(), changed.immutableSettings())) > 0
 }
 
-// describeImmutableChanges explains the differences of the class Refused. keep is the name that -keep takes for them.
+// describeImmutableChanges returns a message for each changed immutable setting. keep is the -keep argument that
+// accepts the changes.
 func (m *MachineDiff) describeImmutableChanges(keep string) (all []string) {
 	for _, text := range plan.ImmutableSettingRefusals(m.LastApplied.immutableSettings(), m.Desired.immutableSettings()) {
 		all = append(all, text+" (if you have changed it manually, add -keep "+keep+")")
@@ -33,10 +35,10 @@ func (m *MachineDiff) describeImmutableChanges(keep string) (all []string) {
 	return all
 }
 
-// endpointFieldPattern matches a key and its value in the part apiEndpoint.
+// endpointFieldPattern matches one NAME:VALUE pair in the record value of apiEndpoint.
 var endpointFieldPattern = regexp.MustCompile(`(\w+):([^\s\]]+)`)
 
-// immutableSettings returns the fixed settings in a record.
+// immutableSettings returns the settings in a record that a running cluster cannot change.
 func (r Record) immutableSettings() plan.ControlPlaneSettings {
 	s := plan.ControlPlaneSettings{}
 	for _, part := range plan.ImmutableRecordParts() {

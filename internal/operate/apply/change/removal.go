@@ -7,15 +7,18 @@ import (
 	"strings"
 )
 
-// generatedSourcePattern matches the files that Muster makes of packages.repositories.
+// generatedSourcePattern matches the contents of the apt and dnf source files that Muster generates from
+// packages.repositories.
 var generatedSourcePattern = regexp.MustCompile(`^deb .*\n$|\nenabled=1\nrepo_gpgcheck=0\ngpgcheck=`)
 
-// isMusterOrKubeadmPath reports whether no system has a file at a path before Muster or kubeadm writes one.
+// isMusterOrKubeadmPath reports whether a path belongs to Muster or kubeadm, so that no OS image has a file at that
+// path.
 func isMusterOrKubeadmPath(file string) bool {
 	return strings.Contains(file, "muster") || strings.HasPrefix(file, "/etc/kubernetes/")
 }
 
-// mayBeFormerUserFile reports whether a part that has left the plan may be an entry of files. Records do not say so.
+// mayBeFormerUserFile reports whether a record key that was removed from the plan may have come from the spec's files
+// list. This is a guess, because records do not store a file's origin.
 func (m *MachineDiff) mayBeFormerUserFile(key string) bool {
 	if !path.IsAbs(key) || m.Desired[key] != "" || isMusterOrKubeadmPath(key) || strings.HasPrefix(key, unitDir) {
 		return false
@@ -28,18 +31,20 @@ func (m *MachineDiff) mayBeFormerUserFile(key string) bool {
 		!slices.ContainsFunc(Effects, func(e *Effect) bool { return e.generatesFile(key) })
 }
 
-// generatesFile reports whether Muster writes a file for other fields than files.
+// generatesFile reports whether Muster generates a file for this effect from a spec field other than files.
 func (e *Effect) generatesFile(file string) bool {
 	return e.matches(file) && (e.NeededForDownload || e.ManagedByMuster || e.featureFile != "" || e == EffectFiles || e == EffectSysctl ||
 		e.Name == "modules")
 }
 
-// HasSavedOriginal reports whether the machine has the system's own form of a file, which takes its place when it leaves the spec.
+// HasSavedOriginal reports whether the machine has saved the OS's original version of a file. The original is restored
+// when the file is removed from the spec.
 func (m *MachineDiff) HasSavedOriginal(file string) bool {
 	return m.Observed.HasLine("originals", "kept "+file)
 }
 
-// whyRemovalNeedsApproval says why people have to decide whether a file that has left the spec is deleted, or returns "".
+// whyRemovalNeedsApproval explains why deleting a file that was removed from the spec requires -overwrite. It returns
+// "" if the removal is safe.
 func (m *MachineDiff) whyRemovalNeedsApproval(file string) string {
 	if m.HasSavedOriginal(file) {
 		return ""

@@ -12,8 +12,8 @@ import (
 	"muster/templates"
 )
 
-// containerRuntimes has what a change of each runtime's settings needs, and the settings that say where its containers are, with
-// their defaults.
+// containerRuntimes has, for each runtime, the effect of a configuration change, the parser of its configuration, and
+// its storage settings with their defaults.
 var containerRuntimes = map[string]struct {
 	effect  *Effect
 	parse   func([]byte, any) error
@@ -27,7 +27,8 @@ var containerRuntimes = map[string]struct {
 		"exec-root": "/var/run/docker", "storage-driver": "overlay2", "userns-remap": "", "containerd-snapshotter": false}},
 }
 
-// classifyRuntimeChange returns nil for a part that the runtime does not read when it starts.
+// classifyRuntimeChange returns the effect of a record key that configures the container runtime, or nil for any other
+// key.
 func (m *MachineDiff) classifyRuntimeChange(key string) *Effect {
 	runtime := m.Plan.Runtime
 	isCRIO := runtime.Name == "crio"
@@ -54,7 +55,7 @@ func (m *MachineDiff) classifyRuntimeChange(key string) *Effect {
 	return nil
 }
 
-// CRIDockerdService returns the service of cri-dockerd, or "".
+// CRIDockerdService returns the name of cri-dockerd's systemd service, or "" if the runtime does not use cri-dockerd.
 func (w *DesiredState) CRIDockerdService() string {
 	for _, unit := range w.Plan.Runtime.Needs {
 		if matchesGlob("cri-docker*.service", unit) {
@@ -66,7 +67,7 @@ func (w *DesiredState) CRIDockerdService() string {
 
 func restartsRuntime(d Difference) bool { return slices.Contains(d.Steps, templates.StepRuntime) }
 
-// ChangesRuntimeConfig reports whether the runtime, or cri-dockerd, restarts with other settings.
+// ChangesRuntimeConfig reports whether the container runtime or cri-dockerd restarts with new settings.
 func (m *MachineDiff) ChangesRuntimeConfig() bool {
 	return slices.ContainsFunc(m.Differences, restartsRuntime) || m.HasEffect(effectCRIDockerd)
 }
@@ -78,12 +79,14 @@ func (m *MachineDiff) addsRuntimePackage(d Difference) bool {
 	return m.Plan.Runtime.Name == "docker" && len(pick.Without(replacing, ParseBashValues(d.New))) < len(replacing)
 }
 
-// changesRuntimeStorage reports whether the runtime would not find the containers that run if a file were as planned. The
-// kubelet would then start each of them a second time.
+// changesRuntimeStorage reports whether the planned version of a configuration file changes where or how the runtime
+// stores containers. The runtime would then not find the running containers, and the kubelet would start each of them
+// a second time.
 func (m *MachineDiff) changesRuntimeStorage(file string) bool {
 	var has, gets map[string]any
 	runtime := containerRuntimes[m.Plan.Runtime.Name]
-	_ = runtime.parse([]byte(m.Observed[file]), &has) // the plan warns of a damaged one, which the run may mend
+	// Ignore the error: addWarnings reports a damaged file, and this run may fix it.
+	_ = runtime.parse([]byte(m.Observed[file]), &has)
 	_ = runtime.parse(m.Files[file].Contents, &gets)
 	return nonDefaultStorageSettings(has, runtime.storage) != nonDefaultStorageSettings(gets, runtime.storage)
 }

@@ -7,8 +7,9 @@ import (
 	"muster/internal/plan"
 )
 
-// withMatchingScriptForms returns the plan with each script in the form that a machine has, with comments or without. The form is no
-// reason for a change, and the machine's record has to keep the digest of the file that stays.
+// withMatchingScriptForms returns the desired state with each script in the form that the machine has: with or without
+// comments. A difference only in comments must not cause a change, and the machine's record must keep the digest of
+// the file on its disk.
 func (w *DesiredState) withMatchingScriptForms(observed ObservedState) *DesiredState {
 	onDisk, recorded := ParseRecord(observed["files"]), ParseRecord(observed[RecordFile])
 	for _, other := range w.Plan.WithComments(!w.Plan.HasComments()).Config.Files {
@@ -23,7 +24,8 @@ func (w *DesiredState) withMatchingScriptForms(observed ObservedState) *DesiredS
 	return w
 }
 
-// withFile returns a copy that has another file, because the machines of a pool share their plan.
+// withFile returns a copy of the desired state with one file replaced. It makes a copy because the machines of a pool
+// share one DesiredState.
 func (w *DesiredState) withFile(f node.File) *DesiredState {
 	changed := *w
 	changed.Files = maps.Clone(w.Files)

@@ -12,7 +12,8 @@ import (
 var effectSnippets = &Effect{Name: "snippets", Class: NotApplied, Fields: "[`cloudConfig`, `butane`](snippets.md)",
 	Does: "only a first boot runs them: make the change manually, or " + replaceAdvice, patterns: plan.SnippetsFile}
 
-// movesToSnippet reports whether a part has left the spec's own fields for a snippet. A new machine would have it, so it stays.
+// movesToSnippet reports whether a file, unit or user has moved from the spec's regular fields into a cloud-config or
+// Butane snippet. gen apply does not remove it, because a new machine would have it too.
 func (m *MachineDiff) movesToSnippet(key string) bool {
 	part := key
 	kind, name, _ := strings.Cut(key, ":")
@@ -25,7 +26,8 @@ func (m *MachineDiff) movesToSnippet(key string) bool {
 	return m.Desired[key] == "" && strings.Contains(string(m.Files[plan.SnippetsFile].Contents), "\n"+part+"\n")
 }
 
-// isFromSnippet reports whether the snippets of the machine's first boot have made a part.
+// isFromSnippet reports whether a cloud-config or Butane snippet has created a file, unit, user or SSH key at the
+// machine's first boot.
 func (m *MachineDiff) isFromSnippet(part string) bool {
 	return m.Observed.HasLine(plan.SnippetsFile, part)
 }
@@ -33,7 +35,7 @@ func (m *MachineDiff) isFromSnippet(part string) bool {
 var tcpRulePattern = regexp.MustCompile(`(?m)^\s*tcp dport \d+ accept$`)
 
 // mayCloseSSHPortOfSnippet reports whether the firewall closes a TCP port while a changed snippet is not applied. The
-// firewall follows the new snippet's SSH port, but sshd keeps the old one.
+// firewall would allow the new snippet's SSH port, but sshd would still listen on the old port.
 func (m *MachineDiff) mayCloseSSHPortOfSnippet(d Difference) bool {
 	booted := m.LastApplied[plan.SnippetsFile]
 	if booted == "" || booted == m.Desired[plan.SnippetsFile] || m.choices.keeps(effectSnippets.Name) {

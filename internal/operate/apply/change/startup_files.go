@@ -11,21 +11,22 @@ import (
 	"muster/internal/decode"
 )
 
-// A program that runs does not show whether it would start again. So a job restarts the kubelet or the runtime if it
-// touches a file that they read at their start, and the first machine undoes a change that breaks them. Which files
-// these are is found by following the paths in their units, flags and configurations.
+// A running service does not show whether it could start again. A job therefore restarts the kubelet or the runtime if
+// it changes a file that they read at startup, so that the first machine rolls back a change that breaks them. The
+// code in this file finds such files by following the paths in the services' units, flags and configurations.
 
 const kubeletService = "kubelet.service"
 
 var (
 	absolutePathPattern = regexp.MustCompile(`(?:^|[\s"'=,:;(\[])[-@+!]*(/[\w.+@~/-]+)`)
-	// ignoredPathsPattern are the lines whose paths name no file that a program opens when it starts.
+	// ignoredPathsPattern matches comments and settings whose paths a service does not open at startup.
 	ignoredPathsPattern = regexp.MustCompile(`(?m)^\s*#.*|\bPATH=\S*|^\s*(staticPodPath|RequiresMountsFor|Documentation)\b.*`)
-	// requiredByUnitPattern finds the programs, their arguments and the environment files without which a unit fails.
+	// requiredByUnitPattern captures the command lines and environment files without which a unit fails to start.
 	requiredByUnitPattern = regexp.MustCompile(`(?m)^\s*(?:EnvironmentFile|Exec(?:Start|StartPre|StartPost|Condition))\s*=\s*([^-\s].*)`)
 )
 
-// criticalServices returns the units whose files decide whether the machine can run pods.
+// criticalServices returns the units that a machine needs to run pods: the kubelet, the container runtime, and
+// cri-dockerd if used.
 func (w *DesiredState) criticalServices() []string {
 	return pick.Without([]string{kubeletService, w.Plan.Runtime.Service, w.CRIDockerdService()}, []string{""})
 }
@@ -37,7 +38,8 @@ func extractPaths(text string) (paths []string) {
 	return paths
 }
 
-// startupPaths returns the files and folders that a service reads when it starts, as it is and as it is planned.
+// startupPaths returns the files and directories that a service reads at startup, with either its current or its
+// planned configuration.
 func (m *MachineDiff) startupPaths(service string) []string {
 	if paths, known := m.startupPathCache[service]; known {
 		return paths
@@ -72,8 +74,8 @@ func (m *MachineDiff) startupPaths(service string) []string {
 	return paths
 }
 
-// knownContents returns what is known of a file, or of the user's files in a folder. Muster's scripts name many paths that
-// they only write.
+// knownContents returns the planned and observed contents of a file, or the planned contents of the user's files in a
+// directory. It skips Muster's scripts, because they mention many paths that they only write.
 func (m *MachineDiff) knownContents(place string) (texts []string) {
 	if isMusterOrKubeadmPath(place) && !strings.HasPrefix(place, unitDir) && !m.isUserFile(place) {
 		return nil
@@ -86,14 +88,16 @@ func (m *MachineDiff) knownContents(place string) (texts []string) {
 	return append(texts, m.Observed[place])
 }
 
-// isInNestedDir leaves out folders such as /etc, which a program names for other reasons than to read all that is there.
+// isInNestedDir reports whether file is directly in dir, and dir is not a top-level directory. A service that mentions
+// a directory such as /etc does not read all files in it.
 func isInNestedDir(file, dir string) bool { return path.Dir(file) == dir && path.Dir(dir) != "/" }
 
 func (m *MachineDiff) readsAtStartup(service, file string) bool {
 	return slices.ContainsFunc(m.startupPaths(service), func(named string) bool { return named == file || isInNestedDir(file, named) })
 }
 
-// classifyPlainFile returns the effect of a file that only its readers give a meaning.
+// classifyPlainFile returns the effect of a file that matches no pattern in Effects. The effect depends on which
+// service reads the file at startup.
 func (m *MachineDiff) classifyPlainFile(file string) *Effect {
 	switch {
 	case m.readsAtStartup(m.Plan.Runtime.Service, file):
@@ -106,12 +110,13 @@ func (m *MachineDiff) classifyPlainFile(file string) *Effect {
 	return EffectFiles
 }
 
-// IsReadByKubelet reports whether the kubelet reads a user's file when it starts. Another reader may decide its effect.
+// IsReadByKubelet reports whether the kubelet reads one of the user's files at startup. The file may still have
+// another effect, if the container runtime reads it too.
 func (m *MachineDiff) IsReadByKubelet(file string) bool {
 	return (m.isUserFile(file) || m.mayBeFormerUserFile(file)) && m.readsAtStartup(kubeletService, file)
 }
 
-// unitRequiringFile returns a unit of the spec that fails at its next start without a file, or "".
+// unitRequiringFile returns a unit of the spec that would fail at its next start without the file, or "".
 func (m *MachineDiff) unitRequiringFile(file string) string {
 	for _, unitFile := range sortedKeys(m.Files) {
 		name, isUnit := strings.CutPrefix(unitFile, unitDir)

@@ -8,7 +8,7 @@ import (
 	"muster/templates"
 )
 
-// A runtime reads the system's CAs once, so it restarts when they change.
+// A container runtime reads the OS's trusted CAs only at startup, so it is restarted when they change.
 var (
 	effectTrustedCAs = &Effect{Name: "trustedCAs", Fields: "`trustedCAs`, and `files` in the OS's CA directory", NeededForDownload: true,
 		Does:  "the trust store is updated, and the runtime restarts",
@@ -17,7 +17,7 @@ var (
 		Steps: effectTrustedCAs.Steps}
 )
 
-// classifyTrustChange returns nil for a part that does not change the system's CAs.
+// classifyTrustChange returns the effect of a record key that changes the OS's trusted CAs, or nil for any other key.
 func (m *MachineDiff) classifyTrustChange(key string) *Effect {
 	switch {
 	case key != "var:TRUST_FILES" && !(path.IsAbs(key) && plan.IsTrustAnchor(m.Plan.Profile, key)):
@@ -28,5 +28,5 @@ func (m *MachineDiff) classifyTrustChange(key string) *Effect {
 	return effectTrustedCAs
 }
 
-// ChangesTrustStore reports whether the system's store of CAs has to be made anew after a difference.
+// ChangesTrustStore reports whether the OS's CA trust store has to be regenerated after the difference is applied.
 func (d Difference) ChangesTrustStore() bool { return slices.Contains(d.Steps, templates.StepTrust) }

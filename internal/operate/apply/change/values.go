@@ -12,7 +12,7 @@ import (
 	"muster/internal/generate/redact"
 )
 
-// FlattenSettings returns the values of a configuration as texts, by the paths that Merge gives them.
+// FlattenSettings returns the values of a configuration as strings, keyed by the same dotted paths that Merge uses.
 func FlattenSettings(configuration map[string]any) map[string]string {
 	all := map[string]string{}
 	addSettings(all, "", configuration)
@@ -48,12 +48,12 @@ func formatSettingValue(value any) string {
 	if text, isText := value.(string); isText && text != "" {
 		return text
 	}
-	text, _ := json.Marshal(value) // it was decoded from YAML
+	text, _ := json.Marshal(value) // a value that was decoded from YAML can be encoded
 	return string(text)
 }
 
-// DescribeValueChange returns the name of a setting with its old and its new value. Plans get into the logs of CI jobs, so the
-// values are left out if one may be a secret. An empty value is one that is not set.
+// DescribeValueChange returns "NAME (OLD -> NEW)", and prints an empty value as "not set". It returns only the name if
+// either value may be a secret, because plans end up in CI logs.
 func DescribeValueChange(name, was, is string) string {
 	if was == is || !isSafeToPrint(name, was) || !isSafeToPrint(name, is) {
 		return name
@@ -67,7 +67,8 @@ func DescribeValueChange(name, was, is string) string {
 	return fmt.Sprintf("%s (%s -> %s)", name, shown(was), shown(is))
 }
 
-// titlesWithValues returns the title of a changed part with its old and its new value, or with the settings that change in it.
+// titlesWithValues returns the title of a difference with its old and new value. For a sysctl file or a kubelet patch,
+// it lists the changed settings instead.
 func (m *MachineDiff) titlesWithValues(d Difference, title string) []string {
 	kind, name, _ := strings.Cut(d.Key, ":")
 	had, known := m.Observed[d.Key]
@@ -109,12 +110,12 @@ func parseSysctls(text string) map[string]string {
 
 func parsePatchSettings(text string) map[string]string {
 	var patch map[string]any
-	_ = yaml.Unmarshal([]byte(text), &patch) // a JSON patch is a list, and has no settings to show
+	_ = yaml.Unmarshal([]byte(text), &patch) // ignore the error: a JSON patch is a list, and has no settings to show
 	return FlattenSettings(patch)
 }
 
-// isSafeToPrint trusts no variable of the environment, no URL with a login or a query, and no text that is long enough for a
-// key.
+// isSafeToPrint reports whether a setting's value is unlikely to be a secret. It rejects environment variables, URLs
+// with credentials or a query, and text that is long or random enough to be a key.
 func isSafeToPrint(name, value string) bool {
 	if value == "" {
 		return true

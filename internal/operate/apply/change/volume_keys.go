@@ -10,7 +10,8 @@ import (
 
 const (
 	crypttabFile = "/etc/crypttab"
-	// volumeKeysDir is where systemd-cryptsetup looks for the key of a volume whose line in crypttab names none.
+	// volumeKeysDir is the directory in which systemd-cryptsetup looks for a volume's key, if crypttab names no key
+	// file.
 	volumeKeysDir = "/etc/cryptsetup-keys.d"
 )
 
@@ -20,8 +21,8 @@ var effectVolumeKeys = &Effect{Name: "disk-keys", Class: NotApplied, Fields: "`f
 const volumeKeyMismatchWarning = "differs from the spec's disk key, so a reinstall would erase the only copy that may unlock the disk: " +
 	`copy the machine's key into the spec, or finish docs/disk-recipes.md, "Rotate the key"`
 
-// destroysVolumeKey reports whether the plan would replace or remove a key that the machine has. A new key, another
-// mode, and a key that was already rotated on the machine are ordinary changes.
+// destroysVolumeKey reports whether the plan would replace or delete the machine's key file for an encrypted volume.
+// It is false for a new key, for a change of the file mode, and for a key that was already rotated on the machine.
 func (m *MachineDiff) destroysVolumeKey(file string) bool {
 	has := ParseFileMetadata(m.OnDisk[file]).Digest
 	if has == "" || has == ParseFileMetadata(m.Desired[file]).Digest {
@@ -34,12 +35,14 @@ func (m *MachineDiff) destroysVolumeKey(file string) bool {
 	for text := range strings.SplitSeq(m.Observed["cryptsetup-users"], "\x00") {
 		named = append(named, cryptsetupCommandKeyFiles(text)...)
 	}
-	return slices.ContainsFunc(named, func(key string) bool { return isWithinDir(key, file) }) // file may be a link to its directory
+	// file may be a symlink to the key's directory.
+	return slices.ContainsFunc(named, func(key string) bool { return isWithinDir(key, file) })
 }
 
 func isWithinDir(file, dir string) bool { return strings.HasPrefix(file+"/", dir+"/") }
 
-// crypttabKeyFiles returns the key files, and the detached headers, which hold the key slots. See crypttab(5).
+// crypttabKeyFiles returns the key files in a crypttab. It includes detached headers, which hold the key slots. See
+// crypttab(5).
 func crypttabKeyFiles(text string) (paths []string) {
 	for line := range strings.Lines(text) {
 		fields := strings.Fields(line)
@@ -59,7 +62,8 @@ func crypttabKeyFiles(text string) (paths []string) {
 }
 
 var (
-	// keyArgumentPatterns find the key or the detached header in a line with cryptsetup or systemd-cryptsetup.
+	// keyArgumentPatterns capture the key file or the detached header in a command line of cryptsetup or
+	// systemd-cryptsetup.
 	keyArgumentPatterns = []*regexp.Regexp{
 		regexp.MustCompile(`(?:--(?:(?:master-|volume-)?key-file|header)[=\s]|\s-d|header=|<)\s*(/[^\s,;|&)]+)`),
 		regexp.MustCompile(`\battach\s+\S+\s+\S+\s+(/[^\s:;|&)]+)`),
@@ -70,7 +74,8 @@ var (
 	joinAndUnquote           = strings.NewReplacer("\\\n", " ", `"`, "", "'", "")
 )
 
-// cryptsetupCommandKeyFiles returns the keys and headers that a unit or a script passes to cryptsetup, also through a variable.
+// cryptsetupCommandKeyFiles returns the key files and headers that a unit or script passes to cryptsetup, either
+// directly or through a variable.
 func cryptsetupCommandKeyFiles(text string) (paths []string) {
 	text = joinAndUnquote.Replace(text)
 	values := map[string]string{}
