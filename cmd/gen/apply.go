@@ -135,5 +135,5 @@ func (cmd *applyCommand) addEnrollments(ctx context.Context, r *operate.Cluster,
 	config.Pools = enrolled.Pools
 	config.Revoked = enrolled.Revoked
 	config.Unadmitted = enrolled.Unadmitted
-	config.Admit = r.Admit
+	config.Admit = r.AdmitControlPlane
 }

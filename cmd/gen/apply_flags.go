@@ -156,7 +156,7 @@ func (a *applyFlags) buildApplyConfig(r *operate.Cluster) (apply.Config, error) 
 	a.Common.User = session.NewUserName()
 	a.By = apply.CurrentUserAtHost()
 	a.Release = a.proc.release
-	a.Common.Pause = time.Second
+	a.Common.PollInterval = time.Second
 	a.Salt = r.DigestSalt()
 	a.Common.Hints = a.hints.format
 	a.Common.Progress = a.ui.details

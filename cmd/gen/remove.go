@@ -101,10 +101,10 @@ func (cmd *removeCommand) removeNode(ctx context.Context, request remove.Request
 	if cmd.Common.DryRun {
 		return nil
 	}
-	if outcome.Fate == remove.NameRevoked {
+	if outcome.NameState == remove.NameRevoked {
 		cmd.cluster.listRevoked(r, append(revoked, layout.MachineDir(false, request.Node)), nil)
 	}
-	cmd.ui.successf("%s is removed from %s%s", request.Node, place, cmd.nextStepsAfterRemoval(r, outcome.Fate, request.Off))
+	cmd.ui.successf("%s is removed from %s%s", request.Node, place, cmd.nextStepsAfterRemoval(r, outcome.NameState, request.Off))
 	for _, claim := range outcome.LostClaims {
 		namespace, name, _ := strings.Cut(claim, "/")
 		cmd.ui.warnf("the claim %s is still Bound, so its pod stays Pending or starts without its data. For a new volume, run "+

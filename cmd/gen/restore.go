@@ -94,8 +94,8 @@ func (cmd *restoreCommand) restoreFrom(ctx context.Context, r, owner *operate.Cl
 		return err
 	}
 	waiting := cmd.cluster.waitOptions()
-	with := operate.RestoreOptions{WaitOptions: waiting, Backup: b, Begun: begun, Write: cmd.writer.writeRestore,
-		Boot: cmd.printMachinesToBoot, Say: func(line string) { waiting.Watch.PrintLine(cmd.ui.stderr, "gen: "+line) }}
+	with := operate.RestoreOptions{WaitOptions: waiting, Backup: b, ExistingMarker: begun, Write: cmd.writer.writeRestore,
+		OnReadyToBoot: cmd.printMachinesToBoot, Print: func(line string) { waiting.Watch.PrintLine(cmd.ui.stderr, "gen: "+line) }}
 	if owner != r {
 		with.RevokeOld = func(ctx context.Context) error { return cmd.revokeOldCredentials(ctx, r, owner) }
 	}

@@ -51,7 +51,8 @@ func (cmd *restoreCommand) revokeOldCredentials(ctx context.Context, r, old *ope
 	if err != nil {
 		return err
 	}
-	restored := apply.RestoredCluster{API: api, User: user, Fingerprint: r.Bundle().Fingerprint(), CA: r.CA(), OldCA: old.CA(),
+	restored := apply.RestoredCluster{API: api, User: user, Fingerprint: r.Bundle().Fingerprint(), CA: r.RendezvousCA(),
+		OldCA:   old.RendezvousCA(),
 		OldSalt: old.DigestSalt(), Progressf: func(format string, args ...any) { cmd.ui.infof(format, args...) }}
 	failure := restored.FinishRotation(ctx)
 	if err := r.RevokeAccess(context.WithoutCancel(ctx), user); err != nil {

@@ -82,7 +82,7 @@ func (cmd *applyCommand) rotate(ctx context.Context, both operate.Rotation) erro
 	if both.Old != nil {
 		rotation.OldSalt = both.Old.DigestSalt()
 		rotation.OldIsEarlier = both.Old.Bundle().Created().Before(both.New.Bundle().Created())
-		rotation.OldCA = both.Old.CA()
+		rotation.OldCA = both.Old.RendezvousCA()
 	}
 	plan, err := apply.Rotate(ctx, config, rotation)
 	if errors.Is(err, session.ErrAPIUnreachable) && both.New.RevokeAccess(ctx, cmd.Common.User) != nil && both.Old != nil {

@@ -19,8 +19,9 @@ import (
 func (cmd *statusCommand) runTestPods(ctx context.Context, r *operate.Cluster) ([]health.Finding, error) {
 	ctx, stop := cancelOnSignal(ctx)
 	defer stop()
-	config := session.Config{User: session.NewUserName(), Timeout: 2 * session.DefaultTimeout, Pause: time.Second, Progress: io.Discard,
-		Hints: cmd.hints.format}
+	config := session.Config{User: session.NewUserName(), Timeout: 2 * session.DefaultTimeout, PollInterval: time.Second,
+		Progress: io.Discard,
+		Hints:    cmd.hints.format}
 	hasLoggedIn := false
 	config.Login = func(ctx context.Context) (kubeapi.ClientConfig, error) {
 		access, err := r.Login(ctx, config.User, 0, func(error) {})

@@ -69,7 +69,7 @@ func (c *Cluster) ReadEnrollment(ctx context.Context) (Enrollment, error) {
 	return enrolled, err
 }
 
-// Admit lets a control plane join a cluster that was restored without it.
-func (c *Cluster) Admit(ctx context.Context, name string) error {
+// AdmitControlPlane lets a control plane join a cluster that was restored without it.
+func (c *Cluster) AdmitControlPlane(ctx context.Context, name string) error {
 	return c.failoverClient.Reopen(ctx, name, false)
 }

@@ -15,7 +15,7 @@ func (c *Cluster) ReopenWhenNotReady(ctx context.Context, argument string, waits
 	if err != nil {
 		return meant, err
 	}
-	isReady := func(h rendezvous.Health) bool { return !meant.Pool && h.Ready[meant.Name] }
+	isReady := func(h rendezvous.Health) bool { return !meant.IsPool && h.Ready[meant.Name] }
 	limit := 35 * PollInterval
 	end := time.Now().Add(limit)
 	for tries := 0; ; tries++ {

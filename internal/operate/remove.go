@@ -24,7 +24,7 @@ func (c *Cluster) PrepareRemoval(ctx context.Context, name string) (removal remo
 	removal.Node = name
 	if i := slices.IndexFunc(report.Nodes, func(n rendezvous.Node) bool { return n.Name == name }); i >= 0 {
 		record := report.Nodes[i]
-		removal.Known = true
+		removal.HasRecord = true
 		removal.IsControlPlane = record.Role == credential.ControlPlane
 		removal.Revoked = record.Revoked
 		removal.Pool, removal.PoolUnknown = poolFromRecord(record)

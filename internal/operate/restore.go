@@ -29,16 +29,16 @@ import (
 type RestoreOptions struct {
 	WaitOptions
 	Backup Backup
-	// Begun is the mark in the output folder. If it is that of this backup, the restore goes on.
-	Begun backup.RestoreMarker
+	// ExistingMarker is the mark in the output folder. If it is that of this backup, the restore goes on.
+	ExistingMarker backup.RestoreMarker
 	// Write writes the output folder as project.Project.WriteRestore does.
 	Write func(ctx context.Context, mark *backup.RestoreMarker, check func(*generate.Result) error) (*generate.Result, error)
-	// Boot is called when the control planes can be booted with what was written.
-	Boot func(*generate.Result)
+	// OnReadyToBoot is called when the control planes can be booted with what was written.
+	OnReadyToBoot func(*generate.Result)
 	// RevokeOld revokes the credentials of a backup that has earlier secrets. It is nil for any other backup.
 	RevokeOld func(context.Context) error
-	// Say shows a line to people.
-	Say func(line string)
+	// Print shows a line to people.
+	Print func(line string)
 }
 
 // restoreRun is one run of Restore.
@@ -67,7 +67,7 @@ func (c *Cluster) Restore(ctx context.Context, with RestoreOptions) (leftToDo []
 		return nil, err
 	}
 	r.warnBeforeBoot(result)
-	r.Boot(result)
+	r.OnReadyToBoot(result)
 	view, err := c.watchUntilReady(ctx, r.WaitOptions, c.controlPlaneNames(), nil,
 		func(answers []healthResponse) error { return r.sendBackup(ctx, answers) })
 	if err != nil {
@@ -92,7 +92,7 @@ func (r *restoreRun) revokeOldAccess(ctx context.Context) error {
 		return nil
 	}
 	if r.Backup.ReplacesCAs() && ctx.Err() == nil { // the new CAs have invalidated the kubeconfigs
-		r.Say(fmt.Sprintf("warning: the backup's join tokens may still work, and its secrets are not recorded as retired: %v", err))
+		r.Print(fmt.Sprintf("warning: the backup's join tokens may still work, and its secrets are not recorded as retired: %v", err))
 		return nil
 	}
 	fix := "run this, with -server HOST:PORT if the API has another address:\n  " +
@@ -107,18 +107,18 @@ func (r *restoreRun) revokeOldAccess(ctx context.Context) error {
 // newRestoreRun checks the spec against the backup, and chooses the mark.
 func (c *Cluster) newRestoreRun(with RestoreOptions) (*restoreRun, error) {
 	r := &restoreRun{Cluster: c, RestoreOptions: with, printed: map[string]bool{}}
-	if err := r.checkSpec(); err != nil {
+	if err := r.checkSpecAgainstBackup(); err != nil {
 		return nil, err
 	}
 	r.marker = backup.RestoreMarker{SHA256: r.Backup.sha256, Size: r.Backup.size, Began: c.options.Now().Unix()}
-	if r.Begun.SHA256 == r.marker.SHA256 {
-		r.marker = r.Begun
+	if r.ExistingMarker.SHA256 == r.marker.SHA256 {
+		r.marker = r.ExistingMarker
 	}
 	r.marker.Encryption = backup.Encryption{Flag: r.Backup.Encryption.Flag} // the plan adds each machine's path
 	return r, nil
 }
 
-func (r *restoreRun) checkSpec() error {
+func (r *restoreRun) checkSpecAgainstBackup() error {
 	k := r.Spec.Kubernetes
 	is, _ := kube.Parse(k.Version.V) // the rules refuse other texts
 	if !strings.HasPrefix(r.Backup.Kubernetes, "v"+is.MinorNumber()+".") {
@@ -146,7 +146,7 @@ func (r *restoreRun) checkSpec() error {
 func (r *restoreRun) warnBeforeBoot(result *generate.Result) {
 	original := r.originalBackup()
 	if path, made := original.owner.findLatestBackupInDir(original.Backup); path != original.Path {
-		r.Say(fmt.Sprintf("warning: %s is a later backup, of %s. If you meant that one, run this again with it before the machines boot",
+		r.Print(fmt.Sprintf("warning: %s is a later backup, of %s. If you meant that one, run this again with it before the machines boot",
 			terminal.Masked(path), formatLocalTime(made)))
 	}
 	was, is := r.Backup.Networks, r.Spec.Kubernetes.Networking
@@ -156,14 +156,14 @@ func (r *restoreRun) warnBeforeBoot(result *generate.Result) {
 		{"dnsDomain", was.DNSDomain, is.DNSDomain.V},
 	} {
 		if n[1] != "" && n[1] != n[2] {
-			r.Say(fmt.Sprintf("warning: kubernetes.networking.%s is %s in the backup and %s in the spec, so the control planes will not "+
+			r.Print(fmt.Sprintf("warning: kubernetes.networking.%s is %s in the backup and %s in the spec, so the control planes will not "+
 				"match the restored objects: set the backup's value, and run this again before they boot", n[0], n[1], n[2]))
 		}
 	}
 	if slices.ContainsFunc(result.Machines, func(m plan.Machine) bool {
 		return m.Target.IsControlPlane() && len(m.Target.Commands.After.Items) > 0
 	}) {
-		r.Say("commands.after run again on the control planes, with MUSTER_RESTORED=true")
+		r.Print("commands.after run again on the control planes, with MUSTER_RESTORED=true")
 	}
 }
 
@@ -206,7 +206,7 @@ func machineFileContents(m plan.Machine, path string) []byte {
 func (r *restoreRun) printOnce(format string, args ...any) {
 	if line := fmt.Sprintf(format, args...); !r.printed[line] {
 		r.printed[line] = true
-		r.Say(line)
+		r.Print(line)
 	}
 }
 
@@ -311,7 +311,7 @@ func (r *restoreRun) sendBackup(ctx context.Context, answers []healthResponse) e
 		switch err := send(); {
 		case err == nil:
 			r.backupSent = true
-			r.Say(a.health.Node + " has the backup")
+			r.Print(a.health.Node + " has the backup")
 		case rendezvous.CodeOf(err) == rendezvous.CodeUnavailable:
 			r.printOnce("sending the backup is tried again: %v", err)
 		default:

@@ -20,7 +20,7 @@ func (c *Cluster) Reopen(ctx context.Context, name string, force bool) (NodeOrPo
 	switch {
 	case err != nil:
 		return meant, err
-	case meant.Pool:
+	case meant.IsPool:
 		return meant, c.failoverClient.ReopenPool(ctx, meant.Name)
 	}
 	return meant, c.failoverClient.Reopen(ctx, meant.Name, force)
@@ -33,7 +33,7 @@ func (c *Cluster) Revoke(ctx context.Context, name string) (meant NodeOrPool, al
 		return meant, nil, err
 	}
 	all = append(listRevoked(report), meant.Dir())
-	if meant.Pool {
+	if meant.IsPool {
 		return meant, all, c.failoverClient.RevokePool(ctx, meant.Name)
 	}
 	if err := c.checkQuorumBeforeRevoke(ctx, meant.Name, report); err != nil {
@@ -67,23 +67,23 @@ func (c *Cluster) lookUpNodeOrPool(ctx context.Context, name string) (NodeOrPool
 
 // NodeOrPool is the node or pool that an operator means.
 type NodeOrPool struct {
-	Name string
-	Pool bool
+	Name   string
+	IsPool bool
 }
 
 func (s NodeOrPool) String() string {
-	if s.Pool {
+	if s.IsPool {
 		return "pool " + s.Name
 	}
 	return "node " + s.Name
 }
 
 // Dir is the subject's name in the output and in spec.revoked.
-func (s NodeOrPool) Dir() string { return layout.MachineDir(s.Pool, s.Name) }
+func (s NodeOrPool) Dir() string { return layout.MachineDir(s.IsPool, s.Name) }
 
 // IsControlPlane reports whether the subject is a control plane of the spec.
 func (s NodeOrPool) IsControlPlane(cluster *spec.Cluster) bool {
-	return !s.Pool && slices.ContainsFunc(cluster.ControlPlanes(), func(n *spec.Node) bool { return n.Name.V == s.Name })
+	return !s.IsPool && slices.ContainsFunc(cluster.ControlPlanes(), func(n *spec.Node) bool { return n.Name.V == s.Name })
 }
 
 // resolveNodeOrPool finds the node or pool that an operator means: by its folder in the output, or by a name that the spec or

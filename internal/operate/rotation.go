@@ -15,8 +15,8 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// CA returns the certificate of the rendezvous CA, in PEM.
-func (c *Cluster) CA() []byte { return c.authority.Certificate() }
+// RendezvousCA returns the certificate of the rendezvous CA, in PEM.
+func (c *Cluster) RendezvousCA() []byte { return c.authority.Certificate() }
 
 // DigestSalt returns the key for the digests of gen apply. Earlier releases used the backup key itself. HMAC hashes a key of
 // that length, so this one gives the same digests, and can be stored in the cluster because it decrypts nothing.
@@ -88,7 +88,7 @@ func (r Rotation) CheckRotated(ctx context.Context, node string) error {
 		return err
 	}
 	// This client trusts the new CA. Otherwise it would hang up before the server has seen the old certificate.
-	former, err := (&Cluster{Cluster: r.New.Cluster, options: r.New.options}).initClients(r.New.CA(), pair)
+	former, err := (&Cluster{Cluster: r.New.Cluster, options: r.New.options}).initClients(r.New.RendezvousCA(), pair)
 	if err != nil {
 		return err
 	}

@@ -221,8 +221,8 @@ func (in *addonInspector) inspectManifest(ctx context.Context, a addon) (found a
 	}
 	if len(found.Edits) > 0 {
 		found.driftReason = "has drifted: " + describeFieldEdits(found.Edits)
-	} else if len(found.Losses) > 0 {
-		found.driftReason = "has a CRD without fields that are in use: " + describeLostCRDFields(found.Losses)
+	} else if len(found.PrunedFields) > 0 {
+		found.driftReason = "has a CRD without fields that are in use: " + describeLostCRDFields(found.PrunedFields)
 	}
 	return found, nil
 }

@@ -21,7 +21,7 @@ type addonExecutor struct{ *planExecutor }
 // before the machines get new manifests, because only the old manifests prove that Muster wrote these fields.
 func (c *planExecutor) takeFieldOwnership(ctx context.Context) {
 	for _, a := range c.wantedAddons {
-		for _, claim := range c.inspections[a.digest].Claims {
+		for _, claim := range c.inspections[a.digest].Transfers {
 			if err := claim.Apply(ctx, c.API); err != nil { // only warn: a webhook that is down must not block its own fix
 				c.Progressf("  warning: a later change of the add-on %s may be reported as drift: %v", a.name, err)
 			}

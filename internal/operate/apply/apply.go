@@ -94,7 +94,7 @@ func planRun(ctx context.Context, s *session.Session, asked *runRequest) (*phase
 		return nil, err
 	}
 	for _, m := range comparedMachines(found.nodeStates) {
-		gate.At(m).ExpectMounts(m.MountedPaths()...)
+		gate.UpdateFor(m).ExpectMounts(m.MountedPaths()...)
 	}
 	guard := rolling.NewGuard(drainer, gate)
 	d := newPlanDraft(found)
@@ -103,7 +103,7 @@ func planRun(ctx context.Context, s *session.Session, asked *runRequest) (*phase
 	}
 	d.plan.InSync = len(d.plan.Changes)+len(d.plan.NotApplied)+len(d.plan.Refusals) == 0
 	batcher := rolling.NewBatcher(guard, asked.MaxUnavailable, asked.Between, willBeDrained)
-	batcher.Lasting = (*comparedMachine).irreversibleChanges
+	batcher.IrreversibleChanges = (*comparedMachine).irreversibleChanges
 	shared := &planExecutor{Session: s, clusterState: d.clusterState, configMaps: &configMapStore{Session: s, clusterState: d.clusterState},
 		controlPlane: controlPlane,
 		gate:         gate}

@@ -21,7 +21,7 @@ func (r *runRequest) hasOldBootDigest(m *comparedMachine) bool {
 // planBootAnnotation plans to update the outdated boot annotation of a Node, if the plan has no other change for that
 // machine. This happens after a restore has brought back the machine's old Node.
 func (p *machinePlanner) planBootAnnotation(m *comparedMachine) {
-	isAbout := func(line session.Line) bool { return line.Machine == m.Name }
+	isAbout := func(line session.PlanLine) bool { return line.Machine == m.Name }
 	if p.hasOldBootDigest(m) && !slices.ContainsFunc(p.plan.Changes, isAbout) {
 		p.plan.Changes.Add(m.Name, "note on its Node that it has caught up with the spec since its first boot")
 	}

@@ -171,7 +171,7 @@ func (c *addonExecutor) testNetworkAfter(ctx context.Context) error {
 }
 
 func checkNetworkRegressions(result probe.Result, excused map[string][]string) error {
-	var lines session.Lines
+	var lines session.PlanLines
 	for _, f := range result.Findings {
 		if f.Level == health.SeverityBroken && slices.Contains(probe.AllChecks, f.About) && !slices.Contains(excused[f.Machine], f.About) {
 			symptom, _, _ := strings.Cut(f.Text, "; ") // drop the advice, which assumes that only one node is affected
@@ -196,7 +196,7 @@ func (c *addonExecutor) probePodNetwork(ctx context.Context) (probe.Result, erro
 	if err := session.InParallel(c.RefreshNode)(ctx, c.Nodes()); err != nil {
 		return probe.Result{}, err
 	}
-	ready := pick.Where(c.Nodes(), func(n *session.Node) bool { return n.Object.Ready() })
+	ready := pick.Where(c.Nodes(), func(n *session.Node) bool { return n.Object.IsReady() })
 	result, err := probe.TestNodes(ctx, c.Session, ready)
 	for _, n := range pick.Without(c.Nodes(), ready) {
 		result.Findings = append(result.Findings,

@@ -54,7 +54,7 @@ func isControlPlaneMissingCNI(ctx context.Context, s *session.Session) (bool, er
 	type condition struct{ Message string }
 	isOfCNI := func(c condition) bool { return strings.Contains(c.Message, "NetworkReady=false") }
 	for _, n := range s.Nodes().ControlPlanes() {
-		if n.Object.Ready() || n.IsKubeletUnreachable() {
+		if n.Object.IsReady() || n.IsKubeletUnreachable() {
 			continue
 		}
 		var node struct {
@@ -83,7 +83,7 @@ func newCNIRepairDraft(found *clusterState) *planDraft {
 	d.requireNetworkTest(probe.Result{}) // the next run, which applies the rest of the spec, performs the test
 	(&planChecker{d}).checkGenVersion()
 	if d.takesBackup() {
-		d.plan.Changes = slices.Insert(d.plan.Changes, 0, session.Line{Text: "backup"})
+		d.plan.Changes = slices.Insert(d.plan.Changes, 0, session.PlanLine{Text: "backup"})
 	}
 	return d
 }
@@ -111,7 +111,7 @@ func (c *addonExecutor) cniRepairPhases() []session.Phase {
 
 func (c *addonExecutor) awaitNodeReady(ctx context.Context, m *comparedMachine) error {
 	return c.Await(ctx, c.Timeout, func() error {
-		if err := c.RefreshNode(ctx, m.Node); err != nil || m.Object.Ready() {
+		if err := c.RefreshNode(ctx, m.Node); err != nil || m.Object.IsReady() {
 			return err
 		}
 		return errors.New("the node is still NotReady: see kubectl get pods -A")

@@ -63,7 +63,7 @@ func (c *fakeCluster) remove(ctx context.Context, config Config, asked remove.Re
 	c.T.Helper()
 	asked.Revoked = asked.Revoked || slices.Contains(c.Revoked, asked.Node)
 	asked.IsControlPlane = strings.HasPrefix(asked.Node, "cp")
-	asked.Known = asked.Known || asked.Revoked
+	asked.HasRecord = asked.HasRecord || asked.Revoked
 	if asked.Rendezvous == nil {
 		asked.Rendezvous = fakeRendezvous{c.Cluster, asked.Node}
 	}
@@ -82,7 +82,7 @@ func (c *fakeCluster) serve(ctx context.Context, config Config, command func(con
 	config.Common.Login = c.Login
 	config.Backup = c.Backup
 	config.Common.Timeout = cmp.Or(config.Common.Timeout, 30*fake.Second)
-	config.Common.Pause = cmp.Or(config.Common.Pause, fake.Second)
+	config.Common.PollInterval = cmp.Or(config.Common.PollInterval, fake.Second)
 	config.Common.Progress = cmp.Or(config.Common.Progress, io.Discard)
 	if c.Transcript != nil {
 		config.Common.Progress = io.MultiWriter(config.Common.Progress, c.Transcript)

@@ -51,7 +51,7 @@ func (c *addonExecutor) findMovableDNSPod(ctx context.Context) (*coredns.Pod, er
 		if err != nil || placement.Spread || placement.Movable != nil {
 			return placement.Movable, err
 		}
-		if err := kubeapi.Sleep(ctx, c.Pause); err != nil {
+		if err := kubeapi.Sleep(ctx, c.PollInterval); err != nil {
 			return nil, err
 		}
 	}

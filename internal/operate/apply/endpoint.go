@@ -83,7 +83,7 @@ func (c *addonExecutor) restartEndpointClients(ctx context.Context, m *comparedM
 		}
 		isNew := func(p kubeapi.Pod) bool {
 			return p.Metadata.Namespace == namespace && p.Controller().Kind == owner.Kind && p.Controller().Name == owner.Name &&
-				p.Metadata.UID != old.Metadata.UID && p.Ready()
+				p.Metadata.UID != old.Metadata.UID && p.IsReady()
 		}
 		failure := fmt.Errorf("the new pod of the DaemonSet %s/%s is not Ready: see kubectl -n %[1]s get pods", namespace, owner.Name)
 		if err := c.awaitStablePod(ctx, m.PodsPath(), isNew, failure); err != nil {

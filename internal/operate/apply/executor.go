@@ -19,9 +19,9 @@ type planExecutor struct {
 }
 
 func (c *planExecutor) runJob(ctx context.Context, j *applyJob) error {
-	j.Check = c.gate.At(j).Check
+	j.Check = c.gate.UpdateFor(j).Check
 	if j.skipsHealthCheck() {
-		j.Check = c.gate.At(j).CheckAPIReachable
+		j.Check = c.gate.UpdateFor(j).CheckAPIReachable
 	}
 	if err := c.Send(ctx, j.Job, j.finalize()); err != nil {
 		return err

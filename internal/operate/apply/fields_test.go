@@ -44,7 +44,7 @@ func (c *fakeCluster) compare(to *generate.Result) *session.Plan {
 	for _, w := range r.desired {
 		m := c.Machines[w.Plan.Config.Name]
 		if m == nil {
-			return &session.Plan{NotApplied: session.Lines{{Text: anotherMachine}}}
+			return &session.Plan{NotApplied: session.PlanLines{{Text: anotherMachine}}}
 		}
 		info := m.Node.Status.NodeInfo
 		compared, err := change.Compare(w, m.Look(), info.Architecture, change.UserChoices{})
@@ -71,7 +71,7 @@ func verdictOf(p *session.Plan) string {
 		return "applied with -reboot"
 	case len(p.NotApplied) > 0:
 		return "not applied"
-	case slices.ContainsFunc(p.Changes, func(l session.Line) bool { return !bookkeeping.MatchString(l.Text) }):
+	case slices.ContainsFunc(p.Changes, func(l session.PlanLine) bool { return !bookkeeping.MatchString(l.Text) }):
 		return "applied"
 	}
 	return "needs nothing"

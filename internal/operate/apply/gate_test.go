@@ -21,7 +21,7 @@ const dueKernel = "the kernel\n"
 var rebootsW1 = Config{Reboot: true, Names: []string{"w1"}}
 
 // unrenewed ends before the renewal of the Lease would notice its loss.
-var unrenewed = session.Config{Pause: time.Second}
+var unrenewed = session.Config{PollInterval: time.Second}
 
 func (c *fakeCluster) loseLease() {
 	c.Objects[fake.Lease] = object{"metadata": object{"resourceVersion": "theirs"}, "spec": object{"holderIdentity": "another"}}

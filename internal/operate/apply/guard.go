@@ -57,7 +57,7 @@ func (c *machineExecutor) drainAndCheckBatch(ctx context.Context, batch []*compa
 	if err := c.drainer.Drain(ctx, drained...); err != nil {
 		return fmt.Errorf("%s: the drain did not finish: %w", session.JoinNames(drained), err)
 	}
-	complete := func(ctx context.Context, m *comparedMachine) error { return c.gate.At(m).CompleteBaseline(ctx) }
+	complete := func(ctx context.Context, m *comparedMachine) error { return c.gate.UpdateFor(m).CompleteBaseline(ctx) }
 	if err := session.InParallelUnlimited(complete)(ctx, batch); err != nil {
 		return err
 	}

@@ -81,7 +81,7 @@ func (l *life) takeOut(step history.Step) {
 	common, tidy := l.untidy()
 	defer tidy()
 	config := Config{Common: common, Spec: l.plan(step.Spec)}
-	asked := remove.Request{Node: step.Node, Off: step.Dead, Known: true, Readmits: true}
+	asked := remove.Request{Node: step.Node, Off: step.Dead, HasRecord: true, Readmits: true}
 	if step.Node == poolMachine {
 		asked.Pool = poolMachine
 	}

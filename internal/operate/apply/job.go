@@ -91,5 +91,5 @@ func (j *applyJob) addFileWrite(file, value, source string) {
 // finalize adds the machine's new record to the job, and returns the machine's settings that the job's scripts need.
 func (j *applyJob) finalize() session.MachineSetup {
 	j.Contents["record"] = j.record.Bytes()
-	return session.MachineSetup{Manager: j.packageManager(), Runtime: j.Plan.Runtime.Service, Conf: j.NextNodeConf()}
+	return session.MachineSetup{PackageManager: j.packageManager(), Runtime: j.Plan.Runtime.Service, Conf: j.NextNodeConf()}
 }

@@ -202,7 +202,7 @@ func (in *preflight) checkKubeadmAddonEdits(ctx context.Context) error {
 func (c *addonExecutor) awaitKubeadmAddons(ctx context.Context) error {
 	limit := c.Timeout
 	if !c.upgradesKubernetes() {
-		limit = 60 * c.Pause
+		limit = 60 * c.PollInterval
 	}
 	for i, a := range c.kubeadmAddons {
 		if slices.Contains(c.Keep, a.name) || a.isDisabledIn(c.kubeadm.next.Value) {
@@ -232,7 +232,7 @@ func (c *addonExecutor) checkAddonStaysReady(ctx context.Context, index int) (up
 		if updated, err = c.checkAddonReady(ctx, c.kubeadmAddons[index]); err != nil {
 			return updated, err
 		}
-		if err := kubeapi.Sleep(ctx, c.Pause); err != nil {
+		if err := kubeapi.Sleep(ctx, c.PollInterval); err != nil {
 			return updated, err
 		}
 	}
@@ -248,7 +248,7 @@ func (c *addonExecutor) checkAddonReady(ctx context.Context, a kubeadmAddon) (up
 		return 0, err
 	}
 	away := map[string]bool{}
-	for _, n := range pick.Where(nodes, func(n kubeapi.Node) bool { return !n.Ready() }) {
+	for _, n := range pick.Where(nodes, func(n kubeapi.Node) bool { return !n.IsReady() }) {
 		away[n.Metadata.Name] = true
 	}
 	pods, err := kubeapi.List[kubeapi.Pod](ctx, c.API, kubeapi.KubeSystemPath+"/pods?labelSelector=k8s-app%3D"+a.app)
@@ -257,7 +257,7 @@ func (c *addonExecutor) checkAddonReady(ctx context.Context, a kubeadmAddon) (up
 	}
 	updated, whole := a.rolloutStatus()
 	for _, pod := range pods {
-		if !pod.Ready() && !pod.IsFinished() && !pod.IsTerminating() && !away[pod.Spec.NodeName] {
+		if !pod.IsReady() && !pod.IsFinished() && !pod.IsTerminating() && !away[pod.Spec.NodeName] {
 			return updated, fmt.Errorf("the pod %s is not Ready: see kubectl -n kube-system describe pod %s", pod, pod.Metadata.Name)
 		}
 	}

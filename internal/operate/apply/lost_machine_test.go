@@ -32,7 +32,7 @@ func withDatabase(t *testing.T, source string) *fakeCluster {
 func (c *fakeCluster) detaches() {
 	w1, looks := c.Machines["w1"], 0
 	c.OnRequest = func(path string) {
-		isSafe := w1.Node.Ready() || strings.Contains(fmt.Sprint(w1.Node.Spec.Taints), "out-of-service")
+		isSafe := w1.Node.IsReady() || strings.Contains(fmt.Sprint(w1.Node.Spec.Taints), "out-of-service")
 		if !strings.HasSuffix(path, "volumeattachments") || !isSafe || c.Objects[fake.DefaultPods+"db"] != nil {
 			return
 		}
@@ -114,7 +114,7 @@ func TestRemoveStartsNoPodOnAControlPlaneThatFallsSilent(t *testing.T) {
 func TestFreedNameOfUnknownOriginIsNotRevoked(t *testing.T) {
 	const pool = "pools: [{name: burst, role: worker, maxNodes: 2}]"
 	c := start(t, pool)
-	asked := remove.Request{Node: "p1", Off: true, Known: true, PoolUnknown: true}
+	asked := remove.Request{Node: "p1", Off: true, HasRecord: true, PoolUnknown: true}
 	says(t, c.removes(asked, pool), "its name stays free", "gen revoke nodes/p1", succeeds)
 	says(t, c.Events, "^reopen p1\n$")
 	says(t, c.removes(asked), "its boot config is revoked", succeeds)

@@ -67,7 +67,7 @@ func (in *preflight) findRunBlocker(ctx context.Context, unhealthy session.Nodes
 	if !needsChecks {
 		return ""
 	}
-	unknown := in.Await(ctx, 3*in.Pause, func() error {
+	unknown := in.Await(ctx, 3*in.PollInterval, func() error {
 		_, err := in.Problems(ctx)
 		return err
 	})
@@ -84,7 +84,7 @@ func (s *phaseSchedule) usersOnlyPhase(executor *machineExecutor) session.Phase 
 	batcher := s.batcher
 	batcher.IsUrgent = everyMachine
 	visit := func(ctx context.Context, m *comparedMachine) error {
-		return s.gate.At(m).RunChange(ctx, false, func() error { return executor.runMachineJob(ctx, m) })
+		return s.gate.UpdateFor(m).RunChange(ctx, false, func() error { return executor.runMachineJob(ctx, m) })
 	}
 	healthy := batcher.SplitIntoBatches(pick.Without(s.machines, unfinished), s.jobs.isDisruptive, false)
 	return session.NewPhase("machines", true, func(ctx context.Context) error {

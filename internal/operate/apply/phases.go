@@ -60,7 +60,7 @@ func (s *phaseSchedule) phases() []session.Phase {
 	if s.onlyUsers {
 		return []session.Phase{records, s.usersOnlyPhase(forMachines)}
 	}
-	recheck := func(ctx context.Context, m *comparedMachine) error { return s.gate.At(m).Recheck(ctx) }
+	recheck := func(ctx context.Context, m *comparedMachine) error { return s.gate.UpdateFor(m).Recheck(ctx) }
 	earlyMoves, lateMoves := s.proxyModePhases()
 	changes := slices.Concat(earlyMoves, controlPlanes, machines, lateMoves, addonsOfKubeadm)
 	if s.changesKubeletsFirst() {

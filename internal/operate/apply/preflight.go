@@ -43,7 +43,7 @@ func (in *preflight) check(ctx context.Context) error {
 		}
 	}
 	if in.takesBackup() {
-		in.plan.Changes = slices.Insert(in.plan.Changes, 0, session.Line{Text: "backup"})
+		in.plan.Changes = slices.Insert(in.plan.Changes, 0, session.PlanLine{Text: "backup"})
 	}
 	restarts := func(m *comparedMachine) bool { return m.runsKubeadm || m.needsReboot || (m.getsOSUpdates && in.Reboot) }
 	if len(in.allNodes.ControlPlanes()) < 3 && slices.ContainsFunc(in.comparedControlPlanes(), restarts) {

@@ -107,14 +107,14 @@ func (c *addonExecutor) replaceProxyPod(ctx context.Context, m *comparedMachine)
 	// Stop waiting for a crashing pod after a mode switch. kube-proxy removes the old mode's rules before it fails, so
 	// waiting would prolong the outage.
 	givesUp := func(pod kubeapi.Pod) bool { return m.switchesProxyMode && isCrashLooping(pod) }
-	return c.awaitStablePod(ctx, selected, func(pod kubeapi.Pod) bool { return pod.Ready() || givesUp(pod) },
+	return c.awaitStablePod(ctx, selected, func(pod kubeapi.Pod) bool { return pod.IsReady() || givesUp(pod) },
 		&session.JobFailure{Step: "kube-proxy", Log: "kube-proxy does not keep running on " + m.Name})
 }
 
 // isCrashLooping reports whether a pod is not Ready and has restarted at least twice. The result is meaningful only
 // for a new pod.
 func isCrashLooping(pod kubeapi.Pod) bool {
-	return !pod.IsTerminating() && !pod.Ready() && len(pod.Status.ContainerStatuses) > 0 &&
+	return !pod.IsTerminating() && !pod.IsReady() && len(pod.Status.ContainerStatuses) > 0 &&
 		pod.Status.ContainerStatuses[0].RestartCount >= 2
 }
 

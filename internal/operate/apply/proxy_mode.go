@@ -55,7 +55,9 @@ func (c *proxyModeSwitcher) switchBatch(ctx context.Context, batch []*comparedMa
 	moving := pick.Where(batch, func(m *comparedMachine) bool {
 		return c.hasPendingModeSwitch(m) || c.hasPendingWork(c.proxy.kind, m) || c.checkRunningMode(ctx, m, c.proxy.next.Value) != nil
 	})
-	begin := func(ctx context.Context, m *comparedMachine) error { return c.gate.At(m).Begin(ctx, nodes, true) }
+	begin := func(ctx context.Context, m *comparedMachine) error {
+		return c.gate.UpdateFor(m).Begin(ctx, nodes, true)
+	}
 	if err := session.InParallelUnlimited(begin)(ctx, moving); err != nil {
 		return err
 	}
@@ -66,23 +68,24 @@ func (c *proxyModeSwitcher) switchMachine(ctx context.Context, m *comparedMachin
 	err := c.configMaps.runWithNewConfig(ctx, &c.proxy, m, func() error { return c.restartAndVerify(ctx, m, c.proxy.next.Value) })
 	switch {
 	case err == nil:
-		return c.gate.At(m).End(ctx)
+		return c.gate.UpdateFor(m).End(ctx)
 	case !errors.As(err, new(*session.JobFailure)):
 		return err
 	case c.proxy.pendingBeforeTrial != nil: // this was the first machine, so the ConfigMap has been rolled back
 		return c.rollBackMachine(ctx, m, err)
 	}
-	return c.gate.At(m).MarkBroken(ctx, fmt.Errorf("%w\n  the ConfigMap keeps %s mode: to move all nodes back, apply the old proxy.mode",
-		err, c.nextProxyMode()))
+	return c.gate.UpdateFor(m).MarkBroken(ctx,
+		fmt.Errorf("%w\n  the ConfigMap keeps %s mode: to move all nodes back, apply the old proxy.mode",
+			err, c.nextProxyMode()))
 }
 
 func (c *proxyModeSwitcher) rollBackMachine(ctx context.Context, m *comparedMachine, failure error) error {
 	if err := c.restartAndVerify(ctx, m, c.proxy.confirmed); err != nil {
-		return errors.Join(failure, c.gate.At(m).MarkBroken(ctx, err))
+		return errors.Join(failure, c.gate.UpdateFor(m).MarkBroken(ctx, err))
 	}
 	failure = fmt.Errorf("%w\n  it works in %s mode again", failure, c.confirmedProxyMode())
 	return errors.Join(failure, c.configMaps.markWorkDone(ctx, change.WorkLeaveProxyMode(c.nextProxyMode()), m),
-		c.gate.At(m).UncordonIfHealthy(ctx, false))
+		c.gate.UpdateFor(m).UncordonIfHealthy(ctx, false))
 }
 
 // restartAndVerify restarts kube-proxy on a machine, and returns a JobFailure if the machine is then unhealthy.
@@ -96,12 +99,12 @@ func (c *proxyModeSwitcher) restartAndVerify(ctx context.Context, m *comparedMac
 		if err := c.checkRunningMode(ctx, m, configuration); err != nil {
 			return err
 		}
-		return c.gate.At(m).Check(ctx)
+		return c.gate.UpdateFor(m).Check(ctx)
 	})
 	if err == nil || ctx.Err() != nil || errors.Is(err, session.ErrNodeGone) {
 		return err
 	}
-	return &session.JobFailure{Step: "kube-proxy", Objection: err}
+	return &session.JobFailure{Step: "kube-proxy", ConfirmErr: err}
 }
 
 // checkRunningMode returns an error unless the machine's kube-proxy reports the mode in configuration. A machine

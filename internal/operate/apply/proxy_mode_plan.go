@@ -91,7 +91,7 @@ func (c *planChecker) checkUnfinishedModeSwitch() {
 	for _, mode := range pick.Without(change.ProxyModes, []string{c.nextProxyMode(), c.confirmedProxyMode()}) {
 		for _, name := range c.pendingWork[change.WorkLeaveProxyMode(mode)] {
 			runs := slices.ContainsFunc(c.nodeStates,
-				func(n *nodeState) bool { return n.Name == name && n.err == nil && n.Object.Ready() })
+				func(n *nodeState) bool { return n.Name == name && n.err == nil && n.Object.IsReady() })
 			switch {
 			case c.nextProxyMode() != c.confirmedProxyMode() && !plan.ProxyCleansUpOldMode(mode, c.nextProxyMode()):
 				c.plan.Refusals.Addf(code.ProxyModeUnsupported, name,

@@ -153,7 +153,7 @@ func (r *clusterReader) compareMachine(ctx context.Context, m *nodeState) error 
 func (r *clusterReader) checkReady(m *nodeState) error {
 	kubeletRuns := !m.IsKubeletUnreachable()
 	switch {
-	case m.Object.Ready(), kubeletRuns && slices.Contains(r.Names, m.Name):
+	case m.Object.IsReady(), kubeletRuns && slices.Contains(r.Names, m.Name):
 		return nil
 	case kubeletRuns:
 		return fmt.Errorf("it is not Ready: see kubectl describe node %s; if this spec fixes it, run %s", m.Name, r.Hints.Command("apply",
@@ -180,7 +180,7 @@ func inspectionScript(candidates []*change.DesiredState) string {
 // approved this run yet.
 func (r *clusterReader) inspectWhenIdle(ctx context.Context, m *nodeState, candidates []*change.DesiredState) (change.ObservedState,
 	error) {
-	answers, err := r.Call(ctx, m.Node, min(r.ScaleTimeout(120*r.Pause), r.Timeout), inspectionScript(candidates), nil)
+	answers, err := r.Call(ctx, m.Node, min(r.ScaleTimeout(120*r.PollInterval), r.Timeout), inspectionScript(candidates), nil)
 	switch seen := change.ObservedState(answers); {
 	case err != nil:
 		return nil, err

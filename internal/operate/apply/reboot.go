@@ -73,10 +73,10 @@ func (c *machineExecutor) rebootIfDue(ctx context.Context, m *comparedMachine) e
 func (c *machineExecutor) reboot(ctx context.Context, m *comparedMachine) error {
 	if m.hasJob() { // check again, because the job may have taken minutes
 		if err := c.guard.Check(ctx); err != nil {
-			return errors.Join(fmt.Errorf("it is not rebooted: %w", err), c.gate.At(m).UncordonIfHealthy(ctx, true))
+			return errors.Join(fmt.Errorf("it is not rebooted: %w", err), c.gate.UpdateFor(m).UncordonIfHealthy(ctx, true))
 		}
 	}
-	seen, err := c.gate.At(m).Reboot(ctx, m.Observed.Trimmed("boot"))
+	seen, err := c.gate.UpdateFor(m).Reboot(ctx, m.Observed.Trimmed("boot"))
 	if err != nil {
 		return err
 	}

@@ -102,7 +102,7 @@ func TestMachineThatIsOffIsKeptOut(t *testing.T) {
 	c.AddPod("other", "cp1", "StatefulSet")
 	var beforeReopen any
 	c.On("reopen", func() { beforeReopen = c.Objects[bindingOfW1] })
-	asked := remove.Request{Node: "w1", Off: true, Readmits: true, Known: true}
+	asked := remove.Request{Node: "w1", Off: true, Readmits: true, HasRecord: true}
 	says(t, c.removes(asked), "the API refuses its Node", "!never start", succeeds)
 	says(t, c.Events, "^reopen w1\nkill its\n$")
 	says(t, fmt.Sprint(beforeReopen), "policyName:muster-removed-w1")
@@ -210,7 +210,7 @@ func TestMachineThatAppearsAfterThePlanStays(t *testing.T) {
 			return nil
 		}
 		return c.remove(t.Context(), Config{Common: session.Config{Confirm: confirm}, Spec: specWith(t)},
-			remove.Request{Node: "w1", Off: true, Known: true}) + c.Events
+			remove.Request{Node: "w1", Off: true, HasRecord: true}) + c.Events
 	}
 	w1.SwitchOff()
 	says(t, removes(func() { w1.Node.Status.Conditions[0].Status = "True" }), "reports again", "!reopen")

@@ -134,9 +134,9 @@ func (r *secretsRotator) replaceCredentials(ctx context.Context, m *comparedMach
 		j.Contents["record"] = record.Bytes()
 	}
 	j.Check = func(ctx context.Context) error {
-		return r.Await(ctx, 10*r.Pause, func() error { return r.rotation.CheckRotated(ctx, m.Name) })
+		return r.Await(ctx, 10*r.PollInterval, func() error { return r.rotation.CheckRotated(ctx, m.Name) })
 	}
-	return r.Send(ctx, j.Job, session.MachineSetup{Manager: m.packageManager(), Runtime: m.Plan.Runtime.Service,
+	return r.Send(ctx, j.Job, session.MachineSetup{PackageManager: m.packageManager(), Runtime: m.Plan.Runtime.Service,
 		Conf: []byte(m.Observed[plan.ConfFile])})
 }
 
@@ -191,5 +191,5 @@ func (r *secretsRotator) startBackup(ctx context.Context, m *comparedMachine) er
 	if _, err := r.Call(ctx, m.Node, r.Timeout, "start_backup", nil); err != nil {
 		return err
 	}
-	return r.AwaitOrWarn(ctx, 60*r.Pause, func() error { return r.rotation.CheckBackup(ctx, m.Name) })
+	return r.AwaitOrWarn(ctx, 60*r.PollInterval, func() error { return r.rotation.CheckBackup(ctx, m.Name) })
 }

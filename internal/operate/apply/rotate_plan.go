@@ -116,7 +116,7 @@ func (r *secretsRotator) classifyControlPlane(n *nodeState) {
 
 // findUnjoinedControlPlanes returns a refusal for each control plane that trusts the old secrets but has no Node.
 // Without a Node, gen cannot send it a job.
-func (r *secretsRotator) findUnjoinedControlPlanes(ctx context.Context, reachable []string) (lines session.Lines) {
+func (r *secretsRotator) findUnjoinedControlPlanes(ctx context.Context, reachable []string) (lines session.PlanLines) {
 	for _, name := range reachable {
 		if !r.Nodes().ControlPlanes().Has(name) && r.rotation.CheckRotated(ctx, name) != nil {
 			lines.Add(code.RotationUnverifiable, name,

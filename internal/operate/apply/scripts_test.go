@@ -144,7 +144,8 @@ func (m *realMachine) boot(patches ...string) {
 
 func (m *realMachine) compare(choices change.UserChoices, patches ...string) (*jobBuilder, *comparedMachine) {
 	m.t.Helper()
-	r := builderFor(m.t, Config{Common: session.Config{Timeout: 2 * time.Second, Pause: time.Second / 10}, Spec: specWith(m.t, patches...)})
+	r := builderFor(m.t, Config{Common: session.Config{Timeout: 2 * time.Second, PollInterval: time.Second / 10},
+		Spec: specWith(m.t, patches...)})
 	w := r.desiredStateFor("w1", false)
 	compared, err := change.Compare(w, m.call(inspectionScript([]*change.DesiredState{w}), nil), "amd64", choices)
 	must(m.t, err)

@@ -118,7 +118,7 @@ func play(t *testing.T, command string, at int, happen func(*sweep)) (s *sweep, 
 		}
 	}
 	config.Backup = s.Backup
-	config.Common = session.Config{User: session.NewUserName(), Timeout: 30 * fake.Second, Pause: fake.Second, Progress: &s.said,
+	config.Common = session.Config{User: session.NewUserName(), Timeout: 30 * fake.Second, PollInterval: fake.Second, Progress: &s.said,
 		Confirm: context.Cause, Show: func(*session.Plan) {}, Findings: s.findings, Overview: s.overview}
 	config.Common.Login = func(ctx context.Context) (kubeapi.ClientConfig, error) {
 		access, err := s.Login(ctx)

@@ -14,7 +14,7 @@ import (
 
 // isDeadControlPlane reports whether the Node is a control plane that is not Ready and could not be read.
 func (n *nodeState) isDeadControlPlane() bool {
-	return n.IsControlPlane && n.err != nil && !n.Object.Ready()
+	return n.IsControlPlane && n.err != nil && !n.Object.IsReady()
 }
 
 // awaitsRepair reports whether the machine is marked broken, and this run installs OS updates on it or reboots it. Its
@@ -45,9 +45,9 @@ func (in *preflight) checkControlPlaneHealth(ctx context.Context) (unhealthyNode
 	if len(unfinished) == 1 && unfinished[0].awaitsRepair() {
 		in.controlPlane.IgnoreHealth(session.NodesOf(unfinished))
 	}
-	var unhealthy session.Lines
+	var unhealthy session.PlanLines
 	// A controller that has lost its Lease needs a minute to become Ready again.
-	err = in.Await(ctx, 120*in.Pause, func() (err error) {
+	err = in.Await(ctx, 120*in.PollInterval, func() (err error) {
 		if unhealthy, err = in.controlPlane.Problems(ctx, session.NodesOf(in.comparedControlPlanes())); err != nil ||
 			len(in.plan.Refusals) > 0 {
 			return err
@@ -59,7 +59,7 @@ func (in *preflight) checkControlPlaneHealth(ctx context.Context) (unhealthyNode
 	}
 	in.plan.Refusals = append(in.plan.Refusals, unhealthy...)
 	return session.NodesOf(pick.Where(in.nodeStates, func(n *nodeState) bool {
-		return n.isDeadControlPlane() || slices.ContainsFunc(unhealthy, func(l session.Line) bool { return l.Machine == n.Name })
+		return n.isDeadControlPlane() || slices.ContainsFunc(unhealthy, func(l session.PlanLine) bool { return l.Machine == n.Name })
 	})), nil
 }
 

@@ -26,7 +26,7 @@ func sameVerdict(t *testing.T, what string, before, after *generate.Result, p *s
 	}
 	for _, warning := range warnings {
 		_, advice, _ := strings.Cut(warning, "; ")
-		if !slices.ContainsFunc(p.Refusals, func(l session.Line) bool { return strings.Contains(l.Text, "; "+advice) }) {
+		if !slices.ContainsFunc(p.Refusals, func(l session.PlanLine) bool { return strings.Contains(l.Text, "; "+advice) }) {
 			t.Errorf("%s: gen apply does not advise %q, but says %v", what, advice, p.Refusals)
 		}
 	}

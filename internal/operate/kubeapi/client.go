@@ -42,17 +42,17 @@ type InProcessServer interface {
 
 // Client makes a new connection for each request, so that an answer proves that the server can be reached now.
 type Client struct {
-	// Patience is how long a request is repeated while no API server answers, and Pause the time between tries.
-	Patience, Pause time.Duration
-	login           func(context.Context) (ClientConfig, error)
-	access          atomic.Pointer[ClientConfig]
-	routeIndex      atomic.Int64
+	// RetryTimeout is how long a request is repeated while no API server answers, and Pause the time between tries.
+	RetryTimeout, RetryInterval time.Duration
+	login                       func(context.Context) (ClientConfig, error)
+	access                      atomic.Pointer[ClientConfig]
+	routeIndex                  atomic.Int64
 }
 
 // New logs in. It does so again if the rights are gone, since another run deletes the bindings that it finds.
 func New(ctx context.Context, login func(context.Context) (ClientConfig, error), retryTimeout, retryInterval time.Duration) (*Client,
 	error) {
-	c := &Client{Patience: retryTimeout, Pause: retryInterval, login: login}
+	c := &Client{RetryTimeout: retryTimeout, RetryInterval: retryInterval, login: login}
 	return c, c.logIn(ctx)
 }
 
@@ -148,7 +148,7 @@ func (c *Client) Evict(ctx context.Context, pod Pod, dryRun bool) error {
 func (c *Client) sendWithRetries(ctx context.Context, method, path string, body, into any,
 	shouldRetry func(s *StatusError, tries int) bool) error {
 	forbidden, refused := 0, 0
-	for end := time.Now().Add(c.Patience); ; {
+	for end := time.Now().Add(c.RetryTimeout); ; {
 		routeIndex := c.routeIndex.Load()
 		err := c.sendOnce(ctx, routeIndex, method, path, body, into)
 		var status *StatusError
@@ -163,15 +163,15 @@ func (c *Client) sendWithRetries(ctx context.Context, method, path string, body,
 		case status != nil && !shouldRetry(status, refused):
 			return err
 		case status != nil && time.Now().After(end):
-			return fmt.Errorf("the API has refused for %s: %w", c.Patience, err)
+			return fmt.Errorf("the API has refused for %s: %w", c.RetryTimeout, err)
 		case time.Now().After(end):
-			return fmt.Errorf("no API server has answered for %s: %w", c.Patience, err)
+			return fmt.Errorf("no API server has answered for %s: %w", c.RetryTimeout, err)
 		}
 		if status != nil {
 			refused++
 		}
 		c.routeIndex.CompareAndSwap(routeIndex, routeIndex+1)
-		if err := Sleep(ctx, c.Pause); err != nil {
+		if err := Sleep(ctx, c.RetryInterval); err != nil {
 			return err
 		}
 	}

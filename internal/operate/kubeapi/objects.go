@@ -73,8 +73,8 @@ type Node struct {
 	}
 }
 
-// Ready reports the condition of that name.
-func (n Node) Ready() bool { return n.Status.Conditions.IsTrue("Ready") }
+// IsReady reports the condition of that name.
+func (n Node) IsReady() bool { return n.Status.Conditions.IsTrue("Ready") }
 
 // Pod has what drains and gates look at.
 type Pod struct {
@@ -136,8 +136,8 @@ type Container struct {
 	}
 }
 
-// Ready reports whether the pod serves, and is not being deleted.
-func (p Pod) Ready() bool {
+// IsReady reports whether the pod serves, and is not being deleted.
+func (p Pod) IsReady() bool {
 	return p.Status.Conditions.IsTrue("Ready") && p.Metadata.DeletionTimestamp == ""
 }
 

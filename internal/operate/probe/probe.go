@@ -58,8 +58,8 @@ func Run(ctx context.Context, config session.Config, cluster *spec.Cluster) ([]h
 	config.Show = func(*session.Plan) {}
 	var result Result
 	_, err := session.Run(ctx, config, cluster, func(ctx context.Context, s *session.Session) (_ session.Work, err error) {
-		s.API.Patience = 30 * s.Pause // nothing restarts
-		result, err = TestNodes(ctx, s, pick.Where(s.Nodes(), func(n *session.Node) bool { return n.Object.Ready() }))
+		s.API.RetryTimeout = 30 * s.PollInterval // nothing restarts
+		result, err = TestNodes(ctx, s, pick.Where(s.Nodes(), func(n *session.Node) bool { return n.Object.IsReady() }))
 		return session.Work{Plan: &session.Plan{}}, err
 	})
 	return result.Findings, err
@@ -177,7 +177,7 @@ func (t *networkTest) testPeers(ctx context.Context, m *testNode) error {
 	i, size := slices.Index(t.ring, m), len(t.ring)
 	m.peers = []*testNode{t.ring[(i+1)%size], t.ring[(i+size-1)%size]}[:min(2, size-1)]
 	for _, peer := range m.peers {
-		reached, err := t.canReach(ctx, m, peer.pod.Status.PodIP, 5*t.Pause)
+		reached, err := t.canReach(ctx, m, peer.pod.Status.PodIP, 5*t.PollInterval)
 		if err != nil {
 			return err
 		}
@@ -206,7 +206,7 @@ func (t *networkTest) sendLargePacket(ctx context.Context, m, peer *testNode) er
 }
 
 func (t *networkTest) testServiceAndDNS(ctx context.Context, m *testNode) error {
-	reached, err := t.canReach(ctx, m, t.service.Spec.ClusterIP, t.ScaleTimeout(20*t.Pause))
+	reached, err := t.canReach(ctx, m, t.service.Spec.ClusterIP, t.ScaleTimeout(20*t.PollInterval))
 	if err != nil {
 		return err
 	}

@@ -116,7 +116,7 @@ func (r *removalRun) removeOutOfServiceTaint(ctx context.Context) error {
 // editTaints does nothing if the Node is gone, or is another machine's. It tries again, because the controller manager
 // writes the taints of a silent Node too.
 func (r *removalRun) editTaints(ctx context.Context, edit func([]kubeapi.Taint) []kubeapi.Taint) error {
-	return r.Await(ctx, 30*r.Pause, func() error {
+	return r.Await(ctx, 30*r.PollInterval, func() error {
 		node, err := r.getNodeIfSameUID(ctx)
 		if node == nil {
 			return err

@@ -34,7 +34,7 @@ func (p *removalPlanner) checkEndpoint(ctx context.Context) []string {
 	if host == spec.OwnEndpointHost(p.Spec.Cluster.Spec.Kubernetes.ClusterName.V) {
 		return p.checkHostsFiles(ctx, host)
 	}
-	err = p.Await(ctx, min(20*p.Pause, p.Timeout), func() error { return p.verifyEndpointFailover(ctx, host, port) })
+	err = p.Await(ctx, min(20*p.PollInterval, p.Timeout), func() error { return p.verifyEndpointFailover(ctx, host, port) })
 	switch {
 	case err == nil:
 		return nil
@@ -94,7 +94,7 @@ func (p *removalPlanner) verifyEndpointFailover(ctx context.Context, host, port 
 }
 
 func (p *removalPlanner) callTimeout() time.Duration {
-	return min(p.ScaleTimeout(60*p.Pause), p.Timeout)
+	return min(p.ScaleTimeout(60*p.PollInterval), p.Timeout)
 }
 
 // checkHostsFiles is for a cluster without an endpoint, whose machines know only the control planes of their /etc/hosts.
@@ -113,7 +113,7 @@ func (p *removalPlanner) checkHostsFiles(ctx context.Context, host string) []str
 		others = append(others, n.Addresses()...)
 	}
 	for _, n := range p.Nodes() {
-		if n != p.leaving && !n.Object.Ready() {
+		if n != p.leaving && !n.Object.IsReady() {
 			p.plan.Assumptions.Add(code.EndpointAtRisk, n.Name,
 				"its /etc/hosts has another control plane; gen cannot read it, because the node is not Ready")
 		}
@@ -124,7 +124,7 @@ func (p *removalPlanner) checkHostsFiles(ctx context.Context, host string) []str
 			return errors.New("its /etc/hosts has no other control plane that is healthy")
 		}
 		return err
-	})(ctx, pick.Where(p.Nodes(), func(n *session.Node) bool { return n != p.leaving && n.Object.Ready() }))
+	})(ctx, pick.Where(p.Nodes(), func(n *session.Node) bool { return n != p.leaving && n.Object.IsReady() }))
 	if err != nil {
 		first, _, _ := strings.Cut(err.Error(), "\n")
 		return []string{fmt.Sprintf("machines could lose the API (%s): %s", first, advice)}

@@ -84,7 +84,7 @@ func (r *removalRun) recheckAndDeregister(ctx context.Context) error {
 
 func (r *removalRun) checkBeforeLeaving(ctx context.Context) error {
 	if r.leaving.IsControlPlane {
-		err := r.Await(ctx, min(60*r.Pause, r.Timeout), func() error { // the VIP may be moving
+		err := r.Await(ctx, min(60*r.PollInterval, r.Timeout), func() error { // the VIP may be moving
 			if refusals := r.checkQuorums(ctx); len(refusals) > 0 {
 				return fmt.Errorf("%s stays: %s", r.Node, refusals[0])
 			}
@@ -196,7 +196,7 @@ func (r *removalRun) checkNodeUnchanged(ctx context.Context) error {
 }
 
 func (r *removalRun) retryWhileRendezvousBusy(ctx context.Context, tell func(context.Context) error) error {
-	return r.Await(ctx, min(60*r.Pause, r.Timeout), func() error {
+	return r.Await(ctx, min(60*r.PollInterval, r.Timeout), func() error {
 		err := tell(ctx)
 		if err != nil && !errors.Is(err, ErrBusy) {
 			return session.Permanent(err)

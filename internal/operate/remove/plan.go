@@ -73,7 +73,7 @@ func findLeavingNode(all session.Nodes, config Config, request Request) (*sessio
 	}
 	hints := config.Common.Hints
 	switch near := problem.Nearest(request.Node, names); {
-	case request.Known:
+	case request.HasRecord:
 		return &session.Node{Name: request.Node, IsControlPlane: request.IsControlPlane}, nil
 	case config.isInSpec(request.Node, false):
 		return nil, fmt.Errorf("%s has never joined, so there is nothing to remove; %s revokes its boot config",
@@ -113,7 +113,7 @@ func (p *removalPlanner) awaitKubeletUnreachable(ctx context.Context) error {
 	if !n.IsKubeletUnreachable() {
 		p.Progressf("  %s: waiting until Kubernetes notices that it is off", n.Name)
 	}
-	err := p.Await(ctx, 70*p.Pause, func() error {
+	err := p.Await(ctx, 70*p.PollInterval, func() error {
 		if err := p.RefreshNode(ctx, n); err != nil || n.IsKubeletUnreachable() {
 			return err
 		}

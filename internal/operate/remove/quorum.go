@@ -18,14 +18,14 @@ func (r *removalRun) readOtherControlPlanes(ctx context.Context) (voters []strin
 		if n == r.leaving || r.RefreshNode(ctx, n) != nil || n.IsKubeletUnreachable() {
 			continue
 		}
-		h, err := r.controlPlane.ReadHealth(ctx, n, 10*r.Pause)
-		if err != nil || !h.APIIsReady || h.EtcdTrouble != "" {
+		h, err := r.controlPlane.ReadHealth(ctx, n, 10*r.PollInterval)
+		if err != nil || !h.APIIsReady || h.EtcdProblem != "" {
 			continue // it does not count as healthy
 		}
 		r.staying = append(r.staying, n)
 		if len(voters) == 0 {
 			voters = votingMemberNames(h.Members)
-			listErr = h.Unlisted
+			listErr = h.MemberListErr
 		}
 	}
 	return voters, listErr

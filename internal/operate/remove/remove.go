@@ -36,9 +36,9 @@ type Request struct {
 	Node string
 	// Off says that the machine is switched off. LoseVolumes accepts the loss of local volumes, and Force that of pods too.
 	Off, LoseVolumes, Force bool
-	// Known is true if the rendezvous has a record of the name. The next three are from that record.
-	Known, IsControlPlane, Revoked bool
-	Pool                           string
+	// HasRecord is true if the rendezvous has a record of the name. The next three are from that record.
+	HasRecord, IsControlPlane, Revoked bool
+	Pool                               string
 	// PoolUnknown is true for a worker whose name was freed, if the record does not say whether it was of a pool.
 	PoolUnknown bool
 	// Readmits is true if each rendezvous that answers ends the policy that keeps a removed machine out.
@@ -73,7 +73,7 @@ const (
 
 // Outcome is what people have to know after a removal.
 type Outcome struct {
-	Fate NameState
+	NameState NameState
 	// LostClaims have lost their local volumes, and are still Bound. Each is NAMESPACE/NAME.
 	LostClaims []string
 }

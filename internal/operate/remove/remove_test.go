@@ -23,9 +23,9 @@ func TestPlanListsOnlyWhatHappens(t *testing.T) {
 		"off":            {"cp1 w1", "cp1", Request{Node: "w1", Off: true}, []string{"!drain|no controller|waiting until|" + stops}},
 		"replaced plane": {"cp1 cp2 cp3", "cp1 cp2 cp3", Request{Node: "cp3"}, []string{backup, "it leaves etcd", "!" + twoStay}},
 		"three stay":     {"cp1 cp2 cp3 cp4", "cp1 cp2 cp3", Request{Node: "cp4", IsControlPlane: true}, []string{backup, "!" + twoStay}},
-		"no Node":        {"cp1", "cp1", Request{Node: "w1", Known: true}, []string{"it has no Node", "!drain"}},
-		"no Node, off":   {"cp1", "cp1", Request{Node: "w1", Known: true, Off: true}, []string{"!it has no Node|waiting until"}},
-		"plane, no Node": {"cp1", "cp1", Request{Node: "cp2", Known: true, IsControlPlane: true}, []string{"it leaves etcd"}},
+		"no Node":        {"cp1", "cp1", Request{Node: "w1", HasRecord: true}, []string{"it has no Node", "!drain"}},
+		"no Node, off":   {"cp1", "cp1", Request{Node: "w1", HasRecord: true, Off: true}, []string{"!it has no Node|waiting until"}},
+		"plane, no Node": {"cp1", "cp1", Request{Node: "cp2", HasRecord: true, IsControlPlane: true}, []string{"it leaves etcd"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, fake.NodesNamed(test.nodes))
@@ -59,7 +59,7 @@ func TestOnlyAPoolsNameStaysFree(t *testing.T) {
 	c.spec = fake.SpecWith(t, fake.NodesNamed("cp1"), pool)
 	c.dryRun = true
 	says(t, c.remove(Request{Node: "w1", PoolUnknown: true}), "its boot config is revoked")
-	says(t, c.remove(Request{Node: "w2", Known: true}), "its boot config is revoked")
+	says(t, c.remove(Request{Node: "w2", HasRecord: true}), "its boot config is revoked")
 }
 
 func TestJobStopsOnlyTheMachinesOwnServices(t *testing.T) {
@@ -86,7 +86,7 @@ func TestRemovalWithoutANodeSparesTheSuccessor(t *testing.T) {
 	delete(c.Machines, "w1")
 	c.AddPod("db", "w1", "StatefulSet")
 	c.On("reopen", func() { c.Machines["w1"] = successor })
-	says(t, c.remove(Request{Node: "w1", Off: true, Known: true}), succeeds)
+	says(t, c.remove(Request{Node: "w1", Off: true, HasRecord: true}), succeeds)
 	says(t, c.Events, "^confirm\nreopen w1\n$")
 }
 

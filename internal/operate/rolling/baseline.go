@@ -82,12 +82,12 @@ func (v *NodeUpdate) takeBaseline(ctx context.Context, batch session.Nodes, mayC
 }
 
 func (v *NodeUpdate) recordDaemonSets(ctx context.Context) error {
-	ready, sets, err := listReadyDaemonSets(ctx, v.Session, v.node)
+	ready, daemonSets, err := listReadyDaemonSets(ctx, v.Session, v.node)
 	if err != nil {
 		return err
 	}
 	v.baseline.Daemons = append(pick.Without(v.baseline.Daemons, ready), ready...)
-	for _, set := range sets {
+	for _, set := range daemonSets {
 		if !slices.Contains(ready, daemonSetName(set)) {
 			continue
 		}
@@ -137,13 +137,13 @@ func (v *NodeUpdate) requiresDaemonSet(set kubeapi.DaemonSet) bool {
 }
 
 func (v *NodeUpdate) checkDaemonSetPods(ctx context.Context) error {
-	ready, sets, err := listReadyDaemonSets(ctx, v.Session, v.node)
+	ready, daemonSets, err := listReadyDaemonSets(ctx, v.Session, v.node)
 	if err != nil {
 		return err
 	}
 	missing := pick.Where(pick.Without(v.baseline.Daemons, ready), func(name string) bool {
-		if i := slices.IndexFunc(sets, func(set kubeapi.DaemonSet) bool { return daemonSetName(set) == name }); i >= 0 {
-			return v.requiresDaemonSet(sets[i])
+		if i := slices.IndexFunc(daemonSets, func(set kubeapi.DaemonSet) bool { return daemonSetName(set) == name }); i >= 0 {
+			return v.requiresDaemonSet(daemonSets[i])
 		}
 		_, wasListed := v.baseline.Generations[name]
 		return !wasListed // otherwise somebody has deleted it

@@ -66,8 +66,8 @@ type Batcher[M session.Machine] struct {
 	between betweenHook
 	guard   *Guard
 	drains  func(M) bool
-	// Lasting may name what a machine gets for good, such as its updates. The first one to get an item goes alone.
-	Lasting func(M) []string
+	// IrreversibleChanges may name what a machine gets for good, such as its updates. The first one to get an item goes alone.
+	IrreversibleChanges func(M) []string
 	// IsUrgent may report that a machine's change must not wait for the Guard, and cannot make anything worse.
 	IsUrgent func(M) bool
 }
@@ -75,7 +75,7 @@ type Batcher[M session.Machine] struct {
 // NewBatcher gets the command of -between or "", and a function that says which machines are drained.
 func NewBatcher[M session.Machine](guard *Guard, limit MaxUnavailable, command string, drains func(M) bool) Batcher[M] {
 	return Batcher[M]{Poller: guard.Poller, nodes: guard.Nodes(), limit: limit, between: betweenHook{guard.Poller, command}, guard: guard,
-		drains: drains, Lasting: func(M) []string { return nil }, IsUrgent: func(M) bool { return false }}
+		drains: drains, IrreversibleChanges: func(M) []string { return nil }, IsUrgent: func(M) bool { return false }}
 }
 
 // SplitIntoBatches makes the batches of a phase. The first one goes alone, and so does each control plane. Those at which an
@@ -91,7 +91,7 @@ func (r Batcher[M]) SplitIntoBatches(machines []M, isDisruptive func(M) bool, wo
 	tried := map[string]bool{}
 	for _, single := range singles {
 		known := len(tried)
-		for _, item := range r.Lasting(single.Machines[0]) {
+		for _, item := range r.IrreversibleChanges(single.Machines[0]) {
 			tried[item] = true
 		}
 		if len(tried) > known {

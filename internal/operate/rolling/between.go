@@ -28,7 +28,7 @@ func (b betweenHook) awaitSuccess(ctx context.Context, next []*session.Node) err
 	}
 	b.Progressf("  waiting for -between, before %s", session.JoinNames(next))
 	begin := time.Now()
-	defer session.RunPeriodically(ctx, 60*b.Pause,
+	defer session.RunPeriodically(ctx, 60*b.PollInterval,
 		func() { b.Progressf("  still waiting for -between (%.0f s)", time.Since(begin).Seconds()) })()
 	var lastPrinted time.Time
 	for {
@@ -36,11 +36,11 @@ func (b betweenHook) awaitSuccess(ctx context.Context, next []*session.Node) err
 		if err == nil || session.IsPermanent(err) {
 			return err
 		}
-		if ctx.Err() == nil && time.Since(lastPrinted) >= 60*b.Pause {
+		if ctx.Err() == nil && time.Since(lastPrinted) >= 60*b.PollInterval {
 			lastPrinted = time.Now()
 			b.Progressf("  -between: %v", err)
 		}
-		if err := kubeapi.Sleep(ctx, 5*b.Pause); err != nil {
+		if err := kubeapi.Sleep(ctx, 5*b.PollInterval); err != nil {
 			return err
 		}
 	}

@@ -46,11 +46,11 @@ func (c *ControlPlane) stopIgnoringHealth(n *session.Node) {
 // ControlPlaneHealth is what a control plane says of itself. With an external etcd it has only APIIsReady.
 type ControlPlaneHealth struct {
 	APIIsReady bool
-	// EtcdTrouble is empty if its member is healthy.
-	EtcdTrouble string
+	// EtcdProblem is empty if its member is healthy.
+	EtcdProblem string
 	// Members are all of etcd, unless Unlisted says why they are not known.
-	Members  []EtcdMember
-	Unlisted error
+	Members       []EtcdMember
+	MemberListErr error
 }
 
 // EtcdMember has the name of its node.
@@ -67,8 +67,8 @@ func (c *ControlPlane) ReadHealth(ctx context.Context, n *session.Node, limit ti
 	}
 	h.APIIsReady = seen.Trimmed("api") == "ok"
 	if !c.hasExternalEtcd() {
-		h.EtcdTrouble = parseEtcdProblem(seen)
-		h.Members, h.Unlisted = parseEtcdMembers(seen)
+		h.EtcdProblem = parseEtcdProblem(seen)
+		h.Members, h.MemberListErr = parseEtcdMembers(seen)
 	}
 	return h, nil
 }
@@ -95,13 +95,13 @@ func parseEtcdMembers(seen session.CallResults) ([]EtcdMember, error) {
 }
 
 // Problems says what is wrong with the control plane. Each machine is asked itself, because a pod's status may be old.
-func (c *ControlPlane) Problems(ctx context.Context, controlPlanes session.Nodes) (found session.Lines, err error) {
+func (c *ControlPlane) Problems(ctx context.Context, controlPlanes session.Nodes) (found session.PlanLines, err error) {
 	pods, err := kubeapi.List[kubeapi.Pod](ctx, c.API, kubeapi.KubeSystemPath+"/pods?labelSelector=tier%3Dcontrol-plane")
 	if err != nil {
 		return nil, err
 	}
 	for _, pod := range pods {
-		if !pod.Ready() && pod.Controller().Kind == "Node" && !c.ignored.Has(pod.Spec.NodeName) {
+		if !pod.IsReady() && pod.Controller().Kind == "Node" && !c.ignored.Has(pod.Spec.NodeName) {
 			found.Addf(code.SystemPodUnhealthy, pod.Spec.NodeName, "the pod %s is not Ready", pod)
 		}
 	}
@@ -120,7 +120,7 @@ func (c *ControlPlane) Problems(ctx context.Context, controlPlanes session.Nodes
 // isUnhealthy is false if only other control planes are unhealthy.
 func (c *ControlPlane) isUnhealthy(ctx context.Context, n *session.Node) bool {
 	found, err := c.Problems(ctx, session.Nodes{n})
-	return err == nil && slices.ContainsFunc(found, func(l session.Line) bool { return l.Machine == n.Name })
+	return err == nil && slices.ContainsFunc(found, func(l session.PlanLine) bool { return l.Machine == n.Name })
 }
 
 func (c *ControlPlane) machineProblems(ctx context.Context, n *session.Node) (found []string) {
@@ -138,11 +138,11 @@ func (c *ControlPlane) machineProblems(ctx context.Context, n *session.Node) (fo
 }
 
 func (c *ControlPlane) etcdProblems(h ControlPlaneHealth) (found []string) {
-	if h.EtcdTrouble != "" {
-		return []string{"its member of etcd is not healthy: " + h.EtcdTrouble}
+	if h.EtcdProblem != "" {
+		return []string{"its member of etcd is not healthy: " + h.EtcdProblem}
 	}
-	if h.Unlisted != nil {
-		return []string{h.Unlisted.Error()}
+	if h.MemberListErr != nil {
+		return []string{h.MemberListErr.Error()}
 	}
 	var members, controlPlanes []string
 	for _, member := range h.Members {

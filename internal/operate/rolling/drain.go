@@ -124,7 +124,7 @@ func (d *Drainer) CleanUpFailedDrain(ctx context.Context, failure error) error {
 	l.inOutage = false
 	l.awaitsUncordon = false
 	open := l.workloadsToCheck(d.Overview(ctx))
-	unproven := d.Await(ctx, min(d.Timeout, 30*d.Pause), func() error {
+	unproven := d.Await(ctx, min(d.Timeout, 30*d.PollInterval), func() error {
 		degraded, err := l.findDegraded(ctx, open)
 		return errors.Join(firstRegression(nil, degraded), err)
 	})

@@ -126,14 +126,14 @@ func (d *drainState) evictEligiblePods(ctx context.Context, pods []kubeapi.Pod, 
 	ending := pick.Where(pods, kubeapi.Pod.IsTerminating)
 	d.maxGracePeriod = 0
 	for _, pod := range ending {
-		d.maxGracePeriod = max(d.maxGracePeriod, time.Duration(pod.Metadata.DeletionGracePeriodSeconds)*d.Pause)
+		d.maxGracePeriod = max(d.maxGracePeriod, time.Duration(pod.Metadata.DeletionGracePeriodSeconds)*d.PollInterval)
 	}
 	if len(pods) == 0 {
 		return 0, nil
 	}
 	pods = slices.Concat(slices.DeleteFunc(slices.Clone(pods), d.isPinned), pick.Where(pods, d.isPinned))
 	obstacle := fmt.Errorf("the pod %s is still on %s", pods[0], pods[0].Spec.NodeName)
-	quietSince := time.Now().Add(-schedulingDelayPolls * d.Pause)
+	quietSince := time.Now().Add(-schedulingDelayPolls * d.PollInterval)
 	for _, pod := range pods {
 		if d.isPinned(pod) && d.lastMoveTime.After(quietSince) {
 			break

@@ -233,7 +233,7 @@ func (f *Forecast) dryRunEvictions(ctx context.Context, n *session.Node, pods []
 // warnOfReplicaRisks names the Ready pods that have no other replica, and those that a StatefulSet will not recreate.
 func (f *Forecast) warnOfReplicaRisks(ctx context.Context, n *session.Node, pods []kubeapi.Pod) error {
 	counter := f.drainer.workloads.counter
-	pods = pick.Where(pods, kubeapi.Pod.Ready)
+	pods = pick.Where(pods, kubeapi.Pod.IsReady)
 	unread := pick.Where(pods, func(p kubeapi.Pod) bool { return f.counted[workloadOf(p)] == podCounts{} })
 	if err := counter.resolveSources(ctx, unread); err != nil {
 		return err

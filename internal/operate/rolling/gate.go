@@ -29,8 +29,8 @@ func NewGate(drainer *Drainer) (*Gate, error) {
 	return g, nil
 }
 
-// At returns the visit of a machine.
-func (g *Gate) At(n session.Machine) *NodeUpdate { return g.updates[n.AsNode()] }
+// UpdateFor returns the visit of a machine.
+func (g *Gate) UpdateFor(n session.Machine) *NodeUpdate { return g.updates[n.AsNode()] }
 
 // NodeUpdate is one machine's way through a change: Begin, and then End, Abort, UncordonIfHealthy or Hold.
 type NodeUpdate struct {
@@ -112,7 +112,7 @@ func (v *NodeUpdate) checkRecovered(ctx context.Context) error {
 	if err := v.RefreshNode(ctx, v.node); err != nil {
 		return err
 	}
-	if !v.node.Object.Ready() || session.ExtractVersion(v.node.Object.Status.NodeInfo.KubeletVersion) != v.node.Kubelet {
+	if !v.node.Object.IsReady() || session.ExtractVersion(v.node.Object.Status.NodeInfo.KubeletVersion) != v.node.Kubelet {
 		return fmt.Errorf("%s is not Ready with the kubelet %s", v.node.Name, v.node.Kubelet)
 	}
 	if err := v.deferIfPodsPending(ctx, v.checkNoNewProblem(ctx)); err != nil {

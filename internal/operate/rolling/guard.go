@@ -41,7 +41,7 @@ func NewGuard(drainer *Drainer, gate *Gate) *Guard {
 		wasReady: map[*session.Node]bool{}}
 	var list []kubeapi.Node
 	for _, n := range g.Nodes() {
-		g.wasReady[n] = n.Object.Ready()
+		g.wasReady[n] = n.Object.IsReady()
 		list = append(list, n.Object)
 	}
 	g.recordNodeReadiness(list)

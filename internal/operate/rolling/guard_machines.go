@@ -44,7 +44,7 @@ func (g *Guard) findDegradedMachines(ctx context.Context, overview *health.Overv
 func (g *Guard) recordNodeReadiness(list []kubeapi.Node) {
 	g.listedReady = map[string]bool{}
 	for _, node := range list {
-		g.listedReady[node.Metadata.UID] = node.Ready()
+		g.listedReady[node.Metadata.UID] = node.IsReady()
 	}
 }
 
@@ -72,7 +72,7 @@ func (g *Guard) checkNodesReady(ctx context.Context, overview *health.Overview, 
 	}
 	for _, n := range outside {
 		failure := g.UpdateNode(n, now[n.Name])
-		if failure == nil && !n.Object.Ready() {
+		if failure == nil && !n.Object.IsReady() {
 			failure = errors.New("its Node became NotReady")
 		}
 		if failure == nil || !mustBeReady(n) {
@@ -135,7 +135,7 @@ func (g *Guard) pingRecentMachines(ctx context.Context, finished session.Nodes, 
 func (g *Guard) checkNewProblems(ctx context.Context, finished session.Nodes, causes map[*session.Node]error) error {
 	problems, unknown := g.Problems(ctx)
 	for _, n := range finished {
-		if err := g.gate.At(n).findNewProblem(problems[n.Name]); err != nil {
+		if err := g.gate.UpdateFor(n).findNewProblem(problems[n.Name]); err != nil {
 			causes[n] = err
 		}
 	}
@@ -148,11 +148,11 @@ func (g *Guard) checkDaemonSets(ctx context.Context, finished session.Nodes, cau
 	if len(finished) == 0 {
 		return nil
 	}
-	sets, err := kubeapi.List[kubeapi.DaemonSet](ctx, g.API, kubeapi.DaemonSetsPath)
+	daemonSets, err := kubeapi.List[kubeapi.DaemonSet](ctx, g.API, kubeapi.DaemonSetsPath)
 	if err != nil {
 		return err
 	}
-	for _, set := range sets {
+	for _, set := range daemonSets {
 		if set.Status.NumberAvailable >= set.Status.DesiredNumberScheduled {
 			continue
 		}
@@ -162,12 +162,12 @@ func (g *Guard) checkDaemonSets(ctx context.Context, finished session.Nodes, cau
 		}
 		failing := map[string]bool{}
 		for _, pod := range pods {
-			if pod.Controller().Name == set.Metadata.Name && !pod.Ready() && !pod.IsTerminating() {
+			if pod.Controller().Name == set.Metadata.Name && !pod.IsReady() && !pod.IsTerminating() {
 				failing[pod.Spec.NodeName] = true
 			}
 		}
 		for _, n := range finished {
-			if failing[n.Name] && g.gate.At(n).requiresDaemonSet(set) {
+			if failing[n.Name] && g.gate.UpdateFor(n).requiresDaemonSet(set) {
 				causes[n] = fmt.Errorf("the pod of the DaemonSet %s is no longer Ready", daemonSetName(set))
 			}
 		}
@@ -182,7 +182,7 @@ func (g *Guard) reportDegradedMachine(ctx context.Context, lost degradedMachine)
 	case errors.Is(err, errNodeVanished):
 		err = errors.Join(fmt.Errorf("%w\n  %s", err, vanishedNodeAdvice), g.workloads.recordVanishedNode(ctx, lost.node))
 	case slices.Contains(g.changed, lost.node):
-		err = g.gate.At(lost.node).MarkBroken(ctx, err)
+		err = g.gate.UpdateFor(lost.node).MarkBroken(ctx, err)
 	default:
 		err = fmt.Errorf("%w, although the run has not changed it\n  see %s", err, g.Hints.Command("status", "-check"))
 	}

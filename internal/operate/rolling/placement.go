@@ -27,7 +27,7 @@ func CanAcceptPods(n *session.Node, visited session.Nodes) bool {
 	isUnhealthy := slices.ContainsFunc(n.Object.Spec.Taints, func(t kubeapi.Taint) bool {
 		return t.IsTemporary() && t.Key != "node.kubernetes.io/unschedulable"
 	})
-	if !n.Object.Ready() || isUnhealthy {
+	if !n.Object.IsReady() || isUnhealthy {
 		return false
 	}
 	if n.Object.Spec.Unschedulable {

@@ -17,7 +17,7 @@ import (
 // are enough.
 func (v *NodeUpdate) peersOutsideBatch(batch session.Nodes) (peers []string) {
 	for _, other := range pick.Without(v.Nodes(), batch) {
-		if other.Object.Ready() && BrokenReason(other) == "" {
+		if other.Object.IsReady() && BrokenReason(other) == "" {
 			peers = append(peers, other.Name)
 		}
 	}

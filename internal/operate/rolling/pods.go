@@ -12,9 +12,9 @@ import (
 // PartitionPods returns the pods of DaemonSets on a machine, and all others. A pod whose DaemonSet was deleted is of the
 // others.
 func PartitionPods(ctx context.Context, s *session.Session, n *session.Node) (daemons, others []kubeapi.Pod, err error) {
-	pods, sets, err := listPodsAndDaemonSets(ctx, s, n)
+	pods, daemonSets, err := listPodsAndDaemonSets(ctx, s, n)
 	for _, pod := range pods {
-		if isDaemonSetPod(pod, sets) {
+		if isDaemonSetPod(pod, daemonSets) {
 			daemons = append(daemons, pod)
 		} else {
 			others = append(others, pod)
@@ -28,13 +28,13 @@ func listPodsAndDaemonSets(ctx context.Context, s *session.Session, n *session.N
 	if err != nil {
 		return nil, nil, err
 	}
-	sets, err := kubeapi.List[kubeapi.DaemonSet](ctx, s.API, kubeapi.DaemonSetsPath)
-	return pods, sets, err
+	daemonSets, err := kubeapi.List[kubeapi.DaemonSet](ctx, s.API, kubeapi.DaemonSetsPath)
+	return pods, daemonSets, err
 }
 
-func isDaemonSetPod(pod kubeapi.Pod, sets []kubeapi.DaemonSet) bool {
+func isDaemonSetPod(pod kubeapi.Pod, daemonSets []kubeapi.DaemonSet) bool {
 	owner := pod.Controller()
-	exists := slices.ContainsFunc(sets, func(d kubeapi.DaemonSet) bool {
+	exists := slices.ContainsFunc(daemonSets, func(d kubeapi.DaemonSet) bool {
 		return d.Metadata.Namespace == pod.Metadata.Namespace && d.Metadata.Name == owner.Name
 	})
 	return owner.Kind == "DaemonSet" && (exists || owner.APIVersion != "apps/v1")
@@ -45,14 +45,15 @@ func daemonSetName(set kubeapi.DaemonSet) string {
 }
 
 // listReadyDaemonSets returns the names of the DaemonSets that have a Ready pod on a machine, and all DaemonSets of the cluster.
-func listReadyDaemonSets(ctx context.Context, s *session.Session, n *session.Node) (ready []string, sets []kubeapi.DaemonSet, err error) {
-	pods, sets, err := listPodsAndDaemonSets(ctx, s, n)
+func listReadyDaemonSets(ctx context.Context, s *session.Session, n *session.Node) (ready []string, daemonSets []kubeapi.DaemonSet,
+	err error) {
+	pods, daemonSets, err := listPodsAndDaemonSets(ctx, s, n)
 	for _, pod := range pods {
-		if isDaemonSetPod(pod, sets) && pod.Ready() {
+		if isDaemonSetPod(pod, daemonSets) && pod.IsReady() {
 			ready = append(ready, pod.Metadata.Namespace+"/"+pod.Controller().Name)
 		}
 	}
-	return ready, sets, err
+	return ready, daemonSets, err
 }
 
 // ListPodsToEvict returns the pods that a drain has to move.

@@ -39,7 +39,7 @@ func (c *ControlPlane) AwaitReconnects(ctx context.Context) error {
 
 // secondsSinceLastStart returns the seconds since the last start of a control plane's program, and reconnectSeconds at most.
 func (c *ControlPlane) secondsSinceLastStart(ctx context.Context, n *session.Node) (int, error) {
-	seen, err := c.Call(ctx, n, 10*c.Pause, "plane_ages", nil)
+	seen, err := c.Call(ctx, n, 10*c.PollInterval, "plane_ages", nil)
 	if err != nil {
 		return 0, err
 	}
@@ -61,5 +61,5 @@ func (c *ControlPlane) SleepForReconnects(ctx context.Context, secondsAgo int, c
 		return context.Cause(ctx)
 	}
 	c.Progressf("  waiting %d s for the nodes to reconnect to the API, because %s", left, cause)
-	return kubeapi.Sleep(ctx, time.Duration(left)*c.Pause)
+	return kubeapi.Sleep(ctx, time.Duration(left)*c.PollInterval)
 }

@@ -120,7 +120,7 @@ func (r workloadCounts) decrementReady(w workload) {
 }
 
 func isServing(p kubeapi.Pod) bool {
-	return p.Ready() && !slices.ContainsFunc(p.Status.ContainerStatuses, mayBeCrashLooping)
+	return p.IsReady() && !slices.ContainsFunc(p.Status.ContainerStatuses, mayBeCrashLooping)
 }
 
 // isUnready reports whether a pod should serve, and does not.

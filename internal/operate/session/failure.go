@@ -14,10 +14,10 @@ import (
 type JobFailure struct {
 	// Outcome is "undone" if the machine is healthy again, and "failed" if it is not.
 	Outcome, Step, Log string
-	// Lasts is true if a step without an undo has begun.
-	Lasts bool
-	// Objection is why gen has not confirmed the job, or nil.
-	Objection error
+	// IsIrreversible is true if a step without an undo has begun.
+	IsIrreversible bool
+	// ConfirmErr is why gen has not confirmed the job, or nil.
+	ConfirmErr error
 }
 
 // Summary says what has become of the machine.
@@ -28,7 +28,7 @@ func (f *JobFailure) Summary() string {
 		return text + "; the machine has its old files again, but is not healthy: see journalctl -u muster-apply there"
 	case f.Step == "download":
 		return text + ", so no machine was changed"
-	case f.Outcome == "undone" && !f.Lasts:
+	case f.Outcome == "undone" && !f.IsIrreversible:
 		return text + ", and the machine has rolled back the change"
 	}
 	return text
@@ -36,8 +36,8 @@ func (f *JobFailure) Summary() string {
 
 func (f *JobFailure) Error() string {
 	text := f.Summary()
-	if f.Objection != nil {
-		return text + ": " + WithoutAdvice(f.Objection)
+	if f.ConfirmErr != nil {
+		return text + ": " + WithoutAdvice(f.ConfirmErr)
 	}
 	for line := range strings.Lines(redact.Text(f.Log)) {
 		line = strings.TrimSpace(line)
@@ -49,7 +49,7 @@ func (f *JobFailure) Error() string {
 // IsRolledBack reports whether a failure has left the machine healthy and as it was.
 func IsRolledBack(err error) bool {
 	var failure *JobFailure
-	return errors.As(err, &failure) && failure.Outcome == "undone" && !failure.Lasts
+	return errors.As(err, &failure) && failure.Outcome == "undone" && !failure.IsIrreversible
 }
 
 func hasIrreversibleStep(names []string) bool {

@@ -23,7 +23,7 @@ func (s *Session) AwaitOrphanedJob(ctx context.Context, n *Node) error {
 // job of another run.
 func (s *Session) followJob(ctx context.Context, n *Node, own *Job) error {
 	p := &jobProgress{poller: s.Poller, machine: n, step: "start", since: time.Now(), lastPrinted: time.Now()}
-	defer RunPeriodically(ctx, s.Pause, p.printReminder)()
+	defer RunPeriodically(ctx, s.PollInterval, p.printReminder)()
 	state, whose := "", ""
 	if own == nil {
 		whose = "orphaned"
@@ -119,7 +119,7 @@ func (p *jobProgress) printStep(step string) {
 func (p *jobProgress) printReminder() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if time.Since(p.lastPrinted) >= 30*p.poller.Pause {
+	if time.Since(p.lastPrinted) >= 30*p.poller.PollInterval {
 		p.lastPrinted = time.Now()
 		p.poller.PrintStep(p.machine, "still at %s (%.0f s)", p.step, time.Since(p.since).Seconds())
 	}

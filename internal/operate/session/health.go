@@ -66,7 +66,7 @@ func isBrokenFinding(f health.Finding) bool {
 // warnOfProblems reads the first report, and writes its findings into the plan.
 func (s *Session) warnOfProblems(ctx context.Context, plan *Plan) {
 	var found []health.Finding
-	err := s.Await(ctx, 3*s.Pause, func() (err error) {
+	err := s.Await(ctx, 3*s.PollInterval, func() (err error) {
 		found, err = s.health.read(ctx)
 		return err
 	})
@@ -159,8 +159,8 @@ func (s *Session) checkAtEnd(ctx context.Context, work Work) error {
 			return err
 		}
 	}
-	var starting Lines
-	return s.Await(ctx, max(s.Timeout, podStartupPolls*s.Pause), func() error {
+	var starting PlanLines
+	return s.Await(ctx, max(s.Timeout, podStartupPolls*s.PollInterval), func() error {
 		err := s.Await(ctx, s.Timeout, func() error {
 			found, unknown := s.readHealth(ctx)
 			starting = s.newFindingLines(found, func(f health.Finding) bool { return f.Level == health.SeverityStarting })
@@ -179,7 +179,7 @@ func (s *Session) checkAtEnd(ctx context.Context, work Work) error {
 	})
 }
 
-func (s *Session) newFindingLines(found []health.Finding, counts func(health.Finding) bool) (lines Lines) {
+func (s *Session) newFindingLines(found []health.Finding, counts func(health.Finding) bool) (lines PlanLines) {
 	for _, f := range found {
 		if counts(f) && s.isNewFinding(f) {
 			lines.Add(f.Code, f.Machine, f.Text)

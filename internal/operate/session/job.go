@@ -56,8 +56,8 @@ type Job struct {
 
 // MachineSetup is what a job has to know of its machine.
 type MachineSetup struct {
-	// Manager is the package manager, and Runtime the service of the container runtime.
-	Manager, Runtime string
+	// PackageManager is the package manager, and Runtime the service of the container runtime.
+	PackageManager, Runtime string
 	// Conf is the node.conf for the steps.
 	Conf []byte
 }
@@ -71,7 +71,7 @@ type JobFactory struct {
 
 // NewJobFactory needs no session, so that a plan can look at jobs.
 func NewJobFactory(config Config, cluster *spec.Cluster, version kube.Version) JobFactory {
-	return JobFactory{version, cluster.Spec.Rendezvous.Port.V, config.Timeout, config.Pause}
+	return JobFactory{version, cluster.Spec.Rendezvous.Port.V, config.Timeout, config.PollInterval}
 }
 
 // New returns a job that has only what each job has.
@@ -95,7 +95,7 @@ func (j *Job) Add(variable string, items ...string) {
 
 // Pack returns the job's folder as a tar.gz.
 func (j *Job) Pack(on MachineSetup) ([]byte, error) {
-	script, err := packApplyScript(on.Manager)
+	script, err := packApplyScript(on.PackageManager)
 	if err != nil {
 		return nil, err
 	}

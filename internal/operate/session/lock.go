@@ -84,7 +84,7 @@ func (k *leaseLock) acquire(ctx context.Context, lost context.CancelCauseFunc) e
 				l.Spec.LeaseDurationSeconds)
 		}
 		last = l
-		if err := kubeapi.Sleep(ctx, k.Pause); err != nil {
+		if err := kubeapi.Sleep(ctx, k.PollInterval); err != nil {
 			return err
 		}
 	}
@@ -108,7 +108,7 @@ func (k *leaseLock) startRenewing(ctx context.Context, lost context.CancelCauseF
 	go func() {
 		defer panics.Catch()
 		defer close(stopped)
-		for kubeapi.Sleep(renewing, leaseSeconds/6*k.Pause) == nil {
+		for kubeapi.Sleep(renewing, leaseSeconds/6*k.PollInterval) == nil {
 			switch l, err := k.readHeldLease(renewing); {
 			case errors.Is(err, errLeaseLost):
 				lost(err)

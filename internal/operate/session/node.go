@@ -51,7 +51,7 @@ func (n *Node) PodsPath() string { return "/api/v1/pods?fieldSelector=spec.nodeN
 
 // IsKubeletUnreachable reports whether Kubernetes no longer hears from the machine.
 func (n *Node) IsKubeletUnreachable() bool {
-	return !n.Object.Ready() && !slices.Contains(n.Object.Status.Conditions, struct{ Type, Status string }{"Ready", "False"})
+	return !n.Object.IsReady() && !slices.Contains(n.Object.Status.Conditions, struct{ Type, Status string }{"Ready", "False"})
 }
 
 // PoolLabel returns the pool that its label names, or "".
@@ -138,7 +138,7 @@ func (s *Session) RefreshNode(ctx context.Context, n *Node) error {
 func (s *Session) UpdateNode(n *Node, node kubeapi.Node) error {
 	if node.Metadata.UID == n.Object.Metadata.UID {
 		n.Object = node
-		if n.isInSpec || node.Ready() || !node.IsMarkedForScaleIn() {
+		if n.isInSpec || node.IsReady() || !node.IsMarkedForScaleIn() {
 			return nil
 		}
 	}

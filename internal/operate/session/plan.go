@@ -20,70 +20,70 @@ type Plan struct {
 	ClusterVersion string `json:"runs"`
 	SpecVersion    string `json:"wants"`
 	// InSync is true if there is nothing but warnings.
-	InSync     bool    `json:"agrees"`
-	Changes    Changes `json:"changes"`
-	NotApplied Lines   `json:"notApplied"`
-	Refusals   Lines   `json:"refusals"`
-	Warnings   Lines   `json:"warnings"`
+	InSync     bool        `json:"agrees"`
+	Changes    PlanChanges `json:"changes"`
+	NotApplied PlanLines   `json:"notApplied"`
+	Refusals   PlanLines   `json:"refusals"`
+	Warnings   PlanLines   `json:"warnings"`
 	// Assumptions are what the run relies on, and cannot prove.
-	Assumptions Lines `json:"assumptions,omitempty"`
+	Assumptions PlanLines `json:"assumptions,omitempty"`
 	// RebootsDue are the machines that the run has given updates which wait for a reboot.
 	RebootsDue []string `json:"rebootsDue,omitempty"`
 }
 
 // NewPlan returns an empty plan, whose JSON has lists.
 func NewPlan(cluster string, wants kube.Version) *Plan {
-	return &Plan{Cluster: cluster, SpecVersion: wants.String(), Changes: Changes{}, NotApplied: Lines{}, Refusals: Lines{},
-		Warnings: Lines{}}
+	return &Plan{Cluster: cluster, SpecVersion: wants.String(), Changes: PlanChanges{}, NotApplied: PlanLines{}, Refusals: PlanLines{},
+		Warnings: PlanLines{}}
 }
 
-// Line is about one machine, or without one about the cluster.
-type Line struct {
+// PlanLine is about one machine, or without one about the cluster.
+type PlanLine struct {
 	Machine string `json:"machine"`
 	// Code is set for all lines except changes.
 	Code code.Code `json:"code,omitzero"`
 	Text string    `json:"text"`
 }
 
-// Changes are the steps of a run. Each is listed once.
-type Changes []Line
+// PlanChanges are the steps of a run. Each is listed once.
+type PlanChanges []PlanLine
 
 // Add skips the steps that are already listed.
-func (c *Changes) Add(machine string, texts ...string) {
-	(*Lines)(c).Add(code.Code{}, machine, texts...)
+func (c *PlanChanges) Add(machine string, texts ...string) {
+	(*PlanLines)(c).Add(code.Code{}, machine, texts...)
 }
 
 // Addf adds one formatted step.
-func (c *Changes) Addf(machine, format string, args ...any) {
+func (c *PlanChanges) Addf(machine, format string, args ...any) {
 	c.Add(machine, fmt.Sprintf(format, args...))
 }
 
-// Lines has each line once.
-type Lines []Line
+// PlanLines has each line once.
+type PlanLines []PlanLine
 
 // Add leaves out the lines that are there already.
-func (l *Lines) Add(cause code.Code, machine string, texts ...string) {
+func (l *PlanLines) Add(cause code.Code, machine string, texts ...string) {
 	for _, text := range texts {
-		if line := (Line{machine, cause, text}); !slices.Contains(*l, line) {
+		if line := (PlanLine{machine, cause, text}); !slices.Contains(*l, line) {
 			*l = append(*l, line)
 		}
 	}
 }
 
 // Addf adds one formatted line.
-func (l *Lines) Addf(cause code.Code, machine, format string, args ...any) {
+func (l *PlanLines) Addf(cause code.Code, machine, format string, args ...any) {
 	l.Add(cause, machine, fmt.Sprintf(format, args...))
 }
 
 // AddMessages adds one line for each message.
-func (l *Lines) AddMessages(machine string, messages ...code.Message) {
+func (l *PlanLines) AddMessages(machine string, messages ...code.Message) {
 	for _, m := range messages {
 		l.Add(m.Code, machine, m.Text)
 	}
 }
 
 // AsError returns all lines in one, or nil.
-func (l Lines) AsError() error {
+func (l PlanLines) AsError() error {
 	if len(l) == 0 {
 		return nil
 	}
@@ -94,7 +94,7 @@ func (l Lines) AsError() error {
 const maxListedMachines = 20
 
 // format has one line for all machines with the same text.
-func (l Lines) format(prefix string) string {
+func (l PlanLines) format(prefix string) string {
 	var order []string
 	machines := map[string][]string{}
 	for i, line := range l {
@@ -118,7 +118,7 @@ func (l Lines) format(prefix string) string {
 }
 
 // insertionIndex returns where a machine's text belongs among those of the others: before what the machine does later.
-func insertionIndex(order []string, machine string, later Lines) int {
+func insertionIndex(order []string, machine string, later PlanLines) int {
 	for _, line := range later {
 		if line.Machine != machine {
 			break
@@ -131,7 +131,7 @@ func insertionIndex(order []string, machine string, later Lines) int {
 }
 
 func (p *Plan) String() string {
-	text := fmt.Sprintf("%s runs %s; the spec says %s\n", p.Cluster, p.ClusterVersion, p.SpecVersion) + Lines(p.Changes).format("") +
+	text := fmt.Sprintf("%s runs %s; the spec says %s\n", p.Cluster, p.ClusterVersion, p.SpecVersion) + PlanLines(p.Changes).format("") +
 		p.Assumptions.format("assumes: ") + p.Warnings.format("warning: ") + p.FormatNotApplied() + p.Refusals.format("refused: ")
 	switch {
 	case len(p.Changes)+len(p.Refusals) > 0:

@@ -112,7 +112,7 @@ func (s *Session) StartPod(ctx context.Context, n *Node, podNetwork bool) (strin
 		// Without the pod's random name, the message is the same for all nodes.
 		return "", Permanent(fmt.Errorf("%w: %s", ErrPodRefused, strings.ReplaceAll(err.Error(), name, PodNamePrefix)))
 	}
-	err = s.Await(ctx, min(s.ScaleTimeout(60*s.Pause), s.Timeout), func() error {
+	err = s.Await(ctx, min(s.ScaleTimeout(60*s.PollInterval), s.Timeout), func() error {
 		var pod kubeapi.Pod
 		if err := s.API.Get(ctx, path, &pod); err != nil || pod.Status.Phase == "Running" {
 			return err

@@ -58,7 +58,7 @@ func (p *Poller) SummarizeProgress(ctx context.Context, nodes []*Node) (end func
 	}
 	p.Progressf("  %s", JoinNames(nodes))
 	show, begin := hideSteps(nodes), time.Now()
-	stop := RunPeriodically(ctx, 30*p.Pause, func() {
+	stop := RunPeriodically(ctx, 30*p.PollInterval, func() {
 		p.Progressf("  still at these %d machines (%.0f s)", len(nodes), time.Since(begin).Seconds())
 	})
 	return func() {
@@ -92,7 +92,7 @@ func InParallelWithProgress[M Machine](p *Poller, do func(context.Context, M) er
 		defer hideSteps(NodesOf(machines))()
 		var done atomic.Int64
 		begin := time.Now()
-		defer RunPeriodically(ctx, 15*p.Pause, func() {
+		defer RunPeriodically(ctx, 15*p.PollInterval, func() {
 			now := int(done.Load())
 			p.Progressf("  %d of %d machines%s", now, len(machines), FormatTimeLeft(begin, now, len(machines)))
 		})()

@@ -14,11 +14,11 @@ var must, says = fake.Must, fake.Says
 func TestProgressHasEachStep(t *testing.T) {
 	t.Parallel()
 	var text strings.Builder
-	r := &Poller{progress: &text, Pause: time.Millisecond}
+	r := &Poller{progress: &text, PollInterval: time.Millisecond}
 	p := &jobProgress{poller: r, machine: &Node{Name: "w1"}}
 	p.printStartedSteps([]string{"files"})
 	p.printStartedSteps([]string{"files", "sysctl", "control-plane"})
-	stop := RunPeriodically(t.Context(), r.Pause, p.printReminder)
+	stop := RunPeriodically(t.Context(), r.PollInterval, p.printReminder)
 	must(t, r.Await(t.Context(), time.Minute, func() error {
 		r.printing.Lock()
 		defer r.printing.Unlock()

@@ -34,8 +34,8 @@ type Config struct {
 	DryRun bool
 	// Timeout is how long a machine may be unhealthy, and how long a drain may be blocked.
 	Timeout time.Duration
-	// Pause is the time between two looks at something that the run waits for. Shorter waits are multiples of it.
-	Pause time.Duration
+	// PollInterval is the time between two looks at something that the run waits for. Shorter waits are multiples of it.
+	PollInterval time.Duration
 	// Show gets the plan. Confirm is called after it, if the run would change something.
 	Show    func(*Plan)
 	Confirm func(context.Context) error
@@ -136,7 +136,7 @@ func Run(ctx context.Context, config Config, cluster *spec.Cluster, operation Op
 }
 
 func connect(ctx context.Context, config Config) (*Session, error) {
-	api, err := kubeapi.New(ctx, config.Login, 15*config.Pause, config.Pause)
+	api, err := kubeapi.New(ctx, config.Login, 15*config.PollInterval, config.PollInterval)
 	if err != nil {
 		return nil, err
 	}
@@ -146,8 +146,8 @@ func connect(ctx context.Context, config Config) (*Session, error) {
 		}
 		return nil, fmt.Errorf("%w: %w", err, ErrAPIUnreachable)
 	}
-	poller := &Poller{Timeout: config.Timeout, Pause: config.Pause, Hints: config.Hints, progress: config.Progress}
-	api.Patience = poller.UnreachableTimeout()
+	poller := &Poller{Timeout: config.Timeout, PollInterval: config.PollInterval, Hints: config.Hints, progress: config.Progress}
+	api.RetryTimeout = poller.UnreachableTimeout()
 	return &Session{Poller: poller, API: api, DryRun: config.DryRun, user: config.User,
 		health:   healthTracker{readFindings: config.Findings},
 		overview: config.Overview, acceptUnknown: config.AcceptUnknown, lock: &leaseLock{Poller: poller, api: api, user: config.User}}, nil

@@ -15,14 +15,14 @@ import (
 // Poller waits, and tells people how far the run is.
 type Poller struct {
 	// Timeout, Pause and Hints are those of Config.
-	Timeout, Pause time.Duration
-	Hints          hint.Formatter
-	printing       sync.Mutex
-	progress       io.Writer
+	Timeout, PollInterval time.Duration
+	Hints                 hint.Formatter
+	printing              sync.Mutex
+	progress              io.Writer
 }
 
 // UnreachableTimeout is how long a machine or the API may be out of reach: until a step has failed, and the machine has undone it.
-func (p *Poller) UnreachableTimeout() time.Duration { return 3*p.Timeout + 300*p.Pause }
+func (p *Poller) UnreachableTimeout() time.Duration { return 3*p.Timeout + 300*p.PollInterval }
 
 // ScaleTimeout lets a longer timeout give slow machines more time for a short task too.
 func (p *Poller) ScaleTimeout(limit time.Duration) time.Duration {
@@ -41,7 +41,7 @@ func (p *Poller) Await(ctx context.Context, limit time.Duration, check func() er
 			lastPrinted = time.Now()
 			p.Progressf("  waiting: %s", WithoutAdvice(err))
 		}
-		if err := kubeapi.Sleep(ctx, p.Pause); err != nil {
+		if err := kubeapi.Sleep(ctx, p.PollInterval); err != nil {
 			return err
 		}
 	}

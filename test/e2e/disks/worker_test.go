@@ -174,7 +174,7 @@ func (w *worker) apply(lines string, config apply.Config, meanwhile string, patt
 	config.Spec = w.render(lines)
 	config.Common.User = session.NewUserName()
 	config.Common.Timeout = 15 * time.Minute
-	config.Common.Pause = time.Second
+	config.Common.PollInterval = time.Second
 	config.Common.Progress = w.t.Output()
 	config.Common.Show = func(plan *session.Plan) { w.t.Log(plan) }
 	config.Common.Confirm = func(context.Context) error {

@@ -30,7 +30,7 @@ func (c *Cluster) noteOutset() {
 		m.isChanged = false
 		m.isRemoved = false
 		m.beganWorse = ""
-		if m.Node.Ready() {
+		if m.Node.IsReady() {
 			c.outset.ready[name] = m
 		}
 	}
@@ -53,7 +53,7 @@ func (c *Cluster) loss(changing *Machine) string {
 		case m == changing, m.atGate, m.isRemoved, m.isOfPool && (!m.isChanged || m.isScaledIn()):
 		case c.Machines[name] != m:
 			return name + " is gone"
-		case !m.Node.Ready():
+		case !m.Node.IsReady():
 			return name + " is not Ready"
 		}
 	}
@@ -91,9 +91,9 @@ func (c *Cluster) Succeeded() {
 func (c *Cluster) Findings(context.Context) (found []health.Finding, _ error) {
 	c.Lock()
 	defer c.Unlock()
-	for _, name := range c.namesWhere(func(m *Machine) bool { return !m.Node.Ready() || m.Answers["problem"] != "" }) {
+	for _, name := range c.namesWhere(func(m *Machine) bool { return !m.Node.IsReady() || m.Answers["problem"] != "" }) {
 		finding := health.Finding{Level: health.SeverityBroken, Machine: name, About: health.AboutNode, Text: "NotReady"}
-		if m := c.Machines[name]; m.Node.Ready() {
+		if m := c.Machines[name]; m.Node.IsReady() {
 			finding.About = "kubelet"
 			finding.Text = m.Answers["problem"]
 		}
@@ -108,7 +108,7 @@ func (c *Cluster) Overview(context.Context) *health.Overview {
 	defer c.Unlock()
 	ready := map[string]bool{}
 	for _, m := range c.Machines {
-		ready[m.Node.Metadata.UID] = m.Node.Ready()
+		ready[m.Node.Metadata.UID] = m.Node.IsReady()
 	}
 	overview := &health.Overview{Nodes: health.NodeDigest(ready)}
 	if c.workload != nil && len(c.Serving()) < c.workload.replicas {

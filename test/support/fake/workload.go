@@ -123,7 +123,7 @@ func (c *Cluster) restartPods(m *Machine) {
 
 func (m *Machine) takesPods() bool {
 	repels := func(t kubeapi.Taint) bool { return t.Effect != "PreferNoSchedule" }
-	return m.Node.Ready() && !m.Node.Spec.Unschedulable && !slices.ContainsFunc(m.Node.Spec.Taints, repels)
+	return m.Node.IsReady() && !m.Node.Spec.Unschedulable && !slices.ContainsFunc(m.Node.Spec.Taints, repels)
 }
 
 func (c *Cluster) setReady(pod string, ready bool) {

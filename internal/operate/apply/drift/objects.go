@@ -46,11 +46,11 @@ type ScaledWorkload struct {
 
 // Comparison is what other writers have done to the objects of a manifest.
 type Comparison struct {
-	Edits  []FieldEdit
-	Scaled []ScaledWorkload
-	Claims []OwnershipTransfer
-	// Losses has at most one custom resource for each CRD.
-	Losses []PrunedField
+	Edits     []FieldEdit
+	Scaled    []ScaledWorkload
+	Transfers []OwnershipTransfer
+	// PrunedFields has at most one custom resource for each CRD.
+	PrunedFields []PrunedField
 }
 
 // Comparer compares manifests with the cluster. It changes nothing.
@@ -113,7 +113,7 @@ func (c *Comparer) compareObject(ctx context.Context, o Object, found *Compariso
 		return err
 	}
 	if isUntouched {
-		found.Claims = append(found.Claims, OwnershipTransfer{path, live.findApplyEntry(kubectlManager)})
+		found.Transfers = append(found.Transfers, OwnershipTransfer{path, live.findApplyEntry(kubectlManager)})
 		own = append(own, kubectlManager)
 	}
 	edits, _, err := c.dryRunApply(ctx, path, o)
@@ -133,7 +133,7 @@ func (c *Comparer) compareObject(ctx context.Context, o Object, found *Compariso
 	}
 	loss, err := c.findPrunedField(ctx, o, live)
 	if loss != nil {
-		found.Losses = append(found.Losses, *loss)
+		found.PrunedFields = append(found.PrunedFields, *loss)
 	}
 	return err
 }

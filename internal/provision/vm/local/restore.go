@@ -108,7 +108,7 @@ func (r *upRun) newRestoreOptions(b operate.Backup, made *renderedSpec) operate.
 		}
 		return made.result, check(made.result)
 	}
-	return operate.RestoreOptions{Backup: b, Write: write, Boot: func(*generate.Result) {}, Say: r.machines.Say}
+	return operate.RestoreOptions{Backup: b, Write: write, OnReadyToBoot: func(*generate.Result) {}, Print: r.machines.Say}
 }
 
 // restoreControlPlanes boots the control planes, sends them their copy of the backup, and makes room for blank workers.
@@ -125,17 +125,17 @@ func (r *upRun) restoreControlPlanes(ctx context.Context, restore vm.RestoreInfo
 	defer b.Close()
 	var made renderedSpec
 	with := r.newRestoreOptions(b, &made)
-	with.Begun = restore.Mark
+	with.ExistingMarker = restore.Mark
 	restore.Mark, err = own.BeginRestore(ctx, with)
 	if err != nil {
 		return err
 	}
-	with.Begun = restore.Mark
+	with.ExistingMarker = restore.Mark
 	with.WaitOptions, err = r.startMachines(ctx, made, restore)
 	if err != nil {
 		return err
 	}
-	with.Say = func(line string) { with.Watch.PrintLine(with.Watch.Out, "gen: "+line) }
+	with.Print = func(line string) { with.Watch.PrintLine(with.Watch.Out, "gen: "+line) }
 	cluster, err := Connect(r.cluster, r.bundle, r.machines, r.Options)
 	if err != nil {
 		return err

@@ -75,7 +75,7 @@ func (r RunningCluster) RecordApplied(ctx context.Context, run apply.Config, pla
 		return nil
 	}
 	return r.Machines.RecordApplied(ctx, vm.NewRequest(run.Spec, new(problem.List)), func(m vm.Machine) bool {
-		about := func(line session.Line) bool { return line.Machine == m.Name }
+		about := func(line session.PlanLine) bool { return line.Machine == m.Name }
 		chosen := len(run.Names) == 0 || slices.Contains(run.Names, m.Name)
 		return chosen && (slices.ContainsFunc(plan.Changes, about) || !slices.ContainsFunc(plan.Warnings, about))
 	})
