@@ -20,8 +20,9 @@ import (
 	"muster/internal/spec"
 )
 
-// IssueKubeconfig makes a person an administrator, and returns an entry for kubectl that was tried from this computer. server
-// is HOST:PORT of the API. If it is empty, the first address that works is taken, and passedOver says why earlier ones did not.
+// IssueKubeconfig makes a user a cluster administrator, and returns a kubeconfig entry that was tested from this
+// computer. server is the HOST:PORT of the API. If server is empty, the first working address is used, and skipped
+// lists why the earlier addresses failed.
 func (c *Cluster) IssueKubeconfig(ctx context.Context, user, server string) (entry kubeconfig.Entry, skipped []string, err error) {
 	entry.Name = c.ContextName(user)
 	if err := c.tryControlPlanes(c.clients, "sign your key",
@@ -50,12 +51,12 @@ func (c *Cluster) IssueKubeconfig(ctx context.Context, user, server string) (ent
 		"for this computer, or name an address that it reaches with -server HOST:PORT", strings.Join(skipped, "\n  "))
 }
 
-// ContextName returns the name of a person's entry in a kubeconfig.
+// ContextName returns the name of a user's entry in a kubeconfig.
 func (c *Cluster) ContextName(user string) string {
 	return user + "@" + c.Spec.Kubernetes.ClusterName.V
 }
 
-// RevokeAccess deletes a person's ClusterRoleBinding.
+// RevokeAccess deletes a user's ClusterRoleBinding.
 func (c *Cluster) RevokeAccess(ctx context.Context, user string) error {
 	return c.tryControlPlanes(c.clients, "end the rights", func(p controlPlaneClient) error {
 		_, err := p.Access(ctx, rendezvous.AccessRequest{User: user, Revoke: true})
@@ -63,7 +64,8 @@ func (c *Cluster) RevokeAccess(ctx context.Context, user string) error {
 	})
 }
 
-// issueClientCertificate makes a key, and lets a control plane sign it. The key stays on this computer.
+// issueClientCertificate generates a private key, has a control plane sign a certificate for it, and stores both in
+// entry. The key never leaves this computer.
 func issueClientCertificate(ctx context.Context, p controlPlaneClient, name string, entry *kubeconfig.Entry) error {
 	granted, err := p.Access(ctx, rendezvous.AccessRequest{User: name})
 	if err != nil {
@@ -88,8 +90,9 @@ func issueClientCertificate(ctx context.Context, p controlPlaneClient, name stri
 	return err
 }
 
-// APIAddresses returns HOST:PORT of the API, the best first. The endpoint outlives single control planes. Muster's own
-// name for it is left out, because only the machines know it.
+// APIAddresses returns the HOST:PORT addresses of the Kubernetes API, in order of preference. The controlPlaneEndpoint
+// comes first, because it survives the loss of a control plane. Muster's built-in endpoint name is omitted, because
+// only the machines can resolve it.
 func (c *Cluster) APIAddresses() (all []string) {
 	if c.options.Local != nil {
 		return []string{c.options.Local.API()}

@@ -22,24 +22,25 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// BackupKey returns the key of age that opens all backups of the cluster.
+// BackupKey returns the age key that decrypts all backups of the cluster.
 func (c *Cluster) BackupKey() credential.Secret { return c.authority.BackupKey() }
 
-// Backup is a backup that is whole, that a control plane of the cluster has signed, and whose database was walked.
+// Backup is a verified backup file: it is complete, a control plane of the cluster has signed it, and its etcd
+// database was checked.
 type Backup struct {
 	backup.Contents
 	Path string
-	// Warnings are what people should know before they rely on it.
+	// Warnings lists problems that the user should know of before relying on the backup.
 	Warnings []string
 
 	file   *os.File
 	sha256 string
 	size   int64
-	// source is set in a copy of Reissue.
+	// source is the original backup if ReissueBackup has created this copy, and nil otherwise.
 	source *backupSource
 }
 
-// String says what the backup is, and in further lines what tells it and its cluster from others.
+// String returns a summary line, followed by details that identify the backup and its cluster.
 func (b Backup) String() string {
 	first := fmt.Sprintf("a backup of %s with Kubernetes %s, made by %s at %s (%s)", b.Cluster, b.Kubernetes, b.Node,
 		formatLocalTime(b.Time),
@@ -64,8 +65,9 @@ func (b Backup) String() string {
 
 func formatLocalTime(t time.Time) string { return t.Local().Format(time.DateTime + " MST") }
 
-// describeOrigin tells two clusters apart that were made from one spec. The spec may bring the CA, but kubeadm init always
-// makes the key of service accounts.
+// describeOrigin returns the fingerprints of the CA and the service account key, which distinguish two clusters that
+// were created from the same spec. The spec may supply the CA, but kubeadm init always generates the service account
+// key.
 func (b Backup) describeOrigin() string {
 	ca := "no CA"
 	if block, _ := pem.Decode(b.PKI["ca.crt"].Reveal()); block != nil {
@@ -80,11 +82,13 @@ func (b Backup) isSameCluster(other Backup) bool {
 	return slices.Equal(b.PKI["sa.pub"].Reveal(), other.PKI["sa.pub"].Reveal())
 }
 
-// restoreRevisionGap is less than a restore adds to the revision, and more than a cluster writes between two backups.
+// restoreRevisionGap is the jump in the etcd revision that indicates a restore. A restore adds more than this, and
+// normal writes between two backups add less.
 const restoreRevisionGap = 500_000_000
 
-// precedesRestoreOf reports whether the cluster of a later backup was restored since this one. Their revisions then say
-// nothing about which has the later data. Earlier releases do not write etcd's cluster ID, so the step counts too.
+// precedesRestoreOf reports whether the cluster was restored between this backup and a later backup. In that case, a
+// higher revision does not mean newer data. Earlier releases do not record etcd's cluster ID, so a large revision gap
+// also counts as a restore.
 func (b Backup) precedesRestoreOf(later Backup) bool {
 	if b.EtcdCluster != "" && later.EtcdCluster != "" && b.EtcdCluster != later.EtcdCluster {
 		return true
@@ -92,7 +96,7 @@ func (b Backup) precedesRestoreOf(later Backup) bool {
 	return later.Revision-b.Revision > restoreRevisionGap
 }
 
-// IsSuspect reports whether the backup is whole, but may have wrong data.
+// IsSuspect reports whether the backup may contain corrupt data, although the file is complete.
 func (b Backup) IsSuspect() bool { return b.IsCorrupt() || b.ZeroedPages > 0 }
 
 func (b Backup) describeRevoked() string {
@@ -117,10 +121,10 @@ func (b Backup) newReader() io.Reader { return io.NewSectionReader(b.file, 0, b.
 // Close closes the file of a backup that OpenBackup has returned.
 func (b Backup) Close() error { return b.file.Close() }
 
-// maxClockSkew is how far two clocks may be apart without a warning.
+// maxClockSkew is how far in the future a backup's timestamp may be before gen warns.
 const maxClockSkew = 10 * time.Minute
 
-// verifyBackup reads a whole backup. Nothing of it is written anywhere.
+// verifyBackup reads and verifies a whole backup file. It writes no decrypted data to disk.
 func (c *Cluster) verifyBackup(file *os.File) (b Backup, err error) {
 	identity, err := backup.ParseIdentity(c.BackupKey())
 	if err != nil {
@@ -149,7 +153,7 @@ func (c *Cluster) verifyBackup(file *os.File) (b Backup, err error) {
 	return b, err
 }
 
-// CheckAlarms returns an error if etcd itself had found that the backup's data may be wrong.
+// CheckAlarms returns an error if etcd had reported possible data corruption when the backup was taken.
 func (b Backup) CheckAlarms() error {
 	if !b.IsCorrupt() {
 		return nil
@@ -158,8 +162,8 @@ func (b Backup) CheckAlarms() error {
 		b.Path, b.SuspectReason())
 }
 
-// findLatestBackupInDir returns the path and the time of the cluster's latest backup in the folder of b. It is only for a
-// warning, so it passes over what it cannot read.
+// findLatestBackupInDir returns the path and time of the cluster's latest backup in the same directory as b. The
+// result is only used for a warning, so unreadable files are skipped.
 func (c *Cluster) findLatestBackupInDir(b Backup) (path string, made time.Time) {
 	path, made = b.Path, b.Time
 	identity, err := backup.ParseIdentity(c.BackupKey())
@@ -177,7 +181,7 @@ func (c *Cluster) findLatestBackupInDir(b Backup) (path string, made time.Time) 
 			continue
 		}
 		d, err := backup.PeekDescription(file, identity)
-		_ = file.Close() // it was only read
+		_ = file.Close() // the file was only read
 		if err == nil && d.Time.After(made) {
 			path, made = file.Name(), d.Time
 		}
@@ -185,8 +189,8 @@ func (c *Cluster) findLatestBackupInDir(b Backup) (path string, made time.Time) 
 	return path, made
 }
 
-// OpenBackup checks a backup. Its signer has to be a control plane of the spec, or have the name signer. The caller has
-// to close the backup.
+// OpenBackup opens and verifies a backup. The backup must be signed by a control plane of the spec, or by the node
+// named in signer. The caller must close the backup.
 func (c *Cluster) OpenBackup(path, signer string) (Backup, error) {
 	file, err := os.Open(path)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-// healthRequirements returns what a cluster of this spec needs in order to work.
+// healthRequirements returns the components that must work in a healthy cluster of this spec.
 func (c *Cluster) healthRequirements() health.CheckOptions {
 	k, cni := c.Spec.Kubernetes, c.Spec.CNI
 	cluster, _ := k.Patches.Get("ClusterConfiguration")
@@ -27,7 +27,7 @@ func (c *Cluster) healthRequirements() health.CheckOptions {
 	switch {
 	case cni.UsesFlannel():
 		w.Daemons = []string{"kube-flannel-ds"}
-		if slices.Contains(addons, "proxy") && k.Proxy.Mode.V != "none" { // the other plugins can take its place at any time
+		if slices.Contains(addons, "proxy") && k.Proxy.Mode.V != "none" { // Cilium and Calico can replace kube-proxy at any time
 			w.Daemons = append(w.Daemons, "kube-proxy")
 		}
 	case cni.Cilium.Known():
@@ -36,7 +36,7 @@ func (c *Cluster) healthRequirements() health.CheckOptions {
 		w.Daemons = []string{"calico-node"}
 	}
 	if parts := k.Networking.PodSubnet.V.Parts(); cni.UsesNodeNetworks() && len(parts) > 0 {
-		w.PodSubnet, _ = netip.ParsePrefix(parts[0]) // the rules refuse other texts
+		w.PodSubnet, _ = netip.ParsePrefix(parts[0]) // spec validation has checked the syntax
 	}
 	if k.VirtualIP.Set {
 		w.VirtualIP = k.VirtualIP.V.String()
@@ -44,7 +44,7 @@ func (c *Cluster) healthRequirements() health.CheckOptions {
 	return w
 }
 
-// runHealthChecks lets all control planes check the cluster at the same time.
+// runHealthChecks runs the cluster health check on all control planes in parallel.
 func (c *Cluster) runHealthChecks(ctx context.Context, wanted health.CheckOptions) status.CheckResults {
 	ctx, cancel := context.WithTimeout(ctx, health.CheckTimeout+3*time.Second)
 	defer cancel()
@@ -74,7 +74,8 @@ func (c *Cluster) runHealthChecks(ctx context.Context, wanted health.CheckOption
 	return checks
 }
 
-// Findings returns what package health finds now. It fails unless a control plane has read everything.
+// Findings runs the health checks, and returns the merged findings. It returns an error unless a control plane could
+// read all the objects that the checks need.
 func (c *Cluster) Findings(ctx context.Context) ([]health.Finding, error) {
 	checks := c.runHealthChecks(ctx, c.healthRequirements())
 	findings := health.Merge(checks.Reports)
@@ -86,7 +87,7 @@ func (c *Cluster) Findings(ctx context.Context) ([]health.Finding, error) {
 	return findings, checks.ReadError()
 }
 
-// Overview returns the first one that a control plane gives, or nil.
+// Overview returns the first health overview that a control plane provides, or nil.
 func (c *Cluster) Overview(ctx context.Context) *health.Overview {
 	for _, r := range c.runHealthChecks(ctx, health.CheckOptions{OnlyOverview: true}).Reports {
 		if r.Overview != nil {
@@ -96,8 +97,8 @@ func (c *Cluster) Overview(ctx context.Context) *health.Overview {
 	return nil
 }
 
-// ProblemsAfterRestore gives a restored cluster a minute to settle, and returns a line for each problem that is left. It does not
-// wait for dead nodes, which may have been lost too.
+// ProblemsAfterRestore gives a restored cluster a minute to become healthy, and returns a line for each remaining
+// problem. It does not wait for dead nodes, which may have been lost together with the control planes.
 func (c *Cluster) ProblemsAfterRestore(ctx context.Context) []string {
 	mayPass := func(f health.Finding) bool {
 		return f.Level == health.SeverityStarting || (f.Level == health.SeverityBroken && f.About != health.AboutNode)

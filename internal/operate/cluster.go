@@ -1,6 +1,9 @@
-// Package operate is what the operator's computer does with a running cluster: it waits for machines, gets credentials
-// for kubectl, revokes and reopens, fetches and checks backups, and restores. It reaches the cluster through the
-// rendezvous on its control planes. It knows no flags, and prints only through the functions and writers that it is given.
+// Package operate manages a running cluster from the operator's computer. It waits for machines, issues credentials
+// for kubectl, revokes and reopens nodes, fetches and verifies backups, and restores the cluster. It reaches the
+// cluster through the rendezvous on the control planes. It parses no flags, and prints only through the functions and
+// writers that the caller passes.
+//
+// Start reading at Connect, which returns a Cluster.
 package operate
 
 import (
@@ -27,41 +30,42 @@ import (
 	"muster/internal/spec"
 )
 
-// Options say how a cluster is reached, and how messages name commands.
+// Options configure how a cluster is reached, and how messages format suggested commands.
 type Options struct {
-	// Via are HOST or HOST:PORT of the control planes. If it is empty, the spec's addresses are used.
+	// Via lists the control planes as HOST or HOST:PORT. If Via is empty, the IP addresses in the spec are used.
 	Via []string
-	// Local takes the place of Via and of the spec's addresses, unless it is nil.
+	// Local, if not nil, provides the addresses instead of Via and the spec.
 	Local LocalVMs
-	// Self is what to type to run gen, and Hints formats its commands about this cluster.
+	// Self is the command that runs gen. Hints formats suggested gen commands for this cluster.
 	Self  string
 	Hints hint.Formatter
-	// Secrets says where the secrets came from.
+	// Secrets names the source of the secrets, for messages.
 	Secrets string
-	// By is the person or CI job that runs gen.
+	// By names the user or CI job that runs gen.
 	By  string
 	Now func() time.Time
 }
 
-// Cluster is a running cluster, as the operator reaches it.
+// Cluster is the operator's client for a running cluster.
 type Cluster struct {
 	*spec.Cluster
 	options   Options
 	bundle    *secrets.Bundle
 	authority *secrets.Authority
 	trust     backup.TrustAnchor
-	// failoverClient asks one control plane after the other, and planes ask one each.
+	// failoverClient tries the control planes in turn. clients has a separate client for each control plane.
 	failoverClient *client.Client
 	clients        []controlPlaneClient
 }
 
-// controlPlaneClient is the rendezvous at one address.
+// controlPlaneClient is a client for the rendezvous at one address.
 type controlPlaneClient struct {
 	*client.Client
-	// host is its address without the port. node is nil for an address of -via, unless the spec has only one control plane.
+	// host is the address without the port. node is the control plane's entry in the spec. node is nil for an address
+	// from -via, unless the spec has only one control plane.
 	host string
 	node *spec.Node
-	// certificateName has the name in the certificate of the control plane, once that has answered.
+	// certificateName holds the node name in the server's certificate, once the control plane has answered.
 	certificateName *atomic.Pointer[string]
 }
 
@@ -72,10 +76,11 @@ func (p controlPlaneClient) String() string {
 	return p.host
 }
 
-// ErrInvalidAddress is a part of the error for a text that is not HOST or HOST:PORT.
+// ErrInvalidAddress is wrapped in the error for an address that is not HOST or HOST:PORT.
 var ErrInvalidAddress = errors.New("use HOST or HOST:PORT")
 
-// Connect makes the operator's credential from the secrets. It opens no connection yet. The caller has to close the Cluster.
+// Connect returns a Cluster with the operator's credential, which it derives from the secrets. It opens no connection
+// yet. The caller must close the Cluster.
 func Connect(cluster *spec.Cluster, bundle *secrets.Bundle, options Options) (_ *Cluster, err error) {
 	c := &Cluster{Cluster: cluster, options: options, bundle: bundle}
 	if c.authority, err = bundle.Authority(c.Metadata.Name.V); err != nil {
@@ -88,13 +93,13 @@ func Connect(cluster *spec.Cluster, bundle *secrets.Bundle, options Options) (_ 
 	return c.initClients(c.authority.Certificate(), pair)
 }
 
-// ConnectReader is Connect with a read-only credential. The Cluster is only good for reading the status.
+// ConnectReader is like Connect, but uses a read-only credential. The returned Cluster can only read the status.
 func ConnectReader(cluster *spec.Cluster, reader *secrets.ReaderCredential, options Options) (*Cluster, error) {
 	c := &Cluster{Cluster: cluster, options: options}
 	return c.initClients(reader.CA, reader.Pair)
 }
 
-// IsReadOnly reports whether the Cluster is one of ConnectReader.
+// IsReadOnly reports whether ConnectReader has created the Cluster.
 func (c *Cluster) IsReadOnly() bool { return c.bundle == nil }
 
 func (c *Cluster) initClients(ca []byte, pair credential.KeyPair) (*Cluster, error) {
@@ -142,7 +147,7 @@ func (c *Cluster) initClients(ca []byte, pair credential.KeyPair) (*Cluster, err
 	return c, err
 }
 
-// ParseHostPort reads HOST or HOST:PORT, and returns the host alone and with its port.
+// ParseHostPort parses HOST or HOST:PORT, and returns both HOST and HOST:PORT.
 func ParseHostPort(address string, defaultPort int) (host, whole string, err error) {
 	address = strings.TrimSuffix(strings.TrimPrefix(address, "https://"), "/")
 	host, port, err := net.SplitHostPort(address)
@@ -155,7 +160,7 @@ func ParseHostPort(address string, defaultPort int) (host, whole string, err err
 	return host, net.JoinHostPort(host, port), nil
 }
 
-// clientConfig accepts only control planes of the spec.
+// clientConfig returns a client configuration that accepts only the spec's control planes as servers.
 func (c *Cluster) clientConfig(ca []byte, pair credential.KeyPair) (cfg client.Config, err error) {
 	cfg.UserAgent = c.UserAgent()
 	cfg.FormatRefusal = c.options.Hints.Relayed
@@ -177,10 +182,10 @@ func (c *Cluster) clientConfig(ca []byte, pair credential.KeyPair) (cfg client.C
 	return cfg, err
 }
 
-// IsLocal reports whether the cluster is that of gen up.
+// IsLocal reports whether the cluster runs in the local virtual machines of gen up.
 func (c *Cluster) IsLocal() bool { return c.options.Local != nil }
 
-// DescribeLocation tells the real cluster from that of gen up, for people.
+// DescribeLocation returns a phrase for messages that names either the real cluster or the virtual machines of gen up.
 func (c *Cluster) DescribeLocation() string {
 	if c.IsLocal() {
 		return "the virtual machines of gen up for " + c.Metadata.Name.V + ", not in the real cluster"
@@ -214,14 +219,14 @@ func (c *Cluster) controlPlaneNames() (names []string) {
 	return names
 }
 
-// healthResponse is what one control plane said about its health.
+// healthResponse is the result of a health request to one control plane.
 type healthResponse struct {
 	controlPlaneClient
 	health rendezvous.Health
 	err    error
 }
 
-// queryAllHealth asks all control planes at the same time.
+// queryAllHealth requests the health of all control planes in parallel.
 func (c *Cluster) queryAllHealth(ctx context.Context) []healthResponse {
 	answers := make([]healthResponse, len(c.clients))
 	var asking sync.WaitGroup
@@ -236,7 +241,8 @@ func (c *Cluster) queryAllHealth(ctx context.Context) []healthResponse {
 	return answers
 }
 
-// tryControlPlanes calls one control plane after the other, until one does it or refuses it for all. what is in words.
+// tryControlPlanes calls do for each control plane in turn, until a call succeeds or fails with an error that any
+// other control plane would return too. what describes the action for the error message.
 func (c *Cluster) tryControlPlanes(planes []controlPlaneClient, what string, do func(controlPlaneClient) error) error {
 	var failures []string
 	var earlier []controlPlaneClient
@@ -266,13 +272,13 @@ func (c *Cluster) tryControlPlanes(planes []controlPlaneClient, what string, do 
 	return fmt.Errorf("no control plane can %s:\n%s", what, strings.Join(failures, "\n"))
 }
 
-// NewUnreachableError is the error for a real cluster of which no control plane accepts a connection.
+// NewUnreachableError returns the error for a real cluster in which no control plane accepts a connection.
 func NewUnreachableError(causes error) error {
 	return fmt.Errorf("cannot connect to any control plane:\n  %w\n"+
 		"If this computer reaches the control planes at other addresses than those of the spec, name them with -via", causes)
 }
 
-// rendezvousUpdateHint says how a control plane of an earlier release gets the program of this gen.
+// rendezvousUpdateHint returns instructions for replacing an outdated rendezvous binary on a control plane.
 func (c *Cluster) rendezvousUpdateHint(p controlPlaneClient) string {
 	architecture, login := "amd64", "root"
 	for _, t := range c.Targets() {

@@ -11,13 +11,14 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// UserAgent identifies the person in the logs of the rendezvous and the API server. The API server takes the part
-// before the slash as the field manager.
+// UserAgent identifies the user in the logs of the rendezvous and the API server. The API server uses the part before
+// the slash as the field manager.
 func (c *Cluster) UserAgent() string {
 	return kubeapi.FieldManager + "/" + url.PathEscape(c.options.By)
 }
 
-// withCredentialAdvice adds a fix to the error of a control plane that does not share the caller's credential.
+// withCredentialAdvice adds a suggested fix to err if the control plane and the caller do not accept each other's
+// credentials.
 func (c *Cluster) withCredentialAdvice(who string, err error) error {
 	var refusal *rendezvous.Error
 	switch {
@@ -33,7 +34,8 @@ func (c *Cluster) withCredentialAdvice(who string, err error) error {
 	return err
 }
 
-// adviceForOtherSecrets explains a certificate of an unknown CA. It cannot be verified, so it only selects the advice.
+// adviceForOtherSecrets suggests a fix for a server certificate from an unknown CA. The certificate cannot be
+// verified, so its contents are only used to choose the advice.
 func (c *Cluster) adviceForOtherSecrets(err error) string {
 	unknown, _ := errors.AsType[x509.UnknownAuthorityError](err)
 	if _, err := credential.FromCertificate(unknown.Cert, c.Metadata.Name.V); err != nil {
@@ -50,7 +52,7 @@ func (c *Cluster) adviceForOtherSecrets(err error) string {
 	return retired + "get the current secrets file and spec. Otherwise it belongs to another cluster of the same name"
 }
 
-// readStoreStatus reads the store through any control plane.
+// readStoreStatus reads the store's status report through any control plane.
 func (c *Cluster) readStoreStatus(ctx context.Context) (rendezvous.StatusReport, error) {
 	report, err := c.failoverClient.Status(ctx)
 	return report, c.withCredentialAdvice("a control plane", err)

@@ -17,12 +17,14 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-// ErrNotRegularFile says that a backup cannot be fetched to such a place.
+// ErrNotRegularFile means that the destination of a backup is not a regular file, but for example "-" or a device.
 var ErrNotRegularFile = errors.New("name a file for the backup, so that it can be checked")
 
-// FetchBackup lets a control plane make a backup, checks it, and writes it to a file or into a folder. Unless replace is
-// set, it replaces only an older backup of the same cluster. If it leaves the file as it is, the new backup is next to
-// it, and the error says so. An older backup that has data which the new one lacks gets a name with its time.
+// FetchBackup has a control plane create a backup, verifies the backup, and writes it to a file or into a directory.
+//
+// Unless replace is set, FetchBackup overwrites only an older backup of the same cluster. If it refuses to overwrite
+// the file, it saves the new backup next to the file, and the error reports that path. An older backup with data that
+// the new backup lacks is kept under a timestamped name.
 func (c *Cluster) FetchBackup(ctx context.Context, path string, replace bool) (Backup, error) {
 	if info, err := os.Stat(path); (err == nil && info.IsDir()) || (path != "" && os.IsPathSeparator(path[len(path)-1])) {
 		return c.fetchBackupIntoDir(ctx, path)
@@ -31,7 +33,7 @@ func (c *Cluster) FetchBackup(ctx context.Context, path string, replace bool) (B
 		return Backup{}, err
 	}
 	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target // the link stays
+		path = target // replace the target, not the symlink
 	}
 	b, err := c.downloadBackup(ctx, c.unusedBackupPath(filepath.Dir(path), filepath.Base(path), c.options.Now()))
 	if err != nil {
@@ -50,7 +52,8 @@ func (c *Cluster) FetchBackup(ctx context.Context, path string, replace bool) (B
 	return b, nil
 }
 
-// prepareOverwrite returns an error unless a fresh backup may get the name of a file. If that file is still needed, it is renamed.
+// prepareOverwrite returns an error unless the new backup may be moved to path. If the old backup at path is still
+// needed, prepareOverwrite renames it first.
 func (c *Cluster) prepareOverwrite(path string, fresh *Backup) error {
 	lost := c.assessOverwrite(path, *fresh)
 	switch {
@@ -67,9 +70,10 @@ func (c *Cluster) prepareOverwrite(path string, fresh *Backup) error {
 	return nil
 }
 
-// fetchBackupIntoDir replaces nothing. But people restore the newest file of a folder, and delete the older ones.
+// fetchBackupIntoDir writes a backup to a new file in dir. It warns if the previous backup must be kept, because users
+// tend to restore the newest file and delete the older files.
 func (c *Cluster) fetchBackupIntoDir(ctx context.Context, dir string) (Backup, error) {
-	entries, _ := os.ReadDir(dir) // it need not be there yet
+	entries, _ := os.ReadDir(dir) // the directory need not exist yet
 	path := c.unusedBackupPath(dir, "", c.options.Now())
 	var before string
 	for _, e := range entries {
@@ -89,7 +93,8 @@ func (c *Cluster) fetchBackupIntoDir(ctx context.Context, dir string) (Backup, e
 	return b, nil
 }
 
-// unusedBackupPath returns a path in a folder with a name that has about this time, and that is neither a file's nor reserved.
+// unusedBackupPath returns a path in dir for a backup with the given time. It advances the time in the file name until
+// the name is unused and differs from reserved.
 func (c *Cluster) unusedBackupPath(dir, reserved string, at time.Time) string {
 	for ; ; at = at.Add(time.Second) {
 		name := backup.Description{Cluster: c.Metadata.Name.V, Time: at, Node: "fetched"}.FileName()
@@ -99,7 +104,7 @@ func (c *Cluster) unusedBackupPath(dir, reserved string, at time.Time) string {
 	}
 }
 
-// checkBackupDestination refuses a file whose name is probably a mistake.
+// checkBackupDestination rejects a destination file that the user has probably specified by mistake.
 func (c *Cluster) checkBackupDestination(path string, replace bool) error {
 	info, err := os.Stat(path)
 	switch {
@@ -113,7 +118,7 @@ func (c *Cluster) checkBackupDestination(path string, replace bool) error {
 	}
 	file, err := os.Open(path)
 	if err != nil {
-		return nil // loss reports it, and there is a new backup all the same
+		return nil // assessOverwrite reports this error, after the new backup is fetched
 	}
 	defer file.Close()
 	start := bufio.NewReader(file)
@@ -123,11 +128,12 @@ func (c *Cluster) checkBackupDestination(path string, replace bool) error {
 	return nil
 }
 
-// overwriteRisk is what would be lost if a new backup took the place of a file.
+// overwriteRisk describes the data that would be lost if a new backup overwrote an existing file.
 type overwriteRisk struct {
-	// reason is empty if nothing would be lost.
+	// reason is empty if no data would be lost.
 	reason string
-	// oldBackupTime is the time of the old backup. It is set only if the new one is the right one for the name all the same.
+	// oldBackupTime is the time of the old backup. It is set only if the new backup may take the file name after the
+	// old backup is renamed.
 	oldBackupTime time.Time
 }
 
@@ -161,7 +167,7 @@ func (c *Cluster) assessOverwrite(path string, fresh Backup) overwriteRisk {
 	return overwriteRisk{}
 }
 
-// verifyBackupFile is verifyBackup for a file that is not needed afterwards.
+// verifyBackupFile opens, verifies and closes a backup file.
 func (c *Cluster) verifyBackupFile(path string) (Backup, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -171,7 +177,8 @@ func (c *Cluster) verifyBackupFile(path string) (Backup, error) {
 	return c.verifyBackup(file)
 }
 
-// downloadBackup writes a new backup to a path that has no file. It asks members of etcd last whose data may be old or wrong.
+// downloadBackup writes a new backup to an unused path. Control planes whose etcd member may have stale or corrupt
+// data are tried last.
 func (c *Cluster) downloadBackup(ctx context.Context, path string) (b Backup, err error) {
 	identity, err := backup.ParseIdentity(c.BackupKey())
 	if err != nil {
@@ -201,7 +208,7 @@ func (c *Cluster) downloadBackup(ctx context.Context, path string) (b Backup, er
 				return rendezvous.Errorf(rendezvous.CodeUnavailable, "%s", skipped[len(skipped)-1])
 			}
 			if len(b.Alarms) == 0 {
-				b.Alarms = alarms[p] // earlier releases do not write them into the backup
+				b.Alarms = alarms[p] // earlier releases do not record alarms in the backup
 			}
 			return err
 		})

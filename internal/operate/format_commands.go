@@ -6,7 +6,7 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-// formatCommandsInStatus adds this run's flags to the commands in the errors that machines have reported.
+// formatCommandsInStatus adds this run's flags to the gen commands that are suggested in the machines' error messages.
 func formatCommandsInStatus(report *rendezvous.StatusReport, hints hint.Formatter) {
 	for i, n := range report.Nodes {
 		report.Nodes[i].Error = hints.Relayed(n.Error)
@@ -17,7 +17,7 @@ func formatCommandsInStatus(report *rendezvous.StatusReport, hints hint.Formatte
 	}
 }
 
-// formatCommandsInFindings adds this run's flags to the commands in a control plane's findings.
+// formatCommandsInFindings adds this run's flags to the gen commands that are suggested in a health report.
 func formatCommandsInFindings(report *health.Report, hints hint.Formatter) {
 	for i, f := range report.Cluster {
 		report.Cluster[i].Text = hints.Relayed(f.Text)

@@ -15,23 +15,26 @@ import (
 	"muster/internal/operate/status"
 )
 
-// LocalVMs is the virtual machines of gen up. This computer reaches them at forwarded ports, and can see their consoles.
+// LocalVMs represents the virtual machines of gen up. This computer reaches them through forwarded ports, and can read
+// their consoles.
 type LocalVMs interface {
-	// API and Rendezvous return HOST:PORT. The latter is empty for a node that has no port.
+	// API and Rendezvous return a forwarded HOST:PORT. Rendezvous returns "" for a node without a forwarded port.
 	API() string
 	Rendezvous(node string) string
-	// Started is the zero time if a node is off.
+	// Started returns when a node was powered on, or the zero time if the node is off.
 	Started(node string) time.Time
-	// Doing is the step on a node's console, and a failure with "; what to do: ". Both may be empty.
+	// Doing returns the current step on a node's console, and a failure message that contains "; what to do: ". Both
+	// may be empty.
 	Doing(node string) (step, failure string)
-	// Paused is an error with "; what to do: " for a node that is on and does not run.
+	// Paused returns an error if a node is powered on but paused. The message contains "; what to do: ".
 	Paused(node string) error
 }
 
-// errNoControlPlaneAnswers replaces the error of a forwarded port, which takes each connection and closes it if the guest does not.
+// errNoControlPlaneAnswers replaces the misleading error from a forwarded port. Such a port accepts every connection,
+// and closes it if the guest is not listening.
 var errNoControlPlaneAnswers = errors.New("no control plane answers yet")
 
-// addLocalVMState adds to a view what this computer knows better than the cluster.
+// addLocalVMState updates a status view with the power state and console output of the local virtual machines.
 func (c *Cluster) addLocalVMState(view *status.ClusterView, answers []healthResponse) {
 	local, closed := c.options.Local, 0
 	for _, a := range answers {
@@ -57,7 +60,7 @@ func (c *Cluster) addLocalVMState(view *status.ClusterView, answers []healthResp
 		case n.Step == status.StepNoContact:
 			step, failure := local.Doing(n.Name)
 			view.Nodes[i].Step, view.Nodes[i].Error = cmp.Or(step, "booting"), cmp.Or(n.Error, failure)
-		case n.Closed && n.Error == "" && n.Since.Before(local.Started(n.Name)): // the step is one of its first boot
+		case n.Closed && n.Error == "" && n.Since.Before(local.Started(n.Name)): // the recorded step is from the first boot
 			view.Nodes[i].Step, view.Nodes[i].Since = "restarted", local.Started(n.Name)
 		}
 	}
@@ -87,16 +90,17 @@ func (c *Cluster) addPausedVMs(view *status.ClusterView) {
 	}
 }
 
-// isNoResponseError reports whether a call failed without an answer, and not for example at a certificate.
+// isNoResponseError reports whether a request was disconnected or timed out without a response. It is false for other
+// failures, such as a certificate error.
 func isNoResponseError(err error) bool {
 	var network net.Error
 	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) ||
 		(errors.As(err, &network) && network.Timeout())
 }
 
-// WaitForLocalCluster waits until every virtual machine is Ready, and returns an entry for kubectl. For a minute after a
-// restart Kubernetes still says what a node was before, so a node counts only if its kubelet has reported since its
-// start.
+// WaitForLocalCluster waits until every virtual machine is Ready, and returns a kubeconfig entry. For a minute after a
+// restart, Kubernetes still reports a Node's old status. A Node therefore counts as Ready only if its kubelet has
+// reported since the machine started.
 func (c *Cluster) WaitForLocalCluster(ctx context.Context, w WaitOptions, user string) (entry kubeconfig.Entry, err error) {
 	names, local := c.nodeNames(), c.options.Local
 	_, err = c.watchUntilReady(ctx, w, names, func(machines []status.MachineProgress) error {

@@ -17,11 +17,12 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// Digest is the SHA-256 of the backup's file.
+// Digest returns the SHA-256 of the backup file.
 func (b Backup) Digest() string { return b.sha256 }
 
-// BeginRestore does the first steps of Restore: it checks the spec against the backup, and calls Write. It opens no
-// connection, so it works before the virtual machines exist. Restore goes on from the mark that it returns.
+// BeginRestore performs the first steps of Restore: it checks the spec against the backup, and calls
+// RestoreOptions.Write. It opens no connection, so it works before the virtual machines exist. Restore resumes from
+// the returned marker.
 func (c *Cluster) BeginRestore(ctx context.Context, with RestoreOptions) (backup.RestoreMarker, error) {
 	r, err := c.newRestoreRun(with)
 	if err != nil {
@@ -31,16 +32,16 @@ func (c *Cluster) BeginRestore(ctx context.Context, with RestoreOptions) (backup
 	return r.marker, err
 }
 
-// AdoptBackup writes a copy of a backup of the cluster from, which only c can restore. The copy has the same objects. It has
-// new CAs and a new key for service accounts, so that nothing that c issues is valid in the other cluster. It has none
-// of that cluster's addresses, so that a restore calls none of them.
+// AdoptBackup copies a backup of another cluster (from), so that only c can restore the copy. The copy has the same
+// Kubernetes objects. It has new CAs and a new service account key, so that no credential that c issues is valid in
+// the other cluster. It omits the other cluster's addresses, so that a restore never contacts them.
 func (c *Cluster) AdoptBackup(from *Cluster, b Backup, path string) error {
 	b.Endpoint = ""
 	b.Addresses = nil
 	return c.writeBackupWithNewCAs(from, b, path)
 }
 
-// writeBackupWithNewCAs is writeBackupCopy with new CAs and a new key for service accounts.
+// writeBackupWithNewCAs is like writeBackupCopy, but generates new CAs and a new service account key for the copy.
 func (c *Cluster) writeBackupWithNewCAs(from *Cluster, b Backup, path string) error {
 	b.NewCAs = true
 	var err error
@@ -50,7 +51,8 @@ func (c *Cluster) writeBackupWithNewCAs(from *Cluster, b Backup, path string) er
 	return c.writeBackupCopy(from, b, path)
 }
 
-// writeBackupCopy encrypts and signs a backup of the cluster from with the secrets of c.
+// writeBackupCopy decrypts a backup with the secrets of the source cluster (from), and writes a copy that is encrypted
+// and signed with the secrets of c.
 func (c *Cluster) writeBackupCopy(from *Cluster, b Backup, path string) error {
 	theirs, err := backup.ParseIdentity(from.BackupKey())
 	if err != nil {
@@ -70,7 +72,8 @@ func (c *Cluster) writeBackupCopy(from *Cluster, b Backup, path string) error {
 	if err != nil {
 		return err
 	}
-	// The snapshot is read twice, because its size comes first, and no disk may have it unencrypted.
+	// The snapshot is read twice, because the format needs its size first, and it must not be stored on disk
+	// unencrypted.
 	var size byteCounter
 	if _, err := backup.Read(b.newReader(), theirs, from.trust, &size); err != nil {
 		return err
@@ -87,7 +90,7 @@ func (c *Cluster) writeBackupCopy(from *Cluster, b Backup, path string) error {
 	})
 }
 
-// byteCounter counts the bytes that are written to it.
+// byteCounter is an io.Writer that counts the bytes written to it.
 type byteCounter int64
 
 func (c *byteCounter) Write(data []byte) (int, error) {
@@ -95,7 +98,8 @@ func (c *byteCounter) Write(data []byte) (int, error) {
 	return len(data), nil
 }
 
-// newPKI makes the files that control planes share, as kubeadm init does (cmd/kubeadm/app/phases/certs/certlist.go).
+// newPKI generates the CAs and keys that control planes share, as kubeadm init does
+// (cmd/kubeadm/app/phases/certs/certlist.go).
 func newPKI(now time.Time) (map[string]credential.Secret, error) {
 	files := map[string]credential.Secret{}
 	add := func(name, kind string, der []byte) {

@@ -12,8 +12,9 @@ import (
 	"muster/internal/secrets"
 )
 
-// Login makes a user an administrator, with a key that stays in memory. While a rendezvous answers and the API does
-// not, as when the only API server restarts, it calls waiting and tries again, up to the limit.
+// Login makes a user a cluster administrator, with a private key that stays in memory. If a rendezvous answers but the
+// API does not, for example while the only API server restarts, Login calls waiting and retries until limit has
+// passed.
 func (c *Cluster) Login(ctx context.Context, user string, limit time.Duration, waiting func(cause error)) (kubeapi.ClientConfig, error) {
 	var entry kubeconfig.Entry
 	for end := time.Now().Add(limit); ; {
@@ -36,20 +37,21 @@ func (c *Cluster) Login(ctx context.Context, user string, limit time.Duration, w
 	return access, err
 }
 
-// Bundle returns the secrets that this cluster was made from. Those of gen up are not the spec's.
+// Bundle returns the secrets that this cluster was created from. A cluster of gen up has different secrets than the
+// spec's real cluster.
 func (c *Cluster) Bundle() *secrets.Bundle { return c.bundle }
 
-// Enrollment is what gen apply needs of the rendezvous' store.
+// Enrollment is the data about joined and revoked machines that gen apply needs from the rendezvous store.
 type Enrollment struct {
-	// Pools has the pool of each machine that has joined with a pool's boot config.
+	// Pools maps each machine that has joined with a pool's boot config to the name of that pool.
 	Pools map[string]string
-	// Revoked are the names with which no machine can join.
+	// Revoked lists the revoked node names, which no machine can use to join.
 	Revoked []string
-	// Unadmitted are the spec's control planes that a restored cluster refuses, although they are not revoked.
+	// Unadmitted lists the spec's control planes that a restored cluster refuses, although they are not revoked.
 	Unadmitted []string
 }
 
-// ReadEnrollment reads the store.
+// ReadEnrollment reads the Enrollment from the rendezvous store.
 func (c *Cluster) ReadEnrollment(ctx context.Context) (Enrollment, error) {
 	report, err := c.failoverClient.Status(ctx)
 	enrolled := Enrollment{Pools: map[string]string{}}

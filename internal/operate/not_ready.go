@@ -8,8 +8,8 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// ReopenWhenNotReady is Reopen without force. It gives Kubernetes the time that it needs to notice that a machine is off,
-// which is 50 seconds at most by default. It calls waits before it waits.
+// ReopenWhenNotReady is like Reopen without force, but first waits for Kubernetes to notice that the machine is off.
+// By default, that takes at most 50 seconds. The callback waits is called once if waiting is necessary.
 func (c *Cluster) ReopenWhenNotReady(ctx context.Context, argument string, waits func(limit time.Duration)) (NodeOrPool, error) {
 	meant, _, err := c.lookUpNodeOrPool(ctx, argument)
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// nodeName is the name in the certificate that has answered at the address, or else the spec's, or "".
+// nodeName returns the node name in the server's certificate. If the server has not answered yet, nodeName returns the
+// name from the spec, or "".
 func (p controlPlaneClient) nodeName() string {
 	if proven := p.certificateName.Load(); proven != nil {
 		return *proven
@@ -22,16 +23,18 @@ func (p controlPlaneClient) nodeName() string {
 	return ""
 }
 
-// storeProbe is what the control plane at one address has shown of its store.
+// storeProbe is the result of reading the store through one control plane.
 type storeProbe struct {
-	// name is empty if neither the spec nor the machine says who is at the address.
+	// name is the control plane's node name. It is empty if neither the spec nor a certificate identifies the machine.
 	name string
-	// readsStore is true if it reads the store, and guards if it keeps the quorum by itself.
+	// readsStore is true if the control plane could read the store. guardsQuorum is true if its rendezvous itself
+	// refuses removals that would break the quorum.
 	readsStore, guardsQuorum bool
 	ready                    map[string]bool
 }
 
-// checkQuorumBeforeRevoke is the rendezvous' guard of the store's quorum, for earlier releases, which lack it.
+// checkQuorumBeforeRevoke returns an error if the store would lose its quorum without the named node. This client-side
+// check is for earlier releases of the rendezvous, which do not protect the quorum themselves.
 func (c *Cluster) checkQuorumBeforeRevoke(ctx context.Context, name string, report rendezvous.StatusReport) error {
 	if !isStoreMember(name, report.Nodes) {
 		return nil
@@ -66,7 +69,7 @@ func (p controlPlaneClient) probeStore(ctx context.Context) (s storeProbe) {
 	}
 	s.readsStore = true
 	s.guardsQuorum = report.GuardsQuorum
-	if health, err := p.Health(ctx); err == nil { // the first releases have no such call
+	if health, err := p.Health(ctx); err == nil { // the first releases lack the Health call
 		s.ready = health.Ready
 	}
 	return s
@@ -83,7 +86,8 @@ func checkQuorumIfUnguarded(leaving string, nodes []rendezvous.Node, seen []stor
 	return nil
 }
 
-// checkQuorumWithout takes the members from the records of the nodes, because the rendezvous lists them to nobody.
+// checkQuorumWithout returns an error if the store would lose its quorum without the leaving node. It infers the
+// store's members from the node records, because the rendezvous does not expose the member list.
 func checkQuorumWithout(leaving string, nodes []rendezvous.Node, seen []storeProbe) error {
 	living := 0
 	var silent []string
@@ -92,24 +96,25 @@ func checkQuorumWithout(leaving string, nodes []rendezvous.Node, seen []storePro
 		switch {
 		case !mayBeStoreMember(n):
 		case n.Name == leaving && !lives && n.Machine == "":
-			return nil // a store that was made again has records of control planes that never were its members
+			return nil // a recreated store has records of control planes that were never its members
 		case n.Name == leaving:
 		case lives:
 			living++
-		case n.Reopened == 0 || n.Machine != "": // gen reopen has removed the member of the others
+		case n.Reopened == 0 || n.Machine != "": // gen reopen has already removed a reopened node from the store's members
 			silent = append(silent, n.Name)
 		}
 	}
 	return rendezvous.CheckQuorum(leaving, living, silent)
 }
 
-// isControlPlaneAlive goes by the control plane's own answer. For one that gen has no address of, its Node says it.
+// isControlPlaneAlive reports whether the named control plane could read the store. If gen has no address for the
+// control plane, the Ready condition of its Node decides.
 func isControlPlaneAlive(name string, seen []storeProbe) bool {
 	if i := slices.IndexFunc(seen, func(s storeProbe) bool { return s.name == name }); i >= 0 {
 		return seen[i].readsStore
 	}
 	if slices.ContainsFunc(seen, func(s storeProbe) bool { return s.name == "" && !s.readsStore }) {
-		return false // that address may be this one's
+		return false // the unidentified address that failed may belong to this control plane
 	}
 	return slices.ContainsFunc(seen, func(s storeProbe) bool { return s.ready[name] })
 }

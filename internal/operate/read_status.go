@@ -15,11 +15,12 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// statusQueryTimeout is how long a control plane may take for one answer. It is longer than a connection to a dead machine
-// and the control plane's own wait for etcd, and shorter than the wait of a store without a quorum.
+// statusQueryTimeout limits one status request to a control plane. It is longer than the timeout for connecting to a
+// dead machine, and than the control plane's timeout for etcd. It is shorter than the time for which a store without
+// quorum blocks.
 const statusQueryTimeout = 8 * time.Second
 
-// ExpectedStatus returns what the spec says that the cluster should be.
+// ExpectedStatus returns the nodes, pools and version that the cluster should have according to the spec.
 func (c *Cluster) ExpectedStatus() status.ExpectedCluster {
 	e := status.ExpectedCluster{Nodes: c.nodeNames(), ControlPlanes: c.controlPlaneNames(), Version: c.Spec.Kubernetes.Version.V,
 		Now: c.options.Now()}
@@ -38,7 +39,8 @@ func (c *Cluster) ExpectedStatus() status.ExpectedCluster {
 	return e
 }
 
-// ReadStatusWithChecks returns the view of Look or Survey, with what the control planes' check has found meanwhile.
+// ReadStatusWithChecks calls readView, which is usually Look or ReadStatusInParallel. It runs the control planes'
+// health checks concurrently, and adds their results to the view.
 func (c *Cluster) ReadStatusWithChecks(ctx context.Context, readView func(context.Context) status.ClusterView) status.ClusterView {
 	checks := make(chan status.CheckResults)
 	go func() {
@@ -52,7 +54,8 @@ func (c *Cluster) ReadStatusWithChecks(ctx context.Context, readView func(contex
 	return view
 }
 
-// ReadStatusInParallel is Look within seconds: it asks all control planes for everything at the same time.
+// ReadStatusInParallel is like Look, but returns within statusQueryTimeout, because it sends all requests to all
+// control planes in parallel.
 func (c *Cluster) ReadStatusInParallel(ctx context.Context) status.ClusterView {
 	ctx, cancel := context.WithTimeout(ctx, statusQueryTimeout)
 	defer cancel()
@@ -86,7 +89,8 @@ func (c *Cluster) ReadStatusInParallel(ctx context.Context) status.ClusterView {
 	return view
 }
 
-// AddNodeMetadata asks for the labels and annotations of the Nodes. Control planes of an earlier release know none.
+// AddNodeMetadata adds the labels and annotations of the Nodes to view. Control planes of an earlier release do not
+// report them.
 func (c *Cluster) AddNodeMetadata(ctx context.Context, view *status.ClusterView) error {
 	ctx, cancel := context.WithTimeout(ctx, statusQueryTimeout)
 	defer cancel()

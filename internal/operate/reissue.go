@@ -8,9 +8,10 @@ import (
 	"os"
 )
 
-// ReissueBackup returns a copy of a backup that c can restore, although from may have other secrets. With newCAs the copy has
-// new Kubernetes CAs. Its path begins with prefix. Every copy has other bytes, and control planes wait for exactly one,
-// so an existing copy is reused. The caller closes it, and removes it after the restore.
+// ReissueBackup returns a copy of a backup that c can restore, even if the source cluster (from) has different
+// secrets. With newCAs, the copy has new Kubernetes CAs. The copy's path begins with prefix. An existing copy is
+// reused, because each new copy has a different checksum, and the control planes wait for one specific checksum. The
+// caller must close the copy, and remove it after the restore.
 func (c *Cluster) ReissueBackup(from *Cluster, b Backup, prefix string, newCAs bool) (Backup, error) {
 	write := c.writeBackupCopy
 	if newCAs {
@@ -29,13 +30,13 @@ func (c *Cluster) ReissueBackup(from *Cluster, b Backup, prefix string, newCAs b
 	return copied, err
 }
 
-// backupSource is a backup with the cluster whose secrets decrypt it.
+// backupSource pairs a backup with the cluster whose secrets decrypt it.
 type backupSource struct {
 	Backup
 	owner *Cluster
 }
 
-// originalBackup returns the backup that the user has named.
+// originalBackup returns the backup that the user has specified, rather than a reissued copy.
 func (r *restoreRun) originalBackup() backupSource {
 	if r.Backup.source != nil {
 		return *r.Backup.source
@@ -43,12 +44,11 @@ func (r *restoreRun) originalBackup() backupSource {
 	return backupSource{r.Backup, r.Cluster}
 }
 
-// replacesCAs reports whether the user has asked for new CAs. The copy of gen up has them too, but no machine of
-// the original cluster belongs to it.
-// ReplacesCAs reports whether the backup is a copy that has new Kubernetes CAs.
+// ReplacesCAs reports whether the user has requested new Kubernetes CAs for this backup. It is false for the copy that
+// gen up restores: that copy has new CAs too, but no machine of the original cluster belongs to it.
 func (b Backup) ReplacesCAs() bool { return b.source != nil && b.NewCAs }
 
-// nextStepsWithNewCAs lists what the user has to do after a restore with new CAs.
+// nextStepsWithNewCAs lists the manual steps after a restore with new CAs.
 func (r *restoreRun) nextStepsWithNewCAs() []string {
 	return []string{
 		"no old worker can reconnect. Shut each one down, run this, and boot it with a blank OS disk: " +

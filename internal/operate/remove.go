@@ -12,7 +12,8 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// PrepareRemoval returns the rendezvous' part in the removal of a node. revoked has the folders of all that are revoked so far.
+// PrepareRemoval reads a node's record from the store, and returns the request for remove.Run. revoked lists every
+// node and pool that is already revoked, as nodes/NAME or pools/NAME.
 func (c *Cluster) PrepareRemoval(ctx context.Context, name string) (removal remove.Request, revoked []string, err error) {
 	report, err := c.readStoreStatus(ctx)
 	if errors.As(err, new(x509.UnknownAuthorityError)) {
@@ -34,7 +35,8 @@ func (c *Cluster) PrepareRemoval(ctx context.Context, name string) (removal remo
 	return removal, listRevoked(report), nil
 }
 
-// poolFromRecord also knows the pool of a name that was freed, so that a repeated removal does not revoke it.
+// poolFromRecord returns the pool of a node. For a name that was already freed, it returns the former pool, so that a
+// repeated removal does not revoke the name.
 func poolFromRecord(record rendezvous.Node) (pool string, unknown bool) {
 	switch {
 	case record.Machine != "" || record.Reopened == 0 || record.Role != credential.Worker:
@@ -45,7 +47,7 @@ func poolFromRecord(record rendezvous.Node) (pool string, unknown bool) {
 	return *record.FormerPool, false
 }
 
-// removalRendezvous is the rendezvous as gen remove needs it.
+// removalRendezvous implements remove.Rendezvous for one node.
 type removalRendezvous struct {
 	cluster *Cluster
 	name    string
@@ -65,7 +67,7 @@ func (l removalRendezvous) Revoke(ctx context.Context) error {
 
 func (l removalRendezvous) Reopen(ctx context.Context) error {
 	err := l.cluster.failoverClient.Reopen(ctx, l.name, true)
-	if rendezvous.CodeOf(err) == rendezvous.CodeNotFound { // it was joined by hand, so its name is open
+	if rendezvous.CodeOf(err) == rendezvous.CodeNotFound { // the node was joined manually, so its name is not reserved
 		return nil
 	}
 	return wrapIfBusy(err)

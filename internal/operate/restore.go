@@ -25,35 +25,38 @@ import (
 	"muster/internal/spec"
 )
 
-// RestoreOptions is what a restore needs from its caller.
+// RestoreOptions holds the backup and the callbacks for a restore.
 type RestoreOptions struct {
 	WaitOptions
 	Backup Backup
-	// ExistingMarker is the mark in the output folder. If it is that of this backup, the restore goes on.
+	// ExistingMarker is the restore marker found in the output directory. If the marker belongs to this backup, the
+	// interrupted restore resumes.
 	ExistingMarker backup.RestoreMarker
-	// Write writes the output folder as project.Project.WriteRestore does.
+	// Write writes the output directory, with the same contract as project.Project.WriteRestore.
 	Write func(ctx context.Context, mark *backup.RestoreMarker, check func(*generate.Result) error) (*generate.Result, error)
-	// OnReadyToBoot is called when the control planes can be booted with what was written.
+	// OnReadyToBoot is called when the boot configs are written, and the control planes can be booted.
 	OnReadyToBoot func(*generate.Result)
-	// RevokeOld revokes the credentials of a backup that has earlier secrets. It is nil for any other backup.
+	// RevokeOld revokes the old credentials in a backup from before a rotation of the secrets. It is nil for any other
+	// backup.
 	RevokeOld func(context.Context) error
-	// Print shows a line to people.
+	// Print prints a line for the user.
 	Print func(line string)
 }
 
-// restoreRun is one run of Restore.
+// restoreRun is the state of one call of Restore.
 type restoreRun struct {
 	*Cluster
 	RestoreOptions
 	marker backup.RestoreMarker
-	// backupSent is true when a machine has the backup. From then on the cluster that answers is the restored one.
+	// backupSent is true once a machine has received the backup. From then on, a cluster that answers is assumed to be
+	// the restored cluster.
 	backupSent bool
 	printed    map[string]bool
 }
 
-// Restore brings the cluster back on blank control planes, and returns what people have still to do. It refuses while the
-// old cluster answers. If it is interrupted, it can be called again. If only the revocation fails, it returns both
-// the list and the error.
+// Restore restores the cluster on blank control planes, and returns the remaining manual steps. It refuses to run
+// while the old cluster answers. After an interruption, Restore can be called again. If only the revocation of old
+// credentials fails, Restore returns both the steps and the error.
 func (c *Cluster) Restore(ctx context.Context, with RestoreOptions) (leftToDo []string, err error) {
 	r, err := c.newRestoreRun(with)
 	if err != nil {
@@ -97,14 +100,15 @@ func (r *restoreRun) revokeOldAccess(ctx context.Context) error {
 	}
 	fix := "run this, with -server HOST:PORT if the API has another address:\n  " +
 		r.options.Hints.Command("apply", "-old-secrets", r.originalBackup().owner.options.Secrets)
-	if version, _ := kube.Parse(r.Spec.Kubernetes.Version.V); !version.SupportsGenApply() { // the rules refuse other texts
+	// spec validation has checked the syntax.
+	if version, _ := kube.Parse(r.Spec.Kubernetes.Version.V); !version.SupportsGenApply() {
 		fix = "run this on a control plane, and see kubeadm token list:\n  kubectl --kubeconfig /etc/kubernetes/admin.conf " +
 			"delete clusterrolebindings -l app.kubernetes.io/managed-by=muster"
 	}
 	return fmt.Errorf("the backup's kubeconfigs and join tokens may still work: %w\nTo revoke them, %s", err, fix)
 }
 
-// newRestoreRun checks the spec against the backup, and chooses the mark.
+// newRestoreRun checks the spec against the backup, and creates or reuses the restore marker.
 func (c *Cluster) newRestoreRun(with RestoreOptions) (*restoreRun, error) {
 	r := &restoreRun{Cluster: c, RestoreOptions: with, printed: map[string]bool{}}
 	if err := r.checkSpecAgainstBackup(); err != nil {
@@ -114,13 +118,13 @@ func (c *Cluster) newRestoreRun(with RestoreOptions) (*restoreRun, error) {
 	if r.ExistingMarker.SHA256 == r.marker.SHA256 {
 		r.marker = r.ExistingMarker
 	}
-	r.marker.Encryption = backup.Encryption{Flag: r.Backup.Encryption.Flag} // the plan adds each machine's path
+	r.marker.Encryption = backup.Encryption{Flag: r.Backup.Encryption.Flag} // package plan adds the file's path on each machine
 	return r, nil
 }
 
 func (r *restoreRun) checkSpecAgainstBackup() error {
 	k := r.Spec.Kubernetes
-	is, _ := kube.Parse(k.Version.V) // the rules refuse other texts
+	is, _ := kube.Parse(k.Version.V) // spec validation has checked the syntax
 	if !strings.HasPrefix(r.Backup.Kubernetes, "v"+is.MinorNumber()+".") {
 		return fmt.Errorf("the backup is from Kubernetes %s, and the spec has %s: set kubernetes: {version: %[1]s}, and upgrade when the "+
 			"cluster is back", r.Backup.Kubernetes, is)
@@ -141,8 +145,8 @@ func (r *restoreRun) checkSpecAgainstBackup() error {
 	return nil
 }
 
-// warnBeforeBoot says what people should know before the machines boot. The networks are no reason to refuse, because patches may
-// change them.
+// warnBeforeBoot warns of a newer backup, of network settings that differ from the backup's, and of commands that will
+// run again. Different network settings are not an error, because patches may override them.
 func (r *restoreRun) warnBeforeBoot(result *generate.Result) {
 	original := r.originalBackup()
 	if path, made := original.owner.findLatestBackupInDir(original.Backup); path != original.Path {
@@ -167,11 +171,11 @@ func (r *restoreRun) warnBeforeBoot(result *generate.Result) {
 	}
 }
 
-// checkEncryption refuses user-data whose API server could not read the Secrets of the backup. The control planes take the
-// file itself from the backup.
+// checkEncryption rejects boot configs whose API server could not decrypt the backup's Secrets. The control planes
+// take the encryption configuration file itself from the backup.
 func (r *restoreRun) checkEncryption(result *generate.Result) error {
 	e := r.Backup.Encryption
-	// With -k, tar leaves a file of that name, which may be the user's only copy of another key.
+	// tar -k does not overwrite an existing encryption.yaml, which may be the user's only copy of another key.
 	extract := fmt.Sprintf("%s | age -d -i - %s | tar -xzk encryption.yaml", r.backupKeyCommand(),
 		shell.QuoteIfNeeded(r.originalBackup().Path))
 	for _, m := range result.Machines {
@@ -195,7 +199,7 @@ func (r *restoreRun) checkEncryption(result *generate.Result) error {
 	return nil
 }
 
-// machineFileContents returns one of a machine's files, or nil.
+// machineFileContents returns the contents of a planned file on a machine, or nil.
 func machineFileContents(m plan.Machine, path string) []byte {
 	if i := slices.IndexFunc(m.Config.Files, func(f node.File) bool { return f.Path == path }); i >= 0 {
 		return m.Config.Files[i].Contents
@@ -210,12 +214,13 @@ func (r *restoreRun) printOnce(format string, args ...any) {
 	}
 }
 
-// belongsToRestore reports whether a machine has booted with the user-data of this restore.
+// belongsToRestore reports whether a machine has booted with the boot config of this restore.
 func (r *restoreRun) belongsToRestore(a healthResponse) bool {
 	return a.err == nil && a.health.Restore.Began == r.marker.Began
 }
 
-// isOutsideRestore reports whether a control plane runs that does not belong to this restore.
+// isOutsideRestore reports whether a control plane is running, but has not booted with the boot config of this
+// restore.
 func (r *restoreRun) isOutsideRestore(a healthResponse) bool {
 	return (a.err == nil && !r.belongsToRestore(a)) || rendezvous.IsUnknownCall(a.err)
 }
@@ -224,7 +229,8 @@ const secondClusterAdvice = "A restore is for a cluster whose control planes are
 	"To roll back to the backup, power off all control planes first. If only some are lost, see " +
 	`docs/lost-quorum.md`
 
-// checkOldClusterIsDown returns an error if a cluster answers this computer before any machine has the backup.
+// checkOldClusterIsDown returns an error if this computer can reach a running control plane outside this restore, or
+// the old cluster's API. The check is skipped once a machine has received the backup.
 func (r *restoreRun) checkOldClusterIsDown(ctx context.Context, answers []healthResponse) error {
 	if r.backupSent = r.backupSent || slices.ContainsFunc(answers,
 		func(a healthResponse) bool { return r.belongsToRestore(a) && !a.health.Restore.WaitsForBackup }); r.backupSent {
@@ -241,7 +247,8 @@ func (r *restoreRun) checkOldClusterIsDown(ctx context.Context, answers []health
 	return nil
 }
 
-// oldClusterProbeRequest says how the API of the backup's cluster is known, and where it was.
+// oldClusterProbeRequest returns the CA that identifies the old cluster's API, and the addresses and ports at which
+// that API may still answer.
 func (r *restoreRun) oldClusterProbeRequest() rendezvous.ProbeRequest {
 	lost := rendezvous.ProbeRequest{CA: string(r.originalBackup().PKI["ca.crt"].Reveal())}
 	host, endpointPort, _ := net.SplitHostPort(r.Backup.Endpoint)
@@ -264,8 +271,8 @@ func (r *restoreRun) oldClusterProbeRequest() rendezvous.ProbeRequest {
 	return lost
 }
 
-// checkOldClusterFromMachine returns an error if a machine that waits hears the lost cluster. Behind a forwarded port or a firewall this
-// computer cannot.
+// checkOldClusterFromMachine returns an error if a machine that waits for the backup can reach the old cluster's API.
+// This computer may be unable to detect the old cluster through a forwarded port or a firewall.
 func (r *restoreRun) checkOldClusterFromMachine(ctx context.Context, a healthResponse) error {
 	if r.backupSent {
 		return nil
@@ -281,7 +288,8 @@ func (r *restoreRun) checkOldClusterFromMachine(ctx context.Context, a healthRes
 	return err
 }
 
-// sendBackup gives the backup to each machine that waits for it. Any of them can then restore it, and the others join.
+// sendBackup uploads the backup to each machine that waits for it. Any of these machines can then restore the backup,
+// and the others join.
 func (r *restoreRun) sendBackup(ctx context.Context, answers []healthResponse) error {
 	for _, a := range answers {
 		if r.isOutsideRestore(a) {
@@ -321,8 +329,8 @@ func (r *restoreRun) sendBackup(ctx context.Context, answers []healthResponse) e
 	return nil
 }
 
-// nodesRemovedSinceBackup returns the Nodes that the spec lacks. A restored record names no pool, so with pools a worker counts only
-// if it is revoked.
+// nodesRemovedSinceBackup returns the restored Nodes that are not in the spec. Restored records do not name their
+// pool, so if the spec has pools, a worker is included only if it is revoked.
 func (r *restoreRun) nodesRemovedSinceBackup(view status.ClusterView) (names []string) {
 	for _, name := range slices.Sorted(maps.Keys(view.NodeReadiness())) {
 		inSpec := slices.ContainsFunc(r.Spec.Nodes.Items, func(n spec.Node) bool { return n.Name.V == name })
@@ -336,8 +344,8 @@ func (r *restoreRun) nodesRemovedSinceBackup(view status.ClusterView) (names []s
 	return names
 }
 
-// workersAddedSinceBackup returns the spec's workers that have no Node. A kubelet registers its Node only when it starts, and
-// that Node gets another pod subnet.
+// workersAddedSinceBackup returns the spec's workers that have no Node in the restored cluster. Such a worker needs a
+// reboot: a kubelet registers its Node only at startup, and the new Node gets a different pod subnet.
 func (r *restoreRun) workersAddedSinceBackup(view status.ClusterView) (names []string) {
 	nodes := view.NodeReadiness()
 	for _, n := range r.Spec.Nodes.Items {
@@ -348,7 +356,8 @@ func (r *restoreRun) workersAddedSinceBackup(view status.ClusterView) (names []s
 	return names
 }
 
-// nextStepsWithSameCAs lists what the user has to do about the workers and kubeconfigs that a restored cluster still accepts.
+// nextStepsWithSameCAs lists the manual steps after a restore that keeps the CAs, and so still accepts the old workers
+// and kubeconfigs.
 func (r *restoreRun) nextStepsWithSameCAs(view status.ClusterView, replaceCommand string) (lines []string) {
 	if r.originalBackup().owner != r.Cluster {
 		lines = append(lines, "issue new kubeconfigs for everybody who stays: "+r.options.Hints.Command("kubeconfig"))
@@ -365,7 +374,7 @@ func (r *restoreRun) nextStepsWithSameCAs(view status.ClusterView, replaceComman
 }
 
 func (r *restoreRun) nextSteps(view status.ClusterView) []string {
-	version, _ := kube.Parse(r.Spec.Kubernetes.Version.V) // the rules refuse other texts
+	version, _ := kube.Parse(r.Spec.Kubernetes.Version.V) // spec validation has checked the syntax
 	replace, admit := r.options.Hints.Command("reopen", "NAME"), r.options.Hints.Command("reopen", "NAME")
 	if version.SupportsGenApply() {
 		replace, admit = r.options.Hints.Command("remove", "-off", "NAME"), r.options.Hints.Command("apply")

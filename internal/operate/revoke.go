@@ -13,8 +13,8 @@ import (
 	"muster/internal/spec"
 )
 
-// Reopen lets a machine join once more with the user-data of a node, or makes a revoked pool's valid again. force takes a
-// node out of the cluster although it is Ready.
+// Reopen lets a machine join again with a node's boot config, or makes a revoked pool's boot config valid again. With
+// force, the existing node is removed from the cluster even if it is Ready.
 func (c *Cluster) Reopen(ctx context.Context, name string, force bool) (NodeOrPool, error) {
 	meant, _, err := c.lookUpNodeOrPool(ctx, name)
 	switch {
@@ -26,7 +26,8 @@ func (c *Cluster) Reopen(ctx context.Context, name string, force bool) (NodeOrPo
 	return meant, c.failoverClient.Reopen(ctx, meant.Name, force)
 }
 
-// Revoke revokes the credential of a node or a pool. all has the folders of all that are revoked now.
+// Revoke revokes the credential of a node or a pool. all lists every revoked node and pool, as nodes/NAME or
+// pools/NAME.
 func (c *Cluster) Revoke(ctx context.Context, name string) (meant NodeOrPool, all []string, err error) {
 	meant, report, err := c.lookUpNodeOrPool(ctx, name)
 	if err != nil {
@@ -44,7 +45,7 @@ func (c *Cluster) Revoke(ctx context.Context, name string) (meant NodeOrPool, al
 
 func listRevoked(report rendezvous.StatusReport) (dirs []string) {
 	for _, n := range report.Nodes {
-		if n.Revoked && credential.CheckName(n.Name) == nil { // the names go into the spec
+		if n.Revoked && credential.CheckName(n.Name) == nil { // the names are written into the spec, so they must be valid
 			dirs = append(dirs, layout.MachineDir(false, n.Name))
 		}
 	}
@@ -65,7 +66,7 @@ func (c *Cluster) lookUpNodeOrPool(ctx context.Context, name string) (NodeOrPool
 	return meant, report, err
 }
 
-// NodeOrPool is the node or pool that an operator means.
+// NodeOrPool identifies the target of Revoke or Reopen.
 type NodeOrPool struct {
 	Name   string
 	IsPool bool
@@ -78,16 +79,16 @@ func (s NodeOrPool) String() string {
 	return "node " + s.Name
 }
 
-// Dir is the subject's name in the output and in spec.revoked.
+// Dir returns nodes/NAME or pools/NAME, as used in the output directory and in spec.revoked.
 func (s NodeOrPool) Dir() string { return layout.MachineDir(s.IsPool, s.Name) }
 
-// IsControlPlane reports whether the subject is a control plane of the spec.
+// IsControlPlane reports whether s is a control plane of the spec.
 func (s NodeOrPool) IsControlPlane(cluster *spec.Cluster) bool {
 	return !s.IsPool && slices.ContainsFunc(cluster.ControlPlanes(), func(n *spec.Node) bool { return n.Name.V == s.Name })
 }
 
-// resolveNodeOrPool finds the node or pool that an operator means: by its folder in the output, or by a name that the spec or
-// the rendezvous knows. The rendezvous would accept any other name too, and nothing would happen.
+// resolveNodeOrPool resolves a command-line argument: nodes/NAME, pools/NAME, or a bare name that the spec or the
+// rendezvous knows. An unknown bare name is an error, because the rendezvous would accept it without any effect.
 func resolveNodeOrPool(argument string, cluster *spec.Cluster, report rendezvous.StatusReport) (NodeOrPool, error) {
 	for _, pool := range []bool{false, true} {
 		if name, isDir := strings.CutPrefix(argument, layout.MachineDir(pool, "")); isDir {

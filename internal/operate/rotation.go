@@ -18,20 +18,23 @@ import (
 // RendezvousCA returns the certificate of the rendezvous CA, in PEM.
 func (c *Cluster) RendezvousCA() []byte { return c.authority.Certificate() }
 
-// DigestSalt returns the key for the digests of gen apply. Earlier releases used the backup key itself. HMAC hashes a key of
-// that length, so this one gives the same digests, and can be stored in the cluster because it decrypts nothing.
+// DigestSalt returns the HMAC key for the digests of gen apply, which is the SHA-256 of the backup key. Earlier
+// releases use the backup key itself. HMAC hashes a key of that length first, so both keys produce the same digests.
+// The hash can be stored in the cluster, because it cannot decrypt backups.
 func (c *Cluster) DigestSalt() []byte {
 	sum := sha256.Sum256(c.BackupKey().Reveal())
 	return sum[:]
 }
 
-// Rotation is one cluster whose control planes may have either of two secrets.
+// Rotation is a client for a cluster whose secrets are being rotated. Each control plane may have the old or the new
+// secrets.
 type Rotation struct {
 	// Old is nil if the old secrets are lost.
 	New, Old *Cluster
 }
 
-// Findings is Cluster.Findings with the secrets that work.
+// Findings calls Cluster.Findings with the new secrets, or with the old secrets if no control plane accepts the new
+// ones.
 func (r Rotation) Findings(ctx context.Context) ([]health.Finding, error) {
 	findings, err := r.New.Findings(ctx)
 	if err == nil || slices.ContainsFunc(r.New.queryAllHealth(ctx), healthResponse.isAccepted) {
@@ -46,7 +49,8 @@ func (r Rotation) Findings(ctx context.Context) ([]health.Finding, error) {
 // isAccepted reports whether the control plane has accepted the caller's credential.
 func (a healthResponse) isAccepted() bool { return a.err == nil || rendezvous.IsUnknownCall(a.err) }
 
-// Reachable returns the control planes that answer. The name of one with other secrets than the new ones is not verified.
+// Reachable returns the names of the control planes that answer. If a control plane does not have the new secrets, its
+// name comes from an unverified certificate.
 func (r Rotation) Reachable(ctx context.Context) (names []string) {
 	for _, a := range r.New.queryAllHealth(ctx) {
 		var unknown x509.UnknownAuthorityError
@@ -61,7 +65,8 @@ func (r Rotation) Reachable(ctx context.Context) (names []string) {
 	return names
 }
 
-// queryWithNewSecrets returns the answer of one control plane to the new credential, and the index of its address.
+// queryWithNewSecrets returns the health response of the named control plane, and its index in Cluster.clients. It
+// fails unless the control plane accepts the new credential.
 func (r Rotation) queryWithNewSecrets(ctx context.Context, node string) (healthResponse, int, error) {
 	var failure error
 	for i, a := range r.New.queryAllHealth(ctx) {
@@ -76,8 +81,9 @@ func (r Rotation) queryWithNewSecrets(ctx context.Context, node string) (healthR
 	return healthResponse{}, 0, fmt.Errorf("the rendezvous of %s does not answer with the new secrets: %w", node, failure)
 }
 
-// CheckRotated fails unless a control plane accepts the new secrets and rejects the old ones. A rendezvous trusts one
-// CA, so the first implies the second, which is also tried if the old file is available.
+// CheckRotated returns an error unless a control plane accepts the new secrets and rejects the old secrets. A
+// rendezvous trusts only one CA, so accepting the new secrets implies rejecting the old. The rejection is still tested
+// if the old secrets are available.
 func (r Rotation) CheckRotated(ctx context.Context, node string) error {
 	_, index, err := r.queryWithNewSecrets(ctx, node)
 	if err != nil || r.Old == nil {
@@ -87,7 +93,8 @@ func (r Rotation) CheckRotated(ctx context.Context, node string) error {
 	if err != nil {
 		return err
 	}
-	// This client trusts the new CA. Otherwise it would hang up before the server has seen the old certificate.
+	// This client presents the old certificate, but trusts the new CA. Otherwise it would abort the handshake before
+	// the server has seen the certificate.
 	former, err := (&Cluster{Cluster: r.New.Cluster, options: r.New.options}).initClients(r.New.RendezvousCA(), pair)
 	if err != nil {
 		return err
@@ -96,7 +103,7 @@ func (r Rotation) CheckRotated(ctx context.Context, node string) error {
 	_, err = former.clients[index].Health(ctx)
 	var alert *net.OpError
 	switch {
-	case errors.As(err, &alert) && alert.Op == "remote error": // how crypto/tls reports an alert
+	case errors.As(err, &alert) && alert.Op == "remote error": // crypto/tls reports a TLS alert from the server in this way
 		return nil
 	case err == nil:
 		return errors.New("the rendezvous still accepts the old secrets")
@@ -104,7 +111,7 @@ func (r Rotation) CheckRotated(ctx context.Context, node string) error {
 	return fmt.Errorf("cannot tell whether the rendezvous rejects the old secrets: %w", err)
 }
 
-// CheckStore fails unless all of these control planes reach the leader of the same store.
+// CheckStore returns an error unless all the named control planes reach the leader of the same store.
 func (r Rotation) CheckStore(ctx context.Context, nodes []string) error {
 	var uid string
 	for _, node := range nodes {
@@ -127,7 +134,8 @@ func (r Rotation) CheckStore(ctx context.Context, nodes []string) error {
 	return nil
 }
 
-// CheckBackup fails until a control plane has written a backup for the new key. It reports no others.
+// CheckBackup returns an error until the control plane has written a backup with the new key. A control plane does not
+// report backups with other keys.
 func (r Rotation) CheckBackup(ctx context.Context, node string) error {
 	a, _, err := r.queryWithNewSecrets(ctx, node)
 	if err == nil && a.health.Backups.Last.IsZero() {

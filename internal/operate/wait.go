@@ -13,13 +13,13 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// Look returns what the control planes say now.
+// Look returns the current cluster status, as the control planes report it.
 func (c *Cluster) Look(ctx context.Context) status.ClusterView {
 	view, _ := c.readStatusAndHealth(ctx)
 	return view
 }
 
-// readStatusAndHealth asks for the report of the store, and each control plane for its health.
+// readStatusAndHealth reads the store's status report, and the health of each control plane.
 func (c *Cluster) readStatusAndHealth(ctx context.Context) (status.ClusterView, []healthResponse) {
 	asked := make(chan []healthResponse)
 	go func() {
@@ -31,13 +31,13 @@ func (c *Cluster) readStatusAndHealth(ctx context.Context) (status.ClusterView, 
 	return c.buildStatusView(report, failure, answers), answers
 }
 
-// buildStatusView puts the answers of the control planes together, and adds the machines of the spec.
+// buildStatusView merges the responses of the control planes, and adds the spec's machines that have not reported yet.
 func (c *Cluster) buildStatusView(report rendezvous.StatusReport, failure error, answers []healthResponse) status.ClusterView {
 	failure = c.withCredentialAdvice("a control plane", failure)
 	formatCommandsInStatus(&report, c.options.Hints)
 	view := status.ClusterView{StatusReport: report, Failure: failure, Silent: map[string]string{}, OutdatedRendezvous: map[string]bool{}}
 	view.Hints = c.options.Hints
-	view.GuardsQuorum = false // it is for gen revoke, and no part of what gen status prints
+	view.GuardsQuorum = false // only gen revoke uses this field, and gen status must not print it
 	view.Cluster = c.Metadata.Name.V
 	view.RenewsCertificates = c.Spec.Kubernetes.RenewCertificates.V
 	for _, n := range c.Spec.Nodes.Items {
@@ -71,14 +71,14 @@ func (c *Cluster) buildStatusView(report rendezvous.StatusReport, failure error,
 	return view
 }
 
-// WaitOptions says how machines are followed.
+// WaitOptions configure the wait for machines to become Ready.
 type WaitOptions struct {
-	// Watch shows them.
+	// Watch displays the progress of the machines.
 	Watch *status.ProgressDisplay
-	// Timeout is how long nothing may change. 0 is for ever.
+	// Timeout is the longest time without any progress. Zero means no timeout.
 	Timeout time.Duration
-	// Emulated machines are asked less often, because each answer takes them about a second of the time that they need
-	// to start Kubernetes.
+	// Emulated slows down polling. Each response costs an emulated machine about a second, which delays the start of
+	// Kubernetes.
 	Emulated bool
 }
 
@@ -89,10 +89,10 @@ func (w WaitOptions) pollInterval() time.Duration {
 	return PollInterval
 }
 
-// PollInterval is the pause between two rounds of questions. Tests shorten it.
+// PollInterval is the time between two status requests. Tests shorten it.
 var PollInterval = 2 * time.Second
 
-// WaitReady returns when every node of the spec is Ready.
+// WaitReady waits until every node of the spec is Ready.
 func (c *Cluster) WaitReady(ctx context.Context, w WaitOptions) (status.ClusterView, error) {
 	return c.watchUntilReady(ctx, w, c.nodeNames(), nil, func(answers []healthResponse) error {
 		if slices.ContainsFunc(answers, func(a healthResponse) bool { return !rendezvous.IsUnknownCall(a.err) }) {
@@ -103,8 +103,8 @@ func (c *Cluster) WaitReady(ctx context.Context, w WaitOptions) (status.ClusterV
 	})
 }
 
-// watchUntilReady shows the machines with these names until all are Ready. It calls each after every round of questions. If
-// correct is not nil, it may change the machines before they are shown.
+// watchUntilReady polls and displays the named machines until all are Ready. The callback each runs after every poll.
+// The optional callback correct may modify the machines before they are displayed.
 func (c *Cluster) watchUntilReady(ctx context.Context, w WaitOptions, names []string, correct func([]status.MachineProgress) error,
 	each func([]healthResponse) error) (status.ClusterView, error) {
 	for changed := time.Now(); ; {
@@ -122,7 +122,7 @@ func (c *Cluster) watchUntilReady(ctx context.Context, w WaitOptions, names []st
 		if err := each(answers); err != nil {
 			return view, err
 		}
-		changed = changed.Add(time.Since(before)) // sending a backup is no waiting
+		changed = changed.Add(time.Since(before)) // time spent uploading a backup does not count toward the timeout
 		if !slices.ContainsFunc(machines, func(m status.MachineProgress) bool { return !m.Ready }) {
 			return view, nil
 		}
