@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// Helm does not delete an object whose live copy has this annotation with the value keep. Source: Client.Update in
-	// pkg/kube/client.go of Helm 3 and 4.
+	// resourcePolicyAnnotation prevents Helm from deleting an object if the live object has it with the value "keep".
+	// Source: Client.Update in pkg/kube/client.go of Helm 3 and 4.
 	resourcePolicyAnnotation = "helm.sh/resource-policy"
-	// keepPolicyManager owns that annotation during an upgrade.
+	// keepPolicyManager is the field manager with which Muster sets resourcePolicyAnnotation during an upgrade.
 	keepPolicyManager = "muster-keep"
 )
 
@@ -33,7 +33,8 @@ func (m ReleaseObject) Release() string {
 	return m.Metadata.Annotations["meta.helm.sh/release-namespace"] + "/" + m.Metadata.Annotations["meta.helm.sh/release-name"]
 }
 
-// WasCreatedBy reports whether a release has created the object. Operators copy Helm's annotations to objects that they own.
+// WasCreatedBy reports whether the given release has created the object. Objects with an owner are excluded, because
+// Kubernetes operators copy Helm's annotations to the objects that they own.
 func (m ReleaseObject) WasCreatedBy(release string) bool {
 	return m.Release() == release && len(m.Metadata.OwnerReferences) == 0
 }
@@ -48,13 +49,13 @@ func (m ReleaseObject) matches(o Object) bool {
 		(m.Metadata.Namespace == "" || o.Namespace == m.Metadata.Namespace)
 }
 
-// AsObject returns an object that has only the member's identity.
+// AsObject returns an Object that has the same ID, and no body.
 func (m ReleaseObject) AsObject() Object {
 	return Object{ID: ID{path.Dir(m.APIVersion), m.Kind, m.Metadata.Namespace, m.Metadata.Name}, apiVersion: m.APIVersion}
 }
 
-// DataHolder is an object whose deletion deletes data: a PersistentVolumeClaim, a PersistentVolume, a Namespace, or an
-// owner of one.
+// DataHolder is an object whose deletion destroys data: a PersistentVolumeClaim, a PersistentVolume, a Namespace, or
+// an owner of such an object.
 type DataHolder struct {
 	ReleaseObject
 	path string
@@ -62,18 +63,18 @@ type DataHolder struct {
 	boundClaim string
 }
 
-// Contains reports whether a claim is in this Namespace, or is bound to this PersistentVolume.
+// Contains reports whether h is the Namespace of a PersistentVolumeClaim, or the PersistentVolume that is bound to it.
 func (h DataHolder) Contains(claim DataHolder) bool {
 	isInside := h.Kind == "Namespace" && claim.Metadata.Namespace == h.Metadata.Name
 	return claim.Kind == "PersistentVolumeClaim" && (isInside || claim.Ref() == h.boundClaim)
 }
 
-// IsUpgradeHook reports whether Helm has created the object as a hook that each upgrade deletes and creates again.
+// IsUpgradeHook reports whether the object is a Helm hook that each upgrade deletes and recreates.
 func (h DataHolder) IsUpgradeHook() bool {
 	return strings.Contains(h.Metadata.Annotations["helm.sh/hook"], "-upgrade")
 }
 
-// dataHolderListItem has the part of a spec that only a PersistentVolume has.
+// dataHolderListItem is a DataHolder as the API lists it. Spec is only set for a PersistentVolume.
 type dataHolderListItem struct {
 	ReleaseObject
 	Spec struct {
@@ -81,7 +82,7 @@ type dataHolderListItem struct {
 	}
 }
 
-// FindDataHolders returns all holders of the cluster that are not being deleted.
+// FindDataHolders returns all DataHolders in the cluster that are not being deleted.
 func FindDataHolders(ctx context.Context, api *kubeapi.Client) ([]DataHolder, error) {
 	var all []DataHolder
 	for _, r := range []apiResource{
@@ -108,7 +109,8 @@ func FindDataHolders(ctx context.Context, api *kubeapi.Client) ([]DataHolder, er
 	return slices.DeleteFunc(all, func(h DataHolder) bool { return h.Metadata.DeletionTimestamp != "" }), err
 }
 
-// appendOwners adds the owners whose deletion the garbage collector passes on. The claim of a Pod is an ephemeral volume.
+// appendOwners adds the direct and indirect owners of the holders, because deleting an owner cascades to its
+// dependents. Pods are skipped, because a claim that a Pod owns is an ephemeral volume.
 func appendOwners(ctx context.Context, api *kubeapi.Client, all []DataHolder) ([]DataHolder, error) {
 	paths := &Comparer{API: api}
 	seen := map[string]bool{}
@@ -131,7 +133,8 @@ func appendOwners(ctx context.Context, api *kubeapi.Client, all []DataHolder) ([
 	return all, nil
 }
 
-// readDataHolder returns nil for an object that nobody can read. Helm does not delete such an object either.
+// readDataHolder reads an object from the API. It returns nil if the object's kind is not served, or its conversion
+// webhook is down. Helm does not delete such an object either.
 func (c *Comparer) readDataHolder(ctx context.Context, m ReleaseObject) (*DataHolder, error) {
 	apiPath, err := c.objectPath(ctx, m.AsObject())
 	if err != nil || apiPath == "" {
@@ -152,7 +155,7 @@ func (h DataHolder) isProtectedByMuster() bool {
 	return slices.Contains(h.Metadata.FieldManagers("f:metadata", "f:annotations", "f:"+resourcePolicyAnnotation), keepPolicyManager)
 }
 
-// HasExternalKeepPolicy reports whether the chart or a user has set Helm's keep policy.
+// HasExternalKeepPolicy reports whether the chart or a user, rather than Muster, has set Helm's keep policy.
 func (h DataHolder) HasExternalKeepPolicy() bool {
 	return h.hasKeepPolicy() && !h.isProtectedByMuster()
 }
@@ -176,7 +179,8 @@ func (h DataHolder) Unprotect(ctx context.Context, api *kubeapi.Client, deployed
 	return h.applyAnnotations(ctx, api, nil)
 }
 
-// applyAnnotations sends the UID, so that it cannot recreate an object that was deleted meanwhile.
+// applyAnnotations sets annotations with a server-side apply. The request includes the UID, so that it cannot recreate
+// an object that was deleted in the meantime.
 func (h DataHolder) applyAnnotations(ctx context.Context, api *kubeapi.Client, annotations kubeapi.Object) error {
 	metadata := kubeapi.Object{"name": h.Metadata.Name, "uid": h.Metadata.UID}
 	if annotations != nil {
@@ -185,7 +189,7 @@ func (h DataHolder) applyAnnotations(ctx context.Context, api *kubeapi.Client, a
 	return api.ForceApply(ctx, h.path, keepPolicyManager, kubeapi.Object{"apiVersion": h.APIVersion, "kind": h.Kind, "metadata": metadata})
 }
 
-// Delete fails if the object was recreated since it was read.
+// Delete deletes the object. It fails if the object was recreated since it was read.
 func (h DataHolder) Delete(ctx context.Context, api *kubeapi.Client) error {
 	options := kubeapi.Object{"preconditions": kubeapi.Object{"uid": h.Metadata.UID}, "propagationPolicy": "Background"}
 	if err := api.Do(ctx, http.MethodDelete, h.path, options, nil); !kubeapi.HasStatusCode(err, http.StatusNotFound) {

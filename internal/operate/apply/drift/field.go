@@ -10,8 +10,8 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// isEqualAtField reports whether two objects have the same value at the field of a conflict, such as
-// .spec.containers[name="web"].image. It is false if the field cannot be found.
+// isEqualAtField reports whether two objects have the same value at a field path, such as
+// .spec.containers[name="web"].image. It returns false if the field is not found.
 func isEqualAtField(a, b any, field string) bool {
 	if field == "" {
 		return reflect.DeepEqual(a, b)
@@ -29,7 +29,7 @@ func isEqualAtField(a, b any, field string) bool {
 	return false
 }
 
-// findListItem returns the item of a list that has keys such as port=80,protocol="TCP", or nil.
+// findListItem returns the list item that matches keys such as port=80,protocol="TCP", or nil.
 func findListItem(list any, keys string) any {
 	items, _ := list.([]any)
 	for _, item := range items {

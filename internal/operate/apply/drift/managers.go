@@ -19,8 +19,8 @@ func IsGitOpsManager(manager string) bool {
 	return manager == "helm-controller" || manager == "kustomize-controller" || strings.HasPrefix(manager, "argocd")
 }
 
-// RemoveGitOpsManagers removes Flux and Argo CD from the managers of objects. A forced apply takes over only the fields whose
-// values differ, so the controller would stay a manager of all others.
+// RemoveGitOpsManagers removes Flux and Argo CD from the objects' managedFields. A forced apply is not enough: it
+// takes over only the fields whose values differ, so the controller would keep all other fields.
 func RemoveGitOpsManagers(ctx context.Context, api *kubeapi.Client, objects []Object) error {
 	c := &Comparer{API: api}
 	for _, o := range objects {
@@ -61,8 +61,8 @@ func managerName(entry kubeapi.Object) string {
 	return manager
 }
 
-// findConflicts returns the conflicts that a server-side apply would report, for an object that the API server refuses
-// to apply. That happens with a duplicate environment variable or an unknown field, which client-side writes accept.
+// findConflicts computes the conflicts of a server-side apply locally, for an object that the API server refuses to
+// apply. The API server refuses duplicate environment variables and unknown fields, which client-side writes accept.
 func (c *Comparer) findConflicts(ctx context.Context, path string, o Object) (conflicts []FieldEdit, err error) {
 	var text []byte
 	if err := c.API.GetFailFast(ctx, path, &text); err != nil {
@@ -87,7 +87,7 @@ func (c *Comparer) findConflicts(ctx context.Context, path string, o Object) (co
 	return conflicts, nil
 }
 
-// differingFields returns the fields of a FieldsV1 set whose live value is not the declared one.
+// differingFields returns the paths in a FieldsV1 set whose live value differs from the declared value.
 func differingFields(owned, declared, live any) (fields []string) {
 	set, _ := owned.(kubeapi.Object)
 	if declared == nil {

@@ -12,19 +12,19 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// ID names an object. A cluster-scoped object has its manifest's default namespace.
+// ID identifies an object. For a cluster-scoped object, Namespace is the default namespace of its manifest.
 type ID struct{ Group, Kind, Namespace, Name string }
 
 func (id ID) String() string { return id.Kind + " " + id.Name }
 
-// Object is an object as a manifest declares it.
+// Object is a Kubernetes object as declared in a manifest.
 type Object struct {
 	ID
 	apiVersion string
 	body       kubeapi.Object
 }
 
-// ParseManifest returns the objects of a manifest. namespace is for those that name none.
+// ParseManifest returns the objects in a manifest. namespace is the default for objects without a namespace.
 func ParseManifest(manifest []byte, namespace string) (all []Object) {
 	for _, document := range decode.Objects(manifest) {
 		items := []decode.Free{{V: toJSONTypes(document)}}
@@ -43,7 +43,8 @@ func ParseManifest(manifest []byte, namespace string) (all []Object) {
 	return all
 }
 
-// withSecretData returns the body with a Secret's stringData in data too, because only that field can conflict.
+// withSecretData returns the object's body. For a Secret, it copies stringData into data, because the API server
+// reports conflicts only for data.
 func (o Object) withSecretData() kubeapi.Object {
 	plain, _ := o.body["stringData"].(kubeapi.Object)
 	if o.Kind != "Secret" || len(plain) == 0 {
@@ -60,7 +61,7 @@ func (o Object) withSecretData() kubeapi.Object {
 	return body
 }
 
-// toJSONTypes gives a YAML value the types that it would have after a round trip through JSON.
+// toJSONTypes converts a YAML value to the Go types that it would have after a round trip through JSON.
 func toJSONTypes(value any) any {
 	switch v := reflect.ValueOf(value); {
 	case v.Kind() == reflect.Map:

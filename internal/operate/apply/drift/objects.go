@@ -15,50 +15,51 @@ import (
 
 // The field managers that write add-ons.
 const (
-	// HelmManager is the manager of a chart's objects.
+	// HelmManager is the field manager of a chart's objects.
 	HelmManager = "helm"
-	// MusterManager is the manager of the manifests that gen apply installs. Flux removes managers that begin with kubectl when it
-	// takes an object over.
+	// MusterManager is the field manager of the manifests that gen apply installs. The name begins with "kubectl",
+	// because Flux removes such managers when it takes over an object.
 	MusterManager = "kubectl-muster"
-	// kubectlManager is the manager of the first boot and of earlier releases, but also of a person's server-side apply.
+	// kubectlManager is the field manager that the first boot and earlier releases use. A user's kubectl apply
+	// --server-side has the same manager.
 	kubectlManager = "kubectl"
 )
 
-// FieldEdit is a field to which another manager has given a value that differs from the manifest's.
+// FieldEdit is a field that another field manager has set to a different value than the manifest declares.
 type FieldEdit struct {
 	ID
 	Manager, Field string
 }
 
-// IsCRDSchemaEdit reports whether the versions of a CRD differ.
+// IsCRDSchemaEdit reports whether the edited field is spec.versions of a CRD.
 func (e FieldEdit) IsCRDSchemaEdit() bool {
 	return e.Kind == "CustomResourceDefinition" && e.Field == ".spec.versions"
 }
 
-// IsImageEdit reports whether a container has another image, which may well be a newer one.
+// IsImageEdit reports whether the edited field is a container image. The live image may be newer than the manifest's.
 func (e FieldEdit) IsImageEdit() bool { return strings.HasSuffix(e.Field, "].image") }
 
-// ScaledWorkload is a Deployment or StatefulSet whose replica count another writer has set.
+// ScaledWorkload is a Deployment or StatefulSet whose replica count another field manager has set.
 type ScaledWorkload struct {
 	ID
 	Replicas int
 }
 
-// Comparison is what other writers have done to the objects of a manifest.
+// Comparison lists the changes that other field managers have made to the objects of a manifest.
 type Comparison struct {
 	Edits     []FieldEdit
 	Scaled    []ScaledWorkload
 	Transfers []OwnershipTransfer
-	// PrunedFields has at most one custom resource for each CRD.
+	// PrunedFields has at most one entry for each CRD.
 	PrunedFields []PrunedField
 }
 
 // Comparer compares manifests with the cluster. It changes nothing.
 type Comparer struct {
 	API *kubeapi.Client
-	// Manager applies the objects.
+	// Manager is the field manager that will apply the objects.
 	Manager string
-	// Previous returns the object as earlier specs have declared it. It may be nil.
+	// Previous returns the versions of an object that earlier specs have declared. The function may be nil.
 	Previous  func(ID) []Object
 	resources map[string][]apiResource
 }
@@ -68,7 +69,8 @@ type apiResource struct {
 	Namespaced bool
 }
 
-// liveObject keeps the entries of managedFields whole, because a Claim writes them back.
+// liveObject is an object as read from the API. It keeps complete managedFields entries, because
+// OwnershipTransfer.Apply writes them back.
 type liveObject struct {
 	Metadata struct {
 		ResourceVersion string
@@ -78,7 +80,7 @@ type liveObject struct {
 	Spec any
 }
 
-// findApplyEntry returns the entry of a manager's server-side apply, or nil.
+// findApplyEntry returns the managedFields entry of a manager's server-side apply, or nil.
 func (o liveObject) findApplyEntry(manager string) kubeapi.Object {
 	for _, entry := range o.Metadata.ManagedFields {
 		if entry["manager"] == manager && entry["operation"] == "Apply" && entry["subresource"] == nil {
@@ -88,7 +90,8 @@ func (o liveObject) findApplyEntry(manager string) kubeapi.Object {
 	return nil
 }
 
-// Compare skips the objects that the cluster lacks.
+// Compare returns the changes that other field managers have made to the objects. It skips objects that do not exist
+// in the cluster.
 func (c *Comparer) Compare(ctx context.Context, objects []Object) (found Comparison, err error) {
 	for _, o := range objects {
 		if err := c.compareObject(ctx, o, &found); err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) {
@@ -128,7 +131,8 @@ func (c *Comparer) compareObject(ctx context.Context, o Object, found *Compariso
 		count, _ := decode.Inside(live.Spec, "replicas").(float64)
 		found.Scaled = append(found.Scaled, ScaledWorkload{o.ID, int(count)})
 	}
-	if c.Manager != MusterManager || o.Kind != "CustomResourceDefinition" { // Helm's objects are those of the installed revision
+	// For Helm, the objects are from the installed revision, not from the new one.
+	if c.Manager != MusterManager || o.Kind != "CustomResourceDefinition" {
 		return nil
 	}
 	loss, err := c.findPrunedField(ctx, o, live)
@@ -138,7 +142,8 @@ func (c *Comparer) compareObject(ctx context.Context, o Object, found *Compariso
 	return err
 }
 
-// ignoreConversionWebhookError lets the spec fix an add-on whose conversion webhook is down. Nobody can read or write its objects.
+// ignoreConversionWebhookError returns nil for the failure of a conversion webhook, so that a new spec can still fix
+// the broken add-on. No client can read or write the affected objects while the webhook is down.
 func ignoreConversionWebhookError(err error) error {
 	if strings.Contains(err.Error(), "conversion webhook") {
 		return nil
@@ -164,25 +169,26 @@ func (o liveObject) isScaledByOthers(own []string) bool {
 	return !hasOwner && decode.Inside(o.Spec, "replicas") == 0.0 // scaling to zero removes the field's managers
 }
 
-// hasPreservedZeroReplicas reports whether an earlier run has kept a count of zero, which has made Muster its only manager.
+// hasPreservedZeroReplicas reports whether the live replica count is zero, although no earlier spec declared zero. In
+// that case an earlier run has preserved the count, which made Muster the field's only manager.
 func (c *Comparer) hasPreservedZeroReplicas(id ID, live liveObject) bool {
 	declaresZero := func(o Object) bool { return decode.Inside(o.body, "spec", "replicas") == 0.0 }
 	return c.Previous != nil && decode.Inside(live.Spec, "replicas") == 0.0 && !slices.ContainsFunc(c.Previous(id), declaresZero)
 }
 
-// losesClientSideFields reports whether a person's kubectl apply has added fields. kubectl's server-side apply would
-// take them over and remove them, without a conflict.
+// losesClientSideFields reports whether a user's client-side kubectl apply has added fields that the manifest lacks.
+// kubectl's server-side apply would take over these fields and remove them, without reporting a conflict.
 func losesClientSideFields(o Object, live liveObject) bool {
 	var last kubeapi.Object
 	if json.Unmarshal([]byte(live.Metadata.Annotations["kubectl.kubernetes.io/last-applied-configuration"]), &last) != nil {
-		return false // most objects have none
+		return false // most objects lack this annotation
 	}
 	isClientSide := func(entry kubeapi.Object) bool { return entry["manager"] == "kubectl-client-side-apply" }
-	delete(last, "metadata") // kubectl adds to it
+	delete(last, "metadata") // kubectl adds its own fields to the metadata
 	return slices.ContainsFunc(live.Metadata.ManagedFields, isClientSide) && !containsFields(o.body, last)
 }
 
-// objectPath returns "" if the cluster does not serve the object's kind.
+// objectPath returns the API path of an object, or "" if the cluster does not serve the object's kind.
 func (c *Comparer) objectPath(ctx context.Context, o Object) (string, error) {
 	base := "/apis/" + o.apiVersion
 	if o.apiVersion == "v1" {
@@ -210,7 +216,7 @@ func (c *Comparer) objectPath(ctx context.Context, o Object) (string, error) {
 	return "", nil
 }
 
-// dryRunApply returns the conflicts of a dry run, or else its result.
+// dryRunApply performs a server-side dry run. It returns the conflicts or, if there are none, the resulting object.
 func (c *Comparer) dryRunApply(ctx context.Context, path string, o Object) (edits []FieldEdit, result liveObject, err error) {
 	err = c.API.DryRunApply(ctx, path, c.Manager, false, o.withSecretData(), &result)
 	var status *kubeapi.StatusError
@@ -244,15 +250,17 @@ func parseConflicts(status *kubeapi.StatusError, o Object) (edits []FieldEdit) {
 	return edits
 }
 
-// isPastConflictCheck reports whether a refusal proves that there are no conflicts. The API server looks for them before
-// it validates the object or calls a webhook. The installation is left to report those errors.
+// isPastConflictCheck reports whether an error proves that the apply has no conflicts. The API server checks for
+// conflicts before it validates the object or calls admission webhooks. The real installation reports those later
+// errors.
 func isPastConflictCheck(status *kubeapi.StatusError) bool {
 	return status.Code == http.StatusUnprocessableEntity || strings.HasPrefix(status.Message, `admission webhook "`) ||
 		strings.HasPrefix(status.Message, "Internal error occurred: failed calling webhook")
 }
 
-// dropNoOpConflicts drops the conflicts that a forced apply would not change. The API server reports one if it has only added
-// a default inside an atomic field, such as fieldRef, or has rewritten a quantity. If the dry run is refused, all stay.
+// dropNoOpConflicts removes the conflicts on fields that a forced apply would not change. The API server reports such
+// a conflict if it has only normalized a quantity, or added a default inside an atomic field such as fieldRef. If the
+// forced dry run fails, all conflicts are kept.
 func (c *Comparer) dropNoOpConflicts(ctx context.Context, path string, o Object, edits []FieldEdit) (_ []FieldEdit, result liveObject,
 	err error) {
 	var live, forced kubeapi.Object

@@ -8,7 +8,8 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// OwnershipTransfer is an object whose manager kubectl has proved to be Muster: it owns just what an earlier spec has declared.
+// OwnershipTransfer is a pending rename of one object's field manager from kubectl to MusterManager. The comparison
+// has shown that the kubectl entry came from Muster, because it owns only the fields that an earlier spec declared.
 type OwnershipTransfer struct {
 	path  string
 	entry kubeapi.Object
@@ -21,7 +22,7 @@ func (c *Comparer) matchesPreviousSpec(ctx context.Context, id ID, live liveObje
 	for _, previous := range c.Previous(id) {
 		path, err := c.objectPath(ctx, previous)
 		if err != nil || path == "" {
-			continue // the cluster no longer serves that version
+			continue // the cluster no longer serves that API version
 		}
 		edits, result, err := c.dryRunApply(ctx, path, previous)
 		if err != nil {
@@ -36,8 +37,9 @@ func (c *Comparer) matchesPreviousSpec(ctx context.Context, id ID, live liveObje
 	return false, nil
 }
 
-// Apply renames the manager, so that later runs need no proof, and an apply removes the fields that have left the manifest.
-// It does nothing if somebody has applied the object since the comparison.
+// Apply renames the field manager. Later runs then need not compare with earlier specs, and a server-side apply
+// removes the fields that are no longer in the manifest. Apply does nothing if kubectl has applied the object again
+// since the comparison.
 func (c OwnershipTransfer) Apply(ctx context.Context, api *kubeapi.Client) error {
 	for {
 		var live liveObject

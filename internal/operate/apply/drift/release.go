@@ -1,4 +1,5 @@
-// Package drift finds out what other writers have done to the Helm releases and objects of add-ons.
+// Package drift detects changes that users and controllers have made to the Helm releases and objects of add-ons.
+// Start reading at Comparer.Compare for objects, and at ReadRelease for Helm releases.
 package drift
 
 import (
@@ -29,18 +30,19 @@ type Revision struct {
 // IsDeployed reports whether this is the release's last successful revision.
 func (r Revision) IsDeployed() bool { return r.Info.Status == "deployed" }
 
-// Inputs returns what Helm was given for the revision.
+// Inputs returns the chart version and the values of the revision.
 func (r Revision) Inputs() ChartInputs { return NewChartInputs(r.Chart.Metadata.Version, r.Values) }
 
-// ChartInputs are a chart's version and values, in a form that can be compared. The values may be secret.
+// ChartInputs holds a chart's version and values in a comparable form. The values may contain secrets.
 type ChartInputs struct{ Version, Values string }
 
-// NewChartInputs takes values that were read from YAML or JSON.
+// NewChartInputs normalizes a chart version, and values that were decoded from YAML or JSON.
 func NewChartInputs(version string, values kubeapi.Object) ChartInputs {
 	return ChartInputs{strings.TrimPrefix(version, "v"), fmt.Sprintf("%#v", toJSONTypes(values))}
 }
 
-// ReadRelease returns the deployed revision, if there is one, and then the newest one, if that has failed or is pending.
+// ReadRelease returns up to two revisions of a Helm release: the deployed revision, if any, followed by the newest
+// revision if that has failed or is pending.
 func ReadRelease(ctx context.Context, api *kubeapi.Client, namespace, name string) ([]Revision, error) {
 	selector := url.QueryEscape("name=" + name + ",owner=helm,status notin (superseded,uninstalled)")
 	secrets, err := kubeapi.List[struct {
@@ -65,17 +67,18 @@ func ReadRelease(ctx context.Context, api *kubeapi.Client, namespace, name strin
 	return all[:1], nil
 }
 
-// Release has the objects of a Helm release.
+// Release holds the objects of a Helm release.
 type Release struct {
-	// Exists is false if Helm has no revision of it.
+	// Exists is false if Helm has no revision of the release.
 	Exists bool
-	// Deployed has the objects of the deployed revision, and attempted those of a later one that has failed.
+	// Deployed holds the objects of the deployed revision. attempted holds the objects of a later revision that has
+	// failed or is pending.
 	Deployed, attempted []Object
-	// Holders are the release's objects that hold data, including those that have left the chart.
+	// Holders are the release's objects that hold data, including objects that the chart no longer declares.
 	Holders []DataHolder
 }
 
-// NewRelease takes NAMESPACE/NAME, and the results of ReadRelease and FindDataHolders.
+// NewRelease builds a Release from its NAMESPACE/NAME, and from the results of ReadRelease and FindDataHolders.
 func NewRelease(name string, revisions []Revision, allHolders []DataHolder) (r Release) {
 	r.Exists = len(revisions) > 0
 	for _, revision := range revisions {
@@ -90,7 +93,7 @@ func NewRelease(name string, revisions []Revision, allHolders []DataHolder) (r R
 	return r
 }
 
-// Declares reports whether the deployed revision, or a failed one after it, has the object.
+// Declares reports whether the deployed revision, or a later failed revision, declares the object.
 func (r Release) Declares(h DataHolder) bool {
 	return h.IsDeclaredIn(r.Deployed) || h.IsDeclaredIn(r.attempted)
 }

@@ -11,13 +11,14 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// PrunedField is a field of a custom resource that the manifest's CRD does not define. The API server would remove it.
+// PrunedField is a field of a custom resource that the manifest's CRD does not define. The API server would prune the
+// field.
 type PrunedField struct {
 	ID
 	Field string
 }
 
-// findPrunedField returns the first custom resource that would lose a field if the CRD replaced the live one, or nil.
+// findPrunedField returns the first custom resource field that would be pruned if crd replaced the live CRD, or nil.
 func (c *Comparer) findPrunedField(ctx context.Context, crd Object, live liveObject) (*PrunedField, error) {
 	spec := decode.Free{V: live.Spec}
 	for _, version := range spec.Below("versions").Items() {
@@ -33,7 +34,7 @@ func (c *Comparer) findPrunedField(ctx context.Context, crd Object, live liveObj
 		}
 		for _, item := range list.Items {
 			names := decode.Free{V: item["metadata"]}
-			for _, key := range []string{"apiVersion", "kind", "metadata", "status"} { // a controller writes the status again
+			for _, key := range []string{"apiVersion", "kind", "metadata", "status"} { // the controller rewrites the status anyway
 				delete(item, key)
 			}
 			if field := prunedFieldPath(item, installed, wanted); field != "" {
@@ -45,7 +46,8 @@ func (c *Comparer) findPrunedField(ctx context.Context, crd Object, live liveObj
 	return nil, nil
 }
 
-// schemaForVersion returns nil if the CRD lacks the version. The API server refuses that CRD if objects are stored in the version.
+// schemaForVersion returns the OpenAPI schema of a CRD version, or nil if the CRD lacks that version. The API server
+// rejects such a CRD if objects are still stored in that version.
 func (o Object) schemaForVersion(version string) any {
 	for _, v := range (decode.Free{V: o.body}).Below("spec", "versions").Items() {
 		if v.Text("name") == version {
@@ -55,8 +57,9 @@ func (o Object) schemaForVersion(version string) any {
 	return nil
 }
 
-// prunedFieldPath returns the path of a field of the value that the wanted schema would prune, or "". A field that has the
-// installed schema's default is nobody's data. Source: schema/pruning/algorithm.go of apiextensions-apiserver 0.34.
+// prunedFieldPath returns the path of the first field in value that the wanted schema would prune, or "". Fields that
+// equal the installed schema's default are ignored, because they hold no user data. Source:
+// schema/pruning/algorithm.go of apiextensions-apiserver 0.34.
 func prunedFieldPath(value, installed, wanted any) string {
 	if reflect.DeepEqual(installed, wanted) {
 		return ""
@@ -86,7 +89,7 @@ func prunedFieldPath(value, installed, wanted any) string {
 	return ""
 }
 
-// fieldSchema returns nil for a field that the schema does not define.
+// fieldSchema returns the schema of a field, or nil if the parent schema does not define the field.
 func fieldSchema(schema any, key string) any {
 	if own := decode.Inside(schema, "properties", key); own != nil {
 		return own
