@@ -1,5 +1,5 @@
-// Package kubeconfig writes a person's configuration for kubectl: into a file of its own, or into one with other
-// clusters. It also finds an address of the API that works from this computer.
+// Package kubeconfig writes a user's credential to a new kubeconfig, or merges it into an existing kubeconfig. It also
+// tests whether this computer reaches the API at an address. Start reading at Save.
 package kubeconfig
 
 import (
@@ -20,31 +20,32 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// Entry is one person's access to one cluster. Its cluster, its user and its context all have its Name.
+// Entry is one user's access to one cluster. Name is used for the cluster, the user and the context in the kubeconfig.
 type Entry struct {
 	Name   string
 	Server Server
-	// CA is that of the cluster, and Credential the person's.
+	// CA is the cluster's CA certificate. Credential is the user's client certificate and key.
 	CA         []byte
 	Credential credential.KeyPair
 }
 
-// SaveResult says what Save did.
+// SaveResult describes what Save has written.
 type SaveResult struct {
-	// Context is the name of the context. It has a number at its end if another cluster had the name already.
+	// Context is the name of the context. It has a numeric suffix if another cluster already used the name.
 	Context string
-	// Current is true if kubectl uses the context unless it is told otherwise.
+	// Current is true if the context is the file's current context.
 	Current bool
-	// Former is the path of a copy of the old file, if that was for a cluster with another CA.
+	// Former is the path of a copy of the old file. Save makes the copy if the old file was for a cluster with a
+	// different CA.
 	Former string
 }
 
-// ErrHasOtherEntries says that a file has more than the entry, which only a merge keeps.
+// ErrHasOtherEntries means that the file has other entries, which would be lost without a merge.
 var ErrHasOtherEntries = errors.New("it has other contents, which would be lost")
 
-// Save writes the entry into a file with mode 0600, or leaves the file as it is. With merge, everything else in the file
-// stays. Without it, Save replaces only a file with nothing but an entry of this name. If the file is one of the list
-// in KUBECONFIG, every name and the current context of that list keep their meaning.
+// Save atomically writes the entry to a file with mode 0600. With merge, the rest of the file is preserved. Without
+// merge, Save replaces a file only if it contains nothing but an entry with the same name. If the file is listed in
+// KUBECONFIG, Save does not shadow any name in the other listed files, and does not change the current context.
 func Save(path string, e Entry, merge bool) (SaveResult, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return SaveResult{}, err
@@ -55,7 +56,7 @@ func Save(path string, e Entry, merge bool) (SaveResult, error) {
 	}
 	defer unlock()
 	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target // the link stays
+		path = target // replace the target, not the symlink
 	} else if _, err := os.Readlink(path); err == nil {
 		return SaveResult{}, fmt.Errorf("%s is a link that leads nowhere: remove it, or name another file", path)
 	}
@@ -68,7 +69,7 @@ func Save(path string, e Entry, merge bool) (SaveResult, error) {
 		e.Name = names[0]
 		if ca := f.clusterCA(e.Name); ca != encodeBase64(e.CA) {
 			former = fmt.Sprintf("%s.%.4x", path, sha256.Sum256([]byte(ca)))
-			f.entryList("cluster").Content, f.entryList("user").Content = nil, nil // the context stays, it may have a namespace
+			f.entryList("cluster").Content, f.entryList("user").Content = nil, nil // keep the context, which may set a namespace
 		}
 	}
 	text, saved, err := f.encodeWithEntry(e)
@@ -84,7 +85,8 @@ func Save(path string, e Entry, merge bool) (SaveResult, error) {
 	return saved, replaceFile(path, text, path)
 }
 
-// replaceFile replaces a file, and gives it the owner of the file like, if that exists.
+// replaceFile atomically replaces the file at path. The parameter like names a file whose owner is copied, if that
+// file exists.
 func replaceFile(path string, text []byte, like string) error {
 	return durable.Write(path, func(file *os.File) error {
 		if err := preserveOwner(file, like); err != nil {
@@ -95,23 +97,23 @@ func replaceFile(path string, text []byte, like string) error {
 	})
 }
 
-// CheckCanSave returns the error that Save would have because of what is in the file now.
+// CheckCanSave returns the error that Save would return because of the file's current contents.
 func CheckCanSave(path, name string, merge bool) error {
 	_, err := loadTargetFile(path, name, merge)
 	return err
 }
 
-// lockTimeout is how long lock waits. kubectl holds the lock for milliseconds.
+// lockTimeout is how long lockFile waits for the lock. kubectl holds the lock only for milliseconds.
 var lockTimeout = 5 * time.Second
 
-// lockFile takes the lock that kubectl takes before it writes the file.
+// lockFile creates the same lock file that kubectl creates before it writes a kubeconfig.
 func lockFile(path string) (unlock func(), err error) {
 	path += ".lock"
 	for begin := time.Now(); ; time.Sleep(20 * time.Millisecond) {
 		file, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL, 0o600)
 		switch {
 		case err == nil:
-			return func() { _ = os.Remove(path) }, file.Close() // a lock that stays is reported the next time
+			return func() { _ = os.Remove(path) }, file.Close() // the next call reports a leftover lock file
 		case !errors.Is(err, fs.ErrExist):
 			return nil, err
 		case time.Since(begin) > lockTimeout:
@@ -120,14 +122,14 @@ func lockFile(path string) (unlock func(), err error) {
 	}
 }
 
-// maxFileSize is in bytes. A cluster takes some 6 KB.
+// maxFileSize is the size limit for a kubeconfig, in bytes. One cluster takes about 6 KB.
 const maxFileSize = 16 << 20
 
-// targetFile is the kubeconfig that gets the entry.
+// targetFile is the kubeconfig that Save writes the entry to.
 type targetFile struct {
 	configTree
 	original []byte
-	// otherFiles are the other files that kubectl reads together with this one.
+	// otherFiles are the other files in KUBECONFIG, which kubectl merges with this file.
 	otherFiles []configTree
 }
 
@@ -155,8 +157,8 @@ func (f targetFile) clusterCA(name string) string {
 	return stringAt(f.findEntry("cluster", name), "cluster", "certificate-authority-data")
 }
 
-// canUseName reports whether a name is free, or is that of an earlier entry for the cluster with this CA. In a list the
-// first file with a name wins, so a name of another file is never added.
+// canUseName reports whether a name is unused, or belongs to an earlier entry for the cluster with this CA. A name
+// from another file in KUBECONFIG is never added, because kubectl uses only the first definition of a name.
 func (f targetFile) canUseName(name, ca string) bool {
 	for _, kind := range entryKinds {
 		if f.findEntry(kind, name) == nil &&
@@ -171,8 +173,8 @@ func (f targetFile) canUseName(name, ca string) bool {
 	return (f.findEntry("cluster", name) == nil && f.findEntry("user", name) == nil) || f.clusterCA(name) == ca
 }
 
-// canSetCurrentContext reports whether there is no current context and no other context. People with several clusters may have
-// chosen to have no current one.
+// canSetCurrentContext reports whether there is neither a current context nor any other context. Users with several
+// clusters may have unset the current context on purpose.
 func (f targetFile) canSetCurrentContext(name string) bool {
 	return !slices.ContainsFunc(append(f.otherFiles, f.configTree), func(d configTree) bool {
 		return stringAt(d.Content[0], "current-context") != "" ||
@@ -180,7 +182,8 @@ func (f targetFile) canSetCurrentContext(name string) bool {
 	})
 }
 
-// encodeWithEntry returns the text of the file with the entry. What people have added to an earlier entry stays.
+// encodeWithEntry returns the file's contents with the entry added or updated. Fields that the user has added to an
+// existing entry are preserved.
 func (f targetFile) encodeWithEntry(e Entry) ([]byte, SaveResult, error) {
 	name, key := e.Name, encodeBase64(e.Credential.Key.Reveal())
 	for n := 2; !f.canUseName(name, encodeBase64(e.CA)); n++ {
@@ -189,7 +192,7 @@ func (f targetFile) encodeWithEntry(e Entry) ([]byte, SaveResult, error) {
 	values := map[string][][2]string{
 		"cluster": {{"certificate-authority-data", encodeBase64(e.CA)}, {"server", "https://" + e.Server.Address},
 			{"tls-server-name", e.Server.Name}},
-		// kubectl refuses a user that has both the data and a path.
+		// kubectl rejects a user that has both inline data and a file path.
 		"user": {{"client-certificate-data", encodeBase64(e.Credential.Certificate)}, {"client-key-data", key}, {"client-certificate", ""},
 			{"client-key", ""}},
 		"context": {{"cluster", name}, {"user", name}},

@@ -11,8 +11,8 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// loadOtherKubeconfigs returns the other files of KUBECONFIG, if that list has this one. It takes what kubectl takes: a file may
-// be missing or empty, need not say its kind, and only its first YAML document counts.
+// loadOtherKubeconfigs returns the other files in KUBECONFIG, if that list includes path. It is as lenient as kubectl:
+// a file may be missing or empty, may omit its kind, and only its first YAML document is read.
 func loadOtherKubeconfigs(path string) (others []configTree, err error) {
 	list := filepath.SplitList(os.Getenv("KUBECONFIG"))
 	isOwn := func(listed string) bool { return resolvePath(listed) == resolvePath(path) }
@@ -26,7 +26,7 @@ func loadOtherKubeconfigs(path string) (others []configTree, err error) {
 		var root yaml.Node
 		text, err := os.ReadFile(listed)
 		if err == nil && yaml.Unmarshal(text, &root) != nil {
-			err = fmt.Errorf("%s is not YAML", listed) // the parser's error may quote a key
+			err = fmt.Errorf("%s is not YAML", listed) // the parser's error could reveal a private key
 		}
 		if err != nil {
 			return nil, fmt.Errorf("cannot read the names in a file of KUBECONFIG: %w: fix it, or remove it from the list", err)
@@ -38,7 +38,7 @@ func loadOtherKubeconfigs(path string) (others []configTree, err error) {
 	return others, nil
 }
 
-// resolvePath returns an absolute path without links. The file need not exist.
+// resolvePath returns an absolute path without symlinks. The file need not exist.
 func resolvePath(path string) string {
 	if absolute, err := filepath.Abs(path); err == nil {
 		path = absolute

@@ -4,5 +4,5 @@ package kubeconfig
 
 import "os"
 
-// preserveOwner has nothing to do on Windows, where a new file gets the permissions of its folder.
+// preserveOwner does nothing on Windows, where a new file inherits the permissions of its directory.
 func preserveOwner(*os.File, string) error { return nil }

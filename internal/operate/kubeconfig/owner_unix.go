@@ -8,8 +8,9 @@ import (
 	"syscall"
 )
 
-// preserveOwner gives a new file the owner of the old one, for sudo with the user's HOME. In a folder such as /tmp it does
-// not, because anybody may have put the old file there to get the key.
+// preserveOwner gives a new file the owner of the old file, which matters when gen runs under sudo with the user's
+// HOME. It does nothing in a sticky directory such as /tmp, where anybody could have created the old file to obtain
+// the private key.
 func preserveOwner(file *os.File, old string) error {
 	info, err := os.Stat(old)
 	if err != nil {

@@ -13,22 +13,22 @@ import (
 	"time"
 )
 
-// Server is how kubectl reaches the API.
+// Server holds the address and TLS server name with which kubectl reaches the API.
 type Server struct {
 	// Address is HOST:PORT.
 	Address string
-	// Name is a name in the server's certificate. It is set if the certificate does not have the host, as behind a
-	// forwarded port.
+	// Name is the TLS server name. It is set only if the certificate does not include the host of Address, for example
+	// behind a forwarded port.
 	Name string
 }
 
-// defaultServerName is in the certificate of every API server that kubeadm makes.
+// defaultServerName is a DNS name that kubeadm puts into every API server certificate.
 const defaultServerName = "kubernetes"
 
-// dialTimeout is short, because an address that this computer cannot reach mostly gives no answer at all.
+// dialTimeout is short, because an unreachable address usually does not respond at all.
 const dialTimeout = 3 * time.Second
 
-// ProbeServer makes sure that the API of the cluster with this CA answers at an address.
+// ProbeServer verifies that an API server with a certificate from this CA answers at the address.
 func ProbeServer(ctx context.Context, address string, ca []byte) (Server, error) {
 	server := Server{Address: address}
 	err := server.tryHandshake(ctx, ca)
@@ -54,16 +54,17 @@ func (s Server) tryHandshake(ctx context.Context, ca []byte) error {
 	return err
 }
 
-// rbacPropagationTimeout is how long a request waits until the API server has seen a new ClusterRoleBinding.
+// rbacPropagationTimeout is how long a forbidden request is retried, because the API server may not have seen a new
+// ClusterRoleBinding yet.
 const rbacPropagationTimeout = 5 * time.Second
 
-// CheckAccess does what kubectl would do with the entry: it reads something that only somebody with rights may read.
+// CheckAccess verifies that the entry works, by sending an API request that requires authorization.
 func (e Entry) CheckAccess(ctx context.Context) error {
 	_, err := e.get(ctx, "/api/v1/namespaces/kube-system")
 	return err
 }
 
-// ReadyNodes returns the nodes that are Ready, each with the time at which its kubelet last said so.
+// ReadyNodes returns the last kubelet heartbeat time of each Ready Node, by Node name.
 func (e Entry) ReadyNodes(ctx context.Context) (map[string]time.Time, error) {
 	var nodes struct {
 		Items []struct {
@@ -94,7 +95,7 @@ func (e Entry) ReadyNodes(ctx context.Context) (map[string]time.Time, error) {
 	return ready, nil
 }
 
-// maxResponseSize has room for some thousand nodes.
+// maxResponseSize is large enough for a list of several thousand Nodes.
 const maxResponseSize = 64 << 20
 
 func (e Entry) get(ctx context.Context, path string) ([]byte, error) {
@@ -115,7 +116,7 @@ func (e Entry) get(ctx context.Context, path string) ([]byte, error) {
 			return nil, err
 		}
 		body, err := io.ReadAll(io.LimitReader(response.Body, maxResponseSize))
-		_ = response.Body.Close() // it was only read
+		_ = response.Body.Close() // the body was only read
 		switch {
 		case response.StatusCode == http.StatusOK:
 			return body, err

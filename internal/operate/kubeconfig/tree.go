@@ -11,17 +11,17 @@ import (
 	"muster/internal/decode"
 )
 
-// configTree is a kubeconfig as a tree, which keeps comments, order and keys that are unknown here.
+// configTree is a kubeconfig as a YAML node tree, which preserves comments, key order and unknown keys.
 type configTree struct{ *yaml.Node }
 
-// entryKinds are what a kubeconfig has lists of.
+// entryKinds are the kinds of named entries in a kubeconfig.
 var entryKinds = []string{"cluster", "user", "context"}
 
 func parseConfigTree(text []byte) (configTree, error) {
 	var root yaml.Node
 	decoder := yaml.NewDecoder(bytes.NewReader(bytes.ReplaceAll(decode.ToUTF8(text), []byte("\r\n"), []byte("\n"))))
 	if err := decoder.Decode(&root); err != nil && err != io.EOF {
-		return configTree{}, errors.New("it is not YAML") // the parser's error may quote a key
+		return configTree{}, errors.New("it is not YAML") // the parser's error could reveal a private key
 	}
 	var more any
 	if err := decoder.Decode(&more); more != nil || (err != nil && err != io.EOF) {
@@ -39,7 +39,7 @@ func parseConfigTree(text []byte) (configTree, error) {
 	return d, nil
 }
 
-// commentLines returns the lines of a text that are comments.
+// commentLines returns the lines of text that are YAML comments.
 func commentLines(text []byte) (comments []byte) {
 	for line := range bytes.Lines(decode.ToUTF8(text)) {
 		if bytes.HasPrefix(line, []byte("#")) {
@@ -49,7 +49,7 @@ func commentLines(text []byte) (comments []byte) {
 	return comments
 }
 
-// mappingValue returns the value of a key of a mapping, or nil.
+// mappingValue returns the value of a key in a YAML mapping, or nil.
 func mappingValue(mapping *yaml.Node, key string) *yaml.Node {
 	for i := 0; mapping != nil && mapping.Kind == yaml.MappingNode && i+1 < len(mapping.Content); i += 2 {
 		if mapping.Content[i].Value == key {
@@ -59,7 +59,7 @@ func mappingValue(mapping *yaml.Node, key string) *yaml.Node {
 	return nil
 }
 
-// stringAt returns the text below some keys, or "". Like kubectl, it follows aliases and merge keys.
+// stringAt returns the string at a path of keys, or "". Like kubectl, it follows aliases and merge keys.
 func stringAt(n *yaml.Node, keys ...string) string {
 	for _, key := range keys {
 		var merged map[string]yaml.Node
@@ -82,7 +82,7 @@ func stringAt(n *yaml.Node, keys ...string) string {
 	return n.Value
 }
 
-// ensureMappingValue returns the value of a key of a mapping. A key that is missing is added, with null.
+// ensureMappingValue returns the value of a key in a YAML mapping. It adds a missing key with a null value.
 func ensureMappingValue(mapping *yaml.Node, key string) *yaml.Node {
 	if mappingValue(mapping, key) == nil {
 		mapping.Content = append(mapping.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: key}, &yaml.Node{Kind: yaml.ScalarNode,
@@ -91,7 +91,8 @@ func ensureMappingValue(mapping *yaml.Node, key string) *yaml.Node {
 	return mappingValue(mapping, key)
 }
 
-// ensureOwnMapping makes a node a mapping of its own. An alias becomes a merge key, so that what it refers to does not change.
+// ensureOwnMapping converts a node into a mapping that is safe to edit. An alias becomes a mapping with a merge key,
+// so that edits do not change the alias target.
 func ensureOwnMapping(n *yaml.Node) *yaml.Node {
 	if was := *n; was.Kind == yaml.AliasNode {
 		*n = yaml.Node{Kind: yaml.MappingNode, Content: []*yaml.Node{{Kind: yaml.ScalarNode, Value: "<<"}, &was}}
@@ -101,7 +102,8 @@ func ensureOwnMapping(n *yaml.Node) *yaml.Node {
 	return n
 }
 
-// setString gives a key of a mapping a text, and keeps its anchor and comments. An empty text removes the key.
+// setString sets a key of a mapping to a string, and preserves the value's anchor and comments. An empty string
+// removes the key.
 func setString(mapping *yaml.Node, key, text string) {
 	if text != "" {
 		n := ensureMappingValue(mapping, key)
@@ -115,7 +117,8 @@ func setString(mapping *yaml.Node, key, text string) {
 	}
 }
 
-// entryList returns the list of a kind. kubectl writes null for an empty one.
+// entryList returns the list of clusters, users or contexts. It replaces null, which kubectl writes for an empty list,
+// with an empty sequence.
 func (d configTree) entryList(kind string) *yaml.Node {
 	list := ensureMappingValue(d.Content[0], kind+"s")
 	if list.Tag == "!!null" || (list.Kind == yaml.SequenceNode && len(list.Content) == 0) {
@@ -133,7 +136,7 @@ func (d configTree) findEntry(kind, name string) *yaml.Node {
 	return nil
 }
 
-// entryNames returns the names of all clusters, users and contexts, each once.
+// entryNames returns the names of all clusters, users and contexts, sorted and without duplicates.
 func (d configTree) entryNames() (names []string) {
 	for _, kind := range entryKinds {
 		for _, item := range d.entryList(kind).Content {
@@ -153,7 +156,7 @@ func (d configTree) encode() ([]byte, error) {
 	return text.Bytes(), err
 }
 
-// untagMergeKeys keeps the encoder from writing "!!merge <<" for "<<".
+// untagMergeKeys prevents the encoder from writing "!!merge <<" instead of "<<".
 func untagMergeKeys(n *yaml.Node) {
 	if n.Tag == "!!merge" {
 		n.Tag = ""
