@@ -1,5 +1,5 @@
-// Package probe tries what no object of the API shows: that a new pod on each node reaches other pods and a new
-// Service, and resolves its name.
+// Package probe runs network tests whose results no API object shows. It starts a pod on each node, and tests whether
+// the pod reaches other pods, reaches a new Service, and resolves the Service's name. Start reading at TestNodes.
 package probe
 
 import (
@@ -22,18 +22,18 @@ import (
 	"muster/internal/spec"
 )
 
-// testNode is a node with its pod, and what that has found.
+// testNode is a node under test, with its test pod and its results.
 type testNode struct {
 	*session.Node
 	path string
 	pod  kubeapi.Pod
-	// failure says why it has no pod, or why the pod could not be asked.
+	// failure is the error from starting the test pod, or from running a command in it.
 	failure error
 	mtu     int
-	// peers are the members that it has called, and missed has those that it has not reached, by check.
+	// peers are the nodes to which this node has sent traffic. missed lists the unreachable peers, by check name.
 	peers  []*testNode
 	missed map[string][]*testNode
-	// udpUnavailable is true if large packets cannot be tested.
+	// udpUnavailable is true if even a small UDP packet got no reply, so that large packets cannot be tested.
 	udpUnavailable bool
 	passed         []string
 	findings       []health.Finding
@@ -44,7 +44,7 @@ const FirewallMissingMessage = "its firewall rules were removed, for example by 
 
 type networkTest struct {
 	*session.Session
-	// ring are the members that have a pod.
+	// ring lists the nodes that have a test pod. Each node tests its two neighbours in the list.
 	ring    []*testNode
 	service struct {
 		Metadata kubeapi.Metadata
@@ -52,13 +52,13 @@ type networkTest struct {
 	}
 }
 
-// Run takes no Lease, and leaves out the nodes that are not Ready.
+// Run tests all Ready nodes of a cluster. It does not take the Lease.
 func Run(ctx context.Context, config session.Config, cluster *spec.Cluster) ([]health.Finding, error) {
 	config.DryRun = true
 	config.Show = func(*session.Plan) {}
 	var result Result
 	_, err := session.Run(ctx, config, cluster, func(ctx context.Context, s *session.Session) (_ session.Work, err error) {
-		s.API.RetryTimeout = 30 * s.PollInterval // nothing restarts
+		s.API.RetryTimeout = 30 * s.PollInterval // no API server restarts during the test, so a short timeout is enough
 		result, err = TestNodes(ctx, s, pick.Where(s.Nodes(), func(n *session.Node) bool { return n.Object.IsReady() }))
 		return session.Work{Plan: &session.Plan{}}, err
 	})
@@ -76,7 +76,8 @@ func TestNodes(ctx context.Context, s *session.Session, nodes session.Nodes) (Re
 	return buildResult(testNodes), cmp.Or(err, drop(ctx, pick.Where(testNodes, func(m *testNode) bool { return m.path != "" })))
 }
 
-// forEachTestNode notes a failure at its member, so that the others go on.
+// forEachTestNode calls do in parallel for the nodes that have not failed yet. It stores each error in its node, so
+// that the other nodes continue.
 func forEachTestNode(ctx context.Context, testNodes []*testNode, do func(context.Context, *testNode) error) error {
 	return session.InParallel(func(ctx context.Context, m *testNode) error {
 		if m.failure == nil {
@@ -111,7 +112,7 @@ func (t *networkTest) run(ctx context.Context, testNodes []*testNode) (err error
 		return err
 	}
 	if slices.ContainsFunc(t.ring, func(m *testNode) bool { return len(m.missed[CheckPodTraffic]) > 0 }) {
-		return nil // Services and DNS then fail by chance, on any node
+		return nil // without pod traffic, the Service and DNS tests would fail randomly on any node
 	}
 	return forEachTestNode(ctx, t.ring, t.testServiceAndDNS)
 }
@@ -141,13 +142,15 @@ func (t *networkTest) startPod(ctx context.Context, m *testNode) error {
 	return t.API.Get(ctx, path, &m.pod)
 }
 
-// createService gives it a pod as its owner, so that it goes with the pods that a killed run leaves.
+// createService creates the test Service with a test pod as its owner. If the run is killed, the Service is then
+// garbage-collected together with the leftover pods.
 func (t *networkTest) createService(ctx context.Context, owner kubeapi.Metadata) error {
 	type object = kubeapi.Object
 	owners := []object{{"apiVersion": "v1", "kind": "Pod", "name": owner.Name, "uid": owner.UID}}
 	err := t.API.Do(ctx, http.MethodPost, kubeapi.KubeSystemPath+"/services", object{
 		"metadata": object{"name": owner.Name, "ownerReferences": owners},
-		"spec":     object{"selector": t.PodLabels(true), "ports": []object{{"port": 9}}}, // the port of pod_network
+		// The port that the shell function pod_network connects to.
+		"spec": object{"selector": t.PodLabels(true), "ports": []object{{"port": 9}}},
 	}, nil)
 	if kubeapi.HasStatusCode(err, http.StatusConflict) {
 		return nil
@@ -157,7 +160,8 @@ func (t *networkTest) createService(ctx context.Context, owner kubeapi.Metadata)
 
 var errNoAnswer = errors.New("no answer")
 
-// canReach tries for a while, because routes and Services take some seconds to get to a node.
+// canReach reports whether the node's test pod reaches an IP address. It retries until limit, because routes and
+// Services take a few seconds to propagate to a node.
 func (t *networkTest) canReach(ctx context.Context, m *testNode, address string, limit time.Duration) (bool, error) {
 	err := t.Await(ctx, limit, func() error {
 		seen, err := t.Exec(ctx, m.path, "pod_network "+shell.Quote(address), nil)
@@ -172,7 +176,8 @@ func (t *networkTest) canReach(ctx context.Context, m *testNode, address string,
 	return err == nil, err
 }
 
-// testPeers calls both neighbours, which tells a node that is cut off from those next to it.
+// testPeers sends traffic to both neighbours in the ring. Two peers are needed to distinguish an isolated node from
+// its healthy neighbours.
 func (t *networkTest) testPeers(ctx context.Context, m *testNode) error {
 	i, size := slices.Index(t.ring, m), len(t.ring)
 	m.peers = []*testNode{t.ring[(i+1)%size], t.ring[(i+size-1)%size]}[:min(2, size-1)]
@@ -192,7 +197,7 @@ func (t *networkTest) testPeers(ctx context.Context, m *testNode) error {
 	return nil
 }
 
-// sendLargePacket takes the smaller MTU of the two pods, as TCP does.
+// sendLargePacket tests a packet with the smaller MTU of the two pods, which is the size that TCP would use.
 func (t *networkTest) sendLargePacket(ctx context.Context, m, peer *testNode) error {
 	seen, err := t.Exec(ctx, m.path, fmt.Sprintf("packet_sizes %d %s", min(m.mtu, peer.mtu), shell.Quote(peer.pod.Status.PodIP)), nil)
 	switch {

@@ -10,7 +10,7 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-// The checks of one node. gen apply stores these names in the cluster.
+// The names of the checks that run on each node. gen apply stores these names in the cluster.
 const (
 	CheckPodStart     = "pod start"
 	CheckPodTraffic   = "pod traffic"
@@ -19,14 +19,14 @@ const (
 	CheckDNS          = "DNS"
 )
 
-// AllChecks lists all checks.
+// AllChecks lists the names of all checks.
 var AllChecks = []string{CheckPodStart, CheckPodTraffic, CheckLargePackets, CheckServices, CheckDNS}
 
-// Result is the outcome of one test. A check that has neither passed nor a finding was skipped.
+// Result is the outcome of TestNodes. A check that is neither in Passed nor in Findings was skipped.
 type Result struct {
-	// Passed has checks by node.
+	// Passed lists the passed checks, by node name.
 	Passed map[string][]string
-	// Findings have the check in About.
+	// Findings lists the problems. The About field of a finding is the name of its check.
 	Findings []health.Finding
 }
 
@@ -61,12 +61,13 @@ func (m *testNode) evaluatePodStart() {
 	}
 }
 
-// failedWithAllPeers reports whether a check has failed with all of a member's peers.
+// failedWithAllPeers reports whether a check has failed between this node and all of its peers.
 func (m *testNode) failedWithAllPeers(check string) bool {
 	return len(m.peers) > 0 && len(m.missed[check]) == len(m.peers)
 }
 
-// unreachedPeers leaves out a peer that fails with everyone, unless the member does so too.
+// unreachedPeers returns the peers with which a check has failed. A peer that fails with all of its own peers is
+// considered the cause, and is omitted, unless this node fails with all peers too.
 func (m *testNode) unreachedPeers(check string) []*testNode {
 	return pick.Where(m.missed[check], func(peer *testNode) bool { return m.failedWithAllPeers(check) || !peer.failedWithAllPeers(check) })
 }
