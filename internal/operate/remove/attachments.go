@@ -17,8 +17,8 @@ import (
 	"muster/internal/operate/session"
 )
 
-// outOfServiceTaint lets the controller manager detach a volume that no kubelet has unmounted. Without it that takes six
-// minutes, or for ever. Source: KEP 2268.
+// outOfServiceTaint lets the controller manager detach volumes that the kubelet has not unmounted. Without the taint,
+// detaching takes six minutes, or never happens. Source: KEP 2268.
 var outOfServiceTaint = kubeapi.Taint{Key: "node.kubernetes.io/out-of-service", Value: "gen-remove", Effect: "NoExecute"}
 
 type volumeAttachment struct {
@@ -29,8 +29,9 @@ type volumeAttachment struct {
 	}
 }
 
-// listAttachedVolumes returns the volumes that are attached to the machine. Those of iSCSI and Fibre Channel have no
-// VolumeAttachment, and those of CSI leave the Node's status before they are detached.
+// listAttachedVolumes returns the volumes that are attached to the leaving node. It reads both VolumeAttachments and
+// the Node's status. iSCSI and Fibre Channel volumes have no VolumeAttachment, and CSI volumes disappear from the
+// Node's status before they are detached.
 func (r *removalRun) listAttachedVolumes(ctx context.Context) (names []string, err error) {
 	all, err := kubeapi.List[volumeAttachment](ctx, r.API, "/apis/storage.k8s.io/v1/volumeattachments")
 	for _, a := range all {
@@ -64,7 +65,9 @@ func (p *removalPlanner) planVolumeDetach(ctx context.Context) error {
 	return err
 }
 
-// detachAndDeregister deletes the Node last, because the taint needs it, and so do some CSI drivers.
+// detachAndDeregister removes a machine that gen does not stop itself, because it is powered off or has no Node. It
+// detaches the volumes before it deletes the Node, because the out-of-service taint and some CSI drivers need the
+// Node.
 func (r *removalRun) detachAndDeregister(ctx context.Context) error {
 	if !r.hasAttachedVolumes {
 		return r.deregisterNode(ctx)
@@ -102,7 +105,8 @@ func (r *removalRun) forceDetachVolumes(ctx context.Context) error {
 	return r.awaitVolumesDetached(ctx, nil)
 }
 
-// removeOutOfServiceTaint is for a Node that stays. It also works after Ctrl+C, and leaves a taint that people have set.
+// removeOutOfServiceTaint removes gen's taint from a Node whose removal has failed. It also works after Ctrl+C, and
+// keeps an out-of-service taint that a user has set.
 func (r *removalRun) removeOutOfServiceTaint(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 	defer cancel()
@@ -113,8 +117,8 @@ func (r *removalRun) removeOutOfServiceTaint(ctx context.Context) error {
 	})
 }
 
-// editTaints does nothing if the Node is gone, or is another machine's. It tries again, because the controller manager
-// writes the taints of a silent Node too.
+// editTaints updates the taints of the leaving Node. It does nothing if the Node was deleted or replaced. It retries,
+// because the controller manager also updates the taints of an unreachable Node.
 func (r *removalRun) editTaints(ctx context.Context, edit func([]kubeapi.Taint) []kubeapi.Taint) error {
 	return r.Await(ctx, 30*r.PollInterval, func() error {
 		node, err := r.getNodeIfSameUID(ctx)
@@ -126,7 +130,7 @@ func (r *removalRun) editTaints(ctx context.Context, edit func([]kubeapi.Taint) 
 	})
 }
 
-// getNodeIfSameUID returns the Node of the plan as it is now, or nil.
+// getNodeIfSameUID reads the leaving Node again. It returns nil if the Node was deleted or replaced since the plan.
 func (r *removalRun) getNodeIfSameUID(ctx context.Context) (*kubeapi.Node, error) {
 	var node kubeapi.Node
 	if err := r.API.Get(ctx, r.leaving.Path(), &node); err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) {
@@ -138,7 +142,8 @@ func (r *removalRun) getNodeIfSameUID(ctx context.Context) (*kubeapi.Node, error
 	return &node, nil
 }
 
-// awaitDrainedVolumes gives the kubelet the time to unmount, before it is stopped.
+// awaitDrainedVolumes waits for the volumes of the evicted pods to be detached, so that the kubelet can unmount them
+// before it is stopped.
 func (r *removalRun) awaitDrainedVolumes(ctx context.Context) error {
 	pods, err := r.ListPodsOnNode(ctx, r.leaving)
 	if err != nil {
@@ -158,7 +163,8 @@ func (r *removalRun) awaitDrainedVolumes(ctx context.Context) error {
 	return r.awaitVolumesDetached(ctx, inUse)
 }
 
-// awaitVolumesDetached only warns, because the CSI driver may be broken for good. It does not wait for volumes that are in use.
+// awaitVolumesDetached waits until all volumes except those in inUse are detached. A timeout is only a warning,
+// because the CSI driver may be permanently broken.
 func (r *removalRun) awaitVolumesDetached(ctx context.Context, inUse []string) error {
 	r.Progressf("  %s: waiting until its volumes are detached", r.Node)
 	return r.AwaitOrWarn(ctx, r.Timeout, func() error {
@@ -166,7 +172,7 @@ func (r *removalRun) awaitVolumesDetached(ctx context.Context, inUse []string) e
 			return err
 		}
 		if r.Off && !r.leaving.IsKubeletUnreachable() {
-			return nil // drop refuses
+			return nil // the machine is running again, so deregisterNode will refuse
 		}
 		names, err := r.listAttachedVolumes(ctx)
 		switch {

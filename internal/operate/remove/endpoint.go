@@ -20,7 +20,7 @@ import (
 	"muster/internal/spec"
 )
 
-// checkEndpoint returns why machines may not find the API without a control plane.
+// checkEndpoint returns refusal messages if the API endpoint may stop working without the leaving control plane.
 func (p *removalPlanner) checkEndpoint(ctx context.Context) []string {
 	endpoint := p.Kubeadm.Text("controlPlaneEndpoint")
 	host, port, err := net.SplitHostPort(endpoint)
@@ -52,9 +52,9 @@ func (p *removalPlanner) checkEndpoint(ctx context.Context) []string {
 
 var errMachineIsEndpoint = session.Permanent(errors.New("the endpoint has only this machine's addresses"))
 
-// verifyEndpointFailover returns nil if the endpoint leads to a control plane that stays, or is a VIP that one of them takes over.
-// The certificate identifies the API server that answers. Each staying control plane tries, because some load balancers
-// do not connect a machine to itself.
+// verifyEndpointFailover returns nil if the endpoint leads to a remaining control plane, or is a VIP that a remaining
+// control plane will take over. The responding API server is identified by its certificate. The test runs from each
+// remaining control plane, because some load balancers do not connect a machine to itself.
 func (p *removalPlanner) verifyEndpointFailover(ctx context.Context, host, port string) (err error) {
 	addresses := []string{host}
 	if _, notAnAddress := netip.ParseAddr(host); notAnAddress != nil {
@@ -97,7 +97,9 @@ func (p *removalPlanner) callTimeout() time.Duration {
 	return min(p.ScaleTimeout(60*p.PollInterval), p.Timeout)
 }
 
-// checkHostsFiles is for a cluster without an endpoint, whose machines know only the control planes of their /etc/hosts.
+// checkHostsFiles returns refusal messages unless /etc/hosts on each other Ready machine lists a healthy remaining
+// control plane. It applies to clusters without an external endpoint, whose machines find the API only through
+// /etc/hosts.
 func (p *removalPlanner) checkHostsFiles(ctx context.Context, host string) []string {
 	advice := "run " + p.Hints.Command("apply") + " first, with a spec that has all control planes"
 	record, err := change.ReadClusterRecord(ctx, p.API)
@@ -132,7 +134,7 @@ func (p *removalPlanner) checkHostsFiles(ctx context.Context, host string) []str
 	return nil
 }
 
-// resolveHost asks a machine for the IP addresses of a name.
+// resolveHost resolves a host name on a machine, and returns the IP addresses.
 func (p *removalPlanner) resolveHost(ctx context.Context, n *session.Node, host string) (addresses []string, err error) {
 	seen, err := p.Call(ctx, n, p.callTimeout(), "resolve "+shell.Quote(host), nil)
 	for line := range strings.Lines(seen["addresses"]) {

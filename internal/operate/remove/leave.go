@@ -44,13 +44,15 @@ func (r *removalRun) checkBeforeDrain(ctx context.Context) error {
 	if err := r.guard.Check(ctx); err != nil {
 		return err
 	}
-	if r.Force || rolling.IsCordonedByGen(r.leaving) { // the drain continues that of an interrupted run
+	// A node that gen has already cordoned resumes the drain of an interrupted run.
+	if r.Force || rolling.IsCordonedByGen(r.leaving) {
 		return nil
 	}
 	return r.guard.CheckEarlierRuns(ctx, r.leaving)
 }
 
-// checkAtEnd has nothing to check for a machine that was off, because its removal stops no pod.
+// checkAtEnd runs the Guard after the removal. It skips the Guard if the machine was off, because that removal stops
+// no running pods.
 func (r *removalRun) checkAtEnd(ctx context.Context) error {
 	if r.nodeConf == "" {
 		return nil
@@ -58,10 +60,11 @@ func (r *removalRun) checkAtEnd(ctx context.Context) error {
 	return r.guard.Check(ctx)
 }
 
-// stopAndDeregister starts the machine's job first, because nothing reaches a machine that has no Node.
+// stopAndDeregister removes a running machine. It first starts the job that stops the machine, because gen cannot
+// reach a machine after its Node is deleted. If deregistration fails, the job is canceled.
 func (r *removalRun) stopAndDeregister(ctx context.Context) error {
 	n := r.leaving
-	if err := r.checkBeforeLeaving(ctx); err != nil { // the drain may have taken minutes
+	if err := r.checkBeforeLeaving(ctx); err != nil { // check again, because the drain may have taken minutes
 		return errors.Join(err, r.drainer.Uncordon(ctx, n))
 	}
 	if err := r.sendLeaveJob(ctx); err != nil {
@@ -74,7 +77,8 @@ func (r *removalRun) stopAndDeregister(ctx context.Context) error {
 	return errors.Join(err, r.cancelLeaveJob(ctx))
 }
 
-// recheckAndDeregister checks once more, because the machine's job can be called back until the drop.
+// recheckAndDeregister repeats the quorum and health checks just before deregisterNode, which is the last moment at
+// which the machine's job can be canceled.
 func (r *removalRun) recheckAndDeregister(ctx context.Context) error {
 	if err := r.checkBeforeLeaving(ctx); err != nil {
 		return err
@@ -84,7 +88,7 @@ func (r *removalRun) recheckAndDeregister(ctx context.Context) error {
 
 func (r *removalRun) checkBeforeLeaving(ctx context.Context) error {
 	if r.leaving.IsControlPlane {
-		err := r.Await(ctx, min(60*r.PollInterval, r.Timeout), func() error { // the VIP may be moving
+		err := r.Await(ctx, min(60*r.PollInterval, r.Timeout), func() error { // retry, because the VIP may be moving
 			if refusals := r.checkQuorums(ctx); len(refusals) > 0 {
 				return fmt.Errorf("%s stays: %s", r.Node, refusals[0])
 			}
@@ -124,7 +128,7 @@ func (r *removalRun) sendLeaveJob(ctx context.Context) error {
 	return r.Send(ctx, j, session.MachineSetup{Runtime: conf.Text("RUNTIME_SERVICE"), Conf: []byte(r.nodeConf)})
 }
 
-// cancelLeaveJob ends the wait of the machine's job after the cluster has refused to drop it.
+// cancelLeaveJob rolls back the machine's waiting job after deregistration has failed, and uncordons the node.
 func (r *removalRun) cancelLeaveJob(ctx context.Context) error {
 	n := r.leaving
 	if r.RefreshNode(ctx, n) != nil {
@@ -137,7 +141,8 @@ func (r *removalRun) cancelLeaveJob(ctx context.Context) error {
 	return r.drainer.Uncordon(ctx, n)
 }
 
-// deregisterNode lets the rendezvous go first, so that the Node stays if it refuses.
+// deregisterNode reopens or revokes the name in the rendezvous, and then deletes the Node. In this order, the Node is
+// kept if the rendezvous refuses.
 func (r *removalRun) deregisterNode(ctx context.Context) error {
 	if err := r.CheckLease(ctx); err != nil {
 		return err
@@ -145,7 +150,8 @@ func (r *removalRun) deregisterNode(ctx context.Context) error {
 	if err := r.checkNodeUnchanged(ctx); err != nil {
 		return err
 	}
-	pods, err := r.listPodsIfPoweredOff(ctx) // before a blank machine can get some
+	// list the pods now, before a replacement machine can get pods under the same node name.
+	pods, err := r.listPodsIfPoweredOff(ctx)
 	if err != nil {
 		return err
 	}
@@ -164,7 +170,8 @@ func (r *removalRun) deregisterNode(ctx context.Context) error {
 	if !r.hasNode() {
 		return nil
 	}
-	only := object{"preconditions": object{"uid": r.leaving.Object.Metadata.UID}} // a blank machine may have joined already
+	// The UID protects the Node of a replacement machine that may have joined already.
+	only := object{"preconditions": object{"uid": r.leaving.Object.Metadata.UID}}
 	err = r.API.Do(ctx, http.MethodDelete, r.leaving.Path(), only, nil)
 	if err != nil && !kubeapi.HasStatusCode(err, http.StatusNotFound) && !kubeapi.HasStatusCode(err, http.StatusConflict) {
 		return err
@@ -178,7 +185,8 @@ func (r *removalRun) deregisterNode(ctx context.Context) error {
 	return r.retryWhileRendezvousBusy(ctx, r.Revoke)
 }
 
-// checkNodeUnchanged notices what has happened since the plan: a blank machine has joined, or one that was off has returned.
+// checkNodeUnchanged returns an error if, since the plan, a replacement machine has joined with the same name, or a
+// machine that was declared off reports again.
 func (r *removalRun) checkNodeUnchanged(ctx context.Context) error {
 	now := &session.Node{}
 	err := r.API.Get(ctx, r.leaving.Path(), &now.Object)
@@ -205,7 +213,8 @@ func (r *removalRun) retryWhileRendezvousBusy(ctx context.Context, tell func(con
 	})
 }
 
-// awaitRemainingControlPlanes ends when the control planes that were healthy are healthy again, without the member that has left.
+// awaitRemainingControlPlanes waits until etcd no longer lists the removed member, and the control planes that were
+// healthy before are healthy again.
 func (r *removalRun) awaitRemainingControlPlanes(ctx context.Context) error {
 	before := r.staying
 	err := r.Await(ctx, r.Timeout, func() error {
@@ -225,7 +234,8 @@ func (r *removalRun) awaitRemainingControlPlanes(ctx context.Context) error {
 	if err != nil || r.Off {
 		return err
 	}
-	// The drain of the next command could not find out that it has left. Nor can this run, if an interrupted one has
-	// deleted the Node, so it waits the whole time again.
+	// Wait for the nodes to reconnect here, because the next command's drain cannot detect that a control plane has
+	// just left. The time of the removal is unknown if an interrupted run has deleted the Node, so always wait the
+	// full time.
 	return r.controlPlane.SleepForReconnects(ctx, 0, r.Node+" has left")
 }

@@ -15,16 +15,17 @@ import (
 	"muster/internal/operate/session"
 )
 
-// removalPlanner makes the plan of a removal.
+// removalPlanner builds the plan of a removal.
 type removalPlanner struct {
 	*removalRun
 	plan *session.Plan
 }
 
-// buildPlan reads the cluster and the machine that leaves, and makes the plan. Unlike gen apply it needs no healthy cluster.
+// buildPlan inspects the cluster and the leaving machine, and fills in the plan. Unlike gen apply, it does not require
+// a healthy cluster.
 func (p *removalPlanner) buildPlan(ctx context.Context) error {
 	p.plan.ClusterVersion = p.Kubeadm.Text("kubernetesVersion")
-	if p.Off && p.hasNode() { // first, because other control planes may have died with it, and still count as Ready
+	if p.Off && p.hasNode() { // wait first, because other control planes may have died at the same time, and still appear Ready
 		if err := p.awaitKubeletUnreachable(ctx); err != nil {
 			return err
 		}
@@ -52,7 +53,7 @@ func (p *removalPlanner) buildPlan(ctx context.Context) error {
 	if p.Off {
 		return p.warnOfLostPods(ctx)
 	}
-	if p.nodeConf == "" { // it is refused
+	if p.nodeConf == "" { // the plan already refuses the removal
 		return nil
 	}
 	return p.drainer.NewForecast(p.plan, nil).PredictDrainForRemoval(ctx, p.leaving)
@@ -68,7 +69,7 @@ func findLeavingNode(all session.Nodes, config Config, request Request) (*sessio
 		names = append(names, n.Name)
 	}
 	if i := slices.Index(names, request.Node); i >= 0 {
-		all[i].IsControlPlane = all[i].IsControlPlane || request.IsControlPlane // its label may be gone
+		all[i].IsControlPlane = all[i].IsControlPlane || request.IsControlPlane // the Node's role label may have been removed
 		return all[i], nil
 	}
 	hints := config.Common.Hints
@@ -88,8 +89,8 @@ func findLeavingNode(all session.Nodes, config Config, request Request) (*sessio
 
 const powerOffAdvice = "power it off permanently, and add -off"
 
-// checkOffOrReachable makes sure that the machine is either off or in reach. If one that is only cut off lost its Node, a
-// StatefulSet's pod could run twice.
+// checkOffOrReachable refuses the removal unless the machine is declared off, or gen can reach it. If gen deleted the
+// Node of a machine that is only disconnected, a StatefulSet's pod could run twice.
 func (p *removalPlanner) checkOffOrReachable(ctx context.Context) error {
 	n := p.leaving
 	switch {
@@ -107,7 +108,8 @@ func (p *removalPlanner) checkOffOrReachable(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-// awaitKubeletUnreachable gives Kubernetes the time to notice that a machine is off, which is 50 seconds at most by default.
+// awaitKubeletUnreachable waits for Kubernetes to notice that the machine is off, which takes at most 50 seconds by
+// default. If the kubelet still reports after that time, the removal is refused.
 func (p *removalPlanner) awaitKubeletUnreachable(ctx context.Context) error {
 	n, reports := p.leaving, errors.New("Kubernetes has not noticed yet that it is off")
 	if !n.IsKubeletUnreachable() {
@@ -126,7 +128,8 @@ func (p *removalPlanner) awaitKubeletUnreachable(ctx context.Context) error {
 	return nil
 }
 
-// readRunningMachine waits for the job of an earlier run.
+// readRunningMachine reads node.conf and the pool name from the leaving machine. Except in a dry run, it also waits
+// for any job that an earlier run has left running.
 func (p *removalPlanner) readRunningMachine(ctx context.Context) error {
 	n := p.leaving
 	seen, err := p.Call(ctx, n, p.callTimeout(), "leaving", nil)
@@ -146,7 +149,7 @@ func (p *removalPlanner) readRunningMachine(ctx context.Context) error {
 	return nil
 }
 
-// describeChanges decides the fate of the name, and writes the plan's changes.
+// describeChanges decides whether the node's name is reopened, freed or revoked, and adds the changes to the plan.
 func (p *removalPlanner) describeChanges() {
 	n := p.leaving
 	note := func(needed bool, text string) {

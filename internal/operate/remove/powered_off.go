@@ -13,7 +13,8 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// needsBlockPolicy reports whether the API is to refuse a machine that gen could not stop.
+// needsBlockPolicy reports whether gen creates an admission policy that prevents the machine from registering again.
+// The policy is for a powered-off machine, whose kubelet gen could not disable.
 func (r *removalRun) needsBlockPolicy() bool { return r.Off && r.Readmits }
 
 func (p *removalPlanner) describePoweredOff() {
@@ -27,7 +28,8 @@ func (p *removalPlanner) describePoweredOff() {
 		"gen can prevent that only after gen apply has updated the rendezvous")
 }
 
-// warnOfLostPods only warns, because no drain could save the pods of a machine that is off.
+// warnOfLostPods warns of the pods that are lost with a powered-off machine. This is not a refusal, because no drain
+// could save these pods.
 func (p *removalPlanner) warnOfLostPods(ctx context.Context) error {
 	pods, err := rolling.ListPodsToEvict(ctx, p.Session, p.leaving)
 	if err != nil {
@@ -47,10 +49,12 @@ func (p *removalPlanner) warnOfLostPods(ctx context.Context) error {
 	return err
 }
 
-// createBlockPolicy has to come before the name is reopened, because the token of a blank machine ends the policy.
+// createBlockPolicy creates the ValidatingAdmissionPolicy that prevents the removed machine from registering again. It
+// must run before the name is reopened, because the rendezvous lifts the policy when it issues a join token to a
+// replacement machine.
 func (r *removalRun) createBlockPolicy(ctx context.Context) error {
 	name := rendezvous.RemovalPolicyName(r.Node)
-	if r.hasNode() { // a restore may have brought back the policy for an earlier machine
+	if r.hasNode() { // a restore may have brought back the policy for an earlier machine with this name
 		if err := r.API.Delete(ctx, rendezvous.AdmissionPoliciesPath+"/"+name); err != nil {
 			return err
 		}
@@ -70,8 +74,9 @@ func (r *removalRun) createBlockPolicy(ctx context.Context) error {
 		object{"policyName": name, "validationActions": []string{"Deny"}})
 }
 
-// blockPolicySpec spares a machine with another machine-id, which a restore of the policy would otherwise lock out. It gives no
-// reason, because a kubelet does not log the message of Forbidden.
+// blockPolicySpec returns a policy that denies the creation of the removed Node. A machine with a different machine-id
+// is allowed, so that a policy restored from a backup does not block the replacement. The policy sets no reason,
+// because the kubelet does not log the message of a Forbidden error.
 func (r *removalRun) blockPolicySpec(name string) object {
 	allowed := "false"
 	if id := r.leaving.Object.Status.NodeInfo.MachineID; id != "" {
@@ -87,7 +92,7 @@ func (r *removalRun) blockPolicySpec(name string) object {
 	}
 }
 
-// listPodsIfPoweredOff returns the pods of a machine that is off.
+// listPodsIfPoweredOff returns the pods on the leaving Node if the machine is powered off, and nil otherwise.
 func (r *removalRun) listPodsIfPoweredOff(ctx context.Context) ([]kubeapi.Pod, error) {
 	if !r.Off || !r.hasNode() {
 		return nil, nil
@@ -95,8 +100,8 @@ func (r *removalRun) listPodsIfPoweredOff(ctx context.Context) ([]kubeapi.Pod, e
 	return kubeapi.List[kubeapi.Pod](ctx, r.API, r.leaving.PodsPath())
 }
 
-// forceDeletePods does at once what Kubernetes would do a minute after the Node is gone. Until then the machine could start
-// them again, and their controllers would not replace them.
+// forceDeletePods deletes pods immediately. Kubernetes would delete them only a minute after their Node is gone. In
+// that minute, the machine could restart the pods, and their controllers would not replace them.
 func (r *removalRun) forceDeletePods(ctx context.Context, pods []kubeapi.Pod) {
 	for _, pod := range pods {
 		options := object{"gracePeriodSeconds": 0, "preconditions": object{"uid": pod.Metadata.UID}}

@@ -11,7 +11,8 @@ import (
 	"muster/internal/operate/session"
 )
 
-// readOtherControlPlanes finds the other control planes that are healthy, and returns the voting members of etcd.
+// readOtherControlPlanes sets r.staying to the other control planes that are healthy, and returns the voting members
+// of etcd.
 func (r *removalRun) readOtherControlPlanes(ctx context.Context) (voters []string, listErr error) {
 	r.staying = nil
 	for _, n := range r.Nodes().ControlPlanes() {
@@ -20,7 +21,7 @@ func (r *removalRun) readOtherControlPlanes(ctx context.Context) (voters []strin
 		}
 		h, err := r.controlPlane.ReadHealth(ctx, n, 10*r.PollInterval)
 		if err != nil || !h.APIIsReady || h.EtcdProblem != "" {
-			continue // it does not count as healthy
+			continue // the control plane does not count as healthy
 		}
 		r.staying = append(r.staying, n)
 		if len(voters) == 0 {
@@ -40,7 +41,8 @@ func votingMemberNames(members []rolling.EtcdMember) (names []string) {
 	return names
 }
 
-// checkQuorums returns why the cluster cannot do without a control plane.
+// checkQuorums returns refusals if the leaving node is the last control plane, or if etcd or the store might lose
+// quorum without it.
 func (r *removalRun) checkQuorums(ctx context.Context) []code.Message {
 	if len(r.Nodes().ControlPlanes()) == 1 && r.Nodes().ControlPlanes()[0] == r.leaving {
 		return []code.Message{code.LastControlPlane.Message("it is the only control plane, so the cluster would end: " +
@@ -70,7 +72,7 @@ func (r *removalRun) checkQuorums(ctx context.Context) []code.Message {
 	return nil
 }
 
-// backupAndRestoreAdvice says how to replace a control plane that cannot be removed.
+// backupAndRestoreAdvice returns the advice for replacing a control plane that cannot be removed.
 func (r *removalRun) backupAndRestoreAdvice() string {
 	return "run " + r.Hints.Command("backup", "FILE") + " and " + r.Hints.Command("restore", "FILE")
 }

@@ -1,4 +1,5 @@
-// Package remove takes a node out of the cluster. It erases no disk, and changes no other machine.
+// Package remove implements gen remove, which removes a node from the cluster. It erases no disk, and changes no other
+// machine. Start reading at Run. The safety checks begin in removalPlanner.buildPlan.
 package remove
 
 import (
@@ -15,13 +16,13 @@ import (
 	"muster/internal/plan"
 )
 
-// Config is one run.
+// Config configures one run of gen remove.
 type Config struct {
 	Common session.Config
 	Spec   *generate.Result
-	// Evict has the pods without a controller that the drain may end, as NAMESPACE/NAME.
+	// Evict lists the pods without a controller that the drain may evict, as NAMESPACE/NAME.
 	Evict []string
-	// Backup fetches a backup. If it is nil, the run takes none.
+	// Backup fetches a backup before a control plane is removed. If Backup is nil, no backup is taken.
 	Backup func(context.Context) error
 }
 
@@ -31,50 +32,57 @@ func (c Config) isInSpec(name string, pool bool) bool {
 	return slices.ContainsFunc(c.Spec.Machines, func(p plan.Machine) bool { return p.Config.Name == name && p.Config.Pool == pool })
 }
 
-// Request is the node that gen remove takes out of the cluster, and what the rendezvous knows of it.
+// Request names the node to remove. It also holds the user's flags, and the node's record from the rendezvous.
 type Request struct {
 	Node string
-	// Off says that the machine is switched off. LoseVolumes accepts the loss of local volumes, and Force that of pods too.
+	// Off declares that the machine is powered off. LoseVolumes accepts the loss of local volumes. Force also accepts
+	// the loss of pods.
 	Off, LoseVolumes, Force bool
-	// HasRecord is true if the rendezvous has a record of the name. The next three are from that record.
+	// HasRecord is true if the rendezvous has a record of the name. IsControlPlane, Revoked and Pool come from that
+	// record.
 	HasRecord, IsControlPlane, Revoked bool
 	Pool                               string
-	// PoolUnknown is true for a worker whose name was freed, if the record does not say whether it was of a pool.
+	// PoolUnknown is true for a worker whose name was freed, if the record does not show whether the worker belonged
+	// to a pool.
 	PoolUnknown bool
-	// Readmits is true if each rendezvous that answers ends the policy that keeps a removed machine out.
+	// Readmits is true if every reachable rendezvous is new enough to lift the admission policy that blocks a removed
+	// machine.
 	Readmits bool
 	Rendezvous
 }
 
-// Rendezvous does its part in the removal of one node.
+// Rendezvous performs the rendezvous calls for the removal of one node.
 type Rendezvous interface {
-	// CheckStore returns an error if its store would lose its quorum.
+	// CheckStore returns an error if the store would lose its quorum without the node.
 	CheckStore(context.Context) error
-	// Reopen deletes the Node and the members of etcd and the store, and lets a machine join with the name.
+	// Reopen deletes the Node, removes it from etcd and the store, and allows a new machine to join with the same
+	// name.
 	Reopen(context.Context) error
-	// Revoke removes the member of the store and, once the Node is gone, that of etcd.
+	// Revoke revokes the name, and removes the node from the store's members. If the Node is already deleted, Revoke
+	// also removes the etcd member.
 	Revoke(context.Context) error
 }
 
-// ErrBusy is a part of an error of the Rendezvous that may pass, as while a leader is elected.
+// ErrBusy marks a transient Rendezvous error, for example during a leader election.
 var ErrBusy = errors.New("no control plane can do it now")
 
-// NameState says what becomes of the name of a node that is removed.
+// NameState is the state of a node's name after the removal.
 type NameState string
 
 const (
-	// NameReopened is a node of the spec, which a blank machine can replace.
+	// NameReopened means that the node is in the spec, and a blank machine can replace it.
 	NameReopened NameState = "reopened"
-	// NameFreed is a machine of a pool, whose place and name another one can take.
+	// NameFreed means that the node belonged to a pool, and another machine can take its slot and its name.
 	NameFreed NameState = "freed"
-	// NameRevoked is a name with which no machine can join.
+	// NameRevoked means that no machine can join with the name.
 	NameRevoked NameState = "revoked"
 )
 
-// Outcome is what people have to know after a removal.
+// Outcome holds the results of a removal that are reported to the user.
 type Outcome struct {
 	NameState NameState
-	// LostClaims have lost their local volumes, and are still Bound. Each is NAMESPACE/NAME.
+	// LostClaims lists the PersistentVolumeClaims that have lost their local volumes but are still Bound, as
+	// NAMESPACE/NAME.
 	LostClaims []string
 }
 
@@ -88,19 +96,20 @@ type removalRun struct {
 	controlPlane *rolling.ControlPlane
 	drainer      *rolling.Drainer
 	guard        *rolling.Guard
-	// leaving has an empty Node if the cluster has none.
+	// leaving is the node to remove. Its Object is empty if the cluster has no Node with that name.
 	leaving   *session.Node
 	nameState NameState
-	// nodeConf is the node.conf of a machine that runs, and empty for one that is off.
+	// nodeConf is the node.conf of the running machine. It is empty if the machine is off, has no Node, or was not
+	// read because of a refusal.
 	nodeConf string
-	// staying are the other control planes that are healthy.
+	// staying lists the other control planes that are healthy.
 	staying    []*session.Node
 	lostClaims []string
-	// hasAttachedVolumes is true if its Node has volumes to detach.
+	// hasAttachedVolumes is true if the leaving Node has volumes to detach.
 	hasAttachedVolumes bool
 }
 
-// Run returns the plan if it came as far as showing one.
+// Run plans and performs the removal of a node. It returns the plan if the plan was shown, even if a later step fails.
 func Run(ctx context.Context, config Config, request Request) (shown *session.Plan, outcome Outcome, err error) {
 	if version := config.version(); !version.SupportsGenApply() {
 		return nil, outcome, fmt.Errorf("gen remove needs Kubernetes 1.31 or later, and the spec has %s: see docs/by-hand.md", version)

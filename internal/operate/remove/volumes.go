@@ -36,13 +36,14 @@ func (v persistentVolume) isUsedBy(pod kubeapi.Pod) bool {
 	return false
 }
 
-// localData is what only the leaving machine may have.
+// localData lists the data that may exist only on the leaving machine.
 type localData struct {
-	// claims are Bound, as NAMESPACE/NAME. others describes the rest.
+	// claims lists the Bound claims, as NAMESPACE/NAME. others describes unbound volumes and hostPath directories.
 	claims, others []string
 }
 
-// findLocalData counts a volume as local unless gen can see that its data is elsewhere.
+// findLocalData returns the data that the removal may lose. A volume counts as local unless gen can see that its data
+// is elsewhere.
 func (p *removalPlanner) findLocalData(ctx context.Context) (found localData, err error) {
 	volumes, err := p.listPersistentVolumes(ctx)
 	if err != nil {
@@ -68,8 +69,9 @@ func (p *removalPlanner) findLocalData(ctx context.Context) (found localData, er
 	return found, err
 }
 
-// isLocalVolume is false for a volume that is bound to its zone. A directory that any node may mount has its data where its pod
-// is, so it is not local if only pods on other nodes use it, or if each node has such a pod.
+// isLocalVolume reports whether a PersistentVolume may keep its data only on the leaving node. A zonal volume is not
+// local. A directory that other nodes may mount too has its data on the node of the pod that uses it. Such a directory
+// is not local if only DaemonSet pods, or pods on other nodes, use it.
 func (p *removalPlanner) isLocalVolume(ctx context.Context, v persistentVolume) (bool, error) {
 	affinity := v.Spec.NodeAffinity.Required
 	isDirectory := v.Spec.Local != nil || v.Spec.HostPath != nil
@@ -92,7 +94,7 @@ func (p *removalPlanner) isLocalVolume(ctx context.Context, v persistentVolume) 
 // volatileDirectories are empty after each boot.
 var volatileDirectories = []string{"/dev", "/proc", "/sys", "/run", "/var/run"}
 
-// writableHostPaths returns the hostPath volumes in which a pod can keep data.
+// writableHostPaths returns the hostPath volumes in which a pod can store persistent data.
 func writableHostPaths(pod kubeapi.Pod) (paths []string) {
 	writes := map[string]bool{}
 	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
@@ -111,7 +113,8 @@ func writableHostPaths(pod kubeapi.Pod) (paths []string) {
 	return paths
 }
 
-// checkLocalDataLoss names all local data, because people consent to the loss of each part.
+// checkLocalDataLoss refuses the removal if local data would be lost, unless the user accepts the loss. The messages
+// list every item, because the user consents to the loss of each.
 func (p *removalPlanner) checkLocalDataLoss(ctx context.Context) error {
 	found, err := p.findLocalData(ctx)
 	if err != nil {
