@@ -10,7 +10,7 @@ import (
 	"muster/templates"
 )
 
-// packedScriptCache has the results of packApplyScript, and compressors has writers of gzip, which take a MiB each.
+// packedScriptCache caches the results of packApplyScript. gzipWriterPool reuses gzip writers, which take a MiB each.
 var (
 	packedScriptCache sync.Map
 	gzipWriterPool    = sync.Pool{New: func() any {
@@ -19,7 +19,8 @@ var (
 	}}
 )
 
-// packApplyScript returns the beginning of each job's archive, which is most of it. gzip reads the parts as one stream.
+// packApplyScript returns the compressed apply.sh, which is the first and largest part of each job's archive. gzip
+// reads the concatenated parts as one stream.
 func packApplyScript(manager string) ([]byte, error) {
 	if packed, known := packedScriptCache.Load(manager); known {
 		return packed.([]byte), nil
@@ -36,7 +37,8 @@ func packApplyScript(manager string) ([]byte, error) {
 	return packed, nil
 }
 
-// packTarGzipPart returns a part of a tar.gz. end is Close for the last part, and Flush for another.
+// packTarGzipPart returns one part of a tar.gz archive. end is tar.Writer.Close for the last part, and
+// tar.Writer.Flush for any other part.
 func packTarGzipPart(files map[string][]byte, end func(*tar.Writer) error) ([]byte, error) {
 	var packed bytes.Buffer
 	compressor := gzipWriterPool.Get().(*gzip.Writer)

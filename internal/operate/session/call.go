@@ -19,13 +19,13 @@ import (
 	"muster/templates"
 )
 
-// CallResults are those of a call, by their names.
+// CallResults holds the named values that a shell function on a machine has returned.
 type CallResults map[string]string
 
-// Trimmed returns an answer of one line.
+// Trimmed returns a single-line result without surrounding whitespace.
 func (a CallResults) Trimmed(name string) string { return strings.TrimSpace(a[name]) }
 
-// FormatBashArrays returns variables as arrays of bash.
+// FormatBashArrays formats variables as bash array assignments.
 func FormatBashArrays(variables map[string][]string) (text string) {
 	for _, name := range slices.Sorted(maps.Keys(variables)) {
 		var words []string
@@ -39,9 +39,9 @@ func FormatBashArrays(variables map[string][]string) (text string) {
 
 var applyCallsScript = sync.OnceValue(templates.ApplyCalls)
 
-// Exec runs a line with the functions of templates.ApplyCalls as root on a pod's machine, once.
-// It stays in the pod's network, which is the machine's unless the pod was made to try the pod network. A deadline of
-// ctx takes the place of the usual one.
+// Exec runs a line of bash as root on the machine that hosts the pod, without retries. The line can use the functions
+// of templates.ApplyCalls. It runs in the pod's network namespace, which is the host network except in network test
+// pods. A deadline in ctx replaces the default timeout.
 func (s *Session) Exec(ctx context.Context, pod, line string, input []byte) (CallResults, error) {
 	deadline, has := ctx.Deadline()
 	if !has {
@@ -49,7 +49,7 @@ func (s *Session) Exec(ctx context.Context, pod, line string, input []byte) (Cal
 	}
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	script := fmt.Appendf(nil, "{\n%s%s\necho ' end'\n}", applyCallsScript(), line) // bash runs no part of a block that was cut
+	script := fmt.Appendf(nil, "{\n%s%s\necho ' end'\n}", applyCallsScript(), line) // bash runs no part of a truncated { } block
 	command := []string{"/usr/bin/nsenter", "-t", "1", "-m", "-u", "-i", "-p", "--",
 		"/bin/bash", "-c", fmt.Sprintf(`eval "$(/usr/bin/head -c %d)"`, len(script))}
 	output, err := s.API.Exec(ctx, pod, command, append(script, input...))
@@ -59,7 +59,7 @@ func (s *Session) Exec(ctx context.Context, pod, line string, input []byte) (Cal
 	answers := CallResults{}
 	for line := range strings.Lines(string(output)) {
 		encoded, name, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
-		if text, err := base64.StdEncoding.DecodeString(encoded); err == nil { // other lines are stray output, and no answers
+		if text, err := base64.StdEncoding.DecodeString(encoded); err == nil { // other lines are stray output, and are ignored
 			answers[name] = string(text)
 		}
 	}
@@ -69,7 +69,8 @@ func (s *Session) Exec(ctx context.Context, pod, line string, input []byte) (Cal
 	return answers, nil
 }
 
-// Call repeats Exec while the machine is out of reach, and makes its pod when it has none.
+// Call runs Exec on a machine, and retries while the machine is unreachable, up to limit. It starts gen's pod on the
+// machine if necessary.
 func (s *Session) Call(ctx context.Context, n *Node, limit time.Duration, line string, input []byte) (answers CallResults, err error) {
 	failures := 0
 	err = s.Await(ctx, limit, func() (err error) {
@@ -85,7 +86,8 @@ func (s *Session) Call(ctx context.Context, n *Node, limit time.Duration, line s
 		if answers, err = s.Exec(ctx, n.pod, line, input); err == nil {
 			return nil
 		}
-		if errors.Is(err, kubeapi.ErrCommandFailed) { // so does a command that a restart has killed
+		// retry a few times, because a command that a restart has killed fails in the same way.
+		if errors.Is(err, kubeapi.ErrCommandFailed) {
 			failures++
 		}
 		if failures == 3 {
@@ -103,13 +105,13 @@ func (s *Session) Call(ctx context.Context, n *Node, limit time.Duration, line s
 	return answers, err
 }
 
-// adviceForCallError returns what to do about a call that has failed, or "".
+// adviceForCallError returns a suggested fix for a failed call, or "".
 func adviceForCallError(err error) string {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return "; a longer -timeout gives a slow machine more time"
 	}
-	// A control plane has joined with a newer kubeadm than the cluster's. From 1.35.5 and 1.36.1 on its API server needs a
-	// binding that only kubeadm init and kubeadm upgrade apply create.
+	// This error occurs if a control plane has joined with a newer kubeadm than the cluster's. From 1.35.5 and 1.36.1
+	// on, its API server needs a ClusterRoleBinding that only kubeadm init and kubeadm upgrade apply create.
 	if !strings.Contains(err.Error(), "user=kube-apiserver-kubelet-client") {
 		return ""
 	}

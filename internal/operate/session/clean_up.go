@@ -21,12 +21,13 @@ const (
 	runUserPrefix           = "gen-apply-"
 )
 
-// NewUserName returns a name for one run.
+// NewUserName returns a random Kubernetes user name for one run.
 func NewUserName() string { return runUserPrefix + randomName() }
 
 func randomName() string { return strings.ToLower(rand.Text()[:8]) }
 
-// cleanUp also runs after Ctrl+C. The holder of the Lease removes what killed runs have left too.
+// cleanUp deletes the run's pods and its ClusterRoleBinding, and releases the Lease. It also runs after Ctrl+C. If the
+// run holds the Lease of a verified cluster, cleanUp also removes the leftovers of killed runs.
 func (s *Session) cleanUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 	defer cancel()
@@ -49,13 +50,14 @@ func (s *Session) cleanUp(ctx context.Context) error {
 	return nil
 }
 
-// cleanUpMachines removes downloads, and reports whether a job may still run on a control plane. One that does not
-// answer may be restarting its kubelet or etcd.
+// cleanUpMachines deletes downloads from the machines, and reports whether a job may still be running on a control
+// plane. A control plane that does not answer counts as busy, because it may be restarting its kubelet or etcd.
 func (s *Session) cleanUpMachines(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 	var busy atomic.Bool
-	_ = InParallel(func(ctx context.Context, n *Node) error { // only root can read what stays, and the next run tries again
+	// errors are ignored: only root can read the leftover files, and the next run tries again.
+	_ = InParallel(func(ctx context.Context, n *Node) error {
 		seen, err := s.Exec(ctx, n.pod, "clean_up", nil)
 		if n.IsControlPlane && (err != nil || strings.HasPrefix(seen["state"], "running")) {
 			busy.Store(true)
@@ -65,7 +67,7 @@ func (s *Session) cleanUpMachines(ctx context.Context) bool {
 	return busy.Load()
 }
 
-// deleteOtherRunsBindings removes the rights of other runs. One that lives logs in again.
+// deleteOtherRunsBindings deletes the ClusterRoleBindings of other runs. A run that is still alive logs in again.
 func (s *Session) deleteOtherRunsBindings(ctx context.Context) error {
 	others, err := kubeapi.List[struct{ Metadata kubeapi.Metadata }](ctx, s.API, clusterRoleBindingsPath)
 	for _, b := range others {

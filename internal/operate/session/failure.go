@@ -10,17 +10,17 @@ import (
 	"muster/templates"
 )
 
-// JobFailure is a job that has ended without its change.
+// JobFailure is the error for a job that has ended without completing its change.
 type JobFailure struct {
-	// Outcome is "undone" if the machine is healthy again, and "failed" if it is not.
+	// Outcome is "undone" if the machine is healthy again after the rollback, and "failed" if it is not.
 	Outcome, Step, Log string
-	// IsIrreversible is true if a step without an undo has begun.
+	// IsIrreversible is true if the job has started a step that cannot be rolled back.
 	IsIrreversible bool
-	// ConfirmErr is why gen has not confirmed the job, or nil.
+	// ConfirmErr is the reason why gen has not confirmed the job, or nil.
 	ConfirmErr error
 }
 
-// Summary says what has become of the machine.
+// Summary names the failed step, and describes the resulting state of the machine.
 func (f *JobFailure) Summary() string {
 	text := "the step " + f.Step + " failed"
 	switch {
@@ -46,7 +46,7 @@ func (f *JobFailure) Error() string {
 	return text
 }
 
-// IsRolledBack reports whether a failure has left the machine healthy and as it was.
+// IsRolledBack reports whether err is a JobFailure after which the machine is healthy and unchanged.
 func IsRolledBack(err error) bool {
 	var failure *JobFailure
 	return errors.As(err, &failure) && failure.Outcome == "undone" && !failure.IsIrreversible

@@ -14,13 +14,14 @@ import (
 	"muster/templates"
 )
 
-// AwaitOrphanedJob follows a job whose run has ended or given it up. It undoes itself if it needs a confirmation.
+// AwaitOrphanedJob waits for a job whose run has ended or abandoned it. If the job needs a confirmation, it rolls
+// back.
 func (s *Session) AwaitOrphanedJob(ctx context.Context, n *Node) error {
 	return s.followJob(ctx, n, nil)
 }
 
-// followJob shows the steps of the machine's job until it has ended, or has come to its step Until. own is nil for the
-// job of another run.
+// followJob prints the steps of a machine's job until the job ends, or reaches the step in Job.Until. The parameter
+// own is nil for an orphaned job.
 func (s *Session) followJob(ctx context.Context, n *Node, own *Job) error {
 	p := &jobProgress{poller: s.Poller, machine: n, step: "start", since: time.Now(), lastPrinted: time.Now()}
 	defer RunPeriodically(ctx, s.PollInterval, p.printReminder)()
@@ -47,7 +48,7 @@ func (s *Session) followJob(ctx context.Context, n *Node, own *Job) error {
 		case outcome != "running":
 			return &JobFailure{outcome, step, s.Hints.Relayed(seen["log"]), hasIrreversibleStep(append(begun, step)), confirmErr}
 		case step != "start":
-			p.printStep(step) // the undo is no step, and the job of an earlier release lists none
+			p.printStep(step) // the list of started steps omits the rollback, and is empty for the job of an earlier release
 		}
 		if own != nil && own.Until.Name != "" && step == own.Until.Name {
 			return nil
@@ -61,7 +62,8 @@ func (s *Session) followJob(ctx context.Context, n *Node, own *Job) error {
 	}
 }
 
-// confirmJob goes through a new pod, which shows that the machine still starts one.
+// confirmJob runs the job's Check, and then confirms the job. It uses a new pod, which proves that the machine can
+// still start pods.
 func (s *Session) confirmJob(ctx context.Context, j *Job) error {
 	if err := j.Check(ctx); err != nil {
 		return err
@@ -74,7 +76,7 @@ func (s *Session) confirmJob(ctx context.Context, j *Job) error {
 	return errors.Join(err, s.DeletePod(ctx, pod))
 }
 
-// jobProgress is what people know of a job.
+// jobProgress tracks which steps of a job have been printed.
 type jobProgress struct {
 	poller  *Poller
 	machine *Node
@@ -91,7 +93,7 @@ func (p *jobProgress) printStartedSteps(steps []string) {
 	}
 }
 
-// printLockHolder names each holder of the package manager's lock once.
+// printLockHolder prints the process that holds the package manager's lock, whenever the holder changes.
 func (p *jobProgress) printLockHolder(holder string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -101,7 +103,7 @@ func (p *jobProgress) printLockHolder(holder string) {
 	}
 }
 
-// printStep names a step once.
+// printStep prints a step, unless it was already printed.
 func (p *jobProgress) printStep(step string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -115,7 +117,7 @@ func (p *jobProgress) printStep(step string) {
 	p.poller.PrintStep(p.machine, "step %s", step)
 }
 
-// printReminder repeats the present step, also while the API is away and no call returns.
+// printReminder periodically prints the current step again, even while the API is unavailable and no call returns.
 func (p *jobProgress) printReminder() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -12,22 +12,23 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-// ErrFinalCheckFailed says that a run has done all its work, and that its final check has not passed.
+// ErrFinalCheckFailed means that a run has completed all its phases, but its final check has not passed.
 var ErrFinalCheckFailed = errors.New("all steps are done")
 
-// healthTracker compares the cluster's health report with the one from before the run. Existing problems do not block
-// the run, because it may fix them.
+// healthTracker compares the cluster's health report with the report from before the run. Existing problems do not
+// block the run, because the run may fix them.
 type healthTracker struct {
 	readFindings func(context.Context) ([]health.Finding, error)
 
 	mutex sync.Mutex
-	// before has the findings of the first complete report. Until then, it has those of the first partial one.
+	// before holds the findings of the first complete report. Until a report is complete, it holds the findings of the
+	// first partial report.
 	before              []health.Finding
 	hasRead, isComplete bool
 }
 
-// read returns the findings, and an error if some may be missing. A rendezvous that is too old for a report is no
-// error, because the run may be its update.
+// read returns the current findings, and an error if they may be incomplete. A rendezvous that is too old to provide a
+// report is not an error, because this run may update it.
 func (r *healthTracker) read(ctx context.Context) ([]health.Finding, error) {
 	if r.readFindings == nil {
 		return nil, nil
@@ -53,17 +54,19 @@ func (r *healthTracker) existedBeforeRun(matches func(health.Finding) bool) bool
 	return slices.ContainsFunc(r.before, matches)
 }
 
-// hasMovedFromOtherNode reports whether a pod had its problem on another node before the run.
+// hasMovedFromOtherNode reports whether a finding is about a pod that had the same problem on another node before the
+// run.
 func (r *healthTracker) hasMovedFromOtherNode(f health.Finding) bool {
 	return f.Movable && r.existedBeforeRun(func(old health.Finding) bool { return old.About == f.About && old.Machine != f.Machine })
 }
 
-// isBrokenFinding leaves out the mark of a broken machine, which the run reads itself.
+// isBrokenFinding reports whether a finding has the level Broken. It excludes the finding for a machine that gen has
+// marked broken, because the run reads that mark itself.
 func isBrokenFinding(f health.Finding) bool {
 	return f.Level == health.SeverityBroken && f.About != health.AboutChange
 }
 
-// warnOfProblems reads the first report, and writes its findings into the plan.
+// warnOfProblems reads the initial health report, and adds its problems to the plan as warnings.
 func (s *Session) warnOfProblems(ctx context.Context, plan *Plan) {
 	var found []health.Finding
 	err := s.Await(ctx, 3*s.PollInterval, func() (err error) {
@@ -81,7 +84,8 @@ func (s *Session) warnOfProblems(ctx context.Context, plan *Plan) {
 	}
 }
 
-// readHealth returns the findings that it could read, also with an InconclusiveError.
+// readHealth returns the current findings. If the report is incomplete, it returns the available findings together
+// with an InconclusiveError.
 func (s *Session) readHealth(ctx context.Context) ([]health.Finding, error) {
 	found, err := s.health.read(ctx)
 	if err != nil {
@@ -90,8 +94,8 @@ func (s *Session) readHealth(ctx context.Context) ([]health.Finding, error) {
 	return found, nil
 }
 
-// Problems returns what is broken on the machines, by their names. It returns the problems that it could read, also
-// with an InconclusiveError.
+// Problems returns the Broken findings, by machine name. If the report is incomplete, it returns the available
+// findings together with an InconclusiveError.
 func (s *Session) Problems(ctx context.Context) (map[string][]health.Finding, error) {
 	found, err := s.readHealth(ctx)
 	problems := map[string][]health.Finding{}
@@ -103,7 +107,7 @@ func (s *Session) Problems(ctx context.Context) (map[string][]health.Finding, er
 	return problems, err
 }
 
-// Overview returns nil if no rendezvous gives one.
+// Overview returns the cluster's health overview, or nil if no rendezvous provides one.
 func (s *Session) Overview(ctx context.Context) *health.Overview {
 	if s.overview == nil {
 		return nil
@@ -111,7 +115,8 @@ func (s *Session) Overview(ctx context.Context) *health.Overview {
 	return s.overview(ctx)
 }
 
-// isNewFinding takes nothing for new on a machine that was dead, or that a pool has started or stopped meanwhile.
+// isNewFinding reports whether a finding has appeared during the run. It ignores machines that were already down, and
+// pool machines that have started or stopped during the run.
 func (s *Session) isNewFinding(f health.Finding) bool {
 	explains := func(old health.Finding) bool {
 		return old.HasSameCause(f) || (old.Machine == f.Machine && old.About == health.AboutNode)
@@ -121,7 +126,7 @@ func (s *Session) isNewFinding(f health.Finding) bool {
 	return !isOld && (f.Machine == "" || slices.ContainsFunc(s.Nodes(), counts))
 }
 
-// executeWork goes through the phases that change something, and checks the cluster afterwards.
+// executeWork runs the needed phases, and then the final check.
 func (s *Session) executeWork(ctx context.Context, work Work) error {
 	for _, p := range pick.Where(work.Phases(), func(p Phase) bool { return p.needed }) {
 		if err := s.runPhases(ctx, []Phase{p}); err != nil {
@@ -138,7 +143,8 @@ func (s *Session) executeWork(ctx context.Context, work Work) error {
 	return s.runPhases(ctx, []Phase{{"check", s.health.readFindings != nil || work.Check != nil, check}})
 }
 
-// warnOfUnlistedProblems prints the existing problems that the plan could not list, as before an update of the rendezvous.
+// warnOfUnlistedProblems prints the existing problems that the plan could not list, for example because the rendezvous
+// had to be updated first.
 func (s *Session) warnOfUnlistedProblems(ctx context.Context) {
 	if s.health.isComplete {
 		return
@@ -150,7 +156,8 @@ func (s *Session) warnOfUnlistedProblems(ctx context.Context) {
 	}
 }
 
-// podStartupPolls is how long package health calls a pod starting, and a little more. Then the pod is Ready or broken.
+// podStartupPolls is a number of poll intervals. It slightly exceeds the time for which package health reports a pod
+// as starting. After that time, the pod is either Ready or broken.
 const podStartupPolls = 7 * 60
 
 func (s *Session) checkAtEnd(ctx context.Context, work Work) error {

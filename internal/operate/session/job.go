@@ -14,13 +14,15 @@ import (
 	"muster/templates"
 )
 
-// JobDir is where a machine has its job.
+// JobDir is the directory on a machine that holds the current job.
 const JobDir = "/var/lib/muster/apply/job"
 
-// jobUnit is enabled only while a job is unfinished. Its start counts as done after mend, so a job can restart the units
-// that it comes before. job_state may start it just after the job has ended, and without the condition it would then
-// fail and restart for ever.
-// It cannot be stopped, because the next boot would put its old files over all later work.
+// jobUnit is the systemd unit that runs a job. It is enabled only while a job is unfinished.
+//
+// The unit counts as started once "apply.sh mend" has finished, so a job can restart the units that are ordered after
+// it. The shell function job_state may start the unit just after the job has ended. Without ConditionPathExists, the
+// unit would then fail and restart forever. The unit refuses a manual stop, because the next boot would restore the
+// job's old files over all later changes.
 const jobUnit = `[Unit]
 Description=Muster: a job of gen apply
 Before=muster-modules.service %s kubelet.service
@@ -39,61 +41,62 @@ LimitCORE=0
 WantedBy=multi-user.target
 `
 
-// Job is what a machine does, or undoes, as a whole. templates/scripts/apply.sh runs it.
+// Job is a list of steps that a machine either completes or rolls back as a whole. templates/scripts/apply.sh runs the
+// job.
 type Job struct {
 	ID    string
 	Steps []templates.JobStep
-	// Variables are the arrays of job.conf. Bash reads an array of one item like a string.
+	// Variables are written to job.conf as bash arrays. Scripts can read an array with one item like a string.
 	Variables map[string][]string
-	// Contents are further files in JobDir.
+	// Contents holds additional files for JobDir, by name.
 	Contents map[string][]byte
-	// Check says whether the machine may keep its change. A job with templates.StepConfirm needs it.
+	// Check returns nil if the machine may keep its change. A job with templates.StepConfirm must set Check.
 	Check func(context.Context) error
-	// Until is a step that waits for the operation. If it is set, Send returns when that step begins.
+	// Until optionally names a step that waits for an action of the caller. Send returns when that step begins.
 	Until templates.JobStep
 	node  *Node
 }
 
-// MachineSetup is what a job has to know of its machine.
+// MachineSetup holds the machine-specific settings that a job needs.
 type MachineSetup struct {
-	// PackageManager is the package manager, and Runtime the service of the container runtime.
+	// PackageManager names the package manager. Runtime is the systemd service of the container runtime.
 	PackageManager, Runtime string
 	// Conf is the node.conf for the steps.
 	Conf []byte
 }
 
-// JobFactory has what all jobs of a run share.
+// JobFactory creates jobs with the settings that all jobs of a run share.
 type JobFactory struct {
 	version               kube.Version
 	rendezvousPort        int
 	timeout, pollInterval time.Duration
 }
 
-// NewJobFactory needs no session, so that a plan can look at jobs.
+// NewJobFactory returns a JobFactory. It needs no Session, so that jobs can be inspected while planning.
 func NewJobFactory(config Config, cluster *spec.Cluster, version kube.Version) JobFactory {
 	return JobFactory{version, cluster.Spec.Rendezvous.Port.V, config.Timeout, config.PollInterval}
 }
 
-// New returns a job that has only what each job has.
+// New returns a job with the given steps and the common variables.
 func (k JobFactory) New(n *Node, steps ...templates.JobStep) *Job {
 	j := &Job{node: n, ID: randomName(), Steps: steps, Contents: map[string][]byte{}}
 	j.Variables = map[string][]string{
 		"id": {j.ID}, "node": {n.Name}, "version": {k.version.String()},
 		"rendezvous_port": {fmt.Sprint(k.rendezvousPort)},
 		"WAIT":            {fmt.Sprint(int(k.timeout.Seconds()))}, "POLL": {fmt.Sprint(k.pollInterval.Seconds())},
-		// The first boot's steps install only what a job names.
+		// These lists start empty, so that the steps shared with the first boot install only what the job adds.
 		"PACKAGES_BASE": nil, "PACKAGES_RUNTIME": nil, "PACKAGES_KUBERNETES": nil, "PACKAGES_EXTRA": nil,
 		"BINARY_PATHS": nil, "BINARY_EXTRACT": nil, "BINARY_URLS": nil, "BINARY_DIGESTS": nil,
 	}
 	return j
 }
 
-// Add appends to a variable.
+// Add appends items to one of the job's array variables.
 func (j *Job) Add(variable string, items ...string) {
 	j.Variables[variable] = append(j.Variables[variable], items...)
 }
 
-// Pack returns the job's folder as a tar.gz.
+// Pack returns the contents of the job's directory as a tar.gz archive.
 func (j *Job) Pack(on MachineSetup) ([]byte, error) {
 	script, err := packApplyScript(on.PackageManager)
 	if err != nil {
@@ -121,7 +124,7 @@ func (j *Job) Pack(on MachineSetup) ([]byte, error) {
 	return slices.Concat(script, rest), err
 }
 
-// Send starts a job, and follows it.
+// Send starts a job on its machine, and prints its steps until the job ends or reaches Job.Until.
 func (s *Session) Send(ctx context.Context, j *Job, on MachineSetup) error {
 	if j.Check == nil && slices.Contains(j.Steps, templates.StepConfirm) {
 		return errors.New("a bug in gen: the job waits for a confirmation, and has no check")

@@ -17,7 +17,8 @@ const (
 	leaseSeconds = 60
 )
 
-// leaseLock keeps other runs, and the renewal of certificates, out of the cluster.
+// leaseLock is a cluster-wide lock, based on a Kubernetes Lease. It excludes other runs of gen, and the automatic
+// certificate renewal.
 type leaseLock struct {
 	*Poller
 	api  *kubeapi.Client
@@ -35,7 +36,7 @@ type lease struct {
 	}
 }
 
-// readLease returns an empty Lease if there is none.
+// readLease reads the Lease, and returns the zero value if it does not exist.
 func (k *leaseLock) readLease(ctx context.Context) (l lease, err error) {
 	err = k.api.Get(ctx, leasesPath+"/"+leaseName, &l)
 	if kubeapi.HasStatusCode(err, http.StatusNotFound) {
@@ -44,7 +45,8 @@ func (k *leaseLock) readLease(ctx context.Context) (l lease, err error) {
 	return l, err
 }
 
-// writeLease fails with a conflict if somebody else has written it since it was read.
+// writeLease creates or renews the Lease for this run. It fails with a conflict if another client has written the
+// Lease since it was read.
 func (k *leaseLock) writeLease(ctx context.Context, read lease) error {
 	body := object{"metadata": object{"name": leaseName, "resourceVersion": read.Metadata.ResourceVersion},
 		"spec": object{"holderIdentity": k.user, "leaseDurationSeconds": leaseSeconds,
@@ -55,8 +57,9 @@ func (k *leaseLock) writeLease(ctx context.Context, read lease) error {
 	return k.api.Do(ctx, http.MethodPut, leasesPath+"/"+leaseName, body, nil)
 }
 
-// acquire waits for the Lease. A holder is dead if the API has shown the same Lease for its whole duration: clocks
-// differ, and a holder cannot renew it while it restarts the only API server.
+// acquire waits for the Lease, and starts renewing it. The previous holder counts as dead if the API has returned the
+// same Lease for the whole Lease duration, or if renewTime is over a day old. A more recent renewTime is not trusted,
+// because clocks differ, and a holder cannot renew while it restarts the only API server.
 func (k *leaseLock) acquire(ctx context.Context, lost context.CancelCauseFunc) error {
 	var last lease
 	for unchanged := 0; ; unchanged++ {
@@ -92,7 +95,7 @@ func (k *leaseLock) acquire(ctx context.Context, lost context.CancelCauseFunc) e
 
 var errLeaseLost = errors.New("this run has lost the Lease " + leaseName + ", as when a computer sleeps")
 
-// readHeldLease returns errLeaseLost unless the Lease is still this run's.
+// readHeldLease reads the Lease, and returns errLeaseLost unless this run still holds it.
 func (k *leaseLock) readHeldLease(ctx context.Context) (lease, error) {
 	l, err := k.readLease(ctx)
 	if err == nil && l.Spec.HolderIdentity != k.user {
@@ -101,7 +104,7 @@ func (k *leaseLock) readHeldLease(ctx context.Context) (lease, error) {
 	return l, err
 }
 
-// startRenewing renews the Lease until unlock.
+// startRenewing renews the Lease in the background until release is called. If the Lease is lost, it calls lost.
 func (k *leaseLock) startRenewing(ctx context.Context, lost context.CancelCauseFunc) {
 	renewing, stop := context.WithCancel(context.WithoutCancel(ctx))
 	stopped := make(chan struct{})
@@ -113,7 +116,7 @@ func (k *leaseLock) startRenewing(ctx context.Context, lost context.CancelCauseF
 			case errors.Is(err, errLeaseLost):
 				lost(err)
 			case err == nil:
-				_ = k.writeLease(renewing, l) // the next round tries again, or finds it lost
+				_ = k.writeLease(renewing, l) // the next iteration retries, or detects the lost Lease
 			}
 		}
 	}()
@@ -123,7 +126,8 @@ func (k *leaseLock) startRenewing(ctx context.Context, lost context.CancelCauseF
 	}
 }
 
-// release lets the Lease expire while a control plane is busy, so that no renewal restarts a second member of etcd.
+// release deletes the Lease. If a control plane is still busy, release lets the Lease expire instead, so that a
+// certificate renewal cannot restart a second etcd member at the same time.
 func (k *leaseLock) release(ctx context.Context, busy bool) error {
 	if k.stopRenewing == nil {
 		return nil

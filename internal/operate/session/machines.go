@@ -13,13 +13,13 @@ import (
 	"muster/internal/base/problem"
 )
 
-// Machine is a *Node, or an operation's own type that embeds one.
+// Machine is implemented by *Node, and by any type that embeds *Node.
 type Machine interface{ AsNode() *Node }
 
-// AsNode makes a Node a Machine.
+// AsNode implements Machine.
 func (n *Node) AsNode() *Node { return n }
 
-// NodesOf returns the Nodes of machines.
+// NodesOf returns the Node of each machine.
 func NodesOf[M Machine](machines []M) (nodes Nodes) {
 	for _, n := range machines {
 		nodes = append(nodes, n.AsNode())
@@ -27,12 +27,12 @@ func NodesOf[M Machine](machines []M) (nodes Nodes) {
 	return nodes
 }
 
-// StillInCluster leaves out the machines that have left the cluster during the run.
+// StillInCluster returns the machines that have not left the cluster during the run.
 func StillInCluster[M Machine](machines []M) []M {
 	return pick.Where(machines, func(n M) bool { return !n.AsNode().gone.Load() })
 }
 
-// JoinNames lists machines in a message.
+// JoinNames formats the names of machines as a list for a message.
 func JoinNames[M Machine](machines []M) string {
 	var names []string
 	for _, n := range machines {
@@ -41,7 +41,8 @@ func JoinNames[M Machine](machines []M) string {
 	return problem.Names(names)
 }
 
-// Sequentially goes from one machine to the next, and stops at the first failure.
+// Sequentially returns a function that calls do for each machine in turn, and stops at the first failure. ErrNodeGone
+// does not count as a failure.
 func Sequentially[M Machine](do func(context.Context, M) error) func(context.Context, []M) error {
 	return func(ctx context.Context, machines []M) error {
 		for _, n := range machines {
@@ -53,12 +54,12 @@ func Sequentially[M Machine](do func(context.Context, M) error) func(context.Con
 	}
 }
 
-// InParallel works on some machines at a time, and returns all failures.
+// InParallel returns a function that calls do for up to 16 machines at a time, and returns all failures.
 func InParallel[M Machine](do func(context.Context, M) error) func(context.Context, []M) error {
 	return inParallelUpTo(16, do)
 }
 
-// InParallelUnlimited works on all machines of a batch at a time.
+// InParallelUnlimited is like InParallel, but calls do for all machines at the same time.
 func InParallelUnlimited[M Machine](do func(context.Context, M) error) func(context.Context, []M) error {
 	return inParallelUpTo(math.MaxInt32, do)
 }

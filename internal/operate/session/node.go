@@ -15,54 +15,56 @@ import (
 	"muster/internal/spec"
 )
 
-// Node is a machine of the cluster. Only one goroutine at a time may call it, or read it again.
+// Node is a machine of the cluster, with its Kubernetes object and its state in this run. Only one goroutine at a time
+// may pass a Node to Call or RefreshNode.
 type Node struct {
 	Name string
-	// Object is what the API has said last.
+	// Object is the most recently read Kubernetes Node.
 	Object kubeapi.Node
-	// Kubelet is the version that it has to run: at first the one that it has.
+	// Kubelet is the kubelet version that the machine must run. Initially, this is its current version.
 	Kubelet        kube.Version
 	IsControlPlane bool
-	// isInSpec is false for a machine that may leave during the run, as that of a pool.
+	// isInSpec is false for a machine that may leave during the run, such as a pool machine.
 	isInSpec bool
-	// pod is the path of its pod in the API, or empty.
+	// pod is the API path of gen's pod on the machine, or "".
 	pod string
-	// hadPod is true once it has had a pod of this run, so that it may have a job.
+	// hadPod is true once Call has started a pod on the machine, so that the machine may have a job.
 	hadPod bool
-	// mayRunJob is true while the run follows a job on it, and stays so if the run does not see its end.
+	// mayRunJob is true while the run follows a job on the machine. It stays true if the run does not see the job end.
 	mayRunJob bool
-	// stepsHidden is true while its steps are not shown.
+	// stepsHidden is true while the machine's steps are not printed.
 	stepsHidden bool
 	gone        atomic.Bool
 }
 
-// NewNode returns the machine of an object.
+// NewNode wraps a Kubernetes Node object.
 func NewNode(found kubeapi.Node) *Node {
 	_, labelled := found.Metadata.Labels[kubeapi.ControlPlaneLabel]
 	return &Node{Name: found.Metadata.Name, Object: found, Kubelet: ExtractVersion(found.Status.NodeInfo.KubeletVersion),
 		IsControlPlane: labelled}
 }
 
-// Path returns the Node's place in the API.
+// Path returns the Node's API path.
 func (n *Node) Path() string { return "/api/v1/nodes/" + n.Name }
 
-// PodsPath returns the place of its pods.
+// PodsPath returns the API path that lists the Node's pods.
 func (n *Node) PodsPath() string { return "/api/v1/pods?fieldSelector=spec.nodeName%3D" + n.Name }
 
-// IsKubeletUnreachable reports whether Kubernetes no longer hears from the machine.
+// IsKubeletUnreachable reports whether the kubelet has stopped reporting, so that the Ready condition is neither True
+// nor False.
 func (n *Node) IsKubeletUnreachable() bool {
 	return !n.Object.IsReady() && !slices.Contains(n.Object.Status.Conditions, struct{ Type, Status string }{"Ready", "False"})
 }
 
-// PoolLabel returns the pool that its label names, or "".
+// PoolLabel returns the pool name in the Node's label, or "".
 func (n *Node) PoolLabel() string { return n.Object.Metadata.Labels[rendezvous.PoolLabel] }
 
-// Capacity returns how much it has of a resource.
+// Capacity returns the Node's capacity for a resource.
 func (n *Node) Capacity(resource string) float64 {
 	return kubeapi.ParseQuantity(n.Object.Status.Capacity[resource], 0)
 }
 
-// Addresses returns those of its Node.
+// Addresses returns the addresses in the Node's status.
 func (n *Node) Addresses() (all []string) {
 	for _, a := range n.Object.Status.Addresses {
 		all = append(all, a.Address)
@@ -70,26 +72,27 @@ func (n *Node) Addresses() (all []string) {
 	return all
 }
 
-// IsInSpec is false for a machine that may leave during the run, such as that of a pool.
+// IsInSpec reports whether the spec lists the machine as a node. Other machines, such as pool machines, may leave
+// during the run.
 func (n *Node) IsInSpec() bool { return n.isInSpec }
 
-// MarkGone is for a machine that has left the cluster.
+// MarkGone records that the machine has left the cluster.
 func (n *Node) MarkGone() { n.gone.Store(true) }
 
-// Nodes have the control planes first.
+// Nodes is a list of machines. Session.Nodes lists the control planes first.
 type Nodes []*Node
 
-// ControlPlanes returns the control planes.
+// ControlPlanes returns the control planes in the list.
 func (all Nodes) ControlPlanes() Nodes {
 	return pick.Where(all, func(n *Node) bool { return n.IsControlPlane })
 }
 
-// Has reports whether one of them has a name.
+// Has reports whether the list contains a node with the given name.
 func (all Nodes) Has(name string) bool {
 	return slices.ContainsFunc(all, func(n *Node) bool { return n.Name == name })
 }
 
-// Nodes returns those that the run has found, and that have not left since.
+// Nodes returns the machines that the run found at its start, and that have not left since.
 func (s *Session) Nodes() Nodes { return StillInCluster(s.nodes) }
 
 func readNodes(ctx context.Context, api *kubeapi.Client, cluster *spec.Cluster) (Nodes, error) {
@@ -121,7 +124,7 @@ func readNodes(ctx context.Context, api *kubeapi.Client, cluster *spec.Cluster) 
 	return append(controlPlanes, workers...), nil
 }
 
-// ErrNodeGone says that a machine of a pool has left the cluster, which is no failure.
+// ErrNodeGone means that a pool machine has left the cluster. The run does not treat this as a failure.
 var ErrNodeGone = Permanent(errors.New("its Node is gone"))
 
 // RefreshNode reads the machine's Node again.
@@ -134,7 +137,8 @@ func (s *Session) RefreshNode(ctx context.Context, n *Node) error {
 	return s.UpdateNode(n, node)
 }
 
-// UpdateNode is Refresh with a Node that the caller has read. The Node is empty if the cluster has none with that name.
+// UpdateNode is like RefreshNode, but takes a Node object that the caller has already read. Pass the zero value if the
+// Node no longer exists.
 func (s *Session) UpdateNode(n *Node, node kubeapi.Node) error {
 	if node.Metadata.UID == n.Object.Metadata.UID {
 		n.Object = node
@@ -151,12 +155,12 @@ func (s *Session) UpdateNode(n *Node, node kubeapi.Node) error {
 	return ErrNodeGone
 }
 
-// ListPodsOnNode returns all pods of a machine.
 func (s *Session) ListPodsOnNode(ctx context.Context, n *Node) ([]kubeapi.Pod, error) {
 	return kubeapi.List[kubeapi.Pod](ctx, s.API, n.PodsPath())
 }
 
-// ExtractVersion reads the version at the end of an image's name or of a program's answer. It is zero if there is none.
+// ExtractVersion parses the version at the end of an image reference, or of a binary's version output. It returns the
+// zero value if there is no version.
 func ExtractVersion(text string) kube.Version {
 	text, _, _ = strings.Cut(strings.TrimSpace(text), "@")
 	text, _, _ = strings.Cut(text[strings.LastIndexAny(text, ": ")+1:], "+")

@@ -13,31 +13,31 @@ import (
 	"muster/internal/kube"
 )
 
-// Plan is what a run would do, and what it would not.
+// Plan lists the changes that a run would make, the changes that it refuses or cannot apply, and its warnings.
 type Plan struct {
 	Cluster string `json:"cluster"`
-	// ClusterVersion is the version of the oldest API server, and Wants that of the spec.
+	// ClusterVersion is the version of the oldest API server. SpecVersion is the Kubernetes version in the spec.
 	ClusterVersion string `json:"runs"`
 	SpecVersion    string `json:"wants"`
-	// InSync is true if there is nothing but warnings.
+	// InSync is true if the plan has no changes, no refusals and no NotApplied lines.
 	InSync     bool        `json:"agrees"`
 	Changes    PlanChanges `json:"changes"`
 	NotApplied PlanLines   `json:"notApplied"`
 	Refusals   PlanLines   `json:"refusals"`
 	Warnings   PlanLines   `json:"warnings"`
-	// Assumptions are what the run relies on, and cannot prove.
+	// Assumptions lists the conditions that the run relies on, but cannot verify.
 	Assumptions PlanLines `json:"assumptions,omitempty"`
-	// RebootsDue are the machines that the run has given updates which wait for a reboot.
+	// RebootsDue lists the machines on which the run has installed updates that still need a reboot.
 	RebootsDue []string `json:"rebootsDue,omitempty"`
 }
 
-// NewPlan returns an empty plan, whose JSON has lists.
+// NewPlan returns an empty plan, whose lists are encoded in JSON as [] instead of null.
 func NewPlan(cluster string, wants kube.Version) *Plan {
 	return &Plan{Cluster: cluster, SpecVersion: wants.String(), Changes: PlanChanges{}, NotApplied: PlanLines{}, Refusals: PlanLines{},
 		Warnings: PlanLines{}}
 }
 
-// PlanLine is about one machine, or without one about the cluster.
+// PlanLine is one message in a plan. If Machine is empty, the message is about the whole cluster.
 type PlanLine struct {
 	Machine string `json:"machine"`
 	// Code is set for all lines except changes.
@@ -45,10 +45,10 @@ type PlanLine struct {
 	Text string    `json:"text"`
 }
 
-// PlanChanges are the steps of a run. Each is listed once.
+// PlanChanges lists the steps of a run, without duplicates.
 type PlanChanges []PlanLine
 
-// Add skips the steps that are already listed.
+// Add appends steps for a machine, and skips duplicates.
 func (c *PlanChanges) Add(machine string, texts ...string) {
 	(*PlanLines)(c).Add(code.Code{}, machine, texts...)
 }
@@ -58,10 +58,10 @@ func (c *PlanChanges) Addf(machine, format string, args ...any) {
 	c.Add(machine, fmt.Sprintf(format, args...))
 }
 
-// PlanLines has each line once.
+// PlanLines is a list of plan messages without duplicates.
 type PlanLines []PlanLine
 
-// Add leaves out the lines that are there already.
+// Add appends a line for each text, and skips duplicates.
 func (l *PlanLines) Add(cause code.Code, machine string, texts ...string) {
 	for _, text := range texts {
 		if line := (PlanLine{machine, cause, text}); !slices.Contains(*l, line) {
@@ -82,7 +82,7 @@ func (l *PlanLines) AddMessages(machine string, messages ...code.Message) {
 	}
 }
 
-// AsError returns all lines in one, or nil.
+// AsError joins all lines into a single-line error. It returns nil if there are no lines.
 func (l PlanLines) AsError() error {
 	if len(l) == 0 {
 		return nil
@@ -90,10 +90,11 @@ func (l PlanLines) AsError() error {
 	return errors.New(strings.Join(strings.Fields(strings.ReplaceAll(strings.TrimSpace(l.format("")), "\n", ";")), " "))
 }
 
-// maxListedMachines is the number of machines up to which a line names all. The JSON always does.
+// maxListedMachines is the largest number of machines that a printed line lists in full. The JSON output always lists
+// all machines.
 const maxListedMachines = 20
 
-// format has one line for all machines with the same text.
+// format formats the lines for the terminal. Machines with the same text share one line.
 func (l PlanLines) format(prefix string) string {
 	var order []string
 	machines := map[string][]string{}
@@ -117,7 +118,8 @@ func (l PlanLines) format(prefix string) string {
 	return b.String()
 }
 
-// insertionIndex returns where a machine's text belongs among those of the others: before what the machine does later.
+// insertionIndex returns the position in order for a machine's new text. The text is placed before the machine's later
+// texts, so that each machine's steps stay in sequence.
 func insertionIndex(order []string, machine string, later PlanLines) int {
 	for _, line := range later {
 		if line.Machine != machine {
@@ -143,5 +145,5 @@ func (p *Plan) String() string {
 	return text
 }
 
-// FormatNotApplied returns the lines of what is not applied.
+// FormatNotApplied formats the NotApplied lines for the terminal.
 func (p *Plan) FormatNotApplied() string { return p.NotApplied.format("not applied: ") }

@@ -14,25 +14,26 @@ import (
 )
 
 const (
-	// PodNamePrefix begins the names of a run's pods.
+	// PodNamePrefix is the name prefix of gen's pods, and the value of their name label.
 	PodNamePrefix = "muster-apply"
 	nameLabel     = "app.kubernetes.io/name"
 	runLabel      = "app.kubernetes.io/instance"
 )
 
-// IsGenPod reports whether this run or another one has made a pod.
+// IsGenPod reports whether any run of gen has created the pod.
 func IsGenPod(pod kubeapi.Pod) bool { return pod.Metadata.Labels[nameLabel] == PodNamePrefix }
 
-// ErrNodeFull says that there is no room for a pod that tries the pod network. No other pod is evicted for it.
+// ErrNodeFull means that a node has no room for a network test pod. gen does not preempt other pods for the test.
 var ErrNodeFull = Permanent(errors.New("the node has maxPods pods"))
 
-// ErrPodDoesNotStart says that a node has accepted a pod, and does not run it.
+// ErrPodDoesNotStart means that gen's pod was created, but its node does not run it.
 var ErrPodDoesNotStart = errors.New("the pod " + PodNamePrefix + " does not start")
 
-// ErrPodRefused says that the API has not created a pod, which is not its node's fault.
+// ErrPodRefused means that the API server has refused to create gen's pod. The node is not at fault.
 var ErrPodRefused = errors.New("the cluster refuses the privileged pod " + PodNamePrefix + " in kube-system")
 
-// pauseImage returns one that the machine has, so that the pod starts while a registry refuses its old password.
+// pauseImage returns the pause image for gen's pod. It prefers an image that the machine already has, so that the pod
+// starts even if the registry rejects the machine's old password.
 func (s *Session) pauseImage(n *Node) string {
 	repository := cmp.Or(s.Kubeadm.Text("imageRepository"), n.Kubelet.DefaultImageRepository())
 	defaultImage, other := n.Kubelet.PauseImage(repository), ""
@@ -41,7 +42,8 @@ func (s *Session) pauseImage(n *Node) string {
 			if name == defaultImage {
 				return defaultImage
 			}
-			if strings.HasPrefix(name, repository+"/pause:") { // anybody who runs pods can bring another registry's
+			// trust only this repository, because anybody who runs pods can pull a pause image from another registry.
+			if strings.HasPrefix(name, repository+"/pause:") {
 				other = name
 			}
 		}
@@ -49,11 +51,12 @@ func (s *Session) pauseImage(n *Node) string {
 	return cmp.Or(other, defaultImage)
 }
 
-// buildPodManifest has the machine's own programs, so that it needs no image with a shell.
+// buildPodManifest returns the manifest of gen's privileged pod. The pod mounts the host's binaries and libraries, so
+// that it needs no image with a shell.
 func (s *Session) buildPodManifest(n *Node, name string, podNetwork, critical bool) object {
 	dirs := []string{"/usr", "/lib", "/lib64"}
 	if n.Object.Status.NodeInfo.Architecture != "amd64" {
-		dirs[2] = "/usr/lib64" // the runtime makes a folder that is missing, and packages expect /lib64 to be a link
+		dirs[2] = "/usr/lib64" // the runtime would create a missing /lib64 as a directory, but packages expect a symlink
 	}
 	var volumes, mounts []object
 	for _, dir := range dirs {
@@ -74,7 +77,7 @@ func (s *Session) buildPodManifest(n *Node, name string, podNetwork, critical bo
 	return object{"metadata": object{"name": name, "labels": s.PodLabels(podNetwork)}, "spec": spec}
 }
 
-// PodLabels are those of this run's pods in the pod network, or in their machines' networks.
+// PodLabels returns the labels of this run's pods. Network test pods (podNetwork) have an additional label.
 func (s *Session) PodLabels(podNetwork bool) kubeapi.Object {
 	labels := object{nameLabel: PodNamePrefix, runLabel: s.user}
 	if podNetwork {
@@ -83,8 +86,9 @@ func (s *Session) PodLabels(podNetwork bool) kubeapi.Object {
 	return labels
 }
 
-// needsCriticalPriority says whether the pod has to start on any node. On a full one the kubelet ends another pod for it, so a dry
-// run asks for that only on a node that has room, and that would turn other pods away.
+// needsCriticalPriority reports whether gen's pod gets the priority system-node-critical, so that any node admits it.
+// A real run always uses that priority. On a full node, the kubelet evicts another pod to make room. A dry run
+// therefore uses the priority only on a node that has room, but rejects ordinary pods because of resource pressure.
 func (s *Session) needsCriticalPriority(ctx context.Context, n *Node) bool {
 	if !s.DryRun || len(n.pressureConditions()) == 0 {
 		return !s.DryRun
@@ -98,7 +102,7 @@ func (n *Node) pressureConditions() []string {
 	return pick.Where([]string{"DiskPressure", "MemoryPressure", "PIDPressure"}, n.Object.Status.Conditions.IsTrue)
 }
 
-// StartPod returns the path of a new pod on the machine when it runs.
+// StartPod creates gen's privileged pod on a machine, waits until the pod runs, and returns its API path.
 func (s *Session) StartPod(ctx context.Context, n *Node, podNetwork bool) (string, error) {
 	name := PodNamePrefix + "-" + randomName()
 	path := kubeapi.KubeSystemPath + "/pods/" + name
@@ -124,9 +128,10 @@ func (s *Session) StartPod(ctx context.Context, n *Node, podNetwork bool) (strin
 		for _, c := range pod.Status.ContainerStatuses {
 			why = cmp.Or(c.State.Waiting.Message, c.State.Waiting.Reason, why)
 		}
-		why = cmp.Or(s.API.LastWarning(ctx, "kube-system", name), why) // the status may only say ContainerCreating
+		// The event is more specific, because the status may only show ContainerCreating.
+		why = cmp.Or(s.API.LastWarning(ctx, "kube-system", name), why)
 		err := fmt.Errorf("%w on %s: %s", ErrPodDoesNotStart, n.Name, why)
-		if podNetwork && pod.IsFinished() { // the kubelet has turned it away
+		if podNetwork && pod.IsFinished() { // the kubelet has rejected the pod
 			return Permanent(err)
 		}
 		return err
@@ -137,13 +142,13 @@ func (s *Session) StartPod(ctx context.Context, n *Node, podNetwork bool) (strin
 	return path, nil
 }
 
-// DeletePod deletes a pod of StartPod at once.
+// DeletePod deletes a pod that StartPod has created, without a grace period.
 func (s *Session) DeletePod(ctx context.Context, path string) error {
 	return s.API.Delete(ctx, path+"?gracePeriodSeconds=0")
 }
 
-// CanResolve reports whether a pod of StartPod finds a name in the cluster's DNS. The machine's resolver runs inside the
-// pod, so that it has the pod's resolv.conf.
+// CanResolve reports whether a pod from StartPod resolves a name through the cluster DNS. The host's getent binary
+// runs inside the pod, so that it uses the pod's resolv.conf.
 func (s *Session) CanResolve(ctx context.Context, pod, name string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.ScaleTimeout(90*time.Second))
 	defer cancel()

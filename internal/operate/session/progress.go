@@ -13,7 +13,7 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// maxMachinesWithSteps is the number of machines up to which each one's steps are shown while they work together.
+// maxMachinesWithSteps is the largest number of parallel machines whose individual steps are printed.
 const maxMachinesWithSteps = 8
 
 // Progressf writes a line of progress.
@@ -27,20 +27,21 @@ func (p *Poller) Progressf(format string, args ...any) {
 	fmt.Fprintln(p.progress, strings.Join(lines, "\n    "))
 }
 
-// WithoutAdvice returns the first line of an error. The advice that follows is too early while the cause may pass.
+// WithoutAdvice returns the first line of an error. The following lines contain advice, which is premature while the
+// error may still be transient.
 func WithoutAdvice(err error) string {
 	cause, _, _ := strings.Cut(err.Error(), "\n")
 	return cause
 }
 
-// PrintStep says what a machine does, unless it is one of many.
+// PrintStep prints a machine's current step, unless its steps are hidden because many machines work in parallel.
 func (p *Poller) PrintStep(n *Node, format string, args ...any) {
 	if !n.stepsHidden {
 		p.Progressf("  %s: %s", n.Name, fmt.Sprintf(format, args...))
 	}
 }
 
-// hideSteps hides the steps of machines until end is called.
+// hideSteps suppresses PrintStep for the machines until end is called.
 func hideSteps(machines []*Node) (end func()) {
 	set := func(hidden bool) {
 		for _, n := range machines {
@@ -51,7 +52,8 @@ func hideSteps(machines []*Node) (end func()) {
 	return func() { set(false) }
 }
 
-// SummarizeProgress shows many machines as a whole, and not their steps, until end is called.
+// SummarizeProgress prints one periodic progress line for a large batch, instead of each machine's steps, until end is
+// called.
 func (p *Poller) SummarizeProgress(ctx context.Context, nodes []*Node) (end func()) {
 	if len(nodes) <= maxMachinesWithSteps {
 		return func() {}
@@ -67,7 +69,7 @@ func (p *Poller) SummarizeProgress(ctx context.Context, nodes []*Node) (end func
 	}
 }
 
-// RunPeriodically calls a function regularly until stop is called.
+// RunPeriodically calls a function at each interval, in the background, until stop is called.
 func RunPeriodically(ctx context.Context, interval time.Duration, call func()) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var caller sync.WaitGroup
@@ -83,7 +85,8 @@ func RunPeriodically(ctx context.Context, interval time.Duration, call func()) (
 	}
 }
 
-// InParallelWithProgress is InParallel for work that may take long. Of many machines it shows only how many are done.
+// InParallelWithProgress is like InParallel, for slow work. With many machines, it prints how many are done instead of
+// their steps.
 func InParallelWithProgress[M Machine](p *Poller, do func(context.Context, M) error) func(context.Context, []M) error {
 	return func(ctx context.Context, machines []M) error {
 		if len(machines) <= maxMachinesWithSteps {
@@ -103,7 +106,8 @@ func InParallelWithProgress[M Machine](p *Poller, do func(context.Context, M) er
 	}
 }
 
-// FormatTimeLeft supposes that the parts that are left take as long as those that are done.
+// FormatTimeLeft estimates the remaining time for a progress line. It assumes that the remaining items take as long as
+// the finished items.
 func FormatTimeLeft(begin time.Time, done, all int) string {
 	if done == 0 {
 		return ""

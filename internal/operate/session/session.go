@@ -1,5 +1,6 @@
-// Package session is what each operation on a running cluster stands on: the login, the Lease, the plan, and the
-// cleanup. It reaches machines through short-lived pods, and gives them jobs that they finish or undo alone.
+// Package session provides the parts that all operations on a running cluster share: the login, the Lease, the plan,
+// and the cleanup. It runs commands on machines through short-lived privileged pods. It also sends jobs, which a
+// machine completes or rolls back without gen. Start reading at Run.
 package session
 
 import (
@@ -18,89 +19,95 @@ import (
 	"muster/internal/spec"
 )
 
-// Config is what all operations are told.
+// Config holds the settings that all operations share.
 type Config struct {
-	// User is the run's name in the cluster, from NewUserName. Login gives it its rights.
+	// User is the run's Kubernetes user name, from NewUserName. Login grants this user its permissions, and returns
+	// the credential.
 	User  string
 	Login func(context.Context) (kubeapi.ClientConfig, error)
-	// Findings says what does not work in the cluster. With an error, it returns the findings that it could read. It is
-	// nil for a run that changes nothing.
+	// Findings returns the cluster's health problems. With an error, it returns the findings that it could read.
+	// Findings is nil for a run that changes nothing.
 	Findings func(context.Context) ([]health.Finding, error)
-	// Overview makes the checks of a large cluster cheaper. It may be nil, or return nil.
+	// Overview returns a summary that makes the checks of a large cluster cheaper. The function may be nil, or return
+	// nil.
 	Overview func(context.Context) *health.Overview
-	// AcceptUnknown lists the checks without whose result the run may continue.
+	// AcceptUnknown lists the checks that may be inconclusive without stopping the run.
 	AcceptUnknown []CheckName
-	// DryRun takes no Lease, and ends with the plan.
+	// DryRun stops the run after it has shown the plan. A dry run does not take the Lease.
 	DryRun bool
 	// Timeout is how long a machine may be unhealthy, and how long a drain may be blocked.
 	Timeout time.Duration
-	// PollInterval is the time between two looks at something that the run waits for. Shorter waits are multiples of it.
+	// PollInterval is the time between two attempts of a wait. Short timeouts are multiples of this interval.
 	PollInterval time.Duration
-	// Show gets the plan. Confirm is called after it, if the run would change something.
+	// Show displays the plan. Confirm is called afterwards to ask the user, if the plan has changes.
 	Show    func(*Plan)
 	Confirm func(context.Context) error
 	// Hints formats the commands that messages suggest.
 	Hints hint.Formatter
-	// Progress gets a line for each phase and step.
+	// Progress receives a line for each phase and step.
 	Progress io.Writer
 }
 
 // DefaultTimeout is the default of Config.Timeout.
 const DefaultTimeout = 5 * time.Minute
 
-// ErrPlanRefused says that the plan has refusals.
+// ErrPlanRefused means that the run has changed nothing, because the plan has refusals.
 var ErrPlanRefused = errors.New("nothing was changed, because the plan has refused changes")
 
-// ErrAPIUnreachable says that the run has got its rights, but cannot reach the API to use them or to give them back.
+// ErrAPIUnreachable means that the login has succeeded, but this computer cannot reach the Kubernetes API. The run can
+// then neither use nor delete its ClusterRoleBinding.
 var ErrAPIUnreachable = errors.New("allow this computer to reach the API port, or pass another address with -server HOST:PORT")
 
 type object = kubeapi.Object
 
-// Operation looks at the cluster, in which it creates only pods, and returns what it would do.
+// Operation inspects the cluster, and returns the work that a run would do. It must not change the cluster, apart from
+// creating gen's pods.
 type Operation func(context.Context, *Session) (Work, error)
 
-// Work is the result of a look.
+// Work holds the plan of an Operation, and the phases that execute the plan.
 type Work struct {
 	Plan *Plan
-	// Phases is called only if the plan has changes and no refusals, and people have said yes.
+	// Phases is called only if the plan has changes and no refusals, and the user has confirmed it.
 	Phases func() []Phase
 	// Check is the operation's own part of the final check. It may be nil.
 	Check func(context.Context) error
 }
 
-// Phase is a part of a run. Only phases with work are shown.
+// Phase is a titled part of a run. Only needed phases are run and printed.
 type Phase struct {
 	title  string
 	needed bool
 	do     func(context.Context) error
 }
 
-// NewPhase returns a phase, which is left out unless it is needed.
+// NewPhase returns a phase, which is skipped unless needed is true.
 func NewPhase(title string, needed bool, do func(context.Context) error) Phase {
 	return Phase{title, needed, do}
 }
 
-// Session is one run's way into the cluster and its machines.
+// Session gives one run access to the cluster's API and its machines.
 type Session struct {
 	*Poller
 	API    *kubeapi.Client
 	DryRun bool
-	// Kubeadm is the ClusterConfiguration as the run has found it.
+	// Kubeadm is the cluster's ClusterConfiguration at the start of the run.
 	Kubeadm  decode.Free
 	user     string
 	lock     *leaseLock
 	nodes    Nodes
 	health   healthTracker
 	overview func(context.Context) *health.Overview
-	// acceptUnknown is that of Config, and warnedUnknown has the checks about which Unknown has warned.
+	// acceptUnknown is Config.AcceptUnknown. warnedUnknown holds the checks about which ReportInconclusive has already
+	// warned.
 	acceptUnknown []CheckName
 	warnedUnknown sync.Map
-	// verified is false while this may be another cluster, in which the run cleans up only what it has made itself.
+	// verified is true once the cluster is known to be the spec's cluster. Until then, cleanUp removes only the
+	// objects that this run has created.
 	verified bool
 }
 
-// Run logs in, takes the Lease, lets an operation look, shows its plan, asks, carries the plan out, and cleans up. It
-// returns the plan if it came as far as showing one.
+// Run logs in, takes the Lease, calls the operation, shows its plan, asks for confirmation, executes the plan, and
+// cleans up. It returns the plan if the plan was shown, even if a later step fails.
 func Run(ctx context.Context, config Config, cluster *spec.Cluster, operation Operation) (_ *Plan, err error) {
 	s, err := connect(ctx, config)
 	if err != nil {
@@ -162,15 +169,16 @@ func (s *Session) readCluster(ctx context.Context, cluster *spec.Cluster) (err e
 	return err
 }
 
-// VerifyCluster is for an operation whose login does not prove that this is the spec's cluster. If its check fails, the
-// cleanup leaves machines and other runs alone.
+// VerifyCluster runs a check that this is the spec's cluster, for an operation whose login does not prove that. If the
+// check fails, the cleanup touches neither the machines nor the objects of other runs.
 func (s *Session) VerifyCluster(check func() error) error {
 	err := check()
 	s.verified = err == nil
 	return err
 }
 
-// CheckLease comes before a step that no two runs may take.
+// CheckLease returns an error unless this run still holds the Lease. Call it before any step that two runs must not
+// perform concurrently.
 func (s *Session) CheckLease(ctx context.Context) error {
 	_, err := s.lock.readHeldLease(ctx)
 	return err

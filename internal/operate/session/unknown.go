@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// CheckName names a check that can be impossible to make. Such a check returns nil if it has passed, an InconclusiveError if its
-// result is unknown, and any other error if it has failed. The values are those of the flag -accept-unknown.
+// CheckName identifies a check that can be inconclusive. Such a check returns nil if it passes, an InconclusiveError
+// if its result is unknown, and any other error if it fails. The names are the values of the flag -accept-unknown.
 type CheckName string
 
 const (
@@ -17,10 +17,10 @@ const (
 	CheckEndpoint   CheckName = "endpoint"
 )
 
-// AllChecks lists all values of Check.
+// AllChecks lists all values of CheckName.
 var AllChecks = []CheckName{CheckHealth, CheckPodNetwork, CheckBootSpace, CheckEndpoint}
 
-// InconclusiveError says that a check could not be made.
+// InconclusiveError means that a check could not be performed, so its result is unknown.
 type InconclusiveError struct {
 	Check CheckName
 	Cause error
@@ -32,14 +32,14 @@ func (e *InconclusiveError) Error() string {
 
 func (e *InconclusiveError) Unwrap() error { return e.Cause }
 
-// IsInconclusive reports whether an error is that of a check that could not be made.
+// IsInconclusive reports whether err wraps an InconclusiveError.
 func IsInconclusive(err error) bool { return errors.As(err, new(*InconclusiveError)) }
 
-// AcceptsUnknown reports whether the user lets the run continue if a check has no result.
+// AcceptsUnknown reports whether the user allows the run to continue if the check is inconclusive.
 func (c Config) AcceptsUnknown(check CheckName) bool { return slices.Contains(c.AcceptUnknown, check) }
 
-// ReportInconclusive returns an InconclusiveError, which the caller retries with Await. If the user has accepted that the check has no
-// result, Unknown prints one warning for the whole run, and returns nil.
+// ReportInconclusive returns an InconclusiveError, which the caller retries with Await. If the user has passed
+// -accept-unknown for the check, ReportInconclusive instead prints one warning per run, and returns nil.
 func (s *Session) ReportInconclusive(check CheckName, cause error) error {
 	if !slices.Contains(s.acceptUnknown, check) {
 		return &InconclusiveError{check, cause}

@@ -12,24 +12,27 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// Poller waits, and tells people how far the run is.
+// Poller polls for conditions, and prints the progress of the run.
 type Poller struct {
-	// Timeout, Pause and Hints are those of Config.
+	// Timeout, PollInterval and Hints are copied from Config.
 	Timeout, PollInterval time.Duration
 	Hints                 hint.Formatter
 	printing              sync.Mutex
 	progress              io.Writer
 }
 
-// UnreachableTimeout is how long a machine or the API may be out of reach: until a step has failed, and the machine has undone it.
+// UnreachableTimeout returns how long a machine or the API may be unreachable. The time is long enough for a step to
+// fail, and for the machine to roll it back.
 func (p *Poller) UnreachableTimeout() time.Duration { return 3*p.Timeout + 300*p.PollInterval }
 
-// ScaleTimeout lets a longer timeout give slow machines more time for a short task too.
+// ScaleTimeout scales a fixed limit by the ratio of Timeout to DefaultTimeout, so that a longer -timeout also gives
+// slow machines more time for short tasks. It never shortens the limit.
 func (p *Poller) ScaleTimeout(limit time.Duration) time.Duration {
 	return time.Duration(float64(limit) * max(1, float64(p.Timeout)/float64(DefaultTimeout)))
 }
 
-// Await repeats a check until it succeeds. After the limit it returns the check's last error.
+// Await repeats a check until it succeeds. It returns the check's last error if limit has passed, or if the error is
+// Permanent.
 func (p *Poller) Await(ctx context.Context, limit time.Duration, check func() error) error {
 	begin, lastPrinted := time.Now(), time.Now()
 	for {
@@ -47,7 +50,7 @@ func (p *Poller) Await(ctx context.Context, limit time.Duration, check func() er
 	}
 }
 
-// AwaitProgress is Await, but its limit begins again whenever the check has counted more than ever before.
+// AwaitProgress is like Await, but restarts the limit whenever the check returns a new highest count.
 func (p *Poller) AwaitProgress(ctx context.Context, limit func() time.Duration, check func() (done int, err error)) error {
 	most, since := 0, time.Now()
 	return p.Await(ctx, math.MaxInt64, func() error {
@@ -63,7 +66,7 @@ func (p *Poller) AwaitProgress(ctx context.Context, limit func() time.Duration, 
 	})
 }
 
-// AwaitOrWarn fails only if the run is stopped.
+// AwaitOrWarn is like Await, but prints a failure as a warning. It returns an error only if ctx is canceled.
 func (p *Poller) AwaitOrWarn(ctx context.Context, limit time.Duration, check func() error) error {
 	if err := p.Await(ctx, limit, check); err != nil && ctx.Err() == nil {
 		p.Progressf("  warning: %v", err)
@@ -75,8 +78,8 @@ type permanentError struct{ error }
 
 func (f permanentError) Unwrap() error { return f.error }
 
-// Permanent marks an error that waiting does not mend.
+// Permanent marks an error that Await must not retry.
 func Permanent(err error) error { return permanentError{err} }
 
-// IsPermanent reports whether an error has that mark.
+// IsPermanent reports whether err was marked with Permanent.
 func IsPermanent(err error) bool { return errors.As(err, new(permanentError)) }
