@@ -1,4 +1,5 @@
-// Package kubeapi is the small part of Kubernetes' API that gen uses. It outlasts restarts of API servers.
+// Package kubeapi is a minimal Kubernetes API client for gen. It retries requests while API servers restart. Start
+// reading at Client.Do.
 package kubeapi
 
 import (
@@ -19,37 +20,40 @@ import (
 	"time"
 )
 
-// ClientConfig is the way to a cluster.
+// ClientConfig holds the addresses and credentials for a cluster's API.
 type ClientConfig struct {
-	// Servers are HOST:PORT, the best first.
+	// Servers lists the API servers as HOST:PORT, in order of preference.
 	Servers []string
 	TLS     *tls.Config
 	// Token is empty if TLS has a client certificate.
 	Token string
-	// UserAgent appears in the audit log. It is empty, or begins with Manager and a slash.
+	// UserAgent appears in the audit log. It must be empty, or begin with FieldManager and a slash.
 	UserAgent string
 	// Proxy is the proxy-url of a kubeconfig, or nil.
 	Proxy *url.URL
-	// InProcess takes the place of all connections, unless it is nil.
+	// InProcess, if not nil, handles all requests instead of the network.
 	InProcess InProcessServer
 }
 
-// InProcessServer is an API server in this process. With it tests do without handshakes, which would be half of their time.
+// InProcessServer is a fake API server for tests. It avoids TLS handshakes, which would take half of the tests' time.
 type InProcessServer interface {
 	http.RoundTripper
 	Exec(ctx context.Context, pod string, command []string, input []byte) ([]byte, error)
 }
 
-// Client makes a new connection for each request, so that an answer proves that the server can be reached now.
+// Client is a Kubernetes API client. It opens a new connection for each request, so that a response proves that the
+// server is currently reachable.
 type Client struct {
-	// RetryTimeout is how long a request is repeated while no API server answers, and Pause the time between tries.
+	// RetryTimeout is how long a request is retried while no API server answers. RetryInterval is the time between
+	// attempts.
 	RetryTimeout, RetryInterval time.Duration
 	login                       func(context.Context) (ClientConfig, error)
 	access                      atomic.Pointer[ClientConfig]
 	routeIndex                  atomic.Int64
 }
 
-// New logs in. It does so again if the rights are gone, since another run deletes the bindings that it finds.
+// New calls login, and returns a client. The client logs in again if it loses its permissions, because another run of
+// gen deletes the ClusterRoleBindings of other runs.
 func New(ctx context.Context, login func(context.Context) (ClientConfig, error), retryTimeout, retryInterval time.Duration) (*Client,
 	error) {
 	c := &Client{RetryTimeout: retryTimeout, RetryInterval: retryInterval, login: login}
@@ -64,7 +68,7 @@ func (c *Client) logIn(ctx context.Context) error {
 	return err
 }
 
-// StatusError is an API server's refusal.
+// StatusError is an error response from the API server (a metav1.Status).
 type StatusError struct {
 	Code    int
 	Status  string
@@ -73,10 +77,10 @@ type StatusError struct {
 	Details struct{ Causes []StatusCause }
 }
 
-// StatusCause is a detail of a refusal.
+// StatusCause is one entry in the details of a StatusError.
 type StatusCause struct{ Reason, Message, Field string }
 
-// HasCause reports whether an error is a refusal with a cause, such as NamespaceTerminating.
+// HasCause reports whether err is a StatusError with the given cause, such as NamespaceTerminating.
 func HasCause(err error, reason string) bool {
 	var status *StatusError
 	return errors.As(err, &status) && slices.ContainsFunc(status.Details.Causes, func(c StatusCause) bool { return c.Reason == reason })
@@ -92,16 +96,16 @@ func (s *StatusError) Error() string {
 	return text
 }
 
-// HasStatusCode reports whether an error is a refusal with an HTTP status.
+// HasStatusCode reports whether err is a StatusError with the given HTTP status code.
 func HasStatusCode(err error, code int) bool {
 	var status *StatusError
 	return errors.As(err, &status) && status.Code == code
 }
 
-// Object is a part of a request.
+// Object is an untyped JSON object, such as a request body.
 type Object = map[string]any
 
-// Get reads an object into a struct, or the whole answer into a *[]byte.
+// Get reads an object, and decodes it into a struct. A *[]byte receives the raw response instead.
 func (c *Client) Get(ctx context.Context, path string, into any) error {
 	return c.Do(ctx, http.MethodGet, path, nil, into)
 }
@@ -111,7 +115,7 @@ func (c *Client) Patch(ctx context.Context, path string, patch Object) error {
 	return c.Do(ctx, http.MethodPatch, path, patch, nil)
 }
 
-// Delete also succeeds if the object is gone.
+// Delete deletes an object. A missing object is not an error.
 func (c *Client) Delete(ctx context.Context, path string) error {
 	err := c.Do(ctx, http.MethodDelete, path, nil, nil)
 	if HasStatusCode(err, http.StatusNotFound) {
@@ -127,16 +131,18 @@ func List[T any](ctx context.Context, c *Client, path string) ([]T, error) {
 	return list.Items, err
 }
 
-// Do sends a request until an API server gives an answer of its own. The request may take effect more than once.
+// Do sends a request, and retries it after connection errors and transient errors. The request may therefore take
+// effect more than once.
 func (c *Client) Do(ctx context.Context, method, path string, body, into any) error {
 	return c.sendWithRetries(ctx, method, path, body, into, (*StatusError).isTransient)
 }
 
-// Evict asks for the eviction of a pod, and returns the first answer of an API server. Disruption budgets and webhooks
-// refuse with the codes of a busy server, so only the caller can decide how long to try.
+// Evict requests the eviction of a pod, and returns the first response from an API server without retrying. Disruption
+// budgets and webhooks refuse with the same status codes as a busy server, so only the caller can decide how long to
+// retry.
 func (c *Client) Evict(ctx context.Context, pod Pod, dryRun bool) error {
 	path, options := pod.Path()+"/eviction", Object{"preconditions": Object{"uid": pod.Metadata.UID}}
-	if dryRun { // webhooks look at one or the other
+	if dryRun { // some webhooks read the query parameter, and others read deleteOptions
 		path += "?dryRun=All"
 		options["dryRun"] = []string{"All"}
 	}
@@ -144,7 +150,7 @@ func (c *Client) Evict(ctx context.Context, pod Pod, dryRun bool) error {
 	return c.sendWithRetries(ctx, http.MethodPost, path, body, nil, func(s *StatusError, _ int) bool { return s.isGatewayError() })
 }
 
-// sendWithRetries repeats a request while no server answers, or while its refusal passes.
+// sendWithRetries retries a request while no server answers, or while shouldRetry is true for the error response.
 func (c *Client) sendWithRetries(ctx context.Context, method, path string, body, into any,
 	shouldRetry func(s *StatusError, tries int) bool) error {
 	forbidden, refused := 0, 0
@@ -155,10 +161,10 @@ func (c *Client) sendWithRetries(ctx context.Context, method, path string, body,
 		switch {
 		case err == nil:
 			return nil
-		case errors.As(err, &status) && status.isRBACDenial() && forbidden < 20: // a server that starts has not read the bindings yet
+		case errors.As(err, &status) && status.isRBACDenial() && forbidden < 20: // a starting server has not loaded RBAC yet
 			forbidden++
 			if forbidden%5 == 0 {
-				_ = c.logIn(ctx) // if this fails, the request does
+				_ = c.logIn(ctx) // if the login fails, the request fails too
 			}
 		case status != nil && !shouldRetry(status, refused):
 			return err
@@ -187,8 +193,9 @@ func parseStatusError(response *http.Response, text []byte) *StatusError {
 	return status
 }
 
-// isTransient reports whether the refusal comes from a server that is busy, starts or stops. A webhook may deny with the
-// same codes, and one that is down gets time for a restart. The API server writes both beginnings itself. Source:
+// isTransient reports whether the error comes from an API server that is busy, starting or stopping. A webhook's
+// denial may have the same status codes, and is not transient. An unreachable webhook is retried for a while, because
+// it may be restarting. The API server itself writes both message prefixes. Source:
 // pkg/admission/plugin/webhook/errors and pkg/util/webhook of k8s.io/apiserver 0.35.12.
 func (s *StatusError) isTransient(tries int) bool {
 	switch {
@@ -200,12 +207,12 @@ func (s *StatusError) isTransient(tries int) bool {
 	return s.Code >= 500 || s.Code == http.StatusTooManyRequests
 }
 
-// isGatewayError reports whether a load balancer has answered for an API server that is away.
+// isGatewayError reports whether the error comes from a load balancer whose API server is unavailable.
 func (s *StatusError) isGatewayError() bool {
 	return s.Code > http.StatusInternalServerError && s.Status == ""
 }
 
-// Sleep waits, or returns why the context has ended.
+// Sleep waits for the duration d. If the context is canceled, Sleep returns early with the cause.
 func Sleep(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
@@ -214,7 +221,7 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	return context.Cause(ctx)
 }
 
-// FieldManager is the name under which the API server notes the fields that this client has written.
+// FieldManager is the name under which the API server records the fields that this client writes.
 const FieldManager = "muster-gen"
 
 func (a *ClientConfig) requestHeader() http.Header {

@@ -8,10 +8,10 @@ import (
 	"muster/internal/decode"
 )
 
-// KubeSystemPath is the path of the namespace kube-system.
+// KubeSystemPath is the API path of the namespace kube-system.
 const KubeSystemPath = "/api/v1/namespaces/kube-system"
 
-// ReadConfigMap reads a ConfigMap of kube-system. It is empty if there is none.
+// ReadConfigMap reads a ConfigMap in kube-system. It returns the zero value if the ConfigMap does not exist.
 func (c *Client) ReadConfigMap(ctx context.Context, name string) (found ConfigMap, err error) {
 	err = c.Get(ctx, KubeSystemPath+"/configmaps/"+name, &found)
 	if HasStatusCode(err, http.StatusNotFound) {
@@ -20,8 +20,8 @@ func (c *Client) ReadConfigMap(ctx context.Context, name string) (found ConfigMa
 	return found, err
 }
 
-// ReadComponentConfig returns the document in one of kubeadm's ConfigMaps, and the ConfigMap's resourceVersion. Only that
-// of kube-proxy may be missing.
+// ReadComponentConfig returns the YAML document of the given kind from one of kubeadm's ConfigMaps, and the
+// ConfigMap's resourceVersion. A missing ConfigMap is an error, except for kube-proxy.
 func (c *Client) ReadComponentConfig(ctx context.Context, name, key, kind string) (live Object, version string, err error) {
 	found, err := c.ReadConfigMap(ctx, name)
 	if err != nil || (found.Data == nil && name == "kube-proxy") {

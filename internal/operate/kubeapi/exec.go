@@ -22,10 +22,11 @@ import (
 	"muster/internal/base/panics"
 )
 
-// ErrCommandFailed says that a command has run and failed. After any other error nobody knows how far it came.
+// ErrCommandFailed means that a command has run, and exited with a non-zero code. After any other error from Exec, it
+// is unknown whether the command has run.
 var ErrCommandFailed = errors.New("the command failed")
 
-// The first byte of each message of the protocol v4.channel.k8s.io.
+// The channel numbers of the protocol v4.channel.k8s.io. Each message begins with its channel number.
 const (
 	stdinChannel = iota
 	stdoutChannel
@@ -33,8 +34,8 @@ const (
 	statusChannel
 )
 
-// Exec runs a command in a pod once. The command gets into audit logs, and the input does not. The protocol cannot close
-// the input, so the command has to know its length.
+// Exec runs a command in a pod, without retries. Audit logs record the command, but not the input. The protocol cannot
+// close stdin, so the command must know the length of the input.
 func (c *Client) Exec(ctx context.Context, pod string, command []string, input []byte) ([]byte, error) {
 	access, routeIndex := c.access.Load(), c.routeIndex.Load()
 	if access.InProcess != nil {
@@ -46,7 +47,7 @@ func (c *Client) Exec(ctx context.Context, pod string, command []string, input [
 		c.routeIndex.CompareAndSwap(routeIndex, routeIndex+1)
 		return nil, fmt.Errorf("kubectl exec would fail: %w", err)
 	}
-	// Close waits for a write that hangs, and a deadline in the past ends that.
+	// Close blocks on a stuck write. An expired deadline interrupts that write.
 	interrupt := func() { _ = connection.SetDeadline(time.Now()) }
 	defer connection.Close()
 	defer interrupt()
@@ -55,14 +56,14 @@ func (c *Client) Exec(ctx context.Context, pod string, command []string, input [
 		defer panics.Catch()
 		for chunk := range slices.Chunk(input, 32<<10) {
 			if websocket.Message.Send(connection, append([]byte{stdinChannel}, chunk...)) != nil {
-				return // the reader says why
+				return // readExecOutput reports the error
 			}
 		}
 	}()
 	return readExecOutput(connection)
 }
 
-// openWebSocket returns a WebSocket, or the server's reason for a refusal.
+// openWebSocket opens a WebSocket to the API server. If the server rejects the upgrade, the error is a StatusError.
 func (a *ClientConfig) openWebSocket(ctx context.Context, way route, path string) (*websocket.Conn, error) {
 	config, err := websocket.NewConfig("wss://"+way.server+path, "https://"+way.server)
 	if err != nil {
@@ -74,7 +75,7 @@ func (a *ClientConfig) openWebSocket(ctx context.Context, way route, path string
 	if err != nil {
 		return nil, err
 	}
-	defer context.AfterFunc(ctx, func() { _ = plain.Close() })() // ends a handshake that hangs
+	defer context.AfterFunc(ctx, func() { _ = plain.Close() })() // interrupts a stuck handshake
 	settings := a.TLS.Clone()
 	settings.ServerName = cmp.Or(settings.ServerName, config.Location.Hostname())
 	stream := &recordingConn{Conn: tls.Client(plain, settings), received: new(bytes.Buffer)}
@@ -91,11 +92,12 @@ func (a *ClientConfig) openWebSocket(ctx context.Context, way route, path string
 	if err != nil {
 		return nil, err
 	}
-	text, _ := io.ReadAll(io.LimitReader(response.Body, 64<<10)) // without it, the code is all that is known
+	text, _ := io.ReadAll(io.LimitReader(response.Body, 64<<10)) // without the body, the error has only the status code
 	return nil, parseStatusError(response, text)
 }
 
-// recordingConn keeps what is read while heard is set, because package websocket drops the answer to its handshake.
+// recordingConn copies all data that is read into the buffer received, unless the buffer is nil. The copy is needed
+// because package websocket discards the response to a failed handshake.
 type recordingConn struct {
 	net.Conn
 	received *bytes.Buffer
@@ -109,7 +111,8 @@ func (r *recordingConn) Read(into []byte) (int, error) {
 	return n, err
 }
 
-// readExecOutput needs the status, because a restart of the kubelet ends the stream as the end of the command does.
+// readExecOutput reads messages until the exit status arrives, and returns stdout. The status is required, because a
+// kubelet restart closes the stream in the same way as the end of the command.
 func readExecOutput(connection *websocket.Conn) ([]byte, error) {
 	var streams [statusChannel + 1]bytes.Buffer
 	var status StatusError

@@ -13,8 +13,9 @@ import (
 	"muster/internal/decode"
 )
 
-// FromKubeconfig returns the CA, the credential and the proxy of a file's current context, for these servers. The
-// file's own server is never asked, because it may be another cluster's. No credential plugin is run.
+// FromKubeconfig returns a ClientConfig for the given servers, with the CA, credential and proxy of a kubeconfig's
+// current context. The server in the file is never contacted, because it may belong to another cluster. Credential
+// plugins are not run.
 func FromKubeconfig(file string, servers []string) (ClientConfig, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -40,7 +41,7 @@ func FromKubeconfig(file string, servers []string) (ClientConfig, error) {
 	access := ClientConfig{Servers: servers, Token: user.Text("token"), TLS: NewTLSConfig(ca)}
 	if address := cluster.Text("proxy-url"); address != "" {
 		access.Proxy, err = url.Parse(address)
-		if err != nil || access.Proxy.Host == "" { // the error would show a password
+		if err != nil || access.Proxy.Host == "" { // the parser's error could reveal a password
 			return ClientConfig{}, fmt.Errorf("the proxy-url in %s is no URL, such as http://proxy:3128", file)
 		}
 	}
@@ -56,7 +57,8 @@ func FromKubeconfig(file string, servers []string) (ClientConfig, error) {
 	return access, nil
 }
 
-// NewTLSConfig accepts the API servers of the cluster with a CA, at any address. kubeadm gives all of them the name kubernetes.
+// NewTLSConfig returns a TLS configuration that accepts API servers signed by ca, at any address. It verifies the name
+// "kubernetes", which kubeadm puts into every API server certificate.
 func NewTLSConfig(ca []byte) *tls.Config {
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(ca) // with an empty pool no server is accepted

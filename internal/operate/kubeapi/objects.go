@@ -7,7 +7,7 @@ import (
 	"muster/internal/decode"
 )
 
-// Metadata is what all objects have.
+// Metadata is the subset of ObjectMeta that gen reads.
 type Metadata struct {
 	Name, Namespace, UID, ResourceVersion  string
 	CreationTimestamp, DeletionTimestamp   string
@@ -20,7 +20,7 @@ type Metadata struct {
 	}
 }
 
-// FieldManagers returns the field managers that own something at a path, such as f:spec.
+// FieldManagers returns the managers that own a field at or below a FieldsV1 path, such as f:spec.
 func (m Metadata) FieldManagers(fields ...string) (managers []string) {
 	for _, written := range m.ManagedFields {
 		if decode.Inside(written.FieldsV1, fields...) != nil {
@@ -30,16 +30,16 @@ func (m Metadata) FieldManagers(fields ...string) (managers []string) {
 	return managers
 }
 
-// OwnerReference is an object that has made another one.
+// OwnerReference identifies the owner of an object.
 type OwnerReference struct {
 	APIVersion, Kind, Name, UID string
 	Controller                  bool
 }
 
-// Conditions are those of a Node or a Pod.
+// Conditions are the status conditions of a Node or a Pod.
 type Conditions []struct{ Type, Status string }
 
-// IsTrue reports whether a condition is true.
+// IsTrue reports whether the named condition has the status True.
 func (c Conditions) IsTrue(name string) bool {
 	return slices.Contains(c, struct{ Type, Status string }{name, "True"})
 }
@@ -52,10 +52,10 @@ type Taint struct {
 	TimeAdded string `json:"timeAdded,omitempty"`
 }
 
-// ControlPlaneLabel is the label with which kubeadm gives control planes their role.
+// ControlPlaneLabel is the role label that kubeadm sets on control plane Nodes.
 const ControlPlaneLabel = "node-role.kubernetes.io/control-plane"
 
-// Node is a machine as the cluster knows it.
+// Node is the subset of a Kubernetes Node that gen reads.
 type Node struct {
 	Metadata Metadata
 	Spec     struct {
@@ -67,16 +67,16 @@ type Node struct {
 		NodeInfo   struct{ KubeletVersion, ContainerRuntimeVersion, KernelVersion, Architecture, BootID, MachineID string }
 		Images     []struct{ Names []string }
 		Addresses  []struct{ Type, Address string }
-		// Capacity and Allocatable have quantities, such as 8Gi.
+		// Capacity and Allocatable map resource names to quantities, such as 8Gi.
 		Capacity, Allocatable map[string]string
 		VolumesAttached       []struct{ Name string }
 	}
 }
 
-// IsReady reports the condition of that name.
+// IsReady reports whether the Node's Ready condition is true.
 func (n Node) IsReady() bool { return n.Status.Conditions.IsTrue("Ready") }
 
-// Pod has what drains and gates look at.
+// Pod is the subset of a Kubernetes Pod that drains and health checks read.
 type Pod struct {
 	Metadata Metadata
 	Spec     struct {
@@ -124,7 +124,7 @@ type ContainerStatus struct {
 	}
 }
 
-// Container is a part of a pod.
+// Container is the subset of a container spec that gen reads.
 type Container struct {
 	Name, Image, RestartPolicy string
 	Env                        []struct{ Value string }
@@ -136,7 +136,7 @@ type Container struct {
 	}
 }
 
-// IsReady reports whether the pod serves, and is not being deleted.
+// IsReady reports whether the pod is Ready, and is not being deleted.
 func (p Pod) IsReady() bool {
 	return p.Status.Conditions.IsTrue("Ready") && p.Metadata.DeletionTimestamp == ""
 }
@@ -144,15 +144,15 @@ func (p Pod) IsReady() bool {
 // IsTerminating reports whether the pod is being deleted.
 func (p Pod) IsTerminating() bool { return p.Metadata.DeletionTimestamp != "" }
 
-// IsUnschedulable reports whether the scheduler has tried to place the pod, and has found no node.
+// IsUnschedulable reports whether the scheduler has tried to schedule the pod, and has found no node.
 func (p Pod) IsUnschedulable() bool {
 	return p.Spec.NodeName == "" && slices.Contains(p.Status.Conditions, struct{ Type, Status string }{"PodScheduled", "False"})
 }
 
-// IsFinished reports whether all containers have ended for good.
+// IsFinished reports whether the pod's phase is Succeeded or Failed.
 func (p Pod) IsFinished() bool { return p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed" }
 
-// Controller returns the owner that would make the pod again. It is empty if there is none.
+// Controller returns the owner that would recreate the pod, or the zero value if the pod has no controller.
 func (p Pod) Controller() OwnerReference {
 	for _, owner := range p.Metadata.OwnerReferences {
 		if owner.Controller {
@@ -162,23 +162,23 @@ func (p Pod) Controller() OwnerReference {
 	return OwnerReference{}
 }
 
-// Path returns the pod's place in the API.
+// Path returns the pod's API path.
 func (p Pod) Path() string {
 	return "/api/v1/namespaces/" + p.Metadata.Namespace + "/pods/" + p.Metadata.Name
 }
 
 func (p Pod) String() string { return p.Metadata.Namespace + "/" + p.Metadata.Name }
 
-// ConfigMap has texts by their names.
+// ConfigMap is a Kubernetes ConfigMap.
 type ConfigMap struct {
 	Metadata Metadata
 	Data     map[string]string
 }
 
-// DaemonSetsPath is the path of those of all namespaces.
+// DaemonSetsPath is the API path that lists the DaemonSets of all namespaces.
 const DaemonSetsPath = "/apis/apps/v1/daemonsets"
 
-// DaemonSet has what drains and rollouts look at.
+// DaemonSet is the subset of a Kubernetes DaemonSet that drains and rollout checks read.
 type DaemonSet struct {
 	Metadata struct {
 		Name, Namespace, UID string
@@ -191,7 +191,7 @@ type DaemonSet struct {
 	Status struct{ ObservedGeneration, DesiredNumberScheduled, UpdatedNumberScheduled, NumberAvailable int }
 }
 
-// IsRolledOut reports whether all its pods are new and available.
+// IsRolledOut reports whether all pods of the DaemonSet are updated and available.
 func (d DaemonSet) IsRolledOut() bool {
 	s := d.Status
 	return s.ObservedGeneration >= d.Metadata.Generation && min(s.UpdatedNumberScheduled, s.NumberAvailable) >= s.DesiredNumberScheduled

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// ParseQuantity reads a quantity of Kubernetes, or a percentage of a whole. Any other text is 0.
+// ParseQuantity parses a Kubernetes quantity such as 8Gi, or a percentage of whole. It returns 0 for any other text.
 func ParseQuantity(text string, whole float64) float64 {
 	digits := strings.TrimRight(text, "%numkKMGTPEi")
 	amount, _ := strconv.ParseFloat(digits, 64)
@@ -21,8 +21,9 @@ func ParseQuantity(text string, whole float64) float64 {
 	return amount * math.Pow(1000, float64(strings.Index("num kMGTPE", cmp.Or(unit, " "))-3))
 }
 
-// ResourceRequest returns what the kubelet counts for a pod: its own request, or else all that runs together, or its largest
-// init container.
+// ResourceRequest returns the pod's effective request for a resource, as the kubelet computes it. A pod-level request
+// takes precedence. Otherwise the result is the sum of the containers and sidecars, or the peak during the init
+// containers if that is higher.
 func (p Pod) ResourceRequest(resource string) float64 {
 	overhead := ParseQuantity(p.Spec.Overhead[resource], 0)
 	if own, has := p.Spec.Resources.Requests[resource]; has {

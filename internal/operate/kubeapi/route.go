@@ -21,14 +21,15 @@ const (
 	handshakeTimeout = 10 * time.Second
 )
 
-// route is a way to an API server. proxy is nil for a direct connection.
+// route is an API server's address, and the proxy through which to reach it. proxy is nil for a direct connection.
 type route struct {
 	server string
 	proxy  *url.URL
 }
 
-// routes has each server directly, and then through the proxy that HTTPS_PROXY and NO_PROXY choose for it. Many
-// computers have that proxy only for the internet.
+// routes returns the routes in the order in which they are tried. Unless the kubeconfig sets a proxy, each server is
+// tried directly first, and then through the proxy from HTTPS_PROXY and NO_PROXY. On many computers, that proxy only
+// reaches the internet.
 func (a *ClientConfig) routes() (all []route) {
 	fromEnvironment := httpproxy.FromEnvironment().ProxyFunc()
 	for _, server := range a.Servers {
@@ -46,7 +47,7 @@ func (a *ClientConfig) routeAt(routeIndex int64) route {
 	return all[routeIndex%int64(len(all))]
 }
 
-// dial returns a connection to the server on which nothing was sent yet.
+// dial opens a TCP connection to the API server, directly or through the proxy. It does not start TLS with the server.
 func (r route) dial(ctx context.Context) (net.Conn, error) {
 	direct := &net.Dialer{Timeout: dialTimeout}
 	if r.proxy == nil {
@@ -73,7 +74,8 @@ func (r route) dialSOCKSProxy(ctx context.Context, direct *net.Dialer) (net.Conn
 	return dialer.(proxy.ContextDialer).DialContext(ctx, "tcp", r.server)
 }
 
-// dialHTTPProxy is needed because net/http does not hand out its own tunnels, and exec has to speak WebSocket through one.
+// dialHTTPProxy opens a CONNECT tunnel through an HTTP or HTTPS proxy. net/http does not expose its own tunnels, and
+// Exec needs a raw connection for its WebSocket.
 func (r route) dialHTTPProxy(ctx context.Context, direct *net.Dialer) (net.Conn, error) {
 	dial, port := direct.DialContext, "80"
 	if r.proxy.Scheme == "https" {
@@ -84,9 +86,9 @@ func (r route) dialHTTPProxy(ctx context.Context, direct *net.Dialer) (net.Conn,
 	if err != nil {
 		return nil, err
 	}
-	defer context.AfterFunc(ctx, func() { _ = connection.Close() })() // ends a wait for the proxy
+	defer context.AfterFunc(ctx, func() { _ = connection.Close() })() // interrupts the wait for the proxy's response
 	if err := r.sendConnectRequest(connection); err != nil {
-		_ = connection.Close() // the first error says more
+		_ = connection.Close() // the first error is more useful
 		return nil, err
 	}
 	return connection, nil
@@ -101,7 +103,8 @@ func (r route) sendConnectRequest(connection net.Conn) error {
 	if err := request.Write(connection); err != nil {
 		return err
 	}
-	response, err := http.ReadResponse(bufio.NewReader(connection), request) // with TLS, a server never speaks first
+	// The buffer loses no data, because a TLS server never sends first.
+	response, err := http.ReadResponse(bufio.NewReader(connection), request)
 	if err != nil {
 		return err
 	}
@@ -111,7 +114,7 @@ func (r route) sendConnectRequest(connection net.Conn) error {
 	return nil
 }
 
-// ReachableServers returns the servers that accept a connection from this computer.
+// ReachableServers returns the API servers that accept a connection from this computer.
 func (c *Client) ReachableServers(ctx context.Context) (servers []string) {
 	for _, r := range c.access.Load().routes() {
 		if len(servers) > 0 && servers[len(servers)-1] == r.server {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// NodeSelector says where a pod or a volume can be. Without terms it allows every Node.
+// NodeSelector selects the Nodes that a pod or a volume can use. A selector without terms allows every Node.
 type NodeSelector struct{ NodeSelectorTerms []nodeSelectorTerm }
 
 type nodeSelectorTerm struct{ MatchExpressions, MatchFields []selectorRequirement }
@@ -17,7 +17,7 @@ type selectorRequirement struct {
 	Values        []string
 }
 
-// Allows reports whether a Node meets one of the terms.
+// Allows reports whether a Node matches at least one term.
 func (s NodeSelector) Allows(n Node) bool {
 	return len(s.NodeSelectorTerms) == 0 || slices.ContainsFunc(s.NodeSelectorTerms, func(t nodeSelectorTerm) bool {
 		return meetsRequirements(n.Metadata.Labels, t.MatchExpressions) &&
@@ -25,7 +25,7 @@ func (s NodeSelector) Allows(n Node) bool {
 	})
 }
 
-// ListsValue reports whether a term has a value, such as the name of a Node.
+// ListsValue reports whether any In requirement lists the value, such as the name of a Node.
 func (s NodeSelector) ListsValue(value string) bool {
 	has := func(r selectorRequirement) bool { return r.Operator == "In" && slices.Contains(r.Values, value) }
 	return slices.ContainsFunc(s.NodeSelectorTerms, func(t nodeSelectorTerm) bool {
@@ -53,13 +53,13 @@ func (r selectorRequirement) isMetBy(labels map[string]string) bool {
 	if err != nil || len(r.Values) != 1 {
 		return false
 	}
-	bound, _ := strconv.Atoi(r.Values[0]) // the scheduler takes no other text either
+	bound, _ := strconv.Atoi(r.Values[0]) // the scheduler accepts only integers too
 	return (r.Operator == "Gt" && has > bound) || (r.Operator == "Lt" && has < bound)
 }
 
 type toleration struct{ Key, Operator, Value, Effect string }
 
-// isToleratedBy follows ToleratesTaint in core/v1 of k8s.io/api.
+// isToleratedBy reports whether a toleration matches the taint. Source: ToleratesTaint in core/v1 of k8s.io/api.
 func (t Taint) isToleratedBy(o toleration) bool {
 	if (o.Effect != "" && o.Effect != t.Effect) || (o.Key != "" && o.Key != t.Key) {
 		return false
@@ -70,13 +70,15 @@ func (t Taint) isToleratedBy(o toleration) bool {
 	return selectorRequirement{t.Key, o.Operator, []string{o.Value}}.isMetBy(map[string]string{t.Key: t.Value})
 }
 
-// IsTemporary reports whether a Node has the taint only while it is cordoned or unwell.
+// IsTemporary reports whether a Node has the taint only while it is cordoned, unhealthy, or being removed by an
+// autoscaler.
 func (t Taint) IsTemporary() bool {
 	return strings.HasPrefix(t.Key, "node.kubernetes.io/") || strings.HasPrefix(t.Key, "node.cloudprovider.kubernetes.io/") ||
 		strings.HasSuffix(t.Key, "/agent-not-ready") || t.isScaleInTaint()
 }
 
-// isScaleInTaint knows the taints of the Cluster Autoscaler, Karpenter and the AWS Node Termination Handler.
+// isScaleInTaint reports whether the taint is a removal mark of the Cluster Autoscaler, Karpenter or the AWS Node
+// Termination Handler.
 func (t Taint) isScaleInTaint() bool {
 	return t.Key == "ToBeDeletedByClusterAutoscaler" || t.Key == "karpenter.sh/disrupted" ||
 		strings.HasPrefix(t.Key, "aws-node-termination-handler/")
@@ -90,8 +92,8 @@ func (n Node) IsMarkedForScaleIn() bool {
 // RepelsPods reports whether the taint keeps pods off a Node that is healthy and uncordoned.
 func (t Taint) RepelsPods() bool { return t.Effect != "PreferNoSchedule" && !t.IsTemporary() }
 
-// CanRunOn reports whether the pod's tolerations, nodeSelector and node affinity let it run on a Node, once that is healthy
-// and uncordoned.
+// CanRunOn reports whether the pod's tolerations, nodeSelector and node affinity allow a Node. Temporary taints are
+// ignored, as if the Node were healthy and uncordoned.
 func (p Pod) CanRunOn(n Node) bool {
 	for _, t := range n.Spec.Taints {
 		if t.RepelsPods() && !slices.ContainsFunc(p.Spec.Tolerations, t.isToleratedBy) {
@@ -122,8 +124,8 @@ func (s LabelSelector) Matches(labels map[string]string) bool {
 	return meetsRequirements(labels, s.MatchExpressions)
 }
 
-// Query returns the value of a list's parameter labelSelector. It leaves out the expressions, so the list may have
-// more objects.
+// Query returns the selector as a labelSelector query value. It omits MatchExpressions, so the query may match more
+// objects than the selector.
 func (s LabelSelector) Query() string {
 	var terms []string
 	for key, value := range s.MatchLabels {

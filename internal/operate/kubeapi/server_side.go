@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// serverSideApplyBody is the body of a server-side apply.
+// serverSideApplyBody marks a request body as a server-side apply, which has its own content type.
 type serverSideApplyBody Object
 
 func patchContentType(body any) string {
@@ -17,29 +17,30 @@ func patchContentType(body any) string {
 	return "application/merge-patch+json"
 }
 
-// isServerBusy is false for the failure of a webhook or an aggregated API, which may be down for good.
+// isServerBusy reports whether the API server or etcd is briefly unavailable. It is false for the failure of a webhook
+// or an aggregated API, which may be down permanently.
 func (s *StatusError) isServerBusy(int) bool {
 	return s.Code == http.StatusTooManyRequests || s.Code == http.StatusBadGateway || s.Code == http.StatusGatewayTimeout ||
 		strings.Contains(s.Message, "etcdserver: leader changed") || strings.Contains(s.Message, "etcdserver: request timed out")
 }
 
-// DryRunApply is a dry run of a server-side apply. It does not wait for a webhook or an aggregated API.
+// DryRunApply performs a dry run of a server-side apply. It does not retry if a webhook or an aggregated API is down.
 func (c *Client) DryRunApply(ctx context.Context, path, manager string, force bool, o Object, into any) error {
 	path += fmt.Sprintf("?dryRun=All&fieldManager=%s&force=%t", manager, force)
 	return c.sendWithRetries(ctx, http.MethodPatch, path, serverSideApplyBody(o), into, (*StatusError).isServerBusy)
 }
 
-// ForceApply is a server-side apply that takes its fields over from other managers.
+// ForceApply performs a server-side apply that takes over conflicting fields from other managers.
 func (c *Client) ForceApply(ctx context.Context, path, manager string, o Object) error {
 	return c.Do(ctx, http.MethodPatch, path+"?force=true&fieldManager="+manager, serverSideApplyBody(o), nil)
 }
 
-// GetFailFast is Get, but does not wait for these either.
+// GetFailFast is like Get, but does not retry if a webhook or an aggregated API is down.
 func (c *Client) GetFailFast(ctx context.Context, path string, into any) error {
 	return c.sendWithRetries(ctx, http.MethodGet, path, nil, into, (*StatusError).isServerBusy)
 }
 
-// PatchFailFast is Patch, but does not wait for these either.
+// PatchFailFast is like Patch, but does not retry if a webhook or an aggregated API is down.
 func (c *Client) PatchFailFast(ctx context.Context, path string, patch Object) error {
 	return c.sendWithRetries(ctx, http.MethodPatch, path, patch, nil, (*StatusError).isServerBusy)
 }
