@@ -15,34 +15,39 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-// BaselineAnnotation is on a Node from before its change until it has passed the gate. The next run begins with that
-// machine, and holds it to the same baseline. Otherwise each run would break one more.
+// BaselineAnnotation stores a Node's baseline from before its change until the Node has passed the Gate. After a
+// failure, the next run starts with that machine, and checks it against the same baseline. Otherwise each run would
+// break one more machine.
 const BaselineAnnotation = rendezvous.BaselineAnnotation
 
-// nodeBaseline is what worked on a machine before its change.
+// nodeBaseline records what worked on a machine before its change.
 type nodeBaseline struct {
 	Daemons []string `json:"daemonSets"`
-	// Generations has those of the DaemonSets, by their names.
+	// Generations maps the DaemonSets in Daemons to their metadata.generation.
 	Generations map[string]int `json:"generations,omitempty"`
-	// PodNetwork is true if a pod with an IP address of its own has started. That is tried only if the job may cut pods off.
+	// PodNetwork is true if a test pod has started in the pod network. The test runs only if the change may disrupt
+	// pod networking.
 	PodNetwork bool `json:"podNetwork"`
-	// Service is true if that pod has reached the Service kubernetes, and Peer is the node on which it has reached a pod.
+	// Service is true if the test pod has reached the Service "kubernetes". Peer is the node on which the test pod has
+	// reached another pod.
 	Service bool   `json:"service"`
 	Peer    string `json:"peer"`
-	// NoDNS is true if that pod has resolved no name, although the pod on the peer has.
+	// NoDNS is true if DNS lookups failed in the test pod, but worked in the pod on Peer.
 	NoDNS bool `json:"noDNS,omitempty"`
-	// Problems are the subjects of those that package health has found on it, if HasProblemList or PodNetwork is true.
+	// Problems holds the About field of each health problem that the machine already had. The list is valid only if
+	// HasProblemList or PodNetwork is true.
 	Problems       []string `json:"problems,omitempty"`
 	HasProblemList bool     `json:"hasProblemList,omitempty"`
 	// Mounts are the mount points of system.mounts that were mounted.
 	Mounts []string `json:"mounts,omitempty"`
-	// Servers are the API's addresses that gen has reached.
+	// Servers are the API server addresses that gen could reach. They are recorded only for control planes.
 	Servers []string `json:"servers"`
-	// Broken says what has failed after the change. gen status reads it too.
+	// Broken describes the check that has failed after the change. gen status reads this field too.
 	Broken string `json:"broken,omitempty"`
 }
 
-// HasUnfinishedChange reports whether an earlier run has stopped at a machine.
+// HasUnfinishedChange reports whether an earlier run has stopped at the machine, and has left its baseline or its
+// cordon.
 func HasUnfinishedChange(n *session.Node) bool {
 	return n.Object.Metadata.Annotations[BaselineAnnotation] != "" || IsCordonedByGen(n)
 }
@@ -123,13 +128,14 @@ func (v *NodeUpdate) saveBaseline(ctx context.Context) error {
 	return v.setBaselineAnnotation(ctx, string(text))
 }
 
-// setBaselineAnnotation removes the mark if the value is nil.
+// setBaselineAnnotation sets BaselineAnnotation on the Node, or removes the annotation if value is nil.
 func (v *NodeUpdate) setBaselineAnnotation(ctx context.Context, value any) error {
 	return v.API.Patch(ctx, v.node.Path(), object{"metadata": object{"annotations": object{BaselineAnnotation: value}}})
 }
 
-// requiresDaemonSet reports whether a DaemonSet had a Ready pod on the machine. A rollout that somebody has started since
-// explains the loss of that pod, unless the machine had lost it before.
+// requiresDaemonSet reports whether a DaemonSet must have a Ready pod on the machine, because it had one in the
+// baseline. A DaemonSet that was edited since is exempt, because its rollout explains the missing pod. The exemption
+// does not apply to a machine that is marked broken.
 func (v *NodeUpdate) requiresDaemonSet(set kubeapi.DaemonSet) bool {
 	generation, isKnown := v.baseline.Generations[daemonSetName(set)]
 	isEdited := isKnown && generation != set.Metadata.Generation && v.baseline.Broken == ""
@@ -146,7 +152,7 @@ func (v *NodeUpdate) checkDaemonSetPods(ctx context.Context) error {
 			return v.requiresDaemonSet(daemonSets[i])
 		}
 		_, wasListed := v.baseline.Generations[name]
-		return !wasListed // otherwise somebody has deleted it
+		return !wasListed // a DaemonSet that existed before and is gone was deleted on purpose
 	})
 	if len(missing) > 0 {
 		return v.regressionError("the pod of " + strings.Join(missing, ", ") + " is not Ready again")
@@ -171,7 +177,8 @@ func (v *NodeUpdate) findNewProblem(problems []health.Finding) error {
 	return nil
 }
 
-// regressionError says that a part of the baseline no longer works.
+// regressionError returns the error for a part of the baseline that no longer works, with the command to accept the
+// node as it is.
 func (v *NodeUpdate) regressionError(what string) error {
 	return fmt.Errorf("%s\n  to accept the node as it is, run:\n    kubectl annotate node %s %s-", what, v.node.Name, BaselineAnnotation)
 }
@@ -186,7 +193,7 @@ func (v *NodeUpdate) checkBaseline(ctx context.Context) error {
 	return v.checkPodNetwork(ctx)
 }
 
-// Check lets a machine keep its change if all of its baseline still works.
+// Check returns nil if everything in the baseline still works, so that the machine may keep its change.
 func (v *NodeUpdate) Check(ctx context.Context) error {
 	if err := v.CheckAPIReachable(ctx); err != nil {
 		return err
@@ -194,9 +201,11 @@ func (v *NodeUpdate) Check(ctx context.Context) error {
 	return v.checkBaseline(ctx)
 }
 
-// CheckAPIReachable is the part of Check that a broken machine has to pass too.
+// CheckAPIReachable returns an error if gen no longer reaches an API server address from the baseline. It is the only
+// part of Check that an already broken machine must pass.
 func (v *NodeUpdate) CheckAPIReachable(ctx context.Context) error {
-	if len(v.baseline.Servers) > 0 { // another API server would still reach its kubelet
+	// calls to the kubelet would not show this failure, because they can go through another API server.
+	if len(v.baseline.Servers) > 0 {
 		if lost := pick.Without(v.baseline.Servers, v.API.ReachableServers(ctx)); len(lost) > 0 {
 			return fmt.Errorf("this computer no longer reaches %s", strings.Join(lost, ", "))
 		}

@@ -12,13 +12,14 @@ import (
 	"muster/internal/operate/session"
 )
 
-// MaxUnavailable is how many workers may be drained or restart something at a time. The zero value is one.
+// MaxUnavailable is the number or percentage of workers that may be drained, or restart services, at the same time.
+// The zero value means one worker.
 type MaxUnavailable struct {
 	number    int
 	isPercent bool
 }
 
-// ParseMaxUnavailable reads a number, or a percentage of the cluster's workers.
+// ParseMaxUnavailable parses a number, or a percentage of the cluster's workers.
 func ParseMaxUnavailable(text string) (MaxUnavailable, error) {
 	digits, isPercent := strings.CutSuffix(text, "%")
 	number, err := strconv.Atoi(digits)
@@ -28,7 +29,8 @@ func ParseMaxUnavailable(text string) (MaxUnavailable, error) {
 	return MaxUnavailable{number, isPercent}, nil
 }
 
-// WorkerCount rounds down, as Kubernetes does for the maxUnavailable of a Deployment.
+// WorkerCount converts the limit to a number of workers, which is at least 1. A percentage is rounded down, like the
+// maxUnavailable of a Deployment.
 func (l MaxUnavailable) WorkerCount(workers int) int {
 	if l.isPercent {
 		return max(1, workers*l.number/100)
@@ -36,10 +38,11 @@ func (l MaxUnavailable) WorkerCount(workers int) int {
 	return max(1, l.number)
 }
 
-// MaxBatchSize is the size up to which the batches of a change without restarts grow. A benchmark lowers it.
+// MaxBatchSize limits the growing batches of a change that restarts nothing. A benchmark lowers it.
 var MaxBatchSize = 64
 
-// batchKind says which machines can be in one batch. The kinds take their turns in this order.
+// batchKind classifies machines. Only machines of the same kind share a batch. By default, the kinds are processed in
+// the order of their constants.
 type batchKind int
 
 const (
@@ -48,17 +51,17 @@ const (
 	disruptiveWorkerBatch
 )
 
-// Batch is machines that change at the same time.
+// Batch is a group of machines that change at the same time.
 type Batch[M session.Machine] struct {
 	Machines []M
 	kind     batchKind
-	// isDisruptive is true if they are drained, or restart something.
+	// isDisruptive is true if the machines are drained, or restart services.
 	isDisruptive bool
-	// isResumed is true if an earlier run has stopped at them.
+	// isResumed is true if an earlier run has stopped at these machines.
 	isResumed bool
 }
 
-// Batcher takes machines through a phase, a few at a time.
+// Batcher splits machines into batches, and runs a phase on one batch at a time.
 type Batcher[M session.Machine] struct {
 	*session.Poller
 	nodes   session.Nodes
@@ -66,20 +69,23 @@ type Batcher[M session.Machine] struct {
 	between betweenHook
 	guard   *Guard
 	drains  func(M) bool
-	// IrreversibleChanges may name what a machine gets for good, such as its updates. The first one to get an item goes alone.
+	// IrreversibleChanges returns the names of a machine's changes that cannot be rolled back, such as package
+	// updates. The first machine to get each such change is alone in its batch.
 	IrreversibleChanges func(M) []string
-	// IsUrgent may report that a machine's change must not wait for the Guard, and cannot make anything worse.
+	// IsUrgent reports whether a machine's change must not wait for the Guard. It may be true only for a change that
+	// cannot degrade the cluster.
 	IsUrgent func(M) bool
 }
 
-// NewBatcher gets the command of -between or "", and a function that says which machines are drained.
+// NewBatcher returns a Batcher. command is the value of -between, or "". drains reports whether a machine will be
+// drained.
 func NewBatcher[M session.Machine](guard *Guard, limit MaxUnavailable, command string, drains func(M) bool) Batcher[M] {
 	return Batcher[M]{Poller: guard.Poller, nodes: guard.Nodes(), limit: limit, between: betweenHook{guard.Poller, command}, guard: guard,
 		drains: drains, IrreversibleChanges: func(M) []string { return nil }, IsUrgent: func(M) bool { return false }}
 }
 
-// SplitIntoBatches makes the batches of a phase. The first one goes alone, and so does each control plane. Those at which an
-// earlier run has stopped come first.
+// SplitIntoBatches splits the machines of a phase into batches. The first machine is alone in its batch, and so is
+// each control plane. Machines at which an earlier run has stopped come first.
 func (r Batcher[M]) SplitIntoBatches(machines []M, isDisruptive func(M) bool, workersFirst bool) (all []Batch[M]) {
 	var singles []Batch[M]
 	for _, n := range machines {
@@ -139,7 +145,8 @@ func (b Batch[M]) sortKey(workersFirst bool) int {
 	return turn
 }
 
-// canMergeBatches keeps a batch from draining all the nodes that could take its pods.
+// canMergeBatches reports whether two batches may be combined. They must be of the same kind, and must not drain all
+// the nodes that could take their pods.
 func (r Batcher[M]) canMergeBatches(b, single Batch[M]) bool {
 	if b.kind != single.kind || b.isResumed != single.isResumed {
 		return false
@@ -149,8 +156,8 @@ func (r Batcher[M]) canMergeBatches(b, single Batch[M]) bool {
 	return !slices.ContainsFunc(joined, func(n M) bool { return r.drains(n) && !HasOtherSchedulableNode(r.nodes, n.AsNode(), nodes...) })
 }
 
-// ForEachBatch goes from one batch to the next, and starts none after a failure. The Guard checks the cluster before each
-// batch, and after the last one.
+// ForEachBatch returns a function that calls do for each batch in turn, and stops at the first failure. The Guard
+// checks the cluster before each batch, and after the last batch. Batches with only urgent changes are not guarded.
 func (r Batcher[M]) ForEachBatch(all []Batch[M], do func(context.Context, []M) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		total, done := 0, 0
@@ -183,7 +190,8 @@ func (r Batcher[M]) changeBatch(ctx context.Context, b Batch[M], do func(context
 	if len(machines) == 0 {
 		return nil
 	}
-	// An earlier run has waited before it drained these machines, and the command may wait for their pods.
+	// Skip the -between command if an earlier run has already drained these machines. That run has waited for the
+	// command, and the command might now wait for the evicted pods.
 	isDrained := b.isResumed && !slices.ContainsFunc(machines, func(n M) bool { return !n.AsNode().Object.Spec.Unschedulable })
 	if b.isDisruptive && !isDrained {
 		if err := r.between.awaitSuccess(ctx, session.NodesOf(machines)); err != nil {

@@ -14,14 +14,15 @@ import (
 	"muster/internal/operate/session"
 )
 
-// betweenHook is a command for this computer's shell. The run waits for its success before it disturbs a machine.
+// betweenHook is the shell command of the flag -between, which runs on this computer. The run waits for the command to
+// succeed before each disruptive batch.
 type betweenHook struct {
 	*session.Poller
 	command string
 }
 
-// awaitSuccess repeats the command of -between until it succeeds. It also runs before the first machine, because an
-// earlier run may have been stopped while it waited.
+// awaitSuccess repeats the command until it succeeds. It also runs before the first batch, because an earlier run may
+// have been interrupted during this wait.
 func (b betweenHook) awaitSuccess(ctx context.Context, next []*session.Node) error {
 	if b.command == "" {
 		return nil
@@ -46,7 +47,8 @@ func (b betweenHook) awaitSuccess(ctx context.Context, next []*session.Node) err
 	}
 }
 
-// runOnce returns an error with the command's last line. The command itself is in no message: it may have a token.
+// runOnce runs the command. An error includes the last line of the output, but never the command itself, which may
+// contain a token.
 func (b betweenHook) runOnce(ctx context.Context, next []*session.Node) error {
 	command := exec.CommandContext(ctx, "/bin/sh", "-c", b.command)
 	if goruntime.GOOS == "windows" {
@@ -59,7 +61,8 @@ func (b betweenHook) runOnce(ctx context.Context, next []*session.Node) error {
 	command.Env = append(os.Environ(), "MUSTER_NEXT_NODES="+strings.Join(names, " "))
 	command.WaitDelay = time.Second
 	output, err := command.CombinedOutput()
-	if err == nil || errors.Is(err, exec.ErrWaitDelay) { // it has succeeded, and left a process behind
+	// ErrWaitDelay means that the command has succeeded, but has left a background process.
+	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
 		return nil
 	}
 	text := strings.TrimSpace(string(output))

@@ -9,22 +9,23 @@ import (
 	"muster/internal/operate/session"
 )
 
-// BrokenReason returns what an earlier run has found broken on a machine after its change, or "".
+// BrokenReason returns why an earlier run has marked the machine as broken, or "".
 func BrokenReason(n *session.Node) string {
-	before, _ := parseBaseline(n) // NewGate reports a damaged one
+	before, _ := parseBaseline(n) // NewGate reports an annotation that cannot be parsed
 	return before.Broken
 }
 
-// WarnIfBroken writes that into a plan.
+// WarnIfBroken adds a warning to the plan if an earlier run has marked the machine as broken.
 func WarnIfBroken(plan *session.Plan, n *session.Node) {
 	if why := BrokenReason(n); why != "" {
 		plan.Warnings.Add(code.ChangeBrokeNode, n.Name, "an earlier run has left it broken: "+why)
 	}
 }
 
-// MarkBroken is for a machine that its change has broken. It notes the cause for later runs and for gen status. A machine
-// that was not drained is cordoned too, unless no other one could take its pods. A check without a result
-// marks nothing as broken: the baseline stays, so the next run checks the machine again.
+// MarkBroken records on the Node that the change has broken the machine, for later runs and for gen status. It also
+// cordons the Node if the change could disrupt pods and another node can take them. An inconclusive check or an
+// interrupted run does not mark the machine. In that case the baseline stays, so the next run checks the machine
+// again. The returned error wraps cause.
 func (v *NodeUpdate) MarkBroken(ctx context.Context, cause error) error {
 	if ctx.Err() != nil || errors.Is(cause, session.ErrNodeGone) || session.IsInconclusive(cause) {
 		return cause
@@ -34,7 +35,7 @@ func (v *NodeUpdate) MarkBroken(ctx context.Context, cause error) error {
 	if err := v.CheckLease(ctx); err != nil {
 		return errors.Join(cause, err)
 	}
-	if v.RefreshNode(ctx, v.node) != nil { // the name may be another machine's by now
+	if v.RefreshNode(ctx, v.node) != nil { // the Node may be gone, or belong to another machine by now
 		return cause
 	}
 	if err := v.saveBaseline(ctx); err != nil || !v.cordonsIfBroken {
@@ -43,7 +44,8 @@ func (v *NodeUpdate) MarkBroken(ctx context.Context, cause error) error {
 	return errors.Join(cause, v.drainer.cordon(ctx, v.node))
 }
 
-// Recheck fails while a machine at which an earlier run has stopped does not work.
+// Recheck checks a machine at which an earlier run has stopped. It returns an error if the machine still does not meet
+// its baseline.
 func (v *NodeUpdate) Recheck(ctx context.Context) error {
 	v.isResumed = true
 	v.peers = v.peersOutsideBatch(session.Nodes{v.node})

@@ -17,49 +17,52 @@ import (
 	"muster/internal/operate/session"
 )
 
-// ControlPlane asks the control planes how they are. A run has one.
+// ControlPlane checks the health of all control planes and of etcd. Each run has one instance.
 type ControlPlane struct {
 	*session.Session
-	// callMutex lets the machines of a batch share the control planes' pods, and the last wait: its start and its result.
+	// callMutex serializes calls to the control planes, because the machines of a batch share gen's pods on them. It
+	// also guards lastWaitStart and lastWaitErr, which let concurrent callers of AwaitHealth share one result.
 	callMutex     sync.Mutex
 	lastWaitStart time.Time
 	lastWaitErr   error
-	// ignored are the control planes whose problems do not count.
+	// ignored lists the control planes whose health problems are ignored.
 	ignored session.Nodes
 }
 
-// NewControlPlane returns that of a session.
+// NewControlPlane returns the ControlPlane for a session.
 func NewControlPlane(s *session.Session) *ControlPlane { return &ControlPlane{Session: s} }
 
-// IgnoreHealth lets a plan do without the health of some control planes. That of a visited one counts again at the visit's end.
+// IgnoreHealth excludes control planes from the health checks. A control plane that the run changes is checked again
+// at the end of its NodeUpdate.
 func (c *ControlPlane) IgnoreHealth(controlPlanes session.Nodes) {
 	c.ignored = append(c.ignored, controlPlanes...)
 }
 
-// stopIgnoringHealth needs no lock, because a control plane is alone in its batch.
+// stopIgnoringHealth reverts IgnoreHealth for one node. It needs no lock, because a control plane is alone in its
+// batch.
 func (c *ControlPlane) stopIgnoringHealth(n *session.Node) {
 	if n.IsControlPlane {
 		c.ignored = pick.Without(c.ignored, session.Nodes{n})
 	}
 }
 
-// ControlPlaneHealth is what a control plane says of itself. With an external etcd it has only APIIsReady.
+// ControlPlaneHealth is the health that one control plane reports. With an external etcd, only APIIsReady is set.
 type ControlPlaneHealth struct {
 	APIIsReady bool
-	// EtcdProblem is empty if its member is healthy.
+	// EtcdProblem is empty if the machine's etcd member is healthy.
 	EtcdProblem string
-	// Members are all of etcd, unless Unlisted says why they are not known.
+	// Members lists all etcd members. MemberListErr is set instead if they could not be listed.
 	Members       []EtcdMember
 	MemberListErr error
 }
 
-// EtcdMember has the name of its node.
+// EtcdMember is a member of etcd. Its Name is the name of its node.
 type EtcdMember struct {
 	Name      string
 	IsLearner bool
 }
 
-// ReadHealth tries to reach a control plane up to a limit.
+// ReadHealth reads the health of one control plane. It retries an unreachable machine until limit has passed.
 func (c *ControlPlane) ReadHealth(ctx context.Context, n *session.Node, limit time.Duration) (h ControlPlaneHealth, err error) {
 	seen, err := c.Call(ctx, n, limit, "plane_health", nil)
 	if err != nil {
@@ -77,9 +80,9 @@ func (c *ControlPlane) hasExternalEtcd() bool {
 	return decode.Inside(c.Kubeadm.V, "etcd", "external") != nil
 }
 
-// parseEtcdProblem is empty if a machine's member of etcd is healthy.
+// parseEtcdProblem returns why a machine's etcd member is unhealthy, or "" if the member is healthy.
 func parseEtcdProblem(seen session.CallResults) string {
-	var health struct{ Health, Reason string } // an alarm is a reason
+	var health struct{ Health, Reason string } // etcd reports an alarm in Reason
 	if json.Unmarshal([]byte(seen["etcd"]), &health) != nil || health.Health != "true" {
 		return cmp.Or(health.Reason, "it does not answer")
 	}
@@ -94,7 +97,8 @@ func parseEtcdMembers(seen session.CallResults) ([]EtcdMember, error) {
 	return list.Members, nil
 }
 
-// Problems says what is wrong with the control plane. Each machine is asked itself, because a pod's status may be old.
+// Problems returns the problems of the given control planes, and the control plane static pods that are not Ready.
+// Each machine is queried directly, because a pod's status may be stale.
 func (c *ControlPlane) Problems(ctx context.Context, controlPlanes session.Nodes) (found session.PlanLines, err error) {
 	pods, err := kubeapi.List[kubeapi.Pod](ctx, c.API, kubeapi.KubeSystemPath+"/pods?labelSelector=tier%3Dcontrol-plane")
 	if err != nil {
@@ -117,7 +121,7 @@ func (c *ControlPlane) Problems(ctx context.Context, controlPlanes session.Nodes
 	return found, err
 }
 
-// isUnhealthy is false if only other control planes are unhealthy.
+// isUnhealthy reports whether this control plane itself has a problem. Problems of other control planes do not count.
 func (c *ControlPlane) isUnhealthy(ctx context.Context, n *session.Node) bool {
 	found, err := c.Problems(ctx, session.Nodes{n})
 	return err == nil && slices.ContainsFunc(found, func(l session.PlanLine) bool { return l.Machine == n.Name })

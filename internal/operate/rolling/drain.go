@@ -13,32 +13,34 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// DrainConsent is what people allow a drain.
+// DrainConsent holds the pod losses that the user has accepted for drains.
 type DrainConsent struct {
-	// Evict has the pods without a controller that it may end, as NAMESPACE/NAME.
+	// Evict lists the pods without a controller that may be evicted, as NAMESPACE/NAME.
 	Evict []string
-	// Force is true if pods may end although they have no controller, or cannot be evicted.
+	// Force accepts the loss of pods that have no controller, or that cannot be evicted.
 	Force bool
 }
 
-// Drainer moves pods off machines, one batch at a time.
+// Drainer cordons machines and evicts their pods, one batch at a time.
 type Drainer struct {
 	*session.Session
 	controlPlane *ControlPlane
 	consent      DrainConsent
 	workloads    *workloadTracker
-	// announced are the workloads that the plan names, because they will be down or will fail.
+	// announced is the set of workloads whose downtime or failure the plan has announced to the user.
 	announced map[workload]bool
 }
 
-// NewDrainer gets the control plane, because no pod may end just after that has restarted.
+// NewDrainer returns a Drainer. It needs the ControlPlane, because no pod may be evicted just after a control plane
+// has restarted.
 func NewDrainer(controlPlane *ControlPlane, consent DrainConsent) *Drainer {
 	return &Drainer{Session: controlPlane.Session, controlPlane: controlPlane, consent: consent,
 		workloads: newWorkloadTracker(controlPlane.Session),
 		announced: map[workload]bool{}}
 }
 
-// isProtectedBarePod reports whether an eviction would end a pod for good, and nobody has accepted that.
+// isProtectedBarePod reports whether a pod has no controller to recreate it, and the user has not consented to its
+// eviction.
 func (d *Drainer) isProtectedBarePod(pod kubeapi.Pod) bool {
 	accepted := d.consent.Force || slices.Contains(d.consent.Evict, pod.String())
 	return pod.Controller().Kind == "" && pod.Metadata.DeletionTimestamp == "" && !accepted
@@ -48,13 +50,14 @@ func barePodError(pod kubeapi.Pod) error {
 	return fmt.Errorf("the pod %s has no controller, so nothing would recreate it after a drain: delete it, or add -evict %[1]s", pod)
 }
 
-// evict leaves the decision to the API server, which knows the disruption budgets and the webhooks.
+// evict evicts a pod through the Eviction API, which enforces disruption budgets and webhooks. It refuses a pod
+// without a controller, unless the user has consented.
 func (d *Drainer) evict(ctx context.Context, pod kubeapi.Pod, dryRun bool) error {
 	if d.isProtectedBarePod(pod) {
 		return barePodError(pod)
 	}
 	err := d.API.Evict(ctx, pod, dryRun)
-	// The conflict is that of a new pod with the same name.
+	// A conflict means that a new pod with the same name has replaced this pod.
 	goesAnyway := kubeapi.HasStatusCode(err, http.StatusNotFound) || kubeapi.HasStatusCode(err, http.StatusConflict) ||
 		kubeapi.HasCause(err, "NamespaceTerminating")
 	if err == nil || goesAnyway {
@@ -63,9 +66,9 @@ func (d *Drainer) evict(ctx context.Context, pod kubeapi.Pod, dryRun bool) error
 	return fmt.Errorf("the pod %s cannot be evicted: %w", pod, err)
 }
 
-// Drain is for machines that take pods again afterwards. It cordons first, because operators such as Longhorn and
-// CloudNativePG give way only then. It moves one pod of each controller at a time, and returns ErrClusterDegraded if a pod is not
-// replaced.
+// Drain drains machines that will be uncordoned later. It cordons them first, because operators such as Longhorn and
+// CloudNativePG allow evictions only from a cordoned node. It evicts one pod of each controller at a time, and returns
+// ErrClusterDegraded if a pod is not replaced.
 func (d *Drainer) Drain(ctx context.Context, machines ...*session.Node) error {
 	if len(machines) > 0 {
 		d.workloads.awaitsUncordon = true
@@ -73,7 +76,8 @@ func (d *Drainer) Drain(ctx context.Context, machines ...*session.Node) error {
 	return d.drain(ctx, machines)
 }
 
-// DrainForRemoval is Drain for a machine that leaves the cluster. Each pod needs another node, unless the plan has named it.
+// DrainForRemoval is like Drain, but for a machine that leaves the cluster. Each pod must be replaced on another node,
+// unless the plan has announced its loss.
 func (d *Drainer) DrainForRemoval(ctx context.Context, n *session.Node) error {
 	if err := d.workloads.resumeFromRecord(n); err != nil {
 		return err
@@ -114,8 +118,8 @@ func (d *Drainer) drain(ctx context.Context, machines session.Nodes) error {
 	return err
 }
 
-// CleanUpFailedDrain follows a drain that has failed, and the uncordon. It removes the Nodes' records if the evicted pods have
-// Ready replacements. Otherwise the next run checks them.
+// CleanUpFailedDrain is called after a failed drain and the uncordon. It removes the eviction records from the Nodes
+// if the evicted pods have Ready replacements. Otherwise the records stay, and the next run checks them.
 func (d *Drainer) CleanUpFailedDrain(ctx context.Context, failure error) error {
 	if errors.Is(failure, ErrClusterDegraded) {
 		return nil
@@ -142,7 +146,7 @@ func (d *Drainer) cordon(ctx context.Context, n *session.Node) error {
 		"spec": object{"unschedulable": true}})
 }
 
-// Uncordon also works after Ctrl+C.
+// Uncordon removes a cordon that gen has set. It also works after Ctrl+C.
 func (d *Drainer) Uncordon(ctx context.Context, n *session.Node) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 	defer cancel()

@@ -16,23 +16,24 @@ import (
 type drainState struct {
 	*Drainer
 	drained []*session.Node
-	// initialPods are the pods that it began with. A replacement that tolerates the cordon may come back, and stays.
+	// initialPods are the pods to evict, as listed at the start of the drain. A replacement that tolerates the cordon
+	// may be scheduled on the same node, and is not evicted.
 	initialPods []kubeapi.Pod
-	// pinned are the UIDs of the pods that no other node can take. They go last, because the replacements of the others may
-	// need them to become Ready, as an application needs its database.
+	// pinned is true for the UID of each pod that cannot run on any other node. These pods are evicted last, because
+	// the replacements of other pods may depend on them, as an application depends on its database.
 	pinned map[string]bool
-	// failingJobs are the Jobs that an eviction would end permanently.
+	// failingJobs are the Jobs that would fail permanently after an eviction.
 	failingJobs map[workload]bool
-	// inProgress are the workloads that still have a pod to evict or a replacement to wait for. Their numbers are those before the
-	// drain, without the pinned pods that are down as announced.
+	// inProgress holds the workloads that still have a pod to evict, or a replacement to wait for. The counts are from
+	// before the drain, minus the evicted pods whose downtime the plan has announced.
 	inProgress workloadCounts
-	// degraded are the workloads that miss pods without an explanation.
+	// degraded lists the workloads that have lost Ready pods for no known reason.
 	degraded []replicaComparison
-	// lastMoveTime is when a pod that is not pinned was last on its way.
+	// lastMoveTime is the last time at which an unpinned pod was still being evicted or replaced.
 	lastMoveTime time.Time
-	// unplacedSince is when each workload first had a replacement without a node.
+	// unplacedSince records when each workload first had an unschedulable replacement pod.
 	unplacedSince map[workload]time.Time
-	// maxGracePeriod is the longest time that a pod which ends now may take for that.
+	// maxGracePeriod is the longest termination grace period among the pods that are currently terminating.
 	maxGracePeriod time.Duration
 }
 
@@ -54,7 +55,8 @@ func (d *Drainer) newDrainState(ctx context.Context, machines session.Nodes, pod
 	return state, err
 }
 
-// listRemainingPods forgets the machines that have none of the first pods any more.
+// listRemainingPods returns the initial pods that are still on the drained machines. It removes machines without such
+// pods from d.drained.
 func (d *drainState) listRemainingPods(ctx context.Context) (left []kubeapi.Pod, err error) {
 	var open []*session.Node
 	for _, n := range d.drained {
@@ -74,8 +76,9 @@ func (d *drainState) listRemainingPods(ctx context.Context) (left []kubeapi.Pod,
 	return left, nil
 }
 
-// runEvictionRound returns an error while a pod is left, or is not replaced. Its count grows with each pod that terminates or is
-// gone, and with each workload that is done.
+// runEvictionRound evicts the pods that may go now. It returns an error while any pod remains, or has no Ready
+// replacement. progress increases when a pod starts terminating, when a pod is gone, and when a workload has fully
+// moved.
 func (d *drainState) runEvictionRound(ctx context.Context) (progress int, err error) {
 	pods, err := d.listRemainingPods(ctx)
 	if err != nil {
@@ -91,8 +94,8 @@ func (d *drainState) runEvictionRound(ctx context.Context) (progress int, err er
 	return progress, cmp.Or(firstRegression(nil, d.degraded), obstacle)
 }
 
-// classifyWorkloads finds the workloads that miss pods, and stops watching those that have moved. These may become unready again when
-// the pinned pods go.
+// classifyWorkloads sets d.degraded, and removes the workloads that have fully moved from d.inProgress. A moved
+// workload is no longer checked in this drain, because it may become unready again when the pinned pods are evicted.
 func (d *drainState) classifyWorkloads(compared []replicaComparison, left workloadCounts) map[workload]*replicaComparison {
 	states := map[workload]*replicaComparison{}
 	d.degraded = nil
@@ -103,7 +106,7 @@ func (d *drainState) classifyWorkloads(compared []replicaComparison, left worklo
 		if waits && d.unplacedSince[s.workload].IsZero() {
 			d.unplacedSince[s.workload] = time.Now()
 		}
-		if waits && s.now.Ready == 0 { // the plan names each workload with a single replica
+		if waits && s.now.Ready == 0 { // the plan has announced the downtime of each workload with a single replica
 			d.workloads.inOutage = true
 		}
 		switch {
@@ -117,11 +120,13 @@ func (d *drainState) classifyWorkloads(compared []replicaComparison, left worklo
 	return states
 }
 
-// schedulingDelayPolls is how long a controller and the scheduler get to place a new pod, and a disruption budget to notice it.
+// schedulingDelayPolls is how many poll intervals the drain waits before it evicts pinned pods. In that time, the
+// controller and the scheduler can place a new pod, and the disruption budget can count it.
 const schedulingDelayPolls = 5
 
-// evictEligiblePods returns how many pods are terminating, and an error while any pod is left. A refused eviction does not hold up
-// the pinned pods, because Longhorn, for one, allows it only after the pods that use its volumes are gone.
+// evictEligiblePods evicts each pod that may go now. It returns the number of terminating pods, and an error while any
+// pod remains. A refused eviction does not delay the pinned pods, because Longhorn, for example, allows an eviction
+// only after the pods that use its volumes are gone.
 func (d *drainState) evictEligiblePods(ctx context.Context, pods []kubeapi.Pod, states map[workload]*replicaComparison) (int, error) {
 	ending := pick.Where(pods, kubeapi.Pod.IsTerminating)
 	d.maxGracePeriod = 0
@@ -159,7 +164,7 @@ func (d *drainState) evictEligiblePods(ctx context.Context, pods []kubeapi.Pod, 
 
 func (d *drainState) isPinned(p kubeapi.Pod) bool { return d.pinned[p.Metadata.UID] }
 
-// hasAnnouncedDowntime reports whether the plan says that a pod will be down, because no other node can take it.
+// hasAnnouncedDowntime reports whether a pod cannot run on any other node, and the plan has announced its downtime.
 func (d *drainState) hasAnnouncedDowntime(p kubeapi.Pod) bool {
 	return d.isPinned(p) && d.announced[workloadOf(p)]
 }
@@ -177,7 +182,8 @@ func (d *drainState) recordEviction(pod kubeapi.Pod, state *replicaComparison) {
 	}
 }
 
-// checkStatefulSetOrder returns an error for a pod that its StatefulSet would not recreate.
+// checkStatefulSetOrder returns an error if a StatefulSet would not recreate the pod, because a pod with a lower
+// ordinal is not Ready.
 func (d *drainState) checkStatefulSetOrder(ctx context.Context, pod kubeapi.Pod, state *replicaComparison) error {
 	if state == nil {
 		return nil
@@ -189,8 +195,8 @@ func (d *drainState) checkStatefulSetOrder(ctx context.Context, pod kubeapi.Pod,
 	return err
 }
 
-// checkEvictionAllowed returns nil if there is proof or consent that a pod may go now. state is nil for a pod that runs to completion,
-// and for a workload without a Ready pod.
+// checkEvictionAllowed returns nil if evicting the pod now is safe, or the user has accepted the downtime. state is
+// nil for a pod that runs to completion, and for a workload without a Ready pod.
 func (d *drainState) checkEvictionAllowed(pod kubeapi.Pod, state *replicaComparison, ending []kubeapi.Pod) error {
 	w := workloadOf(pod)
 	if d.failingJobs[w] && !d.announced[w] && !d.consent.Force {
@@ -210,7 +216,7 @@ func (d *drainState) checkEvictionAllowed(pod kubeapi.Pod, state *replicaCompari
 			"  make room on other nodes, or lower -max-unavailable. To accept the downtime, add -no-drain", pod, w)
 	case state.missingReady() == 0:
 		return nil
-	case isUnplaced && state.isWaitingForNode() && time.Since(unplacedSince) >= d.Timeout/2: // an autoscaler has had its time
+	case isUnplaced && state.isWaitingForNode() && time.Since(unplacedSince) >= d.Timeout/2: // an autoscaler had time to add nodes
 		return nil
 	}
 	return fmt.Errorf("the pod %s waits until %s has replaced its previous pod", pod, w)

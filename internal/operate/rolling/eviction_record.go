@@ -15,15 +15,17 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// evictionRecordItem is an item of rendezvous.EvictedAnnotation. Without this record, the next run would take a failing
-// replacement for a pod that was already failing, and evict the remaining replicas.
+// evictionRecordItem is one workload in a Node's eviction record, which is stored in rendezvous.EvictedAnnotation.
+// Without the record, the next run would assume that a failing replacement was already failing before, and would evict
+// the remaining replicas.
 type evictionRecordItem struct {
 	workload
 	podCounts
 	Source podSource `json:"source"`
 }
 
-// vanishedNodeKind is the kind of an item for a pool machine that has disappeared, and so has no Node for a mark of its own.
+// vanishedNodeKind is the Kind of an evictionRecordItem for a pool machine that has disappeared. Such a machine has no
+// Node of its own to annotate.
 const vanishedNodeKind = "Node"
 
 // HasEvictionRecord reports whether a Node lists workloads that gen has not seen healthy since it stopped their pods.
@@ -49,14 +51,16 @@ func (l *workloadTracker) parseEvictionRecord(n *session.Node) (workloadCounts, 
 	for _, item := range items {
 		before[item.workload] = item.podCounts
 		if _, isWatched := l.before[item.workload]; !isWatched {
-			item.Source.Controller = "" // its status may be older than the earlier run's evictions
+			// count the pods directly, because the controller's status may predate the earlier run's evictions.
+			item.Source.Controller = ""
 			l.counter.sources[item.workload] = item.Source
 		}
 	}
 	return before, nil
 }
 
-// addToEvictionRecord keeps the higher number of Ready pods for a workload that the Node lists already.
+// addToEvictionRecord adds workloads to a Node's eviction record. For a workload that is already listed, it keeps the
+// entry with more Ready pods.
 func (l *workloadTracker) addToEvictionRecord(ctx context.Context, n *session.Node, added workloadCounts) error {
 	all, err := l.parseEvictionRecord(n)
 	if err != nil || len(added) == 0 {
@@ -78,7 +82,7 @@ func (l *workloadTracker) addToEvictionRecord(ctx context.Context, n *session.No
 	return l.setEvictionAnnotation(ctx, n, string(text))
 }
 
-// setEvictionAnnotation removes the annotation if the value is nil.
+// setEvictionAnnotation sets a Node's eviction record, or removes the record if value is nil.
 func (l *workloadTracker) setEvictionAnnotation(ctx context.Context, n *session.Node, value any) error {
 	err := l.API.Patch(ctx, n.Path(), object{"metadata": object{"annotations": object{rendezvous.EvictedAnnotation: value}}})
 	gone := l.RefreshNode(ctx, n)
@@ -88,13 +92,15 @@ func (l *workloadTracker) setEvictionAnnotation(ctx context.Context, n *session.
 	return cmp.Or(err, gone)
 }
 
-// removeEvictionRecords keeps the record of a node that is still cordoned, because some of its pods may be waiting for that node.
+// removeEvictionRecords removes the eviction records from nodes. It skips nodes that gen has left cordoned, because
+// some evicted pods may be waiting to return to them.
 func (l *workloadTracker) removeEvictionRecords(ctx context.Context, nodes session.Nodes) error {
 	done := pick.Where(session.StillInCluster(nodes), func(n *session.Node) bool { return HasEvictionRecord(n) && !IsCordonedByGen(n) })
 	return session.InParallel(func(ctx context.Context, n *session.Node) error { return l.setEvictionAnnotation(ctx, n, nil) })(ctx, done)
 }
 
-// recordDegraded records losses for later runs. The first control plane stands in for a node that has left.
+// recordDegraded stores degraded workloads in eviction records, so that later runs stop too. If a workload's node has
+// left the cluster, the record is stored on the first control plane.
 func (l *workloadTracker) recordDegraded(ctx context.Context, degraded []replicaComparison) error {
 	byHome := map[*session.Node]workloadCounts{}
 	for _, s := range degraded {
@@ -118,8 +124,8 @@ func (l *workloadTracker) recordVanishedNode(ctx context.Context, n *session.Nod
 	return l.recordDegraded(ctx, []replicaComparison{{workload: workload{Kind: vanishedNodeKind, Name: n.Name}}})
 }
 
-// checkEarlierRecords waits until the workloads in the records of earlier runs have their pods again, and then removes these
-// records. See Guard.CheckEarlierRuns for repaired.
+// checkEarlierRecords waits until the workloads in the eviction records of earlier runs have recovered, and then
+// removes these records. See Guard.CheckEarlierRuns for the parameter repaired.
 func (l *workloadTracker) checkEarlierRecords(ctx context.Context, limit time.Duration, repaired session.Nodes) error {
 	recorded := pick.Where(pick.Without(l.Nodes(), l.annotatedNodes), HasEvictionRecord)
 	var degraded []replicaComparison
@@ -144,7 +150,7 @@ func (l *workloadTracker) checkEarlierRecords(ctx context.Context, limit time.Du
 		return firstRegression(nil, degraded)
 	})
 	switch {
-	case limit == 0: // a plan changes nothing
+	case limit == 0: // a limit of zero is used while planning, which must not change the cluster
 		return err
 	case err == nil:
 		return l.removeEvictionRecords(ctx, recovered)
@@ -154,7 +160,8 @@ func (l *workloadTracker) checkEarlierRecords(ctx context.Context, limit time.Du
 	return err
 }
 
-// checkNodeRecord returns the workloads of one Node's record that stop the run, and whether others miss pods too.
+// checkNodeRecord returns the degraded workloads in one Node's record that block the run. isExempt is true if another
+// workload is degraded too, but may recover when a machine in repaired is changed.
 func (l *workloadTracker) checkNodeRecord(ctx context.Context, n *session.Node, repaired session.Nodes) (degraded []replicaComparison,
 	isExempt bool, err error) {
 	before, err := l.parseEvictionRecord(n)
@@ -187,8 +194,8 @@ func (l *workloadTracker) checkNodeRecord(ctx context.Context, n *session.Node, 
 	return degraded, isExempt, nil
 }
 
-// mayRecoverWithRepair reports whether a change of one of the nodes may fix a workload: its unready pod is there, or its pod has
-// had no node since it left that one.
+// mayRecoverWithRepair reports whether changing one of the nodes may fix a workload. That is the case if an unready
+// pod of the workload is on such a node, or if a pod has been unschedulable since its eviction from such a node.
 func (l *workloadTracker) mayRecoverWithRepair(ctx context.Context, s replicaComparison, home *session.Node, nodes session.Nodes) (bool,
 	error) {
 	if len(nodes) == 0 {

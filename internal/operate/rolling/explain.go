@@ -13,7 +13,7 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// explainDegraded names each workload that has lost pods, with its cause and the next step.
+// explainDegraded returns an error that lists each degraded workload, with the cause and the next step.
 func (l *workloadTracker) explainDegraded(ctx context.Context, degraded []replicaComparison) error {
 	var failures []error
 	for _, s := range degraded {
@@ -24,7 +24,7 @@ func (l *workloadTracker) explainDegraded(ctx context.Context, degraded []replic
   for other fixes, see docs/patching.md, "A workload has lost pods"`, errors.Join(failures...))
 }
 
-// explainMissingPods says why a workload has too few Ready pods, and how to see more.
+// explainMissingPods describes why a workload has too few Ready pods, and suggests a kubectl command for details.
 func (c *podCounter) explainMissingPods(ctx context.Context, w workload) string {
 	pods, err := c.listPods(ctx, w)
 	if err != nil {
@@ -48,7 +48,8 @@ func (c *podCounter) explainMissingPods(ctx context.Context, w workload) string 
 	return "the pod " + name + " is on " + pod.Spec.NodeName + ", and is not Ready" + formatInParentheses(why) + describe("pod", name)
 }
 
-// formatInParentheses shortens another program's message, and puts it on one line.
+// formatInParentheses formats a message from Kubernetes as one truncated line in parentheses. It returns "" for an
+// empty message.
 func formatInParentheses(message string) string {
 	const most = 300
 	message = strings.TrimPrefix(message, "(combined from similar events): ")

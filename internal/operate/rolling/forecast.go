@@ -14,25 +14,27 @@ import (
 	"muster/internal/operate/session"
 )
 
-// Forecast writes into a plan what drains will cost, and what may hold them up.
+// Forecast predicts the downtime and data loss that drains will cause, and what may block them. It adds the results to
+// a plan.
 type Forecast struct {
 	*session.Session
 	drainer *Drainer
 	plan    *session.Plan
 	visited session.Nodes
-	// lists and counted let the plan read each list of pods, and each workload, once.
+	// lists and counted are caches, so that each pod list and each workload is read only once per plan.
 	lists   podListCache
 	counted workloadCounts
 }
 
-// NewForecast returns the one for all drains of a plan. visited is as for CanAcceptPods.
+// NewForecast returns the Forecast for all drains of a plan. visited lists the machines that the run will check and
+// uncordon; see CanAcceptPods.
 func (d *Drainer) NewForecast(plan *session.Plan, visited session.Nodes) *Forecast {
 	return &Forecast{Session: d.Session, drainer: d, plan: plan, visited: visited, lists: podListCache{}, counted: workloadCounts{}}
 }
 
 func (f *Forecast) canAcceptPods(n *session.Node) bool { return CanAcceptPods(n, f.visited) }
 
-// PredictDrain is for a machine that takes pods again afterwards.
+// PredictDrain adds the effects of Drainer.Drain on one machine to the plan.
 func (f *Forecast) PredictDrain(ctx context.Context, n *session.Node) error {
 	pods, err := f.predictEvictions(ctx, n)
 	if err != nil {
@@ -61,7 +63,7 @@ func (f *Forecast) PredictDrain(ctx context.Context, n *session.Node) error {
 	return f.warnOfReplicaRisks(ctx, n, movable)
 }
 
-// PredictDrainForRemoval is for a machine that leaves the cluster.
+// PredictDrainForRemoval adds the effects of Drainer.DrainForRemoval to the plan.
 func (f *Forecast) PredictDrainForRemoval(ctx context.Context, n *session.Node) error {
 	pods, err := f.predictEvictions(ctx, n)
 	if err != nil {
@@ -80,7 +82,8 @@ func (f *Forecast) PredictDrainForRemoval(ctx context.Context, n *session.Node) 
 	return f.warnOfReplicaRisks(ctx, n, movable)
 }
 
-// WarnOfStrandedPods names the pods of a leaving machine that cannot run anywhere else. It returns the other long-running pods.
+// WarnOfStrandedPods warns of the long-running pods on a leaving machine that cannot run on any other node. It returns
+// the long-running pods that can move.
 func (f *Forecast) WarnOfStrandedPods(ctx context.Context, n *session.Node, pods []kubeapi.Pod) (movable []kubeapi.Pod, err error) {
 	pods = pick.Where(pods, isLongRunning)
 	if len(pods) == 0 {
@@ -112,7 +115,8 @@ func (f *Forecast) WarnOfStrandedPods(ctx context.Context, n *session.Node, pods
 	return movable, nil
 }
 
-// findOtherNodes returns the nodes that can take a pod from its own, or else the reason why none can.
+// findOtherNodes returns the nodes that can take a pod from its current node. If there are none, it returns the
+// reason.
 func (f *Forecast) findOtherNodes(ctx context.Context, pod kubeapi.Pod, own *session.Node) (session.Nodes, string, error) {
 	suitable, err := f.drainer.filterNodesForPod(ctx, pod, pick.Without(f.Nodes(), session.Nodes{own}))
 	if err != nil || len(suitable) == 0 {
@@ -125,7 +129,8 @@ func (f *Forecast) findOtherNodes(ctx context.Context, pod kubeapi.Pod, own *ses
 	return available, "", nil
 }
 
-// predictEvictions returns the pods that a drain ends, and names what is lost with them.
+// predictEvictions returns the pods that a drain will evict. It adds blocked evictions, deleted emptyDir volumes and
+// interrupted Jobs to the plan.
 func (f *Forecast) predictEvictions(ctx context.Context, n *session.Node) ([]kubeapi.Pod, error) {
 	pods, err := ListPodsToEvict(ctx, f.Session, n)
 	if err != nil {
@@ -139,7 +144,8 @@ func (f *Forecast) predictEvictions(ctx context.Context, n *session.Node) ([]kub
 	return pods, f.warnOfRunToCompletionPods(ctx, n, pods)
 }
 
-// announceLoss names pods in a warning, which makes the confirmation of the plan the consent to their loss.
+// announceLoss lists pods in a warning of the plan. By confirming the plan, the user consents to the loss of these
+// pods.
 func (f *Forecast) announceLoss(cause code.Code, n *session.Node, pods []kubeapi.Pod, text string) {
 	for _, pod := range pods {
 		f.drainer.announced[workloadOf(pod)] = true
@@ -149,7 +155,7 @@ func (f *Forecast) announceLoss(cause code.Code, n *session.Node, pods []kubeapi
 	}
 }
 
-// joinPodNames lists all pods, because the user consents to the loss of each.
+// joinPodNames lists the pods without truncating the list, because the user consents to the loss of each pod.
 func joinPodNames(pods []kubeapi.Pod) string {
 	var names []string
 	for _, pod := range pods {
@@ -158,7 +164,8 @@ func joinPodNames(pods []kubeapi.Pod) string {
 	return strings.Join(names, ", ")
 }
 
-// warnOfRunToCompletionPods names the pods that run to completion.
+// warnOfRunToCompletionPods adds to the plan the Job pods, and other run-to-completion pods, that the drain will
+// interrupt.
 func (f *Forecast) warnOfRunToCompletionPods(ctx context.Context, n *session.Node, pods []kubeapi.Pod) error {
 	failingJobs, err := f.drainer.findJobsFailedByEviction(ctx, pods)
 	if err != nil {
@@ -203,7 +210,8 @@ func (f *Forecast) warnOfEmptyDirs(n *session.Node, pods []kubeapi.Pod) {
 	}
 }
 
-// dryRunEvictions makes dry runs. A refusal is only a warning, because the node is not cordoned yet.
+// dryRunEvictions tests the eviction of each pod. A denied eviction is only a warning, because it may be allowed once
+// the node is cordoned.
 func (f *Forecast) dryRunEvictions(ctx context.Context, n *session.Node, pods []kubeapi.Pod) error {
 	for _, pod := range pods {
 		if f.drainer.isProtectedBarePod(pod) {
@@ -230,7 +238,8 @@ func (f *Forecast) dryRunEvictions(ctx context.Context, n *session.Node, pods []
 	return nil
 }
 
-// warnOfReplicaRisks names the Ready pods that have no other replica, and those that a StatefulSet will not recreate.
+// warnOfReplicaRisks warns of Ready pods that have no other Ready replica, and of pods that their StatefulSet will not
+// recreate.
 func (f *Forecast) warnOfReplicaRisks(ctx context.Context, n *session.Node, pods []kubeapi.Pod) error {
 	counter := f.drainer.workloads.counter
 	pods = pick.Where(pods, kubeapi.Pod.IsReady)

@@ -12,10 +12,11 @@ import (
 	"muster/internal/operate/session"
 )
 
-// Gate has a Visit for each Node of a session.
+// Gate checks that each changed machine works as well as before its change. It holds a NodeUpdate for each Node of the
+// session.
 type Gate struct{ updates map[*session.Node]*NodeUpdate }
 
-// NewGate reads the baselines that earlier runs have left.
+// NewGate returns a Gate with the baselines that earlier runs have left on the Nodes.
 func NewGate(drainer *Drainer) (*Gate, error) {
 	g := &Gate{map[*session.Node]*NodeUpdate{}}
 	for _, n := range drainer.Nodes() {
@@ -29,28 +30,31 @@ func NewGate(drainer *Drainer) (*Gate, error) {
 	return g, nil
 }
 
-// UpdateFor returns the visit of a machine.
+// UpdateFor returns the NodeUpdate of a machine.
 func (g *Gate) UpdateFor(n session.Machine) *NodeUpdate { return g.updates[n.AsNode()] }
 
-// NodeUpdate is one machine's way through a change: Begin, and then End, Abort, UncordonIfHealthy or Hold.
+// NodeUpdate tracks one machine through a change. Call Begin first, and finish with End, Abort, UncordonIfHealthy or
+// MarkBroken.
 type NodeUpdate struct {
 	*session.Session
 	controlPlane *ControlPlane
 	drainer      *Drainer
 	node         *session.Node
 	baseline     nodeBaseline
-	// isResumed is true if an earlier run has taken the baseline, and leftCordoned if it has not uncordoned the machine.
+	// isResumed is true if an earlier run has recorded the baseline. leftCordoned is true if an earlier run has left
+	// the machine cordoned.
 	isResumed, leftCordoned   bool
 	rebooted, cordonsIfBroken bool
-	// hasDeferredChecks is true if a DaemonSet's pod can only be judged after the uncordon.
+	// hasDeferredChecks is true if a failed check of DaemonSets or health must be repeated after the uncordon.
 	hasDeferredChecks bool
-	// wasFull is true if the node had no room for a test pod when the visit began.
+	// wasFull is true if the node had no room for a test pod when the update began.
 	wasFull bool
 	// peers are the other nodes with which the pod network can be tested.
 	peers []string
 }
 
-// RunChange changes a machine while the control plane is healthy, and waits until all that worked before works again.
+// RunChange records the machine's baseline, calls do, and waits until the baseline works again. A control plane is
+// changed only while all control planes are healthy.
 func (v *NodeUpdate) RunChange(ctx context.Context, mayCutPods bool, do func() error) error {
 	if err := v.Begin(ctx, session.Nodes{v.node}, mayCutPods); err != nil {
 		return err
@@ -68,12 +72,12 @@ func (v *NodeUpdate) RunChange(ctx context.Context, mayCutPods bool, do func() e
 	return v.End(ctx)
 }
 
-// Begin notes what works on the machine. batch has all that change with it.
+// Begin records the machine's baseline. batch lists all machines that change at the same time.
 func (v *NodeUpdate) Begin(ctx context.Context, batch session.Nodes, mayCutPods bool) error {
 	if err := v.RefreshNode(ctx, v.node); err != nil {
 		return err
 	}
-	if v.node.IsControlPlane { // another one may have failed since the last gate
+	if v.node.IsControlPlane { // another control plane may have failed since the last check
 		if err := v.controlPlane.AwaitHealth(ctx); err != nil {
 			return fmt.Errorf("it is not changed, because the control plane is not healthy: %w", err)
 		}
@@ -118,7 +122,7 @@ func (v *NodeUpdate) checkRecovered(ctx context.Context) error {
 	if err := v.deferIfPodsPending(ctx, v.checkNoNewProblem(ctx)); err != nil {
 		return err
 	}
-	if v.rebooted || v.isResumed { // no confirmation of a job has seen it in this state
+	if v.rebooted || v.isResumed { // the check before a job's confirmation has not covered this state, so check the whole baseline
 		return v.checkBaseline(ctx)
 	}
 	if err := v.checkMounts(ctx); err != nil {
@@ -127,8 +131,9 @@ func (v *NodeUpdate) checkRecovered(ctx context.Context) error {
 	return v.deferIfPodsPending(ctx, v.checkDaemonSetPods(ctx))
 }
 
-// deferIfPodsPending postpones the failure of a DaemonSet while gen's cordon keeps pods off the node. The DaemonSet may be
-// waiting for one of them, as an agent waits for its server with a local volume.
+// deferIfPodsPending postpones a failure while gen's cordon may keep Pending pods off the node. A failing DaemonSet
+// pod may be waiting for such a pod, as an agent waits for a server that has a local volume. runDeferredChecks repeats
+// the checks later.
 func (v *NodeUpdate) deferIfPodsPending(ctx context.Context, failure error) error {
 	if failure == nil || session.IsInconclusive(failure) || v.RefreshNode(ctx, v.node) != nil || !IsCordonedByGen(v.node) {
 		return failure
@@ -141,7 +146,8 @@ func (v *NodeUpdate) deferIfPodsPending(ctx context.Context, failure error) erro
 	return nil
 }
 
-// runDeferredChecks makes up for the checks that deferIfPodsPending has postponed.
+// runDeferredChecks uncordons the node, and repeats the checks that deferIfPodsPending has postponed. If they fail,
+// the machine is marked broken.
 func (v *NodeUpdate) runDeferredChecks(ctx context.Context) error {
 	if !v.hasDeferredChecks {
 		return nil
@@ -158,7 +164,8 @@ func (v *NodeUpdate) runDeferredChecks(ctx context.Context) error {
 	return nil
 }
 
-// Abort is for a machine that is as this run has found it.
+// Abort ends the update of a machine that this run has not changed. A machine that an earlier run has left cordoned is
+// uncordoned only if it is healthy.
 func (v *NodeUpdate) Abort(ctx context.Context) error {
 	if v.leftCordoned {
 		return v.UncordonIfHealthy(ctx, false)
@@ -166,8 +173,9 @@ func (v *NodeUpdate) Abort(ctx context.Context) error {
 	return errors.Join(v.removeBaseline(ctx), v.drainer.Uncordon(ctx, v.node))
 }
 
-// UncordonIfHealthy is for a machine that may have a part of a change, which no undo rules out. If it is known to have one,
-// the next run begins with it in any case.
+// UncordonIfHealthy ends an update that may have changed the machine in part, even after a rollback. It uncordons the
+// machine if the baseline still works, and marks the machine broken otherwise. With isPartlyChanged, the baseline
+// annotation stays, so that the next run starts with this machine.
 func (v *NodeUpdate) UncordonIfHealthy(ctx context.Context, isPartlyChanged bool) error {
 	if err := v.Await(ctx, v.Timeout, func() error { return v.checkBaseline(ctx) }); err != nil {
 		return fmt.Errorf("it is not uncordoned, because gen has not seen it work as before: %w", v.MarkBroken(ctx, err))
@@ -176,7 +184,7 @@ func (v *NodeUpdate) UncordonIfHealthy(ctx context.Context, isPartlyChanged bool
 		return err
 	}
 	switch {
-	case v.baseline.Broken != "": // only End shows that it is mended
+	case v.baseline.Broken != "": // only End clears the broken mark
 		return nil
 	case isPartlyChanged:
 		return v.drainer.Uncordon(ctx, v.node)
@@ -184,7 +192,8 @@ func (v *NodeUpdate) UncordonIfHealthy(ctx context.Context, isPartlyChanged bool
 	return errors.Join(v.removeBaseline(ctx), v.drainer.Uncordon(ctx, v.node))
 }
 
-// removeBaseline is for a machine that has not changed. The baseline of an earlier run stays.
+// removeBaseline removes the baseline annotation from a machine that has not changed. A baseline from an earlier run
+// is kept.
 func (v *NodeUpdate) removeBaseline(ctx context.Context) error {
 	if v.isResumed {
 		return nil

@@ -13,29 +13,36 @@ import (
 	"muster/internal/operate/session"
 )
 
-// ErrClusterDegraded says that a machine or a workload is worse than before, and that nothing explains the loss.
+// ErrClusterDegraded means that a machine or a workload is less healthy than before, and that gen has found no
+// harmless explanation.
 var ErrClusterDegraded = errors.New("the cluster is worse than before")
 
-// Guard holds the rule of a rolling run: every machine that the run has changed, every other node of the spec, and
-// every workload whose pods the run has stopped, is no worse than before. A loss needs a positive explanation.
+// Guard enforces the safety rule of a rolling run. The following must be at least as healthy as before the run:
 //
-// The run calls Check before each batch, before each step that cannot be undone, and at its end.
+//   - every machine that the run has changed
+//   - every other node of the spec
+//   - every workload whose pods the run has stopped
+//
+// A regression is tolerated only with evidence of a harmless cause, such as a scale-down. The run calls Check before
+// each batch, before each irreversible step, and at its end.
 type Guard struct {
 	*session.Session
 	gate      *Gate
 	workloads *workloadTracker
-	// callMutex serializes Check, which each machine of a batch calls before its reboot. It is the ControlPlane's mutex,
-	// because both read and call machines outside the batch.
+	// callMutex serializes Check, which each machine of a batch calls before its reboot. The mutex is shared with
+	// ControlPlane, because both types refresh and call machines outside the batch.
 	callMutex *sync.Mutex
-	// wasReady has the Nodes that were Ready when the run began.
+	// wasReady records whether each Node was Ready when the run began.
 	wasReady map[*session.Node]bool
-	// listedReady has the condition Ready of each Node in the last list, by its UID.
+	// listedReady records whether each Node was Ready in the most recent Node list, by UID.
 	listedReady map[string]bool
-	// changed are the machines that the run has finished, the latest last. busy are those that it is changing now.
+	// changed lists the machines that the run has finished, in that order. currentBatch lists the machines that the
+	// run is changing now.
 	changed, currentBatch session.Nodes
 }
 
-// NewGuard records the Nodes. gate is nil for a run in which no changed machine stays in the cluster.
+// NewGuard returns a Guard, and records which Nodes are Ready. gate may be nil if no changed machine stays in the
+// cluster, as in gen remove.
 func NewGuard(drainer *Drainer, gate *Gate) *Guard {
 	g := &Guard{Session: drainer.Session, gate: gate, workloads: drainer.workloads, callMutex: &drainer.controlPlane.callMutex,
 		wasReady: map[*session.Node]bool{}}
@@ -48,10 +55,10 @@ func NewGuard(drainer *Drainer, gate *Gate) *Guard {
 	return g
 }
 
-// BeginBatch exempts the machines of a batch from Check. Their Visits judge them meanwhile.
+// BeginBatch exempts the machines of a batch from Check until EndBatch. Their NodeUpdates check them in the meantime.
 func (g *Guard) BeginBatch(batch ...*session.Node) { g.currentBatch = batch }
 
-// EndBatch makes Check cover the machines of the batch.
+// EndBatch marks the machines of the current batch as changed, so that Check covers them again.
 func (g *Guard) EndBatch() {
 	g.changed = append(pick.Without(g.changed, g.currentBatch), g.currentBatch...)
 	g.currentBatch = nil
@@ -60,14 +67,16 @@ func (g *Guard) EndBatch() {
 // HasChanges reports whether the run has finished a batch.
 func (g *Guard) HasChanges() bool { return len(g.changed) > 0 }
 
-// MarkAllUncordoned says that the run has lifted all its cordons, so no pod has to wait for a machine any longer.
+// MarkAllUncordoned records that the run has removed all of its cordons. From then on, Check tolerates neither
+// unschedulable pods nor announced downtime.
 func (g *Guard) MarkAllUncordoned() {
 	g.workloads.inOutage = false
 	g.workloads.awaitsUncordon = false
 }
 
-// Check waits up to the timeout for proof that the rule holds. If it finds a loss, it returns ErrClusterDegraded, and records the
-// loss in the cluster, so that later runs stop too. Any other error means that the result is unknown.
+// Check waits up to the timeout until no machine or workload is less healthy than before. If a regression remains,
+// Check returns ErrClusterDegraded. It also records the regressions of workloads and changed machines in the cluster,
+// so that later runs stop too. Any other error means that the result is unknown.
 func (g *Guard) Check(ctx context.Context) error {
 	g.callMutex.Lock()
 	defer g.callMutex.Unlock()
@@ -78,7 +87,7 @@ func (g *Guard) Check(ctx context.Context) error {
 	err := g.Await(ctx, g.Timeout, func() error {
 		var machinesUnknown, workloadsUnknown error
 		machines, machinesUnknown = g.findDegradedMachines(ctx, overview)
-		overview = nil // it gets old during the wait
+		overview = nil // the overview is stale on later attempts
 		degraded, workloadsUnknown = g.workloads.findDegraded(ctx, open)
 		return cmp.Or(firstRegression(machines, degraded), machinesUnknown, workloadsUnknown)
 	})
@@ -100,7 +109,8 @@ func (g *Guard) Check(ctx context.Context) error {
 	return errors.Join(failures...)
 }
 
-// firstRegression returns the first loss, for the progress line of a wait.
+// firstRegression returns the first degraded machine or workload as an error, or nil. A wait prints this error as its
+// progress line.
 func firstRegression(machines []degradedMachine, degraded []replicaComparison) error {
 	if len(machines) > 0 {
 		return fmt.Errorf("%s: %w", machines[0].node.Name, machines[0].cause)
@@ -111,8 +121,9 @@ func firstRegression(machines []degradedMachine, degraded []replicaComparison) e
 	return nil
 }
 
-// CheckEarlierRuns fails while a loss that an earlier run has recorded lasts. The user has named the machines in
-// repaired, so a workload that needs one of them does not stop the run.
+// CheckEarlierRuns returns an error if a regression that an earlier run has recorded still exists. repaired lists the
+// machines that the user has selected for this run. A workload that depends on one of these machines does not block
+// the run.
 func (g *Guard) CheckEarlierRuns(ctx context.Context, repaired ...*session.Node) error {
 	if err := g.workloads.checkEarlierRecords(ctx, g.Timeout, repaired); err != nil {
 		return fmt.Errorf("since an earlier run, %w", err)
@@ -120,12 +131,13 @@ func (g *Guard) CheckEarlierRuns(ctx context.Context, repaired ...*session.Node)
 	return nil
 }
 
-// HasEarlierRegression reports whether CheckEarlierRuns would have to wait now.
+// HasEarlierRegression reports whether CheckEarlierRuns would currently have to wait.
 func (g *Guard) HasEarlierRegression(ctx context.Context) bool {
 	return g.workloads.checkEarlierRecords(ctx, 0, nil) != nil
 }
 
-// TrackWorkloads is for machines whose pods stop without a drain. Check covers their workloads after Uncordoned.
+// TrackWorkloads records the workloads on machines whose pods will stop without a drain. Check covers these workloads
+// after MarkAllUncordoned.
 func (g *Guard) TrackWorkloads(ctx context.Context, machines ...*session.Node) error {
 	for _, n := range machines {
 		pods, err := ListPodsToEvict(ctx, g.Session, n)
@@ -142,7 +154,8 @@ func (g *Guard) TrackWorkloads(ctx context.Context, machines ...*session.Node) e
 	return nil
 }
 
-// ResumeTracking takes over the workloads that an earlier run has recorded on these machines. Check covers them after Uncordoned.
+// ResumeTracking tracks the workloads that an earlier run has recorded on these machines. Check covers these workloads
+// after MarkAllUncordoned.
 func (g *Guard) ResumeTracking(machines ...*session.Node) error {
 	for _, n := range pick.Where(machines, HasEvictionRecord) {
 		if err := g.workloads.resumeFromRecord(n); err != nil {
@@ -153,7 +166,8 @@ func (g *Guard) ResumeTracking(machines ...*session.Node) error {
 	return nil
 }
 
-// AcceptPodLoss stops watching the workloads on a machine, because the plan says that they may lose their pods.
+// AcceptPodLoss stops tracking the workloads on a machine, because the plan has announced that they may lose their
+// pods.
 func (g *Guard) AcceptPodLoss(ctx context.Context, n *session.Node) error {
 	pods, err := ListPodsToEvict(ctx, g.Session, n)
 	if err != nil {
@@ -167,7 +181,7 @@ func (g *Guard) AcceptPodLoss(ctx context.Context, n *session.Node) error {
 	return nil
 }
 
-// AcceptAllPodLosses stops watching all workloads.
+// AcceptAllPodLosses stops tracking all workloads.
 func (g *Guard) AcceptAllPodLosses() {
 	for w := range g.workloads.before {
 		g.workloads.untrack(w)

@@ -15,7 +15,7 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-// degradedMachine is a machine that is worse than before the run.
+// degradedMachine is a machine that is less healthy than before the run.
 type degradedMachine struct {
 	node  *session.Node
 	cause error
@@ -23,7 +23,8 @@ type degradedMachine struct {
 
 var errNodeVanished = errors.New("its Node was deleted after its change, and no autoscaler had marked it")
 
-// findDegradedMachines returns the losses that it could find, and an error if it may have missed some.
+// findDegradedMachines returns the machines that are less healthy than before the run. An error means that the list
+// may be incomplete.
 func (g *Guard) findDegradedMachines(ctx context.Context, overview *health.Overview) ([]degradedMachine, error) {
 	causes := map[*session.Node]error{}
 	if err := g.checkNodesReady(ctx, overview, causes); err != nil {
@@ -48,8 +49,9 @@ func (g *Guard) recordNodeReadiness(list []kubeapi.Node) {
 	}
 }
 
-// checkNodesReady demands that the Nodes are Ready. A pool machine may leave if the run has not changed it, or if an
-// autoscaler removes it. The Nodes are listed again only if the overview does not confirm the last list.
+// checkNodesReady adds a cause for each Node that must be Ready, but is not. Changed Nodes must be Ready, and so must
+// the spec's Nodes that were Ready at the start. A changed pool machine may leave only if an autoscaler removes it.
+// The Nodes are not listed again if the overview confirms the previous list.
 func (g *Guard) checkNodesReady(ctx context.Context, overview *health.Overview, causes map[*session.Node]error) error {
 	isChanged := map[*session.Node]bool{}
 	for _, n := range g.changed {
@@ -88,14 +90,15 @@ func (g *Guard) checkNodesReady(ctx context.Context, overview *health.Overview, 
 		case errors.Is(failure, session.ErrNodeGone):
 			causes[n] = errNodeVanished
 		default:
-			causes[n] = errors.New(failure.Error()) // without the mark of a final error, so that all losses get their time
+			// strip the Permanent mark, so that every regression gets the full timeout to recover.
+			causes[n] = errors.New(failure.Error())
 		}
 	}
 	return nil
 }
 
-// isRemovedByAutoscaler also reads the events of the Cluster Autoscaler and of Karpenter, because these can mark and delete a Node
-// between two checks.
+// isRemovedByAutoscaler reports whether an autoscaler has marked a pool machine for deletion. It also reads the events
+// of the Cluster Autoscaler and Karpenter, which can taint and delete a Node between two checks.
 func (g *Guard) isRemovedByAutoscaler(ctx context.Context, n *session.Node) (bool, error) {
 	if n.IsInSpec() {
 		return false, nil
@@ -108,11 +111,12 @@ func (g *Guard) isRemovedByAutoscaler(ctx context.Context, n *session.Node) (boo
 	return slices.ContainsFunc(events, isMark), err
 }
 
-// maxMachinesToPing is how many of the finished machines each check calls. A Node stays Ready for 50 seconds after its
-// machine has died, which is time enough to change another machine. Calling all would make large clusters slow.
+// maxMachinesToPing is how many of the most recently changed machines each check calls directly. A Node stays Ready
+// for 50 seconds after its machine has died, which is long enough to change another machine. Calling all machines
+// would be slow in large clusters.
 const maxMachinesToPing = 8
 
-// pingTimeout is how long one such call may take.
+// pingTimeout limits the call that tests whether a changed machine still responds.
 const pingTimeout = 20 * time.Second
 
 func (g *Guard) pingRecentMachines(ctx context.Context, finished session.Nodes, causes map[*session.Node]error) {
@@ -131,7 +135,8 @@ func (g *Guard) pingRecentMachines(ctx context.Context, finished session.Nodes, 
 	}
 }
 
-// checkNewProblems also reads the health report before the first change, so that no machine changes without one.
+// checkNewProblems adds a cause for each changed machine with a health problem that is not in its baseline. It reads
+// the health report even before the first change, so that no machine is changed while the report is unavailable.
 func (g *Guard) checkNewProblems(ctx context.Context, finished session.Nodes, causes map[*session.Node]error) error {
 	problems, unknown := g.Problems(ctx)
 	for _, n := range finished {
@@ -142,8 +147,9 @@ func (g *Guard) checkNewProblems(ctx context.Context, finished session.Nodes, ca
 	return unknown
 }
 
-// checkDaemonSets lists the pods of a DaemonSet only if some of them are unavailable. A pod that is missing is no loss,
-// because new labels or taints may have removed it.
+// checkDaemonSets adds a cause for each changed machine on which a DaemonSet pod is no longer Ready. It lists a
+// DaemonSet's pods only if some are unavailable. A missing pod is not a regression, because new labels or taints may
+// have removed it.
 func (g *Guard) checkDaemonSets(ctx context.Context, finished session.Nodes, causes map[*session.Node]error) error {
 	if len(finished) == 0 {
 		return nil
@@ -175,7 +181,8 @@ func (g *Guard) checkDaemonSets(ctx context.Context, finished session.Nodes, cau
 	return nil
 }
 
-// reportDegradedMachine names a loss, and makes later runs stop if the run's change may have caused it.
+// reportDegradedMachine returns the error for a degraded machine. If this run has changed the machine, the regression
+// is also recorded in the cluster, so that later runs stop.
 func (g *Guard) reportDegradedMachine(ctx context.Context, lost degradedMachine) error {
 	err := lost.cause
 	switch {

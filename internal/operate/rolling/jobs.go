@@ -24,8 +24,8 @@ type podFailureRule struct {
 	OnPodConditions []struct{ Type string }
 }
 
-// survivesEvictions reports whether the Job is retried after the eviction of some of its pods. An eviction counts as a failure,
-// unless the Job's policy ignores the condition DisruptionTarget.
+// survivesEvictions reports whether the Job is retried after the given number of evictions. An eviction counts as a
+// pod failure, unless the Job's podFailurePolicy ignores the condition DisruptionTarget.
 func (j kubernetesJob) survivesEvictions(evictions int) bool {
 	for _, rule := range j.Spec.PodFailurePolicy.Rules {
 		if slices.Contains(rule.OnPodConditions, struct{ Type string }{"DisruptionTarget"}) && rule.Action != "Count" {

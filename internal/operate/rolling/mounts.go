@@ -8,7 +8,8 @@ import (
 	"muster/internal/base/pick"
 )
 
-// ExpectMounts adds mount points to the baseline. A node is Ready without its data disks, so nothing else notices their loss.
+// ExpectMounts adds mount points to the baseline. A Node is Ready even without its data disks, so no other check would
+// detect a missing mount.
 func (v *NodeUpdate) ExpectMounts(paths ...string) {
 	v.baseline.Mounts = append(pick.Without(v.baseline.Mounts, paths), paths...)
 }

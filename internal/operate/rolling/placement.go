@@ -11,18 +11,19 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// IsCordonedByGen reports whether gen has cordoned a Node. Any other cordon is somebody else's, and stays.
+// IsCordonedByGen reports whether gen has cordoned a Node. gen never removes a cordon that somebody else has set.
 func IsCordonedByGen(n *session.Node) bool {
 	for _, writer := range n.Object.Metadata.FieldManagers("f:spec", "f:unschedulable") {
-		if writer != kubeapi.FieldManager { // kubectl uncordon leaves the mark, and somebody may cordon later
+		if writer != kubeapi.FieldManager { // kubectl uncordon keeps gen's annotation, and somebody else may cordon the Node later
 			return false
 		}
 	}
 	return n.Object.Metadata.Annotations[rendezvous.CordonAnnotation] != ""
 }
 
-// CanAcceptPods reports whether a machine is well, and has no cordon that outlasts the run. A run checks and uncordons
-// only the machines that it visits, so all others stay as an earlier run has left them.
+// CanAcceptPods reports whether a machine is healthy, and has no cordon that will outlast the run. visited lists the
+// machines that the run will check and uncordon. Any other machine keeps the cordon or the broken mark from an earlier
+// run.
 func CanAcceptPods(n *session.Node, visited session.Nodes) bool {
 	isUnhealthy := slices.ContainsFunc(n.Object.Spec.Taints, func(t kubeapi.Taint) bool {
 		return t.IsTemporary() && t.Key != "node.kubernetes.io/unschedulable"
@@ -36,7 +37,8 @@ func CanAcceptPods(n *session.Node, visited session.Nodes) bool {
 	return BrokenReason(n) == "" || visited.Has(n.Name)
 }
 
-// HasOtherSchedulableNode reports whether a machine that is not drained too has no taint that would keep this one's pods off.
+// HasOtherSchedulableNode reports whether another node can take the pods of n. That node must be healthy, must not be
+// in drained, and must have no repelling taint that n lacks.
 func HasOtherSchedulableNode(all session.Nodes, n *session.Node, drained ...*session.Node) bool {
 	return slices.ContainsFunc(all, func(other *session.Node) bool {
 		return other != n && CanAcceptPods(other, nil) && hasNoExtraTaints(other, n) && !slices.Contains(drained, other)
@@ -50,8 +52,9 @@ func hasNoExtraTaints(other, n *session.Node) bool {
 	})
 }
 
-// AlternativeNodes returns the machines that would take pods of this one if all were healthy and uncordoned. A tainted
-// control plane has to suit all of the users' pods, because in each cluster a few pods tolerate it.
+// AlternativeNodes returns the machines that could take pods from n if all machines were healthy and uncordoned. A
+// tainted control plane qualifies only if all pods outside kube-system can run on it, because every cluster has a few
+// pods that tolerate its taint.
 func AlternativeNodes(all session.Nodes, n *session.Node, pods []kubeapi.Pod) session.Nodes {
 	pods = pick.Where(pods, func(p kubeapi.Pod) bool { return p.Metadata.Namespace != "kube-system" })
 	return pick.Where(all, func(other *session.Node) bool {
@@ -61,7 +64,7 @@ func AlternativeNodes(all session.Nodes, n *session.Node, pods []kubeapi.Pod) se
 	})
 }
 
-// filterNodesForPod returns those of some Nodes that a pod's selectors, tolerations and volumes allow.
+// filterNodesForPod returns the nodes that the pod's selectors, tolerations and volumes allow.
 func (d *Drainer) filterNodesForPod(ctx context.Context, pod kubeapi.Pod, nodes session.Nodes) (session.Nodes, error) {
 	nodes = pick.Where(nodes, func(n *session.Node) bool { return pod.CanRunOn(n.Object) })
 	for _, volume := range pod.Spec.Volumes {
@@ -77,7 +80,7 @@ func (d *Drainer) filterNodesForPod(ctx context.Context, pod kubeapi.Pod, nodes 
 	return nodes, nil
 }
 
-// volumeNodeAffinity returns the Nodes that can mount the volume of a claim.
+// volumeNodeAffinity returns the selector for the Nodes that can mount the volume of a PersistentVolumeClaim.
 func (d *Drainer) volumeNodeAffinity(ctx context.Context, namespace, name string) (kubeapi.NodeSelector, error) {
 	var claim struct{ Spec struct{ VolumeName string } }
 	err := d.API.Get(ctx, "/api/v1/namespaces/"+namespace+"/persistentvolumeclaims/"+name, &claim)

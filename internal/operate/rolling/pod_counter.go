@@ -11,14 +11,14 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// podCounter counts the wanted and the Ready pods of controllers, and does not read their whole namespaces for that.
+// podCounter counts the desired and the Ready pods of workloads, without listing their whole namespaces.
 type podCounter struct {
 	api     *kubeapi.Client
 	sources map[workload]podSource
-	// resources has the names of operators' kinds in the API, by API version and kind.
+	// resources caches the API path formats of custom resources, by API version and kind.
 	resources map[string]map[string]string
-	// versions has the resourceVersion with which each controller's status was last read, and outdated has the one from
-	// before an eviction.
+	// versions holds each controller's resourceVersion from the last read of its status. outdated holds the
+	// resourceVersion from before the last eviction.
 	versions, outdated map[workload]string
 }
 
@@ -26,21 +26,23 @@ func newPodCounter(api *kubeapi.Client) *podCounter {
 	return &podCounter{api, map[workload]podSource{}, map[string]map[string]string{}, map[workload]string{}, map[workload]string{}}
 }
 
-// recordEviction keeps a controller's status from counting the evicted pod. The status lags, and stands still while the
-// controller manager is down.
+// recordEviction marks a controller's current status as stale, so that the evicted pod is not counted as Ready. The
+// status lags behind, and is not updated while the controller manager is down.
 func (c *podCounter) recordEviction(w workload) { c.outdated[w] = c.versions[w] }
 
-// podSource says where to count a controller's pods.
+// podSource holds the API paths from which a workload's pods are counted.
 type podSource struct {
-	// Pods is the path of a list that includes them.
+	// Pods is the path of a pod list that includes the workload's pods, and possibly others.
 	Pods string `json:"pods"`
-	// Controller is the path of the controller itself, if its status is read in place of that list.
+	// Controller is the path of the controller. It is set if the counts come from the controller's status instead of
+	// the pod list.
 	Controller string `json:"controller,omitempty"`
-	// Resource is the path of an operator's resource. It is empty for other controllers, and if the API lacks the kind.
+	// Resource is the path of the custom resource that owns the pods. It is empty for a ReplicaSet or StatefulSet, and
+	// if the API does not serve the kind.
 	Resource string `json:"resource,omitempty"`
 }
 
-// builtinResources has the controllers of Kubernetes that have spec.replicas, by their kinds.
+// builtinResources maps the kinds of built-in controllers that have spec.replicas to their resource names.
 var builtinResources = map[string]string{"ReplicaSet": "replicasets", "StatefulSet": "statefulsets"}
 
 type builtinController struct {
@@ -56,11 +58,11 @@ type builtinController struct {
 	}
 }
 
-// minReadyToTrustStatus is how many Ready pods a controller needs on other nodes for its own count to be taken. A list of its pods
-// would grow with the cluster.
+// minReadyToTrustStatus is how many Ready pods a controller needs on other nodes before gen reads its status instead
+// of listing its pods. The pod list would grow with the cluster.
 const minReadyToTrustStatus = 5
 
-// resolveSources finds the sources for the long-running pods of a drain.
+// resolveSources finds and stores the podSource for the workload of each long-running pod.
 func (c *podCounter) resolveSources(ctx context.Context, pods []kubeapi.Pod) error {
 	groups := map[workload][]kubeapi.Pod{}
 	for _, pod := range pick.Where(pods, isLongRunning) {
@@ -94,7 +96,8 @@ func (c *podCounter) findPodSource(ctx context.Context, w workload, own []kubeap
 	return found, nil
 }
 
-// isBuiltin is false for an operator's resource, even if its kind is called StatefulSet.
+// isBuiltin reports whether a workload is a Kubernetes ReplicaSet or StatefulSet. It is false for a custom resource,
+// even if its kind is named StatefulSet.
 func (c *podCounter) isBuiltin(w workload) bool {
 	return builtinResources[w.Kind] != "" && c.sources[w].Resource == ""
 }
@@ -103,7 +106,8 @@ func builtinControllerPath(w workload) string {
 	return "/apis/apps/v1/namespaces/" + w.Namespace + "/" + builtinResources[w.Kind] + "/" + w.Name
 }
 
-// getBuiltinController returns nil if the controller is gone.
+// getBuiltinController reads a ReplicaSet or StatefulSet. It returns nil if the controller is deleted, or is being
+// deleted.
 func (c *podCounter) getBuiltinController(ctx context.Context, w workload) (*builtinController, error) {
 	var owner builtinController
 	err := c.api.Get(ctx, builtinControllerPath(w), &owner)
@@ -116,8 +120,8 @@ func (c *podCounter) getBuiltinController(ctx context.Context, w workload) (*bui
 	return &owner, nil
 }
 
-// customResourcePath asks the API for the place of an operator's resource. The formats of resources have %[1]s for the
-// namespace, and %[2]s for the name.
+// customResourcePath returns the API path of the custom resource that owns a workload, or "" if the kind is not
+// served. The cached path formats use %[1]s for the namespace, and %[2]s for the name.
 func (c *podCounter) customResourcePath(ctx context.Context, version string, w workload) (string, error) {
 	if c.resources[version] == nil {
 		group := "/apis/" + version
@@ -150,8 +154,8 @@ func (c *podCounter) customResourcePath(ctx context.Context, version string, w w
 	return "", nil
 }
 
-// guessPodSelector is for an operator's pods. It takes the labels that name their application, since others may name one
-// pod, its role or its revision.
+// guessPodSelector guesses a selector for the pods of a custom resource. It uses only well-known application labels,
+// because other labels may identify a single pod, its role or its revision.
 func guessPodSelector(pods []kubeapi.Pod) kubeapi.LabelSelector {
 	labels := map[string]string{}
 	for _, key := range []string{"app", "k8s-app", "app.kubernetes.io/name", "app.kubernetes.io/managed-by"} {
@@ -168,10 +172,12 @@ func podsPath(namespace string, selector kubeapi.LabelSelector) string {
 	return "/api/v1/namespaces/" + namespace + "/pods?labelSelector=" + selector.Query()
 }
 
-// podListCache lets workloads with the same source share one list of pods, by its path.
+// podListCache caches pod counts by the path of their pod list, so that workloads with the same source share one
+// request.
 type podListCache map[string]workloadCounts
 
-// compareCounts reads the workloads of before. It returns all of them, also those that miss no pod.
+// compareCounts counts the pods of each workload in before, and pairs the old and new counts. The result includes
+// workloads that have lost no pods.
 func (c *podCounter) compareCounts(ctx context.Context, before workloadCounts) (all []replicaComparison, err error) {
 	lists := podListCache{}
 	for _, w := range before.sortedWorkloads() {
@@ -184,7 +190,8 @@ func (c *podCounter) compareCounts(ctx context.Context, before workloadCounts) (
 	return all, nil
 }
 
-// countWorkload reads the controller after its pods, so that it sees the cause of each pod that was deleted on purpose.
+// countWorkload returns the current pod counts of a workload. It reads the controller after the pods, so that it sees
+// the scale-down or rollout that explains any deleted pod.
 func (c *podCounter) countWorkload(ctx context.Context, w workload, lists podListCache) (podCounts, error) {
 	from := c.sources[w]
 	if from.Controller != "" {
@@ -221,7 +228,7 @@ func (c *podCounter) countPods(ctx context.Context, w workload, lists podListCac
 	return lists[path][w], nil
 }
 
-// readGeneration is empty if the resource is gone.
+// readGeneration returns a resource's metadata.generation, or "" if the resource is deleted, or is being deleted.
 func (c *podCounter) readGeneration(ctx context.Context, path string) (string, error) {
 	var resource struct{ Metadata kubeapi.Metadata }
 	err := c.api.Get(ctx, path, &resource)
@@ -256,7 +263,7 @@ func (c *podCounter) countByStatus(ctx context.Context, w workload) (podCounts, 
 	return now, err
 }
 
-// unscheduledPodsQuery selects the pods that are not scheduled.
+// unscheduledPodsQuery is the query parameter that selects pods without a node.
 const unscheduledPodsQuery = "fieldSelector=spec.nodeName%3D"
 
 func (c *podCounter) listPods(ctx context.Context, w workload) ([]kubeapi.Pod, error) {

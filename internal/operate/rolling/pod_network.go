@@ -13,8 +13,8 @@ import (
 	"muster/internal/operate/session"
 )
 
-// peersOutsideBatch returns other nodes to try the pod network with. Each machine of a batch begins with its own, if there
-// are enough.
+// peersOutsideBatch returns the healthy nodes outside the batch, as peers for the pod network test. The list is
+// rotated, so that each machine of a batch starts with a different peer if there are enough.
 func (v *NodeUpdate) peersOutsideBatch(batch session.Nodes) (peers []string) {
 	for _, other := range pick.Without(v.Nodes(), batch) {
 		if other.Object.IsReady() && BrokenReason(other) == "" {
@@ -25,8 +25,8 @@ func (v *NodeUpdate) peersOutsideBatch(batch session.Nodes) (peers []string) {
 	return slices.Concat(peers[first:], peers[:first])
 }
 
-// recordPodNetwork adds to the baseline what a new pod on the machine can do now, unless it has that already. A node
-// without room for the pod is tested in CompleteBaseline, because a drain makes room.
+// recordPodNetwork tests the pod network, and adds the result to the baseline, unless the baseline already has a
+// result. A node without room for the test pod is tested later, in CompleteBaseline, because a drain makes room.
 func (v *NodeUpdate) recordPodNetwork(ctx context.Context) error {
 	if v.baseline.PodNetwork {
 		return nil
@@ -38,7 +38,7 @@ func (v *NodeUpdate) recordPodNetwork(ctx context.Context) error {
 			return err
 		case errors.Is(err, session.ErrNodeFull) && !v.wasFull:
 			v.wasFull = true
-		case errors.Is(err, session.ErrPodDoesNotStart): // the change may be the fix
+		case errors.Is(err, session.ErrPodDoesNotStart): // not an error, because the change may fix the pod network
 			v.Progressf("  %s: its pod network does not work before the change: %v", v.node.Name, err)
 		case err != nil:
 			return v.ReportInconclusive(session.CheckPodNetwork, err)
@@ -68,7 +68,8 @@ func (v *NodeUpdate) recordNetworkResult(seen networkTestResult) error {
 	return nil
 }
 
-// CompleteBaseline comes after the drain, if there is one, and before the change.
+// CompleteBaseline runs the pod network test on a node that had no room for the test pod in Begin. Call it after the
+// drain, if there is one, and before the change.
 func (v *NodeUpdate) CompleteBaseline(ctx context.Context) error {
 	if !v.wasFull {
 		return nil
@@ -79,7 +80,8 @@ func (v *NodeUpdate) CompleteBaseline(ctx context.Context) error {
 	return v.saveBaseline(ctx)
 }
 
-// checkPodNetwork demands that a new pod can do what it could before the change.
+// checkPodNetwork returns an error if a new pod can no longer reach a Service, a peer or DNS that worked in the
+// baseline.
 func (v *NodeUpdate) checkPodNetwork(ctx context.Context) error {
 	if !v.baseline.PodNetwork {
 		return nil
@@ -103,17 +105,19 @@ func (v *NodeUpdate) checkPodNetwork(ctx context.Context) error {
 	return nil
 }
 
-// networkTestResult is what a new pod can do.
+// networkTestResult is the result of one pod network test.
 type networkTestResult struct {
 	service, noDNS bool
-	// reached is the peer whose pod has answered, and missed are those whose pods have not.
+	// reached is the peer whose pod has answered. missed lists the peers whose pods have not answered.
 	reached string
 	missed  []string
-	// untested says why no peer has a test pod, unless the peers' own pod networks are the cause.
+	// untested is the reason why no test pod could start on any peer. It is nil if the peers' own pod networks are
+	// broken.
 	untested error
 }
 
-// peersToTry begins with the baseline's peer. The others stand in if that one is full, unhealthy or gone.
+// peersToTry returns up to three peers, starting with the peer from the baseline. The others are fallbacks in case
+// that peer is full, unhealthy or gone.
 func (v *NodeUpdate) peersToTry() []string {
 	const most = 3
 	if v.baseline.PodNetwork && v.baseline.Peer == "" {
@@ -123,7 +127,8 @@ func (v *NodeUpdate) peersToTry() []string {
 	return slices.Concat(v.peers[first:], v.peers[:first])[:min(len(v.peers), most)]
 }
 
-// testPodNetwork starts a pod with an IP address of its own, which calls the Service kubernetes and a pod on a peer.
+// testPodNetwork starts a pod in the pod network, and tests whether the pod reaches the Service "kubernetes" and a pod
+// on a peer.
 func (v *NodeUpdate) testPodNetwork(ctx context.Context) (seen networkTestResult, err error) {
 	pod, err := v.StartPod(ctx, v.node, true)
 	if err != nil {
@@ -172,7 +177,8 @@ func (v *NodeUpdate) testPeerTraffic(ctx context.Context, pod, other string, see
 	return err
 }
 
-// isDNSBrokenOnNode blames a machine only if its peer has DNS, because a drain may have left CoreDNS without a node.
+// isDNSBrokenOnNode reports whether DNS fails in the node's test pod, but works in the peer's pod. A failure in both
+// pods is not the node's fault, because a drain may have left CoreDNS without a node.
 func isDNSBrokenOnNode(ctx context.Context, s *session.Session, pod, peer string) (bool, error) {
 	const name = "kubernetes.default"
 	if resolves, err := s.CanResolve(ctx, pod, name); resolves || err != nil {
@@ -181,7 +187,8 @@ func isDNSBrokenOnNode(ctx context.Context, s *session.Session, pod, peer string
 	return s.CanResolve(ctx, peer, name)
 }
 
-// startPeerPod reads the Node itself, because another goroutine may be reading that machine.
+// startPeerPod starts a test pod on a peer. It reads its own copy of the Node, because another goroutine may be using
+// the shared session.Node.
 func startPeerPod(ctx context.Context, s *session.Session, name string) (string, error) {
 	var peer kubeapi.Node
 	if err := s.API.Get(ctx, "/api/v1/nodes/"+name, &peer); err != nil {

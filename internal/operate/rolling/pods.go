@@ -9,8 +9,8 @@ import (
 	"muster/internal/operate/session"
 )
 
-// PartitionPods returns the pods of DaemonSets on a machine, and all others. A pod whose DaemonSet was deleted is of the
-// others.
+// PartitionPods splits a machine's pods into DaemonSet pods and all other pods. A pod whose DaemonSet was deleted is
+// returned in others.
 func PartitionPods(ctx context.Context, s *session.Session, n *session.Node) (daemons, others []kubeapi.Pod, err error) {
 	pods, daemonSets, err := listPodsAndDaemonSets(ctx, s, n)
 	for _, pod := range pods {
@@ -44,7 +44,8 @@ func daemonSetName(set kubeapi.DaemonSet) string {
 	return set.Metadata.Namespace + "/" + set.Metadata.Name
 }
 
-// listReadyDaemonSets returns the names of the DaemonSets that have a Ready pod on a machine, and all DaemonSets of the cluster.
+// listReadyDaemonSets returns the names of the DaemonSets that have a Ready pod on a machine. It also returns all
+// DaemonSets of the cluster.
 func listReadyDaemonSets(ctx context.Context, s *session.Session, n *session.Node) (ready []string, daemonSets []kubeapi.DaemonSet,
 	err error) {
 	pods, daemonSets, err := listPodsAndDaemonSets(ctx, s, n)
@@ -56,7 +57,7 @@ func listReadyDaemonSets(ctx context.Context, s *session.Session, n *session.Nod
 	return ready, daemonSets, err
 }
 
-// ListPodsToEvict returns the pods that a drain has to move.
+// ListPodsToEvict returns a machine's pods, except for DaemonSet pods, static pods, finished pods and gen's own pods.
 func ListPodsToEvict(ctx context.Context, s *session.Session, n *session.Node) ([]kubeapi.Pod, error) {
 	_, others, err := PartitionPods(ctx, s, n)
 	return pick.Where(others, func(p kubeapi.Pod) bool {

@@ -9,9 +9,10 @@ import (
 	"muster/internal/operate/session"
 )
 
-// Reboot ends the boot with an ID, and returns what the machine says when it is back.
+// Reboot reboots the machine, and waits until the Node reports a boot ID other than boot. It returns the results of
+// the shell function after_change.
 func (v *NodeUpdate) Reboot(ctx context.Context, boot string) (session.CallResults, error) {
-	if v.node.IsControlPlane { // the drain may have taken minutes
+	if v.node.IsControlPlane { // check again, because the drain may have taken minutes
 		if err := v.controlPlane.AwaitHealth(ctx); err != nil {
 			return nil, err
 		}
@@ -37,7 +38,8 @@ func (v *NodeUpdate) Reboot(ctx context.Context, boot string) (session.CallResul
 	if err != nil {
 		return nil, err
 	}
-	seen, err := v.Call(ctx, v.node, v.Timeout, "after_change", nil) // until pods start, their status is that of the last boot
+	// ask the machine, because pod statuses are from the previous boot until the pods start.
+	seen, err := v.Call(ctx, v.node, v.Timeout, "after_change", nil)
 	if err != nil {
 		return nil, v.MarkBroken(ctx, err)
 	}

@@ -11,13 +11,14 @@ import (
 	"muster/internal/operate/session"
 )
 
-// reconnectSeconds is how long nodes may miss changes after a part of the control plane has started. The VIP moves in
-// the first seconds, and client-go takes up to 45 more to notice that its connection is dead. Until then kube-proxy
-// sends requests to pods that have ended.
+// reconnectSeconds is how long nodes may miss API updates after a control plane component has restarted. The VIP moves
+// in the first seconds, and client-go needs up to 45 more seconds to notice its dead connection. Until then,
+// kube-proxy keeps sending requests to terminated pods.
 const reconnectSeconds = 60
 
-// AwaitReconnects comes before anything that ends pods. It asks the control planes, because an earlier run or a renewal
-// of certificates may have restarted them.
+// AwaitReconnects waits until no control plane component has restarted within reconnectSeconds. Call it before any
+// step that stops pods. It queries the control planes, because an earlier run or a certificate renewal may have
+// restarted them.
 func (c *ControlPlane) AwaitReconnects(ctx context.Context) error {
 	c.callMutex.Lock()
 	defer c.callMutex.Unlock()
@@ -37,7 +38,8 @@ func (c *ControlPlane) AwaitReconnects(ctx context.Context) error {
 	return nil
 }
 
-// secondsSinceLastStart returns the seconds since the last start of a control plane's program, and reconnectSeconds at most.
+// secondsSinceLastStart returns the seconds since a control plane component last started on n, capped at
+// reconnectSeconds.
 func (c *ControlPlane) secondsSinceLastStart(ctx context.Context, n *session.Node) (int, error) {
 	seen, err := c.Call(ctx, n, 10*c.PollInterval, "plane_ages", nil)
 	if err != nil {
@@ -54,7 +56,8 @@ func (c *ControlPlane) secondsSinceLastStart(ctx context.Context, n *session.Nod
 	return youngest, nil
 }
 
-// SleepForReconnects waits for what is left of that time after a change of the control plane.
+// SleepForReconnects sleeps until reconnectSeconds have passed since a change of the control plane, which happened
+// secondsAgo.
 func (c *ControlPlane) SleepForReconnects(ctx context.Context, secondsAgo int, cause string) error {
 	left := reconnectSeconds - secondsAgo
 	if left <= 0 || ctx.Err() != nil {

@@ -10,7 +10,7 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// workload is the controller of some pods. Kind is empty for pods without a controller.
+// workload identifies the controller of a group of pods. Kind is empty for pods without a controller.
 type workload struct {
 	Namespace string `json:"namespace"`
 	Kind      string `json:"kind"`
@@ -23,45 +23,47 @@ func workloadOf(p kubeapi.Pod) workload {
 
 func (w workload) String() string { return "the " + w.Kind + " " + w.Namespace + "/" + w.Name }
 
-// isLongRunning is false for a pod that need not have a Ready replacement, because it runs to completion or has no
-// controller.
+// isLongRunning reports whether a pod needs a Ready replacement after its eviction. It is false for a pod that runs to
+// completion, or has no controller.
 func isLongRunning(p kubeapi.Pod) bool {
 	kind := p.Controller().Kind
 	return kind != "" && kind != "Job" && cmp.Or(p.Spec.RestartPolicy, "Always") == "Always"
 }
 
-// podCounts is the state of a workload at one time.
+// podCounts is a snapshot of a workload's pod counts and revision.
 type podCounts struct {
 	Ready int `json:"ready"`
-	// Unready counts the other pods that have a node, and Unplaced those for which the scheduler has found none.
+	// Unready counts the scheduled pods that are not Ready. Unplaced counts the unschedulable pods.
 	Unready  int `json:"unready,omitempty"`
 	Unplaced int `json:"unplaced,omitempty"`
-	// Wanted is spec.replicas. For an operator's resource, and for a controller that is gone, it counts the existing pods.
+	// Wanted is spec.replicas. For a custom resource or a deleted controller, Wanted is the number of existing pods.
 	Wanted int `json:"wanted,omitempty"`
-	// Revision identifies the pod template of a StatefulSet, or the spec of an operator's resource.
+	// Revision identifies the pod template of a StatefulSet, or the spec of a custom resource.
 	Revision string `json:"revision,omitempty"`
 }
 
-// replicaComparison compares a workload with its state before the run stopped its pods.
+// replicaComparison compares a workload's current pod counts with the counts from before the run stopped its pods. It
+// also serves as the error for a degraded workload.
 type replicaComparison struct {
 	workload    workload
 	before, now podCounts
 }
 
-// expectedReady returns how many pods have to be Ready. These are all explanations for a lower number than before.
+// expectedReady returns how many pods must be Ready. The cases in this function are the only accepted reasons for
+// having fewer Ready pods than before.
 func (s replicaComparison) expectedReady() int {
 	isEdited := s.before.Revision != s.now.Revision
 	switch s.workload.Kind {
-	case "ReplicaSet": // it deletes its unready pods first. A rollout lowers spec.replicas too
+	case "ReplicaSet": // a ReplicaSet scales down its unready pods first, and a rollout lowers its spec.replicas too
 		return min(s.before.Ready, s.now.Wanted)
-	case "StatefulSet": // it deletes its last pods, whether they are Ready or not. A rollout replaces one pod at a time
+	case "StatefulSet": // a StatefulSet scales down its last pods even if they are Ready, and a rollout replaces one pod at a time
 		deleted := max(0, s.before.Wanted-s.now.Wanted)
 		if isEdited && s.before.Revision != "" {
 			deleted++
 		}
 		return min(s.before.Ready-deleted, s.now.Wanted)
 	}
-	if isEdited || s.now.Revision == "" { // the operator's resource was edited or deleted
+	if isEdited || s.now.Revision == "" { // the custom resource was edited or deleted
 		return min(s.before.Ready, s.now.Wanted)
 	}
 	return s.before.Ready
@@ -69,8 +71,9 @@ func (s replicaComparison) expectedReady() int {
 
 func (s replicaComparison) missingReady() int { return max(0, s.expectedReady()-s.now.Ready) }
 
-// isWaitingForNode reports whether the missing pods exist, and only lack a node. Other controllers than ReplicaSets may
-// create their next pod only after the previous one is Ready.
+// isWaitingForNode reports whether the missing pods exist, but are unschedulable. For controllers other than
+// ReplicaSets, one unschedulable pod is enough, because they may create the next pod only after the previous pod is
+// Ready.
 func (s replicaComparison) isWaitingForNode() bool {
 	waiting := s.now.Unplaced - s.before.Unplaced
 	if s.workload.Kind == "ReplicaSet" {
@@ -123,11 +126,11 @@ func isServing(p kubeapi.Pod) bool {
 	return p.IsReady() && !slices.ContainsFunc(p.Status.ContainerStatuses, mayBeCrashLooping)
 }
 
-// isUnready reports whether a pod should serve, and does not.
+// isUnready reports whether a pod is not serving, although it is neither terminating nor finished.
 func isUnready(p kubeapi.Pod) bool { return !isServing(p) && !p.IsTerminating() && !p.IsFinished() }
 
-// mayBeCrashLooping reports whether a container has not yet outlived its last short run. Without a readiness probe, a
-// container in a crash loop is Ready whenever it runs.
+// mayBeCrashLooping reports whether a container crashed after a short run, and has not yet run longer than that since
+// its restart. Without a readiness probe, a container in a crash loop is Ready whenever it runs.
 func mayBeCrashLooping(c kubeapi.ContainerStatus) bool {
 	last := c.LastState.Terminated
 	lasted := last.FinishedAt.Sub(last.StartedAt)

@@ -9,11 +9,12 @@ import (
 	"muster/internal/operate/session"
 )
 
-// schedulingSimulator predicts whether the nodes that stay can take the pods of a leaving machine. It knows the scheduler's rules for
-// required anti-affinity, host ports and resource requests. If another rule keeps a pod Pending, the drain finds that.
+// schedulingSimulator predicts whether the remaining nodes can take the pods of a leaving machine. It models the
+// scheduler's rules for required anti-affinity, host ports and resource requests. If another rule keeps a pod Pending,
+// only the drain detects that.
 type schedulingSimulator struct {
 	nodes session.Nodes
-	// pods has the pods that run on each node, or that place has put there.
+	// pods holds the running pods and the simulated pods, by node name.
 	pods map[string][]kubeapi.Pod
 }
 
@@ -28,7 +29,8 @@ func newSchedulingSimulator(ctx context.Context, api *kubeapi.Client, nodes sess
 	return r, err
 }
 
-// schedulePod puts a pod on the emptiest of the allowed nodes. It returns why none suits the pod, or "".
+// schedulePod assigns a pod to the allowed node with the fewest pods. It returns the reason if no node fits, and ""
+// otherwise.
 func (r *schedulingSimulator) schedulePod(pod kubeapi.Pod, allowed session.Nodes) string {
 	allowed = r.excludeConflictingNodes(pod, allowed)
 	if len(allowed) == 0 {

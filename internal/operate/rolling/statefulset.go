@@ -10,8 +10,9 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// explainOrderingBlock is empty unless a pod's StatefulSet creates its pods in order, and an earlier one is not Ready. now is
-// the state of the pod's workload. An earlier pod does not count if it was Ready among the pods that a drain began with.
+// explainOrderingBlock returns a message if an OrderedReady StatefulSet would not recreate the pod, because a pod with
+// a lower ordinal is not Ready. Otherwise it returns "". now holds the workload's current counts. drained lists the
+// initial pods of the drain; a pod that was Ready in that list does not block.
 func (c *podCounter) explainOrderingBlock(ctx context.Context, pod kubeapi.Pod, now podCounts, drained []kubeapi.Pod) (string, error) {
 	w := workloadOf(pod)
 	if w.Kind != "StatefulSet" || !c.isBuiltin(w) || now.Ready >= now.Wanted || !isServing(pod) {
@@ -33,6 +34,7 @@ func (c *podCounter) explainOrderingBlock(ctx context.Context, pod kubeapi.Pod, 
 
 func statefulSetOrdinal(pod kubeapi.Pod) int {
 	name := pod.Metadata.Name
-	ordinal, _ := strconv.Atoi(name[strings.LastIndex(name, "-")+1:]) // a StatefulSet ends each name with a number
+	// The name of a StatefulSet's pod always ends with its ordinal.
+	ordinal, _ := strconv.Atoi(name[strings.LastIndex(name, "-")+1:])
 	return ordinal
 }

@@ -11,23 +11,25 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-// workloadTracker has the workloads whose pods the run has stopped, with their state before that.
+// workloadTracker tracks the workloads whose pods the run has stopped, with their earlier pod counts.
 type workloadTracker struct {
 	*session.Session
 	counter *podCounter
 	before  workloadCounts
-	// lastNode has the node on which the run last stopped a pod of each workload.
+	// lastNode maps each workload to the node on which the run last stopped one of its pods.
 	lastNode map[workload]*session.Node
-	// unverified are the workloads that no check has seen healthy after their node was uncordoned.
+	// unverified is the set of workloads that have not passed a check since their node was uncordoned.
 	unverified map[workload]bool
-	// inOutage is true while pods are down as the plan has announced. No workload can be judged then, because any of
-	// them may depend on those pods, as an application depends on its database.
+	// inOutage is true during downtime that the plan has announced. No workload is checked during that time, because
+	// any workload may depend on the stopped pods, as an application depends on its database.
 	inOutage bool
-	// awaitsUncordon is true while nodes are cordoned that will take pods again. That explains pods without a node.
+	// awaitsUncordon is true while drained nodes wait to be uncordoned. Unschedulable pods are tolerated during that
+	// time.
 	awaitsUncordon bool
-	// stranded are the UIDs of the pods that the plan names, because no machine can take them after a removal.
+	// stranded holds the UIDs of the pods whose loss the plan has announced, because no machine can run them after a
+	// removal.
 	stranded map[string]bool
-	// annotatedNodes are the Nodes that have a record of the unsettled workloads.
+	// annotatedNodes are the Nodes whose eviction records list the unverified workloads.
 	annotatedNodes session.Nodes
 }
 
@@ -36,8 +38,9 @@ func newWorkloadTracker(s *session.Session) *workloadTracker {
 		unverified: map[workload]bool{}, stranded: map[string]bool{}}
 }
 
-// trackWorkloads reads the workloads of some nodes' pods before these stop, and notes them on the Nodes. It keeps the numbers of
-// an interrupted run for a workload that has not recovered since. It returns the workloads that have a Ready pod.
+// trackWorkloads counts the pods of each affected workload before its pods stop, and stores the counts in the Nodes'
+// eviction records. For a workload that has not recovered from an interrupted run, it keeps the earlier counts. It
+// returns the workloads that have a Ready pod.
 func (l *workloadTracker) trackWorkloads(ctx context.Context, nodes session.Nodes, pods []kubeapi.Pod) (workloadCounts, error) {
 	if err := l.counter.resolveSources(ctx, pods); err != nil {
 		return nil, err
@@ -76,7 +79,7 @@ func (l *workloadTracker) trackWorkloads(ctx context.Context, nodes session.Node
 	return recorded, nil
 }
 
-// resumeFromRecord takes over the workloads that an earlier run has recorded on a Node.
+// resumeFromRecord tracks the workloads that an earlier run has recorded on a Node.
 func (l *workloadTracker) resumeFromRecord(n *session.Node) error {
 	earlier, err := l.parseEvictionRecord(n)
 	for w, before := range earlier {
@@ -101,11 +104,11 @@ func (l *workloadTracker) untrack(w workload) {
 	delete(l.unverified, w)
 }
 
-// maxFullyCheckedWorkloads is the number of settled workloads up to which each check reads the pods of all.
+// maxFullyCheckedWorkloads is the number of verified workloads up to which each check still reads every workload.
 const maxFullyCheckedWorkloads = 20
 
-// workloadsToCheck returns the workloads whose pods a check has to read. For the many settled workloads of a long run, it is proof
-// enough that their controllers report all pods as Ready. overview may be nil.
+// workloadsToCheck returns the workloads whose pods a check must count. If a long run has many verified workloads, it
+// skips those whose controllers report all pods as Ready in the overview. overview may be nil.
 func (l *workloadTracker) workloadsToCheck(overview *health.Overview) workloadCounts {
 	if l.inOutage {
 		return nil
@@ -124,8 +127,8 @@ func (l *workloadTracker) workloadsToCheck(overview *health.Overview) workloadCo
 	return open
 }
 
-// findDegraded returns the workloads that miss pods without an explanation, and removes the others from open. With an
-// error, it returns those that it could read.
+// findDegraded returns the workloads that have lost Ready pods for no known reason, and deletes the other workloads
+// from the map open. After an error, the result covers only the workloads that could be read.
 func (l *workloadTracker) findDegraded(ctx context.Context, open workloadCounts) (degraded []replicaComparison, err error) {
 	compared, err := l.counter.compareCounts(ctx, open)
 	for _, s := range compared {
@@ -138,7 +141,8 @@ func (l *workloadTracker) findDegraded(ctx context.Context, open workloadCounts)
 	return degraded, err
 }
 
-// markVerified follows a check that has passed. It removes the records from the Nodes if that check has covered all pods.
+// markVerified is called after a successful check. It marks all workloads as verified, and removes the eviction
+// records from the Nodes. It does nothing while announced downtime or a cordon exempts pods from the check.
 func (l *workloadTracker) markVerified(ctx context.Context) error {
 	if l.inOutage || l.awaitsUncordon {
 		return nil
