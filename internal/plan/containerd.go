@@ -33,7 +33,7 @@ func (m *machine) planContainerd() {
 	if m.Containerd.Config.Set {
 		written = decode.Patch(written, m.Containerd.Config.V)
 	}
-	// config excludes the registry credentials, which must never be printed.
+	// Pass the configuration without the registry credentials, which must never be printed.
 	m.patchRuntimeConfig("containerd", config, m.Containerd.Config)
 	text, err := toml.Marshal(written)
 	if err != nil {
@@ -56,7 +56,7 @@ func (m *machine) containerdLogins(registries []registry) map[string]any {
 	configs := map[string]any{}
 	for _, r := range registries {
 		if r.hasLogin() {
-			if !r.insecure { // addRegistryHostsFile warns about insecure registries
+			if !r.insecure { // addRegistryHostsFile does this check for insecure registries
 				m.warnAboutIPv6Registries(r.at, r.name)
 			}
 			configs[registryAPIHost(r.name)] = map[string]any{"auth": map[string]any{"username": r.username,

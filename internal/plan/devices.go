@@ -27,7 +27,7 @@ func (m Machine) MountedDevices() (devices []string) {
 		devices = append(devices, devicesInOptions(decode.Strings(mount.Options))...)
 	}
 	for _, disk := range DisksInCommands(m.Target.Commands.BeforeMounts.Items) {
-		// skip the OS disk, to which a command may add a partition.
+		// Skip the OS disk, to which a command may add a partition.
 		if n := m.Target.Node; n == nil || !n.Disk.Set || !IsOnDisk(disk, n.Disk.V) {
 			devices = append(devices, disk)
 		}

@@ -10,9 +10,10 @@ import (
 	"muster/internal/spec"
 )
 
-// removesImageIPTablesRules reports whether the first boot removes the OS image's reject-all iptables rules. It does
-// not if the spec's files or units have such rules, because the machine could not distinguish them from the image's.
-// The spec's commands are safe, because they run later. On EC2, the step does not fit into user-data.
+// removesImageIPTablesRules reports whether the first boot removes the OS image's reject-all iptables rules. The step
+// is skipped if the spec's files or units have such rules, because the machine could not distinguish them from the
+// image's. Rules from the spec's commands are not affected, because commands run later. The step is also skipped on
+// EC2, where it does not fit into user-data.
 func (m *machine) removesImageIPTablesRules() bool {
 	limit := spec.Platforms[m.Platform.V].UserDataLimit
 	if !m.disablesImageFirewalls() || m.profile.Format.V != "cloud-init" || (limit > 0 && limit <= 16<<10) {

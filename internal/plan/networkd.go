@@ -31,7 +31,8 @@ func (m *machine) planNetworkd(network *node.Network) {
 			routes++
 		}
 		if len(nic.Addresses) < 2 && routes < 2 {
-			// helps only from the second boot on, because cloud-init writes this file once the network is online.
+			// The drop-in takes effect only from the second boot on, because cloud-init writes it after the network is
+			// online.
 			if nic.WithoutCarrier {
 				m.addText("/etc/systemd/network/10-cloud-init-"+nic.Name+".network.d/muster.conf",
 					"[Network]\n"+configureWithoutCarrierLine, nic.At)
@@ -42,7 +43,7 @@ func (m *machine) planNetworkd(network *node.Network) {
 		nic.Addresses = nic.Addresses[:min(1, len(nic.Addresses))]
 		nic.Routes = defaultRoute(nic.Link)
 		written = true
-		nic.Gateway6 = netip.Addr{} // only the first IP address is left, and it is not IPv6
+		nic.Gateway6 = netip.Addr{} // the IPv6 address was removed above
 	}
 	if written {
 		m.addUnit(node.Unit{Name: "muster-modules.service", DropIns: []node.DropIn{{Name: "10-muster-network.conf",

@@ -10,9 +10,9 @@ import (
 	"muster/internal/spec"
 )
 
-// prePullsImages reports whether the machine pulls container images before kubeadm or the kubelet needs them. It does
-// not with images.preload, which probably provides the images, or on an EC2 worker, whose user-data has no space for
-// the image names.
+// prePullsImages reports whether the machine pulls container images before kubeadm or the kubelet needs them.
+// Pre-pulling is skipped with images.preload, which probably provides the images. It is also skipped on EC2 workers,
+// whose user-data has no space for the image names.
 func (m *machine) prePullsImages() bool {
 	limit := spec.Platforms[m.Platform.V].UserDataLimit
 	tight := limit > 0 && limit <= 16<<10 && !m.IsControlPlane()

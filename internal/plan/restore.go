@@ -23,7 +23,7 @@ func (m *machine) planRestore() {
 		return
 	}
 	mark := *m.Restore
-	// The same peer URL as kubeadm's.
+	// Build etcd's peer URL the same way as kubeadm.
 	mark.PeerURL = "https://" + net.JoinHostPort(m.localAPIEndpoint()["advertiseAddress"].(string), "2380")
 	mark.Encryption.Path = m.encryptionConfigHostPath(mark.Encryption.Flag)
 	m.addJSONFile(node.File{Path: backup.RestoreMarkerPath, Mode: 0o644}, mark)
@@ -46,7 +46,7 @@ func (m *machine) restoredAddons() []string {
 		}
 	}
 	skipped := nestedList(byKind["InitConfiguration"], "skipPhases")
-	// drop the last phase, which withRestoreSettings has added
+	// Drop the last skipped phase, which withRestoreSettings has added.
 	return EnabledKubeadmAddons(byKind["ClusterConfiguration"], skipped[:max(len(skipped)-1, 0)])
 }
 

@@ -83,8 +83,8 @@ func (m *machine) planVirtualIP() {
 	priority := 0
 	for i, n := range m.names.controlPlanes {
 		if n.Name.V == m.Name.V {
-			// Equal priorities would let two machines take over at once. Existing machines keep their priority when
-			// control planes are added.
+			// Equal priorities would let two machines take over at once. Appending control planes to the spec does not
+			// change the priorities of the existing ones.
 			priority = max(240-20*i, 1)
 			continue
 		}

@@ -130,7 +130,7 @@ func ruleDockerHosts(c *checker, m plan.Machine) {
 func ruleDockerSetting(c *checker, m plan.Machine) {
 	daemon := patchedRuntimeConfig(m, "docker")
 	const empty = "images that containerd stores for Docker may stay empty after a power cut"
-	// Docker 29 and later then uses containerd's image store.
+	// Without a storage driver, Docker 29 and later stores images in containerd.
 	if daemon.Value != nil && decode.Inside(daemon.Value, "storage-driver") == nil {
 		c.warn(daemon.PositionOf("storage-driver"), "remove it", empty)
 	}

@@ -143,7 +143,7 @@ func profilePackages(m plan.Machine, settings map[string][]string) []string {
 	for _, list := range []string{"PACKAGES_BASE", "PACKAGES_RUNTIME", "PACKAGES_KUBERNETES", "KERNEL_MODULES"} {
 		all = append(all, settings[list]...)
 	}
-	// these packages download and verify the signing keys.
+	// The first boot needs these packages to download and verify the signing keys.
 	if m.Profile.Packages.Manager.V == "apt" && len(settings["KEY_FILES"]) > 0 {
 		all = append(all, "ca-certificates", "curl", "gpg")
 	}
