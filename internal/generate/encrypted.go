@@ -9,8 +9,8 @@ import (
 	"muster/internal/decode"
 )
 
-// reportEncryptedFile reports a file that would reach the machines as ciphertext. That is only a notice if something on the
-// machine or in the cluster might decrypt it.
+// reportEncryptedFile reports a referenced file that would reach the machines still encrypted. The problem is a notice
+// instead of an error if software on the machine or in the cluster might decrypt the file.
 func (g *generator) reportEncryptedFile(name string) {
 	data := decode.ToUTF8(g.loadReferencedFile(name).data)
 	format, encrypted := encryption.Detect(data)
@@ -18,12 +18,13 @@ func (g *generator) reportEncryptedFile(name string) {
 		return
 	}
 	places := g.fileReferencePositions(name)
-	if len(places) == 0 { // a Butane snippet embeds it
+	if len(places) == 0 { // only a Butane snippet references the file
 		places = []problem.At{{}}
 	}
 	for _, at := range places {
 		message := name + " is still encrypted with " + format.Tool
-		isLocked := format == encryption.GitCrypt && !g.options.SecretFilesOptional // gen check must work in a locked clone
+		// gen check must work in a clone that git-crypt has not unlocked.
+		isLocked := format == encryption.GitCrypt && !g.options.SecretFilesOptional
 		switch {
 		case parsedFileFieldPattern.MatchString(at.Path):
 		case isLocked, strings.HasPrefix(at.Path, "spec.manifests") && !mayBeDecryptedByOperator(data):
@@ -35,11 +36,12 @@ func (g *generator) reportEncryptedFile(name string) {
 	}
 }
 
-// parsedFileFieldPattern matches the fields whose parser already refuses an encrypted file.
+// parsedFileFieldPattern matches the spec fields whose files gen parses. These parsers already reject an encrypted
+// file.
 var parsedFileFieldPattern = regexp.MustCompile(`\.(valuesFiles|cloudConfig|butane)\[`)
 
-// mayBeDecryptedByOperator reports whether a manifest has only readable objects outside of the core API group. An operator may
-// decrypt those, as sops-secrets-operator does.
+// mayBeDecryptedByOperator reports whether all objects in a manifest have an unencrypted apiVersion outside the core
+// API group. A Kubernetes operator such as sops-secrets-operator may decrypt these objects.
 func mayBeDecryptedByOperator(manifest []byte) bool {
 	objects := decode.Objects(manifest)
 	for _, object := range objects {

@@ -10,14 +10,14 @@ import (
 	"muster/internal/spec"
 )
 
-// FromFile is From for the spec at path, or on standard input for "-". For standard input, files that the spec names
-// are in the current folder.
+// FromFile runs all stages on the spec at path, as From does. The path "-" means standard input; relative paths in the
+// spec then start from the current directory.
 func FromFile(path string, options Options, problems *problem.List) (*Result, error) {
 	return withSpecFile(path, problems, func(source Source) (*Result, error) { return From(source, options, problems) })
 }
 
-// ReadSpec is the first half of FromFile: it returns the validated spec with its defaults. It does not look at the files
-// next to the spec, which may be elsewhere by now. Result has no machines and no tree.
+// ReadSpec decodes and validates the spec at path, and applies its defaults. It does not require the files that the
+// spec references, because they may have been moved. The Result has no Machines and no Tree.
 func ReadSpec(path string, problems *problem.List) (*Result, error) {
 	return withSpecFile(path, problems, func(source Source) (*Result, error) {
 		return &read(source, Options{}, false, problems).Result,
@@ -25,7 +25,7 @@ func ReadSpec(path string, problems *problem.List) (*Result, error) {
 	})
 }
 
-// withSpecFile calls run with the spec at path, unless that cannot be read.
+// withSpecFile reads the spec at path and passes it to run. It does not call run if the spec cannot be read.
 func withSpecFile(path string, problems *problem.List, run func(Source) (*Result, error)) (*Result, error) {
 	return withSpecSource(path, func(path string) ([]byte, error) { return readFileOrStdin(path, os.Stdin) }, problems, run)
 }
@@ -43,7 +43,7 @@ func withSpecSource(path string, input func(string) ([]byte, error), problems *p
 	return run(Source{Name: path, Text: text, ReadFile: decode.ReadFile})
 }
 
-// readFileOrStdin reads a spec or a profile from a file, or from standard input for "-".
+// readFileOrStdin reads a spec or a profile from a file, or from standard input if path is "-".
 func readFileOrStdin(path string, stdin *os.File) ([]byte, error) {
 	if path == "-" {
 		return decode.ReadOpenFile(stdin, decode.MaxSize)
@@ -51,7 +51,7 @@ func readFileOrStdin(path string, stdin *os.File) ([]byte, error) {
 	return decode.ReadFile(path, decode.MaxSize)
 }
 
-// reportIfTooLarge reports whether err says that a file is too large. That is a problem of the file, at its beginning.
+// reportIfTooLarge adds a problem at line 1 of the file and returns true if err is a decode.TooLargeError.
 func reportIfTooLarge(path string, err error, instead string, problems *problem.List) bool {
 	if !errors.As(err, new(decode.TooLargeError)) {
 		return false

@@ -18,26 +18,27 @@ import (
 	"muster/profiles"
 )
 
-// Layers is a spec in one or more files, each merged into those before it. The stages see one text with the name of the
-// last file, and Origin leads back from it.
+// Layers is a spec that consists of one or more files, where each file is merged on top of the earlier ones. Later
+// stages see a single merged text under the name of the last file. Origin maps positions in that text back to the
+// original files.
 type Layers struct {
 	Paths []string
 	// Stdin is read for the path "-".
 	Stdin *os.File
-	// IsPrivate reports whether one of Paths is private. It may be nil.
+	// IsPrivate reports whether a file in Paths is private. It may be nil.
 	IsPrivate func(file string) bool
 
-	// pipeCache is what has come out of pipes.
+	// pipeCache holds the data read from pipes, by path, because a pipe can be read only once.
 	pipeCache map[string]pipeReadResult
-	// files are those that were read, as they were saved.
+	// files holds the unmodified contents of the files that were merged.
 	files []decode.File
-	// mergedFiles describes these files.
+	// mergedFiles holds the paths and digests of the files that were merged.
 	mergedFiles []MergedFile
-	// merged is nil if the last file is the whole spec.
+	// merged is the result of the merge. It is nil if the last file is the whole spec.
 	merged *decode.OverlayResult
-	// clusterNames are the names that the files give to the cluster, by file.
+	// clusterNames maps each file to the cluster name that it sets.
 	clusterNames map[string]string
-	// locatedProblems are the problems that have their own file and line already.
+	// locatedProblems are the problems that already refer to an original file and line, not to the merged text.
 	locatedProblems []problem.Problem
 }
 
@@ -46,7 +47,7 @@ type pipeReadResult struct {
 	err  error
 }
 
-// Render is FromFile for the merged spec.
+// Render merges the files and runs all stages on the merged spec, as FromFile does for a single file.
 func (l *Layers) Render(options Options, problems *problem.List) (*Result, error) {
 	edit := options.Edit
 	options.Edit = func(c *spec.Cluster, problems *problem.List) {
@@ -60,14 +61,14 @@ func (l *Layers) Render(options Options, problems *problem.List) (*Result, error
 	return l.withMergedSpec(problems, func(source Source) (*Result, error) { return From(source, options, problems) })
 }
 
-// ReadSpec is the function Read for the merged spec.
+// ReadSpec merges the files, then decodes and validates the merged spec without planning any machine.
 func (l *Layers) ReadSpec(problems *problem.List) (*Result, error) {
 	return l.withMergedSpec(problems, func(source Source) (*Result, error) { return &read(source, Options{}, false, problems).Result, nil })
 }
 
 func (l *Layers) lastPath() string { return l.Paths[len(l.Paths)-1] }
 
-// withMergedSpec calls run with the merged spec, unless one of its files cannot be read.
+// withMergedSpec merges the files and passes the merged spec to run. It does not call run if a file cannot be read.
 func (l *Layers) withMergedSpec(problems *problem.List, run func(Source) (*Result, error)) (*Result, error) {
 	*l = Layers{Paths: l.Paths, Stdin: l.Stdin, IsPrivate: l.IsPrivate, pipeCache: l.pipeCache}
 	return withSpecSource(l.lastPath(), l.readLayer, problems, func(source Source) (*Result, error) {
@@ -87,7 +88,8 @@ func (l *Layers) withMergedSpec(problems *problem.List, run func(Source) (*Resul
 	})
 }
 
-// readLayer reads a file anew each time, and a pipe only once.
+// readLayer returns the contents of one spec file. A regular file is read on every call; a pipe is read once and
+// cached.
 func (l *Layers) readLayer(path string) ([]byte, error) {
 	if read, known := l.pipeCache[path]; known {
 		return read.text, read.err
@@ -102,7 +104,8 @@ func (l *Layers) readLayer(path string) ([]byte, error) {
 	if target, noLink := os.Readlink(path); noLink == nil && errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: it is a symlink to %s", err, target)
 	}
-	if err != nil && !errors.As(err, new(decode.TooLargeError)) { // a second read would get the rest of a large text
+	// cache a TooLargeError, because a second read would return the rest of the input.
+	if err != nil && !errors.As(err, new(decode.TooLargeError)) {
 		return nil, err
 	}
 	if l.pipeCache == nil {
@@ -112,9 +115,10 @@ func (l *Layers) readLayer(path string) ([]byte, error) {
 	return text, err
 }
 
-// readFileUntilStable reads a file until it has the same text twice, because another run may be editing it in place.
+// readFileUntilStable reads a file until two consecutive reads are equal, because another gen process may be editing
+// it in place.
 func readFileUntilStable(path string) ([]byte, error) {
-	if strings.HasPrefix(path, "/dev/") { // on macOS, an open file goes on where the last read has ended
+	if strings.HasPrefix(path, "/dev/") { // on macOS, a second read of /dev/fd/N continues where the first one ended
 		return decode.ReadFile(path, decode.MaxSize)
 	}
 	var last []byte
@@ -128,9 +132,12 @@ func readFileUntilStable(path string) ([]byte, error) {
 	return nil, fmt.Errorf("%s keeps changing", path)
 }
 
-// isStandaloneSpec reports whether the last file is a whole spec that overrides another cluster's. Scripts override an earlier -spec
-// with such a file, and must not get the users and files of that cluster for it. Earlier files that lack a name or nodes are a
-// base, and are always merged. So are those that cannot be read, because merging reports them.
+// isStandaloneSpec reports whether the last file is a complete spec that replaces the earlier files instead of being
+// merged with them. Scripts pass such a file to override an earlier -spec, and must not inherit the users and files of
+// the other cluster.
+//
+// The earlier files are always merged if they lack a cluster name or nodes, because they are then a shared base. They
+// are also merged if one cannot be read, so that the merge reports the error.
 func (l *Layers) isStandaloneSpec(text []byte, problems *problem.List) bool {
 	c := decodePartialSpec(text)
 	if !c.APIVersion.Set || !c.Kind.Set {
@@ -167,20 +174,21 @@ func (l *Layers) isStandaloneSpec(text []byte, problems *problem.List) bool {
 	return false
 }
 
-// HasFileLevelError reports whether an error is about a whole file, and not about one of its fields. Commands that can do
-// with a faulty spec must stop at these, because nobody knows what the file says.
+// HasFileLevelError reports whether any error concerns a whole file instead of a single field. Commands that tolerate
+// an invalid spec must still stop at such an error, because the contents of the file are unknown.
 func HasFileLevelError(problems *problem.List) bool {
 	return slices.ContainsFunc(problems.Sorted(), func(p problem.Problem) bool { return p.Severity == problem.Error && p.At.Path == "" })
 }
 
-// decodePartialSpec decodes one file as far as it can. Merging reports its problems.
+// decodePartialSpec decodes a single spec file and ignores errors, which the merge reports later.
 func decodePartialSpec(text []byte) *spec.Cluster {
 	var c spec.Cluster
 	decode.IntoPart(&c, decode.ToUTF8(text), &problem.List{})
 	return &c
 }
 
-// ClusterName returns the cluster's name without merging or checking the files. It is "" if they give none.
+// ClusterName returns the cluster's name without merging or validating the files. It returns "" if no file sets a
+// name.
 func (l *Layers) ClusterName() string {
 	for _, path := range slices.Backward(l.Paths) {
 		text, _ := l.readLayer(path) // Render reports a file that cannot be read
@@ -191,7 +199,8 @@ func (l *Layers) ClusterName() string {
 	return ""
 }
 
-// ClusterSpecificFiles returns the files that belong to the cluster that was read last: the one that gives it its name, and those after it.
+// ClusterSpecificFiles returns the files that are not a shared base: the file that sets the cluster's name, and all
+// later files. The result refers to the most recently read spec.
 func (l *Layers) ClusterSpecificFiles() []string {
 	first := len(l.Paths) - 1
 	name := ""
@@ -204,7 +213,7 @@ func (l *Layers) ClusterSpecificFiles() []string {
 	return l.Paths[first:]
 }
 
-// mergeFiles reads the earlier files, and sets merged unless a file has errors.
+// mergeFiles reads and merges all spec files into l.merged. It leaves l.merged nil if a file has errors.
 func (l *Layers) mergeFiles(lastText []byte, problems *problem.List) error {
 	for _, path := range l.Paths[:len(l.Paths)-1] {
 		text, err := l.readLayer(path)
@@ -223,7 +232,8 @@ func (l *Layers) mergeFiles(lastText []byte, problems *problem.List) error {
 	for _, f := range l.files {
 		c := decodePartialSpec(f.Text)
 		if own := c.Metadata.Name; own.Set {
-			if name != "" && name != own.V { // another cluster, which must not be led to the secrets of the earlier one
+			// A new name means a different cluster, which must not inherit the earlier cluster's secrets.
+			if name != "" && name != own.V {
 				for i := range parts {
 					parts[i].Omit = []string{"spec.secretsFingerprint"}
 				}
@@ -245,17 +255,18 @@ func (l *Layers) mergeFiles(lastText []byte, problems *problem.List) error {
 	return nil
 }
 
-// relativeDirPath returns the relative path from one folder to another.
+// relativeDirPath returns the relative path from one directory to another.
 func relativeDirPath(from, to string) (string, error) {
 	here, err := os.Getwd()
 	if err != nil {
 		return "", err
 	}
-	inHere := filepath.Join(physical(here), "file") // .. leaves the real folder, also if a symlink has led here
+	inHere := filepath.Join(physical(here), "file") // resolve symlinks, because ".." refers to the parent of the physical directory
 	return filepath.Rel(spec.Beside(inHere, from), spec.Beside(inHere, to))
 }
 
-// rebaseRelativePaths returns the relative paths in a file with way in front, by their places. It leaves wrong ones to the rules.
+// rebaseRelativePaths prepends relativeDir to each relative path in a spec file, and returns the new paths by their
+// positions. Invalid paths are left for validation to report.
 func rebaseRelativePaths(c *spec.Cluster, relativeDir string) map[decode.At]string {
 	if relativeDir == "." {
 		return nil
@@ -277,25 +288,27 @@ func rebaseRelativePaths(c *spec.Cluster, relativeDir string) map[decode.At]stri
 		return true
 	})
 	for _, chart := range c.Spec.Charts.Items {
-		if chart.Repo.Known() { // its name is no path
+		if chart.Repo.Known() { // with a repo, the chart field is a name and not a path
 			delete(moved, chart.Chart.At)
 		}
 	}
 	return moved
 }
 
-// MergedFile is one of the files that were merged.
+// MergedFile describes one of the files that a spec was merged from.
 type MergedFile struct {
-	// Name is as in Paths, and Relative leads to the file from the folder of the last one.
+	// Name is the file's entry in Layers.Paths. Relative is its path relative to the directory of the last spec file.
 	Name, Relative string
-	// SHA256 is the digest of the file as it was saved.
+	// SHA256 is the digest of the unmodified file.
 	SHA256 string
 }
 
-// MergedFiles returns the files of the spec that was read last, or nil if the last file is the whole spec.
+// MergedFiles returns the files that the most recently read spec was merged from, or nil if the last file is the whole
+// spec.
 func (l *Layers) MergedFiles() []MergedFile { return l.mergedFiles }
 
-// combinedDigest is the digest of the files' digests, which other tools can compute too.
+// combinedDigest returns the SHA-256 of the concatenated digests of the merged files. Other tools can compute the same
+// value.
 func (l *Layers) combinedDigest() string {
 	all := sha256.New()
 	for _, f := range l.mergedFiles {
@@ -312,14 +325,15 @@ func (l *Layers) warnIfNameInherited(c *spec.Cluster, problems *problem.List) {
 	}
 }
 
-// warnAboutInheritedValues finds what only one cluster can have, and comes from a file before the cluster's own. Clusters may share a
-// server on purpose, so its settings count only if they were written for a cluster with another name.
+// warnAboutInheritedValues warns if a value that only one cluster can use, such as the VIP, is inherited from a base
+// file. Clusters may share a backup or file server on purpose, so these settings cause a warning only if they come
+// from the file of a cluster with a different name.
 func (l *Layers) warnAboutInheritedValues(c *spec.Cluster, problems *problem.List) {
 	s, name := &c.Spec, c.Metadata.Name.V
 	exclusive := []decode.At{s.Nodes.At, s.Kubernetes.VirtualIP.At, s.Kubernetes.ControlPlaneEndpoint.At}
 	places := append(slices.Clone(exclusive), s.Backup.Command.At)
 	for _, mount := range slices.Concat(s.System.Mounts.Items, s.ControlPlane.System.Mounts.Items, s.Worker.System.Mounts.Items) {
-		if device := mount.Device; strings.Contains(device.V, ":/") || strings.HasPrefix(device.V, "//") { // on a server
+		if device := mount.Device; strings.Contains(device.V, ":/") || strings.HasPrefix(device.V, "//") { // a network file system
 			places = append(places, device.At)
 		}
 	}
@@ -339,7 +353,8 @@ func (l *Layers) warnAboutInheritedValues(c *spec.Cluster, problems *problem.Lis
 	}
 }
 
-// clusterNameAfterFile returns the name that the cluster has after a file is merged, or "".
+// clusterNameAfterFile returns the cluster's name after merging all files up to and including file, or "" if it has
+// none yet.
 func (l *Layers) clusterNameAfterFile(file string) (name string) {
 	for _, path := range l.Paths[:slices.Index(l.Paths, file)+1] {
 		name = cmp.Or(l.clusterNames[path], name)

@@ -12,7 +12,7 @@ import (
 	"muster/internal/decode"
 )
 
-// Origin returns where a place of the merged spec was written.
+// Origin maps a position in the merged spec to the original file and position.
 func (l *Layers) Origin(at decode.At) decode.Origin {
 	if l.merged == nil || !at.Known() {
 		return decode.Origin{File: l.lastPath(), At: at}
@@ -20,7 +20,8 @@ func (l *Layers) Origin(at decode.At) decode.Origin {
 	return l.merged.Origin(at)
 }
 
-// OriginByLine is Origin for a place with the line of a value and the path of a key that is missing.
+// OriginByLine is like Origin, but finds the original file by the line number alone. Use it for a position whose path
+// names a missing key and whose line is that of a neighbouring value.
 func (l *Layers) OriginByLine(at decode.At) decode.Origin {
 	if l.merged == nil || !at.Known() {
 		return l.Origin(at)
@@ -30,19 +31,21 @@ func (l *Layers) OriginByLine(at decode.At) decode.Origin {
 	return origin
 }
 
-// lineReferencePattern matches the line of a second value in a message.
+// lineReferencePattern matches a reference to another line, such as "on line 12", in a problem's message.
 var lineReferencePattern = regexp.MustCompile(`(^line|on line) (\d+)( |$)`)
 
-// LocateProblems returns the problems in order, each with the file and line in which its value was written.
+// LocateProblems returns the sorted problems, with positions in the merged spec replaced by the original files and
+// lines.
 func (l *Layers) LocateProblems(problems *problem.List) []problem.Problem {
 	found := problems.Sorted()
 	if l.merged == nil {
 		return found
 	}
-	otherPlace := regexp.MustCompile(`(spec\S*) \(` + regexp.QuoteMeta(l.lastPath()) + `:(\d+)\)`) // as a snippet's collision has it
+	// The format used in snippet collision messages.
+	otherPlace := regexp.MustCompile(`(spec\S*) \(` + regexp.QuoteMeta(l.lastPath()) + `:(\d+)\)`)
 	for i, p := range found {
 		if parts := otherPlace.FindStringSubmatch(p.Message); parts != nil {
-			line, _ := strconv.Atoi(parts[2]) // digits
+			line, _ := strconv.Atoi(parts[2]) // the pattern matches only digits
 			origin := l.OriginByLine(decode.At{Path: parts[1], Line: line, Column: 1})
 			p.Message = strings.Replace(p.Message, parts[0], fmt.Sprintf("%s (%s:%d)", origin.At.Path, origin.File, origin.At.Line), 1)
 			found[i] = p
@@ -61,7 +64,7 @@ func (l *Layers) LocateProblems(problems *problem.List) []problem.Problem {
 
 func (l *Layers) rewriteLineReference(text string) string {
 	parts := lineReferencePattern.FindStringSubmatch(text)
-	line, _ := strconv.Atoi(parts[2]) // a number that is too large is no line
+	line, _ := strconv.Atoi(parts[2]) // a number that overflows matches no line
 	origin := l.merged.LineOrigin(line)
 	if !origin.At.Known() {
 		return text
@@ -69,7 +72,7 @@ func (l *Layers) rewriteLineReference(text string) string {
 	return fmt.Sprintf("%s %d of %s%s", parts[1], origin.At.Line, origin.File, parts[3])
 }
 
-// UnmergedSources returns the sources of a Result with the files of the spec in place of the merged text.
+// UnmergedSources returns a copy of Result.Sources that has the original spec files instead of the merged text.
 func (l *Layers) UnmergedSources(ofResult map[string][]byte) map[string][]byte {
 	all := map[string][]byte{}
 	maps.Copy(all, ofResult)

@@ -8,8 +8,8 @@ import (
 	"muster/internal/decode"
 )
 
-// reportOverrides reports the values that a private and a public file cancel for each other, because reviewers see only one
-// of the two.
+// reportOverrides adds a notice for each value that a private file overrides in a public file, or vice versa.
+// Reviewers see only the public file, and would miss the override.
 func (l *Layers) reportOverrides(problems *problem.List) {
 	if l.merged == nil || l.IsPrivate == nil || !slices.ContainsFunc(l.Paths, l.IsPrivate) {
 		return
@@ -20,14 +20,14 @@ func (l *Layers) reportOverrides(problems *problem.List) {
 				l.visibilityLabel(o.By.File), o.By.File, o.By.At.Line)))
 		}
 	}
-	reported := map[decode.At]bool{} // many nodes may override one value
+	reported := map[decode.At]bool{} // many nodes may override the same value
 	for _, r := range decodePartialSpec(l.merged.Text).OverriddenSettings() {
 		by := l.Origin(r.By)
 		if reported[r.Lost] || l.IsPrivate(l.Origin(r.Lost).File) == l.IsPrivate(by.File) {
 			continue
 		}
 		reported[r.Lost] = true
-		// Placed finds the files and lines of both values, which are in the merged text.
+		// Both positions refer to the merged text. LocateProblems maps them to the original files and lines.
 		problems.Add(newOverrideNotice(decode.Origin{File: l.lastPath(), At: r.Lost}, fmt.Sprintf(
 			"some machines do not get this, because the %s value on line %d overrides it", l.visibilityLabel(by.File), r.By.Line)))
 	}

@@ -9,8 +9,9 @@ import (
 	"muster/internal/generate/redact"
 )
 
-// PrivateValuePredicate returns Options.Private for the files of the spec that are private. A text that another file has in the same
-// field is not private, such as the name of the registry to which a private file adds the password.
+// PrivateValuePredicate returns a function for Options.Private that reports whether a value comes from a private spec
+// file. A value is not private if a public file has it in the same field. An example is the name of a registry to
+// which a private file adds the password.
 func (l *Layers) PrivateValuePredicate(private func(file string) bool) func(decode.Part) bool {
 	public := sync.OnceValue(func() map[string]bool {
 		texts := map[string]bool{}
@@ -27,16 +28,17 @@ func (l *Layers) PrivateValuePredicate(private func(file string) bool) func(deco
 	}
 }
 
-// LayerInfo says what one file of a spec holds.
+// LayerInfo describes the contents of one spec file.
 type LayerInfo struct {
 	Name string
-	// FirstSecretAt is the place of its first inline secret, and unknown if it has none that gen knows.
+	// FirstSecretAt is the position of the file's first inline secret. It is the zero value if gen detects no secret.
 	FirstSecretAt decode.At
-	// HasNodes is true for a file that git has to get, because golden files have no placeholders for nodes.
+	// HasNodes is true if the file sets spec.nodes. Such a file must be committed, because golden files cannot redact
+	// nodes.
 	HasNodes bool
 }
 
-// DescribeFiles describes the files that a result was made from.
+// DescribeFiles returns a LayerInfo for each spec file that was used to generate r.
 func (l *Layers) DescribeFiles(r *Result) (all []LayerInfo) {
 	texts := l.UnmergedSources(r.Sources)
 	for _, path := range l.Paths {
@@ -57,8 +59,9 @@ func collectFieldValueKeys(texts map[string]bool, file []byte) {
 	})
 }
 
-// fieldValueKey returns "" for a part that is neither a text nor a key. It also does for an SSH key: golden files would
-// otherwise show the key as removed when only the public file drops it.
+// fieldValueKey returns a string that identifies a field together with its string value or map key, or "" for other
+// types. It also returns "" for an SSH key. Otherwise golden files would show the SSH key as removed when only the
+// public file drops it.
 func fieldValueKey(p decode.Part) string {
 	field := trimScopePrefix(p.Keys)
 	if key, isKey := p.Value.(*string); isKey {
@@ -71,11 +74,13 @@ func fieldValueKey(p decode.Part) string {
 	return ""
 }
 
-// scopePrefixes lead to the settings of machines, the narrowest first.
+// scopePrefixes are the key paths of the spec's scopes (node, pool, role and cluster), from the most specific to the
+// least.
 var scopePrefixes = [][]string{{"spec", "nodes", "[]"}, {"spec", "pools", "[]"}, {"spec", "controlPlane"}, {"spec", "worker"}, {"spec"}}
 
-// trimScopePrefix returns the same keys for a setting of all machines, a role, a node and a pool. An item must have one name in all
-// these scopes, or the redacted render would add an item where the real one replaces it.
+// trimScopePrefix removes the scope from a key path, so that a setting has the same path at cluster, role, pool and
+// node level. A list item must get the same name in all scopes. Otherwise the redacted render would add an item where
+// the real render replaces one.
 func trimScopePrefix(keys []string) []string {
 	for _, scope := range scopePrefixes {
 		if len(keys) > len(scope) && slices.Equal(keys[:len(scope)], scope) {
@@ -85,7 +90,7 @@ func trimScopePrefix(keys []string) []string {
 	return keys
 }
 
-// FilesWithNodes returns the files that set spec.nodes, without merging or checking them.
+// FilesWithNodes returns the files that set spec.nodes, without merging or validating them.
 func (l *Layers) FilesWithNodes() (files []string) {
 	for _, path := range l.Paths {
 		text, _ := l.readLayer(path) // Render reports a file that cannot be read

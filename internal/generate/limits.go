@@ -4,12 +4,15 @@ import (
 	"muster/internal/base/problem"
 )
 
-// maxNodes is the size of the largest cluster that Kubernetes supports.
+// maxNodes is the number of nodes in the largest cluster that Kubernetes supports.
 const maxNodes = 5000
 
-// refuseTooManyNodes reports whether the run has to end. It comes before the rules, which would take minutes and gigabytes.
-// Each role counts by itself, because Kubernetes' own tests of that size have their control planes on top. A pool counts
-// as one, because it has one boot config, and several pools need not be full at once.
+// refuseTooManyNodes adds an error and returns true if the spec exceeds maxNodes. It runs before validation, which
+// would take minutes and gigabytes for such a spec.
+//
+// Control planes and workers are counted separately, because Kubernetes' scalability tests have their control planes
+// in addition to maxNodes workers. A pool counts as one node, because it has one boot config, and not all pools need
+// to be full at the same time.
 func (g *generator) refuseTooManyNodes() bool {
 	s := &g.Cluster.Spec
 	controlPlanes := len(g.Cluster.ControlPlanes())
@@ -21,10 +24,12 @@ func (g *generator) refuseTooManyNodes() bool {
 		"the spec has %d nodes and pools, and Kubernetes supports %d workers", all, maxNodes)
 }
 
-// totalCopySizeThreshold is the size in bytes of all copies of one file from which people hear of it.
+// totalCopySizeThreshold is the combined size in bytes of a file's copies in all boot configs at which gen prints a
+// notice.
 const totalCopySizeThreshold = 1 << 30
 
-// reportLargeFileCopies names the spec's files that are large, and in many boot configs.
+// reportLargeFileCopies adds a notice for each user file whose copies in all boot configs reach
+// totalCopySizeThreshold.
 func (g *generator) reportLargeFileCopies() {
 	type file struct {
 		at   problem.At

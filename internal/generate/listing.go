@@ -11,7 +11,7 @@ import (
 	"muster/internal/render"
 )
 
-// Listing describes the cluster and its machines for the manifest. It has no secret.
+// Listing describes the cluster and its machines for the manifest of the output directory. It contains no secrets.
 func (r *Result) Listing() outdir.Listing {
 	files := map[string]outdir.File{}
 	for _, f := range r.Tree {
@@ -35,7 +35,8 @@ func (r *Result) Listing() outdir.Listing {
 	return outdir.Listing{Cluster: cluster, Machines: machines}
 }
 
-// buildMachineListing describes one machine. files are those of the tree, by path.
+// buildMachineListing describes one machine for the manifest of the output directory. files holds the generated files
+// by path.
 func buildMachineListing(m plan.Machine, files map[string]outdir.File) outdir.Machine {
 	pathOf := func(name string) *string { return nilIfZero(files[m.Folder()+"/"+name].Path) }
 	t := m.Target
@@ -47,7 +48,7 @@ func buildMachineListing(m plan.Machine, files map[string]outdir.File) outdir.Ma
 	if l.Format == render.Ignition {
 		l.BootConfig = m.Folder() + "/" + render.IgnitionConfig
 	}
-	if !utf8.Valid(files[l.BootConfig].Bytes()) { // gzip's first two bytes are never UTF-8
+	if !utf8.Valid(files[l.BootConfig].Bytes()) { // the gzip magic number is not valid UTF-8
 		l.Encoding = "gzip"
 	}
 	if t.Pool != nil {

@@ -6,9 +6,9 @@ import (
 	"muster/internal/render"
 )
 
-// EncodeWithOppositePacking returns a node's seed ISO or Ignition config packed if it is plain, and plain if it is
-// packed. A machine that was
-// made from this one has got the same, from a spec with or without a platform, or from an earlier release.
+// EncodeWithOppositePacking returns a node's seed ISO or Ignition config compressed if this run leaves it
+// uncompressed, and vice versa. Both forms configure the machine identically. An existing machine may have booted from
+// the other form if the spec's platform was added or removed since, or if an earlier release rendered it.
 func (r *Result) EncodeWithOppositePacking(m plan.Machine) (outdir.File, error) {
 	m.Config.Readable = !m.Config.Readable
 	m = withCommentsIfTheyFit(m)

@@ -11,12 +11,12 @@ import (
 	"muster/internal/spec"
 )
 
-// PrivateValues returns the values of the private spec files that a result was made from.
+// PrivateValues returns the values in the private spec files that were used to generate r.
 func (l *Layers) PrivateValues(r *Result) redact.PrivateValues {
 	return redact.NewPrivateValues(l.splitPrivateAndPublicText(r))
 }
 
-// splitPrivateAndPublicText returns the private values of the spec, and everything else as one text.
+// splitPrivateAndPublicText returns the spec's private values, and all of its remaining text joined into one string.
 func (l *Layers) splitPrivateAndPublicText(r *Result) (private []string, public string) {
 	sources := l.UnmergedSources(r.Sources)
 	for _, file := range l.Paths {
@@ -31,7 +31,8 @@ func (l *Layers) splitPrivateAndPublicText(r *Result) (private []string, public 
 	return private, public + strings.Join(l.Paths, "\n")
 }
 
-// RedactProblems removes the texts of private inputs from the result of Placed. keptOut is as in Options.
+// RedactProblems removes private values from the problems that LocateProblems has returned. keptOut has the same
+// meaning as Options.KeptOut.
 func (l *Layers) RedactProblems(found []problem.Problem, r *Result, keptOut func(file string) string) {
 	if len(found) == 0 {
 		return
@@ -57,7 +58,7 @@ func (l *Layers) RedactProblems(found []problem.Problem, r *Result, keptOut func
 		if len(about) == 0 || keptOut(spec.Beside(l.lastPath(), name)) == "" {
 			continue
 		}
-		data, _ := r.Input.ReadFile(name) // no message quotes a file that cannot be read
+		data, _ := r.Input.ReadFile(name) // ignore the error: no message can quote an unreadable file
 		words := redact.NewPrivateWords(string(decode.ToUTF8(data)), public)
 		for _, p := range about {
 			redactWordsInProblem(p, words)
@@ -65,7 +66,8 @@ func (l *Layers) RedactProblems(found []problem.Problem, r *Result, keptOut func
 	}
 }
 
-// problemsAboutFile returns the problems in a file that the spec names, and those at the items that name it.
+// problemsAboutFile returns the problems that are located in a referenced file, or at a spec entry that references the
+// file.
 func (l *Layers) problemsAboutFile(name string, found []problem.Problem, r *Result) (about []*problem.Problem) {
 	places := r.fileReferencePositions(name)
 	for i, p := range found {
@@ -80,16 +82,16 @@ func (l *Layers) problemsAboutFile(name string, found []problem.Problem, r *Resu
 	return about
 }
 
-// itemLabelPattern matches the name of a list's item in an entry of check.accept.
+// itemLabelPattern matches the bracketed name of a list item in a check.accept entry.
 var itemLabelPattern = regexp.MustCompile(`\[("(\\.|[^"\\])*"|[^\]]*)\]`)
 
-// redactAcceptEntry returns the entry of check.accept for a problem, without the names of items that hide would change.
+// redactAcceptEntry returns a problem's check.accept entry without the names of list items that hide would redact.
 func redactAcceptEntry(p problem.Problem, hide func(string) string) string {
 	return itemLabelPattern.ReplaceAllStringFunc(p.Accept, func(label string) string {
 		if strings.Contains(p.Path, label) || hide(label) == label {
 			return label
 		}
-		return "[]" // any item
+		return "[]" // matches any item
 	})
 }
 
@@ -99,7 +101,8 @@ func redactWordsInProblem(p *problem.Problem, words redact.PrivateWords) {
 	p.Accept = redactAcceptEntry(*p, words.Hide)
 	parent := decode.ParentPath(p.Path)
 	key := strings.Trim(strings.TrimPrefix(p.Path, parent), `.[]"`)
-	if strings.HasPrefix(p.Message, "unknown key") && (words[key] || words.Hide(key) != key) { // a value with an unquoted comma
+	// An unquoted comma can make YAML parse part of a private value as a key.
+	if strings.HasPrefix(p.Message, "unknown key") && (words[key] || words.Hide(key) != key) {
 		p.Path = decode.JoinPath(parent, redact.Mark)
 	}
 }

@@ -12,10 +12,11 @@ import (
 	"muster/profiles"
 )
 
-// replanWithoutSecrets plans the machines again, from the spec without its secrets. Advice would find fault with the placeholders,
-// so it has seen the first plans.
+// replanWithoutSecrets plans the machines a second time, with placeholders instead of the spec's secrets. Package
+// advice checks only the first plans, because it would report the placeholders as errors.
 func (g *generator) replanWithoutSecrets() error {
-	// Plans leave out a CA that is no certificate, so another one stands in until they are made.
+	// The planner drops a CA file that is not a valid certificate. Use a dummy certificate while planning, and redact
+	// it afterwards.
 	authority, err := g.Input.Rendezvous.Secrets.Authority("withheld")
 	if err != nil {
 		return err
@@ -58,8 +59,8 @@ func (g *generator) replanWithoutSecrets() error {
 	return nil
 }
 
-// replacePrivateValues decodes the spec again, with placeholders for its private texts, and returns these. Some stand for the names of
-// files, whose contents are then hidden too.
+// replacePrivateValues decodes the spec again, replaces its private values with placeholders, and returns the
+// placeholders. If a placeholder replaces a file name, the contents of that file are hidden too.
 func (g *generator) replacePrivateValues() (placeholders []string) {
 	if g.options.Private == nil {
 		return nil
@@ -76,7 +77,7 @@ func (g *generator) replacePrivateValues() (placeholders []string) {
 	}, g.problems)
 	g.Cluster.Default(factsOf(g.Input.Profiles))
 	g.Unredacted = hidden.Unreplaced
-	g.FilesRead = slices.DeleteFunc(g.FilesRead, func(name string) bool { // a Butane snippet also names files
+	g.FilesRead = slices.DeleteFunc(g.FilesRead, func(name string) bool { // keep the files that only a Butane snippet references
 		return slices.Contains(namedBefore, name) && len(g.fileReferencePositions(name)) == 0
 	})
 	return hidden.Placeholders

@@ -6,8 +6,9 @@ import (
 	"muster/internal/plan"
 )
 
-// alignWithOriginalPlans keeps the plans for the machines of another run, and omits from them what that run has omitted.
-// Placeholders have other sizes than secrets, so the platform's limit must not decide again.
+// alignWithOriginalPlans makes the redacted plans match the plans of an unredacted run: they cover the same machines,
+// and omit the same comments, files and records. The platform's size limit is not applied again, because placeholders
+// and secrets differ in size.
 func (g *generator) alignWithOriginalPlans(originals []plan.Machine) {
 	byDir := map[string]*plan.Machine{}
 	for i, m := range originals {

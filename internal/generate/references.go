@@ -11,14 +11,16 @@ import (
 )
 
 var (
-	// envVariablePattern matches a value that consists of a variable of envsubst or Flux.
+	// envVariablePattern matches a value that is a single ${VARIABLE}, as envsubst and Flux substitute it.
 	envVariablePattern = regexp.MustCompile(`^\$\{[A-Z_][A-Z0-9_]*\}$`)
-	// valsReferencePattern matches a reference of vals, which Helmfile resolves.
+	// valsReferencePattern matches a secret reference such as ref+vault://, which Helmfile resolves with the tool
+	// vals.
 	valsReferencePattern = regexp.MustCompile(`^(secret)?ref\+[a-z0-9]+://`)
 )
 
-// reportUnresolvedReferences finds references to secrets that another tool should have resolved. A variable in Helm values is not
-// reported, because many applications expand variables in their own configuration.
+// reportUnresolvedReferences adds a notice for each secret reference that another tool should have resolved before gen
+// ran. A ${VARIABLE} in Helm values is not reported, because many applications expand variables in their
+// configuration.
 func (g *generator) reportUnresolvedReferences() {
 	const unresolved = "%s is a reference that gen does not resolve, so the cluster gets it literally; put the real value into a " +
 		"file that git ignores"

@@ -6,8 +6,8 @@ import (
 	"muster/internal/plan"
 )
 
-// tryEncodeWithComments encodes a machine with the comments of its scripts, and reports whether the plain boot config has
-// room for them. So comments are never the reason why a boot config is packed, or fetches files.
+// tryEncodeWithComments encodes a machine with the comments in its scripts, and reports whether the uncompressed boot
+// config has room for them. Comments must never cause a boot config to be compressed or to fetch files.
 func tryEncodeWithComments(m plan.Machine) (_ encoded, hasRoom bool) {
 	if !m.Config.Readable {
 		return encoded{}, false
@@ -15,7 +15,7 @@ func tryEncodeWithComments(m plan.Machine) (_ encoded, hasRoom bool) {
 	m = m.WithComments(true)
 	atLeast := 0
 	for _, f := range m.Config.Files {
-		if f.Template != "" { // other files may be compressed
+		if f.Template != "" { // other files may be compressed, so their size is no lower bound
 			atLeast += len(f.Contents)
 		}
 	}
@@ -29,7 +29,8 @@ func tryEncodeWithComments(m plan.Machine) (_ encoded, hasRoom bool) {
 	return e, e.err == nil && m.Config.HasRoom(e.size) && (!e.isTooLarge() || bootsFromSeed(m))
 }
 
-// withCommentsIfTheyFit returns a machine with its scripts in the form that its boot config has.
+// withCommentsIfTheyFit returns the machine with commented scripts if its boot config has room for the comments, and
+// with compact scripts otherwise.
 func withCommentsIfTheyFit(m plan.Machine) plan.Machine {
 	if m.Config.Readable && m.Config.HasRoom(math.MaxInt) {
 		return m.WithComments(true)

@@ -6,7 +6,8 @@ import (
 	"muster/internal/plan"
 )
 
-// RenderNetbootFiles returns what gen serve has at a base URL for a machine of a Result that boots through iPXE.
+// RenderNetbootFiles returns the files that gen serve provides under the base URL for a machine that boots through
+// iPXE.
 func RenderNetbootFiles(m plan.Machine, base string, problems *problem.List) (netboot.MachineFiles, error) {
 	doc, err := encodeAs(m, m.Config)
 	if err != nil {

@@ -8,7 +8,8 @@ import (
 	"muster/internal/plan"
 )
 
-// MachineFile returns a file in the folder of a machine, or the zero value.
+// MachineFile returns a generated file from a machine's output directory, or the zero value if the file does not
+// exist.
 func (r *Result) MachineFile(m plan.Machine, name string) outdir.File {
 	path := m.Folder() + "/" + name
 	i := slices.IndexFunc(r.Tree, func(f outdir.File) bool { return f.Path == path })
@@ -18,8 +19,9 @@ func (r *Result) MachineFile(m plan.Machine, name string) outdir.File {
 	return r.Tree[i]
 }
 
-// ServedSeedISO returns the seed ISO that gen serve writes for a node with cloud-init. It is that of the output folder,
-// unless the node has no network block: gen serve knows that the NIC with the node's MAC address has the cable.
+// ServedSeedISO returns the seed ISO that gen serve writes for a cloud-init node. If the node has a network block,
+// this is the seed ISO in the output directory. Otherwise the ISO enables DHCP on the NIC with the node's MAC address,
+// which gen serve knows to be connected.
 func (r *Result) ServedSeedISO(m plan.Machine) (outdir.File, error) {
 	seed := r.MachineFile(m, layout.SeedISO)
 	if m.Config.Network != nil {

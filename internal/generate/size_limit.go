@@ -5,9 +5,10 @@ import (
 	"muster/internal/plan"
 )
 
-// encodeWithinSizeLimit encodes a machine. The record for gen apply is never the reason why a boot config is too large.
+// encodeWithinSizeLimit encodes a machine's boot config, and shrinks it if it exceeds the platform's size limit. As a
+// last resort it drops the record that the first boot writes for gen apply.
 func (g *generator) encodeWithinSizeLimit(m plan.Machine) encoded {
-	if !g.options.Redacted { // golden files are the same for both forms of the scripts
+	if !g.options.Redacted { // golden files do not depend on whether the scripts have comments
 		if e, hasRoom := tryEncodeWithComments(m); hasRoom {
 			return e
 		}
@@ -22,8 +23,9 @@ func (g *generator) encodeWithinSizeLimit(m plan.Machine) encoded {
 	return e
 }
 
-// encodeWithFetchFallback lets a machine fetch Muster's own files if its boot config is too large for its platform. The user's
-// folder comes before the rendezvous binary, because it works with control planes of any version.
+// encodeWithFetchFallback encodes a machine. If the boot config exceeds the platform's size limit, the machine
+// downloads Muster's built-in files instead of embedding them. The user's web server is preferred to the rendezvous
+// binary as their source, because it works with control planes of any version.
 func (g *generator) encodeWithFetchFallback(m plan.Machine) encoded {
 	complete := tryEncode(m)
 	if !complete.isTooLarge() || bootsFromSeed(m) {
@@ -39,7 +41,7 @@ func (g *generator) encodeWithFetchFallback(m plan.Machine) encoded {
 	if e.isTooLarge() {
 		e = tryEncode(m.WithFetchFromFilesURL(g.Cluster, plan.LastResortFetchFiles...))
 	}
-	if lacksFilesURL && e.err == nil && !e.isTooLarge() { // the problem then has the size that counts
+	if lacksFilesURL && e.err == nil && !e.isTooLarge() { // the error message must show the size with all files embedded
 		e = complete
 	}
 	e.lacksFolder = lacksFilesURL
@@ -56,9 +58,8 @@ func tryEncode(m plan.Machine) encoded {
 
 func (e encoded) isTooLarge() bool { return e.err == nil && !fits(e.machine, e.size) }
 
-// reportWorkersFetchingScripts names the workers that fetch their scripts from the rendezvous. gen cannot know its
-// version in a cluster that
-// is already running.
+// reportWorkersFetchingScripts adds a notice that lists the workers that download their scripts from the rendezvous.
+// The notice is needed because gen cannot know which version of the rendezvous an existing cluster runs.
 func (g *generator) reportWorkersFetchingScripts() {
 	var names []string
 	var at problem.At

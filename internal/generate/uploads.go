@@ -11,14 +11,15 @@ import (
 	"muster/internal/plan"
 )
 
-// Upload is a file of the tree that machines fetch from the user's server.
+// Upload is a generated file that machines download from the user's web server.
 type Upload struct {
-	// Path is in the tree. URL has no login, and no values in its query, which may be a signature.
+	// Path is relative to the output directory. URL has its credentials and query values hidden, because they may be
+	// secret.
 	Path, URL string
 }
 
-// Uploads returns the files that have to be on the server before machines boot: the rendezvous, and what boot configs
-// have no room for.
+// Uploads returns the files that must be on the user's web server before machines boot: the rendezvous binary, and the
+// files that do not fit into the boot configs.
 func (r *Result) Uploads() []Upload {
 	var all []Upload
 	rendezvous := r.Cluster.Spec.Rendezvous
@@ -34,7 +35,8 @@ func (r *Result) Uploads() []Upload {
 	return all
 }
 
-// ScriptFetchReason says which machines fetch Muster's scripts from the user's server, and why. It returns "" if none does.
+// ScriptFetchReason returns a message that explains which machines download Muster's scripts from the user's web
+// server, and why. It returns "" if no machine does.
 func (r *Result) ScriptFetchReason() string {
 	var names, platforms []string
 	for _, m := range r.Machines {
@@ -52,7 +54,7 @@ func (r *Result) ScriptFetchReason() string {
 	return fmt.Sprintf("on %s the boot config of %s has no room for Muster's scripts", problem.Names(platforms), problem.Names(names))
 }
 
-// addFetchedFiles adds the files that machines fetch from the user's server, each once.
+// addFetchedFiles adds the files that machines download from the user's web server to the output, without duplicates.
 func (g *generator) addFetchedFiles() {
 	added := map[string]bool{}
 	for _, m := range g.Machines {

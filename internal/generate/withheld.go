@@ -16,16 +16,16 @@ import (
 	"muster/profiles"
 )
 
-// referencedFile is a file that the spec names, as this run sees it.
+// referencedFile is the result of reading a file that the spec references.
 type referencedFile struct {
 	data []byte
 	err  error
-	// withheldReason says why the run does without the file. It is empty if the run does not.
+	// withheldReason explains why this run does not use the file's contents. It is empty if the file is used.
 	withheldReason string
 }
 
-// loadReferencedFile reads a file next to the spec, once in a run. Rules and plans get every such file from here, so a new field with a
-// file is withheld like the others.
+// loadReferencedFile reads a file that the spec references, and caches the result. Validation and planning read all
+// files through this method, so a new file field automatically has its secret files withheld.
 func (g *generator) loadReferencedFile(name string) referencedFile {
 	read, _ := g.beside.LoadOrStore(name, sync.OnceValue(func() referencedFile {
 		if g.options.Redacted {
@@ -45,10 +45,11 @@ func (g *generator) loadReferencedFile(name string) referencedFile {
 	return read.(func() referencedFile)()
 }
 
-// reasonSecretInSpec is the reason for a password file, and for the source of a file that is not world-readable.
+// reasonSecretInSpec is the reason for withholding a password file, or the source of a file that is not
+// world-readable.
 const reasonSecretInSpec = "it is secret"
 
-// secrecyReason says why a file is secret as a whole, or returns "".
+// secrecyReason returns the reason why an entire file is secret, or "" if it is not.
 func (g *generator) secrecyReason(name string) string {
 	if g.secretFiles[path.Clean(name)] {
 		return reasonSecretInSpec
@@ -63,13 +64,13 @@ func (g *generator) privateFileReason(file string) string {
 	return g.options.KeptOut(file)
 }
 
-// readFile is how the rules read a file. They do not look at one that is withheld.
+// readFile reads a referenced file for validation. A withheld file returns spec.ErrWithheld, and is not validated.
 func (g *generator) readFile(name string) ([]byte, error) {
 	file := g.loadReferencedFile(name)
 	return file.data, file.err
 }
 
-// readFileOrPlaceholder returns a placeholder for a file that is withheld.
+// readFileOrPlaceholder reads a referenced file for planning. It returns a placeholder if the file is withheld.
 func (g *generator) readFileOrPlaceholder(name string) ([]byte, error) {
 	file := g.loadReferencedFile(name)
 	if file.withheldReason != "" {
@@ -78,7 +79,7 @@ func (g *generator) readFileOrPlaceholder(name string) ([]byte, error) {
 	return file.data, file.err
 }
 
-// referencedFileNames returns the names of the files that rules or plans have asked for, sorted.
+// referencedFileNames returns the sorted names of the files that validation or planning has requested.
 func (g *generator) referencedFileNames() (names []string) {
 	for name := range g.beside.Range {
 		names = append(names, name.(string))
@@ -87,7 +88,7 @@ func (g *generator) referencedFileNames() (names []string) {
 	return names
 }
 
-// fileReferencePositions returns the places in the spec that name a file.
+// fileReferencePositions returns the positions in the spec that reference a file.
 func (r *Result) fileReferencePositions(name string) (places []problem.At) {
 	decode.Walk(r.Cluster, func(p decode.Part) bool {
 		if v, isText := p.Value.(*spec.Value[string]); isText && v.V == name && isFileField(p) {
@@ -102,8 +103,8 @@ func isFileField(p decode.Part) bool {
 	return slices.Contains([]string{"localFile", "fileOrURL", "manifestFile", "chart"}, p.Tag.Get("pattern"))
 }
 
-// recordReferencedFiles tells of each file that the run does without, and lists the files in the result. It follows the rules,
-// which ask for every file.
+// recordReferencedFiles fills FilesRead and FilesWithheld, and adds notices for withheld files. It must run after
+// validation, which requests every referenced file.
 func (g *generator) recordReferencedFiles() {
 	for _, name := range g.referencedFileNames() {
 		why := g.loadReferencedFile(name).withheldReason
@@ -125,14 +126,14 @@ func (g *generator) recordReferencedFiles() {
 		case strings.HasPrefix(at.Path, "spec.cni.") && strings.Contains(at.Path, ".valuesFiles"):
 			g.reportWithheldFile(at, "%s is not read, because %s: golden files have %s in its place, and use the chart's defaults for "+
 				"firewall ports and other derived settings; move values that are not secret to a committed file", name, why, redact.Mark)
-		case why != reasonSecretInSpec: // nobody expects to see a password
+		case why != reasonSecretInSpec: // no notice for a secret file, because users expect it to be hidden
 			g.reportWithheldFile(at, "%s is not read, because %s: golden files have %s in its place", name, why, redact.Mark)
 		}
 	}
 }
 
-// reportWithheldFile offers no check.accept entry, because commands that read the file would report that entry as unused. An
-// existing entry still silences the notice.
+// reportWithheldFile adds a notice without suggesting a check.accept entry, because commands that do read the file
+// would report the entry as unused. An existing entry still silences the notice.
 func (g *generator) reportWithheldFile(at problem.At, format string, args ...any) {
 	accepted := g.problems.Accepted
 	defer func() { g.problems.Accepted = accepted }()
@@ -143,7 +144,8 @@ func (g *generator) reportWithheldFile(at problem.At, format string, args ...any
 	g.problems.Noticef(at, format, args...)
 }
 
-// checkPlans checks the plans. It drops what advice says about withheld files, of which it sees only placeholders.
+// checkPlans runs the checks of package advice on the plans. It drops findings about withheld files, because the
+// checks see only their placeholders.
 func (g *generator) checkPlans() {
 	accepted := g.problems.Accepted
 	defer func() { g.problems.Accepted = accepted }()
@@ -161,13 +163,15 @@ func (g *generator) isAboutWithheldFile(place string) bool {
 	})
 }
 
-// These answers of Options.KeptOut do not refuse a profile, because teams share their profiles in such places.
+// These reasons from Options.KeptOut do not cause a profile to be refused, because teams commonly keep shared profiles
+// in a submodule or outside the project.
 const (
 	ReasonInSubmodule    = "it is in a submodule"
 	ReasonOutsideProject = "it is outside of the cluster's directory, and no git repository tracks it"
 )
 
-// refusePrivateProfiles is for golden files. They show what a profile says, and no placeholder can stand for one.
+// refusePrivateProfiles adds an error for each profile file that is private. Golden files reveal a profile's contents,
+// and a profile cannot be replaced with a placeholder.
 func (g *generator) refusePrivateProfiles() {
 	asked := map[string]bool{}
 	for _, t := range g.Cluster.Targets() {
@@ -189,7 +193,7 @@ func (g *generator) refusePrivateProfiles() {
 	}
 }
 
-// ProfileFiles returns the paths of the user's profiles, and of the files that they extend.
+// ProfileFiles returns the paths of the user's profiles, including the profiles that they extend.
 func (r *Result) ProfileFiles() (files []string) {
 	for name, text := range r.Profiles {
 		for file, data := range text.Files {
@@ -201,7 +205,8 @@ func (r *Result) ProfileFiles() (files []string) {
 	return files
 }
 
-// SecretFiles returns the paths of the files that the spec names as secret: passwords, and sources of private files.
+// SecretFiles returns the paths of the files that the spec marks as secret: password files, and sources of files that
+// are not world-readable.
 func (r *Result) SecretFiles(specFile string) (files []string) {
 	for name := range r.secretFiles {
 		files = append(files, spec.Beside(specFile, name))
@@ -210,7 +215,7 @@ func (r *Result) SecretFiles(specFile string) (files []string) {
 	return files
 }
 
-// WithheldCAFile returns the name of a CA that the run did without, or "".
+// WithheldCAFile returns the name of a CA file that was withheld in this run, or "" if there is none.
 func (r *Result) WithheldCAFile() string {
 	for _, name := range r.FilesWithheld {
 		if r.isCAFile(name) {
