@@ -16,7 +16,8 @@ import (
 //go:embed check-disk.sh
 var diskCheckScript string
 
-// withDiskCheck returns an installer of out/pxe with a check before it. No server sees its disks, so it checks them itself.
+// withDiskCheck returns a copy of an installer for out/pxe that checks the disks before it installs. Without gen
+// serve, no server inspects the machine's disks, so the installer must do it.
 func withDiskCheck(m plan.Machine, install profiles.NetBoot) profiles.NetBoot {
 	mounts := slices.DeleteFunc(m.MountedDevices(), func(device string) bool { return !strings.HasPrefix(device, "/dev/") })
 	labels := decode.Strings(install.Labels)
@@ -37,7 +38,8 @@ func joinShellWords(texts []string) string {
 	return strings.Join(all, " ")
 }
 
-// withInstallerScript returns a copy of an installer with /etc/muster/NAME.sh, its settings, and a drop-in for the first unit.
+// withInstallerScript returns a copy of an installer with three additions: the script /etc/muster/NAME.sh, its
+// settings file NAME.conf, and a drop-in for the installer's first systemd unit.
 func withInstallerScript(install profiles.NetBoot, name, script, settings, dropIn string) profiles.NetBoot {
 	install.Files.Items = append(slices.Clone(install.Files.Items),
 		profiles.File{Path: newStringValue("/etc/muster/" + name + ".sh"), Contents: newStringValue(script)},

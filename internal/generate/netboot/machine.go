@@ -15,18 +15,19 @@ import (
 	"muster/templates"
 )
 
-// MachineFiles is what gen serve has for one node or pool.
+// MachineFiles holds the network boot files that gen serve provides for one node or pool.
 type MachineFiles struct {
 	Script []byte
-	// BootConfigs are by their path below the base URL.
+	// BootConfigs maps a path relative to the base URL to the file's contents.
 	BootConfigs map[string][]byte
-	// Assets are the paths below assets/, and Source tells people where they come from.
+	// Assets are the paths of the required files under assets/. Source tells the user where to get these files.
 	Assets []string
 	Source string
 }
 
-// ForMachine returns the files of one machine, which has a base URL of its own. A node is always installed. A script runs
-// before and after the profile's installer: it lets the server choose the disk, and says how far the machine is.
+// ForMachine returns the network boot files of one node or pool, which has a dedicated base URL. A node is always
+// installed to disk. GuardScript runs before and after the profile's installer, so that gen serve can choose the disk
+// and follow the progress.
 func ForMachine(m plan.Machine, doc render.Document, base string, encode Encode, problems *problem.List) (MachineFiles, error) {
 	method, key := m.Profile.PXE.Boot, "pxe.boot"
 	if !m.Config.Pool {
@@ -59,7 +60,8 @@ func ForMachine(m plan.Machine, doc render.Document, base string, encode Encode,
 	return served, err
 }
 
-// DiskShellFunctions is the part of the scripts that is the same for all systems: it reports disks, and writes pieces.
+// DiskShellFunctions is the OS-independent shell code that reports a machine's disks to gen serve and writes data to
+// them.
 var DiskShellFunctions = diskScript + templates.DiskFunctionsScript()
 
 //go:embed disks.sh
@@ -68,10 +70,11 @@ var diskScript string
 //go:embed guard.sh
 var guardScript string
 
-// GuardScript is the script that runs around a system's own installer.
+// GuardScript returns the shell script that runs before and after the OS installer.
 func GuardScript() string { return DiskShellFunctions + guardScript }
 
-// guardDropIn gives the installer's commands the chosen disk. systemd reads the file anew for each command.
+// guardDropIn is a systemd drop-in that runs the guard script and passes the chosen disk to the installer's commands.
+// This works because systemd reads the EnvironmentFile again for each command.
 const guardDropIn = `[Unit]
 Description=Install the system for gen serve
 
@@ -82,10 +85,11 @@ ExecStart=/bin/bash /etc/muster/guard.sh after
 ExecStopPost=/bin/bash /etc/muster/guard.sh stopped %n
 `
 
-// rebootCommandPattern matches the command that the guard runs itself, when the server knows that the disk is written.
+// rebootCommandPattern matches the reboot command in an installer's unit. The command is removed, because the guard
+// script reboots once gen serve knows that the disk has been written.
 var rebootCommandPattern = regexp.MustCompile(`(?m)^ExecStart=\S*systemctl .*reboot\n`)
 
-// withInstallerGuard returns a copy of a node whose profile's installer has the guard around it.
+// withInstallerGuard returns a copy of a node whose installer is wrapped in the guard script.
 func withInstallerGuard(m plan.Machine, base string) plan.Machine {
 	node, profile := *m.Target.Node, *m.Profile
 	settings := fmt.Sprintf("server=%s\naside=%t\n", shell.QuoteIfNeeded(base), profile.PXE.Install.TableFirst.V)
