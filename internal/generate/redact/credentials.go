@@ -13,10 +13,10 @@ import (
 	"muster/internal/plan"
 )
 
-// assignedValuePattern matches the value in a line of node.conf or of JSON.
+// assignedValuePattern matches the value in a line of node.conf or JSON.
 var assignedValuePattern = regexp.MustCompile(`(=|: ")\w+`)
 
-// Credentials returns a file of a machine without what comes from the cluster's secrets.
+// Credentials returns the contents of a machine's file, with everything derived from the cluster's secrets redacted.
 func Credentials(path string, contents []byte) (out []byte) {
 	if plan.FromSecrets(path, nil) {
 		return []byte(describeCredential(contents))
@@ -30,11 +30,11 @@ func Credentials(path string, contents []byte) (out []byte) {
 	return out
 }
 
-// signedTokenPattern matches a grant or signed labels: JSON in base64, and a signature.
+// signedTokenPattern matches a signed token (a grant or signed labels): base64-encoded JSON, a dot, and a signature.
 var signedTokenPattern = regexp.MustCompile(`(eyJ[\w-]+)\.[\w-]+`)
 
-// describeCredential returns what a credential says about its machine, such as the end of a pool, and nothing that comes from the
-// secrets.
+// describeCredential returns the non-secret facts in a certificate or signed token, such as the subject or a pool's
+// expiry date. The result contains nothing that is derived from the cluster's secrets.
 func describeCredential(contents []byte) string {
 	if block, _ := pem.Decode(contents); block != nil {
 		if c, err := x509.ParseCertificate(block.Bytes); err == nil {
@@ -46,7 +46,7 @@ func describeCredential(contents []byte) string {
 		var claims map[string]any
 		if text, err := base64.RawURLEncoding.DecodeString(string(found[1])); err == nil && json.Unmarshal(text, &claims) == nil {
 			delete(claims, "serial")
-			text, _ = json.Marshal(claims) // it was JSON before
+			text, _ = json.Marshal(claims) // cannot fail: the claims were just decoded from JSON
 			out += fmt.Sprintf("%s: a signature for %s\n", Mark, text)
 		}
 	}

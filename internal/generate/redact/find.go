@@ -9,8 +9,8 @@ import (
 	"muster/internal/spec"
 )
 
-// FirstSecretPosition returns the place of the first inline secret that Values or Files would replace. It is unknown if there
-// is none.
+// FirstSecretPosition returns the position of the first inline secret in a spec, or the zero value if there is none.
+// It finds the secrets that ReplaceSecretValues and ReplacePrivateFileContents replace.
 func FirstSecretPosition(c *spec.Cluster) (at decode.At) {
 	decode.Walk(c, func(p decode.Part) bool {
 		if !at.Known() && containsSecret(p) {
@@ -31,7 +31,7 @@ func containsSecret(p decode.Part) bool {
 		if slices.Contains(p.Keys, "cloudConfig") || slices.Contains(p.Keys, "butane") {
 			return bytes.Contains(Snippet([]byte(v.V.Reveal())), []byte(Mark))
 		}
-		return p.Tag.Get("yaml") != "passwordHash" // which may be a locked one
+		return p.Tag.Get("yaml") != "passwordHash" // a passwordHash may be locked; the *spec.User case decides
 	case *spec.Value[string]:
 		return Text(v.V) != v.V || (isSecretFlag(p.Keys) && !isNonSecretValue(v.V))
 	case *spec.Free:

@@ -5,15 +5,17 @@ import (
 	"strings"
 )
 
-// Mask decides what may be printed of a real text: only the lines that its public version has too.
+// Mask hides the private lines of a text. A line may be printed only if the text's public (redacted) version has it
+// too.
 type Mask struct {
 	publicLines map[string]bool
-	// publicOnlyLines are the lines that only the public version has.
+	// publicOnlyLines are the lines that are in the public version but not in the real text.
 	publicOnlyLines []string
 	hasPrivateLines bool
 }
 
-// NewMask compares a text with its public version, which is usually the same file of the redacted render.
+// NewMask creates a mask by comparing a text with its public version, which is usually the same file in the redacted
+// render.
 func NewMask(text, public string) Mask {
 	m := Mask{publicLines: lineSet(public)}
 	own := lineSet(text)
@@ -36,7 +38,7 @@ func lineSet(text string) map[string]bool {
 	return set
 }
 
-// PrivateLineNumbers returns the numbers of the lines of a text that its public version lacks, counted from 1.
+// PrivateLineNumbers returns the 1-based numbers of the lines that are in a text but not in its public version.
 func PrivateLineNumbers(text, public string) (numbers []int) {
 	known := lineSet(public)
 	for i, line := range slices.Collect(strings.Lines(text)) {
@@ -47,7 +49,7 @@ func PrivateLineNumbers(text, public string) (numbers []int) {
 	return numbers
 }
 
-// RemoveLines removes the result of PrivateLineNumbers from a text.
+// RemoveLines returns a text without the lines with the given 1-based numbers.
 func RemoveLines(text string, numbers []int) string {
 	lines := slices.Collect(strings.Lines(text))
 	for _, n := range numbers {
@@ -58,11 +60,11 @@ func RemoveLines(text string, numbers []int) string {
 	return strings.Join(lines, "")
 }
 
-// HasPrivateLines reports whether the text has a line that is not public.
+// HasPrivateLines reports whether the text has a line that the mask hides.
 func (m Mask) HasPrivateLines() bool { return m.hasPrivateLines }
 
-// ApplyToLine returns a public line unchanged. Any other line keeps only the words at its start and end that it shares with the
-// most similar counterpart, such as the name of a variable.
+// ApplyToLine returns a public line unchanged, and masks a private line. A masked line keeps only the leading and
+// trailing words that it shares with the most similar line in publicOnlyLines, such as the name of a variable.
 func (m Mask) ApplyToLine(line string) string {
 	body := strings.TrimRight(line, "\r\n")
 	if m.publicLines[body] {
@@ -80,7 +82,8 @@ func (m Mask) ApplyToLine(line string) string {
 	return body[:start] + Mark + line[len(body)-end:]
 }
 
-// ApplyToText masks each line. Consecutive lines that are completely hidden become one, so that their number is hidden too.
+// ApplyToText masks each line of a text. Consecutive fully hidden lines are collapsed into one, which also hides their
+// number.
 func (m Mask) ApplyToText(text string) string {
 	var out strings.Builder
 	skipping := false
@@ -96,8 +99,8 @@ func (m Mask) ApplyToText(text string) string {
 	return out.String()
 }
 
-// commonPrefixAndSuffix returns the lengths of the common prefix and suffix, in whole words. A part of a word would reveal the first
-// characters of a secret.
+// commonPrefixAndSuffix returns the lengths of the common prefix and suffix of a and b, cut at word boundaries. A
+// partial word would reveal the first characters of a secret.
 func commonPrefixAndSuffix(a, b string) (prefix, suffix int) {
 	shorter := min(len(a), len(b))
 	for n := 1; n <= shorter && a[n-1] == b[n-1]; n++ {
@@ -113,7 +116,7 @@ func commonPrefixAndSuffix(a, b string) (prefix, suffix int) {
 	return prefix, suffix
 }
 
-// wordSeparators end a word.
+// wordSeparators are the characters that end a word.
 const wordSeparators = " \t\r\n\"'`=:;,/\\?&@|()[]{}<>"
 
 func isWordBoundary(text string, at int) bool {

@@ -10,15 +10,17 @@ import (
 	"muster/internal/base/urltext"
 )
 
-// Messages have no redacted render to compare with, so they are searched for the texts of the private inputs.
+// Error and warning messages have no redacted version to compare with. This file therefore redacts a message by
+// searching it for the values of the private inputs.
 
-// commonWordPattern matches the words that messages themselves consist of. Hiding them everywhere would garble a message.
+// commonWordPattern matches short words and numbers that may occur in any message. Hiding them would garble the
+// message.
 var commonWordPattern = regexp.MustCompile(`^(.{0,3}|[A-Z]?[a-z]{1,12}|\d{1,5})$`)
 
-// PrivateValues are the lines of private values, the longest first.
+// PrivateValues holds the individual lines of the spec's private values, longest first.
 type PrivateValues []string
 
-// NewPrivateValues splits texts into lines, and skips those that a public text contains.
+// NewPrivateValues splits the private texts into lines, and drops the lines that also occur in the public text.
 func NewPrivateValues(texts []string, public string) (all PrivateValues) {
 	for line := range lineSet(strings.Join(texts, "\n")) {
 		if line = strings.TrimSpace(line); !strings.Contains(public, line) {
@@ -29,7 +31,7 @@ func NewPrivateValues(texts []string, public string) (all PrivateValues) {
 	return all
 }
 
-// Hide returns a message without the private values.
+// Hide replaces the private values in a message with Mark.
 func (values PrivateValues) Hide(message string) string {
 	for _, value := range values {
 		if !commonWordPattern.MatchString(value) {
@@ -40,7 +42,8 @@ func (values PrivateValues) Hide(message string) string {
 	return message
 }
 
-// PrivateWords are the words of a private file, for messages about that file, which may quote any part of it.
+// PrivateWords is the set of words in a private file. It redacts messages about that file, which may quote any part of
+// it.
 type PrivateWords map[string]bool
 
 var (
@@ -50,8 +53,8 @@ var (
 	keyOrCommentPattern = regexp.MustCompile(`(?m)(^[ \t-]*|[{,]\s*)"?[\w./-]+"?:(\s|$)|^[ \t]*# .*`)
 )
 
-// NewPrivateWords returns the words of a private text that a public one lacks. The text need not be valid YAML. Keys are left
-// out, because messages need them to say where a problem is.
+// NewPrivateWords returns the words that occur in the private text but not in the public text. The private text need
+// not be valid YAML. YAML keys are excluded, because messages need them to locate a problem.
 func NewPrivateWords(private, public string) PrivateWords {
 	words := PrivateWords{}
 	for _, word := range wordPattern.FindAllString(keyOrCommentPattern.ReplaceAllString(private, " "), -1) {
@@ -63,10 +66,11 @@ func NewPrivateWords(private, public string) PrivateWords {
 	return words
 }
 
-// Hide returns a message without these words. An ordinary word is hidden only in quotes.
+// Hide replaces the private words in a message with Mark. A word that matches commonWordPattern is replaced only
+// inside quotes.
 func (words PrivateWords) Hide(message string) string {
 	message = quotedStringPattern.ReplaceAllStringFunc(message, func(part string) string {
-		text, _ := strconv.Unquote(part) // it is searched in both forms
+		text, _ := strconv.Unquote(part) // search both the quoted and the unquoted form
 		if slices.ContainsFunc(wordPattern.FindAllString(part+text, -1), words.matches) {
 			return `"` + Mark + `"`
 		}
@@ -80,7 +84,8 @@ func (words PrivateWords) Hide(message string) string {
 	})
 }
 
-// matches also finds a long part of a word, because messages shorten values and suggest corrected ones.
+// matches reports whether a word is private, or is a long substring of a private word. Substrings matter because
+// messages truncate values and suggest corrected spellings.
 func (words PrivateWords) matches(word string) bool {
 	if words[word] {
 		return true

@@ -2,22 +2,25 @@ package redact
 
 import "muster/internal/outdir"
 
-// Policy tells gen diff and gen explain what is private in the output of one spec. The zero value is for a spec without
-// private inputs.
+// Policy tells gen diff and gen explain which parts of a spec's output are private. Use the zero value for a spec
+// without private inputs.
 type Policy struct {
 	// Reveal disables masking.
 	Reveal bool
-	// Redacted reads a file of the redacted render, by its path in the output folder. It is nil without private inputs.
+	// Redacted reads a file of the redacted render, by its path in the output directory. It is nil if no input is
+	// private.
 	Redacted func(path string) ([]byte, error)
-	// Values are those of the private spec files.
+	// Values are the values in the private spec files.
 	Values PrivateValues
-	// Old is what the output folder records of its private text. It is nil for a folder without such a record.
+	// Old is the output directory's record of which existing text is private. It is nil if the directory has no such
+	// record.
 	Old *outdir.Privacy
-	// OldValuesUnknown is true if Old is nil, and the folder may have text of a private spec file that has changed or is gone.
+	// OldValuesUnknown is true if Old is nil and the output directory may contain values from a private spec file that
+	// has since been changed or deleted.
 	OldValuesUnknown bool
 }
 
-// PublicText returns the version of a file of the output folder that may be printed.
+// PublicText returns the version of an output file that is safe to print.
 func (p Policy) PublicText(path, text string) string {
 	switch {
 	case p.Reveal:
@@ -25,11 +28,11 @@ func (p Policy) PublicText(path, text string) string {
 	case p.Redacted == nil:
 		return RenderedText(text)
 	}
-	public, _ := p.Redacted(path) // nothing is public in a file that the redacted render lacks
+	public, _ := p.Redacted(path) // a file that is missing from the redacted render is entirely private
 	return string(public)
 }
 
-// IsPrivatePath reports whether even the name of a file of the output folder is private.
+// IsPrivatePath reports whether the path of an output file is itself private.
 func (p Policy) IsPrivatePath(path string) bool {
 	if p.Redacted == nil {
 		return false
@@ -39,8 +42,7 @@ func (p Policy) IsPrivatePath(path string) bool {
 }
 
 // OldTextMayBePrivate reports whether the previous version of a text may contain private lines, given the mask of the
-// new version. It is for
-// texts about which Old says nothing.
+// new version. Use it for texts that have no entry in Old.
 func (p Policy) OldTextMayBePrivate(now Mask) bool {
 	if p.Old != nil {
 		return p.Old.PrivateSpec || p.Old.PrivateFiles

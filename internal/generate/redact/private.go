@@ -14,12 +14,13 @@ import (
 const (
 	numberedPlaceholder = Mark + "-%d"
 	placeholderURL      = "https://redacted.invalid/" + numberedPlaceholder
-	// placeholderUnit can be enabled.
+	// placeholderUnit is a systemd unit with an [Install] section, so that it can be enabled.
 	placeholderUnit = "[Unit]\nDescription=" + Mark + "\n\n[Install]\nWantedBy=" + Mark + ".target\n"
 )
 
-// placeholderFormats are by the pattern of a field or of a map's keys. Each has the form that plans and encoders need, and a number
-// that keeps different texts apart. A text with another pattern has no placeholder, so a new pattern leaks nothing.
+// placeholderFormats maps the name of a field's or map key's pattern to a format string for its placeholders. Each
+// placeholder has the syntax that the planner and the encoders expect, and a number that distinguishes different
+// values. A value whose pattern is not listed gets no placeholder, so adding a pattern cannot leak anything.
 var placeholderFormats = map[string]string{
 	"absolutePath": "/" + numberedPlaceholder, "linkTarget": "/" + numberedPlaceholder,
 	"mountDevice": "/dev/" + numberedPlaceholder, "devicePath": "/dev/" + numberedPlaceholder,
@@ -43,21 +44,24 @@ var placeholderFormats = map[string]string{
 	"suiteName": numberedPlaceholder, "sysctlKey": numberedPlaceholder, "timezoneName": numberedPlaceholder,
 }
 
-// clusterIdentityFields are the fields by which golden files know a cluster and its pools, although their patterns have placeholders.
+// clusterIdentityFields identify a cluster and its pools in golden files, so they are never replaced with
+// placeholders.
 var clusterIdentityFields = []string{"metadata.name", "spec.kubernetes.controlPlaneEndpoint", "spec.pools.[].name"}
 
-// Replacements is what Private has done.
+// Replacements is the result of ReplacePrivateValues.
 type Replacements struct {
-	// Unreplaced are the places of the private texts for which no placeholder can stand, such as a node's name or IP address.
+	// Unreplaced holds the positions of the private values that cannot have a placeholder, such as a node's name or IP
+	// address.
 	Unreplaced []decode.At
-	// Placeholders are those with a number.
+	// Placeholders lists the numbered placeholders that were inserted.
 	Placeholders []string
 
 	byText map[string]string
 }
 
-// ReplacePrivateValues replaces the texts that come from a private file of the spec, whatever they look like. Call it before the defaults,
-// which copy texts. Numbers, switches, versions and Muster's own words stay.
+// ReplacePrivateValues replaces all strings that come from a private spec file with placeholders, whether or not they
+// look like secrets. Numbers, booleans, versions and enum values are kept. Call it before applying defaults, because
+// defaults copy strings.
 func ReplacePrivateValues(c *spec.Cluster, isPrivate func(decode.Part) bool) Replacements {
 	h := Replacements{byText: map[string]string{}}
 	decode.Walk(c, func(p decode.Part) bool {
@@ -71,10 +75,11 @@ func ReplacePrivateValues(c *spec.Cluster, isPrivate func(decode.Part) bool) Rep
 	return h
 }
 
-// isUserDefinedString reports whether a part is a text or a key that the user has made up, and has not chosen from what Muster knows.
+// isUserDefinedString reports whether p is a string or map key that the user chose freely, unlike an enum value or a
+// version.
 func isUserDefinedString(p decode.Part) bool {
 	if _, isKey := p.Value.(*string); isKey {
-		return p.Tag.Get("words") == "" && p.Tag.Get("yaml") != "digests" // whose keys are only looked up
+		return p.Tag.Get("words") == "" && p.Tag.Get("yaml") != "digests" // the keys of digests are used only for lookups
 	}
 	value, _ := p.Scalar()
 	text, isText := value.(string)
@@ -89,7 +94,8 @@ func isUserDefinedString(p decode.Part) bool {
 	}
 }
 
-// replaceWithPlaceholder reports whether it had a placeholder for a part.
+// replaceWithPlaceholder replaces the value or map key p with a placeholder. It returns false if p cannot have a
+// placeholder.
 func (h *Replacements) replaceWithPlaceholder(p decode.Part) bool {
 	text, isKey := p.Value.(*string)
 	pattern := p.Tag.Get("keys")
@@ -123,7 +129,8 @@ func (h *Replacements) replaceWithPlaceholder(p decode.Part) bool {
 	return true
 }
 
-// placeholderFor is the same for the same text, because a role's item replaces the cluster's item of the same name.
+// placeholderFor returns the numbered placeholder for a string. Equal strings get the same placeholder, because a
+// role's list item overrides the cluster's item of the same name.
 func (h *Replacements) placeholderFor(text, form string) string {
 	key := form + " " + text
 	if h.byText[key] == "" {
@@ -133,7 +140,8 @@ func (h *Replacements) placeholderFor(text, form string) string {
 	return h.byText[key]
 }
 
-// removePrivateKeys returns a free part without its private keys and their values. One placeholder stands for those of a mapping.
+// removePrivateKeys returns a free-form YAML value without its private keys and their values. A single placeholder
+// entry replaces all private keys of a mapping.
 func removePrivateKeys(f spec.Free, isPrivate func(decode.Part) bool) any {
 	all, isMapping := f.V.(map[string]any)
 	if !isMapping {
@@ -153,7 +161,8 @@ func removePrivateKeys(f spec.Free, isPrivate func(decode.Part) bool) any {
 	return kept
 }
 
-// hasNonPrivateKey looks at the key of a free part and at those below it. A merged key has the place of the later file.
+// hasNonPrivateKey reports whether the key of a free-form YAML value, or any key nested in it, comes from a public
+// file. Nested keys matter because a key that several files set has the position of the last file.
 func hasNonPrivateKey(f spec.Free, isPrivate func(decode.Part) bool) bool {
 	below, _ := f.V.(map[string]any)
 	for key := range below {
@@ -164,7 +173,8 @@ func hasNonPrivateKey(f spec.Free, isPrivate func(decode.Part) bool) bool {
 	return !isPrivate(decode.Part{At: f.At})
 }
 
-// ClassifyStrings sorts the texts of a private spec file into those that Private replaces and those that it keeps. It changes c.
+// ClassifyStrings splits the strings in a private spec file into those that ReplacePrivateValues replaces and those
+// that it keeps. It modifies c.
 func ClassifyStrings(c *spec.Cluster) (replaced, kept []string) {
 	h := Replacements{byText: map[string]string{}}
 	decode.Walk(c, func(p decode.Part) bool {

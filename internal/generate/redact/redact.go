@@ -1,8 +1,11 @@
-// Package redact takes the users' secrets out of a spec before machines are planned from it. Whatever is made afterwards,
-// such as base64 or a digest, therefore cannot depend on them. Searching the output for a password instead would miss
-// such forms, and would betray a password that is also an ordinary word.
+// Package redact removes the user's secrets from a spec before machines are planned from it. No derived output, such
+// as base64 or a digest, can therefore depend on a secret. Searching the output for each password instead would miss
+// these derived forms, and would reveal a password that is also an ordinary word.
 //
-// Golden files are that redacted render. Commands that print real output use Mask, which lets only its lines through.
+// The output of such a spec is called the redacted render, and golden files are made from it. Commands that print real
+// output use a Mask, which hides every line that is not in the redacted render.
+//
+// Start reading at ReplaceSecretValues, ReplacePrivateValues and Mask.
 package redact
 
 import (
@@ -18,10 +21,10 @@ import (
 	"muster/internal/spec"
 )
 
-// Mark takes the place of a secret. It needs no quotes in YAML, a URL or a shell.
+// Mark is the placeholder that replaces a secret. It needs no quoting in YAML, URLs or shell scripts.
 const Mark = spec.WithheldPlaceholder
 
-// SecretFileNames returns the clean names of the files next to the spec that are secret as a whole.
+// SecretFileNames returns the cleaned paths of the referenced local files whose entire contents are secret.
 func SecretFileNames(c *spec.Cluster) map[string]bool {
 	names := map[string]bool{}
 	decode.Walk(c, func(p decode.Part) bool {
@@ -42,8 +45,9 @@ func SecretFileNames(c *spec.Cluster) map[string]bool {
 	return names
 }
 
-// isPrivateSpecFile reports whether the user has given a file a mode that makes it secret. The files that defaults add, such as
-// the audit policy, have one place for path and mode, and no secret.
+// isPrivateSpecFile reports whether the user has given a file a mode that makes it secret. Files that gen adds by
+// default, such as the audit policy, are never secret. They are recognized by having the same position for path and
+// mode.
 func isPrivateSpecFile(f spec.File) bool {
 	return f.Mode.At != f.Path.At && hasPrivateMode(f.Path.V, f.Mode.V)
 }
@@ -53,8 +57,8 @@ func hasPrivateMode(name, mode string) bool {
 	return err == nil && plan.Secret(name, fs.FileMode(bits))
 }
 
-// ReplaceSecretValues replaces the secrets in a spec or a profile. Private files keep their text for the plan, which reads the paths
-// in some of them: call Files afterwards.
+// ReplaceSecretValues replaces the secrets in a spec or a profile with Mark. It keeps the contents of private files,
+// because the planner reads paths from some of them. Call ReplacePrivateFileContents after planning.
 func ReplaceSecretValues(root any) {
 	decode.Walk(root, func(p decode.Part) bool {
 		switch v := p.Value.(type) {
@@ -67,7 +71,7 @@ func ReplaceSecretValues(root any) {
 				return false
 			}
 		case *spec.User:
-			if v.Password() == "" { // a locked hash reaches no machine
+			if v.Password() == "" { // a locked password hash is never written to a machine
 				v.PasswordHash = spec.Value[decode.Secret]{}
 			}
 		case *spec.Value[decode.Secret]:
@@ -78,7 +82,7 @@ func ReplaceSecretValues(root any) {
 				v.V = Mark
 			}
 		case *string:
-			if p.Tag.Get("yaml") == "digests" { // plans look these up by the redacted URL
+			if p.Tag.Get("yaml") == "digests" { // the planner looks up digests by the redacted URL
 				*v = redactFieldValue(*v)
 			}
 		case *spec.Free:
@@ -88,7 +92,7 @@ func ReplaceSecretValues(root any) {
 	})
 }
 
-// redactFieldValue is Text for the value of a field. A URL loses all query values, as it does in messages.
+// redactFieldValue redacts the value of a spec field, as Text does. It also hides all query values of a URL.
 func redactFieldValue(value string) string {
 	if strings.HasPrefix(value, "http") && !strings.ContainsAny(value, " \n") {
 		value = urltext.Hide(value)
@@ -100,7 +104,8 @@ func isSecretFlag(keys []string) bool {
 	return len(keys) > 1 && keys[len(keys)-2] == "extraArgs" && secretNamePattern.MatchString(keys[len(keys)-1])
 }
 
-// ReplacePrivateFileContents replaces the contents of the private files that a machine has from the spec or its profile.
+// ReplacePrivateFileContents replaces the contents of a planned machine's private files, from the spec or the profile,
+// with Mark.
 func ReplacePrivateFileContents(m *plan.Machine) {
 	var private []string
 	for _, f := range m.Target.Files.Items {

@@ -6,10 +6,11 @@ import (
 	"strings"
 )
 
-// passwordHashPattern matches a user's password in the settings of both formats, whatever its shape is.
+// passwordHashPattern matches a user's password hash in cloud-config or Ignition settings, in any hash format.
 var passwordHashPattern = regexp.MustCompile(`(?m)^([ -]*(?:passwordHash|hashed_passwd): )(?:[^"\n]|"[^"\n]).*`)
 
-// builtinFalsePositives is what looks like a secret in Muster's scripts, of this gen or an earlier one. A test finds such places.
+// builtinFalsePositives are the fragments of Muster's scripts, current or from earlier releases, that look like
+// secrets but are not. A test detects missing entries.
 var builtinFalsePositives = []string{
 	`--match-token "LABEL=$label"`,
 	`'s/^ *client-key-data: //p'`,
@@ -19,7 +20,8 @@ var builtinFalsePositives = []string{
 	`automountServiceAccountToken: false`,
 }
 
-// RenderedText is Text for rendered output whose origin is unknown, and which may contain Muster's scripts.
+// RenderedText redacts likely secrets, as Text does, in rendered output whose spec is unknown. It leaves Muster's
+// built-in scripts intact.
 func RenderedText(text string) string {
 	var unmask []string
 	for i, code := range builtinFalsePositives {
@@ -29,7 +31,7 @@ func RenderedText(text string) string {
 		}
 	}
 	redacted := passwordHashPattern.ReplaceAllString(Text(text), "${1}"+Mark)
-	if redacted != strings.ReplaceAll(text, "\r\n", "\n") { // Text also changes the line ends of a manifest
+	if redacted != strings.ReplaceAll(text, "\r\n", "\n") { // keep the original if Text has only changed a manifest's line endings
 		text = redacted
 	}
 	return strings.NewReplacer(unmask...).Replace(text)

@@ -16,24 +16,25 @@ import (
 	"muster/internal/render/payload"
 )
 
-// SnippetPlaceholder stands for a snippet of which nothing is shown.
+// SnippetPlaceholder replaces a snippet that is hidden entirely.
 const SnippetPlaceholder = Mark + ": " + Mark + "\n"
 
-// partlyRedactedKeys are the top keys of cloud-config and Ignition in which secrets can be told from the rest. Most others configure
-// agents and subscriptions, each with its own word for a secret.
+// partlyRedactedKeys are the top-level cloud-config and Ignition keys under which secrets can be recognized. All
+// values under other keys are redacted, because most of these keys configure agents and subscriptions that each name
+// their secrets differently.
 var partlyRedactedKeys = strings.Fields(
 	`write_files users user groups bootcmd runcmd packages apt yum_repos ca_certs ca-certs timezone ntp locale
 	keyboard resolv_conf disk_setup fs_setup device_aliases mounts mount_default_fields swap growpart final_message ssh_authorized_keys
 	ssh_import_id ssh_genkeytypes ignition storage systemd passwd kernelArguments kernel_arguments variant version`)
 
 var (
-	// nestedSecretKeyPattern matches the keys inside partlyRedactedKeys whose whole value is secret.
+	// nestedSecretKeyPattern matches the keys under partlyRedactedKeys whose entire value is secret.
 	nestedSecretKeyPattern = regexp.MustCompile(`^(passwordHash|keyFile|clevis|httpHeaders|headers|config|debconf_selections)$`)
-	// grubHashPattern is what Butane makes of grub.users.
+	// grubHashPattern matches the password hashes that Butane generates from grub.users.
 	grubHashPattern = regexp.MustCompile(`grub\.pbkdf2\.\S+`)
 )
 
-// Snippet returns the contents of a node.Snippet as YAML without secrets.
+// Snippet returns the contents of a node.Snippet as YAML, with its secrets redacted.
 func Snippet(contents []byte) []byte {
 	readable, err := ignition.ReadableSnippet(contents)
 	if err != nil {
@@ -56,7 +57,8 @@ func Snippet(contents []byte) []byte {
 	return hidden
 }
 
-// decodeWriteFilesEntry decodes an entry of write_files, so that secrets are found in it.
+// decodeWriteFilesEntry converts the content of a write_files entry to plain text, so that secrets in it can be
+// detected.
 func decodeWriteFilesEntry(entry *yaml.Node) {
 	file, err := cloudinit.DecodeWriteFilesEntry(entry)
 	switch content := decode.LookupNode(entry, "content"); {
@@ -74,7 +76,8 @@ func setQuotedScalar(n *yaml.Node, text string) {
 	*n = yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: text}
 }
 
-// redactYAMLNode changes a tree. With secret, only its keys and switches stay.
+// redactYAMLNode redacts the secrets in a YAML tree in place. If secret is true, it keeps only keys, booleans and
+// nulls.
 func redactYAMLNode(n *yaml.Node, secret bool) {
 	switch {
 	case n.Kind == yaml.MappingNode:
@@ -99,7 +102,8 @@ func redactYAMLNode(n *yaml.Node, secret bool) {
 	}
 }
 
-// redactCommandArguments makes one line of a command's words, if only together they show a secret.
+// redactCommandArguments handles a command that is written as a list of arguments. If the joined arguments contain a
+// secret, it replaces the list with a single redacted string.
 func redactCommandArguments(command *yaml.Node) {
 	if command.Kind != yaml.SequenceNode {
 		return
@@ -117,8 +121,8 @@ func redactCommandArguments(command *yaml.Node) {
 	}
 }
 
-// isPrivateFileEntry reports whether a mapping is a file with a private mode. A number without a leading 0 may be meant as octal
-// or as decimal, so it counts as private.
+// isPrivateFileEntry reports whether a YAML mapping describes a file with a private mode. A mode without a leading 0
+// could be octal or decimal, so it is treated as private.
 func isPrivateFileEntry(n *yaml.Node) bool {
 	mode := decode.LookupNode(n, "permissions")
 	if mode.IsZero() {

@@ -17,23 +17,26 @@ import (
 	"muster/internal/decode"
 )
 
-// secretNameSuffixes are the endings of names whose values are secret. The last ones are in presigned URLs.
+// secretNameSuffixes is a regular expression for the endings of names that have secret values. "signature" and "sig"
+// occur in presigned URLs.
 const secretNameSuffixes = `(?i:password|passwd|passphrase|(?:\b|_)pass|secret|token|credential|authorization|key-data|\bauth|` +
 	`(?:api|app|application|access|secret|private|account|encryption|license|auth|client|preshared|activation|setup|routing|` +
 	`integration|master|signing)[_-]?key|(?:\b|_)pwd|\btls\.key|\bpsk|signature|\bsig)`
 
 var (
 	secretNamePattern = regexp.MustCompile(secretNameSuffixes + `$`)
-	// nonSecretNamePattern matches the names that end like secret ones, and are followed by the name of a Secret, by sudo's
-	// commands, or by the sources of nsswitch.conf.
+	// nonSecretNamePattern matches names that look secret but are not. Their value is the name of a Kubernetes Secret,
+	// a list of sudo commands, or a list of nsswitch.conf sources.
 	nonSecretNamePattern = regexp.MustCompile(`(?i:existing\w*secret|pullsecret)\W*$|^(?i:(?:no)?passwd):`)
 
-	// nonSecretValuePattern matches what is no secret under any name: nothing, a switch, or the use of a shell's variable or command.
+	// nonSecretValuePattern matches values that are never secret: empty values, booleans, shell variables and command
+	// substitutions.
 	nonSecretValuePattern = regexp.MustCompile(`^["']?(?:(?i:true|false|yes|no|null)?|\$\{?[A-Z_][A-Z0-9_]*\}?)["']?$|^"?\$\(`)
 
-	// In each of settings the first group is a name with what follows it, and the second one is the value.
+	// secretSettingPatterns match secrets in text. In each pattern, group 1 is the name and its separator, and group 2
+	// is the secret value.
 	secretSettingPatterns = []*regexp.Regexp{
-		// NAME = VALUE and NAME: VALUE on a line of their own. Without quotes the value may have blanks.
+		// NAME = VALUE or NAME: VALUE on a separate line. An unquoted value may contain spaces.
 		regexp.MustCompile(`(?m)^[ \t#-]*(["']?[\w.-]*` + secretNameSuffixes + `["']?(?:[ \t]+=[ \t]*|:[ \t]+))(` +
 			quotedValueExpr + `|[^\s{\[|>][^\r\n]*)`),
 		regexp.MustCompile(`([\w.-]*` + secretNameSuffixes + `(?:["']?[ \t]*=[ \t]*|["']:[ \t]*|:[ \t]+)` +
@@ -44,15 +47,15 @@ var (
 			`)`),
 		regexp.MustCompile(`\b(sshpass[ \t]+-p[ \t]*)(` + valueExpr + `)`),
 		regexp.MustCompile(`\b((?:pro|ua)[ \t]+attach(?:[ \t]+--[\w-]+)*[ \t]+)(` + quotedValueExpr + `|\w+)`),
-		// What is piped or fed into a program that reads a password.
+		// Input that is piped or redirected into a command that reads a password.
 		regexp.MustCompile(`\b((?:echo|printf)(?:[ \t]+(?:-[ne]+|["']?%s(?:\\n)?["']?))*[ \t]+)(` + valueExpr + `)[ \t]*\|[^|;&\n]*` +
 			passwordStdinCommandExpr),
 		regexp.MustCompile(passwordStdinCommandExpr + `[^|;&\n]*(<<<[ \t]*)(` + valueExpr + `)`),
-		// The login of apt's auth.conf and of .netrc, a key of Ceph or Azure, and a community of SNMP.
+		// Passwords in apt's auth.conf and in .netrc, Ceph and Azure keys, and SNMP community strings.
 		regexp.MustCompile(`(?m)(?:^[ \t]*|\b(?:machine|login)[ \t]+\S+[ \t]+)(password[ \t]+)([^\s=:]\S*)(?:[ \t]*\r?$|[ \t]+login\b)`),
 		regexp.MustCompile(`(?m)^[ \t]*(key[ \t]*=[ \t]*)([A-Za-z0-9+/]{30,}=*)[ \t]*\r?$`),
 		regexp.MustCompile(`(?m)^[ \t]*(r[ow]community6?[ \t]+)(\S+)`),
-		// Webhooks and package repositories whose path is the secret.
+		// URLs of webhooks and package repositories that have the secret in their path.
 		regexp.MustCompile(`(hooks\.slack\.com/\w+/|discord(?:app)?\.com/api/webhooks/|\.webhook\.office\.com/)([\w/@-]+)`),
 		regexp.MustCompile(`(dl\.cloudsmith\.io/)(\w{12,})/`),
 		regexp.MustCompile(`(://)([^/\s"]+)@`),
@@ -60,9 +63,10 @@ var (
 		regexp.MustCompile(`(?s)(-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----)(.*?)(?:-----END |$)`),
 		regexp.MustCompile(`()(\$(?:1|2[abxy]|5|6|7|g?y|apr1)\$[\w./$=]{20,}|AGE-SECRET-KEY-1\w+)`),
 	}
-	// secretBlockScalarPattern matches the start of a secret in several lines of YAML.
+	// secretBlockScalarPattern matches the first line of a multi-line YAML value that has a secret name.
 	secretBlockScalarPattern = regexp.MustCompile(`^(([ \t-]*)["']?[\w.-]*` + secretNameSuffixes + `["']?:)[ \t]+[|>]`)
-	// secretKindPattern and secretDataPattern find a Secret in a text that is no manifest, such as a command's here-document.
+	// secretKindPattern and secretDataPattern find a Kubernetes Secret inside other text, such as a shell
+	// here-document.
 	secretKindPattern = regexp.MustCompile(`\bkind: ["']?Secret\b`)
 	secretDataPattern = regexp.MustCompile(`^(([ \t]*)(?:stringData|data):)`)
 )
@@ -70,7 +74,7 @@ var (
 const (
 	quotedValueExpr = `"(?:\\.|[^"\\\n])*"|'(?:''|[^'\n])*'`
 	valueExpr       = quotedValueExpr + `|[^\s"'{\[|>&][^\s"'&]*`
-	// passwordStdinCommandExpr matches the commands that take a password on their standard input.
+	// passwordStdinCommandExpr matches the commands that read a password from standard input.
 	passwordStdinCommandExpr = `(?:--password-stdin|\bchpasswd|\bpasswd[ \t]+--stdin)\b`
 )
 
@@ -78,9 +82,9 @@ func isNonSecretValue(value string) bool {
 	return nonSecretValuePattern.MatchString(strings.TrimSpace(value))
 }
 
-// Text returns a command, a URL or the contents of a file without what looks like a secret: the data of Kubernetes'
-// Secrets, values with a name such as password or token, logins in URLs, private keys, and password hashes. What is not
-// text stays as it is.
+// Text redacts likely secrets in a command, a URL or the contents of a file. It replaces the data of Kubernetes
+// Secrets, values with a name such as password or token, credentials in URLs, private keys, and password hashes.
+// Binary data is returned unchanged.
 func Text(text string) string {
 	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
 		return text
@@ -106,11 +110,11 @@ func Text(text string) string {
 	return text
 }
 
-// redactYAMLBlocks replaces each value of YAML whose first line matches. The groups of first are the line up to the value, and its
-// indentation.
+// redactYAMLBlocks replaces each YAML value whose first line matches the pattern first, including its indented lines.
+// Group 1 of the pattern is the line up to the value, and group 2 is the indentation.
 func redactYAMLBlocks(text string, first *regexp.Regexp) string {
 	var out strings.Builder
-	depth := -1 // of the name, while its lines are left out
+	depth := -1 // indentation of the key whose value is being skipped, or -1
 	for line := range strings.Lines(text) {
 		if rest := strings.TrimLeft(line, " \t\r\n"); depth >= 0 && (rest == "" || len(line)-len(rest) > depth) {
 			continue
@@ -124,7 +128,7 @@ func redactYAMLBlocks(text string, first *regexp.Regexp) string {
 	return out.String()
 }
 
-// parseManifestObjects returns the objects of a text that is a manifest from its first line to its last, or nil.
+// parseManifestObjects returns the Kubernetes objects in a text, or nil unless the entire text is a manifest.
 func parseManifestObjects(text string) (objects []map[string]any) {
 	if !strings.Contains(text, "apiVersion") {
 		return nil
@@ -133,7 +137,8 @@ func parseManifestObjects(text string) (objects []map[string]any) {
 		return nil
 	}
 	next := yaml.NewDecoder(strings.NewReader(text)).Decode
-	if strings.HasPrefix(strings.TrimLeft(text, "{ \t\r\n"), `"`) && !strings.Contains(text, "\n---") { // objects may follow each other
+	// A stream of concatenated JSON objects.
+	if strings.HasPrefix(strings.TrimLeft(text, "{ \t\r\n"), `"`) && !strings.Contains(text, "\n---") {
 		next = json.NewDecoder(strings.NewReader(text)).Decode
 	}
 	for {
@@ -149,8 +154,8 @@ func parseManifestObjects(text string) (objects []map[string]any) {
 	}
 }
 
-// redactManifest encodes Kubernetes objects anew if they have secrets. Otherwise it changes only their line ends, which mean
-// nothing in YAML, and which git chooses by the operating system.
+// redactManifest re-encodes a manifest's objects with their secrets redacted. If there are no secrets, it only
+// normalizes the line endings, which do not matter in YAML and which git changes depending on the OS.
 func redactManifest(text string, objects []map[string]any) string {
 	var was, is []any
 	for _, o := range objects {
@@ -166,12 +171,13 @@ func redactManifest(text string, objects []map[string]any) string {
 	return string(encoded)
 }
 
-// redactDecodedValue returns a copy of decoded YAML without secrets. With secret, value has a secret name.
+// redactDecodedValue returns a copy of a decoded YAML value with its secrets redacted. secret is true if the value's
+// key has a secret name.
 func redactDecodedValue(value any, secret bool) any {
 	switch v := value.(type) {
 	case map[string]any:
 		return redactDecodedMap(v)
-	case map[any]any: // some key is a number
+	case map[any]any: // a mapping with a numeric key
 		out := maps.Clone(v)
 		for key, inner := range v {
 			name, _ := key.(string)
@@ -202,12 +208,12 @@ func redactDecodedValue(value any, secret bool) any {
 
 func redactDecodedMap(m map[string]any) map[string]any {
 	out := maps.Clone(m)
-	name, _ := m["name"].(string) // of a container's variable
+	name, _ := m["name"].(string) // the name of a container's environment variable
 	for key, inner := range m {
 		if m["kind"] == "Secret" && (key == "data" || key == "stringData") {
 			out[key] = redactAllValues(inner)
 		} else if values, isMapping := inner.(map[string]any); isMapping && key == "secret" && values["extra"] != nil {
-			values = redactDecodedMap(values) // as in the values of Argo CD's chart
+			values = redactDecodedMap(values) // secret.extra, as in the values of Argo CD's Helm chart
 			values["extra"] = redactAllValues(values["extra"])
 			out[key] = values
 		} else {
@@ -233,7 +239,8 @@ func isSecretName(name string) bool {
 	return secretNamePattern.MatchString(name) && !nonSecretNamePattern.MatchString(name)
 }
 
-// isFlagBeforeSecret reports whether the next item of a container's arguments is secret.
+// isFlagBeforeSecret reports whether a container argument is a flag such as --password, which makes the next argument
+// secret.
 func isFlagBeforeSecret(item any) bool {
 	flag, _ := item.(string)
 	return strings.HasPrefix(flag, "-") && !strings.Contains(flag, "=") && isSecretName(flag)
