@@ -11,8 +11,8 @@ import (
 	"muster/internal/plan"
 )
 
-// addonCommands returns what people have to run for charts and manifests that are new or changed, because machines install
-// them only when the cluster is made.
+// addonCommands returns the helm and kubectl commands that install new or changed charts and manifests in a running
+// cluster. Machines install add-ons only when they create the cluster.
 func (c *comparison) addonCommands() []string {
 	i := slices.IndexFunc(c.machines, func(m plan.Machine) bool { return m.Target.IsControlPlane() && c.wasControlPlane(m.Folder()) })
 	if i < 0 || c.report.Cause.isOnlyGenUpdate() {
@@ -22,7 +22,7 @@ func (c *comparison) addonCommands() []string {
 	conf := m.Folder() + "/" + layout.Embedded(plan.ConfFile)
 	before, err := c.onDisk(conf)
 	if err != nil {
-		return nil // the report says so of that file
+		return nil // the report already lists this file as unreadable
 	}
 	var commands []string
 	for _, a := range m.Addons {
@@ -56,14 +56,15 @@ func (c *comparison) addonCommands() []string {
 	return commands
 }
 
-// hasFileChanged reports whether a file of a machine differs from what gen wrote last.
+// hasFileChanged reports whether a machine's file differs from the version that gen last wrote.
 func (c *comparison) hasFileChanged(folder, file string) bool {
 	return slices.ContainsFunc(c.report.Files, func(f File) bool {
 		return f.Path == folder+"/"+layout.Embedded(file) && f.Change != Removed && c.isNews(f)
 	})
 }
 
-// printRunningClusterSteps prints the last lines of both forms: what to do for a cluster that runs.
+// printRunningClusterSteps prints how to apply the changes to a running cluster. Both the summary and the full diff
+// end with it.
 func (p *printer) printRunningClusterSteps(r *Report) {
 	if r.Upgrade != "" {
 		p.line("", r.Upgrade)

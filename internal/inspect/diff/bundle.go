@@ -9,8 +9,9 @@ import (
 	"muster/internal/plan"
 )
 
-// ScriptBundleWarnings says if workers ask the rendezvous for scripts that no earlier boot config has asked for. That is not among
-// the Dangers: each new gen brings it about, running machines are not affected, and new ones go on after gen apply.
+// ScriptBundleWarnings warns if workers will fetch a version of the scripts from the rendezvous that no previous boot
+// config used. This is not a breaking change: every new gen version causes it, running machines are unaffected, and
+// new machines continue booting after gen apply.
 func ScriptBundleWarnings(before, now []Member, hints hint.Formatter) []string {
 	return clusterChange{newClusterSnapshot(before), newClusterSnapshot(now), hints}.scriptBundleWarnings()
 }
@@ -36,8 +37,8 @@ func (c clusterChange) scriptBundleWarnings() []string {
 		"rendezvous.filesURL", problem.Names(names), c.hints.Command("apply"))}
 }
 
-// scriptBundleDigest returns the digest of the bundle that a machine fetches, or "".
+// scriptBundleDigest returns the digest of the script bundle that a machine fetches, or "" if it fetches none.
 func scriptBundleDigest(m Member) string {
-	index, _ := m.Read(plan.FetchIndex) // most have none
+	index, _ := m.Read(plan.FetchIndex) // most machines have no such file
 	return plan.BundleDigestFromIndex(index)
 }

@@ -7,20 +7,20 @@ import (
 	"muster/internal/outdir"
 )
 
-// Cause is what changed since gen wrote the folder.
+// Cause describes why the output differs: the spec, gen, or both have changed since gen wrote the output directory.
 type Cause struct {
-	// Spec is true if the spec changed, or a file that it names.
+	// Spec is true if the spec or a file that it references has changed.
 	Spec bool `json:"spec"`
-	// Gen is true if another release of gen wrote the folder. Was is its version, or empty if the release did not
-	// write it down.
+	// Gen is true if a different release of gen wrote the output directory. Was is the version of that release, or
+	// empty if it was not recorded.
 	Gen bool   `json:"gen"`
 	Was string `json:"was,omitempty"`
 	Is  string `json:"is"`
-	// Meaning is the cause in words.
+	// Meaning explains the cause to the user.
 	Meaning string `json:"meaning"`
 }
 
-// determineCause compares what the folder was made from with what the new tree is made from.
+// determineCause compares the spec digest and gen version recorded in the output directory with the current ones.
 func determineCause(before *outdir.Origin, now outdir.Origin, hints hint.Formatter) *Cause {
 	c := &Cause{Is: now.Gen.Version}
 	if before == nil {
@@ -53,5 +53,5 @@ func determineCause(before *outdir.Origin, now outdir.Origin, hints hint.Formatt
 	return c
 }
 
-// isOnlyGenUpdate reports whether an update of gen is all that changed.
+// isOnlyGenUpdate reports whether gen has changed while the spec has not.
 func (c *Cause) isOnlyGenUpdate() bool { return c != nil && c.Gen && !c.Spec && c.Was != "" }

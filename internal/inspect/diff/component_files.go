@@ -11,9 +11,9 @@ import (
 	"muster/internal/plan"
 )
 
-// componentFileWarnings warns of files of the running control plane's components that leave the boot configs, and of keys that
-// change. A control plane that joins takes flags and volumes from the cluster, and the files from its boot config. So
-// the harm may show months later.
+// componentFileWarnings warns if a file that a running control plane component needs is removed from the boot configs,
+// or if a key file changes. A joining control plane gets its flags and volumes from the cluster, but its files from
+// its boot config. The failure may therefore appear months later.
 func (c clusterChange) componentFileWarnings() (all []string) {
 	before, now, ok := c.comparableControlPlanes()
 	if !ok {
@@ -26,7 +26,7 @@ func (c clusterChange) componentFileWarnings() (all []string) {
 			continue
 		}
 		stillNeeded := slices.ContainsFunc(is.RequiredPaths, func(n plan.RequiredPath) bool { return n.Path == need.Path })
-		if need.Flag == "encryption-provider-config" && !stillNeeded { // unsupportedChangeWarnings has that
+		if need.Flag == "encryption-provider-config" && !stillNeeded { // unsupportedChangeWarnings reports this case
 			reported = append(reported, need.Path)
 			continue
 		}
@@ -42,10 +42,11 @@ func (c clusterChange) componentFileWarnings() (all []string) {
 	return all
 }
 
-// removedFileWarning warns of a file that leaves the boot configs. applies is true if gen apply takes its setting out of the cluster.
+// removedFileWarning returns a warning if a required file is no longer in the boot configs. applies is true if gen
+// apply removes the setting that needs the file from the cluster.
 func (c clusterChange) removedFileWarning(before, now []parsedControlPlane, need plan.RequiredPath, applies bool) string {
 	lacks := func(m parsedControlPlane) bool { return !m.providesPath(need.Path) }
-	if slices.ContainsFunc(before, lacks) { // it comes from kubeadm, the image or a command
+	if slices.ContainsFunc(before, lacks) { // kubeadm, the image or a command provides the file
 		return ""
 	}
 	i := slices.IndexFunc(now, lacks)
@@ -72,7 +73,7 @@ func changedKeyWarning(before, now []parsedControlPlane, need plan.RequiredPath)
 	}
 	for _, m := range now {
 		old, _ := findOldControlPlane(before, m.Name)
-		was, _ := old.Read(need.Path) // what is not known is not compared
+		was, _ := old.Read(need.Path) // skip the comparison if either version is unavailable
 		is, _ := m.Read(need.Path)
 		if len(was) > 0 && len(is) > 0 && !hasEquivalentContents(was, is) {
 			return fmt.Sprintf("%s (%s) changes, but running control planes keep the old one: when another one joins, %s; restore the "+
@@ -82,7 +83,8 @@ func changedKeyWarning(before, now []parsedControlPlane, need plan.RequiredPath)
 	return ""
 }
 
-// hasEquivalentContents reports whether two files differ at most in white space or, if they are YAML, in comments and layout.
+// hasEquivalentContents reports whether two files differ at most in white space or, for YAML, in comments and
+// formatting.
 func hasEquivalentContents(a, b []byte) bool {
 	if objects := decode.Objects(a); len(objects) > 0 {
 		return reflect.DeepEqual(objects, decode.Objects(b))
@@ -90,9 +92,9 @@ func hasEquivalentContents(a, b []byte) bool {
 	return slices.EqualFunc(bytes.Fields(a), bytes.Fields(b), bytes.Equal)
 }
 
-// providesPath reports whether the boot config gives the machine a file, or some file in a folder.
+// providesPath reports whether the boot config creates a file at the given path, or anywhere under it.
 func (m parsedControlPlane) providesPath(place string) bool {
-	text, _ := m.Read(plan.ConfFile) // parseControlPlane has checked it
+	text, _ := m.Read(plan.ConfFile) // parseControlPlane has already read this file without an error
 	conf, _ := plan.VariablesIn(text)
 	files := slices.Concat(m.Files, conf["DOWNLOAD_PATHS"])
 	return slices.ContainsFunc(files, func(file string) bool { return isAtOrBelow(file, place) })

@@ -8,7 +8,7 @@ import (
 	"muster/internal/plan"
 )
 
-// parsedControlPlane is a control plane whose files have been read.
+// parsedControlPlane is a control plane together with the cluster settings that were parsed from its files.
 type parsedControlPlane struct {
 	Member
 	immutable plan.ImmutableConfig
@@ -25,14 +25,15 @@ func parseControlPlane(m Member) (p parsedControlPlane, err error) {
 	return p, err
 }
 
-// CheckControlPlane returns why Dangers cannot compare the member as a control plane.
+// CheckControlPlane returns an error if the member's control plane files cannot be parsed, which BreakingChanges
+// requires.
 func (m Member) CheckControlPlane() error {
 	_, err := parseControlPlane(m)
 	return err
 }
 
-// parseControlPlanes returns the control planes that can be read. One is enough, because each has the settings of the whole
-// cluster. So it returns an error only if all of them fail.
+// parseControlPlanes returns the control planes whose files can be parsed. It returns an error only if all of them
+// fail, because each control plane has the settings of the whole cluster.
 func parseControlPlanes(members []Member) (controlPlanes []parsedControlPlane, first error) {
 	for _, m := range members {
 		p, err := parseControlPlane(m)
@@ -48,8 +49,8 @@ func parseControlPlanes(members []Member) (controlPlanes []parsedControlPlane, f
 	return controlPlanes, nil
 }
 
-// comparableControlPlanes returns the old and the new control planes that can be read. ok is false if one side has none. If an error is
-// the reason, unreadable warns of it.
+// comparableControlPlanes returns the old and the new control planes whose files can be parsed. ok is false if either
+// side has none. parseFailureWarnings reports the parse errors.
 func (c clusterChange) comparableControlPlanes() (before, now []parsedControlPlane, ok bool) {
 	before, err := c.before.parsedControlPlanes()
 	if err != nil || len(before) == 0 {
@@ -59,7 +60,8 @@ func (c clusterChange) comparableControlPlanes() (before, now []parsedControlPla
 	return before, now, err == nil && len(now) > 0
 }
 
-// parseFailureWarnings warns if the settings of the cluster cannot be compared.
+// parseFailureWarnings returns a warning if the old or the new cluster settings cannot be parsed, and so cannot be
+// compared.
 func (c clusterChange) parseFailureWarnings() []string {
 	const unguarded = "%v, so there are no warnings about changes that a running cluster does not support; %s"
 	if len(c.before.controlPlanes) == 0 {
@@ -74,7 +76,8 @@ func (c clusterChange) parseFailureWarnings() []string {
 	return nil
 }
 
-// findOldControlPlane returns the control plane with a name, or else the first one.
+// findOldControlPlane returns the control plane with the given name. If there is none, it returns the first one and
+// false.
 func findOldControlPlane(before []parsedControlPlane, name string) (old parsedControlPlane, same bool) {
 	i := slices.IndexFunc(before, func(p parsedControlPlane) bool { return p.Name == name })
 	return before[max(i, 0)], i >= 0

@@ -15,7 +15,8 @@ import (
 	"muster/internal/plan"
 )
 
-// FindLikelyMistakes reports downloads that have a new source and their old digest, and charts with a new name or namespace.
+// FindLikelyMistakes returns a message for each download whose URL has changed while its digest has not, and for each
+// Helm release whose name or namespace has changed.
 func FindLikelyMistakes(before, now []Member, hints hint.Formatter) (messages []string) {
 	old := map[string]Member{}
 	for _, m := range before {
@@ -31,7 +32,7 @@ func FindLikelyMistakes(before, now []Member, hints hint.Formatter) (messages []
 }
 
 func findMachineMistakes(before, now Member, hints hint.Formatter) []string {
-	oldText, _ := before.Read(plan.ConfFile) // other messages report a file that cannot be read or parsed
+	oldText, _ := before.Read(plan.ConfFile) // other checks report a file that cannot be read or parsed
 	newText, _ := now.Read(plan.ConfFile)
 	if bytes.Equal(oldText, newText) {
 		return nil
@@ -53,20 +54,20 @@ func findMachineMistakes(before, now Member, hints hint.Formatter) []string {
 
 var redactedQueryValuePattern = regexp.MustCompile(`[?&=]` + redact.Mark)
 
-// hasPlaceholder reports whether a message is about a private name or URL in golden files. These are numbered, so they
-// change when another private text is added.
+// hasPlaceholder reports whether a message contains a golden file's placeholder for a private name or URL.
+// Placeholders are numbered, so they change whenever another private value is added.
 func hasPlaceholder(message string) bool {
 	return strings.Contains(redactedQueryValuePattern.ReplaceAllString(message, ""), redact.Mark)
 }
 
-// helmRelease is a Helm release. Its chart has no version, and is empty for a local file.
+// helmRelease identifies a Helm release. The chart field omits the version, and is empty for a local chart.
 type helmRelease struct{ namespace, name, chart string }
 
 func (r helmRelease) isSameRelease(other helmRelease) bool {
 	return r.namespace == other.namespace && r.name == other.name
 }
 
-// chartVersionPattern matches the end of a chart's key or URL, from the version on.
+// chartVersionPattern matches the version and everything after it in a chart's digest key or URL.
 var chartVersionPattern = regexp.MustCompile(`[:-]v?\d+\.\d+[^/]*$`)
 
 func parseHelmReleases(variable func(name string) []string) (all []helmRelease) {
@@ -77,7 +78,7 @@ func parseHelmReleases(variable func(name string) []string) (all []helmRelease) 
 			}
 			return ""
 		}
-		if namespace := column("ADDON_NAMESPACES"); namespace != "" { // manifests have none
+		if namespace := column("ADDON_NAMESPACES"); namespace != "" { // only Helm charts have a namespace
 			chart := chartVersionPattern.ReplaceAllString(cmp.Or(column("ADDON_CHARTS"), column("ADDON_URLS")), "")
 			all = append(all, helmRelease{namespace, name, chart})
 		}

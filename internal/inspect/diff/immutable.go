@@ -11,11 +11,11 @@ import (
 	"muster/internal/plan"
 )
 
-// upgradeDocPath is where people read how a cluster that runs gets another version.
+// upgradeDocPath is the page of the manual that explains how to upgrade a running cluster.
 const upgradeDocPath = "docs/upgrade.md"
 
-// immutableSettings returns what the old and the new boot configs say about the things that a cluster keeps for good. ok is false
-// if there was no control plane that can be read.
+// immutableSettings returns the settings that cannot change after a cluster is created, from the old and the new boot
+// configs. ok is false if either side has no readable control plane.
 func (c clusterChange) immutableSettings() (was, is plan.ImmutableConfig, ok bool) {
 	before, now, ok := c.comparableControlPlanes()
 	if !ok {
@@ -24,7 +24,8 @@ func (c clusterChange) immutableSettings() (was, is plan.ImmutableConfig, ok boo
 	return before[0].immutable, now[0].immutable, true
 }
 
-// unsupportedChangeWarnings returns a warning for each change that gen apply refuses, in the words of package plan.
+// unsupportedChangeWarnings returns a warning for each change that gen apply refuses. Package plan provides the
+// messages.
 func (c clusterChange) unsupportedChangeWarnings() (all []string) {
 	before, now, ok := c.comparableControlPlanes()
 	if !ok {
@@ -38,8 +39,8 @@ func (c clusterChange) unsupportedChangeWarnings() (all []string) {
 		plan.VersionChangeRefusals(was.Version, was.Version, is.Version))
 }
 
-// immutableSettingWarnings compares each control plane with its old self. A new one has to agree with the others in all but its
-// own API endpoint.
+// immutableSettingWarnings compares each control plane's immutable settings with its previous ones. A new control
+// plane must match the existing ones in everything except its API server address and port.
 func immutableSettingWarnings(before, now []parsedControlPlane) (all []string) {
 	oldAddresses, addresses := before[0].controlPlaneAddresses(), now[0].controlPlaneAddresses()
 	for _, m := range now {
@@ -48,7 +49,8 @@ func immutableSettingWarnings(before, now []parsedControlPlane) (all []string) {
 		if !kept {
 			delete(is, plan.BindPortKey)
 		}
-		if !kept || oldAddresses[m.Name] != addresses[m.Name] { // addressChangeWarnings names all that move in one warning
+		// addressChangeWarnings reports all changed IP addresses in one warning.
+		if !kept || oldAddresses[m.Name] != addresses[m.Name] {
 			delete(is, plan.AdvertiseAddressKey)
 		}
 		for _, refusal := range plan.ImmutableSettingRefusals(old.settings, is) {
@@ -60,8 +62,8 @@ func immutableSettingWarnings(before, now []parsedControlPlane) (all []string) {
 	return all
 }
 
-// addressChangeWarnings warns of control planes that keep their name and get another IP address. The members of etcd and of the
-// rendezvous' store, and the certificates, have the old one.
+// addressChangeWarnings warns about control planes that keep their name but get a new IP address. The certificates,
+// and the member lists of etcd and the rendezvous store, still have the old IP address.
 func addressChangeWarnings(before, after []parsedControlPlane) []string {
 	was, is := before[0].controlPlaneAddresses(), after[0].controlPlaneAddresses()
 	var moves []string
@@ -77,9 +79,9 @@ func addressChangeWarnings(before, after []parsedControlPlane) []string {
 		"old one; %s", strings.Join(moves, ", that of "), plan.MoveControlPlanesAdvice)}
 }
 
-// controlPlaneAddresses returns the IP addresses of all control planes, by their names. A dry run has none.
+// controlPlaneAddresses returns the IP addresses of all control planes, by name. The result is empty for a dry run.
 func (p parsedControlPlane) controlPlaneAddresses() map[string]string {
-	served, _ := plan.ReadRendezvousConfig(p.Read) // parseControlPlane has checked it, except in a dry run
+	served, _ := plan.ReadRendezvousConfig(p.Read) // parseControlPlane has already checked this, except in a dry run
 	addresses := map[string]string{}
 	for _, plane := range served.ControlPlanes {
 		addresses[plane.Name] = plane.Address
@@ -87,7 +89,7 @@ func (p parsedControlPlane) controlPlaneAddresses() map[string]string {
 	return addresses
 }
 
-// upgradeMessage says what another version of Kubernetes means. It is empty if the version stays.
+// upgradeMessage tells the user to upgrade the running cluster. It returns "" if the Kubernetes version is unchanged.
 func (c clusterChange) upgradeMessage() string {
 	was, is, ok := c.immutableSettings()
 	if !ok || was.Version == is.Version {
@@ -97,8 +99,8 @@ func (c clusterChange) upgradeMessage() string {
 		"boots; see %s", was.Version, is.Version, c.hints.Command("apply"), upgradeDocPath)
 }
 
-// removedPoolLabelWarnings warns of pools that lose a label which a control plane sets. The signature on the old labels stays valid
-// for as long as the pool has its name.
+// removedPoolLabelWarnings warns if a pool loses a label that a control plane sets on its Nodes. The signed labels in
+// old boot configs remain valid until the pool is renamed.
 func (c clusterChange) removedPoolLabelWarnings() (all []string) {
 	for _, m := range c.now.pools {
 		old, _ := findMember(c.before.pools, m.Name) // a new pool has no labels to lose

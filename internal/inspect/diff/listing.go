@@ -7,8 +7,8 @@ import (
 	"muster/internal/outdir"
 )
 
-// compareMachineListings reports a change of the manifest's list of machines that no other file shows, such as the MAC address of a
-// node with DHCP.
+// compareMachineListings adds the manifest to the report if its machine list changes and no other file shows the
+// change. An example is the MAC address of a node that uses DHCP.
 func (c *comparison) compareMachineListings(written, wanted outdir.Listing) {
 	note := "its list of machines would change"
 	switch {
@@ -27,8 +27,8 @@ func (c *comparison) compareMachineListings(written, wanted outdir.Listing) {
 	c.report.Files = append(c.report.Files, File{Path: outdir.ManifestName, Change: Changed, Note: note})
 }
 
-// MachinesWithChangedBootConfig returns the names of the nodes and pools that stay in the spec and get another boot config. Tools that
-// create machines take that for a reason to replace them.
+// MachinesWithChangedBootConfig returns the names of the existing nodes and pools whose boot config changes.
+// Provisioning tools replace a machine when its boot config changes.
 func (r *Report) MachinesWithChangedBootConfig() (names []string) {
 	reencoded := map[string]bool{}
 	for _, f := range r.Files {

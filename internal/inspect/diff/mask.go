@@ -14,26 +14,26 @@ import (
 	"muster/templates"
 )
 
-// Notes for files whose lines are not printed.
+// These notes replace the diff of a file whose contents must not be printed.
 const (
 	privateContentNote = "private content differs"
 	removedContentNote = "its content is hidden, because it may have been private"
 )
 
-// hideContents also drops the sizes and digests, which would help to guess a short secret.
+// hideContents sets the file's note and drops its sizes and digests, which would help to guess a short secret.
 func (f *File) hideContents(note string) {
 	f.Note = note
 	f.Old = nil
 	f.New = nil
 }
 
-// isPrintableManifest reports whether a file is one of the spec's manifests, whose lines are masked like those of other files. Its mode is
-// Muster's choice, and does not mean that it is secret.
+// isPrintableManifest reports whether a file is a Kubernetes manifest from the spec whose diff may be printed with
+// masking. Muster chooses the file mode of manifests, so a private mode does not mean that a manifest is secret.
 func (c *comparison) isPrintableManifest(f File, onMachine string) bool {
 	return c.manifests[onMachine] && (f.Change == Added || c.policy.Reveal || c.policy.Old != nil)
 }
 
-// isPrivateFile reports whether no line of a new file is public.
+// isPrivateFile reports whether the new version of a file is entirely private.
 func (c *comparison) isPrivateFile(name string, data []byte) bool {
 	if c.policy.Redacted == nil {
 		return false
@@ -42,11 +42,12 @@ func (c *comparison) isPrivateFile(name string, data []byte) bool {
 	return err != nil || string(public) == redact.Mark+"\n" || (!isText(data) && !bytes.Equal(public, data))
 }
 
-// setMaskedDiff sets the text of a file. It compares the real lines, so a changed secret appears as a changed line.
+// setMaskedDiff sets f.Text to the file's diff, with private lines masked. It diffs the unmasked lines, so a changed
+// secret still appears as a changed line.
 func (c *comparison) setMaskedDiff(f *File, old, wanted []byte) {
 	f.Text = fileDiff(f, old, wanted)
 	forms := templates.VariantsOf(wanted)
-	if c.policy.Reveal || len(forms.Compact) < len(forms.Commented) { // Muster's scripts contain nothing of the spec
+	if c.policy.Reveal || len(forms.Compact) < len(forms.Commented) { // Muster's scripts contain no values from the spec
 		return
 	}
 	header, hunks := splitHeader(f.Text)
@@ -55,7 +56,7 @@ func (c *comparison) setMaskedDiff(f *File, old, wanted []byte) {
 		now := redact.NewMask(string(wanted), public)
 		return maskHunks(hunks, now, func() redact.Mask { return c.maskForOldFile(*f, string(old), public, now) })
 	})
-	if c.policy.Redacted == nil && !c.hadPrivateText(f.Path) { // otherwise each machine may have other private lines
+	if c.policy.Redacted == nil && !c.hadPrivateText(f.Path) { // share the result between machines only if no input is private
 		_, name := layout.SplitMachineDir(f.Path)
 		first, _ := c.masked.LoadOrStore(name+"\n"+hunks, mask)
 		mask = first.(func() string)
@@ -67,7 +68,7 @@ func (c *comparison) setMaskedDiff(f *File, old, wanted []byte) {
 	}
 }
 
-// hadPrivateText reports whether the folder records private text in a file.
+// hadPrivateText reports whether the output directory records that the old version of a file contains private text.
 func (c *comparison) hadPrivateText(name string) bool {
 	if c.policy.Old == nil {
 		return false
@@ -76,19 +77,20 @@ func (c *comparison) hadPrivateText(name string) bool {
 	return recorded
 }
 
-// maskForOldFile returns the mask for the version of a file that is in the folder. public is the public text of the new version.
+// maskForOldFile returns the mask for the version of a file in the output directory. public is the redacted text of
+// the new version.
 func (c *comparison) maskForOldFile(f File, old, public string, now redact.Mask) redact.Mask {
 	if !c.hadPrivateText(f.Path) {
 		return c.inferMask(old, public, c.policy.Old == nil && c.policy.OldTextMayBePrivate(now))
 	}
 	lines := c.policy.Old.Files[f.Path].Lines
-	if len(lines) == 0 || f.ByHand != "" { // an edit moves the lines
+	if len(lines) == 0 || f.ByHand != "" { // a manual edit invalidates the recorded line numbers
 		return redact.NewMask(old, public)
 	}
 	return redact.NewMask(old, public+"\n"+redact.RemoveLines(old, lines))
 }
 
-// inferMask is for an old text whose private lines are not recorded.
+// inferMask returns the mask for an old file whose private lines were not recorded.
 func (c *comparison) inferMask(old, public string, mayBePrivate bool) redact.Mask {
 	if mayBePrivate {
 		return redact.NewMask(old, public)
@@ -111,7 +113,8 @@ func maskHunks(hunks string, now redact.Mask, old func() redact.Mask) string {
 	return urltext.Hide(out.String())
 }
 
-// bootConfigVersions are those of one boot config. public is the new one without private inputs.
+// bootConfigVersions holds the old and the new version of one boot config. public returns the new version with private
+// inputs redacted.
 type bootConfigVersions struct {
 	old, wanted node.Config
 	public      func() node.Config
@@ -123,12 +126,12 @@ func (c *comparison) newBootConfigVersions(folder string, old, wanted node.Confi
 		if c.policy.Redacted == nil {
 			return wanted
 		}
-		public, _ := c.config(folder, c.policy.Redacted) // nothing is public if this fails
+		public, _ := c.config(folder, c.policy.Redacted) // if this fails, the result is empty and everything is masked
 		return inOneForm(public)
 	}), folder}
 }
 
-// changedSettingLines returns the settings and the lines of snippets that differ.
+// changedSettingLines returns the diff lines for a boot config's settings and snippets.
 func (c *comparison) changedSettingLines(v bootConfigVersions) []string {
 	settings := c.diffDescriptions(v, describe, func(now redact.Mask) bool {
 		if c.policy.Old != nil {
@@ -139,7 +142,7 @@ func (c *comparison) changedSettingLines(v bootConfigVersions) []string {
 	if reflect.DeepEqual(v.old.Snippets, v.wanted.Snippets) {
 		return settings
 	}
-	// Nothing tells whether the snippet that an old line comes from was private.
+	// Always mask removed snippet lines, because it is not recorded whether the old snippet was private.
 	return append(settings, c.diffDescriptions(v, c.describeSnippets, func(redact.Mask) bool { return true })...)
 }
 
@@ -152,7 +155,7 @@ func (c *comparison) diffDescriptions(v bootConfigVersions, describe func(node.C
 	}
 	public := string(describe(v.public()))
 	masksOld := hidesOld(redact.NewMask(string(wanted), public))
-	mask := redact.NewMask("", public) // any public line may lend its start, such as "user ops key"
+	mask := redact.NewMask("", public) // keep any prefix that a public line has too, such as "user ops key"
 	for i, line := range lines {
 		sign, text := line[:2], line[2:]
 		kind, _, _ := strings.Cut(text, " ")
@@ -167,7 +170,8 @@ func (c *comparison) diffDescriptions(v bootConfigVersions, describe func(node.C
 	return lines
 }
 
-// maskPathsAndMessages masks private paths, and private values in messages. It runs last, because the other steps look files up.
+// maskPathsAndMessages masks private file paths, and private values in messages. It must run last, because the other
+// steps look up files by path.
 func (c *comparison) maskPathsAndMessages() {
 	r := &c.report
 	r.private = c.policy.Values
@@ -199,14 +203,15 @@ func (r *Report) maskMessages(messages []string) {
 	}
 }
 
-// SetNotApplied sets NotApplied, without private values. The breaking changes are added to Warnings too.
+// SetNotApplied sets NotApplied to the given messages, with private values masked. It also adds the breaking changes
+// to Warnings.
 func (r *Report) SetNotApplied(breaking, others []string) {
 	r.NotApplied = slices.Concat(breaking, others)
 	r.maskMessages(r.NotApplied)
 	r.Warnings = append(r.Warnings, r.NotApplied[:len(breaking)]...)
 }
 
-// HasMaskedContent reports whether a line or a file is hidden because it may be private.
+// HasMaskedContent reports whether the report hides a line or a file because it may be private.
 func (r *Report) HasMaskedContent() bool {
 	return slices.ContainsFunc(r.Files, func(f File) bool {
 		return f.Note == privateContentNote || f.Note == removedContentNote ||

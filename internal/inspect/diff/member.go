@@ -15,17 +15,19 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// Member is a node or a pool as its boot config describes it. It comes from an output folder, a plan or golden files.
+// Member is a node or a pool, as described by its boot config. It is built from an output directory, a plan or golden
+// files.
 type Member struct {
 	Name string
 	Pool bool
-	// Architecture is empty if it is not known.
+	// Architecture is empty if it is unknown.
 	Architecture string
-	// Files are the paths of its files on the machine. Only those of control planes are needed.
+	// Files lists the paths of the files on the machine. It is required only for control planes.
 	Files []string
-	// Read returns the contents of such a file. They are empty if they are not known.
+	// Read returns the contents of a file on the machine. The contents are empty if they are unknown.
 	Read func(onMachine string) ([]byte, error)
-	// Labels are those that a control plane sets on the machines of a pool. They are nil if the pool has no grant.
+	// Labels are the labels that a control plane sets on the Nodes of a pool. They are nil if the pool has no grant
+	// file.
 	Labels map[string]string
 }
 
@@ -33,7 +35,7 @@ func (m Member) hasFile(file string) bool { return slices.Contains(m.Files, file
 
 func (m Member) isControlPlane() bool { return m.hasFile(plan.InitFile) }
 
-// MembersFromDir returns the machines in an output folder.
+// MembersFromDir returns the nodes and pools in an output directory.
 func MembersFromDir(dir string, written outdir.Manifest) []Member {
 	all := newComparison(dir, nil, nil, written, nil).membersFromDir()
 	for i, m := range all {
@@ -42,7 +44,7 @@ func MembersFromDir(dir string, written outdir.Manifest) []Member {
 	return all
 }
 
-// membersFromDir returns the machines in the output folder.
+// membersFromDir returns the nodes and pools in the output directory.
 func (c *comparison) membersFromDir() (all []Member) {
 	files := map[string][]string{}
 	for name := range c.written {
@@ -68,7 +70,7 @@ func (c *comparison) membersFromDir() (all []Member) {
 	return all
 }
 
-// MembersFromPlans returns the machines of the spec, in its order.
+// MembersFromPlans returns a Member for each planned node and pool, in the order of the spec.
 func MembersFromPlans(machines []plan.Machine) (all []Member) {
 	for _, planned := range machines {
 		files := slices.Clone(planned.Config.Files)
@@ -100,19 +102,19 @@ func labelsFromPoolGrant(m Member) map[string]string {
 	}
 	grant, err := m.Read(plan.GrantFile)
 	if err != nil {
-		return nil // as in a dry run
+		return nil // a dry run has no grant file
 	}
 	labels := map[string]string{}
 	maps.Copy(labels, credential.ParseUnverifiedLabels(grant))
 	return labels
 }
 
-// clusterSnapshot is the machines of one run of gen.
+// clusterSnapshot holds the nodes and pools of one gen run, grouped by role.
 type clusterSnapshot struct {
 	all, controlPlanes, pools []Member
-	// workers include the pools.
+	// workers includes the pools.
 	workers []Member
-	// parsedControlPlanes calls parseControlPlanes, once.
+	// parsedControlPlanes returns the cached result of parseControlPlanes.
 	parsedControlPlanes func() ([]parsedControlPlane, error)
 }
 
@@ -132,7 +134,7 @@ func newClusterSnapshot(members []Member) (c clusterSnapshot) {
 	return c
 }
 
-// findMember returns the member with a name.
+// findMember returns the member with the given name.
 func findMember(members []Member, name string) (Member, bool) {
 	i := slices.IndexFunc(members, func(m Member) bool { return m.Name == name })
 	if i < 0 {

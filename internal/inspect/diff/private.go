@@ -12,7 +12,8 @@ import (
 	"muster/internal/plan"
 )
 
-// FindPrivateFiles returns what a tree has and its redacted render lacks. A later comparison masks that text.
+// FindPrivateFiles returns the files and lines that are in the generated output but not in its redacted render. The
+// output directory records the result, so that a later gen diff can mask this text.
 func FindPrivateFiles(tree, redacted []outdir.File) map[string]outdir.PrivateFile {
 	public := map[string]outdir.File{}
 	for _, f := range redacted {
@@ -41,13 +42,15 @@ func FindPrivateFiles(tree, redacted []outdir.File) map[string]outdir.PrivateFil
 	return private
 }
 
-// hasPrintableLines is false for the files that a comparison only describes.
+// hasPrintableLines reports whether gen diff prints a file's lines. Boot configs, binaries and similar files are only
+// summarized.
 func hasPrintableLines(name string) bool {
 	_, isProgram := layout.BinaryArchitecture(name)
 	return !isDocument(name) && !layout.IsSeedOrInstallScript(name) && !isProgram && !layout.IsFetchedByDigest(name)
 }
 
-// MachinesWithPrivateSettings returns the directories of the machines whose settings differ in the redacted render.
+// MachinesWithPrivateSettings returns the directories of the machines whose settings differ between the real and the
+// redacted render.
 func MachinesWithPrivateSettings(machines, redacted []plan.Machine) (dirs []string) {
 	public := map[string][]byte{}
 	for _, m := range redacted {
@@ -62,10 +65,11 @@ func MachinesWithPrivateSettings(machines, redacted []plan.Machine) (dirs []stri
 	return dirs
 }
 
-// OldPrivateWords returns the words that only the private text of the folder dir has. Messages about a change quote old values,
-// whose source may be gone. recorded is nil if any old text may have been private.
+// OldPrivateWords returns the words that occur only in the private text of the output directory. They are needed
+// because messages about a change quote old values, whose source file may no longer exist. If recorded is nil, all old
+// text is treated as private.
 func OldPrivateWords(dir string, written []outdir.Entry, recorded *outdir.Privacy, tree []outdir.File) redact.PrivateWords {
-	private, public := map[string]bool{}, map[string]bool{} // many machines have the same texts
+	private, public := map[string]bool{}, map[string]bool{} // use sets, because many machines have identical files
 	for _, f := range tree {
 		if hasPrintableLines(f.Path) {
 			public[f.Path] = true
@@ -83,7 +87,7 @@ func OldPrivateWords(dir string, written []outdir.Entry, recorded *outdir.Privac
 			continue
 		}
 		text, err := folder.onDisk(e.Path)
-		if err != nil || !isText(text) { // no message can quote it
+		if err != nil || !isText(text) { // no message can quote an unreadable or binary file
 			continue
 		}
 		private[e.Path] = true
@@ -96,7 +100,7 @@ func OldPrivateWords(dir string, written []outdir.Entry, recorded *outdir.Privac
 	return redact.NewPrivateWords(join(private), join(public))
 }
 
-// HideWords masks words in the messages of the report.
+// HideWords masks private words in the report's Warnings and NotApplied.
 func (r *Report) HideWords(words redact.PrivateWords) {
 	for _, messages := range [][]string{r.Warnings, r.NotApplied} {
 		for i, message := range messages {

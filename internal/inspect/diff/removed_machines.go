@@ -9,8 +9,8 @@ import (
 	"muster/internal/plan"
 )
 
-// RemovedMachines returns the nodes and pools that the folder dir has and the spec has no more, with what to do about each. Their
-// credentials stay valid when gen removes their boot configs.
+// RemovedMachines returns the nodes and pools that are in the output directory but no longer in the spec, with advice
+// for each. Their credentials remain valid after gen deletes their boot configs.
 func RemovedMachines(dir string, written outdir.Manifest, machines []plan.Machine, hints hint.Formatter) []Machine {
 	c := newComparison(dir, nil, machines, written, hints)
 	c.recordRemovedMachines(c.change.replacesAllControlPlanes())
@@ -19,7 +19,7 @@ func RemovedMachines(dir string, written outdir.Manifest, machines []plan.Machin
 
 func (c *comparison) recordRemovedMachines(abandoned bool) {
 	for _, folder := range slices.Sorted(maps.Keys(c.known)) {
-		if folder != "" && !c.planned[folder] { // "" has the files of no machine
+		if folder != "" && !c.planned[folder] { // the key "" holds the files that belong to no machine
 			c.mean(folder, Gone, c.gone(folder, abandoned))
 		}
 	}

@@ -13,14 +13,15 @@ import (
 	"muster/internal/outdir/layout"
 )
 
-// elfMachineTypes are the machine types in an ELF file, by architecture (a GOARCH value).
+// elfMachineTypes maps an architecture (a GOARCH value) to its ELF machine type.
 var elfMachineTypes = map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}
 
-// ExtractRendezvousBinary returns the control planes' program for an architecture, packed with gzip, as the documents in the folder
-// dir have it. It looks in the documents, on the boot media and in the served folder, and returns nil if none has it.
+// ExtractRendezvousBinary returns the gzip-compressed rendezvous binary for an architecture from the output directory
+// dir. It searches the files to be served, the boot configs and the seed ISOs, and returns nil if it finds no binary.
 //
-// It serves a gen that was built by Go alone. The program's digest and bytes are in several of a control plane's files,
-// so without it gen diff could not tell that such a folder is up to date, and would end with 1.
+// A gen that was built with plain go build has no rendezvous binary, and needs this function. Several control plane
+// files contain the binary or its digest. Without the binary, gen diff would report an up-to-date directory as
+// changed, and exit with 1.
 func ExtractRendezvousBinary(dir, architecture string) []byte {
 	written, err := outdir.Read(dir)
 	if err != nil {
@@ -59,7 +60,7 @@ func ExtractRendezvousBinary(dir, architecture string) []byte {
 	return nil
 }
 
-// isBinaryForArchitecture reports whether a packed file is a program for an architecture.
+// isBinaryForArchitecture reports whether gzip-compressed data is an ELF binary for the given architecture.
 func isBinaryForArchitecture(architecture string, packed []byte) bool {
 	r, err := gzip.NewReader(bytes.NewReader(packed))
 	if err != nil {
@@ -73,10 +74,10 @@ func isBinaryForArchitecture(architecture string, packed []byte) bool {
 	return err == nil && program.Machine == elfMachineTypes[architecture]
 }
 
-// isoSectorSize is the size of a medium's sectors, in bytes. Each file begins at one.
+// isoSectorSize is the sector size of an ISO image in bytes. Every file starts at a sector boundary.
 const isoSectorSize = 2048
 
-// findBinaryInSeedISO finds the program among the files of a boot medium.
+// findBinaryInSeedISO returns the compressed rendezvous binary from a seed ISO, or nil if the ISO does not contain it.
 func findBinaryInSeedISO(architecture string, seedISO []byte) []byte {
 	for at := 0; at < len(seedISO); at += isoSectorSize {
 		rest := bytes.NewReader(seedISO[at:])
@@ -84,7 +85,7 @@ func findBinaryInSeedISO(architecture string, seedISO []byte) []byte {
 		if err != nil {
 			continue
 		}
-		r.Multistream(false) // what follows the file is not its own
+		r.Multistream(false) // stop at the end of this file's gzip stream
 		if _, err := io.Copy(io.Discard, r); err != nil {
 			continue
 		}

@@ -13,10 +13,11 @@ import (
 	"muster/internal/outdir/layout"
 )
 
-// maxChangesPerLine is how many changes of a machine the summary names.
+// maxChangesPerLine is the number of changed items after which a summary line is abbreviated.
 const maxChangesPerLine = 4
 
-// PrintSummary writes a short report: the cause, and one line for all machines with the same changes. The error is w's.
+// PrintSummary writes a short report: the cause, and one line for each group of machines with the same changes. It
+// fails only if writing to w fails.
 func PrintSummary(w io.Writer, r *Report, color bool) error {
 	if !r.Differs() {
 		return nil
@@ -36,7 +37,7 @@ func PrintSummary(w io.Writer, r *Report, color bool) error {
 			continue
 		}
 		if m.Effect != NextFirstBoot && m.Effect != NextCluster && m.Effect != Nothing {
-			changed = nil // the machine as a whole comes or goes
+			changed = nil // the whole machine is added or removed
 		}
 		g := machineGroup{changed: changed, effect: m.Effect, meaning: strings.ReplaceAll(m.Meaning, m.Folder, "FOLDER")}
 		key := g.key(m.Folder)
@@ -61,7 +62,8 @@ func PrintSummary(w io.Writer, r *Report, color bool) error {
 
 func isMachineDir(folder string) bool { return strings.Contains(folder, "/") }
 
-// changedItemsByMachine names what differs for each machine: paths on it, and other parts of its document.
+// changedItemsByMachine returns the names of each machine's changed items: file paths, and other parts of its boot
+// config.
 func (r *Report) changedItemsByMachine() map[string][]string {
 	all := map[string][]string{}
 	for _, f := range r.Files {
@@ -97,7 +99,8 @@ func (r *Report) changedItemsByMachine() map[string][]string {
 	return all
 }
 
-// changedItemNames returns what the descriptions of a document are about.
+// changedItemNames extracts the names of the changed items, such as a path or "user ops", from the lines of
+// File.Words.
 func changedItemNames(words []string) (parts []string) {
 	for _, line := range words {
 		fields := strings.Fields(line[1:])
@@ -116,15 +119,16 @@ func changedItemNames(words []string) (parts []string) {
 	return parts
 }
 
-// machineGroup are machines with the same changes.
+// machineGroup is a set of machines that have the same changes.
 type machineGroup struct {
 	dirs    []string
 	changed []string
 	effect  Effect
-	meaning string // with FOLDER for the machine's
+	meaning string // the machine's directory is replaced with the word FOLDER
 }
 
-// key is the same for the machines of a group. One that has left the spec is alone, because it has its own command to run.
+// key returns a string that is equal for machines with the same changes. A machine that was removed from the spec gets
+// a unique key, because the suggested command includes its name.
 func (g *machineGroup) key(folder string) string {
 	if g.effect == Gone {
 		return folder
@@ -132,7 +136,7 @@ func (g *machineGroup) key(folder string) string {
 	return fmt.Sprintf("%s %q %q", g.effect, g.meaning, g.changed)
 }
 
-// String is the line of a group. all is the number of machines.
+// String returns the group's line in the summary. all is the total number of machines.
 func (g *machineGroup) String(all int) string {
 	changed := g.changed
 	if more := len(changed) - maxChangesPerLine; more > 1 {
@@ -169,7 +173,8 @@ func (g *machineGroup) describeMachines(all int) string {
 	}
 }
 
-// effectSuffix follows the list of changes, unless they are ordinary changes of a machine.
+// effectSuffix returns the explanation that follows the list of changes. It is empty for ordinary changes to a
+// machine.
 func (g *machineGroup) effectSuffix() string {
 	if g.effect == NextFirstBoot {
 		if start := strings.Index(g.meaning, alsoClusterWide); start >= 0 {
@@ -180,7 +185,8 @@ func (g *machineGroup) effectSuffix() string {
 	return "; " + strings.TrimPrefix(g.meaning, "nothing: ")
 }
 
-// FilterByMachine keeps what is about one node or pool, by its name or folder. It reports whether there is one.
+// FilterByMachine reduces the report to the node or pool with the given name or directory. It returns false if there
+// is none.
 func (r *Report) FilterByMachine(name string) bool {
 	is := func(folder string) bool {
 		return folder == name || folder == layout.MachineDir(false, name) || folder == layout.MachineDir(true, name)
@@ -193,7 +199,7 @@ func (r *Report) FilterByMachine(name string) bool {
 	return len(r.Machines) > 0
 }
 
-// printCause prints the first line of both forms.
+// printCause prints the cause of the differences. Both the summary and the full diff begin with it.
 func (p *printer) printCause(c *Cause) {
 	if c != nil {
 		p.line(terminal.Bold, c.Meaning)

@@ -9,26 +9,27 @@ import (
 	"muster/internal/plan"
 )
 
-// BreakingChangesSinceRender are the Dangers for the cluster that was made with the boot configs in the folder dir. gen has to look before
-// it writes, because the old boot configs are gone afterwards.
+// BreakingChangesSinceRender returns the breaking changes between the boot configs in the output directory and the
+// planned machines. Call it before writing the output, which replaces the old boot configs.
 func BreakingChangesSinceRender(dir string, written outdir.Manifest, machines []plan.Machine, hints hint.Formatter) []string {
 	return newComparison(dir, nil, machines, written, hints).change.breakingChanges()
 }
 
-// BreakingChanges returns what threatens a cluster that was made with the boot configs of before, if machines boot with those of
-// now. The members of now are in the order of the spec. gen, gen diff and gen golden all warn of it. It begins with
-// what gen apply refuses, which package plan lists.
+// BreakingChanges returns a warning for each change that could break a cluster created from the boot configs in
+// before, if machines boot with those in now. The members in now must be in the order of the spec. The list begins
+// with the changes that gen apply refuses, which package plan defines. gen, gen diff and gen golden all print these
+// warnings.
 func BreakingChanges(before, now []Member, hints hint.Formatter) []string {
 	return clusterChange{newClusterSnapshot(before), newClusterSnapshot(now), hints}.breakingChanges()
 }
 
-// clusterChange leads from a cluster that may run to the one of the spec.
+// clusterChange pairs the previous state of a cluster, which may be running, with the state that the spec describes.
 type clusterChange struct {
 	before, now clusterSnapshot
 	hints       hint.Formatter
 }
 
-// warnings are those of gen diff, whose exit code does not depend on them.
+// warnings returns the warnings that gen diff prints. They do not affect its exit code.
 func (c clusterChange) warnings() []string {
 	return append(c.breakingChanges(), c.scriptBundleWarnings()...)
 }
@@ -56,7 +57,8 @@ func (c clusterChange) breakingChanges() []string {
 	return all
 }
 
-// controlPlanesUnknownToKeepalived returns the control planes that are added to others with kubernetes.virtualIP.
+// controlPlanesUnknownToKeepalived returns the control planes that are being added to a cluster that uses
+// kubernetes.virtualIP. The running keepalived instances do not have them as peers yet.
 func (c clusterChange) controlPlanesUnknownToKeepalived() (added []string) {
 	others := false
 	for _, m := range c.now.controlPlanes {
@@ -74,7 +76,7 @@ func (c clusterChange) controlPlanesUnknownToKeepalived() (added []string) {
 	return added
 }
 
-// removedControlPlanes returns the control planes that the spec no longer has as such.
+// removedControlPlanes returns the names of the old control planes that are no longer control planes in the spec.
 func (c clusterChange) removedControlPlanes() (names []string) {
 	for _, m := range c.before.controlPlanes {
 		if _, kept := findMember(c.now.controlPlanes, m.Name); !kept {
@@ -84,15 +86,18 @@ func (c clusterChange) removedControlPlanes() (names []string) {
 	return names
 }
 
-// replacesAllControlPlanes reports whether there were control planes, and the spec has none of them. The new control planes would know
-// nobody of the cluster.
+// replacesAllControlPlanes reports whether the spec keeps none of the previous control planes. The new control planes
+// would then have no member of the existing cluster to contact.
 func (c clusterChange) replacesAllControlPlanes() bool {
 	return len(c.before.controlPlanes) > 0 && len(c.removedControlPlanes()) == len(c.before.controlPlanes)
 }
 
-// secondClusterWarning says when and why the new control planes would make another cluster, and what to write instead. It is
-// empty if they would not. The first control plane of the spec makes a cluster when a majority, itself included,
-// knows of none. It waits for an old control plane, unless it is new itself and the new ones alone are a majority.
+// secondClusterWarning returns a warning with a fix if the new control planes could create a second cluster, and ""
+// otherwise.
+//
+// The first control plane in the spec creates a cluster when a majority of the control planes, including itself, knows
+// of no existing cluster. It therefore waits for an old control plane, unless it is new itself and the new control
+// planes alone form a majority.
 func (c clusterChange) secondClusterWarning() string {
 	if c.replacesAllControlPlanes() {
 		return "a second cluster: the spec keeps no control plane of the old one; keep one of them in the spec until a new one has joined"
