@@ -10,8 +10,8 @@ import (
 	"muster/internal/outdir/layout"
 )
 
-// maskPrivateValues hides the private parts of the explanation of a file. A value is hidden if all lines that depend on it are, because
-// defaults and profiles copy private values.
+// maskPrivateValues hides the private parts of a file's explanation. A value is also hidden if all lines that depend
+// on it are private, because defaults and profiles may copy private values.
 func (e *explainer) maskPrivateValues(data []byte) {
 	if e.Policy.Reveal {
 		return

@@ -8,7 +8,8 @@ import (
 	"muster/internal/spec"
 )
 
-// listSnippetSources names the machine's snippets, without their texts.
+// listSnippetSources adds the position and file name of each of the machine's snippets to the explanation, without
+// their contents.
 func (e *explainer) listSnippetSources() {
 	own, _ := e.machine.Target.Snippets(e.machine.Profile.Format.V)
 	for _, s := range own {
@@ -16,7 +17,7 @@ func (e *explainer) listSnippetSources() {
 	}
 }
 
-// explainSnippetLine explains a line of user-data if it is a snippet's, and reports whether it is.
+// explainSnippetLine explains the requested user-data line if it comes from a snippet, and returns false otherwise.
 func (e *explainer) explainSnippetLine(userData []byte) bool {
 	line := cloudinit.LineInSnippet(userData, e.out.Line)
 	if line == 0 {
