@@ -1,5 +1,5 @@
-// Package field looks up the fields of a spec by name. It reads the JSON Schema, so it says what editors and the
-// reference say.
+// Package field looks up the documentation of spec fields by name, for gen help FIELD. It reads the spec's JSON
+// Schema, so its descriptions match those in editors and in the reference. Start reading at Find.
 package field
 
 import (
@@ -19,30 +19,30 @@ type Field struct {
 	Type        string `json:"type"`
 	Description string `json:"description"`
 	Required    bool   `json:"required"`
-	// Values are all that the field takes, if they are few.
+	// Values lists the allowed values if the field is an enum.
 	Values  []string `json:"values,omitempty"`
 	Default any      `json:"default,omitempty"`
 	Example any      `json:"example,omitempty"`
-	// Keys are those of a block, without the unlisted ones.
+	// Keys lists the nested fields of a block, except those with the struct tag unlisted.
 	Keys []Key `json:"keys,omitempty"`
 }
 
-// Key is a field in a block.
+// Key is the name and short description of a field inside a block.
 type Key struct {
 	Name    string `json:"name"`
 	Summary string `json:"summary"`
 }
 
-// Summary is the first sentence of the description.
+// Summary returns the first sentence of the description.
 func (f Field) Summary() string { return firstSentence(f.Description) }
 
-// Name is the last key of the path.
+// Name returns the last key of the field's path.
 func (f Field) Name() string { return f.Path[strings.LastIndex(f.Path, ".")+1:] }
 
-// NotFoundError is the error for a name that no field has.
+// NotFoundError is returned if no field has the requested name.
 type NotFoundError struct {
 	Name string
-	// Suggestions are the paths of the fields that may have been meant.
+	// Suggestions are the paths of fields with a similar name.
 	Suggestions []string
 }
 
@@ -53,8 +53,9 @@ func (u *NotFoundError) Error() string {
 	return fmt.Sprintf("the spec has no field %q, did you mean %s?", u.Name, strings.Join(u.Suggestions, " or "))
 }
 
-// Find returns the fields that a name can mean: a path as messages print it, or the end of one, in any case. A whole
-// path means only one field, also without "spec.". A setting that roles, nodes and pools can have too is returned once.
+// Find returns the fields that match a name, ignoring case. The name is a path as error messages print it, or a suffix
+// of such a path. A full path, with or without "spec.", matches exactly one field. A setting that also exists for
+// roles, nodes and pools is returned only once.
 func Find(name string) ([]Field, error) {
 	fields, err := loadAllFields()
 	if err != nil {
@@ -69,7 +70,7 @@ func Find(name string) ([]Field, error) {
 	if found := findByPathSuffix(wanted, fields); len(found) > 0 {
 		return found, nil
 	}
-	for word, meant := range (spec.Cluster{}).OtherWords().Anywhere.Meant { // such as vip for kubernetes.virtualIP
+	for word, meant := range (spec.Cluster{}).OtherWords().Anywhere.Meant { // synonyms, such as vip for kubernetes.virtualIP
 		if decode.PlainSpelling(word) != decode.PlainSpelling(name) {
 			continue
 		}
@@ -80,17 +81,18 @@ func Find(name string) ([]Field, error) {
 	return nil, &NotFoundError{Name: name, Suggestions: suggestSimilarPaths(wanted, fields)}
 }
 
-// userChosenSegmentPattern matches the parts of a path that people choose: the items of lists, and the keys of maps.
+// userChosenSegmentPattern matches the path segments that the user chooses: list indexes and map keys.
 var userChosenSegmentPattern = regexp.MustCompile(`\[[^\]]*\]|\.` + mapKeyPlaceholder + `\b`)
 
 func normalizePath(path string) string {
 	return strings.ToLower(userChosenSegmentPattern.ReplaceAllString(path, ""))
 }
 
-// scopePrefixPattern matches the beginning of the path of a setting for a role, a node or a pool.
+// scopePrefixPattern matches the path prefix of a setting for a role, a node or a pool.
 var scopePrefixPattern = regexp.MustCompile(`^spec\.(controlPlane|worker|nodes\[\]|pools\[\])\.`)
 
-// findByPathSuffix returns the fields whose path has an end. Of those that say the same in several scopes it returns the widest.
+// findByPathSuffix returns the fields whose path ends with the given suffix. If the same field exists in several
+// scopes, it is returned once, preferably with its cluster-wide path.
 func findByPathSuffix(end string, fields []Field) (found []Field) {
 	seen := map[[2]string]bool{}
 	for _, scoped := range []bool{false, true} {
@@ -108,7 +110,8 @@ func findByPathSuffix(end string, fields []Field) (found []Field) {
 	return found
 }
 
-// suggestSimilarPaths returns a few fields whose name resembles the last key of a path, and prefers those in the same block.
+// suggestSimilarPaths returns the paths of a few fields whose name resembles the last key of wanted. It prefers fields
+// in the same block.
 func suggestSimilarPaths(wanted string, fields []Field) (paths []string) {
 	const most = 4
 	cut := strings.LastIndex(wanted, ".") + 1

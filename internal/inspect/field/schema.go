@@ -11,7 +11,7 @@ import (
 	"muster/internal/spec"
 )
 
-// jsonSchema has those keywords of the spec's JSON Schema that describe a field.
+// jsonSchema holds the JSON Schema keywords that are needed to describe a field.
 type jsonSchema struct {
 	Ref          string `json:"$ref"`
 	Comment      string `json:"$comment"`
@@ -29,7 +29,7 @@ type jsonSchema struct {
 	Definitions map[string]*jsonSchema
 }
 
-// UnmarshalJSON also takes the schema false, which allows nothing.
+// UnmarshalJSON decodes a schema. It also accepts the boolean schema false, which allows no value.
 func (s *jsonSchema) UnmarshalJSON(data []byte) error {
 	if string(data) == "false" {
 		return nil
@@ -43,7 +43,7 @@ func (s *jsonSchema) UnmarshalJSON(data []byte) error {
 // jsonTypeName is the name of a JSON type, or several names joined with "or".
 type jsonTypeName string
 
-// UnmarshalJSON takes a name, or a list of names.
+// UnmarshalJSON decodes a single type name or a list of type names.
 func (t *jsonTypeName) UnmarshalJSON(data []byte) error {
 	var names []string
 	if json.Unmarshal(data, &names) == nil {
@@ -53,10 +53,10 @@ func (t *jsonTypeName) UnmarshalJSON(data []byte) error {
 	return json.Unmarshal(data, (*string)(t))
 }
 
-// mapKeyPlaceholder is in a path where people choose the key.
+// mapKeyPlaceholder represents a user-chosen map key in a field's path.
 const mapKeyPlaceholder = "NAME"
 
-// loadAllFields returns every field at every place where it can be written.
+// loadAllFields returns all fields of the spec, with one entry for each path at which a field can be set.
 func loadAllFields() ([]Field, error) {
 	var root jsonSchema
 	if err := json.Unmarshal(spec.JSONSchema, &root); err != nil {
@@ -65,7 +65,7 @@ func loadAllFields() ([]Field, error) {
 	return root.collectFields(&root, ""), nil
 }
 
-// collectFields returns the fields of a block, and all that are below them.
+// collectFields returns the fields of a block, including all nested fields.
 func (root *jsonSchema) collectFields(block *jsonSchema, path string) (fields []Field) {
 	for _, key := range slices.Sorted(maps.Keys(block.Properties)) {
 		s := block.Properties[key]
@@ -92,7 +92,8 @@ func (root *jsonSchema) collectFields(block *jsonSchema, path string) (fields []
 	return fields
 }
 
-// describeType names the type of a value. If there is a block below its lists and maps, it also returns that, and the way to it.
+// describeType returns a readable name for a schema's type, such as "list of block". If the type is or contains a
+// block, it also returns the block's schema and the path suffix that leads to it, such as "[]".
 func (root *jsonSchema) describeType(s *jsonSchema) (name string, block *jsonSchema, suffix string) {
 	switch {
 	case s.Ref != "":
@@ -105,7 +106,7 @@ func (root *jsonSchema) describeType(s *jsonSchema) (name string, block *jsonSch
 	case s.Items != nil:
 		name, block, suffix = root.describeType(s.Items)
 		return "list of " + name, block, "[]" + suffix
-	case len(s.Properties) > 0: // a map that has only certain keys
+	case len(s.Properties) > 0: // a map with a fixed set of keys
 		name, _, _ = root.describeType(s.Properties[slices.Min(slices.Collect(maps.Keys(s.Properties)))])
 		return "map of " + name, nil, ""
 	case s.Values != nil:
