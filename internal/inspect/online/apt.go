@@ -19,7 +19,7 @@ import (
 	"muster/internal/node"
 )
 
-// aptSourceLinePattern matches: deb [OPTIONS] URL SUITE COMPONENT...
+// aptSourceLinePattern matches a sources.list line: deb [OPTIONS] URL SUITE COMPONENT...
 var aptSourceLinePattern = regexp.MustCompile(`^\s*deb\s+(?:\[([^]]*)]\s*)?(\S+)\s+(\S+)([^#]*)`)
 
 func (m *machineCheck) aptSources() (all []*packageSource) {
@@ -52,10 +52,12 @@ func (m *machineCheck) aptSources() (all []*packageSource) {
 	return all
 }
 
-// aptAuthConfPath is the file of apt_auth.conf(5), and the beginning of its folder's name.
+// aptAuthConfPath is the path of apt's credentials file (see apt_auth.conf(5)), and a prefix of the auth.conf.d
+// directory.
 const aptAuthConfPath = "/etc/apt/auth.conf"
 
-// withAptLogin adds the first login that fits a URL. One without a scheme is only for https.
+// withAptLogin adds the credentials of the first matching auth.conf entry to a URL. An entry without a scheme matches
+// only https.
 func (m *machineCheck) withAptLogin(address string) string {
 	files := m.filesWithPrefix(aptAuthConfPath)
 	slices.SortFunc(files, func(a, b node.File) int { return strings.Compare(a.Path, b.Path) })
@@ -88,10 +90,10 @@ func authEntryMatchesURL(machine, address string) bool {
 	return isServer && strings.HasPrefix(u.Path+"/", entry.Path)
 }
 
-// aptReleaseIndex is the index of an apt source.
+// aptReleaseIndex is the parsed Release or InRelease file of an apt source.
 type aptReleaseIndex struct {
 	text, signature []byte
-	// lists are by their paths from the index.
+	// lists holds the digest and size of each package list, by its path relative to the Release file.
 	lists      map[string]aptIndexEntry
 	byHash     bool
 	validUntil time.Time
@@ -142,7 +144,7 @@ func (m *machineCheck) addDebsForArchitecture(s *packageSource, packages []packa
 	}
 }
 
-// fetchAptRelease reads InRelease, or else Release and Release.gpg. Like apt it goes on after any refusal.
+// fetchAptRelease fetches InRelease. Like apt, it falls back to Release and Release.gpg after any HTTP error response.
 func (m *machineCheck) fetchAptRelease(ctx context.Context, dirURL string, signed bool) (index aptReleaseIndex, err error) {
 	data, err := m.fetchFile(ctx, m.route, joinURL(dirURL, "InRelease"), maxMetadataSize)
 	if isNoAnswer(err) {
@@ -154,7 +156,7 @@ func (m *machineCheck) fetchAptRelease(ctx context.Context, dirURL string, signe
 			return index, inconclusiveErrorf("its InRelease is no signed text")
 		}
 		index = parseAptRelease(block.Bytes)
-		index.signature, _ = io.ReadAll(block.ArmoredSignature.Body) // what is cut off does not verify
+		index.signature, _ = io.ReadAll(block.ArmoredSignature.Body) // a truncated signature fails verification later
 		return index, nil
 	}
 	data, err = m.fetchFile(ctx, m.route, joinURL(dirURL, "Release"), maxMetadataSize)
@@ -179,7 +181,7 @@ func parseAptRelease(text []byte) aptReleaseIndex {
 		if line[0] == ' ' {
 			words := strings.Fields(line)
 			if len(words) == 3 && (field == "SHA256" || field == "SHA512") && index.lists[words[2]].algorithm != "SHA512" {
-				size, _ := strconv.ParseInt(words[1], 10, 64) // the request has a limit too
+				size, _ := strconv.ParseInt(words[1], 10, 64) // a bad size is harmless, because the download has a size limit too
 				index.lists[words[2]] = aptIndexEntry{digest: words[0], algorithm: field, size: size}
 			}
 			continue
@@ -191,14 +193,16 @@ func parseAptRelease(text []byte) aptReleaseIndex {
 		case "Acquire-By-Hash":
 			index.byHash = value == "yes"
 		case "Valid-Until":
-			// apt takes only UTC, under several names. Without a date that can be read, the index does not expire.
+			// apt accepts only UTC, in several spellings. If the date cannot be parsed, the Release file never
+			// expires.
 			index.validUntil, _ = time.Parse("Mon, _2 Jan 2006 15:04:05", strings.TrimRight(strings.TrimSuffix(value, "+0000"), " UTCGMZ"))
 		}
 	}
 	return index
 }
 
-// verifyAptRelease sets the source's refusal if apt would not take its index.
+// verifyAptRelease sets s.refusal if apt would reject the source's Release file because it has expired or has a bad
+// signature.
 func (m *machineCheck) verifyAptRelease(s *packageSource, index aptReleaseIndex, keys map[string]*keyFile) {
 	if !index.validUntil.IsZero() && m.Now.After(index.validUntil) {
 		s.refusal = inconclusiveErrorf("its index was valid until %s, so apt refuses it if the machine's clock is set",
@@ -219,11 +223,12 @@ func (m *machineCheck) verifyAptRelease(s *packageSource, index aptReleaseIndex,
 	}
 }
 
-// compressionSuffixes are the compressions of a list, the fastest to read first.
+// compressionSuffixes are the possible file extensions of a package list, ordered from the fastest to read to the
+// slowest.
 var compressionSuffixes = []string{".gz", ".xz", ".zst", ".bz2", ""}
 
-// readIndexedPackageList reads the first form of a list that the index names and the server has. A list that the index does not name
-// is empty.
+// readIndexedPackageList reads a package list in the first compression format that the Release file lists and the
+// server has. It returns no packages if the Release file does not mention the list.
 func (m *machineCheck) readIndexedPackageList(ctx context.Context, dirURL, list string, index aptReleaseIndex) (packages []packageEntry,
 	err error) {
 	for _, suffix := range compressionSuffixes {
@@ -245,7 +250,8 @@ func (m *machineCheck) readIndexedPackageList(ctx context.Context, dirURL, list 
 			if failure == nil || isNoAnswer(failure) {
 				return packages, failure
 			}
-			if err == nil || errors.Is(err, errNotFound) { // an index also names forms that no server has
+			// prefer other errors, because Release files often list formats that the server lacks.
+			if err == nil || errors.Is(err, errNotFound) {
 				err = failure
 			}
 		}
@@ -253,7 +259,8 @@ func (m *machineCheck) readIndexedPackageList(ctx context.Context, dirURL, list 
 	return nil, err
 }
 
-// readListsWithoutRelease looks for the lists of a source that has no index, which apt takes if it checks no signatures.
+// readListsWithoutRelease reads the package lists of a source that has no Release file. apt accepts such a source if
+// it does not check signatures.
 func (m *machineCheck) readListsWithoutRelease(ctx context.Context, s *packageSource, dirURL string, lists []string) (err error) {
 	for _, list := range lists {
 		if strings.Contains(list, "/binary-all/") {
@@ -306,7 +313,8 @@ func parseAptPackages(from io.Reader) (all []packageEntry, err error) {
 	return all, lines.Err()
 }
 
-// matchesDeb knows NAME, NAME:ARCHITECTURE, NAME=VERSION and NAME/RELEASE.
+// matchesDeb reports whether a package matches a request of the form NAME, NAME:ARCHITECTURE, NAME=VERSION or
+// NAME/RELEASE.
 func matchesDeb(p packageEntry, written string) bool {
 	name, version, hasVersion := strings.Cut(written, "=")
 	name, _, _ = strings.Cut(name, "/")

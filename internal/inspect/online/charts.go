@@ -21,12 +21,12 @@ import (
 	"muster/internal/spec"
 )
 
-// checkCharts is for the charts that Helm pulls.
+// checkCharts checks the charts that Helm pulls from a registry or a repository.
 func (m *machineCheck) checkCharts(ctx context.Context) {
 	forEachParallel(m.Addons, func(a plan.Addon) { m.checkChart(ctx, a) })
 }
 
-// checkChart reports each source that fails before one has the chart, as checkImage does.
+// checkChart tries a chart's sources in order, and reports every source that fails before one provides the chart.
 func (m *machineCheck) checkChart(ctx context.Context, a plan.Addon) {
 	g := finding{m.addonPosition(a), impactDegraded, "the chart " + a.Chart.DigestKey(),
 		"correct its name, version or digest, or copy it there"}
@@ -61,8 +61,9 @@ func (m *machineCheck) checkChart(ctx context.Context, a plan.Addon) {
 	}
 }
 
-// ChartDigest returns the SHA-256 of the file that helm pull saves. It asks the chart's publisher, and then the mirrors,
-// with the CAs and logins of a control plane. mirror is the one that has answered, or "". The spec may have errors.
+// ChartDigest returns the SHA-256 of the archive that helm pull would save. It tries the upstream source first and
+// then the mirrors, using a control plane's CAs and credentials. mirror is the mirror that provided the chart, or ""
+// for upstream. The spec may have validation errors.
 func (c Checker) ChartDigest(ctx context.Context, read *generate.Result, chart spec.ChartRef) (digest, mirror string, err error) {
 	m, err := c.newControlPlaneCheck(read)
 	if err != nil {
@@ -97,7 +98,8 @@ func (c Checker) ChartDigest(ctx context.Context, read *generate.Result, chart s
 	return "", "", errors.New(strings.Join(refusals, ", and "))
 }
 
-// newControlPlaneCheck returns the first control plane of a spec without plans. It takes this computer's proxy, and not the spec's.
+// newControlPlaneCheck returns a machineCheck for the first control plane of a spec whose machines have not been
+// planned. It uses this computer's proxy instead of the spec's proxy.
 func (c Checker) newControlPlaneCheck(read *generate.Result) (*machineCheck, error) {
 	targets := read.Cluster.Targets()
 	first := slices.IndexFunc(targets, spec.Target.IsControlPlane)
@@ -112,13 +114,13 @@ func (c Checker) newControlPlaneCheck(read *generate.Result) (*machineCheck, err
 		if err != nil {
 			return nil, err
 		}
-		certificates, _, _ := spec.ExtractCertificates(data) // gen check reports a file without one
+		certificates, _, _ := spec.ExtractCertificates(data) // gen check reports a file that has no certificate
 		m.route.cas += string(certificates)
 	}
 	return m, nil
 }
 
-// checkCredentialFilesReadable returns an error if the CA or password of a server cannot be read.
+// checkCredentialFilesReadable returns an error if the CA file or the password file for a server cannot be read.
 func (m *machineCheck) checkCredentialFilesReadable(server string) error {
 	_, settings, _ := m.Target.FindRegistryByURL(server)
 	for _, name := range []spec.Value[string]{settings.CA, settings.Password.Source} {
@@ -150,7 +152,8 @@ func (m *machineCheck) chartDigest(ctx context.Context, source spec.ChartSource)
 	return m.chartDigestFromRegistry(ctx, e, source.ChartRef)
 }
 
-// chartLayerMediaTypes are the media types of the layer that is the packed chart. Source: pkg/registry of Helm 4.2.
+// chartLayerMediaTypes are the media types of the OCI layer that holds the chart archive. Source: pkg/registry of Helm
+// 4.2.
 var chartLayerMediaTypes = []string{"application/vnd.cncf.helm.chart.content.v1.tar+gzip", "application/tar+gzip"}
 
 var layerDigestPattern = regexp.MustCompile(`^sha256:([0-9a-f]{64})$`)
@@ -171,7 +174,7 @@ func (m *machineCheck) chartDigestFromRegistry(ctx context.Context, e registryEn
 		return "", err
 	}
 	digests := manifest.chartDigests()
-	for _, listed := range manifest.Manifests { // the tag is an OCI index
+	for _, listed := range manifest.Manifests { // the tag points to an OCI index
 		child, err := m.fetchOCIMetadata(ctx, e, repository, "manifests/"+listed.Digest)
 		if err != nil {
 			return "", err
@@ -184,7 +187,7 @@ func (m *machineCheck) chartDigestFromRegistry(ctx context.Context, e registryEn
 	case 1:
 		return digests[0], nil
 	}
-	// Helm downloads them in parallel, and keeps the last one.
+	// Helm downloads all charts of the tag in parallel, and keeps the last one.
 	return "", fmt.Errorf("%s has several charts under this tag, and Helm may pull any of them", e.host())
 }
 
@@ -198,7 +201,8 @@ func (d ociMetadata) chartDigests() (digests []string) {
 	return digests
 }
 
-// chartDigestFromRepository hashes the download, because the digests in an index are sometimes wrong, and Helm ignores that.
+// chartDigestFromRepository downloads a chart from a Helm repository and hashes it. The digests in index.yaml are not
+// used, because they are sometimes wrong and Helm ignores them.
 func (m *machineCheck) chartDigestFromRepository(ctx context.Context, e registryEndpoint, chart spec.ChartRef) (string, error) {
 	q := httpRequest{route: e.route, url: joinURL(e.url, "index.yaml"), authorization: e.login, limit: 4 * m.MaxListSize}
 	text, err := m.fetchFullBody(ctx, q)
@@ -216,9 +220,9 @@ func (m *machineCheck) chartDigestFromRepository(ctx context.Context, e registry
 	if inRegistry := spec.NewChartRef(listed, "", ""); inRegistry.Known() {
 		inRegistry.Version = cmp.Or(inRegistry.Version, chart.Version)
 		sources := m.Target.ChartSources(inRegistry)
-		return m.chartDigest(ctx, sources[len(sources)-1]) // Helm follows the index, past any mirror
+		return m.chartDigest(ctx, sources[len(sources)-1]) // Helm follows the URL in the index and bypasses mirrors
 	}
-	base, _ := url.Parse(q.url) // it has answered
+	base, _ := url.Parse(q.url) // cannot fail: this URL was just fetched
 	address, err := base.Parse(listed)
 	if err != nil {
 		return "", fmt.Errorf("%s has no valid URL for it", q.url)
@@ -230,7 +234,8 @@ func (m *machineCheck) chartDigestFromRepository(ctx context.Context, e registry
 	return m.hashChartArchive(ctx, q)
 }
 
-// findChartURLInIndex chooses as Helm does: the same text, or else the same version with another v or build.
+// findChartURLInIndex returns the download URL of a chart version. Like Helm, it prefers an exact match, and otherwise
+// ignores a "v" prefix and build metadata.
 func findChartURLInIndex(entries []decode.HelmIndexEntry, version string) (string, error) {
 	if len(entries) == 0 {
 		return "", errors.New("has no chart of this name")

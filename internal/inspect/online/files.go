@@ -18,8 +18,9 @@ import (
 	"muster/internal/plan/mirror"
 )
 
-// The largest files whose digests are compared. Of larger ones only the beginning is read. Manifests are needed whole,
-// for their images, and charts have the same limit.
+// These are the size limits for downloading a file completely and verifying its digest. Only the beginning of a larger
+// file is read. Manifests have a higher limit, because gen must parse them to find their container images. Charts use
+// the same limit.
 const (
 	maxSmallFileSize = 256 << 10
 	maxManifestSize  = 8 << 20
@@ -31,16 +32,17 @@ func isURLSetting(setting string) bool {
 	return strings.HasSuffix(setting, "_URL") || strings.HasSuffix(setting, "_URLS")
 }
 
-// remoteFile is something that a machine fetches by its URL. digest may be empty.
+// remoteFile is a file that a machine downloads from a URL. digest may be empty.
 type remoteFile struct {
 	url, digest string
 	limit       int64
 	impact      findingImpact
 }
 
-// remoteFiles returns the URLs of all settings, so that a new one is checked without a change here.
+// remoteFiles returns the files that the machine downloads. It scans all settings whose names end in _URL or _URLS, so
+// a new setting is checked automatically.
 func (m *machineCheck) remoteFiles() (all []remoteFile) {
-	ofNetwork, _ := strconv.Atoi(m.setting("ADDONS_OF_NETWORK")) // 0 without add-ons
+	ofNetwork, _ := strconv.Atoi(m.setting("ADDONS_OF_NETWORK")) // the number of CNI add-ons, or 0 if the setting is missing
 	for name, urls := range m.settings {
 		if !isURLSetting(name) || slices.Contains([]string{"KEY_URLS", "RENDEZVOUS_URL", "FILES_URL"}, name) {
 			continue
@@ -52,7 +54,8 @@ func (m *machineCheck) remoteFiles() (all []remoteFile) {
 			if name == "ADDON_URLS" {
 				f.limit = maxManifestSize
 			}
-			if (name == "ADDON_URLS" || name == "HELM_URL") && i >= ofNetwork { // nodes are Ready before the other add-ons
+			// Nodes become Ready without the add-ons that follow the CNI plugin.
+			if (name == "ADDON_URLS" || name == "HELM_URL") && i >= ofNetwork {
 				f.impact = impactDegraded
 			}
 			all = append(all, f)
@@ -92,7 +95,8 @@ func (m *machineCheck) checkFiles(ctx context.Context) {
 	})
 }
 
-// filePosition also knows the charts of the CNI plugin, whose URLs follow from its version.
+// filePosition returns the position in the spec that causes a download. It also handles the CNI plugin's charts, whose
+// URLs are derived from the plugin's version.
 func (m *machineCheck) filePosition(address string) problem.At {
 	if i := slices.IndexFunc(m.Addons, func(a plan.Addon) bool { return a.URL == address }); i >= 0 {
 		return m.addonPosition(m.Addons[i])
@@ -111,7 +115,7 @@ func (m *machineCheck) addonPosition(a plan.Addon) problem.At {
 	return at.Or(s.CNI.At).Or(m.profilePosition())
 }
 
-// uploadedFileURLs returns the URLs of what gen writes, and people upload.
+// uploadedFileURLs returns the URLs of the generated files that the user must upload to a web server.
 func (m *machineCheck) uploadedFileURLs() (urls []string) {
 	if address := m.setting("RENDEZVOUS_URL"); address != "" {
 		urls = append(urls, address)
@@ -124,7 +128,8 @@ func (m *machineCheck) uploadedFileURLs() (urls []string) {
 	return urls
 }
 
-// fetchAndVerify returns a small file after comparing its digest. Of a large file that exists it returns nothing.
+// fetchAndVerify downloads a file, verifies its digest, and returns its contents. For a file larger than f.limit, it
+// checks only that the file exists, and returns nil.
 func (m *machineCheck) fetchAndVerify(ctx context.Context, f remoteFile) ([]byte, error) {
 	a, err := m.fetchPrefix(ctx, m.route, f.url, f.limit)
 	if err != nil {
@@ -142,7 +147,7 @@ func (m *machineCheck) fetchAndVerify(ctx context.Context, f remoteFile) ([]byte
 	return nil, nil
 }
 
-// hasDigest compares a SHA-256 or a SHA-512.
+// hasDigest reports whether data has the given SHA-256 or SHA-512 digest.
 func hasDigest(data []byte, digest string) bool {
 	if len(digest) == 2*sha512.Size {
 		return strings.EqualFold(digest, fmt.Sprintf("%x", sha512.Sum512(data)))
@@ -150,8 +155,8 @@ func hasDigest(data []byte, digest string) bool {
 	return strings.EqualFold(digest, fmt.Sprintf("%x", sha256.Sum256(data)))
 }
 
-// imagesOfFetchedManifests returns the images of the manifests that a control plane fetches. checkFiles reports those
-// that are missing.
+// imagesOfFetchedManifests returns the container images in the manifests that a control plane downloads. It ignores
+// missing manifests, which checkFiles reports.
 func (m *machineCheck) imagesOfFetchedManifests(ctx context.Context) (images []mirror.Image) {
 	for _, a := range m.Addons {
 		if a.URL == "" || a.Namespace != "" {
@@ -166,7 +171,8 @@ func (m *machineCheck) imagesOfFetchedManifests(ctx context.Context) (images []m
 	return images
 }
 
-// checkCloudImage asks as gen up and gen serve would, without the machines' proxy.
+// checkCloudImage checks that the profile's cloud image can be downloaded. Like gen up and gen serve, it does not use
+// the machines' proxy.
 func (m *machineCheck) checkCloudImage(ctx context.Context) {
 	if m.beforeBoot {
 		return
@@ -183,7 +189,7 @@ func (m *machineCheck) checkCloudImage(ctx context.Context) {
 	}
 	g := finding{m.profilePosition(), impactDegraded, "the cloud image " + urltext.Hide(named.URL.V),
 		"use an image that you have, or a newer gen"}
-	if m.Target.Platform.Known() || m.Target.Packages.Preinstalled.V { // such machines often boot another image
+	if m.Target.Platform.Known() || m.Target.Packages.Preinstalled.V { // these machines often boot a different image
 		g.impact = impactUncertain
 	}
 	address, err := m.cloudImageURL(ctx, download.Source{URL: named.URL.V, Checksums: named.Checksums.V, SHA256: named.SHA256.V})

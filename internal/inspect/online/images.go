@@ -24,11 +24,12 @@ func (m *machineCheck) checkImages(ctx context.Context, images []mirror.Image) {
 	forEachParallel(images, func(image mirror.Image) { m.checkImage(ctx, image) })
 }
 
-// checkImage asks the mirrors, and then the registry itself. Machines take the first that has the image, but a site
-// with mirrors may not reach the others. So each that fails before is reported too.
+// checkImage looks for a container image in the mirrors, and then in the registry itself. Machines use the first
+// endpoint that has the image. Failures of earlier endpoints are still reported, because a site with mirrors may be
+// unable to reach the later ones.
 func (m *machineCheck) checkImage(ctx context.Context, image mirror.Image) {
 	g := finding{m.imagePosition(image), impactFatal, "the container image " + image.Name, "correct its name or version, or copy it there"}
-	// Another CNI plugin's manifests may have pods that no node needs.
+	// The manifests of a custom CNI plugin may include pods that a Node does not need to become Ready.
 	image.IsAddon = image.IsAddon || (image.At.Known() && m.result.Cluster.Spec.CNI.Manifests.Set)
 	if image.IsAddon {
 		g.impact = impactDegraded
@@ -68,7 +69,7 @@ func (m *machineCheck) checkImage(ctx context.Context, image mirror.Image) {
 		default:
 			refusals = append(refusals, err.Error())
 		}
-		// A pod may have a pull secret, and a selector for nodes of another architecture.
+		// An add-on's pod may have a pull secret, or a node selector for another architecture.
 		if isInconclusive(err) || (image.IsAddon && !errors.Is(err, errNotFound)) {
 			g.impact = impactUncertain
 		}
@@ -78,7 +79,7 @@ func (m *machineCheck) checkImage(ctx context.Context, image mirror.Image) {
 	}
 }
 
-// reachableEndpoints leaves out a registry that has mirrors, if it is outside an air-gapped site.
+// reachableEndpoints drops the upstream registry from the list if it has mirrors and is outside the air-gapped site.
 func (m *machineCheck) reachableEndpoints(all []registryEndpoint) []registryEndpoint {
 	site := m.result.Cluster.Spec.AirGapped
 	last := len(all) - 1
@@ -92,18 +93,18 @@ func (m *machineCheck) imagePosition(image mirror.Image) problem.At {
 	return m.positions.ImagePosition(image.Name).Or(image.At).Or(m.positionInSpec(image.Name))
 }
 
-// registryEndpoint is a URL at which a runtime looks for images.
+// registryEndpoint is a registry or mirror from which a container runtime pulls images.
 type registryEndpoint struct {
-	// url ends where the names of images are appended.
+	// url is the base URL to which a repository name is appended.
 	url   string
 	route networkSettings
-	// login is the header for basic authentication, or empty.
+	// login is the Authorization header for basic authentication, or empty.
 	login string
-	// namespace is the registry for which a mirror is asked. Only containerd sends it.
+	// namespace is the upstream registry, sent to a mirror in the ns parameter. Only containerd sends it.
 	namespace string
-	// withheldFile is a file with its password or CA that is not at hand.
+	// withheldFile is the name of the endpoint's password or CA file if that file is unavailable.
 	withheldFile string
-	// allowHTTPFallback is true if the runtime goes on without TLS.
+	// allowHTTPFallback is true if the runtime retries with plain HTTP when TLS fails.
 	allowHTTPFallback bool
 }
 
@@ -115,7 +116,7 @@ func (e registryEndpoint) host() string {
 	return u.Host
 }
 
-// registryEndpoints returns the mirrors of a registry in their order, and then the registry.
+// registryEndpoints returns the mirrors of a registry in their configured order, followed by the registry itself.
 func (m *machineCheck) registryEndpoints(registry string) (all []registryEndpoint) {
 	registry = spec.NormalizeRegistryName(registry)
 	for _, text := range mirror.RegistryMirrorURLs(m.Machine, registry) {
@@ -141,7 +142,8 @@ func (m *machineCheck) registryEndpoints(registry string) (all []registryEndpoin
 	return append(all, own)
 }
 
-// newRegistryEndpoint adds what the spec says of the host at a URL.
+// newRegistryEndpoint returns the endpoint for a URL, with the CA, credentials and TLS settings that the spec has for
+// its host.
 func (m *machineCheck) newRegistryEndpoint(address url.URL) registryEndpoint {
 	e := registryEndpoint{url: address.String(), route: m.route}
 	_, settings, _ := m.Target.FindRegistryByURL(e.url)
@@ -158,7 +160,7 @@ func (m *machineCheck) newRegistryEndpoint(address url.URL) registryEndpoint {
 		}
 	}
 	if settings.CA.Set {
-		data, _ := m.result.Input.ReadFile(settings.CA.V) // the plan has read it
+		data, _ := m.result.Input.ReadFile(settings.CA.V) // the planner has already read this file without an error
 		certificates, _, _ := spec.ExtractCertificates(data)
 		e.route.cas += string(certificates)
 	}

@@ -18,20 +18,21 @@ import (
 	"muster/internal/base/urltext"
 )
 
-// keyExpiryWarningPeriod is how long before its expiry a key gets a warning.
+// keyExpiryWarningPeriod is how long before a key expires gen starts to warn about it.
 const keyExpiryWarningPeriod = 30 * 24 * time.Hour
 
-// keyFile is a key as the machine will have it.
+// keyFile is an OpenPGP key file on the machine, together with the result of downloading it.
 type keyFile struct {
 	mergedKey
 	url string
-	// err is set if the machine gets no copy from url and its neighbours.
+	// err is set if the key could not be fetched from url. The URLs of other Kubernetes versions may still have
+	// copies.
 	err error
-	// inconclusiveErr is set if a URL that may have another copy gave no answer.
+	// inconclusiveErr is set if a URL that may have another copy of the key did not respond or could not be parsed.
 	inconclusiveErr error
 }
 
-// fetchKeyFiles fetches the machine's keys, and returns them by their paths on the machine.
+// fetchKeyFiles downloads the machine's OpenPGP keys, and returns them by their paths on the machine.
 func (m *machineCheck) fetchKeyFiles(ctx context.Context) map[string]*keyFile {
 	files := map[string]*keyFile{}
 	var all []*keyFile
@@ -61,14 +62,15 @@ func (m *machineCheck) fetchKeyFiles(ctx context.Context) map[string]*keyFile {
 	return files
 }
 
-// minorVersionInURLPattern matches a URL's path up to its last component like v1.37, and what follows it.
+// minorVersionInURLPattern splits a URL around the minor version in its last path component of the form v1.37.
 var minorVersionInURLPattern = regexp.MustCompile(`^([^/]*//[^?#]*/v1\.)([1-9][0-9]{0,2})(/.*)$`)
 
-// maxMinorsToSearch is the number of later minors after which the search for copies ends.
+// maxMinorsToSearch is the maximum number of later Kubernetes minor versions that are searched for copies of a key.
 const maxMinorsToSearch = 30
 
-// fetchKeyCopies does what templates/scripts/keys.sh does. A publisher extends a key only in the repositories that it
-// publishes again, so the URLs of the cluster's minor and of all later ones may have other copies.
+// fetchKeyCopies downloads all copies of a key, as templates/scripts/keys.sh does. Upstream extends a key's expiry
+// only in the repositories that it republishes. The URLs for the cluster's minor version and all later ones may
+// therefore have different copies.
 func (m *machineCheck) fetchKeyCopies(ctx context.Context, f *keyFile) {
 	try := func(address string) error {
 		copies, err := m.fetchMatchingKeys(ctx, address, f.fingerprint)
@@ -83,7 +85,7 @@ func (m *machineCheck) fetchKeyCopies(ctx context.Context, f *keyFile) {
 	if parts == nil || isNoAnswer(f.err) {
 		return
 	}
-	written, _ := strconv.Atoi(parts[2]) // it has up to three digits
+	written, _ := strconv.Atoi(parts[2]) // the pattern matches at most three digits
 	own := m.Version.Minor
 	for minor, missing := own, 0; missing < 2 && minor <= own+maxMinorsToSearch; minor++ {
 		switch err := try(parts[1] + strconv.Itoa(minor) + parts[3]); {
@@ -97,7 +99,8 @@ func (m *machineCheck) fetchKeyCopies(ctx context.Context, f *keyFile) {
 
 var errUnreadableKey = errors.New("gen cannot read it as an OpenPGP key")
 
-// fetchMatchingKeys returns the keys with a fingerprint at a URL. It is an error if there is none.
+// fetchMatchingKeys downloads a key file and returns the keys with the given fingerprint. It returns an error if there
+// are none.
 func (m *machineCheck) fetchMatchingKeys(ctx context.Context, address, fingerprint string) (copies []*openpgp.Entity, err error) {
 	data, err := m.fetchFile(ctx, m.route, address, maxMetadataSize)
 	if err != nil {
@@ -114,13 +117,13 @@ func (m *machineCheck) fetchMatchingKeys(ctx context.Context, address, fingerpri
 	switch {
 	case len(copies) > 0:
 		return copies, nil
-	case err != nil || len(keys) == 0: // gpg reads more kinds of keys
+	case err != nil || len(keys) == 0: // inconclusive, because gpg supports more key types than gen does
 		return nil, inconclusiveError{errUnreadableKey}
 	}
 	return nil, fmt.Errorf("it has the fingerprint %s, and not %s", problem.Names(slices.Compact(others)), fingerprint)
 }
 
-// adviceRenewKey is the advice for a key that no longer fits.
+// adviceRenewKey is the advice for a key that is missing, has expired, or does not match a signature.
 const adviceRenewKey = "under packages.repositories, set gpgKeys to the URL and fingerprint of the current upstream key"
 
 func (m *machineCheck) reportKey(f *keyFile) {
@@ -160,10 +163,12 @@ func displayHost(address string) string {
 	return u.Host
 }
 
-// errKeyUnavailable is for a signature that cannot be judged, for a reason that is reported with the key.
+// errKeyUnavailable means that a signature cannot be verified because a key is unavailable. The key's problem is
+// reported separately.
 var errKeyUnavailable = errors.New("a key is lacking")
 
-// verifyWithKeyFiles judges a signature as the machine would. A nil among the files is a key on the machine's image.
+// verifyWithKeyFiles verifies a signature as the machine would. A nil entry in files represents a key that is part of
+// the OS image.
 func (m *machineCheck) verifyWithKeyFiles(files []*keyFile, signed, signature []byte) error {
 	var keys []mergedKey
 	var inconclusiveErr error

@@ -14,7 +14,7 @@ import (
 	"muster/internal/spec"
 )
 
-// machineCheck is the check of one machine.
+// machineCheck holds the state for checking the downloads of one machine.
 type machineCheck struct {
 	*checkRun
 	BootingMachine
@@ -28,13 +28,14 @@ func (r *checkRun) newMachineCheck(boot BootingMachine) *machineCheck {
 	return m
 }
 
-// deduplicationKey is the same for machines whose checks would be the same, as most workers of a large cluster.
+// deduplicationKey returns a string that is equal for machines that need identical checks, such as most workers of a
+// large cluster.
 func (m *machineCheck) deduplicationKey() string {
 	t := m.Target
 	sum := sha256.New()
 	add := func(values ...any) {
 		for _, value := range values {
-			_, _ = fmt.Fprintf(sum, "%q\n", fmt.Sprint(value)) // a hash takes everything
+			_, _ = fmt.Fprintf(sum, "%q\n", fmt.Sprint(value)) // writing to a hash never fails
 		}
 	}
 	add(t.Role.V, t.Profile.V, t.Architecture.V, t.Platform.V, t.Packages.Preinstalled.V, m.CustomImage, m.runsUserCode(), m.route)
@@ -52,17 +53,17 @@ func (m *machineCheck) deduplicationKey() string {
 	return string(sum.Sum(nil))
 }
 
-// packageManagerPaths have the settings of package managers.
+// packageManagerPaths are the path prefixes of the apt, yum and dnf configuration files.
 var packageManagerPaths = []string{"/etc/apt/", "/etc/yum", "/etc/dnf/"}
 
-// runsUserCode reports whether the spec has commands or units that can change what the machine fetches, or from where.
-// Most units only make the machine trust a CA, but gen cannot tell.
+// runsUserCode reports whether the spec has commands or systemd units that could change what the machine downloads, or
+// from where. Most units only install a CA certificate, but gen cannot know that.
 func (m *machineCheck) runsUserCode() bool {
-	isWritten := func(u spec.Unit) bool { return u.Known() } // gen up adds units of its own
+	isWritten := func(u spec.Unit) bool { return u.Known() } // ignore the units that gen up adds
 	return len(m.Target.Commands.BeforeKubeadm()) > 0 || slices.ContainsFunc(m.Target.Units.Items, isWritten)
 }
 
-// userFilePaths returns the files of the spec whose paths begin in one of some ways.
+// userFilePaths returns the paths of the machine's user-defined files that start with one of the prefixes.
 func (m *machineCheck) userFilePaths(prefixes ...string) (paths []string) {
 	for _, f := range m.Target.Files.Items {
 		if hasAnyPrefix(f.Path.V, prefixes...) {
@@ -82,7 +83,7 @@ func hasAnyPrefix(text string, prefixes ...string) bool {
 
 func (m *machineCheck) setting(name string) string { return itemOrEmpty(m.settings[name], 0) }
 
-// itemOrEmpty returns an item of a list, or "".
+// itemOrEmpty returns list[i], or "" if the list is too short.
 func itemOrEmpty(list []string, i int) string {
 	if i >= len(list) {
 		return ""
@@ -90,7 +91,8 @@ func itemOrEmpty(list []string, i int) string {
 	return list[i]
 }
 
-// positionInSpec returns where the spec writes a URL or name. If it does not, the version or the profile has caused it.
+// positionInSpec returns the position of a URL or name in the spec. If the spec does not contain the text, it returns
+// the position of the Kubernetes version or the profile that causes the download.
 func (m *machineCheck) positionInSpec(text string) problem.At {
 	if at, written := m.positions[text]; written {
 		return at

@@ -1,8 +1,11 @@
-// Package online asks publishers and mirrors, from this computer, for everything that the machines of a spec will fetch:
-// keys, package lists, packages, container images, files and the cloud image. Like package mirror it reads the plans of
-// the machines, and not the spec alone.
+// Package online implements gen check -online. It checks, from this computer, that upstream servers and mirrors have
+// everything that the machines will download: keys, package lists, packages, container images, files and the cloud
+// image. Like package mirror, it reads the machines' plans and not only the spec.
 //
-// An answer that proves a gap is an error. No answer is a warning. What cannot be asked for at all is a notice.
+// A response that proves that something is missing is an error. A server that does not respond is a warning. Anything
+// that cannot be checked from this computer is a notice.
+//
+// Start reading at Checker.CheckSpec.
 package online
 
 import (
@@ -23,48 +26,51 @@ import (
 	"muster/internal/spec"
 )
 
-// Limits say how much a check may cost.
+// Limits bounds the duration and the download sizes of a check.
 type Limits struct {
-	// IdleTimeout is the time for which a server may be silent, and Whole the time for the whole check.
+	// IdleTimeout is how long a server may send no data. TotalTimeout is the time limit for the whole check.
 	IdleTimeout, TotalTimeout time.Duration
-	// RetryInterval is the pause before the second try at a server that is out of order. With 0 there is no second try.
+	// RetryInterval is the delay before the single retry after a transient failure. Zero disables the retry.
 	RetryInterval time.Duration
-	// MaxListSize is the size of the largest list of packages that is read, in bytes.
+	// MaxListSize is the size limit for downloading a package list, in bytes.
 	MaxListSize int64
 }
 
-// ThoroughLimits is for people who have asked for the check. Quick is for those who wait for something else.
+// ThoroughLimits apply when the user explicitly requests the check. QuickLimits apply when the check delays another
+// command.
 var (
 	ThoroughLimits = Limits{IdleTimeout: 20 * time.Second, TotalTimeout: 5 * time.Minute, RetryInterval: 2 * time.Second,
 		MaxListSize: 16 << 20}
 	QuickLimits = Limits{IdleTimeout: 4 * time.Second, TotalTimeout: 15 * time.Second, MaxListSize: 2 << 20}
 )
 
-// maxRequestsPerHost is the number of requests that one server gets at the same time.
+// maxRequestsPerHost is the maximum number of concurrent requests to one server.
 const maxRequestsPerHost = 6
 
-// Network is how this computer reaches servers. The zero value connects directly, and trusts the system's CAs.
+// Network configures how this computer connects to servers. The zero value connects directly, and trusts the CAs of
+// the OS.
 type Network struct {
 	Dial  func(ctx context.Context, network, address string) (net.Conn, error)
 	Roots *x509.CertPool
-	// Proxy is for the cloud image, and for machines whose spec names no proxy.
+	// Proxy is used for the cloud image, and for machines that have no proxy in the spec.
 	Proxy func(*http.Request) (*url.URL, error)
 }
 
-// Checker asks the servers.
+// Checker checks that servers have the files, packages and images that machines download.
 type Checker struct {
 	Limits
 	Network
-	// Now is the time at which keys and lists have to be valid.
+	// Now is the time at which keys and package indexes must be valid.
 	Now time.Time
-	// Progress is called after each request. all grows while answers lead to further requests.
+	// Progress is called as requests start and finish. The total, all, grows as responses lead to further requests.
 	Progress func(done, all int)
 }
 
-// Summary counts what was found to be in order, and the notices and warnings of what was not checked.
+// Summary counts the items that passed the check. Unchecked counts the notices and warnings about items that were not
+// checked.
 type Summary struct{ Keys, Sources, Packages, Images, Files, Unchecked int }
 
-// CheckSpec checks everything for all machines of a spec.
+// CheckSpec checks all downloads of all machines in a spec.
 func (c Checker) CheckSpec(ctx context.Context, result *generate.Result, problems *problem.List) Summary {
 	var all []BootingMachine
 	for _, m := range result.Machines {
@@ -76,33 +82,35 @@ func (c Checker) CheckSpec(ctx context.Context, result *generate.Result, problem
 // BootingMachine is a machine that is about to boot for the first time.
 type BootingMachine struct {
 	plan.Machine
-	// CustomImage is true unless the machine is known to boot a publisher's image. Any other may have what is missing.
+	// CustomImage is true unless the machine is known to boot an upstream OS image. A custom image may already contain
+	// a download that is missing.
 	CustomImage bool
 }
 
-// CheckBeforeBoot checks what some machines fetch, without the cloud image and the files that gen writes for a web server. It
-// reports an error only if a machine is certain not to become Ready, and no notices.
+// CheckBeforeBoot checks the downloads of the given machines, except for the cloud image and the generated files that
+// the user uploads. It reports an error only if a machine certainly cannot become Ready, and reports no notices.
 func (c Checker) CheckBeforeBoot(ctx context.Context, result *generate.Result, machines []BootingMachine, problems *problem.List) {
 	newCheckRun(c, result, problems, true).checkMachines(ctx, machines)
 }
 
-// checkRun is one check.
+// checkRun holds the state that all machines share during one check.
 type checkRun struct {
 	Checker
 	*findingCollector
 	result    *generate.Result
 	positions mirror.SpecPositions
-	// clusterHosts has the names and IP addresses of the cluster's own machines.
+	// clusterHosts is the set of host names and IP addresses that belong to the cluster's machines.
 	clusterHosts map[string]bool
-	// controlPlane is the first one. It stands for the one that installs the add-ons.
+	// controlPlane is the first control plane. It represents whichever control plane installs the add-ons.
 	controlPlane *machineCheck
-	// allNodeImages and controlPlaneImages are the cluster's container images.
+	// allNodeImages are the container images that every node pulls. controlPlaneImages are pulled only by control
+	// planes.
 	allNodeImages, controlPlaneImages []mirror.Image
 
-	// isPinning is true if answers are trusted, and not compared with a digest.
+	// isPinning is true if downloads are trusted in order to learn their digests, instead of being verified.
 	isPinning bool
 
-	// resultCache has what once has made.
+	// resultCache holds the results of memoize.
 	resultCache   sync.Map
 	progressMutex sync.Mutex
 	started, done int
@@ -112,7 +120,8 @@ func newCheckRun(c Checker, result *generate.Result, problems *problem.List, bef
 	r := &checkRun{Checker: c, findingCollector: newFindingCollector(problems, beforeBoot), result: result,
 		positions:    mirror.IndexSpecPositions(result.Cluster),
 		clusterHosts: collectClusterHosts(result.Cluster)}
-	first := slices.IndexFunc(result.Machines, func(m plan.Machine) bool { return m.Target.IsControlPlane() }) // a spec has one
+	// A valid spec always has a control plane.
+	first := slices.IndexFunc(result.Machines, func(m plan.Machine) bool { return m.Target.IsControlPlane() })
 	r.controlPlane = r.newMachineCheck(BootingMachine{Machine: result.Machines[first]})
 	r.allNodeImages, r.controlPlaneImages = mirror.ClusterImages(result.Machines[first])
 	return r
@@ -143,7 +152,8 @@ func (r *checkRun) checkMachines(ctx context.Context, machines []BootingMachine)
 	return r.finish()
 }
 
-// collectClusterHosts returns the hosts that lead to the cluster itself. A rehearsal must not take the real cluster's answers.
+// collectClusterHosts returns the host names and IP addresses of the cluster itself. The check skips these hosts, so
+// that a rehearsal in VMs does not rely on responses from the real cluster.
 func collectClusterHosts(cluster *spec.Cluster) map[string]bool {
 	hosts := map[string]bool{"localhost": true}
 	if vip := cluster.Spec.Kubernetes.VirtualIP; vip.Set {
@@ -161,13 +171,13 @@ func collectClusterHosts(cluster *spec.Cluster) map[string]bool {
 	return hosts
 }
 
-// memoize returns what get returns, and calls it only once for each key. Machines share their answers that way.
+// memoize calls get once per key and caches the result, so that machines share their responses.
 func memoize[T any](r *checkRun, key any, get func() (T, error)) (T, error) {
 	shared, _ := r.resultCache.LoadOrStore(key, sync.OnceValues(get))
 	return shared.(func() (T, error))()
 }
 
-// forEachParallel calls do for all items at the same time, and waits.
+// forEachParallel calls do for all items concurrently, and waits for the calls to return.
 func forEachParallel[T any](items []T, do func(T)) {
 	var running sync.WaitGroup
 	for _, item := range items {
@@ -181,7 +191,7 @@ func forEachParallel[T any](items []T, do func(T)) {
 
 func runInParallel(jobs ...func()) { forEachParallel(jobs, func(job func()) { job() }) }
 
-// updateProgress adds to the requests that have started and that are done.
+// updateProgress increments the counts of started and finished requests, and calls Progress.
 func (r *checkRun) updateProgress(started, done int) {
 	r.progressMutex.Lock()
 	defer r.progressMutex.Unlock()

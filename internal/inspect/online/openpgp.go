@@ -19,13 +19,13 @@ import (
 	"muster/profiles"
 )
 
-// mergedKey is all copies of an OpenPGP key, merged as gpg --import merges them.
+// mergedKey holds all copies of an OpenPGP key, and combines them as gpg --import does.
 type mergedKey struct {
 	fingerprint string
 	copies      []*openpgp.Entity
 }
 
-// parsePublicKeys returns the keys in a file, which may have several blocks of armor.
+// parsePublicKeys returns the OpenPGP keys in a file, which may be binary or contain several ASCII-armored blocks.
 func parsePublicKeys(data []byte) (all []*openpgp.Entity, err error) {
 	const begin = "-----BEGIN PGP PUBLIC KEY BLOCK-----"
 	blocks := bytes.Split(data, []byte(begin))
@@ -42,14 +42,14 @@ func parsePublicKeys(data []byte) (all []*openpgp.Entity, err error) {
 
 func formatFingerprint(e *openpgp.Entity) string { return fmt.Sprintf("%X", e.PrimaryKey.Fingerprint) }
 
-// selfSignature is a self-signature. until is zero if it lets the key live for ever.
+// selfSignature holds the dates of a key's self-signature. expires is zero if the key never expires.
 type selfSignature struct{ created, expires time.Time }
 
 func (b selfSignature) isExpiredAt(t time.Time) bool {
 	return !b.expires.IsZero() && t.After(b.expires)
 }
 
-// selfSignatures are sorted by the time at which they were made. There is at least one.
+// selfSignatures is a non-empty list that is sorted by creation time.
 type selfSignatures []selfSignature
 
 func newSelfSignatures(public *packet.PublicKey, signatures []*packet.Signature) (all selfSignatures) {
@@ -66,7 +66,7 @@ func newSelfSignatures(public *packet.PublicKey, signatures []*packet.Signature)
 
 func (all selfSignatures) newest() selfSignature { return all[len(all)-1] }
 
-// newestAt returns the binding that was the newest at a time.
+// newestAt returns the self-signature that was the newest at time t.
 func (all selfSignatures) newestAt(t time.Time) (selfSignature, bool) {
 	for _, b := range slices.Backward(all) {
 		if !b.created.After(t) {
@@ -76,7 +76,7 @@ func (all selfSignatures) newestAt(t time.Time) (selfSignature, bool) {
 	return selfSignature{}, false
 }
 
-// primarySelfSignatures returns the self-signatures of all copies.
+// primarySelfSignatures returns the primary key's self-signatures from all copies of the key.
 func (k mergedKey) primarySelfSignatures() selfSignatures {
 	var signatures []*packet.Signature
 	for _, e := range k.copies {
@@ -97,10 +97,10 @@ func (k mergedKey) primarySelfSignatures() selfSignatures {
 	return newSelfSignatures(k.copies[0].PrimaryKey, signatures)
 }
 
-// signingKey is the part of a key that has made a signature.
+// signingKey is the primary key or subkey that created a signature.
 type signingKey struct {
 	public *packet.PublicKey
-	// chain has the bindings of the primary key, and those of the subkey if that has signed.
+	// chain holds the self-signatures of the primary key, followed by those of the subkey if a subkey signed.
 	chain   []selfSignatures
 	revoked bool
 }
@@ -130,16 +130,17 @@ func (k mergedKey) findSigningKey(id uint64) (s signingKey, found bool) {
 	return s, true
 }
 
-// detachedSignature is one of version 3, 4 or 6.
+// detachedSignature is an OpenPGP signature of version 3, 4 or 6.
 type detachedSignature struct {
 	issuer uint64
 	made   time.Time
-	// outdatedReason says why Debian's policy for Sequoia refuses it, or is empty.
+	// outdatedReason explains why Debian's policy for the Sequoia verifier rejects the signature. It is empty
+	// otherwise.
 	outdatedReason string
 	verify         func(public *packet.PublicKey, signed []byte) error
 }
 
-// parseSignatures reads detached signatures, with armor or without.
+// parseSignatures parses detached OpenPGP signatures, in binary or ASCII-armored form.
 func parseSignatures(data []byte) (all []detachedSignature, err error) {
 	var from io.Reader = bytes.NewReader(data)
 	if block, err := armor.Decode(bytes.NewReader(data)); err == nil {
@@ -154,7 +155,7 @@ func parseSignatures(data []byte) (all []detachedSignature, err error) {
 			all = append(all, s)
 			continue
 		}
-		parsed, _ := raw.Parse() // another signature may do
+		parsed, _ := raw.Parse() // skip a packet that cannot be parsed, because another signature may be valid
 		if s, is := parsed.(*packet.Signature); is && s.IssuerKeyId != nil {
 			all = append(all, newDetachedSignature(s))
 		}
@@ -187,11 +188,11 @@ func hashSignedData(sum hash.Hash, kind packet.SignatureType, signed []byte) {
 	sum.Write(signed)
 }
 
-// openPGPHashAlgorithms has the algorithms of RFC 4880, 9.4.
+// openPGPHashAlgorithms maps the hash algorithm IDs of RFC 4880, section 9.4, to Go's hashes.
 var openPGPHashAlgorithms = map[byte]crypto.Hash{2: crypto.SHA1, 8: crypto.SHA256, 9: crypto.SHA384, 10: crypto.SHA512}
 
-// parseV3Signature reads an RSA signature of RFC 4880, 5.2.2, which the library has dropped. The older repositories of
-// pkgs.k8s.io have these, and so do many rpm packages.
+// parseV3Signature parses a version 3 RSA signature (RFC 4880, section 5.2.2), which the OpenPGP library does not
+// support. The older repositories on pkgs.k8s.io and many rpm packages use this format.
 func parseV3Signature(body []byte) (detachedSignature, bool) {
 	const atType, atTime, atIssuer, atAlgorithm, atHash, atNumber = 2, 3, 7, 15, 16, 21
 	if len(body) <= atNumber || body[0] != 3 || body[atAlgorithm] != byte(packet.PubKeyAlgoRSA) ||
@@ -217,10 +218,11 @@ func parseV3Signature(body []byte) (detachedSignature, bool) {
 	}, true
 }
 
-// errUnknownSigningKey is for a signature of a key that the machine was not given.
+// errUnknownSigningKey means that a signature was created by a key that the machine does not have.
 var errUnknownSigningKey = errors.New("is not among gpgKeys")
 
-// verifySignature returns nil if all verifiers accept one of the signatures, and a doubt if only some do.
+// verifySignature returns nil if every verifier accepts one of the signatures. It returns an inconclusiveError if only
+// some verifiers do.
 func verifySignature(signed, signatureFile []byte, keys []mergedKey, verifiers []profiles.SignatureVerifier, now time.Time) error {
 	signatures, err := parseSignatures(signatureFile)
 	if err != nil {
@@ -266,7 +268,8 @@ func verifyWithVerifier(v profiles.SignatureVerifier, signed []byte, signatures 
 	return refusal
 }
 
-// checkVerifierPolicy says why a verifier refuses a correct signature, or returns nil. profiles/verifiers.txt has the rules in words.
+// checkVerifierPolicy returns an error if a verifier would reject a cryptographically valid signature, for example
+// because the key has expired. profiles/verifiers.txt describes the rules.
 func checkVerifierPolicy(v profiles.SignatureVerifier, fingerprint string, by signingKey, s detachedSignature, now time.Time) error {
 	if v == profiles.RPM {
 		return nil

@@ -21,23 +21,24 @@ import (
 	"muster/internal/decode"
 )
 
-// packageSource is a package source of a machine, and what its server has said.
+// packageSource is an apt or yum repository that a machine uses, together with the result of reading it.
 type packageSource struct {
 	at problem.At
-	// rawURL is the URL as the machine's file has it, and url has the values of its variables, and its login.
+	// rawURL is the URL as written in the machine's configuration. url has variables expanded and credentials added.
 	rawURL, url string
-	// suite and components are for apt.
+	// suite and components are set only for apt.
 	suite      string
 	components []string
-	// keys are the paths of its keys on the machine. If there is none and it is signed, the image has them.
+	// keys are the paths of the source's keys on the machine. A signed source without keys uses the keys in the OS
+	// image.
 	keys   []string
 	signed bool
 
 	packages []packageEntry
-	// refusal says why the machine cannot use it. Its packages may be known nevertheless.
+	// refusal is the reason why the machine cannot use the source. packages may be filled even if it is set.
 	refusal error
 	advice  string
-	// incomplete is true if it may have more packages.
+	// incomplete is true if gen could not read all package lists of the source.
 	incomplete bool
 }
 
@@ -45,32 +46,33 @@ func (s *packageSource) description() string {
 	return "the package source " + strings.TrimSpace(urltext.Hide(s.url)+" "+strings.Trim(s.suite, "./"))
 }
 
-// packageEntry is a package in a list.
+// packageEntry is one entry in a repository's package list.
 type packageEntry struct {
 	name, version, architecture string
-	// epoch and release are for rpm.
+	// epoch and release are set only for rpm packages.
 	epoch, release string
 	provides       []string
-	// path leads from the source's URL to the file. Its first headers bytes have an rpm's signature and what that signs.
+	// path is the package file's path relative to the source's URL. headerSize is the number of bytes at the start of
+	// an rpm file that hold the signature and the signed header.
 	path       string
 	headerSize int64
 }
 
-// packageCandidate is a package at a source.
+// packageCandidate is a package together with the source that provides it.
 type packageCandidate struct {
 	packageEntry
 	from *packageSource
 }
 
-// packageManager is what differs between apt and yum.
+// packageManager holds the functions that differ between apt and yum.
 type packageManager struct {
-	// sources returns those in the machine's files.
+	// sources returns the package sources that the machine's files configure.
 	sources func(*machineCheck) []*packageSource
-	// read fills in the packages. Its error is that of the whole source.
+	// read fills in the packages of a source. An error applies to the whole source.
 	read func(*machineCheck, context.Context, *packageSource, map[string]*keyFile) error
-	// matches reports whether a package is one that the manager takes for what a spec or profile writes.
+	// matches reports whether a package satisfies a package name as it is written in a spec or profile.
 	matches func(p packageEntry, written string) bool
-	// check looks at the package's file.
+	// check verifies that the package's file exists and, for rpm, that its signature is valid.
 	check func(*machineCheck, context.Context, packageCandidate, map[string]*keyFile) error
 }
 
@@ -79,7 +81,7 @@ var packageManagers = map[string]packageManager{
 	"yum": {(*machineCheck).yumSources, (*machineCheck).readYumSource, matchesRPM, (*machineCheck).checkRPM},
 }
 
-// packageCheck is the check of one machine's packages.
+// packageCheck holds the state for checking one machine's packages.
 type packageCheck struct {
 	*machineCheck
 	packageManager
@@ -140,7 +142,8 @@ func (c packageCheck) readSource(ctx context.Context, s *packageSource) {
 	}
 }
 
-// reportSource reports why the machine cannot use a source. apt goes on without it, unless Kubernetes is only there.
+// reportSource reports a source that the machine cannot use, or a vendor source that has none of the wanted packages.
+// apt skips an unusable source, so that is fatal only if no other source has the Kubernetes packages.
 func (c packageCheck) reportSource(s *packageSource, wanted []string) {
 	if s.refusal != nil && !errors.Is(s.refusal, errKeyUnavailable) {
 		g := finding{s.at, impactDegraded, s.description(), s.advice}
@@ -166,7 +169,8 @@ func (c packageCheck) reportSource(s *packageSource, wanted []string) {
 		"they may have moved: add a source with the same name under packages.repositories"})
 }
 
-// isVendorSource reports whether the profile has a source for the sake of its own packages, and not as a part of the system.
+// isVendorSource reports whether the profile adds a source for specific packages, as opposed to a repository of the OS
+// itself.
 func (c packageCheck) isVendorSource(s *packageSource) bool {
 	for _, r := range c.Profile.Packages.Repositories.Items {
 		if c.Version.Fill(r.BaseURL.V) == s.rawURL {
@@ -176,7 +180,8 @@ func (c packageCheck) isVendorSource(s *packageSource) bool {
 	return false
 }
 
-// isUsable is also true if gen does not know whether the machine can use the source.
+// isUsable reports whether the machine can use the candidate's source. It also returns true if the check was
+// inconclusive.
 func (o packageCandidate) isUsable() bool {
 	return o.from.refusal == nil || isInconclusive(o.from.refusal)
 }
@@ -192,7 +197,7 @@ func (c packageCheck) findCandidates(written string) (all []packageCandidate) {
 	return all
 }
 
-// hasReadAllSources reports whether gen has read all sources that the spec gives the machine.
+// hasReadAllSources reports whether gen has read every package source that the spec configures for the machine.
 func (c packageCheck) hasReadAllSources() bool {
 	own := slices.DeleteFunc(c.userFilePaths(packageManagerPaths...), func(file string) bool {
 		return hasAnyPrefix(file, "/etc/apt/keyrings/", "/etc/apt/trusted.gpg.d/", aptAuthConfPath)
@@ -200,15 +205,16 @@ func (c packageCheck) hasReadAllSources() bool {
 	return len(own) == 0 && !slices.ContainsFunc(c.all, func(s *packageSource) bool { return s.incomplete })
 }
 
-// isOnlyInConfiguredSources reports whether no source of the image can have a package: they are switched off, or it is one of Kubernetes.
+// isOnlyInConfiguredSources reports whether a package cannot come from the OS image's default sources. That is the
+// case if these sources are disabled, or if it is a Kubernetes package.
 func (c packageCheck) isOnlyInConfiguredSources(written string) bool {
-	if strings.HasPrefix(written, "/") { // a file, for which yum reads other lists
+	if strings.HasPrefix(written, "/") { // a file path, which yum resolves with lists that gen does not read
 		return false
 	}
 	return len(c.settings["SOURCES_OFF"]) > 0 || (len(c.all) > 0 && slices.Contains(c.settings["PACKAGES_KUBERNETES"], written))
 }
 
-// isExpectedInKnownSources reports whether a package should be in the sources that gen knows.
+// isExpectedInKnownSources reports whether a package should be available from the sources that gen has read.
 func (c packageCheck) isExpectedInKnownSources(written string) bool {
 	name, _ := c.Profile.Packages.ParseName(written)
 	return c.isOnlyInConfiguredSources(written) || len(c.findCandidates(name)) > 0
@@ -221,7 +227,7 @@ func (c packageCheck) checkPackage(ctx context.Context, written string) {
 	case slices.Contains(c.settings["PACKAGES_KUBERNETES"], written) && c.hasReadAllSources():
 		g.impact = impactFatal
 	case c.isOnlyInConfiguredSources(written) && hasVersion && c.hasReadAllSources():
-		g.impact = impactDegraded // the image may have it installed
+		g.impact = impactDegraded // the package may be preinstalled in the OS image
 	}
 	offers := c.findCandidates(written)
 	if len(offers) == 0 {
@@ -232,10 +238,10 @@ func (c packageCheck) checkPackage(ctx context.Context, written string) {
 		return !o.isUsable() &&
 			!errors.Is(o.from.refusal, errKeyUnavailable)
 	})
-	if len(offers) == 0 { // that is reported with the sources
+	if len(offers) == 0 { // reportSource has already reported the unusable sources
 		return
 	}
-	if len(offers) > 1 { // the machine may take another one
+	if len(offers) > 1 { // the machine may install a different candidate
 		g.impact = min(g.impact, impactDegraded)
 	}
 	slices.SortStableFunc(offers, func(a, b packageCandidate) int { return comparePackageVersions(a.packageEntry, b.packageEntry) })
@@ -259,7 +265,7 @@ func (c packageCheck) reportMissingPackage(written string, g finding) {
 	others := c.findCandidates(name)
 	isSilent := func(s *packageSource) bool { return len(s.packages) == 0 && (s.incomplete || s.refusal != nil) }
 	if !c.isExpectedInKnownSources(written) || (len(others) == 0 && slices.ContainsFunc(c.all, isSilent)) {
-		return // a notice or the source's own problem says so
+		return // a notice or the source's error already covers this package
 	}
 	g.subject = fmt.Sprintf("no package source that gen has read has %s for %s", written, c.Target.Architecture.V)
 	if len(others) == 0 {
@@ -285,8 +291,8 @@ func (m *machineCheck) packagePosition(written string) problem.At {
 	return m.profilePosition()
 }
 
-// comparePackageVersions orders packages by the numbers in their versions. That is not exactly the order of dpkg or rpm, and only
-// chooses the one to look at or to name.
+// comparePackageVersions orders packages by the numbers in their versions. This only approximates the order of dpkg
+// and rpm, which is enough to choose the package to check or to mention in a message.
 func comparePackageVersions(a, b packageEntry) int {
 	numbers := func(p packageEntry) []string {
 		return strings.FieldsFunc(p.version+"-"+p.release, func(r rune) bool { return r < '0' || r > '9' })
@@ -299,16 +305,17 @@ func comparePackageVersions(a, b packageEntry) int {
 	})
 }
 
-// packageListCacheKey names a parsed list of packages.
+// packageListCacheKey is the memoize key of a parsed package list.
 type packageListCacheKey struct {
 	route networkSettings
 	url   string
 }
 
-// maxDecompressedListSize is more than any real list has.
+// maxDecompressedListSize limits a decompressed package list, in bytes. It is larger than any real list.
 const maxDecompressedListSize = 1 << 30
 
-// fetchPackageList fetches a list of packages. name has the ending of its compression. digest may be empty.
+// fetchPackageList downloads, decompresses and parses a package list. The extension of name selects the compression
+// format. digest may be empty.
 func (m *machineCheck) fetchPackageList(ctx context.Context, address, name, digest string,
 	parse func(io.Reader) ([]packageEntry, error)) ([]packageEntry, error) {
 	return memoize(m.checkRun, packageListCacheKey{m.route, address}, func() ([]packageEntry, error) {
@@ -323,7 +330,7 @@ func (m *machineCheck) fetchPackageList(ctx context.Context, address, name, dige
 		if err != nil {
 			return nil, inconclusiveErrorf("gen cannot unpack its list %s: %w", name, err)
 		}
-		defer func() { _ = text.Close() }() // it was only read
+		defer func() { _ = text.Close() }() // closing a reader cannot lose data
 		packages, err := parse(io.LimitReader(contextReader{ctx, text}, maxDecompressedListSize))
 		if err != nil {
 			return nil, inconclusiveErrorf("gen cannot read its list %s: %w", name, err)
@@ -332,7 +339,8 @@ func (m *machineCheck) fetchPackageList(ctx context.Context, address, name, dige
 	})
 }
 
-// contextReader ends a long reading with the check's time.
+// contextReader is a reader that fails once its context is done, so that parsing a large list respects the check's
+// timeout.
 type contextReader struct {
 	ctx  context.Context
 	from io.Reader
@@ -380,8 +388,8 @@ func lookUpKeyFiles(paths []string, keys map[string]*keyFile) (files []*keyFile)
 	return files
 }
 
-// matchesGlob reports whether a text fits a pattern of the shell.
+// matchesGlob reports whether a text matches a shell glob pattern.
 func matchesGlob(pattern, text string) bool {
-	matches, _ := path.Match(pattern, text) // a wrong pattern fits nothing
+	matches, _ := path.Match(pattern, text) // an invalid pattern matches nothing
 	return matches
 }

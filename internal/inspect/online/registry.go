@@ -17,13 +17,14 @@ import (
 const (
 	manifestMediaTypes = "application/vnd.oci.image.index.v1+json, application/vnd.docker.distribution.manifest.list.v2+json, " +
 		"application/vnd.oci.image.manifest.v1+json, application/vnd.docker.distribution.manifest.v2+json"
-	// maxMetadataSize is the limit of the distribution specification for a manifest.
+	// maxMetadataSize is the size limit for metadata downloads. It is the OCI distribution specification's limit for a
+	// manifest.
 	maxMetadataSize = 4 << 20
 )
 
 type imagePlatform struct{ OS, Architecture string }
 
-// ociMetadata has the fields of an index, of a manifest, and of an image's configuration.
+// ociMetadata holds the fields that gen needs from an OCI index, an image manifest or an image configuration.
 type ociMetadata struct {
 	imagePlatform
 	Manifests []struct {
@@ -34,7 +35,7 @@ type ociMetadata struct {
 	Layers []struct{ MediaType, Digest string }
 }
 
-// checkCredentialsAvailable returns an error if the endpoint's password or CA is not at hand.
+// checkCredentialsAvailable returns an error if the endpoint's password file or CA file is unavailable.
 func (e registryEndpoint) checkCredentialsAvailable() error {
 	if e.withheldFile == "" {
 		return nil
@@ -42,7 +43,8 @@ func (e registryEndpoint) checkCredentialsAvailable() error {
 	return &noAnswerError{host: e.host(), reason: "it was not asked, because " + e.withheldFile + " is missing"}
 }
 
-// fetchMetadataWithHTTPFallback turns an insecure endpoint to plain HTTP if it does not answer with TLS.
+// fetchMetadataWithHTTPFallback is like fetchOCIMetadata, but switches an insecure endpoint to plain HTTP if HTTPS
+// gets no response.
 func (r *checkRun) fetchMetadataWithHTTPFallback(ctx context.Context, e *registryEndpoint, repository, path string) (ociMetadata, error) {
 	d, err := r.fetchOCIMetadata(ctx, *e, repository, path)
 	if !isNoAnswer(err) || !e.allowHTTPFallback {
@@ -52,7 +54,7 @@ func (r *checkRun) fetchMetadataWithHTTPFallback(ctx context.Context, e *registr
 	return r.fetchOCIMetadata(ctx, *e, repository, path)
 }
 
-// resolveImage checks that an endpoint has an image for the machine's architecture. It reads no layer.
+// resolveImage checks that an endpoint has an image for the machine's architecture. It does not download layers.
 func (m *machineCheck) resolveImage(ctx context.Context, e registryEndpoint, name reference.Named) error {
 	if err := e.checkCredentialsAvailable(); err != nil {
 		return err
@@ -73,7 +75,7 @@ func (m *machineCheck) resolveImage(ctx context.Context, e registryEndpoint, nam
 	var others []string
 	for _, listed := range top.Manifests {
 		if listed.Platform == nil || *listed.Platform == wanted {
-			// A mirror that was filled for one architecture may have the whole index nevertheless.
+			// A mirror may have the complete index even if only one architecture was copied to it.
 			if err := m.checkManifestExists(ctx, e, repository, listed.Digest); err != nil {
 				return fmt.Errorf("its manifest for %s: %w", wanted.Architecture, err)
 			}
@@ -101,8 +103,9 @@ func (m *machineCheck) resolveImage(ctx context.Context, e registryEndpoint, nam
 		wanted.Architecture)
 }
 
-// checkManifestExists asks with HEAD, because Docker Hub counts a GET of an architecture's manifest as a pull. Only a GET gives
-// the reason of a refusal, and not every server takes HEAD.
+// checkManifestExists returns an error if the registry does not have a manifest. It tries HEAD first, because Docker
+// Hub counts a GET of an architecture's manifest as a pull. It falls back to GET, because only GET returns the reason
+// for a failure, and some servers do not support HEAD.
 func (r *checkRun) checkManifestExists(ctx context.Context, e registryEndpoint, repository, digest string) error {
 	a, err := r.sendRegistryRequest(ctx, e, http.MethodHead, repository, "manifests/"+digest)
 	if err == nil && a.status == http.StatusOK {
@@ -112,7 +115,7 @@ func (r *checkRun) checkManifestExists(ctx context.Context, e registryEndpoint, 
 	return err
 }
 
-// sendRegistryRequest sends a request with the authentication that the registry asks for.
+// sendRegistryRequest sends a request to a registry, and authenticates if the registry requires it.
 func (r *checkRun) sendRegistryRequest(ctx context.Context, e registryEndpoint, method, repository, path string) (httpResponse, error) {
 	q := httpRequest{route: e.route, method: method, url: e.url + "/" + repository + "/" + path, accept: manifestMediaTypes,
 		limit: maxMetadataSize}
@@ -126,7 +129,7 @@ func (r *checkRun) sendRegistryRequest(ctx context.Context, e registryEndpoint, 
 	return r.retryWithAuthentication(ctx, e, q, a, repository)
 }
 
-// fetchOCIMetadata gets a manifest or blob.
+// fetchOCIMetadata downloads and decodes a manifest or a configuration blob.
 func (r *checkRun) fetchOCIMetadata(ctx context.Context, e registryEndpoint, repository, path string) (d ociMetadata, err error) {
 	a, err := r.sendRegistryRequest(ctx, e, http.MethodGet, repository, path)
 	if err != nil {
@@ -143,11 +146,11 @@ func (r *checkRun) fetchOCIMetadata(ctx context.Context, e registryEndpoint, rep
 
 var authChallengeParamPattern = regexp.MustCompile(`(\w+)=(?:"([^"]*)"|([^\s,]+))`)
 
-// retryWithAuthentication repeats a request with the login, or with a token. It returns the refusal of a server
-// that gives no token.
+// retryWithAuthentication repeats a request with basic authentication or a bearer token, as the 401 response demands.
+// If the token server denies access, its response is returned.
 func (r *checkRun) retryWithAuthentication(ctx context.Context, e registryEndpoint, q httpRequest, refusal httpResponse,
 	repository string) (httpResponse, error) {
-	if refusal.redirectedAway { // the login is not for that host, nor for a token server that it names
+	if refusal.redirectedAway { // never send the credentials to a redirect target or to its token server
 		e.login = ""
 		q.url = refusal.url
 	}
@@ -192,11 +195,11 @@ func (r *checkRun) retryWithAuthentication(ctx context.Context, e registryEndpoi
 	return r.sendCached(ctx, q)
 }
 
-// accessDeniedError returns an error if the registry itself refuses, and not a proxy or firewall before it. Docker Hub and ghcr.io
-// answer so for a name that does not exist.
+// accessDeniedError returns an error if the registry itself denied access, as opposed to a proxy or firewall in front
+// of it. Docker Hub and ghcr.io also deny access to repositories that do not exist.
 func accessDeniedError(e registryEndpoint, a httpResponse) error {
 	var reply struct{ Errors []struct{ Code string } }
-	_ = json.Unmarshal(a.body, &reply) // any other text has no errors
+	_ = json.Unmarshal(a.body, &reply) // a body that is not JSON leaves Errors empty
 	switch {
 	case a.status != http.StatusUnauthorized && (a.status != http.StatusForbidden || len(reply.Errors) == 0):
 		return nil

@@ -10,36 +10,36 @@ import (
 	"muster/internal/base/problem"
 )
 
-// findingImpact is what a gap means for a machine.
+// findingImpact describes how seriously a failed download affects a machine.
 type findingImpact int
 
 const (
-	// impactUncertain is a gap that something unknown to gen may fill.
+	// impactUncertain means that the machine may still get the download in a way that gen cannot see.
 	impactUncertain findingImpact = iota
-	// impactDegraded is a gap with which the machine can still become Ready.
+	// impactDegraded means that the download fails, but the Node can still become Ready.
 	impactDegraded
-	// impactFatal is a gap that keeps a machine with a publisher's image from becoming Ready.
+	// impactFatal means that a machine with an upstream OS image cannot become Ready.
 	impactFatal
 )
 
-// finding is something that a machine will not get.
+// finding describes a download that is expected to fail on a machine.
 type finding struct {
 	at              problem.At
 	impact          findingImpact
 	subject, advice string
 }
 
-// findingCollector collects what a run finds. Its methods may be called from many goroutines.
+// findingCollector collects the results of a check. It is safe for concurrent use.
 type findingCollector struct {
 	problems   *problem.List
 	beforeBoot bool
 
 	mutex sync.Mutex
-	// findings has the severity of each gap, which is the worst of all machines.
+	// findings maps each problem to its highest severity across all machines.
 	findings map[problem.Problem]problem.Severity
-	// uncheckedByHost has what was not checked, by the host that gave no answer.
+	// uncheckedByHost holds the items that could not be checked, grouped by the host that did not respond.
 	uncheckedByHost map[string]map[string]uncheckedItem
-	// verified has the names of what is in order, by their kind.
+	// verified holds the names of the items that passed the check, by kind.
 	verified map[artifactKind]map[string]bool
 	notices  map[problem.Problem]bool
 }
@@ -74,14 +74,14 @@ func (r *findingCollector) recordVerified(k artifactKind, name string) {
 	r.verified[k][name] = true
 }
 
-// reportNotChecked tells of something that no server could be asked for.
+// reportNotChecked records a notice about an item that cannot be checked from this computer.
 func (r *findingCollector) reportNotChecked(at problem.At, format string, args ...any) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	r.notices[problem.Problem{Severity: problem.Notice, At: at, Message: "not checked: " + fmt.Sprintf(format, args...)}] = true
 }
 
-// reportFinding reports a gap of a machine.
+// reportFinding records a finding as an error or a warning, depending on its impact on this machine.
 func (m *machineCheck) reportFinding(g finding) {
 	severity := problem.Error
 	isCertain := g.impact == impactFatal && !m.CustomImage && !m.runsUserCode()
@@ -96,7 +96,8 @@ func (m *machineCheck) reportFinding(g finding) {
 	}
 }
 
-// reportFailure reports that asking for g.what has ended with err, which may be no answer at all.
+// reportFailure records that the request for g.subject failed with err. If the server did not respond, the item is
+// recorded as unchecked.
 func (m *machineCheck) reportFailure(g finding, err error) {
 	var noAnswer *noAnswerError
 	if errors.As(err, &noAnswer) {
@@ -110,7 +111,8 @@ func (m *machineCheck) reportFailure(g finding, err error) {
 	m.reportFinding(g)
 }
 
-// inconclusiveError is an answer that the machines need not get too, or that gen cannot read.
+// inconclusiveError is a failure that may not affect the machines: they may get a different response, or be able to
+// parse a response that gen cannot.
 type inconclusiveError struct{ error }
 
 func (d inconclusiveError) Unwrap() error { return d.error }
@@ -119,7 +121,7 @@ func inconclusiveErrorf(format string, args ...any) error {
 	return inconclusiveError{fmt.Errorf(format, args...)}
 }
 
-// isInconclusive reports whether an error leaves open what the machines will get.
+// isInconclusive reports whether an error leaves it unknown whether the download would work on the machines.
 func isInconclusive(err error) bool { return isNoAnswer(err) || errors.As(err, new(inconclusiveError)) }
 
 func isNoAnswer(err error) bool { return errors.As(err, new(*noAnswerError)) }
@@ -137,7 +139,8 @@ func (r *findingCollector) recordNoAnswer(at problem.At, what string, none *noAn
 	r.uncheckedByHost[none.host][what] = uncheckedItem{at, none}
 }
 
-// finish writes the problems, with one warning for each host that gave no answer.
+// finish adds the collected problems to the problem list, with one warning per unresponsive host, and returns the
+// summary.
 func (r *findingCollector) finish() Summary {
 	for p, severity := range r.findings {
 		p.Severity = severity

@@ -24,21 +24,22 @@ import (
 	"muster/internal/decode"
 )
 
-// networkSettings is how a machine reaches servers. It has only texts, so that it can be compared.
+// networkSettings describes how a machine connects to servers. The struct must stay comparable, because it is part of
+// cache keys.
 type networkSettings struct {
-	// httpProxy, httpsProxy and noProxy are as the variables of these names.
+	// httpProxy, httpsProxy and noProxy correspond to the environment variables HTTP_PROXY, HTTPS_PROXY and NO_PROXY.
 	httpProxy, httpsProxy, noProxy string
 	// hosts has a line "NAME ADDRESS" for each name in system.hosts.
 	hosts string
-	// cas are certificates as PEM, in addition to this computer's.
+	// cas holds PEM certificates that are trusted in addition to this computer's CAs.
 	cas string
-	// insecure skips the verification of certificates.
+	// insecure disables the verification of TLS certificates.
 	insecure bool
-	// isGenRequest is true for what gen itself fetches, and no machine.
+	// isGenRequest is true for downloads that gen itself performs, as opposed to a machine.
 	isGenRequest bool
 }
 
-// trustedCADirs are where systems take additional CAs from.
+// trustedCADirs are the directories from which Linux distributions load additional CA certificates.
 var trustedCADirs = []string{"/usr/local/share/ca-certificates/", "/etc/pki/ca-trust/source/anchors/", "/etc/ssl/certs/"}
 
 func (m *machineCheck) buildNetworkSettings() networkSettings {
@@ -56,7 +57,7 @@ func (m *machineCheck) buildNetworkSettings() networkSettings {
 	return r
 }
 
-// applyHostOverride returns the IP address that system.hosts gives a host, or else the host.
+// applyHostOverride returns the IP address that system.hosts assigns to a host, or the host itself if it has no entry.
 func (r networkSettings) applyHostOverride(host string) string {
 	for line := range strings.Lines(r.hosts) {
 		if address, found := strings.CutPrefix(line, strings.ToLower(host)+" "); found {
@@ -66,46 +67,49 @@ func (r networkSettings) applyHostOverride(host string) string {
 	return host
 }
 
-// httpRequest is a GET, or a HEAD.
+// httpRequest describes a GET or HEAD request.
 type httpRequest struct {
 	route networkSettings
-	// url may have a login, which only its own server gets. So does authorization.
+	// url may include credentials. Neither these nor authorization are forwarded if a redirect leads to another
+	// server.
 	url, authorization string
 	accept             string
-	// limit is the size of the largest file that is read. Of a larger one only the headers count.
+	// limit is the maximum body size in bytes. For a larger file, only the response headers are read.
 	limit int64
-	// prefixOnly asks for the first limit bytes, and reads them even if the file is larger.
+	// prefixOnly requests the first limit bytes, and reads them even if the file is larger.
 	prefixOnly bool
 	// method is empty for GET.
 	method string
 }
 
-// httpResponse is what a server has said, with any status.
+// httpResponse is a server's response, with any status code.
 type httpResponse struct {
 	status int
 	header http.Header
 	body   []byte
-	// complete is true if body is the whole file.
+	// complete is true if body holds the entire file.
 	complete bool
-	// host has answered, at url. It is elsewhere if a redirect has left the server that was asked.
+	// host and url identify the server that responded, after redirects. redirectedAway is true if a redirect led to
+	// another server.
 	host, url      string
 	redirectedAway bool
-	// authenticated is true if the host has got a login or token.
+	// authenticated is true if credentials or a token were sent to the responding host.
 	authenticated bool
 }
 
-// noAnswerError is the error of a server that says nothing about what it was asked for.
+// noAnswerError means that a server gave no usable response, so it is unknown whether it has the requested file.
 type noAnswerError struct {
 	host, reason, advice string
-	// isClusterHost is true if the host is the machine itself, or another one of the cluster.
+	// isClusterHost is true if the host is the machine itself or another machine of the cluster.
 	isClusterHost bool
-	// transient is true if a second try may succeed.
+	// transient is true if a retry may succeed.
 	transient bool
 }
 
 func (s *noAnswerError) Error() string { return "no answer from " + s.host + " (" + s.reason + ")" }
 
-// sendCached sends a request once in a run. Its errors are a *silence.
+// sendCached sends a request and caches the result for the rest of the check. It retries once after a transient
+// failure. All returned errors are of type *noAnswerError.
 func (r *checkRun) sendCached(ctx context.Context, q httpRequest) (httpResponse, error) {
 	return memoize(r, q, func() (httpResponse, error) {
 		r.updateProgress(1, 0)
@@ -125,8 +129,8 @@ func (r *checkRun) sendCached(ctx context.Context, q httpRequest) (httpResponse,
 	})
 }
 
-// hostQueue is the queue of one host. When the host has not taken a connection, the requests in the queue do not
-// wait for it again.
+// hostQueue limits the concurrent requests to one host. If the host times out without responding, the queued requests
+// fail immediately.
 type hostQueue struct {
 	slots    chan struct{}
 	ctx      context.Context
@@ -177,7 +181,8 @@ var (
 	errTooManyRedirects = errors.New("it redirects more than 10 times")
 )
 
-// send follows redirects, and reads the answer. The answer has its host even after an error.
+// send performs a request, follows redirects, and reads the response. The host field of the result is set even on
+// error.
 func (r *checkRun) send(ctx context.Context, q httpRequest, u *url.URL) (a httpResponse, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -203,8 +208,8 @@ func (r *checkRun) send(ctx context.Context, q httpRequest, u *url.URL) (a httpR
 	client := http.Client{Transport: r.newTransport(q.route), CheckRedirect: func(next *http.Request, before []*http.Request) error {
 		stalled.Reset(r.IdleTimeout)
 		a.host = next.URL.Host
-		next.Header.Del("Referer") // it would have the query
-		// Go would send the login to subdomains, to other ports, and without TLS.
+		next.Header.Del("Referer") // the Referer would leak the query of the previous URL
+		// Go's client would forward the credentials to subdomains, to other ports, and over plain HTTP.
 		a.redirectedAway = a.redirectedAway || next.URL.Scheme != u.Scheme || next.URL.Host != u.Host
 		if a.redirectedAway {
 			next.Header.Del("Authorization")
@@ -221,7 +226,7 @@ func (r *checkRun) send(ctx context.Context, q httpRequest, u *url.URL) (a httpR
 	if err != nil {
 		return a, cmp.Or(context.Cause(ctx), err)
 	}
-	defer func() { _ = response.Body.Close() }() // it was only read
+	defer func() { _ = response.Body.Close() }() // closing a reader cannot lose data
 	a.status = response.StatusCode
 	a.header = response.Header
 	a.url = response.Request.URL.String()
@@ -233,17 +238,17 @@ func (r *checkRun) send(ctx context.Context, q httpRequest, u *url.URL) (a httpR
 	return a, nil
 }
 
-// maxErrorBodySize is enough for the reason that a server gives for a refusal.
+// maxErrorBodySize is the number of bytes read from an error response, which is enough for the server's explanation.
 const maxErrorBodySize = 4096
 
-// readBody takes as much of the body as the request allows, and calls alive whenever a piece has come.
+// readBody reads the response body up to the request's limit, and calls alive after each chunk.
 func (a *httpResponse) readBody(response *http.Response, q httpRequest, alive func()) error {
 	size := response.ContentLength
 	limit := q.limit
 	switch {
 	case a.status == http.StatusPartialContent:
 		_, total, _ := strings.Cut(a.header.Get("Content-Range"), "/")
-		size, _ = strconv.ParseInt(total, 10, 64) // 0 if the server does not know it
+		size, _ = strconv.ParseInt(total, 10, 64) // 0 if the server does not know the total size
 		a.status = http.StatusOK
 	case a.status == http.StatusRequestedRangeNotSatisfiable: // the file is empty
 		a.status = http.StatusOK
@@ -276,7 +281,7 @@ func (r *checkRun) newTransport(by networkSettings) *http.Transport {
 		dial = new(net.Dialer).DialContext
 	}
 	return &http.Transport{
-		DisableKeepAlives: true, DisableCompression: true, // a digest is that of the file as it is sent
+		DisableKeepAlives: true, DisableCompression: true, // digests apply to the file exactly as it is served
 		TLSClientConfig: &tls.Config{RootCAs: r.rootCAs(by), InsecureSkipVerify: by.insecure},
 		Proxy:           func(request *http.Request) (*url.URL, error) { return r.proxyFor(by, request) },
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -295,14 +300,15 @@ func (r *checkRun) rootCAs(by networkSettings) *x509.CertPool {
 	}
 	roots := r.Roots
 	if roots == nil {
-		roots, _ = x509.SystemCertPool() // a computer without CAs still has the spec's
+		roots, _ = x509.SystemCertPool() // without the CAs of the OS, the spec's CAs are still used
 	}
 	roots = cmp.Or(roots, x509.NewCertPool()).Clone()
 	roots.AppendCertsFromPEM([]byte(by.cas))
 	return roots
 }
 
-// proxyFor is called for each request and redirect. It also refuses hosts that mean something else on a machine.
+// proxyFor returns the proxy for a request or redirect. It returns errClusterHost for hosts such as localhost, which
+// would resolve to something different on a machine.
 func (r *checkRun) proxyFor(by networkSettings, request *http.Request) (*url.URL, error) {
 	host := request.URL.Hostname()
 	switch {
@@ -322,11 +328,12 @@ func (r *checkRun) proxyFor(by networkSettings, request *http.Request) (*url.URL
 }
 
 func (r *checkRun) isLocalOrClusterHost(host string) bool {
-	address, _ := netip.ParseAddr(host) // a name is none of these
+	address, _ := netip.ParseAddr(host) // a host name yields the zero Addr, which fails the IP address tests below
 	return r.clusterHosts[strings.ToLower(host)] || address.IsLoopback() || address.IsUnspecified() || address.IsLinkLocalUnicast()
 }
 
-// newNoAnswerError words an error without the URL, which may have a secret.
+// newNoAnswerError converts a transport error into a noAnswerError. The message omits the URL, which may contain a
+// secret.
 func (r *checkRun) newNoAnswerError(host string, err error) *noAnswerError {
 	if outer := new(url.Error); errors.As(err, &outer) {
 		err = outer.Err
@@ -368,12 +375,13 @@ func (a httpResponse) statusText() string {
 	return strings.TrimSpace(fmt.Sprint(a.status, " ", http.StatusText(a.status)))
 }
 
-// errNotFound is for a file or image that a server does not have.
+// errNotFound means that a server does not have the requested file or image.
 var errNotFound = errors.New("does not have it")
 
-// statusError says why an answer is not the file.
+// statusError returns the error for the response's HTTP status, or nil for 200 OK.
 func (a httpResponse) statusError() error {
-	// pkgs.k8s.io redirects to a bucket that cannot be listed, and S3 answers so for a missing file.
+	// pkgs.k8s.io redirects to an S3 bucket that cannot be listed, for which S3 returns 403 AccessDenied instead of
+	// 404.
 	hidden := a.status == http.StatusForbidden && a.redirectedAway && bytes.Contains(a.body, []byte("<Code>AccessDenied</Code>"))
 	switch {
 	case a.status == http.StatusOK:
@@ -386,7 +394,8 @@ func (a httpResponse) statusError() error {
 	return inconclusiveErrorf("%s answers %s to this computer", a.host, a.statusText())
 }
 
-// captivePortalError returns an error if the answer is a web page. A hotel's network or a company's proxy sends one for any URL.
+// captivePortalError returns an error if the response is an HTML page. Captive portals and corporate proxies return
+// such a page for any URL.
 func (a httpResponse) captivePortalError() error {
 	kind, _, _ := mime.ParseMediaType(a.header.Get("Content-Type"))
 	if kind == "text/html" && strings.HasPrefix(http.DetectContentType(a.body), kind) {
@@ -395,12 +404,12 @@ func (a httpResponse) captivePortalError() error {
 	return nil
 }
 
-// fetchFile returns a file that has no more than limit bytes.
+// fetchFile downloads a complete file, and fails if it is larger than limit bytes.
 func (r *checkRun) fetchFile(ctx context.Context, by networkSettings, address string, limit int64) ([]byte, error) {
 	return r.fetchFullBody(ctx, httpRequest{route: by, url: address, limit: limit})
 }
 
-// fetchFullBody is get for any request.
+// fetchFullBody sends a request and returns the complete response body. It fails if the body is larger than q.limit.
 func (r *checkRun) fetchFullBody(ctx context.Context, q httpRequest) ([]byte, error) {
 	a, err := r.sendCached(ctx, q)
 	if err != nil {
@@ -417,7 +426,7 @@ func (r *checkRun) fetchFullBody(ctx context.Context, q httpRequest) ([]byte, er
 
 var errTooLarge = errors.New("it is too large to be read")
 
-// fetchPrefix returns an answer with up to size bytes of a file.
+// fetchPrefix returns a response with at most the first size bytes of a file.
 func (r *checkRun) fetchPrefix(ctx context.Context, by networkSettings, address string, size int64) (httpResponse, error) {
 	a, err := r.sendCached(ctx, httpRequest{route: by, url: address, limit: size, prefixOnly: true})
 	if err != nil {
@@ -426,7 +435,8 @@ func (r *checkRun) fetchPrefix(ctx context.Context, by networkSettings, address 
 	return a, a.statusError()
 }
 
-// checkURLExists asks for the beginning of a file. Unlike HEAD, that works with signed URLs too.
+// checkURLExists returns an error if a URL cannot be downloaded. It requests the first bytes with GET, because HEAD
+// does not work with signed URLs.
 func (r *checkRun) checkURLExists(ctx context.Context, by networkSettings, address string) error {
 	a, err := r.fetchPrefix(ctx, by, address, 512)
 	if err != nil {
@@ -435,12 +445,13 @@ func (r *checkRun) checkURLExists(ctx context.Context, by networkSettings, addre
 	return a.captivePortalError()
 }
 
-// joinURL joins a folder's URL and a path.
+// joinURL appends a relative path to the URL of a directory.
 func joinURL(dirURL, path string) string {
 	return strings.TrimRight(dirURL, "/") + "/" + strings.TrimLeft(strings.TrimPrefix(path, "./"), "/")
 }
 
-// escapePackagePath returns the path of a file as apt and dnf send it. They also encode +, which S3 would take for a space.
+// escapePackagePath URL-encodes a file path as apt and dnf do. They also encode "+", which S3 would interpret as a
+// space.
 func escapePackagePath(path string) string {
 	return strings.ReplaceAll((&url.URL{Path: path}).EscapedPath(), "+", "%2B")
 }

@@ -46,7 +46,7 @@ type yumLocation struct {
 	Href string `xml:"href,attr"`
 }
 
-// repomd is the index of a yum source.
+// repomd is the parsed repomd.xml, the index of a yum repository.
 type repomd struct {
 	Data []struct {
 		Type     string      `xml:"type,attr"`
@@ -74,7 +74,7 @@ func (m *machineCheck) readYumSource(ctx context.Context, s *packageSource, keys
 			return errTooLarge
 		}
 		digest := list.Checksum
-		if len(digest) != 64 && len(digest) != 128 { // old sources have SHA-1
+		if len(digest) != 64 && len(digest) != 128 { // skip the SHA-1 checksums of old repositories
 			digest = ""
 		}
 		packages, err := m.fetchPackageList(ctx, joinURL(s.url, list.Location.Href), list.Location.Href, digest, parsePrimaryXML)
@@ -88,8 +88,8 @@ func (m *machineCheck) readYumSource(ctx context.Context, s *packageSource, keys
 	return inconclusiveErrorf("its repomd.xml names no list of packages")
 }
 
-// checkRepomdSignature looks at the signature of the index. The machines check only those of the packages, because mirrors often
-// have none for the index, or an old one. So one that does not fit is a notice.
+// checkRepomdSignature verifies the signature of repomd.xml. A bad signature is only a notice. The machines verify
+// only package signatures, because mirrors often have a missing or stale signature for repomd.xml.
 func (m *machineCheck) checkRepomdSignature(ctx context.Context, s *packageSource, text []byte, keys []*keyFile) {
 	if !s.signed {
 		return
@@ -107,7 +107,7 @@ func (m *machineCheck) checkRepomdSignature(ctx context.Context, s *packageSourc
 	}
 }
 
-// primaryXMLPackage is a package in primary.xml.
+// primaryXMLPackage is a package entry in a yum repository's primary.xml.
 type primaryXMLPackage struct {
 	Name    string `xml:"name"`
 	Arch    string `xml:"arch"`
@@ -153,7 +153,8 @@ func parsePrimaryXML(from io.Reader) (all []packageEntry, err error) {
 	}
 }
 
-// matchesRPM knows the forms of find_missing in templates/scripts/yum.sh.
+// matchesRPM reports whether a package matches a requested name. It accepts the same forms as find_missing in
+// templates/scripts/yum.sh.
 func matchesRPM(p packageEntry, written string) bool {
 	if slices.Contains(p.provides, written) {
 		return true
@@ -172,8 +173,8 @@ func matchesRPM(p packageEntry, written string) bool {
 	return false
 }
 
-// checkRPM reads the headers at the beginning of a package, and judges their signature. rpm takes that of any key
-// that the machine has imported.
+// checkRPM downloads the headers at the start of an rpm package, and verifies their signature. Like rpm, it accepts a
+// signature from any key that the machine has imported.
 func (m *machineCheck) checkRPM(ctx context.Context, o packageCandidate, keys map[string]*keyFile) error {
 	address := joinURL(o.from.url, escapePackagePath(o.path))
 	if !o.from.signed {
@@ -194,14 +195,15 @@ func (m *machineCheck) checkRPM(ctx context.Context, o packageCandidate, keys ma
 	return m.verifyWithKeyFiles(files, header, signature)
 }
 
-// The parts of an rpm file, and tags of its signature header, as "RPM V4 Package format" of rpm's manual has them.
+// These constants describe the layout of an rpm file and the tags of its signature header. Source: "RPM V4 Package
+// format" in the rpm manual.
 const (
 	rpmLeadSize, rpmHeaderIntroSize, rpmIndexEntrySize = 96, 16, 16
 	rpmHeaderMagic                                     = "\x8e\xad\xe8\x01"
 	rpmTagDSA, rpmTagRSA                               = 267, 268
 )
 
-// extractRPMHeaderAndSignature returns the main header of a package, and its OpenPGP signature.
+// extractRPMHeaderAndSignature returns the main header of an rpm package, and the header's OpenPGP signature.
 func extractRPMHeaderAndSignature(file []byte) (header, signature []byte, err error) {
 	unreadable := inconclusiveErrorf("gen cannot read its headers")
 	first, entries := readRPMHeader(file, rpmLeadSize)
@@ -224,7 +226,8 @@ func extractRPMHeaderAndSignature(file []byte) (header, signature []byte, err er
 	return nil, nil, inconclusiveErrorf("its header has no signature that gen knows")
 }
 
-// readRPMHeader returns a whole header and the number of its entries, or nil.
+// readRPMHeader returns the rpm header at an offset and its number of index entries, or nil if the header is invalid
+// or truncated.
 func readRPMHeader(file []byte, at int) (header []byte, entries int) {
 	if at+rpmHeaderIntroSize > len(file) || string(file[at:at+len(rpmHeaderMagic)]) != rpmHeaderMagic {
 		return nil, 0
