@@ -16,27 +16,28 @@ import (
 	"muster/internal/download"
 )
 
-// Fetcher fetches files to learn their digests. It keeps none of them.
+// Fetcher downloads files to compute their digests. It does not store the files.
 type Fetcher struct {
 	download.Client
-	// MaxSize is the largest file, in bytes.
+	// MaxSize is the size limit for a file, in bytes.
 	MaxSize int64
-	// Concurrency is the number of files that are fetched at the same time.
+	// Concurrency is the number of files that are downloaded in parallel.
 	Concurrency int
 	// Progress is called after each file.
 	Progress func(done, all int)
 }
 
-// DefaultFetcher has the limits of gen pin. An archive of all images of a cluster has some gigabytes.
+// DefaultFetcher has the limits that gen pin uses. The size limit is high because an archive of a cluster's container
+// images takes several gigabytes.
 var DefaultFetcher = Fetcher{Client: download.DefaultClient, MaxSize: 32 << 30, Concurrency: 4}
 
-// DigestResult is the answer for one URL.
+// DigestResult is the digest of the file at one URL, or the error from downloading it.
 type DigestResult struct {
 	Digest string
 	Err    error
 }
 
-// FetchDigests fetches each URL once.
+// FetchDigests downloads each distinct URL once, and returns the results by URL.
 func (f Fetcher) FetchDigests(ctx context.Context, urls []string) map[string]DigestResult {
 	found := map[string]DigestResult{}
 	var mutex sync.Mutex
@@ -56,7 +57,7 @@ func (f Fetcher) FetchDigests(ctx context.Context, urls []string) map[string]Dig
 			return nil
 		})
 	}
-	_ = fetching.Wait() // errors are in found
+	_ = fetching.Wait() // each error is stored in its DigestResult
 	return found
 }
 

@@ -1,4 +1,5 @@
-// Package pin finds what a spec names by URL without a digest, and fetches it to learn the digest.
+// Package pin implements gen pin. It finds the downloads in a spec that have no digest, and fetches them to compute
+// their digests. Start reading at FindMissingDigests and Fetcher.FetchDigests.
 package pin
 
 import (
@@ -16,25 +17,25 @@ import (
 	"muster/internal/spec"
 )
 
-// MissingDigest is a digest that a spec lacks.
+// MissingDigest describes a download that has no digest in the spec.
 type MissingDigest struct {
-	// At is the place of the URL in the spec, with the path of the key to write.
+	// At has the line and column of the URL in the spec, and the path of the key to add.
 	At  problem.At
 	URL string
-	// Syntax says how the digest is written.
+	// Syntax selects how the digest is written in the spec.
 	Syntax DigestSyntax
-	// Chart is known for a chart from a registry or repository. URL is then its key in kubernetes.digests.
+	// Chart is set for a chart from a registry or repository. URL is then the chart's key in kubernetes.digests.
 	Chart spec.ChartRef
-	// Outdated are the keys in kubernetes.digests for other versions of it, which the spec does not use.
+	// Outdated lists the unused keys in kubernetes.digests that belong to other versions of the same download.
 	Outdated []string
-	// urlKey is the key that the URL has next to sha256.
+	// urlKey is the YAML key that holds the URL, in the mapping to which sha256 is added.
 	urlKey string
 }
 
-// DigestSyntax says how a digest is written.
+// DigestSyntax specifies how a digest is written in the spec.
 type DigestSyntax int
 
-// The kinds.
+// These are the ways to write a digest.
 const (
 	SyntaxSHA256Key       DigestSyntax = iota // sha256: DIGEST, next to the URL
 	SyntaxManifestMapping                     // {url: URL, sha256: DIGEST}, in place of the URL
@@ -42,7 +43,8 @@ const (
 	SyntaxDigestsEntry                        // "URL": DIGEST, in kubernetes.digests
 )
 
-// FindMissingDigests returns the digests that a spec lacks, in the order of the file. The spec may have errors.
+// FindMissingDigests returns the downloads that have no digest, in the order of the spec. The spec may have validation
+// errors.
 func FindMissingDigests(read *generate.Result) []MissingDigest {
 	var all []MissingDigest
 	decode.Walk(read.Cluster, func(part decode.Part) bool {
@@ -60,9 +62,10 @@ func FindMissingDigests(read *generate.Result) []MissingDigest {
 	return all
 }
 
-// findMissingInBlock looks at a block that has a key sha256 next to a key with a URL.
+// findMissingInBlock returns a MissingDigest if a block of the spec has an HTTP or HTTPS URL and an unset sha256
+// field.
 func findMissingInBlock(part decode.Part) (MissingDigest, bool) {
-	if _, ours := part.Value.(*spec.Rendezvous); ours { // gen knows the digest of its own program
+	if _, ours := part.Value.(*spec.Rendezvous); ours { // gen already knows the digest of the rendezvous binary
 		return MissingDigest{}, false
 	}
 	block := reflect.ValueOf(part.Value).Elem()
@@ -95,7 +98,7 @@ func findMissingInBlock(part decode.Part) (MissingDigest, bool) {
 	return MissingDigest{}, false
 }
 
-// digestsEntry is something whose digest can be in kubernetes.digests.
+// digestsEntry is a chart or binary whose digest can be set in kubernetes.digests.
 type digestsEntry struct {
 	MissingDigest
 	hasDigest bool
@@ -103,7 +106,8 @@ type digestsEntry struct {
 
 var versionPattern = regexp.MustCompile(`v?[0-9]+\.[0-9]+\.[0-9]+(-(alpha|beta|rc)\.[0-9]+)?`)
 
-// stripVersion is the same for all versions of a chart or a program.
+// stripVersion removes the version from a kubernetes.digests key, so that all versions of a chart or binary compare
+// equal.
 func stripVersion(key string) string {
 	if colon := strings.LastIndexByte(key, ':'); colon > strings.LastIndexByte(key, '/') {
 		return key[:colon]
@@ -111,7 +115,7 @@ func stripVersion(key string) string {
 	return versionPattern.ReplaceAllString(key, "")
 }
 
-// findMissingDigestsEntries returns what kubernetes.digests lacks.
+// findMissingDigestsEntries returns the charts and binaries that need an entry in kubernetes.digests.
 func findMissingDigestsEntries(read *generate.Result) (all []MissingDigest) {
 	used := downloadedBinaries(read)
 	for _, r := range read.Cluster.Spec.AllReleases() {
@@ -136,7 +140,7 @@ func findMissingDigestsEntries(read *generate.Result) (all []MissingDigest) {
 	return all
 }
 
-// downloadedBinaries returns the programs that machines fetch.
+// downloadedBinaries returns the binaries that the machines download.
 func downloadedBinaries(read *generate.Result) (all []digestsEntry) {
 	kubernetes := read.Cluster.Spec.Kubernetes
 	version, err := kube.Parse(kubernetes.Version.V)
@@ -169,7 +173,7 @@ func downloadedBinaries(read *generate.Result) (all []digestsEntry) {
 	return all
 }
 
-// FormatYAML is what to write into the spec.
+// FormatYAML returns the YAML text that adds the digest to the spec.
 func (m MissingDigest) FormatYAML(digest string) string {
 	digest = quoteIfNeeded(digest)
 	switch m.Syntax {
@@ -184,7 +188,7 @@ func (m MissingDigest) FormatYAML(digest string) string {
 	}
 }
 
-// InsertIntoSpec returns a file of the spec with the digest. At has to be a place in that file.
+// InsertIntoSpec returns the contents of a spec file with the digest added. m.At must be a position in that file.
 func (m MissingDigest) InsertIntoSpec(file []byte, digest string) ([]byte, error) {
 	if m.Syntax == SyntaxDigestsEntry {
 		return decode.SetNestedString(file, []string{"spec", "kubernetes", "digests", m.URL}, digest, m.Outdated)
@@ -192,7 +196,8 @@ func (m MissingDigest) InsertIntoSpec(file []byte, digest string) ([]byte, error
 	return decode.AddSiblingEntry(file, strings.TrimSuffix(m.At.Path, ".sha256"), [2]string{m.urlKey, m.URL}, [2]string{"sha256", digest})
 }
 
-// quoteIfNeeded returns a text with quotes if YAML would not read it as a text inside braces. A digest may look like a number.
+// quoteIfNeeded quotes a text that YAML would not parse as a string in a flow mapping, such as a digest that looks
+// like a number.
 func quoteIfNeeded(text string) string {
 	if strings.Trim(text, "0123456789e") == "" || strings.ContainsAny(text, "{}[],#\"' ") {
 		return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(text) + `"`
