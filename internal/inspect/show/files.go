@@ -17,13 +17,14 @@ import (
 	"muster/internal/render"
 )
 
-// bootFileNames are the files of a machine's folder that it boots with.
+// bootFileNames are the files in a machine's output directory that the machine boots from.
 var bootFileNames = []string{render.UserData, render.IgnitionConfig, render.MetaData, render.NetworkConfig}
 
-// MaxFileSize is in bytes. It has room for the largest binary in base64.
+// MaxFileSize is the size limit for reading a file, in bytes. It is large enough for the largest binary in base64.
 const MaxFileSize = 256 << 20
 
-// ReadMachineDir returns the files that a machine boots with, and nothing if folder is none, or is not a machine's.
+// ReadMachineDir returns the boot files in a machine's output directory. It returns no files if dir is not such a
+// directory.
 func ReadMachineDir(dir string) (files []render.File, err error) {
 	for _, name := range bootFileNames {
 		name = filepath.Join(dir, name)
@@ -39,7 +40,8 @@ func ReadMachineDir(dir string) (files []render.File, err error) {
 	return files, nil
 }
 
-// FromFiles returns a boot config that was read from files. What it fetches may be in the folder files next to them.
+// FromFiles returns a BootConfig for files that were read from disk. Copies of the files that the machine downloads
+// are looked up in the adjacent files/ directory.
 func FromFiles(files []render.File) BootConfig {
 	fetched := func(onMachine string) ([]byte, error) {
 		below := filepath.FromSlash(layout.Embedded(path.Clean("/" + onMachine)))
@@ -48,13 +50,13 @@ func FromFiles(files []render.File) BootConfig {
 	return BootConfig{files: files, readFetchedFile: fetched}
 }
 
-// FileSelection is some files of a machine in the tree of a result.
+// FileSelection identifies some of a machine's output files by their paths in a generate.Result.
 type FileSelection struct {
 	Machine plan.Machine
 	paths   []string
 }
 
-// SelectBootFiles returns the files that a machine boots with.
+// SelectBootFiles selects the files that a machine boots from.
 func SelectBootFiles(m plan.Machine) FileSelection {
 	c := FileSelection{Machine: m}
 	for _, file := range bootFileNames {
@@ -63,7 +65,7 @@ func SelectBootFiles(m plan.Machine) FileSelection {
 	return c
 }
 
-// FindIdenticalFiles reports whether a result has the very same files for one of its machines.
+// FindIdenticalFiles searches a result for a machine whose output files have the same contents as the given files.
 func FindIdenticalFiles(result *generate.Result, files []render.File) (c FileSelection, found bool) {
 	dir := ""
 	for _, wanted := range files {
@@ -92,7 +94,7 @@ func machineDirOf(f outdir.File) (dir string) {
 	return dir
 }
 
-// BootConfigFrom returns the files as a result has them.
+// BootConfigFrom returns a BootConfig with the contents that the selected files have in result.
 func (c FileSelection) BootConfigFrom(result *generate.Result) (b BootConfig) {
 	for _, name := range c.paths {
 		if i := slices.IndexFunc(result.Tree, func(f outdir.File) bool { return f.Path == name }); i >= 0 {

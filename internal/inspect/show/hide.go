@@ -9,7 +9,7 @@ import (
 	"muster/internal/render/cloudinit"
 )
 
-// redactFileText returns the text of a file without credentials, and without what looks like a secret.
+// redactFileText returns the text of a file with credentials and likely secrets redacted.
 func redactFileText(f node.File) string {
 	if f.Path == node.SnippetPart {
 		return string(cloudinit.ReadableSnippet(redact.Snippet(f.Contents)))
@@ -17,12 +17,12 @@ func redactFileText(f node.File) string {
 	return redact.RenderedText(string(redact.Credentials(f.Path, f.Contents)))
 }
 
-// maskParts hides everything in the parts of a boot config that the parts of its redacted render lack.
+// maskParts masks the names, owners and contents in parts that do not also appear in the redacted parts.
 func maskParts(parts, redacted []Part) []Part {
 	type key struct{ in, name string }
 	byName := map[key]Part{}
 	for _, p := range redacted {
-		p.Text = byName[key{p.In, p.Name}].Text + p.Text // all snippets have one name
+		p.Text = byName[key{p.In, p.Name}].Text + p.Text // concatenate, because all snippets share the same part name
 		byName[key{p.In, p.Name}] = p
 	}
 	for i, p := range parts {
@@ -46,7 +46,8 @@ func maskParts(parts, redacted []Part) []Part {
 	return parts
 }
 
-// MaskAllExcept returns the boot config with everything masked, except for the files at some paths on the machine.
+// MaskAllExcept returns a copy of the boot config that masks everything except the files at the given paths on the
+// machine.
 func (b BootConfig) MaskAllExcept(public []string) BootConfig {
 	b.isPublicFile = func(onMachine string) bool { return slices.Contains(public, onMachine) }
 	return b

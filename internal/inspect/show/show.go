@@ -1,5 +1,5 @@
-// Package show turns a boot config into text for people. Without a spec, it can recognise secrets only by the modes of files,
-// and by their names and shapes.
+// Package show converts a boot config into readable text for gen show. Without a spec, it can recognize secrets only
+// by file modes, and by their names and formats. Start reading at BootConfig.Parts and Print.
 package show
 
 import (
@@ -25,48 +25,50 @@ import (
 	"muster/templates"
 )
 
-// Part is a file that a boot config writes, or settings of the boot config itself.
+// Part is one section of the output: a file that the boot config writes, or the boot config's other settings.
 type Part struct {
-	// Name is the absolute path of a file, or a word such as cloud-config, boothook, ignition or meta-data.
+	// Name is the absolute path of a file, or a label such as cloud-config, boothook, ignition or meta-data.
 	Name string `json:"name"`
-	// In is the file of an installing system that has the part, if it is in one.
+	// In is set if the part belongs to a boot config that is nested in an installer's boot config. It is the path of
+	// the nested boot config.
 	In string `json:"in,omitempty"`
-	// Mode and Owner are those of a file.
+	// Mode and Owner are set only for a file.
 	Mode  string `json:"mode,omitempty"`
 	Owner string `json:"owner,omitempty"`
-	// Text is empty for a binary, and for a file that is hidden.
+	// Text is empty for binary files and hidden files.
 	Text   string      `json:"text,omitempty"`
 	Binary *BinaryInfo `json:"binary,omitempty"`
-	// Hidden is true if the file is secret as a whole. Redacted is true if Text has placeholders for secrets.
+	// Hidden is true if the entire file is secret. Redacted is true if Text contains placeholders for secrets.
 	Hidden   bool `json:"hidden,omitempty"`
 	Redacted bool `json:"redacted,omitempty"`
-	// Fetched is true if the machine downloads the file. Missing is true if no copy of it is at hand.
+	// Fetched is true if the machine downloads the file. Missing is true if gen has no local copy of that file.
 	Fetched bool `json:"fetched,omitempty"`
 	Missing bool `json:"missing,omitempty"`
-	// Commented is true if Text is one of Muster's scripts with comments and indentation that the machine does not get.
+	// Commented is true if Text shows one of Muster's scripts with comments and indentation, which the machine's copy
+	// lacks.
 	Commented bool `json:"commented,omitempty"`
 }
 
-// BinaryInfo names contents that are no text.
+// BinaryInfo describes the contents of a file that is not text.
 type BinaryInfo struct {
 	Size   int    `json:"size"` // in bytes
 	SHA256 string `json:"sha256"`
 }
 
-// BootConfig is the files that a machine boots with.
+// BootConfig holds the files that a machine boots from, and the options for showing them.
 type BootConfig struct {
-	// Reveal lets the parts keep their secrets.
+	// Reveal disables the redaction of secrets.
 	Reveal bool
-	// Public is the redacted render of the same files, or nil if no spec renders them.
+	// Public is the redacted render of the same files. It is nil if no available spec generates these files.
 	Public *BootConfig
-	// isPublicFile may be nil. Otherwise all parts are masked, except for the files that it returns true for.
+	// isPublicFile is optional. If it is set, all parts are masked except the files for which it returns true.
 	isPublicFile func(onMachine string) bool
 	files        []render.File
-	// readFetchedFile reads the copy of a file that the machine fetches.
+	// readFetchedFile reads the local copy of a file that the machine downloads.
 	readFetchedFile func(onMachine string) ([]byte, error)
 }
 
-// Parts returns the parts of all files.
+// Parts splits all files of the boot config into parts, with secrets redacted unless Reveal is set.
 func (b BootConfig) Parts() (all []Part, err error) {
 	for _, f := range b.files {
 		found, err := b.splitIntoParts(filepath.Base(f.Name), f.Data)
@@ -89,8 +91,8 @@ func (b BootConfig) Parts() (all []Part, err error) {
 	return maskParts(all, public), nil
 }
 
-// splitIntoParts returns the parts of user-data, an Ignition config, meta-data, network-config or a seed ISO. Only the two files next to
-// user-data are known by their name.
+// splitIntoParts returns the parts of user-data, an Ignition config, meta-data, network-config or a seed ISO.
+// meta-data and network-config are recognized by name, and the other formats by their contents.
 func (b BootConfig) splitIntoParts(name string, data []byte) ([]Part, error) {
 	switch {
 	case iso.IsImage(data):
@@ -112,13 +114,14 @@ func (b BootConfig) splitIntoParts(name string, data []byte) ([]Part, error) {
 	return all, nil
 }
 
-// fetchedFileParts returns the files of a plan.FetchList. Like the machine it takes only a file with the listed digest.
+// fetchedFileParts returns a part for each file listed in a plan.FetchList. Like the machine, it uses a local copy
+// only if its digest matches the list.
 func (b BootConfig) fetchedFileParts(list []byte) (all []Part) {
 	for line := range strings.Lines(string(list)) {
 		digest, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		octal, name, _ := strings.Cut(rest, " ")
 		mode, err := strconv.ParseUint(octal, 8, 12)
-		if err != nil { // the list itself is shown
+		if err != nil { // skip a malformed line, which is visible in the list's own part
 			continue
 		}
 		f := node.File{Path: name, Mode: fs.FileMode(mode)}
@@ -152,10 +155,12 @@ func (b BootConfig) seedISOParts(image []byte) ([]Part, error) {
 	return all, nil
 }
 
-// expandNestedBootConfig returns the part for a file. For a boot config that an installing system carries, it returns the parts of that.
+// expandNestedBootConfig returns the part for a file. If the file is a boot config that an installer carries, it
+// returns the parts of that boot config instead.
 func (b BootConfig) expandNestedBootConfig(f node.File) []Part {
 	if path.Dir(f.Path) == netboot.InstallFolder {
-		if inner, err := b.splitIntoParts(path.Base(f.Path), f.Contents); err == nil { // a profile may put other files there
+		// A profile may also put other files in this directory.
+		if inner, err := b.splitIntoParts(path.Base(f.Path), f.Contents); err == nil {
 			for i := range inner {
 				inner[i].In = f.Path
 			}
@@ -175,10 +180,10 @@ func (b BootConfig) newPart(f node.File) Part {
 		p.Hidden = !b.Reveal && plan.Secret(f.Path, f.Mode)
 	}
 	switch {
-	case p.Hidden: // its size and digest would help to guess a short password
+	case p.Hidden: // omit the size and digest, which would help to guess a short password
 	case !payload.IsText(f.Contents):
 		p.Binary = &BinaryInfo{Size: len(f.Contents), SHA256: fmt.Sprintf("%x", sha256.Sum256(f.Contents))}
-	case b.Reveal || len(templates.VariantsOf(f.Contents).Compact) < len(f.Contents): // the second has only our templates
+	case b.Reveal || len(templates.VariantsOf(f.Contents).Compact) < len(f.Contents): // Muster's scripts contain no secrets
 		p.Text = string(f.Contents)
 	default:
 		p.Text = redactFileText(f)
@@ -187,7 +192,7 @@ func (b BootConfig) newPart(f node.File) Part {
 	return p
 }
 
-// Print writes a title for each part, and its text indented below it. Characters that a terminal would obey are escaped.
+// Print writes each part's title, followed by its indented text. Terminal control characters are escaped.
 func Print(w io.Writer, parts []Part) error {
 	var out strings.Builder
 	for _, p := range parts {
