@@ -71,7 +71,7 @@ func Run(ctx context.Context, config Config) (*session.Plan, error) {
 		if repair != nil {
 			return *repair, nil
 		}
-		found, err := planRun(ctx, s, asked)
+		found, err := buildRunPlan(ctx, s, asked)
 		if err != nil {
 			return session.Work{}, err
 		}
@@ -80,9 +80,9 @@ func Run(ctx context.Context, config Config) (*session.Plan, error) {
 	return session.Run(ctx, config.Common, config.Spec.Cluster, asked.withSecretsRecord(operation))
 }
 
-// planRun reads the cluster and its machines, and builds the plan. It changes nothing in the cluster, apart from
+// buildRunPlan reads the cluster and its machines, and builds the plan. It changes nothing in the cluster, apart from
 // creating helper pods.
-func planRun(ctx context.Context, s *session.Session, asked *runRequest) (*phaseSchedule, error) {
+func buildRunPlan(ctx context.Context, s *session.Session, asked *runRequest) (*phaseSchedule, error) {
 	controlPlane := rolling.NewControlPlane(s)
 	drainer := rolling.NewDrainer(controlPlane, rolling.DrainConsent{Evict: asked.Evict})
 	found, err := (&clusterReader{s, asked}).read(ctx)

@@ -31,7 +31,7 @@ func (c *fakeCluster) sizesFor(config Config, patches ...string) (sizes []int) {
 	config.Common.DryRun = true
 	said := c.serve(c.T.Context(), config, func(ctx context.Context, config Config) (*session.Plan, error) {
 		return session.Run(ctx, config.Common, config.Spec.Cluster, func(ctx context.Context, s *session.Session) (session.Work, error) {
-			found, err := planRun(ctx, s, requestFor(c.T, config))
+			found, err := buildRunPlan(ctx, s, requestFor(c.T, config))
 			must(c.T, err)
 			for _, b := range found.batcher.SplitIntoBatches(pick.Where(found.machines, (*comparedMachine).needsNodeUpdate),
 				found.jobs.isDisruptive,

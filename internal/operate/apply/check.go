@@ -60,13 +60,13 @@ func (c *planChecker) checkVersions() {
 func (c *planChecker) checkGenVersion() {
 	own, newest := c.Release.Version, c.record.Gen
 	for _, m := range c.comparedControlPlanes() {
-		has, _, _ := strings.Cut(strings.TrimPrefix(m.Observed.Trimmed("rendezvous"), "rendezvous "), ",")
+		has, _, _ := strings.Cut(strings.TrimPrefix(m.Observed.TrimmedValue("rendezvous"), "rendezvous "), ",")
 		if semver.Compare(has, newest) > 0 {
 			newest = has
 		}
 	}
 	if !semver.IsValid(own) {
-		if newest != "" && slices.ContainsFunc(c.machines, hasChangesAt(change.StageRendezvous)) {
+		if newest != "" && slices.ContainsFunc(c.machines, hasChangesInStage(change.StageRendezvous)) {
 			c.plan.Warnings.Addf(code.GenOutdated, "", "this gen was built without a version, so it may be older than the cluster's %s",
 				newest)
 		}
@@ -103,7 +103,7 @@ func (c *planChecker) checkKubeletConfig(m *comparedMachine) {
 	if !m.installsKubelet {
 		return
 	}
-	if c.version.RefusesCgroupV1() && m.Observed.Trimmed("cgroups") != "cgroup2fs" && decode.Inside(next.V, "failCgroupV1") != false {
+	if c.version.RefusesCgroupV1() && m.Observed.TrimmedValue("cgroups") != "cgroup2fs" && decode.Inside(next.V, "failCgroupV1") != false {
 		c.plan.Refusals.Addf(code.ComponentSettingRejected, m.Name,
 			"the kubelet %s needs cgroup v2, and the machine has cgroup v1: replace it, or set failCgroupV1: false "+
 				"in kubelet.config and ignore the preflight check SystemVerification", c.version)

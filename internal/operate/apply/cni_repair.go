@@ -82,7 +82,7 @@ func newCNIRepairDraft(found *clusterState) *planDraft {
 	p.planAddons(pick.Where(d.listAddons(), isCNIAddon))
 	d.requireNetworkTest(probe.Result{}) // the next run, which applies the rest of the spec, performs the test
 	(&planChecker{d}).checkGenVersion()
-	if d.takesBackup() {
+	if d.needsBackup() {
 		d.plan.Changes = slices.Insert(d.plan.Changes, 0, session.PlanLine{Text: "backup"})
 	}
 	return d
@@ -91,7 +91,7 @@ func newCNIRepairDraft(found *clusterState) *planDraft {
 func (c *addonExecutor) cniRepairPhases() []session.Phase {
 	unfinished := pick.Where(c.machines, isInFirstBoot)
 	return []session.Phase{
-		session.NewPhase("backup", c.takesBackup(), c.Backup),
+		session.NewPhase("backup", c.needsBackup(), c.Backup),
 		session.NewPhase("records", true, func(ctx context.Context) error {
 			if err := c.saveSalt(ctx, c.API); err != nil {
 				return err
@@ -123,7 +123,7 @@ func (c *addonExecutor) awaitNodeReady(ctx context.Context, m *comparedMachine) 
 func (j *applyJob) addTemporaryAddonFiles() {
 	j.Add("restore_files", "true")
 	j.addDownloadSources()
-	for _, d := range j.At(change.StageMachine) {
+	for _, d := range j.DifferencesIn(change.StageMachine) {
 		if strings.HasPrefix(d.Key, addonDir) && !d.NeededForDownload {
 			j.addPlannedFile(d)
 		}

@@ -38,7 +38,7 @@ func (in *preflight) checkDNSPlacement(ctx context.Context) error {
 // itself gather the pods on one node, or make a second node schedulable.
 func (s *clusterState) needsDNSSpreadPhase() bool {
 	shifts := func(m *comparedMachine) bool {
-		return m.needsDrain || rolling.IsCordonedByGen(m.Node) || hasChangesAt(change.StageNode)(m)
+		return m.needsDrain || rolling.IsCordonedByGen(m.Node) || hasChangesInStage(change.StageNode)(m)
 	}
 	return s.canSpreadDNS() && (s.movesDNSPod || s.writesKubeadmAddons() || slices.ContainsFunc(s.machines, shifts))
 }

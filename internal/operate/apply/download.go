@@ -24,7 +24,7 @@ func (b *jobBuilder) hasDownloads(m *comparedMachine) bool {
 	return items > 0 || m.getsOSUpdates
 }
 
-func (c *machineExecutor) download(ctx context.Context, m *comparedMachine) error {
+func (c *machineExecutor) runDownloadJob(ctx context.Context, m *comparedMachine) error {
 	return c.runJob(ctx, c.jobs.downloadJob(m))
 }
 

@@ -21,7 +21,7 @@ func (m *comparedMachine) stopsPods() bool {
 func (b *jobBuilder) onlyChangesUsers(m *comparedMachine) bool {
 	isOther := func(d change.Difference) bool { return d.Effect != change.EffectUsers }
 	return m.HasEffect(change.EffectUsers) && !b.isDisruptive(m) && !m.stopsPods() && len(m.mounts) == 0 &&
-		!slices.ContainsFunc(m.At(change.StageMachine), isOther)
+		!slices.ContainsFunc(m.DifferencesIn(change.StageMachine), isOther)
 }
 
 // hasUnverifiedWorkloads reports whether an earlier run ended before it saw Ready replacements for the pods that it

@@ -44,7 +44,7 @@ func (r *runRequest) saltedDigest(kind string, texts ...string) string {
 	return fmt.Sprintf("%.12x", mac.Sum(nil))
 }
 
-func (r *runRequest) valueID(part, value string) string {
+func (r *runRequest) historyValueID(part, value string) string {
 	return r.saltedDigest("part", part)[:10] + ":" + r.saltedDigest("value", part, value)[:10]
 }
 
@@ -94,8 +94,8 @@ func (h *historyChecker) warnAboutReverts(edits []valueChange) {
 	var order []group
 	titles := map[group][]string{}
 	for _, e := range edits {
-		for _, i := range h.revertedRuns(h.valueID(e.subject, e.is)) {
-			if e.hostsSubject != "" && h.record.Runs[i].HasChangedSubject(h.valueID(e.hostsSubject, "")) {
+		for _, i := range h.revertedRuns(h.historyValueID(e.subject, e.is)) {
+			if e.hostsSubject != "" && h.record.Runs[i].HasChangedSubject(h.historyValueID(e.hostsSubject, "")) {
 				continue
 			}
 			g := group{i, e.machine}
@@ -130,10 +130,10 @@ func (h *historyChecker) recordRun(edits []valueChange) {
 	this := change.PastRun{By: cmp.Or(h.By, "somebody"), At: time.Now().UTC().Format("2006-01-02 15:04:05 UTC")}
 	settled := map[string]bool{}
 	for _, e := range edits {
-		was := h.valueID(e.subject, e.was)
+		was := h.historyValueID(e.subject, e.was)
 		this.Replaced = append(this.Replaced, was)
-		settled[was] = true                        // an earlier, failed run may have recorded the same value
-		settled[h.valueID(e.subject, e.is)] = true // the new value no longer counts as replaced
+		settled[was] = true                               // an earlier, failed run may have recorded the same value
+		settled[h.historyValueID(e.subject, e.is)] = true // the new value no longer counts as replaced
 	}
 	slices.Sort(this.Replaced)
 	this.Replaced = slices.Compact(this.Replaced)

@@ -82,8 +82,8 @@ func TestRecordKeepsTheLastRuns(t *testing.T) {
 	for i := range maxRecordedRuns + 5 {
 		r.recordRun([]valueChange{{subject: "a", was: strings.Repeat("x", i), is: "new"}})
 	}
-	if len(r.record.Runs) != maxRecordedRuns || r.revertedRuns(r.valueID("a", "")) != nil ||
-		len(r.revertedRuns(r.valueID("a", "xxxxx"))) != maxRecordedRuns {
+	if len(r.record.Runs) != maxRecordedRuns || r.revertedRuns(r.historyValueID("a", "")) != nil ||
+		len(r.revertedRuns(r.historyValueID("a", "xxxxx"))) != maxRecordedRuns {
 		t.Errorf("the record has %v", r.record.Runs)
 	}
 }

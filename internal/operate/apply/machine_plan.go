@@ -61,20 +61,20 @@ func (r *runRequest) isOutdatedControlPlane(m *comparedMachine) bool {
 			func(name string) bool { return session.ExtractVersion(m.Observed["image:"+name]) != r.version })
 }
 
-func (s *clusterState) takesBackup() bool {
+func (s *clusterState) needsBackup() bool {
 	risksEtcd := func(m *comparedMachine) bool {
 		return m.runsKubeadm || (m.IsControlPlane && (m.getsOSUpdates || m.needsReboot || m.stopsContainers()))
 	}
 	return s.Backup != nil && (len(s.addons) > 0 || slices.ContainsFunc(s.machines, risksEtcd))
 }
 
-func hasChangesAt(stage change.Stage) func(*comparedMachine) bool {
-	return func(m *comparedMachine) bool { return len(m.At(stage)) > 0 }
+func hasChangesInStage(stage change.Stage) func(*comparedMachine) bool {
+	return func(m *comparedMachine) bool { return len(m.DifferencesIn(stage)) > 0 }
 }
 
 func (m *comparedMachine) hasJob() bool {
 	return m.writesKubeletConfig || m.crioPackages != nil || m.getsOSUpdates || m.pinsNodeName || len(m.mounts) > 0 ||
-		hasChangesAt(change.StageMachine)(m)
+		hasChangesInStage(change.StageMachine)(m)
 }
 
 func (m *comparedMachine) needsNodeUpdate() bool {
@@ -95,7 +95,7 @@ func (b *jobBuilder) isDisruptive(m *comparedMachine) bool {
 }
 
 func (m *comparedMachine) getsNoExecuteTaint() bool {
-	return slices.ContainsFunc(m.At(change.StageNode), func(d change.Difference) bool {
+	return slices.ContainsFunc(m.DifferencesIn(change.StageNode), func(d change.Difference) bool {
 		return d.New != "" && strings.HasSuffix(d.Key, ":NoExecute")
 	})
 }
@@ -110,7 +110,7 @@ func (p *machinePlanner) planMachine(m *comparedMachine) {
 	m.writesKubeletConfig = m.installsKubelet || m.HasEffect(change.EffectKubeletConfig) || p.hasPendingWork(p.kubelet.kind, m)
 	m.installsKubeadm = (m.runsKubeadm || m.writesKubeletConfig) && m.lacksBinaryVersion("kubeadm", p.version)
 	m.pinsNodeName = m.OnDisk[templates.NodeNameDropIn] == ""
-	if m.Observed.Trimmed("firewall") == "lost" {
+	if m.Observed.TrimmedValue("firewall") == "lost" {
 		p.plan.Warnings.Add(code.FirewallRulesMissing, m.Name, probe.FirewallMissingMessage)
 	}
 	p.planOSUpdates(m)
@@ -152,7 +152,7 @@ func (p *machinePlanner) planMachine(m *comparedMachine) {
 func (p *machinePlanner) planControlPlane(m *comparedMachine) {
 	patches := func(target string) bool {
 		return m.ChangesKey("patches") ||
-			slices.ContainsFunc(m.At(change.StageControlPlane),
+			slices.ContainsFunc(m.DifferencesIn(change.StageControlPlane),
 				func(d change.Difference) bool { return strings.Contains(d.Key, "/"+target) })
 	}
 	m.runsFullUpgrade = p.isOutdatedControlPlane(m) || p.hasPendingWork(change.WorkImages, m) || m.HasEffect(change.EffectHTTPProxy) ||
@@ -184,7 +184,7 @@ func etcdVersion(image string) string {
 
 func (p *machinePlanner) planEtcdUpgrade(m *comparedMachine) {
 	images := p.version.ImagesFor(p.kubeadm.next.Value).ControlPlane
-	runs, gets := m.Observed.Trimmed("image:etcd"), images[len(images)-1]
+	runs, gets := m.Observed.TrimmedValue("image:etcd"), images[len(images)-1]
 	if runs == "" || !m.writesEtcd {
 		return
 	}
@@ -234,7 +234,7 @@ func (d *planDraft) checkDrainTargets(m *comparedMachine) bool {
 // mayBreakPodNetwork reports whether updating a machine changes anything that the traffic of its pods may depend on.
 func (m *comparedMachine) mayBreakPodNetwork() bool {
 	return m.restartsRuntime() || m.getsOSUpdates || m.needsReboot ||
-		slices.ContainsFunc(m.At(change.StageMachine), func(d change.Difference) bool {
+		slices.ContainsFunc(m.DifferencesIn(change.StageMachine), func(d change.Difference) bool {
 			return d.Effect != change.EffectFiles && slices.Contains(d.Steps, templates.StepConfirm)
 		})
 }

@@ -58,12 +58,12 @@ func (r *clusterReader) examineDisks(ctx context.Context, m *comparedMachine) er
 		return nil
 	}
 	r.Progressf("  %s: examining its disks", m.Name)
-	answers, err := r.Call(ctx, m.Node, r.Timeout, m.planMountsScript(), nil)
+	answers, err := r.Call(ctx, m.Node, r.Timeout, m.mountPlanScript(), nil)
 	maps.Copy(m.Observed, answers)
 	return err
 }
 
-func (m *comparedMachine) planMountsScript() string {
+func (m *comparedMachine) mountPlanScript() string {
 	variables := m.mountVariables(m.MountsToSetUp())
 	variables["packages"] = m.addedPackages()
 	return string(templates.PlanMountsScript()) + session.FormatBashArrays(variables) + "plan_mounts"
@@ -135,10 +135,10 @@ func (r *runRequest) canSetUpMount(d mountDecision) bool {
 	return d.problem == "" && (!d.formats || slices.Contains(r.Format, d.Path))
 }
 
-// postponedMount returns the first new mount point that a machine does not get in this run, or "". Software that is
+// firstPostponedMount returns the first new mount point that a machine does not get in this run, or "". Software that is
 // installed before its mount writes to the OS disk, and these files then block the mount. Mounts for etcd, the kubelet
 // or the runtime are ignored, because new software need not wait for them.
-func (r *runRequest) postponedMount(m *comparedMachine) string {
+func (r *runRequest) firstPostponedMount(m *comparedMachine) string {
 	for _, mount := range m.MountsToSetUp() {
 		if !r.canSetUpMount(m.decideMount(mount)) && m.ServiceWithDataOn(mount.Path) == "" {
 			return mount.Path
@@ -153,7 +153,7 @@ func (d *planDraft) mountBlockingAddon(a addon) string {
 		return ""
 	}
 	for _, m := range d.machines {
-		if path := d.postponedMount(m); path != "" {
+		if path := d.firstPostponedMount(m); path != "" {
 			return path + " on " + m.Name
 		}
 	}
@@ -163,7 +163,7 @@ func (d *planDraft) mountBlockingAddon(a addon) string {
 // postponeMountDependents postpones a machine's new units while one of its mounts is postponed. Add-ons that are
 // already installed are still changed, with a warning.
 func (p *machinePlanner) postponeMountDependents(m *comparedMachine) {
-	path := p.postponedMount(m)
+	path := p.firstPostponedMount(m)
 	if path == "" {
 		return
 	}

@@ -53,7 +53,7 @@ func (s *phaseSchedule) phases() []session.Phase {
 	visitor.IsUrgent = s.jobs.onlyChangesUsers
 	machines := []session.Phase{
 		session.NewPhase("machines", len(visits) > 0, visitor.ForEachBatch(visits, forMachines.changeMachines)),
-		batched("labels and taints", hasChangesAt(change.StageNode), (*comparedMachine).getsNoExecuteTaint,
+		batched("labels and taints", hasChangesInStage(change.StageNode), (*comparedMachine).getsNoExecuteTaint,
 			forMachines.changeLabelsAndTaints),
 	}
 	records := session.NewPhase("records", true, s.saveRecords)
@@ -70,9 +70,9 @@ func (s *phaseSchedule) phases() []session.Phase {
 	}
 	return slices.Concat([]session.Phase{
 		of("broken machines", s.needsEarlyRecheck, session.Sequentially(recheck)),
-		of("download", s.jobs.hasDownloads, session.InParallelWithProgress(s.Poller, forMachines.download)),
-		batched("rendezvous", hasChangesAt(change.StageRendezvous), noMachine, forControlPlanes.updateRendezvous),
-		session.NewPhase("backup", s.takesBackup(), s.Backup),
+		of("download", s.jobs.hasDownloads, session.InParallelWithProgress(s.Poller, forMachines.runDownloadJob)),
+		batched("rendezvous", hasChangesInStage(change.StageRendezvous), noMachine, forControlPlanes.updateRendezvous),
+		session.NewPhase("backup", s.needsBackup(), s.Backup),
 		records,
 		of("pause the first boot", isInFirstBoot, session.Sequentially(forAddons.pauseFirstBoot)),
 	}, changes, []session.Phase{

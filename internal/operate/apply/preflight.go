@@ -42,7 +42,7 @@ func (in *preflight) check(ctx context.Context) error {
 			return err
 		}
 	}
-	if in.takesBackup() {
+	if in.needsBackup() {
 		in.plan.Changes = slices.Insert(in.plan.Changes, 0, session.PlanLine{Text: "backup"})
 	}
 	restarts := func(m *comparedMachine) bool { return m.runsKubeadm || m.needsReboot || (m.getsOSUpdates && in.Reboot) }

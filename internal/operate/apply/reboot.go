@@ -76,7 +76,7 @@ func (c *machineExecutor) reboot(ctx context.Context, m *comparedMachine) error 
 			return errors.Join(fmt.Errorf("it is not rebooted: %w", err), c.gate.UpdateFor(m).UncordonIfHealthy(ctx, true))
 		}
 	}
-	seen, err := c.gate.UpdateFor(m).Reboot(ctx, m.Observed.Trimmed("boot"))
+	seen, err := c.gate.UpdateFor(m).Reboot(ctx, m.Observed.TrimmedValue("boot"))
 	if err != nil {
 		return err
 	}

@@ -93,7 +93,7 @@ type secretsRotator struct {
 
 func (r *secretsRotator) phases() []session.Phase {
 	return []session.Phase{
-		session.NewPhase("records", r.needsRevocation, r.recordStart),
+		session.NewPhase("records", r.needsRevocation, r.recordRotationStart),
 		session.NewPhase("credentials", len(r.pending) > 0, func(ctx context.Context) error {
 			return session.Sequentially(r.replaceCredentials)(ctx, r.pending)
 		}),
@@ -108,7 +108,7 @@ func (r *secretsRotator) phases() []session.Phase {
 	}
 }
 
-func (r *secretsRotator) recordStart(ctx context.Context) error {
+func (r *secretsRotator) recordRotationStart(ctx context.Context) error {
 	oldCAs := [][]byte{r.rotation.OldCA}
 	for _, m := range r.controlPlanes {
 		oldCAs = append(oldCAs, []byte(m.Observed[plan.CAFile]))
@@ -185,7 +185,7 @@ func (r *secretsRotator) awaitStoreQuorum(ctx context.Context) error {
 // startBackup starts a control plane's scheduled backup. A failed backup causes only a warning, because the timer
 // retries it, and gen status reports it.
 func (r *secretsRotator) startBackup(ctx context.Context, m *comparedMachine) error {
-	if !m.keepsBackupSettings() {
+	if !m.hasScheduledBackups() {
 		return nil
 	}
 	if _, err := r.Call(ctx, m.Node, r.Timeout, "start_backup", nil); err != nil {

@@ -22,14 +22,14 @@ func (m *comparedMachine) outdatedCredentials() []string {
 	if m.OnDisk[backup.SettingsPath] != "" {
 		files = append(files, backup.SettingsPath)
 	}
-	return pick.Where(files, func(file string) bool { return !sameContents(m.OnDisk[file], m.Desired[file]) })
+	return pick.Where(files, func(file string) bool { return !hasSameDigest(m.OnDisk[file], m.Desired[file]) })
 }
 
-func sameContents(a, b string) bool {
+func hasSameDigest(a, b string) bool {
 	return change.ParseFileMetadata(a).Digest == change.ParseFileMetadata(b).Digest
 }
 
-func (m *comparedMachine) keepsBackupSettings() bool {
+func (m *comparedMachine) hasScheduledBackups() bool {
 	return m.OnDisk[backup.SettingsPath] != "" && m.Desired[backup.SettingsPath] != ""
 }
 
@@ -47,7 +47,7 @@ func (r *secretsRotator) buildPlan(ctx context.Context) error {
 	isCurrent := func(m *comparedMachine) bool { return m.IsSameCluster(m.Observed) }
 	if r.hasRetiredSecrets() && !slices.ContainsFunc(comparedMachines(nodeStates), isCurrent) {
 		return fmt.Errorf("%w\nA cluster cannot rotate back to it. If the current file is lost, create new secrets:\n"+
-			"  %s", errSecretsRetired, r.Hints.Command("secrets", "-next", "new.secrets"))
+			"  %s", errRetiredFile, r.Hints.Command("secrets", "-next", "new.secrets"))
 	}
 	if errors.Is(err, errOtherSecrets) {
 		return fmt.Errorf("%w\nCheck that -old-secrets is the file that the cluster uses now", err)
@@ -144,7 +144,7 @@ func (r *secretsRotator) planCredentialJob(ctx context.Context, m *comparedMachi
 	}
 	r.pending = append(r.pending, m)
 	r.plan.Changes.Add(m.Name, "replace the credentials and the backup settings; only the rendezvous restarts")
-	if file := backup.SettingsPath; slices.Contains(files, file) && !sameContents(m.OnDisk[file], m.LastApplied[file]) {
+	if file := backup.SettingsPath; slices.Contains(files, file) && !hasSameDigest(m.OnDisk[file], m.LastApplied[file]) {
 		r.plan.Warnings.Addf(code.DriftOverwritten, m.Name, "the manual edits of %s are lost", file)
 	}
 	return nil

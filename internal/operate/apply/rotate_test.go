@@ -157,15 +157,15 @@ func TestRetiredSecretsAreRefused(t *testing.T) {
 	says(t, r.rotate(), succeeds)
 	for _, r.next = range retired {
 		for _, r.oldCA = range [][]byte{nil, []byte(r.Machines["cp1"].Files[plan.CAFile].Text)} {
-			says(t, r.rotate(), errSecretsRetired.Error())
+			says(t, r.rotate(), errRetiredFile.Error())
 			says(t, r.Events, "^$")
 		}
-		says(t, r.apply(t.Context(), r.config()), errSecretsRetired.Error())
+		says(t, r.apply(t.Context(), r.config()), errRetiredFile.Error())
 	}
 
 	// An earlier release recorded only the salt, which here is that of the second secrets.
 	delete(decode.Inside(r.Objects[kubeSystemSecretsPath+"/"+secretsRecordName], "data").(object), "retired")
-	says(t, r.rotate(), errSecretsRetired.Error())
+	says(t, r.rotate(), errRetiredFile.Error())
 }
 
 func TestUnfinishedRotationCanBeReversed(t *testing.T) {
@@ -179,7 +179,7 @@ func TestUnfinishedRotationCanBeReversed(t *testing.T) {
 	says(t, r.rotate(), succeeds)
 	r.next = abandoned
 	r.oldCA = nil
-	says(t, r.rotate(), errSecretsRetired.Error())
+	says(t, r.rotate(), errRetiredFile.Error())
 }
 
 func TestRestoredCredentialsAreRevoked(t *testing.T) {
@@ -206,7 +206,7 @@ func TestRestoredCredentialsAreRevoked(t *testing.T) {
 			says(t, r.objects(), "!muster:alice")
 			r.next = secrets.Test()
 			r.oldCA = nil
-			says(t, r.rotate(), errSecretsRetired.Error())
+			says(t, r.rotate(), errRetiredFile.Error())
 		})
 	}
 }

@@ -267,7 +267,7 @@ func TestLookNoticesAJobThatRanMeanwhile(t *testing.T) {
 		m.write("/var/lib/muster/apply/id", "first\n", 0o600)
 		m.write("/usr/local/sbin/kubelet", "#!/bin/sh\ncd /var/lib/muster/apply && "+test.meanwhile, 0o755)
 		seen := m.call(inspectionScript([]*change.DesiredState{r.desiredStateFor("w1", false)}), nil)
-		if got := seen.Trimmed("unsettled"); got != test.want {
+		if got := seen.TrimmedValue("unsettled"); got != test.want {
 			t.Errorf("%s: unsettled is %q, want %q", name, got, test.want)
 		}
 	}

@@ -75,8 +75,8 @@ func (s secretsRecord) withRotationFinished() secretsRecord {
 	return secretsRecord{Salt: s.Salt, RotatedTo: s.RotatingTo, Retired: slices.Concat(s.Retired, pick.Without(s.RotatingFrom, s.Retired))}
 }
 
-// errSecretsRetired means that a finished rotation has replaced the spec's secrets file.
-var errSecretsRetired = errors.New("this secrets file is retired, because a rotation has replaced it: get the current secrets file and spec")
+// errRetiredFile means that a finished rotation has replaced the spec's secrets file.
+var errRetiredFile = errors.New("this secrets file is retired, because a rotation has replaced it: get the current secrets file and spec")
 
 // rendezvousCA returns the rendezvous CA certificate of the spec's secrets.
 func (r *runRequest) rendezvousCA() []byte {
@@ -140,7 +140,7 @@ func (r *runRequest) withSecretsRecord(operation session.Operation) session.Oper
 		}
 		work, err := operation(ctx, s)
 		if errors.Is(err, errOtherSecrets) && r.hasRetiredSecrets() {
-			return work, errSecretsRetired
+			return work, errRetiredFile
 		}
 		if !r.storedSecrets.isRotating() {
 			return work, err

@@ -67,7 +67,7 @@ func (in *preflight) checkControlPlaneHealth(ctx context.Context) (unhealthyNode
 func (s *clusterState) isNonDisruptiveRun() bool {
 	changesShared := slices.ContainsFunc(s.kubeadmConfigMaps(), func(c *kubeadmConfigMap) bool { return len(c.next.Changed) > 0 })
 	return !changesShared && len(s.addons) == 0 && !slices.ContainsFunc(s.machines, func(m *comparedMachine) bool {
-		return m.runsKubeadm || hasChangesAt(change.StageRendezvous)(m) || m.getsNoExecuteTaint() || s.jobs.isDisruptive(m) ||
+		return m.runsKubeadm || hasChangesInStage(change.StageRendezvous)(m) || m.getsNoExecuteTaint() || s.jobs.isDisruptive(m) ||
 			m.switchesProxyMode || s.hasPendingWork(s.proxy.kind, m) || s.hasPendingWork(change.WorkEndpoint, m) ||
 			(m.IsControlPlane && slices.Contains(s.jobs.machineJob(m).Steps, templates.StepConfirm))
 	})
@@ -81,6 +81,6 @@ func (s *clusterState) needsEarlyRecheck(m *comparedMachine) bool {
 		return false
 	}
 	return slices.ContainsFunc(s.machines, func(other *comparedMachine) bool {
-		return other != m && (other.runsKubeadm || hasChangesAt(change.StageRendezvous)(other))
+		return other != m && (other.runsKubeadm || hasChangesInStage(change.StageRendezvous)(other))
 	})
 }

@@ -15,7 +15,7 @@ import (
 // classify returns the Effect that handles a change of a record key. Paths that the profile or the spec configures
 // take precedence over the patterns in Effects.
 func (m *MachineDiff) classify(key string) *Effect {
-	if m.movesToSnippet(key) {
+	if m.hasMovedToSnippet(key) {
 		return effectSnippets
 	}
 	if m.destroysVolumeKey(key) {

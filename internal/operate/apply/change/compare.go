@@ -371,8 +371,8 @@ func (m *MachineDiff) reportUnapplied(left []Difference) {
 	}
 }
 
-// At returns the differences that are applied in a stage.
-func (m *MachineDiff) At(stage Stage) []Difference {
+// DifferencesIn returns the differences that are applied in a stage.
+func (m *MachineDiff) DifferencesIn(stage Stage) []Difference {
 	return slices.DeleteFunc(slices.Clone(m.Differences), func(d Difference) bool { return d.Stage != stage })
 }
 

@@ -199,7 +199,7 @@ func (m *MachineDiff) hasExtraPackage(written string) bool {
 // ChangesAwaitingReboot describes the changes that take effect only after a reboot. It includes the changes of earlier
 // runs since the last boot.
 func (m *MachineDiff) ChangesAwaitingReboot() (what []string) {
-	if boot, earlier, _ := strings.Cut(m.LastApplied["reboot"], "\n"); earlier != "" && boot == m.Observed.Trimmed("boot") {
+	if boot, earlier, _ := strings.Cut(m.LastApplied["reboot"], "\n"); earlier != "" && boot == m.Observed.TrimmedValue("boot") {
 		what = strings.Split(earlier, "\n")
 	}
 	for _, d := range m.Differences {

@@ -149,8 +149,8 @@ func (w *DesiredState) TimeServiceConfigs() map[string]string {
 // contents of a file are keyed by the file's path.
 type ObservedState map[string]string
 
-// Trimmed returns a one-line output without the surrounding whitespace.
-func (s ObservedState) Trimmed(name string) string { return strings.TrimSpace(s[name]) }
+// TrimmedValue returns a one-line output without the surrounding whitespace.
+func (s ObservedState) TrimmedValue(name string) string { return strings.TrimSpace(s[name]) }
 
 // HasLine reports whether the named output contains exactly this line.
 func (s ObservedState) HasLine(name, line string) bool {

@@ -66,7 +66,7 @@ func (m *MachineDiff) inferLastApplied() {
 			}
 		case kind == "unit":
 			m.LastApplied[key] = wanted
-			if state := m.Observed.Trimmed(key); slices.Contains([]string{"", "not-found", "enabled", "disabled", "masked"}, state) {
+			if state := m.Observed.TrimmedValue(key); slices.Contains([]string{"", "not-found", "enabled", "disabled", "masked"}, state) {
 				m.LastApplied[key] = strings.TrimPrefix(state, "not-found")
 			}
 		case kind == "user" && m.HasUser(name), name == "":

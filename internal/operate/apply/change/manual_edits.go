@@ -100,7 +100,7 @@ func (m *MachineDiff) findManualEdit(key string) manualEdit {
 	case "key":
 		return m.findSSHKeyEdit(key, user)
 	case "unit":
-		state := m.Observed.Trimmed(key)
+		state := m.Observed.TrimmedValue(key)
 		isClear := slices.Contains([]string{"enabled", "disabled", "masked"}, state) && !strings.Contains(name, "@.")
 		if isClear && state != m.Desired[key] {
 			return differs(state, name, "%s was %s on the machine", name, state)
@@ -216,7 +216,7 @@ func (m *MachineDiff) findAddedSSHKeys() (all []manualEdit) {
 func (m *MachineDiff) describeUnreadableSSHKeys(user string) string {
 	for _, name := range sortedKeys(m.Observed) {
 		if file, is := strings.CutPrefix(name, "unread:"+user+":"); is {
-			why := m.Observed.Trimmed(name)
+			why := m.Observed.TrimmedValue(name)
 			if why == "" {
 				why = "no answer"
 			}

@@ -12,9 +12,9 @@ import (
 var effectSnippets = &Effect{Name: "snippets", Class: NotApplied, Fields: "[`cloudConfig`, `butane`](snippets.md)",
 	Does: "only a first boot runs them: make the change manually, or " + replaceAdvice, patterns: plan.SnippetsFile}
 
-// movesToSnippet reports whether a file, unit or user has moved from the spec's regular fields into a cloud-config or
+// hasMovedToSnippet reports whether a file, unit or user has moved from the spec's regular fields into a cloud-config or
 // Butane snippet. gen apply does not remove it, because a new machine would have it too.
-func (m *MachineDiff) movesToSnippet(key string) bool {
+func (m *MachineDiff) hasMovedToSnippet(key string) bool {
 	part := key
 	kind, name, _ := strings.Cut(key, ":")
 	if user, is := strings.CutPrefix(key, "/etc/sudoers.d/muster-"); is {

@@ -66,7 +66,7 @@ func (m *MachineDiff) startupPaths(service string) []string {
 		}
 	}
 	for i := 0; i < len(paths); i++ {
-		for _, text := range m.knownContents(paths[i]) {
+		for _, text := range m.knownFileContents(paths[i]) {
 			paths = append(paths, pick.Without(extractPaths(text), paths)...)
 		}
 	}
@@ -74,26 +74,26 @@ func (m *MachineDiff) startupPaths(service string) []string {
 	return paths
 }
 
-// knownContents returns the planned and observed contents of a file, or the planned contents of the user's files in a
+// knownFileContents returns the planned and observed contents of a file, or the planned contents of the user's files in a
 // directory. It skips Muster's scripts, because they mention many paths that they only write.
-func (m *MachineDiff) knownContents(place string) (texts []string) {
+func (m *MachineDiff) knownFileContents(place string) (texts []string) {
 	if isMusterOrKubeadmPath(place) && !strings.HasPrefix(place, unitDir) && !m.isUserFile(place) {
 		return nil
 	}
 	for file, f := range m.Files {
-		if (file == place || (isInNestedDir(file, place) && m.isUserFile(file))) && len(f.Contents) < 64<<10 {
+		if (file == place || (isInNonTopLevelDir(file, place) && m.isUserFile(file))) && len(f.Contents) < 64<<10 {
 			texts = append(texts, string(f.Contents))
 		}
 	}
 	return append(texts, m.Observed[place])
 }
 
-// isInNestedDir reports whether file is directly in dir, and dir is not a top-level directory. A service that mentions
+// isInNonTopLevelDir reports whether file is directly in dir, and dir is not a top-level directory. A service that mentions
 // a directory such as /etc does not read all files in it.
-func isInNestedDir(file, dir string) bool { return path.Dir(file) == dir && path.Dir(dir) != "/" }
+func isInNonTopLevelDir(file, dir string) bool { return path.Dir(file) == dir && path.Dir(dir) != "/" }
 
 func (m *MachineDiff) readsAtStartup(service, file string) bool {
-	return slices.ContainsFunc(m.startupPaths(service), func(named string) bool { return named == file || isInNestedDir(file, named) })
+	return slices.ContainsFunc(m.startupPaths(service), func(named string) bool { return named == file || isInNonTopLevelDir(file, named) })
 }
 
 // classifyPlainFile returns the effect of a file that matches no pattern in Effects. The effect depends on which
