@@ -28,7 +28,7 @@ func (s *snippet) readButane(text []byte) {
 	if !s.checkVariant() {
 		return
 	}
-	if _, _, err := ignition.TranslateSnippet(text); err != nil { // of the text itself, because such errors have only its lines
+	if _, _, err := ignition.TranslateSnippet(text); err != nil { // use the original text, so that errors have its line numbers
 		s.reportButaneParseError(err)
 		return
 	}
@@ -64,7 +64,7 @@ func (s *snippet) readButane(text []byte) {
 	}
 }
 
-// checkVariant reports whether Butane has the snippet's variant and version.
+// checkVariant checks the snippet's variant and version, and reports whether Butane supports them.
 func (s *snippet) checkVariant() bool {
 	variant, version := decode.LookupNode(s.root, "variant"), decode.LookupNode(s.root, "version")
 	own := ignition.Butane{Variant: s.profile.Butane.Variant.V, Version: s.profile.Butane.Version.V}
@@ -77,14 +77,14 @@ func (s *snippet) checkVariant() bool {
 		s.errorf(s.root, instead+"; cloud-config belongs under cloudConfig", "Butane needs a variant and a version")
 	case needed == "":
 		s.errorf(version, instead, "Butane generates no stable Ignition config for this variant and version")
-	case variant.Value != own.Variant && needed <= own.IgnitionSpecVersion(): // lowerIgnitionVersion reports a newer one
+	case variant.Value != own.Variant && needed <= own.IgnitionSpecVersion(): // lowerIgnitionVersion reports a newer version
 		s.warnf(variant, instead, "this is for another system than the profile %s", s.profile.Name.V)
 	}
 	return needed != ""
 }
 
-// lowerIgnitionVersion gives a newer snippet the profile's version of Ignition's specification, if it needs no more. Upstream
-// examples always have the latest version, which older images reject.
+// lowerIgnitionVersion converts a snippet to the profile's older Ignition spec version, or warns if the snippet needs
+// the newer version. Upstream examples always use the latest version, which older images reject.
 func (s *snippet) lowerIgnitionVersion() {
 	variant, version := decode.LookupNode(s.root, "variant"), decode.LookupNode(s.root, "version")
 	own := ignition.Butane{Variant: s.profile.Butane.Variant.V, Version: s.profile.Butane.Version.V}
@@ -104,7 +104,7 @@ func (s *snippet) lowerIgnitionVersion() {
 }
 
 var (
-	// yamlErrorLinePattern matches one mistake in an error of yaml.v3.
+	// yamlErrorLinePattern matches one "line N: message" entry in a yaml.v3 error.
 	yamlErrorLinePattern  = regexp.MustCompile(`(?m)^ *line (\d+): (.*)`)
 	yamlErrorValuePattern = regexp.MustCompile("(?s) `.{0,12}` into")
 )
@@ -113,7 +113,7 @@ func (s *snippet) reportButaneParseError(err error) {
 	message := yamlErrorValuePattern.ReplaceAllString(err.Error(), " into")
 	mistakes := yamlErrorLinePattern.FindAllStringSubmatch(message, -1)
 	for _, mistake := range mistakes {
-		line, _ := strconv.Atoi(mistake[1]) // digits
+		line, _ := strconv.Atoi(mistake[1]) // the pattern matches only digits
 		s.errorf(cmp.Or(lastNodeOnLine(s.root, line), &yaml.Node{Line: line, Column: 1}), adviceSeeButaneSpec, "Butane: %s", mistake[2])
 	}
 	if mistakes == nil {
@@ -125,7 +125,7 @@ func lastNodeOnLine(n *yaml.Node, line int) (found *yaml.Node) {
 	if n.Line == line {
 		found = n
 	}
-	if found != nil && n.Style&yaml.FlowStyle != 0 { // it has several values in this line
+	if found != nil && n.Style&yaml.FlowStyle != 0 { // a flow collection has several values on this line
 		return found
 	}
 	for _, inner := range n.Content {
@@ -134,8 +134,8 @@ func lastNodeOnLine(n *yaml.Node, line int) (found *yaml.Node) {
 	return found
 }
 
-// embedLocalFiles puts the files that a snippet names into it. Butane would read them from the disk, also where the spec is of
-// another commit, or a file has to stay out of golden files.
+// embedLocalFiles inlines the local files that a Butane snippet references. Butane would read them directly from disk,
+// which is wrong if the spec comes from another git commit or if a file must not appear in golden files.
 func (s *snippet) embedLocalFiles(n *yaml.Node) {
 	for _, inner := range n.Content {
 		s.embedLocalFiles(inner)
@@ -162,7 +162,7 @@ func (s *snippet) embedLocalFiles(n *yaml.Node) {
 	}
 }
 
-// inlineKeyByLocalKey has Butane's keys that name local files, and those that take their contents.
+// inlineKeyByLocalKey maps each Butane key that references a local file to the key that takes the contents inline.
 var inlineKeyByLocalKey = map[string]string{"local": "source", "contents_local": "contents",
 	"ssh_authorized_keys_local": "ssh_authorized_keys"}
 
@@ -188,10 +188,10 @@ func (s *snippet) readLocalText(name *yaml.Node) string {
 	return strings.ReplaceAll(strings.TrimPrefix(string(decode.ToUTF8(s.readLocalFile(name))), "\ufeff"), "\r\n", "\n")
 }
 
-// readLocalFile reads a file as Butane does if --files-dir is the snippet's folder.
+// readLocalFile reads a file as Butane would if --files-dir were the snippet's directory.
 func (s *snippet) readLocalFile(name *yaml.Node) []byte {
 	const instead = "use a file in the snippet's directory, or below it"
-	placeholder := []byte("# " + redact.Mark + " " + name.Value + "\n") // with the name, or Butane would see duplicates
+	placeholder := []byte("# " + redact.Mark + " " + name.Value + "\n") // include the name, so that Butane sees no duplicates
 	if !filepath.IsLocal(name.Value) {
 		s.errorf(name, instead, "Butane reads no files outside its directory")
 		return placeholder
@@ -227,7 +227,8 @@ func (s *snippet) translateToIgnition() {
 	}
 }
 
-// closestNodeOnPath follows keys as far as the snippet's own text has them.
+// closestNodeOnPath follows a path of keys as far as it exists in the snippet's source, and returns the last node
+// reached.
 func closestNodeOnPath(n *yaml.Node, keys []string) *yaml.Node {
 	at := n
 	for _, name := range keys {

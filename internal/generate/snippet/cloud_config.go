@@ -16,7 +16,7 @@ import (
 	"muster/internal/spec"
 )
 
-// cloudConfigKeys are those of cloud-init's schema. A test compares the two.
+// cloudConfigKeys are the top-level keys in cloud-init's schema. A test compares this list with the schema.
 var cloudConfigKeys = strings.Fields(`allow_public_ssh_keys ansible apk_repos apt apt_pipelining apt_reboot_if_required apt_update apt_upgrade
 	authkey_hash autoinstall bootcmd byobu_by_default ca-certs ca_certs chef chpasswd cloud_config_modules cloud_final_modules
 	cloud_init_modules create_hostname_file device_aliases disable_ec2_metadata disable_root disable_root_opts disk_setup drivers fan
@@ -28,10 +28,10 @@ var cloudConfigKeys = strings.Fields(`allow_public_ssh_keys ansible apk_repos ap
 	ssh_publish_hostkeys ssh_pwauth ssh_quiet_keygen swap system_info timezone ubuntu_advantage ubuntu_pro updates user users
 	vendor_data version wireguard write_files yum_repo_dir yum_repos zypper`)
 
-// newerCloudConfigKeys came after the cloud-init release that the test has.
+// newerCloudConfigKeys were added to cloud-init after the release whose schema the test uses.
 var newerCloudConfigKeys = []string{"rpi"}
 
-// requiredCloudInitModules run Muster's part of user-data.
+// requiredCloudInitModules lists, for each cloud-init stage, the modules that Muster's part of the user-data needs.
 var requiredCloudInitModules = map[string][]string{
 	"cloud_init_modules":   {"bootcmd", "write_files", "set_hostname", "users_groups"},
 	"cloud_config_modules": {"runcmd"},
@@ -47,7 +47,8 @@ func (s *snippet) readCloudConfig() {
 			return
 		}
 	}
-	if users := decode.LookupNode(s.root, "users"); users.Tag == "!!str" { // names with commas, which an item may have too
+	// A comma-separated string of names, which is also valid as a list item.
+	if users := decode.LookupNode(s.root, "users"); users.Tag == "!!str" {
 		names := *users
 		*users = yaml.Node{Kind: yaml.SequenceNode, Content: []*yaml.Node{&names}}
 	}
@@ -154,7 +155,7 @@ func (s *snippet) commands() []*yaml.Node {
 	return slices.DeleteFunc(all, func(command *yaml.Node) bool { return isEmpty(command) || command == reboot })
 }
 
-// flattenToLine returns a text, or the words of a list.
+// flattenToLine returns the value of a scalar, or the items of a list joined with spaces.
 func flattenToLine(n *yaml.Node) string {
 	line := n.Value
 	for _, word := range n.Content {
@@ -163,7 +164,8 @@ func flattenToLine(n *yaml.Node) string {
 	return line
 }
 
-// compileCommandPattern matches a program at the beginning of a line. Elsewhere it may have a condition.
+// compileCommandPattern returns a pattern that matches a command at the start of a line. A command later in a line is
+// not matched, because it may run conditionally.
 func compileCommandPattern(program string) *regexp.Regexp {
 	return regexp.MustCompile(`(?m)^(sudo +)?(/[a-z/]*bin/)?(` + program + `)(\s|;|$)`)
 }
@@ -174,7 +176,7 @@ var (
 	shellConditionPattern     = regexp.MustCompile(`\|\||\[ |\b(if|case|test|grep)\b`)
 )
 
-// isLikelyReboot finds commands such as: apt-get -y upgrade && reboot.
+// isLikelyReboot reports whether a shell line seems to reboot unconditionally, as in "apt-get -y upgrade && reboot".
 func isLikelyReboot(line string) bool {
 	if shellConditionPattern.MatchString(line) {
 		return false
@@ -184,7 +186,8 @@ func isLikelyReboot(line string) bool {
 	return len(calls) > 0 || slices.ContainsFunc(shell.FindCalls(line, "systemctl"), isReboot)
 }
 
-// checkCommand refuses what cloud-init's shellify does. It then runs no command of the list, and so none of Muster's.
+// checkCommand reports problems in a bootcmd or runcmd entry. An entry that cloud-init's shellify function rejects is
+// an error, because cloud-init would then skip the whole list, including Muster's commands.
 func (s *snippet) checkCommand(command *yaml.Node) {
 	isSwitch := command.Style == 0 && (isTrue(command) || isFalse(command))
 	switch line := flattenToLine(command); {
@@ -222,7 +225,8 @@ func (s *snippet) recordUsers() {
 	}
 }
 
-// recordPackageSources names files as cloud-init's cc_apt_configure.py and cc_yum_add_repo.py do.
+// recordPackageSources records the files that cloud-init creates for apt and yum sources. The file names follow
+// cloud-init's cc_apt_configure.py and cc_yum_add_repo.py.
 func (s *snippet) recordPackageSources() {
 	for key, source := range decode.MappingEntries(decode.LookupNode(s.root, "apt", "sources")) {
 		name := key

@@ -19,7 +19,8 @@ import (
 
 const adviceKeepOne = "keep one of the two"
 
-// plannedResources returns what a machine gets without its snippets, and the places in the spec that cause it.
+// plannedResources returns the paths, users and mounts that a machine gets without its snippets, each with the
+// position in the spec that causes it.
 func plannedResources(m plan.Machine) map[string]spec.At {
 	parts := map[string]spec.At{}
 	variables := m.Variables()
@@ -55,7 +56,8 @@ func plannedResources(m plan.Machine) map[string]spec.At {
 	return parts
 }
 
-// checkCollisions reports where the snippet and the rest of a machine's plan say different things. own is plannedResources(m).
+// checkCollisions reports conflicts between the snippet and the rest of a machine's plan. own is the result of
+// plannedResources(m).
 func (s *snippet) checkCollisions(c *spec.Cluster, m plan.Machine, own map[string]spec.At) {
 	for _, p := range s.resources {
 		if strings.HasPrefix(p.name, "/") {
@@ -74,7 +76,8 @@ func (s *snippet) checkCollisions(c *spec.Cluster, m plan.Machine, own map[strin
 	s.checkPackageUpgrade(m)
 }
 
-// describeSpecPosition names a place in the spec, in the form that generate.Layers moves to the right file.
+// describeSpecPosition formats a position as "PATH (FILE:LINE)". generate.Layers relies on this format to substitute
+// the original file and line.
 func (s *snippet) describeSpecPosition(at spec.At) string {
 	if !at.Known() || !strings.HasPrefix(at.Path, "spec") {
 		return "Muster"
@@ -86,7 +89,8 @@ func (s *snippet) reportCollision(n *yaml.Node, other spec.At, instead, does str
 	s.errorf(n, instead, "%s %s", s.describeSpecPosition(other), does)
 }
 
-// adviceForFileCollision returns what to write in place of one of Muster's files.
+// adviceForFileCollision returns the advice for a snippet that overwrites a planned file, such as the spec field to
+// use instead.
 func adviceForFileCollision(m plan.Machine, file string, at spec.At) string {
 	switch {
 	case file == m.Runtime.Config:
@@ -109,7 +113,7 @@ func (s *snippet) checkPathCollisions(m plan.Machine, own map[string]spec.At, p 
 		switch at := own[other]; {
 		case other == file && !isDir:
 			s.reportCollision(p.at, at, adviceForFileCollision(m, file, at), "writes "+file+" too")
-		case strings.HasPrefix(p.name, other+"/") && !slices.Contains(m.Variables()["BINARY_PATHS"], other), // or an archive's folder
+		case strings.HasPrefix(p.name, other+"/") && !slices.Contains(m.Variables()["BINARY_PATHS"], other), // may be a directory
 			strings.HasPrefix(other, p.name+"/"):
 			s.reportCollision(p.at, at, "choose another path", "writes "+other+", and one of the two would have to be a directory")
 		}
@@ -128,7 +132,8 @@ func (s *snippet) checkPathCollisions(m plan.Machine, own map[string]spec.At, p 
 
 var networkConfigPathPattern = regexp.MustCompile(`^/etc/.*\.(network|nmconnection)$`)
 
-// checkUnitCollisions refuses another state of a unit than the plan has or needs.
+// checkUnitCollisions adds an error if the snippet enables, disables or masks a systemd unit contrary to the machine's
+// plan.
 func (s *snippet) checkUnitCollisions(m plan.Machine) {
 	for _, unit := range listItems(s.root, "systemd", "units") {
 		name := decode.LookupNode(unit, "name")
@@ -140,7 +145,7 @@ func (s *snippet) checkUnitCollisions(m plan.Machine) {
 		}
 		for _, own := range m.Config.Units {
 			switch isOn := own.Enabled != nil && *own.Enabled; {
-			case own.Name != name.Value, own.Name == m.Runtime.Service, own.Name == "kubelet.service": // package advice checks these two
+			case own.Name != name.Value, own.Name == m.Runtime.Service, own.Name == "kubelet.service": // package advice checks them
 			case isOn && isOff, own.Contents != "" && isTrue(mask):
 				s.reportCollision(name, own.At, "set its state under units", "uses "+own.Name)
 			case own.Mask && isFalse(mask), (own.Mask || own.Enabled != nil) && !isOn && isTrue(enabled):
@@ -165,7 +170,7 @@ func (s *snippet) checkKernelArguments(c *spec.Cluster, m plan.Machine) {
 	}
 }
 
-// checkSettingCollisions compares the keys of cloud-config with the fields that mean the same.
+// checkSettingCollisions reports cloud-config keys that conflict with the equivalent fields of the spec.
 func (s *snippet) checkSettingCollisions(c *spec.Cluster, m plan.Machine) {
 	t := m.Target
 	for key, value := range decode.MappingEntries(s.root) {
@@ -185,7 +190,8 @@ func (s *snippet) checkSettingCollisions(c *spec.Cluster, m plan.Machine) {
 
 var zeroSizePattern = regexp.MustCompile(`^(0+[A-Za-z]*)?$`)
 
-// createsSwap follows handle_swapcfg in cloud-init's cc_mounts.py, which needs a size and a file name. The name has a default.
+// createsSwap reports whether cloud-init creates a swap file for a swap block. It follows handle_swapcfg in
+// cloud-init's cc_mounts.py, which needs a size and a file name. The file name has a default.
 func createsSwap(swap *yaml.Node) bool {
 	size := decode.LookupNode(swap, "size")
 	name := decode.LookupNode(swap, "filename")
@@ -193,7 +199,8 @@ func createsSwap(swap *yaml.Node) bool {
 	return hasName && !isEmpty(size) && !isFalse(size) && !zeroSizePattern.MatchString(size.Value)
 }
 
-// checkPackageUpgrade is about cloud-init's package upgrade, and the reboot that any of the machine's snippets may enable for it.
+// checkPackageUpgrade reports problems with cloud-init's package upgrade, and with the reboot that may follow it. Any
+// of the machine's snippets may enable that reboot.
 func (s *snippet) checkPackageUpgrade(m plan.Machine) {
 	reboots := slices.ContainsFunc(s.set.byTarget[m.Target.At.Path], func(other *snippet) bool {
 		return other.root != nil &&

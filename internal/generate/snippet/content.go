@@ -20,13 +20,14 @@ import (
 	"muster/internal/spec"
 )
 
-// valueOrigin is the YAML node that a value of spec.SnippetContent comes from.
+// valueOrigin identifies the snippet and YAML node that a value in spec.SnippetContent comes from.
 type valueOrigin struct {
 	snippet *snippet
 	node    *yaml.Node
 }
 
-// ContentByTarget returns the value of spec.Facts.Snippets.
+// ContentByTarget returns the files, units and commands that each target's snippets define, for use as
+// spec.Facts.Snippets.
 func (set *Set) ContentByTarget() map[string]spec.SnippetContent {
 	content := map[string]spec.SnippetContent{}
 	merged := set.buildPerTarget(func(all []*snippet) plan.Snippets { return plan.Snippets{Content: combineContent(all)} })
@@ -43,8 +44,8 @@ func combineContent(all []*snippet) (content spec.SnippetContent) {
 	return content
 }
 
-// ClaimProblem is the value of problem.List.Claim. It moves a problem that a rule has found in Content to the snippet's line, and
-// keeps it until Report.
+// ClaimProblem is the callback for problem.List.Claim. If a validation rule has found the problem in a snippet's
+// content, it moves the problem to the snippet's line, holds it until ReportProblems, and returns true.
 func (set *Set) ClaimProblem(p problem.Problem) bool {
 	from, found := set.origins[p.Path]
 	if !found {
@@ -54,7 +55,7 @@ func (set *Set) ClaimProblem(p problem.Problem) bool {
 	canBeSilenced := p.Severity != problem.Error || p.Accept != ""
 	moved := s.locateProblem(from.node, p, canBeSilenced)
 	hasOwnLines := from.node.Style&yaml.LiteralStyle != 0 && (s.Source.Set || s.Text.Indent > 0)
-	if offset := p.Line - s.Line; offset > 0 && hasOwnLines { // the rule has called LineAt
+	if offset := p.Line - s.Line; offset > 0 && hasOwnLines { // the rule has used LineAt to point at a line inside the value
 		moved.Line += offset
 		moved.Column = max(1, s.Text.Indent)
 	}
@@ -65,13 +66,14 @@ func (set *Set) ClaimProblem(p problem.Problem) bool {
 		set.reportedTo.Add(moved)
 	case canBeSilenced:
 		set.claimedProblems = append(set.claimedProblems, moved)
-	default: // so that a collision at the same node is not reported too
+	default: // addProblem keeps one problem per node, so a collision at this node is not reported too
 		s.addProblem(from.node, p, false)
 	}
 	return true
 }
 
-// registerPosition returns the place by which rules refer to a node. It is unknown for a missing node.
+// registerPosition returns the position that validation rules use for a YAML node, and records it for ClaimProblem. It
+// returns the zero value for a missing node.
 func (s *snippet) registerPosition(n *yaml.Node) spec.At {
 	if n.IsZero() {
 		return spec.At{}
@@ -99,7 +101,7 @@ func (s *snippet) childBoolValue(parent *yaml.Node, key string) spec.Value[bool]
 	return spec.Value[bool]{At: s.registerPosition(n), V: isTrue(n), Set: !isEmpty(n)}
 }
 
-// childOrSelf returns the value of a key, or the mapping if it lacks the key.
+// childOrSelf returns the value of a key, or the mapping itself if the key is missing.
 func childOrSelf(mapping *yaml.Node, key string) *yaml.Node {
 	if child := decode.LookupNode(mapping, key); !child.IsZero() {
 		return child
@@ -107,7 +109,7 @@ func childOrSelf(mapping *yaml.Node, key string) *yaml.Node {
 	return mapping
 }
 
-// newFileFromEntry returns a file that has only the path of an entry.
+// newFileFromEntry returns a spec.File for a snippet's file entry, with only the path and the position set.
 func (s *snippet) newFileFromEntry(entry *yaml.Node) spec.File {
 	name := childOrSelf(entry, "path")
 	return spec.File{At: s.registerPosition(entry), Path: s.stringValueAt(name, path.Join("/", name.Value))}
@@ -121,14 +123,14 @@ func (s *snippet) collectCloudConfig() {
 		s.content.Commands = append(s.content.Commands, s.stringValueAt(command, shellCommandLine(command)))
 	}
 	for _, entry := range listItems(s.root, "packages") {
-		name, _, _ := strings.Cut(flattenToLine(entry), " ") // a list also has the version
+		name, _, _ := strings.Cut(flattenToLine(entry), " ") // an entry may be a [name, version] list
 		s.content.Packages = append(s.content.Packages, s.stringValueAt(entry, name))
 	}
 	s.content.KeepsHostKeys = isFalse(decode.LookupNode(s.root, "ssh_deletekeys"))
 }
 
 func (s *snippet) collectWriteFilesEntry(entry *yaml.Node) {
-	if decode.LookupNode(entry, "path").Tag != "!!str" { // readFile reports it
+	if decode.LookupNode(entry, "path").Tag != "!!str" { // checkWriteFilesEntry reports the missing path
 		return
 	}
 	file := s.newFileFromEntry(entry)
@@ -151,7 +153,8 @@ func (s *snippet) collectWriteFilesEntry(entry *yaml.Node) {
 	s.collectFile(file)
 }
 
-// withOctalMode returns an entry of write_files whose permissions are octal. For cloud-init, the number 420 is 0644.
+// withOctalMode returns a write_files entry with integer permissions converted to an octal string. cloud-init reads
+// the number 420 as 0644.
 func withOctalMode(entry *yaml.Node) *yaml.Node {
 	permissions := decode.LookupNode(entry, "permissions")
 	var mode int
@@ -162,7 +165,8 @@ func withOctalMode(entry *yaml.Node) *yaml.Node {
 		Content: []*yaml.Node{newQuotedScalar("permissions"), newQuotedScalar(fmt.Sprintf("%o", mode))}})
 }
 
-// collectFile also lists a file in systemd's directory as a unit, because that is how cloud-config defines units.
+// collectFile adds a file to the snippet's content. A file in systemd's unit directory is also added as a unit,
+// because cloud-config defines units as files.
 func (s *snippet) collectFile(file spec.File) {
 	s.content.Files = append(s.content.Files, file)
 	name, isUnit := strings.CutPrefix(file.Path.V, node.UnitFolder)
@@ -185,7 +189,7 @@ func (s *snippet) collectFile(file spec.File) {
 	s.content.Units = append(s.content.Units, unit)
 }
 
-// shellCommandLine returns a command as cloud-init passes it to the shell.
+// shellCommandLine returns a command in the form that cloud-init passes to the shell.
 func shellCommandLine(command *yaml.Node) string {
 	if command.Kind != yaml.SequenceNode {
 		return command.Value
@@ -234,10 +238,10 @@ func (s *snippet) collectButane() {
 	s.collectDownloads(s.root)
 }
 
-// remoteSourcePattern matches the URLs for which Ignition needs a network.
+// remoteSourcePattern matches the URLs that Ignition fetches over the network.
 var remoteSourcePattern = regexp.MustCompile(`^(?i:https?|tftp|s3|arn|gs):`)
 
-// collectDownloads finds the remote sources of files, CAs, key files and merged configs.
+// collectDownloads records the remote sources of the snippet's files, CAs, key files and merged configs.
 func (s *snippet) collectDownloads(n *yaml.Node) {
 	for _, inner := range n.Content {
 		s.collectDownloads(inner)
@@ -251,7 +255,7 @@ func (s *snippet) collectButaneFile(entry *yaml.Node) {
 	file := s.newFileFromEntry(entry)
 	file.Mode.At = file.At
 	var mode int
-	if n := decode.LookupNode(entry, "mode"); !isEmpty(n) && n.Decode(&mode) == nil { // Butane reports other values
+	if n := decode.LookupNode(entry, "mode"); !isEmpty(n) && n.Decode(&mode) == nil { // Butane reports a mode that is not a number
 		file.Mode = s.stringValueAt(n, fmt.Sprintf("%04o", mode))
 	}
 	file.Owner = s.childStringValue(decode.LookupNode(entry, "user"), "name")
@@ -274,7 +278,7 @@ func (s *snippet) collectButaneFile(entry *yaml.Node) {
 	s.collectFile(file)
 }
 
-// decodeButaneResource returns the text of a Butane resource, or "" if the machine downloads it.
+// decodeButaneResource returns the contents of a Butane resource, or "" if the machine downloads them.
 func (s *snippet) decodeButaneResource(resource *yaml.Node) string {
 	if inline := decode.LookupNode(resource, "inline"); !isEmpty(inline) {
 		return inline.Value

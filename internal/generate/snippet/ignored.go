@@ -14,7 +14,8 @@ import (
 	"muster/profiles"
 )
 
-// A team's snippet also serves machines that are not nodes. Muster ignores the parts that set a host name or end with a reboot.
+// Teams often share a snippet with machines that are not Kubernetes nodes. Muster therefore ignores the parts of a
+// snippet that set the host name or reboot at the end, and prints these messages.
 
 const (
 	ignoredHostNameMessage = "Muster ignores this, because a node's host name comes from nodes[].name, or in a pool from the platform"
@@ -22,7 +23,8 @@ const (
 	adviceRebootInSpec     = "if nodes need the reboot, set commands: {before: [reboot]} in the spec"
 )
 
-// ignoredHostNameKeys returns the cloud-config keys that would change the name with which a machine joins.
+// ignoredHostNameKeys returns the cloud-config keys to ignore because they would change the name under which a machine
+// joins.
 func ignoredHostNameKeys(t spec.Target, profile *profiles.Profile) []string {
 	keys := []string{"hostname", "fqdn", "preserve_hostname"}
 	if t.Node != nil {
@@ -34,7 +36,7 @@ func ignoredHostNameKeys(t spec.Target, profile *profiles.Profile) []string {
 	return keys
 }
 
-// isIgnoredKey reports whether a top-level key stays out of the user-data.
+// isIgnoredKey reports whether a top-level key of the snippet is omitted from the user-data.
 func (s *snippet) isIgnoredKey(key string, value *yaml.Node) bool {
 	switch key {
 	case "merge_how", "merge_type", "manage_etc_hosts":
@@ -47,7 +49,7 @@ func (s *snippet) isIgnoredKey(key string, value *yaml.Node) bool {
 	return slices.Contains(s.hostNameKeys, key)
 }
 
-// checkHostName warns about the ignored keys that would have made a difference.
+// checkHostName warns about each ignored host name key that would have had an effect.
 func (s *snippet) checkHostName(m plan.Machine) {
 	for key, value := range decode.MappingEntries(s.root) {
 		switch name := key.Value; {
@@ -74,7 +76,7 @@ func (s *snippet) dropHostNameFile(files *yaml.Node) {
 var rebootOnlyCommandPattern = regexp.MustCompile(`^((sync|sleep +\w+) *(;|&&) *)*(sudo +)?(/[a-z/]*bin/)?` +
 	`((systemctl +)?reboot|shutdown +(-r|--reboot)|(tel)?init +6)( +([\w+.!-]+|"[^"$]*"|'[^']*'))*$`)
 
-// trailingRebootCommand returns the last entry of runcmd if it only reboots, or else nil.
+// trailingRebootCommand returns the last runcmd entry if it does nothing but reboot, and nil otherwise.
 func (s *snippet) trailingRebootCommand() *yaml.Node {
 	commands := slices.DeleteFunc(slices.Clone(listItems(s.root, "runcmd")), isEmpty)
 	if len(commands) == 0 {

@@ -11,14 +11,14 @@ import (
 	"muster/internal/render/cloudinit"
 )
 
-// cloud-init makes one script of runcmd. Each snippet gets a shell of its own in it, so that neither exit, set -e nor a
-// syntax error keeps Muster from starting.
+// cloud-init joins all runcmd entries into one script. subshellStart and subshellEnd run each snippet's entries in a
+// separate shell, so that an exit, a set -e or a syntax error in a snippet cannot prevent Muster from starting.
 const (
 	subshellEnd   = "END_OF_MUSTER_SNIPPET"
 	subshellStart = "sh /dev/fd/9 9<<'" + subshellEnd + "' || echo 'muster: the runcmd of a snippet has failed' >&2"
 )
 
-// mergeCloudConfig returns one snippet, or none if nothing is left of them.
+// mergeCloudConfig merges cloud-config snippets into a single snippet. It returns nil if the result is empty.
 func mergeCloudConfig(all []*snippet) []node.Snippet {
 	merged := &yaml.Node{Kind: yaml.MappingNode}
 	for i, s := range all {
@@ -64,10 +64,12 @@ func newQuotedScalar(text string) *yaml.Node {
 	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Style: yaml.DoubleQuotedStyle, Value: text}
 }
 
-// positionalListKeys are the lists whose items mean something by their position, such as the words of a command.
+// positionalListKeys are the keys of lists in which an item's index matters, such as a command's arguments. Merging
+// replaces these lists instead of concatenating them.
 var positionalListKeys = []string{"mount_default_fields", "layout", "command", "exec_args", "service_reload_command", "condition"}
 
-// mergeYAMLNodes joins lists and mappings. Of other values the later one wins. Neither argument is changed.
+// mergeYAMLNodes concatenates lists and merges mappings recursively. For other values, later overrides earlier. The
+// arguments are not modified.
 func mergeYAMLNodes(earlier, later *yaml.Node) *yaml.Node {
 	switch {
 	case later.Tag == "!!null" && !earlier.IsZero():
@@ -103,13 +105,14 @@ func (s *snippet) warnAboutDuplicateUsers(earlier []*snippet) {
 	}
 }
 
-// lineOriginTracer finds the origins of the lines of merged snippets.
+// lineOriginTracer maps each line of the merged cloud-config to the snippet and line that it comes from.
 type lineOriginTracer struct {
 	snippets []*snippet
 	lines    map[int]node.Origin
 }
 
-// verifyAndTrace reports whether a tree was read back as it was meant.
+// verifyAndTrace reports whether a YAML tree is unchanged after encoding and decoding, and records the origin of each
+// line.
 func (t lineOriginTracer) verifyAndTrace(meant, read *yaml.Node) bool {
 	if meant.Kind != read.Kind || len(meant.Content) != len(read.Content) || (meant.Value != read.Value && meant.Tag != "!!null") {
 		return false

@@ -16,7 +16,7 @@ import (
 	"muster/profiles"
 )
 
-// unsupportedUserDataFormats are the kinds of user-data that are no cloud-config, by their beginnings.
+// unsupportedUserDataFormats recognizes user-data formats other than cloud-config by how they begin.
 var unsupportedUserDataFormats = []struct {
 	start         *regexp.Regexp
 	what, instead string
@@ -53,7 +53,7 @@ func (set *Set) readSnippet(item spec.Snippet, profile *profiles.Profile, hostNa
 	return s
 }
 
-// loadText returns the snippet in UTF-8. The spec's rules report a file that cannot be read.
+// loadText returns the snippet's text in UTF-8. It does not report an unreadable file, because spec validation does.
 func (s *snippet) loadText() (text []byte, available bool) {
 	if s.Text.Set || !s.Source.Set {
 		return []byte(s.Text.V.Reveal()), s.Text.Set
@@ -81,7 +81,8 @@ func (s *snippet) parse(text []byte) *yaml.Node {
 	return root
 }
 
-// recordYAMLPaths also refuses the tags of other tools, for which a machine would drop its whole boot config.
+// recordYAMLPaths records the path of every node under n in s.paths. It also rejects the YAML tags of other tools,
+// which would make a machine discard its entire boot config.
 func (s *snippet) recordYAMLPaths(n *yaml.Node, path string) {
 	s.paths[n] = path
 	if n.Style&yaml.TaggedStyle != 0 && (!supportedTagPattern.MatchString(n.Tag) || n.Decode(new(any)) != nil) {
@@ -98,7 +99,7 @@ func (s *snippet) recordYAMLPaths(n *yaml.Node, path string) {
 
 var supportedTagPattern = regexp.MustCompile(`^!!(str|int|float|bool|null|binary|seq|map)$`)
 
-// listItems returns those of the list below some keys. Anything else has none.
+// listItems returns the items of the YAML list at a path of keys, or nil if the value at that path is not a list.
 func listItems(n *yaml.Node, keys ...string) []*yaml.Node {
 	if list := decode.LookupNode(n, keys...); list.Kind == yaml.SequenceNode {
 		return list.Content
@@ -106,7 +107,7 @@ func listItems(n *yaml.Node, keys ...string) []*yaml.Node {
 	return nil
 }
 
-// isEmpty reports whether a value is missing, null, or has no items.
+// isEmpty reports whether a YAML value is missing, null, or an empty list or mapping.
 func isEmpty(n *yaml.Node) bool {
 	return n.Tag == "!!null" || (n.Kind != yaml.ScalarNode && len(n.Content) == 0)
 }
@@ -118,7 +119,7 @@ func writeDigestInput(w io.Writer, n *yaml.Node) {
 	}
 }
 
-// nodePosition returns where a node is, in the snippet's file or in the spec.
+// nodePosition returns the position of a YAML node in the snippet's file, or in the spec for an inline snippet.
 func (s *snippet) nodePosition(n *yaml.Node) problem.At {
 	if s.Source.Set {
 		return problem.At{Path: s.paths[n], Line: n.Line, Column: n.Column}
@@ -130,13 +131,13 @@ func (s *snippet) nodePosition(n *yaml.Node) problem.At {
 	return at
 }
 
-// problemKey is where a problem is: in which snippet, and at which path, line and column in it.
+// problemKey identifies the location of a problem: the snippet, and the path, line and column within it.
 type problemKey struct {
 	snippet string
 	at      problem.At
 }
 
-// addProblem notes a problem, unless the node has one that is as severe.
+// addProblem records a problem, unless the YAML node already has a problem that is at least as severe.
 func (s *snippet) addProblem(n *yaml.Node, p problem.Problem, canBeSilenced bool) {
 	if !canBeSilenced {
 		s.isRefused = true
@@ -148,7 +149,8 @@ func (s *snippet) addProblem(n *yaml.Node, p problem.Problem, canBeSilenced bool
 	}
 }
 
-// locateProblem returns a problem with the place of a node. check.accept names it by the snippet and the path in it.
+// locateProblem returns p with the position of a YAML node. If the problem can be silenced, its check.accept entry is
+// the snippet's path followed by the node's path.
 func (s *snippet) locateProblem(n *yaml.Node, p problem.Problem, canBeSilenced bool) problem.Problem {
 	p.At = s.nodePosition(n)
 	if s.Source.Set {
@@ -157,7 +159,7 @@ func (s *snippet) locateProblem(n *yaml.Node, p problem.Problem, canBeSilenced b
 		p.Message = s.paths[n] + ": " + p.Message
 	}
 	if canBeSilenced {
-		p.Accept = s.Path + "." + cmp.Or(s.paths[n], "duplicates") // only the warning of a repeated key has no path
+		p.Accept = s.Path + "." + cmp.Or(s.paths[n], "duplicates") // only the duplicate key warning has no path
 	}
 	return p
 }
@@ -166,7 +168,7 @@ func (s *snippet) errorf(n *yaml.Node, instead, format string, args ...any) {
 	s.addProblem(n, problem.Problem{Message: fmt.Sprintf(format, args...), Instead: instead}, false)
 }
 
-// silenceableErrorf is for an error about which people may know better.
+// silenceableErrorf records an error that the user can silence with check.accept.
 func (s *snippet) silenceableErrorf(n *yaml.Node, instead, format string, args ...any) {
 	s.addProblem(n, problem.Problem{Message: fmt.Sprintf(format, args...), Instead: instead}, true)
 }
@@ -179,7 +181,7 @@ func (s *snippet) noticef(n *yaml.Node, instead, format string, args ...any) {
 	s.addProblem(n, problem.Problem{Severity: problem.Notice, Message: fmt.Sprintf(format, args...), Instead: instead}, true)
 }
 
-// diskOverwritePattern matches the programs that overwrite disks.
+// diskOverwritePattern matches the commands that overwrite disks.
 var diskOverwritePattern = regexp.MustCompile(
 	`(?m)^[^#\n]*(\b(mkfs(\.\w+)?|mke2fs|mkswap|wipefs|blkdiscard|sgdisk|sfdisk|parted|pvcreate|` +
 		`luksFormat|zpool create|mdadm (--create|-C)) |\bof=/dev/(disk|[shv]d|xvd|nvme|mmc))`)

@@ -1,5 +1,7 @@
-// Package snippet reads the cloud-config and Butane that a spec names, checks them, and merges them for each machine. Problems
-// are reported at the snippet's own lines, and quote no value but paths and names.
+// Package snippet reads the user's cloud-config and Butane snippets, checks them, and merges them for each machine.
+// Problems are reported at the snippet's lines, and quote only paths and names, never other values.
+//
+// Start reading at Read, which returns a Set.
 package snippet
 
 import (
@@ -21,25 +23,27 @@ import (
 	"muster/profiles"
 )
 
-// Set has the snippets of a cluster. It keeps their problems until Report, so that machines are planned in spite of them, and
-// one run finds the collisions too.
+// Set holds all snippets of a cluster. It holds back their problems until ReportProblems. Machines can therefore be
+// planned despite errors in a snippet, and the same run also finds collisions with the plans.
 type Set struct {
 	specFile string
 	readFile func(name string) ([]byte, error)
-	// byTarget has the snippets of each node and pool, by its path in the spec.
+	// byTarget maps the spec path of each node and pool to its snippets.
 	byTarget map[string][]*snippet
-	// problemsByNode has the most severe problem at each location. A thousand machines may meet the same one.
+	// problemsByNode holds the most severe problem at each YAML node, because many machines may hit the same problem.
 	problemsByNode map[problemKey]problem.Problem
-	// origins has the values of Content by their paths.
+	// origins maps the path of each value in ContentByTarget to its snippet and YAML node.
 	origins map[string]valueOrigin
-	// claimedProblems has the problems that rules have found. claiming guards it, because machines are planned in parallel.
+	// claimedProblems holds the problems from ClaimProblem. claimMutex guards it, because machines are planned in
+	// parallel.
 	claimedProblems []problem.Problem
 	claimMutex      sync.Mutex
-	// reportedTo is set by Report. Problems of later stages go there at once.
+	// reportedTo is set by ReportProblems. Problems from later stages are added directly to this list.
 	reportedTo *problem.List
 }
 
-// Read reads and checks each snippet that some machine gets. readFile takes a path from the spec.
+// Read reads and checks every snippet that at least one machine uses. readFile takes a path as it is written in the
+// spec.
 func Read(c *spec.Cluster, loaded map[string]*profiles.Profile, specFile string, readFile func(string) ([]byte, error)) *Set {
 	set := &Set{specFile: specFile, readFile: readFile, byTarget: map[string][]*snippet{}, origins: map[string]valueOrigin{},
 		problemsByNode: map[problemKey]problem.Problem{}}
@@ -64,10 +68,11 @@ func Read(c *spec.Cluster, loaded map[string]*profiles.Profile, specFile string,
 	return set
 }
 
-// MergeByTarget returns the value of plan.Input.Snippets.
+// MergeByTarget returns the merged snippets of each node and pool, for use as plan.Input.Snippets.
 func (set *Set) MergeByTarget() map[string]plan.Snippets { return set.buildPerTarget(mergeSnippets) }
 
-// MergeRedactedByTarget is Plans without secrets. It leaves out the snippets that are withheld, or whose place in the spec is private.
+// MergeRedactedByTarget is like MergeByTarget, but redacts secrets. It replaces withheld snippets, and snippets from a
+// private spec file, with a placeholder.
 func (set *Set) MergeRedactedByTarget(isPrivate func(spec.At) bool) map[string]plan.Snippets {
 	return set.buildPerTarget(func(all []*snippet) plan.Snippets {
 		isHidden := func(s *snippet) bool { return s.root == nil || isPrivate(s.Source.At.Or(s.Text.At)) }
@@ -88,7 +93,7 @@ func (set *Set) MergeRedactedByTarget(isPrivate func(spec.At) bool) map[string]p
 	})
 }
 
-// buildPerTarget calls a function once for all targets that have the same snippets.
+// buildPerTarget returns the result of planOf for each target. Targets with the same snippets share a single call.
 func (set *Set) buildPerTarget(planOf func([]*snippet) plan.Snippets) map[string]plan.Snippets {
 	plans, made := map[string]plan.Snippets{}, map[string]plan.Snippets{}
 	for target, all := range set.byTarget {
@@ -128,7 +133,8 @@ func mergeSnippets(all []*snippet) (out plan.Snippets) {
 	return out
 }
 
-// ReportProblems adds the snippets' problems, and their collisions with the machines that could be planned.
+// ReportProblems adds the snippets' problems to the list, including their collisions with the plans of the given
+// machines.
 func (set *Set) ReportProblems(c *spec.Cluster, machines []plan.Machine, problems *problem.List) {
 	for _, m := range machines {
 		snippets := set.byTarget[m.Target.At.Path]
@@ -148,18 +154,18 @@ func (set *Set) ReportProblems(c *spec.Cluster, machines []plan.Machine, problem
 	}
 }
 
-// snippet is one item of cloudConfig or butane.
+// snippet is one item of a cloudConfig or butane list in the spec.
 type snippet struct {
 	spec.Snippet
 	set     *Set
 	profile *profiles.Profile
-	// root is nil if the snippet is withheld, or is no mapping of YAML.
+	// root is the parsed snippet. It is nil if the snippet is withheld or is not a YAML mapping.
 	root *yaml.Node
-	// paths has the path of each key and value below root.
+	// paths maps each key and value under root to its YAML path.
 	paths map[*yaml.Node]string
-	// isRefused is true after an error that check.accept cannot silence.
+	// isRefused is true if the snippet has an error that check.accept cannot silence.
 	isRefused bool
-	// hostNameKeys are ignored on the machines that get this snippet.
+	// hostNameKeys are the cloud-config keys that are ignored because they would change the host name.
 	hostNameKeys   []string
 	content        spec.SnippetContent
 	resources      []resource
@@ -167,7 +173,8 @@ type snippet struct {
 	ignitionConfig []byte
 }
 
-// resource is one of plan.Snippets.Parts, with its place.
+// resource is a path, unit, user, mount or SSH key that a snippet creates. Its name has the format of
+// plan.Snippets.Parts.
 type resource struct {
 	name string
 	at   *yaml.Node
