@@ -17,7 +17,7 @@ import (
 	"muster/internal/decode"
 )
 
-// header is the first line of a golden file.
+// header returns the first line of a golden file.
 func (c ClusterID) header() string {
 	return "# gen golden wrote this for the cluster " + c.String() + "\n"
 }
@@ -30,23 +30,23 @@ func (c ClusterID) String() string {
 }
 
 var (
-	// headerPattern finds a header in any line, because a merge conflict can put lines above it.
+	// headerPattern matches a golden file's header on any line, because a merge conflict can insert lines above it.
 	headerPattern   = regexp.MustCompile(`(?m)^# gen golden wrote this for the cluster ([\w.-]+)(?: \(([0-9a-f:]+)\))?`)
 	fileNamePattern = regexp.MustCompile(`^(machines|scripts|served|(control-plane|worker|pool)\.[a-z0-9-]+)\.txt$`)
 )
 
-// maxFileSize is the largest golden file that is read, in bytes.
+// maxFileSize is the size limit for reading a golden file, in bytes.
 const maxFileSize = 256 << 20
 
-// Change is a golden file that a folder lacks, has in another form, or has although it should not.
+// Change describes a golden file that must be added, updated or removed.
 type Change struct {
 	Name string
-	// Old is empty for a file that is added, and New for one that is removed.
+	// Old is empty for an added file, and New is empty for a removed file.
 	Old, New string
 }
 
-// Compare returns what Write would change in a folder. Line ends, encodings and modes do not count, because git and editors
-// change them. It refuses what Write refuses.
+// Compare returns the changes that Write would make in dir. It ignores line endings, encodings and file modes, because
+// git and editors change them. Like Write, it fails if dir belongs to another cluster or has only unrelated files.
 func (f Files) Compare(dir string) ([]Change, error) {
 	old, err := f.readDir(dir)
 	if err != nil {
@@ -55,10 +55,11 @@ func (f Files) Compare(dir string) ([]Change, error) {
 	return f.changesFrom(old), nil
 }
 
-// IsValidFileName reports whether a golden file can have a name.
+// IsValidFileName reports whether name is a possible name for a golden file.
 func IsValidFileName(name string) bool { return fileNamePattern.MatchString(name) }
 
-// CompareInMemory is Compare for golden files that are in no folder, by their names. Messages call them where.
+// CompareInMemory is like Compare, but takes the old golden files as a map from file name to contents. The argument
+// where describes their origin in error messages.
 func (f Files) CompareInMemory(where string, stored map[string][]byte) ([]Change, error) {
 	old := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(stored)) {
@@ -77,7 +78,8 @@ func (f Files) CompareInMemory(where string, stored map[string][]byte) ([]Change
 	return f.changesFrom(old), nil
 }
 
-// RebaseChanges returns the changes that lead to f from where changes lead to other.
+// RebaseChanges takes the changes from some old golden files to other, and returns the changes from the same old files
+// to f.
 func (f Files) RebaseChanges(other Files, changes []Change) []Change {
 	old := maps.Clone(other.Texts)
 	for _, c := range changes {
@@ -97,8 +99,8 @@ func (f Files) changesFrom(old map[string]string) (changes []Change) {
 	return changes
 }
 
-// Write brings a folder up to date. It touches only golden files, and refuses a folder that has other files and none of
-// these, or those of another cluster.
+// Write updates the golden files in dir, and touches no other files. It fails if dir has another cluster's golden
+// files, or has unrelated files but no golden files.
 func (f Files) Write(dir string) ([]Change, error) {
 	changes, err := f.Compare(dir)
 	if err != nil {
@@ -118,9 +120,9 @@ func (f Files) Write(dir string) ([]Change, error) {
 		if err := durable.Replace(file, []byte(c.New)); err != nil {
 			return nil, err
 		}
-		_ = os.Chmod(file, 0o644) // some file systems have no modes
+		_ = os.Chmod(file, 0o644) // some file systems do not support modes
 	}
-	for _, c := range changes { // last, so that a run that is killed leaves a folder that is known as ours
+	for _, c := range changes { // remove files last, so that an interrupted run leaves a directory that still has golden files
 		if c.New == "" {
 			if err := os.Remove(filepath.Join(dir, c.Name)); err != nil {
 				return nil, err
@@ -130,8 +132,8 @@ func (f Files) Write(dir string) ([]Change, error) {
 	return changes, nil
 }
 
-// refuseOverwritingUserFiles refuses to replace a file of the user's that has the name of a new golden file. A golden file that has
-// lost its header is still known, because every folder has it or Machines lists it.
+// refuseOverwritingUserFiles returns an error if a new golden file would overwrite a user's file of the same name. A
+// golden file without its header is still recognized if it has one of the fixed names or is listed in MachinesFile.
 func (f Files) refuseOverwritingUserFiles(dir string, changes []Change) error {
 	list := f.Texts[MachinesFile]
 	if i := slices.IndexFunc(changes, func(c Change) bool { return c.Name == MachinesFile }); i >= 0 {
@@ -146,7 +148,7 @@ func (f Files) refuseOverwritingUserFiles(dir string, changes []Change) error {
 	return nil
 }
 
-// readDir returns the golden files in a folder.
+// readDir returns the contents of the golden files in dir, by file name.
 func (f Files) readDir(dir string) (map[string]string, error) {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -189,7 +191,8 @@ func (f Files) readDir(dir string) (map[string]string, error) {
 	return texts, nil
 }
 
-// decodeFile returns a golden file as gen wrote it, and the clusters in its headers.
+// decodeFile normalizes a golden file's encoding and line endings. It also returns the clusters that the file's
+// headers name.
 func decodeFile(data []byte) (text string, clusters []ClusterID) {
 	text = strings.ReplaceAll(strings.TrimPrefix(string(decode.ToUTF8(data)), "\ufeff"), "\r\n", "\n")
 	for _, found := range headerPattern.FindAllStringSubmatch(text, -1) {
@@ -202,10 +205,11 @@ func (c ClusterID) matches(other ClusterID) bool {
 	return c.Name == other.Name && (c.Fingerprint == other.Fingerprint || c.Fingerprint == "" || other.Fingerprint == "")
 }
 
-// Diff returns the change as a unified diff. Like git, it names the section in which each hunk starts.
+// Diff returns the change as a unified diff. Like git, it adds the title of the enclosing section to each hunk header.
 func (c Change) Diff(dir string) string {
 	name := filepath.ToSlash(filepath.Join(dir, c.Name))
-	_, hunks, _ := strings.Cut(string(diff.Diff(name, []byte(c.Old), name, []byte(c.New))), "\n") // the first line repeats the names
+	// drop the first line, which only repeats the file names.
+	_, hunks, _ := strings.Cut(string(diff.Diff(name, []byte(c.Old), name, []byte(c.New))), "\n")
 	old := slices.Collect(strings.Lines(c.Old))
 	var out strings.Builder
 	for line := range strings.Lines(hunks) {

@@ -8,7 +8,7 @@ import (
 	"muster/internal/generate/redact"
 )
 
-// ReadClusterID returns the cluster whose golden files a folder has.
+// ReadClusterID returns the cluster that the golden files in dir belong to, or false if dir has no golden files.
 func ReadClusterID(dir string) (ClusterID, bool) {
 	data, err := decode.ReadFile(filepath.Join(dir, MachinesFile), maxFileSize)
 	if err != nil {
@@ -21,7 +21,8 @@ func ReadClusterID(dir string) (ClusterID, bool) {
 	return clusters[0], true
 }
 
-// KeepsPlaceholders reports whether each redacted line that changes replace is still in a section of the same title.
+// KeepsPlaceholders reports whether every redacted line in the old golden files is still present in the new ones, in a
+// section with the same title.
 func (f Files) KeepsPlaceholders(changes []Change) bool {
 	kept := map[section]bool{}
 	for _, text := range f.Texts {
@@ -39,7 +40,7 @@ func (f Files) KeepsPlaceholders(changes []Change) bool {
 	return true
 }
 
-// redactedLines returns each line that has a placeholder, or whose title has one.
+// redactedLines returns the lines that contain a placeholder, or whose section title contains one.
 func redactedLines(text string) (all []section) {
 	for title, body := range parseSections(text) {
 		for line := range strings.Lines(body) {

@@ -1,8 +1,10 @@
-// Package golden makes the golden files of a cluster: the output of gen as a few texts that people commit and review.
+// Package golden generates a cluster's golden files: the output of gen, condensed into a few text files that users
+// commit and review. Start reading at FromResult and Files.Write.
 //
-// A text has sections: a title at the start of a line, which git repeats in the headers of a diff, and indented lines.
-// So a path, a mode or a name that some file system or .gitignore would refuse is only ever text. Machines of one role and
-// profile are a kind, and share one text. Nothing is left out but secrets, packing, and the bytes of the rendezvous.
+// A golden file consists of sections. Each section has an unindented title, which git repeats in hunk headers,
+// followed by indented lines. Paths, modes and names appear only as text, so no file system or .gitignore rule can
+// reject them. Machines with the same role and profile form a group and share one file. Only secrets, compression and
+// encoding, and the contents of the rendezvous binary are omitted.
 package golden
 
 import (
@@ -20,27 +22,28 @@ import (
 	"muster/internal/secrets"
 )
 
-// The files next to those of the kinds.
+// These are the names of the golden files that do not belong to a machine group.
 const (
 	MachinesFile = "machines.txt"
-	// ScriptsFile has the parts of muster.sh. They change only with gen.
+	// ScriptsFile contains the templates that make up muster.sh. They change only when gen changes.
 	ScriptsFile = "scripts.txt"
-	// ServedFile has what is in the output folder and belongs to no machine.
+	// ServedFile contains the output files that belong to no machine.
 	ServedFile = "served.txt"
 )
 
-// Files are the golden files of a cluster.
+// Files holds the golden files of a cluster.
 type Files struct {
 	ClusterID
-	// Texts are by the name of their file.
+	// Texts maps each file name to the file's contents.
 	Texts map[string]string
 }
 
-// ClusterID tells whose golden files a folder has. Fingerprint is that of the spec, and may be empty.
+// ClusterID identifies the cluster that golden files belong to. Fingerprint is the spec's secretsFingerprint, and may
+// be empty.
 type ClusterID struct{ Name, Fingerprint string }
 
-// GenerateOptions returns the options of a run for Of. It depends on no secret, and on no build of the rendezvous: program returns
-// a stand-in.
+// GenerateOptions returns the options for generating the input of FromResult. The output depends neither on secrets
+// nor on the build of the rendezvous. program must return a dummy rendezvous binary.
 func GenerateOptions(program func(architecture string) ([]byte, error)) generate.Options {
 	return generate.Options{Redacted: true, Program: program, ProgramUnknown: true,
 		Secrets: func() (*secrets.Bundle, error) { return secrets.Test(), nil }}
@@ -50,7 +53,7 @@ const machinesFileLegend = `# Each machine is described by the file in its line.
 # and a section "on NAMES" has what some machines add (+) or lack (-). REDACTED is in the place of a secret.
 `
 
-// FromResult returns the golden files of a result that was made with Options.
+// FromResult returns the golden files for a result that was generated with GenerateOptions.
 func FromResult(r *generate.Result) (Files, error) {
 	cluster := ClusterID{r.Cluster.Metadata.Name.V, r.Cluster.Spec.SecretsFingerprint.V}
 	o, err := newSectionBuilder(r)
@@ -75,13 +78,13 @@ func FromResult(r *generate.Result) (Files, error) {
 	return Files{cluster, texts}, nil
 }
 
-// machineSections is a node or a pool, as sections.
+// machineSections is a node or a pool together with the golden file sections that describe it.
 type machineSections struct {
 	plan.Machine
 	sections sectionMap
 }
 
-// machineVariable is a value that is a machine's own.
+// machineVariable is a machine-specific value, such as a name or an IP address, that golden files show as <<name>>.
 type machineVariable struct{ name, value string }
 
 func (m machineSections) variables() []machineVariable {
@@ -102,7 +105,7 @@ func (m machineSections) variables() []machineVariable {
 
 var invalidNameCharsPattern = regexp.MustCompile(`[^a-z0-9]+`)
 
-// groupFileName returns the name of the file of the machine's kind.
+// groupFileName returns the name of the golden file for the machine's role and profile.
 func (m machineSections) groupFileName() string {
 	role := m.Target.Role.V
 	if m.Config.Pool {
@@ -112,7 +115,8 @@ func (m machineSections) groupFileName() string {
 	return role + "." + cmp.Or(profile, "own") + ".txt"
 }
 
-// formatMachineList has one line for each machine. Its columns are not aligned, because a long name would then change every line.
+// formatMachineList returns one line per machine. The columns are not aligned, because adding a long name would then
+// change every line.
 func formatMachineList(machines []machineSections) string {
 	var out strings.Builder
 	for _, m := range machines {
@@ -125,7 +129,8 @@ func formatMachineList(machines []machineSections) string {
 	return out.String()
 }
 
-// newFileOwnerLookup returns the index of each machine, by the names that files of the output folder have for it.
+// newFileOwnerLookup returns a function that maps the path of an output file to the index of the machine that it
+// belongs to.
 func newFileOwnerLookup(machines []plan.Machine) func(file string) (index int, owned bool) {
 	by := map[string]int{}
 	for i, m := range machines {
@@ -149,7 +154,7 @@ func newFileOwnerLookup(machines []plan.Machine) func(file string) (index int, o
 	}
 }
 
-// sectionMap are texts by their titles. Each line of a text has its line feed.
+// sectionMap maps section titles to their text. Every line of a text ends with a line feed.
 type sectionMap map[string]string
 
 type section struct{ title, text string }

@@ -9,13 +9,14 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 )
 
-// parameterizeMachines puts variables in the place of each machine's own values, so that machines of a kind have the same lines. A line
-// that another machine has too is not the machine's own: all have its line of /etc/hosts. A lone control plane stays as it is,
-// because its name is often that of the cluster.
+// parameterizeMachines replaces each machine's name, IP addresses and MAC address with variables, so that the machines
+// in a group have identical lines. Lines that another machine also has, such as entries in /etc/hosts, are left
+// unchanged. If there is only one control plane, it is left unchanged too, because its name is often the cluster's
+// name.
 func parameterizeMachines(machines []machineSections) {
 	copies := map[section]int{}
 	users := map[section]int{}
-	var controlPlanes []machineVariable // their IP addresses
+	var controlPlanes []machineVariable // the IP addresses of the control planes
 	for _, m := range machines {
 		if m.Target.IsControlPlane() {
 			controlPlanes = append(controlPlanes, machineVariable{"address", m.Target.Node.Address.V.String()})
@@ -41,7 +42,8 @@ func parameterizeMachines(machines []machineSections) {
 		for title, text := range m.sections {
 			if copies[section{title, text}] == 1 {
 				text = parameterizeUniqueLines(text, variables, func(line string) bool {
-					// A worker's line with a control plane's IP address lists all nodes, as NO_PROXY does.
+					// Skip a worker's line that contains a control plane's IP address. Such a line lists all nodes, as
+					// NO_PROXY does.
 					return users[section{title, line}] == 1 &&
 						(m.Target.IsControlPlane() || replaceValuesWithVariables(line, controlPlanes) == line)
 				})
@@ -66,7 +68,8 @@ func parameterizeUniqueLines(text string, variables []machineVariable, isOwn fun
 	return out.String()
 }
 
-// replaceValuesWithVariables replaces the values that are whole words, outside of placeholders.
+// replaceValuesWithVariables replaces each variable's value in a line with <<name>>. It replaces only whole words, and
+// skips existing placeholders.
 func replaceValuesWithVariables(line string, variables []machineVariable) string {
 	inWord := func(at int) bool {
 		return at >= 0 && at < len(line) && (('0' <= line[at] && line[at] <= '9') || ('a' <= line[at]|0x20 && line[at]|0x20 <= 'z'))
@@ -90,13 +93,13 @@ func replaceValuesWithVariables(line string, variables []machineVariable) string
 	return out.String()
 }
 
-// machineGroup is the machines of one role and profile.
+// machineGroup holds the machines that have the same role and profile, and so share a golden file.
 type machineGroup struct {
 	file     string
 	machines []*machineSections
 }
 
-// groupMachines returns the kinds in the order of the spec.
+// groupMachines groups the machines by role and profile, in the order of the spec.
 func groupMachines(machines []machineSections) (groups []machineGroup) {
 	for n := range machines {
 		m := &machines[n]
@@ -113,8 +116,9 @@ func groupMachines(machines []machineSections) (groups []machineGroup) {
 
 const absentMarker = "<<absent>>\n"
 
-// format has each section as most machines have it, and after it how the others differ. It repeats the sections that
-// other kinds have too, so that a file changes if and only if its own machines do.
+// format returns the group's golden file. Each section shows the version that most machines have, followed by the
+// deltas of the other machines. Sections that several groups share are repeated in each file, so a file changes only
+// if its machines change.
 func (k machineGroup) format() string {
 	versions := map[string][]string{}
 	having := map[string][]*machineSections{}
@@ -156,8 +160,9 @@ func (k machineGroup) format() string {
 	return out.String()
 }
 
-// majorityLines returns the lines that more than half of the texts have, in the order of the first text that has the most of them.
-// No single text would do: everything would change with the machine that has it.
+// majorityLines returns the lines that occur in more than half of the texts. They are ordered as in the first text
+// that contains the most of them. Using one machine's text as the base instead would change all deltas whenever that
+// machine changes.
 func majorityLines(texts []string) string {
 	if !slices.ContainsFunc(texts, func(text string) bool { return text != texts[0] }) {
 		return texts[0]
@@ -188,8 +193,8 @@ func majorityLines(texts []string) string {
 	return out.String()
 }
 
-// formatDelta returns the lines that own adds to usual and lacks. It has no line numbers, which would change for all machines
-// when usual grows: a change names the line of usual at which it is.
+// formatDelta returns the lines that own adds to or removes from base. Each change is anchored by quoting a line of
+// base, because line numbers would change for all machines whenever base grows.
 func formatDelta(base, own string) string {
 	lines := slices.Collect(strings.Lines(base))
 	var out strings.Builder
@@ -219,10 +224,10 @@ func formatDelta(base, own string) string {
 	return out.String()
 }
 
-// parseHunkStart returns the index of the first old line of a hunk, from its header.
+// parseHunkStart returns the 0-based index of a hunk's first old line, given the hunk header.
 func parseHunkStart(header string) int {
 	var number int
-	_, _ = fmt.Sscanf(header, "@@ -%d", &number) // the header is our library's
+	_, _ = fmt.Sscanf(header, "@@ -%d", &number) // the diff library always writes a valid header
 	return max(number-1, 0)
 }
 

@@ -19,8 +19,9 @@ import (
 	"muster/internal/render/cloudinit"
 )
 
-// BreakingChanges returns what threatens the cluster of the golden files that changes replace, if machines boot with the new
-// boot configs. It reads the old and the new texts in the same way, so what is redacted is no difference.
+// BreakingChanges returns a warning for each change that could break the cluster described by the old golden files, if
+// machines boot with the new boot configs. It compares the old golden files with the new ones, so redacted values
+// cause no differences.
 func (f Files) BreakingChanges(changes []Change, hints hint.Formatter) []string {
 	before, now, err := f.parseOldAndNewMembers(changes, false)
 	if err != nil {
@@ -29,8 +30,8 @@ func (f Files) BreakingChanges(changes []Change, hints hint.Formatter) []string 
 	return diff.BreakingChanges(before, now, hints)
 }
 
-// OldAndNewMembers returns the machines of the golden files that changes replace, and those of the new ones. There are none if
-// nothing is replaced, or if the old files cannot be read, which Dangers says.
+// OldAndNewMembers returns the nodes and pools in the old and in the new golden files. Both lists are empty if no
+// existing file changes, or if the old files cannot be parsed. BreakingChanges reports the parse error.
 func (f Files) OldAndNewMembers(changes []Change) (before, now []diff.Member) {
 	before, now, _ = f.parseOldAndNewMembers(changes, true)
 	return before, now
@@ -56,12 +57,13 @@ func (f Files) parseOldAndNewMembers(changes []Change, withWorkers bool) (before
 	return before, now, nil
 }
 
-// IsFirstWrite reports whether changes are those of a folder without golden files.
+// IsFirstWrite reports whether the changes create all golden files from scratch.
 func (f Files) IsFirstWrite(changes []Change) bool {
 	return len(changes) == len(f.Texts) && !slices.ContainsFunc(changes, func(c Change) bool { return c.Old != "" })
 }
 
-// keepOurSideOfConflicts returns a text with our side of each merge conflict. No line of a golden file begins like a marker.
+// keepOurSideOfConflicts resolves each git merge conflict in a text by keeping the first side. No regular line of a
+// golden file begins like a conflict marker.
 func keepOurSideOfConflicts(text string) string {
 	var out strings.Builder
 	other := false
@@ -78,10 +80,11 @@ func keepOurSideOfConflicts(text string) string {
 	return out.String()
 }
 
-// machineLinePattern matches a line of Machines: the file of the kind, and the variables.
+// machineLinePattern matches a line of MachinesFile: the group's file name, followed by the machine's variables.
 var machineLinePattern = regexp.MustCompile(`(?m)^([\w.-]+\.txt):((?: \w+=\S*)+)$`)
 
-// parseMembers reads the control planes and pools back from golden files, and if asked the other nodes.
+// parseMembers reconstructs the control planes and pools from golden files. It includes worker nodes if withWorkers is
+// true.
 func parseMembers(texts map[string]string, withWorkers bool) (all []diff.Member, err error) {
 	groups := map[string]sectionMap{}
 	for name, text := range texts {
@@ -126,7 +129,7 @@ func parseMembers(texts map[string]string, withWorkers bool) (all []diff.Member,
 	return all, nil
 }
 
-// parseSections is the reverse of sections.String.
+// parseSections is the inverse of sectionMap.String.
 func parseSections(text string) sectionMap {
 	all := sectionMap{}
 	title := ""
@@ -144,13 +147,16 @@ func parseSections(text string) sectionMap {
 	return all
 }
 
-// fileTitlePattern matches the title of a machine's file in a kind's text. Its groups are the machines that differ, the title
-// itself, the path, and the file that shows the section, which only earlier releases wrote. It also matches the
-// snippets, which have no path.
+// fileTitlePattern matches the title of a file section, or of the snippets section, which has no path. Its groups are:
+//
+//   - 1: the names of the machines that differ from the majority
+//   - 2: the title without these names
+//   - 3: the file's path
+//   - 4: the golden file that has the section's text (written only by earlier releases)
 var fileTitlePattern = regexp.MustCompile(`^(?:on ([^:]+): )?(file (/.*) \([0-7]{4}[^()]*\)|snippets)(?:: as in (\S+))?$`)
 
-// reconstructMachineFiles is the reverse of kind.format for one machine. It returns the contents of its files by their paths. Those of a
-// redacted file are empty.
+// reconstructMachineFiles is the inverse of machineGroup.format for one machine. It returns the contents of the
+// machine's files by path. A redacted file has empty contents.
 func reconstructMachineFiles(values map[string]string, kind string, groups map[string]sectionMap) map[string]string {
 	paths := map[string]string{}
 	base := sectionMap{}
@@ -190,14 +196,15 @@ func reconstructMachineFiles(values map[string]string, kind string, groups map[s
 		}
 		files[unescape(path, nil)] = text
 	}
-	if snippets != "" { // the digest in this file is redacted, so that of the visible text reveals a change
+	if snippets != "" { // the real snippet digest is redacted, so use a digest of the visible text to detect changes
 		_, parts, _ := strings.Cut(files[plan.SnippetsFile], "\n")
 		files[plan.SnippetsFile] = snippetsDigest(snippets) + "\n" + parts
 	}
 	return files
 }
 
-// snippetsDigest is the same for the golden files of earlier releases, which escaped non-ASCII characters.
+// snippetsDigest returns a digest of a snippets section. It normalizes the text first, because earlier releases
+// escaped non-ASCII characters.
 func snippetsDigest(section string) string {
 	var readable []byte
 	for snippet := range strings.SplitSeq("\n"+strings.TrimSuffix(section, "\n"), "\n---\n") {
@@ -206,7 +213,7 @@ func snippetsDigest(section string) string {
 	return plan.ShortDigest(string(readable))
 }
 
-// applyDelta is the reverse of difference.
+// applyDelta is the inverse of formatDelta.
 func applyDelta(base, difference string) string {
 	lines := slices.Collect(strings.Lines(base))
 	var out strings.Builder
@@ -229,8 +236,8 @@ func applyDelta(base, difference string) string {
 
 var placeholderPattern = regexp.MustCompile(`<<no line feed>>\n|<<(?:[a-z0-9 ]+|base64 of [^<>\n]+|U\+[0-9A-F]{4})>>`)
 
-// unescape is the reverse of escape and of replaceValuesWithVariables. The digest of the rendezvous is not known, and comes back as
-// zeros, which bash and the other parsers take as they take the real one.
+// unescape is the inverse of escape and replaceValuesWithVariables. The digest of the rendezvous binary is unknown, so
+// it is restored as all zeros, which bash and the other parsers accept.
 func unescape(text string, values map[string]string) string {
 	return placeholderPattern.ReplaceAllStringFunc(text, func(found string) string {
 		name := strings.Trim(found, "<>\n")
@@ -238,7 +245,7 @@ func unescape(text string, values map[string]string) string {
 			return value
 		}
 		if digits, isCharacter := strings.CutPrefix(name, "U+"); isCharacter {
-			code, _ := strconv.ParseInt(digits, 16, 32) // the pattern has only such digits
+			code, _ := strconv.ParseInt(digits, 16, 32) // the pattern matches only hex digits
 			return string(rune(code))
 		}
 		if login, isLogin := strings.CutPrefix(name, "base64 of "); isLogin {
@@ -256,7 +263,8 @@ func unescape(text string, values map[string]string) string {
 	})
 }
 
-// parseGrantLabels returns the labels in what credential has made of a grant, or nil if there is no grant.
+// parseGrantLabels returns the labels from a grant file that redact.Credentials has redacted, or nil if there is no
+// grant.
 func parseGrantLabels(grant string) (map[string]string, error) {
 	if grant == "" {
 		return nil, nil

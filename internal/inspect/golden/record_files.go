@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// RECORD_FILES in node.conf lists most files of a machine, in one line of more than 1,000 characters.
+// The RECORD_FILES variable in node.conf lists most of a machine's files on a single line of over 1,000 characters.
+// Golden files split that line.
 var (
 	singleLineRecordFilesPattern = regexp.MustCompile(`(?m)^RECORD_FILES=\(.+\)$`)
 	multiLineRecordFilesPattern  = regexp.MustCompile(`(?m)^RECORD_FILES=\(\n(?:  .*\n)+\)$`)
@@ -14,7 +15,7 @@ var (
 
 const recordFilesPrefix = "RECORD_FILES=("
 
-// splitRecordFiles gives each path its own line, so that a diff shows which one was added.
+// splitRecordFiles puts each path in RECORD_FILES on a separate line, so that a diff shows which path was added.
 func splitRecordFiles(conf string) string {
 	return singleLineRecordFilesPattern.ReplaceAllStringFunc(conf, func(line string) string {
 		paths := line[len(recordFilesPrefix) : len(line)-1]
@@ -22,7 +23,7 @@ func splitRecordFiles(conf string) string {
 	})
 }
 
-// joinRecordFiles is the reverse of splitRecordFiles.
+// joinRecordFiles is the inverse of splitRecordFiles.
 func joinRecordFiles(conf string) string {
 	return multiLineRecordFilesPattern.ReplaceAllStringFunc(conf, func(lines string) string {
 		paths := strings.TrimSuffix(strings.TrimPrefix(lines, recordFilesPrefix+"\n  "), "\n)")

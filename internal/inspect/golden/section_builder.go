@@ -24,14 +24,15 @@ import (
 	"muster/templates"
 )
 
-// sectionBuilder turns the files of the output folder into sections.
+// sectionBuilder converts generated output files into golden file sections.
 type sectionBuilder struct {
 	scripts sectionMap
-	// scriptOutlines are the texts of muster.sh with names in the place of their parts.
+	// scriptOutlines caches the results of outlineScript, by the contents of muster.sh.
 	scriptOutlines map[string]string
-	// fileTextCache are the texts of the files that were shown, by path and contents.
+	// fileTextCache caches the results of formatFile, by path and contents.
 	fileTextCache map[string]map[string]string
-	// opaqueValueReplacer replaces the digest of the stand-in for the rendezvous, and the base64 of redacted logins.
+	// opaqueValueReplacer substitutes readable placeholders for the dummy rendezvous binary's digest and for
+	// base64-encoded redacted credentials.
 	opaqueValueReplacer *strings.Replacer
 }
 
@@ -61,7 +62,7 @@ func newSectionBuilder(r *generate.Result) (*sectionBuilder, error) {
 		opaqueValueReplacer: strings.NewReplacer(pairs...)}, nil
 }
 
-// buildAll returns the sections of each machine, and those that belong to none.
+// buildAll returns the sections of each machine, and the sections for files that belong to no machine.
 func (o *sectionBuilder) buildAll(r *generate.Result) (machines []machineSections, served sectionMap, err error) {
 	served = sectionMap{}
 	owner, own := newFileOwnerLookup(r.Machines), make([][]outdir.File, len(r.Machines))
@@ -69,9 +70,9 @@ func (o *sectionBuilder) buildAll(r *generate.Result) (machines []machineSection
 		_, embedded := layout.PathOnMachine(f.Path)
 		architecture, isProgram := layout.BinaryArchitecture(f.Path)
 		switch i, owned := owner(f.Path); {
-		case embedded || layout.IsFetchedByDigest(f.Path) || layout.IsSeedOrInstallScript(f.Path): // copies of what is shown
+		case embedded || layout.IsFetchedByDigest(f.Path) || layout.IsSeedOrInstallScript(f.Path): // duplicates of other sections
 		case isProgram:
-			served[layout.BinaryPath(architecture)] = "<<the rendezvous>>\n" // without the digest of the stand-in
+			served[layout.BinaryPath(architecture)] = "<<the rendezvous>>\n" // omit the digest of the dummy binary
 		case owned:
 			own[i] = append(own[i], f)
 		default:
@@ -88,7 +89,8 @@ func (o *sectionBuilder) buildAll(r *generate.Result) (machines []machineSection
 	return machines, served, nil
 }
 
-// buildMachineSections opens a machine's files. Its boot config comes before the files of the network boot, which repeat it.
+// buildMachineSections converts a machine's output files into sections. The boot config must precede the network boot
+// files in files, because they contain copies of it.
 func (o *sectionBuilder) buildMachineSections(m plan.Machine, files []outdir.File) (sectionMap, error) {
 	s := sectionMap{}
 	var shown []render.File
@@ -150,7 +152,8 @@ func fileSectionTitle(f node.File) string {
 
 var leadingDigestPattern = regexp.MustCompile(`(?m)^[0-9a-f]{64}`)
 
-// cachedFileText returns the text for a file of a machine. It is made once for all machines with that file.
+// cachedFileText returns the section text for a machine's file. The text is computed once for all machines with the
+// same file.
 func (o *sectionBuilder) cachedFileText(f node.File) string {
 	if o.fileTextCache[f.Path] == nil {
 		o.fileTextCache[f.Path] = map[string]string{}
@@ -164,7 +167,7 @@ func (o *sectionBuilder) cachedFileText(f node.File) string {
 }
 
 func (o *sectionBuilder) formatFile(f node.File) string {
-	if f.Path == plan.FetchList { // the files themselves are shown
+	if f.Path == plan.FetchList { // omit the digests, because the fetched files have sections too
 		return o.formatContents(leadingDigestPattern.ReplaceAll(f.Contents, []byte("DIGEST")))
 	}
 	if f.Path == plan.FetchIndex {
@@ -182,8 +185,8 @@ func (o *sectionBuilder) formatFile(f node.File) string {
 	return text
 }
 
-// outlineScript returns muster.sh with the name of each template in the place of its lines, and notes the templates. It returns ""
-// for a user's file of that name.
+// outlineScript returns muster.sh with the lines of each template replaced by the template's name, and records the
+// templates in o.scripts. It returns "" for a user's file that is also called muster.sh.
 func (o *sectionBuilder) outlineScript(text []byte) string {
 	if outline, known := o.scriptOutlines[string(text)]; known {
 		return outline
@@ -213,7 +216,7 @@ func (o *sectionBuilder) outlineScript(text []byte) string {
 	return outline.String()
 }
 
-// formatContents returns contents as the lines of a section.
+// formatContents returns file contents as escaped section text. Binary data is summarized by its size and digest.
 func (o *sectionBuilder) formatContents(data []byte) string {
 	if !utf8.Valid(data) || bytes.IndexByte(data, 0) >= 0 {
 		return fmt.Sprintf("<<binary, %d bytes, sha256 %x>>\n", len(data), sha256.Sum256(data))
@@ -221,12 +224,12 @@ func (o *sectionBuilder) formatContents(data []byte) string {
 	return o.opaqueValueReplacer.Replace(escape(string(data)))
 }
 
-// placeholderLookalikePattern matches the start of a text that reads like one of our placeholders.
+// placeholderLookalikePattern matches ordinary text that could be mistaken for the start of a <<placeholder>>.
 var placeholderLookalikePattern = regexp.MustCompile(`<(<(?:[a-z]|U\+))`)
 
-// escape spells out what git or an editor would change, or a terminal would obey: carriage returns and other invisible
-// characters, white space at the end of a line, an empty last line, and the lack of a last line feed. Different texts stay
-// different.
+// escape inserts visible placeholders for everything that git or an editor might change, or that a terminal would
+// interpret. This covers carriage returns and other invisible characters, trailing white space, an empty last line,
+// and a missing final line feed. Different inputs always produce different outputs.
 func escape(text string) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {
