@@ -15,9 +15,8 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// statusQueryTimeout limits one status request to a control plane. It is longer than the timeout for connecting to a
-// dead machine, and than the control plane's timeout for etcd. It is shorter than the time for which a store without
-// quorum blocks.
+// statusQueryTimeout limits one status request to a control plane. It exceeds both the connection timeout for a dead
+// machine and the control plane's timeout for etcd. It expires before a request to a store without quorum would fail.
 const statusQueryTimeout = 8 * time.Second
 
 // ExpectedStatus returns the nodes, pools and version that the cluster should have according to the spec.

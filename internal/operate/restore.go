@@ -100,7 +100,7 @@ func (r *restoreRun) revokeOldAccess(ctx context.Context) error {
 	}
 	fix := "run this, with -server HOST:PORT if the API has another address:\n  " +
 		r.options.Hints.Command("apply", "-old-secrets", r.originalBackup().owner.options.Secrets)
-	// spec validation has checked the syntax.
+	// The error is ignored, because spec validation has checked the version's syntax.
 	if version, _ := kube.Parse(r.Spec.Kubernetes.Version.V); !version.SupportsGenApply() {
 		fix = "run this on a control plane, and see kubeadm token list:\n  kubectl --kubeconfig /etc/kubernetes/admin.conf " +
 			"delete clusterrolebindings -l app.kubernetes.io/managed-by=muster"

@@ -52,8 +52,8 @@ type Client struct {
 	routeIndex                  atomic.Int64
 }
 
-// New calls login, and returns a client. The client logs in again if it loses its permissions, because another run of
-// gen deletes the ClusterRoleBindings of other runs.
+// New calls login, and returns a client. The client logs in again if it loses its permissions, which happens when a
+// concurrent run of gen cleans up its ClusterRoleBinding.
 func New(ctx context.Context, login func(context.Context) (ClientConfig, error), retryTimeout, retryInterval time.Duration) (*Client,
 	error) {
 	c := &Client{RetryTimeout: retryTimeout, RetryInterval: retryInterval, login: login}
@@ -137,9 +137,9 @@ func (c *Client) Do(ctx context.Context, method, path string, body, into any) er
 	return c.sendWithRetries(ctx, method, path, body, into, (*StatusError).isTransient)
 }
 
-// Evict requests the eviction of a pod, and returns the first response from an API server without retrying. Disruption
-// budgets and webhooks refuse with the same status codes as a busy server, so only the caller can decide how long to
-// retry.
+// Evict requests the eviction of a pod. Unlike Do, it does not retry when the API server reports that it is busy.
+// Disruption budgets and webhooks refuse with the same status codes as a busy server, so only the caller can decide
+// how long to retry.
 func (c *Client) Evict(ctx context.Context, pod Pod, dryRun bool) error {
 	path, options := pod.Path()+"/eviction", Object{"preconditions": Object{"uid": pod.Metadata.UID}}
 	if dryRun { // some webhooks read the query parameter, and others read deleteOptions

@@ -45,7 +45,7 @@ var ErrHasOtherEntries = errors.New("it has other contents, which would be lost"
 
 // Save atomically writes the entry to a file with mode 0600. With merge, the rest of the file is preserved. Without
 // merge, Save replaces a file only if it contains nothing but an entry with the same name. If the file is listed in
-// KUBECONFIG, Save does not shadow any name in the other listed files, and does not change the current context.
+// KUBECONFIG, Save overrides neither a name nor the current context of the other listed files.
 func Save(path string, e Entry, merge bool) (SaveResult, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return SaveResult{}, err

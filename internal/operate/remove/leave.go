@@ -150,7 +150,7 @@ func (r *removalRun) deregisterNode(ctx context.Context) error {
 	if err := r.checkNodeUnchanged(ctx); err != nil {
 		return err
 	}
-	// list the pods now, before a replacement machine can get pods under the same node name.
+	// List the pods now, before a replacement machine can get pods under the same node name.
 	pods, err := r.listPodsIfPoweredOff(ctx)
 	if err != nil {
 		return err

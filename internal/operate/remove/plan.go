@@ -90,7 +90,8 @@ func findLeavingNode(all session.Nodes, config Config, request Request) (*sessio
 const powerOffAdvice = "power it off permanently, and add -off"
 
 // checkOffOrReachable refuses the removal unless the machine is declared off, or gen can reach it. If gen deleted the
-// Node of a machine that is only disconnected, a StatefulSet's pod could run twice.
+// Node of a machine that is only disconnected, a StatefulSet's pod could run twice. A machine without a Node only
+// causes a warning.
 func (p *removalPlanner) checkOffOrReachable(ctx context.Context) error {
 	n := p.leaving
 	switch {

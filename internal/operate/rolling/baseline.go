@@ -204,7 +204,8 @@ func (v *NodeUpdate) Check(ctx context.Context) error {
 // CheckAPIReachable returns an error if gen no longer reaches an API server address from the baseline. It is the only
 // part of Check that an already broken machine must pass.
 func (v *NodeUpdate) CheckAPIReachable(ctx context.Context) error {
-	// calls to the kubelet would not show this failure, because they can go through another API server.
+	// Calls to the machine would still succeed if its API server were unreachable, because they can use another API
+	// server.
 	if len(v.baseline.Servers) > 0 {
 		if lost := pick.Without(v.baseline.Servers, v.API.ReachableServers(ctx)); len(lost) > 0 {
 			return fmt.Errorf("this computer no longer reaches %s", strings.Join(lost, ", "))

@@ -76,9 +76,9 @@ func (d *drainState) listRemainingPods(ctx context.Context) (left []kubeapi.Pod,
 	return left, nil
 }
 
-// runEvictionRound evicts the pods that may go now. It returns an error while any pod remains, or has no Ready
-// replacement. progress increases when a pod starts terminating, when a pod is gone, and when a workload has fully
-// moved.
+// runEvictionRound evicts the pods that pass the safety checks. It returns an error while any pod remains, or has no
+// Ready replacement. progress increases when a pod starts terminating, when a pod is gone, and when a workload has
+// fully moved.
 func (d *drainState) runEvictionRound(ctx context.Context) (progress int, err error) {
 	pods, err := d.listRemainingPods(ctx)
 	if err != nil {
@@ -120,13 +120,14 @@ func (d *drainState) classifyWorkloads(compared []replicaComparison, left worklo
 	return states
 }
 
-// schedulingDelayPolls is how many poll intervals the drain waits before it evicts pinned pods. In that time, the
-// controller and the scheduler can place a new pod, and the disruption budget can count it.
+// schedulingDelayPolls is how many poll intervals the drain waits before it evicts pods that cannot move to another
+// node. In that time, the scheduler can place the replacements of the other pods, and disruption budgets can count
+// them.
 const schedulingDelayPolls = 5
 
-// evictEligiblePods evicts each pod that may go now. It returns the number of terminating pods, and an error while any
-// pod remains. A refused eviction does not delay the pinned pods, because Longhorn, for example, allows an eviction
-// only after the pods that use its volumes are gone.
+// evictEligiblePods evicts each pod that passes the safety checks. It returns the number of terminating pods, and an
+// error while any pod remains. A refused eviction does not delay the pods that cannot move. Longhorn, for example,
+// allows the eviction of its own pod only after the pods that use its volumes are gone.
 func (d *drainState) evictEligiblePods(ctx context.Context, pods []kubeapi.Pod, states map[workload]*replicaComparison) (int, error) {
 	ending := pick.Where(pods, kubeapi.Pod.IsTerminating)
 	d.maxGracePeriod = 0

@@ -51,7 +51,7 @@ func (l *workloadTracker) parseEvictionRecord(n *session.Node) (workloadCounts, 
 	for _, item := range items {
 		before[item.workload] = item.podCounts
 		if _, isWatched := l.before[item.workload]; !isWatched {
-			// count the pods directly, because the controller's status may predate the earlier run's evictions.
+			// Count the pods directly, because the controller's status may predate the earlier run's evictions.
 			item.Source.Controller = ""
 			l.counter.sources[item.workload] = item.Source
 		}

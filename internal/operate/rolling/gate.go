@@ -54,7 +54,7 @@ type NodeUpdate struct {
 }
 
 // RunChange records the machine's baseline, calls do, and waits until the baseline works again. A control plane is
-// changed only while all control planes are healthy.
+// changed only after ControlPlane.AwaitHealth has succeeded.
 func (v *NodeUpdate) RunChange(ctx context.Context, mayCutPods bool, do func() error) error {
 	if err := v.Begin(ctx, session.Nodes{v.node}, mayCutPods); err != nil {
 		return err
@@ -173,9 +173,9 @@ func (v *NodeUpdate) Abort(ctx context.Context) error {
 	return errors.Join(v.removeBaseline(ctx), v.drainer.Uncordon(ctx, v.node))
 }
 
-// UncordonIfHealthy ends an update that may have changed the machine in part, even after a rollback. It uncordons the
-// machine if the baseline still works, and marks the machine broken otherwise. With isPartlyChanged, the baseline
-// annotation stays, so that the next run starts with this machine.
+// UncordonIfHealthy ends an update after which the machine may be partly changed. If the baseline no longer works, the
+// machine is marked broken. Otherwise it is uncordoned, unless it was already marked broken. With isPartlyChanged, the
+// baseline annotation stays, so that the next run starts with this machine.
 func (v *NodeUpdate) UncordonIfHealthy(ctx context.Context, isPartlyChanged bool) error {
 	if err := v.Await(ctx, v.Timeout, func() error { return v.checkBaseline(ctx) }); err != nil {
 		return fmt.Errorf("it is not uncordoned, because gen has not seen it work as before: %w", v.MarkBroken(ctx, err))

@@ -74,9 +74,11 @@ func (g *Guard) MarkAllUncordoned() {
 	g.workloads.awaitsUncordon = false
 }
 
-// Check waits up to the timeout until no machine or workload is less healthy than before. If a regression remains,
-// Check returns ErrClusterDegraded. It also records the regressions of workloads and changed machines in the cluster,
-// so that later runs stop too. Any other error means that the result is unknown.
+// Check waits up to the timeout until no machine or workload is less healthy than before. It skips the current batch,
+// and skips all workloads during downtime that the plan has announced.
+//
+// If a regression remains, Check returns ErrClusterDegraded. It also records the regressions of workloads and changed
+// machines in the cluster, so that later runs stop too. Any other error means that the result is unknown.
 func (g *Guard) Check(ctx context.Context) error {
 	g.callMutex.Lock()
 	defer g.callMutex.Unlock()

@@ -90,7 +90,7 @@ func (g *Guard) checkNodesReady(ctx context.Context, overview *health.Overview, 
 		case errors.Is(failure, session.ErrNodeGone):
 			causes[n] = errNodeVanished
 		default:
-			// strip the Permanent mark, so that every regression gets the full timeout to recover.
+			// Strip the Permanent mark, so that every regression gets the full timeout to recover.
 			causes[n] = errors.New(failure.Error())
 		}
 	}

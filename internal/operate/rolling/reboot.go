@@ -38,7 +38,7 @@ func (v *NodeUpdate) Reboot(ctx context.Context, boot string) (session.CallResul
 	if err != nil {
 		return nil, err
 	}
-	// ask the machine, because pod statuses are from the previous boot until the pods start.
+	// Query the machine directly. Until the pods have started, their status in the API is from the previous boot.
 	seen, err := v.Call(ctx, v.node, v.Timeout, "after_change", nil)
 	if err != nil {
 		return nil, v.MarkBroken(ctx, err)

@@ -86,7 +86,7 @@ func (s *Session) Call(ctx context.Context, n *Node, limit time.Duration, line s
 		if answers, err = s.Exec(ctx, n.pod, line, input); err == nil {
 			return nil
 		}
-		// retry a few times, because a command that a restart has killed fails in the same way.
+		// Allow a few failures, because a command that a restart has killed also returns this error.
 		if errors.Is(err, kubeapi.ErrCommandFailed) {
 			failures++
 		}

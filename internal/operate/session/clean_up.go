@@ -56,7 +56,7 @@ func (s *Session) cleanUpMachines(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 	var busy atomic.Bool
-	// errors are ignored: only root can read the leftover files, and the next run tries again.
+	// Errors are ignored: only root can read the leftover files, and the next run tries again.
 	_ = InParallel(func(ctx context.Context, n *Node) error {
 		seen, err := s.Exec(ctx, n.pod, "clean_up", nil)
 		if n.IsControlPlane && (err != nil || strings.HasPrefix(seen["state"], "running")) {

@@ -156,8 +156,8 @@ func (s *Session) warnOfUnlistedProblems(ctx context.Context) {
 	}
 }
 
-// podStartupPolls is a number of poll intervals. It slightly exceeds the time for which package health reports a pod
-// as starting. After that time, the pod is either Ready or broken.
+// podStartupPolls is how many poll intervals the final check waits for starting pods. This is slightly longer than
+// package health reports a pod as starting, so the pod is then either Ready or broken.
 const podStartupPolls = 7 * 60
 
 func (s *Session) checkAtEnd(ctx context.Context, work Work) error {

@@ -57,9 +57,9 @@ func (k *leaseLock) writeLease(ctx context.Context, read lease) error {
 	return k.api.Do(ctx, http.MethodPut, leasesPath+"/"+leaseName, body, nil)
 }
 
-// acquire waits for the Lease, and starts renewing it. The previous holder counts as dead if the API has returned the
-// same Lease for the whole Lease duration, or if renewTime is over a day old. A more recent renewTime is not trusted,
-// because clocks differ, and a holder cannot renew while it restarts the only API server.
+// acquire waits for the Lease, and starts renewing it. It takes over the Lease if the API has returned it unchanged
+// for the whole Lease duration, or if renewTime is over a day old. An expired renewTime alone is not enough, because
+// clocks differ, and the holder cannot renew while it restarts the only API server.
 func (k *leaseLock) acquire(ctx context.Context, lost context.CancelCauseFunc) error {
 	var last lease
 	for unchanged := 0; ; unchanged++ {

@@ -118,8 +118,8 @@ func (l PlanLines) format(prefix string) string {
 	return b.String()
 }
 
-// insertionIndex returns the position in order for a machine's new text. The text is placed before the machine's later
-// texts, so that each machine's steps stay in sequence.
+// insertionIndex returns the index at which a machine's message is inserted into the output order. The message goes
+// before the machine's later messages, so that each machine's steps stay in sequence.
 func insertionIndex(order []string, machine string, later PlanLines) int {
 	for _, line := range later {
 		if line.Machine != machine {

@@ -42,7 +42,7 @@ func (s *Session) pauseImage(n *Node) string {
 			if name == defaultImage {
 				return defaultImage
 			}
-			// trust only this repository, because anybody who runs pods can pull a pause image from another registry.
+			// Trust only this repository, because anybody who runs pods can pull a pause image from another registry.
 			if strings.HasPrefix(name, repository+"/pause:") {
 				other = name
 			}
@@ -87,8 +87,8 @@ func (s *Session) PodLabels(podNetwork bool) kubeapi.Object {
 }
 
 // needsCriticalPriority reports whether gen's pod gets the priority system-node-critical, so that any node admits it.
-// A real run always uses that priority. On a full node, the kubelet evicts another pod to make room. A dry run
-// therefore uses the priority only on a node that has room, but rejects ordinary pods because of resource pressure.
+// A real run always uses that priority. On a full node, the kubelet would evict another pod to make room. A dry run
+// therefore uses the priority only if the node is under resource pressure, and is not full.
 func (s *Session) needsCriticalPriority(ctx context.Context, n *Node) bool {
 	if !s.DryRun || len(n.pressureConditions()) == 0 {
 		return !s.DryRun
@@ -113,7 +113,7 @@ func (s *Session) StartPod(ctx context.Context, n *Node, podNetwork bool) (strin
 		err = fmt.Errorf("%w; if that is a policy, exempt the pods with the label %s=%s in kube-system", err, nameLabel, PodNamePrefix)
 	}
 	if err != nil && !kubeapi.HasStatusCode(err, http.StatusConflict) {
-		// Without the pod's random name, the message is the same for all nodes.
+		// Remove the pod's random name, so that the message is the same for all nodes.
 		return "", Permanent(fmt.Errorf("%w: %s", ErrPodRefused, strings.ReplaceAll(err.Error(), name, PodNamePrefix)))
 	}
 	err = s.Await(ctx, min(s.ScaleTimeout(60*s.PollInterval), s.Timeout), func() error {

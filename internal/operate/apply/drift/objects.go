@@ -131,7 +131,8 @@ func (c *Comparer) compareObject(ctx context.Context, o Object, found *Compariso
 		count, _ := decode.Inside(live.Spec, "replicas").(float64)
 		found.Scaled = append(found.Scaled, ScaledWorkload{o.ID, int(count)})
 	}
-	// For Helm, the objects are from the installed revision, not from the new one.
+	// Check for pruned fields only in manifests. Helm's objects come from the installed revision, not from the new
+	// chart.
 	if c.Manager != MusterManager || o.Kind != "CustomResourceDefinition" {
 		return nil
 	}
