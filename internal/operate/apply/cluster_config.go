@@ -132,7 +132,7 @@ func (p *clusterPlanner) compareConfigMap(c *kubeadmConfigMap, initFile []byte) 
 	keeps := slices.Contains(p.Keep, c.name)
 	merged := change.Merge(p.record.LastApplied[c.kind], c.confirmed, c.want, keeps)
 	p.plan.Refusals.Add(code.SettingImmutable, "", change.ImmutableSettingRefusals(c.confirmed, merged.Value)...)
-	// This follows the check for immutable settings, because it is not a change of the spec and must not be refused.
+	// Re-enable kubeadm's add-ons after the check for immutable settings, which must refuse only changes of the spec.
 	if c == &p.kubeadm {
 		merged.Value = p.reenableKubeadmAddons(merged.Value, initFile)
 	}

@@ -60,7 +60,7 @@ func (b *jobBuilder) newDownloadQuery(m *comparedMachine) *downloadQuery {
 	for _, address := range urls {
 		ask("urls", address, "the file "+urlFileName(address))
 	}
-	// Otherwise skip the images: a new archive may contain any image, and the query would use the old proxy.
+	// Do not query images if a new image archive may contain them, or if the query would use an outdated proxy.
 	if len(archives) == 0 && !m.HasEffect(change.EffectHTTPProxy) {
 		for _, image := range needs["images"] {
 			ask("images", image, "the image "+image)

@@ -93,8 +93,8 @@ func (s *phaseSchedule) phases() []session.Phase {
 	})
 }
 
-// runFinalChecks verifies at the end of the run that the cluster has not degraded. It includes the workloads that
-// earlier runs have disrupted, which during the run block only the batches that stop pods.
+// runFinalChecks verifies at the end of the run that the cluster has not degraded. It also checks the workloads that
+// earlier runs have disrupted, because during the run only batches that stop pods check them.
 func (s *phaseSchedule) runFinalChecks(ctx context.Context) error {
 	if s.onlyUsers {
 		return nil

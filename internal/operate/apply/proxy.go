@@ -118,8 +118,8 @@ func isCrashLooping(pod kubeapi.Pod) bool {
 		pod.Status.ContainerStatuses[0].RestartCount >= 2
 }
 
-// awaitStablePod polls the pod list at the API path list, until it contains a pod that satisfies isGood several times
-// in a row.
+// awaitStablePod waits until a pod satisfies isGood in several consecutive polls. list is the API path that lists the
+// pods.
 func (c *addonExecutor) awaitStablePod(ctx context.Context, list string, isGood func(kubeapi.Pod) bool, failure error) error {
 	steady := 0
 	return c.AwaitProgress(ctx, func() time.Duration { return c.Timeout }, func() (int, error) {

@@ -33,8 +33,8 @@ func (r *clusterReader) read(ctx context.Context) (*clusterState, error) {
 	if err := session.InParallelWithProgress(r.Poller, r.readMachine)(ctx, all[len(controlPlanes):]); err != nil {
 		return nil, err
 	}
-	// Read this after the machines, because a job of an earlier run may have changed the ConfigMaps while gen waited
-	// for it.
+	// Read the cluster-wide state after the machines, because a job of an earlier run may have changed that state
+	// while gen waited for the job.
 	found, err := readClusterWideState(ctx, r.API)
 	if err != nil {
 		return nil, err
@@ -147,9 +147,9 @@ func (r *clusterReader) compareMachine(ctx context.Context, m *nodeState) error 
 	return r.examineDisks(ctx, m.machine)
 }
 
-// checkReady returns an error for a Node that is not Ready, unless its kubelet runs and the user has named it. A job
-// can still fix such a machine. It must be named explicitly, because it would otherwise make every run fail whose spec
-// does not fix it.
+// checkReady returns an error for a Node that is not Ready, unless its kubelet runs and the user has named the Node. A
+// job can still fix such a machine. If it were included by default, every run with a spec that does not fix the
+// machine would fail.
 func (r *clusterReader) checkReady(m *nodeState) error {
 	kubeletRuns := !m.IsKubeletUnreachable()
 	switch {

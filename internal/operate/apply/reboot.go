@@ -34,7 +34,8 @@ func (p *machinePlanner) planReboot(m *comparedMachine) string {
 	if m.needsReboot {
 		return causes
 	}
-	// Without a reboot, a wrong kernel argument would go unnoticed, and each machine would fail at its next boot.
+	// Apply kernel arguments only together with a reboot. Otherwise a wrong argument would go unnoticed, and each
+	// machine would fail at its next boot.
 	m.Postpone(change.EffectKernelArguments)
 	m.Postpone(change.EffectContainerdPackage)
 	if len(awaited) > 0 {

@@ -39,8 +39,8 @@ func (in *preflight) checkControlPlaneHealth(ctx context.Context) (unhealthyNode
 					"one off, and it is not Ready: repair it, or remove it with "+in.Hints.Command("remove", "-off", n.Name))
 		}
 	}
-	// Excuse a broken control plane only if it is the only unfinished one. Only then is it certain to be updated
-	// before the other control planes.
+	// Exempt a broken control plane from the health check only if no other control plane is unfinished. Only then is
+	// it certain to be updated first.
 	unfinished := pick.Where(in.machines, func(m *comparedMachine) bool { return m.IsControlPlane && rolling.HasUnfinishedChange(m.Node) })
 	if len(unfinished) == 1 && unfinished[0].awaitsRepair() {
 		in.controlPlane.IgnoreHealth(session.NodesOf(unfinished))

@@ -139,7 +139,8 @@ func (m *MachineDiff) findDifferences() (all []Difference) {
 		if d.Class == FirstBootOnly || (d.Effect == effectUnknown && d.New == "") {
 			continue
 		}
-		// The disk has no data partition, or an earlier release has installed the machine.
+		// No root size is recorded if the disk has no data partition, or if an earlier release has installed the
+		// machine.
 		if d.Effect == effectRootSize && d.Old == "" {
 			continue
 		}

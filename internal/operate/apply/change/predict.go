@@ -100,7 +100,7 @@ func predictForMachine(before, now diff.Member, p plan.Machine, in plan.Input) (
 	changed := slices.DeleteFunc(sortedKeys(old.LastApplied, planned.LastApplied), func(key string) bool {
 		return old.LastApplied[key] == planned.LastApplied[key]
 	})
-	// adding a node changes these two keys on every machine.
+	// Ignore /etc/hosts and NODES, which change on every machine whenever a node is added.
 	if len(pick.Without(changed, []string{"/etc/hosts", "var:NODES"})) == 0 {
 		return UnappliedChanges{}, nil
 	}

@@ -35,7 +35,7 @@ func (m *MachineDiff) destroysVolumeKey(file string) bool {
 	for text := range strings.SplitSeq(m.Observed["cryptsetup-users"], "\x00") {
 		named = append(named, cryptsetupCommandKeyFiles(text)...)
 	}
-	// file may be a symlink to the key's directory.
+	// The changed path may also be a symlink to the key's directory.
 	return slices.ContainsFunc(named, func(key string) bool { return isWithinDir(key, file) })
 }
 
