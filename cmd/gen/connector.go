@@ -263,7 +263,7 @@ func (cn *clusterConnector) findVMCluster(name string) (*vm.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	machines.Say = cn.ui.info
+	machines.Print = cn.ui.info
 	machines.Command = cn.hints.format
 	return machines, nil
 }

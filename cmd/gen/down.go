@@ -35,7 +35,7 @@ If the spec is invalid, or the spec or secrets file is missing, select the clust
 	cmd.ui.addFormatFlag(c)
 	c.Flags().BoolVar(&cmd.stop.Delete, "delete", false, "delete the machines with their disks")
 	c.Flags().StringVar(&cmd.name, "cluster", "", "the cluster's metadata.name, in place of a spec")
-	c.Flags().DurationVar(&cmd.stop.Patience, "timeout", vm.DefaultShutdownTimeout,
+	c.Flags().DurationVar(&cmd.stop.Timeout, "timeout", vm.DefaultShutdownTimeout,
 		"cut the power of machines that still run after this time")
 	return c
 }
@@ -62,7 +62,7 @@ func (cmd *downCommand) run(c *cobra.Command, nodes []string) error {
 	if err != nil {
 		return err
 	}
-	cmd.stop.Secrets = secrets
+	cmd.stop.SecretsFingerprint = secrets
 	cmd.stop.Nodes = nodes
 	nodes, left, err := machines.Down(c.Context(), cmd.stop)
 	if err != nil {

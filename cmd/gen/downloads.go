@@ -8,7 +8,7 @@ import (
 // newDownloadCache returns the user's download cache, connected to the progress bar.
 func newDownloadCache(s *services) (*download.Cache, error) {
 	dir, err := download.DefaultCacheDir()
-	return &download.Cache{Folder: dir, Progress: s.ui.bar.bytes, Notice: func(text string) {
+	return &download.Cache{Dir: dir, Progress: s.ui.bar.bytes, Notice: func(text string) {
 		s.ui.bar.clear()
 		s.ui.info(terminal.Masked(text))
 	}}, err

@@ -70,7 +70,7 @@ func (cmd *imageCommand) writeImageScripts(dir string, result *generate.Result, 
 	if len(scripts) == 0 {
 		return ignition
 	}
-	if err := bake.Write(dir, scripts); err != nil {
+	if err := bake.WriteScripts(dir, scripts); err != nil {
 		return err
 	}
 	var written []jsonObject

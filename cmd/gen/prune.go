@@ -49,9 +49,9 @@ func (cmd *pruneCommand) run(_ *cobra.Command, ids []string) error {
 		return err
 	}
 	if cmd.ui.resultAsJSON {
-		return cmd.ui.printJSON(jsonObject{"folder": cache.Folder, "images": images})
+		return cmd.ui.printJSON(jsonObject{"folder": cache.Dir, "images": images})
 	}
-	return cmd.printImages(cache.Folder, images, ids)
+	return cmd.printImages(cache.Dir, images, ids)
 }
 
 func (cmd *pruneCommand) printImages(dir string, images []vm.CachedImage, ids []string) error {

@@ -28,7 +28,7 @@ type serveCommand struct {
 
 func newServeCommand(s *services) *cobra.Command {
 	cmd := &serveCommand{services: s}
-	cmd.server.Archive = debian.Archive{Apt: debian.AptConfigDir, Template: debian.AptTemplatePath}
+	cmd.server.Archive = debian.Archive{AptDir: debian.AptConfigDir, TemplatePath: debian.AptTemplatePath}
 	c := &cobra.Command{
 		Use:   "serve -spec cluster.yaml [-reinstall NODE] [-keep]",
 		Short: "Install blank machines by PXE network boot",
@@ -51,7 +51,7 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 stopped before the clu
 	f.StringSliceVar(&cmd.server.Reinstall, "reinstall", nil,
 		"erase and install these comma-separated nodes when they boot from the network")
 	f.StringSliceVar(&cmd.server.Pools, "pool", nil, "boot machines with this MAC prefix as members of the pool NAME; implies -keep")
-	f.BoolVar(&cmd.server.Keep, "keep", false, "keep serving after the cluster is Ready")
+	f.BoolVar(&cmd.server.KeepServing, "keep", false, "keep serving after the cluster is Ready")
 	f.StringVar(&cmd.server.Image, "image", "", "install this qcow2 or raw image instead of the profile's official one")
 	f.StringVar(&cmd.from, "from", "", "read all downloads from this directory instead of the network")
 	f.StringVar(&cmd.server.Archive.Mirror, "mirror", "", "URL of the Debian mirror with the installer (default: that of apt)")
@@ -79,11 +79,11 @@ func (cmd *serveCommand) runInstallServer(ctx context.Context, run *serve.Comman
 		return err
 	}
 	defer run.Archive.Cache.Close()
-	run.Archive.Cache.From = cmd.proc.path(from)
+	run.Archive.Cache.OfflineDir = cmd.proc.path(from)
 	run.Archive.Keyring = cmd.proc.path(run.Archive.Keyring)
 	run.Image = cmd.proc.path(run.Image)
 	run.Project = cmd.files.project()
-	run.Out = cmd.files.out
+	run.OutDir = cmd.files.out
 	run.Now = cmd.proc.now
 	run.Hints = cmd.hints.format
 	run.Render = cmd.writeOutputForServe
@@ -92,7 +92,7 @@ func (cmd *serveCommand) runInstallServer(ctx context.Context, run *serve.Comman
 		// Print text, because the render step has already printed its problems as JSON.
 		return cmd.files.readAndReportProblems(read, false)
 	}
-	run.Answering = func(link serve.Link, page string) {
+	run.OnListening = func(link serve.Link, page string) {
 		cmd.ui.bar.clear()
 		cmd.ui.infof("answering on %s. Let the machines boot from the network, and watch them at %s", link, page)
 	}
@@ -143,7 +143,7 @@ func (cmd *serveCommand) reportServeResult(err error) error {
 		"pending": emptyIfNil(stopped.Pending)}); err != nil {
 		return err
 	}
-	if stopped.Keep {
+	if stopped.KeepServing {
 		return nil
 	}
 	return fmt.Errorf("%w; run the same command to resume", err)

@@ -84,7 +84,7 @@ Exit codes: 0 success, 1 the spec is invalid or cannot run here, 2 invalid usage
 	cmd.cluster.addTimeoutFlag(c)
 	c.Flags().Lookup("timeout").Usage += "; three times as long under emulation"
 	c.Flags().StringVar(&cmd.files.out, "out", defaultOutDir, "the real cluster's output directory, which is only read")
-	c.Flags().StringVar(&cmd.flags.Start.OwnImage, "image", "",
+	c.Flags().StringVar(&cmd.flags.Start.UserImage, "image", "",
 		"a qcow2 or raw cloud image for new machines (default: the profile's official one)")
 	c.Flags().StringSliceVar(&cmd.flags.memory, "memory", nil, "memory of each machine (default: control-plane=3G,worker=2G)")
 	c.Flags().StringSliceVar(&cmd.flags.cpus, "cpus", nil,
@@ -111,7 +111,7 @@ func (cmd *upCommand) run(c *cobra.Command, _ []string) error {
 	if errCache == nil {
 		defer cache.Close()
 	}
-	cmd.flags.Start.Image = func(ctx context.Context, p *profiles.Profile, architecture, own string) (osimage.Image, error) {
+	cmd.flags.Start.FetchImage = func(ctx context.Context, p *profiles.Profile, architecture, own string) (osimage.Image, error) {
 		if errCache != nil {
 			return osimage.Image{}, errCache
 		}
@@ -171,10 +171,10 @@ func (cmd *upCommand) findOrCreateSpec(c *cobra.Command) error {
 func (cmd *upCommand) buildUpConfig(config local.UpConfig, timeoutNamed bool) local.UpConfig {
 	config.Project = cmd.files.project()
 	config.Options = cmd.cluster.operateOptions()
-	config.Ask = cmd.checkDownloadsBeforeBoot
+	config.CheckNewMachines = cmd.checkDownloadsBeforeBoot
 	config.Backup = cmd.proc.path(config.Backup)
-	config.Start.OwnImage = cmd.proc.path(config.Start.OwnImage)
-	config.Find = cmd.cluster.findVMCluster
+	config.Start.UserImage = cmd.proc.path(config.Start.UserImage)
+	config.FindCluster = cmd.cluster.findVMCluster
 	config.Start.Host = cmd.proc.host
 	config.Start.Spec = cmd.files.absoluteSpecList() // used only in messages
 	config.Report = func(render func(*problem.List) (*generate.Result, error)) (*generate.Result, error) {
@@ -182,15 +182,15 @@ func (cmd *upCommand) buildUpConfig(config local.UpConfig, timeoutNamed bool) lo
 		cmd.files.warningsReported = true
 		return result, err
 	}
-	config.NewSecrets = func(kept project.SecretsInfo) {
+	config.OnNewSecrets = func(kept project.SecretsInfo) {
 		cmd.files.reportSecrets(kept)
 		cmd.ui.warnUnignoredCredentials(kept.Unignored)
 	}
-	config.Stored = func(result *generate.Result, dir string) {
+	config.OnBootConfigsWritten = func(result *generate.Result, dir string) {
 		cmd.ui.bar.clear()
 		cmd.writer.reportUploads(result, dir)
 	}
-	config.Waiting = func(emulated bool) operate.WaitOptions {
+	config.WaitOptions = func(emulated bool) operate.WaitOptions {
 		waiting := cmd.cluster.waitOptions()
 		waiting.Emulated = emulated
 		if emulated && !timeoutNamed {

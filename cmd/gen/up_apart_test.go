@@ -345,7 +345,7 @@ func TestUpKeepsOtherContextsOfItsKubeconfig(t *testing.T) {
 
 func TestRehearsalKeepsItsBackupsApart(t *testing.T) {
 	t.Parallel()
-	machines := &vm.Cluster{Folder: "/state/k8s"}
+	machines := &vm.Cluster{Dir: "/state/k8s"}
 	for want, a := range map[string]applyFlags{
 		".":                  {backupFlag: "."},
 		"/state/k8s/backups": {backupFlag: ".", running: local.RunningCluster{Machines: machines}},

@@ -42,10 +42,10 @@ var retryBackoffStep = 2 * time.Second
 
 // Cache is a folder of downloads. Several goroutines and processes may use it at once.
 type Cache struct {
-	Folder string
-	// From is a folder that takes the place of the network, if it is set. It has each file as HOST/PATH of its URL, or
+	Dir string
+	// OfflineDir is a folder that takes the place of the network, if it is set. It has each file as HOST/PATH of its URL, or
 	// by its last name.
-	From string
+	OfflineDir string
 	// Client is DefaultClient if it is not set.
 	Client Client
 	// Progress is told bytes; all is 0 if it is not known. It may be nil, and so may Notice.
@@ -85,7 +85,7 @@ func (c *Cache) FetchIndex(ctx context.Context, address string) ([]byte, error) 
 }
 
 func (c *Cache) indexPath(address string) string {
-	return filepath.Join(c.Folder, "indexes", sha256Hex(address))
+	return filepath.Join(c.Dir, "indexes", sha256Hex(address))
 }
 
 func sha256Hex(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) }
@@ -103,9 +103,9 @@ func (c *Cache) downloadIndex(ctx context.Context, address string) ([]byte, erro
 	return data, err
 }
 
-// File returns the path of the file with a SHA-256 or SHA-512 digest, and fetches it if it is not there. What has come
+// FetchByDigest returns the path of the file with a SHA-256 or SHA-512 digest, and fetches it if it is not there. What has come
 // stays for the next call, unless the digest is wrong.
-func (c *Cache) File(ctx context.Context, address, digest string) (string, error) {
+func (c *Cache) FetchByDigest(ctx context.Context, address, digest string) (string, error) {
 	digest = strings.ToLower(digest)
 	if newHashForDigest(digest) == nil {
 		return "", fmt.Errorf("the digest of %s is neither SHA-256 nor SHA-512", urltext.Hide(address))
@@ -136,10 +136,10 @@ func (c *Cache) File(ctx context.Context, address, digest string) (string, error
 
 // originForURL returns Entry.Origin for a URL. A file from a folder cannot be fetched again once that has gone.
 func (c *Cache) originForURL(address string) string {
-	if c.From == "" {
+	if c.OfflineDir == "" {
 		return URLBaseName(address)
 	}
-	path, _ := filepath.Abs(filepath.Join(c.From, URLBaseName(address))) // an empty origin keeps the file too
+	path, _ := filepath.Abs(filepath.Join(c.OfflineDir, URLBaseName(address))) // an empty origin keeps the file too
 	return path
 }
 
@@ -178,7 +178,7 @@ func (c *Cache) resumeDownload(ctx context.Context, part *os.File, address strin
 	if err != nil {
 		return false, err
 	}
-	body, from, size, err := c.openURL(ctx, Request{URL: address, From: info.Size(), Checked: true})
+	body, from, size, err := c.openURL(ctx, Request{URL: address, Offset: info.Size(), HasDigest: true})
 	if err != nil {
 		return false, err
 	}
@@ -188,7 +188,7 @@ func (c *Cache) resumeDownload(ctx context.Context, part *os.File, address strin
 
 // openURL returns a file from the network or from the folder in its place, with the place of its first byte and its size.
 func (c *Cache) openURL(ctx context.Context, r Request) (body io.ReadCloser, from, size int64, err error) {
-	if c.From == "" {
+	if c.OfflineDir == "" {
 		client := c.Client
 		if client == (Client{}) {
 			client = DefaultClient
@@ -197,19 +197,19 @@ func (c *Cache) openURL(ctx context.Context, r Request) (body io.ReadCloser, fro
 		if err != nil {
 			return nil, 0, 0, err
 		}
-		return b, b.From, b.Size, nil
+		return b, b.Offset, b.Size, nil
 	}
 	u, err := url.Parse(r.URL)
 	if err != nil {
 		return nil, 0, 0, errors.New("this is not a URL")
 	}
-	long := filepath.Join(c.From, filepath.Clean("/"+u.Hostname()+u.Path))
+	long := filepath.Join(c.OfflineDir, filepath.Clean("/"+u.Hostname()+u.Path))
 	file, size, err := openRegularFile(long)
 	if errors.Is(err, fs.ErrNotExist) {
-		file, size, err = openRegularFile(filepath.Join(c.From, URLBaseName(r.URL)))
+		file, size, err = openRegularFile(filepath.Join(c.OfflineDir, URLBaseName(r.URL)))
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("%w: put it at %s, or at %s", fs.ErrNotExist, filepath.Join(c.From, URLBaseName(r.URL)), long)
+		err = fmt.Errorf("%w: put it at %s, or at %s", fs.ErrNotExist, filepath.Join(c.OfflineDir, URLBaseName(r.URL)), long)
 	}
 	return file, 0, size, err
 }
@@ -252,7 +252,7 @@ func (c *Cache) ensureCached(ctx context.Context, key, name string, fill func(pa
 	if err := c.acquireSharedLock(ctx); err != nil {
 		return "", err
 	}
-	path, partial := filepath.Join(c.Folder, "files", key), filepath.Join(c.Folder, "partial", key)
+	path, partial := filepath.Join(c.Dir, "files", key), filepath.Join(c.Dir, "partial", key)
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 		return path, err
 	}

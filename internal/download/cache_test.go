@@ -89,7 +89,7 @@ func fails(t *testing.T, err error, want string) {
 }
 
 func (c *Cache) has(pattern string) []string {
-	names, _ := filepath.Glob(filepath.Join(c.Folder, pattern))
+	names, _ := filepath.Glob(filepath.Join(c.Dir, pattern))
 	return slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, ".lock") || strings.Contains(name, "/notes/") })
 }
 
@@ -99,7 +99,7 @@ func TestAFileIsFetchedOnce(t *testing.T) {
 		var all sync.WaitGroup
 		paths, errs := make([]string, 8), make([]error, 8)
 		for i := range paths {
-			all.Go(func() { paths[i], errs[i] = (&Cache{Folder: folder}).File(t.Context(), s.URL+"/os.img", digest) })
+			all.Go(func() { paths[i], errs[i] = (&Cache{Dir: folder}).FetchByDigest(t.Context(), s.URL+"/os.img", digest) })
 		}
 		all.Wait()
 		for i := range paths {
@@ -141,15 +141,15 @@ func TestADownloadGoesOnAfterABreak(t *testing.T) {
 				}
 			})
 			var told [2]int64
-			cache := &Cache{Folder: t.TempDir(), Progress: func(name string, done, all int64) {
+			cache := &Cache{Dir: t.TempDir(), Progress: func(name string, done, all int64) {
 				if name == "os.img" {
 					told = [2]int64{done, max(all, done)}
 				}
 			}}
 			if c.stalls {
-				cache.Client = Client{Answer: 3 * time.Second}
+				cache.Client = Client{Timeout: 3 * time.Second}
 			}
-			path, err := cache.File(t.Context(), s.URL+"/os.img", sum256(content))
+			path, err := cache.FetchByDigest(t.Context(), s.URL+"/os.img", sum256(content))
 			isFile(t, path, err, content)
 			s.wasAsked(t, c.ranges...)
 			if size := int64(len(content)); told != [2]int64{size, size} {
@@ -170,37 +170,37 @@ func TestTheNextRunGoesOn(t *testing.T) {
 			whole(n, w, r)
 		}
 	})
-	cache := &Cache{Folder: t.TempDir()}
+	cache := &Cache{Dir: t.TempDir()}
 	address := strings.Replace(s.URL, "//", "//user:test-password@", 1) + "/os.img"
-	_, err := cache.File(t.Context(), address, sum256(content))
+	_, err := cache.FetchByDigest(t.Context(), address, sum256(content))
 	fails(t, err, "***@")
 	fails(t, err, "502 Bad Gateway; the next run resumes the download")
 	if kept := cache.has("files/*"); len(kept) > 0 {
 		t.Errorf("a part is kept as a file: %q", kept)
 	}
-	path, err := cache.File(t.Context(), address, sum256(content))
+	path, err := cache.FetchByDigest(t.Context(), address, sum256(content))
 	isFile(t, path, err, content)
 	s.wasAsked(t, append([]string{""}, slices.Repeat([]string{"bytes=1000-"}, maxRetries+1)...)...)
 }
 
 func TestARunThatWasKilledWithAWholePart(t *testing.T) {
-	s, cache := serve(t, whole), &Cache{Folder: t.TempDir()}
-	write(t, filepath.Join(cache.Folder, "partial", sum256(content)), content)
-	path, err := cache.File(t.Context(), s.URL+"/os.img", sum256(content))
+	s, cache := serve(t, whole), &Cache{Dir: t.TempDir()}
+	write(t, filepath.Join(cache.Dir, "partial", sum256(content)), content)
+	path, err := cache.FetchByDigest(t.Context(), s.URL+"/os.img", sum256(content))
 	isFile(t, path, err, content)
 }
 
 func TestAServerThatAlwaysBreaksOff(t *testing.T) {
 	s := serve(t, func(_ int, w http.ResponseWriter, _ *http.Request) { cut(w, content[:10]) })
-	_, err := (&Cache{Folder: t.TempDir()}).File(t.Context(), s.URL+"/os.img", sum256(content))
+	_, err := (&Cache{Dir: t.TempDir()}).FetchByDigest(t.Context(), s.URL+"/os.img", sum256(content))
 	fails(t, err, "only 10 bytes came: unexpected EOF; the next run resumes the download")
 }
 
 func TestAWrongDigestLeavesNothing(t *testing.T) {
-	s, cache := serve(t, whole), &Cache{Folder: t.TempDir()}
-	_, err := cache.File(t.Context(), s.URL+"/os.img", sum256(nil))
+	s, cache := serve(t, whole), &Cache{Dir: t.TempDir()}
+	_, err := cache.FetchByDigest(t.Context(), s.URL+"/os.img", sum256(nil))
 	fails(t, err, "its digest is wrong: it is "+sum256(content))
-	_, err = cache.File(t.Context(), s.URL+"/os.img", "../indexes")
+	_, err = cache.FetchByDigest(t.Context(), s.URL+"/os.img", "../indexes")
 	fails(t, err, "neither SHA-256 nor SHA-512")
 	s.wasAsked(t, "")
 	if left := cache.has("*/*"); len(left) > 0 {
@@ -214,7 +214,7 @@ func TestAnIndexWithoutItsServer(t *testing.T) {
 		fmt.Fprint(w, "answer ", n)
 	})
 	var notices []string
-	cache := &Cache{Folder: t.TempDir(), Notice: func(text string) { notices = append(notices, text) }}
+	cache := &Cache{Dir: t.TempDir(), Notice: func(text string) { notices = append(notices, text) }}
 	for i, want := range []string{"answer 0", "answer 1", "", "answer 1", "answer 1"} {
 		if i == 4 {
 			s.Close()
@@ -243,16 +243,16 @@ func write(t *testing.T, path string, data []byte) string {
 
 func TestAFolderInPlaceOfTheNetwork(t *testing.T) {
 	s := serve(t, whole)
-	cache := &Cache{Folder: t.TempDir(), From: t.TempDir()}
+	cache := &Cache{Dir: t.TempDir(), OfflineDir: t.TempDir()}
 	source := Source{URL: s.URL + "/13/os.img", Checksums: s.URL + "/13/SHA256SUMS"}
-	write(t, filepath.Join(cache.From, "SHA256SUMS"), []byte("of another system"))
-	write(t, filepath.Join(cache.From, "127.0.0.1/13/SHA256SUMS"), []byte(sum256(content)+"  os.img\n"))
+	write(t, filepath.Join(cache.OfflineDir, "SHA256SUMS"), []byte("of another system"))
+	write(t, filepath.Join(cache.OfflineDir, "127.0.0.1/13/SHA256SUMS"), []byte(sum256(content)+"  os.img\n"))
 	_, _, err := cache.FetchSource(t.Context(), source)
-	fails(t, err, "put it at "+filepath.Join(cache.From, "os.img"))
-	write(t, filepath.Join(cache.From, "os.img"), content[1:])
+	fails(t, err, "put it at "+filepath.Join(cache.OfflineDir, "os.img"))
+	write(t, filepath.Join(cache.OfflineDir, "os.img"), content[1:])
 	_, _, err = cache.FetchSource(t.Context(), source)
 	fails(t, err, "its digest is wrong")
-	write(t, filepath.Join(cache.From, "os.img"), content)
+	write(t, filepath.Join(cache.OfflineDir, "os.img"), content)
 	path, _, err := cache.FetchSource(t.Context(), source)
 	isFile(t, path, err, content)
 	s.wasAsked(t)
@@ -267,7 +267,7 @@ func TestANewReleaseLeavesTheOldFile(t *testing.T) {
 			_, _ = w.Write(release)
 		}
 	})
-	cache, source := &Cache{Folder: t.TempDir()}, Source{URL: s.URL + "/os.img", Checksums: s.URL + "/SHA256SUMS"}
+	cache, source := &Cache{Dir: t.TempDir()}, Source{URL: s.URL + "/os.img", Checksums: s.URL + "/SHA256SUMS"}
 	old, _, errOld := cache.FetchSource(t.Context(), source)
 	newer, _, err := cache.FetchSource(t.Context(), source)
 	isFile(t, old, errOld, content)

@@ -37,7 +37,7 @@ func (c *Cache) FetchSource(ctx context.Context, s Source) (path, name string, e
 			return "", "", err
 		}
 	}
-	path, err = c.File(ctx, found.url, found.digest)
+	path, err = c.FetchByDigest(ctx, found.url, found.digest)
 	return path, URLBaseName(found.url), err
 }
 

@@ -16,27 +16,27 @@ import (
 
 // Client asks web servers, through the proxy of the environment. It gives up on a server that stalls.
 type Client struct {
-	// Answer is how long a server may take until it answers, and for each Least bytes of a file.
-	Answer time.Duration
-	Least  int
+	// Timeout is how long a server may take until it answers, and for each Least bytes of a file.
+	Timeout            time.Duration
+	MinBytesPerTimeout int
 }
 
 // DefaultClient gives up below 1,000 bytes a second, as machines do.
-var DefaultClient = Client{Answer: 30 * time.Second, Least: 30_000}
+var DefaultClient = Client{Timeout: 30 * time.Second, MinBytesPerTimeout: 30_000}
 
 // Request is what a Client asks for.
 type Request struct {
 	URL string
-	// From is the first byte that is wanted. The server may send the whole file nevertheless.
-	From int64
-	// Checked is true if a digest will check the file. Otherwise a download that began with TLS has to stay on TLS.
-	Checked bool
+	// Offset is the first byte that is wanted. The server may send the whole file nevertheless.
+	Offset int64
+	// HasDigest is true if a digest will check the file. Otherwise a download that began with TLS has to stay on TLS.
+	HasDigest bool
 }
 
 // Body is the answer to a Request. The caller closes it.
 type Body struct {
-	// From is the place of its first byte in the file. Size is that of the whole file, or 0 if the server does not say it.
-	From, Size int64
+	// Offset is the place of its first byte in the file. Size is that of the whole file, or 0 if the server does not say it.
+	Offset, Size int64
 
 	ctx             context.Context
 	client          Client
@@ -57,8 +57,8 @@ var (
 // Open returns the file at a URL. Its errors do not repeat the URL, which may have a password.
 func (c Client) Open(outer context.Context, r Request) (*Body, error) {
 	transport := &http.Transport{
-		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: c.Answer}).DialContext, TLSHandshakeTimeout: c.Answer,
-		ResponseHeaderTimeout: c.Answer, DisableKeepAlives: true, DisableCompression: true, // a digest is that of the file as it is sent
+		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: c.Timeout}).DialContext, TLSHandshakeTimeout: c.Timeout,
+		ResponseHeaderTimeout: c.Timeout, DisableKeepAlives: true, DisableCompression: true, // a digest is that of the file as it is sent
 	}
 	ctx, cancel := context.WithCancelCause(outer)
 	response, err := sendRequest(ctx, &http.Client{Transport: transport, CheckRedirect: r.checkRedirect}, r)
@@ -67,7 +67,7 @@ func (c Client) Open(outer context.Context, r Request) (*Body, error) {
 		return nil, err
 	}
 	b := &Body{Size: max(response.ContentLength, 0), ctx: ctx, client: c, source: response.Body,
-		stallTimer: time.AfterFunc(c.Answer, func() { cancel(errStalled) })}
+		stallTimer: time.AfterFunc(c.Timeout, func() { cancel(errStalled) })}
 	b.release = func() {
 		b.stallTimer.Stop()
 		_ = response.Body.Close() // it was only read
@@ -76,15 +76,15 @@ func (c Client) Open(outer context.Context, r Request) (*Body, error) {
 	kind, _, _ := mime.ParseMediaType(response.Header.Get("Content-Type"))
 	var last int64
 	switch status := response.StatusCode; {
-	case r.From > 0 && status == http.StatusPartialContent:
-		_, err := fmt.Sscanf(response.Header.Get("Content-Range"), "bytes %d-%d/%d", &b.From, &last, &b.Size)
-		if err == nil && b.From == r.From {
+	case r.Offset > 0 && status == http.StatusPartialContent:
+		_, err := fmt.Sscanf(response.Header.Get("Content-Range"), "bytes %d-%d/%d", &b.Offset, &last, &b.Size)
+		if err == nil && b.Offset == r.Offset {
 			return b, nil
 		}
 		fallthrough
-	case r.From > 0 && status == http.StatusRequestedRangeNotSatisfiable:
+	case r.Offset > 0 && status == http.StatusRequestedRangeNotSatisfiable:
 		b.release()
-		return c.Open(outer, Request{URL: r.URL, Checked: r.Checked})
+		return c.Open(outer, Request{URL: r.URL, HasDigest: r.HasDigest})
 	case status >= http.StatusInternalServerError:
 		err = serverUnavailableError(response.Status)
 	case status == http.StatusNotFound || status == http.StatusGone:
@@ -120,8 +120,8 @@ func sendRequest(ctx context.Context, client *http.Client, r Request) (*http.Res
 	if err != nil {
 		return nil, errors.New("this is not a URL")
 	}
-	if r.From > 0 {
-		request.Header.Set("Range", fmt.Sprintf("bytes=%d-", r.From))
+	if r.Offset > 0 {
+		request.Header.Set("Range", fmt.Sprintf("bytes=%d-", r.Offset))
 	}
 	response, err := client.Do(request)
 	if outer := new(url.Error); errors.As(err, &outer) { // it repeats the address
@@ -135,7 +135,7 @@ func sendRequest(ctx context.Context, client *http.Client, r Request) (*http.Res
 
 func (r Request) checkRedirect(next *http.Request, before []*http.Request) error {
 	switch {
-	case !r.Checked && before[0].URL.Scheme == "https" && next.URL.Scheme != "https":
+	case !r.HasDigest && before[0].URL.Scheme == "https" && next.URL.Scheme != "https":
 		return fmt.Errorf("%w to http://%s, without TLS: get the digest from the upstream project", errRedirect, next.URL.Host)
 	case len(before) >= 10:
 		return fmt.Errorf("%w more than 10 times", errRedirect)
@@ -146,17 +146,17 @@ func (r Request) checkRedirect(next *http.Request, before []*http.Request) error
 func (b *Body) Read(p []byte) (int, error) {
 	n, err := b.source.Read(p)
 	b.bytesRead += int64(n)
-	if b.bytesSinceReset += n; n > 0 && b.bytesSinceReset >= b.client.Least {
+	if b.bytesSinceReset += n; n > 0 && b.bytesSinceReset >= b.client.MinBytesPerTimeout {
 		b.bytesSinceReset = 0
-		b.stallTimer.Reset(b.client.Answer)
+		b.stallTimer.Reset(b.client.Timeout)
 	}
 	switch {
 	case err == nil || err == io.EOF:
 		return n, err
 	case errors.Is(context.Cause(b.ctx), errStalled):
-		return n, interruptedError{fmt.Errorf("%w after %d bytes, for %s", errStalled, b.From+b.bytesRead, b.client.Answer)}
+		return n, interruptedError{fmt.Errorf("%w after %d bytes, for %s", errStalled, b.Offset+b.bytesRead, b.client.Timeout)}
 	}
-	return n, interruptedError{fmt.Errorf("only %d bytes came: %w", b.From+b.bytesRead, err)}
+	return n, interruptedError{fmt.Errorf("only %d bytes came: %w", b.Offset+b.bytesRead, err)}
 }
 
 // interruptedError is the error of a download that has begun.

@@ -12,7 +12,7 @@ import (
 )
 
 func TestACopyStaysWhenTheFileChanges(t *testing.T) {
-	cache := &Cache{Folder: t.TempDir()}
+	cache := &Cache{Dir: t.TempDir()}
 	file := write(t, filepath.Join(t.TempDir(), "os.img"), content)
 	old, errOld := cache.ImportFile(t.Context(), file)
 	write(t, file, content[1:])
@@ -48,7 +48,7 @@ func TestUnpacked(t *testing.T) {
 			"\x00\x20\x00\x21\x9a\x68\x33\x4d\x30\xbc\x5d\xc9\x14\xe1\x42\x42\xe5\x99\x4b\x98"), []byte("disk")},
 		{byXZ.Bytes()[:byXZ.Len()/2], nil}, {byGzip.Bytes()[:byGzip.Len()-1], nil},
 	} {
-		cache := &Cache{Folder: t.TempDir()}
+		cache := &Cache{Dir: t.TempDir()}
 		path, err := cache.ImportFile(t.Context(), write(t, filepath.Join(t.TempDir(), "os"), c.packed))
 		isFile(t, path, err, c.packed)
 		path, err = cache.Decompress(t.Context(), path)

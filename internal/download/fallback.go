@@ -14,10 +14,10 @@ type lastDownload struct{ Name, Digest string }
 // FetchSourceWithFallback is Get for a file that is of use without the others of its release. If today's does not arrive, it says
 // so and returns the last one that did.
 func (c *Cache) FetchSourceWithFallback(ctx context.Context, s Source) (path, name string, err error) {
-	if s.SHA256 != "" || c.From != "" { // people have chosen the file
+	if s.SHA256 != "" || c.OfflineDir != "" { // people have chosen the file
 		return c.FetchSource(ctx, s)
 	}
-	record := filepath.Join(c.Folder, "last", sha256Hex(s.URL+"\n"+s.Checksums))
+	record := filepath.Join(c.Dir, "last", sha256Hex(s.URL+"\n"+s.Checksums))
 	var last lastDownload
 	_ = durable.ReadJSON(record, &last) // without it there is no last file
 
@@ -36,6 +36,6 @@ func (c *Cache) FetchSourceWithFallback(ctx context.Context, s Source) (path, na
 		return "", "", err
 	}
 	c.noticef("%v; taking the %s that an earlier run has fetched", err, last.Name)
-	path, err = c.File(ctx, s.URL, last.Digest)
+	path, err = c.FetchByDigest(ctx, s.URL, last.Digest)
 	return path, last.Name, err
 }

@@ -11,7 +11,7 @@ import (
 
 // Has reports whether File returns the file with a digest without fetching it.
 func (c *Cache) Has(digest string) bool {
-	_, err := os.Stat(filepath.Join(c.Folder, "files", strings.ToLower(digest)))
+	_, err := os.Stat(filepath.Join(c.Dir, "files", strings.ToLower(digest)))
 	return err == nil
 }
 
@@ -23,7 +23,7 @@ type CachedIndex struct {
 
 // ListIndexes returns the copies of all indexes, the newest first.
 func (c *Cache) ListIndexes() ([]CachedIndex, error) {
-	dir := filepath.Join(c.Folder, "indexes")
+	dir := filepath.Join(c.Dir, "indexes")
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err

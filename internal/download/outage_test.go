@@ -25,7 +25,7 @@ func TestDownloadOutlastsShortOutage(t *testing.T) {
 		}
 		whole(n, w, r)
 	})
-	path, err := (&Cache{Folder: t.TempDir()}).File(t.Context(), s.URL+"/os.img", sum256(content))
+	path, err := (&Cache{Dir: t.TempDir()}).FetchByDigest(t.Context(), s.URL+"/os.img", sum256(content))
 	isFile(t, path, err, content)
 }
 
@@ -45,11 +45,11 @@ func lastGoodImage(t *testing.T, without string) {
 			whole(n, w, r) // a mirror that lags
 		}
 	})
-	c, source := &Cache{Folder: t.TempDir()}, Source{URL: s.URL + "/os.img", Checksums: s.URL + "/SHA256SUMS"}
+	c, source := &Cache{Dir: t.TempDir()}, Source{URL: s.URL + "/os.img", Checksums: s.URL + "/SHA256SUMS"}
 	path, _, err := c.FetchSourceWithFallback(t.Context(), source)
 	isFile(t, path, err, content)
 	digest.Store(sum256([]byte("a new release")))
-	if err := os.RemoveAll(c.Folder + "/" + without); err != nil {
+	if err := os.RemoveAll(c.Dir + "/" + without); err != nil {
 		t.Fatal(err)
 	}
 	for _, cause := range []string{"its digest is wrong", "no answer"} {

@@ -43,7 +43,7 @@ func UnregisterSymlink(path, link string) {
 }
 
 func (c *Cache) newLock() *flock.Flock {
-	return flock.New(filepath.Join(c.Folder, "lock"), flock.SetPermissions(0o644))
+	return flock.New(filepath.Join(c.Dir, "lock"), flock.SetPermissions(0o644))
 }
 
 // acquireSharedLock keeps other runs from removing files until Close.
@@ -53,7 +53,7 @@ func (c *Cache) acquireSharedLock(ctx context.Context) error {
 	if c.lock != nil {
 		return nil
 	}
-	if err := os.MkdirAll(c.Folder, 0o700); err != nil {
+	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
 		return fmt.Errorf("%w; specify another download directory with %s", err, CacheDirEnvVar)
 	}
 	lock := c.newLock()
@@ -77,7 +77,7 @@ func (c *Cache) Close() {
 
 // WithExclusiveLock calls do while no other run uses the cache, and fails if one does.
 func (c *Cache) WithExclusiveLock(do func() error) error {
-	if err := os.MkdirAll(c.Folder, 0o700); err != nil {
+	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
 		return err
 	}
 	lock := c.newLock()
@@ -87,28 +87,28 @@ func (c *Cache) WithExclusiveLock(do func() error) error {
 		return err
 	}
 	if !locked {
-		return fmt.Errorf("a gen up or gen serve is using %s: try again when it has ended", c.Folder)
+		return fmt.Errorf("a gen up or gen serve is using %s: try again when it has ended", c.Dir)
 	}
 	return do()
 }
 
-// Entry is all that the cache has of one digest.
-type Entry struct {
+// CacheEntry is all that the cache has of one digest.
+type CacheEntry struct {
 	Digest string
 	// Origin is the name of a download, or the absolute path of the user's file. It is empty if the file is not whole,
 	// or is from an earlier release, which noted no links either.
 	Origin string
 	// Files are the whole file and what was unpacked from it. Parts are unfinished ones.
-	Files, Parts []string
+	Files, PartialFiles []string
 	// Links are those of RegisterSymlink.
 	Links []string
 }
 
 // Entries returns the cache's own files, and none of another name.
-func (c *Cache) Entries() (all []*Entry, err error) {
-	byDigest := map[string]*Entry{}
+func (c *Cache) Entries() (all []*CacheEntry, err error) {
+	byDigest := map[string]*CacheEntry{}
 	for _, dir := range []string{"files", "partial"} {
-		files, err := os.ReadDir(filepath.Join(c.Folder, dir))
+		files, err := os.ReadDir(filepath.Join(c.Dir, dir))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
@@ -119,27 +119,27 @@ func (c *Cache) Entries() (all []*Entry, err error) {
 			}
 			e := byDigest[digest]
 			if e == nil {
-				e = &Entry{Digest: digest}
+				e = &CacheEntry{Digest: digest}
 				byDigest[digest] = e
 				all = append(all, e)
 			}
-			path := filepath.Join(c.Folder, dir, file.Name())
+			path := filepath.Join(c.Dir, dir, file.Name())
 			if dir == "files" {
 				e.Files = append(e.Files, path)
 			} else {
-				e.Parts = append(e.Parts, path)
+				e.PartialFiles = append(e.PartialFiles, path)
 			}
 		}
 	}
 	for _, e := range all {
-		if err := e.readMetadata(filepath.Join(c.Folder, "notes", e.Digest)); err != nil {
+		if err := e.readMetadata(filepath.Join(c.Dir, "notes", e.Digest)); err != nil {
 			return nil, err
 		}
 	}
 	return all, nil
 }
 
-func (e *Entry) readMetadata(dir string) error {
+func (e *CacheEntry) readMetadata(dir string) error {
 	notes, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -159,11 +159,11 @@ func (e *Entry) readMetadata(dir string) error {
 }
 
 // Remove deletes an entry. It is for the function that Alone calls.
-func (c *Cache) Remove(e *Entry) error {
-	for _, path := range append(e.Parts, e.Files...) {
+func (c *Cache) Remove(e *CacheEntry) error {
+	for _, path := range append(e.PartialFiles, e.Files...) {
 		if err := os.Remove(path); err != nil {
 			return err
 		}
 	}
-	return os.RemoveAll(filepath.Join(c.Folder, "notes", e.Digest))
+	return os.RemoveAll(filepath.Join(c.Dir, "notes", e.Digest))
 }

@@ -41,10 +41,10 @@ type Archive struct {
 	// Mirror is the URL of the folder that has dists and pool. Without it, that is Debian's archive in the sources
 	// below Apt, and at last the cache alone.
 	Mirror string
-	// Apt is AptConfigDir, or empty.
-	Apt string
-	// Template is AptTemplatePath, or empty. It applies if the sources have no archive of Debian.
-	Template string
+	// AptDir is AptConfigDir, or empty.
+	AptDir string
+	// TemplatePath is AptTemplatePath, or empty. It applies if the sources have no archive of Debian.
+	TemplatePath string
 	// Keyring is a file with the keys of a mirror that signs its own index. Without it, only Debian's keys count.
 	Keyring string
 	// Now is the clock, time.Now if nil.

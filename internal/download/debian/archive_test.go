@@ -35,7 +35,7 @@ func TestFiles(t *testing.T) {
 	m.Server.Close()
 	m.Archive = &debian.Archive{Cache: m.Archive.Cache, Mirror: m.Archive.Mirror, Keyring: m.Archive.Keyring}
 	check(`.*\.efi|.*\.kpxe`, both)
-	kept, _ := filepath.Glob(m.Archive.Cache.Folder + "/packages/*")
+	kept, _ := filepath.Glob(m.Archive.Cache.Dir + "/packages/*")
 	if len(kept) != 1 || os.Truncate(kept[0], 20) != nil {
 		t.Fatalf("kept are %q", kept)
 	}

@@ -27,7 +27,7 @@ func (a *Archive) ExtractFiles(ctx context.Context, architecture, name, pattern 
 	if err != nil {
 		return nil, err
 	}
-	kept := filepath.Join(a.Cache.Folder, "packages", fmt.Sprintf("%x", sha256.Sum256([]byte(digest+pattern))))
+	kept := filepath.Join(a.Cache.Dir, "packages", fmt.Sprintf("%x", sha256.Sum256([]byte(digest+pattern))))
 	files, err := readCachedFiles(kept)
 	if err == nil {
 		return files, nil

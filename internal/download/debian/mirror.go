@@ -20,14 +20,14 @@ func (a *Archive) candidateMirrors() ([]string, error) {
 	switch {
 	case a.Mirror != "":
 		return []string{a.Mirror}, nil
-	case a.Cache.From != "":
-		return []string{offlineMirrorURL(a.Cache.From)}, nil
+	case a.Cache.OfflineDir != "":
+		return []string{offlineMirrorURL(a.Cache.OfflineDir)}, nil
 	}
-	mirrors, errRead := findAptMirrors(a.Apt)
+	mirrors, errRead := findAptMirrors(a.AptDir)
 	if len(mirrors) > 0 || errRead != nil {
 		return mirrors, errRead
 	}
-	return readTemplateMirror(a.Template)
+	return readTemplateMirror(a.TemplatePath)
 }
 
 // offlineMirrorURL returns a URL by which the cache finds the archive in a folder that takes the place of the network. The
@@ -42,8 +42,8 @@ func offlineMirrorURL(dir string) string {
 	return "/"
 }
 
-// Check fails if there is neither a mirror nor the index of an earlier run. It does not use the network.
-func (a *Archive) Check() error {
+// CheckAvailable fails if there is neither a mirror nor the index of an earlier run. It does not use the network.
+func (a *Archive) CheckAvailable() error {
 	mirrors, errRead := a.candidateMirrors()
 	if len(mirrors) > 0 {
 		return nil
@@ -80,7 +80,7 @@ func (a *Archive) loadReleaseIndex(ctx context.Context) error {
 		return err
 	case kept == nil && failures == nil:
 		return errNoMirror
-	case kept == nil && a.Cache.From != "":
+	case kept == nil && a.Cache.OfflineDir != "":
 		return failures[0]
 	case kept == nil:
 		return fmt.Errorf("no archive in this computer's apt sources has Debian 13: %s\n%w", mirrorFlagHint, errors.Join(failures...))
@@ -131,7 +131,7 @@ func (a *Archive) fetchFile(ctx context.Context, path, digest string) (string, e
 	if a.activeMirror == "" && !a.Cache.Has(digest) {
 		return "", fmt.Errorf("the cache lacks %s: %s", path, mirrorFlagHint)
 	}
-	return a.Cache.File(ctx, joinURL(a.activeMirror, path), digest)
+	return a.Cache.FetchByDigest(ctx, joinURL(a.activeMirror, path), digest)
 }
 
 // displayName is what messages call the archive.

@@ -25,11 +25,11 @@ func withApt(t *testing.T, m *debiantest.Mirror, files map[string]string) *debia
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &debian.Archive{Cache: m.Archive.Cache, Keyring: m.Archive.Keyring, Apt: folder}
+	return &debian.Archive{Cache: m.Archive.Cache, Keyring: m.Archive.Keyring, AptDir: folder}
 }
 
 func fetch(t *testing.T, a *debian.Archive, name string) error {
-	err := a.Check()
+	err := a.CheckAvailable()
 	if err != nil {
 		return err
 	}
@@ -63,10 +63,10 @@ func TestMirrorOfApt(t *testing.T) {
 		"no network":   {"sources.list": "deb cdrom:[Debian 13]/ trixie main\ndeb file:/srv/debian trixie main\ndeb [\ndeb [a b c d\n"},
 		"security":     {"sources.list": "deb URL/debian-security trixie-security main\ndeb-src URL trixie main\n"},
 	} {
-		says(t, name, withApt(t, mirror(t), files).Check(), "-mirror URL", "debian.org/mirror/list")
+		says(t, name, withApt(t, mirror(t), files).CheckAvailable(), "-mirror URL", "debian.org/mirror/list")
 	}
 	unreadable := withApt(t, mirror(t), map[string]string{"sources.list/a folder": ""})
-	says(t, "unreadable", unreadable.Check(), "sources.list", "-mirror URL")
+	says(t, "unreadable", unreadable.CheckAvailable(), "sources.list", "-mirror URL")
 	foreign := withApt(t, mirror(t), map[string]string{"sources.list": "deb URL/vendor/debian bookworm main\n"})
 	says(t, "another archive", fetch(t, foreign, "ipxe"), "/vendor/debian/dists", "-mirror URL")
 }
@@ -100,7 +100,7 @@ func TestCacheWithoutMirror(t *testing.T) {
 	}
 	unsigned := withApt(t, m, nil)
 	unsigned.Keyring = ""
-	says(t, "other keys", unsigned.Check(), "-mirror URL")
+	says(t, "other keys", unsigned.CheckAvailable(), "-mirror URL")
 	named := withApt(t, m, nil)
 	named.Mirror = m.Server.URL + "/typo"
 	says(t, "a mirror that is named", fetch(t, named, "ipxe"), "cannot fetch")
@@ -120,7 +120,7 @@ func TestFolderWithoutMirror(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		err = fetch(t, &debian.Archive{Cache: &download.Cache{Folder: t.TempDir(), From: from}, Keyring: m.Archive.Keyring}, "ipxe")
+		err = fetch(t, &debian.Archive{Cache: &download.Cache{Dir: t.TempDir(), OfflineDir: from}, Keyring: m.Archive.Keyring}, "ipxe")
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -136,7 +136,7 @@ func TestMirrorOnUbuntu(t *testing.T) {
 		"sources.list": "deb URL/ubuntu noble main\n",
 		"Debian.info":  "Suite: sid-security\nBaseURI: URL/security/\n\nSuite: sid\nRepositoryType: deb\nBaseURI: URL/debian/\n",
 	})
-	a.Template = a.Apt + "/Debian.info"
+	a.TemplatePath = a.AptDir + "/Debian.info"
 	if err := fetch(t, a, "ipxe"); err != nil {
 		t.Error(err)
 	}

@@ -29,7 +29,7 @@ func TestImagesOfQEMU(t *testing.T) {
 		if out, err := create.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %v: %s (make test-deps installs it)", create, err, out)
 		}
-		got, err := Get(t.Context(), &download.Cache{Folder: t.TempDir()}, nil, "amd64", filepath.Join(folder, c.file))
+		got, err := Get(t.Context(), &download.Cache{Dir: t.TempDir()}, nil, "amd64", filepath.Join(folder, c.file))
 		if (c.refusal == "" && (err != nil || got != Image{got.Path, QCOW2, c.file, 3 << 30})) ||
 			(c.refusal != "" && (err == nil || !strings.Contains(err.Error(), c.refusal))) {
 			t.Errorf("%s: %+v, %v", c.file, got, err)

@@ -19,7 +19,7 @@ func TestFileThatHasMoved(t *testing.T) {
 	source.Path = "pxe.downloads.amd64.kernel"
 	source.URL.V = server.URL + "/kernel"
 	source.Checksums.V = server.URL + "/SUMS"
-	_, _, err := osimage.FetchProfileFile(t.Context(), &download.Cache{Folder: t.TempDir()}, source)
+	_, _, err := osimage.FetchProfileFile(t.Context(), &download.Cache{Dir: t.TempDir()}, source)
 	for _, want := range []string{server.URL + "/SUMS", "404", "set the new URL at pxe.downloads.amd64.kernel"} {
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)

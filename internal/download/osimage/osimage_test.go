@@ -56,7 +56,7 @@ func TestWhatIsNoImage(t *testing.T) {
 		"its header is damaged": []byte("QFI\xfb"),
 	} {
 		file := write(t, filepath.Join(t.TempDir(), "os.img"), data)
-		_, err := Get(t.Context(), &download.Cache{Folder: t.TempDir()}, nil, "amd64", file)
+		_, err := Get(t.Context(), &download.Cache{Dir: t.TempDir()}, nil, "amd64", file)
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.HasPrefix(err.Error(), file) {
 			t.Errorf("the error is %v, want %q", err, want)
 		}
@@ -72,7 +72,7 @@ func TestEveryCurrentProfileNamesItsImages(t *testing.T) {
 	digest := fmt.Sprintf("%x", sha256.Sum256(packed.Bytes()))
 	for _, name := range profiles.AllNames() {
 		for architecture, machine := range map[string]string{"amd64": "x86_64", "arm64": "aarch64"} {
-			p, cache := profile(t, name), &download.Cache{Folder: t.TempDir(), From: t.TempDir()}
+			p, cache := profile(t, name), &download.Cache{Dir: t.TempDir(), OfflineDir: t.TempDir()}
 			source, _ := p.Image.Sources.Get(architecture)
 			if strings.HasPrefix(name, "rhel") || (name == "centos7-docker" && architecture == "arm64") {
 				if _, err := Get(t.Context(), cache, p, architecture, ""); err == nil || !strings.Contains(err.Error(), "-image FILE") {
@@ -93,7 +93,7 @@ func TestEveryCurrentProfileNamesItsImages(t *testing.T) {
 				if err != nil || u.Scheme != "https" {
 					t.Fatalf("%s on %s has the URL %q", name, architecture, address)
 				}
-				write(t, filepath.Join(cache.From, u.Host, u.Path), data)
+				write(t, filepath.Join(cache.OfflineDir, u.Host, u.Path), data)
 			}
 			got, err := Get(t.Context(), cache, p, architecture, "")
 			if want := (Image{got.Path, Raw, download.URLBaseName(address), 1 << 20}); err != nil || got != want {
@@ -120,7 +120,7 @@ func TestTheImageOfAProfileThatExtendsAnAlias(t *testing.T) {
 	if source, _ := p.Image.Sources.Get("amd64"); problems.Failed() || !isOf("alma10", source.URL.V) {
 		t.Errorf("amd64 has %s: %v", source.URL.V, problems.Sorted())
 	}
-	_, err := Get(t.Context(), &download.Cache{Folder: t.TempDir(), From: t.TempDir()}, p, "arm64", "")
+	_, err := Get(t.Context(), &download.Cache{Dir: t.TempDir(), OfflineDir: t.TempDir()}, p, "arm64", "")
 	if want := "cannot verify https://example.com/own.img: set checksums or sha256 at image.sources.arm64"; err == nil ||
 		!strings.Contains(err.Error(), want) {
 		t.Errorf("the error is %v, want %q", err, want)

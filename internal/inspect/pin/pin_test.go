@@ -170,7 +170,7 @@ func TestDigests(t *testing.T) {
 	for u := range want {
 		urls = append(urls, u)
 	}
-	fetcher := pin.Fetcher{Client: download.Client{Answer: time.Second, Least: 500}, MaxSize: 1000, Concurrency: 3}
+	fetcher := pin.Fetcher{Client: download.Client{Timeout: time.Second, MinBytesPerTimeout: 500}, MaxSize: 1000, Concurrency: 3}
 	found := fetcher.FetchDigests(context.Background(), urls)
 	for u, text := range want {
 		got := found[u].Digest

@@ -180,7 +180,7 @@ func TestWriteReplacesOnlyItsOwnFiles(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(folder, "b.sh"), []byte(old), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		err := Write(folder, scripts)
+		err := WriteScripts(folder, scripts)
 		if text, _ := os.ReadFile(filepath.Join(folder, "b.sh")); (err == nil) != replaced || (string(text) == old) == replaced {
 			t.Errorf("%q became %q: %v", old, text, err)
 		}

@@ -12,8 +12,8 @@ import (
 	"muster/internal/base/durable"
 )
 
-// Write writes scripts into a folder. It replaces only files that it has written, and else writes nothing.
-func Write(dir string, scripts []Script) error {
+// WriteScripts writes scripts into a folder. It replaces only files that it has written, and else writes nothing.
+func WriteScripts(dir string, scripts []Script) error {
 	for _, s := range scripts {
 		if err := checkReplaceable(filepath.Join(dir, s.Name)); err != nil {
 			return err

@@ -31,9 +31,9 @@ type Command struct {
 	Connect func(*generate.Result) (*operate.Cluster, error)
 	// Report runs a check of the spec, shows its problems, and fails if there are errors.
 	Report func(check func(*problem.List) (*generate.Result, error)) (*generate.Result, error)
-	// Answering is called when machines may boot, with the URL of the page.
-	Answering func(link Link, page string)
-	Show      func(Status)
+	// OnListening is called when machines may boot, with the URL of the page.
+	OnListening func(link Link, page string)
+	Show        func(Status)
 }
 
 var (
@@ -45,9 +45,9 @@ var (
 
 // StoppedError says that the context has ended while machines were answered.
 type StoppedError struct {
-	// Keep is true if the run does not end by itself. Pending are the nodes of -reinstall that are not done.
-	Keep    bool
-	Pending []string
+	// KeepServing is true if the run does not end by itself. Pending are the nodes of -reinstall that are not done.
+	KeepServing bool
+	Pending     []string
 }
 
 func (StoppedError) Error() string { return "stopped before the cluster was Ready" }
@@ -79,10 +79,10 @@ func (c *Command) Run(ctx context.Context) error {
 	if os.Geteuid() == 0 {
 		server.noticef("gen stays root while it answers the network; with sudo from an ordinary user it gives root up")
 	}
-	c.Answering(c.Link, "http://"+ports.Page.Addr().String())
+	c.OnListening(c.Link, "http://"+ports.Page.Addr().String())
 	err = server.Run(ctx, ports, c.Show)
 	if errors.Is(err, context.Canceled) {
-		return StoppedError{Keep: server.Keep, Pending: server.PendingReinstalls()}
+		return StoppedError{KeepServing: server.KeepServing, Pending: server.PendingReinstalls()}
 	}
 	return err
 }
@@ -98,12 +98,12 @@ func (c *Command) renderAndResolveOptions(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	err = c.Archive.Check()
+	err = c.Archive.CheckAvailable()
 	if err != nil {
 		return err
 	}
-	c.Mark = c.Project.ReadRestoreMarker
-	c.Restore, err = c.Mark()
+	c.ReadRestoreMarker = c.Project.ReadRestoreMarker
+	c.Restore, err = c.ReadRestoreMarker()
 	if err != nil {
 		return err
 	}
@@ -123,7 +123,7 @@ func (c *Command) renderAndResolveOptions(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	c.State = state.Folder
+	c.StateDir = state.Dir
 	return nil
 }
 

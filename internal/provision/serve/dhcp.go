@@ -151,7 +151,7 @@ func (s *Server) selectBootFile(mac string, f firmware, ipxe bool) string {
 	m.advanceToPhase(phaseBootOffered, s.Now())
 	switch {
 	case !m.usesIPXE():
-		return s.loaders[f.architecture].BootFile(f.uefi)
+		return s.installers[f.architecture].BootFile(f.uefi)
 	case ipxe:
 		return ipxeScriptName
 	case f.uefi:

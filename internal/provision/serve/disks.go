@@ -15,7 +15,8 @@ import (
 // newInstallJob is what the decision about a machine's disks has to know.
 func (s *Server) newInstallJob(m *trackedMachine, r installRecord) installer.Job {
 	job := installer.Job{Cluster: s.Bundle.OriginFingerprint(), Node: m.name, MAC: m.mac, Disk: m.Target.Node.Disk.V,
-		Installed: r.Installed, Begun: r.InstallStarted, Reinstall: r.ReinstallID, Known: r.erasableDisk(), Hints: s.Hints.Quoted}
+		Installed: r.Installed, InstallStarted: r.InstallStarted, ReinstallID: r.ReinstallID, KnownDisk: r.erasableDisk(),
+		Hints: s.Hints.Quoted}
 	if m.usesIPXE() {
 		job.Labels = decode.Strings(m.Profile.PXE.Install.Labels)
 	} else {
@@ -50,7 +51,7 @@ func (m *trackedMachine) etcdMountPoint() string {
 // recordDisk records the disk of a decision that is Offered or Finished. The caller holds the lock.
 func (s *Server) recordDisk(m *trackedMachine, d installer.Decision) bool {
 	r := *m.installRecord
-	if d.Offered {
+	if d.SuggestsErase {
 		r.OfferedDisk = d.Disk.Identity()
 	} else {
 		r.Disk = d.Disk.Identity()

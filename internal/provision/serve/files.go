@@ -32,7 +32,7 @@ const (
 
 // findMachineByIP returns the machine that has an IP address on the link, or nil.
 func (s *Server) findMachineByIP(peer netip.Addr) *trackedMachine {
-	mac := s.Link.Neighbour(peer)
+	mac := s.Link.LookupMAC(peer)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	m := s.findMachineByMAC(mac)
@@ -54,10 +54,10 @@ func (s *Server) loadBootFile(m *trackedMachine, name string) (data []byte, foun
 		if path.Base(name) == "linux" {
 			reached = phaseKernelFetched
 		}
-		data, found = s.loaders[m.architecture()].File(name, func(mac net.HardwareAddr) (installer.BootOptions, bool) {
+		data, found = s.installers[m.architecture()].File(name, func(mac net.HardwareAddr) (installer.BootOptions, bool) {
 			reached = phaseLoaderConfigFetched
 			seed := installer.SeedID(s.Bundle.OriginFingerprint(), m.name)
-			return installer.BootOptions{URL: s.Link.url(installerURLPath), Disk: !due, SeedID: seed}, mac.String() == m.mac
+			return installer.BootOptions{URL: s.Link.url(installerURLPath), FromDisk: !due, SeedID: seed}, mac.String() == m.mac
 		})
 	case name != ipxeScriptName:
 		data, found = s.ipxe[name]

@@ -72,16 +72,16 @@ func (s *Server) checkRestore(m *trackedMachine) *installer.Refusal {
 	if !m.Target.IsControlPlane() {
 		return nil
 	}
-	mark, err := s.Mark()
+	mark, err := s.ReadRestoreMarker()
 	if err != nil {
-		return &installer.Refusal{Cause: err.Error(), WayOut: "then stop gen serve, and run the same command again"}
+		return &installer.Refusal{Cause: err.Error(), Fix: "then stop gen serve, and run the same command again"}
 	}
 	if mark.SHA256 == "" || (mark.SHA256 == s.Restore.SHA256 && mark.Began == s.Restore.Began) {
 		return nil
 	}
 	return &installer.Refusal{
-		Cause:  "a restore has begun after this gen serve was started, so " + m.name + " would not wait for its backup",
-		WayOut: "stop gen serve, and run the same command again",
+		Cause: "a restore has begun after this gen serve was started, so " + m.name + " would not wait for its backup",
+		Fix:   "stop gen serve, and run the same command again",
 	}
 }
 
@@ -121,12 +121,12 @@ func (s *Server) recordDecision(m *trackedMachine, before installRecord, report 
 		return false
 	case d.Finished:
 		return s.recordDisk(m, d) && s.markInstalled(m)
-	case d.Offered && !s.recordDisk(m, d):
+	case d.SuggestsErase && !s.recordDisk(m, d):
 		return false
 	case d.Refusal != nil:
 		m.advanceToPhase(phaseCheckingDisks, s.Now())
 		m.plan = nil
-		m.setBlocker(d.Refusal.Details(), d.Refusal.WayOut)
+		m.setBlocker(d.Refusal.Details(), d.Refusal.Fix)
 		return true
 	case !s.recordInstallStart(m, d.Disk, d.Erases):
 		return false

@@ -300,7 +300,7 @@ func TestOwnInstaller(t *testing.T) {
 func TestPools(t *testing.T) {
 	s := newSite(t, flatcar, withPool)
 	for range 2 {
-		if code, _ := s.ask(member, s.base(member)+"/pools/burst/config.ign"); code != 200 || !s.Keep {
+		if code, _ := s.ask(member, s.base(member)+"/pools/burst/config.ign"); code != 200 || !s.KeepServing {
 			t.Errorf("the pool's config: %d", code)
 		}
 	}
@@ -395,7 +395,7 @@ func TestWarningOfARevokedImage(t *testing.T) {
 	if notices := s.buildStatus(true).Notices; notices != nil {
 		t.Error(notices)
 	}
-	s.loaders["amd64"] = fakeLoaders{revokes: "its GRUB"}
+	s.installers["amd64"] = fakeLoaders{revokes: "its GRUB"}
 	must(t, s.initFromCluster(t.Context()))
 	has(t, s.buildStatus(true).Notices, "shim revokes its GRUB")
 }

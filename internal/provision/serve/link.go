@@ -16,8 +16,8 @@ type Link struct {
 	Name    string
 	Address netip.Prefix
 	Port    uint16
-	// Neighbour returns the MAC address behind an IP address of the link, or "".
-	Neighbour func(netip.Addr) string
+	// LookupMAC returns the MAC address behind an IP address of the link, or "".
+	LookupMAC func(netip.Addr) string
 }
 
 func (l Link) String() string { return fmt.Sprintf("%s (%s)", l.Name, l.Address) }

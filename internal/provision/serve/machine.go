@@ -172,7 +172,7 @@ func (s *Server) warnIfShimRevokesImage(m *trackedMachine) {
 	if m.image == nil {
 		return
 	}
-	revoked := s.loaders[m.architecture()].Revokes(m.image)
+	revoked := s.installers[m.architecture()].Revokes(m.image)
 	if revoked != "" {
 		s.noticef("the installer's shim revokes %s. With Secure Boot, neither this image nor an equally old OS on the machine's disk "+
 			"boots afterwards. Use a newer image, or disable Secure Boot, before such a machine boots from the network", revoked)

@@ -53,7 +53,7 @@ func (s *Server) removeFromCluster(ctx context.Context, m *trackedMachine, d ins
 	case isControlPlane && d.Erases:
 		return &installer.Refusal{
 			Cause: fmt.Sprintf("its disk is not erased, because %s may still be a member of etcd: %v", m.name, err),
-			WayOut: fmt.Sprintf("stop gen serve, and let the control planes start from their disks. When the cluster answers, run "+
+			Fix: fmt.Sprintf("stop gen serve, and let the control planes start from their disks. When the cluster answers, run "+
 				"%s, and then this command again. Only to give up the cluster with all its data, name every "+
 				"control plane with -reinstall", s.Hints.Quoted("reopen", "-force", m.name)),
 		}
@@ -155,7 +155,7 @@ func (s *Server) checkDiskOfOtherControlPlane(m *trackedMachine, d installer.Dec
 		return &installer.Refusal{
 			Cause: fmt.Sprintf("%s is not erased, because it has the system of the control plane %s, which may still be a member of etcd",
 				d.Disk, name),
-			WayOut: fmt.Sprintf("check the mac of %s. If this machine is to stop being %s, remove that node first, as docs/nodes.md says "+
+			Fix: fmt.Sprintf("check the mac of %s. If this machine is to stop being %s, remove that node first, as docs/nodes.md says "+
 				`under "Remove a control plane"; if %[2]s runs on another machine now, fill this disk with zeros from a live system`,
 				m.name, name),
 		}

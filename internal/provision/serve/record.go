@@ -63,7 +63,7 @@ const stateFilePrefix, stateFileSuffix = "serve-", ".json"
 
 // loadRecords reads the records.
 func (s *Server) loadRecords() error {
-	s.stateFile = filepath.Join(s.State, stateFilePrefix+strings.ReplaceAll(s.Bundle.OriginFingerprint(), ":", "")+stateFileSuffix)
+	s.stateFile = filepath.Join(s.StateDir, stateFilePrefix+strings.ReplaceAll(s.Bundle.OriginFingerprint(), ":", "")+stateFileSuffix)
 	stored, err := readRecords(s.stateFile)
 	if err != nil {
 		return err

@@ -15,7 +15,7 @@ func releasedSite(t *testing.T, change ...func(*Options)) (*site, map[string]*bl
 	t.Helper()
 	folder := filepath.Join(released.Unpack(t), "a035e59e/serve")
 	s := siteOf(t, string(readFile(t, filepath.Join(folder, "spec.yaml"))))
-	s.State = filepath.Join(folder, "state")
+	s.StateDir = filepath.Join(folder, "state")
 	must(t, s.start(change...))
 	machines := map[string]*blankMachine{}
 	for name, ip := range map[string]string{

@@ -12,7 +12,7 @@ import (
 func TestRestoreThatBeginsLater(t *testing.T) {
 	s := newSite(t, head+worker)
 	mark := backup.RestoreMarker{SHA256: "made for this test", Began: 1}
-	s.Mark = func() (backup.RestoreMarker, error) { return mark, nil }
+	s.ReadRestoreMarker = func() (backup.RestoreMarker, error) { return mark, nil }
 	has(t, s.machine(cp).write(), "cp would not wait for its backup")
 	must(t, s.machine(w1).install())
 
@@ -25,6 +25,6 @@ func TestRestoreThatBeginsLater(t *testing.T) {
 
 func TestRestoreWhoseMarkCannotBeRead(t *testing.T) {
 	s := newSite(t, head+worker)
-	s.Mark = func() (backup.RestoreMarker, error) { return backup.RestoreMarker{}, errors.New("the mark is damaged") }
+	s.ReadRestoreMarker = func() (backup.RestoreMarker, error) { return backup.RestoreMarker{}, errors.New("the mark is damaged") }
 	has(t, s.machine(cp).write(), "the mark is damaged")
 }

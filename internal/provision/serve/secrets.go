@@ -40,12 +40,12 @@ func (s *Server) checkSecrets(view status.ClusterView) error {
 	if errors.As(view.Failure, new(x509.UnknownAuthorityError)) {
 		return fmt.Errorf("-reinstall: the control planes that answer have other secrets than this run: %s", fix)
 	}
-	entries, err := os.ReadDir(s.State)
+	entries, err := os.ReadDir(s.StateDir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	for _, entry := range entries {
-		file := filepath.Join(s.State, entry.Name())
+		file := filepath.Join(s.StateDir, entry.Name())
 		if file == s.stateFile || !strings.HasPrefix(entry.Name(), stateFilePrefix) || !strings.HasSuffix(file, stateFileSuffix) {
 			continue
 		}

@@ -31,9 +31,9 @@ type Server struct {
 	// targets are the nodes and the served pools, in the order of the spec. They do not change after Fetch.
 	targets   []*bootTarget
 	stateFile string
-	// loaders are by architecture, and ipxe by file name.
-	loaders map[string]installerFiles
-	ipxe    map[string][]byte
+	// installers are by architecture, and ipxe by file name.
+	installers map[string]installerFiles
+	ipxe       map[string][]byte
 
 	mu              sync.Mutex
 	machines        []*trackedMachine
@@ -92,7 +92,7 @@ func (s *Server) Run(outer context.Context, ports *Ports, show func(Status)) err
 	for {
 		now := s.buildStatus(true)
 		show(now)
-		if now.Done && !s.Keep {
+		if now.Done && !s.KeepServing {
 			s.waitForPageRefresh(ctx)
 			return s.clearFinishedReinstalls()
 		}

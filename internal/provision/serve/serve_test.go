@@ -160,7 +160,7 @@ func TestHundredMachinesAtOnce(t *testing.T) {
 }
 
 func TestKeep(t *testing.T) {
-	s := newSite(t, head, func(o *Options) { o.Keep = true })
+	s := newSite(t, head, func(o *Options) { o.KeepServing = true })
 	s.cluster.view = readyView("cp")
 	r := s.run()
 	for now := range r.shown {

@@ -104,14 +104,15 @@ func newSite(t testing.TB, text string, change ...func(*Options)) *site {
 func siteOf(t testing.TB, text string) *site {
 	s := &site{t: t, cluster: &fakeCluster{}, from: t.TempDir(), now: time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)}
 	link := Link{"eth0", netip.MustParsePrefix("127.0.0.1/16"), 7480, nil}
-	link.Neighbour = func(ip netip.Addr) string {
+	link.LookupMAC = func(ip netip.Addr) string {
 		if !link.Address.Contains(ip) {
 			return ""
 		}
 		return macOf(ip.String())
 	}
-	s.Server = &Server{Options: Options{Result: resultOf(t, text), Bundle: secrets.Test(), Out: t.TempDir(), State: t.TempDir(),
-		Link: link, Cluster: s.cluster, Mark: (&project.Project{Out: s.from}).ReadRestoreMarker, Now: func() time.Time { return s.now }}}
+	s.Server = &Server{Options: Options{Result: resultOf(t, text), Bundle: secrets.Test(), OutDir: t.TempDir(), StateDir: t.TempDir(),
+		Link: link, Cluster: s.cluster, ReadRestoreMarker: (&project.Project{Out: s.from}).ReadRestoreMarker,
+		Now: func() time.Time { return s.now }}}
 	for _, name := range []string{"pxe.vmlinuz", "pxe_image.cpio.gz", "image.bin.bz2", "image.bin.bz2.sig"} {
 		name = "flatcar_production_" + name
 		s.put(name, name)
@@ -146,9 +147,9 @@ func (s *site) start(change ...func(*Options)) error {
 		return errors.New(problems.Sorted()[0].Message)
 	}
 	s.Server = server
-	s.loaders["amd64"], s.loaders["arm64"] = fakeLoaders{}, fakeLoaders{}
+	s.installers["amd64"], s.installers["arm64"] = fakeLoaders{}, fakeLoaders{}
 	s.ipxe = map[string][]byte{ipxeBIOSPath: []byte("iPXE"), ipxeUEFIPaths["amd64"]: []byte("iPXE")}
-	return s.Fetch(s.t.Context(), &debian.Archive{Cache: &download.Cache{Folder: s.t.TempDir(), From: s.from}})
+	return s.Fetch(s.t.Context(), &debian.Archive{Cache: &download.Cache{Dir: s.t.TempDir(), OfflineDir: s.from}})
 }
 
 func reinstall(names ...string) func(*Options) { return func(o *Options) { o.Reinstall = names } }
@@ -188,7 +189,7 @@ func (fakeLoaders) BootFile(uefi bool) string {
 func (fakeLoaders) File(name string, boot func(net.HardwareAddr) (installer.BootOptions, bool)) ([]byte, bool) {
 	if mac, err := net.ParseMAC(path.Base(name)); err == nil {
 		b, known := boot(mac)
-		return fmt.Appendf(nil, "%s disk=%t", b.URL, b.Disk), known
+		return fmt.Appendf(nil, "%s disk=%t", b.URL, b.FromDisk), known
 	}
 	if name == "initrd" {
 		return largeFile, true

@@ -35,13 +35,13 @@ import (
 type Options struct {
 	Result *generate.Result
 	Bundle *secrets.Bundle
-	// Out is the output folder, and State the folder of what outlasts a run.
-	Out, State string
-	Link       Link
-	Cluster    ClusterClient
+	// OutDir is the output folder, and State the folder of what outlasts a run.
+	OutDir, StateDir string
+	Link             Link
+	Cluster          ClusterClient
 	// Restore is the unfinished restore that Result was rendered for, or zero. Mark reads the one that Out has now.
-	Restore backup.RestoreMarker
-	Mark    func() (backup.RestoreMarker, error)
+	Restore           backup.RestoreMarker
+	ReadRestoreMarker func() (backup.RestoreMarker, error)
 	// Hints formats the commands that messages suggest.
 	Hints hint.Formatter
 	// Reinstall are the nodes whose disks may be erased.
@@ -49,9 +49,9 @@ type Options struct {
 	// Pools are NAME=PREFIX: machines whose MAC address begins so boot as that pool.
 	Pools []string
 	// Image is a file that takes the place of the official image.
-	Image string
-	Keep  bool
-	Now   func() time.Time
+	Image       string
+	KeepServing bool
+	Now         func() time.Time
 }
 
 // bootTarget is a node or a pool.
@@ -105,7 +105,7 @@ var macPrefixPattern = regexp.MustCompile(`^[0-9a-f]{2}(:[0-9a-f]{2}){0,5}$`)
 
 // New decides what each machine gets, and reads the state. problems gets what is wrong with the spec for a network boot.
 func New(options Options, problems *problem.List) (*Server, error) {
-	s := &Server{Options: options, loaders: map[string]installerFiles{}, byMAC: map[string]*trackedMachine{},
+	s := &Server{Options: options, installers: map[string]installerFiles{}, byMAC: map[string]*trackedMachine{},
 		connectionsByIP: map[netip.Addr]int{}}
 	prefixes := map[string][]string{}
 	for _, pool := range s.Pools {
@@ -118,7 +118,7 @@ func New(options Options, problems *problem.List) (*Server, error) {
 			return nil, usageErrorf("-pool: use %s=PREFIX with the first bytes of the MAC addresses, such as %[1]s=52:54:01", name)
 		}
 		prefixes[name] = append(prefixes[name], prefix)
-		s.Keep = true // its machines need the server at every start
+		s.KeepServing = true // its machines need the server at every start
 	}
 	for _, m := range s.Result.Machines {
 		t := &bootTarget{Machine: m}
@@ -198,7 +198,7 @@ func (s *Server) Fetch(ctx context.Context, archive *debian.Archive) error {
 		} else {
 			err = s.fetchImage(ctx, archive, t, images)
 		}
-		if archive.Cache.From != "" && errors.Is(err, os.ErrNotExist) {
+		if archive.Cache.OfflineDir != "" && errors.Is(err, os.ErrNotExist) {
 			err = fmt.Errorf("%w\nFor this spec, -from needs:\n  %s", err, strings.Join(s.describeDownloads(), "\n  "))
 		}
 		if err != nil {
@@ -224,10 +224,10 @@ func (s *Server) fetchImage(ctx context.Context, archive *debian.Archive, t *boo
 		return err
 	}
 	known[t.profileAndArch()] = t.image
-	if s.loaders[t.architecture()] != nil {
+	if s.installers[t.architecture()] != nil {
 		return nil
 	}
-	s.loaders[t.architecture()], err = installer.Fetch(ctx, archive, t.architecture())
+	s.installers[t.architecture()], err = installer.Fetch(ctx, archive, t.architecture())
 	return err
 }
 
@@ -240,7 +240,7 @@ func (s *Server) fetchAssets(ctx context.Context, archive *debian.Archive, t *bo
 		a, fetched := known[source.URL.V]
 		switch {
 		case !named:
-			a = bootAsset{file: filepath.Join(s.Out, layout.PXEDir, "assets", name)}
+			a = bootAsset{file: filepath.Join(s.OutDir, layout.PXEDir, "assets", name)}
 			if _, err = os.Stat(a.file); errors.Is(err, os.ErrNotExist) {
 				err = fmt.Errorf("the profile has no URL for %s under pxe.downloads, so put it at %s: %s", name, a.file, t.boot.Source)
 			}

@@ -142,7 +142,7 @@ func (c *Cluster) assignHostPorts(w *Request, open []uint16) error {
 			}
 		}
 		if old != 0 {
-			c.Say(fmt.Sprintf("port %d is taken, so %s is now at %d", old, purpose, next))
+			c.Print(fmt.Sprintf("port %d is taken, so %s is now at %d", old, purpose, next))
 		}
 		s.Ports[purpose] = next
 		reserved = append(reserved, next)
@@ -152,7 +152,7 @@ func (c *Cluster) assignHostPorts(w *Request, open []uint16) error {
 
 // firstCandidatePort is below the ports that systems hand out. It differs for most clusters, which may start at the same time.
 func (c *Cluster) firstCandidatePort() uint16 {
-	return uint16(20000 + crc32.ChecksumIEEE([]byte(c.Folder))%100*100)
+	return uint16(20000 + crc32.ChecksumIEEE([]byte(c.Dir))%100*100)
 }
 
 func findPortKey(ports map[string]uint16, port uint16) string {
@@ -174,7 +174,7 @@ func (s clusterState) hostPorts() []uint16 {
 
 // otherClustersPorts returns the ports that other clusters want back when they start.
 func (c *Cluster) otherClustersPorts() (all []uint16) {
-	others, _ := os.ReadDir(filepath.Dir(c.Folder)) // what cannot be read only costs a cluster its port
+	others, _ := os.ReadDir(filepath.Dir(c.Dir)) // what cannot be read only costs a cluster its port
 	for _, other := range others {
 		var s clusterState
 		_ = durable.ReadJSON(c.path("..", other.Name(), clusterFile), &s)

@@ -23,14 +23,14 @@ func (c *Cluster) cleanUpUnusedState(hadMachines bool) error {
 	}
 	saved, written := c.readSavedState()
 	if !written && !hadMachines {
-		_ = os.Remove(c.Folder) // only if it is empty
+		_ = os.Remove(c.Dir) // only if it is empty
 		return nil
 	}
 	if err := c.stopNetwork(); err != nil || len(nodes) > 0 {
 		return err
 	}
 	// With a new CA the former kubeconfig stays under such a name.
-	own, _ := fs.Glob(os.DirFS(c.Folder), kubeconfigFile+"."+strings.Repeat("[0-9a-f]", 8))
+	own, _ := fs.Glob(os.DirFS(c.Dir), kubeconfigFile+"."+strings.Repeat("[0-9a-f]", 8))
 	if !hasForeignKubeconfigEntries(c.KubeconfigPath()) {
 		own = append(own, kubeconfigFile)
 	}

@@ -21,17 +21,17 @@ const powerButtonInterval = 5 * time.Second
 
 // DownOptions says which machines are stopped, and how.
 type DownOptions struct {
-	// Secrets is the fingerprint of the cluster's secrets. It is empty if the user has named the cluster itself.
-	Secrets string
+	// SecretsFingerprint is the fingerprint of the cluster's secrets. It is empty if the user has named the cluster itself.
+	SecretsFingerprint string
 	// Nodes are all if there is none.
-	Nodes    []string
-	Delete   bool
-	Patience time.Duration
+	Nodes   []string
+	Delete  bool
+	Timeout time.Duration
 }
 
 // Down stops machines, and the network after the last one. It returns their names, and whether machines are left.
 func (c *Cluster) Down(ctx context.Context, s DownOptions) (nodes []string, left bool, err error) {
-	if _, err := os.Stat(c.Folder); errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(c.Dir); errors.Is(err, os.ErrNotExist) {
 		return nil, false, nil
 	}
 	unlock, err := c.lock(ctx)
@@ -44,9 +44,9 @@ func (c *Cluster) Down(ctx context.Context, s DownOptions) (nodes []string, left
 		return nil, false, err
 	}
 	if s.Delete {
-		s.Patience = 0
+		s.Timeout = 0
 	}
-	if err := c.shutDown(ctx, nodes, s.Patience); err != nil {
+	if err := c.shutDown(ctx, nodes, s.Timeout); err != nil {
 		return nil, false, err
 	}
 	if s.Delete {
@@ -62,8 +62,8 @@ func (c *Cluster) Down(ctx context.Context, s DownOptions) (nodes []string, left
 
 // selectNodesToStop returns the machines that are to be stopped. It refuses those of other secrets, and names that no machine has.
 func (c *Cluster) selectNodesToStop(s DownOptions) ([]string, error) {
-	if s.Secrets != "" {
-		if err := c.Load(s.Secrets); err != nil {
+	if s.SecretsFingerprint != "" {
+		if err := c.Load(s.SecretsFingerprint); err != nil {
 			return nil, err
 		}
 	}
@@ -104,7 +104,7 @@ func (c *Cluster) deleteMachine(name string) error {
 // shutDown presses the power button of machines, and cuts the power of those that still run after some time.
 func (c *Cluster) shutDown(ctx context.Context, nodes []string, timeout time.Duration) (err error) {
 	if on := c.filterRunning(nodes); len(on) > 0 && timeout > 0 {
-		c.Say("shutting down " + problem.Names(on))
+		c.Print("shutting down " + problem.Names(on))
 		for begin, pressed := time.Now(), (time.Time{}); len(on) > 0 && time.Since(begin) < timeout; on = c.filterRunning(on) {
 			if time.Since(pressed) > powerButtonInterval {
 				if err := c.resumePausedMachines(on); err != nil {
@@ -124,7 +124,7 @@ func (c *Cluster) shutDown(ctx context.Context, nodes []string, timeout time.Dur
 			return c.newStillRunningError(on, c.newPausedError(on[i]))
 		}
 		if len(on) > 0 {
-			c.Say(fmt.Sprintf("cutting the power of %s after %s", problem.Names(on), timeout))
+			c.Print(fmt.Sprintf("cutting the power of %s after %s", problem.Names(on), timeout))
 		}
 	}
 	for _, name := range nodes {

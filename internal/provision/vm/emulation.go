@@ -83,12 +83,12 @@ func (s *upOperation) warnIfHostTooSmall(memory int) {
 		}
 	}
 	if needed > s.Host.CPUs {
-		s.Say(fmt.Sprintf("warning: this computer is too small: the emulated machines need %d idle CPUs, and it has %d. "+
+		s.Print(fmt.Sprintf("warning: this computer is too small: the emulated machines need %d idle CPUs, and it has %d. "+
 			"They may take hours, or never be Ready. Use a computer with KVM, or fewer nodes: gen init -single writes a spec with one",
 			needed, s.Host.CPUs))
 	}
 	if free := s.Host.freeMemoryMiB(); free > 0 && memory > free {
-		s.Say(fmt.Sprintf("warning: with QEMU's own memory the emulated machines can use %s, and this computer has %s for them: close "+
+		s.Print(fmt.Sprintf("warning: with QEMU's own memory the emulated machines can use %s, and this computer has %s for them: close "+
 			"other programs, or remove nodes from the spec", formatMiBAsGiB(memory), formatMiBAsGiB(free)))
 	}
 }

@@ -29,7 +29,7 @@ func withGuests(t *testing.T) *desk {
 	d := newDesk(t)
 	must(t, os.Symlink("/usr", filepath.Join(d.start.Host.Root, "usr"))) // for the firmware; there is no /dev/kvm
 	d.start.Memory, d.start.CPUs = Sizes{"": 256}, Sizes{"": 1}
-	d.start.Image = func(_ context.Context, _ *profiles.Profile, architecture, _ string) (osimage.Image, error) {
+	d.start.FetchImage = func(_ context.Context, _ *profiles.Profile, architecture, _ string) (osimage.Image, error) {
 		return osimage.Image{Path: architecture + ".img", Format: "raw", Name: "tiny"}, nil
 	}
 	version, _ := exec.Command("qemu-system-x86_64", "-version").Output()
@@ -115,7 +115,7 @@ func TestGuestsShareANetwork(t *testing.T) {
 	must(t, syscall.Kill(paused, syscall.SIGCONT))
 
 	d.in("w1", "echo kept >/disk/note", "^$")
-	says(t, d.down(DownOptions{Patience: DefaultShutdownTimeout}), "^shutting down cp and w1\n$")
+	says(t, d.down(DownOptions{Timeout: DefaultShutdownTimeout}), "^shutting down cp and w1\n$")
 	says(t, d.readConsoleTail("w1", 4096), "Power down")
 	d.boot(w)
 	d.in("w1", "cat /disk/note", "^kept\n$")
@@ -135,7 +135,7 @@ func TestGuestsGetIgnitionConfigsAndNICNames(t *testing.T) {
 			d.in("cp", `cd /sys/firmware/qemu_fw_cfg/by_name/opt && cmp */config/raw &&
 				wget -qO- $(grep -o 'http[^"]*' com.coreos/config/raw) | sha512sum`,
 				fmt.Sprintf("^%x ", sha512.Sum512(w.nodes[0].bootConfig)))
-			says(t, d.down(DownOptions{Patience: DefaultShutdownTimeout}), "^shutting down cp\n$")
+			says(t, d.down(DownOptions{Timeout: DefaultShutdownTimeout}), "^shutting down cp\n$")
 		})
 	}
 }
@@ -160,7 +160,7 @@ func TestGuestOnALaptop(t *testing.T) {
 		t.Fatal("the full disk is not noticed")
 	}
 	says(t, d.up(w), "error: cp is paused")
-	says(t, fmt.Sprint(d.Down(t.Context(), DownOptions{Patience: DefaultShutdownTimeout})), "It stays on")
+	says(t, fmt.Sprint(d.Down(t.Context(), DownOptions{Timeout: DefaultShutdownTimeout})), "It stays on")
 	says(t, fmt.Sprint(ListClusters()), "cp paused")
 	time.Sleep(15 * time.Second) // its clock stands still, as while the host sleeps
 	must(t, os.Remove("small/filler"))
@@ -177,7 +177,7 @@ func TestGuestOfArm64(t *testing.T) {
 			d.start.Memory = Sizes{"": 512}
 			d.boot(wish(t, "architecture: arm64\n"+strings.Replace(static, "enp1s0", nic, 1), cp))
 			d.in("cp", "uname -m; "+nicName, "^aarch64\n"+nic+"\n$")
-			says(t, d.down(DownOptions{Patience: DefaultShutdownTimeout}), "^shutting down cp\n$")
+			says(t, d.down(DownOptions{Timeout: DefaultShutdownTimeout}), "^shutting down cp\n$")
 		})
 	}
 }

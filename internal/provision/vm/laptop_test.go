@@ -35,7 +35,7 @@ func TestPausedMachine(t *testing.T) {
 	d, w := newDesk(t), wish(t, static, cp)
 	pause := func() { must(t, os.WriteFile(d.machinePath("cp", qemutest.Paused), nil, 0o600)) }
 	staysOn := func(patience time.Duration) {
-		_, _, err := d.Down(t.Context(), DownOptions{Patience: patience})
+		_, _, err := d.Down(t.Context(), DownOptions{Timeout: patience})
 		says(t, err, "cp is paused.*gen down -timeout 0 cp cuts the power")
 		says(t, d.Paused("cp"), "is full")
 	}
@@ -50,7 +50,7 @@ func TestPausedMachine(t *testing.T) {
 	says(t, d.mustUp(w), "cp was paused by a full disk, and has resumed")
 	must(t, d.Paused("cp"))
 	pause()
-	says(t, d.down(DownOptions{Patience: time.Minute}), "has resumed\n$")
+	says(t, d.down(DownOptions{Timeout: time.Minute}), "has resumed\n$")
 	says(t, d.read("cp", consoleLog), "Power down")
 
 	qemutest.QEMU{Deaf: true}.Install(t) // as if the disk ran full again

@@ -45,7 +45,7 @@ func forEachCluster(visit func(c *Cluster, nodes []string) error) error {
 		return err
 	}
 	for _, entry := range entries {
-		c := &Cluster{Name: entry.Name(), Folder: filepath.Join(root, entry.Name())}
+		c := &Cluster{Name: entry.Name(), Dir: filepath.Join(root, entry.Name())}
 		nodes, err := c.NodeNames()
 		mayBeCluster := !errors.Is(err, syscall.ENOTDIR) && spec.Patterns["dnsLabel"].Validate(c.Name) == "" // as lost+found is not
 		if err != nil && mayBeCluster {
@@ -65,11 +65,11 @@ func forEachCluster(visit func(c *Cluster, nodes []string) error) error {
 func ListClusters() ([]ClusterUsage, error) {
 	all := []ClusterUsage{}
 	err := forEachCluster(func(c *Cluster, nodes []string) error {
-		size, err := diskUsage(c.Folder)
+		size, err := diskUsage(c.Dir)
 		if err != nil {
 			return err
 		}
-		u := ClusterUsage{Name: c.Name, Dir: c.Folder, Spec: c.SpecPath(), DiskBytes: size}
+		u := ClusterUsage{Name: c.Name, Dir: c.Dir, Spec: c.SpecPath(), DiskBytes: size}
 		for _, name := range nodes {
 			m, err := c.machineUsage(name)
 			if err != nil {

@@ -81,7 +81,7 @@ func (c *Cluster) Console(node string, in *os.File, out io.Writer) error {
 		return err
 	}
 	if err := c.Paused(node); err != nil {
-		c.Say(err.Error())
+		c.Print(err.Error())
 	}
 	if c.Started(node).IsZero() || !terminal.Shows(in) || !terminal.Shows(out) {
 		_, err := io.WriteString(out, c.readConsoleTail(node, 16<<20))
@@ -98,7 +98,7 @@ func (c *Cluster) Console(node string, in *os.File, out io.Writer) error {
 		return err
 	}
 	defer console.Close()
-	c.Say("this is the console of " + node + "; Ctrl+] leaves it")
+	c.Print("this is the console of " + node + "; Ctrl+] leaves it")
 	fmt.Fprint(out, c.readConsoleTail(node, 8<<10))
 	cooked, err := term.MakeRaw(int(in.Fd()))
 	if err != nil {

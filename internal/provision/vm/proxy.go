@@ -160,7 +160,7 @@ func (p Proxy) String() string {
 func (s *upOperation) reportProxySettings() {
 	for _, m := range s.machines {
 		if !slices.Equal(m.Proxy.Servers, s.Proxy.Servers) {
-			s.Say(fmt.Sprintf("warning: %s got %s from this computer, and would now get %s; if its downloads fail, recreate it after %s",
+			s.Print(fmt.Sprintf("warning: %s got %s from this computer, and would now get %s; if its downloads fail, recreate it after %s",
 				m.Name, m.Proxy, s.Proxy, s.Command("down", "-delete", m.Name)))
 		}
 	}
@@ -168,9 +168,9 @@ func (s *upOperation) reportProxySettings() {
 		return
 	}
 	for _, text := range s.Proxy.warnings {
-		s.Say("warning: the machines do not get " + text)
+		s.Print("warning: the machines do not get " + text)
 	}
 	if len(s.Proxy.Servers) > 0 {
-		s.Say(fmt.Sprintf("new machines use %s, as this computer does; -no-host-proxy leaves it out", s.Proxy))
+		s.Print(fmt.Sprintf("new machines use %s, as this computer does; -no-host-proxy leaves it out", s.Proxy))
 	}
 }

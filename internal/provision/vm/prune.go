@@ -30,7 +30,7 @@ type CachedImage struct {
 	// Reason says why it is Used or Unsure.
 	Reason string `json:"reason,omitempty"`
 
-	entry *download.Entry
+	entry *download.CacheEntry
 }
 
 // backingImage is the image that a machine's disk rests on.
@@ -79,7 +79,7 @@ func ListCachedImages(cache *download.Cache, ids []string) ([]CachedImage, error
 	}
 	for _, id := range ids {
 		if !slices.ContainsFunc(all, func(i CachedImage) bool { return i.ID == id }) {
-			return nil, fmt.Errorf("%s has no image with the ID %q: gen prune lists them", cache.Folder, id)
+			return nil, fmt.Errorf("%s has no image with the ID %q: gen prune lists them", cache.Dir, id)
 		}
 	}
 	return all, nil
@@ -87,7 +87,7 @@ func ListCachedImages(cache *download.Cache, ids []string) ([]CachedImage, error
 
 func (i *CachedImage) fillDetails(disks []backingImage) error {
 	var files []fs.FileInfo
-	for _, path := range slices.Concat(i.entry.Files, i.entry.Parts) {
+	for _, path := range slices.Concat(i.entry.Files, i.entry.PartialFiles) {
 		info, err := os.Stat(path)
 		if err != nil {
 			return err
@@ -106,7 +106,7 @@ func (i *CachedImage) fillDetails(disks []backingImage) error {
 }
 
 // classifyImageUse says whether an image is needed. Machines can be in any folder that StateDirEnvVar ever named.
-func classifyImageUse(e *download.Entry, files []fs.FileInfo, disks []backingImage) (state, reason string) {
+func classifyImageUse(e *download.CacheEntry, files []fs.FileInfo, disks []backingImage) (state, reason string) {
 	isThis := func(other fs.FileInfo) bool {
 		return slices.ContainsFunc(files, func(file fs.FileInfo) bool { return os.SameFile(file, other) })
 	}

@@ -29,10 +29,10 @@ func newShelf(t *testing.T) *shelf {
 	guests.Install(t)
 	s := &shelf{desk: newDesk(t)}
 	s.root = s.start.Host.Root
-	s.cache = &download.Cache{Folder: s.root + "/cache"}
+	s.cache = &download.Cache{Dir: s.root + "/cache"}
 	s.image = s.store("own.raw", bootSector)
 	s.id = filepath.Base(s.image)[:12]
-	s.start.Image = func(context.Context, *profiles.Profile, string, string) (osimage.Image, error) {
+	s.start.FetchImage = func(context.Context, *profiles.Profile, string, string) (osimage.Image, error) {
 		return osimage.Image{Path: s.image, Format: "raw"}, nil
 	}
 	return s
@@ -97,8 +97,8 @@ func TestPruneKeepsWhatItIsUnsureOf(t *testing.T) {
 func TestPruneKeepsImageOfAStickThatIsGone(t *testing.T) {
 	s := newShelf(t)
 	s.prunes(ImageDeleted)
-	s.cache.From = s.root
-	_, err := s.cache.File(t.Context(), "https://images.test/own.raw", filepath.Base(s.image))
+	s.cache.OfflineDir = s.root
+	_, err := s.cache.FetchByDigest(t.Context(), "https://images.test/own.raw", filepath.Base(s.image))
 	must(t, err)
 	s.cache.Close()
 	must(t, os.Remove(s.root+"/own.raw"))
@@ -107,7 +107,7 @@ func TestPruneKeepsImageOfAStickThatIsGone(t *testing.T) {
 
 func TestPruneStopsAtOtherRunsAndUnreadableClusters(t *testing.T) {
 	s := newShelf(t)
-	other := &download.Cache{Folder: s.cache.Folder}
+	other := &download.Cache{Dir: s.cache.Dir}
 	_, err := other.ImportFile(t.Context(), s.root+"/own.raw")
 	must(t, err)
 	s.prunes("gen serve is using")

@@ -27,19 +27,19 @@ func FormatBytes(n int64) string {
 
 // checkDiskSpace refuses to make machines that cannot finish their first boot.
 func (s *upOperation) checkDiskSpace() error {
-	free, known := freeSpace(s.Folder)
+	free, known := freeSpace(s.Dir)
 	if !known || free >= minSpacePerMachine*int64(len(s.toCreate)) {
 		return nil
 	}
 	return fmt.Errorf("the disk with %s has %s free, and each new machine needs about %s: %s, or set %s to a directory on another disk",
-		s.Folder, FormatBytes(free), FormatBytes(typicalSpacePerMachine), freeSpaceHint, StateDirEnvVar)
+		s.Dir, FormatBytes(free), FormatBytes(typicalSpacePerMachine), freeSpaceHint, StateDirEnvVar)
 }
 
 func (s *upOperation) warnIfLowOnDiskSpace() {
 	wanted := max(typicalSpacePerMachine*int64(len(s.toCreate)), minSpacePerMachine*int64(len(s.machines)))
-	if free, known := freeSpace(s.Folder); known && free < wanted {
-		s.Say(fmt.Sprintf("warning: the disk with %s has %s free, and the machines may need %s. They pause when it is full, so %s",
-			s.Folder, FormatBytes(free), FormatBytes(wanted), freeSpaceHint))
+	if free, known := freeSpace(s.Dir); known && free < wanted {
+		s.Print(fmt.Sprintf("warning: the disk with %s has %s free, and the machines may need %s. They pause when it is full, so %s",
+			s.Dir, FormatBytes(free), FormatBytes(wanted), freeSpaceHint))
 	}
 }
 
@@ -57,7 +57,7 @@ func (c *Cluster) Paused(node string) error {
 }
 
 func (c *Cluster) newPausedError(node string) error {
-	return fmt.Errorf("%s is paused, because the disk with %s is full; what to do: %s, and then %s resumes it", node, c.Folder,
+	return fmt.Errorf("%s is paused, because the disk with %s is full; what to do: %s, and then %s resumes it", node, c.Dir,
 		freeSpaceHint, c.Command("up"))
 }
 
@@ -68,13 +68,13 @@ func (c *Cluster) resumePausedMachines(nodes []string) error {
 		if paused == nil {
 			continue
 		}
-		if free, known := freeSpace(c.Folder); known && free < minSpaceToResume {
+		if free, known := freeSpace(c.Dir); known && free < minSpaceToResume {
 			return paused
 		}
 		if err := runQMPCommands(c.machinePath(name, qmpSocket), "cont"); err != nil {
 			return fmt.Errorf("%s was paused by a full disk, and QEMU cannot resume it: %w", name, err)
 		}
-		c.Say(name + " was paused by a full disk, and has resumed")
+		c.Print(name + " was paused by a full disk, and has resumed")
 	}
 	return nil
 }

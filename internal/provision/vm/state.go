@@ -123,9 +123,9 @@ type RestoreInfo struct {
 
 // Cluster is the virtual machines of one cluster. There may be none.
 type Cluster struct {
-	Name, Folder string
-	// Say gets a line for the user, and Command returns what to type for a command of gen about this cluster.
-	Say     func(text string)
+	Name, Dir string
+	// Print gets a line for the user, and Command returns what to type for a command of gen about this cluster.
+	Print   func(text string)
 	Command hint.Formatter
 
 	state clusterState
@@ -152,11 +152,11 @@ func FindCluster(name string) (*Cluster, error) {
 	if !filepath.IsLocal(name) || strings.ContainsAny(name, `/\.`) {
 		return nil, fmt.Errorf("%q is not a cluster name: use the metadata.name of its spec", name)
 	}
-	return &Cluster{Name: name, Folder: filepath.Join(root, name)}, nil
+	return &Cluster{Name: name, Dir: filepath.Join(root, name)}, nil
 }
 
 func (c *Cluster) path(names ...string) string {
-	return filepath.Join(append([]string{c.Folder}, names...)...)
+	return filepath.Join(append([]string{c.Dir}, names...)...)
 }
 
 func (c *Cluster) machinePath(node, name string) string { return c.path(machinesDir, node, name) }
@@ -184,7 +184,7 @@ func (c *Cluster) EndRestore() error {
 	if err := os.Remove(c.RestoreFilePath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	_ = os.Remove(c.Folder) // it is empty only if no machine was made
+	_ = os.Remove(c.Dir) // it is empty only if no machine was made
 	return nil
 }
 
@@ -233,7 +233,7 @@ func (c *Cluster) Load(fingerprint string) error {
 	way := c.Command("down", "-cluster", c.Name, "-delete") + " deletes them with their disks"
 	var s clusterState
 	if err := durable.ReadJSON(c.path(clusterFile), &s); err != nil || s.Secrets == "" {
-		return fmt.Errorf("cannot tell which cluster the virtual machines in %s belong to (%w): %s", c.Folder,
+		return fmt.Errorf("cannot tell which cluster the virtual machines in %s belong to (%w): %s", c.Dir,
 			cmp.Or(err, errors.New(clusterFile+" is missing")), way)
 	}
 	if s.Secrets != fingerprint {
@@ -307,10 +307,10 @@ func (c *Cluster) forwardedAddress(purpose string) netip.AddrPort {
 // lock makes the folder, and waits until no other gen changes the cluster. unlock removes what serves no machine.
 func (c *Cluster) lock(ctx context.Context) (unlock func() error, err error) {
 	for said := false; ctx.Err() == nil; time.Sleep(pollInterval) {
-		if err := os.MkdirAll(c.Folder, 0o700); err != nil {
+		if err := os.MkdirAll(c.Dir, 0o700); err != nil {
 			return nil, fmt.Errorf("%w: set %s to a writable directory on a disk with free space", err, StateDirEnvVar)
 		}
-		dir, err := durable.Lock(c.Folder)
+		dir, err := durable.Lock(c.Dir)
 		switch {
 		case err == nil:
 			nodes, _ := c.NodeNames() // the caller reads them again, and reports an error
@@ -318,7 +318,7 @@ func (c *Cluster) lock(ctx context.Context) (unlock func() error, err error) {
 		case !errors.Is(err, durable.ErrLocked) && !errors.Is(err, fs.ErrNotExist):
 			return nil, err
 		case !said:
-			c.Say("waiting for another gen that starts or stops " + c.Name)
+			c.Print("waiting for another gen that starts or stops " + c.Name)
 			said = true
 		}
 	}

@@ -194,6 +194,6 @@ func WarnAboutUserCode(cluster *spec.Cluster, problems *problem.List) {
 
 // warnAboutRealStorage names what a machine shares with the real ones since an earlier run.
 func (s *upOperation) warnAboutRealStorage(m *Machine) {
-	s.Say(fmt.Sprintf("warning: %s was created with -real-storage, and keeps using %s; after %s it is created without", m.Name,
+	s.Print(fmt.Sprintf("warning: %s was created with -real-storage, and keeps using %s; after %s it is created without", m.Name,
 		strings.Join(m.RealStorage, ", "), s.Command("down", "-delete", m.Name)))
 }

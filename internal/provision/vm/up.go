@@ -44,8 +44,8 @@ const stagingDir = ".new"
 // UpOptions says how machines are started.
 type UpOptions struct {
 	Host Host
-	// Secrets is the fingerprint of the spec's secrets, and Spec the spec's file.
-	Secrets, Spec string
+	// SecretsFingerprint is the fingerprint of the spec's secrets, and Spec the spec's file.
+	SecretsFingerprint, Spec string
 	// SharedSecrets is true if the boot configs were made with these secrets, and not with derived ones.
 	SharedSecrets bool
 	// RealStorage opens the ports of storage servers for good.
@@ -56,15 +56,15 @@ type UpOptions struct {
 	RealAddresses []netip.Addr
 	// Restoring is set while a restore is not finished. Only control planes are made and started then.
 	Restoring RestoreInfo
-	// Store writes the boot configs into a folder. It is called when nothing is refused any more.
-	Store func(dir string) error
+	// WriteBootConfigs writes the boot configs into a folder. It is called when nothing is refused any more.
+	WriteBootConfigs func(dir string) error
 	// Machines keep Memory and CPUs for later starts. Disk is for new ones.
 	Memory, CPUs, Disk Sizes
 	// Forwards replace those of the last start, unless they are nil.
 	Forwards []PortForward
-	// OwnImage is the user's file for new machines, or empty. Image returns it, or else the profile's official image.
-	OwnImage string
-	Image    func(ctx context.Context, p *profiles.Profile, architecture, userFile string) (osimage.Image, error)
+	// UserImage is the user's file for new machines, or empty. Image returns it, or else the profile's official image.
+	UserImage  string
+	FetchImage func(ctx context.Context, p *profiles.Profile, architecture, userFile string) (osimage.Image, error)
 }
 
 // upOperation is one run of Up.
@@ -119,11 +119,11 @@ func (s *upOperation) run(ctx context.Context) error {
 	if err := durable.WriteJSON(s.path(clusterFile), s.state); err != nil {
 		return err
 	}
-	if err := s.Store(s.BootConfigsDir()); err != nil {
+	if err := s.WriteBootConfigs(s.BootConfigsDir()); err != nil {
 		return err
 	}
 	if len(s.disconnectedNames) > 0 {
-		s.Say("the process with the network has ended, so these machines have to restart: " + problem.Names(s.disconnectedNames))
+		s.Print("the process with the network has ended, so these machines have to restart: " + problem.Names(s.disconnectedNames))
 		if err := s.shutDown(ctx, s.disconnectedNames, DefaultShutdownTimeout); err != nil {
 			return err
 		}
@@ -150,7 +150,7 @@ func (s *upOperation) run(ctx context.Context) error {
 		}
 	}
 	for _, f := range s.state.Forwards {
-		s.Say(f.String())
+		s.Print(f.String())
 	}
 	return nil
 }
@@ -165,7 +165,7 @@ func (s *upOperation) createOrUpdateMachine(ctx context.Context, m *Machine) err
 
 // preflight decides what is to be done, and changes nothing.
 func (s *upOperation) preflight(ctx context.Context) (config vmnet.Config, err error) {
-	if err := cmp.Or(s.Load(s.Secrets), s.Memory.checkNames(s.request), s.CPUs.checkNames(s.request),
+	if err := cmp.Or(s.Load(s.SecretsFingerprint), s.Memory.checkNames(s.request), s.CPUs.checkNames(s.request),
 		s.Disk.checkNames(s.request)); err != nil {
 		return config, err
 	}
@@ -176,7 +176,7 @@ func (s *upOperation) preflight(ctx context.Context) (config vmnet.Config, err e
 	if s.IsNetworkRunning() {
 		open = s.state.hostPorts()
 	}
-	s.state.Secrets = s.Secrets
+	s.state.Secrets = s.SecretsFingerprint
 	s.state.Spec = s.UpOptions.Spec
 	s.state.Derived = !s.SharedSecrets
 	s.state.RealStorage = s.state.RealStorage || s.RealStorage
@@ -243,7 +243,7 @@ func (s *upOperation) compareWithSpec() error {
 		s.machines = append(s.machines, &m)
 		switch n := s.request.findNode(name); {
 		case n == nil:
-			s.Say(fmt.Sprintf("%s is not in the spec, so it is not started; %s deletes it", name, s.Command("down", "-delete", name)))
+			s.Print(fmt.Sprintf("%s is not in the spec, so it is not started; %s deletes it", name, s.Command("down", "-delete", name)))
 		case n.Role != m.Role || n.Architecture != m.Architecture || cmp.Or(n.Address, m.Address) != m.Address:
 			return fmt.Errorf("%s was created as a %s for %s at %s, and the spec has changed: revert that change, or delete the machine "+
 				"with %s", name, m.Role, m.Architecture, m.Address, s.Command("down", "-delete", name))
@@ -254,7 +254,7 @@ func (s *upOperation) compareWithSpec() error {
 		}
 	}
 	if len(changed) > 0 {
-		s.Say(fmt.Sprintf("the boot config of %s has changed, but a machine reads it only at its first boot; %s updates it, and after %s "+
+		s.Print(fmt.Sprintf("the boot config of %s has changed, but a machine reads it only at its first boot; %s updates it, and after %s "+
 			"it is recreated", problem.Names(changed), s.Command("apply"), s.Command("down", "-delete", "NODE")))
 	}
 	for _, n := range s.request.nodes {
@@ -277,7 +277,7 @@ func (s *upOperation) compareWithSpec() error {
 		if !isProcessRunning(s.machinePath(m.Name, pidFile)) || slices.Contains(s.disconnectedNames, m.Name) {
 			s.toStart = append(s.toStart, m)
 		} else if was.Memory != m.Memory || was.CPUs != m.CPUs {
-			s.Say(fmt.Sprintf("%s runs, and gets its new size after %s", m.Name, s.Command("down", m.Name)))
+			s.Print(fmt.Sprintf("%s runs, and gets its new size after %s", m.Name, s.Command("down", m.Name)))
 		}
 	}
 	return nil
@@ -298,7 +298,7 @@ func (s *upOperation) checkHost(ctx context.Context) (err error) {
 			return err
 		}
 		if why := s.emulators[n.Architecture].emulationReason; why != "" && len(s.toStart) > 0 {
-			s.Say(fmt.Sprintf("warning: QEMU has to emulate %s, which is many times slower, because %s", n.Architecture, why))
+			s.Print(fmt.Sprintf("warning: QEMU has to emulate %s, which is many times slower, because %s", n.Architecture, why))
 		}
 	}
 	s.reduceEmulatedCPUs()
@@ -308,7 +308,7 @@ func (s *upOperation) checkHost(ctx context.Context) (err error) {
 		}
 		tooSmall := (m.Role == spec.ControlPlane && m.Memory < minControlPlaneMemoryMiB) || (m.needsTwoCPUs() && m.CPUs < 2)
 		if tooSmall && slices.Contains(s.toCreate, m) {
-			s.Say(fmt.Sprintf("warning: kubeadm refuses a control plane with less than 2G or 2 CPUs, such as %s", m.Name))
+			s.Print(fmt.Sprintf("warning: kubeadm refuses a control plane with less than 2G or 2 CPUs, such as %s", m.Name))
 		}
 	}
 	if free := s.Host.freeMemoryMiB(); free > 0 && needed > free {
@@ -319,14 +319,14 @@ func (s *upOperation) checkHost(ctx context.Context) (err error) {
 	return s.checkDiskSpace()
 }
 
-// fetchImages gives each new machine its image. Without OwnImage that is the image of another machine of its kind.
+// fetchImages gives each new machine its image. Without UserImage that is the image of another machine of its kind.
 func (s *upOperation) fetchImages(ctx context.Context) (err error) {
 	alike := func(a, b *Machine) bool { return a.Profile == b.Profile && a.Architecture == b.Architecture }
 	from := s.machines
-	if s.OwnImage != "" {
+	if s.UserImage != "" {
 		from = s.toCreate
 		if len(s.toCreate) == 0 {
-			s.Say("-image is for new machines, and all machines have their disks")
+			s.Print("-image is for new machines, and all machines have their disks")
 		}
 		if i := slices.IndexFunc(s.toCreate, func(m *Machine) bool { return !alike(m, s.toCreate[0]) }); i >= 0 {
 			return fmt.Errorf("-image names one image, and %s and %s differ in profile or architecture: start one kind first, and then "+
@@ -344,7 +344,7 @@ func (s *upOperation) fetchImages(ctx context.Context) (err error) {
 			}
 		}
 		if m.Image.Path == "" {
-			if m.Image, err = s.Image(ctx, s.request.findNode(m.Name).plan.Profile, m.Architecture, s.OwnImage); err != nil {
+			if m.Image, err = s.FetchImage(ctx, s.request.findNode(m.Name).plan.Profile, m.Architecture, s.UserImage); err != nil {
 				return err
 			}
 		}
@@ -414,7 +414,7 @@ var hardLink = os.Link
 // registerImageSymlink tells the cache that a machine has a symbolic link to an image.
 func (s *upOperation) registerImageSymlink(node, image string) {
 	if err := download.RegisterSymlink(image, s.machinePath(node, imageFile)); err != nil {
-		s.Say(fmt.Sprintf("warning: the cache cannot note that %s needs its image (%v): run gen prune only with this %s", node, err,
+		s.Print(fmt.Sprintf("warning: the cache cannot note that %s needs its image (%v): run gen prune only with this %s", node, err,
 			StateDirEnvVar))
 	}
 }
@@ -453,6 +453,6 @@ func (s *upOperation) bootMachine(m *Machine) error {
 	if m.CPUs == 1 {
 		cpus = "1 CPU"
 	}
-	s.Say(fmt.Sprintf("started %s at %s: %s, %s, %s", m.Name, m.Address, cpus, formatMiBAsGiB(m.Memory), m.Image.Name))
+	s.Print(fmt.Sprintf("started %s at %s: %s, %s, %s", m.Name, m.Address, cpus, formatMiBAsGiB(m.Memory), m.Image.Name))
 	return nil
 }

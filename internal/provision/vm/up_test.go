@@ -77,14 +77,14 @@ func TestDailyUse(t *testing.T) {
 		return fmt.Sprint(answer(ports[sshPortKeyPrefix+"cp"]), " ", answer(ports[sshPortKeyPrefix+"w1"]), " ", answer(web))
 	}
 	says(t, reached(), "^cp w1 w1$")
-	must(t, filepath.WalkDir(d.Folder, func(path string, e fs.DirEntry, _ error) error {
+	must(t, filepath.WalkDir(d.Dir, func(path string, e fs.DirEntry, _ error) error {
 		if info, _ := e.Info(); info.Mode().Perm()&0o077 != 0 && info.Mode()&fs.ModeSocket == 0 {
 			t.Errorf("%s has the mode %s", path, info.Mode())
 		}
 		return nil
 	}))
 
-	says(t, d.down(DownOptions{Secrets: "ours", Patience: time.Minute}), "^shutting down cp and w1\n$")
+	says(t, d.down(DownOptions{SecretsFingerprint: "ours", Timeout: time.Minute}), "^shutting down cp and w1\n$")
 	says(t, d.read("cp", consoleLog), "Power down")
 	says(t, reached(), "^closed closed closed$")
 
@@ -103,7 +103,7 @@ func TestDailyUse(t *testing.T) {
 	says(t, answer(ports[sshPortKeyPrefix+"cp"])+d.read("cp", diskFile), "^cpwork$")
 
 	d.write("state/k8s/kubeconfig.0123abcd", "")
-	d.down(DownOptions{Secrets: "ours", Delete: true})
+	d.down(DownOptions{SecretsFingerprint: "ours", Delete: true})
 	says(t, reached(), "^closed closed closed$")
 	d.leavesNothing()
 }
@@ -132,7 +132,7 @@ func TestRefusesBeforeAnythingStarts(t *testing.T) {
 		{`"w2" in -memory, -cpus or -disk is neither`, plain, func(d *desk) { d.start.CPUs = Sizes{"w2": 1} }},
 		{"set MUSTER_STATE to a shorter directory", plain, func(d *desk) { d.Cluster = d.find(strings.Repeat("k", 70)) }},
 		{"cp and w1 differ in profile or architecture", wish(t, static+"\nworker: {profile: ubuntu2404-containerd}\n"+
-			"profile: debian13-containerd", cp, w1), func(d *desk) { d.start.OwnImage = "own.qcow2" }},
+			"profile: debian13-containerd", cp, w1), func(d *desk) { d.start.UserImage = "own.qcow2" }},
 		{"add 192.0.2.1/32 to system.firewallFrom", wish(t, static+"\nsystem: {firewall: ports, firewallFrom: [203.0.113.0/24], "+
 			"firewallTrusted: [192.0.2.8/29]}", cp), nil},
 		{"10.0.0.0/8 overlaps with pods or services", wish(t, "", "{name: cp, role: control-plane, address: 10.1.0.1}",
@@ -164,7 +164,7 @@ func TestFailures(t *testing.T) {
 	}
 	qemutest.QEMU{Deaf: true}.Install(t)
 	d.mustUp(w)
-	says(t, d.down(DownOptions{Patience: time.Millisecond}), "cutting the power of cp after 1ms")
+	says(t, d.down(DownOptions{Timeout: time.Millisecond}), "cutting the power of cp after 1ms")
 	must(t, os.Remove(d.machinePath("cp", imageFile)))
 	says(t, d.up(w), "rests on .*cache/image, which is gone")
 }
@@ -180,8 +180,8 @@ func TestNeverReplacesOrDeletesWhatIsNotNamed(t *testing.T) {
 		return err
 	}
 	others := "other secrets, created from /k8s/cluster.yaml.*gen down -cluster k8s -delete"
-	says(t, d.up(w, func(s *UpOptions) { s.Secrets = "theirs" }), others)
-	says(t, down(DownOptions{Secrets: "theirs"}), others)
+	says(t, d.up(w, func(s *UpOptions) { s.SecretsFingerprint = "theirs" }), others)
+	says(t, down(DownOptions{SecretsFingerprint: "theirs"}), others)
 	says(t, down(DownOptions{Nodes: []string{"w1", ".."}}), `there is no virtual machine "\.\.": name one of cp, w1`)
 	says(t, d.up(wish(t, static, cp, strings.Replace(w1, ".12", ".13", 1))), "w1 was created as a worker for amd64 at 192.0.2.12")
 	says(t, d.up(wish(t, static, cp, strings.Replace(w1, "w1", "w2", 1))), "w1 and w2 would both have 192.0.2.12")
@@ -192,7 +192,7 @@ func TestNeverReplacesOrDeletesWhatIsNotNamed(t *testing.T) {
 		must(t, os.Remove(file))
 		says(t, d.up(w), "is missing.*-delete")
 	}
-	says(t, down(DownOptions{Secrets: "ours"}), "cannot tell which cluster")
+	says(t, down(DownOptions{SecretsFingerprint: "ours"}), "cannot tell which cluster")
 	if d.read("w1", diskFile) != "work" || len(d.filterRunning([]string{"cp", "w1"})) != 2 {
 		t.Error("a machine was touched")
 	}
@@ -218,7 +218,7 @@ func TestStaleStateEndsNoOtherProcess(t *testing.T) {
 	must(t, bystander.Start())
 	guests.Install(t)
 	d, w := newDesk(t), wish(t, static, cp)
-	for _, next := range []func(){func() { d.mustUp(w) }, func() { d.down(DownOptions{Patience: time.Minute}) },
+	for _, next := range []func(){func() { d.mustUp(w) }, func() { d.down(DownOptions{Timeout: time.Minute}) },
 		func() { d.down(DownOptions{Delete: true}) }} {
 		d.mustUp(w)
 		for _, file := range []string{d.machinePath("cp", pidFile), d.path(networkDir, pidFile)} {
@@ -263,7 +263,7 @@ func TestPortsOfTwoClusters(t *testing.T) {
 	guests.Install(t)
 	d := newDesk(t)
 	d.mustUp(wish(t, static, cp))
-	d.down(DownOptions{Patience: time.Minute})
+	d.down(DownOptions{Timeout: time.Minute})
 	first := d.state.hostPorts()
 	var other *Cluster // one that begins at the same port
 	for i := 0; other == nil || other.firstCandidatePort() != d.firstCandidatePort(); i++ {
@@ -284,8 +284,8 @@ func TestInterruptedDownloadLeavesNothing(t *testing.T) {
 	guests.Install(t)
 	d := newDesk(t)
 	ctx, cancel := context.WithCancel(t.Context())
-	get := d.start.Image
-	d.start.Image = func(ctx context.Context, p *profiles.Profile, architecture, own string) (osimage.Image, error) {
+	get := d.start.FetchImage
+	d.start.FetchImage = func(ctx context.Context, p *profiles.Profile, architecture, own string) (osimage.Image, error) {
 		cancel()
 		return get(ctx, p, architecture, own)
 	}

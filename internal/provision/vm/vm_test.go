@@ -93,11 +93,11 @@ func newDesk(t *testing.T) *desk {
 	must(t, err)
 	t.Cleanup(func() { must(t, os.RemoveAll(root)) })
 	t.Setenv(StateDirEnvVar, filepath.Join(root, "state"))
-	d := &desk{t: t, start: UpOptions{Host: Host{"linux", "amd64", root, 8}, Secrets: "ours", Spec: "/k8s/cluster.yaml"}}
+	d := &desk{t: t, start: UpOptions{Host: Host{"linux", "amd64", root, 8}, SecretsFingerprint: "ours", Spec: "/k8s/cluster.yaml"}}
 	setFreeSpace(t, 1<<40)
-	d.start.Store = func(string) error { return nil }
+	d.start.WriteBootConfigs = func(string) error { return nil }
 	d.write("cache/image", "an image")
-	d.start.Image = func(context.Context, *profiles.Profile, string, string) (osimage.Image, error) {
+	d.start.FetchImage = func(context.Context, *profiles.Profile, string, string) (osimage.Image, error) {
 		d.fetched++
 		return osimage.Image{Path: filepath.Join(root, "cache/image"), Format: "qcow2", Name: "debian.qcow2", Size: 3 << 30}, nil
 	}
@@ -123,7 +123,7 @@ func (d *desk) find(name string) *Cluster {
 	c, err := FindCluster(name)
 	must(d.t, err)
 	c.Command = func(words ...string) string { return "gen " + strings.Join(words, " ") }
-	c.Say = func(text string) {
+	c.Print = func(text string) {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		d.said += text + "\n"
@@ -178,13 +178,13 @@ func (d *desk) pid(file string) int {
 // leavesNothing checks that no file is left, and no process that works in one.
 func (d *desk) leavesNothing() {
 	d.t.Helper()
-	if _, err := os.Stat(d.Folder); err == nil {
+	if _, err := os.Stat(d.Dir); err == nil {
 		files, _ := filepath.Glob(d.path("*", "*"))
-		d.t.Errorf("%s is left, with %v", d.Folder, files)
+		d.t.Errorf("%s is left, with %v", d.Dir, files)
 	}
 	processes, _ := filepath.Glob("/proc/[0-9]*/cwd")
 	for _, cwd := range processes {
-		if folder, _ := os.Readlink(cwd); strings.HasPrefix(folder, d.Folder) && runsOn(cwd) {
+		if folder, _ := os.Readlink(cwd); strings.HasPrefix(folder, d.Dir) && runsOn(cwd) {
 			d.t.Errorf("a process is left in %s", folder)
 		}
 	}

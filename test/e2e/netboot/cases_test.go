@@ -211,7 +211,7 @@ func TestGRUBFindsTheNodesDisk(t *testing.T) {
 			config := installer.BootDir + "amd64/grub/grub.cfg"
 			script, _ := must(fetch(t.Context(), "amd64")).File(installer.BootDir+"amd64/grub/machine/"+mac,
 				func(net.HardwareAddr) (installer.BootOptions, bool) {
-					return installer.BootOptions{Disk: true, SeedID: own}, true
+					return installer.BootOptions{FromDisk: true, SeedID: own}, true
 				})
 			first := s.image()
 			first.ESP[config] = script

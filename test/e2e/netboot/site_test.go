@@ -49,7 +49,7 @@ func runInside() error {
 			return err
 		}
 	}
-	archive := &debian.Archive{Cache: &download.Cache{Folder: *folder + "/cache"}, Mirror: *mirror}
+	archive := &debian.Archive{Cache: &download.Cache{Dir: *folder + "/cache"}, Mirror: *mirror}
 	if _, err := archive.ExtractFiles(context.Background(), "amd64", "ipxe", ".*kpxe"); err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func runInside() error {
 }
 
 func fetch(ctx context.Context, architecture string) (*installer.NetbootFiles, error) {
-	return installer.Fetch(ctx, &debian.Archive{Cache: &download.Cache{Folder: *folder + "/cache"}, Mirror: *mirror}, architecture)
+	return installer.Fetch(ctx, &debian.Archive{Cache: &download.Cache{Dir: *folder + "/cache"}, Mirror: *mirror}, architecture)
 }
 
 func must[T any](value T, err error) T {

@@ -92,7 +92,7 @@ func New(t *testing.T, packages map[string]map[string]string) *Mirror {
 	m.Sign(fmt.Sprintf("Codename: trixie\nSHA256:\n %x %8d main/binary-amd64/Packages.xz\n", sha256.Sum256(list), len(list)))
 	m.Server = httptest.NewServer(http.FileServerFS(m.Files))
 	t.Cleanup(m.Server.Close)
-	m.Archive = &debian.Archive{Cache: &download.Cache{Folder: t.TempDir()}, Mirror: m.Server.URL + "/",
+	m.Archive = &debian.Archive{Cache: &download.Cache{Dir: t.TempDir()}, Mirror: m.Server.URL + "/",
 		Keyring: filepath.Join(t.TempDir(), "keys.gpg")}
 	var ring bytes.Buffer
 	must(0, cmp.Or(m.key.Serialize(&ring), os.WriteFile(m.Archive.Keyring, ring.Bytes(), 0o600)))

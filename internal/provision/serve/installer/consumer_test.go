@@ -160,7 +160,7 @@ func TestWrittenDisks(t *testing.T) {
 func TestCutAfterEveryPiece(t *testing.T) {
 	j := jobOf(must(open(t, tinyimage.Image{BIOS: true}.Write(t))))
 	target := tinyimage.Sparse(t, 12*mib)
-	for _, j.Reinstall = range []string{"", "request"} {
+	for _, j.ReinstallID = range []string{"", "request"} {
 		p := Decide(j, look(t, target)).Plan
 		for n := range p.pieces {
 			apply(t, p, n, target)
@@ -169,12 +169,12 @@ func TestCutAfterEveryPiece(t *testing.T) {
 				want = "finished /dev/sda"
 			}
 			r, forgotten := look(t, target), j
-			forgotten.Reinstall = ""
+			forgotten.ReinstallID = ""
 			if got, plain := outcome(Decide(j, r)), outcome(Decide(forgotten, r)); got != want || plain != want {
-				t.Errorf("request %q, after piece %d: %s; without the request: %s", j.Reinstall, n, got, plain)
+				t.Errorf("request %q, after piece %d: %s; without the request: %s", j.ReinstallID, n, got, plain)
 			}
 			if bootable := string(part(t, target, 510, 2)) == "\x55\xaa"; bootable != last {
-				t.Errorf("request %q, after piece %d: bootable is %v", j.Reinstall, n, bootable)
+				t.Errorf("request %q, after piece %d: bootable is %v", j.ReinstallID, n, bootable)
 			}
 		}
 	}
@@ -276,7 +276,7 @@ send_report && follow <$WORK/answer; send_report || echo given up`)
 
 func TestScriptWrites(t *testing.T) {
 	j := jobOf(must(open(t, tinyimage.Image{BIOS: true, Root: noise(mib), RootMiB: 20}.Write(t))))
-	j.Reinstall = "request"
+	j.ReinstallID = "request"
 	const size = 48 * mib
 	d := Decide(j, parsed(t, disk("sda", fmt.Sprint("size ", size))))
 	used := func() string {

@@ -19,7 +19,7 @@ func TestReinstallKeepsData(t *testing.T) {
 	first.RootSize, first.Disk = rootSize, sdaByID
 	again := first
 	again.Image = must(open(t, tinyimage.Image{BIOS: true, RootLast: true}.Write(t)))
-	again.Reinstall, again.Seed = "request", noise(2*mib)
+	again.ReinstallID, again.Seed = "request", noise(2*mib)
 	for change, want := range map[string]string{
 		"true":            "erases*",
 		`growpart "$0" 1`: "erases*",
@@ -61,7 +61,7 @@ func TestReinstallKeepsData(t *testing.T) {
 			apply(t, d.Plan, n, target)
 			r := look(t, target)
 			other := again
-			other.RootSize, other.Reinstall = 0, "another"
+			other.RootSize, other.ReinstallID = 0, "another"
 			if got := outcome(Decide(other, r)); !strings.Contains(got, "would move or erase") {
 				t.Errorf("after %s and piece %d, without rootSize: %s", change, n, got)
 			}
@@ -112,7 +112,7 @@ func TestDataOutlastsOtherJobs(t *testing.T) {
 		{"back without rootSize", func(j *Job) { j.RootSize, j.Disk = 0, sdaByID }, moves},
 	} {
 		j := first
-		j.Reinstall = c.name
+		j.ReinstallID = c.name
 		c.change(&j)
 		if got := install(j); !matches(got, c.want) {
 			t.Errorf("%s: %s", c.name, got)
@@ -124,7 +124,7 @@ func TestDataOutlastsOtherJobs(t *testing.T) {
 	// The refusal's way to another size gives an empty partition.
 	tinyimage.Run(t, "sfdisk", "--no-reread", "--no-tell-kernel", "--delete", target, "3")
 	first.RootSize += mib
-	first.Disk, first.Reinstall = sdaByID, "resize"
+	first.Disk, first.ReinstallID = sdaByID, "resize"
 	if got := install(first); !isZero(part(t, target, first.RootSize, mib)) {
 		t.Errorf("the new partition has old contents: %s", got)
 	}

@@ -75,7 +75,7 @@ func TestGuardsOfTheDataPartition(t *testing.T) {
 	}
 	checkGuards(t, func(j *Job) {
 		withRootSize(j)
-		j.Reinstall = "request"
+		j.ReinstallID = "request"
 		j.Disk = sdaByID
 	}, []guardCase{
 		{"only the backup table", whole, eraseHeader, "*is damaged, and may have had muster-data"},
@@ -100,7 +100,7 @@ func TestGuardsOfTheDataPartition(t *testing.T) {
 		}, "erases"},
 		{"the advice to erase", limited, func(j *Job, _ *Disk) {
 			j.Node = "n2"
-			j.Reinstall = ""
+			j.ReinstallID = ""
 		}, "*apart from its partition muster-data"},
 		{"cut off", limited, cutOff, "writes"},
 		{"cut off, and listed", limited, func(j *Job, d *Disk) {
@@ -139,14 +139,14 @@ func TestGuardsOfAReinstall(t *testing.T) {
 	}
 	begun := func(j *Job, _ *Disk) {
 		j.Installed = false
-		j.Begun = true
+		j.InstallStarted = true
 	}
 	byPort := func(j *Job, _ *Disk) { j.Disk = port }
 	selected := func(j *Job, _ *Disk) { j.Selector = &spec.DiskMatcher{MaxSize: 1 << 40} }
 	checkGuards(t, func(j *Job) {
-		j.Reinstall = "request"
+		j.ReinstallID = "request"
 		j.Installed = true
-		j.Known = sdaIdentity
+		j.KnownDisk = sdaIdentity
 	}, []guardCase{
 		{"another machine's system", other, nil, unproven},
 		{"another disk in the port", other, all(byPort, begun), unproven},
@@ -155,7 +155,7 @@ func TestGuardsOfAReinstall(t *testing.T) {
 			clear(d.head[2*sectorSize:])
 			addPartition(d, 2048, 4095)
 		}, unproven},
-		{"no disk was recorded", other, all(byPort, func(j *Job, _ *Disk) { j.Known = DiskIdentity{} }), "erases"},
+		{"no disk was recorded", other, all(byPort, func(j *Job, _ *Disk) { j.KnownDisk = DiskIdentity{} }), "erases"},
 		{"it has no other name", other, all(byPort, func(_ *Job, d *Disk) { d.Links = []string{port} }), "erases"},
 		{"its serial is not unique", other + data("sdb", "xfs", "serial other"), byPort, "erases"},
 		{"named by its ID", other, func(j *Job, _ *Disk) { j.Disk = sdaByID }, "erases"},
@@ -166,7 +166,8 @@ func TestGuardsOfAReinstall(t *testing.T) {
 		{"selected, and a data disk now", data("sda", "xfs"), selected, none},
 		{"selected and mounted", remains, all(selected, func(j *Job, _ *Disk) { j.Mounts = []string{sdaByID} }), "*the spec names it"},
 		{"its system is on a stick", installed("sda", nil) + "removable yes\n", nil, "no fixed disk"},
-		{"begun, without a request", remains, all(begun, func(j *Job, _ *Disk) { j.Reinstall = "" }), "*=> gen serve -reinstall n1 erases"},
+		{"begun, without a request", remains, all(begun, func(j *Job, _ *Disk) { j.ReinstallID = "" }),
+			"*=> gen serve -reinstall n1 erases"},
 		{"a rival in a SAN", disk("sdb") + remains + "shared yes\n", nil, "*take it out, or remove"},
 		{"two systems", remains + data("sdb", "gpt", "holds FS_LABEL_ENC cidata"), nil, "*take it out, or remove"},
 		{"a rival with only the node's GUID", installed("sda", nil) + disk("sdb"), func(j *Job, d *Disk) {
@@ -202,7 +203,7 @@ func TestGuardsOfNotes(t *testing.T) {
 	const kept = "*is not blank"
 	checkGuards(t, func(j *Job) {
 		*j = withOwnInstaller(*j)
-		j.Begun = true
+		j.InstallStarted = true
 	}, []guardCase{
 		{"cut off by the first release", used, noted("begun k8s n1"), "writes*\ninstall\n"},
 		{"finished", used, noted("written k8s n1"), kept},

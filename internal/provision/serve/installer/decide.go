@@ -33,24 +33,24 @@ type Job struct {
 	Seed []byte
 	// Installed says that the node has got its user-data. Without Reinstall it does not get it again.
 	Installed bool
-	// Begun says that a disk has been written for the node, and was not finished.
-	Begun bool
-	// Known is the disk of the last decision that had a plan, was Finished or was Offered. It may be zero.
-	Known DiskIdentity
-	// Reinstall allows erasing a disk. It is a random text that stays the same until a decision is Finished, so that
+	// InstallStarted says that a disk has been written for the node, and was not finished.
+	InstallStarted bool
+	// KnownDisk is the disk of the last decision that had a plan, was Finished or was Offered. It may be zero.
+	KnownDisk DiskIdentity
+	// ReinstallID allows erasing a disk. It is a random text that stays the same until a decision is Finished, so that
 	// one request erases no installation that it has made itself.
-	Reinstall string
+	ReinstallID string
 }
 
 // Refusal says why nothing is written. The machine reports again and again, so it goes on when the cause is gone.
 type Refusal struct {
-	Cause, WayOut string
+	Cause, Fix string
 	// disks get a line each on the console.
 	disks []string
 }
 
 func newRefusal(fix, format string, args ...any) *Refusal {
-	return &Refusal{Cause: fmt.Sprintf(format, args...), WayOut: fix}
+	return &Refusal{Cause: fmt.Sprintf(format, args...), Fix: fix}
 }
 
 // Decision has one of Refusal, Plan and Finished.
@@ -62,9 +62,9 @@ type Decision struct {
 	Disk     Disk
 	// Erases says that Disk is not blank.
 	Erases bool
-	// Offered says that the refusal advises to erase Disk. That advice works once Disk is Job.Known.
-	Offered bool
-	lines   []string
+	// SuggestsErase says that the refusal advises to erase Disk. That advice works once Disk is Job.KnownDisk.
+	SuggestsErase bool
+	lines         []string
 }
 
 // ResponseBody returns the body for the call report.
@@ -74,7 +74,7 @@ func (d Decision) ResponseBody() []byte {
 		for _, disk := range d.Refusal.disks {
 			listed = fmt.Appendln(listed, consoleMessage(disk))
 		}
-		return append(listed, WaitResponse(d.Refusal.Cause+"; "+d.Refusal.WayOut)...)
+		return append(listed, WaitResponse(d.Refusal.Cause+"; "+d.Refusal.Fix)...)
 	}
 	return []byte(strings.Join(d.lines, "\n") + "\nend\n")
 }
@@ -92,11 +92,11 @@ func Decide(j Job, r *Report) Decision {
 	}
 	disks := j.normalizeDisks(r.Disks)
 	for _, d := range disks {
-		if node, request := j.detectInstallation(d); node && (request || j.Reinstall == "") {
+		if node, request := j.detectInstallation(d); node && (request || j.ReinstallID == "") {
 			return newFinishedDecision(j, r, d)
 		}
 	}
-	if j.Installed && j.Reinstall == "" {
+	if j.Installed && j.ReinstallID == "" {
 		return Decision{Refusal: j.refuseInstalledNode(r, disks)}
 	}
 	disk, refusal := j.selectAndCheckDisk(r, disks)
@@ -104,11 +104,11 @@ func Decide(j Job, r *Report) Decision {
 		return Decision{Refusal: refusal}
 	}
 	switch {
-	case disk.isFree(), j.Reinstall != "" && j.isReinstallTarget(disk, disks):
+	case disk.isFree(), j.ReinstallID != "" && j.isReinstallTarget(disk, disks):
 	case j.isReinstallTarget(disk, disks):
 		return Decision{Refusal: j.refuseWithEraseAdvice(disk)}
-	case j.Reinstall == "" && !j.Begun && hasUniqueIdentity(disk, disks) && !j.hasMissingKernelDevice(disks):
-		return Decision{Refusal: j.refuseWithEraseAdvice(disk), Disk: disk, Offered: true}
+	case j.ReinstallID == "" && !j.InstallStarted && hasUniqueIdentity(disk, disks) && !j.hasMissingKernelDevice(disks):
+		return Decision{Refusal: j.refuseWithEraseAdvice(disk), Disk: disk, SuggestsErase: true}
 	default:
 		return Decision{Refusal: j.refuseUnidentifiedDisk(disk)}
 	}

@@ -77,7 +77,7 @@ func installed(name string, change func(*Job)) string {
 func outcome(d Decision) string {
 	switch {
 	case d.Refusal != nil && d.Plan == nil && !d.Finished:
-		return d.Refusal.Cause + " => " + d.Refusal.WayOut
+		return d.Refusal.Cause + " => " + d.Refusal.Fix
 	case d.Finished && d.Plan == nil:
 		return "finished " + d.Disk.Device
 	case d.Plan == nil:
@@ -98,12 +98,12 @@ func TestDecide(t *testing.T) {
 	named := func(name string) func(*Job) { return func(j *Job) { j.Disk = name } }
 	again := func(name string) func(*Job) {
 		return func(j *Job) {
-			j.Disk, j.Reinstall = name, "request"
+			j.Disk, j.ReinstallID = name, "request"
 			j.Installed = true
 		}
 	}
 	known := func(then func(*Job)) func(*Job) {
-		return func(j *Job) { j.Known = DiskIdentity{"sda1", 20 << 30}; then(j) }
+		return func(j *Job) { j.KnownDisk = DiskIdentity{"sda1", 20 << 30}; then(j) }
 	}
 	mounts := func(device string, then func(*Job)) func(*Job) {
 		return func(j *Job) { j.Mounts = []string{device}; then(j) }
@@ -171,7 +171,7 @@ func TestDecide(t *testing.T) {
 			"/dev/sdb * has an earlier installation*"},
 		{"reinstall, cut off", cut("sda") + used("sdb"), again(""), "writes /dev/sda"},
 		{"reinstall, written and not reported", installed("sda", again("")), again(""), "finished /dev/sda"},
-		{"reinstall once more", installed("sda", func(j *Job) { j.Reinstall = "earlier" }), again(""), "erases /dev/sda"},
+		{"reinstall once more", installed("sda", func(j *Job) { j.ReinstallID = "earlier" }), again(""), "erases /dev/sda"},
 		{"reinstalled earlier", installed("sda", again("")), nil, "finished /dev/sda"},
 
 		{"another architecture", "architecture aarch64\n" + disk("sda"), nil, "the machine is arm64, * => write architecture: arm64 *"},

@@ -139,7 +139,7 @@ func (j Job) isReinstallTarget(d Disk, all []Disk) bool {
 	case j.isInstalledOn(d):
 		// The disk's GUID stays when people replace all partitions. They may also have removed only the seed.
 		return j.hasOSRemnants(d) || d.hasESP()
-	case j.Installed || j.Begun:
+	case j.Installed || j.InstallStarted:
 		// The serial stays when the system's disk becomes a data disk.
 		return j.isKnownDisk(d, all) && j.hasOSRemnants(d)
 	}
@@ -149,7 +149,7 @@ func (j Job) isReinstallTarget(d Disk, all []Disk) bool {
 // isReplacementDisk reports whether the spec names a port, in which another disk has taken the place of the system's. People
 // can name that disk by its ID.
 func (j Job) isReplacementDisk(d Disk, all []Disk) bool {
-	replaced := (j.Installed || j.Begun) && j.Known != (DiskIdentity{}) && d.Identity() != j.Known
+	replaced := (j.Installed || j.InstallStarted) && j.KnownDisk != (DiskIdentity{}) && d.Identity() != j.KnownDisk
 	return replaced && byPathLinkPattern.MatchString(j.Disk) && hasUniqueIdentity(d, all) && byIDLinkPattern.MatchString(d.Name())
 }
 
@@ -167,7 +167,7 @@ func (d Disk) hasESP() bool {
 }
 
 func (j Job) isKnownDisk(d Disk, all []Disk) bool {
-	return d.Identity() == j.Known && hasUniqueIdentity(d, all)
+	return d.Identity() == j.KnownDisk && hasUniqueIdentity(d, all)
 }
 
 // hasUniqueIdentity reports whether a disk has an identity, and no other has the same.

@@ -125,8 +125,8 @@ func (m *loopMachine) outcome() string {
 func TestBothScriptsOnRealDisks(t *testing.T) {
 	erase := func(mounts ...string) func(*Job) {
 		return func(j *Job) {
-			j.Reinstall, j.Mounts = "request", mounts
-			j.Known = DiskIdentity{"a", 160 * mib}
+			j.ReinstallID, j.Mounts = "request", mounts
+			j.KnownDisk = DiskIdentity{"a", 160 * mib}
 		}
 	}
 	for _, c := range []struct {
@@ -211,7 +211,7 @@ func TestGuardAroundTheInstaller(t *testing.T) {
 func TestDiskThatWasCutOffAndUsedSince(t *testing.T) {
 	m := newLoopMachine(t, "disk a", "")
 	m.run("before")
-	m.job.Begun, m.job.Known = true, m.decision.Disk.Identity()
+	m.job.InstallStarted, m.job.KnownDisk = true, m.decision.Disk.Identity()
 	m.shell("rm run/muster-guard; mkfs.ext4 -q -F -E nodiscard a; sync a; grep -q 'begun k8s n1' a.raw")
 	if m.run("before") || !matches(m.outcome(), "*is not blank: it has ext4*") {
 		t.Error(m.outcome())
@@ -303,8 +303,8 @@ func TestGuardRestartsWhenGenIsGone(t *testing.T) {
 	if restarts(1000, false) || restarts(1899, true) || !restarts(1900, true) {
 		t.Error("a refused machine does not restart 15 minutes after the last answer")
 	}
-	m.job.Reinstall = "request"
-	m.job.Known = DiskIdentity{"a", 160 * mib}
+	m.job.ReinstallID = "request"
+	m.job.KnownDisk = DiskIdentity{"a", 160 * mib}
 	if restarts(2000, false) || restarts(9000, true) {
 		t.Error("it restarts with a disk that is begun")
 	}

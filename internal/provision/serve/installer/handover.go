@@ -51,7 +51,8 @@ func (j Job) normalizeDisks(disks []Disk) []Disk {
 			disks[i].contentTags = withoutDataPartitionTags(d.contentTags)
 		}
 		request, found := j.parseHandoverNote(d)
-		if found && request == "" && bytes.HasPrefix(d.handoverNote, []byte("begun ")) && j.Begun && j.Known == (DiskIdentity{}) &&
+		if found && request == "" && bytes.HasPrefix(d.handoverNote, []byte("begun ")) && j.InstallStarted &&
+			j.KnownDisk == (DiskIdentity{}) &&
 			d.signature == "" {
 			disks[i].head = inProgressMarker
 		}

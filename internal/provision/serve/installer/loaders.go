@@ -16,8 +16,8 @@ type BootOptions struct {
 	// URL is the base of the script's calls, of letters, digits and ._:/- only. GRUB loads the kernel and the initrds
 	// from the root of the same server.
 	URL string
-	// Disk starts the installed system, and not the installer.
-	Disk bool
+	// FromDisk starts the installed system, and not the installer.
+	FromDisk bool
 	// SeedID is what the function of that name returns for the node.
 	SeedID string
 }
@@ -121,7 +121,7 @@ exit 1
 // takes a truncated download for a whole one, and would start half a kernel if the server had ended meanwhile.
 func (s *NetbootFiles) grubConfig(b BootOptions, mac net.HardwareAddr) string {
 	base, err := url.Parse(b.URL)
-	if b.Disk || err != nil {
+	if b.FromDisk || err != nil {
 		return strings.NewReplacer("{efi}", architectures[s.architecture].efi, "{seed}", b.SeedID).Replace(grubLocalBootConfig)
 	}
 	return fmt.Sprintf(`echo "muster: loading the installer"
@@ -134,7 +134,7 @@ fi
 // pxelinuxConfig loads by TFTP, because only some NICs' ROMs know HTTP. After a failure it tries its default again.
 func (s *NetbootFiles) pxelinuxConfig(b BootOptions, mac net.HardwareAddr) string {
 	const head = "DEFAULT muster\nTIMEOUT 50\nLABEL muster\n"
-	if b.Disk {
+	if b.FromDisk {
 		return "SAY muster: this machine is installed, and starts its disk\n" + head + "LOCALBOOT 0\n"
 	}
 	return "SAY muster: loading the installer\n" + head + "KERNEL linux\nINITRD initrd.gz,muster.cpio\nAPPEND " +

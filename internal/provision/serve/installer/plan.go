@@ -66,7 +66,7 @@ type WritePlan struct {
 // diskGUID says whose installation a disk has: its first half is of the cluster and the node, and the second of the
 // request to reinstall. Later releases have to compute the same.
 func (j Job) diskGUID() []byte {
-	node, request := sha256.Sum256([]byte("muster disk\x00"+j.Cluster+"\x00"+j.Node)), sha256.Sum256([]byte(j.Reinstall))
+	node, request := sha256.Sum256([]byte("muster disk\x00"+j.Cluster+"\x00"+j.Node)), sha256.Sum256([]byte(j.ReinstallID))
 	guid := slices.Concat(node[:8], request[:8])
 	guid[7], guid[8] = guid[7]&0x0f|0x80, guid[8]&0x3f|0x80 // version 8 of RFC 9562
 	return guid
@@ -74,7 +74,7 @@ func (j Job) diskGUID() []byte {
 
 // seedGUID is that of the seed's partition. GRUB finds the node's disk by it, so it is the same for every request.
 func (j Job) seedGUID() []byte {
-	j.Reinstall = ""
+	j.ReinstallID = ""
 	sum := sha256.Sum256(j.diskGUID())
 	return sum[:16]
 }

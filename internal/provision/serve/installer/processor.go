@@ -22,7 +22,7 @@ func (r *Report) CheckProcessor(level string) *Refusal {
 		return nil
 	}
 	return &Refusal{
-		Cause:  fmt.Sprintf("the profile's system needs a processor with %s, and this one lacks %s", level, strings.Join(lacking, ", ")),
-		WayOut: "take another profile, or with -image a build for older processors; give a virtual machine its host's CPU type",
+		Cause: fmt.Sprintf("the profile's system needs a processor with %s, and this one lacks %s", level, strings.Join(lacking, ", ")),
+		Fix:   "take another profile, or with -image a build for older processors; give a virtual machine its host's CPU type",
 	}
 }

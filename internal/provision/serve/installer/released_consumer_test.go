@@ -19,7 +19,7 @@ func TestReinstallKeepsDataOfReleases(t *testing.T) {
 	}
 	job := jobOf(must(open(t, tinyimage.Image{BIOS: true, RootLast: true}.Write(t))))
 	job.RootSize = 16 * mib
-	job.Reinstall = "a later request"
+	job.ReinstallID = "a later request"
 	for _, image := range images {
 		t.Run(filepath.Base(image), func(t *testing.T) {
 			before, _ := look(t, image).Disks[0].findPartition(spec.DataPartition)

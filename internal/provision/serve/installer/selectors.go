@@ -32,7 +32,9 @@ func (j Job) isFirstOfIdenticalDisks(d Disk, free, all []Disk) bool {
 func (j Job) selectDiskBySelectors(fixed, all []Disk) (Disk, *Refusal) {
 	matching := filterDisks(fixed, func(d Disk) bool { return j.Selector == nil || j.Selector.Matches(d.Size, d.kind) })
 	spare := func(d Disk) bool { return d.isFree() && len(j.unassignedMountsMatching(d, all)) == 0 }
-	former := func(d Disk) bool { return (j.Installed || j.Begun) && j.isKnownDisk(d, all) && j.hasOSRemnants(d) }
+	former := func(d Disk) bool {
+		return (j.Installed || j.InstallStarted) && j.isKnownDisk(d, all) && j.hasOSRemnants(d)
+	}
 	surplus := func(d Disk) bool { return j.isFirstOfIdenticalDisks(d, filterDisks(matching, Disk.isFree), all) }
 	refusal := newRefusal("connect a blank disk, correct the selectors, or write a disk's name as disk of "+j.Node,
 		"the selectors leave no blank, fixed disk for the system")

@@ -36,7 +36,7 @@ func TestSelectors(t *testing.T) {
 		{"but not over a volume", "", "nvme", sdaByID, disk("sda", nvme, kept), "*is never written*"},
 	} {
 		j := testJob()
-		j.Disk, j.Known = c.named, sdaIdentity
+		j.Disk, j.KnownDisk = c.named, sdaIdentity
 		if c.system != "" {
 			j.Selector = new(on(c.system).Matcher())
 		}
@@ -45,10 +45,10 @@ func TestSelectors(t *testing.T) {
 			j.Mounts = []string{j.Volumes[0].FstabSource()}
 		}
 		r := parsed(t, c.disks)
-		for _, j.Reinstall = range []string{"", "request"} {
+		for _, j.ReinstallID = range []string{"", "request"} {
 			d := Decide(j, r)
-			if !matches(outcome(d), c.want) || d.Offered {
-				t.Errorf("%s: %s; offered: %t", c.name, outcome(d), d.Offered)
+			if !matches(outcome(d), c.want) || d.SuggestsErase {
+				t.Errorf("%s: %s; offered: %t", c.name, outcome(d), d.SuggestsErase)
 			}
 			if strings.HasPrefix(c.want, "the selectors") && strings.Count(string(d.ResponseBody()), "(size: 21474M, ") != len(r.Disks) {
 				t.Errorf("%s: a disk is not listed:\n%s", c.name, d.ResponseBody())
@@ -82,7 +82,7 @@ func TestRootSize(t *testing.T) {
 		{20 << 30, disk("sda"), "rootSize leaves no room*"},
 	} {
 		j := testJob()
-		j.RootSize, j.Reinstall, j.Disk = c.size, "request", sdaByID
+		j.RootSize, j.ReinstallID, j.Disk = c.size, "request", sdaByID
 		j.Mounts = []string{"PARTLABEL=muster-data", "/dev/data/a"}
 		if got := outcome(Decide(j, parsed(t, c.disks))); !matches(got, c.want) {
 			t.Errorf("with %d: got %s, want %s", c.size, got, c.want)

@@ -41,7 +41,7 @@ func TestBootFiles(t *testing.T) {
 	}
 	file := func(name string) string {
 		data, found := s.File(name, func(mac net.HardwareAddr) (BootOptions, bool) {
-			return BootOptions{URL: "http://10.0.0.1:7480/installer", Disk: mac[5] == 1, SeedID: "its-seed"}, mac[5] < 2
+			return BootOptions{URL: "http://10.0.0.1:7480/installer", FromDisk: mac[5] == 1, SeedID: "its-seed"}, mac[5] < 2
 		})
 		if !found {
 			return "not found"

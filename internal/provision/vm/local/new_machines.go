@@ -32,11 +32,11 @@ func (r *upRun) checkNewMachines(ctx context.Context, rendered renderedSpec) err
 		}
 		// A new machine gets the image of one that exists, which may have come from -image. And the machines that exist
 		// must start whatever a new one lacks. A profile of the user's may name any image.
-		own := r.Start.OwnImage != "" || len(made) > 0 || profiles.IsPath(t.Profile.V)
+		own := r.Start.UserImage != "" || len(made) > 0 || profiles.IsPath(t.Profile.V)
 		fresh.Machines = append(fresh.Machines, online.BootingMachine{Machine: m, CustomImage: own})
 	}
-	if r.Ask == nil || len(fresh.Machines) == 0 {
+	if r.CheckNewMachines == nil || len(fresh.Machines) == 0 {
 		return nil
 	}
-	return r.Ask(ctx, fresh)
+	return r.CheckNewMachines(ctx, fresh)
 }

@@ -22,7 +22,7 @@ func (r *upRun) restoreIfRequested(ctx context.Context) error {
 	if r.Backup == "" && !unfinished {
 		mark, err := r.Project.ReadRestoreMarker() // one that cannot be read is of a restore too
 		if !r.machines.Exists() && (err != nil || mark != (backup.RestoreMarker{})) {
-			r.machines.Say(fmt.Sprintf("%s has a restore of the real cluster, and these machines create an empty one; %s rehearses a "+
+			r.machines.Print(fmt.Sprintf("%s has a restore of the real cluster, and these machines create an empty one; %s rehearses a "+
 				"restore", r.Project.Out, r.machines.Command("up", "-restore", "FILE")))
 		}
 		return nil
@@ -38,7 +38,7 @@ func (r *upRun) restoreIfRequested(ctx context.Context) error {
 		restore.Source = source
 	}
 	if r.machines.Exists() && !unfinished {
-		r.machines.Say("these machines were restored from " + r.Backup + " already")
+		r.machines.Print("these machines were restored from " + r.Backup + " already")
 		return nil
 	}
 	err := r.restoreControlPlanes(ctx, restore)
@@ -74,14 +74,14 @@ func (r *upRun) importBackup(ctx context.Context, begun string) (digest string, 
 		}
 		return begun, nil
 	}
-	r.machines.Say(fmt.Sprintf("%s is good: %s", r.Backup, b))
+	r.machines.Print(fmt.Sprintf("%s is good: %s", r.Backup, b))
 	if _, err := owner.BeginRestore(ctx, r.newRestoreOptions(b, new(renderedSpec))); err != nil {
 		return "", err
 	}
-	r.machines.Say("warning: the virtual cluster gets new CAs, but it has the backup's Secrets and runs its pods. " +
+	r.machines.Print("warning: the virtual cluster gets new CAs, but it has the backup's Secrets and runs its pods. " +
 		"They can change what they reach from this computer, such as databases, DNS and buckets")
 	if !r.RealStorage {
-		r.machines.Say("pods with volumes on NFS, SMB, iSCSI or Ceph do not start; with -real-storage they write to the real volumes")
+		r.machines.Print("pods with volumes on NFS, SMB, iSCSI or Ceph do not start; with -real-storage they write to the real volumes")
 	}
 	for _, text := range b.Addresses {
 		if address, err := netip.ParseAddr(text); err == nil {
@@ -108,7 +108,7 @@ func (r *upRun) newRestoreOptions(b operate.Backup, made *renderedSpec) operate.
 		}
 		return made.result, check(made.result)
 	}
-	return operate.RestoreOptions{Backup: b, Write: write, OnReadyToBoot: func(*generate.Result) {}, Print: r.machines.Say}
+	return operate.RestoreOptions{Backup: b, Write: write, OnReadyToBoot: func(*generate.Result) {}, Print: r.machines.Print}
 }
 
 // restoreControlPlanes boots the control planes, sends them their copy of the backup, and makes room for blank workers.

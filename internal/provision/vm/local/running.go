@@ -36,7 +36,7 @@ func (r RunningCluster) Render(ctx context.Context, problems *problem.List) (*ge
 	}
 	result, _, err := r.Project.RenderLocal(ctx, virtual, problems)
 	for _, notice := range notices.Sorted() {
-		r.Machines.Say(notice.Message)
+		r.Machines.Print(notice.Message)
 	}
 	return result, err
 }

@@ -87,7 +87,7 @@ func WarnIfSecretsShared(machines *vm.Cluster) {
 	if !machines.SharesSecrets() {
 		return
 	}
-	machines.Say(fmt.Sprintf("warning: an older gen created these virtual machines with the real cluster's credentials. Their boot "+
+	machines.Print(fmt.Sprintf("warning: an older gen created these virtual machines with the real cluster's credentials. Their boot "+
 		"configs and backups are valid there, and they use its backup.command and network mounts. For a separate cluster, delete them "+
 		"with their disks and start again: %s && %s", machines.Command("down", "-delete"), machines.Command("up")))
 }

@@ -31,18 +31,18 @@ type UpConfig struct {
 	Backup, Signer string
 	// Options say how messages name commands.
 	Options operate.Options
-	// Find returns the machines of the cluster with a name.
-	Find func(name string) (*vm.Cluster, error)
+	// FindCluster returns the machines of the cluster with a name.
+	FindCluster func(name string) (*vm.Cluster, error)
 	// Report calls render, and shows the problems of the spec.
 	Report func(render func(*problem.List) (*generate.Result, error)) (*generate.Result, error)
-	// NewSecrets is called if the spec had no secrets yet or asked for their fingerprint, and Stored when boot configs
+	// OnNewSecrets is called if the spec had no secrets yet or asked for their fingerprint, and Stored when boot configs
 	// were written into a folder.
-	NewSecrets func(project.SecretsInfo)
-	Stored     func(result *generate.Result, dir string)
-	// Ask is called before new machines are made, if it is set. Its error ends Up.
-	Ask func(context.Context, NewMachines) error
-	// Waiting says how the machines are followed.
-	Waiting func(emulated bool) operate.WaitOptions
+	OnNewSecrets         func(project.SecretsInfo)
+	OnBootConfigsWritten func(result *generate.Result, dir string)
+	// CheckNewMachines is called before new machines are made, if it is set. Its error ends Up.
+	CheckNewMachines func(context.Context, NewMachines) error
+	// WaitOptions says how the machines are followed.
+	WaitOptions func(emulated bool) operate.WaitOptions
 }
 
 // UpResult describes a cluster whose nodes are all Ready.
@@ -133,7 +133,7 @@ func (r *upRun) render(ctx context.Context, mark *backup.RestoreMarker) (made re
 		return result, err
 	})
 	if kept.Fingerprint != "" {
-		r.NewSecrets(kept)
+		r.OnNewSecrets(kept)
 	}
 	return made, err
 }
@@ -162,7 +162,7 @@ func (r *upRun) needsEmulationSettings(cluster *spec.Cluster) bool {
 
 // existingMachines returns the machines that exist. Up reads them again before it changes anything, and reports errors then.
 func (r *upRun) existingMachines() []vm.Machine {
-	machines, err := r.Find(r.cluster.Metadata.Name.V)
+	machines, err := r.FindCluster(r.cluster.Metadata.Name.V)
 	if err != nil {
 		return nil
 	}
@@ -172,7 +172,7 @@ func (r *upRun) existingMachines() []vm.Machine {
 
 // resolveSecrets finds the machines, because a node that is added to those of an earlier release needs their secrets.
 func (r *upRun) resolveSecrets(bundle *secrets.Bundle) (_ *secrets.Bundle, err error) {
-	r.machines, err = r.Find(r.cluster.Metadata.Name.V)
+	r.machines, err = r.FindCluster(r.cluster.Metadata.Name.V)
 	if err != nil {
 		return nil, err
 	}
@@ -184,17 +184,17 @@ func (r *upRun) resolveSecrets(bundle *secrets.Bundle) (_ *secrets.Bundle, err e
 // startMachines makes and starts what is missing, and does not wait for it.
 func (r *upRun) startMachines(ctx context.Context, made renderedSpec, restoring vm.RestoreInfo) (operate.WaitOptions, error) {
 	start := r.Start
-	start.Secrets = r.bundle.Fingerprint()
+	start.SecretsFingerprint = r.bundle.Fingerprint()
 	start.RealAddresses = append(start.RealAddresses, r.realAddresses...)
 	start.RealStorage = r.RealStorage
 	start.Restoring = restoring
-	start.Store = func(dir string) error {
+	start.WriteBootConfigs = func(dir string) error {
 		if err := r.Project.StoreLocal(ctx, made.result, dir); err != nil {
 			return err
 		}
-		r.Stored(made.result, dir)
+		r.OnBootConfigsWritten(made.result, dir)
 		return nil
 	}
 	emulated, err := r.machines.Up(ctx, made.request, start)
-	return r.Waiting(emulated), err
+	return r.WaitOptions(emulated), err
 }

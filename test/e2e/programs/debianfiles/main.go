@@ -34,9 +34,9 @@ func main() {
 		}
 		http.ServeFile(w, r, file)
 	}))
-	cache := &download.Cache{Folder: filepath.Join(folder, "cache")}
+	cache := &download.Cache{Dir: filepath.Join(folder, "cache")}
 	_, err := installer.Fetch(context.Background(), &debian.Archive{Cache: cache, Mirror: recorder.URL}, "amd64")
-	if err := errors.Join(err, os.RemoveAll(cache.Folder)); err != nil {
+	if err := errors.Join(err, os.RemoveAll(cache.Dir)); err != nil {
 		log.Fatal(err)
 	}
 }
