@@ -1,5 +1,6 @@
-// Package download fetches files, and keeps those that a digest has checked. A kept file is named by its digest, and is
-// never changed, because disks of virtual machines rest on it. It must not know what the files are for.
+// Package download fetches files over HTTP, verifies their digests, and caches them. A cached file is named by its
+// digest and is never modified, because it may be the backing file of a VM's disk. The package must not know what the
+// files are for. Start reading at Cache.FetchByDigest.
 package download
 
 import (
@@ -25,30 +26,31 @@ import (
 	"muster/internal/base/urltext"
 )
 
-// CacheDirEnvVar names another folder than the usual one.
+// CacheDirEnvVar is the environment variable that overrides the default cache directory.
 const CacheDirEnvVar = "MUSTER_CACHE"
 
-// Limits, in bytes. The largest index is Debian's list of packages.
+// Size limits of downloads, in bytes. The largest index is Debian's package list.
 const (
 	maxIndexSize = 64 << 20
 	maxFileSize  = 256 << 30
 )
 
-// maxRetries is how often one call takes up a download that broke off, and gets no further.
+// maxRetries is how often one call retries an interrupted download that makes no progress.
 const maxRetries = 10
 
-// retryBackoffStep is what each of these tries waits longer than the one before. Tests shorten it.
+// retryBackoffStep is added to the delay before each further retry. Tests shorten it.
 var retryBackoffStep = 2 * time.Second
 
-// Cache is a folder of downloads. Several goroutines and processes may use it at once.
+// Cache is a directory of downloaded files. It is safe for concurrent use by several goroutines and processes.
 type Cache struct {
 	Dir string
-	// OfflineDir is a folder that takes the place of the network, if it is set. It has each file as HOST/PATH of its URL, or
-	// by its last name.
+	// OfflineDir, if set, is a directory from which files are read instead of from the network. Each file is stored
+	// under the HOST/PATH of its URL, or under its base name.
 	OfflineDir string
-	// Client is DefaultClient if it is not set.
+	// Client makes the HTTP requests. The zero value means DefaultClient.
 	Client Client
-	// Progress is told bytes; all is 0 if it is not known. It may be nil, and so may Notice.
+	// Progress receives the bytes read so far and the total size, which is 0 if unknown. Progress and Notice may be
+	// nil.
 	Progress func(name string, done, all int64)
 	Notice   func(text string)
 
@@ -56,7 +58,7 @@ type Cache struct {
 	lock *flock.Flock
 }
 
-// DefaultCacheDir returns the folder of the user's downloads.
+// DefaultCacheDir returns the current user's download cache directory.
 func DefaultCacheDir() (string, error) {
 	if dir := os.Getenv(CacheDirEnvVar); dir != "" {
 		return filepath.Abs(dir)
@@ -68,8 +70,8 @@ func DefaultCacheDir() (string, error) {
 	return filepath.Join(dir, "muster"), nil
 }
 
-// FetchIndex returns a small file that changes, such as a list of checksums. If its server does not answer, Index says so
-// and returns the last copy.
+// FetchIndex downloads a small file whose contents change over time, such as a checksum list. If the server is
+// unreachable, FetchIndex reports a notice and returns the last cached copy.
 func (c *Cache) FetchIndex(ctx context.Context, address string) ([]byte, error) {
 	kept := c.indexPath(address)
 	data, err := c.downloadIndex(ctx, address)
@@ -103,8 +105,8 @@ func (c *Cache) downloadIndex(ctx context.Context, address string) ([]byte, erro
 	return data, err
 }
 
-// FetchByDigest returns the path of the file with a SHA-256 or SHA-512 digest, and fetches it if it is not there. What has come
-// stays for the next call, unless the digest is wrong.
+// FetchByDigest returns the path of the cached file with the given SHA-256 or SHA-512 digest, and downloads the file
+// if it is missing. A partial download is kept for the next call, unless the digest is wrong.
 func (c *Cache) FetchByDigest(ctx context.Context, address, digest string) (string, error) {
 	digest = strings.ToLower(digest)
 	if newHashForDigest(digest) == nil {
@@ -119,7 +121,8 @@ func (c *Cache) FetchByDigest(ctx context.Context, address, digest string) (stri
 			if err = c.verifyDigest(ctx, part, URLBaseName(address), digest); !errors.Is(err, errDigestMismatch) {
 				return err
 			}
-			// What came before the break may be of an earlier file with this URL, or may have been lost in a power cut.
+			// The resumed part may belong to an older file at this URL, or may have been corrupted by a power cut, so
+			// start over.
 			if errEmpty := part.Truncate(0); errEmpty != nil || !resumed || try >= maxRetries {
 				return errors.Join(err, errEmpty)
 			}
@@ -134,16 +137,19 @@ func (c *Cache) FetchByDigest(ctx context.Context, address, digest string) (stri
 	return path, nil
 }
 
-// originForURL returns Entry.Origin for a URL. A file from a folder cannot be fetched again once that has gone.
+// originForURL returns the CacheEntry.Origin of a download. With OfflineDir the origin is a local path, because the
+// file cannot be fetched again once that directory is gone.
 func (c *Cache) originForURL(address string) string {
 	if c.OfflineDir == "" {
 		return URLBaseName(address)
 	}
-	path, _ := filepath.Abs(filepath.Join(c.OfflineDir, URLBaseName(address))) // an empty origin keeps the file too
+	// on error the origin is empty, which also prevents pruning.
+	path, _ := filepath.Abs(filepath.Join(c.OfflineDir, URLBaseName(address)))
 	return path
 }
 
-// downloadWithRetries is fetch, which outlasts an outage once the download has begun. Without any network it fails at once.
+// downloadWithRetries calls resumeDownload, and retries through an outage once the download has started. If the first
+// attempt cannot reach the server, it fails immediately.
 func (c *Cache) downloadWithRetries(ctx context.Context, part *os.File, address string) (resumed bool, err error) {
 	resumed, err = c.resumeDownload(ctx, part, address)
 	if !errors.As(err, new(interruptedError)) {
@@ -172,7 +178,7 @@ func (c *Cache) downloadWithRetries(ctx context.Context, part *os.File, address 
 	return resumed, err
 }
 
-// resumeDownload adds what a part lacks, and reports whether it kept bytes that were there.
+// resumeDownload appends the missing bytes to a partial file, and reports whether the existing bytes were kept.
 func (c *Cache) resumeDownload(ctx context.Context, part *os.File, address string) (resumed bool, err error) {
 	info, err := part.Stat()
 	if err != nil {
@@ -186,7 +192,8 @@ func (c *Cache) resumeDownload(ctx context.Context, part *os.File, address strin
 	return from > 0, writeSparse(part, from, c.newProgressReader(ctx, body, URLBaseName(address), from, size))
 }
 
-// openURL returns a file from the network or from the folder in its place, with the place of its first byte and its size.
+// openURL opens a file on the network or in OfflineDir. It returns the body, the offset at which the body starts, and
+// the size of the whole file.
 func (c *Cache) openURL(ctx context.Context, r Request) (body io.ReadCloser, from, size int64, err error) {
 	if c.OfflineDir == "" {
 		client := c.Client
@@ -235,7 +242,8 @@ func (c *Cache) computeDigest(ctx context.Context, file *os.File, name string, s
 	return hex.EncodeToString(sum.Sum(nil)), err
 }
 
-// newHashForDigest returns nil if the text is no digest.
+// newHashForDigest returns a SHA-256 or SHA-512 hash, depending on the length of a hex digest, or nil if the digest is
+// invalid.
 func newHashForDigest(digest string) hash.Hash {
 	switch sum, err := hex.DecodeString(digest); {
 	case err == nil && len(sum) == sha256.Size:
@@ -246,8 +254,9 @@ func newHashForDigest(digest string) hash.Hash {
 	return nil
 }
 
-// ensureCached returns the path of a kept file. If it is missing, fill completes its part, which an earlier call may have begun.
-// One caller at a time does that, and the file gets its name when it is whole and on the disk.
+// ensureCached returns the path of the cached file with the given key. If the file is missing, it calls fill to
+// complete the partial file, which an earlier call may have started. A lock admits one caller at a time. The file gets
+// its final name only when it is complete and synced to disk.
 func (c *Cache) ensureCached(ctx context.Context, key, name string, fill func(part *os.File) error) (string, error) {
 	if err := c.acquireSharedLock(ctx); err != nil {
 		return "", err
@@ -272,7 +281,7 @@ func (c *Cache) ensureCached(ctx context.Context, key, name string, fill func(pa
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 		return path, err
 	}
-	_ = os.Chmod(partial, 0o600) // a run may have been killed just before the rename
+	_ = os.Chmod(partial, 0o600) // the file is read-only if a run was killed just before the rename
 	part, err := os.OpenFile(partial, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return "", err
@@ -283,12 +292,12 @@ func (c *Cache) ensureCached(ctx context.Context, key, name string, fill func(pa
 		return path, commitPartialFile(partial, path, name)
 	}
 	if info, errStat := os.Stat(partial); errStat == nil && info.Size() == 0 {
-		_ = os.Remove(partial) // it only takes no room
+		_ = os.Remove(partial) // an empty file that stays behind uses no space
 	}
 	return "", err
 }
 
-// commitPartialFile gives a whole part its name.
+// commitPartialFile records the origin of a completed download, and renames the file to its final path.
 func commitPartialFile(partial, path, origin string) error {
 	if !strings.HasSuffix(path, unpackedSuffix) {
 		if err := durable.Replace(filepath.Join(metadataDir(path), originFileName), []byte(origin)); err != nil {
@@ -298,7 +307,7 @@ func commitPartialFile(partial, path, origin string) error {
 	return durable.Rename(partial, path)
 }
 
-// fillAndSync fills a part, and leaves it read-only on the disk.
+// fillAndSync calls fill on a partial file, then makes the file read-only and syncs it to disk.
 func fillAndSync(part *os.File, fill func(part *os.File) error) error {
 	if err := fill(part); err != nil {
 		return err

@@ -14,18 +14,18 @@ import (
 	"muster/internal/decode"
 )
 
-// Source is a file whose publisher may replace it.
+// Source describes a file to download whose contents upstream may replace at any time.
 type Source struct {
-	// URL may have * in its last name, for a version that the list of checksums fills in.
+	// URL may contain * in its base name, as a wildcard for a version. The checksum list supplies the actual name.
 	URL string
-	// Checksums is the URL of a list of checksums: the output of sha256sum or sha512sum, with or without --tag, or
-	// the stream metadata of Fedora CoreOS, which has the whole URL too.
+	// Checksums is the URL of a checksum list: either the output of sha256sum or sha512sum, with or without --tag, or
+	// Fedora CoreOS stream metadata, which also contains the file's full URL.
 	Checksums string
-	// SHA256 takes the place of that list.
+	// SHA256, if set, is used instead of the checksum list.
 	SHA256 string
 }
 
-// FetchSource returns the path of what a source has today, and the file's own name.
+// FetchSource downloads the current version of a source, and returns its path in the cache and its upstream file name.
 func (c *Cache) FetchSource(ctx context.Context, s Source) (path, name string, err error) {
 	found := checksumEntry{url: s.URL, digest: s.SHA256}
 	if s.SHA256 == "" {
@@ -41,7 +41,7 @@ func (c *Cache) FetchSource(ctx context.Context, s Source) (path, name string, e
 	return path, URLBaseName(found.url), err
 }
 
-// checksumEntry is one file of a list. Only stream metadata has its URL.
+// checksumEntry is one file in a checksum list. url is set only for Fedora CoreOS stream metadata.
 type checksumEntry struct{ name, url, digest string }
 
 func (s Source) findChecksumEntry(list []byte) (checksumEntry, error) {
@@ -50,8 +50,9 @@ func (s Source) findChecksumEntry(list []byte) (checksumEntry, error) {
 	all := parseChecksumList(list)
 	found := map[string]checksumEntry{}
 	for name, l := range all {
-		matches, _ := path.Match(strings.NewReplacer(`[`, `\[`, `?`, `\?`, `\`, `\\`).Replace(pattern), name) // that is well formed
-		// The list of a single file may call "latest" by its version.
+		// The escaped pattern is always valid.
+		matches, _ := path.Match(strings.NewReplacer(`[`, `\[`, `?`, `\?`, `\`, `\\`).Replace(pattern), name)
+		// A single-file checksum list may use the versioned name of a file that the URL calls "latest".
 		if matches || (!wild && len(all) == 1 && strings.HasPrefix(s.Checksums, s.URL+".")) {
 			found[name] = l
 		}
@@ -80,7 +81,8 @@ var (
 	taggedChecksumLinePattern = regexp.MustCompile(`^SHA2?-?(?:256|512) ?\((.+)\) ?= ?([0-9a-fA-F]+)$`)
 )
 
-// parseChecksumList returns the files of a list by their last names. It passes over other digests, comments and signatures.
+// parseChecksumList returns the entries of a checksum list by base name. It skips unsupported digests, comments and
+// signatures.
 func parseChecksumList(list []byte) map[string]checksumEntry {
 	all := map[string]checksumEntry{}
 	add := func(l checksumEntry) {

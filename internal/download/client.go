@@ -14,28 +14,30 @@ import (
 	"time"
 )
 
-// Client asks web servers, through the proxy of the environment. It gives up on a server that stalls.
+// Client is an HTTP client that uses the proxy from the environment, and aborts downloads that stall.
 type Client struct {
-	// Timeout is how long a server may take until it answers, and for each Least bytes of a file.
+	// Timeout is how long a server may take to respond, and then to send each further MinBytesPerTimeout bytes.
 	Timeout            time.Duration
 	MinBytesPerTimeout int
 }
 
-// DefaultClient gives up below 1,000 bytes a second, as machines do.
+// DefaultClient aborts downloads that are slower than 1,000 bytes per second, the same limit that machines use.
 var DefaultClient = Client{Timeout: 30 * time.Second, MinBytesPerTimeout: 30_000}
 
-// Request is what a Client asks for.
+// Request describes a file for Client.Open to download.
 type Request struct {
 	URL string
-	// Offset is the first byte that is wanted. The server may send the whole file nevertheless.
+	// Offset is the first byte to request. The server may ignore it and send the whole file.
 	Offset int64
-	// HasDigest is true if a digest will check the file. Otherwise a download that began with TLS has to stay on TLS.
+	// HasDigest is true if the caller will verify the file's digest. Otherwise redirects from HTTPS to HTTP are
+	// refused.
 	HasDigest bool
 }
 
-// Body is the answer to a Request. The caller closes it.
+// Body is the response body of a Request. The caller must close it.
 type Body struct {
-	// Offset is the place of its first byte in the file. Size is that of the whole file, or 0 if the server does not say it.
+	// Offset is the position in the file at which the body starts. Size is the size of the whole file, or 0 if
+	// unknown.
 	Offset, Size int64
 
 	ctx             context.Context
@@ -50,15 +52,16 @@ type Body struct {
 var (
 	errRedirect = errors.New("the server redirects")
 	errStalled  = errors.New("the download stalled")
-	// errNoAnswer is also for a server that is out of order.
+	// errNoAnswer means that the server is unreachable, or responds with a 5xx status.
 	errNoAnswer = errors.New("no answer")
 )
 
-// Open returns the file at a URL. Its errors do not repeat the URL, which may have a password.
+// Open starts downloading the file at a URL. Its errors omit the URL, which may contain a password.
 func (c Client) Open(outer context.Context, r Request) (*Body, error) {
 	transport := &http.Transport{
 		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: c.Timeout}).DialContext, TLSHandshakeTimeout: c.Timeout,
-		ResponseHeaderTimeout: c.Timeout, DisableKeepAlives: true, DisableCompression: true, // a digest is that of the file as it is sent
+		// The digest covers the file's bytes as they are sent.
+		ResponseHeaderTimeout: c.Timeout, DisableKeepAlives: true, DisableCompression: true,
 	}
 	ctx, cancel := context.WithCancelCause(outer)
 	response, err := sendRequest(ctx, &http.Client{Transport: transport, CheckRedirect: r.checkRedirect}, r)
@@ -70,7 +73,7 @@ func (c Client) Open(outer context.Context, r Request) (*Body, error) {
 		stallTimer: time.AfterFunc(c.Timeout, func() { cancel(errStalled) })}
 	b.release = func() {
 		b.stallTimer.Stop()
-		_ = response.Body.Close() // it was only read
+		_ = response.Body.Close() // closing a response body cannot lose data
 		cancel(nil)
 	}
 	kind, _, _ := mime.ParseMediaType(response.Header.Get("Content-Type"))
@@ -100,16 +103,16 @@ func (c Client) Open(outer context.Context, r Request) (*Body, error) {
 	return nil, err
 }
 
-// serverUnavailableError is the status of a server, or of a proxy, that cannot answer now.
+// serverUnavailableError is the 5xx HTTP status of a server or proxy. It matches errNoAnswer.
 type serverUnavailableError string
 
 func (s serverUnavailableError) Error() string      { return "the server answers " + string(s) }
 func (serverUnavailableError) Is(target error) bool { return target == errNoAnswer }
 
-// ErrNotFound is the cause if a server says that it does not have a file.
+// ErrNotFound matches the error for a file that the server does not have (HTTP 404 or 410).
 var ErrNotFound = errors.New("the server does not have the file")
 
-// notFoundError is the status of such a server.
+// notFoundError is the HTTP status 404 or 410. It matches ErrNotFound.
 type notFoundError string
 
 func (s notFoundError) Error() string      { return "the server answers " + string(s) }
@@ -124,7 +127,7 @@ func sendRequest(ctx context.Context, client *http.Client, r Request) (*http.Res
 		request.Header.Set("Range", fmt.Sprintf("bytes=%d-", r.Offset))
 	}
 	response, err := client.Do(request)
-	if outer := new(url.Error); errors.As(err, &outer) { // it repeats the address
+	if outer := new(url.Error); errors.As(err, &outer) { // url.Error includes the URL, which may contain a password
 		err = outer.Err
 	}
 	if err != nil && !errors.Is(err, errRedirect) {
@@ -159,16 +162,16 @@ func (b *Body) Read(p []byte) (int, error) {
 	return n, interruptedError{fmt.Errorf("only %d bytes came: %w", b.Offset+b.bytesRead, err)}
 }
 
-// interruptedError is the error of a download that has begun.
+// interruptedError wraps an error that occurred after a download had started.
 type interruptedError struct{ error }
 
-// Close ends the download.
+// Close aborts the download and releases its connection.
 func (b *Body) Close() error {
 	b.release()
 	return nil
 }
 
-// URLBaseName returns the last name in the path of a URL.
+// URLBaseName returns the last element of a URL's path.
 func URLBaseName(address string) string {
 	if u, err := url.Parse(address); err == nil {
 		address = u.Path

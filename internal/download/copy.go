@@ -16,7 +16,8 @@ import (
 	"github.com/ulikunitz/xz"
 )
 
-// ImportFile returns the path of a copy of the user's file, which stays as it is when that file changes.
+// ImportFile copies a local file into the cache, and returns the path of the copy. Later changes to the original do
+// not affect the copy.
 func (c *Cache) ImportFile(ctx context.Context, name string) (string, error) {
 	file, size, err := openRegularFile(name)
 	if err != nil {
@@ -44,7 +45,7 @@ func (c *Cache) ImportFile(ctx context.Context, name string) (string, error) {
 	})
 }
 
-// decompressors are known by the first bytes of their files.
+// decompressors lists the supported compression formats with their magic bytes.
 var decompressors = []struct {
 	magic string
 	open  func(io.Reader) (io.Reader, error)
@@ -54,7 +55,8 @@ var decompressors = []struct {
 	{"BZh", func(r io.Reader) (io.Reader, error) { return bzip2.NewReader(r), nil }},
 }
 
-// Decompress returns the path of what a kept file of xz, gzip or bzip2 holds. Of any other file it returns its own path.
+// Decompress decompresses a cached xz, gzip or bzip2 file into the cache, and returns the path of the result. For any
+// other file it returns path unchanged.
 func (c *Cache) Decompress(ctx context.Context, path string) (string, error) {
 	file, size, err := openRegularFile(path)
 	if err != nil {
@@ -83,7 +85,7 @@ func (c *Cache) Decompress(ctx context.Context, path string) (string, error) {
 	return path, nil
 }
 
-// truncateOnError empties a part after an error, if no later run can go on with it.
+// truncateOnError empties a partial file if err is not nil. It is for files that a later run cannot resume.
 func truncateOnError(part *os.File, err error) error {
 	if err != nil {
 		return errors.Join(err, part.Truncate(0))
@@ -91,7 +93,8 @@ func truncateOnError(part *os.File, err error) error {
 	return nil
 }
 
-// openRegularFile looks before it opens, because opening a pipe would wait.
+// openRegularFile opens a regular file and returns its size. It checks the file type first, because opening a pipe
+// would block.
 func openRegularFile(name string) (*os.File, int64, error) {
 	info, err := os.Stat(name)
 	if err != nil {
@@ -104,8 +107,8 @@ func openRegularFile(name string) (*os.File, int64, error) {
 	return file, info.Size(), err
 }
 
-// writeSparse replaces the end of a file. Zeros become holes, because a raw image is mostly empty. After an error the file
-// ends with the last byte that came.
+// writeSparse replaces a file's contents from an offset onwards. Blocks of zeros become holes, because a raw image is
+// mostly empty. After a read error, the file ends at the last byte that was received.
 func writeSparse(file *os.File, at int64, from io.Reader) error {
 	if err := file.Truncate(at); err != nil {
 		return err
@@ -129,7 +132,7 @@ func writeSparse(file *os.File, at int64, from io.Reader) error {
 	return truncateOnError(file, fmt.Errorf("it is larger than %d GiB", maxFileSize>>30))
 }
 
-// newProgressReader reports the progress of reading, and ends it with ctx.
+// newProgressReader wraps a reader so that it calls Cache.Progress, and fails when ctx is canceled.
 func (c *Cache) newProgressReader(ctx context.Context, from io.Reader, name string, done, all int64) io.Reader {
 	return readerFunc(func(p []byte) (int, error) {
 		if err := ctx.Err(); err != nil {

@@ -8,28 +8,30 @@ import (
 	"muster/internal/base/durable"
 )
 
-// lastDownload is the last file of a source that has arrived.
+// lastDownload records the most recent successful download of a Source.
 type lastDownload struct{ Name, Digest string }
 
-// FetchSourceWithFallback is Get for a file that is of use without the others of its release. If today's does not arrive, it says
-// so and returns the last one that did.
+// FetchSourceWithFallback is like FetchSource, but if the download fails, it reports a notice and returns the last
+// version that was downloaded. Use it only for a file that does not have to match other files of its release.
 func (c *Cache) FetchSourceWithFallback(ctx context.Context, s Source) (path, name string, err error) {
-	if s.SHA256 != "" || c.OfflineDir != "" { // people have chosen the file
+	if s.SHA256 != "" || c.OfflineDir != "" { // the user chose a specific file, so there is no fallback
 		return c.FetchSource(ctx, s)
 	}
 	record := filepath.Join(c.Dir, "last", sha256Hex(s.URL+"\n"+s.Checksums))
 	var last lastDownload
-	_ = durable.ReadJSON(record, &last) // without it there is no last file
+	_ = durable.ReadJSON(record, &last) // an unreadable record means that there is no fallback
 
-	// Earlier releases wrote no record, and Get replaces their list.
+	// Earlier releases of gen wrote no record. Derive one from the cached checksum list, before FetchSource replaces
+	// that list.
 	list, _ := os.ReadFile(c.indexPath(s.Checksums))
 	if found, err := s.findChecksumEntry(list); err == nil && last.Digest == "" && c.Has(found.digest) {
 		last = lastDownload{URLBaseName(found.url), found.digest}
-		_ = durable.WriteJSON(record, last) // a cache that is full or read-only still has the file
+		_ = durable.WriteJSON(record, last) // a full or read-only cache can still supply the file
 	}
 	path, name, err = c.FetchSource(ctx, s)
 	if err == nil {
-		_ = durable.WriteJSON(record, lastDownload{name, filepath.Base(path)}) // likewise
+		// The download succeeded even if it cannot be recorded.
+		_ = durable.WriteJSON(record, lastDownload{name, filepath.Base(path)})
 		return path, name, nil
 	}
 	if ctx.Err() != nil || last.Digest == "" || !c.Has(last.Digest) {

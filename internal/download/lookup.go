@@ -9,19 +9,19 @@ import (
 	"strings"
 )
 
-// Has reports whether File returns the file with a digest without fetching it.
+// Has reports whether the file with the given digest is in the cache.
 func (c *Cache) Has(digest string) bool {
 	_, err := os.Stat(filepath.Join(c.Dir, "files", strings.ToLower(digest)))
 	return err == nil
 }
 
-// CachedIndex is the last copy of a file of Index. Its URL is not known.
+// CachedIndex is the last cached copy of a file from FetchIndex. The cache does not record its URL.
 type CachedIndex struct {
 	Path string
 	fs.FileInfo
 }
 
-// ListIndexes returns the copies of all indexes, the newest first.
+// ListIndexes returns all cached indexes, newest first.
 func (c *Cache) ListIndexes() ([]CachedIndex, error) {
 	dir := filepath.Join(c.Dir, "indexes")
 	entries, err := os.ReadDir(dir)
@@ -30,7 +30,7 @@ func (c *Cache) ListIndexes() ([]CachedIndex, error) {
 	}
 	var all []CachedIndex
 	for _, entry := range entries {
-		if strings.HasPrefix(entry.Name(), ".") { // another run is writing it
+		if strings.HasPrefix(entry.Name(), ".") { // a temporary file that another run is still writing
 			continue
 		}
 		info, err := entry.Info()

@@ -16,7 +16,8 @@ import (
 	"muster/internal/base/durable"
 )
 
-// The folder notes/DIGEST says where a kept file came from, and has a file for each symbolic link to it.
+// File names in the cache. The metadata directory notes/DIGEST records the origin of a cached file, and has one file
+// for each symlink to the cached file.
 const (
 	originFileName = "origin"
 	linkFilePrefix = "link-"
@@ -24,14 +25,14 @@ const (
 	unpackedSuffix = ".unpacked"
 )
 
-// metadataDir takes the path of a kept file.
+// metadataDir returns the metadata directory of the cached file at path.
 func metadataDir(path string) string {
 	return filepath.Join(path, "../../notes", strings.TrimSuffix(filepath.Base(path), unpackedSuffix))
 }
 
-// RegisterSymlink records that a symbolic link leads to a kept file, which the file itself does not show.
+// RegisterSymlink records that a symlink points to a cached file, because the file system does not track that.
 func RegisterSymlink(path, link string) error {
-	if filepath.Base(filepath.Dir(path)) != "files" { // it is in no cache
+	if filepath.Base(filepath.Dir(path)) != "files" { // the file is not in a cache
 		return nil
 	}
 	return durable.Replace(filepath.Join(metadataDir(path), linkFilePrefix+sha256Hex(link)), []byte(link))
@@ -39,14 +40,14 @@ func RegisterSymlink(path, link string) error {
 
 // UnregisterSymlink undoes RegisterSymlink.
 func UnregisterSymlink(path, link string) {
-	_ = os.Remove(filepath.Join(metadataDir(path), linkFilePrefix+sha256Hex(link))) // a note that stays only keeps the file
+	_ = os.Remove(filepath.Join(metadataDir(path), linkFilePrefix+sha256Hex(link))) // a leftover record only prevents pruning
 }
 
 func (c *Cache) newLock() *flock.Flock {
 	return flock.New(filepath.Join(c.Dir, "lock"), flock.SetPermissions(0o644))
 }
 
-// acquireSharedLock keeps other runs from removing files until Close.
+// acquireSharedLock prevents other runs from removing cached files until Close is called.
 func (c *Cache) acquireSharedLock(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -58,24 +59,25 @@ func (c *Cache) acquireSharedLock(ctx context.Context) error {
 	}
 	lock := c.newLock()
 	_, err := lock.TryRLockContext(ctx, 100*time.Millisecond)
-	if err != nil && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, syscall.EROFS) { // a cache may be read-only
+	// A read-only cache is used without the lock.
+	if err != nil && !errors.Is(err, fs.ErrPermission) && !errors.Is(err, syscall.EROFS) {
 		return err
 	}
 	c.lock = lock
 	return nil
 }
 
-// Close says that the paths which this Cache has returned are no longer needed.
+// Close releases the cache's shared lock. Other runs may then remove the files whose paths this Cache has returned.
 func (c *Cache) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.lock != nil {
-		_ = c.lock.Close() // nothing was written
+		_ = c.lock.Close() // the lock file has no data to lose
 		c.lock = nil
 	}
 }
 
-// WithExclusiveLock calls do while no other run uses the cache, and fails if one does.
+// WithExclusiveLock calls do while holding the cache's exclusive lock. It fails if another run is using the cache.
 func (c *Cache) WithExclusiveLock(do func() error) error {
 	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
 		return err
@@ -92,19 +94,20 @@ func (c *Cache) WithExclusiveLock(do func() error) error {
 	return do()
 }
 
-// CacheEntry is all that the cache has of one digest.
+// CacheEntry lists all files and metadata that the cache stores for one digest.
 type CacheEntry struct {
 	Digest string
-	// Origin is the name of a download, or the absolute path of the user's file. It is empty if the file is not whole,
-	// or is from an earlier release, which noted no links either.
+	// Origin is the base name of a download, or the absolute path of a local file. It is empty if the file is
+	// incomplete, or was cached by an earlier release of gen. Those releases did not record symlinks either.
 	Origin string
-	// Files are the whole file and what was unpacked from it. Parts are unfinished ones.
+	// Files are the paths of the complete file and its decompressed copy. PartialFiles are the paths of incomplete
+	// files.
 	Files, PartialFiles []string
-	// Links are those of RegisterSymlink.
+	// Links are the symlinks that RegisterSymlink has recorded.
 	Links []string
 }
 
-// Entries returns the cache's own files, and none of another name.
+// Entries lists the contents of the cache. It ignores files that are not named by a digest.
 func (c *Cache) Entries() (all []*CacheEntry, err error) {
 	byDigest := map[string]*CacheEntry{}
 	for _, dir := range []string{"files", "partial"} {
@@ -158,7 +161,7 @@ func (e *CacheEntry) readMetadata(dir string) error {
 	return nil
 }
 
-// Remove deletes an entry. It is for the function that Alone calls.
+// Remove deletes an entry's files and metadata. Call it only inside WithExclusiveLock.
 func (c *Cache) Remove(e *CacheEntry) error {
 	for _, path := range append(e.PartialFiles, e.Files...) {
 		if err := os.Remove(path); err != nil {
