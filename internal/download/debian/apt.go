@@ -11,13 +11,15 @@ import (
 	"strings"
 )
 
-// AptConfigDir has the settings of this computer's apt.
+// AptConfigDir is the host's apt configuration directory.
 const AptConfigDir = "/etc/apt"
 
-// AptTemplatePath describes Debian's archive for add-apt-repository. Ubuntu has it too, in the package python-apt-common.
+// AptTemplatePath is the file that describes Debian's archive for add-apt-repository. Ubuntu also ships it, in the
+// package python-apt-common.
 const AptTemplatePath = "/usr/share/python-apt/templates/Debian.info"
 
-// readTemplateMirror returns the first URL of Debian's main archive in such a file, if there is one.
+// readTemplateMirror returns the first URL of Debian's main archive in an add-apt-repository template, if there is
+// one.
 func readTemplateMirror(file string) ([]string, error) {
 	lines, err := readUncommentedLines(file)
 	for _, line := range lines {
@@ -32,8 +34,8 @@ func readTemplateMirror(file string) ([]string, error) {
 // aptSource is an entry of sources.list(5).
 type aptSource struct{ uris, suites, components []string }
 
-// findAptMirrors returns the URLs in the sources of apt that look like Debian's archive, the likeliest first. Only the
-// signature proves that one is. The error names the files that could not be read.
+// findAptMirrors returns the URLs in the host's apt sources that look like Debian mirrors, most likely first. Only a
+// valid signature proves that a URL is a Debian mirror. The error lists the files that could not be read.
 func findAptMirrors(dir string) (mirrors []string, errRead error) {
 	if dir == "" {
 		return nil, nil
@@ -60,7 +62,7 @@ func findAptMirrors(dir string) (mirrors []string, errRead error) {
 			}
 		}
 	}
-	// Debian's mirrors have the archive at /debian, and others mostly have theirs below a folder.
+	// Prefer URLs with the path /debian: Debian's mirrors use it, while most third-party archives have a longer path.
 	slices.SortStableFunc(mirrors, func(a, b string) int { return cmp.Compare(mirrorRank(a), mirrorRank(b)) })
 	return mirrors, errRead
 }
@@ -73,14 +75,14 @@ func mirrorRank(mirror string) int {
 	return 1
 }
 
-// readUncommentedLines returns the lines of a file without comments. A file that is not there has none.
+// readUncommentedLines returns the lines of a file with comments removed. A missing file has no lines.
 func readUncommentedLines(file string) (lines []string, err error) {
 	data, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	for line := range strings.Lines(strings.TrimPrefix(string(data), "\ufeff")) {
-		if strings.HasPrefix(line, "#") { // it ends no stanza
+		if strings.HasPrefix(line, "#") { // drop the whole line, because an empty line would end a deb822 stanza
 			continue
 		}
 		line, _, _ = strings.Cut(line, "#")
@@ -101,7 +103,7 @@ func readAptSources(file string) ([]aptSource, error) {
 	return parseDeb822Sources(lines), err
 }
 
-// parseOneLineSources reads: deb [OPTIONS] URI SUITE COMPONENT...
+// parseOneLineSources parses lines of the form: deb [OPTIONS] URI SUITE COMPONENT...
 func parseOneLineSources(lines []string) (sources []aptSource) {
 	for _, line := range lines {
 		words := strings.Fields(line)
@@ -143,7 +145,8 @@ func parseDeb822Sources(lines []string) (sources []aptSource) {
 
 var codenames = []string{"buster", "bullseye", "bookworm", suite, "forky", "duke", "sid"}
 
-// candidateMirrors returns the URLs of a source that can be Debian's archive. Many other archives have a suite "stable" too.
+// candidateMirrors returns the source's URLs that may be Debian mirrors. The suite name "stable" is no evidence,
+// because many third-party archives use it too.
 func (s aptSource) candidateMirrors() (mirrors []string, errRead error) {
 	if !slices.Contains(s.components, "main") {
 		return nil, nil
@@ -163,7 +166,7 @@ func (s aptSource) candidateMirrors() (mirrors []string, errRead error) {
 	return mirrors, errRead
 }
 
-// expandMirrorList returns the URI itself, or the URIs in the list of apt-transport-mirror(1) that it names.
+// expandMirrorList returns the URIs in the apt-transport-mirror(1) list that uri refers to, or else uri itself.
 func expandMirrorList(uri string) (uris []string, err error) {
 	file, isList := strings.CutPrefix(uri, "mirror+file:")
 	if !isList {

@@ -1,5 +1,6 @@
-// Package debian gets files out of the packages of Debian 13. It trusts them as apt does: the archive's keys sign
-// InRelease, which has the digest of the list of packages, which has the digest of each package.
+// Package debian downloads Debian 13 packages and extracts files from them. It verifies packages as apt does: the
+// archive's keys sign InRelease, InRelease has the digest of the package list, and the package list has the digest of
+// each package. Start reading at Archive.ExtractFiles.
 package debian
 
 import (
@@ -30,27 +31,29 @@ const (
 	inReleasePath = "dists/" + suite + "/InRelease"
 )
 
-// builtinKeyring are debian-archive-trixie-automatic and -stable of the package debian-archive-keyring.
+// builtinKeyring holds the keys debian-archive-trixie-automatic and -stable, from the package debian-archive-keyring.
 //
 //go:embed keys.asc
 var builtinKeyring []byte
 
-// Archive is a mirror of Debian. It reads the index once, so all its packages fit together. It is for one goroutine.
+// Archive is a client for a Debian mirror. It reads InRelease only once, so the versions of all packages are
+// consistent. It is not safe for concurrent use.
 type Archive struct {
 	Cache *download.Cache
-	// Mirror is the URL of the folder that has dists and pool. Without it, that is Debian's archive in the sources
-	// below Apt, and at last the cache alone.
+	// Mirror is the URL of the directory that contains dists and pool. If it is empty, the mirrors in the apt sources
+	// under AptDir are tried, and finally the cache alone.
 	Mirror string
-	// AptDir is AptConfigDir, or empty.
+	// AptDir is AptConfigDir, or empty to ignore the host's apt sources.
 	AptDir string
-	// TemplatePath is AptTemplatePath, or empty. It applies if the sources have no archive of Debian.
+	// TemplatePath is AptTemplatePath, or empty. The template is used if the apt sources have no Debian mirror.
 	TemplatePath string
-	// Keyring is a file with the keys of a mirror that signs its own index. Without it, only Debian's keys count.
+	// Keyring is a file with the keys of a mirror that signs its own InRelease. If it is empty, only Debian's keys are
+	// trusted.
 	Keyring string
-	// Now is the clock, time.Now if nil.
+	// Now returns the current time. It defaults to time.Now.
 	Now func() time.Time
 
-	// activeMirror is the one that has the index signed. It is empty if that is from the cache.
+	// activeMirror is the mirror from which releaseIndex was fetched. It is empty if releaseIndex came from the cache.
 	activeMirror string
 	releaseIndex []byte
 }
@@ -63,7 +66,7 @@ func (a *Archive) loadKeyring() (openpgp.EntityList, error) {
 	return ring, nil
 }
 
-// readKeyring returns Debian's keys if no file is named.
+// readKeyring reads OpenPGP keys from a file, or returns the built-in Debian keys if file is empty.
 func readKeyring(file string) (_ openpgp.EntityList, err error) {
 	data := builtinKeyring
 	if file != "" {
@@ -78,7 +81,7 @@ func readKeyring(file string) (_ openpgp.EntityList, err error) {
 	return openpgp.ReadKeyRing(bytes.NewReader(data))
 }
 
-// fetchInRelease returns the signed part of a mirror's InRelease.
+// fetchInRelease downloads and verifies a mirror's InRelease, and returns the signed text.
 func (a *Archive) fetchInRelease(ctx context.Context, mirror string) ([]byte, error) {
 	ring, err := a.loadKeyring()
 	if err != nil {
@@ -99,7 +102,8 @@ func (a *Archive) fetchInRelease(ctx context.Context, mirror string) ([]byte, er
 	return a.verifyInRelease(ring, data, urltext.Hide(address))
 }
 
-// verifyInRelease returns the signed part of an InRelease with a name.
+// verifyInRelease checks the signature and codename of an InRelease file, and returns the signed text. name is used in
+// errors.
 func (a *Archive) verifyInRelease(ring openpgp.EntityList, data []byte, name string) ([]byte, error) {
 	err := errors.New("it has no signature")
 	var signer *openpgp.Entity
@@ -107,7 +111,7 @@ func (a *Archive) verifyInRelease(ring openpgp.EntityList, data []byte, name str
 	if block != nil {
 		signer, err = block.VerifySignature(ring, &packet.Config{Time: a.now})
 	}
-	if errors.Is(err, pgperrors.ErrKeyExpired) { // or is not valid yet
+	if errors.Is(err, pgperrors.ErrKeyExpired) { // also returned for a key that is not valid yet
 		if key := newSigningKey(signer); key.Expired(a.now()) {
 			return nil, fmt.Errorf("%s is signed by %s, which expired on %s: check this computer's clock, look for a newer gen, "+
 				"or name a file with an extended copy of the key with -keyring", name, key, key.Expires.Format(time.DateOnly))
@@ -123,7 +127,8 @@ func (a *Archive) verifyInRelease(ring openpgp.EntityList, data []byte, name str
 	return block.Plaintext, nil
 }
 
-// packageListPattern matches the digests in InRelease of the lists of packages, for a pattern of architectures.
+// packageListPattern matches the InRelease lines with the digests of package lists. architectures is a regular
+// expression.
 func packageListPattern(architectures string) *regexp.Regexp {
 	return regexp.MustCompile(`(?m)^ ([0-9a-f]{64}) +[0-9]+ main/binary-` + architectures + `/Packages\.xz$`)
 }
@@ -132,7 +137,7 @@ func packageListPath(architecture string) string {
 	return "main/binary-" + architecture + "/Packages.xz"
 }
 
-// DescribeRequiredFiles lists for people the files of the archive that Files reads for some packages.
+// DescribeRequiredFiles lists, for use in messages, the archive files that ExtractFiles needs for the given packages.
 func DescribeRequiredFiles(architecture string, packages []string) []string {
 	const of = "of Debian's archive: "
 	all := []string{of + inReleasePath, of + "dists/" + suite + "/" + packageListPath(architecture)}
@@ -142,8 +147,8 @@ func DescribeRequiredFiles(architecture string, packages []string) []string {
 	return all
 }
 
-// fetchPackageList fetches a list of packages by its digest, which stays valid while a mirror is updated. Like apt it then tries the
-// name, because a partial mirror has only that.
+// fetchPackageList downloads a package list by its digest, a URL that stays valid while the mirror is being updated.
+// Like apt, it falls back to the list's name, because a partial mirror has no by-hash directory.
 func (a *Archive) fetchPackageList(ctx context.Context, name, digest string) (string, error) {
 	if bytes.Contains(a.releaseIndex, []byte("\nAcquire-By-Hash: yes\n")) {
 		file, err := a.fetchFile(ctx, path.Dir(name)+"/by-hash/SHA256/"+digest, digest)
@@ -154,7 +159,7 @@ func (a *Archive) fetchPackageList(ctx context.Context, name, digest string) (st
 	return a.fetchFile(ctx, name, digest)
 }
 
-// findPackage returns the path in the archive and the digest of a package.
+// findPackage returns a package's path in the archive, and its digest.
 func (a *Archive) findPackage(ctx context.Context, architecture, name string) (address, digest string, err error) {
 	if a.releaseIndex == nil {
 		err = a.loadReleaseIndex(ctx)

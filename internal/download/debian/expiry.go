@@ -8,12 +8,12 @@ import (
 	"github.com/ProtonMail/go-crypto/openpgp/packet"
 )
 
-// EndOfSupport is the end of the suite's long term support, after which Debian moves it to oldReleasesURL.
+// EndOfSupport is when the suite's long term support ends. Debian then moves the suite to oldReleasesURL.
 var EndOfSupport = time.Date(2030, time.June, 30, 0, 0, 0, 0, time.UTC)
 
 const oldReleasesURL = "https://archive.debian.org/debian"
 
-// SigningKey is a key that signs an archive.
+// SigningKey describes an OpenPGP key that signs a package archive.
 type SigningKey struct {
 	Fingerprint, Name string
 	// Expires is zero for a key that does not expire.
@@ -22,10 +22,10 @@ type SigningKey struct {
 
 func (k SigningKey) String() string { return fmt.Sprintf("the key %s (%s)", k.Fingerprint, k.Name) }
 
-// Expired reports whether the key has expired at a time.
+// Expired reports whether the key is expired at the given time.
 func (k SigningKey) Expired(at time.Time) bool { return !k.Expires.IsZero() && at.After(k.Expires) }
 
-// BuiltinKeys returns the keys of Debian that are built in.
+// BuiltinKeys returns the Debian archive keys that are embedded in gen.
 func BuiltinKeys() ([]SigningKey, error) {
 	ring, err := readKeyring("")
 	if err != nil {
@@ -38,7 +38,8 @@ func BuiltinKeys() ([]SigningKey, error) {
 	return all, nil
 }
 
-// newSigningKey describes a key. It expires with the first of its parts that can sign.
+// newSigningKey describes an OpenPGP entity. Expires is the earliest expiry of the primary key and the signing
+// subkeys.
 func newSigningKey(entity *openpgp.Entity) SigningKey {
 	key := SigningKey{Fingerprint: fmt.Sprintf("%X", entity.PrimaryKey.Fingerprint)}
 	limit := func(part *packet.PublicKey, binding *packet.Signature) {

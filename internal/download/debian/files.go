@@ -20,8 +20,8 @@ import (
 	"muster/internal/base/durable"
 )
 
-// ExtractFiles returns the regular files of a package whose whole path, such as usr/lib/ipxe/undionly.kpxe, matches a regular
-// expression. It is an error if there is none. Unpacking is slow, so the result is kept in the cache.
+// ExtractFiles returns the regular files of a package whose full path, such as usr/lib/ipxe/undionly.kpxe, matches a
+// regular expression. It fails if no file matches. The result is cached, because unpacking is slow.
 func (a *Archive) ExtractFiles(ctx context.Context, architecture, name, pattern string) (map[string][]byte, error) {
 	address, digest, err := a.findPackage(ctx, architecture, name)
 	if err != nil {
@@ -94,7 +94,7 @@ func (a *Archive) unpackDeb(ctx context.Context, deb, name string, wanted *regex
 	return nil, ctx.Err()
 }
 
-// findArMember finds a file in an archive of ar, as deb(5) describes it.
+// findArMember returns the named file of an ar archive, in the format that deb(5) describes.
 func findArMember(file io.ReaderAt, name string) (*io.SectionReader, error) {
 	header := make([]byte, 60)
 	for at := int64(len("!<arch>\n")); ; {

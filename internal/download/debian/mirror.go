@@ -15,7 +15,7 @@ import (
 
 const mirrorFlagHint = "name a mirror of Debian with -mirror URL; Debian lists its mirrors at https://www.debian.org/mirror/list"
 
-// candidateMirrors returns the mirrors to try. The error names what could not be read.
+// candidateMirrors returns the mirrors to try, in order. The error lists the apt files that could not be read.
 func (a *Archive) candidateMirrors() ([]string, error) {
 	switch {
 	case a.Mirror != "":
@@ -30,8 +30,8 @@ func (a *Archive) candidateMirrors() ([]string, error) {
 	return readTemplateMirror(a.TemplatePath)
 }
 
-// offlineMirrorURL returns a URL by which the cache finds the archive in a folder that takes the place of the network. The
-// folder has it as HOST/PATH of any mirror, or has the files by their last names.
+// offlineMirrorURL returns a mirror URL that the cache resolves to the archive in an offline directory. That directory
+// holds either the HOST/PATH tree of any mirror, or the files under their base names.
 func offlineMirrorURL(dir string) string {
 	for _, pattern := range []string{"", "*/", "*/*/", "*/*/*/", "*/*/*/*/"} {
 		found, _ := fs.Glob(os.DirFS(dir), pattern+inReleasePath) // the pattern is valid
@@ -42,7 +42,8 @@ func offlineMirrorURL(dir string) string {
 	return "/"
 }
 
-// CheckAvailable fails if there is neither a mirror nor the index of an earlier run. It does not use the network.
+// CheckAvailable fails if there is neither a mirror to try nor an InRelease cached by an earlier run. It does not use
+// the network.
 func (a *Archive) CheckAvailable() error {
 	mirrors, errRead := a.candidateMirrors()
 	if len(mirrors) > 0 {
@@ -57,10 +58,10 @@ func (a *Archive) CheckAvailable() error {
 
 var errNoMirror = errors.New("the installer comes from Debian's archive, which this computer's apt sources do not have: " + mirrorFlagHint)
 
-// loadReleaseIndex finds the index at the first mirror that has it, or else in the cache. A mirror that people have named has no
-// substitute.
+// loadReleaseIndex loads InRelease from the first mirror that has it, or else from the cache. There is no fallback for
+// a mirror that the user has specified.
 func (a *Archive) loadReleaseIndex(ctx context.Context) error {
-	mirrors, _ := a.candidateMirrors() // Check has told what cannot be read, if that matters
+	mirrors, _ := a.candidateMirrors() // CheckAvailable has reported unreadable files, if they matter
 	var failures []error
 	for _, mirror := range mirrors {
 		signed, err := a.fetchInRelease(ctx, mirror)
@@ -97,8 +98,8 @@ func (a *Archive) loadReleaseIndex(ctx context.Context) error {
 	return nil
 }
 
-// findCachedRelease returns the signed part of the newest InRelease in the cache that has a list of packages with it, or nil.
-// It may be from any mirror.
+// findCachedRelease returns the signed text of the newest cached InRelease for which a package list is also cached, or
+// nil. The InRelease may be from any mirror.
 func (a *Archive) findCachedRelease() (signed []byte, date time.Time, err error) {
 	ring, err := a.loadKeyring()
 	if err != nil {
@@ -115,7 +116,7 @@ func (a *Archive) findCachedRelease() (signed []byte, date time.Time, err error)
 		}
 		signed, err := a.verifyInRelease(ring, data, filepath.Base(index.Path))
 		if err != nil {
-			continue // the cache has the checksums of images too
+			continue // not every cached index is an InRelease: some are image checksums
 		}
 		for _, listed := range packageListPattern(`[^/]+`).FindAllSubmatch(signed, -1) {
 			if a.Cache.Has(string(listed[1])) {
@@ -126,7 +127,7 @@ func (a *Archive) findCachedRelease() (signed []byte, date time.Time, err error)
 	return nil, date, nil
 }
 
-// fetchFile returns the path in the cache of a file of the archive.
+// fetchFile downloads a file of the archive unless it is cached, and returns its path in the cache.
 func (a *Archive) fetchFile(ctx context.Context, path, digest string) (string, error) {
 	if a.activeMirror == "" && !a.Cache.Has(digest) {
 		return "", fmt.Errorf("the cache lacks %s: %s", path, mirrorFlagHint)
@@ -134,7 +135,7 @@ func (a *Archive) fetchFile(ctx context.Context, path, digest string) (string, e
 	return a.Cache.FetchByDigest(ctx, joinURL(a.activeMirror, path), digest)
 }
 
-// displayName is what messages call the archive.
+// displayName returns the name of the archive for messages.
 func (a *Archive) displayName() string {
 	if a.activeMirror == "" {
 		return "the index in the cache"
