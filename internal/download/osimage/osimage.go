@@ -1,4 +1,5 @@
-// Package osimage gets the disk image of a profile's system, and sees that it is one that a machine can boot from.
+// Package osimage downloads the disk image of a profile's OS, and checks that a machine can boot from it. Start
+// reading at Get.
 package osimage
 
 import (
@@ -18,22 +19,23 @@ import (
 	"muster/profiles"
 )
 
-// The formats, by QEMU's names.
+// The supported image formats, as QEMU names them.
 const (
 	QCOW2 = "qcow2"
 	Raw   = "raw"
 )
 
-// Image is a file in the cache, which never changes.
+// Image is an immutable disk image in the download cache.
 type Image struct {
 	Path, Format string
-	// Name is what its publisher or the user calls the file.
+	// Name is the base name of the upstream file, or of the user's file.
 	Name string
-	// Size is that of the disk in it, in bytes.
+	// Size is the virtual size of the disk, in bytes.
 	Size int64
 }
 
-// Get returns today's official image of a profile, or else a copy of ownFile if that is not empty.
+// Get returns the current official image of a profile. If userFile is not empty, it returns a cached copy of that file
+// instead.
 func Get(ctx context.Context, cache *download.Cache, p *profiles.Profile, architecture, userFile string) (Image, error) {
 	var image Image
 	var err error
@@ -72,7 +74,8 @@ func fetchOfficialImage(ctx context.Context, cache *download.Cache, p *profiles.
 	return path, name, err
 }
 
-// FetchProfileFile returns the path of a file that a profile names, as it is published, and its name.
+// FetchProfileFile downloads a file that a profile refers to, without decompressing it. It returns the path in the
+// cache and the upstream file name.
 func FetchProfileFile(ctx context.Context, cache *download.Cache, s profiles.ImageSource) (path, name string, err error) {
 	path, name, err = fetchVerified(ctx, cache.FetchSource, s)
 	if errors.Is(err, download.ErrNotFound) {
@@ -91,18 +94,19 @@ func fetchVerified(ctx context.Context, get fetchFunc, s profiles.ImageSource) (
 	return get(ctx, download.Source{URL: s.URL.V, Checksums: s.Checksums.V, SHA256: s.SHA256.V})
 }
 
-// Places in the header of qcow2.
+// Byte offsets of fields in the qcow2 header, and the feature flag for an external data file.
 const (
 	versionOffset, backingFileOffset, sizeOffset, encryptionOffset, featuresOffset = 4, 8, 24, 32, 72
 
 	externalDataFlag = 1 << 2
 )
 
-// unsupportedFormatsByMagic are known by their first bytes.
+// unsupportedFormatsByMagic maps the first bytes of a file to the name of a disk format that gen cannot use.
 var unsupportedFormatsByMagic = map[string]string{"KDMV": "VMDK", "# Disk DescriptorFile": "VMDK", "vhdxfile": "VHDX", "conectix": "VHD",
 	"<<< ": "VDI"}
 
-// IsImage reports whether a file is a disk that Get would return. A kernel for PCs begins with a boot sector too.
+// IsImage reports whether a file is a disk image that Get would accept. It excludes x86 kernels, which also begin with
+// a boot sector.
 func IsImage(path string) bool {
 	const atKernelMark = 0x202
 	file, err := os.Open(path)
@@ -111,11 +115,12 @@ func IsImage(path string) bool {
 	}
 	defer func() { _ = file.Close() }()
 	mark := make([]byte, 4)
-	_, _ = file.ReadAt(mark, atKernelMark) // a shorter file has none
+	_, _ = file.ReadAt(mark, atKernelMark) // a file that is too short is not a kernel
 	return string(mark) != "HdrS" && (&Image{Path: path}).detectFormatAndSize("") == nil
 }
 
-// detectFormatAndSize finds format and size. convert is the command that makes a usable image of one that is not.
+// detectFormatAndSize sets Format and Size, or fails if the image is unusable. convert is the conversion command that
+// errors suggest.
 func (i *Image) detectFormatAndSize(convert string) error {
 	const isoMark = 0x8001
 	file, err := os.Open(i.Path)
