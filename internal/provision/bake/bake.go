@@ -1,6 +1,6 @@
-// Package bake makes the scripts of gen image. A script does those steps of the first boot in advance that are the same
-// for all machines of a profile and an architecture. It reads what these machines read, their settings and files, and
-// takes only what it knows to have no secret.
+// Package bake generates the scripts of gen image. A script builds an OS image by running, in advance, the first-boot
+// steps that are the same for all machines of one profile and architecture. It reuses the settings and files of these
+// machines, but only those that are known to contain no secrets. Start reading at GenerateScripts.
 package bake
 
 import (
@@ -14,19 +14,20 @@ import (
 	"muster/profiles"
 )
 
-// Script bakes one image.
+// Script is a shell script that builds one OS image.
 type Script struct {
-	// Name is that of its file.
+	// Name is the script's file name.
 	Name string
 	Text []byte
 	// Machines are the names of the nodes and pools that the image is for.
 	Machines []string
-	// Notes say what the script needs, and what it leaves to the first boot.
+	// Notes tell the user which inputs the script needs, and which work is left for the first boot.
 	Notes []string
 }
 
-// GenerateScripts returns a script for each profile and architecture of some machines. all are the machines of the whole
-// cluster. without are the profiles that get none, because they use Ignition.
+// GenerateScripts returns one script for each combination of profile and architecture in machines. The argument all
+// holds every machine of the cluster. The result without lists the profiles that get no script because they use
+// Ignition.
 func GenerateScripts(machines, all []plan.Machine) (scripts []Script, without []string, err error) {
 	for _, group := range groupByProfileAndArch(machines) {
 		first := group[0]
@@ -43,7 +44,7 @@ func GenerateScripts(machines, all []plan.Machine) (scripts []Script, without []
 		name += "-" + first.Target.Architecture.V
 		s := Script{Name: name + ".sh"}
 		for n := 2; slices.ContainsFunc(scripts, func(other Script) bool { return strings.EqualFold(other.Name, s.Name) }); n++ {
-			s.Name = fmt.Sprintf("%s-%d.sh", name, n) // profiles in different folders may have one name
+			s.Name = fmt.Sprintf("%s-%d.sh", name, n) // profiles in different directories may have the same name
 		}
 		for _, m := range group {
 			s.Machines = append(s.Machines, m.Config.Name)
@@ -59,7 +60,7 @@ func GenerateScripts(machines, all []plan.Machine) (scripts []Script, without []
 	return scripts, without, nil
 }
 
-// groupByProfileAndArch returns the machines by profile and architecture, in the order of the spec.
+// groupByProfileAndArch groups machines by profile and architecture, in the order of the spec.
 func groupByProfileAndArch(machines []plan.Machine) (all [][]plan.Machine) {
 	for _, m := range machines {
 		i := slices.IndexFunc(all, func(group []plan.Machine) bool {

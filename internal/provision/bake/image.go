@@ -14,17 +14,18 @@ import (
 	"muster/internal/spec"
 )
 
-// imageBuilder is what goes into one image.
+// imageBuilder collects the settings and files for the script of one OS image.
 type imageBuilder struct {
 	// referenceMachine is the machine whose package sources, proxy and registries the script uses.
 	referenceMachine plan.Machine
 	settings         map[string][]string
 	files            []node.File
-	// secretVariables are the variables that the script reads from its environment, each with its meaning.
+	// secretVariables are the environment variables from which the script reads secrets, each as "NAME description".
 	secretVariables, notes []string
 }
 
-// newImageBuilder returns the image for machines of one profile and architecture. pull are their container images.
+// newImageBuilder selects the image contents for machines of one profile and architecture. pull lists their container
+// images.
 func newImageBuilder(machines []plan.Machine, pull []string) *imageBuilder {
 	installing := slices.DeleteFunc(slices.Clone(machines), func(m plan.Machine) bool { return m.Target.Packages.Preinstalled.V })
 	candidates := slices.Concat(installing, machines)
@@ -48,18 +49,19 @@ func newImageBuilder(machines []plan.Machine, pull []string) *imageBuilder {
 	return i
 }
 
-// pullsContainerImages reports whether the image gets container images. CRI-O's would be wiped at the first boot.
+// pullsContainerImages reports whether the script pulls container images. CRI-O would wipe them at the first boot.
 func (i *imageBuilder) pullsContainerImages() bool { return i.referenceMachine.Runtime.Name != "crio" }
 
 func (i *imageBuilder) addNotef(format string, args ...any) {
 	i.notes = append(i.notes, fmt.Sprintf(format, args...))
 }
 
-// packageSettingNames are the settings with packages.
+// packageSettingNames are the names of the settings that hold package lists.
 var packageSettingNames = []string{"PACKAGES_BASE", "PACKAGES_RUNTIME", "PACKAGES_KUBERNETES", "PACKAGES_EXTRA"}
 
-// selectPackages keeps the packages that all machines install. Another one could start a service on machines that
-// never asked for it, or conflict with theirs. keepalived is an exception: it does nothing without its configuration.
+// selectPackages keeps only the packages that all machines install. Any other package could start a service on a
+// machine that does not want it, or conflict with that machine's packages. keepalived is an exception, because it does
+// nothing until it is configured.
 func (i *imageBuilder) selectPackages(machines []plan.Machine) {
 	wanted := map[string]int{}
 	var later []string
@@ -96,7 +98,8 @@ func (i *imageBuilder) selectPackages(machines []plan.Machine) {
 	}
 }
 
-// selectRuntimePackages takes the profile's runtime if the machines have different ones, because the script needs one to pull.
+// selectRuntimePackages falls back to the profile's container runtime packages if the machines use different ones,
+// because the script needs a runtime to pull images.
 func (i *imageBuilder) selectRuntimePackages(machines []plan.Machine) {
 	p := i.referenceMachine.Profile.Packages
 	chosenBy := func(m plan.Machine) []string {
@@ -114,7 +117,8 @@ func (i *imageBuilder) selectRuntimePackages(machines []plan.Machine) {
 	i.settings["PACKAGES_HOLD"] = decode.Strings(p.Hold)
 }
 
-// selectKernelModules takes the kernel modules of all machines. Their package does nothing on a machine that loads none of them.
+// selectKernelModules collects the kernel modules of all machines. The package with the modules has no effect on a
+// machine that loads none of them.
 func (i *imageBuilder) selectKernelModules(machines []plan.Machine) {
 	var modules []string
 	for _, m := range machines {
@@ -127,7 +131,8 @@ func (i *imageBuilder) selectKernelModules(machines []plan.Machine) {
 	}
 }
 
-// selectPreloadArchives takes the archives of images.preload of all machines, unless the first boot puts them in place.
+// selectPreloadArchives collects the images.preload archives of all machines, except for archives that the spec's
+// files create at the first boot.
 func (i *imageBuilder) selectPreloadArchives(machines []plan.Machine) {
 	var paths, urls, digests, later, hidden []string
 	for _, m := range machines {
@@ -158,19 +163,19 @@ func (i *imageBuilder) selectPreloadArchives(machines []plan.Machine) {
 	}
 }
 
-// Folders with files that the script needs.
+// Paths of the configuration files that the script needs to install packages and pull images.
 var (
 	packageConfigPaths = []string{"/etc/apt", "/etc/yum.repos.d", "/etc/dnf", "/etc/yum", "/etc/yum.conf", "/etc/pki/rpm-gpg"}
 	registryConfigDirs = []string{spec.RegistryFolder, "/etc/docker/certs.d"}
 	caTrustDirs        = []string{"/usr/local/share/ca-certificates", "/etc/pki/ca-trust/source/anchors"}
 )
 
-// pgpPublicKeysPattern matches a file with nothing but public keys of OpenPGP.
+// pgpPublicKeysPattern matches a file that contains only OpenPGP public keys.
 var pgpPublicKeysPattern = regexp.MustCompile(`^\s*(-----BEGIN PGP PUBLIC KEY BLOCK-----\s+((Version|Comment): .*\s+)*[A-Za-z0-9+/=\s]+` +
 	`-----END PGP PUBLIC KEY BLOCK-----\s*)+$`)
 
-// selectFiles takes Muster's own files for package sources and registries. Of the user's files it takes only
-// certificates and public keys, because any other may have a secret.
+// selectFiles copies the files that Muster generates for package sources and registries. From the user's files it
+// copies only certificates and public keys, because any other file may contain a secret.
 func (i *imageBuilder) selectFiles() {
 	var left []string
 	for _, f := range i.referenceMachine.Config.Files {
@@ -205,12 +210,12 @@ func (i *imageBuilder) selectFiles() {
 	}
 }
 
-// isUserFile reports whether a file is one of the spec's files.
+// isUserFile reports whether a path is listed under files in the spec.
 func isUserFile(m plan.Machine, file string) bool {
 	return slices.ContainsFunc(m.Target.Files.Items, func(f spec.File) bool { return f.Path.V == file })
 }
 
-// isUnderAnyDir reports whether a path is one of some folders, or in one.
+// isUnderAnyDir reports whether a path equals one of dirs, or is inside one of them.
 func isUnderAnyDir(file string, dirs ...string) bool {
 	return slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(file+"/", path.Clean(dir)+"/") })
 }

@@ -13,14 +13,14 @@ import (
 	"muster/internal/spec"
 )
 
-// parseRuntimeConfig returns the configuration of a machine's runtime, which may have secrets.
+// parseRuntimeConfig returns the configuration of a machine's container runtime, which may contain secrets.
 func parseRuntimeConfig(m plan.Machine) (config map[string]any) {
 	for _, f := range m.Config.Files {
 		if f.Path != m.Runtime.Config {
 			continue
 		}
 		if m.Runtime.Name == "docker" {
-			_ = json.Unmarshal(f.Contents, &config) // the plan has encoded it
+			_ = json.Unmarshal(f.Contents, &config) // cannot fail, because package plan encoded the file
 		} else {
 			_ = toml.Unmarshal(f.Contents, &config)
 		}
@@ -28,7 +28,7 @@ func parseRuntimeConfig(m plan.Machine) (config map[string]any) {
 	return config
 }
 
-// runtimeDataRoot returns the folder in which a machine's runtime keeps its images.
+// runtimeDataRoot returns the directory in which a machine's container runtime stores images.
 func runtimeDataRoot(m plan.Machine) string {
 	var root string
 	switch m.Runtime.Name {
@@ -40,8 +40,8 @@ func runtimeDataRoot(m plan.Machine) string {
 	return cmp.Or(root, "/var/lib/"+m.Runtime.Name)
 }
 
-// configureRuntime writes the configuration with which the runtime pulls: where the images lie, and where they come
-// from. It names each key that it takes, because the spec may have put a secret under any other.
+// configureRuntime builds the container runtime configuration for pulling images: where to store them, and which
+// registries to use. It copies only an allowlist of keys, because the spec may put a secret under any other key.
 func (i *imageBuilder) configureRuntime() error {
 	config := parseRuntimeConfig(i.referenceMachine)
 	i.settings["DATA_ROOT"] = []string{runtimeDataRoot(i.referenceMachine)}
@@ -64,7 +64,7 @@ func (i *imageBuilder) configureRuntime() error {
 			name := spec.NormalizeRegistryName(r.Key)
 			key := name
 			if name == spec.DockerHub {
-				key = "https://index.docker.io/v1/" // as docker login writes it
+				key = "https://index.docker.io/v1/" // the key that docker login uses for Docker Hub
 			}
 			auths[key] = map[string]string{"auth": basicAuthPlaceholder(name)}
 		}
@@ -81,8 +81,9 @@ func (i *imageBuilder) configureRuntime() error {
 	return nil
 }
 
-// containerdImageSettings returns the settings about images of a CRI plugin. Other snapshotters than overlayfs and native need
-// a disk or a service, so the machines unpack the images for these.
+// containerdImageSettings returns the image-related settings of a containerd CRI plugin. Snapshotters other than
+// overlayfs and native are dropped, because they need a disk or a service. Machines that use one unpack the images
+// themselves.
 func (i *imageBuilder) containerdImageSettings(cri map[string]any) map[string]any {
 	all, _ := cri["registry"].(map[string]any)
 	registry := pickKeys(all, "config_path", "mirrors")
@@ -99,7 +100,8 @@ func (i *imageBuilder) containerdImageSettings(cri map[string]any) map[string]an
 	if len(configs) > 0 {
 		registry["configs"] = configs
 	}
-	// containerd 1.7 pins the pause image only when it pulls it. The kubelet deletes one that is not pinned.
+	// Keep sandbox_image: containerd 1.7 pins the pause image only when it pulls it, and the kubelet deletes an
+	// unpinned one.
 	kept := pickKeys(cri, "sandbox_image", "pinned_images", "max_concurrent_downloads", "image_pull_progress_timeout",
 		"use_local_image_pull")
 	kept["registry"] = registry
@@ -112,7 +114,7 @@ func (i *imageBuilder) containerdImageSettings(cri map[string]any) map[string]an
 	return kept
 }
 
-// pickKeys returns a copy of a map with some of its keys.
+// pickKeys returns a copy of a map that has only the given keys.
 func pickKeys(all map[string]any, keys ...string) map[string]any {
 	some := map[string]any{}
 	for _, key := range keys {

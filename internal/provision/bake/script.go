@@ -10,17 +10,17 @@ import (
 	"muster/templates"
 )
 
-// scriptHeader is the same in all scripts, and shows that gen has written a file.
+// scriptHeader starts every script, and identifies a file as written by gen image.
 const scriptHeader = "#!/bin/bash\n# gen image made this script. "
 
-// firstBootSettingNames are the settings of node.conf that the script's steps read. Others, such as the spec's commands, may have secrets.
+// firstBootSettingNames are the node.conf settings that the script's steps read. Other settings, such as the spec's
+// commands, may contain secrets.
 var firstBootSettingNames = []string{"ARCHITECTURE", "BINARY_DIGESTS[]", "BINARY_EXTRACT[]", "BINARY_PATHS[]", "BINARY_URLS[]", "BIN_DIR",
 	"IMAGE_PATHS[]", "IMAGE_SHA256[]", "IMAGE_URLS[]", "KERNEL_MODULES", "KEY_FILES[]", "KEY_FINGERPRINTS[]", "KEY_URLS[]",
 	"KUBERNETES_VERSION", "PACKAGES_BASE[]", "PACKAGES_EXTRA[]", "PACKAGES_HOLD[]", "PACKAGES_KUBERNETES[]", "PACKAGES_RUNTIME[]",
 	"NEEDED_IMAGES[]", "RUNTIME", "RUNTIME_SERVICE", "SOURCES_KEPT[]", "SOURCES_OFF[]", "TIME_SERVICE", "TIME_OTHERS[]", "TIME_PACKAGE",
 	"EXTRA_MODULES", "MODULES[]", "OS_RELEASES[]"}
 
-// renderScript returns the text of the script.
 func (i *imageBuilder) renderScript() ([]byte, error) {
 	if i.pullsContainerImages() {
 		if err := i.configureRuntime(); err != nil {
@@ -36,7 +36,7 @@ func (i *imageBuilder) renderScript() ([]byte, error) {
 		}
 		word := i.quoteWithoutSecrets(text)
 		mode := "644"
-		if word != shell.QuoteIfNeeded(text) { // it gets a secret
+		if word != shell.QuoteIfNeeded(text) { // the file will contain a secret
 			mode = "600"
 		}
 		files += "lend " + shell.QuoteIfNeeded(f.Path) + " " + mode + " " + word + "\n"
@@ -48,7 +48,7 @@ func (i *imageBuilder) renderScript() ([]byte, error) {
 		settings += "\n" + shell.Quote(s)
 	}
 	steps, err := templates.ImageScript(i.requiredSteps())
-	// %q keeps the profile's name in the line of its comment.
+	// %q escapes newlines, so the profile's name cannot break out of the shell comment.
 	return fmt.Appendf(nil, `%sIt has no secret.
 # Run it as root in a blank machine or chroot, which becomes an image for %q: see docs/images.md.
 # It ERASES that system's SSH keys, identity, network settings and logs, so never run it on a server. --help says more.
@@ -65,7 +65,8 @@ files() {
 %s`, scriptHeader, i.referenceMachine.Profile.Name.V, settings, proxy, files, steps), err
 }
 
-// renderAssignments returns a line for each setting. Empty ones are there too, because the environment may have their names.
+// renderAssignments returns a shell assignment for each named setting. Empty settings are assigned too, so that they
+// are not inherited from the environment.
 func (i *imageBuilder) renderAssignments(names ...string) (text string) {
 	for _, name := range names {
 		name, isArray := strings.CutSuffix(name, "[]")
@@ -82,7 +83,7 @@ func (i *imageBuilder) renderAssignments(names ...string) (text string) {
 	return text
 }
 
-// requiredSteps returns the steps that the image needs.
+// requiredSteps returns the script steps that this image needs.
 func (i *imageBuilder) requiredSteps() []templates.Step {
 	has := func(setting string) bool { return len(i.settings[setting]) > 0 }
 	manager := i.referenceMachine.Profile.Packages.Manager.V

@@ -10,24 +10,26 @@ import (
 	"muster/internal/base/shell"
 )
 
-// basicAuthPlaceholder stands in a text for the login at a host, as basic authentication has it.
+// basicAuthPlaceholder returns the placeholder for a host's HTTP basic authentication credentials.
 func basicAuthPlaceholder(host string) string { return "@@" + host + "@@" }
 
 var (
-	// secretPattern matches a basicAuthPlaceholder, a URL with a login, or a URL with a query, which may be a signature.
+	// secretPattern matches a basicAuthPlaceholder, or a URL. A URL's credentials are secret, and so is its query,
+	// which may be a signature.
 	secretPattern = regexp.MustCompile(`@@([^@\s]+)@@|\b([a-z][a-z0-9]*://)([^/?\s]*@)?([^/?\s"'@]+)([^?\s"]*)(\?[^\s"]*)?`)
-	// authHeaderPattern matches a host of containerd's hosts.toml, up to the login in its header.
+	// authHeaderPattern matches a host section of containerd's hosts.toml, up to the credentials in its Authorization
+	// header.
 	authHeaderPattern         = regexp.MustCompile(`(\[host\."\w+://([^/"]+)[^\n]*\n(?:  .*\n)*?  header = \{Authorization = "Basic )[^"]*`)
 	invalidEnvNameCharPattern = regexp.MustCompile(`[^A-Z0-9]`)
 )
 
-// redactAuthHeaders returns a hosts.toml with a basicAuthPlaceholder for each login.
+// redactAuthHeaders replaces the credentials in a hosts.toml with a basicAuthPlaceholder for each host.
 func redactAuthHeaders(text string) string {
 	return authHeaderPattern.ReplaceAllString(text, "${1}"+basicAuthPlaceholder("${2}"))
 }
 
-// quoteWithoutSecrets returns a text as one word of bash. The script takes the secrets in it from its environment. Every value and file
-// passes through here.
+// quoteWithoutSecrets quotes text as one bash word, and replaces each secret with a reference to an environment
+// variable. Every value and file in the script passes through this method.
 func (i *imageBuilder) quoteWithoutSecrets(text string) string {
 	var b strings.Builder
 	plain := ""
@@ -59,7 +61,7 @@ func (i *imageBuilder) quoteWithoutSecrets(text string) string {
 			add(`"$(in_url ` + i.declareLoginVariable(host) + `)"`)
 		}
 		plain += host + file
-		if query == "" || file == "/pks/lookup" { // a key server's query names a public key
+		if query == "" || file == "/pks/lookup" { // a key server's query only identifies a public key
 			plain += query
 			continue
 		}
@@ -74,7 +76,7 @@ func (i *imageBuilder) quoteWithoutSecrets(text string) string {
 	return b.String()
 }
 
-// declareLoginVariable returns the variable with the login at a host.
+// declareLoginVariable declares the environment variable for a host's credentials, and returns its name.
 func (i *imageBuilder) declareLoginVariable(host string) string {
 	host = strings.TrimSuffix(host, ":443")
 	if host == "registry-1.docker.io" {
@@ -83,8 +85,8 @@ func (i *imageBuilder) declareLoginVariable(host string) string {
 	return i.declareSecretVariable("MUSTER_LOGIN_", host, "USER:PASSWORD for "+host)
 }
 
-// declareSecretVariable returns the name of a variable for a secret. Different meanings get different names, or else a login could
-// be sent to another host.
+// declareSecretVariable declares an environment variable for a secret, and returns its name. Secrets with different
+// meanings always get different names, so that credentials are never sent to the wrong host.
 func (i *imageBuilder) declareSecretVariable(prefix, subject, meaning string) string {
 	base := prefix + invalidEnvNameCharPattern.ReplaceAllString(strings.ToUpper(subject), "_")
 	for n, name := 2, base; ; n, name = n+1, fmt.Sprintf("%s_%d", base, n) {

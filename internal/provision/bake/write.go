@@ -12,7 +12,8 @@ import (
 	"muster/internal/base/durable"
 )
 
-// WriteScripts writes scripts into a folder. It replaces only files that it has written, and else writes nothing.
+// WriteScripts writes scripts into a directory. It writes nothing if it would overwrite a file that gen image did not
+// create.
 func WriteScripts(dir string, scripts []Script) error {
 	for _, s := range scripts {
 		if err := checkReplaceable(filepath.Join(dir, s.Name)); err != nil {
@@ -34,7 +35,8 @@ func WriteScripts(dir string, scripts []Script) error {
 	return nil
 }
 
-// checkReplaceable returns an error unless a file is missing, or is a script of gen. git may have changed its line ends.
+// checkReplaceable returns an error if a file exists and is not a script from gen image. It ignores line endings,
+// which git may have changed.
 func checkReplaceable(name string) error {
 	info, err := os.Lstat(name)
 	if errors.Is(err, fs.ErrNotExist) {
