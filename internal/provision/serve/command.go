@@ -16,43 +16,46 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-// Command is a whole run of gen serve. Its functions do the steps that print something.
+// Command is one run of gen serve. The caller supplies callbacks for the steps that print output.
 type Command struct {
-	// Options get Result, Bundle, State, Link, Cluster, Restore and Mark from the steps.
+	// Options configure the server. Run fills in Result, Bundle, StateDir, Link, Cluster, Restore and
+	// ReadRestoreMarker.
 	Options
 	Project *project.Project
 	Archive debian.Archive
-	// Interface may be empty. Port is that of HTTP.
+	// Interface is the network interface to serve on, or empty to detect it. Port is the HTTP port.
 	Interface string
 	Port      uint16
 
-	// Render writes the output folder. If the mark is not zero, control planes wait for the backup of that restore.
+	// Render writes the output directory. If the marker is not zero, control planes wait for the backup of that
+	// restore.
 	Render  func(context.Context, backup.RestoreMarker) (*generate.Result, error)
 	Connect func(*generate.Result) (*operate.Cluster, error)
-	// Report runs a check of the spec, shows its problems, and fails if there are errors.
+	// Report runs a check of the spec, prints the problems that it finds, and fails if any is an error.
 	Report func(check func(*problem.List) (*generate.Result, error)) (*generate.Result, error)
-	// OnListening is called when machines may boot, with the URL of the page.
+	// OnListening is called when the server is ready for machines to boot. page is the URL of the status page.
 	OnListening func(link Link, page string)
 	Show        func(Status)
 }
 
 var (
-	// ErrNotRoot is a part of the error if the ports may not be opened.
+	// ErrNotRoot is wrapped in the error if gen has no permission to open the DHCP and TFTP ports.
 	ErrNotRoot = errors.New("only root may open the ports of DHCP and TFTP")
-	// ErrInterrupted says that the context has ended before any machine was answered.
+	// ErrInterrupted means that the context was canceled before the server started answering machines.
 	ErrInterrupted = errors.New("interrupted; the next gen serve resumes the downloads")
 )
 
-// StoppedError says that the context has ended while machines were answered.
+// StoppedError means that the context was canceled while the server was answering machines.
 type StoppedError struct {
-	// KeepServing is true if the run does not end by itself. Pending are the nodes of -reinstall that are not done.
+	// KeepServing is true if the run never ends automatically. Pending lists the nodes of -reinstall that are not yet
+	// reinstalled.
 	KeepServing bool
 	Pending     []string
 }
 
 func (StoppedError) Error() string { return "stopped before the cluster was Ready" }
 
-// Run returns nil when every node is Ready.
+// Run renders the spec and installs its machines over the network. It returns nil when every node is Ready.
 func (c *Command) Run(ctx context.Context) error {
 	err := c.renderAndResolveOptions(ctx)
 	if err != nil {
@@ -87,7 +90,8 @@ func (c *Command) Run(ctx context.Context) error {
 	return err
 }
 
-// renderAndResolveOptions writes the output folder, unless the run cannot succeed, and finds all that depends on the spec.
+// renderAndResolveOptions writes the output directory, and fills in the Options that depend on the spec. It first
+// rejects runs that cannot succeed.
 func (c *Command) renderAndResolveOptions(ctx context.Context) (err error) {
 	if c.Port == 0 {
 		return usageErrorf("-port is a number from 1 to 65535")
@@ -127,7 +131,7 @@ func (c *Command) renderAndResolveOptions(ctx context.Context) (err error) {
 	return nil
 }
 
-// prepareServer returns a server that has all that machines will ask for.
+// prepareServer creates the server, and downloads all files that machines will request.
 func (c *Command) prepareServer(ctx context.Context) (server *Server, err error) {
 	_, err = c.Report(func(problems *problem.List) (_ *generate.Result, err error) {
 		problems.File = c.Project.Spec

@@ -11,13 +11,14 @@ import (
 	"github.com/insomniacslk/dhcp/iana"
 )
 
-// firmware is what boots a machine.
+// firmware describes a machine's boot firmware: its architecture, BIOS or UEFI, and whether it boots over HTTP.
 type firmware struct {
 	architecture string
 	uefi, http   bool
 }
 
-// firmwareByClientArch are by the values of DHCP's option 93. RFC 4578 swapped 7 and 9, so machines send either.
+// firmwareByClientArch maps the values of DHCP option 93 to firmware. RFC 4578 swapped 7 and 9, so machines send
+// either value.
 var firmwareByClientArch = map[iana.Arch]firmware{
 	0: {"amd64", false, false}, 7: {"amd64", true, false}, 9: {"amd64", true, false}, 11: {"arm64", true, false},
 	16: {"amd64", true, true}, 19: {"arm64", true, true},
@@ -33,7 +34,7 @@ func (f firmware) String() string {
 	return f.architecture + ", BIOS"
 }
 
-// unknownMachine is a machine that wants to boot from the network, and is not in the spec.
+// unknownMachine is a machine that has tried to boot from the network, but is not in the spec.
 type unknownMachine struct {
 	mac      string
 	firmware firmware
@@ -42,7 +43,8 @@ type unknownMachine struct {
 
 const maxUnknownMachines = 100
 
-// serveDHCP answers on port 67, or if direct on port 4011, where firmware asks once more when it has its IP address.
+// serveDHCP answers ProxyDHCP requests on port 67. If direct is true, it serves port 4011 instead, where firmware
+// sends a second request after it has obtained an IP address.
 func (s *Server) serveDHCP(port net.PacketConn, direct bool) error {
 	packet := make([]byte, 4096)
 	for {
@@ -55,16 +57,17 @@ func (s *Server) serveDHCP(port net.PacketConn, direct bool) error {
 		}
 		answer := s.answerDHCP(packet[:n], direct)
 		if answer != nil {
-			_, _ = port.WriteTo(answer, to) // the link may be down for a moment, and the machine asks again
+			_, _ = port.WriteTo(answer, to) // the machine retries if the link is briefly down
 		}
 	}
 }
 
-// answerDHCP says what to boot, and never gives an IP address. It returns nil for all that is not its business.
+// answerDHCP builds a ProxyDHCP reply, which names a boot file but never assigns an IP address. It returns nil for
+// packets that the server ignores.
 func (s *Server) answerDHCP(packet []byte, direct bool) []byte {
 	request, err := dhcpv4.FromBytes(packet)
 	if err != nil || request.OpCode != dhcpv4.OpcodeBootRequest || len(request.ClientHWAddr) != 6 ||
-		!request.GatewayIPAddr.IsUnspecified() { // a relay has brought it from another network
+		!request.GatewayIPAddr.IsUnspecified() { // the request was relayed from another network
 		return nil
 	}
 	asks, answers := dhcpv4.MessageTypeDiscover, dhcpv4.MessageTypeOffer
@@ -90,17 +93,18 @@ func (s *Server) answerDHCP(packet []byte, direct bool) []byte {
 	if err != nil {
 		return nil
 	}
-	answer.BootFileName = file // also in the offer, where GRUB looks
-	if !f.uefi {               // some UEFI firmware ignores an offer with this option
+	answer.BootFileName = file // also set in the offer, because GRUB reads it from there
+	if !f.uefi {               // BIOS only: some UEFI firmware ignores an offer with this option
 		const discoveryControl, bootThisFile, end = 6, 8, 255
 		answer.UpdateOption(dhcpv4.OptGeneric(dhcpv4.OptionVendorSpecificInformation, []byte{discoveryControl, 1, bootThisFile, end}))
 	}
 	return answer.ToBytes()
 }
 
-// shouldIgnoreBootRequest reports whether a machine gets no answer, so that its firmware goes on to its disk as it does without gen.
-// Debian's shim could revoke the boot loader of a node that works, and some BIOSes hang when PXELINUX returns to them. So
-// gen's boot loaders start only a system that this run has written, and so has checked. The caller holds the lock.
+// shouldIgnoreBootRequest reports whether a machine gets no DHCP reply, so that its firmware falls back to its disk as
+// it would without gen. Debian's shim could revoke the boot loader of a working node, and some BIOSes hang when
+// PXELINUX returns to them. Therefore gen's boot loaders only start an OS that this run has written and checked. The
+// caller holds the lock.
 func (s *Server) shouldIgnoreBootRequest(m *trackedMachine, f firmware) bool {
 	if m.needsInstall() {
 		return !m.sentToDiskAt.IsZero() && s.Now().Sub(m.sentToDiskAt) < ignoreAfterRefusalPeriod
@@ -112,15 +116,16 @@ func (s *Server) shouldIgnoreBootRequest(m *trackedMachine, f firmware) bool {
 	return true
 }
 
-// isCapableIPXE reports whether an iPXE asks that can fetch a kernel by HTTP and start it. That of some NICs cannot.
+// isCapableIPXE reports whether the request comes from an iPXE that can fetch a kernel over HTTP and boot it. The iPXE
+// built into some NICs cannot.
 func isCapableIPXE(request *dhcpv4.DHCPv4) bool {
 	const hasHTTP, hasBzImage, hasEFI = 19, 24, 36
 	features := dhcpv4.Options{}
-	_ = features.FromBytes(request.Options.Get(dhcpv4.OptionEtherboot)) // what it could read counts
+	_ = features.FromBytes(request.Options.Get(dhcpv4.OptionEtherboot)) // use the features that could be parsed
 	return features[hasHTTP] != nil && (features[hasBzImage] != nil || features[hasEFI] != nil)
 }
 
-// selectBootFile returns what a machine boots first, or "" if it gets no answer.
+// selectBootFile returns the first file that a machine should boot, or "" if the machine gets no reply.
 func (s *Server) selectBootFile(mac string, f firmware, ipxe bool) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

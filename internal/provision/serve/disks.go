@@ -12,7 +12,7 @@ import (
 	"muster/profiles"
 )
 
-// newInstallJob is what the decision about a machine's disks has to know.
+// newInstallJob collects the facts that installer.Decide needs to choose a machine's disk.
 func (s *Server) newInstallJob(m *trackedMachine, r installRecord) installer.Job {
 	job := installer.Job{Cluster: s.Bundle.OriginFingerprint(), Node: m.name, MAC: m.mac, Disk: m.Target.Node.Disk.V,
 		Installed: r.Installed, InstallStarted: r.InstallStarted, ReinstallID: r.ReinstallID, KnownDisk: r.erasableDisk(),
@@ -23,7 +23,7 @@ func (s *Server) newInstallJob(m *trackedMachine, r installRecord) installer.Job
 		job.Image, job.Seed = m.image, m.seed.Bytes()
 		job.RootSize = spec.ParseDiskSize(m.Target.RootSize.V)
 	}
-	if s.Image == "" && !profiles.IsPath(m.Target.Profile.V) { // another image may be a build for older processors
+	if s.Image == "" && !profiles.IsPath(m.Target.Profile.V) { // the user's own image may be built for older CPUs
 		job.CPULevel = m.Profile.Image.CPULevel.V
 	}
 	job.Mounts = m.MountedDevices()
@@ -38,7 +38,7 @@ func (s *Server) newInstallJob(m *trackedMachine, r installRecord) installer.Job
 	return job
 }
 
-// etcdMountPoint returns the mount point of a disk that has etcd's data, or "".
+// etcdMountPoint returns the path of the spec's mount that holds etcd's data, or "" if there is none.
 func (m *trackedMachine) etcdMountPoint() string {
 	for _, f := range m.Target.System.Mounts.Items {
 		if strings.HasPrefix("/var/lib/etcd/", f.Path.V+"/") && f.FSType.V != "tmpfs" {
@@ -48,7 +48,7 @@ func (m *trackedMachine) etcdMountPoint() string {
 	return ""
 }
 
-// recordDisk records the disk of a decision that is Offered or Finished. The caller holds the lock.
+// recordDisk records the disk of a decision that has SuggestsErase or Finished set. The caller holds the lock.
 func (s *Server) recordDisk(m *trackedMachine, d installer.Decision) bool {
 	r := *m.installRecord
 	if d.SuggestsErase {
@@ -59,7 +59,8 @@ func (s *Server) recordDisk(m *trackedMachine, d installer.Decision) bool {
 	return s.updateRecord(m, r)
 }
 
-// erasableDisk is the one that -reinstall may erase. Advice counts only as long as the node has had no system.
+// erasableDisk returns the disk that -reinstall may erase. That is the disk to which the node was written, or, only
+// before the first write, the disk that gen suggested erasing.
 func (r installRecord) erasableDisk() installer.DiskIdentity {
 	if r.InstallStarted || r.Installed {
 		return r.Disk
@@ -71,7 +72,8 @@ func (s *Server) reinstallCommand(m *trackedMachine) string {
 	return s.Hints.Quoted("serve", "-reinstall", m.name)
 }
 
-// reinstallAdvice is for an installed machine that is not in the installer. The caller holds the lock.
+// reinstallAdvice explains how to reinstall a machine that is installed, and is not running the installer. The caller
+// holds the lock.
 func (s *Server) reinstallAdvice(m *trackedMachine) string {
 	disk := "the disk that has its system"
 	if m.Disk.Serial != "" {
@@ -86,7 +88,8 @@ func (s *Server) reinstallAdvice(m *trackedMachine) string {
 	return fmt.Sprintf("%s installs it anew, and erases %s", s.reinstallCommand(m), disk)
 }
 
-// serveInstallerEvent hears how a system's own installer has ended. The text of a failure is a cause and a way out.
+// serveInstallerEvent receives the result of an OS's native installer. For a failure, the body has the cause in its
+// first line, followed by the fix.
 func (s *Server) serveInstallerEvent(w http.ResponseWriter, r *http.Request, m *trackedMachine, event string) {
 	body, err := io.ReadAll(io.LimitReader(r.Body, 1000))
 	if err != nil || !s.handleInstallerEvent(m, event, strings.ReplaceAll(string(body), m.ticket, "...")) {

@@ -9,7 +9,7 @@ import (
 	"muster/profiles"
 )
 
-// describeDownloads lists for people all that Fetch gets.
+// describeDownloads lists, for use in messages, all files that Fetch downloads.
 func (s *Server) describeDownloads() (all []string) {
 	add := func(source profiles.ImageSource) {
 		for _, address := range []string{source.URL.V, source.Checksums.V} {

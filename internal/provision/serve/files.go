@@ -21,16 +21,16 @@ import (
 )
 
 const (
-	// ipxeScriptName is the name at which each machine finds its own script.
+	// ipxeScriptName is the file name that all machines request. Each machine receives its own script.
 	ipxeScriptName = "muster.ipxe"
-	// ipxeLocalBootScript starts the first disk under BIOS, and under UEFI any disk that has a boot loader.
+	// ipxeLocalBootScript boots the first disk under BIOS, or any disk with a boot loader under UEFI.
 	ipxeLocalBootScript = "#!ipxe\necho muster: this machine is installed, and starts from its disk\n" +
 		"iseq ${platform} efi && set drive 0 || set drive 0x80\nsanboot --no-describe --drive ${drive} || exit 1\n"
-	// installerURLPath is the folder of the installer's requests.
+	// installerURLPath is the URL path prefix of the installer's requests.
 	installerURLPath = "/installer"
 )
 
-// findMachineByIP returns the machine that has an IP address on the link, or nil.
+// findMachineByIP returns the machine with the given IP address on the link, or nil.
 func (s *Server) findMachineByIP(peer netip.Addr) *trackedMachine {
 	mac := s.Link.LookupMAC(peer)
 	s.mu.Lock()
@@ -42,7 +42,8 @@ func (s *Server) findMachineByIP(peer netip.Addr) *trackedMachine {
 	return m
 }
 
-// loadBootFile returns a boot loader, its config, or the installer's kernel or initrd. A machine gets only its own config.
+// loadBootFile returns a boot loader, a boot loader's config, or the installer's kernel or initrd. A machine cannot
+// read another machine's config.
 func (s *Server) loadBootFile(m *trackedMachine, name string) (data []byte, found bool) {
 	s.mu.Lock()
 	due := m.needsInstall()
@@ -79,7 +80,7 @@ func (s *Server) loadBootFile(m *trackedMachine, name string) (data []byte, foun
 	return data, found
 }
 
-// cleanRequestPath returns a name without slashes at its beginning. shim asks for //grubx64.efi.
+// cleanRequestPath cleans a path and removes its leading slashes. For example, shim requests //grubx64.efi.
 func cleanRequestPath(name string) string { return path.Clean("/" + name)[1:] }
 
 func (s *Server) newTFTPServer() *tftp.Server {
@@ -99,7 +100,7 @@ func (s *Server) newTFTPServer() *tftp.Server {
 		if !found {
 			return os.ErrNotExist
 		}
-		_, err := transfer.ReadFrom(bytes.NewReader(data)) // firmware breaks its first request off when it knows the size
+		_, err := transfer.ReadFrom(bytes.NewReader(data)) // firmware aborts its first transfer once it knows the file size
 		return err
 	}, nil)
 }
@@ -140,10 +141,12 @@ func serveData(w http.ResponseWriter, r *http.Request, data []byte, found bool) 
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(data))
 }
 
-// versionDirPattern matches the folder that profiles call VERSION: a system's installer asks for the release that it runs on.
+// versionDirPattern matches the version directory in an asset's path, which profiles write as VERSION. An OS's native
+// installer requests the version that it is running.
 var versionDirPattern = regexp.MustCompile(`/[0-9][0-9.]*/`)
 
-// serveIPXERequest answers a system that iPXE has started. m is the machine that asks, if its NIC is known.
+// serveIPXERequest handles requests from an OS that iPXE has booted. m is the requesting machine, or nil if its NIC is
+// unknown.
 func (s *Server) serveIPXERequest(w http.ResponseWriter, r *http.Request, t *bootTarget, m *trackedMachine, name string) {
 	s.mu.Lock()
 	if !t.Config.Pool {

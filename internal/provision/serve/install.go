@@ -11,7 +11,7 @@ import (
 	"muster/internal/provision/serve/installer"
 )
 
-// serveReport tells the installer what to do with the machine that it has found.
+// serveReport receives the installer's hardware report, and responds with the installer's next instructions.
 func (s *Server) serveReport(w http.ResponseWriter, r *http.Request, m *trackedMachine) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -54,8 +54,8 @@ func (s *Server) serveReport(w http.ResponseWriter, r *http.Request, m *trackedM
 	serveData(w, r, decision.ResponseBody(), true)
 }
 
-// hasFetchedStaleConfig reports whether a system's own installer would write a boot config that it has fetched before the
-// spec changed. Its disk would be chosen by the mounts of one spec, and formatted by those of another.
+// hasFetchedStaleConfig reports whether an OS's native installer fetched its boot config before the spec changed. The
+// disk would then be chosen using the mounts of the new spec, but formatted using the mounts of the old one.
 func (s *Server) hasFetchedStaleConfig(m *trackedMachine) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -66,8 +66,8 @@ func (s *Server) hasFetchedStaleConfig(m *trackedMachine) bool {
 	return true
 }
 
-// checkRestore refuses a control plane if a restore has begun since this run rendered its boot config. With that
-// config it would make an empty cluster, or wait for another backup.
+// checkRestore refuses to install a control plane if a restore was started after this run rendered the boot config.
+// With that boot config, the control plane would create an empty cluster, or wait for a different backup.
 func (s *Server) checkRestore(m *trackedMachine) *installer.Refusal {
 	if !m.Target.IsControlPlane() {
 		return nil
@@ -85,11 +85,11 @@ func (s *Server) checkRestore(m *trackedMachine) *installer.Refusal {
 	}
 }
 
-// A machine that is refused for refusalTimeout restarts, because it may be a server that is needed. For ignoreAfterRefusalPeriod it gets no
-// answer, so that its firmware goes on to its disk.
+// A machine whose installation has been refused for refusalTimeout is restarted, because it may be a server that is
+// still needed. Its boot requests are then ignored for ignoreAfterRefusalPeriod, so that its firmware boots from disk.
 const refusalTimeout, ignoreAfterRefusalPeriod = 15 * time.Minute, 15 * time.Minute
 
-// shouldRestartAfterRefusal notes a refusal, and reports whether the machine has waited long enough.
+// shouldRestartAfterRefusal records a refusal, and reports whether the machine has been refused for refusalTimeout.
 func (s *Server) shouldRestartAfterRefusal(m *trackedMachine) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -105,7 +105,7 @@ func (s *Server) shouldRestartAfterRefusal(m *trackedMachine) bool {
 	return true
 }
 
-// recordDecision records a decision, and reports whether the machine may hear it.
+// recordDecision stores the result of a decision, and reports whether the decision may be sent to the machine.
 func (s *Server) recordDecision(m *trackedMachine, before installRecord, report *installer.Report, d installer.Decision) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -166,7 +166,8 @@ func (s *Server) recordInstallStart(m *trackedMachine, disk installer.Disk, eras
 	return true
 }
 
-// servePiece sends a part of the disk. One part has the user-data, so only the newest plan of this machine counts.
+// servePiece sends one piece of the disk image. One of the pieces contains the user-data, so only pieces of the
+// machine's latest plan are served.
 func (s *Server) servePiece(w http.ResponseWriter, r *http.Request, m *trackedMachine, name string) {
 	s.mu.Lock()
 	plan := m.plan
@@ -192,5 +193,5 @@ func (s *Server) servePiece(w http.ResponseWriter, r *http.Request, m *trackedMa
 	m.lastProgress = s.Now()
 	s.mu.Unlock()
 	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
-	_, _ = io.Copy(w, piece) // the machine checks each piece, and reports what it did not get
+	_, _ = io.Copy(w, piece) // the machine verifies each piece, and reports a failed transfer
 }

@@ -10,13 +10,13 @@ import (
 	"muster/internal/spec"
 )
 
-// Link is the one network on which machines are answered.
+// Link is the network interface on which the server answers machines.
 type Link struct {
-	// Name is that of the interface, Address this computer's on it, and Port that of HTTP.
+	// Name is the interface's name, Address is the host's IP address on the interface, and Port is the HTTP port.
 	Name    string
 	Address netip.Prefix
 	Port    uint16
-	// LookupMAC returns the MAC address behind an IP address of the link, or "".
+	// LookupMAC returns the MAC address for an IP address on the link, or "" if it is unknown.
 	LookupMAC func(netip.Addr) string
 }
 
@@ -26,7 +26,8 @@ func (l Link) url(path string) string {
 	return "http://" + netip.AddrPortFrom(l.Address.Addr(), l.Port).String() + path
 }
 
-// FindLink returns the interface with a name, or without a name the one that is in the network of the spec's nodes.
+// FindLink returns the interface with the given name. If name is empty, it returns the interface that is in the subnet
+// of the spec's nodes.
 func FindLink(name string, port uint16, cluster *spec.Cluster) (Link, error) {
 	interfaces, err := net.Interfaces()
 	if err != nil {
@@ -34,7 +35,7 @@ func FindLink(name string, port uint16, cluster *spec.Cluster) (Link, error) {
 	}
 	var links []Link
 	for _, i := range interfaces {
-		addresses, _ := i.Addrs() // it has just gone
+		addresses, _ := i.Addrs() // fails only if the interface has just been removed
 		for _, address := range addresses {
 			prefix, err := netip.ParsePrefix(address.String())
 			if err == nil && prefix.Addr().Is4() && i.Flags&net.FlagUp != 0 && i.Flags&net.FlagBroadcast != 0 {

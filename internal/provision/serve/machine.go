@@ -13,42 +13,46 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// bootPhase is how far a machine has come.
+// bootPhase is a machine's progress through the network boot and installation.
 type bootPhase int
 
 const (
 	phaseNotSeen             bootPhase = iota
-	phaseBootOffered                   // it was told what to boot
-	phaseLoaderFetched                 // it has fetched its boot loader
+	phaseBootOffered                   // DHCP has offered a boot file
+	phaseLoaderFetched                 // the firmware has fetched the boot loader
 	phaseLoaderConfigFetched           // the boot loader has fetched its config
-	phaseKernelFetched                 // and the kernel
-	phaseCheckingDisks                 // the installer has called
+	phaseKernelFetched                 // the boot loader has fetched the kernel
+	phaseCheckingDisks                 // the installer has contacted the server
 	phaseWritingDisk
-	phaseRunning // the machine's own system has its user-data
+	phaseRunning // the installed OS has its user-data
 )
 
-// trackedMachine is a node, or one machine of a pool. Server.mu guards all but target, name and mac.
+// trackedMachine is the server's state for a node, or for one machine of a pool. Server.mu guards all fields except
+// bootTarget, name and mac.
 type trackedMachine struct {
 	*bootTarget
 	name, mac string
 	*installRecord
 
 	phase bootPhase
-	// phaseStart is when the phase began, and moved when the machine last got further.
+	// phaseStart is when the current phase began. lastProgress is when the machine last made progress.
 	phaseStart, lastProgress time.Time
 	address                  netip.Addr
 	hardware                 string
-	// detail is the disk, or another fact of the phase. trouble is what stops the machine, and advice the way out.
+	// detail describes the current phase, for example the disk being written. blocker is the problem that stops the
+	// machine, and advice is the fix.
 	detail, blocker, advice string
 	percent                 int
 	plan                    *installer.WritePlan
-	// zerosAhead are the bytes that the installer writes before it asks for the next piece.
+	// zerosAhead is the number of zero bytes that the installer writes before it requests the next piece.
 	zerosAhead int64
-	// leftCluster is true once the node is no longer in the cluster.
+	// leftCluster is true once the node has been removed from the cluster.
 	leftCluster bool
-	// installedThisRun is true if this run has installed the machine, and interrupted if the last one has left its request undone.
+	// installedThisRun is true if this run has installed the machine. reinstallInterrupted is true if the previous run
+	// stopped before it finished reinstalling the machine.
 	installedThisRun, reinstallInterrupted bool
-	// refusedSince is since when the installer is refused, and sentToDiskAt when it was told to restart for that reason.
+	// refusedSince is when the installation was first refused. sentToDiskAt is when the machine was told to restart
+	// for that reason.
 	refusedSince, sentToDiskAt time.Time
 }
 
@@ -57,7 +61,7 @@ func (m *trackedMachine) setBlocker(blocker, advice string) {
 	m.advice = advice
 }
 
-// enterPhase begins a phase, and forgets what was known of the last one.
+// enterPhase starts a new phase, and clears the details of the previous phase.
 func (m *trackedMachine) enterPhase(p bootPhase, now time.Time) {
 	m.phase = p
 	m.phaseStart = now
@@ -68,15 +72,17 @@ func (m *trackedMachine) enterPhase(p bootPhase, now time.Time) {
 	m.setBlocker("", "")
 }
 
-// hasConfigDrift reports whether the disk has another boot config than the spec gives now.
+// hasConfigDrift reports whether the boot config on the disk differs from the one that the spec renders now.
 func (m *trackedMachine) hasConfigDrift() bool {
 	return m.Installed && m.WrittenDigest != "" && !m.matchesConfigDigest(m.WrittenDigest)
 }
 
-// isUnjoinedWithStaleConfig reports whether the node may never join, because it has an earlier boot config.
+// isUnjoinedWithStaleConfig reports whether the node has not joined and has an outdated boot config, so it may never
+// join.
 func (m *trackedMachine) isUnjoinedWithStaleConfig() bool { return m.hasConfigDrift() && !m.Joined }
 
-// advanceToPhase notes a step of the boot. Firmware that fails begins again and again, and the place where it stops stays in view.
+// advanceToPhase records boot progress. Until the installer runs, the phase never moves backwards: failing firmware
+// retries from the start, and the status should keep showing the furthest phase.
 func (m *trackedMachine) advanceToPhase(p bootPhase, now time.Time) {
 	if !m.needsInstall() || (p <= m.phase && m.phase < phaseCheckingDisks) {
 		return
@@ -95,7 +101,8 @@ func (s *Server) addMachine(m *trackedMachine) {
 	}
 }
 
-// findMachineByMAC returns the machine with a MAC address, or nil. The caller holds the lock.
+// findMachineByMAC returns the machine with the given MAC address, or nil. It creates a machine for an address that
+// matches a pool. The caller holds the lock.
 func (s *Server) findMachineByMAC(mac string) *trackedMachine {
 	if known := s.byMAC[mac]; known != nil {
 		return known
@@ -114,10 +121,11 @@ func (s *Server) findMachineByMAC(mac string) *trackedMachine {
 	return nil
 }
 
-// maxStatusEntries bounds the memory for machines of pools. Further ones boot all the same.
+// maxStatusEntries limits how many pool machines and notices are kept in memory. Machines beyond the limit still boot.
 const maxStatusEntries = 5000
 
-// noticef keeps a line for people, which stays when the table changes. The caller holds the lock.
+// noticef adds a message for the user, which stays on the screen when the status table is redrawn. The caller holds
+// the lock.
 func (s *Server) noticef(format string, args ...any) {
 	line := fmt.Sprintf(format, args...)
 	if len(s.notices) < maxStatusEntries && !slices.Contains(s.notices, line) {
@@ -125,8 +133,8 @@ func (s *Server) noticef(format string, args ...any) {
 	}
 }
 
-// initFromCluster asks the cluster before any machine is answered, because nodes join while gen does not run. Then it decides
-// which nodes are erased.
+// initFromCluster reads the cluster's state before any machine is answered, because nodes may have joined while gen
+// was not running. It then decides which nodes to erase.
 func (s *Server) initFromCluster(ctx context.Context) error {
 	view := s.Cluster.Look(ctx)
 	if ctx.Err() != nil {
@@ -166,8 +174,8 @@ func (s *Server) initFromCluster(ctx context.Context) error {
 	return nil
 }
 
-// warnIfShimRevokesImage speaks before a machine boots, because the installer finds a revoked image only after its shim has changed
-// the firmware. The caller holds the lock.
+// warnIfShimRevokesImage warns before a machine boots, because the installer detects a revoked image only after its
+// shim has already updated the firmware's revocation list. The caller holds the lock.
 func (s *Server) warnIfShimRevokesImage(m *trackedMachine) {
 	if m.image == nil {
 		return
@@ -179,10 +187,10 @@ func (s *Server) warnIfShimRevokesImage(m *trackedMachine) {
 	}
 }
 
-// markInstalled records that a node has its user-data. The caller holds the lock.
+// markInstalled records that a node's disk has its OS and user-data. The caller holds the lock.
 func (s *Server) markInstalled(m *trackedMachine) bool {
 	r := *m.installRecord
-	if r.InstallStarted || r.ReinstallID != "" { // else a postponed request stays
+	if r.InstallStarted || r.ReinstallID != "" { // if nothing was installed, keep a postponed reinstall request
 		r.ReinstallID = ""
 		r.PostponedReinstallID = ""
 	}
@@ -200,10 +208,11 @@ func (s *Server) markInstalled(m *trackedMachine) bool {
 	return true
 }
 
-// staleReadyPeriod is how long Kubernetes may call a node Ready that is off.
+// staleReadyPeriod is how long Kubernetes may still report a Node as Ready after its machine is powered off.
 const staleReadyPeriod = time.Minute
 
-// updateFromClusterView takes in what the rendezvous says. A node that has joined is installed, also if its installer could not say so.
+// updateFromClusterView updates the machines from the status that the rendezvous reports. A node that has joined is
+// marked as installed, even if its installer could not report success.
 func (s *Server) updateFromClusterView(view status.ClusterView) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -214,7 +223,7 @@ func (s *Server) updateFromClusterView(view status.ClusterView) {
 		isIn := joined.Ready || findRendezvousNode(view, m.name).Closed
 		switch {
 		case m.Config.Pool, !isIn:
-		case m.InstallStarted: // the cluster may still have the system that was there before
+		case m.InstallStarted: // the cluster may still list the Node of the previous installation
 			if joined.Ready && s.Now().Sub(m.lastProgress) > staleReadyPeriod {
 				s.markInstalled(m)
 			}

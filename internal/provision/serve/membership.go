@@ -12,8 +12,9 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// removeFromCluster takes a node whose disk is about to be written out of the cluster, or else the rendezvous would refuse the new
-// system. It refuses to erase a control plane that may still be a member, whose disk may be the only way back to quorum.
+// removeFromCluster removes a node from the cluster before its disk is overwritten, because the rendezvous would
+// otherwise reject the new installation. It refuses to erase a control plane that may still be an etcd member, because
+// its disk may be the only way to regain quorum.
 func (s *Server) removeFromCluster(ctx context.Context, m *trackedMachine, d installer.Decision) *installer.Refusal {
 	s.mu.Lock()
 	before := *m.installRecord
@@ -37,7 +38,7 @@ func (s *Server) removeFromCluster(ctx context.Context, m *trackedMachine, d ins
 	switch {
 	case view.Failure != nil:
 		err = fmt.Errorf("the cluster does not answer: %w", view.Failure)
-	case wasIn && node.Revoked: // reopening would take that back
+	case wasIn && node.Revoked: // reopening the node would undo the revocation
 		err = fmt.Errorf("the credential of %s is revoked", m.name)
 	case wasIn:
 		_, err = s.Cluster.Reopen(ctx, m.name, true)
@@ -63,18 +64,19 @@ func (s *Server) removeFromCluster(ctx context.Context, m *trackedMachine, d ins
 	return nil
 }
 
-// reinstallsAllControlPlanes reports whether the command names every control plane that can have the cluster's data, so that there
-// is no quorum to keep. isNew is true for a disk that has had no system of this cluster. The caller holds the lock.
+// reinstallsAllControlPlanes reports whether -reinstall lists every control plane that may hold the cluster's data, so
+// that there is no quorum to protect. isNew is true if the disk has never had an installation of this cluster. The
+// caller holds the lock.
 func (s *Server) reinstallsAllControlPlanes(view status.ClusterView, isNew bool) bool {
 	controlPlanes := s.controlPlanes()
 	for _, other := range controlPlanes {
 		named := slices.Contains(s.Reinstall, other.name)
 		switch {
 		case other.isReinstalled() && other.PreviousNodeRemoved && other.Joined:
-			return false // the control planes are replaced one by one, and the cluster lives on
+			return false // the control planes are replaced one by one, so the cluster survives
 		case named:
 		case isNew && other.WrittenDigest != "" && !other.Joined:
-			// This is a first installation, in which the other one waits for this one.
+			// During the first installation, the other control plane is waiting for this one, and has no data yet.
 		default:
 			return false
 		}
@@ -89,8 +91,8 @@ func isControlPlaneMember(n rendezvous.Node) bool {
 	return n.Role == credential.ControlPlane && n.Closed && !n.Revoked
 }
 
-// recordControlPlaneMembers records which nodes are control planes, for the time when the cluster has no quorum to say it. It
-// includes those that the spec no longer has. The caller holds the lock.
+// recordControlPlaneMembers records which nodes are control planes, for use when the cluster has lost quorum and
+// cannot be asked. It includes nodes that were removed from the spec. The caller holds the lock.
 func (s *Server) recordControlPlaneMembers(view status.ClusterView) {
 	if view.Failure != nil {
 		return
@@ -114,8 +116,8 @@ func (s *Server) recordControlPlaneMembers(view status.ClusterView) {
 	}
 }
 
-// possibleControlPlaneNames returns the control planes that the cluster has, or without an answer those that it may have. The caller
-// holds the lock.
+// possibleControlPlaneNames returns the cluster's control planes. If the cluster is unreachable, it returns every node
+// that may be one. The caller holds the lock.
 func (s *Server) possibleControlPlaneNames(view status.ClusterView) (names []string) {
 	for _, n := range view.Nodes {
 		if isControlPlaneMember(n) {
@@ -137,8 +139,8 @@ func (s *Server) possibleControlPlaneNames(view status.ClusterView) (names []str
 	return names
 }
 
-// checkDiskOfOtherControlPlane refuses to erase the system of a control plane under another name, as after a node was renamed
-// or two MAC addresses were swapped. That control plane would not be taken out of the cluster.
+// checkDiskOfOtherControlPlane refuses to erase a disk that holds a control plane with a different name, which happens
+// after a node is renamed or two MAC addresses are swapped. That control plane would not be removed from the cluster.
 func (s *Server) checkDiskOfOtherControlPlane(m *trackedMachine, d installer.Decision, view status.ClusterView) *installer.Refusal {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -167,7 +169,8 @@ func (s *Server) controlPlanes() []*trackedMachine {
 	return slices.DeleteFunc(slices.Clone(s.machines), func(m *trackedMachine) bool { return !m.Target.IsControlPlane() })
 }
 
-// warnAboutControlPlaneReinstall says what -reinstall means for the cluster, while the machines still run. The caller holds the lock.
+// warnAboutControlPlaneReinstall explains the effect of -reinstall on the cluster, before any machine is erased. The
+// caller holds the lock.
 func (s *Server) warnAboutControlPlaneReinstall() {
 	controlPlanes := s.controlPlanes()
 	requested := slices.DeleteFunc(slices.Clone(controlPlanes), func(m *trackedMachine) bool { return m.ReinstallID == "" })

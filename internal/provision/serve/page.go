@@ -15,8 +15,8 @@ var pageFiles embed.FS
 var pageTemplate = template.Must(template.New("index.html").Funcs(template.FuncMap{"stages": func() []string { return stageNames }}).
 	ParseFS(pageFiles, "page/index.html"))
 
-// servePage answers only under the names of this computer, so that no web site can read the page by giving its own name
-// the address 127.0.0.1.
+// servePage serves the status page. It accepts only loopback host names, so that a web site cannot read the page
+// through DNS rebinding.
 func (s *Server) servePage(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Security-Policy", "default-src 'self'; frame-ancestors 'none'")
 	w.Header().Set("Cache-Control", "no-store")
@@ -29,13 +29,13 @@ func (s *Server) servePage(w http.ResponseWriter, r *http.Request) {
 		s.mu.Lock()
 		s.lastPageRequest = time.Now()
 		s.mu.Unlock()
-		_ = pageTemplate.Execute(w, s.buildStatus(false)) // the browser has gone
+		_ = pageTemplate.Execute(w, s.buildStatus(false)) // fails only if the browser has disconnected
 	default:
 		http.NotFound(w, r)
 	}
 }
 
-// waitForPageRefresh gives an open page, which asks every second, the time to show the end.
+// waitForPageRefresh gives an open status page, which polls every second, time to show the final state.
 func (s *Server) waitForPageRefresh(ctx context.Context) {
 	s.mu.Lock()
 	watched := s.lastPageRequest

@@ -12,56 +12,60 @@ import (
 	"muster/internal/provision/serve/installer"
 )
 
-// installRecord is what outlasts a run of gen. All fields may be missing in the file of an earlier release.
+// installRecord is a machine's installation state, which persists across runs of gen serve. Any field may be missing
+// in a file from an earlier release.
 type installRecord struct {
-	// Installed is true when the node has its user-data on its disk. It then gets it no more.
+	// Installed is true once the node's user-data is on its disk. The server then stops serving that user-data.
 	Installed bool `json:"installed,omitempty"`
-	// InstallStarted is true from the first write until then.
+	// InstallStarted is true from the first write to the disk until Installed is set.
 	InstallStarted bool `json:"begun,omitempty"`
 	// WrittenDigest is the digest of the boot config on the disk.
 	WrittenDigest string `json:"written,omitempty"`
-	// FetchedDigest is the digest of the boot config that a system's own installer has got last.
+	// FetchedDigest is the digest of the boot config that the OS's native installer last fetched.
 	FetchedDigest string `json:"fetched,omitempty"`
-	// Disk is the one that the node was written to. Offered is one that gen has advised to erase before that.
+	// Disk is the disk to which the node was written. OfferedDisk is the disk that gen suggested erasing before the
+	// first write.
 	Disk        installer.DiskIdentity `json:"disk,omitzero"`
 	OfferedDisk installer.DiskIdentity `json:"offered,omitzero"`
-	// Joined is true once gen has seen that the installed system is in the cluster.
+	// Joined is true once gen has seen the installed node in the cluster.
 	Joined bool `json:"joined,omitempty"`
-	// ControlPlaneMember is true if the cluster's last answer had a control plane of this name, whatever the spec says now.
+	// ControlPlaneMember is true if the cluster last reported this node as a control plane, regardless of its role in
+	// the spec.
 	ControlPlaneMember bool `json:"member,omitempty"`
-	// NotControlPlane is true if gen knows that the node's system is no control plane: it has written a worker, or the cluster has
-	// said so. Without it the system may be one.
+	// NotControlPlane is true if gen knows that the installed node is not a control plane: either gen installed it as
+	// a worker, or the cluster reported so. If the field is false, the node may be a control plane.
 	NotControlPlane bool `json:"noPlane,omitempty"`
-	// PreviousNodeRemoved is true if gen has seen that the system before this one was out of the cluster.
+	// PreviousNodeRemoved is true if gen has confirmed that the node's previous installation is no longer in the
+	// cluster.
 	PreviousNodeRemoved bool `json:"left,omitempty"`
-	// ReinstallID tells one request to erase the disk from the next. In a run that does not name the node the request is
-	// Postponed, and erases nothing.
+	// ReinstallID identifies the pending request to erase the disk. If a run's -reinstall does not list the node, the
+	// ID moves to PostponedReinstallID, and nothing is erased.
 	ReinstallID          string `json:"reinstall,omitempty"`
 	PostponedReinstallID string `json:"postponed,omitempty"`
-	// ReinstallNodes are the comma-separated nodes of the -reinstall that made the request. They stay after the node is installed,
-	// until a run ends well, so that the same command does not erase the node again.
+	// ReinstallNodes is the comma-separated node list of the -reinstall flag that made the request. It is kept until a
+	// run succeeds, so that repeating the same command does not erase the node a second time.
 	ReinstallNodes string `json:"named,omitempty"`
 }
 
-// needsInstall reports whether the machine gets an installer and its user-data.
+// needsInstall reports whether the machine should be served an installer and its user-data.
 func (r installRecord) needsInstall() bool { return !r.Installed || r.ReinstallID != "" }
 
-// mayBeControlPlane reports whether the node's system has to be taken for a control plane while the cluster does not answer.
+// mayBeControlPlane reports whether the node must be treated as a control plane while the cluster is unreachable.
 func (r installRecord) mayBeControlPlane() bool { return r.ControlPlaneMember || !r.NotControlPlane }
 
 func (r installRecord) hasPendingReinstall() bool {
 	return r.ReinstallID != "" || r.PostponedReinstallID != ""
 }
 
-// isReinstalled reports whether the node's request is done, in a run that has not ended well yet.
+// isReinstalled reports whether the node has been reinstalled by a run that has not yet succeeded as a whole.
 func (r installRecord) isReinstalled() bool {
 	return r.ReinstallNodes != "" && !r.hasPendingReinstall()
 }
 
-// A state folder has one file for each cluster.
+// The state directory has one file of install records for each cluster, named with this prefix and suffix.
 const stateFilePrefix, stateFileSuffix = "serve-", ".json"
 
-// loadRecords reads the records.
+// loadRecords reads the install records from the state file.
 func (s *Server) loadRecords() error {
 	s.stateFile = filepath.Join(s.StateDir, stateFilePrefix+strings.ReplaceAll(s.Bundle.OriginFingerprint(), ":", "")+stateFileSuffix)
 	stored, err := readRecords(s.stateFile)
@@ -82,7 +86,8 @@ func (s *Server) loadRecords() error {
 		*m.installRecord = stored[key]
 		s.records[key] = m.installRecord
 		m.reinstallInterrupted = m.ReinstallID != ""
-		m.PostponedReinstallID = cmp.Or(m.ReinstallID, m.PostponedReinstallID) // until startReinstallRequests
+		// postponed until startReinstallRequests reactivates it.
+		m.PostponedReinstallID = cmp.Or(m.ReinstallID, m.PostponedReinstallID)
 		m.ReinstallID = ""
 	}
 	return nil
@@ -100,10 +105,11 @@ func readRecords(file string) (map[string]installRecord, error) {
 
 func (s *Server) saveRecords() error { return durable.WriteJSON(s.stateFile, s.records) }
 
-// updateRecord puts a machine's record on the disk, and reports whether it is there. The caller holds the lock.
+// updateRecord saves a machine's record to the state file, and reports whether that succeeded. The caller holds the
+// lock.
 func (s *Server) updateRecord(m *trackedMachine, r installRecord) bool {
 	before := *m.installRecord
-	// The disk gets a system with the role of the spec.
+	// the new installation has the role that the spec gives the node
 	if r.InstallStarted && (!before.InstallStarted || r.WrittenDigest != before.WrittenDigest) {
 		r.NotControlPlane = !m.Target.IsControlPlane()
 	}
@@ -120,8 +126,8 @@ func (s *Server) updateRecord(m *trackedMachine, r installRecord) bool {
 	return true
 }
 
-// startReinstallRequests makes the requests of -reinstall, and goes on with those of a run that was stopped. The caller holds the
-// lock.
+// startReinstallRequests creates a request for each node of -reinstall, or resumes the request of an interrupted run.
+// The caller holds the lock.
 func (s *Server) startReinstallRequests() error {
 	named := strings.Join(slices.Compact(slices.Sorted(slices.Values(s.Reinstall))), ",")
 	for _, m := range s.machines {
@@ -151,26 +157,27 @@ func (s *Server) requestReinstall(m *trackedMachine, named string) {
 		return
 	}
 	if m.PostponedReinstallID == "" {
-		m.PreviousNodeRemoved = false // that was about the system before
+		m.PreviousNodeRemoved = false // the old value referred to an earlier installation
 	}
 	m.ReinstallID = cmp.Or(m.PostponedReinstallID, rand.Text())
 	m.PostponedReinstallID = ""
 	m.ReinstallNodes = named
 }
 
-// hasAnyPendingReinstall reports whether one of these comma-separated nodes still has its request.
+// hasAnyPendingReinstall reports whether any node in a comma-separated list has an unfinished reinstall request.
 func (s *Server) hasAnyPendingReinstall(named string) bool {
 	names := strings.Split(named, ",")
 	return slices.ContainsFunc(s.machines,
 		func(m *trackedMachine) bool { return m.hasPendingReinstall() && slices.Contains(names, m.name) })
 }
 
-// clearFinishedReinstalls forgets the requests when every node is Ready. The next -reinstall is then a new one.
+// clearFinishedReinstalls forgets the finished reinstall requests once every node is Ready. The next -reinstall then
+// counts as a new request.
 func (s *Server) clearFinishedReinstalls() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, m := range s.machines {
-		// A run that has left a node of the request out has not ended that request.
+		// A request is unfinished if this run postponed any of its nodes.
 		if !s.hasAnyPendingReinstall(m.ReinstallNodes) {
 			m.ReinstallNodes = ""
 		}
@@ -178,7 +185,7 @@ func (s *Server) clearFinishedReinstalls() error {
 	return s.saveRecords()
 }
 
-// PendingReinstalls returns the nodes of -reinstall that are not reinstalled yet.
+// PendingReinstalls returns the nodes of -reinstall that have not been reinstalled yet.
 func (s *Server) PendingReinstalls() (names []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -13,8 +13,8 @@ import (
 	"syscall"
 )
 
-// SwitchToSudoUser makes gen the user who ran sudo, so that it reads and writes that user's files. Only Open takes root back.
-// It returns the user's name, or "" if gen stays who it is.
+// SwitchToSudoUser switches the process to the user who ran sudo, so that gen reads and writes files as that user.
+// Only OpenPorts regains root. The result is the user's name, or "" if the process did not switch.
 func SwitchToSudoUser() (string, error) {
 	uid, errUser := strconv.Atoi(os.Getenv("SUDO_UID"))
 	gid, errGroup := strconv.Atoi(os.Getenv("SUDO_GID"))
@@ -23,16 +23,17 @@ func SwitchToSudoUser() (string, error) {
 	}
 	name, home := os.Getenv("SUDO_USER"), os.Getenv("SUDO_HOME")
 	groups := []int{gid}
-	if u, err := user.LookupId(strconv.Itoa(uid)); err == nil { // without cgo it finds no users of LDAP
+	if u, err := user.LookupId(strconv.Itoa(uid)); err == nil { // without cgo, the lookup fails for LDAP users
 		name, home = u.Username, u.HomeDir
-		ids, _ := u.GroupIds() // the first group is enough for the user's own files
+		ids, _ := u.GroupIds() // the primary group is enough for the user's own files
 		for _, id := range ids {
 			if number, err := strconv.Atoi(id); err == nil {
 				groups = append(groups, number)
 			}
 		}
 	}
-	if info, err := os.Stat(os.Getenv("HOME")); err == nil && int(info.Sys().(*syscall.Stat_t).Uid) == uid { // sudo -E has kept it
+	// sudo -E has preserved HOME.
+	if info, err := os.Stat(os.Getenv("HOME")); err == nil && int(info.Sys().(*syscall.Stat_t).Uid) == uid {
 		home = os.Getenv("HOME")
 	}
 	err := errors.Join(os.Setenv("HOME", home), syscall.Setgroups(groups), syscall.Setresgid(gid, gid, gid), syscall.Setresuid(uid, uid, 0))
@@ -42,10 +43,11 @@ func SwitchToSudoUser() (string, error) {
 	return name, nil
 }
 
-// OpenPorts opens the ports, and then gives root up for good if ActAsUser has put it aside.
+// OpenPorts opens the server's ports. If SwitchToSudoUser has suspended root privileges, OpenPorts regains them, and
+// afterwards drops them permanently.
 func OpenPorts(l Link) (*Ports, error) {
 	uid := os.Geteuid()
-	_ = syscall.Setresuid(-1, 0, -1) // without sudo this fails, and a capability may do
+	_ = syscall.Setresuid(-1, 0, -1) // fails without sudo, but a capability may still allow the ports
 	ports := &Ports{}
 	errOpen := ports.open(l)
 	errLeave := syscall.Setresuid(uid, uid, uid)
@@ -63,7 +65,7 @@ func (p *Ports) open(l Link) (err error) {
 	at := func(port uint16) string { return netip.AddrPortFrom(l.Address.Addr(), port).String() }
 	ctx := context.Background()
 	alone := listenConfigForDevice(l.Name, false)
-	// This socket gets only broadcasts, so it takes nothing away from a DHCP server on this computer.
+	// This socket receives only broadcasts, so it does not take packets from another DHCP server on the host.
 	p.DHCP, err = listenConfigForDevice(l.Name, true).ListenPacket(ctx, "udp4", "255.255.255.255:67")
 	if err != nil {
 		return addHintIfPortInUse(err, stopOther)
@@ -107,11 +109,11 @@ func listenConfigForDevice(name string, shared bool) *net.ListenConfig {
 }
 
 func lookupNeighborMAC(device string, ip netip.Addr) string {
-	table, _ := os.ReadFile("/proc/net/arp") // then no machine is known
+	table, _ := os.ReadFile("/proc/net/arp") // if the table is unreadable, no MAC address is found
 	return findMACInARPTable(string(table), device, ip)
 }
 
-// findMACInARPTable finds an IP address in the text of /proc/net/arp.
+// findMACInARPTable returns the MAC address for an IP address in the contents of /proc/net/arp, or "".
 func findMACInARPTable(table, device string, ip netip.Addr) string {
 	const incomplete = "0x0"
 	wanted := ip.String()

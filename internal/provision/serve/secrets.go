@@ -15,11 +15,13 @@ import (
 	"muster/internal/spec"
 )
 
-// With other secrets than the cluster's, -reinstall would erase a node for a cluster that does not exist.
+// secretsFlagHint tells the user how to supply the cluster's secrets. With the wrong secrets, -reinstall would erase a
+// node and install it for a cluster that does not exist.
 
 const secretsFlagHint = "name the cluster's own secrets with -secrets, or keep " + project.SecretsEnvVar + " with sudo -E"
 
-// requireExistingSecrets refuses -reinstall before a run has made secrets, which would let the same command pass the next time.
+// requireExistingSecrets refuses -reinstall if the secrets file is missing. It must run before rendering, which would
+// create new secrets and let the same command pass the next time.
 func requireExistingSecrets(p *project.Project) error {
 	_, err := p.LoadClusterSecrets(&spec.Cluster{})
 	if errors.Is(err, fs.ErrNotExist) {
@@ -29,8 +31,8 @@ func requireExistingSecrets(p *project.Project) error {
 	return err
 }
 
-// checkSecrets refuses -reinstall if the node or the cluster is known to have other secrets. A spec with a fingerprint
-// has chosen its secrets. The caller holds the lock.
+// checkSecrets refuses -reinstall if the node or the cluster is known to use different secrets than this run. The
+// check is skipped if the spec pins its secrets with secretsFingerprint. The caller holds the lock.
 func (s *Server) checkSecrets(view status.ClusterView) error {
 	if len(s.Reinstall) == 0 || s.Result.Cluster.Spec.SecretsFingerprint.Set {
 		return nil
@@ -63,7 +65,7 @@ func (s *Server) checkSecrets(view status.ClusterView) error {
 	return nil
 }
 
-// isMACInstalled reports whether a machine is installed, as whichever node.
+// isMACInstalled reports whether the machine with a MAC address is recorded as installed, under any node name.
 func isMACInstalled(records map[string]installRecord, mac string) bool {
 	for key, r := range records {
 		if r.Installed && strings.HasSuffix(key, " "+mac) {

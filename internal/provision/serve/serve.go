@@ -1,7 +1,9 @@
-// Package serve installs the blank machines of a spec over the network. It answers beside the network's own DHCP server,
-// gives each machine its installer and its user-data, and follows it until it is Ready. It knows no flags and prints nothing.
+// Package serve implements gen serve, which installs the blank machines of a spec over the network. It runs ProxyDHCP
+// next to the network's DHCP server, sends each machine an installer and its user-data, and tracks the machine until
+// its Node is Ready. The package parses no flags and prints nothing. Start reading at Command.Run.
 //
-// A machine is known by its MAC address: in DHCP by the packet, and in TFTP and HTTP by the kernel's table of neighbours.
+// Machines are identified by MAC address. DHCP packets contain the address; for TFTP and HTTP it comes from the
+// kernel's ARP table.
 package serve
 
 import (
@@ -19,19 +21,19 @@ import (
 	"muster/internal/operate/status"
 )
 
-// ClusterClient is the running cluster, as operate reaches it.
+// ClusterClient is the subset of operate.Cluster that the server uses to access the running cluster.
 type ClusterClient interface {
 	Look(ctx context.Context) status.ClusterView
 	Reopen(ctx context.Context, name string, force bool) (operate.NodeOrPool, error)
 }
 
-// Server serves one cluster on one link.
+// Server is the network boot server for one cluster on one network interface.
 type Server struct {
 	Options
 	// targets are the nodes and the served pools, in the order of the spec. They do not change after Fetch.
 	targets   []*bootTarget
 	stateFile string
-	// installers are by architecture, and ipxe by file name.
+	// installers holds the installer's boot files by architecture. ipxe holds the iPXE binaries by file name.
 	installers map[string]installerFiles
 	ipxe       map[string][]byte
 
@@ -42,27 +44,28 @@ type Server struct {
 	records         map[string]*installRecord
 	view            status.ClusterView
 	notices         []string
-	printedNotices  int                // how many notices the terminal has got
-	connectionsByIP map[netip.Addr]int // transfers and connections
-	lastPageRequest time.Time          // when a browser asked last
+	printedNotices  int                // number of notices already sent to the terminal
+	connectionsByIP map[netip.Addr]int // open TFTP transfers and HTTP connections
+	lastPageRequest time.Time          // when a browser last requested the status page
 }
 
-// Ports are the open sockets. Only root can open the first three.
+// Ports holds the server's open sockets. DHCP, PXE and TFTP require root.
 type Ports struct {
 	DHCP, PXE, TFTP net.PacketConn
 	HTTP, Page      net.Listener
 }
 
-// Close closes those that are open.
+// Close closes all open sockets.
 func (p *Ports) Close() {
 	for _, port := range []interface{ Close() error }{p.DHCP, p.PXE, p.TFTP, p.HTTP, p.Page} {
 		if port != nil {
-			_ = port.Close() // its server may have closed it
+			_ = port.Close() // the socket's server may have closed it already
 		}
 	}
 }
 
-// Run serves until every node is Ready, or with Keep until outer ends. It calls show twice a second, and closes the ports.
+// Run serves until every node is Ready, or, with KeepServing, until outer is canceled. It calls show twice a second,
+// and closes the ports when it returns.
 func (s *Server) Run(outer context.Context, ports *Ports, show func(Status)) error {
 	ctx, cancel := context.WithCancelCause(outer)
 	start := func(what string, serve func() error) {
@@ -76,10 +79,10 @@ func (s *Server) Run(outer context.Context, ports *Ports, show func(Status)) err
 	tftp := s.newTFTPServer()
 	defer func() {
 		cancel(nil)
-		_, _ = files.Close(), page.Close() // they end all connections
+		_, _ = files.Close(), page.Close() // also closes all active connections
 		go func() {
 			defer panics.Catch()
-			tftp.Shutdown() // waits for machines that no longer answer
+			tftp.Shutdown() // may block on machines that no longer respond
 		}()
 		ports.Close()
 	}()
@@ -102,7 +105,7 @@ func (s *Server) Run(outer context.Context, ports *Ports, show func(Status)) err
 	}
 }
 
-// pollCluster asks the rendezvous how far the machines are.
+// pollCluster polls the rendezvous for the machines' progress until ctx is canceled.
 func (s *Server) pollCluster(ctx context.Context) error {
 	for {
 		s.updateFromClusterView(s.Cluster.Look(ctx))
@@ -121,10 +124,11 @@ func sleep(ctx context.Context, d time.Duration) (slept bool) {
 	}
 }
 
-// maxConnectionsPerIP limits the transfers and connections of one IP address. A machine that lost power leaves some behind.
+// maxConnectionsPerIP limits the concurrent TFTP transfers and HTTP connections of one IP address. The limit leaves
+// room for the stale connections of a machine that lost power.
 const maxConnectionsPerIP = 32
 
-// trackConnection counts a transfer or connection in or out, and reports whether its address is within the limit.
+// trackConnection adds change to an IP address's connection count, and reports whether the count is within the limit.
 func (s *Server) trackConnection(peer netip.Addr, change int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -135,7 +139,8 @@ func (s *Server) trackConnection(peer netip.Addr, change int) bool {
 	return s.connectionsByIP[peer] <= maxConnectionsPerIP
 }
 
-// newHTTPServer has no limit for writing: GRUB opens all initrds at once, and leaves the later ones unread for minutes.
+// newHTTPServer returns a server without a write timeout, because GRUB opens all initrds at once and leaves the later
+// ones unread for minutes.
 func (s *Server) newHTTPServer(handle http.HandlerFunc) *http.Server {
 	return &http.Server{
 		Handler: handle, ReadTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10,
@@ -143,7 +148,7 @@ func (s *Server) newHTTPServer(handle http.HandlerFunc) *http.Server {
 			peer := parsePeerIP(c.RemoteAddr().String())
 			switch {
 			case state == http.StateNew && !s.trackConnection(peer, 1):
-				_ = c.Close() // the server then counts it out
+				_ = c.Close() // the StateClosed callback then decrements the count
 			case state == http.StateClosed:
 				s.trackConnection(peer, -1)
 			}
@@ -151,8 +156,8 @@ func (s *Server) newHTTPServer(handle http.HandlerFunc) *http.Server {
 	}
 }
 
-// parsePeerIP reads IP:PORT.
+// parsePeerIP returns the IP address of an IP:PORT string.
 func parsePeerIP(text string) netip.Addr {
-	peer, _ := netip.ParseAddrPort(text) // no machine has the zero address
+	peer, _ := netip.ParseAddrPort(text) // an error yields the zero address, which matches no machine
 	return peer.Addr().Unmap()
 }

@@ -13,34 +13,36 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// Status is what people see. It has no secrets, and no character that a terminal would obey.
+// Status is a snapshot of the server's progress, for the terminal and the status page. It contains no secrets and no
+// terminal control characters.
 type Status struct {
 	Cluster, Link string
 	Rows          []MachineStatus
 	Strangers     []UnknownMachineStatus
-	// Ready counts the rows that are, and Done is true if every node of the spec is.
+	// Ready is the number of Ready machines. Done is true if every node of the spec is Ready.
 	Ready int
 	Done  bool
-	// Notices are those that the terminal has not shown yet, or for the page all.
+	// Notices holds the messages that the terminal has not printed yet. For the status page it holds all messages.
 	Notices []string
 }
 
-// MachineStatus is one machine.
+// MachineStatus is one machine's row in the status table.
 type MachineStatus struct {
 	Name, Role, MAC, Address, Hardware string
-	// Stage counts the stages that it has passed, and Percent says how much of its disk is written.
+	// Stage is the number of stages that the machine has completed. Percent is how much of its disk has been written.
 	Stage, Percent                       int
 	Step, Since, Detail, Trouble, Advice string
 	Ready                                bool
 }
 
-// UnknownMachineStatus is an unknown machine, with its line for the spec.
+// UnknownMachineStatus describes a machine that is not in the spec. Line is a suggested entry for the spec's nodes.
 type UnknownMachineStatus struct{ MAC, Firmware, Since, Line string }
 
-// stageNames are what the page shows of each machine.
+// stageNames are the labels of the progress stages on the status page.
 var stageNames = []string{"DHCP", "Boot loader", "Installer", "Disk", "First boot", "Ready"}
 
-// phaseDescriptions say what a machine does, and what it means if it gets no further for a time.
+// phaseDescriptions holds each phase's status text, its timeout, and the problem and advice to show after that
+// timeout.
 var phaseDescriptions = map[bootPhase]struct {
 	stage           int
 	step            string
@@ -64,10 +66,12 @@ var phaseDescriptions = map[bootPhase]struct {
 	phaseRunning: {stage: 4, step: "starts its system"},
 }
 
-// minDiskBytesPerSecond is in bytes a second. The installer reads a part of a disk, writes it and reads it again, also on an SD card.
+// minDiskBytesPerSecond is the lowest disk throughput that timeouts allow for. The installer reads, writes and rereads
+// each piece, possibly on an SD card.
 const minDiskBytesPerSecond = 1 << 20
 
-// buildStatus returns what there is to see. With drain it has only the new notices.
+// buildStatus returns the current Status. If drain is true, it includes only the notices that the terminal has not
+// printed yet.
 func (s *Server) buildStatus(drain bool) Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -111,11 +115,11 @@ func (s *Server) buildMachineStatus(m *trackedMachine, joined status.MachineProg
 	if m.address.IsValid() {
 		row.Address = m.address.String()
 	}
-	if m.phase == phaseRunning && !m.Config.Pool { // the installer's address is gone
+	if m.phase == phaseRunning && !m.Config.Pool { // the installed OS may not have the installer's DHCP address
 		row.Address = m.Target.Node.Address.V.String()
 	}
 	p.patience += time.Duration(m.zerosAhead/minDiskBytesPerSecond) * time.Second
-	if m.phase == phaseWritingDisk && m.usesIPXE() { // it tells no progress
+	if m.phase == phaseWritingDisk && m.usesIPXE() { // a native installer reports no progress
 		p.patience = 30 * time.Minute
 	}
 	silent := joined.Step == "" || joined.Step == status.StepNoContact
@@ -167,7 +171,7 @@ func (s *Server) buildMachineStatus(m *trackedMachine, joined status.MachineProg
 	return row
 }
 
-// suggestNodeEntry returns an item of the spec's nodes.
+// suggestNodeEntry returns a YAML list item that would add an unknown machine to the spec's nodes.
 func (s *Server) suggestNodeEntry(x unknownMachine) string {
 	line := fmt.Sprintf("- {name: node-%s, role: worker, mac: %q", strings.ReplaceAll(x.mac[9:], ":", ""), x.mac)
 	if x.firmware.architecture != "" && x.firmware.architecture != s.machines[0].architecture() {
@@ -179,7 +183,7 @@ func (s *Server) suggestNodeEntry(x unknownMachine) string {
 	return line + "}"
 }
 
-// StatusPrinter shows one Status after the other. On a terminal it redraws a table, and elsewhere it prints a line for each change.
+// StatusPrinter prints status updates. On a terminal it redraws a table; otherwise it prints one line for each change.
 type StatusPrinter struct {
 	terminal.LiveText
 	Now func() time.Time
@@ -187,7 +191,7 @@ type StatusPrinter struct {
 	last map[string]string
 }
 
-// Show shows a Status.
+// Show prints a status update.
 func (s *StatusPrinter) Show(now Status) {
 	for _, line := range now.Notices {
 		s.Erase()
@@ -216,7 +220,7 @@ func (s *StatusPrinter) Show(now Status) {
 	s.last = seen
 }
 
-// Doing is the step, with its percentage.
+// Doing returns the machine's current step, with a percentage while the disk is being written.
 func (r MachineStatus) Doing() string {
 	if r.Percent > 0 && r.Step == phaseDescriptions[phaseWritingDisk].step {
 		return fmt.Sprintf("%s, %d%%", r.Step, r.Percent)
@@ -235,7 +239,8 @@ func (x UnknownMachineStatus) message() string {
 	return fmt.Sprintf("unknown machine (%s); to install it, add this to the nodes and restart gen serve: %s", x.Firmware, x.Line)
 }
 
-// renderTable leaves room for troubles and unknown machines. If there are too many rows for that, those that are Ready go first.
+// renderTable formats the status for a terminal with the given height. It reserves half of the lines for problems and
+// unknown machines. If the rows do not fit, Ready machines are omitted first.
 func (all Status) renderTable(lines int) string {
 	rows := all.Rows
 	if len(rows) > lines/2 {
@@ -249,7 +254,7 @@ func (all Status) renderTable(lines int) string {
 	for _, r := range rows {
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", r.Name, r.MAC, r.Doing(), r.Since, r.Detail)
 	}
-	_ = t.Flush() // a Builder never fails
+	_ = t.Flush() // writing to a strings.Builder never fails
 	if left := len(all.Rows) - len(rows); left > 0 {
 		fmt.Fprintf(&text, "and %d more\n", left)
 	}

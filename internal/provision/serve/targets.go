@@ -31,48 +31,52 @@ import (
 	"muster/internal/secrets"
 )
 
-// Options say what is served, and where.
+// Options configure a Server.
 type Options struct {
 	Result *generate.Result
 	Bundle *secrets.Bundle
-	// OutDir is the output folder, and State the folder of what outlasts a run.
+	// OutDir is the output directory. StateDir holds the install records, which persist across runs.
 	OutDir, StateDir string
 	Link             Link
 	Cluster          ClusterClient
-	// Restore is the unfinished restore that Result was rendered for, or zero. Mark reads the one that Out has now.
+	// Restore is the unfinished restore for which Result was rendered, or zero. ReadRestoreMarker reads the current
+	// marker from OutDir.
 	Restore           backup.RestoreMarker
 	ReadRestoreMarker func() (backup.RestoreMarker, error)
 	// Hints formats the commands that messages suggest.
 	Hints hint.Formatter
-	// Reinstall are the nodes whose disks may be erased.
+	// Reinstall lists the nodes whose disks may be erased.
 	Reinstall []string
-	// Pools are NAME=PREFIX: machines whose MAC address begins so boot as that pool.
+	// Pools has entries of the form NAME=PREFIX. A machine whose MAC address starts with PREFIX boots as a member of
+	// pool NAME.
 	Pools []string
-	// Image is a file that takes the place of the official image.
+	// Image is the path of an OS image to install instead of the official one, or empty.
 	Image       string
 	KeepServing bool
 	Now         func() time.Time
 }
 
-// bootTarget is a node or a pool.
+// bootTarget is a node or a pool, with the files that its machines need for a network boot.
 type bootTarget struct {
 	plan.Machine
-	// macPrefixes are the beginnings of a pool's MAC addresses.
+	// macPrefixes are the MAC address prefixes of a pool's machines.
 	macPrefixes []string
-	// digest is that of a node's boot config.
+	// digest is the SHA-256 of a node's boot config.
 	digest string
-	// alternateDigest returns that of the same boot config in its other form, packed or plain.
+	// alternateDigest returns the digest of the same boot config in its other encoding: packed if it is plain, and
+	// vice versa.
 	alternateDigest func() string
-	// A node with cloud-init has image and seed.
+	// image and seed are set for a node that uses cloud-init.
 	image *installer.Image
 	seed  outdir.File
-	// All others boot through iPXE. Their files are below the secret ticket, because their systems fetch through any NIC.
+	// All other targets boot through iPXE. ticket is a secret URL prefix that authorizes their downloads, because
+	// their OS may use any NIC and so cannot be identified by MAC address.
 	ticket string
 	boot   netboot.MachineFiles
 	assets map[string]bootAsset
 }
 
-// bootAsset is a file, or the contents of a small one.
+// bootAsset is a file for an iPXE boot. It holds either the file's path or, for a small file, its contents.
 type bootAsset struct {
 	file string
 	data []byte
@@ -82,7 +86,7 @@ func (t *bootTarget) architecture() string { return t.Target.Architecture.V }
 
 func (t *bootTarget) usesIPXE() bool { return t.ticket != "" }
 
-// mac is empty for a pool, and for a node that is not served.
+// mac returns the node's MAC address in lower case. It is empty for a pool, and for a node that is not served.
 func (t *bootTarget) mac() string {
 	if t.Config.Pool {
 		return ""
@@ -90,7 +94,7 @@ func (t *bootTarget) mac() string {
 	return strings.ToLower(t.Target.Node.MAC.V)
 }
 
-// installerFiles are the boot loaders, kernel and initrds of the installer.
+// installerFiles provides the installer's boot loaders, kernel and initrds.
 type installerFiles interface {
 	BootFile(uefi bool) string
 	Revokes(*installer.Image) string
@@ -103,7 +107,8 @@ func usageErrorf(format string, args ...any) error {
 
 var macPrefixPattern = regexp.MustCompile(`^[0-9a-f]{2}(:[0-9a-f]{2}){0,5}$`)
 
-// New decides what each machine gets, and reads the state. problems gets what is wrong with the spec for a network boot.
+// New creates a Server: it prepares each target's boot config, and loads the install records. Spec errors that prevent
+// a network boot are added to problems.
 func New(options Options, problems *problem.List) (*Server, error) {
 	s := &Server{Options: options, installers: map[string]installerFiles{}, byMAC: map[string]*trackedMachine{},
 		connectionsByIP: map[netip.Addr]int{}}
@@ -118,7 +123,7 @@ func New(options Options, problems *problem.List) (*Server, error) {
 			return nil, usageErrorf("-pool: use %s=PREFIX with the first bytes of the MAC addresses, such as %[1]s=52:54:01", name)
 		}
 		prefixes[name] = append(prefixes[name], prefix)
-		s.KeepServing = true // its machines need the server at every start
+		s.KeepServing = true // a pool's machines need the server at every boot
 	}
 	for _, m := range s.Result.Machines {
 		t := &bootTarget{Machine: m}
@@ -139,7 +144,7 @@ func New(options Options, problems *problem.List) (*Server, error) {
 	return s, s.loadRecords()
 }
 
-// prepareBootConfig finds a target's boot config.
+// prepareBootConfig renders the boot config that a target is served, and computes its digest.
 func (s *Server) prepareBootConfig(t *bootTarget, problems *problem.List) (err error) {
 	t.alternateDigest = sync.OnceValue(func() string { return s.computeAlternateDigest(t.Machine) })
 	if !t.Config.Pool && t.Profile.Format.V == render.CloudInit {
@@ -153,9 +158,10 @@ func (s *Server) prepareBootConfig(t *bootTarget, problems *problem.List) (err e
 	return err
 }
 
-// computeAlternateDigest returns "" if the node has no other form, because no disk can have that then.
+// computeAlternateDigest returns the value for bootTarget.alternateDigest. It returns "" if the other encoding cannot
+// be rendered, because then no disk can contain it.
 func (s *Server) computeAlternateDigest(m plan.Machine) string {
-	if m.Profile.Format.V == render.CloudInit && m.Config.Network == nil { // as in ServedSeed
+	if m.Profile.Format.V == render.CloudInit && m.Config.Network == nil { // the same rule as in ServedSeedISO
 		m.Config = m.WithDHCPByMAC()
 	}
 	other, err := s.Result.EncodeWithOppositePacking(m)
@@ -165,7 +171,8 @@ func (s *Server) computeAlternateDigest(m plan.Machine) string {
 	return fileDigest(other)
 }
 
-// matchesConfigDigest reports whether a digest is that of the target's boot config, in either form. Only a node with a mac has one.
+// matchesConfigDigest reports whether a digest matches the target's boot config, packed or plain. Only nodes with a
+// mac in the spec have a digest.
 func (t *bootTarget) matchesConfigDigest(digest string) bool {
 	return digest == t.digest || (t.alternateDigest != nil && !t.Config.Pool && digest == t.alternateDigest())
 }
@@ -178,7 +185,7 @@ func fileDigest(f outdir.File) string {
 	return fmt.Sprintf("%x", sum.Sum(nil))
 }
 
-// Fetch gets and checks all that machines will ask for, and finds out how far the cluster is.
+// Fetch downloads and verifies all files that machines will request, and then reads the state of the cluster.
 func (s *Server) Fetch(ctx context.Context, archive *debian.Archive) error {
 	images, assets := map[string]*installer.Image{}, map[string]bootAsset{}
 	kinds := map[string]bool{}
@@ -231,7 +238,7 @@ func (s *Server) fetchImage(ctx context.Context, archive *debian.Archive, t *boo
 	return err
 }
 
-// fetchAssets gets iPXE, and the files that a profile names for its own network boot.
+// fetchAssets downloads iPXE, and the files that a profile lists for the native network boot of its OS.
 func (s *Server) fetchAssets(ctx context.Context, archive *debian.Archive, t *bootTarget, known map[string]bootAsset) (err error) {
 	sources, _ := t.Profile.PXE.Downloads.Get(t.architecture())
 	t.assets = map[string]bootAsset{}
@@ -245,7 +252,7 @@ func (s *Server) fetchAssets(ctx context.Context, archive *debian.Archive, t *bo
 				err = fmt.Errorf("the profile has no URL for %s under pxe.downloads, so put it at %s: %s", name, a.file, t.boot.Source)
 			}
 		case fetched:
-		case strings.HasSuffix(name, ".sig"): // the machine checks it
+		case strings.HasSuffix(name, ".sig"): // a signature, which the machine verifies itself
 			a.data, err = archive.Cache.FetchIndex(ctx, source.URL.V)
 		default:
 			a.file, _, err = osimage.FetchProfileFile(ctx, archive.Cache, source)
@@ -263,7 +270,8 @@ func (s *Server) fetchAssets(ctx context.Context, archive *debian.Archive, t *bo
 	return err
 }
 
-// The builds of iPXE in Debian's package. Those for amd64 use the firmware's driver, because iPXE's own hang on some machines.
+// Paths of the iPXE builds in Debian's package. The amd64 builds use the firmware's NIC driver, because iPXE's native
+// drivers hang on some machines.
 const ipxeBIOSPath = "usr/lib/ipxe/undionly.kpxe"
 
 var ipxeUEFIPaths = map[string]string{"amd64": "usr/lib/ipxe/snponly.efi", "arm64": "usr/lib/ipxe/ipxe-arm64.efi"}
