@@ -8,10 +8,12 @@ import (
 	"strings"
 )
 
-// seedLabel is the label by which cloud-init finds a seed, in either letter case, and the name of its partition.
+// seedLabel is the file system label by which cloud-init finds a seed ISO, in upper or lower case. It is also the name
+// of the seed partition.
 const seedLabel = "cidata"
 
-// describeBootConflict says what on a disk the machine could take in place of a part of the new system, or nothing.
+// describeBootConflict describes content on a disk that the machine could mistake for part of the new installation. It
+// returns "" if there is none.
 func (j Job) describeBootConflict(d Disk) string {
 	switch {
 	case j.isInstalledOn(d), j.Image != nil && j.Image.sharesPartitionGUIDs(d):
@@ -29,7 +31,7 @@ func (j Job) describeBootConflict(d Disk) string {
 	return ""
 }
 
-// bootFileSystemTags are the names by which the system may look for its own file systems.
+// bootFileSystemTags returns the labels and UUIDs by which the OS may look up its file systems at boot.
 func (j Job) bootFileSystemTags() (names []string) {
 	if j.Image != nil {
 		return j.Image.fileSystemTags
@@ -45,14 +47,15 @@ func (d Disk) hasSeed() bool {
 		slices.ContainsFunc(parsePartitions(d.head), func(p partition) bool { return p.name == seedLabel })
 }
 
-// sharesPartitionGUIDs reports whether a disk has a copy of the image. Kernels find their root by IDs that both would have.
+// sharesPartitionGUIDs reports whether a disk holds a copy of the image. The kernel finds its root file system by IDs,
+// which would be the same on both disks.
 func (i *Image) sharesPartitionGUIDs(d Disk) bool {
 	return slices.ContainsFunc(parsePartitions(d.head), func(theirs partition) bool {
 		return slices.ContainsFunc(parsePartitions(i.head), func(ours partition) bool { return ours.guid == theirs.guid })
 	})
 }
 
-// checkBootConflicts refuses a disk while another one has a system, or a part of one, that the machine could start.
+// checkBootConflicts refuses a disk if another disk holds an OS, or part of one, that the machine could boot instead.
 func (j Job) checkBootConflicts(d Disk, all []Disk) *Refusal {
 	rivals := filterDisks(all, func(other Disk) bool { return other.Device != d.Device && j.describeBootConflict(other) != "" })
 	if len(rivals) == 0 {
@@ -60,7 +63,8 @@ func (j Job) checkBootConflicts(d Disk, all []Disk) *Refusal {
 	}
 	rival := rivals[0]
 	fix := "take it out, or remove or relabel that from a live system"
-	// Installing on the rival helps only if it is the last, and must not cost a mount its disk.
+	// Suggest installing on the conflicting disk only if that leaves no other conflict, and the spec does not mount
+	// that disk.
 	if len(rivals) == 1 && j.describeBootConflict(d) == "" && !rival.removable && !rival.shared && j.findMountOnDisk(rival, all) == "" {
 		fix = "take it out, or " + j.nameAndEraseHint(rival)
 	}
@@ -68,7 +72,8 @@ func (j Job) checkBootConflicts(d Disk, all []Disk) *Refusal {
 		d.Device)
 }
 
-// superblockLayouts say where file systems have their label and UUID, as in libblkid's superblocks of util-linux 2.38.
+// superblockLayouts gives the offsets of each file system's label and UUID. Source: libblkid's superblocks in
+// util-linux 2.38.
 var superblockLayouts = []struct {
 	magic                               string
 	magicAt, labelAt, labelSize, uuidAt int64
@@ -78,11 +83,11 @@ var superblockLayouts = []struct {
 	{"_BHRfS_M", 0x10040, 0x1012b, 256, 0x10020}, // Btrfs
 }
 
-// readFileSystemTags returns the label and the UUID of a partition's file system. An ESP is left out: firmware finds
-// it by its partition, and disks of all systems have one with the same few labels.
+// readFileSystemTags returns the label and UUID of a partition's file system. It ignores an ESP, because firmware
+// finds the ESP by its partition, and all OSes use the same few ESP labels.
 func readFileSystemTags(partition io.ReaderAt) (names []string) {
 	start := make([]byte, 0x11000)
-	_, _ = partition.ReadAt(start, 0) // a partition may be shorter, and readBody finds what cannot be read
+	_, _ = partition.ReadAt(start, 0) // the partition may be shorter, and readBody reports read errors
 	for _, s := range superblockLayouts {
 		if !bytes.HasPrefix(start[s.magicAt:], []byte(s.magic)) {
 			continue

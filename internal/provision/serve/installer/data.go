@@ -11,16 +11,17 @@ import (
 	"muster/internal/spec"
 )
 
-// keepDataMarker takes the place of mark on a disk whose data partition is kept. It replaces only the MBR and the GPT's
-// header, and the rest of the block has the entries of the new table. So the disk always says where its data are, and
-// earlier releases do not take it for blank. Later releases have to know it too.
+// keepDataMarker is written instead of inProgressMarker to a disk whose data partition is preserved. It overwrites
+// only the MBR and the GPT header; the rest of the first block holds the entries of the new table. So the disk always
+// records where its data is, and earlier releases do not mistake it for blank. Future releases must also recognize
+// this marker.
 var keepDataMarker = padToMultiple([]byte("Muster is writing the system of this disk. Its partition muster-data has data.\n"), 2*sectorSize)
 
 func (p partition) start() int64 { return int64(p.first) * sectorSize }
 func (p partition) end() int64   { return int64(p.last+1) * sectorSize }
 
-// partitionEntries returns the partitions in the first block. It needs no header, which keepDataMarker replaces, and which people
-// erase to make a machine boot from the network.
+// partitionEntries returns the GPT entries in the disk's first block. It works without the GPT header, because
+// keepDataMarker overwrites the header, and users erase it to force a network boot.
 func (d Disk) partitionEntries() []partition {
 	return gptTable{entries: d.head[min(len(d.head), len(keepDataMarker)):]}.partitions()
 }
@@ -39,8 +40,8 @@ func (d Disk) hasDataPartition() bool {
 	return found || slices.Contains(d.contentTags, "PARTLABEL="+spec.DataPartition)
 }
 
-// hasOnlyBackupTable reports whether the first copy of a GPT is damaged. blkid then reads the backup, and the kernel
-// finds no partitions. The checksum alone does not tell, because there may be entries after the first block.
+// hasOnlyBackupTable reports whether the primary GPT is damaged. blkid then reads the backup GPT, and the kernel finds
+// no partitions. A checksum mismatch alone is no proof, because the table may have entries beyond the first block.
 func (d Disk) hasOnlyBackupTable() bool {
 	if d.signature != "gpt" || d.sectorSize != sectorSize || slices.ContainsFunc(d.contentTags, isPartUUIDTag) {
 		return false
@@ -56,10 +57,11 @@ func (d Disk) hasOnlyBackupTable() bool {
 
 func isPartUUIDTag(name string) bool { return strings.HasPrefix(name, "PARTUUID=") }
 
-// osAreaSize is where the data partition starts. The seed is before it, so neither the image nor the seed moves it.
+// osAreaSize returns the size of the disk area for the OS, which is also the offset of the data partition. The seed
+// ISO is inside this area, so the offset depends on neither the image nor the seed ISO.
 func (j Job) osAreaSize() int64 { return j.RootSize / mib * mib }
 
-// dataPartition returns the partition after the system's, and whether its contents stay.
+// dataPartition returns the existing or planned data partition, and whether its contents must be preserved.
 func (j Job) dataPartition(d Disk) (_ partition, kept bool) {
 	if p, found := d.findPartition(spec.DataPartition); found {
 		return p, true
@@ -67,11 +69,12 @@ func (j Job) dataPartition(d Disk) (_ partition, kept bool) {
 	guid := sha256.Sum256(j.seedGUID())
 	p := partition{kind: linuxTypeGUID, guid: string(guid[:16]), name: spec.DataPartition,
 		first: uint64(j.osAreaSize() / sectorSize), last: uint64((d.Size/mib*mib-tailWipeSize)/sectorSize - 1)}
-	return p, !d.isFree() && (d.signature == "" || d.signature == "PMBR") // only its table may be lost
+	// data without a partition table may be a lost data partition.
+	return p, !d.isFree() && (d.signature == "" || d.signature == "PMBR")
 }
 
-// withoutDataPartitionTags returns the names on a disk, apart from those on its data partition. blkid prints a partition's own name
-// and UUID after those of its contents.
+// withoutDataPartitionTags returns a disk's content tags, minus the tags of its data partition. It relies on blkid
+// printing a partition's PARTLABEL and PARTUUID after the tags of the partition's contents.
 func withoutDataPartitionTags(holds []string) []string {
 	last := slices.Index(holds, "PARTLABEL="+spec.DataPartition) + 1
 	if last == 0 || last == len(holds) || !isPartUUIDTag(holds[last]) {
@@ -84,7 +87,8 @@ func withoutDataPartitionTags(holds []string) []string {
 	return slices.Concat(holds[:first], holds[last+1:])
 }
 
-// checkDataPartition refuses a disk whose data partition would not stay as it is, whoever has installed that disk.
+// checkDataPartition refuses a disk whose data partition the installation would move or erase, regardless of who
+// installed the disk.
 func (j Job) checkDataPartition(d Disk) *Refusal {
 	const repair = "repair the disk or its table from a live system"
 	data, found := d.findPartition(spec.DataPartition)
@@ -112,7 +116,7 @@ func (j Job) checkDataPartition(d Disk) *Refusal {
 	return nil
 }
 
-// deletePartitionCommand returns a command that takes a partition out of the first block.
+// deletePartitionCommand returns a shell command that deletes a partition's entry from the disk's first block.
 func (d Disk) deletePartitionCommand(p partition) string {
 	if d.signature == "gpt" {
 		return fmt.Sprintf("sfdisk --delete %s %d", d.Name(), p.number)
@@ -127,7 +131,7 @@ func formatQuantity(size int64) string {
 	return fmt.Sprintf("%dMi", size/mib)
 }
 
-// checkRootSize finds out whether the image and the disk allow the job's RootSize.
+// checkRootSize checks that the image and the disk support the job's RootSize.
 func (j Job) checkRootSize(d Disk) *Refusal {
 	switch i := j.Image; {
 	case j.RootSize == 0:
@@ -144,19 +148,20 @@ func (j Job) checkRootSize(d Disk) *Refusal {
 	return nil
 }
 
-// hasRoomForExtraPartitions reports whether the entries of the seed and the data would be in the first block, which machines report.
+// hasRoomForExtraPartitions reports whether the GPT entries of the seed and data partitions would fit in the first
+// block, which is the only part of the table that machines report.
 func (i *Image) hasRoomForExtraPartitions() bool {
 	t, found := parseGPT(i.head)
 	return found && le.Uint64(t.header[entriesLBAOffset:]) == 2 && len(t.entries) < gptBackupSectors*sectorSize &&
 		(len(t.partitions())+2)*gptEntrySize <= min(len(t.entries), blockSize-len(keepDataMarker))
 }
 
-// hasKeepDataMarker reports whether an installation that keeps the data partition was cut off.
+// hasKeepDataMarker reports whether the disk has an interrupted installation that was preserving the data partition.
 func (d Disk) hasKeepDataMarker() bool {
 	return bytes.HasPrefix(d.head, keepDataMarker) && d.hasDataPartition()
 }
 
-// DescribeErasure says what an installation on the disk erases.
+// DescribeErasure describes which part of the disk an installation erases, for use in messages.
 func (j Job) DescribeErasure(d Disk) string {
 	if d.hasDataPartition() {
 		return d.String() + ", apart from its partition " + spec.DataPartition

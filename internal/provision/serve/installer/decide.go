@@ -9,43 +9,45 @@ import (
 	"muster/internal/spec"
 )
 
-// Job is a node that a machine is to become.
+// Job describes the node to install on a machine. It is the input of Decide.
 type Job struct {
-	// Cluster tells clusters apart, and stays the same for one. A hash of it and of Node is written to the disk.
+	// Cluster is a stable, unique ID of the cluster. A hash of Cluster and Node is written to the disk.
 	Cluster, Node string
-	// MAC and Disk are those of the spec. Disk may be empty.
+	// MAC and Disk are the node's mac and disk in the spec. Disk may be empty.
 	MAC, Disk string
-	// Mounts are the devices of the node's mounts. A disk that one of them names is never written.
+	// Mounts are the devices that the node mounts. A disk that contains one of these devices is never written.
 	Mounts []string
-	// Selector is for the system's disk, and may be nil. Volumes are the mounts that have selectors.
+	// Selector selects the OS disk, and may be nil. Volumes are the mounts that have a disk selector.
 	Selector *spec.DiskMatcher
 	Volumes  []spec.FileSystem
-	// RootSize is the system's part of its disk in bytes, or 0 for all of it. It needs an Image.
+	// RootSize is the size in bytes of the disk area for the OS, or 0 for the whole disk. It requires Image.
 	RootSize int64
-	// Image is nil for a system with an installer of its own. Labels are those by which such a system boots.
+	// Image is nil if the OS has a native installer. Labels are the file system labels that such an OS boots from.
 	Image  *Image
 	Labels []string
-	// CPULevel is what Image is known to need, or empty.
+	// CPULevel is the x86-64 level that Image requires, or empty if unknown.
 	CPULevel string
 	// Hints formats the commands that refusals suggest.
 	Hints hint.Formatter
 	// Seed is the node's seed ISO.
 	Seed []byte
-	// Installed says that the node has got its user-data. Without Reinstall it does not get it again.
+	// Installed is true if the node has already received its user-data. It receives the user-data again only if
+	// ReinstallID is set.
 	Installed bool
-	// InstallStarted says that a disk has been written for the node, and was not finished.
+	// InstallStarted is true if writing a disk for the node has started, but not finished.
 	InstallStarted bool
-	// KnownDisk is the disk of the last decision that had a plan, was Finished or was Offered. It may be zero.
+	// KnownDisk is the disk of the last decision that had Plan, Finished or SuggestsErase set. It may be zero.
 	KnownDisk DiskIdentity
-	// ReinstallID allows erasing a disk. It is a random text that stays the same until a decision is Finished, so that
-	// one request erases no installation that it has made itself.
+	// ReinstallID, if set, allows erasing a disk. It is a random string that stays the same until a decision is
+	// Finished, so that a reinstall request never erases its own result.
 	ReinstallID string
 }
 
-// Refusal says why nothing is written. The machine reports again and again, so it goes on when the cause is gone.
+// Refusal explains why no disk is written, and how to fix that. The machine keeps sending reports, so the installation
+// continues as soon as the cause is fixed.
 type Refusal struct {
 	Cause, Fix string
-	// disks get a line each on the console.
+	// disks describes the machine's disks. Each entry is printed on its own console line.
 	disks []string
 }
 
@@ -53,21 +55,22 @@ func newRefusal(fix, format string, args ...any) *Refusal {
 	return &Refusal{Cause: fmt.Sprintf(format, args...), Fix: fix}
 }
 
-// Decision has one of Refusal, Plan and Finished.
+// Decision is the response to a machine's report. Exactly one of Refusal, Plan and Finished is set.
 type Decision struct {
 	Refusal *Refusal
 	Plan    *WritePlan
-	// Finished says that Disk has the whole installation of the node. The answer restarts the machine.
+	// Finished is true if Disk holds a complete installation of the node. The response then restarts the machine.
 	Finished bool
 	Disk     Disk
-	// Erases says that Disk is not blank.
+	// Erases is true if Disk is not blank.
 	Erases bool
-	// SuggestsErase says that the refusal advises to erase Disk. That advice works once Disk is Job.KnownDisk.
+	// SuggestsErase is true if the refusal suggests erasing Disk with -reinstall. That command works only after the
+	// caller has recorded Disk as Job.KnownDisk.
 	SuggestsErase bool
 	lines         []string
 }
 
-// ResponseBody returns the body for the call report.
+// ResponseBody returns the body of the HTTP response to the machine's report.
 func (d Decision) ResponseBody() []byte {
 	if d.Refusal != nil {
 		var listed []byte
@@ -79,13 +82,14 @@ func (d Decision) ResponseBody() []byte {
 	return []byte(strings.Join(d.lines, "\n") + "\nend\n")
 }
 
-// WaitResponse returns an answer that the machine shows on its console before it reports again.
+// WaitResponse returns a response that makes the machine print text on its console, wait, and report again.
 func WaitResponse(text string) []byte { return []byte(consoleMessage(text) + "\nwait\nend\n") }
 
-// consoleMessage cuts a text to what a line of the kernel's log holds.
+// consoleMessage returns the script command that prints text on the console, truncated to fit one kernel log line.
 func consoleMessage(text string) string { return "say " + sanitizeLine(text, 900) }
 
-// Decide says what a machine does next.
+// Decide determines a machine's next action from its report: write a disk, restart into a finished installation, or
+// wait.
 func Decide(j Job, r *Report) Decision {
 	if r.writeFailure != "" {
 		return Decision{Refusal: newRefusal("replace the disk or check its cable, and restart the machine", "%s", r.writeFailure)}
@@ -122,7 +126,8 @@ func Decide(j Job, r *Report) Decision {
 	return d
 }
 
-// selectAndCheckDisk finds the disk and checks all but whether it is blank, so that nobody gives data up for a disk that is useless.
+// selectAndCheckDisk selects the OS disk, and runs every check except whether the disk is blank. That check comes
+// last, so that users are never asked to erase a disk that is unusable anyway.
 func (j Job) selectAndCheckDisk(r *Report, disks []Disk) (Disk, *Refusal) {
 	disk, refusal := j.selectDisk(disks)
 	if refusal != nil {
@@ -135,7 +140,8 @@ func (j Job) selectAndCheckDisk(r *Report, disks []Disk) (Disk, *Refusal) {
 		j.checkBootConflicts(disk, disks))
 }
 
-// refuseInstalledNode says what a request to reinstall would do to the disks that are left.
+// refuseInstalledNode returns the refusal for a node that is recorded as installed, but is on none of the machine's
+// disks. The refusal explains what -reinstall would do to those disks.
 func (j Job) refuseInstalledNode(r *Report, disks []Disk) *Refusal {
 	lost := j.Node + " was installed, and no disk of this machine has it"
 	disk, refusal := j.selectAndCheckDisk(r, disks)
@@ -165,8 +171,8 @@ func newFinishedDecision(j Job, r *Report, disk Disk) Decision {
 	return d
 }
 
-// checkCompatibility finds out whether the system would run on the machine and the disk. A system's own installer knows that
-// itself.
+// checkCompatibility checks that the OS can run on the machine and the disk. Most checks are skipped for an OS with a
+// native installer, which does its own.
 func (j Job) checkCompatibility(r *Report, d Disk) *Refusal {
 	i := j.Image
 	if i == nil && d.Size < 2*handoverNoteOffsetFromEnd {
@@ -190,7 +196,7 @@ func (j Job) checkCompatibility(r *Report, d Disk) *Refusal {
 	return nil
 }
 
-// checkImageBootsOnMachine finds out whether the image would boot and reach the network.
+// checkImageBootsOnMachine checks that the image can boot on the machine and has a driver for its NIC.
 func (j Job) checkImageBootsOnMachine(r *Report) *Refusal {
 	i := j.Image
 	switch {

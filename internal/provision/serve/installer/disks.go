@@ -7,20 +7,20 @@ import (
 	"strings"
 )
 
-// hasInterruptedInstall reports whether an installation was cut off on this disk. RAID and ZFS leave the first block as it is, so a
-// signature says that the disk has been used since.
+// hasInterruptedInstall reports whether the disk has the marker of an interrupted installation. A disk with a
+// signature does not count: it has since been used by RAID or ZFS, which leave the first block unchanged.
 func (d Disk) hasInterruptedInstall() bool {
 	return (bytes.Equal(d.head, inProgressMarker) || d.hasKeepDataMarker()) && d.signature == ""
 }
 
-// isFree reports whether writing to the disk loses nothing, provided that checkDataPartition agrees.
+// isFree reports whether the disk can be written without losing data, provided that checkDataPartition also passes.
 func (d Disk) isFree() bool {
 	return d.hasInterruptedInstall() || (d.content == "blank" && d.signature == "")
 }
 
 func (d Disk) hasName(name string) bool { return name == d.Device || slices.Contains(d.Links, name) }
 
-// describeContents completes a sentence about the disk.
+// describeContents returns a phrase such as "is blank", to follow the disk's name in a message.
 func (d Disk) describeContents() string {
 	switch {
 	case d.hasKeepDataMarker():
@@ -35,7 +35,8 @@ func (d Disk) describeContents() string {
 	return "is not blank: it has data without a signature at " + d.contentOffsetMiB + " MiB"
 }
 
-// detectInstallation reports whether a disk has a whole installation of the node, and whether the job's request has made it.
+// detectInstallation reports whether a disk has a complete installation of the node, and whether the job's reinstall
+// request created that installation.
 func (j Job) detectInstallation(d Disk) (node, request bool) {
 	if node, request = j.detectHandoverInstallation(d); node {
 		return node, request
@@ -48,7 +49,7 @@ func (j Job) isInstalledOn(d Disk) bool {
 	return node
 }
 
-// IsNodeInstalledOn reports whether a disk has a whole installation of that node of the job's cluster.
+// IsNodeInstalledOn reports whether a disk has a complete installation of the named node of the job's cluster.
 func (j Job) IsNodeInstalledOn(node string, d Disk) bool {
 	j.Node = node
 	return j.isInstalledOn(d)
@@ -58,7 +59,8 @@ func filterDisks(disks []Disk, keep func(Disk) bool) []Disk {
 	return slices.DeleteFunc(slices.Clone(disks), func(d Disk) bool { return !keep(d) })
 }
 
-// describeContentsAndKind is state, with what keeps the disk from being a fixed one.
+// describeContentsAndKind is like describeContents, but also mentions if the disk is removable or on a storage
+// network.
 func (d Disk) describeContentsAndKind() string {
 	text := d.describeContents()
 	if d.removable {
@@ -70,7 +72,7 @@ func (d Disk) describeContentsAndKind() string {
 	return text
 }
 
-// describeDisks names disks as the spec can.
+// describeDisks lists disks for a message, using names that are valid in the spec.
 func describeDisks(disks []Disk) string {
 	var all []string
 	for _, d := range disks {
@@ -79,7 +81,8 @@ func describeDisks(disks []Disk) string {
 	return strings.Join(all, "; ")
 }
 
-// selectDisk finds the disk that the spec means, or the only one that is left. That alone allows no erasing: see isReinstallTarget.
+// selectDisk returns the disk that the spec specifies, or else the only suitable disk. Being selected does not allow a
+// disk to be erased; see isReinstallTarget.
 func (j Job) selectDisk(disks []Disk) (Disk, *Refusal) {
 	nameOne := "write one of them as disk of " + j.Node + " in the spec"
 	if len(disks) == 0 {
@@ -96,7 +99,8 @@ func (j Job) selectDisk(disks []Disk) (Disk, *Refusal) {
 		}
 		return named[0], nil
 	}
-	// If a mount names the node's own disk, the refusal is about that mount, and no other disk takes its place.
+	// If the spec mounts the disk on which the node is installed, select that disk anyway. checkMounts then reports
+	// the conflict, and no other disk is written instead.
 	if own := filterDisks(disks, j.isInstalledOn); len(own) == 1 && j.findMountOnDisk(own[0], disks) != "" {
 		return own[0], nil
 	}
@@ -127,35 +131,36 @@ func (j Job) selectDisk(disks []Disk) (Disk, *Refusal) {
 	return Disk{}, newRefusal(nameOne, "no fixed disk is blank and free of mounts: %s", describeDisks(unmounted))
 }
 
-// persistentNamePattern matches the names that mean the same disk at every boot.
+// persistentNamePattern matches the device names that refer to the same disk at every boot.
 var persistentNamePattern = regexp.MustCompile(`^/dev/disk/by-(id|path|uuid|label)/`)
 
-// isReinstallTarget reports whether there is proof that a request to reinstall means this disk. To be the only disk is none, and
-// neither is a kernel's name: when the system's disk has died, a data disk has both.
+// isReinstallTarget reports whether there is proof that -reinstall refers to this disk. Being the only disk is no
+// proof, and neither is a kernel name such as /dev/sda: after the OS disk fails, both may apply to a data disk.
 func (j Job) isReinstallTarget(d Disk, all []Disk) bool {
 	switch {
 	case persistentNamePattern.MatchString(j.Disk) && !j.isReplacementDisk(d, all):
 		return true
 	case j.isInstalledOn(d):
-		// The disk's GUID stays when people replace all partitions. They may also have removed only the seed.
+		// The disk GUID alone is no proof, because it survives repartitioning. An ESP is enough, because the user may
+		// have removed only the seed partition.
 		return j.hasOSRemnants(d) || d.hasESP()
 	case j.Installed || j.InstallStarted:
-		// The serial stays when the system's disk becomes a data disk.
+		// The serial alone is no proof, because the OS disk may have been reused as a data disk.
 		return j.isKnownDisk(d, all) && j.hasOSRemnants(d)
 	}
 	return j.isKnownDisk(d, all)
 }
 
-// isReplacementDisk reports whether the spec names a port, in which another disk has taken the place of the system's. People
-// can name that disk by its ID.
+// isReplacementDisk reports whether the spec selects the disk by path, and a different disk has replaced the OS disk
+// at that path. The user can select the new disk by its ID instead.
 func (j Job) isReplacementDisk(d Disk, all []Disk) bool {
 	replaced := (j.Installed || j.InstallStarted) && j.KnownDisk != (DiskIdentity{}) && d.Identity() != j.KnownDisk
 	return replaced && byPathLinkPattern.MatchString(j.Disk) && hasUniqueIdentity(d, all) && byIDLinkPattern.MatchString(d.Name())
 }
 
-// hasOSRemnants reports whether a disk has a seed, or a file system by which the node's system boots.
+// hasOSRemnants reports whether a disk has a seed partition, or a file system that the node's OS boots from.
 func (j Job) hasOSRemnants(d Disk) bool {
-	if j.Image == nil && len(j.Labels) == 0 { // the profile tells no more about its system
+	if j.Image == nil && len(j.Labels) == 0 { // the profile lists no labels, so any GPT counts
 		return d.signature == "gpt"
 	}
 	return d.hasSeed() || slices.ContainsFunc(j.bootFileSystemTags(),
@@ -170,7 +175,7 @@ func (j Job) isKnownDisk(d Disk, all []Disk) bool {
 	return d.Identity() == j.KnownDisk && hasUniqueIdentity(d, all)
 }
 
-// hasUniqueIdentity reports whether a disk has an identity, and no other has the same.
+// hasUniqueIdentity reports whether a disk has a serial, and no other disk has the same serial and size.
 func hasUniqueIdentity(d Disk, all []Disk) bool {
 	return d.Serial != "" && len(filterDisks(all, func(other Disk) bool { return other.Identity() == d.Identity() })) == 1
 }
@@ -179,7 +184,7 @@ func (j Job) refuseWithEraseAdvice(d Disk) *Refusal {
 	return newRefusal(j.reinstallCommand()+" erases "+j.DescribeErasure(d), "%s %s", d, d.describeContents())
 }
 
-// refuseUnidentifiedDisk refuses a disk with data that may be anybody's.
+// refuseUnidentifiedDisk refuses a disk that has data, and is not known to be the node's OS disk.
 func (j Job) refuseUnidentifiedDisk(d Disk) *Refusal {
 	fix := "connect a blank disk; or, only if the data on this one may be lost, " + j.nameAndEraseHint(d)
 	return newRefusal(fix, "%s %s, and nothing shows that it is the system disk of %s", d, d.describeContents(), j.Node)

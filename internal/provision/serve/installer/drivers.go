@@ -5,14 +5,15 @@ import (
 	"strings"
 )
 
-// driverIndex are the kernel modules of an image. They are found in its raw bytes, so its file system does not matter:
-// ext4, XFS and Btrfs have a file's name as it is in its folder. A name too many refuses nothing.
+// driverIndex lists the kernel modules of an image. The names are found by scanning the image's raw bytes, which works
+// because ext4, XFS and Btrfs store file names verbatim. A false match is harmless, because it never causes a refusal.
 type driverIndex struct {
 	files, builtIn map[string]bool
 }
 
-// scan finds names such as igc.ko.zst, and the records igc.file=drivers/… of modules.builtin.modinfo. A name behind a
-// slash does not count, because lists such as modules.order also have modules that are not installed.
+// scan adds the modules found in data: file names such as igc.ko.zst, and modules.builtin.modinfo records such as
+// igc.file=drivers/…. It ignores names after a slash, because lists such as modules.order include modules that are not
+// installed.
 func (d driverIndex) scan(data []byte) {
 	for mark, names := range map[string]map[string]bool{".ko": d.files, ".file=drivers/": d.builtIn} {
 		for rest := data; ; {
@@ -26,7 +27,8 @@ func (d driverIndex) scan(data []byte) {
 				start--
 			}
 			if name := strings.ReplaceAll(string(before[start:]), "-", "_"); name != "" && (start == 0 || before[start-1] != '/') {
-				// In a small folder of XFS the byte before a name can look like a letter.
+				// In a small XFS directory, the byte before a name can look like a letter, so also add the name
+				// without its first byte.
 				names[name], names[name[1:]] = true, true
 			}
 		}
@@ -35,7 +37,8 @@ func (d driverIndex) scan(data []byte) {
 
 const moduleNameChars = "abcdefghijklmnopqrstuvwxyz0123456789_-ABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
-// isMissing reports whether the image is known not to have a module. Kernels before 5.6 have no list of built-in drivers.
+// isMissing reports whether the image definitely lacks a module. It returns false for kernels before 5.6, which have
+// no list of built-in drivers.
 func (d driverIndex) isMissing(module string) bool {
 	return module != "" && len(d.builtIn) > 0 && !d.files[module] && !d.builtIn[module]
 }

@@ -8,10 +8,10 @@ import (
 	"unicode/utf16"
 )
 
-// fatReader reads an EFI system partition, by Microsoft's FAT specification of 2005.
+// fatReader reads the FAT file system of an EFI system partition, following Microsoft's FAT specification of 2005.
 type fatReader struct {
 	from io.ReaderAt
-	// bits is the width of an entry of table: 12, 16 or 32.
+	// bits is the width of an entry in the allocation table: 12, 16 or 32.
 	bits              int64
 	table, root       []byte
 	data, clusterSize int64
@@ -23,7 +23,7 @@ type fatEntry struct {
 	cluster, size int64
 }
 
-// maxFATReadSize limits a table, a folder or a boot loader.
+// maxFATReadSize limits the size of an allocation table, a directory or a boot loader.
 const maxFATReadSize = 64 << 20
 
 var errInvalidFAT = errors.New("it has no whole FAT file system")
@@ -61,7 +61,7 @@ func openFAT(from io.ReaderAt) (*fatReader, error) {
 	return f, err
 }
 
-// readClusterChain returns a chain of clusters.
+// readClusterChain returns the contents of the cluster chain that starts at cluster.
 func (f *fatReader) readClusterChain(cluster int64) (all []byte, err error) {
 	for mask := int64(1)<<min(f.bits, 28) - 1; cluster >= 2 && cluster < mask-7; {
 		at := cluster * f.bits / 8
@@ -80,7 +80,7 @@ func (f *fatReader) readClusterChain(cluster int64) (all []byte, err error) {
 	return all, nil
 }
 
-// parseFATDirectory lists the bytes of a folder, with names in lower case.
+// parseFATDirectory parses the entries of a directory, and converts their names to lower case.
 func parseFATDirectory(dir []byte) (all []fatEntry) {
 	var long []uint16
 	for e := range slices.Chunk(dir, 32) {
@@ -107,7 +107,7 @@ func parseFATDirectory(dir []byte) (all []fatEntry) {
 	return all
 }
 
-// readEntry returns the bytes of a file or folder in a folder, or nil if it is not there.
+// readEntry returns the contents of the named file or subdirectory of dir, or nil if it does not exist.
 func (f *fatReader) readEntry(dir []byte, name string) ([]byte, error) {
 	for _, e := range parseFATDirectory(dir) {
 		if e.name == name {

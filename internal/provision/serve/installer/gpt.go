@@ -10,15 +10,15 @@ import (
 	"unicode/utf16"
 )
 
-// The partition table is that of the UEFI specification 2.10, chapter 5.
+// The GPT layout follows the UEFI specification 2.10, chapter 5.
 const (
 	sectorSize   = 512
 	mib          = 1 << 20
 	gptEntrySize = 128
-	// gptBackupSectors is what a usual table takes at the end of its disk.
+	// gptBackupSectors is the size of a standard backup GPT at the end of a disk.
 	gptBackupSectors = 33
 
-	// Places in the header.
+	// Byte offsets of the fields in the GPT header.
 	headerSizeOffset, headerCRCOffset, currentLBAOffset, alternateLBAOffset, lastUsableLBAOffset, diskGUIDOffset = 12, 16, 24, 32, 48, 56
 	entriesLBAOffset, entryCountOffset, entrySizeOffset, entriesCRCOffset, gptHeaderSize                         = 72, 80, 84, 88, 92
 
@@ -28,7 +28,7 @@ const (
 
 var le = binary.LittleEndian
 
-// gptTable is a GPT. Its slices point into the bytes that it was read from.
+// gptTable is a GUID partition table. Its slices alias the buffer that it was parsed from.
 type gptTable struct{ header, entries []byte }
 
 type partition struct {
@@ -38,7 +38,7 @@ type partition struct {
 	name        string
 }
 
-// parseGPT finds the table in the first bytes of a disk, with as many entries as these hold.
+// parseGPT parses the GPT in the first bytes of a disk. It returns only the entries that lie within head.
 func parseGPT(head []byte) (t gptTable, found bool) {
 	if len(head) < 2*sectorSize || string(head[sectorSize-2:sectorSize+8]) != "\x55\xaaEFI PART" {
 		return gptTable{}, false
@@ -70,7 +70,7 @@ func (t gptTable) findESP() (partition, bool) {
 	return partition{}, false
 }
 
-// freeEntry returns nil if the table is full.
+// freeEntry returns the first unused partition entry, or nil if the table is full.
 func (t gptTable) freeEntry() []byte {
 	for entry := range slices.Chunk(t.entries, gptEntrySize) {
 		if isZero(entry[:16]) {
@@ -80,8 +80,8 @@ func (t gptTable) freeEntry() []byte {
 	return nil
 }
 
-// resizeGPT returns an image's first MiB as a disk of that size needs it, with more partitions, and the
-// last MiB of that disk, which ends with the backup table.
+// resizeGPT adapts an image's GPT to a disk of the given size, and adds partitions. It returns the disk's first MiB,
+// and its last MiB, which ends with the backup GPT.
 func resizeGPT(imageHead []byte, diskSize int64, diskGUID []byte, added ...partition) (head, tail []byte) {
 	head, tail = bytes.Clone(imageHead), make([]byte, mib)
 	t, _ := parseGPT(head)
@@ -103,7 +103,8 @@ func resizeGPT(imageHead []byte, diskSize int64, diskGUID []byte, added ...parti
 	le.PutUint64(backup[entriesLBAOffset:], last-uint64(entrySectors))
 	finalizeGPTHeader(backup, last, 1)
 
-	// A protective MBR covers the whole disk, as far as it can count. A hybrid one has more records, and stays.
+	// Extend a protective MBR over the whole disk, up to the 32-bit limit. A hybrid MBR has further records, and is
+	// left unchanged.
 	if records := head[mbrRecordsOffset : sectorSize-2]; records[4] == 0xee && isZero(records[mbrRecordSize:]) {
 		le.PutUint32(records[12:], uint32(min(last, 1<<32-1)))
 	}
@@ -118,7 +119,7 @@ func finalizeGPTHeader(header []byte, own, other uint64) {
 	le.PutUint32(header[headerCRCOffset:], crc32.ChecksumIEEE(header[:gptHeaderSize]))
 }
 
-// encodeUTF16 returns a text as UEFI has it: in UTF-16, with a zero at its end.
+// encodeUTF16 encodes a UEFI string: little-endian UTF-16 with a terminating NUL.
 func encodeUTF16(text string) (out []byte) {
 	for _, unit := range utf16.Encode([]rune(text + "\x00")) {
 		out = le.AppendUint16(out, unit)
@@ -126,7 +127,7 @@ func encodeUTF16(text string) (out []byte) {
 	return out
 }
 
-// decodeUTF16 reads what wide has written.
+// decodeUTF16 is the inverse of encodeUTF16.
 func decodeUTF16(data []byte) string {
 	var units []uint16
 	for unit := range slices.Chunk(data, 2) {
@@ -136,7 +137,7 @@ func decodeUTF16(data []byte) string {
 	return text
 }
 
-// formatGUID returns a GUID of a GPT as programs print it.
+// formatGUID formats a binary GPT GUID in the standard text form.
 func formatGUID(guid []byte) string {
 	return fmt.Sprintf("%08x-%04x-%04x-%x-%x", le.Uint32(guid), le.Uint16(guid[4:]), le.Uint16(guid[6:]), guid[8:10], guid[10:16])
 }

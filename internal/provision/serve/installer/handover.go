@@ -9,11 +9,13 @@ import (
 	"muster/internal/spec"
 )
 
-// handoverNoteOffsetFromEnd is the place of the note that says for which node a system's own installer got a disk. Such systems
-// replace the disk's GUID at their first boot. The note outlasts mkfs, so alone it proves nothing.
+// handoverNoteOffsetFromEnd locates the handover note: a sector that records for which node a disk was given to an
+// OS's native installer. The disk GUID cannot record this, because such an OS replaces the GUID at its first boot. The
+// note survives mkfs, so on its own it does not prove an installation.
 const handoverNoteOffsetFromEnd = 64 * mib
 
-// newHandoverPlan prepares a disk for the system's own installer, which replaces the mark by its partition table.
+// newHandoverPlan returns a plan that prepares a disk for the OS's native installer. That installer then overwrites
+// inProgressMarker with its partition table.
 func newHandoverPlan(j Job, d Disk) *WritePlan {
 	p := newPlanWithMarker(inProgressMarker, d.Size, mib)
 	note := strings.Join([]string{"begun", j.Cluster, j.Node, j.requestID()}, " ")
@@ -24,7 +26,8 @@ func newHandoverPlan(j Job, d Disk) *WritePlan {
 
 func (j Job) requestID() string { return hex.EncodeToString(j.diskGUID()[8:]) }
 
-// parseHandoverNote reads a note about this node. Those of the first release have no request, and may begin with "written".
+// parseHandoverNote returns the reinstall request ID in the disk's handover note, if the note is for this node. Notes
+// from gen's first release have no request ID, and may begin with "written".
 func (j Job) parseHandoverNote(d Disk) (request string, found bool) {
 	words := strings.Fields(string(bytes.TrimRight(d.handoverNote, "\x00")))
 	if len(words) < 3 || (words[0] != "begun" && words[0] != "written") || words[1] != j.Cluster || words[2] != j.Node {
@@ -33,7 +36,8 @@ func (j Job) parseHandoverNote(d Disk) (request string, found bool) {
 	return strings.Join(words[3:], " "), true
 }
 
-// detectHandoverInstallation is detectInstallation for a system with its own installer. The disk must still have that system's partitions.
+// detectHandoverInstallation is detectInstallation for an OS with a native installer. The disk must have both the
+// handover note and the partitions of that OS.
 func (j Job) detectHandoverInstallation(d Disk) (node, request bool) {
 	id, found := j.parseHandoverNote(d)
 	hasLabel := func(label string) bool { return slices.Contains(d.contentTags, "LABEL="+label) }
@@ -41,9 +45,13 @@ func (j Job) detectHandoverInstallation(d Disk) (node, request bool) {
 	return node, node && id == j.requestID()
 }
 
-// normalizeDisks gives the mark to a disk on which the first release was cut off, which left only its note. The record has
-// to say so too, and marked still demands that the disk has no signature. It also leaves out what is on a data
-// partition that is kept, because a mount of that is no reason to spare the rest of the disk.
+// normalizeDisks returns a copy of the reported disks with two adjustments.
+//
+// It adds inProgressMarker to a disk on which gen's first release was interrupted, because that release wrote only the
+// handover note. The job must also show an unfinished installation, and the disk must have no signature.
+//
+// It removes the tags of a preserved data partition, because mounting that partition should not prevent writing the
+// rest of the disk.
 func (j Job) normalizeDisks(disks []Disk) []Disk {
 	disks = slices.Clone(disks)
 	for i, d := range disks {

@@ -16,17 +16,18 @@ import (
 	"muster/internal/download/osimage"
 )
 
-// Image is a cloud image, with all that a decision has to know about it.
+// Image is an opened cloud image, with the facts about it that Decide needs.
 type Image struct {
 	name, architecture string
 	file               *os.File
 	disk               io.ReaderAt
-	// head is the first MiB. body is the rest, up to end, where the last partition ends.
+	// head is the image's first MiB. body is the rest of the image up to the offset end, where the last partition
+	// ends.
 	head []byte
 	body []diskPiece
 	end  int64
 	gpt  bool
-	// fileSystemTags are the labels and UUIDs of its file systems, as fstab has them.
+	// fileSystemTags are the labels and UUIDs of the image's file systems, in fstab syntax such as LABEL=root.
 	fileSystemTags []string
 
 	bios    bool
@@ -44,7 +45,8 @@ func init() {
 	})
 }
 
-// OpenImage reads a whole image once, which takes some seconds. So a damaged one is found before a disk is written.
+// OpenImage opens an image and reads all of it, which takes several seconds. This detects a damaged image before any
+// disk is written.
 func OpenImage(ctx context.Context, from osimage.Image, architecture string) (*Image, error) {
 	file, err := os.Open(from.Path)
 	if err != nil {
@@ -72,7 +74,7 @@ func (i *Image) read(ctx context.Context, from osimage.Image) error {
 }
 
 func openQCOW2(file io.ReaderAt) (io.ReaderAt, error) {
-	// The library would open any file that the header names.
+	// Reject a backing file first, because the qcow2 library would open any path that the header names.
 	if backing, err := readAt(file, 8, 8); err != nil || !isZero(backing) {
 		return nil, cmp.Or(err, errors.New("it has a backing file: make one file of both with qemu-img convert"))
 	}
@@ -83,7 +85,7 @@ func openQCOW2(file io.ReaderAt) (io.ReaderAt, error) {
 	return opened, opened.Readable()
 }
 
-// Close ends the use of the image and of all its plans.
+// Close closes the image file. Plans that use the image become invalid.
 func (i *Image) Close() error { return i.file.Close() }
 
 func (i *Image) readPartitionTable(size int64) (err error) {
@@ -108,7 +110,7 @@ func (i *Image) readPartitionTable(size int64) (err error) {
 		i.fileSystemTags = append(i.fileSystemTags,
 			readFileSystemTags(io.NewSectionReader(i.disk, int64(p.first)*sectorSize, int64(p.last-p.first+1)*sectorSize))...)
 	}
-	// parted puts 75 bytes of code that boots nothing into a new MBR.
+	// Skip the start of the MBR, where parted writes 75 bytes of code that boots nothing.
 	i.bios = i.architecture == "amd64" && !isZero(i.head[80:440])
 	if esp, found := t.findESP(); found {
 		part := io.NewSectionReader(i.disk, int64(esp.first)*sectorSize, int64(esp.last-esp.first+1)*sectorSize)

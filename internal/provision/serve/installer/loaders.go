@@ -8,23 +8,24 @@ import (
 	"strings"
 )
 
-// BootDir begins the names of all files that machines boot. Debian's signed GRUB has it built in.
+// BootDir is the path prefix of all files that machines boot. It is hard-coded in Debian's signed GRUB.
 const BootDir = "debian-installer/"
 
-// BootOptions is what a machine does when it boots from the network.
+// BootOptions determine the boot loader config of a machine that boots from the network.
 type BootOptions struct {
-	// URL is the base of the script's calls, of letters, digits and ._:/- only. GRUB loads the kernel and the initrds
-	// from the root of the same server.
+	// URL is the base URL for the install script's requests. It may contain only letters, digits and ._:/-. GRUB loads
+	// the kernel and the initrds from the root of the same server.
 	URL string
-	// FromDisk starts the installed system, and not the installer.
+	// FromDisk boots the installed OS instead of the installer.
 	FromDisk bool
-	// SeedID is what the function of that name returns for the node.
+	// SeedID is the GUID of the node's seed partition, as the function SeedID returns it.
 	SeedID string
 }
 
 func (s *NetbootFiles) bootDir() string { return BootDir + s.architecture + "/" }
 
-// BootFile returns the name that DHCP gives to the firmware: that of shim or PXELINUX. Without UEFI arm64 has none.
+// BootFile returns the boot file name for the DHCP reply: shim for UEFI, or PXELINUX for BIOS. It returns "" for arm64
+// without UEFI.
 func (s *NetbootFiles) BootFile(uefi bool) string {
 	switch {
 	case uefi:
@@ -35,8 +36,8 @@ func (s *NetbootFiles) BootFile(uefi bool) string {
 	return ""
 }
 
-// File returns a file for TFTP or HTTP. For the config of one machine it calls boot with the address of the NIC that
-// boots. Boot loaders try several names that do not exist.
+// File returns a file that was requested over TFTP or HTTP. For a per-machine config, it calls boot with the MAC
+// address of the booting NIC. Missing files are normal, because boot loaders probe several names.
 func (s *NetbootFiles) File(name string, boot func(mac net.HardwareAddr) (BootOptions, bool)) (data []byte, found bool) {
 	name, found = strings.CutPrefix(path.Clean("/"+strings.ReplaceAll(name, `\`, "/")), "/"+s.bootDir())
 	if !found {
@@ -62,15 +63,16 @@ func (s *NetbootFiles) File(name string, boot func(mac net.HardwareAddr) (BootOp
 	return data, found
 }
 
-// kernelCommandLine make Debian's init start the script, and not its menus.
+// kernelCommandLine returns the kernel arguments that make Debian's initrd run the install script instead of its
+// menus.
 func (s *NetbootFiles) kernelCommandLine(b BootOptions, mac net.HardwareAddr) string {
 	return fmt.Sprintf("init=/muster muster.url=%s muster.mac=%s quiet printk.devkmsg=on panic=10%s",
 		b.URL, mac, architectures[s.architecture].consoles)
 }
 
-// grubEntryConfig asks again after a download has broken off, so that the machine outlasts a restart of the server.
-// After a UEFI HTTP boot GRUB uses the firmware's HTTP client, which never recovers from that. So it then gives the
-// server a minute to come back, and restarts the machine.
+// grubEntryConfig is the first config that GRUB loads. It retries interrupted downloads, so that the boot survives a
+// restart of the server. After a UEFI HTTP boot, GRUB uses the firmware's HTTP client, which never recovers from an
+// interruption. In that case the config waits a minute for the server, and then reboots the machine.
 const grubEntryConfig = `while true; do
   for try in 1 2 3 4 5 6 7 8 9 10 11 12; do
     source $prefix/machine/$net_default_mac
@@ -80,11 +82,13 @@ const grubEntryConfig = `while true; do
 done
 `
 
-// grubLocalBootConfig starts a boot loader itself, because after GRUB's exit some firmware opens its setup. It takes the disk
-// whose seed has the node's ID, or else the only one with a seed: after a reinstallation by the first release the
-// ID is another. Among the seeds of strangers it does not guess. It prefers a system's own shim to the one in
-// EFI/BOOT, which would change the boot order. Firmware that hides its disks during a network boot gets the exit,
-// and tries its next entry.
+// grubLocalBootConfig is the GRUB config that boots the installed OS. It chainloads the disk's boot loader, because
+// some firmware opens its setup menu when GRUB exits.
+//
+// It picks the disk whose seed partition has the node's ID. Otherwise it picks the only disk with a seed partition,
+// because a reinstall by gen's first release left a different ID. It does not guess among several unknown seed
+// partitions. It prefers the OS's shim to the one in EFI/BOOT, which would change the boot order. If the firmware
+// hides its disks during a network boot, GRUB exits, and the firmware tries its next boot entry.
 const grubLocalBootConfig = `echo "muster: this machine is installed, and starts its disk"
 function start {
   for loader in "$@"; do
@@ -117,8 +121,9 @@ sleep 10
 exit 1
 `
 
-// grubConfig fetches the command to boot last, by a name that only this run of the server knows. After a UEFI HTTP boot GRUB
-// takes a truncated download for a whole one, and would start half a kernel if the server had ended meanwhile.
+// grubConfig returns a machine's GRUB config. The final boot command is downloaded last, from a path that only this
+// run of the server knows. After a UEFI HTTP boot, GRUB mistakes a truncated download for a complete one, so it would
+// otherwise boot a partial kernel if the server had stopped.
 func (s *NetbootFiles) grubConfig(b BootOptions, mac net.HardwareAddr) string {
 	base, err := url.Parse(b.URL)
 	if b.FromDisk || err != nil {
@@ -131,7 +136,8 @@ fi
 `, "(http,"+base.Host+")/"+s.bootDir(), s.kernelCommandLine(b, mac), s.runID)
 }
 
-// pxelinuxConfig loads by TFTP, because only some NICs' ROMs know HTTP. After a failure it tries its default again.
+// pxelinuxConfig returns a machine's PXELINUX config. It loads files over TFTP, because only some NIC ROMs support
+// HTTP. After a failure, PXELINUX retries the default entry.
 func (s *NetbootFiles) pxelinuxConfig(b BootOptions, mac net.HardwareAddr) string {
 	const head = "DEFAULT muster\nTIMEOUT 50\nLABEL muster\n"
 	if b.FromDisk {

@@ -5,13 +5,14 @@ import (
 	"slices"
 )
 
-// Images of old systems, such as CentOS 7, have only an MBR, and boot only by BIOS.
+// The MBR layout. Images of older OSes, such as CentOS 7, have no GPT, and boot only with BIOS.
 const (
 	mbrSignatureOffset, mbrRecordsOffset, mbrRecordSize = 440, 446, 16
-	// maxMBRDiskSize is how far an MBR can count.
+	// maxMBRDiskSize is the number of bytes that an MBR can address.
 	maxMBRDiskSize = 1 << 32 * sectorSize
-	// mbrTrailerMagic begins the last sector of such a disk, which goes on with what a GPT has as its GUID, and with the
-	// seed's first sector. Later releases have to know it too.
+	// mbrTrailerMagic starts the trailer that gen writes to the last sector of an MBR disk. It is followed by the disk
+	// GUID, which an MBR cannot store, and by the first sector of the seed partition. Future releases must also
+	// recognize this trailer.
 	mbrTrailerMagic = "Muster wrote this disk.\n"
 )
 
@@ -32,7 +33,7 @@ func parsePartitions(head []byte) (all []partition) {
 	return all
 }
 
-// findFreeMBRRecord returns nil if the MBR is full, or only protects a GPT.
+// findFreeMBRRecord returns the first unused partition record, or nil if the MBR is full or is a protective MBR.
 func findFreeMBRRecord(head []byte) (free []byte) {
 	for record := range slices.Chunk(head[mbrRecordsOffset:sectorSize-2], mbrRecordSize) {
 		if record[4] == 0xee {
@@ -44,7 +45,7 @@ func findFreeMBRRecord(head []byte) (free []byte) {
 	return free
 }
 
-// addSeedToMBR is resizeGPT for an image without a GPT.
+// addSeedToMBR is the counterpart of resizeGPT for an image without a GPT. It adds the seed partition and the trailer.
 func addSeedToMBR(imageHead, diskGUID []byte, seed partition) (head, tail []byte) {
 	const linuxByLBA = "\x00\xfe\xff\xff\x83\xfe\xff\xff"
 	head, tail = bytes.Clone(imageHead), make([]byte, mib)
@@ -53,7 +54,8 @@ func addSeedToMBR(imageHead, diskGUID []byte, seed partition) (head, tail []byte
 	return head, tail
 }
 
-// guid returns that of the disk's GPT or receipt. A receipt counts as long as the MBR has the seed's partition.
+// guid returns the disk GUID from the GPT, or from the trailer of an MBR disk. The trailer is valid only while the MBR
+// still lists the seed partition.
 func (d Disk) guid() []byte {
 	if t, found := parseGPT(d.head); found {
 		return t.header[diskGUIDOffset:][:16]

@@ -11,27 +11,27 @@ import (
 )
 
 var (
-	// escapedBytePattern matches a byte as fstab writes it, or as udev does.
+	// escapedBytePattern matches an escaped byte in fstab (octal) or udev (hex) syntax.
 	escapedBytePattern = regexp.MustCompile(`\\([0-3][0-7]{2}|x[0-9a-fA-F]{2})`)
-	// tagLinkPattern matches the links that udev makes of fstab's tags.
+	// tagLinkPattern matches the udev symlinks that correspond to fstab tags, such as /dev/disk/by-label/NAME.
 	tagLinkPattern  = regexp.MustCompile(`^/dev/disk/by-(label|uuid|partlabel|partuuid)/(.*)$`)
 	fstabTagPattern = regexp.MustCompile(`^(LABEL|UUID|PARTLABEL|PARTUUID|ID)="?(.*?)"?$`)
-	// partitionSuffixPattern follows a link of the whole disk.
+	// partitionSuffixPattern matches the suffix that udev appends to a disk's symlink to name a partition.
 	partitionSuffixPattern = regexp.MustCompile(`-part([0-9]+|/.*)$`)
-	// stackedDevicePattern matches the devices of LVM, LUKS, RAID and bcache, which the installer does not start.
+	// stackedDevicePattern matches LVM, LUKS, RAID and bcache devices, which the installer does not activate.
 	stackedDevicePattern = regexp.MustCompile(`^/dev/(disk/by-id/(dm|md|lvm)-|(md|dm-|bcache)[0-9]|[^/]+/[^/]+$)`)
-	// containerSignaturePattern matches the signatures of their members.
+	// containerSignaturePattern matches the blkid type of a device that backs LVM, LUKS, RAID or bcache.
 	containerSignaturePattern = regexp.MustCompile(`^TYPE=(LVM2_member|crypto_LUKS|bcache|\w+_raid_member)$`)
 )
 
 func unescape(text string) string {
 	return escapedBytePattern.ReplaceAllStringFunc(text, func(code string) string {
-		b, _ := strconv.ParseUint("0"+code[1:], 0, 8) // the pattern takes only bytes
+		b, _ := strconv.ParseUint("0"+code[1:], 0, 8) // escapedBytePattern matches only valid byte values
 		return string([]byte{byte(b)})
 	})
 }
 
-// canonicalDevice returns a mount's device as TAG=NAME, or as a clean path.
+// canonicalDevice normalizes a mount's device to TAG=NAME, or to a clean path.
 func canonicalDevice(device string) string {
 	if found := fstabTagPattern.FindStringSubmatch(device); found != nil && found[1] == "ID" {
 		return "/dev/disk/by-id/" + found[2]
@@ -45,7 +45,7 @@ func canonicalDevice(device string) string {
 	return device
 }
 
-// containsDevice reports whether a canonical device is the disk, one of its partitions, or a file system on them.
+// containsDevice reports whether a canonical device is the disk, one of its partitions, or a file system on the disk.
 func (d Disk) containsDevice(device string) bool {
 	has := func(name string) bool {
 		return slices.ContainsFunc(d.contentTags, func(held string) bool { return strings.EqualFold(held, name) })
@@ -55,7 +55,8 @@ func (d Disk) containsDevice(device string) bool {
 		has(device) || (has("TYPE=zfs_member") && has("LABEL="+pool))
 }
 
-// hasPartition knows the kernel's names: sda1 is on sda, and nvme0n1p1 on nvme0n1.
+// hasPartition reports whether device is the kernel name of one of the disk's partitions, such as sda1 for sda, or
+// nvme0n1p1 for nvme0n1.
 func (d Disk) hasPartition(device string) bool {
 	prefix := d.Device
 	if strings.TrimRight(prefix, "0123456789") != prefix {
@@ -65,10 +66,11 @@ func (d Disk) hasPartition(device string) bool {
 	return found && number != "" && strings.Trim(number, "0123456789") == ""
 }
 
-// matchesSerialInLink is for links that the installed system has and the installer lacks, such as scsi-SATA_MODEL_SERIAL.
+// matchesSerialInLink reports whether a by-id symlink ends with the disk's serial. This matches symlinks that exist in
+// the installed OS but not in the installer, such as scsi-SATA_MODEL_SERIAL.
 func (d Disk) matchesSerialInLink(device string) bool {
 	link := partitionSuffixPattern.ReplaceAllString(device, "")
-	link = strings.TrimSuffix(link, "_1") // the first namespace of NVMe
+	link = strings.TrimSuffix(link, "_1") // the suffix of the first NVMe namespace
 	return d.Serial != "" && strings.HasPrefix(link, "/dev/disk/by-id/") &&
 		(strings.HasSuffix(link, "_"+d.Serial) || strings.HasSuffix(link, "-"+d.Serial))
 }
@@ -77,8 +79,8 @@ func isDeviceOnAnyDisk(device string, all []Disk) bool {
 	return slices.ContainsFunc(all, func(d Disk) bool { return d.containsDevice(device) })
 }
 
-// hasMissingKernelDevice reports whether a mount has a kernel's name that no disk has now. When the system's disk has died,
-// the disk of that mount has got another.
+// hasMissingKernelDevice reports whether a mount uses a kernel name, such as /dev/sdb, that matches no disk. This
+// happens when the OS disk has failed, and the mounted disk has received a different name.
 func (j Job) hasMissingKernelDevice(all []Disk) bool {
 	return slices.ContainsFunc(j.Mounts, func(mount string) bool {
 		device := canonicalDevice(mount)
@@ -86,7 +88,7 @@ func (j Job) hasMissingKernelDevice(all []Disk) bool {
 	})
 }
 
-// findMountOnDisk returns a mount that names the disk, or nothing.
+// findMountOnDisk returns the device of a mount that is on the disk, or "" if there is none.
 func (j Job) findMountOnDisk(d Disk, all []Disk) string {
 	for _, mount := range j.Mounts {
 		device := canonicalDevice(mount)
@@ -97,14 +99,15 @@ func (j Job) findMountOnDisk(d Disk, all []Disk) string {
 	return ""
 }
 
-// mayHideFileSystems reports whether a disk can have file systems that the installer does not see.
+// mayHideFileSystems reports whether the disk may contain file systems that the installer cannot see, for example
+// inside LVM.
 func (d Disk) mayHideFileSystems() bool {
 	return !d.isFree() && (d.content == "unreadable" || d.signature == "several signatures" ||
 		slices.ContainsFunc(d.contentTags, containerSignaturePattern.MatchString))
 }
 
-// checkMounts refuses a disk that a mount names, or that may hide a mount which is found nowhere. If other disks may
-// hide it as well, only the owner can tell, by naming the system's disk.
+// checkMounts refuses a disk that the spec mounts, or that may hide a mounted device that is not found on any disk. If
+// several disks may hide that device, the user can resolve the doubt by specifying the OS disk's persistent name.
 func (j Job) checkMounts(d Disk, all []Disk) *Refusal {
 	if mount := j.findMountOnDisk(d, all); mount != "" {
 		return newRefusal("give the system and the mount a disk each, both by their names below /dev/disk/by-id",
@@ -116,7 +119,7 @@ func (j Job) checkMounts(d Disk, all []Disk) *Refusal {
 	for _, mount := range j.Mounts {
 		device := canonicalDevice(mount)
 		isOwnPartition := device == "PARTLABEL="+spec.DataPartition || strings.HasPrefix(device, "PARTLABEL="+spec.VolumePrefix)
-		if isOwnPartition && d.content != "unreadable" { // it is never inside LVM, LUKS or RAID
+		if isOwnPartition && d.content != "unreadable" { // Muster's partitions are never inside LVM, LUKS or RAID
 			continue
 		}
 		if (fstabTagPattern.MatchString(device) || stackedDevicePattern.MatchString(device)) && !isDeviceOnAnyDisk(device, all) {

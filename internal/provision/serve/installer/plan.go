@@ -14,31 +14,33 @@ import (
 )
 
 const (
-	// maxPieceSize is what a machine holds in its memory.
+	// maxPieceSize limits the size of a piece, because the machine holds each piece in memory.
 	maxPieceSize = 16 * mib
-	// blockSize is what a disk writes at once. The first block decides whether the firmware boots from the disk.
+	// blockSize is the unit that a disk writes at once. The first block determines whether the firmware boots from the
+	// disk.
 	blockSize = 4096
-	// tailWipeSize is the part at the end of a disk that is erased.
+	// tailWipeSize is the number of bytes that are zeroed at the end of a disk, to remove old signatures.
 	tailWipeSize = 8 * mib
-	// dataPartitionWipeSize is the part at the start of a new data partition that is erased. docs/disk-recipes.md relies on it.
+	// dataPartitionWipeSize is the number of bytes that are zeroed at the start of a new data partition.
+	// docs/disk-recipes.md relies on this value.
 	dataPartitionWipeSize = 16 * mib
 )
 
-// inProgressMarker is the first block of a disk while it is being written. No firmware boots from it. Later releases have to know
-// it too.
+// inProgressMarker is the first block of a disk while the disk is being written. No firmware boots from it. Future
+// releases must also recognize this marker.
 var inProgressMarker = padToMultiple([]byte("Muster is writing this disk. It has no data, and gen serve writes it again.\n"), blockSize)
 
-// diskPiece is a part of a disk. Its digest finds faults of the network, the memory and the disk. It comes by the same way
-// as the piece, so a stronger and slower one would not stop an attacker either.
+// diskPiece is a byte range to write to a disk. Its MD5 digest detects network, memory and disk errors. A stronger and
+// slower hash would not stop an attacker, because the digest travels over the same channel as the data.
 type diskPiece struct {
 	offset, size int64
 	digest       [md5.Size]byte
-	// source has the bytes, from sourceOffset on. It is nil for zeros.
+	// source holds the piece's data, starting at sourceOffset. It is nil for a piece of zeros.
 	source       io.ReaderAt
 	sourceOffset int64
 }
 
-// zeroDigestCache has the digest for each size. All machines get the same few sizes.
+// zeroDigestCache maps a size to the digest of that many zero bytes. All machines use the same few sizes.
 var zeroDigestCache sync.Map
 
 func newZeroPiece(at, size int64) diskPiece {
@@ -54,43 +56,45 @@ func padToMultiple(data []byte, unit int) []byte {
 	return slices.Concat(data, make([]byte, (unit-len(data)%unit)%unit))
 }
 
-// WritePlan is what one machine writes.
+// WritePlan is the ordered list of pieces that one machine writes to its disk.
 type WritePlan struct {
-	// ID is random, and a part of the pieces' URLs. One of the pieces is the seed ISO, so ID is a secret.
+	// ID is a random string in the URLs of the pieces. It is a secret, because one of the pieces is the seed ISO.
 	ID     string
 	pieces []diskPiece
-	// isHandover says that the system's own installer writes the rest.
+	// isHandover is true if the OS's native installer writes the rest of the disk.
 	isHandover bool
 }
 
-// diskGUID says whose installation a disk has: its first half is of the cluster and the node, and the second of the
-// request to reinstall. Later releases have to compute the same.
+// diskGUID returns the GUID that identifies an installation. Its first half is derived from the cluster and the node,
+// and its second half from ReinstallID. Future releases must compute the same value.
 func (j Job) diskGUID() []byte {
 	node, request := sha256.Sum256([]byte("muster disk\x00"+j.Cluster+"\x00"+j.Node)), sha256.Sum256([]byte(j.ReinstallID))
 	guid := slices.Concat(node[:8], request[:8])
-	guid[7], guid[8] = guid[7]&0x0f|0x80, guid[8]&0x3f|0x80 // version 8 of RFC 9562
+	guid[7], guid[8] = guid[7]&0x0f|0x80, guid[8]&0x3f|0x80 // UUID version 8, see RFC 9562
 	return guid
 }
 
-// seedGUID is that of the seed's partition. GRUB finds the node's disk by it, so it is the same for every request.
+// seedGUID returns the GUID of the seed partition. GRUB uses it to find the node's disk, so it does not depend on
+// ReinstallID.
 func (j Job) seedGUID() []byte {
 	j.ReinstallID = ""
 	sum := sha256.Sum256(j.diskGUID())
 	return sum[:16]
 }
 
-// SeedID returns Boot.SeedID for a node.
+// SeedID returns the GUID of a node's seed partition as text, for BootOptions.SeedID.
 func SeedID(cluster, node string) string {
 	return formatGUID(Job{Cluster: cluster, Node: node}.seedGUID())
 }
 
-// minDiskSize is the size of the smallest disk: the image, the seed and the backup table, each in whole MiB.
+// minDiskSize returns the space needed for the image, the seed ISO and the backup GPT, each rounded up to whole MiB.
 func (j Job) minDiskSize() int64 { return (j.Image.end+mib-1)/mib*mib + j.seedPartitionSize() + mib }
 
 func (j Job) seedPartitionSize() int64 { return (int64(len(j.Seed))/mib + 1) * mib }
 
-// newImagePlan puts the seed at the end of the system's part of the disk, so that the root partition can grow up to it. The
-// disk cannot boot from the first piece on, until the last.
+// newImagePlan returns the plan that writes the job's image to a disk. The seed partition goes at the end of the OS
+// area, so that the root partition can grow up to it. The first piece makes the disk unbootable, and only the last
+// piece makes it bootable again.
 func newImagePlan(j Job, d Disk) *WritePlan {
 	usable := cmp.Or(j.osAreaSize(), d.Size/mib*mib)
 	if !j.Image.gpt {
@@ -110,7 +114,7 @@ func newImagePlan(j Job, d Disk) *WritePlan {
 	default:
 		data, kept := j.dataPartition(d)
 		head, tail = resizeGPT(j.Image.head, d.Size, guid, seed, data)
-		tail = tail[max(0, data.end()-(d.Size-mib)):] // people may have enlarged the partition
+		tail = tail[max(0, data.end()-(d.Size-mib)):] // the user may have enlarged the data partition
 		if kept {
 			p = newPlanWithMarker(slices.Concat(keepDataMarker, head[len(keepDataMarker):blockSize]), d.Size, data.end())
 		} else {
@@ -127,7 +131,8 @@ func newImagePlan(j Job, d Disk) *WritePlan {
 	return p
 }
 
-// newPlanWithMarker marks a disk, and erases the signatures at both of its ends. At its end it erases nothing before spared.
+// newPlanWithMarker starts a plan that writes firstBlock, and zeroes old signatures at both ends of the disk. At the
+// end of the disk, nothing before the offset spared is zeroed.
 func newPlanWithMarker(firstBlock []byte, diskSize, spared int64) *WritePlan {
 	p := &WritePlan{ID: rand.Text()}
 	p.addData(0, firstBlock)
@@ -143,18 +148,19 @@ func (p *WritePlan) addData(at int64, data []byte) {
 	}
 }
 
-// OpenPiece returns the body for the call piece/ID/N.
+// OpenPiece returns the response body for the request piece/ID/N.
 func (p *WritePlan) OpenPiece(n int) (body io.Reader, size int64, ok bool) {
 	if n < 0 || n >= len(p.pieces) || p.pieces[n].source == nil {
 		return nil, 0, false
 	}
 	piece := p.pieces[n]
-	// Small reads would unpack a cluster of qcow2 several times. The struct keeps io.Copy from going past the buffer.
+	// Buffer the reads, because small reads would decompress each qcow2 cluster several times. The wrapper struct
+	// hides WriteTo, so that io.Copy cannot bypass the buffer.
 	return struct{ io.Reader }{bufio.NewReaderSize(io.NewSectionReader(piece.source, piece.sourceOffset, piece.size), mib)}, piece.size,
 		true
 }
 
-// Percent returns how much is done when the machine asks for a piece.
+// Percent returns the progress of the installation at the time when the machine requests piece n.
 func (p *WritePlan) Percent(n int) int {
 	if p.isHandover {
 		return 0
@@ -162,7 +168,8 @@ func (p *WritePlan) Percent(n int) int {
 	return 100 * min(max(n, 0), len(p.pieces)) / len(p.pieces)
 }
 
-// ZerosAfter returns how many bytes of zeros follow a piece. The machine makes no call while it checks and writes them.
+// ZerosAfter returns the number of zero bytes that directly follow piece n. The machine sends no requests while it
+// checks and writes them.
 func (p *WritePlan) ZerosAfter(n int) (size int64) {
 	for _, piece := range p.pieces[n+1:] {
 		if piece.source != nil {

@@ -11,57 +11,59 @@ import (
 	"strings"
 )
 
-// MaxReportSize is the size of the largest report, which is enough for 150 disks.
+// MaxReportSize limits the size of a report in bytes. It is enough for 150 disks.
 const MaxReportSize = 1 << 20
 
-// Report is what a machine says about itself. All its exported texts are short and printable ASCII.
+// Report is the hardware inventory that a machine's installer sends. All exported strings are short, printable ASCII.
 type Report struct {
 	// Architecture is amd64 or arm64.
 	Architecture, Product string
 	UEFI, SecureBoot      bool
 	NICs                  []NIC
 	Disks                 []Disk
-	// cpuFlags are those of an amd64 processor. The installers of earlier releases send none.
+	// cpuFlags are the flags of an amd64 CPU. Installers of earlier releases do not send them.
 	cpuFlags []string
-	// writeFailure says why writing has failed since the machine was switched on.
+	// writeFailure is the reason for a failed disk write since the machine booted, or empty.
 	writeFailure string
-	// uefiVariables are those of UEFI, without their attributes.
+	// uefiVariables maps the names of UEFI variables to their values, without the attribute bytes.
 	uefiVariables map[string][]byte
 }
 
-// NIC has the name of its kernel module as Driver, which is empty if the driver is a part of the kernel.
+// NIC describes a network interface. Driver is its kernel module, or empty if the driver is built into the kernel.
 type NIC struct{ Name, MAC, Driver string }
 
-// Disk is a whole disk.
+// Disk describes a whole disk of a machine, as the installer reports it.
 type Disk struct {
 	Device, Model, Serial string
 	Size                  int64
-	// Links are its names below /dev/disk.
+	// Links are the disk's symlinks under /dev/disk.
 	Links []string
 
 	sectorSize                int64
 	removable, writeProtected bool
-	// shared says that the disk is reached over a storage network, so other machines may use it.
+	// shared is true if the disk is attached over a storage network, so other machines may be using it.
 	shared bool
-	// contentTags are the names of what is on the disk and its partitions, as fstab has them, and TYPE=ext4 and the like.
+	// contentTags are the blkid tags of the disk and its partitions, in fstab syntax, such as LABEL=root or TYPE=ext4.
 	contentTags []string
-	// driver is the module of its controller, and signature what blkid finds.
+	// driver is the kernel module of the disk's controller. signature is the type of content that blkid detects.
 	driver, signature string
-	// kind has its transport, whether it is rotational, and its whole model. Earlier releases send none.
+	// kind holds the disk's transport, rotational flag and full model name. Installers of earlier releases do not send
+	// it.
 	kind string
-	// content is "blank", "data" or "unreadable", and at the place of the last two in MiB.
+	// content is "blank", "data" or "unreadable". contentOffsetMiB is where the data or the read error was found.
 	content, contentOffsetMiB string
-	// head is the first block, and tail the last sector. note is the sector of handoverNoteOffsetFromEnd.
+	// head is the disk's first block, and tail its last sector. handoverNote is the sector at
+	// handoverNoteOffsetFromEnd.
 	head, tail, handoverNote []byte
 }
 
-// DiskIdentity finds a disk again, whatever is on it. The size tells namespaces of NVMe apart, which share a serial.
+// DiskIdentity identifies a disk regardless of its contents. Size distinguishes NVMe namespaces, which share a serial.
 type DiskIdentity struct {
 	Serial string `json:"serial"`
 	Size   int64  `json:"size"`
 }
 
-// Identity is zero for a disk without a serial.
+// Identity returns the disk's serial and size, or the zero value if the disk has no serial.
 func (d Disk) Identity() DiskIdentity {
 	if d.Serial == "" {
 		return DiskIdentity{}
@@ -69,7 +71,7 @@ func (d Disk) Identity() DiskIdentity {
 	return DiskIdentity{d.Serial, d.Size}
 }
 
-// Name returns the name for the spec: if possible one that is the same at every boot.
+// Name returns the device name to use in the spec, preferring a name that is stable across boots.
 func (d Disk) Name() string {
 	for _, pattern := range []*regexp.Regexp{serialLinkPattern, byIDLinkPattern, byPathLinkPattern} {
 		if i := slices.IndexFunc(d.Links, pattern.MatchString); i >= 0 {
@@ -92,7 +94,7 @@ func formatSize(size int64) string {
 	return fmt.Sprintf("%d GiB", size>>30)
 }
 
-// Names of disks, with only the characters that the spec takes.
+// Patterns for disk names. They accept only the characters that are valid in the spec.
 var (
 	kernelNamePattern = regexp.MustCompile(`^/dev/[a-z][a-z0-9]*$`)
 	serialLinkPattern = regexp.MustCompile(`^/dev/disk/by-id/(ata|nvme|virtio|mmc)-[A-Z0-9][-\w.:+]*$`)
@@ -100,7 +102,7 @@ var (
 	byPathLinkPattern = regexp.MustCompile(`^/dev/disk/by-path/[-\w.:+]+$`)
 )
 
-// sanitizeLine makes a text fit for one line of a terminal.
+// sanitizeLine converts text to a single line of printable ASCII, at most limit bytes long.
 func sanitizeLine(text string, limit int) string {
 	text = strings.Map(func(r rune) rune {
 		if r < ' ' || r > '~' {
@@ -111,7 +113,8 @@ func sanitizeLine(text string, limit int) string {
 	return text[:min(len(text), limit)]
 }
 
-// ParseReport reads the lines of disks.sh, each a key and a value. Those after "disk" are about that disk.
+// ParseReport parses the output of disks.sh. Each line has a key and a value. The lines after a "disk" line describe
+// that disk.
 func ParseReport(body []byte) (*Report, error) {
 	text, whole := strings.CutSuffix(string(body), "\nend\n")
 	if !whole || len(body) > MaxReportSize {
@@ -173,7 +176,7 @@ func (r *Report) parseField(key, value string) bool {
 	return true
 }
 
-// fstabTagsByBlkidKey are fstab's words for those of blkid -o udev.
+// fstabTagsByBlkidKey maps the keys that blkid -o udev prints to fstab tags.
 var fstabTagsByBlkidKey = map[string]string{
 	"FS_TYPE": "TYPE", "FS_LABEL_ENC": "LABEL", "FS_UUID_ENC": "UUID", "PART_ENTRY_NAME": "PARTLABEL", "PART_ENTRY_UUID": "PARTUUID",
 }

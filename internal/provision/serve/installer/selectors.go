@@ -5,12 +5,12 @@ import (
 	"strings"
 )
 
-// usesDiskSelectors reports whether selectors have a say in the choice of the system's disk.
+// usesDiskSelectors reports whether disk selectors affect the choice of the OS disk.
 func (j Job) usesDiskSelectors() bool {
 	return j.Disk == "" && (j.Selector != nil || len(j.Volumes) > 0)
 }
 
-// unassignedMountsMatching returns the mounts that have no disk yet, and whose selectors match this one.
+// unassignedMountsMatching returns the paths of the mounts that have no disk yet, and whose selectors match d.
 func (j Job) unassignedMountsMatching(d Disk, all []Disk) (paths []string) {
 	for _, v := range j.Volumes {
 		if v.DiskSelector.Matcher().Matches(d.Size, d.kind) && !isDeviceOnAnyDisk(v.FstabSource(), all) {
@@ -20,15 +20,16 @@ func (j Job) unassignedMountsMatching(d Disk, all []Disk) (paths []string) {
 	return paths
 }
 
-// isFirstOfIdenticalDisks reports whether the free disks are all alike, and one more than the mounts need. Then it does not
-// matter which gets the system, and a BIOS most likely boots the first.
+// isFirstOfIdenticalDisks reports whether d is the first free disk, all free disks are identical, and there is exactly
+// one more than the mounts need. Any of them could then hold the OS, and a BIOS is most likely to boot the first.
 func (j Job) isFirstOfIdenticalDisks(d Disk, free, all []Disk) bool {
 	alike := filterDisks(free, func(other Disk) bool { return other.Size == d.Size && other.kind == d.kind })
 	return len(alike) == len(free) && len(free) == len(j.unassignedMountsMatching(d, all))+1 && free[0].Device == d.Device
 }
 
-// selectDiskBySelectors returns a free disk, or one that has had the node's system. That selectors leave only one disk says
-// nothing about its data, so no other disk is chosen, and none is offered for erasing.
+// selectDiskBySelectors returns a matching disk that is free, or on which the node was installed before. It never
+// selects another disk or suggests erasing one, because being the only match does not prove that a disk's data is
+// disposable.
 func (j Job) selectDiskBySelectors(fixed, all []Disk) (Disk, *Refusal) {
 	matching := filterDisks(fixed, func(d Disk) bool { return j.Selector == nil || j.Selector.Matches(d.Size, d.kind) })
 	spare := func(d Disk) bool { return d.isFree() && len(j.unassignedMountsMatching(d, all)) == 0 }
@@ -62,5 +63,5 @@ func (j Job) selectDiskBySelectors(fixed, all []Disk) (Disk, *Refusal) {
 	return Disk{}, refusal
 }
 
-// Details returns the cause, with all disks if it is about selectors.
+// Details returns the cause of the refusal. For a refusal about selectors, it also lists all disks.
 func (r *Refusal) Details() string { return strings.Join(append([]string{r.Cause}, r.disks...), "; ") }

@@ -1,13 +1,19 @@
-// Package installer writes the cloud image of any cloud-init system to a machine that has booted from the network.
+// Package installer writes the cloud image of any cloud-init OS to the disk of a machine that has booted from the
+// network. Start reading at Decide.
 //
-// The machine runs the kernel and initrd of Debian's installer, and a second initrd with disk drivers and install.sh.
-// That script makes two calls below Boot.URL. POST report has what ParseReport reads, and gets Decision.ResponseBody or Wait.
-// GET piece/ID/N gets Plan.OpenPiece. After the last piece, and after any failure, the script reports again. All that
-// Decide has to know about earlier tries is on the disk, so the script and the server may stop at any moment.
+// The machine boots the kernel and initrd of Debian's installer, plus a second initrd with disk drivers and
+// install.sh. That script makes two kinds of requests under BootOptions.URL:
 //
-// A system with an installer of its own makes the same calls from netboot's guard, so Decide chooses all disks.
+//   - POST report sends the input of ParseReport, and receives Decision.ResponseBody or WaitResponse.
+//   - GET piece/ID/N receives the data from WritePlan.OpenPiece.
 //
-// The package has no sockets and no state. Several goroutines may use its values at once.
+// The script sends a new report after the last piece, and after any failure. Everything that Decide needs to know
+// about earlier attempts is on the disk, so the script and the server may stop at any time.
+//
+// For an OS with a native installer, the guard script of package netboot makes the same requests, so Decide chooses
+// the disk for every OS.
+//
+// The package opens no sockets and stores no state. Its values are safe for concurrent use.
 package installer
 
 import (
@@ -33,25 +39,25 @@ var installScript string
 
 var initScript = []byte(netboot.DiskShellFunctions + installScript)
 
-// architectures have the ending of the names of UEFI programs, and the kernel's consoles. On arm64 the firmware names
-// the console.
+// architectures holds each architecture's uname -m value, the suffix of its UEFI binaries, and its kernel console
+// arguments. On arm64 the firmware selects the console.
 var architectures = map[string]struct{ machine, efi, consoles string }{
 	"amd64": {"x86_64", "x64", " console=ttyS0,115200 console=tty0"},
 	"arm64": {"aarch64", "aa64", ""},
 }
 
-// diskModulesPattern are the drivers of local disks with all that they need; Debian's initrd has only those for USB and MMC.
-// Fibre Channel and iSCSI are left out, because other machines may use such disks.
+// diskModulesPattern matches the kernel modules for local disks, and their dependencies. Debian's initrd has only the
+// USB and MMC drivers. Fibre Channel and iSCSI are omitted, because other machines may be using such disks.
 const diskModulesPattern = `(drivers/(ata/.*|nvme/(common/.*|host/nvme(-core)?)|block/(virtio_blk|xen-blkfront|mtip32xx/.*)|ufs/.*` +
 	`|message/fusion/mpt(base|sas|scsih|spi)|pci/controller/vmd|virtio/virtio_mmio` +
 	`|scsi/((aacraid|arcmsr|esas2r|isci|libsas|megaraid|mpi3mr|mpt3sas|mvsas|pm8001|smartpqi|sym53c8xx_2)/.*|3w-.*|hpsa|hptiop|mvumi` +
 	`|hisi_sas/.*|stex|raid_class|scsi_transport_(fc|sas|spi)|hv_storvsc|virtio_scsi|vmw_pvscsi|xen-scsifront)))\.ko(\.xz)?`
 
-// NetbootFiles is what machines of one architecture boot.
+// NetbootFiles holds the installer's boot loaders, kernel and initrds for one architecture.
 type NetbootFiles struct {
 	architecture string
 	files        map[string][]byte
-	// runID differs each time that the server starts.
+	// runID is a random string that changes each time the server starts.
 	runID string
 }
 
@@ -59,12 +65,14 @@ func netbootPackageName(architecture string) string {
 	return fmt.Sprintf("debian-installer-13-netboot-%s", architecture)
 }
 
-// DescribePackages names for people what Fetch takes. Only the first package knows the release of the second.
+// DescribePackages lists, for use in messages, the Debian packages that Fetch downloads. The kernel package's name has
+// a placeholder, because its version is only known from the netboot package.
 func DescribePackages(architecture string) []string {
 	return []string{netbootPackageName(architecture), "linux-image-RELEASE-" + architecture + ", with the kernel of the netboot package"}
 }
 
-// Fetch gets the boot loaders, the kernel and its modules. It takes them from packages, which every mirror has.
+// Fetch downloads the boot loaders, the kernel and its modules. It extracts them from Debian packages, because every
+// mirror has those.
 func Fetch(ctx context.Context, archive *debian.Archive, architecture string) (*NetbootFiles, error) {
 	facts, known := architectures[architecture]
 	if !known {
@@ -94,7 +102,7 @@ func Fetch(ctx context.Context, archive *debian.Archive, architecture string) (*
 	if err != nil {
 		return nil, err
 	}
-	// Each build signs its modules with a key of its own.
+	// The kernels must be identical, because each kernel build signs its modules with a different key.
 	if !bytes.Equal(modules["boot/vmlinuz-"+release], s.files["linux"]) {
 		return nil, fmt.Errorf("Debian's packages %s and linux-image-%s have different kernels, so the disk drivers would not load: "+
 			"name another mirror, or try again when this one is up to date", name, release)
@@ -102,12 +110,12 @@ func Fetch(ctx context.Context, archive *debian.Archive, architecture string) (*
 	delete(modules, "boot/vmlinuz-"+release)
 	modules["muster"] = initScript
 	s.files["muster.cpio"] = buildCPIOArchive(modules)
-	// The kernel finds a second archive only at a multiple of four bytes.
+	// Pad the initrd, because the kernel finds the second archive only at an offset that is a multiple of four bytes.
 	s.files["initrd.gz"] = append(s.files["initrd.gz"], make([]byte, -len(s.files["initrd.gz"])&3)...)
 	return s, nil
 }
 
-// findKernelRelease finds the kernel whose modules an initrd has.
+// findKernelRelease returns the kernel release of the modules in an initrd.
 func findKernelRelease(initrd []byte) (string, error) {
 	unpacked, err := gzip.NewReader(bytes.NewReader(initrd))
 	if err != nil {
@@ -120,7 +128,8 @@ func findKernelRelease(initrd []byte) (string, error) {
 	return "", errors.Join(errors.New("it has no modules"), err)
 }
 
-// buildCPIOArchive returns an archive of files and their folders, as the kernel's buffer-format.rst describes it.
+// buildCPIOArchive returns a cpio archive of files and their parent directories, in the format of the kernel's
+// buffer-format.rst.
 func buildCPIOArchive(files map[string][]byte) []byte {
 	var out []byte
 	add := func(name string, mode int, data []byte) {

@@ -13,16 +13,16 @@ import (
 	"strings"
 )
 
-// efiLoader is a UEFI program of an image.
+// efiLoader describes a UEFI boot loader in an image.
 type efiLoader struct {
 	path   string
 	signed bool
-	// generations are those of its section .sbat, by component. See SBAT.md of shim.
+	// generations maps each component in the loader's .sbat section to its SBAT generation. See shim's SBAT.md.
 	generations map[string]int
 }
 
-// readEFILoaders returns the program that the firmware has to start, and the GRUB next to it. That is a system's own shim
-// if there is one. It returns nothing if the partition has no program for the architecture.
+// readEFILoaders returns the boot loader that the firmware should start, and the GRUB in the same directory. It
+// prefers the OS's shim. It returns nil if the ESP has no boot loader for the architecture.
 func readEFILoaders(esp io.ReaderAt, ending string) (loaders []efiLoader, err error) {
 	f, err := openFAT(esp)
 	if err != nil {
@@ -60,7 +60,8 @@ func parseEFILoader(path string, data []byte) efiLoader {
 	l := efiLoader{path: path}
 	file, err := pe.NewFile(bytes.NewReader(data))
 	if err != nil {
-		// debug/pe refuses some programs that firmware starts. What is not known is no reason for a refusal.
+		// debug/pe rejects some binaries that firmware accepts. Assume that the loader is signed, so that it causes no
+		// refusal.
 		l.signed = true
 		return l
 	}
@@ -74,7 +75,7 @@ func parseEFILoader(path string, data []byte) efiLoader {
 	return l
 }
 
-// parseSBATGenerations reads lines that begin with a component and its generation.
+// parseSBATGenerations parses SBAT lines, each of which starts with a component name and its generation.
 func parseSBATGenerations(text []byte) map[string]int {
 	all := map[string]int{}
 	for line := range strings.Lines(strings.ReplaceAll(string(text), "\x00", "")) {
@@ -88,8 +89,9 @@ func parseSBATGenerations(text []byte) map[string]int {
 
 const bootEntryName = "Muster"
 
-// bootEntryCommands returns the lines that give the firmware an entry for the disk, and start that next. It becomes the first,
-// unless the machine boots from the network first: that order stays, so that reinstalling needs no visit.
+// bootEntryCommands returns the script commands that create a UEFI boot entry for the disk, and set it as BootNext.
+// The entry goes first in BootOrder, unless network boot is first. Network boot then stays first, so that reinstalling
+// needs no physical access.
 func bootEntryCommands(r *Report, esp partition, path string) (lines []string) {
 	const active, hardDrive, filePath, end = 1, "\x04\x01\x2a\x00", "\x04\x04", "\x7f\xff\x04\x00"
 	device := le.AppendUint64(le.AppendUint64(le.AppendUint32([]byte(hardDrive), uint32(esp.number)), esp.first), esp.last-esp.first+1)
@@ -119,19 +121,20 @@ func bootEntryCommands(r *Report, esp partition, path string) (lines []string) {
 		place = 1
 	}
 	set := func(name string, value []byte) string {
-		const lasting = "\x07\x00\x00\x00" // non-volatile, for the firmware and for the system
+		const lasting = "\x07\x00\x00\x00" // attributes: non-volatile, with boot service and runtime access
 		return "variable " + name + " " + base64.StdEncoding.EncodeToString(append([]byte(lasting), value...))
 	}
 	lines = []string{set(fmt.Sprintf("Boot%04X", number), option), set("BootNext", own)}
-	// An order that could not be read is not replaced.
+	// Do not overwrite BootOrder if it could not be read.
 	if len(order) > 0 {
 		lines = append(lines, set("BootOrder", slices.Concat(slices.Insert(order, place, own)...)))
 	}
 	return lines
 }
 
-// parseShimSBATLevel returns the generations that a shim makes its machine demand, or nil if it names none. The section has a
-// version, and then the offsets of two texts, of which shim applies the first by itself. See sbat_var.S of shim 16.1.
+// parseShimSBATLevel returns the minimum SBAT generations that a shim enforces on a machine, or nil if the shim has
+// none. Its .sbatlevel section holds a version and the offsets of two policies; shim applies the first policy
+// automatically. See sbat_var.S in shim 16.1.
 func parseShimSBATLevel(shim []byte) map[string]int {
 	file, err := pe.NewFile(bytes.NewReader(shim))
 	if err != nil {
@@ -150,7 +153,7 @@ func parseShimSBATLevel(shim []byte) map[string]int {
 	return parseSBATGenerations(text)
 }
 
-// revokedComponent returns a component of which the loader has a lower generation than the level, or nothing.
+// revokedComponent returns a component of the loader whose SBAT generation is lower than level requires, or "".
 func (l efiLoader) revokedComponent(level map[string]int) string {
 	for _, component := range slices.Sorted(maps.Keys(l.generations)) {
 		if l.generations[component] < level[component] {
@@ -160,8 +163,8 @@ func (l efiLoader) revokedComponent(level map[string]int) string {
 	return ""
 }
 
-// Revokes names a boot loader of the image that no machine with Secure Boot starts after it has run the installer's
-// shim, or returns nothing.
+// Revokes describes a boot loader of the image that the installer's shim revokes, or returns "". A machine with Secure
+// Boot refuses that boot loader once it has run the shim.
 func (s *NetbootFiles) Revokes(i *Image) string {
 	level := parseShimSBATLevel(s.files[path.Base(s.BootFile(true))])
 	for _, l := range i.loaders {
