@@ -11,17 +11,18 @@ import (
 	"muster/profiles"
 )
 
-// NewMachines describes the machines that Up is about to make.
+// NewMachines describes the machines that Up is about to create.
 type NewMachines struct {
 	Result *generate.Result
-	// File is the name of the spec in problems.
+	// File is the spec's file name, for use in problems.
 	File     string
 	Machines []online.BootingMachine
-	// Relays lead from the proxies in the boot configs to those of this computer.
+	// Relays maps the proxy addresses in the boot configs to the host's proxies.
 	Relays map[netip.AddrPort]string
 }
 
-// checkNewMachines calls Ask, unless all machines exist. These have fetched what they need, or go on trying by themselves.
+// checkNewMachines calls UpConfig.CheckNewMachines, unless all machines already exist. Existing machines need no
+// check, because they have finished their downloads, or retry them automatically.
 func (r *upRun) checkNewMachines(ctx context.Context, rendered renderedSpec) error {
 	made := r.existingMachines()
 	fresh := NewMachines{Result: rendered.result, File: rendered.file, Relays: r.Start.Proxy.Relays}
@@ -30,8 +31,9 @@ func (r *upRun) checkNewMachines(ctx context.Context, rendered renderedSpec) err
 		if t.Node == nil || slices.ContainsFunc(made, func(other vm.Machine) bool { return other.Name == t.Name.V }) {
 			continue
 		}
-		// A new machine gets the image of one that exists, which may have come from -image. And the machines that exist
-		// must start whatever a new one lacks. A profile of the user's may name any image.
+		// Assume a custom image with -image, and with a custom profile, which may name any image. Also assume one if
+		// machines exist: a new machine reuses their image, which may have come from -image, and they must start even
+		// if a download for the new machine is unavailable.
 		own := r.Start.UserImage != "" || len(made) > 0 || profiles.IsPath(t.Profile.V)
 		fresh.Machines = append(fresh.Machines, online.BootingMachine{Machine: m, CustomImage: own})
 	}

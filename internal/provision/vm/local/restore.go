@@ -16,11 +16,11 @@ import (
 	"muster/internal/spec"
 )
 
-// restoreIfRequested makes the control planes from the user's backup, or goes on with a restore that was interrupted.
+// restoreIfRequested creates the control planes from the user's backup, or resumes an interrupted restore.
 func (r *upRun) restoreIfRequested(ctx context.Context) error {
 	restore, unfinished := r.machines.RestoreStatus()
 	if r.Backup == "" && !unfinished {
-		mark, err := r.Project.ReadRestoreMarker() // one that cannot be read is of a restore too
+		mark, err := r.Project.ReadRestoreMarker() // an unreadable marker also indicates a restore
 		if !r.machines.Exists() && (err != nil || mark != (backup.RestoreMarker{})) {
 			r.machines.Print(fmt.Sprintf("%s has a restore of the real cluster, and these machines create an empty one; %s rehearses a "+
 				"restore", r.Project.Out, r.machines.Command("up", "-restore", "FILE")))
@@ -48,8 +48,9 @@ func (r *upRun) restoreIfRequested(ctx context.Context) error {
 	return err
 }
 
-// importBackup checks the user's backup, and returns its digest. For new machines it writes their own copy. Machines that
-// exist have to be made from the backup with the digest begun.
+// importBackup verifies the user's backup, and returns its digest. If no machines exist, it writes a copy of the
+// backup for the virtual cluster. If machines exist, begun is the digest of their backup, and the two digests must
+// match.
 func (r *upRun) importBackup(ctx context.Context, begun string) (digest string, err error) {
 	bundle := r.bundle.DeriveForLocalVMs()
 	options := r.Options
@@ -57,7 +58,7 @@ func (r *upRun) importBackup(ctx context.Context, begun string) (digest string, 
 		bundle = r.bundle
 		options.Hints = func(words ...string) string { return r.Options.Hints.Command(append(words, "-real")...) }
 	}
-	owner, err := operate.Connect(r.cluster, bundle, options) // only for its keys
+	owner, err := operate.Connect(r.cluster, bundle, options) // used only for the backup keys
 	if err != nil {
 		return "", err
 	}
@@ -96,7 +97,7 @@ func (r *upRun) importBackup(ctx context.Context, begun string) (digest string, 
 	return b.Digest(), own.AdoptBackup(owner, b, r.machines.RestoreFilePath())
 }
 
-// newRestoreOptions returns a restore that renders into made, and writes nothing.
+// newRestoreOptions returns options for a restore that renders the boot configs into made, and writes no files.
 func (r *upRun) newRestoreOptions(b operate.Backup, made *renderedSpec) operate.RestoreOptions {
 	write := func(ctx context.Context, mark *backup.RestoreMarker, check func(*generate.Result) error) (_ *generate.Result, err error) {
 		if made.result != nil {
@@ -111,9 +112,10 @@ func (r *upRun) newRestoreOptions(b operate.Backup, made *renderedSpec) operate.
 	return operate.RestoreOptions{Backup: b, Write: write, OnReadyToBoot: func(*generate.Result) {}, Print: r.machines.Print}
 }
 
-// restoreControlPlanes boots the control planes, sends them their copy of the backup, and makes room for blank workers.
+// restoreControlPlanes boots the control planes, sends them the virtual cluster's copy of the backup, and reopens the
+// worker nodes so that new machines can join.
 func (r *upRun) restoreControlPlanes(ctx context.Context, restore vm.RestoreInfo) error {
-	own, err := operate.Connect(r.cluster, r.bundle.DeriveForLocalVMs(), r.Options) // only for its keys
+	own, err := operate.Connect(r.cluster, r.bundle.DeriveForLocalVMs(), r.Options) // used only for the backup keys
 	if err != nil {
 		return err
 	}
@@ -148,9 +150,9 @@ func (r *upRun) restoreControlPlanes(ctx context.Context, restore vm.RestoreInfo
 		if n.Role.V == spec.ControlPlane {
 			continue
 		}
-		// For a minute the backup's Nodes are still Ready, although no machine of theirs is here.
+		// Force the reopening: the restored Nodes stay Ready for a minute, although their machines do not exist.
 		_, err := cluster.Reopen(ctx, layout.MachineDir(false, n.Name.V), true)
-		if err != nil && rendezvous.CodeOf(err) != rendezvous.CodeNotFound { // the backup need not have every worker
+		if err != nil && rendezvous.CodeOf(err) != rendezvous.CodeNotFound { // the backup may lack some workers
 			return fmt.Errorf("%w\nThe restore is not finished: %s resumes it", err, r.machines.Command("up"))
 		}
 	}

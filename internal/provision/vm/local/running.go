@@ -14,17 +14,18 @@ import (
 	"muster/internal/spec"
 )
 
-// RunningCluster is the cluster of a spec that a command is about.
+// RunningCluster is the cluster that a command operates on: either the spec's real cluster, or its virtual cluster
+// from gen up.
 type RunningCluster struct {
 	Project *project.Project
-	// Machines are nil for the real cluster. Secrets are their own.
+	// Machines is nil for the real cluster. Secrets are the virtual cluster's secrets.
 	Machines *vm.Cluster
 	Secrets  *secrets.Bundle
 }
 
-// Render renders in memory. Virtual machines get their own secrets and Up's edits of the spec. They get the real
-// cluster's storage and the host's proxy only as Up has given them these. It says what it leaves out, because no plan
-// will show that.
+// Render renders the spec in memory. For the virtual cluster it uses that cluster's secrets, and edits the spec as Up
+// does. The real cluster's storage and the host's proxy are included only if Up gave them to the machines. Render
+// prints the settings that it omits, because no plan will show them.
 func (r RunningCluster) Render(ctx context.Context, problems *problem.List) (*generate.Result, error) {
 	if r.Machines == nil {
 		return r.Project.RenderForRunningCluster(ctx, problems)
@@ -41,7 +42,7 @@ func (r RunningCluster) Render(ctx context.Context, problems *problem.List) (*ge
 	return result, err
 }
 
-// BootDigests returns those of the spec's boot configs, by node or pool. It says nothing.
+// BootDigests returns the digests of the spec's boot configs, by node or pool name. It prints nothing.
 func (r RunningCluster) BootDigests(ctx context.Context) (map[string]string, error) {
 	result, err := r.plan(ctx)
 	if err != nil {
@@ -68,8 +69,8 @@ func (r RunningCluster) plan(ctx context.Context) (*generate.Result, error) {
 	return result, err
 }
 
-// RecordApplied tells gen up which virtual machines have the whole spec after a run. A node that is not in the cluster has
-// a warning and no change.
+// RecordApplied records for gen up which virtual machines match the whole spec after gen apply. It skips nodes that
+// are not in the cluster, which have a warning but no change in the plan.
 func (r RunningCluster) RecordApplied(ctx context.Context, run apply.Config, plan *session.Plan) error {
 	if r.Machines == nil || run.Common.DryRun || len(plan.NotApplied) > 0 {
 		return nil
@@ -81,7 +82,8 @@ func (r RunningCluster) RecordApplied(ctx context.Context, run apply.Config, pla
 	})
 }
 
-// renderOptionsForExistingVMs returns how the spec was changed for the virtual machines that exist.
+// renderOptionsForExistingVMs returns options that repeat the spec edits with which the existing virtual machines were
+// created.
 func renderOptionsForExistingVMs(machines *vm.Cluster, own *secrets.Bundle, notices *problem.List) (project.LocalOptions, error) {
 	made, err := machines.Machines()
 	if err != nil {

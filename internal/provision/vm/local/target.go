@@ -1,5 +1,6 @@
-// Package local keeps the cluster of gen up apart from the real cluster of the same spec. It gives the virtual machines
-// secrets of their own, takes them from the spec to Ready, and decides which of the two clusters a command is about.
+// Package local keeps the virtual cluster of gen up separate from the real cluster of the same spec. It gives the
+// virtual machines their own secrets, brings them up until their Nodes are Ready, and decides which of the two
+// clusters a command operates on. Start reading at Up and SelectCluster.
 package local
 
 import (
@@ -15,21 +16,22 @@ import (
 	"muster/internal/spec"
 )
 
-// ClusterKind is one of the two clusters of a spec.
+// ClusterKind selects one of a spec's two clusters: the virtual cluster of gen up, or the real cluster.
 type ClusterKind int
 
-// The targets.
+// The values of ClusterKind.
 const (
 	Unspecified ClusterKind = iota
 	Virtual
 	Real
 )
 
-// ErrAmbiguousCluster says that a command may be about either cluster.
+// ErrAmbiguousCluster means that a command could apply to either the virtual or the real cluster.
 var ErrAmbiguousCluster = errors.New("this spec has virtual machines of gen up, and may have real ones too")
 
-// SelectCluster returns the cluster that a command is about, and loads the machines. named is what the user has said. They
-// have to say it if the spec has virtual machines and may have real ones. Whether the machines run never matters.
+// SelectCluster returns the cluster that a command operates on, and loads the machines. named is the user's explicit
+// choice, which is required if the spec has virtual machines and may also have real ones. The result does not depend
+// on whether the machines are running.
 func SelectCluster(cluster *spec.Cluster, bundle *secrets.Bundle, machines *vm.Cluster, named ClusterKind) (ClusterKind, error) {
 	if named == Real {
 		return Real, nil
@@ -46,12 +48,13 @@ func SelectCluster(cluster *spec.Cluster, bundle *secrets.Bundle, machines *vm.C
 	return Unspecified, ErrAmbiguousCluster
 }
 
-// hasOnlyExampleAddresses reports whether a spec can have no real cluster, as that of gen init.
+// hasOnlyExampleAddresses reports whether all control planes have example IP addresses, as in a spec from gen init.
+// Such a spec cannot have a real cluster.
 func hasOnlyExampleAddresses(cluster *spec.Cluster) bool {
 	return !slices.ContainsFunc(cluster.ControlPlanes(), func(n *spec.Node) bool { return !spec.IsExampleAddress(n.Address.V.Parsed) })
 }
 
-// HasMachines reports whether this computer may have virtual machines of a cluster with a name.
+// HasMachines reports whether the host may have virtual machines of the named cluster.
 func HasMachines(name string) bool {
 	machines, err := vm.FindCluster(name)
 	if err != nil {
@@ -61,7 +64,7 @@ func HasMachines(name string) bool {
 	return err != nil || len(nodes) > 0
 }
 
-// SecretsForVMs returns the secrets of machines that were loaded, or of those that gen up would make.
+// SecretsForVMs returns the secrets of the loaded machines, or, if there are none, the secrets that gen up would use.
 func SecretsForVMs(machines *vm.Cluster, bundle *secrets.Bundle) *secrets.Bundle {
 	if machines.SharesSecrets() {
 		return bundle
@@ -69,7 +72,7 @@ func SecretsForVMs(machines *vm.Cluster, bundle *secrets.Bundle) *secrets.Bundle
 	return bundle.DeriveForLocalVMs()
 }
 
-// Connect returns the cluster of machines that were loaded. It refuses while they are off.
+// Connect returns a client for the cluster of the loaded machines. It fails if the machines are off.
 func Connect(cluster *spec.Cluster, bundle *secrets.Bundle, machines *vm.Cluster, options operate.Options) (*operate.Cluster, error) {
 	if !machines.Exists() {
 		return nil, fmt.Errorf("%s has no virtual machines on this computer: %s creates them", machines.Name, machines.Command("up"))
@@ -82,7 +85,8 @@ func Connect(cluster *spec.Cluster, bundle *secrets.Bundle, machines *vm.Cluster
 	return operate.Connect(cluster, SecretsForVMs(machines, bundle), options)
 }
 
-// WarnIfSecretsShared says what machines of an earlier release have in common with the real cluster.
+// WarnIfSecretsShared warns if the machines are from an earlier release, and so share credentials and storage with the
+// real cluster.
 func WarnIfSecretsShared(machines *vm.Cluster) {
 	if !machines.SharesSecrets() {
 		return
@@ -92,7 +96,7 @@ func WarnIfSecretsShared(machines *vm.Cluster) {
 		"with their disks and start again: %s && %s", machines.Command("down", "-delete"), machines.Command("up")))
 }
 
-// FindBackupOwner returns the cluster whose key opens a backup, or Unnamed if it is neither's.
+// FindBackupOwner returns the cluster whose key decrypts a backup, or Unspecified if neither key does.
 func FindBackupOwner(path string, cluster *spec.Cluster, bundle *secrets.Bundle) ClusterKind {
 	for target, secrets := range map[ClusterKind]*secrets.Bundle{Real: bundle, Virtual: bundle.DeriveForLocalVMs()} {
 		if canDecryptBackup(path, cluster.Metadata.Name.V, secrets) {

@@ -17,66 +17,68 @@ import (
 	"muster/internal/spec"
 )
 
-// UpConfig is what Up needs from its caller.
+// UpConfig holds the options and callbacks for Up.
 type UpConfig struct {
 	Project *project.Project
-	// Start has the user's choices. Up adds what follows from the spec and its secrets.
+	// Start holds the user's options. Up fills in the fields that depend on the spec and its secrets.
 	Start vm.UpOptions
 	// RealStorage keeps backup.command and network mounts in the boot configs of new machines, and lets all machines
 	// reach storage servers.
 	RealStorage bool
-	// NoHostProxy keeps the proxy of the environment from new machines.
+	// NoHostProxy prevents new machines from using the proxy in the host's environment.
 	NoHostProxy bool
-	// Backup is a file from which the cluster is made, or empty. Signer is as for operate.Cluster.OpenBackup.
+	// Backup is the path of a backup to create the cluster from, or empty. Signer is passed to
+	// operate.Cluster.OpenBackup.
 	Backup, Signer string
-	// Options say how messages name commands.
+	// Options configure the cluster client, including how messages format suggested commands.
 	Options operate.Options
-	// FindCluster returns the machines of the cluster with a name.
+	// FindCluster returns the virtual machines of the named cluster.
 	FindCluster func(name string) (*vm.Cluster, error)
-	// Report calls render, and shows the problems of the spec.
+	// Report calls render, and prints the problems found in the spec.
 	Report func(render func(*problem.List) (*generate.Result, error)) (*generate.Result, error)
-	// OnNewSecrets is called if the spec had no secrets yet or asked for their fingerprint, and Stored when boot configs
-	// were written into a folder.
+	// OnNewSecrets is called if the spec had no secrets yet, or asked for their fingerprint. OnBootConfigsWritten is
+	// called after the boot configs are written to a directory.
 	OnNewSecrets         func(project.SecretsInfo)
 	OnBootConfigsWritten func(result *generate.Result, dir string)
-	// CheckNewMachines is called before new machines are made, if it is set. Its error ends Up.
+	// CheckNewMachines, if set, is called before new machines are created. An error aborts Up.
 	CheckNewMachines func(context.Context, NewMachines) error
-	// WaitOptions says how the machines are followed.
+	// WaitOptions returns the options for waiting until the machines are Ready.
 	WaitOptions func(emulated bool) operate.WaitOptions
 }
 
-// UpResult describes a cluster whose nodes are all Ready.
+// UpResult describes a virtual cluster whose nodes are all Ready.
 type UpResult struct {
 	Name  string
 	Nodes int
-	// Kubeconfig is the file, and Saved its entry for the cluster.
+	// Kubeconfig is the path of the kubeconfig file. Saved describes the cluster's entry in that file.
 	Kubeconfig string
 	Saved      kubeconfig.SaveResult
-	// Version is that of Kubernetes. Kubectl works by SSH on KubectlNode, unless that is empty.
+	// Version is the Kubernetes version. Kubectl is the command that runs kubectl over SSH on KubectlNode; both may be
+	// empty.
 	Version, KubectlNode, Kubectl string
 }
 
-// upRun is one call of Up.
+// upRun holds the state of one call of Up.
 type upRun struct {
 	UpConfig
 	cluster  *spec.Cluster
 	machines *vm.Cluster
-	// bundle has the spec's secrets, which are those of the real cluster.
+	// bundle holds the spec's secrets, which belong to the real cluster.
 	bundle *secrets.Bundle
-	// realAddresses are those in the output folder.
+	// realAddresses are the IP addresses of the real machines, read from the output directory.
 	realAddresses []netip.Addr
 }
 
-// renderedSpec is the spec as virtual machines.
+// renderedSpec is the spec as rendered for virtual machines.
 type renderedSpec struct {
 	result  *generate.Result
 	request *vm.Request
-	// file is the name of the spec in problems.
+	// file is the spec's file name, for use in problems.
 	file string
 }
 
-// Up renders the spec for virtual machines, starts them, waits until all are Ready, and writes a kubeconfig. Of the
-// real cluster's files it only reads the output folder, and makes the secrets if there are none.
+// Up renders the spec for virtual machines, starts them, waits until all Nodes are Ready, and writes a kubeconfig. It
+// only reads the real cluster's output directory, but creates the secrets file if it is missing.
 func Up(ctx context.Context, config UpConfig) (UpResult, error) {
 	r := &upRun{UpConfig: config}
 	ordinary, err := r.render(ctx, nil)
@@ -119,7 +121,7 @@ func Up(ctx context.Context, config UpConfig) (UpResult, error) {
 	return ready, err
 }
 
-// render makes the boot configs in memory. With a mark the control planes wait for that backup.
+// render renders the boot configs in memory. If mark is not nil, the control planes wait for that backup.
 func (r *upRun) render(ctx context.Context, mark *backup.RestoreMarker) (made renderedSpec, err error) {
 	local := project.LocalOptions{Edit: r.adaptSpec, Emulated: r.needsEmulationSettings, Secrets: r.resolveSecrets, Restore: mark,
 		NewCluster: r.Backup == ""}
@@ -160,7 +162,8 @@ func (r *upRun) needsEmulationSettings(cluster *spec.Cluster) bool {
 	return vm.NeedsEmulationSettings(cluster, r.existingMachines(), r.Start.Host)
 }
 
-// existingMachines returns the machines that exist. Up reads them again before it changes anything, and reports errors then.
+// existingMachines returns the existing machines, and ignores errors. Up reads the machines again before it changes
+// anything, and reports errors then.
 func (r *upRun) existingMachines() []vm.Machine {
 	machines, err := r.FindCluster(r.cluster.Metadata.Name.V)
 	if err != nil {
@@ -170,18 +173,19 @@ func (r *upRun) existingMachines() []vm.Machine {
 	return made
 }
 
-// resolveSecrets finds the machines, because a node that is added to those of an earlier release needs their secrets.
+// resolveSecrets returns the secrets to render with. It loads the machines first, because a node that is added to
+// machines from an earlier release must use their secrets.
 func (r *upRun) resolveSecrets(bundle *secrets.Bundle) (_ *secrets.Bundle, err error) {
 	r.machines, err = r.FindCluster(r.cluster.Metadata.Name.V)
 	if err != nil {
 		return nil, err
 	}
-	_ = r.machines.Load(bundle.Fingerprint()) // Up loads them again, after the spec has had its say about the secrets
+	_ = r.machines.Load(bundle.Fingerprint()) // Up loads the machines again, after the spec's secretsFingerprint has been checked
 	r.Start.SharedSecrets = r.machines.SharesSecrets()
 	return SecretsForVMs(r.machines, bundle), nil
 }
 
-// startMachines makes and starts what is missing, and does not wait for it.
+// startMachines creates the missing machines and starts the stopped ones, but does not wait for them to boot.
 func (r *upRun) startMachines(ctx context.Context, made renderedSpec, restoring vm.RestoreInfo) (operate.WaitOptions, error) {
 	start := r.Start
 	start.SecretsFingerprint = r.bundle.Fingerprint()
