@@ -25,7 +25,8 @@ func (n *Network) serveDNS(address netip.Addr) error {
 	return nil
 }
 
-// newDNSHandler tells a name that does not exist from a resolver that fails, because clients try only the latter again.
+// newDNSHandler returns the gateway's DNS handler. It distinguishes NXDOMAIN from SERVFAIL, because clients retry only
+// after SERVFAIL. room is the maximum response size without EDNS.
 func (n *Network) newDNSHandler(room uint16) dns.HandlerFunc {
 	return func(client dns.ResponseWriter, query *dns.Msg) {
 		defer panics.Catch()
@@ -49,12 +50,12 @@ func (n *Network) newDNSHandler(room uint16) dns.HandlerFunc {
 			size = max(room, options.UDPSize())
 		}
 		reply.Truncate(int(size))
-		_ = client.WriteMsg(reply) // the client asks again
+		_ = client.WriteMsg(reply) // on failure, the client retries
 	}
 }
 
-// resolveQuestion asks the host's resolver, which knows /etc/hosts and the domains of a VPN. It finds no IPv6 addresses, because
-// guests could not reach them.
+// resolveQuestion answers a DNS question with the host's resolver, which honors /etc/hosts and VPN domains. It returns
+// no IPv6 addresses, because guests cannot reach them.
 func (n *Network) resolveQuestion(ctx context.Context, q dns.Question) ([]dns.RR, error) {
 	head := dns.RR_Header{Name: q.Name, Rrtype: q.Qtype, Class: dns.ClassINET}
 	switch q.Qtype {
@@ -97,7 +98,8 @@ func toResourceRecords[T any](found []T, record func(T) dns.RR) (all []dns.RR) {
 	return all
 }
 
-// splitTXTRecord cuts a text to the length that DNS allows. The library takes a backslash for an escape.
+// splitTXTRecord splits text into the 255-byte strings that DNS allows. It doubles backslashes, which the dns library
+// treats as escapes.
 func splitTXTRecord(text string) (all []string) {
 	for piece := range slices.Chunk([]byte(text), 255) {
 		all = append(all, strings.ReplaceAll(string(piece), `\`, `\\`))

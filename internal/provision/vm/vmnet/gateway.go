@@ -33,45 +33,48 @@ const (
 
 var gatewayMAC = macAddress{0x5a, 0x94, 0xef, 0xe4, 0x0c, 0xdd}
 
-// Config is what the gateway knows about its guests.
+// Config describes the guests, and the services that the gateway provides to them.
 type Config struct {
-	// Subnet and Gateway are those of the first Config for good.
+	// Subnet and Gateway are fixed when the network is created. Apply ignores later changes.
 	Subnet  netip.Prefix
 	Gateway netip.Addr
-	// Leases are the guests' IP addresses by MAC address, in lower case.
+	// Leases maps each guest's MAC address, in lower case, to its IP address.
 	Leases map[string]netip.Addr
-	// Inside are addresses that the gateway never passes on to the host's network, besides those of Leases. Real
-	// machines of the same spec may have them there.
+	// Inside lists IP ranges that the gateway never forwards to the host's network, in addition to the addresses in
+	// Leases. On the host's network they may belong to real machines of the same spec.
 	Inside []netip.Prefix
-	// Closed are TCP and UDP ports for which the gateway takes no packets, at any address.
+	// Closed lists TCP and UDP destination ports that the gateway blocks for all IP addresses.
 	Closed []uint16 `json:",omitempty"`
-	// Servers are further addresses at which the gateway answers DNS. It answers NTP at every address.
+	// Servers are additional IP addresses at which the gateway answers DNS queries. The gateway answers NTP at every
+	// IP address.
 	Servers []netip.Addr
-	// Names are answered without the host's resolver. They are in lower case, without a dot at the end.
+	// Names are static DNS records, which bypass the host's resolver. Keys are in lower case, without a trailing dot.
 	Names map[string]netip.Addr
-	// Forwards passes TCP connections on to the first target that takes them. The host listens at a key on 127.0.0.1,
-	// and the gateway at any other.
+	// Forwards maps a listen address to targets. Each TCP connection goes to the first target that accepts it. An
+	// address on 127.0.0.1 is opened on the host, and any other address on the gateway.
 	Forwards map[netip.AddrPort][]netip.AddrPort
-	// Relays pass a guest's TCP connections on to another HOST:PORT, which may be on the host's loopback.
+	// Relays redirects guests' TCP connections from an address to another HOST:PORT, which may be on the host's
+	// loopback.
 	Relays map[netip.AddrPort]string `json:",omitempty"`
-	// Files are the host's files that the gateway serves at FileServerPort, by the URL's path.
+	// Files maps URL paths to the host files that the gateway serves on FileServerPort.
 	Files map[string]string
 }
 
-// Network is a switch and its gateway. To the host, the guests' TCP and UDP are connections of this process.
+// Network is a virtual Ethernet switch with a NAT gateway. The guests' outbound TCP and UDP traffic uses ordinary
+// sockets of this process.
 type Network struct {
 	ethernet    ethernetSwitch
 	gatewayPort switchPort
 	link        *tap.LinkEndpoint
 	stack       *stack.Stack
 	pool        *tap.IPPool
-	// resolver and dialHost are the host's network.
+	// resolver and dialHost access the host's network.
 	resolver *net.Resolver
 	dialHost func(network, address string, timeout time.Duration) (net.Conn, error)
 
 	mu           sync.Mutex
 	config       Config
-	announced    map[netip.Addr]bool // by a guest's ARP
+	announced    map[netip.Addr]bool // IP addresses that guests have claimed through ARP
 	dnsAddresses map[netip.Addr]bool
 	listeners    map[netip.AddrPort]net.Listener
 }
@@ -94,7 +97,8 @@ func New(subnet netip.Prefix, gateway netip.Addr) (n *Network, err error) {
 		n.stack.CreateNIC(gatewayNICID, n.link),
 		n.stack.AddProtocolAddress(gatewayNICID, tcpip.ProtocolAddress{Protocol: ipv4.ProtocolNumber, AddressWithPrefix: address},
 			stack.AddressProperties{}),
-		n.stack.SetSpoofing(gatewayNICID, true), n.stack.SetPromiscuousMode(gatewayNICID, true), // it answers for the whole world
+		// accept and answer packets for any IP address.
+		n.stack.SetSpoofing(gatewayNICID, true), n.stack.SetPromiscuousMode(gatewayNICID, true),
 		n.stack.SetTransportProtocolOption(tcp.ProtocolNumber, &sack),
 	} {
 		if err != nil {
@@ -118,7 +122,8 @@ func New(subnet netip.Prefix, gateway netip.Addr) (n *Network, err error) {
 	return n, n.serveFiles()
 }
 
-// Apply changes a network that runs. Connections stay. If a port is taken, nothing changes.
+// Apply reconfigures a running network, and keeps existing connections. If a port is in use, the previous config stays
+// in effect.
 func (n *Network) Apply(c Config) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -141,14 +146,14 @@ func (n *Network) Apply(c Config) error {
 	}
 	for at, l := range n.listeners {
 		if _, wanted := n.config.Forwards[at]; !wanted {
-			_ = l.Close() // nothing is buffered
+			_ = l.Close() // closing a listener cannot lose data
 			delete(n.listeners, at)
 		}
 	}
 	return err
 }
 
-// gatewayUplink takes the gateway's frames to the switch.
+// gatewayUplink passes the gateway's outgoing frames to the switch.
 type gatewayUplink struct{ *Network }
 
 func (u gatewayUplink) DeliverNetworkPacket(_ tcpip.NetworkProtocolNumber, packet *stack.PacketBuffer) {
@@ -157,7 +162,7 @@ func (u gatewayUplink) DeliverNetworkPacket(_ tcpip.NetworkProtocolNumber, packe
 	u.ethernet.forwardFrame(u.gatewayPort, view.ToSlice())
 }
 
-// receiveFrame takes a frame from the switch to the gateway.
+// receiveFrame passes a frame from the switch to the gateway's network stack.
 func (n *Network) receiveFrame(frame []byte) {
 	ethernet, payload := header.Ethernet(frame), frame[ethernetHeaderSize:]
 	broadcast := ethernet.DestinationAddress() == header.EthernetBroadcastAddress
@@ -182,8 +187,8 @@ func (n *Network) receiveFrame(frame []byte) {
 	n.link.DeliverNetworkPacket(ethernet.Type(), packet)
 }
 
-// isHandledByGateway reports whether the gateway takes packets for an address. It takes none for the host's loopback, which
-// 0.0.0.0 reaches too.
+// isHandledByGateway reports whether the gateway accepts packets for an IP address. It rejects the host's loopback
+// addresses, and 0.0.0.0, which also reaches the loopback.
 func (n *Network) isHandledByGateway(address netip.Addr) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -196,7 +201,8 @@ func (n *Network) isHandledByGateway(address netip.Addr) bool {
 		!slices.ContainsFunc(n.config.Inside, func(p netip.Prefix) bool { return p.Contains(address) }))
 }
 
-// isForClosedPort reports whether a packet is for one of Config.Closed. TCP and UDP have the port at the same place.
+// isForClosedPort reports whether a packet's destination port is in Config.Closed. TCP and UDP headers have the port
+// at the same offset.
 func (n *Network) isForClosedPort(ip header.IPv4) bool {
 	protocol := ip.TransportProtocol()
 	if protocol != tcp.ProtocolNumber && protocol != udp.ProtocolNumber {
@@ -208,13 +214,13 @@ func (n *Network) isForClosedPort(ip header.IPv4) bool {
 	return slices.Contains(n.currentConfig().Closed, header.UDP(ip.Payload()).DestinationPort())
 }
 
-// proxyARP answers for addresses that no guest has, so that guests reach a mirror or a nameserver in their own subnet.
-// It leaves probes alone, with which a guest asks whether an address is free.
+// proxyARP answers ARP requests for IP addresses that no guest has, so that guests can reach a real mirror or
+// nameserver in their subnet. It ignores ARP probes, with which a guest checks that an address is free.
 func (n *Network) proxyARP(request header.ARP) {
 	sender, wanted := netip.AddrFrom4([4]byte(request.ProtocolAddressSender())), netip.AddrFrom4([4]byte(request.ProtocolAddressTarget()))
 	n.mu.Lock()
 	n.announced[sender] = true
-	own := wanted == n.config.Gateway // the stack answers that
+	own := wanted == n.config.Gateway // the network stack answers ARP for the gateway's own address
 	n.mu.Unlock()
 	if request.Op() != header.ARPRequest || sender.IsUnspecified() || own || !n.isHandledByGateway(wanted) {
 		return
@@ -225,11 +231,11 @@ func (n *Network) proxyARP(request header.ARP) {
 			gatewayMAC[:], wanted.AsSlice(), asker, sender.AsSlice()))
 }
 
-// serveInBackground runs a server for as long as the process does.
+// serveInBackground runs a server in a goroutine that nothing waits for.
 func serveInBackground(serve func() error) {
 	go func() {
 		defer panics.Catch()
-		_ = serve() // it returns when its socket is closed
+		_ = serve() // serve returns when its socket is closed
 	}()
 }
 

@@ -13,15 +13,16 @@ import (
 
 const (
 	ntpPort = 123
-	// ntpPacketSize is that of a packet without extensions or a signature.
+	// ntpPacketSize is the size of an NTP packet without extensions or authentication.
 	ntpPacketSize = 48
 )
 
-// udpHandler takes a packet for which the gateway has no socket.
+// udpHandler handles a UDP packet that matches no socket of the gateway.
 type udpHandler = func(stack.TransportEndpointID, *stack.PacketBuffer) bool
 
-// interceptNTP answers NTP in the place of every server, because the host's network may block it. All other packets go to
-// next. So do signed requests, as those of NTS, which only their own server can answer.
+// interceptNTP returns a handler that answers NTP requests to any server, because the host's network may block NTP.
+// All other packets go to next. This includes authenticated requests, such as NTS, which only the real server can
+// answer.
 func (n *Network) interceptNTP(next udpHandler) udpHandler {
 	own := udp.NewForwarder(n.stack, n.serveNTPRequest)
 	return func(id stack.TransportEndpointID, packet *stack.PacketBuffer) bool {
@@ -32,11 +33,11 @@ func (n *Network) interceptNTP(next udpHandler) udpHandler {
 	}
 }
 
-// serveNTPRequest answers one request.
+// serveNTPRequest answers one NTP request with the host's time.
 func (n *Network) serveNTPRequest(request *udp.ForwarderRequest) {
 	var queue waiter.Queue
 	endpoint, failure := request.CreateEndpoint(&queue)
-	if failure != nil { // the client asks again
+	if failure != nil { // the client will retry
 		return
 	}
 	serveInBackground(func() error {
@@ -54,10 +55,10 @@ func (n *Network) serveNTPRequest(request *udp.ForwarderRequest) {
 	})
 }
 
-// buildNTPResponse is the answer of a server with its own clock (RFC 5905).
+// buildNTPResponse returns the response of an NTP server that uses its local clock as the reference (RFC 5905).
 func buildNTPResponse(request []byte, now time.Time) []byte {
 	const since1900 = 2208988800
 	stamp := binary.BigEndian.AppendUint64(nil, uint64(now.Unix()+since1900)<<32|uint64(now.Nanosecond())<<32/1e9)
-	head := []byte{request[0]&0x38 | 4, 1, request[2], 0xec} // the client's version, a server; stratum, poll, precision
+	head := []byte{request[0]&0x38 | 4, 1, request[2], 0xec} // the client's version and server mode, stratum, poll, precision
 	return slices.Concat(head, make([]byte, 8), []byte("LOCL"), stamp, request[40:ntpPacketSize], stamp, stamp)
 }

@@ -15,14 +15,15 @@ import (
 	"muster/internal/base/panics"
 )
 
-// Limits for connections that no server has answered yet. gvisor-tap-vsock 0.8.9 allows ten and has no timeout, so
-// there a few servers behind a VPN that is off would stop all other connections.
+// Limits for outbound connections that are not established yet. gvisor-tap-vsock 0.8.9 allows only ten, with no
+// timeout, so a few unreachable servers, such as those behind a disconnected VPN, would block all other connections.
 const (
 	maxPendingConnections = 2048
 	outboundDialTimeout   = 30 * time.Second
 )
 
-// forwardOutboundTCP makes a guest's TCP connection one of this process. Only what isHandledByGateway lets through comes here.
+// forwardOutboundTCP proxies a guest's TCP connection through a socket of this process. It receives only connections
+// that isHandledByGateway allows.
 func (n *Network) forwardOutboundTCP(request *tcp.ForwarderRequest) {
 	defer panics.Catch()
 	id := request.ID()
@@ -36,7 +37,7 @@ func (n *Network) forwardOutboundTCP(request *tcp.ForwarderRequest) {
 	var queue waiter.Queue
 	guest, failure := request.CreateEndpoint(&queue)
 	request.Complete(false)
-	if failure != nil { // the guest has given up
+	if failure != nil { // the guest has abandoned the connection
 		return
 	}
 	proxy := tcpproxy.DialProxy{DialContext: func(context.Context, string, string) (net.Conn, error) { return server, nil }}

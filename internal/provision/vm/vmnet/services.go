@@ -13,14 +13,14 @@ import (
 	"gvisor.dev/gvisor/pkg/tcpip/network/ipv4"
 )
 
-// FileServerPort is the gateway's port for HTTP.
+// FileServerPort is the port of the gateway's HTTP file server.
 const FileServerPort = 7445
 
-// Loopback is the only address at which the host listens.
+// Loopback is the only host IP address on which forwarded ports listen.
 var Loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 
-// How long a guest may take to accept a connection. The first round is short, so that a guest that is off does not
-// hold up a client for which another guest would do.
+// Timeouts for connecting to a guest. All targets are first tried with the short timeout, so that a powered-off guest
+// does not delay a client that another guest could serve.
 const (
 	shortDialTimeout = 500 * time.Millisecond
 	longDialTimeout  = 5 * time.Second
@@ -38,7 +38,7 @@ func (n *Network) listenTCP(at netip.AddrPort) (net.Listener, error) {
 	return gonet.ListenTCP(n.stack, toFullAddress(at), ipv4.ProtocolNumber)
 }
 
-// currentConfig returns the last Config. Its maps are never changed.
+// currentConfig returns the last applied Config. Its maps are never modified.
 func (n *Network) currentConfig() Config {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -61,7 +61,7 @@ func (n *Network) serveFiles() error {
 	return nil
 }
 
-// openForwardedPorts opens the ports that are not open yet. The caller has the lock.
+// openForwardedPorts listens on the forwarded ports that are not open yet. The caller holds the lock.
 func (n *Network) openForwardedPorts(forwards map[netip.AddrPort][]netip.AddrPort) error {
 	for at := range forwards {
 		if n.listeners[at] != nil {
@@ -81,7 +81,7 @@ func (n *Network) openForwardedPorts(forwards map[netip.AddrPort][]netip.AddrPor
 	return nil
 }
 
-// dialFirstAvailable connects to the first target that takes the connection.
+// dialFirstAvailable connects to the first target that accepts the connection.
 func (n *Network) dialFirstAvailable(ctx context.Context, targets []netip.AddrPort) (net.Conn, error) {
 	for _, timeout := range []time.Duration{shortDialTimeout, longDialTimeout} {
 		for _, target := range targets {

@@ -1,5 +1,5 @@
-// Package vmnet is the network of the virtual machines of gen up: an Ethernet switch, with a gateway on one of its
-// ports. All of it runs in one process, and needs no root.
+// Package vmnet implements the network for the virtual machines of gen up: an Ethernet switch, with a gateway on one
+// of its ports. It runs in one process, and does not need root. Start reading at New.
 package vmnet
 
 import (
@@ -19,24 +19,24 @@ const (
 	ethernetHeaderSize = 14
 	// maxFrameSize is the size of QEMU's buffer for one frame.
 	maxFrameSize = 4096 + 65536
-	// portQueueLength holds a whole TCP window of Linux.
+	// portQueueLength is enough frames for a full Linux TCP window.
 	portQueueLength = 4096
 )
 
 type macAddress [6]byte
 
-// switchPort is the queue of the frames that go out of it.
+// switchPort is a port of the switch, represented by its queue of outgoing frames.
 type switchPort chan []byte
 
-// ethernetSwitch is a learning switch. The one of gvisor-tap-vsock drops multicast, which IPv6 needs, and stalls for all
-// guests when one does not read.
+// ethernetSwitch is a learning switch. The switch in gvisor-tap-vsock is unsuitable: it drops multicast, which IPv6
+// needs, and blocks all guests when one guest stops reading.
 type ethernetSwitch struct {
 	mu      sync.Mutex
 	ports   map[switchPort]bool
 	learned map[macAddress]switchPort
 }
 
-// addPort adds a port. One goroutine hands its frames to deliver.
+// addPort adds a port to the switch, and starts a goroutine that passes the port's frames to deliver.
 func (s *ethernetSwitch) addPort(deliver func(frame []byte)) switchPort {
 	p := make(switchPort, portQueueLength)
 	s.mu.Lock()
@@ -58,11 +58,12 @@ func (s *ethernetSwitch) removePort(p switchPort) {
 	close(p)
 }
 
-// forwardFrame passes on a frame that came in at a port, and never waits. The frame must not be changed afterwards.
+// forwardFrame forwards a frame that arrived at the port from. It never blocks. The caller must not modify the frame
+// afterwards.
 func (s *ethernetSwitch) forwardFrame(from switchPort, frame []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if source := macAddress(frame[6:12]); source[0]&1 == 0 { // so that no multicast address is ever learned
+	if source := macAddress(frame[6:12]); source[0]&1 == 0 { // never learn a multicast address
 		s.learned[source] = from
 	}
 	only := s.learned[macAddress(frame[:6])]
@@ -76,14 +77,14 @@ func (s *ethernetSwitch) forwardFrame(from switchPort, frame []byte) {
 	}
 }
 
-// Serve makes each connection a port of the switch, until the listener is closed.
+// Serve attaches each incoming connection to a switch port, until the listener is closed.
 func (n *Network) Serve(guests net.Listener) { _ = acceptConnections(guests, n.serveGuest) }
 
-// acceptConnections handles each connection in a goroutine of its own.
+// acceptConnections handles each connection in its own goroutine, until the listener fails.
 func acceptConnections(listener net.Listener, handle func(net.Conn)) error {
 	for {
 		connection, err := listener.Accept()
-		if errors.Is(err, syscall.EMFILE) { // guests have many connections at the moment
+		if errors.Is(err, syscall.EMFILE) { // the guests' connections have temporarily used up all file descriptors
 			time.Sleep(time.Second)
 			continue
 		} else if err != nil {
@@ -96,12 +97,13 @@ func acceptConnections(listener net.Listener, handle func(net.Conn)) error {
 	}
 }
 
-// serveGuest speaks the protocol of QEMU's -netdev socket: each frame follows its length, which has four bytes.
+// serveGuest exchanges frames with a guest in the protocol of QEMU's -netdev socket: each frame is prefixed with its
+// four-byte length.
 func (n *Network) serveGuest(guest net.Conn) {
 	defer guest.Close()
 	p := n.ethernet.addPort(func(frame []byte) {
 		buffers := net.Buffers{binary.BigEndian.AppendUint32(nil, uint32(len(frame))), frame}
-		_, _ = buffers.WriteTo(guest) // the reader notices the end
+		_, _ = buffers.WriteTo(guest) // the read loop below detects a closed connection
 	})
 	defer n.ethernet.removePort(p)
 	for in := bufio.NewReaderSize(guest, maxFrameSize); ; {
