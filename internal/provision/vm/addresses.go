@@ -20,15 +20,15 @@ import (
 	"muster/internal/spec"
 )
 
-// The purposes of ports. A node's name follows the last two.
+// Keys of clusterState.Ports, which also appear in messages. A node name is appended to the two prefixes.
 const (
 	apiPortKey              = "the API server"
 	sshPortKeyPrefix        = "SSH on "
 	rendezvousPortKeyPrefix = "the rendezvous on "
 )
 
-// assignAddresses sets the subnet and the gateway, which never change under machines, and gives an address to each
-// machine that has none.
+// assignAddresses sets the cluster's subnet and gateway, and assigns an IP address to each machine that has none. The
+// subnet and gateway cannot change while machines exist.
 func (c *Cluster) assignAddresses(w *Request, machines []*Machine) error {
 	s, used := &c.state, w.addresses()
 	for _, m := range machines {
@@ -65,7 +65,7 @@ func (c *Cluster) assignAddresses(w *Request, machines []*Machine) error {
 	for _, n := range w.nodes {
 		if system := n.plan.Target.System; len(system.FirewallFrom.Items) > 0 && !slices.ContainsFunc(
 			append(decode.Strings(system.FirewallFrom), decode.Strings(system.FirewallTrusted)...), func(network string) bool {
-				prefix, _ := netip.ParsePrefix(network) // the spec's rules refuse other texts
+				prefix, _ := netip.ParsePrefix(network) // the spec has been validated
 				return prefix.Contains(s.Gateway)
 			}) {
 			return fmt.Errorf("gen reaches %s from the gateway, which its firewall keeps out: add %s/32 to system.firewallFrom",
@@ -75,18 +75,19 @@ func (c *Cluster) assignAddresses(w *Request, machines []*Machine) error {
 	return nil
 }
 
-// subnetForDHCP returns the smallest subnet, from /24 on, that has all addresses of the spec.
+// subnetForDHCP returns the smallest subnet, /24 or larger, that contains all IP addresses of the spec.
 func (w *Request) subnetForDHCP() netip.Prefix {
 	all := w.addresses()
 	for bits := 24; ; bits-- {
-		subnet, _ := all[0].Prefix(bits) // a control plane has an address, and /0 has all
+		subnet, _ := all[0].Prefix(bits) // all is never empty, because control planes have IP addresses; /0 ends the loop
 		if !slices.ContainsFunc(all, func(a netip.Addr) bool { return !subnet.Contains(a) }) {
 			return subnet
 		}
 	}
 }
 
-// highestFreeAddress returns the highest address that is not used, because people number their nodes upwards.
+// highestFreeAddress returns the highest unused IP address in a subnet, because users number their nodes from the
+// bottom up.
 func highestFreeAddress(subnet netip.Prefix, used []netip.Addr) netip.Addr {
 	last := binary.BigEndian.Uint32(subnet.Addr().AsSlice()) | ^uint32(0)>>subnet.Bits()
 	broadcast, _ := netip.AddrFromSlice(binary.BigEndian.AppendUint32(nil, last))
@@ -98,8 +99,9 @@ func highestFreeAddress(subnet netip.Prefix, used []netip.Addr) netip.Addr {
 	return netip.Addr{}
 }
 
-// assignHostPorts gives a port of 127.0.0.1 to each purpose. A port stays the same from one start to the next, so that
-// kubeconfigs keep working. open are those that the cluster's network has now.
+// assignHostPorts assigns ports on 127.0.0.1 for the API server, SSH and the rendezvous. Ports stay the same across
+// restarts, so that kubeconfigs keep working. open lists the ports on which the cluster's network process is already
+// listening.
 func (c *Cluster) assignHostPorts(w *Request, open []uint16) error {
 	usable := func(port uint16) error {
 		if slices.Contains(open, port) {
@@ -150,7 +152,8 @@ func (c *Cluster) assignHostPorts(w *Request, open []uint16) error {
 	return nil
 }
 
-// firstCandidatePort is below the ports that systems hand out. It differs for most clusters, which may start at the same time.
+// firstCandidatePort returns the port at which the search for free ports starts. It is below the ephemeral port range,
+// and differs between most clusters, because they may start at the same time.
 func (c *Cluster) firstCandidatePort() uint16 {
 	return uint16(20000 + crc32.ChecksumIEEE([]byte(c.Dir))%100*100)
 }
@@ -172,9 +175,9 @@ func (s clusterState) hostPorts() []uint16 {
 	return all
 }
 
-// otherClustersPorts returns the ports that other clusters want back when they start.
+// otherClustersPorts returns the host ports that other clusters have recorded, and will reuse when they start.
 func (c *Cluster) otherClustersPorts() (all []uint16) {
-	others, _ := os.ReadDir(filepath.Dir(c.Dir)) // what cannot be read only costs a cluster its port
+	others, _ := os.ReadDir(filepath.Dir(c.Dir)) // at worst, an unreadable cluster has to pick new ports
 	for _, other := range others {
 		var s clusterState
 		_ = durable.ReadJSON(c.path("..", other.Name(), clusterFile), &s)
@@ -183,7 +186,8 @@ func (c *Cluster) otherClustersPorts() (all []uint16) {
 	return all
 }
 
-// recordAddresses adds today's addresses to all that the cluster ever had.
+// recordAddresses adds the current IP addresses, subnets and endpoint to the lists of all that the cluster has ever
+// used.
 func (s *clusterState) recordAddresses(w *Request, machines []*Machine, others []netip.Addr) {
 	k := w.cluster.Spec.Kubernetes
 	for _, subnet := range []netip.Prefix{k.Networking.PodSubnet.V.Parsed, k.Networking.ServiceSubnet.V.Parsed} {
@@ -202,7 +206,7 @@ func (s *clusterState) recordAddresses(w *Request, machines []*Machine, others [
 	}
 }
 
-// addInternalAddress reports whether the address is new.
+// addInternalAddress adds an IP address to Inside, and reports whether the address was new.
 func (s *clusterState) addInternalAddress(address netip.Addr) bool {
 	alone := netip.PrefixFrom(address, address.BitLen())
 	if slices.Contains(s.Inside, alone) {
@@ -212,13 +216,13 @@ func (s *clusterState) addInternalAddress(address netip.Addr) bool {
 	return true
 }
 
-// buildNetworkConfig tells the network about all machines that exist or are about to.
+// buildNetworkConfig returns the virtual network's config for all existing and new machines.
 func (c *Cluster) buildNetworkConfig(w *Request, machines []*Machine) (vmnet.Config, error) {
 	k := w.cluster.Spec.Kubernetes
 	config := vmnet.Config{Subnet: c.state.Subnet, Gateway: c.state.Gateway, Leases: map[string]netip.Addr{}, Files: map[string]string{},
 		Forwards: map[netip.AddrPort][]netip.AddrPort{}, Names: map[string]netip.Addr{}, Inside: c.state.Inside,
 		Relays: map[netip.AddrPort]string{}}
-	if c.state.Derived && !c.state.RealStorage { // machines of earlier releases go on with their mounts
+	if c.state.Derived && !c.state.RealStorage { // machines from earlier releases keep access to their network mounts
 		config.Closed = storagePorts
 	}
 	addressOf := map[string]netip.Addr{}
@@ -241,7 +245,7 @@ func (c *Cluster) buildNetworkConfig(w *Request, machines []*Machine) (vmnet.Con
 		}
 	}
 	config.Forwards[c.forwardedAddress(apiPortKey)] = api
-	if k.VirtualIP.Set { // it is where an API server is healthy
+	if k.VirtualIP.Set { // try the VIP first, because it points to a healthy API server
 		config.Forwards[c.forwardedAddress(apiPortKey)] = append([]netip.AddrPort{netip.AddrPortFrom(k.VirtualIP.V.Parsed, api[0].Port())},
 			api...)
 	}
@@ -266,11 +270,11 @@ func (c *Cluster) buildNetworkConfig(w *Request, machines []*Machine) (vmnet.Con
 	return config, nil
 }
 
-// emulateControlPlaneEndpoint lets the gateway be the DNS record and the load balancer of a controlPlaneEndpoint. The real ones
-// lead to real machines.
+// emulateControlPlaneEndpoint makes the gateway act as the DNS record and the load balancer of a controlPlaneEndpoint,
+// because the real ones point to real machines.
 func (w *Request) emulateControlPlaneEndpoint(config *vmnet.Config, endpoint string, api []netip.AddrPort) {
 	k := w.cluster.Spec.Kubernetes
-	host, portText, _ := net.SplitHostPort(endpoint) // defaulted and validated
+	host, portText, _ := net.SplitHostPort(endpoint) // the spec has been defaulted and validated
 	port, _ := strconv.ParseUint(portText, 10, 16)
 	if host == spec.OwnEndpointHost(k.ClusterName.V) {
 		return
@@ -292,7 +296,8 @@ func (w *Request) emulateControlPlaneEndpoint(config *vmnet.Config, endpoint str
 	}
 }
 
-// sshAddresses returns where a machine's SSH server may listen: at port 22, or at a port of the spec.
+// sshAddresses returns the addresses at which a machine's SSH server may listen: the SSH ports in the spec, and port
+// 22.
 func (w *Request) sshAddresses(m *Machine) (addresses []netip.AddrPort) {
 	for _, n := range w.nodes {
 		if n.Name != m.Name {

@@ -11,11 +11,12 @@ import (
 	"muster/internal/outdir"
 )
 
-// KubeconfigUser is the user in the kubeconfig that gen up writes.
+// KubeconfigUser is the user name in the kubeconfig that gen up writes.
 const KubeconfigUser = "local"
 
-// cleanUpUnusedState ends the network if no machine runs, and removes the state if none exists. Files of other names stay. People may
-// keep their own files in the folder, so the usual names go only if gen up has used it, which machines prove.
+// cleanUpUnusedState stops the network if no machine is running, and removes gen's files if no machine exists. Users
+// may keep their own files in the directory, so it removes only known file names, and only if machines or cluster.json
+// prove that gen up has used the directory.
 func (c *Cluster) cleanUpUnusedState(hadMachines bool) error {
 	nodes, err := c.NodeNames()
 	if err != nil || len(c.filterRunning(nodes)) > 0 {
@@ -23,42 +24,43 @@ func (c *Cluster) cleanUpUnusedState(hadMachines bool) error {
 	}
 	saved, written := c.readSavedState()
 	if !written && !hadMachines {
-		_ = os.Remove(c.Dir) // only if it is empty
+		_ = os.Remove(c.Dir) // succeeds only if the directory is empty
 		return nil
 	}
 	if err := c.stopNetwork(); err != nil || len(nodes) > 0 {
 		return err
 	}
-	// With a new CA the former kubeconfig stays under such a name.
+	// When the CA changes, the previous kubeconfig is kept with a suffix of eight hex digits.
 	own, _ := fs.Glob(os.DirFS(c.Dir), kubeconfigFile+"."+strings.Repeat("[0-9a-f]", 8))
 	if !hasForeignKubeconfigEntries(c.KubeconfigPath()) {
 		own = append(own, kubeconfigFile)
 	}
-	_ = os.RemoveAll(c.path(machinesDir, stagingDir))           // it has nothing that is still needed
-	if saved.Derived || hasOutputManifest(c.BootConfigsDir()) { // a run that was killed may have left no manifest
+	_ = os.RemoveAll(c.path(machinesDir, stagingDir))           // the staging directory holds nothing of value
+	if saved.Derived || hasOutputManifest(c.BootConfigsDir()) { // a killed run may not have written the manifest
 		if err := os.RemoveAll(c.BootConfigsDir()); err != nil {
 			return err
 		}
 	}
 	for _, name := range append(own, restoreFile, networkDir+"/"+networkLog, networkDir, machinesDir, clusterFile, ".") {
-		_ = os.Remove(c.path(name)) // it may be missing, or have the user's files
+		_ = os.Remove(c.path(name)) // the path may be missing, or be a directory with the user's files
 	}
 	return nil
 }
 
-// hasOutputManifest reports whether a folder has gen's manifest.
+// hasOutputManifest reports whether a directory has the manifest that gen writes with its output.
 func hasOutputManifest(dir string) bool {
 	_, err := outdir.Read(dir)
 	return err == nil
 }
 
-// readSavedState returns cluster.json, and reports whether gen up has written it.
+// readSavedState reads cluster.json, and reports whether gen up wrote that file.
 func (c *Cluster) readSavedState() (s clusterState, written bool) {
 	err := durable.ReadJSON(c.path(clusterFile), &s)
 	return s, err == nil && s.Secrets != "" && s.Subnet.IsValid()
 }
 
-// hasForeignKubeconfigEntries reports whether a kubeconfig has more than gen up wrote. Tools add clusters to the file in KUBECONFIG.
+// hasForeignKubeconfigEntries reports whether a kubeconfig has entries that gen up did not write. Other tools add
+// clusters to the file that KUBECONFIG names.
 func hasForeignKubeconfigEntries(path string) bool {
 	var file struct{ Clusters, Users, Contexts []struct{ Name string } }
 	text, err := os.ReadFile(path)

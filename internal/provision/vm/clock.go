@@ -25,8 +25,8 @@ WantedBy=multi-user.target
 `
 )
 
-// AddClockSyncService adds a service to a spec that sets the clock after the host has slept. chrony steps the clock only
-// at its start, and systemd-timesyncd asks about twice an hour.
+// AddClockSyncService adds a systemd service to the spec that corrects a VM's clock after the host has been suspended.
+// chrony steps the clock only at startup, and systemd-timesyncd polls only about twice an hour.
 func AddClockSyncService(cluster *spec.Cluster) {
 	s := &cluster.Spec
 	s.Files.Items = append(s.Files.Items,

@@ -11,13 +11,14 @@ import (
 )
 
 var (
-	// virtioDiskPattern has the serial, of which virtio keeps 20 characters.
+	// virtioDiskPattern captures the serial in a virtio disk's path. virtio limits serials to 20 characters.
 	virtioDiskPattern  = regexp.MustCompile(`^/dev/disk/by-id/virtio-([A-Za-z0-9_.-]{1,20})$`)
 	localDevicePattern = regexp.MustCompile(`^(/dev/|(PART)?(LABEL|UUID)=)`)
 )
 
-// AdaptDiskSelectors changes a spec so that virtio disks can match the selectors of its mounts: each asks only for one size
-// within its limits. QEMU cannot imitate every model on every bus. The data partition becomes such a disk too.
+// AdaptDiskSelectors rewrites the disk selectors of the spec's mounts so that virtio disks can match them, because
+// QEMU cannot imitate every disk model and bus. Each selector is reduced to one exact size within its limits. The data
+// partition also becomes a virtio disk.
 func AdaptDiskSelectors(cluster *spec.Cluster, problems *problem.List) {
 	for _, scope := range allScopes(cluster) {
 		if scope.RootSize.Set {
@@ -41,7 +42,8 @@ func AdaptDiskSelectors(cluster *spec.Cluster, problems *problem.List) {
 	}
 }
 
-// configureDisks gives the machine a blank disk for each mount that formats one, and for each that commands.beforeMounts name.
+// configureDisks gives the machine a blank disk for each mount that formats a disk, and for each disk that
+// commands.beforeMounts refers to.
 func (n *requestedNode) configureDisks(problems *problem.List) {
 	commands := n.plan.Target.Commands.BeforeMounts
 	for _, disk := range plan.DisksInCommands(commands.Items) {
@@ -63,7 +65,7 @@ func (n *requestedNode) configureDisks(problems *problem.List) {
 		case found != nil && mount.Format.V:
 			n.addDisk(found[1])
 		case found != nil && slices.Contains(n.Serials, found[1]):
-		case len(commands.Items) > 0 && len(plan.DisksInCommands([]spec.Value[string]{mount.Device})) == 0: // they may make it
+		case len(commands.Items) > 0 && len(plan.DisksInCommands([]spec.Value[string]{mount.Device})) == 0: // a command may add it
 		case localDevicePattern.MatchString(mount.Device.V):
 			problems.Errorf(mount.Device.At, "use /dev/disk/by-id/virtio-NAME and format: true, for which it creates a blank disk",
 				"a machine of gen up has no file system on %s", mount.Device.V)

@@ -13,23 +13,27 @@ import (
 	"muster/internal/download"
 )
 
-// DefaultShutdownTimeout is how long machines may take to shut down. systemd waits 90 seconds for a service that does not end.
+// DefaultShutdownTimeout is how long machines may take to shut down. systemd alone waits 90 seconds for a service that
+// does not stop.
 const DefaultShutdownTimeout = 3 * time.Minute
 
-// powerButtonInterval is the pause between two presses of the power button, which a machine ignores while it boots.
+// powerButtonInterval is how often the ACPI power button is pressed, because a machine ignores the button while it
+// boots.
 const powerButtonInterval = 5 * time.Second
 
-// DownOptions says which machines are stopped, and how.
+// DownOptions select the machines that Down stops, and how it stops them.
 type DownOptions struct {
-	// SecretsFingerprint is the fingerprint of the cluster's secrets. It is empty if the user has named the cluster itself.
+	// SecretsFingerprint identifies the cluster's secrets. It is empty if the user selected the cluster by name
+	// instead of by spec.
 	SecretsFingerprint string
-	// Nodes are all if there is none.
+	// Nodes lists the machines to stop. An empty list means all machines.
 	Nodes   []string
 	Delete  bool
 	Timeout time.Duration
 }
 
-// Down stops machines, and the network after the last one. It returns their names, and whether machines are left.
+// Down stops machines, and stops the network once no machine is running. It returns the names of the selected
+// machines, and whether any machines still exist.
 func (c *Cluster) Down(ctx context.Context, s DownOptions) (nodes []string, left bool, err error) {
 	if _, err := os.Stat(c.Dir); errors.Is(err, os.ErrNotExist) {
 		return nil, false, nil
@@ -60,7 +64,8 @@ func (c *Cluster) Down(ctx context.Context, s DownOptions) (nodes []string, left
 	return nodes, len(rest) > 0, err
 }
 
-// selectNodesToStop returns the machines that are to be stopped. It refuses those of other secrets, and names that no machine has.
+// selectNodesToStop returns the names of the machines to stop. It fails for unknown names, and for machines that were
+// created with different secrets.
 func (c *Cluster) selectNodesToStop(s DownOptions) ([]string, error) {
 	if s.SecretsFingerprint != "" {
 		if err := c.Load(s.SecretsFingerprint); err != nil {
@@ -78,11 +83,11 @@ func (c *Cluster) selectNodesToStop(s DownOptions) ([]string, error) {
 	return slices.Compact(slices.Sorted(slices.Values(s.Nodes))), nil
 }
 
-// deleteMachine removes a machine, which goes whole or not at all.
+// deleteMachine removes a machine's directory atomically.
 func (c *Cluster) deleteMachine(name string) error {
 	s, written := c.readSavedState()
 	m, err := c.readMachine(name)
-	if written && err == nil && s.addInternalAddress(m.Address) { // earlier releases have not noted it
+	if written && err == nil && s.addInternalAddress(m.Address) { // earlier releases did not record the machine's IP address
 		if err := durable.WriteJSON(c.path(clusterFile), s); err != nil {
 			return err
 		}
@@ -101,7 +106,7 @@ func (c *Cluster) deleteMachine(name string) error {
 	return os.RemoveAll(trash)
 }
 
-// shutDown presses the power button of machines, and cuts the power of those that still run after some time.
+// shutDown presses the machines' ACPI power button, and kills the machines that are still running after the timeout.
 func (c *Cluster) shutDown(ctx context.Context, nodes []string, timeout time.Duration) (err error) {
 	if on := c.filterRunning(nodes); len(on) > 0 && timeout > 0 {
 		c.Print("shutting down " + problem.Names(on))
@@ -111,7 +116,7 @@ func (c *Cluster) shutDown(ctx context.Context, nodes []string, timeout time.Dur
 					return c.newStillRunningError(on, err)
 				}
 				for _, name := range on {
-					_ = runQMPCommands(c.machinePath(name, qmpSocket), "system_powerdown") // it is pressed again
+					_ = runQMPCommands(c.machinePath(name, qmpSocket), "system_powerdown") // on failure, the next iteration retries
 				}
 				pressed = time.Now()
 			}

@@ -8,11 +8,12 @@ import (
 	"muster/internal/spec"
 )
 
-// translationBufferMiB is what QEMU takes in addition to an emulated machine's own memory, in MiB: see tb-size.
+// translationBufferMiB is the size of QEMU's translation buffer (tb-size), which an emulated machine needs on top of
+// its own memory.
 const translationBufferMiB = 2048
 
-// NeedsEmulationSettings reports whether the boot configs need the settings for emulated CPUs. Most of these are the whole cluster's,
-// so its first machines decide for all later ones.
+// NeedsEmulationSettings reports whether the boot configs need the settings for emulated CPUs. Most of these settings
+// are cluster-wide, so the first machines of a cluster decide for all later ones.
 func NeedsEmulationSettings(cluster *spec.Cluster, existing []Machine, h Host) bool {
 	if len(existing) > 0 {
 		return HasEmulationSettings(existing)
@@ -23,12 +24,12 @@ func NeedsEmulationSettings(cluster *spec.Cluster, existing []Machine, h Host) b
 	})
 }
 
-// HasEmulationSettings reports whether the machines have these settings.
+// HasEmulationSettings reports whether any machine was created with the settings for emulated CPUs.
 func HasEmulationSettings(existing []Machine) bool {
 	return slices.ContainsFunc(existing, func(m Machine) bool { return m.Emulated })
 }
 
-// emulatedMachines returns those that run after this start, and have no accelerator.
+// emulatedMachines returns the machines that will be running after Up, and have no hardware acceleration.
 func (s *upOperation) emulatedMachines() (all []*Machine) {
 	for _, m := range s.machines {
 		runs := slices.Contains(s.toStart, m) || slices.Contains(s.runningNames, m.Name)
@@ -46,8 +47,8 @@ func countCPUs(machines []*Machine) (count int) {
 	return count
 }
 
-// reduceEmulatedCPUs takes the second CPU from new machines, from workers first, until the host has a real CPU for each emulated
-// one. Emulated CPUs that share a real one spend most of their time waiting for each other.
+// reduceEmulatedCPUs reduces new machines to one CPU, workers first, until the host has a real CPU for each emulated
+// CPU. Emulated CPUs that share a real CPU spend most of their time waiting for each other.
 func (s *upOperation) reduceEmulatedCPUs() {
 	emulated := s.emulatedMachines()
 	for _, role := range []string{"worker", spec.ControlPlane} {
@@ -62,10 +63,11 @@ func (s *upOperation) reduceEmulatedCPUs() {
 	}
 }
 
-// needsTwoCPUs reports whether kubeadm refuses the machine with one CPU.
+// needsTwoCPUs reports whether kubeadm would reject the machine if it had only one CPU.
 func (m *Machine) needsTwoCPUs() bool { return m.Role == spec.ControlPlane && !m.Emulated }
 
-// warnIfHostTooSmall gets the memory that the machines to be started need, in MiB.
+// warnIfHostTooSmall warns if the host has too few CPUs or too little memory for emulation. memory is the total that
+// the machines to be started need, in MiB.
 func (s *upOperation) warnIfHostTooSmall(memory int) {
 	emulated := s.emulatedMachines()
 	if len(s.toStart) == 0 || len(emulated) == 0 {

@@ -11,7 +11,7 @@ import (
 	"muster/internal/spec"
 )
 
-// Sizes are numbers by the name of a node or a role. The empty name means all machines.
+// Sizes maps a node name or a role to a memory size, disk size or CPU count. The empty key applies to all machines.
 type Sizes map[string]int
 
 func (s Sizes) forMachine(m *Machine) int { return cmp.Or(s[m.Name], s[m.Role], s[""]) }
@@ -21,10 +21,10 @@ var (
 	countFlagPattern = regexp.MustCompile(`^(?:([^=]+)=)?([1-9][0-9]{0,2})()$`)
 )
 
-// ParseSizes reads the words of -memory and -disk, such as 4G and worker=1536M, as MiB.
+// ParseSizes parses the values of -memory and -disk, such as 4G and worker=1536M, into MiB.
 func ParseSizes(words []string) (Sizes, error) { return parseSizeFlags(words, sizeFlagPattern, "4G") }
 
-// ParseCounts reads the words of -cpus.
+// ParseCounts parses the values of -cpus.
 func ParseCounts(words []string) (Sizes, error) { return parseSizeFlags(words, countFlagPattern, "4") }
 
 func parseSizeFlags(words []string, form *regexp.Regexp, example string) (Sizes, error) {
@@ -34,7 +34,7 @@ func parseSizeFlags(words []string, form *regexp.Regexp, example string) (Sizes,
 		if found == nil {
 			return nil, fmt.Errorf("use %s, worker=%[1]s or NODE=%[1]s, not %q", example, word)
 		}
-		sizes[found[1]], _ = strconv.Atoi(found[2]) // it has only digits
+		sizes[found[1]], _ = strconv.Atoi(found[2]) // the pattern matches only digits
 		if strings.EqualFold(found[3], "G") {
 			sizes[found[1]] <<= 10
 		}
@@ -42,7 +42,7 @@ func parseSizeFlags(words []string, form *regexp.Regexp, example string) (Sizes,
 	return sizes, nil
 }
 
-// checkNames refuses a name that means no machine.
+// checkNames returns an error if a key is neither a role nor a node of the spec.
 func (s Sizes) checkNames(w *Request) error {
 	for name := range s {
 		if !slices.Contains([]string{"", spec.ControlPlane, "worker"}, name) && w.findNode(name) == nil {
@@ -63,7 +63,7 @@ func formatMiBAsGiB(n int) string {
 	return strconv.FormatFloat(float64(n*10>>10)/10, 'f', -1, 64) + " GiB"
 }
 
-// PortForward leads from a port of 127.0.0.1 to a port of a node or an address, or of any node if To is empty.
+// PortForward forwards a port on 127.0.0.1 to a port of a node or an IP address. If To is empty, any node may be used.
 type PortForward struct {
 	Port, ToPort uint16
 	To           string
@@ -75,7 +75,8 @@ func (f PortForward) String() string {
 
 var forwardFlagPattern = regexp.MustCompile(`^([1-9][0-9]*):(?:([^:]+):)?([1-9][0-9]*)$`)
 
-// ParseForwards reads the words of -forward. The result is nil only if there are none.
+// ParseForwards parses the values of -forward. The result is nil only if the flag was not given; "none" yields an
+// empty slice.
 func ParseForwards(words []string) (all []PortForward, err error) {
 	if slices.Equal(words, []string{"none"}) {
 		return []PortForward{}, nil

@@ -13,31 +13,31 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// Host is the computer that runs the machines.
+// Host describes the computer that runs the virtual machines.
 type Host struct {
-	// OS and Architecture are Go's words.
+	// OS and Architecture use the values of GOOS and GOARCH.
 	OS, Architecture string
-	// Root has /dev, /proc and /usr.
+	// Root is the directory that contains dev, proc and usr.
 	Root string
 	CPUs int
 }
 
-// CurrentHost returns the computer that gen runs on.
+// CurrentHost describes the computer that gen is running on.
 func CurrentHost() Host {
-	cpus := min(runtime.NumCPU(), runtime.GOMAXPROCS(0)) // the second knows the CPU limit of a container
+	cpus := min(runtime.NumCPU(), runtime.GOMAXPROCS(0)) // GOMAXPROCS respects a container's CPU limit
 	return Host{runtime.GOOS, runtime.GOARCH, "/", cpus}
 }
 
-// qemuInstallation is a QEMU for one architecture, as this host can run it.
+// qemuInstallation describes the host's QEMU for one guest architecture.
 type qemuInstallation struct {
 	binary string
-	// accelerator is kvm, hvf or tcg. emulationReason says why it is tcg.
+	// accelerator is kvm, hvf or tcg. If it is tcg, emulationReason explains why there is no hardware acceleration.
 	accelerator, emulationReason string
-	// firmware is the file of UEFI for arm64. On amd64 QEMU's own BIOS boots all official images.
+	// firmware is the path of the UEFI firmware for arm64. On amd64, QEMU's built-in BIOS boots all official images.
 	firmware string
 }
 
-// qemuByArchitecture has QEMU's binary for each, and Debian's packages that it needs.
+// qemuByArchitecture holds the QEMU binary for each architecture, and the Debian packages that it requires.
 var qemuByArchitecture = map[string]struct{ binary, packages string }{
 	"amd64": {"qemu-system-x86_64", "qemu-system-x86 qemu-utils"},
 	"arm64": {"qemu-system-aarch64", "qemu-system-arm qemu-efi-aarch64 qemu-utils"},
@@ -45,14 +45,15 @@ var qemuByArchitecture = map[string]struct{ binary, packages string }{
 
 var qemuVersionPattern = regexp.MustCompile(`QEMU emulator version (\d+\.\d+\.\d+)`)
 
-// findQEMU finds and checks what machines of an architecture need.
+// findQEMU locates QEMU and the firmware for a guest architecture, and checks QEMU's version.
 func (h Host) findQEMU(ctx context.Context, architecture string) (e qemuInstallation, err error) {
 	install := "sudo apt-get install " + qemuByArchitecture[architecture].packages + " (with dnf: qemu-kvm)"
 	if h.OS == "darwin" {
 		install = "brew install qemu"
 	}
 	if e.binary, err = exec.LookPath(qemuByArchitecture[architecture].binary); err != nil && architecture == h.Architecture {
-		e.binary, err = exec.LookPath(filepath.Join(h.Root, "usr/libexec/qemu-kvm")) // Enterprise Linux has no other
+		// Enterprise Linux ships QEMU only at this path.
+		e.binary, err = exec.LookPath(filepath.Join(h.Root, "usr/libexec/qemu-kvm"))
 	}
 	if err != nil && architecture != h.Architecture {
 		return e, fmt.Errorf("the spec is for %s, and this computer is %s: set architecture: %[2]s in the spec. To emulate %[1]s, which "+
@@ -80,7 +81,7 @@ func (h Host) findQEMU(ctx context.Context, architecture string) (e qemuInstalla
 	if architecture == "amd64" {
 		return e, nil
 	}
-	places := []string{filepath.Join(filepath.Dir(e.binary), "../share/qemu/edk2-aarch64-code.fd"), // Homebrew, and QEMU's own
+	places := []string{filepath.Join(filepath.Dir(e.binary), "../share/qemu/edk2-aarch64-code.fd"), // Homebrew and upstream QEMU
 		filepath.Join(h.Root, "usr/share/qemu-efi-aarch64/QEMU_EFI.fd"), filepath.Join(h.Root, "usr/share/edk2/aarch64/QEMU_EFI.fd")}
 	for _, e.firmware = range places {
 		if _, err := os.Stat(e.firmware); err == nil {
@@ -90,7 +91,8 @@ func (h Host) findQEMU(ctx context.Context, architecture string) (e qemuInstalla
 	return e, fmt.Errorf("arm64 needs UEFI firmware, which is in none of %s: run %s", strings.Join(places, ", "), install)
 }
 
-// minQEMUVersion is that of Ubuntu 22.04. On Apple silicon it is the one that Lima demands there.
+// minQEMUVersion returns the oldest supported QEMU version, which is the one in Ubuntu 22.04. On Apple silicon it is
+// the version that Lima requires.
 func minQEMUVersion(accelerator, architecture string) string {
 	if accelerator == "hvf" && architecture == "arm64" {
 		return "8.2.1"

@@ -13,7 +13,8 @@ func (Host) detectAccelerator() (string, error) {
 	return "hvf", nil
 }
 
-// freeMemoryMiB is in MiB, and 0 if it is not known. macOS fills all memory and compresses it, so all of it counts.
+// freeMemoryMiB returns the host's total memory, or 0 if unknown. All memory counts as free, because macOS fills it
+// and compresses it on demand.
 func (Host) freeMemoryMiB() int {
 	bytes, _ := unix.SysctlUint64("hw.memsize")
 	return int(bytes >> 20)

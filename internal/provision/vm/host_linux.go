@@ -14,7 +14,7 @@ import (
 	"muster/internal/decode"
 )
 
-// kvmCreateVM is KVM_CREATE_VM of linux/kvm.h.
+// kvmCreateVM is the ioctl KVM_CREATE_VM from linux/kvm.h.
 const kvmCreateVM = 0xae01
 
 var (
@@ -23,11 +23,12 @@ var (
 )
 
 func (h Host) readProcFile(name string) []byte {
-	text, _ := decode.ReadFile(filepath.Join(h.Root, "proc", name), 16<<20) // without it nothing is concluded
+	text, _ := decode.ReadFile(filepath.Join(h.Root, "proc", name), 16<<20) // callers treat an unreadable file as unknown
 	return text
 }
 
-// detectAccelerator returns kvm if it works. That the device exists says nothing: containers have one without a driver.
+// detectAccelerator returns "kvm" if KVM can create a VM. The existence of /dev/kvm is not enough, because a container
+// may have the device without a driver.
 func (h Host) detectAccelerator() (string, error) {
 	if cpu := h.readProcFile("cpuinfo"); h.Architecture == "amd64" && len(cpu) > 0 && !virtualisationFlagPattern.Match(cpu) {
 		return "", errors.New("the processor offers no virtualisation for KVM; enable VT-x or AMD-V in the firmware, or nested " +
@@ -49,12 +50,12 @@ func (h Host) detectAccelerator() (string, error) {
 	return "kvm", unix.Close(machine)
 }
 
-// freeMemoryMiB is in MiB, and 0 if it is not known.
+// freeMemoryMiB returns the host's available memory, or 0 if unknown.
 func (h Host) freeMemoryMiB() int {
 	found := memAvailablePattern.FindSubmatch(h.readProcFile("meminfo"))
 	if found == nil {
 		return 0
 	}
-	kib, _ := strconv.ParseInt(string(found[1]), 10, 64) // it has only digits
+	kib, _ := strconv.ParseInt(string(found[1]), 10, 64) // the pattern matches only digits
 	return int(kib >> 10)
 }

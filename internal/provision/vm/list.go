@@ -11,20 +11,20 @@ import (
 	"muster/internal/spec"
 )
 
-// ClusterUsage is what a cluster takes of this computer.
+// ClusterUsage describes the host resources that one cluster uses.
 type ClusterUsage struct {
 	Name string `json:"name"`
 	Dir  string `json:"folder"`
 	Spec string `json:"spec"`
-	// CPUs and MemoryBytes are those of the machines that are not off.
+	// CPUs and MemoryBytes are totals over the machines that are not powered off.
 	CPUs        int   `json:"cpus"`
 	MemoryBytes int64 `json:"memoryBytes"`
-	// DiskBytes is without the images, which clusters share.
+	// DiskBytes excludes the OS images, which are shared between clusters.
 	DiskBytes int64          `json:"diskBytes"`
 	Machines  []MachineUsage `json:"machines"`
 }
 
-// MachineUsage describes one machine. Its State is running, paused, off or damaged.
+// MachineUsage describes the host resources that one machine uses. State is running, paused, off or damaged.
 type MachineUsage struct {
 	Name        string `json:"name"`
 	State       string `json:"state"`
@@ -34,7 +34,7 @@ type MachineUsage struct {
 	DiskBytes   int64  `json:"diskBytes"`
 }
 
-// forEachCluster visits the clusters that have machines. A folder that cannot be read is an error.
+// forEachCluster calls visit for each cluster that has machines. It fails if a cluster's directory cannot be read.
 func forEachCluster(visit func(c *Cluster, nodes []string) error) error {
 	root, err := StateDir()
 	if err != nil {
@@ -47,7 +47,8 @@ func forEachCluster(visit func(c *Cluster, nodes []string) error) error {
 	for _, entry := range entries {
 		c := &Cluster{Name: entry.Name(), Dir: filepath.Join(root, entry.Name())}
 		nodes, err := c.NodeNames()
-		mayBeCluster := !errors.Is(err, syscall.ENOTDIR) && spec.Patterns["dnsLabel"].Validate(c.Name) == "" // as lost+found is not
+		// excludes directories such as lost+found.
+		mayBeCluster := !errors.Is(err, syscall.ENOTDIR) && spec.Patterns["dnsLabel"].Validate(c.Name) == ""
 		if err != nil && mayBeCluster {
 			return err
 		}
@@ -61,7 +62,7 @@ func forEachCluster(visit func(c *Cluster, nodes []string) error) error {
 	return nil
 }
 
-// ListClusters returns all clusters in StateDir. It writes nothing, so it works on a full disk.
+// ListClusters returns all clusters in StateDir. It writes nothing, so it also works on a full disk.
 func ListClusters() ([]ClusterUsage, error) {
 	all := []ClusterUsage{}
 	err := forEachCluster(func(c *Cluster, nodes []string) error {
@@ -103,7 +104,8 @@ func (c *Cluster) machineUsage(node string) (MachineUsage, error) {
 	return u, err
 }
 
-// diskUsage leaves out images, and files that go while it counts.
+// diskUsage returns the bytes allocated under a directory. It skips OS images, and files that are deleted during the
+// walk.
 func diskUsage(dir string) (size int64, err error) {
 	err = filepath.Walk(dir+string(filepath.Separator), func(_ string, info fs.FileInfo, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {

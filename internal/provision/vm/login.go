@@ -20,7 +20,8 @@ import (
 	"muster/internal/base/terminal"
 )
 
-// SSH replaces gen by ssh to [USER@]NODE. more are ssh's options, and then a command.
+// SSH replaces the gen process with ssh, connected to login, which is [USER@]NODE. more holds ssh options, followed by
+// a command.
 func (c *Cluster) SSH(login string, more []string) error {
 	args, err := c.sshArguments(login, more)
 	if err != nil {
@@ -48,18 +49,19 @@ func (c *Cluster) sshArguments(login string, more []string) ([]string, error) {
 		return nil, fmt.Errorf("%s was created without a user who has an SSH key: add one under users in the spec and recreate the "+
 			"machine, or use USER@%[1]s", m.Name)
 	}
-	// The machine has a known_hosts of its own, because the next one at this port has another key.
+	// Each machine has its own known_hosts file, because a later machine at the same port has a different host key.
 	known := strconv.Quote(strings.ReplaceAll(c.machinePath(m.Name, "known_hosts"), "%", "%%"))
 	return append([]string{"ssh", "-p", strconv.Itoa(int(c.forwardedAddress(sshPortKeyPrefix + m.Name).Port())), "-l", user, "-o",
 		"HostKeyAlias=" + m.Name,
 		"-o", "UserKnownHostsFile=" + known, "-o", "StrictHostKeyChecking=accept-new", "127.0.0.1"}, more...), nil
 }
 
-// FindKubectlNode returns a control plane on which the user of SSH can run kubectl, and the command. Both may be empty.
+// FindKubectlNode returns a control plane on which the SSH user can run kubectl, and the command to run. Both are
+// empty if there is no such node.
 func (w *Request) FindKubectlNode() (node, command string) {
 	for _, n := range w.nodes {
 		command = "kubectl"
-		if dir := n.plan.Profile.Paths.Bin.V; strings.HasPrefix(dir, "/opt/") { // which only a login shell searches
+		if dir := n.plan.Profile.Paths.Bin.V; strings.HasPrefix(dir, "/opt/") { // only login shells have /opt directories in PATH
 			command = dir + "/kubectl"
 		}
 		for _, u := range n.plan.Target.Users.Items {
@@ -71,11 +73,11 @@ func (w *Request) FindKubectlNode() (node, command string) {
 	return "", ""
 }
 
-// consoleEscapeKey is Ctrl+], as in virsh and telnet.
+// consoleEscapeKey is Ctrl+], which disconnects from the console, as in virsh and telnet.
 const consoleEscapeKey = 0x1d
 
-// Console connects a terminal to a machine's serial console. Without a terminal, or if the machine is off, it prints
-// what the console has shown since the last start.
+// Console connects a terminal to a machine's serial console. If there is no terminal, or the machine is off, it prints
+// the console output since the machine's last start.
 func (c *Cluster) Console(node string, in *os.File, out io.Writer) error {
 	if err := c.checkMachineExists(node); err != nil {
 		return err
@@ -87,7 +89,7 @@ func (c *Cluster) Console(node string, in *os.File, out io.Writer) error {
 		_, err := io.WriteString(out, c.readConsoleTail(node, 16<<20))
 		return err
 	}
-	only, err := durable.Lock(c.machinePath(node, consoleLog)) // QEMU would keep a second terminal waiting without a word
+	only, err := durable.Lock(c.machinePath(node, consoleLog)) // QEMU would silently block a second connection
 	if err != nil {
 		return fmt.Errorf("another terminal has the console of %s: leave it there with Ctrl+], or read %s", node,
 			c.machinePath(node, consoleLog))
@@ -115,23 +117,24 @@ func (c *Cluster) Console(node string, in *os.File, out io.Writer) error {
 			}
 		}
 	}()
-	_, _ = io.Copy(out, console) // until the user leaves or the machine is off
+	_, _ = io.Copy(out, console) // blocks until the user disconnects or the machine powers off
 	fmt.Fprint(out, "\r\n")
 	return term.Restore(int(in.Fd()), cooked)
 }
 
-// controlSequencePattern are a terminal's control sequences. Some of those in a log would clear the screen, or make a terminal type.
+// controlSequencePattern matches terminal control sequences. If printed from a log, some would clear the screen or
+// make the terminal send input.
 var controlSequencePattern = regexp.MustCompile(
 	`\x1b(\[[0-?]*[ -/]*[@-~]|[\]P][^\x07\x1b\n]*(\x07|\x1b\\)?|[ -/]*[0-~])|[\x00-\x08\x0b-\x1f]`)
 
-// readConsoleTail returns the end of a console's log as plain text.
+// readConsoleTail returns the end of a machine's console log, with control sequences removed.
 func (c *Cluster) readConsoleTail(node string, most int64) string {
 	log, err := os.Open(c.machinePath(node, consoleLog))
 	if err != nil {
 		return ""
 	}
 	defer log.Close()
-	size, _ := log.Seek(0, io.SeekEnd) // what cannot be read is not shown
+	size, _ := log.Seek(0, io.SeekEnd) // an unreadable log is treated as empty
 	text, _ := io.ReadAll(io.NewSectionReader(log, max(size-most, 0), most))
 	if size > most {
 		_, text, _ = bytes.Cut(text, []byte("\n"))
@@ -143,14 +146,14 @@ func (c *Cluster) readConsoleTail(node string, most int64) string {
 	return strings.Join(lines, "\n")
 }
 
-// fatalBootErrorPattern are lines after which a machine does nothing more by itself.
+// fatalBootErrorPattern matches console lines that mean that the boot cannot continue without the user.
 var fatalBootErrorPattern = regexp.MustCompile(`Kernel panic - .*|You are in emergency mode|Entering emergency mode|UEFI Interactive Shell`)
 
-// maxStepWidth leaves room for the other columns of a table.
+// maxStepWidth limits the length of a step's text, to leave room for the other columns of the status table.
 const maxStepWidth = 60
 
-// Doing returns the last step of the first boot on a machine's console, and a failure that the machine has not got
-// over yet. Both may be empty.
+// Doing returns the latest first-boot step on a machine's console, and any failure from which the machine has not
+// recovered yet. Both may be empty.
 func (c *Cluster) Doing(node string) (step, failure string) {
 	for line := range strings.Lines(c.readConsoleTail(node, 64<<10)) {
 		line, whole := strings.CutSuffix(line, "\n")
@@ -163,7 +166,7 @@ func (c *Cluster) Doing(node string) (step, failure string) {
 				"may have given up on a disk: press Enter there, or run " + c.Command("down", node) + " and start again"
 		case !own && strings.Contains(line, " login: ") && fatalBootErrorPattern.MatchString(failure):
 			failure = ""
-		case !own || !whole || strings.HasPrefix(said, node+": "): // the login screen repeats a step
+		case !own || !whole || strings.HasPrefix(said, node+": "): // the login screen repeats an earlier step
 		case strings.Contains(said, ": FAILED at try "):
 			failure = said
 		case isOutput:

@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// networkProcessFlag makes gen the process that holds a network. The folder follows.
+	// networkProcessFlag makes gen run as a cluster's network process. The next argument is the network directory.
 	networkProcessFlag = "--network-of-up"
 
 	networkLog    = "log"
@@ -29,7 +29,8 @@ const (
 	switchSocket  = "switch"
 )
 
-// RunNetworkProcessIfRequested never returns if Up has started this process to hold a network. main has to call it.
+// RunNetworkProcessIfRequested runs the virtual network and never returns, if Up started this process for that
+// purpose. main must call it.
 func RunNetworkProcessIfRequested() {
 	if len(os.Args) == 3 && os.Args[1] == networkProcessFlag {
 		fmt.Fprintln(os.Stderr, serveNetwork(os.Args[2]))
@@ -37,8 +38,8 @@ func RunNetworkProcessIfRequested() {
 	}
 }
 
-// serveNetwork takes a vmnet.Config from each connection to the socket control, and answers with the text of an error. Each
-// connection to the socket switch is a guest.
+// serveNetwork runs the virtual network. Each connection to the control socket sends a vmnet.Config, and receives an
+// error message or an empty string. Each connection to the switch socket is a guest.
 func serveNetwork(dir string) error {
 	pid, err := lockPIDFile(filepath.Join(dir, pidFile))
 	if err != nil {
@@ -56,13 +57,13 @@ func serveNetwork(dir string) error {
 	for network := (*vmnet.Network)(nil); ; {
 		client, err := control.Accept()
 		if err != nil {
-			if network != nil { // so that the ports are free when the lock is
+			if network != nil { // close the forwarded ports before the PID file is unlocked
 				_ = network.Apply(vmnet.Config{})
 			}
 			return err
 		}
 		var config vmnet.Config
-		if json.NewDecoder(client).Decode(&config) != nil { // somebody looks whether the socket is there
+		if json.NewDecoder(client).Decode(&config) != nil { // the client only checked that the socket is listening
 			client.Close()
 			continue
 		}
@@ -84,7 +85,7 @@ func serveNetwork(dir string) error {
 	}
 }
 
-// applyNetworkConfig starts the network if it does not run, and gives it a config.
+// applyNetworkConfig sends a config to the network process, and first starts that process if it is not running.
 func (c *Cluster) applyNetworkConfig(config vmnet.Config) error {
 	dir, socket := c.path(networkDir), c.path(networkDir, controlSocket)
 	if !c.IsNetworkRunning() {
@@ -113,7 +114,7 @@ func (c *Cluster) applyNetworkConfig(config vmnet.Config) error {
 	return nil
 }
 
-// sendNetworkConfig returns the network's answer, which is empty if it has taken the config.
+// sendNetworkConfig returns the error message of the network process, which is empty if the config was applied.
 func sendNetworkConfig(socket string, config vmnet.Config) (answer string, err error) {
 	control, err := net.Dial("unix", socket)
 	if err != nil {
@@ -134,19 +135,20 @@ func (c *Cluster) stopNetwork() error {
 	return stopAndCleanUp(c.path(networkDir), controlSocket, switchSocket)
 }
 
-// stopAndCleanUp ends the process of a folder if it runs, and removes the sockets that it leaves when it is killed.
+// stopAndCleanUp terminates the process whose PID file is in dir, if it is running. It then removes the PID file and
+// the sockets, which a killed process leaves behind.
 func stopAndCleanUp(dir string, sockets ...string) error {
 	if err := terminateProcess(filepath.Join(dir, pidFile)); err != nil {
 		return err
 	}
 	for _, name := range append(sockets, pidFile) {
-		_ = os.Remove(filepath.Join(dir, name)) // it need not be there
+		_ = os.Remove(filepath.Join(dir, name)) // the file may not exist
 	}
 	return nil
 }
 
-// startDetached starts a process that outlives gen, and waits until ready says so. If it fails, the process has ended, and
-// the error has its output.
+// startDetached starts a process that outlives gen, and waits until ready returns nil. On failure the process has
+// exited, and the error includes its output.
 func startDetached(process *exec.Cmd, dir, logName string, ready func() error) error {
 	log, err := os.OpenFile(filepath.Join(dir, logName), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
@@ -168,10 +170,10 @@ func startDetached(process *exec.Cmd, dir, logName string, ready func() error) e
 	for giveUp := time.After(2 * time.Minute); ready() != nil; {
 		select {
 		case err := <-ended:
-			said, _ := decode.ReadFile(log.Name(), 1<<16) // the status alone has to do then
+			said, _ := decode.ReadFile(log.Name(), 1<<16) // without the log, only the exit status is reported
 			return fmt.Errorf("%v: %s", err, terminal.Masked(strings.Join(strings.Fields(string(said)), " ")))
 		case <-giveUp:
-			_ = process.Process.Kill() // the next round tells
+			_ = process.Process.Kill() // the next iteration reports the exit
 		case <-time.After(pollInterval):
 		}
 	}

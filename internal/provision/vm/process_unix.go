@@ -15,7 +15,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// lockPIDFile does what QEMU's -pidfile does. The lock ends with the process, or when the result is closed.
+// lockPIDFile writes and locks a PID file, as QEMU's -pidfile does. The lock is released when the process exits or the
+// returned file is closed.
 func lockPIDFile(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
 	if err != nil {
@@ -28,8 +29,8 @@ func lockPIDFile(path string) (*os.File, error) {
 	return f, err
 }
 
-// pidFileLockHolder asks the kernel which process has the lock on a pid file. pid is not positive for a process that this one
-// cannot see. If the kernel does not answer, the file counts as held.
+// pidFileLockHolder asks the kernel which process holds the lock on a PID file. pid is not positive if that process is
+// invisible to this one. If the query fails, the lock counts as held.
 func pidFileLockHolder(f *os.File) (pid int, held bool) {
 	lock := unix.Flock_t{Type: unix.F_WRLCK}
 	if unix.FcntlFlock(f.Fd(), unix.F_GETLK, &lock) != nil {
@@ -38,8 +39,8 @@ func pidFileLockHolder(f *os.File) (pid int, held bool) {
 	return int(lock.Pid), lock.Type != unix.F_UNLCK
 }
 
-// isProcessRunning reports whether the process of a pid file runs. A file that cannot be opened counts as held, so that
-// nothing starts a second time; end returns its error.
+// isProcessRunning reports whether a process holds the lock on a PID file. A file that exists but cannot be opened
+// counts as locked, so that no process is started twice; terminateProcess reports the error.
 func isProcessRunning(path string) bool {
 	f, err := os.Open(path)
 	if err != nil {
@@ -50,7 +51,8 @@ func isProcessRunning(path string) bool {
 	return held
 }
 
-// terminateProcess ends the process of a pid file. It never reads the number in the file, which another process may have by now.
+// terminateProcess stops the process that holds the lock on a PID file. It ignores the PID in the file, which may have
+// been reused by another process.
 func terminateProcess(path string) error {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -67,7 +69,7 @@ func terminateProcess(path string) error {
 			case pid <= 0:
 				return fmt.Errorf("the process of %s runs in another container or on another computer: run gen there", path)
 			case !sent:
-				_ = unix.Kill(pid, signal) // it may just have ended
+				_ = unix.Kill(pid, signal) // the process may have just exited
 				sent = true
 			}
 		}
@@ -75,8 +77,8 @@ func terminateProcess(path string) error {
 	return fmt.Errorf("the process of %s does not end", path)
 }
 
-// detachFromTerminal keeps a process from the signals of gen's terminal.
+// detachFromTerminal makes a command start in a new session, so that it receives no signals from gen's terminal.
 func detachFromTerminal(c *exec.Cmd) { c.SysProcAttr = &syscall.SysProcAttr{Setsid: true} }
 
-// replaceProcess replaces gen by another binary.
+// replaceProcess replaces the gen process with another binary, using exec.
 func replaceProcess(binary string, args []string) error { return unix.Exec(binary, args, os.Environ()) }

@@ -13,16 +13,18 @@ import (
 	"muster/internal/spec"
 )
 
-// relayAddress is where machines reach a proxy that listens on the host's loopback. No network uses it (RFC 6890).
+// relayAddress is the IP address at which VMs reach a proxy that listens on the host's loopback interface. No real
+// network uses this address (RFC 6890).
 var relayAddress = netip.AddrFrom4([4]byte{192, 0, 0, 254})
 
-// Proxy is the host's HTTP proxy, as machines get it.
+// Proxy holds the host's HTTP proxy settings, adapted for use inside VMs.
 type Proxy struct {
-	// Servers are HOST:PORT on the host's side.
+	// Servers are the proxies' HOST:PORT, as the host reaches them.
 	Servers []string `json:",omitempty"`
-	// Relays lead from relayAddress to those that only the host reaches.
+	// Relays maps ports of relayAddress to the proxies that only the host can reach.
 	Relays map[netip.AddrPort]string `json:",omitempty"`
-	// HTTP, HTTPS and No are the values of system.proxy. The URLs may have a password, as the boot config has.
+	// HTTP, HTTPS and No are the values for system.proxy. The URLs may contain a password, which is also in the boot
+	// config.
 	HTTP, HTTPS string   `json:",omitempty"`
 	No          []string `json:",omitempty"`
 
@@ -38,8 +40,8 @@ func specHasProxy(cluster *spec.Cluster) bool {
 	return slices.ContainsFunc(allScopes(cluster), named)
 }
 
-// AddProxyToSpec writes proxies into a spec that names none. A node whose machine is made keeps the one that it has got,
-// whatever today's environment says.
+// AddProxyToSpec sets system.proxy on each node, unless the spec already has a proxy. New machines get forNew.
+// Existing machines keep the proxy that they were created with, regardless of the current environment.
 func AddProxyToSpec(cluster *spec.Cluster, existing []Machine, forNew Proxy) {
 	if specHasProxy(cluster) {
 		return
@@ -64,8 +66,8 @@ func AddProxyToSpec(cluster *spec.Cluster, existing []Machine, forNew Proxy) {
 	}
 }
 
-// HostProxy returns the proxy of the environment, for a spec that names none. The addresses of real machines are
-// reached without it, so that the gateway can keep them inside.
+// HostProxy returns the proxy from the host's environment, unless the spec already has a proxy. The IP addresses of
+// real machines bypass the proxy, so that the gateway can block traffic to them.
 func HostProxy(cluster *spec.Cluster, realAddresses ...netip.Addr) Proxy {
 	direct := strings.Fields(strings.ReplaceAll(getProxyEnv("NO_PROXY"), ",", " "))
 	if specHasProxy(cluster) || slices.Contains(direct, "*") {
@@ -97,7 +99,7 @@ func (p *Proxy) parseEnvVar(variable string, to *string) {
 	if text == "" {
 		return
 	}
-	if !strings.Contains(text, "://") { // as curl and Go read it
+	if !strings.Contains(text, "://") { // default to http, as curl and Go do
 		text = "http://" + text
 	}
 	u, err := url.Parse(text)
@@ -122,17 +124,18 @@ func (p *Proxy) parseEnvVar(variable string, to *string) {
 	*to = u.String()
 }
 
-// needsRelay reports whether a server is on the host's loopback, or has an IPv6 address. Debian and Ubuntu give the
-// host's own name the address 127.0.1.1.
+// needsRelay reports whether VMs cannot reach a server directly, because it is on the host's loopback or has an IPv6
+// address. The host's name counts as loopback, because Debian and Ubuntu resolve it to 127.0.1.1.
 func needsRelay(server string) bool {
 	if address, err := netip.ParseAddr(server); err == nil {
 		return address.IsLoopback() || address.IsUnspecified() || address.Is6()
 	}
-	own, _ := os.Hostname() // without it only localhost is known
+	own, _ := os.Hostname() // on error, only localhost is recognized
 	return strings.EqualFold(server, "localhost") || strings.EqualFold(server, own)
 }
 
-// dhcpNodeSubnets returns where nodes without an address will be, because API servers must reach them without the proxy.
+// dhcpNodeSubnets returns the subnet of the nodes that have no IP address in the spec. API servers must reach these
+// nodes without the proxy.
 func dhcpNodeSubnets(cluster *spec.Cluster) []string {
 	if !slices.ContainsFunc(cluster.Spec.Nodes.Items, func(n spec.Node) bool { return !n.Address.Set }) {
 		return nil
@@ -156,7 +159,8 @@ func (p Proxy) String() string {
 	return "the proxy " + strings.Join(p.Servers, " and ")
 }
 
-// reportProxySettings says what new machines get, and which machines were made in other surroundings.
+// reportProxySettings prints which proxy new machines get, and warns about machines that were created with a different
+// proxy.
 func (s *upOperation) reportProxySettings() {
 	for _, m := range s.machines {
 		if !slices.Equal(m.Proxy.Servers, s.Proxy.Servers) {

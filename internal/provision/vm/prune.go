@@ -13,7 +13,7 @@ import (
 	"muster/internal/download/osimage"
 )
 
-// The states of a CachedImage.
+// The values of CachedImage.State.
 const (
 	ImageUsed      = "used"
 	ImageMaybeUsed = "unsure"
@@ -21,19 +21,19 @@ const (
 	ImageDeleted   = "deleted"
 )
 
-// CachedImage is a disk image in the cache, or a download that was not finished.
+// CachedImage is a disk image in the download cache, or an unfinished download.
 type CachedImage struct {
 	ID    string `json:"id"`
 	Name  string `json:"name"`
 	Bytes int64  `json:"bytes"`
 	State string `json:"state"`
-	// Reason says why it is Used or Unsure.
+	// Reason explains why State is ImageUsed or ImageMaybeUsed.
 	Reason string `json:"reason,omitempty"`
 
 	entry *download.CacheEntry
 }
 
-// backingImage is the image that a machine's disk rests on.
+// backingImage is the backing file of one machine's qcow2 disk.
 type backingImage struct {
 	machine string
 	image   fs.FileInfo
@@ -56,7 +56,8 @@ func listBackingImages() (all []backingImage, err error) {
 	return all, err
 }
 
-// ListCachedImages returns the images of a cache, or those with the ids. The installers of gen serve are none.
+// ListCachedImages returns the disk images in a cache, filtered by ids if any are given. It omits the installer files
+// of gen serve.
 func ListCachedImages(cache *download.Cache, ids []string) ([]CachedImage, error) {
 	disks, err := listBackingImages()
 	if err != nil {
@@ -105,7 +106,8 @@ func (i *CachedImage) fillDetails(disks []backingImage) error {
 	return nil
 }
 
-// classifyImageUse says whether an image is needed. Machines can be in any folder that StateDirEnvVar ever named.
+// classifyImageUse determines whether a cached image is still needed. It also considers machines outside the current
+// state directory, because StateDirEnvVar may have had other values.
 func classifyImageUse(e *download.CacheEntry, files []fs.FileInfo, disks []backingImage) (state, reason string) {
 	isThis := func(other fs.FileInfo) bool {
 		return slices.ContainsFunc(files, func(file fs.FileInfo) bool { return os.SameFile(file, other) })
@@ -137,7 +139,8 @@ func classifyImageUse(e *download.CacheEntry, files []fs.FileInfo, disks []backi
 	return ImageUnused, ""
 }
 
-// Prune deletes the images that are Unused. With ids it deletes only those, also if they are Unsure.
+// Prune deletes the images whose state is ImageUnused. If ids are given, it deletes only those images, even if their
+// state is ImageMaybeUsed.
 func Prune(cache *download.Cache, ids []string) (images []CachedImage, err error) {
 	err = cache.WithExclusiveLock(func() error {
 		images, err = ListCachedImages(cache, ids)

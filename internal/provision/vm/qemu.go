@@ -11,11 +11,12 @@ import (
 	"time"
 )
 
-// switchSocketFD is the descriptor at which QEMU gets its connection to the switch. Before 7.2 it cannot connect by
-// itself.
+// switchSocketFD is the file descriptor through which QEMU inherits its connection to the switch. Before version 7.2,
+// QEMU cannot connect to the socket itself.
 const switchSocketFD = "3"
 
-// commandLine returns QEMU's command line. QEMU runs in the machine's folder, so no path has a comma to escape.
+// commandLine returns QEMU's arguments for a machine. QEMU runs in the machine's directory, so paths are relative and
+// contain no commas to escape.
 func (e qemuInstallation) commandLine(cluster string, m Machine) []string {
 	board := "q35"
 	cpu := "host"
@@ -27,15 +28,15 @@ func (e qemuInstallation) commandLine(cluster string, m Machine) []string {
 	case accelerator == "hvf" && m.Architecture == "arm64":
 		board = "virt"
 	case accelerator == "hvf":
-		cpu = "host,-pdpe1gb,-avx512vl" // as Lima does on Macs with Intel's processors
+		cpu = "host,-pdpe1gb,-avx512vl" // the same flags that Lima uses on Intel Macs
 	case accelerator == "tcg" && m.Architecture == "arm64":
-		cpu = "max,pauth-impdef=on,sve=off" // these two and la57 make emulation much slower
+		cpu = "max,pauth-impdef=on,sve=off" // the default pauth and sve, like la57 below, make emulation much slower
 	case accelerator == "tcg":
 		cpu = "max,la57=off"
 	}
 	if accelerator == "tcg" {
-		// A control plane's translated code does not fit into less, and QEMU drops all of it when the buffer is full. Only
-		// the used part takes memory.
+		// A control plane's translated code needs a buffer of this size, and QEMU discards the whole buffer when it is
+		// full. Only the used part of the buffer consumes memory.
 		accelerator += ",tb-size=" + strconv.Itoa(translationBufferMiB)
 	}
 	args := []string{"-name", cluster + "." + m.Name, "-uuid", m.UUID, "-pidfile", pidFile, "-nodefaults", "-no-user-config",
@@ -55,13 +56,13 @@ func (e qemuInstallation) commandLine(cluster string, m Machine) []string {
 	for i, serial := range m.Serials {
 		disk("data"+strconv.Itoa(i), "format=qcow2,discard=unmap,file="+dataDiskFileName(serial), ",serial="+serial)
 	}
-	if m.Ignition { // upstream's Ignition reads the first key, and Flatcar's the second
+	if m.Ignition { // upstream Ignition reads the first key, and Flatcar reads the second
 		args = append(args, "-fw_cfg", "name=opt/com.coreos/config,file="+fwCfgFile,
 			"-fw_cfg", "name=opt/org.flatcar-linux/config,file="+fwCfgFile)
 	} else {
 		disk("seed", "format=raw,readonly=on,file="+seedFile, "")
 	}
-	if m.Architecture == "amd64" { // nobody sees it, but the GRUB of Debian's images draws on a screen
+	if m.Architecture == "amd64" { // GRUB in Debian's images needs a display, even though it is never shown
 		args = append(args, "-device", "VGA")
 	}
 	return append(args, "-device", "virtio-rng-pci")
@@ -72,8 +73,9 @@ func dataDiskFileName(serial string) string { return "disk-" + serial + ".qcow2"
 var predictableNICNamePattern = regexp.MustCompile(
 	`^en(?:p([1-9]|1[0-6])s0|p0s([1-9]|[12][0-9]|30)|s([1-9][0-9]{0,2})|o([1-9][0-9]{0,2}))$`)
 
-// nicPCIPlacement returns where a NIC has to be so that systemd gives it a name (systemd.net-naming-scheme(7)): the arguments
-// for its bus, and the end of its own. Without a name it is where libvirt puts it.
+// nicPCIPlacement returns the PCI position at which systemd gives a NIC the requested name; see
+// systemd.net-naming-scheme(7). bus holds the QEMU arguments that create the bus, and place is the suffix for the
+// NIC's -device argument. An empty name selects the position that libvirt uses.
 func nicPCIPlacement(name, architecture string) (bus []string, place string, possible bool) {
 	if name == "" {
 		name = "enp1s0"
@@ -92,7 +94,7 @@ func nicPCIPlacement(name, architecture string) (bus []string, place string, pos
 	onBoard := found[4]
 	switch {
 	case onBus != "":
-		last, _ := strconv.Atoi(onBus) // it has only digits
+		last, _ := strconv.Atoi(onBus) // the pattern matches only digits
 		for i := range last {
 			port(i+1, "")
 		}
@@ -100,7 +102,7 @@ func nicPCIPlacement(name, architecture string) (bus []string, place string, pos
 		number, _ := strconv.Atoi(device)
 		place = fmt.Sprintf(",addr=%#x", number)
 	case slot != "":
-		if architecture == "amd64" { // or the slot gets its number from ACPI
+		if architecture == "amd64" { // otherwise ACPI assigns the slot number
 			bus = []string{"-global", "ICH9-LPC.acpi-pci-hotplug-with-bridge-support=off"}
 		}
 		port(1, ",slot="+slot)
@@ -113,13 +115,14 @@ func nicPCIPlacement(name, architecture string) (bus []string, place string, pos
 	return bus, place, true
 }
 
-// runQMPCommands gives commands to the QEMU at a QMP socket. Without any it only makes sure that QEMU has set its machine up.
+// runQMPCommands sends commands to QEMU's QMP socket. With no commands, it only checks that QEMU has finished setting
+// up the machine.
 func runQMPCommands(socket string, commands ...string) error {
 	_, err := queryQMP(socket, commands...)
 	return err
 }
 
-// queryRunState returns QEMU's word for what a machine does, or "" if it does not answer.
+// queryRunState returns a machine's QEMU run state, such as "running", or "" if QEMU does not respond.
 func queryRunState(socket string) string {
 	var state struct{ Status string }
 	answer, err := queryQMP(socket, "query-status")
@@ -129,14 +132,14 @@ func queryRunState(socket string) string {
 	return state.Status
 }
 
-// queryQMP returns the answer to the last command.
+// queryQMP sends commands to QEMU's QMP socket, and returns the response to the last command.
 func queryQMP(socket string, commands ...string) (last json.RawMessage, err error) {
 	monitor, err := net.DialTimeout("unix", socket, time.Second)
 	if err != nil {
 		return nil, err
 	}
 	defer monitor.Close()
-	_ = monitor.SetDeadline(time.Now().Add(5 * time.Second)) // a socket takes it
+	_ = monitor.SetDeadline(time.Now().Add(5 * time.Second)) // sockets always support deadlines
 	answers := json.NewDecoder(bufio.NewReader(monitor))
 	for _, command := range append([]string{"qmp_capabilities"}, commands...) {
 		if err := json.NewEncoder(monitor).Encode(map[string]string{"execute": command}); err != nil {
@@ -146,7 +149,7 @@ func queryQMP(socket string, commands ...string) (last json.RawMessage, err erro
 			Return json.RawMessage
 			Error  *struct{ Desc string }
 		}
-		for answer.Return == nil { // the greeting and events come in between
+		for answer.Return == nil { // skip the greeting and asynchronous events
 			if err := answers.Decode(&answer); err != nil {
 				return nil, err
 			}

@@ -20,32 +20,33 @@ import (
 	"muster/internal/spec"
 )
 
-// Request is a rendered spec as virtual machines.
+// Request describes the virtual machines that a rendered spec asks for.
 type Request struct {
 	cluster *spec.Cluster
 	nodes   []requestedNode
-	// subnet and gateway are not valid if the spec leaves them to DHCP.
+	// subnet and gateway are zero if the spec uses DHCP.
 	subnet  netip.Prefix
 	gateway netip.Addr
 }
 
-// requestedNode is a node. It has no Address if the spec has none, and no UUID, Image, Memory and CPUs.
+// requestedNode is the virtual machine for one node of the spec. Its UUID, Image, Memory and CPUs are not set yet. Its
+// Address is set only if the spec has one.
 type requestedNode struct {
 	Machine
 	plan       plan.Machine
 	bootConfig []byte
-	// diskSizes are those of the disks that selectors ask for, by their serials.
+	// diskSizes maps the serial of each disk that a selector asks for to the disk's size.
 	diskSizes map[string]int64
-	// alternateBootConfig returns the boot config packed if it is plain, and plain if it is packed.
+	// alternateBootConfig returns the boot config in its other encoding: packed if it is plain, and vice versa.
 	alternateBootConfig func() (outdir.File, error)
 }
 
-// matchesConfigDigest reports whether a digest is that of the node's boot config, in either form.
+// matchesConfigDigest reports whether a digest matches the node's boot config, packed or plain.
 func (n *requestedNode) matchesConfigDigest(digest string) bool {
 	if digest == n.Digest {
 		return true
 	}
-	other, err := n.alternateBootConfig() // no machine was made from a form that cannot be written
+	other, err := n.alternateBootConfig() // if this encoding cannot be rendered, no machine uses it
 	return err == nil && digest == bootConfigDigest(other.Bytes())
 }
 
@@ -54,7 +55,8 @@ func bootConfigDigest(bootConfig []byte) string {
 	return hex.EncodeToString(digest[:])
 }
 
-// NewRequest turns the nodes of a spec into virtual machines, and adds to problems what keeps them from running here.
+// NewRequest converts the nodes of a rendered spec to virtual machines. Settings that cannot work in a local VM are
+// added to problems.
 func NewRequest(r *generate.Result, problems *problem.List) *Request {
 	w := &Request{cluster: r.Cluster}
 	if dry := r.Cluster.Spec.Kubernetes.DryRun; dry.V {
@@ -120,7 +122,7 @@ func (n *requestedNode) configureNIC(problems *problem.List) {
 	}
 	name := t.Network.Interface
 	switch _, _, possible := nicPCIPlacement(name.V, n.Architecture); {
-	case t.Node.MAC.Set, name.V == n.plan.Profile.NetworkCard.V: // the place does not matter
+	case t.Node.MAC.Set, name.V == n.plan.Profile.NetworkCard.V: // the NIC's name does not depend on its PCI position
 	case possible:
 		n.NIC = name.V
 	case name.V == "eth0":
@@ -131,7 +133,7 @@ func (n *requestedNode) configureNIC(problems *problem.List) {
 	}
 }
 
-// configureSubnet takes the subnet and the gateway from the first nodes that have them.
+// configureSubnet sets the subnet and the gateway from the first nodes that have static ones.
 func (w *Request) configureSubnet(t spec.Target, problems *problem.List) {
 	own, static := t.StaticAddress()
 	if !static {
@@ -145,7 +147,7 @@ func (w *Request) configureSubnet(t spec.Target, problems *problem.List) {
 	}
 }
 
-// addresses returns those that the spec gives to nodes and to the VIP.
+// addresses returns the IP addresses that the spec assigns to nodes and to the VIP.
 func (w *Request) addresses() (all []netip.Addr) {
 	for _, n := range w.nodes {
 		all = append(append(all, n.Address), prefixAddresses(decode.Parsed(n.plan.Target.Network.Addresses))...)

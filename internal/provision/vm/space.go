@@ -2,22 +2,22 @@ package vm
 
 import "fmt"
 
-// Free space on the host, in bytes.
+// Thresholds for the host's free disk space, in bytes.
 const (
-	// minSpacePerMachine is less than any first boot writes, also with a baked image.
+	// minSpacePerMachine is a lower bound for what a first boot writes, even with an image from gen image.
 	minSpacePerMachine = 128 << 20
-	// typicalSpacePerMachine is for a machine's packages and container images.
+	// typicalSpacePerMachine is enough for a machine's packages and container images.
 	typicalSpacePerMachine = 4 << 30
-	// minSpaceToResume lets a paused machine finish its writes.
+	// minSpaceToResume is enough for a paused machine to finish its pending writes.
 	minSpaceToResume = 16 << 20
 )
 
-// freeSpace is replaced by tests.
+// freeSpace is a variable so that tests can replace it.
 var freeSpace = availableBytes
 
 const freeSpaceHint = "free up space there (gen clusters shows the size of each cluster, and gen prune deletes images)"
 
-// FormatBytes returns a size as people read it.
+// FormatBytes formats a size in MiB or GiB.
 func FormatBytes(n int64) string {
 	if n < 1<<30 {
 		return fmt.Sprintf("%d MiB", n>>20)
@@ -25,7 +25,7 @@ func FormatBytes(n int64) string {
 	return formatMiBAsGiB(int(n >> 20))
 }
 
-// checkDiskSpace refuses to make machines that cannot finish their first boot.
+// checkDiskSpace fails if the host has too little disk space for the new machines to finish their first boot.
 func (s *upOperation) checkDiskSpace() error {
 	free, known := freeSpace(s.Dir)
 	if !known || free >= minSpacePerMachine*int64(len(s.toCreate)) {
@@ -47,8 +47,8 @@ func (c *Cluster) isPaused(node string) bool {
 	return queryRunState(c.machinePath(node, qmpSocket)) == "io-error"
 }
 
-// Paused returns an error for a machine that QEMU has stopped because the host's disk was full. Its writes wait in
-// memory.
+// Paused returns an error if QEMU has paused the machine because the host's disk was full. The machine's pending
+// writes are held in memory.
 func (c *Cluster) Paused(node string) error {
 	if !c.isPaused(node) {
 		return nil
@@ -61,7 +61,7 @@ func (c *Cluster) newPausedError(node string) error {
 		freeSpaceHint, c.Command("up"))
 }
 
-// resumePausedMachines lets paused machines go on, and fails if there is still no room.
+// resumePausedMachines resumes the machines that a full disk has paused. It fails if the disk is still full.
 func (c *Cluster) resumePausedMachines(nodes []string) error {
 	for _, name := range nodes {
 		paused := c.Paused(name)

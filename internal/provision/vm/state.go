@@ -1,17 +1,18 @@
-// Package vm runs the nodes of a spec as virtual machines on this computer, for gen up and gen down. It drives QEMU
-// directly. Each machine is a detached QEMU, and one detached gen holds their network.
+// Package vm runs the nodes of a spec as local virtual machines, for gen up and gen down. It runs QEMU directly. Each
+// machine is a detached QEMU process, and a detached gen process provides their network. Start reading at Cluster.Up.
 //
-// A cluster's state is one folder:
+// Each cluster's state is in one directory:
 //
-//	cluster.json     whose machines these are, their network and ports
+//	cluster.json     the secrets' fingerprint, the spec's path, the network and the ports
 //	kubeconfig
-//	boot-configs/    the spec as it was last rendered for these machines
-//	backups/         those of gen apply, which outlive the machines
-//	restoring.age    the backup of a restore that is not finished
+//	boot-configs/    the boot configs that were last rendered for these machines
+//	backups/         the backups of gen apply, which are kept when the machines are deleted
+//	restoring.age    the backup of an unfinished restore
 //	network/         pid, log, and the sockets control and switch
 //	machines/NODE/   machine.json, disks, the boot config, pid, logs, and the sockets qmp and console
 //
-// No file says what runs. A process runs if it holds the lock on its file pid, and the kernel names that process.
+// No file records which processes are running. A process is running if it holds the lock on its pid file, and the
+// kernel reports the holder's PID.
 package vm
 
 import (
@@ -34,7 +35,8 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-// StateDirEnvVar names the folder that has a folder for each cluster.
+// StateDirEnvVar is the environment variable that overrides the state directory, which has a subdirectory for each
+// cluster.
 const StateDirEnvVar = "MUSTER_STATE"
 
 const (
@@ -59,79 +61,85 @@ const (
 	qmpSocket     = "qmp"
 )
 
-// pollInterval is the pause between two looks at a process.
+// pollInterval is the delay between two checks of a process's state.
 const pollInterval = 50 * time.Millisecond
 
-// Machine is what a virtual machine was made as. Only Memory, CPUs and Applied change afterwards.
+// Machine records how a virtual machine was created, and is stored as machine.json. Only Memory, CPUs and Applied
+// change afterwards.
 type Machine struct {
 	Name, Role, Profile, Architecture string
 	Address                           netip.Addr
-	// The rendezvous tells machines apart by their UUID.
+	// MAC and UUID identify the machine. The rendezvous distinguishes machines by UUID.
 	MAC, UUID string
-	// NIC is the name that the NIC has to get from its place on the bus, or empty.
+	// NIC is the interface name that the NIC's PCI position must produce, or empty for the default.
 	NIC string
-	// Servers are the addresses at which it expects DNS or NTP.
+	// Servers are the IP addresses of the DNS and NTP servers that the machine is configured to use.
 	Servers []netip.Addr
-	// Serials name its further disks.
+	// Serials are the serial numbers of the machine's data disks.
 	Serials  []string
 	Ignition bool
-	// Digest is the SHA-512 of its boot config.
+	// Digest is the SHA-512 of the machine's boot config.
 	Digest string
-	// Applied is the digest of the boot config that gen apply has last taken it to.
+	// Applied is the digest of the boot config that gen apply last applied to the machine.
 	Applied string `json:",omitempty"`
-	// Restored is true if its boot config waited for a backup.
+	// Restored is true if the machine's boot config was rendered for a restore.
 	Restored bool `json:",omitempty"`
-	// Emulated is true if its boot config has the settings for emulated CPUs.
+	// Emulated is true if the machine's boot config has the settings for emulated CPUs.
 	Emulated bool `json:",omitempty"`
-	// RealStorage is the storage that it shares with real machines.
+	// RealStorage lists the storage that the machine shares with the real cluster.
 	RealStorage []string `json:",omitempty"`
-	// Proxy is the one that it got from the host.
+	// Proxy is the host's proxy at the time when the machine was created.
 	Proxy Proxy `json:",omitzero"`
-	// User can log in with an SSH key. It may be empty.
+	// User is a user who can log in with an SSH key, or empty.
 	User  string
 	Image osimage.Image
 	// Memory is in MiB.
 	Memory, CPUs int
 }
 
-// clusterState is cluster.json.
+// clusterState is the contents of cluster.json.
 type clusterState struct {
-	// Secrets is the fingerprint of the spec's secrets, and Spec the file that the machines were last started from.
+	// Secrets is the fingerprint of the spec's secrets. Spec is the path of the spec from which the machines were last
+	// started.
 	Secrets, Spec string
-	// Derived is true if the machines have secrets of their own. Those of earlier releases have the spec's.
+	// Derived is true if the machines use secrets derived from the spec's secrets. Machines from earlier releases use
+	// the spec's secrets directly.
 	Derived bool
-	// RealStorage is true if the machines were ever started with -real-storage. They may have volumes mounted since.
+	// RealStorage is true if the machines were ever started with -real-storage. They may still have real volumes
+	// mounted.
 	RealStorage bool `json:",omitempty"`
 	Subnet      netip.Prefix
 	Gateway     netip.Addr
-	// Ports are those on 127.0.0.1 that gen has chosen, by their purpose.
+	// Ports maps a purpose, such as apiPortKey, to the port that gen has chosen for it on 127.0.0.1.
 	Ports    map[string]uint16
 	Forwards []PortForward
-	// Inside are all addresses that the cluster ever had, and Endpoints its controlPlaneEndpoints. Machines keep them in
-	// their boot configs, and on the host's network they lead to real machines.
+	// Inside and Endpoints list all IP addresses and controlPlaneEndpoints that the cluster has ever had. Old values
+	// remain in the machines' boot configs. The gateway intercepts all of them, because on the host's network they
+	// lead to real machines.
 	Inside    []netip.Prefix
 	Endpoints []string
 	Restore   RestoreInfo `json:",omitzero"`
 }
 
-// RestoreInfo says from which backup the cluster was made.
+// RestoreInfo identifies the backup from which the cluster was created.
 type RestoreInfo struct {
-	// Source is the digest of the user's file, and Mark describes its copy in the cluster's folder.
+	// Source is the digest of the user's backup file. Mark describes the copy of the backup in the cluster's
+	// directory.
 	Source string
 	Mark   backup.RestoreMarker
 }
 
-// Cluster is the virtual machines of one cluster. There may be none.
+// Cluster manages the virtual machines of one cluster. It may have no machines yet.
 type Cluster struct {
 	Name, Dir string
-	// Print gets a line for the user, and Command returns what to type for a command of gen about this cluster.
+	// Print shows a line to the user. Command formats a gen command for this cluster, for use in messages.
 	Print   func(text string)
 	Command hint.Formatter
 
 	state clusterState
 }
 
-// StateDir returns the folder that has a folder for each cluster.
+// StateDir returns the state directory, which has a subdirectory for each cluster.
 func StateDir() (string, error) {
 	if root := os.Getenv(StateDirEnvVar); root != "" {
 		return filepath.Abs(root)
@@ -143,7 +151,7 @@ func StateDir() (string, error) {
 	return filepath.Abs(filepath.Join(cmp.Or(os.Getenv("XDG_STATE_HOME"), filepath.Join(home, ".local", "state")), "muster"))
 }
 
-// FindCluster returns the cluster with a name. It reads nothing.
+// FindCluster returns a handle for the named cluster. It reads no files; see Cluster.Load.
 func FindCluster(name string) (*Cluster, error) {
 	root, err := StateDir()
 	if err != nil {
@@ -161,19 +169,23 @@ func (c *Cluster) path(names ...string) string {
 
 func (c *Cluster) machinePath(node, name string) string { return c.path(machinesDir, node, name) }
 
-// KubeconfigPath is the file that gen up writes. It is not in ~/.kube, which may have that of real machines of the spec.
+// KubeconfigPath returns the path of the kubeconfig that gen up writes. It is not in ~/.kube, which may hold the
+// kubeconfig of the spec's real cluster.
 func (c *Cluster) KubeconfigPath() string { return c.path(kubeconfigFile) }
 
-// BootConfigsDir is the folder into which gen up renders.
+// BootConfigsDir returns the directory to which gen up writes the boot configs.
 func (c *Cluster) BootConfigsDir() string { return c.path(bootConfigsDir) }
 
-// BackupsDir is the folder for the backups of gen apply. They have the same names as those of the real cluster.
+// BackupsDir returns the directory for the backups of gen apply. It is separate, because the real cluster's backups
+// have the same file names.
 func (c *Cluster) BackupsDir() string { return c.path(backupsDir) }
 
-// RestoreFilePath is the backup that the control planes get. It is there until EndRestore.
+// RestoreFilePath returns the path of the backup that is sent to the control planes. The file exists until EndRestore
+// is called.
 func (c *Cluster) RestoreFilePath() string { return c.path(restoreFile) }
 
-// RestoreStatus returns the zero value unless Load has found machines that were made from a backup.
+// RestoreStatus returns the backup from which the loaded machines were created, and whether that restore is
+// unfinished. It returns zero values if they were not created from a backup.
 func (c *Cluster) RestoreStatus() (r RestoreInfo, unfinished bool) {
 	_, err := os.Stat(c.RestoreFilePath())
 	return c.state.Restore, c.state.Restore != RestoreInfo{} && !errors.Is(err, fs.ErrNotExist)
@@ -184,17 +196,17 @@ func (c *Cluster) EndRestore() error {
 	if err := os.Remove(c.RestoreFilePath()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	_ = os.Remove(c.Dir) // it is empty only if no machine was made
+	_ = os.Remove(c.Dir) // succeeds only if the directory is empty, because no machine was created
 	return nil
 }
 
-// SpecPath returns the file that the machines were last started from, or "" if that is not known.
+// SpecPath returns the path of the spec from which the machines were last started, or "" if it is unknown.
 func (c *Cluster) SpecPath() string {
 	s, _ := c.readSavedState()
 	return s.Spec
 }
 
-// NodeNames returns the names of the machines that exist.
+// NodeNames returns the names of the existing machines.
 func (c *Cluster) NodeNames() (names []string, err error) {
 	entries, err := os.ReadDir(c.path(machinesDir))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -208,8 +220,8 @@ func (c *Cluster) NodeNames() (names []string, err error) {
 	return names, err
 }
 
-// isMachineDir tells a machine, which may be damaged, from a folder of the user. Every machine is made with three files,
-// and one alone may be a coincidence.
+// isMachineDir distinguishes a machine's directory, which may be damaged, from a directory that the user created. It
+// requires two of the three files that every machine has, because a single match may be a coincidence.
 func (c *Cluster) isMachineDir(name string) bool {
 	found := 0
 	for _, file := range []string{machineFile, diskFile, imageFile} {
@@ -220,10 +232,11 @@ func (c *Cluster) isMachineDir(name string) bool {
 	return found >= 2
 }
 
-// ErrOtherSecrets is a part of the error for machines that have the cluster's name and belong to another one.
+// ErrOtherSecrets is wrapped in the error if the existing machines belong to a different cluster with the same name.
 var ErrOtherSecrets = errors.New("other secrets")
 
-// Load reads the state, and refuses machines that were not made with the secrets of this fingerprint.
+// Load reads cluster.json. It fails if the existing machines were created with secrets that have a different
+// fingerprint.
 func (c *Cluster) Load(fingerprint string) error {
 	c.state = clusterState{}
 	nodes, err := c.NodeNames()
@@ -244,7 +257,7 @@ func (c *Cluster) Load(fingerprint string) error {
 	return nil
 }
 
-// readMachine reads what a machine was made as.
+// readMachine reads the machine.json of the named machine.
 func (c *Cluster) readMachine(name string) (m Machine, err error) {
 	if err := c.checkMachineExists(name); err != nil {
 		return m, err
@@ -267,7 +280,7 @@ func (c *Cluster) checkMachineExists(name string) error {
 	return fmt.Errorf("there is no virtual machine %q: name one of %s", name, strings.Join(nodes, ", "))
 }
 
-// Started returns when a machine was switched on, or the zero time if it is off.
+// Started returns the time at which a machine was powered on, or the zero time if it is off.
 func (c *Cluster) Started(node string) time.Time {
 	if info, err := os.Stat(c.machinePath(node, pidFile)); err == nil && isProcessRunning(c.machinePath(node, pidFile)) {
 		return info.ModTime()
@@ -282,17 +295,17 @@ func (c *Cluster) filterRunning(nodes []string) []string {
 // Exists reports whether Load has found machines.
 func (c *Cluster) Exists() bool { return c.state.Secrets != "" }
 
-// SharesSecrets reports whether Load has found machines of an earlier release, which have the real cluster's secrets.
+// SharesSecrets reports whether Load has found machines from an earlier release, which use the real cluster's secrets.
 func (c *Cluster) SharesSecrets() bool { return c.Exists() && !c.state.Derived }
 
-// IsNetworkRunning reports whether the forwarded ports are open.
+// IsNetworkRunning reports whether the network process is running, and so whether the forwarded ports are open.
 func (c *Cluster) IsNetworkRunning() bool { return isProcessRunning(c.path(networkDir, pidFile)) }
 
-// API is HOST:PORT at which this computer reaches an API server.
+// API returns the HOST:PORT at which the host reaches an API server.
 func (c *Cluster) API() string { return c.forwardedAddress(apiPortKey).String() }
 
-// Rendezvous is HOST:PORT at which this computer reaches the rendezvous of a control plane. It is empty for a node
-// that gen up has not seen.
+// Rendezvous returns the HOST:PORT at which the host reaches a control plane's rendezvous. It is empty for a node that
+// gen up has not seen.
 func (c *Cluster) Rendezvous(node string) string {
 	if at := c.forwardedAddress(rendezvousPortKeyPrefix + node); at.Port() != 0 {
 		return at.String()
@@ -304,7 +317,8 @@ func (c *Cluster) forwardedAddress(purpose string) netip.AddrPort {
 	return netip.AddrPortFrom(vmnet.Loopback, c.state.Ports[purpose])
 }
 
-// lock makes the folder, and waits until no other gen changes the cluster. unlock removes what serves no machine.
+// lock creates the cluster's directory and locks it, waiting for any other gen that is changing the cluster. unlock
+// also removes the state that no machine needs.
 func (c *Cluster) lock(ctx context.Context) (unlock func() error, err error) {
 	for said := false; ctx.Err() == nil; time.Sleep(pollInterval) {
 		if err := os.MkdirAll(c.Dir, 0o700); err != nil {
@@ -313,7 +327,7 @@ func (c *Cluster) lock(ctx context.Context) (unlock func() error, err error) {
 		dir, err := durable.Lock(c.Dir)
 		switch {
 		case err == nil:
-			nodes, _ := c.NodeNames() // the caller reads them again, and reports an error
+			nodes, _ := c.NodeNames() // the caller lists the nodes again, and reports any error
 			return func() error { return errors.Join(c.cleanUpUnusedState(len(nodes) > 0), dir.Close()) }, nil
 		case !errors.Is(err, durable.ErrLocked) && !errors.Is(err, fs.ErrNotExist):
 			return nil, err
@@ -325,7 +339,7 @@ func (c *Cluster) lock(ctx context.Context) (unlock func() error, err error) {
 	return nil, ctx.Err()
 }
 
-// Machines returns what the virtual machines were made as.
+// Machines reads the machine.json of every existing machine.
 func (c *Cluster) Machines() (all []Machine, err error) {
 	names, err := c.NodeNames()
 	if err != nil {
@@ -341,7 +355,8 @@ func (c *Cluster) Machines() (all []Machine, err error) {
 	return all, nil
 }
 
-// RecordApplied keeps Up from saying that the boot configs of these machines have changed.
+// RecordApplied records that gen apply has updated the machines for which agrees returns true. Up then no longer
+// reports their boot configs as changed.
 func (c *Cluster) RecordApplied(ctx context.Context, w *Request, agrees func(Machine) bool) (err error) {
 	unlock, err := c.lock(ctx)
 	if err != nil {

@@ -13,8 +13,9 @@ import (
 	"muster/profiles"
 )
 
-// storagePorts are the usual ports of storage servers. The spec does not show all that would write to them: a volume of
-// a restored pod, a manifest, a command, or the API server's flag etcd-servers.
+// storagePorts are the default ports of storage servers, which the gateway blocks. Editing the spec is not enough,
+// because a restored pod's volume, a manifest, a command, or the API server's etcd-servers flag may also write to real
+// storage.
 var storagePorts = []uint16{
 	111, 2049, // NFS
 	139, 445, // SMB
@@ -28,8 +29,8 @@ var storagePorts = []uint16{
 
 const backupCommandKey = "backup.command"
 
-// MatchExistingStorage leaves as much of the real cluster's storage in a spec as machines were made with. All control planes
-// share backup.command, so it stays only if each of them has it.
+// MatchExistingStorage removes from a spec the real cluster's storage that the existing machines were created without.
+// backup.command is shared by all control planes, so it is kept only if all of them have it.
 func MatchExistingStorage(cluster *spec.Cluster, existing []Machine, problems *problem.List) {
 	lacksCommand := func(m Machine) bool {
 		return m.Role == spec.ControlPlane && !slices.Contains(m.RealStorage, backupCommandKey)
@@ -49,7 +50,8 @@ func removeBackupCommand(cluster *spec.Cluster, problems *problem.List) {
 	}
 }
 
-// RemoveRealStorage takes out of a spec what would make virtual machines write to the real cluster's storage.
+// RemoveRealStorage removes the settings from a spec that would make virtual machines write to the real cluster's
+// storage.
 func RemoveRealStorage(cluster *spec.Cluster, problems *problem.List) {
 	removeBackupCommand(cluster, problems)
 	for _, scope := range allScopes(cluster) {
@@ -66,8 +68,8 @@ func RemoveRealStorage(cluster *spec.Cluster, problems *problem.List) {
 	removeRemoteMountUnits(cluster, problems)
 }
 
-// removeRemoteMountUnits takes out the units that mount a server, with their automounts and the entries that only enable or
-// change them.
+// removeRemoteMountUnits removes the systemd units that mount remote file systems. It also removes their automount
+// units, and the entries that only enable or modify these units.
 func removeRemoteMountUnits(cluster *spec.Cluster, problems *problem.List) {
 	gone := map[string]bool{}
 	for _, scope := range allScopes(cluster) {
@@ -93,7 +95,7 @@ func removeRemoteMountUnits(cluster *spec.Cluster, problems *problem.List) {
 
 var mountSettingPattern = regexp.MustCompile(`(?m)^[ \t]*(What|Type)[ \t]*=(.*)$`)
 
-// parseMountUnit returns the device and the type that a mount unit and its drop-ins name.
+// parseMountUnit returns the device and the file system type that a mount unit and its drop-ins specify.
 func parseMountUnit(u spec.Unit) (f spec.FileSystem) {
 	text := u.Contents.V
 	for _, dropIn := range u.DropIns.Items {
@@ -120,13 +122,13 @@ func allScopes(cluster *spec.Cluster) []*spec.Machine {
 	return all
 }
 
-// localFileSystemTypes are the kinds of file systems that have their data in the machine, whatever their device is called.
+// localFileSystemTypes are the file system types whose data is always on the machine, regardless of the device name.
 var localFileSystemTypes = []string{"tmpfs", "ramfs", "hugetlbfs", "bpf", "cgroup", "cgroup2", "debugfs", "tracefs", "configfs",
 	"securityfs",
 	"binfmt_misc", "proc", "sysfs", "devpts", "mqueue", "nfsd", "rpc_pipefs", "overlay"}
 
-// isRemoteFileSystem reports whether a file system may be on a server. There are too many kinds of those to list, so every kind
-// counts that is not known to be in the machine.
+// isRemoteFileSystem reports whether a file system may be on a server. Remote types are too many to list, so every
+// type counts as remote unless it is known to be local.
 func isRemoteFileSystem(f spec.FileSystem) bool {
 	switch device := f.Device.V; {
 	case f.DiskSelector.Known(), slices.Contains(localFileSystemTypes, f.FSType.V), localDevicePattern.MatchString(device):
@@ -134,14 +136,16 @@ func isRemoteFileSystem(f spec.FileSystem) bool {
 	case strings.HasPrefix(device, "//"), !strings.HasPrefix(device, "/"):
 		return true
 	}
-	// The device is a path: that of a bind mount or an image, or the configuration of a client such as GlusterFS.
+	// The device is a path: the source of a bind mount, an image file, or the config file of a client such as
+	// GlusterFS.
 	return !slices.Contains([]string{"none", "bind", "auto", "ext4", "xfs", "btrfs", "vfat", "squashfs", "erofs", "iso9660"}, f.FSType.V)
 }
 
-// redactedDevice returns the device of a remote file system without a login.
+// redactedDevice returns the device of a remote file system, with credentials hidden.
 func redactedDevice(f spec.FileSystem) string { return urltext.HideLogins(f.Device.V) }
 
-// recordRealStorage notes what a machine shares with the real ones because RemoveRealStorage was not called.
+// recordRealStorage records which storage the machine shares with the real cluster. There is none if RemoveRealStorage
+// was called.
 func (n *requestedNode) recordRealStorage(cluster *spec.Cluster, problems *problem.List) {
 	if command := cluster.Spec.Backup.Command; command.Set && n.Role == spec.ControlPlane {
 		problems.Noticef(command.At, "the virtual machines run backup.command, so their backups go where the real ones are")
@@ -155,8 +159,9 @@ func (n *requestedNode) recordRealStorage(cluster *spec.Cluster, problems *probl
 	}
 }
 
-// WarnAboutUserCode gives one notice for all that gen cannot see into. Every file counts, because too many programs run what
-// they find in a folder.
+// WarnAboutUserCode reports the user's commands, units, files, manifests and charts in one notice, because gen cannot
+// tell whether they access real servers. Every file counts, because many programs run whatever they find in a
+// directory.
 func WarnAboutUserCode(cluster *spec.Cluster, problems *problem.List) {
 	var keys []string
 	var first problem.At
@@ -171,7 +176,7 @@ func WarnAboutUserCode(cluster *spec.Cluster, problems *problem.List) {
 		units := slices.DeleteFunc(slices.Clone(scope.Units.Items), func(u spec.Unit) bool { return u.Name.V == clockUnitName })
 		note("units", len(units), scope.Units.At)
 		for _, f := range scope.Files.Items {
-			if f.Path.At != f.Mode.At { // the files that gen adds have one place for both
+			if f.Path.At != f.Mode.At { // skip the files that gen adds, whose fields all have the same position
 				note("files", 1, f.Path.At)
 			}
 		}
@@ -192,7 +197,7 @@ func WarnAboutUserCode(cluster *spec.Cluster, problems *problem.List) {
 	}
 }
 
-// warnAboutRealStorage names what a machine shares with the real ones since an earlier run.
+// warnAboutRealStorage warns that an existing machine still uses the real storage that an earlier run gave it.
 func (s *upOperation) warnAboutRealStorage(m *Machine) {
 	s.Print(fmt.Sprintf("warning: %s was created with -real-storage, and keeps using %s; after %s it is created without", m.Name,
 		strings.Join(m.RealStorage, ", "), s.Command("down", "-delete", m.Name)))

@@ -25,63 +25,64 @@ import (
 	"muster/profiles"
 )
 
-// Sizes of a machine unless the user names others, in MiB. kubeadm demands two processors and 1700 MB of a control
-// plane.
+// Default sizes of a machine. kubeadm requires two CPUs and 1700 MB of memory on a control plane.
 const (
 	defaultCPUs                  = 2
 	defaultControlPlaneMemoryMiB = 3072
 	defaultWorkerMemoryMiB       = 2048
-	minControlPlaneMemoryMiB     = 1900 // of which the kernel keeps a part
+	minControlPlaneMemoryMiB     = 1900 // more than kubeadm requires, because the kernel reserves some
 	defaultDiskMiB               = 20 << 10
 )
 
-// maxSocketPathLength is the length of a socket's path that macOS takes. Linux takes four bytes more.
+// maxSocketPathLength is the longest Unix socket path that macOS accepts. Linux accepts four more bytes.
 const maxSocketPathLength = 103
 
-// stagingDir is the folder in which a machine is made, and in which it is deleted.
+// stagingDir is the directory in which a machine is assembled or deleted, so that both operations are atomic.
 const stagingDir = ".new"
 
-// UpOptions says how machines are started.
+// UpOptions configure how Up creates and starts machines.
 type UpOptions struct {
 	Host Host
-	// SecretsFingerprint is the fingerprint of the spec's secrets, and Spec the spec's file.
+	// SecretsFingerprint identifies the spec's secrets. Spec is the path of the spec.
 	SecretsFingerprint, Spec string
-	// SharedSecrets is true if the boot configs were made with these secrets, and not with derived ones.
+	// SharedSecrets is true if the boot configs were rendered with the spec's secrets, instead of derived ones.
 	SharedSecrets bool
-	// RealStorage opens the ports of storage servers for good.
+	// RealStorage permanently unblocks the ports of storage servers.
 	RealStorage bool
-	// Proxy is what AddProxyToSpec has written into the boot configs of new machines.
+	// Proxy is the proxy that AddProxyToSpec has put into the boot configs of new machines.
 	Proxy Proxy
-	// RealAddresses are those of real machines, which the spec may lack.
+	// RealAddresses are the IP addresses of real machines, including ones that the spec does not list.
 	RealAddresses []netip.Addr
-	// Restoring is set while a restore is not finished. Only control planes are made and started then.
+	// Restoring is set during an unfinished restore. Up then creates and starts only control planes.
 	Restoring RestoreInfo
-	// WriteBootConfigs writes the boot configs into a folder. It is called when nothing is refused any more.
+	// WriteBootConfigs writes the boot configs into a directory. It is called after all checks have passed.
 	WriteBootConfigs func(dir string) error
-	// Machines keep Memory and CPUs for later starts. Disk is for new ones.
+	// Memory and CPUs are saved for later starts. Disk applies only to new machines.
 	Memory, CPUs, Disk Sizes
-	// Forwards replace those of the last start, unless they are nil.
+	// Forwards, unless nil, replaces the port forwards of the previous start.
 	Forwards []PortForward
-	// UserImage is the user's file for new machines, or empty. Image returns it, or else the profile's official image.
+	// UserImage is the path of the user's image for new machines, or empty. FetchImage returns that image, or else the
+	// profile's official image.
 	UserImage  string
 	FetchImage func(ctx context.Context, p *profiles.Profile, architecture, userFile string) (osimage.Image, error)
 }
 
-// upOperation is one run of Up.
+// upOperation holds the state of one call of Up.
 type upOperation struct {
 	*Cluster
 	UpOptions
 	request *Request
-	// machines are all that exist or are about to. fresh are to be made, and off are to be started, the fresh ones
-	// too.
+	// machines lists all existing and new machines. toCreate lists the new ones. toStart lists the machines to boot,
+	// including the new ones.
 	machines, toCreate, toStart []*Machine
-	// runningNames are the names of machines that run. They are stranded if they have lost their network.
+	// runningNames lists the running machines. disconnectedNames lists the running machines whose network process has
+	// exited.
 	runningNames, disconnectedNames []string
 	emulators                       map[string]qemuInstallation
 }
 
-// Up makes and starts what is missing of a cluster, and does not wait for it. It checks everything before it fetches,
-// makes or starts anything. emulated is true if machines have no accelerator.
+// Up creates the missing machines and starts the stopped ones, but does not wait for them to boot. It runs its checks
+// before it downloads, creates or starts anything. emulated is true if any machine lacks hardware acceleration.
 func (c *Cluster) Up(ctx context.Context, w *Request, start UpOptions) (emulated bool, err error) {
 	unlock, err := c.lock(ctx)
 	if err != nil {
@@ -113,7 +114,7 @@ func (s *upOperation) run(ctx context.Context) error {
 	if err := s.fetchImages(ctx); err != nil {
 		return err
 	}
-	if err := s.checkDiskSpace(); err != nil { // the images may have taken it
+	if err := s.checkDiskSpace(); err != nil { // the downloaded images may have used up the space
 		return err
 	}
 	if err := durable.WriteJSON(s.path(clusterFile), s.state); err != nil {
@@ -131,7 +132,7 @@ func (s *upOperation) run(ctx context.Context) error {
 	if err := s.applyNetworkConfig(config); err != nil {
 		return err
 	}
-	if s.Restoring != (RestoreInfo{}) { // a worker cannot join while the backup's Node has its name
+	if s.Restoring != (RestoreInfo{}) { // a worker cannot join while a Node from the backup has its name
 		isWorker := func(m *Machine) bool { return m.Role != spec.ControlPlane }
 		s.machines = slices.DeleteFunc(s.machines, isWorker)
 		s.toStart = slices.DeleteFunc(s.toStart, isWorker)
@@ -155,7 +156,7 @@ func (s *upOperation) run(ctx context.Context) error {
 	return nil
 }
 
-// createOrUpdateMachine makes a new machine, or keeps the sizes of one that exists.
+// createOrUpdateMachine creates a new machine, or saves the memory and CPU settings of an existing one.
 func (s *upOperation) createOrUpdateMachine(ctx context.Context, m *Machine) error {
 	if slices.Contains(s.toCreate, m) {
 		return s.createMachine(ctx, m)
@@ -163,7 +164,8 @@ func (s *upOperation) createOrUpdateMachine(ctx context.Context, m *Machine) err
 	return durable.WriteJSON(s.machinePath(m.Name, machineFile), m)
 }
 
-// preflight decides what is to be done, and changes nothing.
+// preflight checks the request, decides which machines to create and start, and returns the network config. It changes
+// nothing on disk.
 func (s *upOperation) preflight(ctx context.Context) (config vmnet.Config, err error) {
 	if err := cmp.Or(s.Load(s.SecretsFingerprint), s.Memory.checkNames(s.request), s.CPUs.checkNames(s.request),
 		s.Disk.checkNames(s.request)); err != nil {
@@ -206,7 +208,7 @@ func (s *upOperation) preflight(ctx context.Context) (config vmnet.Config, err e
 	return s.buildNetworkConfig(s.request, s.machines)
 }
 
-// checkStateDirConflicts refuses to replace the user's files, which the cluster's folder may have.
+// checkStateDirConflicts fails if Up would overwrite files that the user has put in the cluster's directory.
 func (s *upOperation) checkStateDirConflicts() error {
 	var needed []string
 	if _, written := s.readSavedState(); !written {
@@ -224,7 +226,8 @@ func (s *upOperation) checkStateDirConflicts() error {
 	return nil
 }
 
-// compareWithSpec sorts the machines that exist and the nodes of the spec.
+// compareWithSpec compares the existing machines with the spec's nodes, and determines which machines to create and
+// start.
 func (s *upOperation) compareWithSpec() error {
 	names, err := s.NodeNames()
 	if err != nil {
@@ -283,7 +286,7 @@ func (s *upOperation) compareWithSpec() error {
 	return nil
 }
 
-// checkHost refuses what this computer cannot run.
+// checkHost fails if the host cannot run the machines.
 func (s *upOperation) checkHost(ctx context.Context) (err error) {
 	needed := 0
 	for _, n := range s.request.nodes {
@@ -303,7 +306,7 @@ func (s *upOperation) checkHost(ctx context.Context) (err error) {
 	}
 	s.reduceEmulatedCPUs()
 	for _, m := range s.toStart {
-		if !slices.Contains(s.disconnectedNames, m.Name) { // which gives its memory back first
+		if !slices.Contains(s.disconnectedNames, m.Name) { // a machine that restarts frees its memory first
 			needed += m.Memory
 		}
 		tooSmall := (m.Role == spec.ControlPlane && m.Memory < minControlPlaneMemoryMiB) || (m.needsTwoCPUs() && m.CPUs < 2)
@@ -319,7 +322,8 @@ func (s *upOperation) checkHost(ctx context.Context) (err error) {
 	return s.checkDiskSpace()
 }
 
-// fetchImages gives each new machine its image. Without UserImage that is the image of another machine of its kind.
+// fetchImages assigns an OS image to each new machine. Unless UserImage is set, it reuses the image of another machine
+// with the same profile and architecture.
 func (s *upOperation) fetchImages(ctx context.Context) (err error) {
 	alike := func(a, b *Machine) bool { return a.Profile == b.Profile && a.Architecture == b.Architecture }
 	from := s.machines
@@ -340,7 +344,7 @@ func (s *upOperation) fetchImages(ctx context.Context) (err error) {
 			}
 			m.Image = other.Image
 			if !slices.Contains(s.toCreate, other) {
-				m.Image.Path, _ = filepath.EvalSymlinks(s.machinePath(other.Name, imageFile)) // empty if it is gone
+				m.Image.Path, _ = filepath.EvalSymlinks(s.machinePath(other.Name, imageFile)) // empty if the image no longer exists
 			}
 		}
 		if m.Image.Path == "" {
@@ -356,21 +360,21 @@ func (s *upOperation) fetchImages(ctx context.Context) (err error) {
 	return nil
 }
 
-// maxFwCfgSize is the size up to which an Ignition config is in fw_cfg itself. The time to read that grows with the
-// square of the size, so a larger one comes from the gateway.
+// maxFwCfgSize is the largest Ignition config that is passed directly through QEMU's fw_cfg. The time to read it grows
+// quadratically with its size, so the gateway serves larger configs over HTTP.
 const maxFwCfgSize = 64 << 10
 
-// createMachine makes a machine, which appears whole or not at all.
+// createMachine creates a machine's directory, disks and boot config atomically.
 func (s *upOperation) createMachine(ctx context.Context, m *Machine) error {
 	id := make([]byte, 16)
-	_, _ = rand.Read(id) // it never fails
+	_, _ = rand.Read(id) // rand.Read never fails
 	m.UUID = fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
 	in := func(name string) string { return s.machinePath(stagingDir, name) }
 	image, err := filepath.Abs(m.Image.Path)
 	if err := errors.Join(err, os.RemoveAll(in("")), durable.WriteJSON(in(machineFile), m)); err != nil {
 		return err
 	}
-	if hardLink(image, in(imageFile)) != nil { // with a hard link the disk outlives the cache
+	if hardLink(image, in(imageFile)) != nil { // prefer a hard link, which keeps the image if the cache is deleted
 		s.registerImageSymlink(m.Name, image)
 		err = os.Symlink(image, in(imageFile))
 	}
@@ -408,10 +412,10 @@ func (s *upOperation) createMachine(ctx context.Context, m *Machine) error {
 	return durable.Rename(in(""), s.machinePath(m.Name, ""))
 }
 
-// hardLink is replaced by tests, which have one file system.
+// hardLink is a variable so that tests, which have only one file system, can make it fail.
 var hardLink = os.Link
 
-// registerImageSymlink tells the cache that a machine has a symbolic link to an image.
+// registerImageSymlink records in the download cache that a machine has a symlink to an image.
 func (s *upOperation) registerImageSymlink(node, image string) {
 	if err := download.RegisterSymlink(image, s.machinePath(node, imageFile)); err != nil {
 		s.Print(fmt.Sprintf("warning: the cache cannot note that %s needs its image (%v): run gen prune only with this %s", node, err,
@@ -419,7 +423,7 @@ func (s *upOperation) registerImageSymlink(node, image string) {
 	}
 }
 
-// bootMachine starts QEMU, and returns when the machine is on.
+// bootMachine starts QEMU, and returns once the machine is powered on.
 func (s *upOperation) bootMachine(m *Machine) error {
 	dir, log := s.machinePath(m.Name, ""), s.machinePath(m.Name, consoleLog)
 	if _, err := os.Stat(s.machinePath(m.Name, imageFile)); err != nil {
@@ -427,9 +431,9 @@ func (s *upOperation) bootMachine(m *Machine) error {
 			s.Command("down", "-delete", m.Name))
 	}
 	if image, err := os.Readlink(s.machinePath(m.Name, imageFile)); err == nil && !slices.Contains(s.toCreate, m) {
-		s.registerImageSymlink(m.Name, image) // an earlier release may have made it, or it may have moved
+		s.registerImageSymlink(m.Name, image) // the machine may be from an earlier release, or may have been moved
 	}
-	_ = os.Rename(log, log+".1") // a new machine has none
+	_ = os.Rename(log, log+".1") // a new machine has no log yet
 	if err := errors.Join(stopAndCleanUp(dir, qmpSocket, consoleSocket), os.WriteFile(log, nil, 0o600)); err != nil {
 		return err
 	}
