@@ -14,9 +14,10 @@ import (
 // Check reports mistakes in the profile that would break every machine. The rules' comments are published in
 // docs/profile.md.
 func (p *Profile) Check(problems *problem.List) {
-	for _, rule := range []func(*Profile, *problem.List){ruleVersionRange, ruleButane, ruleAbsolutePaths, rulePackageVersion,
-		rulePlaceholder, ruleBinarySource,
-		ruleReadOnlyPaths} {
+	for _, rule := range []func(*Profile, *problem.List){ruleKubernetesVersionRangeValid, ruleIgnitionNeedsButaneVariant, ruleAbsolutePaths,
+		rulePackageVersionSyntaxValid,
+		ruleNoUnknownPlaceholders, ruleBinariesNeedURLAndDigest,
+		ruleNoWritesToReadOnlyPaths} {
 		rule(p, problems)
 	}
 }
@@ -24,9 +25,10 @@ func (p *Profile) Check(problems *problem.List) {
 // CheckAll is like Check, but also reports mistakes that affect only some specs. It is meant for authors of profiles.
 func (p *Profile) CheckAll(problems *problem.List) {
 	p.Check(problems)
-	for _, rule := range []func(*Profile, *problem.List){ruleDefaultVersion, ruleContainerdConfigVersion, ruleInstallsKubernetes,
-		ruleCRIDockerd,
-		ruleIPForwarding, ruleArchitecture, ruleTimeService, rulePackageHold} {
+	for _, rule := range []func(*Profile, *problem.List){ruleDefaultVersionSupported, ruleContainerdConfigVersionSupported,
+		ruleProfileInstallsKubernetes,
+		ruleDockerNeedsCRIDockerd,
+		ruleIPForwardingEnabled, ruleArchitectureNamesValid, ruleTimeServiceNeedsKindAndConfig, ruleHoldAndExcludeMatchPackageManager} {
 		rule(p, problems)
 	}
 }
@@ -35,7 +37,7 @@ func (p *Profile) CheckAll(problems *problem.List) {
 var minorVersionPattern = regexp.MustCompile(`^v?(1\.[0-9]+)(\.[0-9x]+)?$`)
 
 // Rule: min and max of kubernetes are minor versions, and min is not the newer one.
-func ruleVersionRange(p *Profile, problems *problem.List) {
+func ruleKubernetesVersionRangeValid(p *Profile, problems *problem.List) {
 	oldest, newest := p.Kubernetes.Min, p.Kubernetes.Max
 	readable := true
 	for _, v := range []text{oldest, newest} {
@@ -55,7 +57,7 @@ func ruleVersionRange(p *Profile, problems *problem.List) {
 }
 
 // Rule: a profile with format: ignition says what Butane makes its documents for.
-func ruleButane(p *Profile, problems *problem.List) {
+func ruleIgnitionNeedsButaneVariant(p *Profile, problems *problem.List) {
 	if p.Format.V == "ignition" && !p.Butane.Known() && !p.Extends.Known() { // a merged profile has no extends key
 		problems.Errorf(problem.At{Path: "butane", Line: p.Line, Column: p.Column},
 			"use, for example, butane: {variant: flatcar, version: 1.1.0}", "is missing")
@@ -92,7 +94,7 @@ func ruleAbsolutePaths(p *Profile, problems *problem.List) {
 }
 
 // Rule: no folder or file that muster writes is in one of paths.readOnly (a warning).
-func ruleReadOnlyPaths(p *Profile, problems *problem.List) {
+func ruleNoWritesToReadOnlyPaths(p *Profile, problems *problem.List) {
 	written := []text{p.Paths.Scripts, p.Paths.Bin, p.Paths.KubeletEnvironment, p.Paths.IPVSModules, p.Paths.CNIBin, p.Time.Config}
 	for _, b := range p.allBinaries() {
 		written = append(written, b.Path)
@@ -121,7 +123,7 @@ func (p *Profile) allBinaries() []Binary {
 }
 
 // Rule: the version of a package is written as its package manager reads it: kubeadm={version}-* for apt, kubeadm-{version}-* for yum.
-func rulePackageVersion(p *Profile, problems *problem.List) {
+func rulePackageVersionSyntaxValid(p *Profile, problems *problem.List) {
 	written, right := "-{version}-*", "={version}-*"
 	if p.Packages.Manager.V == "yum" {
 		written, right = "=", "-"
@@ -137,7 +139,7 @@ func rulePackageVersion(p *Profile, problems *problem.List) {
 var placeholderPattern = regexp.MustCompile(`\{[^{}]*\}`)
 
 // Rule: in packages and addresses only {version} and {minor} stand for something.
-func rulePlaceholder(p *Profile, problems *problem.List) {
+func ruleNoUnknownPlaceholders(p *Profile, problems *problem.List) {
 	all := slices.Concat(p.Packages.Base.Items, p.Packages.Runtime.Items, p.Packages.Kubernetes.Items)
 	for _, r := range p.Packages.Repositories.Items {
 		all = append(all, r.BaseURL)
@@ -167,7 +169,7 @@ var (
 )
 
 // Rule: a program that is fetched has an http or https address, and the SHA-256 of the file there, unless muster knows it.
-func ruleBinarySource(p *Profile, problems *problem.List) {
+func ruleBinariesNeedURLAndDigest(p *Profile, problems *problem.List) {
 	for _, b := range p.allBinaries() {
 		for _, source := range b.Sources.Entries {
 			if url := source.Value.URL; url.Set && !httpURLPattern.MatchString(url.V) {
@@ -190,7 +192,7 @@ func ruleBinarySource(p *Profile, problems *problem.List) {
 }
 
 // Rule: kubernetes.default is a version that the profile fits.
-func ruleDefaultVersion(p *Profile, problems *problem.List) {
+func ruleDefaultVersionSupported(p *Profile, problems *problem.List) {
 	versions := p.Kubernetes
 	version, err := kube.Parse(versions.Default.V)
 	for _, e := range p.Binaries.Entries {
@@ -215,7 +217,7 @@ func ruleDefaultVersion(p *Profile, problems *problem.List) {
 }
 
 // Rule: containerd.configVersion is 2 or 3.
-func ruleContainerdConfigVersion(p *Profile, problems *problem.List) {
+func ruleContainerdConfigVersionSupported(p *Profile, problems *problem.List) {
 	if v := p.Containerd.ConfigVersion; v.Set && v.V != 2 && v.V != 3 {
 		problems.Errorf(v.At, "use 2 for containerd 1.x and 2.0, or 3 for 2.1 and later",
 			"Muster does not support version %d of containerd's configuration", v.V)
@@ -223,7 +225,7 @@ func ruleContainerdConfigVersion(p *Profile, problems *problem.List) {
 }
 
 // Rule: a profile installs Kubernetes. Otherwise it fits only images that have it (a warning).
-func ruleInstallsKubernetes(p *Profile, problems *problem.List) {
+func ruleProfileInstallsKubernetes(p *Profile, problems *problem.List) {
 	names, binaries := p.Packages.Kubernetes, p.Binaries
 	unread := (names.Known() && !names.Set) || (binaries.Known() && !binaries.Set)
 	if p.Extends.Known() || unread || p.InstallsKubernetes() {
@@ -238,7 +240,7 @@ func ruleInstallsKubernetes(p *Profile, problems *problem.List) {
 }
 
 // Rule: a profile with Docker brings cri-dockerd, unless all its versions of Kubernetes are older than 1.24 (a warning).
-func ruleCRIDockerd(p *Profile, problems *problem.List) {
+func ruleDockerNeedsCRIDockerd(p *Profile, problems *problem.List) {
 	newest := kube.Version{Major: 1, Minor: kube.MinorOf(p.Kubernetes.Max.V)}
 	if p.Runtime.Name.V != "docker" || newest.HasDockershim() || p.Extends.Known() ||
 		slices.ContainsFunc(p.Brings(), func(name string) bool { return strings.Contains(name, "cri-docker") }) {
@@ -249,7 +251,7 @@ func ruleCRIDockerd(p *Profile, problems *problem.List) {
 }
 
 // Rule: sysctl has net.ipv4.ip_forward: "1", without which kubeadm refuses a machine.
-func ruleIPForwarding(p *Profile, problems *problem.List) {
+func ruleIPForwardingEnabled(p *Profile, problems *problem.List) {
 	const key = "net.ipv4.ip_forward"
 	if value, there := p.Sysctl.Get(key); p.Sysctl.Set && ((!there && !p.Extends.Known()) || value.V == "0") {
 		at := value.At
@@ -265,7 +267,7 @@ var architectureAliases = map[string]string{"amd64": "", "arm64": "", "x86_64": 
 	"armv8": "arm64"}
 
 // Rule: architectures are called amd64 and arm64.
-func ruleArchitecture(p *Profile, problems *problem.List) {
+func ruleArchitectureNamesValid(p *Profile, problems *problem.List) {
 	check := func(at problem.At, name string) {
 		switch canonical, known := architectureAliases[name]; {
 		case !known:
@@ -287,7 +289,7 @@ func ruleArchitecture(p *Profile, problems *problem.List) {
 }
 
 // Rule: kind and config of a time service come together.
-func ruleTimeService(p *Profile, problems *problem.List) {
+func ruleTimeServiceNeedsKindAndConfig(p *Profile, problems *problem.List) {
 	services := []TimeService{p.Time.TimeService}
 	for _, other := range p.Time.Others.Entries {
 		services = append(services, other.Value)
@@ -307,7 +309,7 @@ func ruleTimeService(p *Profile, problems *problem.List) {
 }
 
 // Rule: hold is for apt, and exclude of a repository for yum.
-func rulePackageHold(p *Profile, problems *problem.List) {
+func ruleHoldAndExcludeMatchPackageManager(p *Profile, problems *problem.List) {
 	switch hold := p.Packages.Hold; p.Packages.Manager.V {
 	case "yum":
 		if len(hold.Items) > 0 {

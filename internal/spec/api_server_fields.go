@@ -162,7 +162,7 @@ func addArgIfUnset(args *Map[Value[string]], at At, name, value string) bool {
 // addAPIServerFile adds a file to all control planes, and sets an API server flag to the file's path.
 func (c *Cluster) addAPIServerFile(at At, flag, place string, file File) {
 	if !c.Spec.Kubernetes.addAPIServerFlag(at, flag, place) {
-		return // ruleAPIServerFields reports the conflict
+		return // ruleAPIServerFieldsTakeEffect reports the conflict
 	}
 	file.At = at
 	file.Path = newStringValue(at, place)
@@ -173,7 +173,7 @@ func (c *Cluster) addAPIServerFile(at At, flag, place string, file File) {
 
 // Rule: encryptSecrets, audit and podSecurity take effect: extraArgs does not name another file for the same purpose,
 // and Kubernetes has Pod Security.
-func ruleAPIServerFields(v *validator) {
+func ruleAPIServerFieldsTakeEffect(v *validator) {
 	k := &v.Spec.Kubernetes
 	for _, f := range []struct {
 		At

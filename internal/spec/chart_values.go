@@ -17,7 +17,7 @@ const WithheldPlaceholder = urltext.Placeholder
 // before Default, because some defaults depend on the CNI plugin's values.
 func (c *Cluster) MergeValuesFiles(readFile func(string) ([]byte, error), problems *problem.List) {
 	read := func(name Value[string]) map[string]any {
-		if what, _ := validateLocalFilePath(name.V); what != "" { // ruleForm reports the invalid path
+		if what, _ := validateLocalFilePath(name.V); what != "" { // ruleStringMatchesPattern reports the invalid path
 			return nil
 		}
 		data, err := readFile(name.V)
@@ -48,7 +48,7 @@ func (c *Cluster) MergeValuesFiles(readFile func(string) ([]byte, error), proble
 
 func mergeValuesWithFiles(inline Free, files List[Value[string]], read func(Value[string]) map[string]any) Free {
 	own, isMapping := inline.V.(map[string]any)
-	if len(files.Items) == 0 || (inline.Set && !isMapping) { // ruleMapping reports values that are not a mapping.
+	if len(files.Items) == 0 || (inline.Set && !isMapping) { // ruleFreeFormBlockIsMapping reports values that are not a mapping.
 		return inline
 	}
 	var layers []Free

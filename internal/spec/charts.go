@@ -155,7 +155,7 @@ func (c CNI) Releases() []HelmRelease {
 // default. A chart that the user provides replaces all upstream charts.
 func (n NetworkChart) releases(at At, chosen Value[string], plugin cniPlugin) []HelmRelease {
 	version := chosen.V
-	if !plugin.supportsVersion(version) { // The version is unset, or ruleNetworkChart rejects it.
+	if !plugin.supportsVersion(version) { // The version is unset, or ruleCNIChartPinned rejects it.
 		version = plugin.knownVersions[0]
 	}
 	charts := plugin.charts(version)

@@ -8,13 +8,14 @@ import (
 	"muster/internal/base/problem"
 )
 
-var addonClusterRules = []func(*validator){ruleChartName, ruleChartVersion, ruleNamedChart, ruleNetworkChart, ruleCalicoCRDs, ruleProxyNone}
+var addonClusterRules = []func(*validator){ruleChartNamesValid, ruleChartVersionMatchesSource, ruleRemoteChartsPinned, ruleCNIChartPinned,
+	ruleCalicoNeedsCRDChart, ruleDisabledKubeProxyNeedsReplacement}
 
 // maxReleaseNameLength is Helm's limit for the length of a release name.
 const maxReleaseNameLength = 53
 
 // Rule: A chart's name is unique in its namespace, and has at most 53 characters.
-func ruleChartName(v *validator) {
+func ruleChartNamesValid(v *validator) {
 	first := map[[2]string]bool{}
 	for _, network := range v.Spec.CNI.Releases() {
 		first[[2]string{network.Namespace, network.Name}] = true
@@ -34,7 +35,7 @@ func ruleChartName(v *validator) {
 }
 
 // Rule: Only a chart from oci:// or repo has a version, and a tag does not contradict it. That of a CNI plugin has a tag.
-func ruleChartVersion(v *validator) {
+func ruleChartVersionMatchesSource(v *validator) {
 	for _, c := range v.Spec.Charts.Items {
 		tagged := NewChartRef(c.Chart.V, "", "")
 		switch {
@@ -56,7 +57,7 @@ func ruleChartVersion(v *validator) {
 }
 
 // Rule: A chart from oci:// or repo has a version, and kubernetes.digests has the digest of that version.
-func ruleNamedChart(v *validator) {
+func ruleRemoteChartsPinned(v *validator) {
 	for _, r := range v.Spec.AllReleases() {
 		if !r.Named.Known() || v.failed[r.Chart.Path] || v.failed[r.VersionAt.Path] {
 			continue
@@ -73,7 +74,7 @@ func ruleNamedChart(v *validator) {
 }
 
 // Rule: The version of a CNI plugin is a release, and Muster or kubernetes.digests has the digests of its charts.
-func ruleNetworkChart(v *validator) {
+func ruleCNIChartPinned(v *validator) {
 	check := func(version Value[string], plugin cniPlugin) {
 		known := strings.Join(plugin.knownVersions, " or ")
 		switch missing := v.Spec.unpinnedCNIChartURLs(); {
@@ -94,7 +95,7 @@ var chartVersionSuffixPattern = regexp.MustCompile(`[-:]v?(\d+)\.(\d+)\.\d+([^/]
 
 // Rule: If chart is Calico 3.32 or later, crds has the chart with Calico's resources. Only the chart's file name tells its
 // release (a warning).
-func ruleCalicoCRDs(v *validator) {
+func ruleCalicoNeedsCRDChart(v *validator) {
 	calico := v.Spec.CNI.Calico
 	version := chartVersionSuffixPattern.FindStringSubmatch(calico.Chart.V)
 	if version != nil && version[1] >= "3" && !calico.Before(32) && !calico.CRDs.Known() {
@@ -104,7 +105,7 @@ func ruleCalicoCRDs(v *validator) {
 }
 
 // Rule: Without kube-proxy the pod network has to do its work. flannel does not (a warning).
-func ruleProxyNone(v *validator) {
+func ruleDisabledKubeProxyNeedsReplacement(v *validator) {
 	mode := v.Spec.Kubernetes.Proxy.Mode
 	if mode.V == "none" && v.Spec.CNI.UsesFlannel() {
 		v.warnf(mode.At, problem.MarkNewClusterOnly("choose cilium or calico under cni, or remove the mode"),

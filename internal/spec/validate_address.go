@@ -10,7 +10,8 @@ import (
 )
 
 var (
-	addressTargetRules  = []func(*validator, Target){ruleNetworkWhole, ruleDefaultRouteTwice, ruleAdvertiseOnControlPlane, ruleIPv6Gateway}
+	addressTargetRules = []func(*validator, Target){ruleNetworkWhole, ruleDefaultRouteTwice, ruleAdvertiseOnControlPlane,
+		ruleIPv6GatewayReachable}
 	addressClusterRules = []func(*validator){ruleAddressInNetwork, ruleAddressOfHost, ruleSameNetwork, ruleRouteReachable}
 )
 

@@ -3,7 +3,7 @@ package spec
 import "muster/internal/decode"
 
 // Rule: The control planes renew their certificates (a notice).
-func ruleCertificatesExpire(v *validator) {
+func ruleCertificateRenewalEnabled(v *validator) {
 	k := v.Spec.Kubernetes
 	if v.facts.Now.IsZero() || k.RenewCertificates.V || k.DryRun.V || v.problems.Failed() {
 		return

@@ -21,7 +21,7 @@ func isSubnetOf(network, outer netip.Prefix) bool {
 // Rule: The cluster pools and the native routing CIDRs in Cilium's values match podSubnet. It is an error if pods get
 // the addresses of nodes. It is a warning if they get those of Services, or if the firewall or native routing relies on
 // podSubnet. Otherwise it is a notice.
-func ruleCiliumPools(v *validator) {
+func ruleCiliumPoolsMatchPodSubnet(v *validator) {
 	subnets := v.Spec.Kubernetes.Networking.PodSubnet.V
 	v.checkCiliumPools("IPv4", subnets.Parsed, 24)
 	v.checkCiliumPools("IPv6", subnets.IPv6, 120)

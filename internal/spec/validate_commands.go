@@ -7,10 +7,10 @@ import (
 	"muster/internal/decode"
 )
 
-var commandScopeRules = []func(*validator, Scope){ruleCommandKubeadm}
+var commandScopeRules = []func(*validator, Scope){ruleNoKubeadmInCommands}
 
 // Rule: No command runs kubeadm init, join or reset, because muster does (a warning).
-func ruleCommandKubeadm(v *validator, s Scope) {
+func ruleNoKubeadmInCommands(v *validator, s Scope) {
 	for _, command := range s.Commands.All() {
 		for _, words := range shell.FindCalls(command.V, "kubeadm") {
 			if len(words) > 0 && slices.Contains([]string{"init", "join", "reset"}, words[0]) && !slices.Contains(words, "phase") {

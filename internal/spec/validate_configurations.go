@@ -14,7 +14,7 @@ import (
 )
 
 // The rules in this file check the contents of the config files of control plane components.
-var configurationClusterRules = []func(*validator){ruleConfigurationContents}
+var configurationClusterRules = []func(*validator){ruleComponentConfigFilesValid}
 
 // requiredConfigKeys lists the config keys that a component needs in order to start, each as an example "key: value".
 // The map's keys are path suffixes of the enclosing mapping. Source: the Validate functions of k8s.io/apiserver and
@@ -70,7 +70,7 @@ var configKindsByAdmissionPlugin = map[string][]string{
 // Rule: A configuration file that a flag of a control plane program names has the keys and values that the program needs,
 // such as encryption keys of the right length. The same holds for the configurations of admission plugins. Otherwise the
 // program does not start. Other keys are refused or ignored (a warning).
-func ruleConfigurationContents(v *validator) {
+func ruleComponentConfigFilesValid(v *validator) {
 	checked := map[At]bool{} // many machines may share a file
 	v.forEachConfigFile(func(c component, flag string, file File, t Target) {
 		if checked[file.Path.At] || !v.versionKnown {

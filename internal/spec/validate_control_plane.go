@@ -11,8 +11,8 @@ import (
 )
 
 var (
-	controlPlaneTargetRules  = []func(*validator, Target){ruleEndpointItself, ruleStaticPodAdmin, rulePodRoom}
-	controlPlaneClusterRules = []func(*validator){ruleEndpointFound, ruleSomePods, ruleWaitEnds}
+	controlPlaneTargetRules  = []func(*validator, Target){ruleHAEndpointNotLoopback, ruleNoAdminConfInStaticPods, ruleMaxPodsFitsPodCIDR}
+	controlPlaneClusterRules = []func(*validator){ruleEndpointResolvable, ruleClusterHasSchedulableNode, ruleAddonsNeedCNI}
 )
 
 // isEndpointHostsEntry reports whether an entry of system.hosts names the control plane endpoint, in a cluster with
@@ -32,7 +32,7 @@ func (v *validator) unreachableEndpointAdvice() string {
 
 // Rule: With several control planes, none takes itself for the endpoint. It would look for the cluster on itself, and
 // never join.
-func ruleEndpointItself(v *validator, t Target) {
+func ruleHAEndpointNotLoopback(v *validator, t Target) {
 	endpoint := v.Spec.Kubernetes.ControlPlaneEndpoint
 	if !t.IsControlPlane() || len(v.ControlPlanes()) < 2 {
 		return
@@ -54,7 +54,7 @@ func ruleEndpointItself(v *validator, t Target) {
 
 // Rule: Machines find the endpoint's name in their hosts or through DNS. A DNS server has no names of the cluster's
 // own domain, and hardly any without a domain (a warning).
-func ruleEndpointFound(v *validator) {
+func ruleEndpointResolvable(v *validator) {
 	endpoint := v.Spec.Kubernetes.ControlPlaneEndpoint
 	host, _, _ := splitEndpoint(endpoint.V)
 	if !endpoint.Known() || !endpoint.Set || v.ownEndpoint() || ipv4Like(host) || isLocalhostName(host) ||
@@ -78,7 +78,7 @@ func ruleEndpointFound(v *validator) {
 
 // Rule: From Kubernetes 1.29 on no static pod uses admin.conf, as kube-vip does. That file has no rights until
 // kubeadm init has finished (a warning).
-func ruleStaticPodAdmin(v *validator, t Target) {
+func ruleNoAdminConfInStaticPods(v *validator, t Target) {
 	if !t.IsControlPlane() || !v.versionKnown || !v.version.AdminWaits() {
 		return
 	}
@@ -103,7 +103,7 @@ func (v *validator) fileContents(file File) string {
 	if !file.Source.Set || strings.Contains(file.Source.V, "://") || v.facts.ReadFile == nil {
 		return file.Contents.V
 	}
-	data, _ := v.facts.ReadFile(file.Source.V) // ruleSourceRead reports unreadable files
+	data, _ := v.facts.ReadFile(file.Source.V) // ruleLocalSourcesValid reports unreadable files
 	return string(data)
 }
 
@@ -116,7 +116,7 @@ func (t Target) canScheduleWorkloads() bool {
 }
 
 // Rule: Some machine runs ordinary pods (a notice, or a warning if nginx is to check the cluster).
-func ruleSomePods(v *validator) {
+func ruleClusterHasSchedulableNode(v *validator) {
 	if len(v.targets) == 0 || slices.ContainsFunc(v.targets, Target.canScheduleWorkloads) || len(v.ControlPlanes()) == 0 {
 		return
 	}
@@ -132,7 +132,7 @@ func ruleSomePods(v *validator) {
 }
 
 // Rule: Add-ons and the check with nginx do not wait for ever. They need a ready node, so a pod network under cni (a warning).
-func ruleWaitEnds(v *validator) {
+func ruleAddonsNeedCNI(v *validator) {
 	addons := len(v.Spec.Manifests.Items) + len(v.Spec.Charts.Items)
 	mayInstall := func(t Target) bool { // commands run after the add-ons
 		return (addons == 0 && len(t.Commands.After.Items) > 0) ||
@@ -151,7 +151,7 @@ const defaultMaxPods = 110
 
 // Rule: With flannel and Cilium a node has an address for each pod that it may run. Three addresses of its part of podSubnet are
 // not for pods (a warning).
-func rulePodRoom(v *validator, t Target) {
+func ruleMaxPodsFitsPodCIDR(v *validator, t Target) {
 	flag, length := v.nodeMask()
 	setting := v.KubeletSetting(t, "maxPods")
 	pods, told := setting.V.(int64)

@@ -11,8 +11,9 @@ import (
 )
 
 // The rules in this file check the files that control plane components read at startup.
-var controlPlaneFileRules = []func(*validator){ruleAPIServerFields, ruleComponentFileThere, ruleComponentFilePath, ruleFileInConfig,
-	ruleSchedulerConfig}
+var controlPlaneFileRules = []func(*validator){ruleAPIServerFieldsTakeEffect, ruleComponentFilesExist, ruleComponentFilePathsAbsolute,
+	ruleFilesReferencedByConfigExist,
+	ruleSchedulerConfigHasKubeconfig}
 
 // isInputFileFlag reports whether a flag names a file that a control plane component reads at startup.
 func isInputFileFlag(flag string) bool {
@@ -47,7 +48,7 @@ func (v *validator) forEachComponentConfigFile(c component, f func(flag string, 
 
 // Rule: A flag of a control plane program names a file by its whole path. The program runs in a container and does not
 // find other paths.
-func ruleComponentFilePath(v *validator) {
+func ruleComponentFilePathsAbsolute(v *validator) {
 	for _, c := range v.components() {
 		for _, arg := range c.args.Entries {
 			if file := arg.Value; c.block != "" && isInputFileFlag(arg.Key) && !path.IsAbs(file.V) && path.Ext(file.V) != "" {
@@ -60,7 +61,7 @@ func ruleComponentFilePath(v *validator) {
 
 // Rule: Every control plane has the files that its programs read when they start. Without such a file the program
 // does not start (a warning).
-func ruleComponentFileThere(v *validator) {
+func ruleComponentFilesExist(v *validator) {
 	for _, c := range v.components() {
 		for _, arg := range c.args.Entries {
 			if c.block == "" || !isInputFileFlag(arg.Key) || v.patchesPods() {
@@ -159,7 +160,7 @@ func (v *validator) findReferencedPaths(config File, at string) (files, sockets 
 
 // Rule: A file that the configuration of a control plane program names is there too. Admission plugins and webhooks have such
 // files (a warning).
-func ruleFileInConfig(v *validator) {
+func ruleFilesReferencedByConfigExist(v *validator) {
 	v.forEachConfigFile(func(c component, flag string, config File, t Target) {
 		place, _ := c.args.Get(flag)
 		files, _ := v.findReferencedPaths(config, place.V)
@@ -171,7 +172,7 @@ func ruleFileInConfig(v *validator) {
 
 // Rule: The scheduler's configuration names the scheduler's kubeconfig, because the scheduler ignores that flag if it
 // has a configuration (a warning).
-func ruleSchedulerConfig(v *validator) { // Source: ApplyTo in cmd/kube-scheduler/app/options
+func ruleSchedulerConfigHasKubeconfig(v *validator) { // Source: ApplyTo in cmd/kube-scheduler/app/options
 	v.forEachConfigFile(func(c component, flag string, file File, _ Target) {
 		place, _ := c.args.Get(flag)
 		text := v.fileContents(file)

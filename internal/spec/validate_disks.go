@@ -6,13 +6,14 @@ import (
 )
 
 var (
-	diskScopeRules  = []func(*validator, Scope){ruleSelectedMount}
-	diskTargetRules = []func(*validator, Target){ruleDiskSelector, ruleVolumes, ruleSystemDisk, ruleRootSize, ruleSelectorOnEC2,
-		ruleXFSPrograms}
+	diskScopeRules  = []func(*validator, Scope){ruleDiskSelectorNeedsLabelAndFormat}
+	diskTargetRules = []func(*validator, Target){ruleDiskSelectorsValid, ruleDiskSelectorNeedsUniqueLabelAndGPT,
+		ruleOSDiskFieldsNeedGenServe, ruleRootSizeAndDataPartitionValid, ruleEC2DiskSelectorNeedsModel,
+		ruleXFSNeedsXfsprogs}
 )
 
 // Rule: A diskSelector has a key, and its minSize is not above its maxSize.
-func ruleDiskSelector(v *validator, t Target) {
+func ruleDiskSelectorsValid(v *validator, t Target) {
 	v.checkDiskSelector(t.DiskSelector)
 	for _, f := range t.System.Mounts.Items {
 		v.checkDiskSelector(f.DiskSelector)
@@ -33,9 +34,9 @@ func (v *validator) checkDiskSelector(s DiskSelector) {
 
 // Rule: An entry of mounts with a diskSelector has a label and format: true. Other entries have no label and no
 // acceptRandomData.
-func ruleSelectedMount(v *validator, s Scope) {
+func ruleDiskSelectorNeedsLabelAndFormat(v *validator, s Scope) {
 	for _, f := range s.System.Mounts.Items {
-		if f.Device.Known() == f.DiskSelector.Known() { // ruleChoice reports if both or neither are set
+		if f.Device.Known() == f.DiskSelector.Known() { // ruleMutuallyExclusiveKeys reports if both or neither are set
 			continue
 		}
 		if f.Device.Known() && f.Label.Known() {
@@ -57,7 +58,7 @@ func ruleSelectedMount(v *validator, s Scope) {
 }
 
 // Rule: The mounts of a machine have different labels, and its system can make the partitions of selectors.
-func ruleVolumes(v *validator, t Target) {
+func ruleDiskSelectorNeedsUniqueLabelAndGPT(v *validator, t Target) {
 	paths := map[string]string{}
 	for _, f := range t.System.Mounts.Items {
 		if !f.DiskSelector.Known() || !f.Label.Set {
@@ -75,7 +76,7 @@ func ruleVolumes(v *validator, t Target) {
 
 // Rule: The diskSelector and rootSize of the system's disk are for nodes that gen serve installs. A node does not have
 // both disk and diskSelector. The installers of pxe use neither (a warning).
-func ruleSystemDisk(v *validator, t Target) {
+func ruleOSDiskFieldsNeedGenServe(v *validator, t Target) {
 	const forData = "remove it here; for a data disk, set diskSelector in an entry of system.mounts"
 	if t.Pool != nil {
 		if at := t.Pool.DiskSelector.At.Or(t.Pool.RootSize.At); at.Known() {
@@ -100,7 +101,7 @@ func ruleSystemDisk(v *validator, t Target) {
 }
 
 // Rule: rootSize needs a profile with cloud-init. A mount of the partition muster-data needs a node with rootSize (a warning).
-func ruleRootSize(v *validator, t Target) {
+func ruleRootSizeAndDataPartitionValid(v *validator, t Target) {
 	limited := t.Node != nil && t.RootSize.Known()
 	if limited && v.profile(t).Format.V == "ignition" {
 		v.errorf(t.RootSize.At, "set it only for nodes with cloud-init, and give this one a second disk",
@@ -114,7 +115,7 @@ func ruleRootSize(v *validator, t Target) {
 }
 
 // Rule: On EC2 a mount's diskSelector has a model, which tells EBS from an instance store (a notice).
-func ruleSelectorOnEC2(v *validator, t Target) {
+func ruleEC2DiskSelectorNeedsModel(v *validator, t Target) {
 	for _, f := range t.System.Mounts.Items {
 		if t.Platform.V == "ec2" && f.DiskSelector.Known() && !f.DiskSelector.Model.Set {
 			v.noticef(f.DiskSelector.At, `add model: "Amazon Elastic Block Store", and see docs/clouds.md, "Data disks"`,
@@ -124,7 +125,7 @@ func ruleSelectorOnEC2(v *validator, t Target) {
 }
 
 // Rule: With apt, a mount that is formatted as XFS has xfsprogs in packages.extra (a notice).
-func ruleXFSPrograms(v *validator, t Target) {
+func ruleXFSNeedsXfsprogs(v *validator, t Target) {
 	isListed := slices.ContainsFunc(t.Packages.Extra.Items, func(name Value[string]) bool { return strings.HasPrefix(name.V, "xfsprogs") })
 	for _, f := range t.System.Mounts.Items {
 		if f.Format.V && f.FSType.V == "xfs" && !isListed && v.profile(t).Packages.Manager.V == "apt" {

@@ -12,7 +12,7 @@ import (
 
 // Rule: podSubnet and serviceSubnet both have IPv6, or nothing has: no address of a node, no nameserver and no flag for the size of a
 // node's part.
-func ruleBothFamilies(v *validator) {
+func ruleDualStackConsistent(v *validator) {
 	k := v.Spec.Kubernetes
 	pods, services := k.Networking.PodSubnet, k.Networking.ServiceSubnet
 	if v.failed[pods.Path] || v.failed[services.Path] || !pods.Set || !services.Set {
@@ -50,7 +50,7 @@ func ruleBothFamilies(v *validator) {
 
 // Rule: IPv6 needs Kubernetes 1.23, and 1.29 if a node with an address has an external cloud provider. It needs
 // flannel v0.27.4, and a newer system than CentOS 7.
-func ruleDualStackVersions(v *validator) {
+func ruleVersionsSupportDualStack(v *validator) {
 	if !v.DualStack() {
 		return
 	}
@@ -81,7 +81,7 @@ func ruleDualStackVersions(v *validator) {
 // Rule: On hetzner and digitalocean a node of a dual-stack cluster has its public IPv4 address, because private
 // networks have no IPv6 there. flannel takes both addresses from one NIC, and so does a node whose IPv6 address is not
 // in the spec (a warning).
-func ruleIPv6OnOtherNIC(v *validator, t Target) {
+func ruleDualStackNodeNICHasIPv6(v *validator, t Target) {
 	if !v.DualStack() || t.Node == nil || !Platforms[t.Platform.V].privateNICLacksIPv6 || !t.Node.Address.V.Parsed.IsPrivate() {
 		return
 	}
@@ -96,7 +96,7 @@ func ruleIPv6OnOtherNIC(v *validator, t Target) {
 }
 
 // Rule: A node with a gateway for IPv6 has an IPv6 address of its own. The gateway is in the /64 of that address, or it is link-local.
-func ruleIPv6Gateway(v *validator, t Target) {
+func ruleIPv6GatewayReachable(v *validator, t Target) {
 	if t.Node == nil || !t.Node.Address.Set || v.failed[t.Node.Address.Path] || v.failed[t.Network.Gateway.Path] {
 		return
 	}

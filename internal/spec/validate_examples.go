@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-var placeholderValueRules = []func(*validator){ruleExampleAddress, ruleExampleValue, ruleKubeletTemplate}
+var placeholderValueRules = []func(*validator){ruleNoExampleIPAddresses, ruleNoExampleSSHKeyOrURL, ruleNoJinjaInKubeletSettings}
 
 // documentationNetworks are reserved for documentation by RFC 5737, so no real machine uses them.
 var documentationNetworks = []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("198.51.100.0/24"),
@@ -18,7 +18,7 @@ func IsExampleAddress(address netip.Addr) bool {
 }
 
 // Rule: The addresses of nodes are not those of examples, such as in the spec that gen init writes (a notice).
-func ruleExampleAddress(v *validator) {
+func ruleNoExampleIPAddresses(v *validator) {
 	for _, n := range v.Spec.Nodes.Items {
 		if IsExampleAddress(n.Address.V.Parsed) {
 			v.noticef(n.Address.At, "use your machines' IP addresses and network",
@@ -35,7 +35,7 @@ const (
 )
 
 // Rule: The spec has neither the manual's SSH key nor its web server (a notice).
-func ruleExampleValue(v *validator) {
+func ruleNoExampleSSHKeyOrURL(v *validator) {
 	if v.facts.Now.IsZero() {
 		return
 	}
@@ -52,7 +52,7 @@ func ruleExampleValue(v *validator) {
 func IsJinjaTemplate(value string) bool { return strings.Contains(value, "{{") }
 
 // Rule: The kubelet's providerID and flags are no templates of cloud-init, because nothing fills them in (a warning).
-func ruleKubeletTemplate(v *validator) {
+func ruleNoJinjaInKubeletSettings(v *validator) {
 	const what = "Muster does not fill in cloud-init's templates"
 	for _, t := range v.targets {
 		instead := "set a separate value for each node"

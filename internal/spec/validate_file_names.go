@@ -7,7 +7,7 @@ import (
 	"strconv"
 )
 
-var wellKnownFileRules = []func(*validator, Target){ruleFileLate, ruleFileGuarded}
+var wellKnownFileRules = []func(*validator, Target){ruleBootTimeFilesNeedReloadCommand, ruleSensitiveFilesHaveStrictMode}
 
 // bootTimeFiles lists the files that the OS reads only at boot. Each entry has advice for the user, and a pattern for
 // the commands that reload the file. cloud-init writes files too late for the first boot: cloud-init.service starts
@@ -79,7 +79,7 @@ const networkFileAdvicePrefix = "move the settings to network, or add commands: 
 // Rule: With cloud-init, no file has settings that the system reads only when it starts, unless a command applies
 // them. cloud-init writes files later, so nothing reads them at the first start (a warning). With SELinux enforcing,
 // another port of SSH needs a command too.
-func ruleFileLate(v *validator, t Target) {
+func ruleBootTimeFilesNeedReloadCommand(v *validator, t Target) {
 	v.checkSSHPortSELinuxLabel(t)
 	if v.profile(t).Format.V != "cloud-init" {
 		return
@@ -124,7 +124,7 @@ var permissionSensitiveFiles = []struct {
 
 // Rule: A file with logins, rights or commands of root has a mode that keeps other users out. Its reader ignores it
 // otherwise (a warning).
-func ruleFileGuarded(v *validator, t Target) {
+func ruleSensitiveFilesHaveStrictMode(v *validator, t Target) {
 	for _, file := range t.AllFiles() {
 		if file.Link.Set { // a symlink has the mode of its target
 			continue

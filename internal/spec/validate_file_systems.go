@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-var fileSystemRules = []func(*validator, Scope){ruleDevicePattern, ruleFormatsDevice}
+var fileSystemRules = []func(*validator, Scope){ruleNoWildcardInMountDevice, ruleFormatNeedsBlockDevice}
 
 // fstabFieldPattern matches a field of /etc/fstab. The field has no spaces, and cannot be mistaken for a comment or a
 // command-line option.
@@ -28,7 +28,7 @@ func validateMountOption(text string) (what, instead string) {
 }
 
 // Rule: The device of a mount has no wildcard, because mount expands none.
-func ruleDevicePattern(v *validator, s Scope) {
+func ruleNoWildcardInMountDevice(v *validator, s Scope) {
 	for _, f := range s.System.Mounts.Items {
 		if strings.HasPrefix(f.Device.V, "/dev/") && strings.ContainsAny(f.Device.V, "*?") {
 			v.programErrorf(f.Device.At, `use its full name, or replace it with a diskSelector such as {model: "Samsung*"}`,
@@ -42,7 +42,7 @@ var unstableDiskNamePattern = regexp.MustCompile(`^/dev/((sd|vd)[a-z]+|nvme[0-9]
 
 // Rule: An entry of mounts with format: true names a device below /dev. A blank disk has no label, and a server makes its
 // file systems itself. A name such as /dev/sdb can be that of another disk at the next boot (a warning).
-func ruleFormatsDevice(v *validator, s Scope) {
+func ruleFormatNeedsBlockDevice(v *validator, s Scope) {
 	for _, f := range s.System.Mounts.Items {
 		if f.Format.V && f.Device.Set && !v.failed[f.Device.Path] && !strings.HasPrefix(f.Device.V, "/dev/") {
 			v.errorf(f.Device.At,

@@ -193,7 +193,7 @@ func ruleFlagKind(v *validator, t Target) {
 		if key := kube.KubeletKey(arg.Key); program == "kubelet" && key != "" && kube.FieldKind("KubeletConfiguration."+key) == "map" {
 			kind = "map"
 		}
-		if form, known := flagValues[kind]; known && arg.Key != "feature-gates" && // ruleGate reads them
+		if form, known := flagValues[kind]; known && arg.Key != "feature-gates" && // ruleComponentFeatureGatesValid reads them
 			arg.Value.Set && form.read(arg.Value.V) != nil {
 			v.programErrorf(arg.Value.At, form.instead, "%s does not start: its flag %s cannot be %.40q", program, arg.Key, arg.Value.V)
 		}

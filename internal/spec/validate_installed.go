@@ -6,11 +6,12 @@ const PlatformInstalled = "installed"
 // IsInstalled reports whether the target is a node that gets its boot config from install.sh.
 func (t Target) IsInstalled() bool { return t.Platform.V == PlatformInstalled && t.Node != nil }
 
-var installedTargetRules = []func(*validator, Target){ruleInstalledPool, ruleInstalledProfile, ruleInstalledAddress,
-	ruleInstalledFirewall, ruleInstalledKeeps}
+var installedTargetRules = []func(*validator, Target){ruleNoPoolsOnInstalledPlatform, ruleProfileSupportsInstalledPlatform,
+	ruleInstalledPlatformNeedsIPAddress,
+	ruleInstalledPlatformNeedsFirewallSetting, ruleNoUnsupportedFieldsOnInstalledPlatform}
 
 // Rule: A pool is not on the platform installed, because install.sh recognizes a machine by its address.
-func ruleInstalledPool(v *validator, t Target) {
+func ruleNoPoolsOnInstalledPlatform(v *validator, t Target) {
 	if t.Platform.V == PlatformInstalled && t.Pool != nil {
 		v.errorf(t.Platform.At, "list its machines under nodes, or give the pool another platform",
 			"the pool %s cannot be installed, because install.sh is for one machine with a known IP address", t.Name.V)
@@ -18,7 +19,7 @@ func ruleInstalledPool(v *validator, t Target) {
 }
 
 // Rule: An installed node's profile has cloud-init's format, and lists the OS releases that install.sh accepts.
-func ruleInstalledProfile(v *validator, t Target) {
+func ruleProfileSupportsInstalledPlatform(v *validator, t Target) {
 	switch profile := v.profile(t); {
 	case !t.IsInstalled() || profile == noProfile:
 	case profile.Format.V != "cloud-init":
@@ -31,7 +32,7 @@ func ruleInstalledProfile(v *validator, t Target) {
 }
 
 // Rule: An installed node has an address, by which install.sh recognizes its machine.
-func ruleInstalledAddress(v *validator, t Target) {
+func ruleInstalledPlatformNeedsIPAddress(v *validator, t Target) {
 	if t.IsInstalled() && !t.Node.Address.Known() {
 		v.errorf(below(t.Node.At, "address"), "set it to an IP address that ip address shows on the machine",
 			"is missing, and install.sh needs it to recognize the machine")
@@ -40,7 +41,7 @@ func ruleInstalledAddress(v *validator, t Target) {
 
 // Rule: An installed node sets system.firewall, because the machine may have a public IP address, or a firewall that its
 // owner relies on.
-func ruleInstalledFirewall(v *validator, t Target) {
+func ruleInstalledPlatformNeedsFirewallSetting(v *validator, t Target) {
 	if t.IsInstalled() && !t.System.Firewall.Known() {
 		v.errorf(t.Platform.At, "set system.firewall to ports (allow only SSH and the cluster), keep or disabled",
 			"an installed machine may have a public IP address or its own firewall, so system.firewall has no default")
@@ -48,7 +49,7 @@ func ruleInstalledFirewall(v *validator, t Target) {
 }
 
 // Rule: An installed node has no network, mac or cloudConfig. It keeps its network, and cloud-init does not run.
-func ruleInstalledKeeps(v *validator, t Target) {
+func ruleNoUnsupportedFieldsOnInstalledPlatform(v *validator, t Target) {
 	const instead = "remove it, or set it only for machines on other platforms"
 	if !t.IsInstalled() {
 		return

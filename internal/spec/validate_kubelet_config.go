@@ -11,8 +11,9 @@ import (
 )
 
 var (
-	kubeletConfigScopeRules  = []func(*validator, Scope){ruleKubeletConfigOwned, ruleKubeletConfigField}
-	kubeletConfigTargetRules = []func(*validator, Target){ruleKubeletTwice, ruleKubeletSocket, ruleKubeletSwap}
+	kubeletConfigScopeRules  = []func(*validator, Scope){ruleReservedKubeletKeysUnchanged, ruleKubeletConfigFieldsValid}
+	kubeletConfigTargetRules = []func(*validator, Target){ruleNoDuplicateKubeletSettings, ruleKubeletSocketMatchesRuntime,
+		ruleNoFailSwapOnIfSwapEnabled}
 )
 
 // ConfigFields returns the KubeletConfiguration fields that kubelet.config sets, except for fields that an overriding
@@ -58,7 +59,7 @@ var reservedKubeletKeyAdvice = sync.OnceValue(func() map[string]string {
 })
 
 // Rule: kubelet.config does not change what has to fit the rest of the machine: the cgroup driver and the cluster's domain.
-func ruleKubeletConfigOwned(v *validator, s Scope) {
+func ruleReservedKubeletKeysUnchanged(v *validator, s Scope) {
 	config := s.Kubernetes.Kubelet.Config
 	for inside, instead := range Reserved("KubeletConfiguration.") {
 		path := strings.Split(inside, ".")
@@ -74,7 +75,7 @@ func ruleKubeletConfigOwned(v *validator, s Scope) {
 }
 
 // Rule: The kubelet finds the container runtime at the socket in its configuration.
-func ruleKubeletSocket(v *validator, t Target) {
+func ruleKubeletSocketMatchesRuntime(v *validator, t Target) {
 	setting := v.KubeletSetting(t, "containerRuntimeEndpoint")
 	if socket, _ := setting.V.(string); socket != "" && !v.isRuntimeSocket(t, socket) {
 		v.programErrorf(setting.At, "remove it, or move it to kubernetes.criSocket",
@@ -96,7 +97,7 @@ func (v *validator) isRuntimeSocket(t Target, socket string) bool {
 }
 
 // Rule: A machine that keeps its swap has no failSwapOn: true, with which its kubelet does not start.
-func ruleKubeletSwap(v *validator, t Target) {
+func ruleNoFailSwapOnIfSwapEnabled(v *validator, t Target) {
 	if setting := v.KubeletSetting(t, "failSwapOn"); setting.V == true && t.System.Swap.V == "keep" {
 		v.programErrorf(setting.At, "remove it, or set system: {swap: disabled}", "%s keeps its swap, and its kubelet would not start",
 			t.Name.V)
@@ -105,7 +106,7 @@ func ruleKubeletSwap(v *validator, t Target) {
 
 // Rule: kubelet.config has only fields of KubeletConfiguration, with values of the right type. The kubelet ignores other fields
 // (a warning).
-func ruleKubeletConfigField(v *validator, s Scope) {
+func ruleKubeletConfigFieldsValid(v *validator, s Scope) {
 	config := s.Kubernetes.Kubelet.Config
 	if _, mapping := config.V.(map[string]any); mapping && v.versionKnown {
 		v.checkFields(config, v.version.Document("KubeletConfiguration"))
@@ -114,7 +115,7 @@ func ruleKubeletConfigField(v *validator, s Scope) {
 
 // Rule: A machine gets each setting of its kubelet only once: by a field of the spec, by kubelet.config, or by a flag or the
 // cluster's patch that means the same.
-func ruleKubeletTwice(v *validator, t Target) {
+func ruleNoDuplicateKubeletSettings(v *validator, t Target) {
 	kubelet, fields := t.Kubernetes.Kubelet, t.Kubernetes.Kubelet.ConfigFields()
 	patch, _ := v.Spec.Kubernetes.Patches.Get("KubeletConfiguration")
 	once := func(path []string, field string, line int) {

@@ -11,10 +11,11 @@ import (
 )
 
 // The rules in this file check how the kubelet allocates a machine's CPUs and memory.
-var kubeletResourceRules = []func(*validator, Target){rulePolicyOption, ruleReservedMemory, rulePodsEnforced}
+var kubeletResourceRules = []func(*validator, Target){ruleKubeletPolicyOptionsKnown, ruleReservedMemoryMatchesReservations,
+	ruleEnforceNodeAllocatableIncludesPods}
 
 // Rule: The kubelet of the Kubernetes version has each option of its CPU manager and topology manager. Otherwise it does not start.
-func rulePolicyOption(v *validator, t Target) {
+func ruleKubeletPolicyOptionsKnown(v *validator, t Target) {
 	for _, key := range []string{"cpuManagerPolicyOptions", "topologyManagerPolicyOptions"} {
 		options := v.KubeletSetting(t, key)
 		written, _ := options.V.(map[string]any)
@@ -38,7 +39,7 @@ func rulePolicyOption(v *validator, t Target) {
 
 // Rule: With the static memory manager, reservedMemory is in all as much as kubeReserved, systemReserved and evictionHard. Otherwise
 // the kubelet does not start.
-func ruleReservedMemory(v *validator, t Target) { // Source: validateReservedMemory in pkg/kubelet/cm/memorymanager
+func ruleReservedMemoryMatchesReservations(v *validator, t Target) { // Source: validateReservedMemory in pkg/kubelet/cm/memorymanager
 	setting := v.KubeletSetting(t, "reservedMemory")
 	list, _ := setting.V.([]any)
 	_, without := t.Kubernetes.Kubelet.ExtraArgs.Get("experimental-allocatable-ignore-eviction")
@@ -75,12 +76,13 @@ func ruleReservedMemory(v *validator, t Target) { // Source: validateReservedMem
 
 // Rule: A list in enforceNodeAllocatable that names a reservation also has pods, which is the default that it replaces (a warning,
 // because there is no other way to leave pods out).
-func rulePodsEnforced(v *validator, t Target) {
+func ruleEnforceNodeAllocatableIncludesPods(v *validator, t Target) {
 	setting := v.KubeletSetting(t, "enforceNodeAllocatable")
 	list := textsOf(setting.V)
 	reserves := slices.ContainsFunc(list, func(word string) bool {
 		name, _, _ := strings.Cut(word, "-reserved")
-		return v.KubeletSetting(t, name+"ReservedCgroup").Text() != "" // rulePair reports a reservation without its cgroup
+		// RuleComponentSettingsCompatible reports a reservation without its cgroup.
+		return v.KubeletSetting(t, name+"ReservedCgroup").Text() != ""
 	})
 	if reserves && !slices.Contains(list, "pods") {
 		v.warnf(setting.At, "add pods to it", "this list replaces the default [pods], so pods can use the reserved memory")

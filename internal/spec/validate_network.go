@@ -16,9 +16,10 @@ import (
 
 var (
 	networkScopeRules   = []func(*validator, Scope){ruleBondMembers, ruleLinkName, ruleNameserverAnswers}
-	networkClusterRules = []func(*validator){ruleBothFamilies, ruleDualStackVersions, ruleNodeMask, rulePodSubnetSize, ruleNetworksApart}
-	networkTargetRules  = []func(*validator, Target){ruleLinkWhole, ruleInterfaceInBond, ruleCardInBond, ruleLinkDefined,
-		ruleNetworkOfCloud, ruleLACPRate, ruleIPv6OnOtherNIC}
+	networkClusterRules = []func(*validator){ruleDualStackConsistent, ruleVersionsSupportDualStack, ruleNodeMask, rulePodSubnetSize,
+		ruleNetworksApart}
+	networkTargetRules = []func(*validator, Target){ruleLinkWhole, ruleInterfaceInBond, ruleCardInBond, ruleLinkDefined,
+		ruleNetworkOfCloud, ruleLACPRate, ruleDualStackNodeNICHasIPv6}
 )
 
 // Rule: With cloud-init, a node on ec2, gce, azure, hetzner or digitalocean has no network block, because these

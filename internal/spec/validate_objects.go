@@ -11,7 +11,7 @@ import (
 
 // The rules in this file check the objects in the local manifests of the CNI plugin and the add-ons. If kubectl cannot
 // apply one object, the whole manifest is retried forever.
-var manifestObjectRules = []func(*validator){ruleObjectKind}
+var manifestObjectRules = []func(*validator){ruleManifestKindsServed}
 
 // manifestObject is a Kubernetes object in a manifest.
 type manifestObject struct {
@@ -55,7 +55,7 @@ func flattenObjects(value Free, manifest Value[string], at At) (all []manifestOb
 }
 
 // Rule: The API server of the Kubernetes version has the kind of each object in a manifest, in the object's apiVersion.
-func ruleObjectKind(v *validator) {
+func ruleManifestKindsServed(v *validator) {
 	config, _ := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("runtime-config")
 	for _, o := range v.readManifestObjects() {
 		known, always := v.version.ServesKind(o.api, o.kind)

@@ -14,7 +14,8 @@ import (
 )
 
 // The rules in this file check the settings of Kubernetes components against the tables in package kube.
-var componentSettingRules = []func(*validator){ruleGate, ruleLimit, rulePair}
+var componentSettingRules = []func(*validator){ruleComponentFeatureGatesValid, ruleComponentSettingValuesValid,
+	ruleComponentSettingsCompatible}
 
 // componentSettings gives access to the flags or config keys that the spec sets for one Kubernetes component.
 type componentSettings struct {
@@ -93,7 +94,7 @@ func (s componentSettings) lookupValues(key string) (words []string, written boo
 }
 
 // Rule: Kubernetes' programs start with each of their settings, which they check at their start: flags, and keys of documents.
-func ruleLimit(v *validator) {
+func ruleComponentSettingValuesValid(v *validator) {
 	all := v.collectComponentSettings()
 	for _, scope := range v.scopes {
 		for _, patch := range scope.Kubernetes.Patches.Entries { // kubeadm validates these patches
@@ -149,7 +150,7 @@ func (v *validator) checkLimit(s componentSettings, limit kube.Limit, setting Fr
 
 // Rule: Settings of Kubernetes' programs that need each other are written together, and settings that exclude each other are not.
 // Otherwise the program does not start (a warning for the flag image-gc-high-threshold).
-func rulePair(v *validator) {
+func ruleComponentSettingsCompatible(v *validator) {
 	for _, s := range v.collectComponentSettings() {
 		if s.program == s.table && v.patchesPods() {
 			continue // kubeadm patches may change the flags of control plane components
@@ -170,7 +171,7 @@ func rulePair(v *validator) {
 }
 
 // Rule: Kubernetes' programs have each feature gate in their flags and documents, in the version, and the gate can have its value.
-func ruleGate(v *validator) {
+func ruleComponentFeatureGatesValid(v *validator) {
 	for _, t := range v.targets {
 		flags, document := t.Kubernetes.Kubelet.ExtraArgs, featureGatesFromPatch(v.mergedKubeletConfig(t))
 		flag, _ := flags.Get("feature-gates")

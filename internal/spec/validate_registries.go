@@ -9,14 +9,15 @@ import (
 )
 
 var (
-	registryScopeRules  = []func(*validator, Scope){ruleRegistryName, ruleMirrorTwice, rulePasswordText}
-	registryTargetRules = []func(*validator, Target){ruleRegistryTwice, ruleRegistryFiles, ruleRegistryLogin, ruleLoginProtected,
-		ruleMirrorOfRuntime}
+	registryScopeRules  = []func(*validator, Scope){ruleRegistryNamesValid, ruleNoDuplicateMirrors, ruleRegistryPasswordIsSingleLine}
+	registryTargetRules = []func(*validator, Target){ruleRegistryConfiguredOnce, ruleCAAndPasswordFilesValid, ruleRegistryLoginComplete,
+		ruleRegistryLoginNeedsVerifiedTLS,
+		ruleRuntimeSupportsMirrors}
 )
 
 // Rule: The name of a registry is that with which its images begin: HOST or HOST:PORT, and [ADDRESS] for IPv6. A registry is in
 // registries once. "*" has only mirrors.
-func ruleRegistryName(v *validator, s Scope) {
+func ruleRegistryNamesValid(v *validator, s Scope) {
 	seen := map[string]string{}
 	for _, r := range s.Registries.Entries {
 		if r.Key == AllRegistries {
@@ -60,7 +61,7 @@ func validateRegistryName(text string) (what, instead string) {
 }
 
 // Rule: A mirror is in the list of a registry once. It has no login, which belongs to its own name.
-func ruleMirrorTwice(v *validator, s Scope) {
+func ruleNoDuplicateMirrors(v *validator, s Scope) {
 	for _, r := range s.Registries.Entries {
 		seen := map[string]bool{}
 		for _, mirror := range r.Value.Mirrors.Items {
@@ -77,7 +78,7 @@ func ruleMirrorTwice(v *validator, s Scope) {
 }
 
 // Rule: A password in the spec is one line of text.
-func rulePasswordText(v *validator, s Scope) {
+func ruleRegistryPasswordIsSingleLine(v *validator, s Scope) {
 	for _, r := range s.Registries.Entries {
 		switch password := r.Value.Password.Text; {
 		case !password.Set:
@@ -91,7 +92,7 @@ func rulePasswordText(v *validator, s Scope) {
 
 // Rule: A registry in registries is not also in registryMirrors (docker.io) or insecureRegistries, because only one of the two can
 // say how to reach it. A login may be added to either.
-func ruleRegistryTwice(v *validator, t Target) {
+func ruleRegistryConfiguredOnce(v *validator, t Target) {
 	for _, r := range t.Registries.Entries {
 		its := r.Value
 		if !its.Mirrors.Known() && !its.Insecure.Known() && !its.CA.Known() {
@@ -130,7 +131,7 @@ func (v *validator) checkCA(name Value[string], server string) {
 
 // Rule: The files of trustedCAs and of a registry can be read. A CA has a certificate, and a password one line. An
 // expired CA gets a notice.
-func ruleRegistryFiles(v *validator, t Target) {
+func ruleCAAndPasswordFilesValid(v *validator, t Target) {
 	for _, name := range t.TrustedCAs.Items {
 		v.checkCA(name, "server")
 	}
@@ -150,7 +151,7 @@ func ruleRegistryFiles(v *validator, t Target) {
 }
 
 // Rule: A registry has a username and a password, or neither. A username has no colon.
-func ruleRegistryLogin(v *validator, t Target) {
+func ruleRegistryLoginComplete(v *validator, t Target) {
 	for _, r := range t.Registries.Entries {
 		user, password := r.Value.Username, r.Value.Password
 		switch {
@@ -166,7 +167,7 @@ func ruleRegistryLogin(v *validator, t Target) {
 }
 
 // Rule: A login goes only to a registry whose certificate is checked (a warning).
-func ruleLoginProtected(v *validator, t Target) {
+func ruleRegistryLoginNeedsVerifiedTLS(v *validator, t Target) {
 	lists := t.registryLists()[v.profile(t).Runtime.Name.V]
 	mirrors := slices.Clone(lists.RegistryMirrors.Items)
 	for _, r := range t.Registries.Entries {
@@ -191,7 +192,7 @@ func ruleLoginProtected(v *validator, t Target) {
 // Docker Hub only, with no path before version 24 and never with one after /v2, and it checks Docker Hub's own
 // certificate with the CAs of the system. CRI-O asks a mirror only below /v2/, where Nexus answers only with
 // path-based routing (a warning).
-func ruleMirrorOfRuntime(v *validator, t Target) {
+func ruleRuntimeSupportsMirrors(v *validator, t Target) {
 	runtime := v.profile(t).Runtime.Name.V
 	for _, r := range t.Registries.Entries {
 		hub := NormalizeRegistryName(r.Key) == DockerHub

@@ -9,7 +9,7 @@ import (
 
 // The rules in this file detect a path or variable that was entered in place of a secret's value. gen diff and golden
 // files hide secrets, so the mistake would otherwise go unnoticed.
-var secretClusterRules = []func(*validator){ruleSecretReference}
+var secretClusterRules = []func(*validator){ruleSecretIsNotPathOrVariable}
 
 var (
 	// secretPathPattern matches values that look like file paths. It requires a directory or a file extension, because
@@ -22,7 +22,7 @@ var (
 )
 
 // Rule: A password, or the text of a private file, is not a path or a variable, which gen would take as it is (a warning).
-func ruleSecretReference(v *validator) {
+func ruleSecretIsNotPathOrVariable(v *validator) {
 	decode.Walk(v.Cluster, func(p decode.Part) bool {
 		switch value := p.Value.(type) {
 		case *Value[decode.Secret]: // A password hash that looks like a path or variable already has an error.

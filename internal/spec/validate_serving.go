@@ -11,13 +11,14 @@ import (
 
 // The rules in this file check the listen addresses and certificates of the control plane components and the kubelet.
 var (
-	servingTargetRules  = []func(*validator, Target){ruleServerListens, ruleEtcdListens, ruleRotation}
-	servingClusterRules = []func(*validator){ruleProbePort, ruleKubeletsSigned}
+	servingTargetRules = []func(*validator, Target){ruleAPIServerListensOnNodeIP, ruleEtcdListenURLsReachable,
+		ruleKubeletCertRotationEnabled}
+	servingClusterRules = []func(*validator){ruleSecurePortMatchesProbePort, ruleKubeletServingCertsNotSelfSigned}
 )
 
 // Rule: kube-apiserver listens at each control plane's own address, where the kubelet and the other machines ask it (a warning, because a
 // proxy of the machine may listen there).
-func ruleServerListens(v *validator, t Target) {
+func ruleAPIServerListensOnNodeIP(v *validator, t Target) {
 	bind, _ := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("bind-address")
 	at, err := netip.ParseAddr(bind.V)
 	own, static := t.StaticAddress()
@@ -29,7 +30,7 @@ func ruleServerListens(v *validator, t Target) {
 
 // Rule: The controller manager and the scheduler listen at the port at which the kubelet asks for their health. Otherwise it restarts them
 // again and again.
-func ruleProbePort(v *validator) {
+func ruleSecurePortMatchesProbePort(v *validator) {
 	if !v.versionKnown || !v.version.ProbesSecurePort() || v.patchesPods() {
 		return
 	}
@@ -46,7 +47,7 @@ func ruleProbePort(v *validator) {
 
 // Rule: etcd listens at 127.0.0.1 or at all addresses, with TLS, because kube-apiserver asks it at https://127.0.0.1:2379. With several
 // control planes it listens at each one's own address too. The flag etcd-servers of kube-apiserver may name another address.
-func ruleEtcdListens(v *validator, t Target) {
+func ruleEtcdListenURLsReachable(v *validator, t Target) {
 	several := len(v.ControlPlanes()) > 1
 	_, elsewhere := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("etcd-servers")
 	for flag, port := range map[string]string{"listen-client-urls": "2379", "listen-peer-urls": "2380"} {
@@ -77,7 +78,7 @@ func ruleEtcdListens(v *validator, t Target) {
 }
 
 // Rule: The kubelet renews its certificate. It ends after a year, and the node then drops out of the cluster (a warning).
-func ruleRotation(v *validator, t Target) {
+func ruleKubeletCertRotationEnabled(v *validator, t Target) {
 	if renews := v.KubeletSetting(t, "rotateCertificates"); renews.V == false {
 		v.warnf(renews.At, "remove it", "the kubelet's certificate expires after a year, and %s then drops out of the cluster", t.Name.V)
 	}
@@ -85,7 +86,7 @@ func ruleRotation(v *validator, t Target) {
 
 // Rule: If kube-apiserver checks the kubelets' serving certificates, no kubelet signs its own. Otherwise kubectl logs and exec fail (a
 // warning, because the image may bring a certificate).
-func ruleKubeletsSigned(v *validator) {
+func ruleKubeletServingCertsNotSelfSigned(v *validator) {
 	authority, _ := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("kubelet-certificate-authority")
 	if authority.V == "" {
 		return

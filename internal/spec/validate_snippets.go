@@ -10,9 +10,10 @@ import (
 
 // snippetScopeRules are the scope rules that also apply to the files, units and commands of snippets. The other scope
 // rules are specific to the spec's format.
-var snippetScopeRules = []func(*validator, Scope){ruleCommandKubeadm, ruleSudoersFile, ruleFilePlace, ruleFileFolder, ruleUnitAccepted}
+var snippetScopeRules = []func(*validator, Scope){ruleNoKubeadmInCommands, ruleSudoersFile, ruleFilePlace, ruleFileFolder,
+	ruleSystemdAcceptsUnits}
 
-var snippetClusterRules = []func(*validator){ruleSnippetFormat}
+var snippetClusterRules = []func(*validator){ruleSnippetFormatMatchesProfile}
 
 // MergeKey returns the snippet's path or text, so that a machine gets the snippets of all its scopes without
 // duplicates.
@@ -28,7 +29,7 @@ func (m Machine) Snippets(format string) (own, others []Snippet) {
 
 // Rule: A snippet can be read, and has the format of some machine that it is written for. A machine that gets none, although its scope
 // has one in the other format, gets a warning.
-func ruleSnippetFormat(v *validator) {
+func ruleSnippetFormatMatchesProfile(v *validator) {
 	used := map[string]bool{}
 	for _, t := range v.targets {
 		if v.profile(t) == noProfile {
@@ -58,7 +59,7 @@ func ruleSnippetFormat(v *validator) {
 }
 
 // Rule: The text of a snippet is not written in place of its file's name.
-func ruleSnippetText(v *validator, s stringValue) {
+func ruleSnippetPathIsNotInlineText(v *validator, s stringValue) {
 	if IsInSnippet(s.At) && s.form == "localFile" && strings.Contains(s.text, "\n") {
 		v.errorf(s.At, `use "- text: |", and indent the lines below the word text`, "the name of a file is expected here")
 	}

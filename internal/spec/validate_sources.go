@@ -23,7 +23,7 @@ import (
 )
 
 // The rules in this file check the local files and URLs that a spec refers to.
-var sourceClusterRules = []func(*validator){ruleSourceDigest, ruleSourceRead}
+var sourceClusterRules = []func(*validator){ruleRemoteSourcesNeedDigest, ruleLocalSourcesValid}
 
 // sha256HexPattern matches a SHA-256 digest in lower case hex.
 var sha256HexPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
@@ -32,7 +32,7 @@ var sha256HexPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
 var urlPatternNames = strings.Fields("httpURL repositoryURL baseURL mirrorURL fileOrURL chart")
 
 // Rule: A URL has no user and password, except that of a proxy.
-func ruleURL(v *validator, s stringValue) {
+func ruleNoCredentialsInURL(v *validator, s stringValue) {
 	if slices.Contains(urlPatternNames, s.form) && !s.isKey && urltext.HasLogin(s.text) {
 		v.programErrorf(s.At, withoutTheLogin, "a URL with a user or password would be in files that everybody reads")
 	}
@@ -77,12 +77,12 @@ func (v *validator) externalSources() []externalSource {
 			all = append(all, externalSource{"chart", c.Chart, c.SHA256})
 		}
 	}
-	// ruleNamedChart checks OCI charts.
+	// ruleRemoteChartsPinned checks OCI charts.
 	return slices.DeleteFunc(all, func(s externalSource) bool { return strings.HasPrefix(s.name.V, ociScheme) })
 }
 
 // Rule: What machines fetch from a URL has a sha256. Text in the spec itself has none.
-func ruleSourceDigest(v *validator) {
+func ruleRemoteSourcesNeedDigest(v *validator) {
 	for _, s := range v.externalSources() {
 		switch {
 		case isURL(s.name.V) && !s.sha256.Known():
@@ -96,7 +96,7 @@ func ruleSourceDigest(v *validator) {
 
 // Rule: A file next to the spec can be read, and has the sha256 that the spec gives for it. A manifest has objects of
 // Kubernetes, each with apiVersion and kind. A chart is one that Helm installs with the Kubernetes version.
-func ruleSourceRead(v *validator) {
+func ruleLocalSourcesValid(v *validator) {
 	for _, s := range v.externalSources() {
 		if isURL(s.name.V) {
 			continue

@@ -3,7 +3,7 @@ package spec
 import "net/netip"
 
 // The rules in this file check that names, IP addresses and MAC addresses are unique among the machines.
-var uniquenessRules = []func(*validator){ruleNameTwice, ruleMACTwice, ruleAddressTwice}
+var uniquenessRules = []func(*validator){ruleUniqueMachineNames, ruleUniqueMACAddresses, ruleUniqueIPAddresses}
 
 // uniquenessTracker maps each value to the spec path that first used it.
 type uniquenessTracker map[string]string
@@ -22,7 +22,7 @@ func (o uniquenessTracker) claim(report func(at At, instead, format string, args
 }
 
 // Rule: Names and aliases of nodes, names of pools, and the endpoint's own name are all different.
-func ruleNameTwice(v *validator) {
+func ruleUniqueMachineNames(v *validator) {
 	names := uniquenessTracker{}
 	if v.ownEndpoint() {
 		names[OwnEndpointHost(v.Spec.Kubernetes.ClusterName.V)] = "the control planes' endpoint"
@@ -40,7 +40,7 @@ func ruleNameTwice(v *validator) {
 }
 
 // Rule: No two interfaces have the same MAC address, on one node or on two.
-func ruleMACTwice(v *validator) {
+func ruleUniqueMACAddresses(v *validator) {
 	addresses := uniquenessTracker{}
 	for _, n := range v.Spec.Nodes.Items {
 		if n.MAC.Set {
@@ -63,7 +63,7 @@ var defaultNATGuestIP = netip.AddrFrom4([4]byte{10, 0, 2, 15})
 
 // Rule: No two machines have the same address. Further addresses count too, but they may be in networks that the machines do not
 // share (a warning).
-func ruleAddressTwice(v *validator) {
+func ruleUniqueIPAddresses(v *validator) {
 	addresses := uniquenessTracker{}
 	for _, n := range v.Spec.Nodes.Items {
 		if address := n.Address.V.Parsed; address.IsValid() {

@@ -9,7 +9,7 @@ import (
 	"muster/internal/node"
 )
 
-var unitRules = []func(*validator, Scope){ruleUnitEntry, ruleUnitAccepted}
+var unitRules = []func(*validator, Scope){ruleUnitEntriesValid, ruleSystemdAcceptsUnits}
 
 var (
 	// unitNamePattern matches the name of a systemd unit, including escapes such as \x2d for a dash in a path.
@@ -49,7 +49,7 @@ func (u Unit) DefaultInstance() string {
 
 // Rule: An entry of units changes something about the unit. One that masks the unit changes nothing else. The names of units that
 // start with muster, and of drop-ins with muster in them, are muster's own.
-func ruleUnitEntry(v *validator, s Scope) {
+func ruleUnitEntriesValid(v *validator, s Scope) {
 	for _, unit := range s.Units.Items {
 		name, dropIns := unit.Name.V, len(unit.DropIns.Items)
 		switch {
@@ -72,7 +72,7 @@ func ruleUnitEntry(v *validator, s Scope) {
 // Rule: systemd takes a unit. It begins with a section, such as [Unit], and so do its drop-ins. A mount, automount or swap unit has
 // the name of its path. A unit that is enabled has an [Install] section that says when it starts, and is no template
 // without a DefaultInstance.
-func ruleUnitAccepted(v *validator, s Scope) {
+func ruleSystemdAcceptsUnits(v *validator, s Scope) {
 	for _, unit := range s.Units.Items {
 		for _, text := range unit.allContents() {
 			if settingBeforeSectionPattern.MatchString(text.V) && !v.failed[text.Path] {

@@ -12,12 +12,13 @@ import (
 
 // The rules in this file check the Kubernetes version, and the binaries that machines download for it.
 var (
-	versionTargetRules  = []func(*validator, Target){ruleVersionOfProfile, ruleProgramDigests}
-	versionClusterRules = []func(*validator){ruleVersion, ruleDigests, ruleVersionNew, ruleSupported, ruleCertificatesExpire}
+	versionTargetRules  = []func(*validator, Target){ruleProfileSupportsKubernetesVersion, ruleBinaryDigestsKnown}
+	versionClusterRules = []func(*validator){ruleKubernetesVersionValid, ruleNoUnusedDigests, ruleKubernetesMinorVersionKnown,
+		ruleKubernetesVersionNotEndOfLife, ruleCertificateRenewalEnabled}
 )
 
 // Rule: kubernetes.version is a version that this muster knows.
-func ruleVersion(v *validator) {
+func ruleKubernetesVersionValid(v *validator) {
 	version := v.Spec.Kubernetes.Version
 	read, err := kube.Parse(version.V)
 	if err == nil || !version.Set {
@@ -43,7 +44,7 @@ func ruleVersion(v *validator) {
 }
 
 // Rule: The Kubernetes version fits each machine's profile.
-func ruleVersionOfProfile(v *validator, t Target) {
+func ruleProfileSupportsKubernetesVersion(v *validator, t Target) {
 	profile := v.profile(t)
 	if profile == noProfile || !v.versionKnown || profile.SupportsVersion(v.version) {
 		return
@@ -85,7 +86,7 @@ func formatNewestPinnedVersions(p *profiles.Profile) string {
 }
 
 // Rule: muster knows the minor version of Kubernetes. A newer one gets what the newest known one gets (a warning).
-func ruleVersionNew(v *validator) {
+func ruleKubernetesMinorVersionKnown(v *validator) {
 	if v.versionKnown && !v.version.Known() {
 		v.warnf(v.Spec.Kubernetes.Version.At, "use a newer gen, or read what changed in "+v.version.MinorNumber(),
 			"this gen does not know Kubernetes %s, and treats it like 1.%d", v.version.MinorNumber(), kube.NewestMinor)
@@ -93,7 +94,7 @@ func ruleVersionNew(v *validator) {
 }
 
 // Rule: muster or kubernetes.digests has the digest of each program that a machine fetches.
-func ruleProgramDigests(v *validator, t Target) {
+func ruleBinaryDigestsKnown(v *validator, t Target) {
 	profile, at := v.profile(t), v.Spec.Kubernetes.Version.At
 	if !v.versionKnown || !profile.SupportsVersion(v.version) || t.Packages.Preinstalled.V || v.answered(at) {
 		return
@@ -122,7 +123,7 @@ func ruleProgramDigests(v *validator, t Target) {
 
 // Rule: kubernetes.digests has only binaries and charts that some machine fetches. Charts from oci:// or repo may be
 // unused, because a later file of the spec may choose another version.
-func ruleDigests(v *validator) {
+func ruleNoUnusedDigests(v *validator) {
 	for _, e := range v.Spec.Kubernetes.Digests.Entries {
 		if chartDigestKeyPattern.MatchString(e.Key) {
 			continue
@@ -140,7 +141,7 @@ func ruleDigests(v *validator) {
 }
 
 // Rule: The Kubernetes project still supports the version, unless a profile is made for old versions only (a notice).
-func ruleSupported(v *validator) {
+func ruleKubernetesVersionNotEndOfLife(v *validator) {
 	if v.facts.Now.IsZero() || !v.versionKnown || v.version.IsSupported(v.facts.Now) || v.problems.Failed() {
 		return
 	}

@@ -9,8 +9,8 @@ import (
 	"muster/internal/decode"
 )
 
-var virtualIPRules = []func(*validator){ruleVirtualIPMoves, ruleVirtualIPFree, ruleVirtualIPNetwork,
-	ruleVirtualIPEndpoint, ruleVirtualIPListens, ruleVirtualIPProgram}
+var virtualIPRules = []func(*validator){rulePlatformSupportsVirtualIP, ruleVirtualIPNotInUse, ruleVirtualIPInControlPlaneSubnet,
+	ruleEndpointMatchesVirtualIP, ruleAPIServerListensOnVirtualIP, ruleVirtualIPNeedsKeepalived}
 
 // applyVirtualIPDefaults makes the VIP the default control plane endpoint. If the endpoint is a DNS name, the VIP is
 // added to the API server's certSANs.
@@ -30,7 +30,7 @@ func (k *Kubernetes) applyVirtualIPDefaults(port string) {
 
 // Rule: With virtualIP no control plane is on ec2, gce, azure, hetzner or digitalocean. The network there does not learn by ARP which
 // machine has an address.
-func ruleVirtualIPMoves(v *validator) {
+func rulePlatformSupportsVirtualIP(v *validator) {
 	address := v.Spec.Kubernetes.VirtualIP
 	for _, t := range v.targets {
 		if address.Set && t.IsControlPlane() && Platforms[t.Platform.V].lacksSeedISO {
@@ -41,7 +41,7 @@ func ruleVirtualIPMoves(v *validator) {
 }
 
 // Rule: virtualIP is free: it is no address of a node or a gateway, and in no network of pods or services.
-func ruleVirtualIPFree(v *validator) {
+func ruleVirtualIPNotInUse(v *validator) {
 	address, networking := v.Spec.Kubernetes.VirtualIP, v.Spec.Kubernetes.Networking
 	ip := address.V.Parsed
 	if !ip.IsValid() {
@@ -67,7 +67,7 @@ func ruleVirtualIPFree(v *validator) {
 
 // Rule: virtualIP is in the network of each control plane, because its neighbours there look for it by ARP. It is checked only for static
 // networks.
-func ruleVirtualIPNetwork(v *validator) {
+func ruleVirtualIPInControlPlaneSubnet(v *validator) {
 	address := v.Spec.Kubernetes.VirtualIP
 	ip := address.V.Parsed
 	for _, t := range v.targets {
@@ -87,7 +87,7 @@ func ruleVirtualIPNetwork(v *validator) {
 }
 
 // Rule: controlPlaneEndpoint does not contradict virtualIP. It may be a name that leads there, with the port of the API servers.
-func ruleVirtualIPEndpoint(v *validator) {
+func ruleEndpointMatchesVirtualIP(v *validator) {
 	address, endpoint := v.Spec.Kubernetes.VirtualIP, v.Spec.Kubernetes.ControlPlaneEndpoint
 	host, _, ok := splitEndpoint(endpoint.V)
 	if !address.V.Parsed.IsValid() || !endpoint.Known() || !ok {
@@ -107,7 +107,7 @@ func ruleVirtualIPEndpoint(v *validator) {
 }
 
 // Rule: With virtualIP every API server listens there: on the port of the endpoint, and at all addresses of its machine.
-func ruleVirtualIPListens(v *validator) {
+func ruleAPIServerListensOnVirtualIP(v *validator) {
 	address, endpoint := v.Spec.Kubernetes.VirtualIP, v.Spec.Kubernetes.ControlPlaneEndpoint
 	host, common, ok := splitEndpoint(endpoint.V)
 	first, some := v.founder()
@@ -138,7 +138,7 @@ func (v *validator) downloadsKeepalivedFrom(t Target, url string) bool {
 
 // Rule: With virtualIP each control plane gets keepalived: as a package, or as a system extension whose digest muster or
 // kubernetes.digests has.
-func ruleVirtualIPProgram(v *validator) {
+func ruleVirtualIPNeedsKeepalived(v *validator) {
 	address := v.Spec.Kubernetes.VirtualIP
 	for _, t := range v.targets {
 		profile := v.profile(t)

@@ -13,11 +13,11 @@ import (
 	"muster/internal/spec"
 )
 
-var airGapRules = []func(*checker, plan.Machine){ruleAirGapped}
+var airGapRules = []func(*checker, plan.Machine){ruleAirGappedHostsInsideSite}
 
 // Rule: With airGapped, machines reach only hosts inside the site: for packages, keys, container images, files,
 // charts, mounts, time and names. What gen cannot see, such as the images in a chart, is a warning.
-func ruleAirGapped(c *checker, m plan.Machine) {
+func ruleAirGappedHostsInsideSite(c *checker, m plan.Machine) {
 	if !c.cluster.Spec.AirGapped.Known() {
 		return
 	}

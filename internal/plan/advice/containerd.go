@@ -16,8 +16,9 @@ import (
 )
 
 // containerdRules check containerd's configuration on machines for which the spec patches it.
-var containerdRules = []func(*checker, plan.Machine){ruleContainerdKey, ruleContainerdSocket, rulePluginName,
-	rulePluginOfVersion, ruleRegistryTLS, ruleRuntimes}
+var containerdRules = []func(*checker, plan.Machine){ruleContainerdConfigKeysValid, ruleContainerdSocketMatchesKubelet,
+	ruleContainerdPluginNamesValid,
+	ruleCRIPluginsMatchConfigVersion, ruleNoRegistryTLSInContainerdConfig, ruleContainerdRuntimesValid}
 
 // criRuntimePluginName returns the ID of the plugin that configures runtimes, which depends on the version of
 // config.toml.
@@ -51,7 +52,7 @@ var freeFormTables = []string{"plugins", "runtimes", "options", "configs", "mirr
 
 // Rule: The values in containerd.config have the types that containerd reads. Otherwise it does not start. A key that it
 // does not know has no effect (a warning).
-func ruleContainerdKey(c *checker, m plan.Machine) {
+func ruleContainerdConfigKeysValid(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, "containerd")
 	version := fmt.Sprint(decode.Inside(config.Unpatched, "version"))
 	var check func(value any, path []string)
@@ -108,7 +109,7 @@ func describeType(value any) string {
 }
 
 // Rule: containerd listens at the socket that the kubelet looks for. containerd.config has no other address.
-func ruleContainerdSocket(c *checker, m plan.Machine) {
+func ruleContainerdSocketMatchesKubelet(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, "containerd")
 	address, _ := decode.Inside(config.Value, "grpc", "address").(string)
 	join := componentConfig(m, "kubeadm") // the first YAML document is JoinConfiguration
@@ -127,7 +128,7 @@ var fullPluginNamePattern = regexp.MustCompile(`^[^.]+(\.[^.]+){3,}$`)
 
 // Rule: containerd.config has the full names of plugins, also of those that it disables. With a short name containerd 1.x does
 // not start, and 2.x ignores the settings. It disables no plugin of CRI, without which the kubelet starts no pods.
-func rulePluginName(c *checker, m plan.Machine) {
+func ruleContainerdPluginNamesValid(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, "containerd")
 	check := func(name string, at problem.At) {
 		instead := "use the full name, such as io.containerd.snapshotter.v1.btrfs"
@@ -158,7 +159,7 @@ var criStreamingKeys = []string{"disable_tcp_service", "stream_server_address", 
 
 // Rule: containerd.config has the CRI plugins that the machine's containerd reads. containerd 1.x does not have those of
 // version 3 of the file. In version 3 the plugin of version 2 only configures streaming.
-func rulePluginOfVersion(c *checker, m plan.Machine) {
+func ruleCRIPluginsMatchConfigVersion(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, "containerd")
 	if criRuntimePluginName(config) == plan.CRIGRPCPlugin {
 		for _, name := range []string{plan.CRIRuntimePlugin, plan.CRIImagesPlugin} {
@@ -182,7 +183,7 @@ func rulePluginOfVersion(c *checker, m plan.Machine) {
 
 // Rule: containerd.config has no tls for a registry. muster writes config_path, and with both containerd 1.x does not
 // start its CRI plugin, and 2.x ignores tls. A registry's auth is allowed.
-func ruleRegistryTLS(c *checker, m plan.Machine) {
+func ruleNoRegistryTLSInContainerdConfig(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, "containerd")
 	for _, plugin := range []string{plan.CRIGRPCPlugin, plan.CRIImagesPlugin} {
 		path := []string{"plugins", plugin, "registry", "configs"}
@@ -198,7 +199,7 @@ func ruleRegistryTLS(c *checker, m plan.Machine) {
 // Rule: A further runtime in containerd.config has a type. If it starts like runc, it has the kubelet's cgroup driver, systemd.
 // default_runtime_name is one of the runtimes. Otherwise the CRI plugin does not start. Files that containerd.config imports may have more
 // runtimes.
-func ruleRuntimes(c *checker, m plan.Machine) {
+func ruleContainerdRuntimesValid(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, "containerd")
 	path := []string{"plugins", criRuntimePluginName(config), "containerd"}
 	runtimes := nestedMap(config.Value, append(path, "runtimes")...)

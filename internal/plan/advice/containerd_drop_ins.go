@@ -14,7 +14,7 @@ import (
 	"muster/internal/spec"
 )
 
-var containerdDropInRules = []func(*checker, plan.Machine){ruleDropInImported, ruleDropInKeepsSettings}
+var containerdDropInRules = []func(*checker, plan.Machine){ruleContainerdDropInsImported, ruleContainerdDropInsKeepSettings}
 
 const removeDropInAdvice = "move its settings to containerd.config, and remove the file"
 
@@ -80,7 +80,7 @@ func containerdImportGlobs(file string, settings any) (patterns []string) {
 
 // Rule: containerd.config imports each drop-in of containerd, unless a command or unit takes care of it. Even
 // containerd 2.2, whose default configuration imports conf.d, reads only the imports in its file (a warning).
-func ruleDropInImported(c *checker, m plan.Machine) {
+func ruleContainerdDropInsImported(c *checker, m plan.Machine) {
 	for _, d := range containerdDropIns(m) {
 		signs := []string{d.path.V, "containerd/conf.d", "imports", "nvidia-ctk"} // nvidia-ctk adds an import of conf.d
 		if !d.isImported && !slices.ContainsFunc(signs, func(text string) bool { return commandOrUnitMentions(m, text) }) {
@@ -92,7 +92,7 @@ func ruleDropInImported(c *checker, m plan.Machine) {
 
 // Rule: A file that containerd imports keeps the settings of config.toml. containerd 1.x replaces all settings of a
 // plugin that the file names. The file has no later version than config.toml, and no mirrors (warnings).
-func ruleDropInKeepsSettings(c *checker, m plan.Machine) {
+func ruleContainerdDropInsKeepSettings(c *checker, m plan.Machine) {
 	// Source: LoadConfig and mergeConfig in server/config of containerd 1.7.24, 2.0.0 and 2.3.4.
 	for _, d := range containerdDropIns(m) {
 		if !d.isImported {

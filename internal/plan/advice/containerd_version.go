@@ -10,13 +10,13 @@ import (
 )
 
 // containerdVersionRules compare the versions of containerd and Kubernetes.
-var containerdVersionRules = []func(*checker, plan.Machine){ruleContainerd1}
+var containerdVersionRules = []func(*checker, plan.Machine){ruleContainerdVersionSupported}
 
 // containerd1PackagePattern matches an apt or yum package name that pins containerd to version 1.x.
 var containerd1PackagePattern = regexp.MustCompile(`^(moby-containerd|containerd|containerd\.io)[=-]([0-9]+:)?1\.`)
 
 // Rule: Machines have containerd 2 from Kubernetes 1.38 on. The kubelet still starts with 1.x, without support (a warning).
-func ruleContainerd1(c *checker, m plan.Machine) {
+func ruleContainerdVersionSupported(c *checker, m plan.Machine) {
 	if m.Version.SupportsContainerd1() || m.Runtime.Name != "containerd" {
 		return
 	}

@@ -10,11 +10,11 @@ import (
 	"muster/internal/spec"
 )
 
-var diskRules = []func(*checker, plan.Machine){ruleMountOfSystemDisk}
+var diskRules = []func(*checker, plan.Machine){ruleNoMountsOnOSDisk}
 
 // Rule: No entry of mounts is the node's disk, or a partition of it that no unit or earlier command makes. An installer
 // writes the image over the whole disk. Without format the image may have the partition (a warning).
-func ruleMountOfSystemDisk(c *checker, m plan.Machine) {
+func ruleNoMountsOnOSDisk(c *checker, m plan.Machine) {
 	n := m.Target.Node
 	if n == nil || !n.Disk.Set {
 		return

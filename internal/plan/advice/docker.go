@@ -15,7 +15,7 @@ import (
 	"muster/internal/spec"
 )
 
-var dockerRules = []func(*checker, plan.Machine){ruleDockerKey, ruleDockerHosts, ruleDockerSetting}
+var dockerRules = []func(*checker, plan.Machine){ruleDockerDaemonKeysValid, ruleNoHostsKeyInDockerDaemonConfig, ruleNoUnsafeDockerSettings}
 
 // These daemon.json keys exist only before Docker 26, only after Docker 26, or not yet in Docker 20.10. Source: the
 // type Config in daemon/config of Docker 20.10.24, 26.1.4, 28.5.2 and 29.
@@ -49,7 +49,7 @@ var dockerValueFormats = map[string]dockerValueFormat{
 
 // Rule: docker.daemon has only keys of daemon.json, with values of the right type and form. The values of log-opts are strings.
 // Docker does not start otherwise. The key may be one of another version (a warning).
-func ruleDockerKey(c *checker, m plan.Machine) {
+func ruleDockerDaemonKeysValid(c *checker, m plan.Machine) {
 	daemon, version := patchedRuntimeConfig(m, "docker"), m.Profile.RuntimeVersionWith(m.Target.Packages.Extra)
 	first := strings.HasPrefix(version, "19.") || strings.HasPrefix(version, "20.")
 	for key, value := range spec.InOrder(daemon.Value) {
@@ -112,7 +112,7 @@ var (
 
 // Rule: docker.daemon has no hosts, unless a drop-in starts Docker without -H. The service of packages names the socket there, and
 // Docker does not start with both.
-func ruleDockerHosts(c *checker, m plan.Machine) {
+func ruleNoHostsKeyInDockerDaemonConfig(c *checker, m plan.Machine) {
 	daemon := patchedRuntimeConfig(m, "docker")
 	if decode.Inside(daemon.Value, "hosts") == nil {
 		return
@@ -127,7 +127,7 @@ func ruleDockerHosts(c *checker, m plan.Machine) {
 }
 
 // Rule: docker.daemon has no setting with which Docker loses images, or starts no pods in the machine's network (a warning).
-func ruleDockerSetting(c *checker, m plan.Machine) {
+func ruleNoUnsafeDockerSettings(c *checker, m plan.Machine) {
 	daemon := patchedRuntimeConfig(m, "docker")
 	const empty = "images that containerd stores for Docker may stay empty after a power cut"
 	// Without a storage driver, Docker 29 and later stores images in containerd.

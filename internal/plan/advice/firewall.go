@@ -7,7 +7,7 @@ import (
 	"muster/internal/plan"
 )
 
-var firewallRules = []func(*checker, plan.Machine){ruleOpenToAll, ruleNoTrustedNetworks}
+var firewallRules = []func(*checker, plan.Machine){rulePublicIPNeedsFirewall, ruleFirewallNeedsTrustedNetworks}
 
 var (
 	// carrierGradeNATRange is the shared address space of RFC 6598, which is not reachable from the internet.
@@ -18,7 +18,7 @@ var (
 )
 
 // Rule: A machine with a public address does not switch its firewall off, unless the spec says so (a warning).
-func ruleOpenToAll(c *checker, m plan.Machine) {
+func rulePublicIPNeedsFirewall(c *checker, m plan.Machine) {
 	n, firewall := m.Target.Node, m.Profile.Firewall
 	if n == nil || m.Target.System.Firewall.Set || m.Profile.Defaults.Firewall.V != "disabled" || len(firewall.Services.Items) == 0 {
 		return
@@ -41,7 +41,7 @@ func ruleOpenToAll(c *checker, m plan.Machine) {
 }
 
 // Rule: firewall: ports comes with firewallTrusted. Without it the ports between the machines are open to every address (a notice).
-func ruleNoTrustedNetworks(c *checker, m plan.Machine) {
+func ruleFirewallNeedsTrustedNetworks(c *checker, m plan.Machine) {
 	system := m.Target.System
 	if system.Firewall.V != "ports" || len(system.FirewallTrusted.Items) > 0 {
 		return

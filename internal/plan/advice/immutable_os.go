@@ -15,10 +15,11 @@ import (
 
 // immutableOSRules check the limitations of Ignition, and the path restrictions that a profile lists. They report only
 // notices, because the same spec works on an older OS release, or with a DHCP server that the spec does not mention.
-var immutableOSRules = []func(*checker, plan.Machine){ruleEarlyDownload, ruleNoExec, ruleReadOnlyLink, ruleNestedMounts}
+var immutableOSRules = []func(*checker, plan.Machine){ruleInitramfsDownloadsNeedNetwork, ruleNoExecutablesOnNoexecMounts,
+	ruleNoWritesThroughReadOnlySymlinks, ruleNoNestedMountsUnderSysextDirs}
 
 // Rule: A machine without DHCP downloads nothing in its initramfs, where the static network is not yet set up (a notice).
-func ruleEarlyDownload(c *checker, m plan.Machine) {
+func ruleInitramfsDownloadsNeedNetwork(c *checker, m plan.Machine) {
 	if m.Profile.Format.V != "ignition" || hasInitramfsNetwork(c, m) {
 		return
 	}
@@ -54,7 +55,7 @@ func hasInitramfsNetwork(c *checker, m plan.Machine) bool {
 }
 
 // Rule: No program is in a directory that the OS mounts with noexec (a notice). A script that is passed to a shell works.
-func ruleNoExec(c *checker, m plan.Machine) {
+func ruleNoExecutablesOnNoexecMounts(c *checker, m plan.Machine) {
 	for _, directory := range decode.Strings(m.Profile.Paths.NoExec) {
 		texts := strings.Join(allSpecTexts(m), "\n")
 		for _, f := range m.Target.AllFiles() {
@@ -81,7 +82,7 @@ func isExecuted(f spec.File, texts string) bool {
 }
 
 // Rule: Nothing writes through a link that points into a read-only directory (a notice). A whole file replaces the link.
-func ruleReadOnlyLink(c *checker, m plan.Machine) {
+func ruleNoWritesThroughReadOnlySymlinks(c *checker, m plan.Machine) {
 	const problem = "%s is a link to a read-only file in newer releases of %s, so %s"
 	for _, link := range decode.Strings(m.Profile.Paths.ReadOnlyLinks) {
 		files := slices.DeleteFunc(m.Target.AllFiles(), func(f spec.File) bool { return f.Path.V != link })
@@ -110,7 +111,7 @@ func ruleReadOnlyLink(c *checker, m plan.Machine) {
 }
 
 // Rule: Below a directory with system extensions, no mount is inside another mount (a notice).
-func ruleNestedMounts(c *checker, m plan.Machine) {
+func ruleNoNestedMountsUnderSysextDirs(c *checker, m plan.Machine) {
 	for _, directory := range decode.Strings(m.Profile.Paths.Extended) {
 		mounts := slices.DeleteFunc(mountPoints(m), func(p spec.Value[string]) bool { return !strings.HasPrefix(p.V, directory+"/") })
 		for _, inner := range mounts {

@@ -15,8 +15,9 @@ import (
 
 // kernelRules check for files, units and commands in the spec that break kernel or network settings that Kubernetes
 // needs.
-var kernelRules = []func(*checker, plan.Machine){ruleForwardingStays, ruleModulesLoad, ruleRulesetStays, ruleCgroupVersion,
-	ruleNamingScheme, ruleAnnouncedAddress}
+var kernelRules = []func(*checker, plan.Machine){ruleIPForwardingNotDisabled, ruleRequiredKernelModulesNotBlocked,
+	ruleFirewallRulesNotFlushed, ruleKubeletNeedsCgroupV2,
+	ruleNICNamesMatchNamingScheme, ruleNoARPFailoverInCloud}
 
 // userText is a command, or the contents of a file or unit, from the spec or a snippet.
 type userText struct {
@@ -73,7 +74,7 @@ var disableForwardingPattern = regexp.MustCompile(`\bnet[./]ipv4[./](ip_forward|
 
 // Rule: No file, unit or command switches off the forwarding of packets. Muster switches it on again before kubeadm runs and
 // at each start, but not when somebody applies that file later (a warning).
-func ruleForwardingStays(c *checker, m plan.Machine) {
+func ruleIPForwardingNotDisabled(c *checker, m plan.Machine) {
 	// sysctl --system reads /etc/sysctl.d in alphabetical order, and then sysctl.conf
 	for _, s := range collectUserTexts(m) {
 		overruled := path.Dir(s.file) == path.Dir(plan.SysctlFile) && s.file < plan.SysctlFile
@@ -97,7 +98,7 @@ var (
 
 // Rule: No file, unit or command deletes all rules of the firewall, because those of kube-proxy and of the pod network are among
 // them (a warning). Before kubeadm runs there are none.
-func ruleRulesetStays(c *checker, m plan.Machine) {
+func ruleFirewallRulesNotFlushed(c *checker, m plan.Machine) {
 	all := collectUserTexts(m)
 	loaded := slices.ContainsFunc(all, func(s userText) bool { return s.file == "" && loadNftablesPattern.MatchString(s.text) }) ||
 		m.Target.System.Firewall.V == "keep" || slices.ContainsFunc(m.Target.AllUnits(), func(u spec.Unit) bool {
@@ -116,7 +117,7 @@ var cgroupV1ArgumentPattern = regexp.MustCompile(
 	`\bsystemd\.unified_cgroup_hierarchy=(0|no|false|off)\b|\bsystemd\.legacy_systemd_cgroup_controller\b`)
 
 // Rule: The kernel has cgroups of version 2 from Kubernetes 1.35 on, unless the kubelet's failCgroupV1 is false (a warning).
-func ruleCgroupVersion(c *checker, m plan.Machine) {
+func ruleKubeletNeedsCgroupV2(c *checker, m plan.Machine) {
 	if !m.Version.RefusesCgroupV1() || decode.Inside(componentConfig(m, "kubelet").Value, "failCgroupV1") == false {
 		return
 	}
@@ -137,7 +138,7 @@ var (
 
 // Rule: With net.ifnames in kernelArguments, a NIC is found by its mac, or by a name that it has before and after the
 // restart. With cloud-init the restart comes after the packages, which need the network (a warning).
-func ruleNamingScheme(c *checker, m plan.Machine) {
+func ruleNICNamesMatchNamingScheme(c *checker, m plan.Machine) {
 	argument := m.Target.System.KernelArgument("net.ifnames")
 	if !argument.Set || m.Config.Network == nil {
 		return
@@ -170,7 +171,7 @@ var (
 
 // Rule: No address of keepalived or kube-vip moves between machines of a cloud that does not pass on their announcements (a
 // warning).
-func ruleAnnouncedAddress(c *checker, m plan.Machine) {
+func ruleNoARPFailoverInCloud(c *checker, m plan.Machine) {
 	platform := m.Target.Platform.V
 	if !slices.Contains(cloudsWithoutGratuitousARP, platform) {
 		return

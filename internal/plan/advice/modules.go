@@ -16,7 +16,7 @@ var blockedModulePattern = regexp.MustCompile(`(?m)(?:^[ \t]*|["']|\\n)(install[
 
 // Rule: No file of modprobe.d, command or argument of the kernel blocks a module that the machine needs. The first boot
 // then waits for ever, and a running machine fails at its next boot (a warning).
-func ruleModulesLoad(c *checker, m plan.Machine) {
+func ruleRequiredKernelModulesNotBlocked(c *checker, m plan.Machine) {
 	for _, s := range collectUserTexts(m) {
 		isConfig := path.Base(path.Dir(s.file)) == "modprobe.d" && path.Ext(s.file) == ".conf"
 		if !isConfig && !strings.Contains(s.text, "modprobe.d/") {

@@ -10,11 +10,11 @@ import (
 	"muster/internal/spec"
 )
 
-var mountOrderRules = []func(*checker, plan.Machine){ruleMountAwaitsCommand}
+var mountOrderRules = []func(*checker, plan.Machine){ruleDevicesCreatedBeforeMounts}
 
 // Rule: No entry of mounts needs a device or a file system that only commands.before or commands.after make. These run
 // when all is mounted (a warning).
-func ruleMountAwaitsCommand(c *checker, m plan.Machine) {
+func ruleDevicesCreatedBeforeMounts(c *checker, m plan.Machine) {
 	for _, f := range m.Target.System.Mounts.Items {
 		makes := func(command spec.Value[string]) bool {
 			return mayCreateMountSource(commandWithReferencedFiles(m, command.V), f)

@@ -11,10 +11,10 @@ import (
 )
 
 // networkRules check DNS and SSH settings.
-var networkRules = []func(*checker, plan.Machine){ruleThreeNameservers, ruleHostKeyStays}
+var networkRules = []func(*checker, plan.Machine){ruleAtMostThreeNameservers, ruleSSHHostKeysSurviveCloudInit}
 
 // Rule: A machine has at most three nameservers, because the kubelet gives pods no more (a notice).
-func ruleThreeNameservers(c *checker, m plan.Machine) {
+func ruleAtMostThreeNameservers(c *checker, m plan.Machine) {
 	const most = 3
 	written := m.Target.Network.Nameservers
 	if len(written.Items) <= most || m.Config.Network == nil || c.reported[written.Path] {
@@ -35,7 +35,7 @@ func ruleThreeNameservers(c *checker, m plan.Machine) {
 
 // Rule: With cloud-init, no file is named like a host key of SSH. cloud-init deletes those, with their certificates,
 // after it has written the files (a warning). Links and downloads come later, and stay.
-func ruleHostKeyStays(c *checker, m plan.Machine) {
+func ruleSSHHostKeysSurviveCloudInit(c *checker, m plan.Machine) {
 	if m.Profile.Format.V != "cloud-init" || m.Target.FromSnippets.KeepsHostKeys {
 		return
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // runtimeRules compare the container runtime's configuration before and after the spec's patch.
-var runtimeRules = []func(*checker, plan.Machine){ruleRuntimeOwned, ruleRuntimeKept}
+var runtimeRules = []func(*checker, plan.Machine){ruleReservedRuntimeKeysUnchanged, ruleRequiredRuntimeKeysNotRemoved}
 
 // reservedKeyParents are the sections of a runtime's configuration that may contain a key reserved for Muster.
 var reservedKeyParents = [][]string{nil, {"plugins", plan.CRIGRPCPlugin}, {"plugins", plan.CRIRuntimePlugin},
@@ -29,7 +29,7 @@ func patchedRuntimeConfig(m plan.Machine, runtime string) plan.ComponentConfig {
 
 // Rule: docker.daemon, containerd.config and crio.config do not change what muster writes from a field of the spec or the profile, or
 // the cgroup driver, which has to be the kubelet's. They may have the value that muster writes anyway.
-func ruleRuntimeOwned(c *checker, m plan.Machine) {
+func ruleReservedRuntimeKeysUnchanged(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, m.Runtime.Name)
 	if config.Unpatched == nil {
 		return
@@ -65,7 +65,7 @@ func isEmptyValue(value any) bool {
 var optionalDockerKeys = []string{"log-driver", "log-opts", "storage-driver"}
 
 // Rule: docker.daemon, containerd.config and crio.config remove nothing that muster writes and the kubelet needs.
-func ruleRuntimeKept(c *checker, m plan.Machine) {
+func ruleRequiredRuntimeKeysNotRemoved(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, m.Runtime.Name)
 	var check func(path []string)
 	check = func(path []string) {

@@ -11,10 +11,10 @@ import (
 	"muster/internal/spec"
 )
 
-var sourceRules = []func(*checker, plan.Machine){ruleSourceDisabled, ruleSourceConflicts}
+var sourceRules = []func(*checker, plan.Machine){ruleNoSnippetPackageSourcesWithOSMirror, ruleNoConflictingAptSources}
 
 // Rule: No snippet adds a package source if the spec has a mirror of the OS, because Muster then disables it (a notice).
-func ruleSourceDisabled(c *checker, m plan.Machine) {
+func ruleNoSnippetPackageSourcesWithOSMirror(c *checker, m plan.Machine) {
 	for _, f := range m.Target.FromSnippets.Files {
 		if len(parsePackageSources(f.Path.V, f.Contents.V)) > 0 && m.DisablesOtherPackageSources() {
 			c.notice(f.Path.At, "add it to packages.repositories if nodes need it later",
@@ -34,7 +34,7 @@ var (
 
 // Rule: No file repeats another apt source with a different signed-by or trusted option, because apt then reads no source
 // at all. Neither does a command of a snippet (a warning).
-func ruleSourceConflicts(c *checker, m plan.Machine) {
+func ruleNoConflictingAptSources(c *checker, m plan.Machine) {
 	if m.Profile.Packages.Manager.V != "apt" {
 		return
 	}

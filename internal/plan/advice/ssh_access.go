@@ -14,7 +14,7 @@ import (
 	"muster/internal/spec"
 )
 
-var sshAccessRules = []func(*checker, plan.Machine){ruleSSHAdmitsUsers}
+var sshAccessRules = []func(*checker, plan.Machine){ruleNoUsersLockedOutOfSSH}
 
 const sshdConfigFile = "/etc/ssh/sshd_config"
 
@@ -37,7 +37,7 @@ type sshAccessList struct {
 type sshAccessLists map[string]*sshAccessList
 
 // Rule: AllowUsers, AllowGroups, DenyUsers and DenyGroups of the SSH server lock out no user of the spec (a notice).
-func ruleSSHAdmitsUsers(c *checker, m plan.Machine) {
+func ruleNoUsersLockedOutOfSSH(c *checker, m plan.Machine) {
 	access := parseSSHAccessLists(m)
 	for _, setting := range []struct{ keyword, instead string }{
 		{"DenyUsers", "remove the user from that setting"},

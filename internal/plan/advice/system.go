@@ -14,8 +14,9 @@ import (
 )
 
 // systemRules check for units, commands and mounts that disable, hide or overwrite something that the machine needs.
-var systemRules = []func(*checker, plan.Machine){ruleUnitNeeded, ruleMountOverSystem, ruleFileSystemHides,
-	ruleCommandStops, ruleCommandOverwrites}
+var systemRules = []func(*checker, plan.Machine){ruleRequiredUnitsNotDisabled, ruleMountUnitsDoNotHideSystemDirs,
+	ruleMountsDoNotHideExistingFiles,
+	ruleCommandsDoNotDisableRequiredUnits, ruleCommandsDoNotOverwriteManagedFiles}
 
 // requiredNodeUnits returns the units that a Kubernetes node needs: the kubelet, the container runtime and the
 // runtime's dependencies.
@@ -25,7 +26,7 @@ func requiredNodeUnits(m plan.Machine) []string {
 
 // Rule: The kubelet and the container runtime are neither masked nor disabled. Neither are the units that set up the machine's network
 // and find names (a warning).
-func ruleUnitNeeded(c *checker, m plan.Machine) {
+func ruleRequiredUnitsNotDisabled(c *checker, m plan.Machine) {
 	for _, unit := range m.Target.AllUnits() {
 		name, off := unit.Name.V, unit.Enabled.At
 		if unit.Mask.V {
@@ -69,7 +70,7 @@ func networkUnits(m plan.Machine) []string {
 var mountWherePattern = regexp.MustCompile(`(?m)^\s*Where\s*=\s*(/[^%\n]*?)\s*$`)
 
 // Rule: No unit mounts a disk over the system's own folders, or over those with muster's files, which it hides (a warning).
-func ruleMountOverSystem(c *checker, m plan.Machine) {
+func ruleMountUnitsDoNotHideSystemDirs(c *checker, m plan.Machine) {
 	needed := essentialDirs(m, m.Profile.Format.V == "cloud-init") // cloud-init starts the unit when the OS is already running
 	for _, unit := range m.Target.AllUnits() {
 		dir := mountWherePattern.FindStringSubmatch(unit.Contents.V)
@@ -85,7 +86,7 @@ func ruleMountOverSystem(c *checker, m plan.Machine) {
 
 // Rule: No entry of mounts hides the system's own folders, a user's home, or a file of the document. All of them are there before it
 // is mounted.
-func ruleFileSystemHides(c *checker, m plan.Machine) {
+func ruleMountsDoNotHideExistingFiles(c *checker, m plan.Machine) {
 	if len(m.Target.System.Mounts.Items) == 0 {
 		return
 	}
@@ -135,7 +136,7 @@ func firstPathUnder(dir string, paths []string) string {
 
 // Rule: No command disables or masks the kubelet, the container runtime, or the units that set up the machine's network
 // and find names (a warning).
-func ruleCommandStops(c *checker, m plan.Machine) {
+func ruleCommandsDoNotDisableRequiredUnits(c *checker, m plan.Machine) {
 	for _, command := range m.Target.AllCommands() {
 		for _, words := range shell.FindCalls(command.V, "systemctl") {
 			if len(words) == 0 || (words[0] != "disable" && words[0] != "mask") {
@@ -162,7 +163,7 @@ var (
 
 // Rule: No command writes the container runtime's configuration, as guides do, because Muster writes it. No command of a
 // snippet changes another file of Muster or the spec (warnings).
-func ruleCommandOverwrites(c *checker, m plan.Machine) {
+func ruleCommandsDoNotOverwriteManagedFiles(c *checker, m plan.Machine) {
 	config := m.Runtime.Config
 	fix := "remove it, and move the settings to " + m.Runtime.Field
 	const replaces = "Muster has written %s on %s, and this replaces the file"

@@ -14,7 +14,8 @@ import (
 )
 
 // revertedSnippetRules check for settings in snippets that Muster's later first-boot steps revert.
-var revertedSnippetRules = []func(*checker, plan.Machine){ruleFirewallUndone, ruleUnitUndone, ruleSettingUndone, ruleSysctlUndone}
+var revertedSnippetRules = []func(*checker, plan.Machine){ruleSnippetFirewallNotReverted, ruleSnippetsDoNotStartDisabledUnits,
+	ruleSnippetOSSettingsNotReverted, ruleSnippetSysctlsNotOverridden}
 
 // snippetTexts returns the commands, files and units of a machine's snippets.
 func snippetTexts(m plan.Machine) []userText {
@@ -81,7 +82,7 @@ func findFirewallSetup(m plan.Machine, texts []userText, service string) spec.At
 }
 
 // Rule: No snippet sets up a firewall that Muster disables (a warning), or installs one (a notice).
-func ruleFirewallUndone(c *checker, m plan.Machine) {
+func ruleSnippetFirewallNotReverted(c *checker, m plan.Machine) {
 	fix := "set system.firewall to keep, and allow the ports that docs/networking.md lists"
 	switch {
 	case m.Target.System.Firewall.V == "ports":
@@ -115,7 +116,7 @@ func ruleFirewallUndone(c *checker, m plan.Machine) {
 var iptablesSavePattern = regexp.MustCompile(`tables-save\b|(netfilter-persistent|tables) save\b`)
 
 // Rule: No snippet starts a unit that Muster or the spec masks or disables (a warning).
-func ruleUnitUndone(c *checker, m plan.Machine) {
+func ruleSnippetsDoNotStartDisabledUnits(c *checker, m plan.Machine) {
 	for _, s := range snippetTexts(m) {
 		for _, unit := range m.Config.Units {
 			isOff := unit.Mask || (unit.Enabled != nil && !*unit.Enabled)
@@ -133,7 +134,7 @@ var (
 
 // Rule: No snippet adds swap, enforces SELinux or sets a time zone against the spec, or relies on cloud-init at later boots
 // (a warning).
-func ruleSettingUndone(c *checker, m plan.Machine) {
+func ruleSnippetOSSettingsNotReverted(c *checker, m plan.Machine) {
 	system := m.Target.System
 	selinux := cmp.Or(system.SELinux.V, m.Profile.Defaults.SELinux.V)
 	setsOtherZone := func(words []string) bool {
@@ -175,7 +176,7 @@ func parseSysctls(text string) map[string]string {
 }
 
 // Rule: No snippet sets a kernel parameter to which Muster gives another value (a notice).
-func ruleSysctlUndone(c *checker, m plan.Machine) {
+func ruleSnippetSysctlsNotOverridden(c *checker, m plan.Machine) {
 	for _, s := range snippetTexts(m) {
 		text := strings.Join(slices.Concat(s.invocationArgs("sysctl")...), "\n")
 		if s.file == "/etc/sysctl.conf" || path.Dir(s.file) == path.Dir(plan.SysctlFile) {
