@@ -143,7 +143,7 @@ func (c *Cache) originForURL(address string) string {
 	if c.OfflineDir == "" {
 		return URLBaseName(address)
 	}
-	// on error the origin is empty, which also prevents pruning.
+	// If Abs fails, the origin is empty, which also protects the file from pruning.
 	path, _ := filepath.Abs(filepath.Join(c.OfflineDir, URLBaseName(address)))
 	return path
 }

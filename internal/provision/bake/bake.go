@@ -25,9 +25,9 @@ type Script struct {
 	Notes []string
 }
 
-// GenerateScripts returns one script for each combination of profile and architecture in machines. The argument all
-// holds every machine of the cluster. The result without lists the profiles that get no script because they use
-// Ignition.
+// GenerateScripts returns one script for each combination of profile and architecture among the given machines. The
+// second argument must hold every machine of the cluster. The second result lists the profiles that get no script
+// because they use Ignition.
 func GenerateScripts(machines, all []plan.Machine) (scripts []Script, without []string, err error) {
 	for _, group := range groupByProfileAndArch(machines) {
 		first := group[0]

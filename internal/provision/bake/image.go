@@ -24,8 +24,8 @@ type imageBuilder struct {
 	secretVariables, notes []string
 }
 
-// newImageBuilder selects the image contents for machines of one profile and architecture. pull lists their container
-// images.
+// newImageBuilder selects the image contents for machines of one profile and architecture, given the container images
+// to pull.
 func newImageBuilder(machines []plan.Machine, pull []string) *imageBuilder {
 	installing := slices.DeleteFunc(slices.Clone(machines), func(m plan.Machine) bool { return m.Target.Packages.Preinstalled.V })
 	candidates := slices.Concat(installing, machines)

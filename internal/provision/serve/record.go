@@ -57,7 +57,8 @@ func (r installRecord) hasPendingReinstall() bool {
 	return r.ReinstallID != "" || r.PostponedReinstallID != ""
 }
 
-// isReinstalled reports whether the node has been reinstalled by a run that has not yet succeeded as a whole.
+// isReinstalled reports whether the node's reinstall has finished, although the run that requested it has not
+// succeeded yet.
 func (r installRecord) isReinstalled() bool {
 	return r.ReinstallNodes != "" && !r.hasPendingReinstall()
 }
@@ -86,7 +87,7 @@ func (s *Server) loadRecords() error {
 		*m.installRecord = stored[key]
 		s.records[key] = m.installRecord
 		m.reinstallInterrupted = m.ReinstallID != ""
-		// postponed until startReinstallRequests reactivates it.
+		// Treat every stored request as postponed, until startReinstallRequests reactivates it.
 		m.PostponedReinstallID = cmp.Or(m.ReinstallID, m.PostponedReinstallID)
 		m.ReinstallID = ""
 	}
@@ -109,7 +110,7 @@ func (s *Server) saveRecords() error { return durable.WriteJSON(s.stateFile, s.r
 // lock.
 func (s *Server) updateRecord(m *trackedMachine, r installRecord) bool {
 	before := *m.installRecord
-	// the new installation has the role that the spec gives the node
+	// The new installation has the role that the spec gives the node.
 	if r.InstallStarted && (!before.InstallStarted || r.WrittenDigest != before.WrittenDigest) {
 		r.NotControlPlane = !m.Target.IsControlPlane()
 	}

@@ -1,6 +1,6 @@
 // Package serve implements gen serve, which installs the blank machines of a spec over the network. It runs ProxyDHCP
 // next to the network's DHCP server, sends each machine an installer and its user-data, and tracks the machine until
-// its Node is Ready. The package parses no flags and prints nothing. Start reading at Command.Run.
+// its Node is Ready. The caller parses the flags, and prints through callbacks. Start reading at Command.Run.
 //
 // Machines are identified by MAC address. DHCP packets contain the address; for TFTP and HTTP it comes from the
 // kernel's ARP table.

@@ -158,8 +158,8 @@ func (s *Server) prepareBootConfig(t *bootTarget, problems *problem.List) (err e
 	return err
 }
 
-// computeAlternateDigest returns the value for bootTarget.alternateDigest. It returns "" if the other encoding cannot
-// be rendered, because then no disk can contain it.
+// computeAlternateDigest returns the digest of a machine's boot config in its other encoding (packed or plain). It
+// returns "" if that encoding cannot be rendered, because then no disk can contain it.
 func (s *Server) computeAlternateDigest(m plan.Machine) string {
 	if m.Profile.Format.V == render.CloudInit && m.Config.Network == nil { // the same rule as in ServedSeedISO
 		m.Config = m.WithDHCPByMAC()

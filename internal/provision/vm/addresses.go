@@ -186,8 +186,7 @@ func (c *Cluster) otherClustersPorts() (all []uint16) {
 	return all
 }
 
-// recordAddresses adds the current IP addresses, subnets and endpoint to the lists of all that the cluster has ever
-// used.
+// recordAddresses adds the cluster's current IP addresses, subnets and control plane endpoint to Inside and Endpoints.
 func (s *clusterState) recordAddresses(w *Request, machines []*Machine, others []netip.Addr) {
 	k := w.cluster.Spec.Kubernetes
 	for _, subnet := range []netip.Prefix{k.Networking.PodSubnet.V.Parsed, k.Networking.ServiceSubnet.V.Parsed} {

@@ -47,7 +47,7 @@ func forEachCluster(visit func(c *Cluster, nodes []string) error) error {
 	for _, entry := range entries {
 		c := &Cluster{Name: entry.Name(), Dir: filepath.Join(root, entry.Name())}
 		nodes, err := c.NodeNames()
-		// excludes directories such as lost+found.
+		// A directory such as lost+found has no valid cluster name, and may be unreadable.
 		mayBeCluster := !errors.Is(err, syscall.ENOTDIR) && spec.Patterns["dnsLabel"].Validate(c.Name) == ""
 		if err != nil && mayBeCluster {
 			return err

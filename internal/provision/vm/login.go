@@ -20,8 +20,8 @@ import (
 	"muster/internal/base/terminal"
 )
 
-// SSH replaces the gen process with ssh, connected to login, which is [USER@]NODE. more holds ssh options, followed by
-// a command.
+// SSH replaces the gen process with an ssh session to a machine. login is [USER@]NODE. The remaining arguments are ssh
+// options, followed by a command.
 func (c *Cluster) SSH(login string, more []string) error {
 	args, err := c.sshArguments(login, more)
 	if err != nil {

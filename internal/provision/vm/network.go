@@ -29,8 +29,8 @@ const (
 	switchSocket  = "switch"
 )
 
-// RunNetworkProcessIfRequested runs the virtual network and never returns, if Up started this process for that
-// purpose. main must call it.
+// RunNetworkProcessIfRequested checks whether Up started this process as a cluster's network process. If so, it runs
+// the virtual network and never returns. main must call it.
 func RunNetworkProcessIfRequested() {
 	if len(os.Args) == 3 && os.Args[1] == networkProcessFlag {
 		fmt.Fprintln(os.Stderr, serveNetwork(os.Args[2]))

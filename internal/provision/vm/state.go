@@ -355,8 +355,8 @@ func (c *Cluster) Machines() (all []Machine, err error) {
 	return all, nil
 }
 
-// RecordApplied records that gen apply has updated the machines for which agrees returns true. Up then no longer
-// reports their boot configs as changed.
+// RecordApplied records that gen apply has updated the machines that the predicate selects. Up then no longer reports
+// their boot configs as changed.
 func (c *Cluster) RecordApplied(ctx context.Context, w *Request, agrees func(Machine) bool) (err error) {
 	unlock, err := c.lock(ctx)
 	if err != nil {

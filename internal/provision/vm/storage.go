@@ -29,8 +29,9 @@ var storagePorts = []uint16{
 
 const backupCommandKey = "backup.command"
 
-// MatchExistingStorage removes from a spec the real cluster's storage that the existing machines were created without.
-// backup.command is shared by all control planes, so it is kept only if all of them have it.
+// MatchExistingStorage edits a spec so that it uses the real cluster's storage only if the existing machines were
+// created with that storage. backup.command is shared by all control planes, so it is kept only if all of them have
+// it.
 func MatchExistingStorage(cluster *spec.Cluster, existing []Machine, problems *problem.List) {
 	lacksCommand := func(m Machine) bool {
 		return m.Role == spec.ControlPlane && !slices.Contains(m.RealStorage, backupCommandKey)

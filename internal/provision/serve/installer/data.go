@@ -20,8 +20,8 @@ var keepDataMarker = padToMultiple([]byte("Muster is writing the system of this 
 func (p partition) start() int64 { return int64(p.first) * sectorSize }
 func (p partition) end() int64   { return int64(p.last+1) * sectorSize }
 
-// partitionEntries returns the GPT entries in the disk's first block. It works without the GPT header, because
-// keepDataMarker overwrites the header, and users erase it to force a network boot.
+// partitionEntries returns the GPT entries in the disk's first block. It does not need the GPT header, which may be
+// overwritten by keepDataMarker, or erased by a user to force a network boot.
 func (d Disk) partitionEntries() []partition {
 	return gptTable{entries: d.head[min(len(d.head), len(keepDataMarker)):]}.partitions()
 }
@@ -69,7 +69,7 @@ func (j Job) dataPartition(d Disk) (_ partition, kept bool) {
 	guid := sha256.Sum256(j.seedGUID())
 	p := partition{kind: linuxTypeGUID, guid: string(guid[:16]), name: spec.DataPartition,
 		first: uint64(j.osAreaSize() / sectorSize), last: uint64((d.Size/mib*mib-tailWipeSize)/sectorSize - 1)}
-	// data without a partition table may be a lost data partition.
+	// A disk with data but no partition table may still hold a data partition, so preserve that area.
 	return p, !d.isFree() && (d.signature == "" || d.signature == "PMBR")
 }
 

@@ -134,8 +134,9 @@ func (j Job) selectDisk(disks []Disk) (Disk, *Refusal) {
 // persistentNamePattern matches the device names that refer to the same disk at every boot.
 var persistentNamePattern = regexp.MustCompile(`^/dev/disk/by-(id|path|uuid|label)/`)
 
-// isReinstallTarget reports whether there is proof that -reinstall refers to this disk. Being the only disk is no
-// proof, and neither is a kernel name such as /dev/sda: after the OS disk fails, both may apply to a data disk.
+// isReinstallTarget reports whether there is proof that -reinstall refers to this disk. It is not enough that this is
+// the only disk, or that the spec has its kernel name, such as /dev/sda. After the OS disk fails, both may be true of
+// a data disk.
 func (j Job) isReinstallTarget(d Disk, all []Disk) bool {
 	switch {
 	case persistentNamePattern.MatchString(j.Disk) && !j.isReplacementDisk(d, all):

@@ -21,7 +21,7 @@ type Image struct {
 	name, architecture string
 	file               *os.File
 	disk               io.ReaderAt
-	// head is the image's first MiB. body is the rest of the image up to the offset end, where the last partition
+	// head is the image's first MiB, and body is the rest of the image. end is the offset at which the last partition
 	// ends.
 	head []byte
 	body []diskPiece

@@ -10,9 +10,9 @@ const (
 	mbrSignatureOffset, mbrRecordsOffset, mbrRecordSize = 440, 446, 16
 	// maxMBRDiskSize is the number of bytes that an MBR can address.
 	maxMBRDiskSize = 1 << 32 * sectorSize
-	// mbrTrailerMagic starts the trailer that gen writes to the last sector of an MBR disk. It is followed by the disk
-	// GUID, which an MBR cannot store, and by the first sector of the seed partition. Future releases must also
-	// recognize this trailer.
+	// mbrTrailerMagic starts the trailer that gen writes to the last sector of an MBR disk. The trailer also holds the
+	// disk GUID, which an MBR cannot store, and the seed partition's start sector. Future releases must also recognize
+	// this trailer.
 	mbrTrailerMagic = "Muster wrote this disk.\n"
 )
 

@@ -131,8 +131,8 @@ func newImagePlan(j Job, d Disk) *WritePlan {
 	return p
 }
 
-// newPlanWithMarker starts a plan that writes firstBlock, and zeroes old signatures at both ends of the disk. At the
-// end of the disk, nothing before the offset spared is zeroed.
+// newPlanWithMarker starts a plan that writes firstBlock, and zeroes old signatures at both ends of the disk. The last
+// argument is the lowest offset that the wipe at the end of the disk may touch.
 func newPlanWithMarker(firstBlock []byte, diskSize, spared int64) *WritePlan {
 	p := &WritePlan{ID: rand.Text()}
 	p.addData(0, firstBlock)

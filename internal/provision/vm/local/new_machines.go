@@ -31,9 +31,9 @@ func (r *upRun) checkNewMachines(ctx context.Context, rendered renderedSpec) err
 		if t.Node == nil || slices.ContainsFunc(made, func(other vm.Machine) bool { return other.Name == t.Name.V }) {
 			continue
 		}
-		// Assume a custom image with -image, and with a custom profile, which may name any image. Also assume one if
-		// machines exist: a new machine reuses their image, which may have come from -image, and they must start even
-		// if a download for the new machine is unavailable.
+		// The image counts as custom if -image is set, or if the profile is the user's. It also counts as custom if
+		// machines already exist, for two reasons. A new machine reuses their image, which may have come from -image.
+		// And they must start even if a download for the new machine is unavailable.
 		own := r.Start.UserImage != "" || len(made) > 0 || profiles.IsPath(t.Profile.V)
 		fresh.Machines = append(fresh.Machines, online.BootingMachine{Machine: m, CustomImage: own})
 	}

@@ -49,8 +49,8 @@ func (r *upRun) restoreIfRequested(ctx context.Context) error {
 }
 
 // importBackup verifies the user's backup, and returns its digest. If no machines exist, it writes a copy of the
-// backup for the virtual cluster. If machines exist, begun is the digest of their backup, and the two digests must
-// match.
+// backup for the virtual cluster. Otherwise the digest must match the given one, which identifies the backup that the
+// machines were created from.
 func (r *upRun) importBackup(ctx context.Context, begun string) (digest string, err error) {
 	bundle := r.bundle.DeriveForLocalVMs()
 	options := r.Options
@@ -97,7 +97,8 @@ func (r *upRun) importBackup(ctx context.Context, begun string) (digest string, 
 	return b.Digest(), own.AdoptBackup(owner, b, r.machines.RestoreFilePath())
 }
 
-// newRestoreOptions returns options for a restore that renders the boot configs into made, and writes no files.
+// newRestoreOptions returns options for a restore that renders the boot configs into the given renderedSpec, and
+// writes no files.
 func (r *upRun) newRestoreOptions(b operate.Backup, made *renderedSpec) operate.RestoreOptions {
 	write := func(ctx context.Context, mark *backup.RestoreMarker, check func(*generate.Result) error) (_ *generate.Result, err error) {
 		if made.result != nil {

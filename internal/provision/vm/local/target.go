@@ -29,9 +29,9 @@ const (
 // ErrAmbiguousCluster means that a command could apply to either the virtual or the real cluster.
 var ErrAmbiguousCluster = errors.New("this spec has virtual machines of gen up, and may have real ones too")
 
-// SelectCluster returns the cluster that a command operates on, and loads the machines. named is the user's explicit
-// choice, which is required if the spec has virtual machines and may also have real ones. The result does not depend
-// on whether the machines are running.
+// SelectCluster returns the cluster that a command operates on, and loads the machines. The last argument is the
+// user's explicit choice, which is required if the spec has virtual machines and may also have real ones. The result
+// does not depend on whether the machines are running.
 func SelectCluster(cluster *spec.Cluster, bundle *secrets.Bundle, machines *vm.Cluster, named ClusterKind) (ClusterKind, error) {
 	if named == Real {
 		return Real, nil

@@ -78,7 +78,7 @@ type renderedSpec struct {
 }
 
 // Up renders the spec for virtual machines, starts them, waits until all Nodes are Ready, and writes a kubeconfig. It
-// only reads the real cluster's output directory, but creates the secrets file if it is missing.
+// does not modify the real cluster's output directory, but creates the secrets file if it is missing.
 func Up(ctx context.Context, config UpConfig) (UpResult, error) {
 	r := &upRun{UpConfig: config}
 	ordinary, err := r.render(ctx, nil)

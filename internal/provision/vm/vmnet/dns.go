@@ -25,8 +25,8 @@ func (n *Network) serveDNS(address netip.Addr) error {
 	return nil
 }
 
-// newDNSHandler returns the gateway's DNS handler. It distinguishes NXDOMAIN from SERVFAIL, because clients retry only
-// after SERVFAIL. room is the maximum response size without EDNS.
+// newDNSHandler returns a DNS handler with the given maximum response size, which EDNS may raise. The handler
+// distinguishes NXDOMAIN from SERVFAIL, because clients retry only after SERVFAIL.
 func (n *Network) newDNSHandler(room uint16) dns.HandlerFunc {
 	return func(client dns.ResponseWriter, query *dns.Msg) {
 		defer panics.Catch()

@@ -97,7 +97,7 @@ func New(subnet netip.Prefix, gateway netip.Addr) (n *Network, err error) {
 		n.stack.CreateNIC(gatewayNICID, n.link),
 		n.stack.AddProtocolAddress(gatewayNICID, tcpip.ProtocolAddress{Protocol: ipv4.ProtocolNumber, AddressWithPrefix: address},
 			stack.AddressProperties{}),
-		// accept and answer packets for any IP address.
+		// Let the gateway accept and answer packets for any IP address.
 		n.stack.SetSpoofing(gatewayNICID, true), n.stack.SetPromiscuousMode(gatewayNICID, true),
 		n.stack.SetTransportProtocolOption(tcp.ProtocolNumber, &sack),
 	} {

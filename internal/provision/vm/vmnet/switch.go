@@ -58,7 +58,7 @@ func (s *ethernetSwitch) removePort(p switchPort) {
 	close(p)
 }
 
-// forwardFrame forwards a frame that arrived at the port from. It never blocks. The caller must not modify the frame
+// forwardFrame forwards a frame that arrived at the given port. It never blocks. The caller must not modify the frame
 // afterwards.
 func (s *ethernetSwitch) forwardFrame(from switchPort, frame []byte) {
 	s.mu.Lock()
