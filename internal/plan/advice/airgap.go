@@ -15,8 +15,9 @@ import (
 
 var airGapRules = []func(*checker, plan.Machine){ruleAirGappedHostsInsideSite}
 
-// Rule: With airGapped, machines reach only hosts inside the site: for packages, keys, container images, files,
-// charts, mounts, time and names. What gen cannot see, such as the images in a chart, is a warning.
+// Rule: With airGapped, machines must connect only to hosts inside the site. This covers packages, keys, container
+// images, files, charts, mounts, NTP and DNS. Sources that gen cannot inspect, such as the images in a chart, get a
+// warning.
 func ruleAirGappedHostsInsideSite(c *checker, m plan.Machine) {
 	if !c.cluster.Spec.AirGapped.Known() {
 		return

@@ -50,8 +50,8 @@ var containerdKeyTypes = sync.OnceValue(func() map[string]string {
 var freeFormTables = []string{"plugins", "runtimes", "options", "configs", "mirrors", "headers", "stream_processors", "proxy_plugins",
 	"timeouts", "runtime_config"}
 
-// Rule: The values in containerd.config have the types that containerd reads. Otherwise it does not start. A key that it
-// does not know has no effect (a warning).
+// Rule: Values in containerd.config must have the types that containerd expects, or containerd does not start. An
+// unknown key that resembles a known key gets a warning, because containerd ignores unknown keys.
 func ruleContainerdConfigKeysValid(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, "containerd")
 	version := fmt.Sprint(decode.Inside(config.Unpatched, "version"))
@@ -108,7 +108,7 @@ func describeType(value any) string {
 	}
 }
 
-// Rule: containerd listens at the socket that the kubelet looks for. containerd.config has no other address.
+// Rule: grpc.address in containerd.config must be the socket that the kubelet connects to.
 func ruleContainerdSocketMatchesKubelet(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, "containerd")
 	address, _ := decode.Inside(config.Value, "grpc", "address").(string)
@@ -126,8 +126,9 @@ func ruleContainerdSocketMatchesKubelet(c *checker, m plan.Machine) {
 // fullPluginNamePattern matches a fully qualified plugin name, which config.toml requires since version 2.
 var fullPluginNamePattern = regexp.MustCompile(`^[^.]+(\.[^.]+){3,}$`)
 
-// Rule: containerd.config has the full names of plugins, also of those that it disables. With a short name containerd 1.x does
-// not start, and 2.x ignores the settings. It disables no plugin of CRI, without which the kubelet starts no pods.
+// Rule: containerd.config must use fully qualified plugin names, also in disabled_plugins. With a short name,
+// containerd 1.x does not start, and 2.x ignores the settings. The CRI plugins must not be disabled, because the
+// kubelet needs them to start pods.
 func ruleContainerdPluginNamesValid(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, "containerd")
 	check := func(name string, at problem.At) {
@@ -157,8 +158,9 @@ func ruleContainerdPluginNamesValid(c *checker, m plan.Machine) {
 var criStreamingKeys = []string{"disable_tcp_service", "stream_server_address", "stream_server_port", "stream_idle_timeout",
 	"enable_tls_streaming", "x509_key_pair_streaming"}
 
-// Rule: containerd.config has the CRI plugins that the machine's containerd reads. containerd 1.x does not have those of
-// version 3 of the file. In version 3 the plugin of version 2 only configures streaming.
+// Rule: containerd.config must put CRI settings under the plugins that the machine's containerd reads. containerd 1.x
+// lacks the plugins of config version 3. In config version 3, the CRI plugin of version 2 accepts only streaming
+// settings.
 func ruleCRIPluginsMatchConfigVersion(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, "containerd")
 	if criRuntimePluginName(config) == plan.CRIGRPCPlugin {
@@ -181,8 +183,8 @@ func ruleCRIPluginsMatchConfigVersion(c *checker, m plan.Machine) {
 	}
 }
 
-// Rule: containerd.config has no tls for a registry. muster writes config_path, and with both containerd 1.x does not
-// start its CRI plugin, and 2.x ignores tls. A registry's auth is allowed.
+// Rule: containerd.config must not set tls for a registry, because Muster sets config_path. If both are set,
+// containerd 1.x does not start its CRI plugin, and 2.x ignores tls. Setting auth for a registry is allowed.
 func ruleNoRegistryTLSInContainerdConfig(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, "containerd")
 	for _, plugin := range []string{plan.CRIGRPCPlugin, plan.CRIImagesPlugin} {
@@ -196,9 +198,9 @@ func ruleNoRegistryTLSInContainerdConfig(c *checker, m plan.Machine) {
 	}
 }
 
-// Rule: A further runtime in containerd.config has a type. If it starts like runc, it has the kubelet's cgroup driver, systemd.
-// default_runtime_name is one of the runtimes. Otherwise the CRI plugin does not start. Files that containerd.config imports may have more
-// runtimes.
+// Rule: Each additional runtime in containerd.config needs a runtime_type. A runtime that uses the runc shim must use
+// the systemd cgroup driver, as the kubelet does. default_runtime_name must name a defined runtime, or the CRI plugin
+// does not start. The last check is skipped if the config imports files, which may define more runtimes.
 func ruleContainerdRuntimesValid(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, "containerd")
 	path := []string{"plugins", criRuntimePluginName(config), "containerd"}

@@ -78,8 +78,9 @@ func containerdImportGlobs(file string, settings any) (patterns []string) {
 	return patterns
 }
 
-// Rule: containerd.config imports each drop-in of containerd, unless a command or unit takes care of it. Even
-// containerd 2.2, whose default configuration imports conf.d, reads only the imports in its file (a warning).
+// Rule: Each containerd drop-in file should be listed in the imports of containerd.config, unless a command or unit
+// imports the file (a warning). containerd reads only the imports that config.toml lists. This includes containerd
+// 2.2, whose default configuration imports conf.d.
 func ruleContainerdDropInsImported(c *checker, m plan.Machine) {
 	for _, d := range containerdDropIns(m) {
 		signs := []string{d.path.V, "containerd/conf.d", "imports", "nvidia-ctk"} // nvidia-ctk adds an import of conf.d
@@ -90,8 +91,9 @@ func ruleContainerdDropInsImported(c *checker, m plan.Machine) {
 	}
 }
 
-// Rule: A file that containerd imports keeps the settings of config.toml. containerd 1.x replaces all settings of a
-// plugin that the file names. The file has no later version than config.toml, and no mirrors (warnings).
+// Rule: An imported drop-in should not discard settings of config.toml. containerd 1.x replaces all settings of each
+// plugin that a drop-in mentions. A drop-in also should not define mirrors, or have a later config version than
+// config.toml (warnings).
 func ruleContainerdDropInsKeepSettings(c *checker, m plan.Machine) {
 	// Source: LoadConfig and mergeConfig in server/config of containerd 1.7.24, 2.0.0 and 2.3.4.
 	for _, d := range containerdDropIns(m) {

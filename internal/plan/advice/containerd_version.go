@@ -15,7 +15,8 @@ var containerdVersionRules = []func(*checker, plan.Machine){ruleContainerdVersio
 // containerd1PackagePattern matches an apt or yum package name that pins containerd to version 1.x.
 var containerd1PackagePattern = regexp.MustCompile(`^(moby-containerd|containerd|containerd\.io)[=-]([0-9]+:)?1\.`)
 
-// Rule: Machines have containerd 2 from Kubernetes 1.38 on. The kubelet still starts with 1.x, without support (a warning).
+// Rule: From Kubernetes 1.38 on, machines should run containerd 2. The kubelet still starts with containerd 1.x, but
+// that combination is unsupported (a warning).
 func ruleContainerdVersionSupported(c *checker, m plan.Machine) {
 	if m.Version.SupportsContainerd1() || m.Runtime.Name != "containerd" {
 		return

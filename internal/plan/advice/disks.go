@@ -12,8 +12,9 @@ import (
 
 var diskRules = []func(*checker, plan.Machine){ruleNoMountsOnOSDisk}
 
-// Rule: No entry of mounts is the node's disk, or a partition of it that no unit or earlier command makes. An installer
-// writes the image over the whole disk. Without format the image may have the partition (a warning).
+// Rule: system.mounts should not mount the node's OS disk, because the installer writes the OS image over that whole
+// disk (a warning). A partition of the OS disk must be created by a unit or an earlier command. If the mount does not
+// set format, this is only a warning, because the image may contain the partition.
 func ruleNoMountsOnOSDisk(c *checker, m plan.Machine) {
 	n := m.Target.Node
 	if n == nil || !n.Disk.Set {

@@ -47,8 +47,9 @@ var dockerValueFormats = map[string]dockerValueFormat{
 	"max-download-attempts": nonNegativeFormat,
 }
 
-// Rule: docker.daemon has only keys of daemon.json, with values of the right type and form. The values of log-opts are strings.
-// Docker does not start otherwise. The key may be one of another version (a warning).
+// Rule: Values in docker.daemon must have the type and format that daemon.json requires, or Docker does not start. For
+// example, the values of log-opts must be strings. An unknown key is only a warning, because another Docker version
+// may support the key.
 func ruleDockerDaemonKeysValid(c *checker, m plan.Machine) {
 	daemon, version := patchedRuntimeConfig(m, "docker"), m.Profile.RuntimeVersionWith(m.Target.Packages.Extra)
 	first := strings.HasPrefix(version, "19.") || strings.HasPrefix(version, "20.")
@@ -110,8 +111,8 @@ var (
 	dockerHostFlagPattern   = regexp.MustCompile(`\s(-H|--host)\b`)
 )
 
-// Rule: docker.daemon has no hosts, unless a drop-in starts Docker without -H. The service of packages names the socket there, and
-// Docker does not start with both.
+// Rule: docker.daemon must not set hosts, unless a drop-in starts dockerd without -H. The packaged docker.service
+// passes the socket with -H, and Docker does not start if both are set.
 func ruleNoHostsKeyInDockerDaemonConfig(c *checker, m plan.Machine) {
 	daemon := patchedRuntimeConfig(m, "docker")
 	if decode.Inside(daemon.Value, "hosts") == nil {
@@ -126,7 +127,8 @@ func ruleNoHostsKeyInDockerDaemonConfig(c *checker, m plan.Machine) {
 	}
 }
 
-// Rule: docker.daemon has no setting with which Docker loses images, or starts no pods in the machine's network (a warning).
+// Rule: docker.daemon should not enable the containerd image store, which can lose images in a power cut. It also
+// should not set userns-remap, which prevents host-network pods from starting (warnings).
 func ruleNoUnsafeDockerSettings(c *checker, m plan.Machine) {
 	daemon := patchedRuntimeConfig(m, "docker")
 	const empty = "images that containerd stores for Docker may stay empty after a power cut"

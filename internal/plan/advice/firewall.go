@@ -17,7 +17,8 @@ var (
 	placeholderIPRange = netip.MustParsePrefix("192.0.2.0/24")
 )
 
-// Rule: A machine with a public address does not switch its firewall off, unless the spec says so (a warning).
+// Rule: A machine with a public IP address should set system.firewall explicitly if its profile disables the firewall
+// by default (a warning).
 func rulePublicIPNeedsFirewall(c *checker, m plan.Machine) {
 	n, firewall := m.Target.Node, m.Profile.Firewall
 	if n == nil || m.Target.System.Firewall.Set || m.Profile.Defaults.Firewall.V != "disabled" || len(firewall.Services.Items) == 0 {
@@ -40,7 +41,8 @@ func rulePublicIPNeedsFirewall(c *checker, m plan.Machine) {
 		"%s has the public IP address %s, and disables its firewall", m.Config.Name, addresses[public])
 }
 
-// Rule: firewall: ports comes with firewallTrusted. Without it the ports between the machines are open to every address (a notice).
+// Rule: If system.firewall is set to ports, firewallTrusted should be set too. Otherwise the cluster's internal ports
+// are open to every IP address (a notice).
 func ruleFirewallNeedsTrustedNetworks(c *checker, m plan.Machine) {
 	system := m.Target.System
 	if system.Firewall.V != "ports" || len(system.FirewallTrusted.Items) > 0 {

@@ -18,7 +18,8 @@ import (
 var immutableOSRules = []func(*checker, plan.Machine){ruleInitramfsDownloadsNeedNetwork, ruleNoExecutablesOnNoexecMounts,
 	ruleNoWritesThroughReadOnlySymlinks, ruleNoNestedMountsUnderSysextDirs}
 
-// Rule: A machine without DHCP downloads nothing in its initramfs, where the static network is not yet set up (a notice).
+// Rule: An Ignition machine without DHCP should not download files in its initramfs, because the static network is not
+// yet configured at that stage (a notice).
 func ruleInitramfsDownloadsNeedNetwork(c *checker, m plan.Machine) {
 	if m.Profile.Format.V != "ignition" || hasInitramfsNetwork(c, m) {
 		return
@@ -54,7 +55,8 @@ func hasInitramfsNetwork(c *checker, m plan.Machine) bool {
 		slices.ContainsFunc(arguments, func(argument string) bool { return strings.HasPrefix(argument, "ip=") })
 }
 
-// Rule: No program is in a directory that the OS mounts with noexec (a notice). A script that is passed to a shell works.
+// Rule: Executables should not be in a directory that the OS mounts with noexec (a notice). A script that is passed to
+// a shell as an argument is allowed.
 func ruleNoExecutablesOnNoexecMounts(c *checker, m plan.Machine) {
 	for _, directory := range decode.Strings(m.Profile.Paths.NoExec) {
 		texts := strings.Join(allSpecTexts(m), "\n")
@@ -81,7 +83,8 @@ func isExecuted(f spec.File, texts string) bool {
 	return regexp.MustCompile(commandPrefixPattern + regexp.QuoteMeta(f.Path.V) + `(?:$|[\s;&|)"'])`).MatchString(texts)
 }
 
-// Rule: Nothing writes through a link that points into a read-only directory (a notice). A whole file replaces the link.
+// Rule: Files, commands and units should not write through a symlink that points into a read-only directory (a
+// notice). Writing a complete file at that path is allowed, because the file replaces the symlink.
 func ruleNoWritesThroughReadOnlySymlinks(c *checker, m plan.Machine) {
 	const problem = "%s is a link to a read-only file in newer releases of %s, so %s"
 	for _, link := range decode.Strings(m.Profile.Paths.ReadOnlyLinks) {
@@ -110,7 +113,8 @@ func ruleNoWritesThroughReadOnlySymlinks(c *checker, m plan.Machine) {
 	}
 }
 
-// Rule: Below a directory with system extensions, no mount is inside another mount (a notice).
+// Rule: Mounts should not be nested below a directory that the OS overlays with system extensions. Some OS releases
+// then fail to load the extensions (a notice).
 func ruleNoNestedMountsUnderSysextDirs(c *checker, m plan.Machine) {
 	for _, directory := range decode.Strings(m.Profile.Paths.Extended) {
 		mounts := slices.DeleteFunc(mountPoints(m), func(p spec.Value[string]) bool { return !strings.HasPrefix(p.V, directory+"/") })

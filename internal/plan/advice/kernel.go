@@ -72,10 +72,10 @@ var commentLinePattern = regexp.MustCompile(`(?m)^\s*[#;].*$`)
 var disableForwardingPattern = regexp.MustCompile(`\bnet[./]ipv4[./](ip_forward|conf[./](all|default)[./]forwarding)\s*=\s*["']?0\b|` +
 	`\bnet[./]bridge[./]bridge-nf-call-ip6?tables\s*=\s*["']?0\b|\becho ["']?0["']? *> *"?/proc/sys/net/ipv4/ip_forward`)
 
-// Rule: No file, unit or command switches off the forwarding of packets. Muster switches it on again before kubeadm runs and
-// at each start, but not when somebody applies that file later (a warning).
+// Rule: Files, units and commands should not disable IP forwarding (a warning). Muster enables forwarding before
+// kubeadm runs and at each boot, but applying such a file later disables forwarding again.
 func ruleIPForwardingNotDisabled(c *checker, m plan.Machine) {
-	// sysctl --system reads /etc/sysctl.d in alphabetical order, and then sysctl.conf
+	// sysctl --system reads /etc/sysctl.d in alphabetical order, and then sysctl.conf.
 	for _, s := range collectUserTexts(m) {
 		overruled := path.Dir(s.file) == path.Dir(plan.SysctlFile) && s.file < plan.SysctlFile
 		if found := disableForwardingPattern.FindString(s.text); found != "" && !overruled {
@@ -96,8 +96,9 @@ var (
 	loadNftablesPattern = regexp.MustCompile(`\bnft +(-f|--file)\b|\bnftables\b`)
 )
 
-// Rule: No file, unit or command deletes all rules of the firewall, because those of kube-proxy and of the pod network are among
-// them (a warning). Before kubeadm runs there are none.
+// Rule: Files, units and commands should not flush all firewall rules, because that also deletes the rules of
+// kube-proxy and the CNI plugin (a warning). Commands that run before kubeadm are exempt, because those rules do not
+// exist yet.
 func ruleFirewallRulesNotFlushed(c *checker, m plan.Machine) {
 	all := collectUserTexts(m)
 	loaded := slices.ContainsFunc(all, func(s userText) bool { return s.file == "" && loadNftablesPattern.MatchString(s.text) }) ||
@@ -116,7 +117,8 @@ func ruleFirewallRulesNotFlushed(c *checker, m plan.Machine) {
 var cgroupV1ArgumentPattern = regexp.MustCompile(
 	`\bsystemd\.unified_cgroup_hierarchy=(0|no|false|off)\b|\bsystemd\.legacy_systemd_cgroup_controller\b`)
 
-// Rule: The kernel has cgroups of version 2 from Kubernetes 1.35 on, unless the kubelet's failCgroupV1 is false (a warning).
+// Rule: From Kubernetes 1.35 on, the spec should not enable cgroup v1, unless the kubelet's failCgroupV1 is false (a
+// warning).
 func ruleKubeletNeedsCgroupV2(c *checker, m plan.Machine) {
 	if !m.Version.RefusesCgroupV1() || decode.Inside(componentConfig(m, "kubelet").Value, "failCgroupV1") == false {
 		return
@@ -136,8 +138,9 @@ var (
 	predictableNICNamePattern = regexp.MustCompile(`^en([opsPXadcu][0-9]|x[0-9a-f]{12})`)
 )
 
-// Rule: With net.ifnames in kernelArguments, a NIC is found by its mac, or by a name that it has before and after the
-// restart. With cloud-init the restart comes after the packages, which need the network (a warning).
+// Rule: If kernelArguments sets net.ifnames, each NIC should be selected by its MAC address, or by a name that is
+// valid both before and after the reboot that applies the argument (a warning). With cloud-init, packages are
+// installed before that reboot, and need the network.
 func ruleNICNamesMatchNamingScheme(c *checker, m plan.Machine) {
 	argument := m.Target.System.KernelArgument("net.ifnames")
 	if !argument.Set || m.Config.Network == nil {
@@ -169,8 +172,8 @@ var (
 	cloudsWithoutGratuitousARP = []string{"ec2", "gce", "azure", "digitalocean", "hetzner"}
 )
 
-// Rule: No address of keepalived or kube-vip moves between machines of a cloud that does not pass on their announcements (a
-// warning).
+// Rule: keepalived and kube-vip should not move a VIP by gratuitous ARP in a cloud whose network does not forward
+// those announcements (a warning).
 func ruleNoARPFailoverInCloud(c *checker, m plan.Machine) {
 	platform := m.Target.Platform.V
 	if !slices.Contains(cloudsWithoutGratuitousARP, platform) {

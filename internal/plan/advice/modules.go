@@ -14,8 +14,8 @@ import (
 var blockedModulePattern = regexp.MustCompile(`(?m)(?:^[ \t]*|["']|\\n)(install[ \t]+([\w-]+)[ \t]+(?:\S*/)?(?:false|true|exit)\b|` +
 	`alias[ \t]+([\w-]+)[ \t]+off\b)`)
 
-// Rule: No file of modprobe.d, command or argument of the kernel blocks a module that the machine needs. The first boot
-// then waits for ever, and a running machine fails at its next boot (a warning).
+// Rule: Files in modprobe.d, commands and kernel arguments should not block a kernel module that the machine needs.
+// Otherwise the first boot hangs, and a running machine fails at its next boot (a warning).
 func ruleRequiredKernelModulesNotBlocked(c *checker, m plan.Machine) {
 	for _, s := range collectUserTexts(m) {
 		isConfig := path.Base(path.Dir(s.file)) == "modprobe.d" && path.Ext(s.file) == ".conf"

@@ -12,8 +12,8 @@ import (
 
 var mountOrderRules = []func(*checker, plan.Machine){ruleDevicesCreatedBeforeMounts}
 
-// Rule: No entry of mounts needs a device or a file system that only commands.before or commands.after make. These run
-// when all is mounted (a warning).
+// Rule: An entry of system.mounts should not depend on a device or file system that commands.before or commands.after
+// creates, because those commands run after the mounts (a warning).
 func ruleDevicesCreatedBeforeMounts(c *checker, m plan.Machine) {
 	for _, f := range m.Target.System.Mounts.Items {
 		makes := func(command spec.Value[string]) bool {

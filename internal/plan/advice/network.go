@@ -13,7 +13,8 @@ import (
 // networkRules check DNS and SSH settings.
 var networkRules = []func(*checker, plan.Machine){ruleAtMostThreeNameservers, ruleSSHHostKeysSurviveCloudInit}
 
-// Rule: A machine has at most three nameservers, because the kubelet gives pods no more (a notice).
+// Rule: A machine should have at most three nameservers, because the kubelet passes only the first three to pods (a
+// notice).
 func ruleAtMostThreeNameservers(c *checker, m plan.Machine) {
 	const most = 3
 	written := m.Target.Network.Nameservers
@@ -33,8 +34,9 @@ func ruleAtMostThreeNameservers(c *checker, m plan.Machine) {
 	}
 }
 
-// Rule: With cloud-init, no file is named like a host key of SSH. cloud-init deletes those, with their certificates,
-// after it has written the files (a warning). Links and downloads come later, and stay.
+// Rule: With cloud-init, no file should have the default path of an SSH host key or host certificate, because
+// cloud-init deletes those paths after writing the files (a warning). Symlinks and downloaded files are exempt,
+// because they are created later.
 func ruleSSHHostKeysSurviveCloudInit(c *checker, m plan.Machine) {
 	if m.Profile.Format.V != "cloud-init" || m.Target.FromSnippets.KeepsHostKeys {
 		return

@@ -27,8 +27,9 @@ func patchedRuntimeConfig(m plan.Machine, runtime string) plan.ComponentConfig {
 	return m.Documents[i]
 }
 
-// Rule: docker.daemon, containerd.config and crio.config do not change what muster writes from a field of the spec or the profile, or
-// the cgroup driver, which has to be the kubelet's. They may have the value that muster writes anyway.
+// Rule: docker.daemon, containerd.config and crio.config must not change settings that Muster derives from the spec or
+// the profile. They also must not change the cgroup driver, which has to match the kubelet's. Repeating Muster's value
+// is allowed.
 func ruleReservedRuntimeKeysUnchanged(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, m.Runtime.Name)
 	if config.Unpatched == nil {
@@ -64,7 +65,8 @@ func isEmptyValue(value any) bool {
 // optionalDockerKeys are the keys in Muster's daemon.json that the spec may remove, because Docker works without them.
 var optionalDockerKeys = []string{"log-driver", "log-opts", "storage-driver"}
 
-// Rule: docker.daemon, containerd.config and crio.config remove nothing that muster writes and the kubelet needs.
+// Rule: docker.daemon, containerd.config and crio.config must not remove settings that Muster writes and the kubelet
+// needs.
 func ruleRequiredRuntimeKeysNotRemoved(c *checker, m plan.Machine) {
 	config := patchedRuntimeConfig(m, m.Runtime.Name)
 	var check func(path []string)

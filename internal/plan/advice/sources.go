@@ -13,7 +13,8 @@ import (
 
 var sourceRules = []func(*checker, plan.Machine){ruleNoSnippetPackageSourcesWithOSMirror, ruleNoConflictingAptSources}
 
-// Rule: No snippet adds a package source if the spec has a mirror of the OS, because Muster then disables it (a notice).
+// Rule: A snippet should not add a package source if the spec has a mirror of the OS packages, because Muster then
+// disables that source (a notice).
 func ruleNoSnippetPackageSourcesWithOSMirror(c *checker, m plan.Machine) {
 	for _, f := range m.Target.FromSnippets.Files {
 		if len(parsePackageSources(f.Path.V, f.Contents.V)) > 0 && m.DisablesOtherPackageSources() {
@@ -32,8 +33,8 @@ var (
 	aptListFilePattern = regexp.MustCompile(`/etc/apt/sources\.list(\.d/[\w.-]+\.list)?`)
 )
 
-// Rule: No file repeats another apt source with a different signed-by or trusted option, because apt then reads no source
-// at all. Neither does a command of a snippet (a warning).
+// Rule: A file must not repeat an apt source with a different signed-by or trusted option, because apt then rejects
+// all sources. A snippet's command that adds such a source gets a warning.
 func ruleNoConflictingAptSources(c *checker, m plan.Machine) {
 	if m.Profile.Packages.Manager.V != "apt" {
 		return

@@ -36,7 +36,8 @@ type sshAccessList struct {
 // sshAccessLists maps each lowercase sshd keyword to its list.
 type sshAccessLists map[string]*sshAccessList
 
-// Rule: AllowUsers, AllowGroups, DenyUsers and DenyGroups of the SSH server lock out no user of the spec (a notice).
+// Rule: The sshd settings AllowUsers, AllowGroups, DenyUsers and DenyGroups should not lock out any user that the spec
+// defines (a notice).
 func ruleNoUsersLockedOutOfSSH(c *checker, m plan.Machine) {
 	access := parseSSHAccessLists(m)
 	for _, setting := range []struct{ keyword, instead string }{

@@ -24,8 +24,8 @@ func requiredNodeUnits(m plan.Machine) []string {
 	return slices.Concat([]string{"kubelet.service", m.Runtime.Service}, m.Runtime.Needs)
 }
 
-// Rule: The kubelet and the container runtime are neither masked nor disabled. Neither are the units that set up the machine's network
-// and find names (a warning).
+// Rule: The units of the kubelet and the container runtime must not be masked or disabled. Masking or disabling the
+// units for networking and DNS gets a warning.
 func ruleRequiredUnitsNotDisabled(c *checker, m plan.Machine) {
 	for _, unit := range m.Target.AllUnits() {
 		name, off := unit.Name.V, unit.Enabled.At
@@ -69,7 +69,8 @@ func networkUnits(m plan.Machine) []string {
 // systemd can expand.
 var mountWherePattern = regexp.MustCompile(`(?m)^\s*Where\s*=\s*(/[^%\n]*?)\s*$`)
 
-// Rule: No unit mounts a disk over the system's own folders, or over those with muster's files, which it hides (a warning).
+// Rule: A mount unit should not hide essential OS directories, or the directories that hold Muster's files (a
+// warning).
 func ruleMountUnitsDoNotHideSystemDirs(c *checker, m plan.Machine) {
 	needed := essentialDirs(m, m.Profile.Format.V == "cloud-init") // cloud-init starts the unit when the OS is already running
 	for _, unit := range m.Target.AllUnits() {
@@ -84,8 +85,8 @@ func ruleMountUnitsDoNotHideSystemDirs(c *checker, m plan.Machine) {
 	}
 }
 
-// Rule: No entry of mounts hides the system's own folders, a user's home, or a file of the document. All of them are there before it
-// is mounted.
+// Rule: An entry of system.mounts must not hide essential OS directories, a user's home directory, or a file from the
+// boot config. All of these exist before the file system is mounted. Hiding a path from a snippet gets a warning.
 func ruleMountsDoNotHideExistingFiles(c *checker, m plan.Machine) {
 	if len(m.Target.System.Mounts.Items) == 0 {
 		return
@@ -134,8 +135,8 @@ func firstPathUnder(dir string, paths []string) string {
 	return ""
 }
 
-// Rule: No command disables or masks the kubelet, the container runtime, or the units that set up the machine's network
-// and find names (a warning).
+// Rule: Commands should not disable or mask the kubelet, the container runtime, or the units for networking and DNS (a
+// warning).
 func ruleCommandsDoNotDisableRequiredUnits(c *checker, m plan.Machine) {
 	for _, command := range m.Target.AllCommands() {
 		for _, words := range shell.FindCalls(command.V, "systemctl") {
@@ -161,8 +162,9 @@ var (
 		`\b(cp|mv|install|ln) ([^|;&]* )?[^-\s|;&][^\s|;&]* |\b(curl|wget)\b.* -\w*[oO]) *["']?$`)
 )
 
-// Rule: No command writes the container runtime's configuration, as guides do, because Muster writes it. No command of a
-// snippet changes another file of Muster or the spec (warnings).
+// Rule: Commands should not overwrite the container runtime's config file, as many installation guides do, because
+// Muster writes that file. A snippet's commands also should not modify other files that come from Muster or the spec
+// (warnings).
 func ruleCommandsDoNotOverwriteManagedFiles(c *checker, m plan.Machine) {
 	config := m.Runtime.Config
 	fix := "remove it, and move the settings to " + m.Runtime.Field

@@ -81,7 +81,8 @@ func findFirewallSetup(m plan.Machine, texts []userText, service string) spec.At
 	return spec.At{}
 }
 
-// Rule: No snippet sets up a firewall that Muster disables (a warning), or installs one (a notice).
+// Rule: A snippet should not enable or configure a firewall that Muster later disables (a warning). Only installing
+// such a firewall gets a notice.
 func ruleSnippetFirewallNotReverted(c *checker, m plan.Machine) {
 	fix := "set system.firewall to keep, and allow the ports that docs/networking.md lists"
 	switch {
@@ -115,7 +116,7 @@ func ruleSnippetFirewallNotReverted(c *checker, m plan.Machine) {
 
 var iptablesSavePattern = regexp.MustCompile(`tables-save\b|(netfilter-persistent|tables) save\b`)
 
-// Rule: No snippet starts a unit that Muster or the spec masks or disables (a warning).
+// Rule: A snippet should not start or enable a unit that Muster or the spec masks or disables (a warning).
 func ruleSnippetsDoNotStartDisabledUnits(c *checker, m plan.Machine) {
 	for _, s := range snippetTexts(m) {
 		for _, unit := range m.Config.Units {
@@ -132,8 +133,9 @@ var (
 	selinuxEnforcingPattern = regexp.MustCompile(`(?m)^SELINUX=enforcing`)
 )
 
-// Rule: No snippet adds swap, enforces SELinux or sets a time zone against the spec, or relies on cloud-init at later boots
-// (a warning).
+// Rule: A snippet should not add swap, enforce SELinux or set a time zone if that contradicts the spec. It also should
+// not add a cloud-init per-boot script, because Muster disables cloud-init after the join (warnings). A per-boot
+// script in the spec's files gets a notice.
 func ruleSnippetOSSettingsNotReverted(c *checker, m plan.Machine) {
 	system := m.Target.System
 	selinux := cmp.Or(system.SELinux.V, m.Profile.Defaults.SELinux.V)
@@ -175,7 +177,7 @@ func parseSysctls(text string) map[string]string {
 	return settings
 }
 
-// Rule: No snippet sets a kernel parameter to which Muster gives another value (a notice).
+// Rule: A snippet should not set a sysctl that Muster overrides with a different value (a notice).
 func ruleSnippetSysctlsNotOverridden(c *checker, m plan.Machine) {
 	for _, s := range snippetTexts(m) {
 		text := strings.Join(slices.Concat(s.invocationArgs("sysctl")...), "\n")
