@@ -171,8 +171,8 @@ func (c *Cluster) addAPIServerFile(at At, flag, place string, file File) {
 	files.Items, files.Set = append(slices.Clone(files.Items), file), true
 }
 
-// Rule: encryptSecrets, audit and podSecurity take effect: extraArgs does not name another file for the same purpose,
-// and Kubernetes has Pod Security.
+// Rule: If encryptSecrets, audit or podSecurity is set, the API server's extraArgs must not name a different file for
+// the same purpose. podSecurity needs Kubernetes 1.23 or later.
 func ruleAPIServerFieldsTakeEffect(v *validator) {
 	k := &v.Spec.Kubernetes
 	for _, f := range []struct {

@@ -14,7 +14,7 @@ var addonClusterRules = []func(*validator){ruleChartNamesValid, ruleChartVersion
 // maxReleaseNameLength is Helm's limit for the length of a release name.
 const maxReleaseNameLength = 53
 
-// Rule: A chart's name is unique in its namespace, and has at most 53 characters.
+// Rule: A chart's name must be unique in its namespace, and have at most 53 characters.
 func ruleChartNamesValid(v *validator) {
 	first := map[[2]string]bool{}
 	for _, network := range v.Spec.CNI.Releases() {
@@ -34,7 +34,8 @@ func ruleChartNamesValid(v *validator) {
 	}
 }
 
-// Rule: Only a chart from oci:// or repo has a version, and a tag does not contradict it. That of a CNI plugin has a tag.
+// Rule: Only a chart from an OCI registry or a Helm repository may set version. If the chart's reference has a tag,
+// the tag must equal version. The OCI reference of a CNI plugin's chart must have a tag.
 func ruleChartVersionMatchesSource(v *validator) {
 	for _, c := range v.Spec.Charts.Items {
 		tagged := NewChartRef(c.Chart.V, "", "")
@@ -56,7 +57,8 @@ func ruleChartVersionMatchesSource(v *validator) {
 	}
 }
 
-// Rule: A chart from oci:// or repo has a version, and kubernetes.digests has the digest of that version.
+// Rule: A chart from an OCI registry or a Helm repository needs a version, and the digest of that version in
+// kubernetes.digests.
 func ruleRemoteChartsPinned(v *validator) {
 	for _, r := range v.Spec.AllReleases() {
 		if !r.Named.Known() || v.failed[r.Chart.Path] || v.failed[r.VersionAt.Path] {
@@ -73,7 +75,8 @@ func ruleRemoteChartsPinned(v *validator) {
 	}
 }
 
-// Rule: The version of a CNI plugin is a release, and Muster or kubernetes.digests has the digests of its charts.
+// Rule: The version of Cilium or Calico must be a supported release. The digests of its charts must be built into
+// Muster or listed in kubernetes.digests.
 func ruleCNIChartPinned(v *validator) {
 	check := func(version Value[string], plugin cniPlugin) {
 		known := strings.Join(plugin.knownVersions, " or ")
@@ -93,8 +96,8 @@ func ruleCNIChartPinned(v *validator) {
 // chartVersionSuffixPattern captures the version in a chart's tag, or in an archive name from helm package.
 var chartVersionSuffixPattern = regexp.MustCompile(`[-:]v?(\d+)\.(\d+)\.\d+([^/]*\.tgz)?$`)
 
-// Rule: If chart is Calico 3.32 or later, crds has the chart with Calico's resources. Only the chart's file name tells its
-// release (a warning).
+// Rule: If the Calico chart is version 3.32 or later, crds should name the separate chart with Calico's CRDs. This is
+// a warning, because the version is inferred from the chart's file name or tag.
 func ruleCalicoNeedsCRDChart(v *validator) {
 	calico := v.Spec.CNI.Calico
 	version := chartVersionSuffixPattern.FindStringSubmatch(calico.Chart.V)
@@ -104,7 +107,7 @@ func ruleCalicoNeedsCRDChart(v *validator) {
 	}
 }
 
-// Rule: Without kube-proxy the pod network has to do its work. flannel does not (a warning).
+// Rule: If kube-proxy is disabled, the CNI plugin has to replace it, which flannel cannot do (a warning).
 func ruleDisabledKubeProxyNeedsReplacement(v *validator) {
 	mode := v.Spec.Kubernetes.Proxy.Mode
 	if mode.V == "none" && v.Spec.CNI.UsesFlannel() {

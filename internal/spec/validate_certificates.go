@@ -2,7 +2,8 @@ package spec
 
 import "muster/internal/decode"
 
-// Rule: The control planes renew their certificates (a notice).
+// Rule: renewCertificates should be enabled, because the cluster stops when the control plane's certificates expire (a
+// notice).
 func ruleCertificateRenewalEnabled(v *validator) {
 	k := v.Spec.Kubernetes
 	if v.facts.Now.IsZero() || k.RenewCertificates.V || k.DryRun.V || v.problems.Failed() {

@@ -18,9 +18,9 @@ func isSubnetOf(network, outer netip.Prefix) bool {
 	return outer.Contains(network.Addr()) && network.Bits() >= outer.Bits()
 }
 
-// Rule: The cluster pools and the native routing CIDRs in Cilium's values match podSubnet. It is an error if pods get
-// the addresses of nodes. It is a warning if they get those of Services, or if the firewall or native routing relies on
-// podSubnet. Otherwise it is a notice.
+// Rule: The cluster pools and native routing CIDRs in Cilium's Helm values should match podSubnet. A mismatch is an
+// error if pods would get the IP addresses of nodes. It is a warning if pods would get Service IP addresses, or if the
+// firewall or native routing relies on podSubnet. Otherwise it is a notice.
 func ruleCiliumPoolsMatchPodSubnet(v *validator) {
 	subnets := v.Spec.Kubernetes.Networking.PodSubnet.V
 	v.checkCiliumPools("IPv4", subnets.Parsed, 24)

@@ -9,7 +9,7 @@ import (
 
 var commandScopeRules = []func(*validator, Scope){ruleNoKubeadmInCommands}
 
-// Rule: No command runs kubeadm init, join or reset, because muster does (a warning).
+// Rule: Commands should not run kubeadm init, join or reset, because Muster runs kubeadm itself (a warning).
 func ruleNoKubeadmInCommands(v *validator, s Scope) {
 	for _, command := range s.Commands.All() {
 		for _, words := range shell.FindCalls(command.V, "kubeadm") {

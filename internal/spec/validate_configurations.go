@@ -67,9 +67,9 @@ var configKindsByAdmissionPlugin = map[string][]string{
 	"ValidatingAdmissionWebhook": {"WebhookAdmissionConfiguration", "WebhookAdmission"},
 }
 
-// Rule: A configuration file that a flag of a control plane program names has the keys and values that the program needs,
-// such as encryption keys of the right length. The same holds for the configurations of admission plugins. Otherwise the
-// program does not start. Other keys are refused or ignored (a warning).
+// Rule: A config file that is passed to a control plane component must have the required keys and valid values, such
+// as encryption keys of the right length. Otherwise the component does not start. The same applies to the configs of
+// admission plugins. Unknown keys get a warning, because the component rejects or ignores them.
 func ruleComponentConfigFilesValid(v *validator) {
 	checked := map[At]bool{} // many machines may share a file
 	v.forEachConfigFile(func(c component, flag string, file File, t Target) {

@@ -30,8 +30,8 @@ func (v *validator) unreachableEndpointAdvice() string {
 			"]} under spec.kubernetes: machines then find all control planes automatically, and you connect through the load balancer")
 }
 
-// Rule: With several control planes, none takes itself for the endpoint. It would look for the cluster on itself, and
-// never join.
+// Rule: With several control planes, the control plane endpoint must not resolve to a loopback address on any of them.
+// A joining control plane would contact itself instead of the cluster, and never join.
 func ruleHAEndpointNotLoopback(v *validator, t Target) {
 	endpoint := v.Spec.Kubernetes.ControlPlaneEndpoint
 	if !t.IsControlPlane() || len(v.ControlPlanes()) < 2 {
@@ -52,8 +52,8 @@ func ruleHAEndpointNotLoopback(v *validator, t Target) {
 	}
 }
 
-// Rule: Machines find the endpoint's name in their hosts or through DNS. A DNS server has no names of the cluster's
-// own domain, and hardly any without a domain (a warning).
+// Rule: Every machine should be able to resolve the host name of the control plane endpoint, through system.hosts or
+// DNS (a warning). DNS is assumed not to resolve single-label names, or names in the cluster's domain.
 func ruleEndpointResolvable(v *validator) {
 	endpoint := v.Spec.Kubernetes.ControlPlaneEndpoint
 	host, _, _ := splitEndpoint(endpoint.V)
@@ -76,8 +76,8 @@ func ruleEndpointResolvable(v *validator) {
 	}
 }
 
-// Rule: From Kubernetes 1.29 on no static pod uses admin.conf, as kube-vip does. That file has no rights until
-// kubeadm init has finished (a warning).
+// Rule: From Kubernetes 1.29 on, a static pod such as kube-vip should not use admin.conf, because that kubeconfig has
+// no permissions until kubeadm init has finished (a warning).
 func ruleNoAdminConfInStaticPods(v *validator, t Target) {
 	if !t.IsControlPlane() || !v.versionKnown || !v.version.AdminWaits() {
 		return
@@ -115,7 +115,8 @@ func (t Target) canScheduleWorkloads() bool {
 	return !slices.ContainsFunc(t.Taints.Items, func(taint Taint) bool { return taint.Effect.V != "PreferNoSchedule" })
 }
 
-// Rule: Some machine runs ordinary pods (a notice, or a warning if nginx is to check the cluster).
+// Rule: At least one machine should accept pods that have no tolerations. This is a notice, or a warning if
+// check.nginx is set.
 func ruleClusterHasSchedulableNode(v *validator) {
 	if len(v.targets) == 0 || slices.ContainsFunc(v.targets, Target.canScheduleWorkloads) || len(v.ControlPlanes()) == 0 {
 		return
@@ -131,7 +132,8 @@ func ruleClusterHasSchedulableNode(v *validator) {
 	v.noticef(At{Path: "spec.controlPlane.taints"}, instead, "no machine runs ordinary pods: all have taints")
 }
 
-// Rule: Add-ons and the check with nginx do not wait for ever. They need a ready node, so a pod network under cni (a warning).
+// Rule: Add-ons and check.nginx need a CNI plugin under cni. Without a CNI plugin, they wait forever for a Ready node
+// (a warning).
 func ruleAddonsNeedCNI(v *validator) {
 	addons := len(v.Spec.Manifests.Items) + len(v.Spec.Charts.Items)
 	mayInstall := func(t Target) bool { // commands run after the add-ons
@@ -149,8 +151,8 @@ func ruleAddonsNeedCNI(v *validator) {
 // defaultMaxPods is the kubelet's default for maxPods.
 const defaultMaxPods = 110
 
-// Rule: With flannel and Cilium a node has an address for each pod that it may run. Three addresses of its part of podSubnet are
-// not for pods (a warning).
+// Rule: With flannel or Cilium, a node's pod CIDR should have enough IP addresses for the kubelet's maxPods (a
+// warning). Three addresses in each pod CIDR are reserved.
 func ruleMaxPodsFitsPodCIDR(v *validator, t Target) {
 	flag, length := v.nodeMask()
 	setting := v.KubeletSetting(t, "maxPods")

@@ -46,8 +46,8 @@ func (v *validator) forEachComponentConfigFile(c component, f func(flag string, 
 	}
 }
 
-// Rule: A flag of a control plane program names a file by its whole path. The program runs in a container and does not
-// find other paths.
+// Rule: File paths in the flags of control plane components must be absolute. The components run in containers, where
+// a relative path does not resolve.
 func ruleComponentFilePathsAbsolute(v *validator) {
 	for _, c := range v.components() {
 		for _, arg := range c.args.Entries {
@@ -59,8 +59,8 @@ func ruleComponentFilePathsAbsolute(v *validator) {
 	}
 }
 
-// Rule: Every control plane has the files that its programs read when they start. Without such a file the program
-// does not start (a warning).
+// Rule: Each file that a flag of a control plane component refers to should exist on every control plane. Otherwise
+// the component does not start (a warning).
 func ruleComponentFilesExist(v *validator) {
 	for _, c := range v.components() {
 		for _, arg := range c.args.Entries {
@@ -158,8 +158,8 @@ func (v *validator) findReferencedPaths(config File, at string) (files, sockets 
 	return files, sockets
 }
 
-// Rule: A file that the configuration of a control plane program names is there too. Admission plugins and webhooks have such
-// files (a warning).
+// Rule: Files that a control plane component's config file refers to, such as the files of admission plugins and
+// webhooks, should exist on every control plane (a warning).
 func ruleFilesReferencedByConfigExist(v *validator) {
 	v.forEachConfigFile(func(c component, flag string, config File, t Target) {
 		place, _ := c.args.Get(flag)
@@ -170,8 +170,8 @@ func ruleFilesReferencedByConfigExist(v *validator) {
 	})
 }
 
-// Rule: The scheduler's configuration names the scheduler's kubeconfig, because the scheduler ignores that flag if it
-// has a configuration (a warning).
+// Rule: The scheduler's config file should set clientConnection.kubeconfig, because the scheduler ignores its
+// kubeconfig flag if it has a config file (a warning).
 func ruleSchedulerConfigHasKubeconfig(v *validator) { // Source: ApplyTo in cmd/kube-scheduler/app/options
 	v.forEachConfigFile(func(c component, flag string, file File, _ Target) {
 		place, _ := c.args.Get(flag)

@@ -12,7 +12,7 @@ var (
 		ruleXFSNeedsXfsprogs}
 )
 
-// Rule: A diskSelector has a key, and its minSize is not above its maxSize.
+// Rule: A diskSelector must set at least one key, and its minSize must not exceed its maxSize.
 func ruleDiskSelectorsValid(v *validator, t Target) {
 	v.checkDiskSelector(t.DiskSelector)
 	for _, f := range t.System.Mounts.Items {
@@ -32,8 +32,8 @@ func (v *validator) checkDiskSelector(s DiskSelector) {
 	}
 }
 
-// Rule: An entry of mounts with a diskSelector has a label and format: true. Other entries have no label and no
-// acceptRandomData.
+// Rule: An entry of system.mounts that has a diskSelector needs a label and format: true. An entry that names a device
+// must not set label or acceptRandomData.
 func ruleDiskSelectorNeedsLabelAndFormat(v *validator, s Scope) {
 	for _, f := range s.System.Mounts.Items {
 		if f.Device.Known() == f.DiskSelector.Known() { // ruleMutuallyExclusiveKeys reports if both or neither are set
@@ -57,7 +57,8 @@ func ruleDiskSelectorNeedsLabelAndFormat(v *validator, s Scope) {
 	}
 }
 
-// Rule: The mounts of a machine have different labels, and its system can make the partitions of selectors.
+// Rule: A machine's mounts that use a diskSelector must have unique labels, and need an OS whose sfdisk can create a
+// GPT.
 func ruleDiskSelectorNeedsUniqueLabelAndGPT(v *validator, t Target) {
 	paths := map[string]string{}
 	for _, f := range t.System.Mounts.Items {
@@ -74,8 +75,9 @@ func ruleDiskSelectorNeedsUniqueLabelAndGPT(v *validator, t Target) {
 	}
 }
 
-// Rule: The diskSelector and rootSize of the system's disk are for nodes that gen serve installs. A node does not have
-// both disk and diskSelector. The installers of pxe use neither (a warning).
+// Rule: diskSelector and rootSize for the OS disk are allowed only on nodes that gen serve installs. A node must not
+// set both disk and diskSelector. With pxe.baseURL, diskSelector and rootSize get a warning, because the installers in
+// out/pxe ignore them.
 func ruleOSDiskFieldsNeedGenServe(v *validator, t Target) {
 	const forData = "remove it here; for a data disk, set diskSelector in an entry of system.mounts"
 	if t.Pool != nil {
@@ -100,7 +102,8 @@ func ruleOSDiskFieldsNeedGenServe(v *validator, t Target) {
 	}
 }
 
-// Rule: rootSize needs a profile with cloud-init. A mount of the partition muster-data needs a node with rootSize (a warning).
+// Rule: rootSize needs a cloud-init profile. Only nodes that set rootSize should mount the muster-data partition (a
+// warning).
 func ruleRootSizeAndDataPartitionValid(v *validator, t Target) {
 	limited := t.Node != nil && t.RootSize.Known()
 	if limited && v.profile(t).Format.V == "ignition" {
@@ -114,7 +117,7 @@ func ruleRootSizeAndDataPartitionValid(v *validator, t Target) {
 	}
 }
 
-// Rule: On EC2 a mount's diskSelector has a model, which tells EBS from an instance store (a notice).
+// Rule: On EC2, a mount's diskSelector should set model, to distinguish EBS volumes from instance stores (a notice).
 func ruleEC2DiskSelectorNeedsModel(v *validator, t Target) {
 	for _, f := range t.System.Mounts.Items {
 		if t.Platform.V == "ec2" && f.DiskSelector.Known() && !f.DiskSelector.Model.Set {
@@ -124,7 +127,7 @@ func ruleEC2DiskSelectorNeedsModel(v *validator, t Target) {
 	}
 }
 
-// Rule: With apt, a mount that is formatted as XFS has xfsprogs in packages.extra (a notice).
+// Rule: If a mount is formatted as XFS on an OS that uses apt, packages.extra should include xfsprogs (a notice).
 func ruleXFSNeedsXfsprogs(v *validator, t Target) {
 	isListed := slices.ContainsFunc(t.Packages.Extra.Items, func(name Value[string]) bool { return strings.HasPrefix(name.V, "xfsprogs") })
 	for _, f := range t.System.Mounts.Items {

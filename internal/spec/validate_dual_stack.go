@@ -10,8 +10,8 @@ import (
 // The rules in this file check dual-stack clusters. They are registered in validate_network.go and
 // validate_address.go.
 
-// Rule: podSubnet and serviceSubnet both have IPv6, or nothing has: no address of a node, no nameserver and no flag for the size of a
-// node's part.
+// Rule: If podSubnet has an IPv6 range, serviceSubnet needs one too. If podSubnet is IPv4-only, IPv6 is not allowed in
+// serviceSubnet, node addresses or nameservers, and the flag for the IPv6 node CIDR mask size must not be set.
 func ruleDualStackConsistent(v *validator) {
 	k := v.Spec.Kubernetes
 	pods, services := k.Networking.PodSubnet, k.Networking.ServiceSubnet
@@ -48,8 +48,8 @@ func ruleDualStackConsistent(v *validator) {
 	}
 }
 
-// Rule: IPv6 needs Kubernetes 1.23, and 1.29 if a node with an address has an external cloud provider. It needs
-// flannel v0.27.4, and a newer system than CentOS 7.
+// Rule: Dual-stack needs Kubernetes 1.23 or later, and an OS newer than CentOS 7. With flannel, it needs v0.27.4 or
+// later. It needs Kubernetes 1.29 or later if a node sets address and uses an external cloud provider.
 func ruleVersionsSupportDualStack(v *validator) {
 	if !v.DualStack() {
 		return
@@ -78,9 +78,9 @@ func ruleVersionsSupportDualStack(v *validator) {
 	}
 }
 
-// Rule: On hetzner and digitalocean a node of a dual-stack cluster has its public IPv4 address, because private
-// networks have no IPv6 there. flannel takes both addresses from one NIC, and so does a node whose IPv6 address is not
-// in the spec (a warning).
+// Rule: On hetzner and digitalocean, a dual-stack node should use its public IPv4 address, because the private
+// networks of these clouds lack IPv6 (a warning). flannel takes both IP addresses from the same NIC. So does a node
+// whose IPv6 address is not in the spec.
 func ruleDualStackNodeNICHasIPv6(v *validator, t Target) {
 	if !v.DualStack() || t.Node == nil || !Platforms[t.Platform.V].privateNICLacksIPv6 || !t.Node.Address.V.Parsed.IsPrivate() {
 		return
@@ -95,7 +95,8 @@ func ruleDualStackNodeNICHasIPv6(v *validator, t Target) {
 	}
 }
 
-// Rule: A node with a gateway for IPv6 has an IPv6 address of its own. The gateway is in the /64 of that address, or it is link-local.
+// Rule: A node that has an IPv6 gateway needs a static IPv6 address. The gateway must be link-local, or another
+// address in the node's /64.
 func ruleIPv6GatewayReachable(v *validator, t Target) {
 	if t.Node == nil || !t.Node.Address.Set || v.failed[t.Node.Address.Path] || v.failed[t.Network.Gateway.Path] {
 		return

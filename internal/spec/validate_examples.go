@@ -17,7 +17,8 @@ func IsExampleAddress(address netip.Addr) bool {
 	return slices.ContainsFunc(documentationNetworks, func(network netip.Prefix) bool { return network.Contains(address) })
 }
 
-// Rule: The addresses of nodes are not those of examples, such as in the spec that gen init writes (a notice).
+// Rule: Nodes should not use IP addresses that are reserved for documentation, such as the placeholders that gen init
+// writes (a notice).
 func ruleNoExampleIPAddresses(v *validator) {
 	for _, n := range v.Spec.Nodes.Items {
 		if IsExampleAddress(n.Address.V.Parsed) {
@@ -34,7 +35,7 @@ const (
 	exampleServerURL = "https://files.example.com/"
 )
 
-// Rule: The spec has neither the manual's SSH key nor its web server (a notice).
+// Rule: The spec should not contain the placeholder SSH key or web server URL from the manual's examples (a notice).
 func ruleNoExampleSSHKeyOrURL(v *validator) {
 	if v.facts.Now.IsZero() {
 		return
@@ -51,7 +52,8 @@ func ruleNoExampleSSHKeyOrURL(v *validator) {
 // IsJinjaTemplate reports whether a value contains a cloud-init Jinja template, as in the examples of Cluster API.
 func IsJinjaTemplate(value string) bool { return strings.Contains(value, "{{") }
 
-// Rule: The kubelet's providerID and flags are no templates of cloud-init, because nothing fills them in (a warning).
+// Rule: The kubelet's providerID and flags should not contain cloud-init Jinja templates, because Muster does not
+// render them (a warning).
 func ruleNoJinjaInKubeletSettings(v *validator) {
 	const what = "Muster does not fill in cloud-init's templates"
 	for _, t := range v.targets {

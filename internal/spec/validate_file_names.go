@@ -76,9 +76,9 @@ var conflictingCloudConfigKeyPattern = regexp.MustCompile(`(?m)^(write_files|use
 
 const networkFileAdvicePrefix = "move the settings to network, or add commands: {before: ["
 
-// Rule: With cloud-init, no file has settings that the system reads only when it starts, unless a command applies
-// them. cloud-init writes files later, so nothing reads them at the first start (a warning). With SELinux enforcing,
-// another port of SSH needs a command too.
+// Rule: With cloud-init, a file that the OS reads only at boot needs a command that applies the file, because
+// cloud-init writes files too late for the first boot (a warning). If SELinux is enforcing, a custom SSH port also
+// needs a command that labels the port.
 func ruleBootTimeFilesNeedReloadCommand(v *validator, t Target) {
 	v.checkSSHPortSELinuxLabel(t)
 	if v.profile(t).Format.V != "cloud-init" {
@@ -122,8 +122,8 @@ var permissionSensitiveFiles = []struct {
 	{"cron", regexp.MustCompile(`^/etc/cron\.d/`), 0o022, "0644", "write"},
 }
 
-// Rule: A file with logins, rights or commands of root has a mode that keeps other users out. Its reader ignores it
-// otherwise (a warning).
+// Rule: Security-sensitive files, such as SSH keys, sudoers files and cron jobs, should have a restrictive mode.
+// Otherwise the programs that read these files ignore them (a warning).
 func ruleSensitiveFilesHaveStrictMode(v *validator, t Target) {
 	for _, file := range t.AllFiles() {
 		if file.Link.Set { // a symlink has the mode of its target

@@ -27,7 +27,7 @@ func validateMountOption(text string) (what, instead string) {
 	return "", ""
 }
 
-// Rule: The device of a mount has no wildcard, because mount expands none.
+// Rule: A mount's device must not contain wildcards, because mount does not expand them.
 func ruleNoWildcardInMountDevice(v *validator, s Scope) {
 	for _, f := range s.System.Mounts.Items {
 		if strings.HasPrefix(f.Device.V, "/dev/") && strings.ContainsAny(f.Device.V, "*?") {
@@ -40,8 +40,9 @@ func ruleNoWildcardInMountDevice(v *validator, s Scope) {
 // unstableDiskNamePattern matches device names such as /dev/sdb, which the kernel assigns in detection order.
 var unstableDiskNamePattern = regexp.MustCompile(`^/dev/((sd|vd)[a-z]+|nvme[0-9]+n[0-9]+p?|mmcblk[0-9]+p?)[0-9]*$`)
 
-// Rule: An entry of mounts with format: true names a device below /dev. A blank disk has no label, and a server makes its
-// file systems itself. A name such as /dev/sdb can be that of another disk at the next boot (a warning).
+// Rule: An entry of system.mounts with format: true must name a device under /dev, because a blank disk has no label,
+// and a network share cannot be formatted. A name such as /dev/sdb gets a warning, because it can refer to a different
+// disk after a reboot.
 func ruleFormatNeedsBlockDevice(v *validator, s Scope) {
 	for _, f := range s.System.Mounts.Items {
 		if f.Format.V && f.Device.Set && !v.failed[f.Device.Path] && !strings.HasPrefix(f.Device.V, "/dev/") {

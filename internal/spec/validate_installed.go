@@ -10,7 +10,7 @@ var installedTargetRules = []func(*validator, Target){ruleNoPoolsOnInstalledPlat
 	ruleInstalledPlatformNeedsIPAddress,
 	ruleInstalledPlatformNeedsFirewallSetting, ruleNoUnsupportedFieldsOnInstalledPlatform}
 
-// Rule: A pool is not on the platform installed, because install.sh recognizes a machine by its address.
+// Rule: A pool must not use the platform "installed", because install.sh identifies a machine by its IP address.
 func ruleNoPoolsOnInstalledPlatform(v *validator, t Target) {
 	if t.Platform.V == PlatformInstalled && t.Pool != nil {
 		v.errorf(t.Platform.At, "list its machines under nodes, or give the pool another platform",
@@ -18,7 +18,8 @@ func ruleNoPoolsOnInstalledPlatform(v *validator, t Target) {
 	}
 }
 
-// Rule: An installed node's profile has cloud-init's format, and lists the OS releases that install.sh accepts.
+// Rule: A node on the platform "installed" needs a cloud-init profile that lists, in osReleases, the OS releases that
+// install.sh accepts.
 func ruleProfileSupportsInstalledPlatform(v *validator, t Target) {
 	switch profile := v.profile(t); {
 	case !t.IsInstalled() || profile == noProfile:
@@ -31,7 +32,8 @@ func ruleProfileSupportsInstalledPlatform(v *validator, t Target) {
 	}
 }
 
-// Rule: An installed node has an address, by which install.sh recognizes its machine.
+// Rule: A node on the platform "installed" must set address, because install.sh identifies the machine by its IP
+// address.
 func ruleInstalledPlatformNeedsIPAddress(v *validator, t Target) {
 	if t.IsInstalled() && !t.Node.Address.Known() {
 		v.errorf(below(t.Node.At, "address"), "set it to an IP address that ip address shows on the machine",
@@ -39,8 +41,8 @@ func ruleInstalledPlatformNeedsIPAddress(v *validator, t Target) {
 	}
 }
 
-// Rule: An installed node sets system.firewall, because the machine may have a public IP address, or a firewall that its
-// owner relies on.
+// Rule: A node on the platform "installed" must set system.firewall explicitly, because the machine may have a public
+// IP address, or a firewall that its owner relies on.
 func ruleInstalledPlatformNeedsFirewallSetting(v *validator, t Target) {
 	if t.IsInstalled() && !t.System.Firewall.Known() {
 		v.errorf(t.Platform.At, "set system.firewall to ports (allow only SSH and the cluster), keep or disabled",
@@ -48,7 +50,8 @@ func ruleInstalledPlatformNeedsFirewallSetting(v *validator, t Target) {
 	}
 }
 
-// Rule: An installed node has no network, mac or cloudConfig. It keeps its network, and cloud-init does not run.
+// Rule: A node on the platform "installed" must not set network, mac or cloudConfig. The machine keeps its network
+// configuration, and cloud-init does not run.
 func ruleNoUnsupportedFieldsOnInstalledPlatform(v *validator, t Target) {
 	const instead = "remove it, or set it only for machines on other platforms"
 	if !t.IsInstalled() {

@@ -58,7 +58,8 @@ var reservedKubeletKeyAdvice = sync.OnceValue(func() map[string]string {
 	return all
 })
 
-// Rule: kubelet.config does not change what has to fit the rest of the machine: the cgroup driver and the cluster's domain.
+// Rule: kubelet.config must not change settings that have to match the rest of the cluster, such as the cgroup driver
+// and the cluster domain.
 func ruleReservedKubeletKeysUnchanged(v *validator, s Scope) {
 	config := s.Kubernetes.Kubelet.Config
 	for inside, instead := range Reserved("KubeletConfiguration.") {
@@ -74,7 +75,7 @@ func ruleReservedKubeletKeysUnchanged(v *validator, s Scope) {
 	}
 }
 
-// Rule: The kubelet finds the container runtime at the socket in its configuration.
+// Rule: The kubelet's containerRuntimeEndpoint must be the socket of the machine's container runtime.
 func ruleKubeletSocketMatchesRuntime(v *validator, t Target) {
 	setting := v.KubeletSetting(t, "containerRuntimeEndpoint")
 	if socket, _ := setting.V.(string); socket != "" && !v.isRuntimeSocket(t, socket) {
@@ -96,7 +97,7 @@ func (v *validator) isRuntimeSocket(t Target, socket string) bool {
 	return own == "" || plain(socket) == plain(own)
 }
 
-// Rule: A machine that keeps its swap has no failSwapOn: true, with which its kubelet does not start.
+// Rule: A machine that keeps swap enabled must not set failSwapOn: true, because the kubelet would not start.
 func ruleNoFailSwapOnIfSwapEnabled(v *validator, t Target) {
 	if setting := v.KubeletSetting(t, "failSwapOn"); setting.V == true && t.System.Swap.V == "keep" {
 		v.programErrorf(setting.At, "remove it, or set system: {swap: disabled}", "%s keeps its swap, and its kubelet would not start",
@@ -104,8 +105,8 @@ func ruleNoFailSwapOnIfSwapEnabled(v *validator, t Target) {
 	}
 }
 
-// Rule: kubelet.config has only fields of KubeletConfiguration, with values of the right type. The kubelet ignores other fields
-// (a warning).
+// Rule: Values in kubelet.config must have the types that KubeletConfiguration defines. Unknown fields get a warning,
+// because the kubelet ignores them.
 func ruleKubeletConfigFieldsValid(v *validator, s Scope) {
 	config := s.Kubernetes.Kubelet.Config
 	if _, mapping := config.V.(map[string]any); mapping && v.versionKnown {
@@ -113,8 +114,8 @@ func ruleKubeletConfigFieldsValid(v *validator, s Scope) {
 	}
 }
 
-// Rule: A machine gets each setting of its kubelet only once: by a field of the spec, by kubelet.config, or by a flag or the
-// cluster's patch that means the same.
+// Rule: Each kubelet setting of a machine must come from only one source: a dedicated spec field, kubelet.config, a
+// kubelet flag, or the cluster's KubeletConfiguration patch.
 func ruleNoDuplicateKubeletSettings(v *validator, t Target) {
 	kubelet, fields := t.Kubernetes.Kubelet, t.Kubernetes.Kubelet.ConfigFields()
 	patch, _ := v.Spec.Kubernetes.Patches.Get("KubeletConfiguration")

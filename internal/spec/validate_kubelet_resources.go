@@ -14,7 +14,8 @@ import (
 var kubeletResourceRules = []func(*validator, Target){ruleKubeletPolicyOptionsKnown, ruleReservedMemoryMatchesReservations,
 	ruleEnforceNodeAllocatableIncludesPods}
 
-// Rule: The kubelet of the Kubernetes version has each option of its CPU manager and topology manager. Otherwise it does not start.
+// Rule: The policy options of the CPU manager and the topology manager must exist in the cluster's Kubernetes version.
+// Otherwise the kubelet does not start.
 func ruleKubeletPolicyOptionsKnown(v *validator, t Target) {
 	for _, key := range []string{"cpuManagerPolicyOptions", "topologyManagerPolicyOptions"} {
 		options := v.KubeletSetting(t, key)
@@ -37,8 +38,8 @@ func ruleKubeletPolicyOptionsKnown(v *validator, t Target) {
 	}
 }
 
-// Rule: With the static memory manager, reservedMemory is in all as much as kubeReserved, systemReserved and evictionHard. Otherwise
-// the kubelet does not start.
+// Rule: With the Static memory manager policy, the total of reservedMemory must equal the sum of the memory in
+// kubeReserved, systemReserved and evictionHard. Otherwise the kubelet does not start.
 func ruleReservedMemoryMatchesReservations(v *validator, t Target) { // Source: validateReservedMemory in pkg/kubelet/cm/memorymanager
 	setting := v.KubeletSetting(t, "reservedMemory")
 	list, _ := setting.V.([]any)
@@ -74,8 +75,8 @@ func ruleReservedMemoryMatchesReservations(v *validator, t Target) { // Source: 
 	}
 }
 
-// Rule: A list in enforceNodeAllocatable that names a reservation also has pods, which is the default that it replaces (a warning,
-// because there is no other way to leave pods out).
+// Rule: If enforceNodeAllocatable lists kube-reserved or system-reserved, it should also list pods, because the list
+// replaces the default [pods]. This is only a warning, because there is no other way to exclude pods deliberately.
 func ruleEnforceNodeAllocatableIncludesPods(v *validator, t Target) {
 	setting := v.KubeletSetting(t, "enforceNodeAllocatable")
 	list := textsOf(setting.V)

@@ -54,7 +54,8 @@ func flattenObjects(value Free, manifest Value[string], at At) (all []manifestOb
 	return []manifestObject{o}
 }
 
-// Rule: The API server of the Kubernetes version has the kind of each object in a manifest, in the object's apiVersion.
+// Rule: The cluster's Kubernetes version must serve the apiVersion and kind of each object in a local manifest. Only
+// built-in API groups are checked.
 func ruleManifestKindsServed(v *validator) {
 	config, _ := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("runtime-config")
 	for _, o := range v.readManifestObjects() {

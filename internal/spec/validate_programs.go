@@ -93,7 +93,8 @@ func (s componentSettings) lookupValues(key string) (words []string, written boo
 	return words, setting.V != nil
 }
 
-// Rule: Kubernetes' programs start with each of their settings, which they check at their start: flags, and keys of documents.
+// Rule: Flags and config keys of Kubernetes components must have values that pass the component's validation at
+// startup.
 func ruleComponentSettingValuesValid(v *validator) {
 	all := v.collectComponentSettings()
 	for _, scope := range v.scopes {
@@ -148,8 +149,9 @@ func (v *validator) checkLimit(s componentSettings, limit kube.Limit, setting Fr
 	}
 }
 
-// Rule: Settings of Kubernetes' programs that need each other are written together, and settings that exclude each other are not.
-// Otherwise the program does not start (a warning for the flag image-gc-high-threshold).
+// Rule: Settings of a Kubernetes component that depend on each other must be set together, and mutually exclusive
+// settings must not be combined. Otherwise the component does not start. For the flag image-gc-high-threshold, this is
+// only a warning.
 func ruleComponentSettingsCompatible(v *validator) {
 	for _, s := range v.collectComponentSettings() {
 		if s.program == s.table && v.patchesPods() {
@@ -170,7 +172,8 @@ func ruleComponentSettingsCompatible(v *validator) {
 	}
 }
 
-// Rule: Kubernetes' programs have each feature gate in their flags and documents, in the version, and the gate can have its value.
+// Rule: Each feature gate in a component's flags or config must exist in the cluster's Kubernetes version. A locked
+// gate must keep its default value, and an enabled gate must not depend on a disabled gate.
 func ruleComponentFeatureGatesValid(v *validator) {
 	for _, t := range v.targets {
 		flags, document := t.Kubernetes.Kubelet.ExtraArgs, featureGatesFromPatch(v.mergedKubeletConfig(t))

@@ -15,8 +15,8 @@ var (
 		ruleRuntimeSupportsMirrors}
 )
 
-// Rule: The name of a registry is that with which its images begin: HOST or HOST:PORT, and [ADDRESS] for IPv6. A registry is in
-// registries once. "*" has only mirrors.
+// Rule: A registry's name must be HOST or HOST:PORT, as at the start of an image name, with an IPv6 address in
+// brackets. Each registry may be listed only once. The wildcard entry "*" may set only mirrors.
 func ruleRegistryNamesValid(v *validator, s Scope) {
 	seen := map[string]string{}
 	for _, r := range s.Registries.Entries {
@@ -60,7 +60,8 @@ func validateRegistryName(text string) (what, instead string) {
 	}
 }
 
-// Rule: A mirror is in the list of a registry once. It has no login, which belongs to its own name.
+// Rule: A registry must not list the same mirror twice. A mirror's URL must not contain credentials, which belong in a
+// separate entry of registries for the mirror's host.
 func ruleNoDuplicateMirrors(v *validator, s Scope) {
 	for _, r := range s.Registries.Entries {
 		seen := map[string]bool{}
@@ -77,7 +78,7 @@ func ruleNoDuplicateMirrors(v *validator, s Scope) {
 	}
 }
 
-// Rule: A password in the spec is one line of text.
+// Rule: An inline registry password must be a single, non-empty line.
 func ruleRegistryPasswordIsSingleLine(v *validator, s Scope) {
 	for _, r := range s.Registries.Entries {
 		switch password := r.Value.Password.Text; {
@@ -90,8 +91,8 @@ func ruleRegistryPasswordIsSingleLine(v *validator, s Scope) {
 	}
 }
 
-// Rule: A registry in registries is not also in registryMirrors (docker.io) or insecureRegistries, because only one of the two can
-// say how to reach it. A login may be added to either.
+// Rule: A registry must not be configured both in registries and in the runtime's registryMirrors (for docker.io) or
+// insecureRegistries. An entry of registries that only adds credentials is allowed.
 func ruleRegistryConfiguredOnce(v *validator, t Target) {
 	for _, r := range t.Registries.Entries {
 		its := r.Value
@@ -129,8 +130,8 @@ func (v *validator) checkCA(name Value[string], server string) {
 	}
 }
 
-// Rule: The files of trustedCAs and of a registry can be read. A CA has a certificate, and a password one line. An
-// expired CA gets a notice.
+// Rule: The files in trustedCAs, and a registry's CA and password files, must be readable. A CA file must contain a
+// certificate, and a password file a single line. An expired CA gets a notice.
 func ruleCAAndPasswordFilesValid(v *validator, t Target) {
 	for _, name := range t.TrustedCAs.Items {
 		v.checkCA(name, "server")
@@ -150,7 +151,7 @@ func ruleCAAndPasswordFilesValid(v *validator, t Target) {
 	}
 }
 
-// Rule: A registry has a username and a password, or neither. A username has no colon.
+// Rule: A registry must set both username and password, or neither. The username must not contain a colon.
 func ruleRegistryLoginComplete(v *validator, t Target) {
 	for _, r := range t.Registries.Entries {
 		user, password := r.Value.Username, r.Value.Password
@@ -166,7 +167,7 @@ func ruleRegistryLoginComplete(v *validator, t Target) {
 	}
 }
 
-// Rule: A login goes only to a registry whose certificate is checked (a warning).
+// Rule: Registry credentials should be sent only over TLS with a verified certificate (a warning).
 func ruleRegistryLoginNeedsVerifiedTLS(v *validator, t Target) {
 	lists := t.registryLists()[v.profile(t).Runtime.Name.V]
 	mirrors := slices.Clone(lists.RegistryMirrors.Items)
@@ -188,10 +189,10 @@ func ruleRegistryLoginNeedsVerifiedTLS(v *validator, t Target) {
 	}
 }
 
-// Rule: The runtime has the mirrors and CAs of registries. Only containerd has mirrors for "*". Docker has mirrors of
-// Docker Hub only, with no path before version 24 and never with one after /v2, and it checks Docker Hub's own
-// certificate with the CAs of the system. CRI-O asks a mirror only below /v2/, where Nexus answers only with
-// path-based routing (a warning).
+// Rule: The container runtime must support the mirrors and CAs in registries. Only containerd supports mirrors for
+// "*". Docker supports mirrors only for Docker Hub, and verifies Docker Hub's certificate only with the OS's CAs. A
+// Docker mirror's URL must not have a path after /v2, or any path before Docker 24. CRI-O requests images only under
+// /v2/, so a Nexus mirror needs path-based routing (a warning).
 func ruleRuntimeSupportsMirrors(v *validator, t Target) {
 	runtime := v.profile(t).Runtime.Name.V
 	for _, r := range t.Registries.Entries {

@@ -21,7 +21,8 @@ var (
 		`ENC\[.+\]|(op|ref\+\w+)://.+)$`)
 )
 
-// Rule: A password, or the text of a private file, is not a path or a variable, which gen would take as it is (a warning).
+// Rule: A password, or the contents of a file that is not world-readable, should not look like a path or a variable,
+// because gen uses the value literally (a warning).
 func ruleSecretIsNotPathOrVariable(v *validator) {
 	decode.Walk(v.Cluster, func(p decode.Part) bool {
 		switch value := p.Value.(type) {

@@ -16,8 +16,8 @@ var (
 	servingClusterRules = []func(*validator){ruleSecurePortMatchesProbePort, ruleKubeletServingCertsNotSelfSigned}
 )
 
-// Rule: kube-apiserver listens at each control plane's own address, where the kubelet and the other machines ask it (a warning, because a
-// proxy of the machine may listen there).
+// Rule: kube-apiserver should listen on each control plane's IP address, because the kubelet and the other machines
+// connect to that address. This is only a warning, because a local proxy may listen on the address instead.
 func ruleAPIServerListensOnNodeIP(v *validator, t Target) {
 	bind, _ := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("bind-address")
 	at, err := netip.ParseAddr(bind.V)
@@ -28,8 +28,8 @@ func ruleAPIServerListensOnNodeIP(v *validator, t Target) {
 	v.warnf(bind.At, "remove it", "kubeadm fails on %s: kube-apiserver does not listen at the machine's own address", t.Name.V)
 }
 
-// Rule: The controller manager and the scheduler listen at the port at which the kubelet asks for their health. Otherwise it restarts them
-// again and again.
+// Rule: The secure-port of the controller manager and of the scheduler must be the port that the kubelet's health
+// probes use. Otherwise the kubelet keeps restarting the component.
 func ruleSecurePortMatchesProbePort(v *validator) {
 	if !v.versionKnown || !v.version.ProbesSecurePort() || v.patchesPods() {
 		return
@@ -45,8 +45,9 @@ func ruleSecurePortMatchesProbePort(v *validator) {
 	}
 }
 
-// Rule: etcd listens at 127.0.0.1 or at all addresses, with TLS, because kube-apiserver asks it at https://127.0.0.1:2379. With several
-// control planes it listens at each one's own address too. The flag etcd-servers of kube-apiserver may name another address.
+// Rule: etcd must listen with TLS on 127.0.0.1 or on all addresses, because kube-apiserver connects to
+// https://127.0.0.1:2379, unless its etcd-servers flag is set. With several control planes, etcd must also listen on
+// each control plane's IP address.
 func ruleEtcdListenURLsReachable(v *validator, t Target) {
 	several := len(v.ControlPlanes()) > 1
 	_, elsewhere := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("etcd-servers")
@@ -77,15 +78,17 @@ func ruleEtcdListenURLsReachable(v *validator, t Target) {
 	}
 }
 
-// Rule: The kubelet renews its certificate. It ends after a year, and the node then drops out of the cluster (a warning).
+// Rule: The kubelet's rotateCertificates should stay enabled. Otherwise the kubelet's certificate expires after a
+// year, and the node drops out of the cluster (a warning).
 func ruleKubeletCertRotationEnabled(v *validator, t Target) {
 	if renews := v.KubeletSetting(t, "rotateCertificates"); renews.V == false {
 		v.warnf(renews.At, "remove it", "the kubelet's certificate expires after a year, and %s then drops out of the cluster", t.Name.V)
 	}
 }
 
-// Rule: If kube-apiserver checks the kubelets' serving certificates, no kubelet signs its own. Otherwise kubectl logs and exec fail (a
-// warning, because the image may bring a certificate).
+// Rule: If kube-apiserver verifies the kubelets' serving certificates, no kubelet should use a self-signed
+// certificate. Otherwise kubectl logs and kubectl exec fail. This is only a warning, because the OS image may provide
+// a certificate.
 func ruleKubeletServingCertsNotSelfSigned(v *validator) {
 	authority, _ := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("kubelet-certificate-authority")
 	if authority.V == "" {

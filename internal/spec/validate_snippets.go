@@ -27,8 +27,8 @@ func (m Machine) Snippets(format string) (own, others []Snippet) {
 	return m.CloudConfig.Items, m.Butane.Items
 }
 
-// Rule: A snippet can be read, and has the format of some machine that it is written for. A machine that gets none, although its scope
-// has one in the other format, gets a warning.
+// Rule: A snippet must be readable, and at least one machine in its scope must use the snippet's format, cloud-init or
+// Ignition. A machine gets a warning if all of its snippets are in the other format.
 func ruleSnippetFormatMatchesProfile(v *validator) {
 	used := map[string]bool{}
 	for _, t := range v.targets {
@@ -58,7 +58,7 @@ func ruleSnippetFormatMatchesProfile(v *validator) {
 	}
 }
 
-// Rule: The text of a snippet is not written in place of its file's name.
+// Rule: A snippet's inline contents must be under the key text, not in the place of a file name.
 func ruleSnippetPathIsNotInlineText(v *validator, s stringValue) {
 	if IsInSnippet(s.At) && s.form == "localFile" && strings.Contains(s.text, "\n") {
 		v.errorf(s.At, `use "- text: |", and indent the lines below the word text`, "the name of a file is expected here")

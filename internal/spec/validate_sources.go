@@ -31,7 +31,7 @@ var sha256HexPattern = regexp.MustCompile(`^[0-9a-f]{64}$`)
 // urlPatternNames are the names of the Patterns for URL fields, except for proxy URLs.
 var urlPatternNames = strings.Fields("httpURL repositoryURL baseURL mirrorURL fileOrURL chart")
 
-// Rule: A URL has no user and password, except that of a proxy.
+// Rule: A URL must not contain a username or password. Proxy URLs are exempt.
 func ruleNoCredentialsInURL(v *validator, s stringValue) {
 	if slices.Contains(urlPatternNames, s.form) && !s.isKey && urltext.HasLogin(s.text) {
 		v.programErrorf(s.At, withoutTheLogin, "a URL with a user or password would be in files that everybody reads")
@@ -81,7 +81,8 @@ func (v *validator) externalSources() []externalSource {
 	return slices.DeleteFunc(all, func(s externalSource) bool { return strings.HasPrefix(s.name.V, ociScheme) })
 }
 
-// Rule: What machines fetch from a URL has a sha256. Text in the spec itself has none.
+// Rule: A file, manifest or chart that machines download from a URL needs a sha256. A file with inline contents must
+// not have a sha256.
 func ruleRemoteSourcesNeedDigest(v *validator) {
 	for _, s := range v.externalSources() {
 		switch {
@@ -94,8 +95,9 @@ func ruleRemoteSourcesNeedDigest(v *validator) {
 	}
 }
 
-// Rule: A file next to the spec can be read, and has the sha256 that the spec gives for it. A manifest has objects of
-// Kubernetes, each with apiVersion and kind. A chart is one that Helm installs with the Kubernetes version.
+// Rule: A local file that the spec refers to must be readable, and must match its sha256 if one is set. A manifest
+// must contain Kubernetes objects, each with apiVersion and kind. A chart must be one that Helm can install on the
+// cluster's Kubernetes version.
 func ruleLocalSourcesValid(v *validator) {
 	for _, s := range v.externalSources() {
 		if isURL(s.name.V) {

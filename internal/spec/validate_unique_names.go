@@ -21,7 +21,7 @@ func (o uniquenessTracker) claim(report func(at At, instead, format string, args
 	}
 }
 
-// Rule: Names and aliases of nodes, names of pools, and the endpoint's own name are all different.
+// Rule: Node names, node aliases, pool names and the built-in host name of the control plane endpoint must all differ.
 func ruleUniqueMachineNames(v *validator) {
 	names := uniquenessTracker{}
 	if v.ownEndpoint() {
@@ -39,7 +39,7 @@ func ruleUniqueMachineNames(v *validator) {
 	}
 }
 
-// Rule: No two interfaces have the same MAC address, on one node or on two.
+// Rule: MAC addresses must be unique across all NICs of all nodes.
 func ruleUniqueMACAddresses(v *validator) {
 	addresses := uniquenessTracker{}
 	for _, n := range v.Spec.Nodes.Items {
@@ -61,8 +61,8 @@ func ruleUniqueMACAddresses(v *validator) {
 // defaultNATGuestIP is the IP address that VirtualBox, Vagrant and QEMU give every VM in its separate NAT network.
 var defaultNATGuestIP = netip.AddrFrom4([4]byte{10, 0, 2, 15})
 
-// Rule: No two machines have the same address. Further addresses count too, but they may be in networks that the machines do not
-// share (a warning).
+// Rule: IP addresses must be unique across all nodes. A duplicate additional address outside the node's primary
+// network is only a warning, because the machines may be on separate networks.
 func ruleUniqueIPAddresses(v *validator) {
 	addresses := uniquenessTracker{}
 	for _, n := range v.Spec.Nodes.Items {

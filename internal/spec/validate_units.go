@@ -47,8 +47,9 @@ func (u Unit) DefaultInstance() string {
 	return ""
 }
 
-// Rule: An entry of units changes something about the unit. One that masks the unit changes nothing else. The names of units that
-// start with muster, and of drop-ins with muster in them, are muster's own.
+// Rule: An entry of units must set contents, enabled, mask or dropIns. A masked unit must not be enabled, or have
+// contents or drop-ins. Unit names that start with "muster-" or "muster.", and drop-in names that contain "muster",
+// are reserved.
 func ruleUnitEntriesValid(v *validator, s Scope) {
 	for _, unit := range s.Units.Items {
 		name, dropIns := unit.Name.V, len(unit.DropIns.Items)
@@ -69,9 +70,9 @@ func ruleUnitEntriesValid(v *validator, s Scope) {
 	}
 }
 
-// Rule: systemd takes a unit. It begins with a section, such as [Unit], and so do its drop-ins. A mount, automount or swap unit has
-// the name of its path. A unit that is enabled has an [Install] section that says when it starts, and is no template
-// without a DefaultInstance.
+// Rule: Units must be valid for systemd. A unit and its drop-ins must begin with a section header, such as [Unit]. A
+// mount, automount or swap unit must be named after its path. An enabled unit needs an [Install] section that defines
+// when the unit starts, and an enabled template unit needs a DefaultInstance.
 func ruleSystemdAcceptsUnits(v *validator, s Scope) {
 	for _, unit := range s.Units.Items {
 		for _, text := range unit.allContents() {

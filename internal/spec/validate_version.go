@@ -17,7 +17,7 @@ var (
 		ruleKubernetesVersionNotEndOfLife, ruleCertificateRenewalEnabled}
 )
 
-// Rule: kubernetes.version is a version that this muster knows.
+// Rule: kubernetes.version must be a well-formed version that this release of Muster accepts.
 func ruleKubernetesVersionValid(v *validator) {
 	version := v.Spec.Kubernetes.Version
 	read, err := kube.Parse(version.V)
@@ -43,7 +43,7 @@ func ruleKubernetesVersionValid(v *validator) {
 	v.errorf(version.At, instead, "%s", what)
 }
 
-// Rule: The Kubernetes version fits each machine's profile.
+// Rule: Each machine's profile must support the cluster's Kubernetes version.
 func ruleProfileSupportsKubernetesVersion(v *validator, t Target) {
 	profile := v.profile(t)
 	if profile == noProfile || !v.versionKnown || profile.SupportsVersion(v.version) {
@@ -85,7 +85,8 @@ func formatNewestPinnedVersions(p *profiles.Profile) string {
 	return strings.Join(all, " or ")
 }
 
-// Rule: muster knows the minor version of Kubernetes. A newer one gets what the newest known one gets (a warning).
+// Rule: The Kubernetes minor version should be known to this release of Muster. A newer version is treated like the
+// newest known version (a warning).
 func ruleKubernetesMinorVersionKnown(v *validator) {
 	if v.versionKnown && !v.version.Known() {
 		v.warnf(v.Spec.Kubernetes.Version.At, "use a newer gen, or read what changed in "+v.version.MinorNumber(),
@@ -93,7 +94,7 @@ func ruleKubernetesMinorVersionKnown(v *validator) {
 	}
 }
 
-// Rule: muster or kubernetes.digests has the digest of each program that a machine fetches.
+// Rule: The digest of each binary that a machine downloads must be built into Muster or listed in kubernetes.digests.
 func ruleBinaryDigestsKnown(v *validator, t Target) {
 	profile, at := v.profile(t), v.Spec.Kubernetes.Version.At
 	if !v.versionKnown || !profile.SupportsVersion(v.version) || t.Packages.Preinstalled.V || v.answered(at) {
@@ -121,8 +122,8 @@ func ruleBinaryDigestsKnown(v *validator, t Target) {
 	v.errorf(at, strings.Join(ways, ", or "), "the profile %s has no digests of the binaries of %s", t.Profile.V, v.version)
 }
 
-// Rule: kubernetes.digests has only binaries and charts that some machine fetches. Charts from oci:// or repo may be
-// unused, because a later file of the spec may choose another version.
+// Rule: kubernetes.digests must list only binaries and charts that some machine downloads. Charts from an OCI registry
+// or a Helm repository are exempt, because a later spec file may override the chart's version.
 func ruleNoUnusedDigests(v *validator) {
 	for _, e := range v.Spec.Kubernetes.Digests.Entries {
 		if chartDigestKeyPattern.MatchString(e.Key) {
@@ -140,7 +141,8 @@ func ruleNoUnusedDigests(v *validator) {
 	}
 }
 
-// Rule: The Kubernetes project still supports the version, unless a profile is made for old versions only (a notice).
+// Rule: The Kubernetes version should not be past its end of life, unless a machine's profile is meant only for old
+// versions (a notice).
 func ruleKubernetesVersionNotEndOfLife(v *validator) {
 	if v.facts.Now.IsZero() || !v.versionKnown || v.version.IsSupported(v.facts.Now) || v.problems.Failed() {
 		return

@@ -28,8 +28,8 @@ func (k *Kubernetes) applyVirtualIPDefaults(port string) {
 	}
 }
 
-// Rule: With virtualIP no control plane is on ec2, gce, azure, hetzner or digitalocean. The network there does not learn by ARP which
-// machine has an address.
+// Rule: virtualIP is not allowed if a control plane is on ec2, gce, azure, hetzner or digitalocean. The networks of
+// these clouds do not use ARP to learn which machine holds an IP address.
 func rulePlatformSupportsVirtualIP(v *validator) {
 	address := v.Spec.Kubernetes.VirtualIP
 	for _, t := range v.targets {
@@ -40,7 +40,7 @@ func rulePlatformSupportsVirtualIP(v *validator) {
 	}
 }
 
-// Rule: virtualIP is free: it is no address of a node or a gateway, and in no network of pods or services.
+// Rule: virtualIP must not be the IP address of a node or a gateway, or be inside podSubnet or serviceSubnet.
 func ruleVirtualIPNotInUse(v *validator) {
 	address, networking := v.Spec.Kubernetes.VirtualIP, v.Spec.Kubernetes.Networking
 	ip := address.V.Parsed
@@ -65,8 +65,8 @@ func ruleVirtualIPNotInUse(v *validator) {
 	}
 }
 
-// Rule: virtualIP is in the network of each control plane, because its neighbours there look for it by ARP. It is checked only for static
-// networks.
+// Rule: virtualIP must be in the subnet of every control plane, because other hosts in the subnet find the VIP by ARP.
+// Only control planes with a static network configuration are checked.
 func ruleVirtualIPInControlPlaneSubnet(v *validator) {
 	address := v.Spec.Kubernetes.VirtualIP
 	ip := address.V.Parsed
@@ -86,7 +86,8 @@ func ruleVirtualIPInControlPlaneSubnet(v *validator) {
 	}
 }
 
-// Rule: controlPlaneEndpoint does not contradict virtualIP. It may be a name that leads there, with the port of the API servers.
+// Rule: If virtualIP is set, controlPlaneEndpoint must be the VIP, or a host name that system.hosts does not map to a
+// different IP address.
 func ruleEndpointMatchesVirtualIP(v *validator) {
 	address, endpoint := v.Spec.Kubernetes.VirtualIP, v.Spec.Kubernetes.ControlPlaneEndpoint
 	host, _, ok := splitEndpoint(endpoint.V)
@@ -106,7 +107,8 @@ func ruleEndpointMatchesVirtualIP(v *validator) {
 	}
 }
 
-// Rule: With virtualIP every API server listens there: on the port of the endpoint, and at all addresses of its machine.
+// Rule: If virtualIP is set, every API server must listen on the port of the control plane endpoint, and on all IP
+// addresses of its machine.
 func ruleAPIServerListensOnVirtualIP(v *validator) {
 	address, endpoint := v.Spec.Kubernetes.VirtualIP, v.Spec.Kubernetes.ControlPlaneEndpoint
 	host, common, ok := splitEndpoint(endpoint.V)
@@ -136,8 +138,8 @@ func (v *validator) downloadsKeepalivedFrom(t Target, url string) bool {
 	return v.Spec.Kubernetes.VirtualIP.Set && t.IsControlPlane() && v.profile(t).KeepalivedExtension(t.Architecture.V).URL == url
 }
 
-// Rule: With virtualIP each control plane gets keepalived: as a package, or as a system extension whose digest muster or
-// kubernetes.digests has.
+// Rule: If virtualIP is set, keepalived must be available for every control plane, as a package or a system extension.
+// The extension's digest must be built into Muster or listed in kubernetes.digests.
 func ruleVirtualIPNeedsKeepalived(v *validator) {
 	address := v.Spec.Kubernetes.VirtualIP
 	for _, t := range v.targets {
