@@ -12,7 +12,7 @@ import (
 )
 
 // Check reports mistakes in the profile that would break every machine. The rules' comments are published in
-// docs/profile.md.
+// internal/spec/RULES.md.
 func (p *Profile) Check(problems *problem.List) {
 	for _, rule := range []func(*Profile, *problem.List){ruleKubernetesVersionRangeValid, ruleIgnitionNeedsButaneVariant, ruleAbsolutePaths,
 		rulePackageVersionSyntaxValid,
@@ -36,7 +36,7 @@ func (p *Profile) CheckAll(problems *problem.List) {
 // minorVersionPattern extracts MAJOR.MINOR from variants such as v1.34, 1.34.2 and 1.34.x.
 var minorVersionPattern = regexp.MustCompile(`^v?(1\.[0-9]+)(\.[0-9x]+)?$`)
 
-// Rule: min and max of kubernetes are minor versions, and min is not the newer one.
+// Rule: kubernetes.min and kubernetes.max must be minor versions, and min must not be newer than max.
 func ruleKubernetesVersionRangeValid(p *Profile, problems *problem.List) {
 	oldest, newest := p.Kubernetes.Min, p.Kubernetes.Max
 	readable := true
@@ -56,7 +56,7 @@ func ruleKubernetesVersionRangeValid(p *Profile, problems *problem.List) {
 	}
 }
 
-// Rule: a profile with format: ignition says what Butane makes its documents for.
+// Rule: A profile with format: ignition must set butane, which selects the Butane variant and version.
 func ruleIgnitionNeedsButaneVariant(p *Profile, problems *problem.List) {
 	if p.Format.V == "ignition" && !p.Butane.Known() && !p.Extends.Known() { // a merged profile has no extends key
 		problems.Errorf(problem.At{Path: "butane", Line: p.Line, Column: p.Column},
@@ -72,7 +72,8 @@ var SchemaPatterns = map[string]string{"programFolder": binaryDirPattern.String(
 // binaryDirPattern matches an absolute path that needs no quoting in a unit or a script.
 var binaryDirPattern = regexp.MustCompile(`^(/[A-Za-z0-9._-]+)+$`)
 
-// Rule: paths are absolute. The folders paths.scripts and paths.bin have only letters, digits, and . _ - / in them.
+// Rule: Paths must be absolute. The directories paths.scripts and paths.bin may contain only letters, digits and the
+// characters . _ - /.
 func ruleAbsolutePaths(p *Profile, problems *problem.List) {
 	for _, v := range []text{p.Paths.Scripts, p.Paths.Bin} {
 		if v.Set && !binaryDirPattern.MatchString(v.V) {
@@ -93,7 +94,8 @@ func ruleAbsolutePaths(p *Profile, problems *problem.List) {
 	}
 }
 
-// Rule: no folder or file that muster writes is in one of paths.readOnly (a warning).
+// Rule: The files and directories that Muster writes should not be inside a directory listed in paths.readOnly (a
+// warning).
 func ruleNoWritesToReadOnlyPaths(p *Profile, problems *problem.List) {
 	written := []text{p.Paths.Scripts, p.Paths.Bin, p.Paths.KubeletEnvironment, p.Paths.IPVSModules, p.Paths.CNIBin, p.Time.Config}
 	for _, b := range p.allBinaries() {
@@ -122,7 +124,8 @@ func (p *Profile) allBinaries() []Binary {
 	return all
 }
 
-// Rule: the version of a package is written as its package manager reads it: kubeadm={version}-* for apt, kubeadm-{version}-* for yum.
+// Rule: A package's version must use the syntax of the package manager: kubeadm={version}-* for apt, and
+// kubeadm-{version}-* for yum.
 func rulePackageVersionSyntaxValid(p *Profile, problems *problem.List) {
 	written, right := "-{version}-*", "={version}-*"
 	if p.Packages.Manager.V == "yum" {
@@ -138,7 +141,7 @@ func rulePackageVersionSyntaxValid(p *Profile, problems *problem.List) {
 
 var placeholderPattern = regexp.MustCompile(`\{[^{}]*\}`)
 
-// Rule: in packages and addresses only {version} and {minor} stand for something.
+// Rule: Package names and URLs may contain only the placeholders {version} and {minor}.
 func ruleNoUnknownPlaceholders(p *Profile, problems *problem.List) {
 	all := slices.Concat(p.Packages.Base.Items, p.Packages.Runtime.Items, p.Packages.Kubernetes.Items)
 	for _, r := range p.Packages.Repositories.Items {
@@ -168,7 +171,8 @@ var (
 	sha256Pattern  = regexp.MustCompile(`^[0-9A-Fa-f]{64}$`)
 )
 
-// Rule: a program that is fetched has an http or https address, and the SHA-256 of the file there, unless muster knows it.
+// Rule: A downloaded binary needs an http or https URL. It also needs a SHA-256 digest, unless the digest is built
+// into Muster or the URL contains a placeholder.
 func ruleBinariesNeedURLAndDigest(p *Profile, problems *problem.List) {
 	for _, b := range p.allBinaries() {
 		for _, source := range b.Sources.Entries {
@@ -191,7 +195,7 @@ func ruleBinariesNeedURLAndDigest(p *Profile, problems *problem.List) {
 	}
 }
 
-// Rule: kubernetes.default is a version that the profile fits.
+// Rule: kubernetes.default must be a version that the profile supports.
 func ruleDefaultVersionSupported(p *Profile, problems *problem.List) {
 	versions := p.Kubernetes
 	version, err := kube.Parse(versions.Default.V)
@@ -216,7 +220,7 @@ func ruleDefaultVersionSupported(p *Profile, problems *problem.List) {
 	}
 }
 
-// Rule: containerd.configVersion is 2 or 3.
+// Rule: containerd.configVersion must be 2 or 3.
 func ruleContainerdConfigVersionSupported(p *Profile, problems *problem.List) {
 	if v := p.Containerd.ConfigVersion; v.Set && v.V != 2 && v.V != 3 {
 		problems.Errorf(v.At, "use 2 for containerd 1.x and 2.0, or 3 for 2.1 and later",
@@ -224,7 +228,8 @@ func ruleContainerdConfigVersionSupported(p *Profile, problems *problem.List) {
 	}
 }
 
-// Rule: a profile installs Kubernetes. Otherwise it fits only images that have it (a warning).
+// Rule: A profile should install Kubernetes. Otherwise the profile works only with images that have Kubernetes
+// preinstalled (a warning).
 func ruleProfileInstallsKubernetes(p *Profile, problems *problem.List) {
 	names, binaries := p.Packages.Kubernetes, p.Binaries
 	unread := (names.Known() && !names.Set) || (binaries.Known() && !binaries.Set)
@@ -239,7 +244,8 @@ func ruleProfileInstallsKubernetes(p *Profile, problems *problem.List) {
 		"and specs with packages: {preinstalled: true}", "nothing installs kubeadm, kubelet and kubectl")
 }
 
-// Rule: a profile with Docker brings cri-dockerd, unless all its versions of Kubernetes are older than 1.24 (a warning).
+// Rule: A Docker profile should install cri-dockerd, unless the profile supports only Kubernetes versions before 1.24
+// (a warning).
 func ruleDockerNeedsCRIDockerd(p *Profile, problems *problem.List) {
 	newest := kube.Version{Major: 1, Minor: kube.MinorOf(p.Kubernetes.Max.V)}
 	if p.Runtime.Name.V != "docker" || newest.HasDockershim() || p.Extends.Known() ||
@@ -250,7 +256,7 @@ func ruleDockerNeedsCRIDockerd(p *Profile, problems *problem.List) {
 		"the kubelet reaches Docker only through cri-dockerd from Kubernetes 1.24 on, and nothing installs that")
 }
 
-// Rule: sysctl has net.ipv4.ip_forward: "1", without which kubeadm refuses a machine.
+// Rule: sysctl must set net.ipv4.ip_forward to "1", because kubeadm rejects a machine that has IP forwarding disabled.
 func ruleIPForwardingEnabled(p *Profile, problems *problem.List) {
 	const key = "net.ipv4.ip_forward"
 	if value, there := p.Sysctl.Get(key); p.Sysctl.Set && ((!there && !p.Extends.Known()) || value.V == "0") {
@@ -266,7 +272,7 @@ func ruleIPForwardingEnabled(p *Profile, problems *problem.List) {
 var architectureAliases = map[string]string{"amd64": "", "arm64": "", "x86_64": "amd64", "x86-64": "amd64", "aarch64": "arm64",
 	"armv8": "arm64"}
 
-// Rule: architectures are called amd64 and arm64.
+// Rule: An architecture must be amd64 or arm64. Aliases such as x86_64 are not accepted.
 func ruleArchitectureNamesValid(p *Profile, problems *problem.List) {
 	check := func(at problem.At, name string) {
 		switch canonical, known := architectureAliases[name]; {
@@ -288,7 +294,7 @@ func ruleArchitectureNamesValid(p *Profile, problems *problem.List) {
 	}
 }
 
-// Rule: kind and config of a time service come together.
+// Rule: A time service must set both kind and config, or neither.
 func ruleTimeServiceNeedsKindAndConfig(p *Profile, problems *problem.List) {
 	services := []TimeService{p.Time.TimeService}
 	for _, other := range p.Time.Others.Entries {
@@ -308,7 +314,7 @@ func ruleTimeServiceNeedsKindAndConfig(p *Profile, problems *problem.List) {
 	}
 }
 
-// Rule: hold is for apt, and exclude of a repository for yum.
+// Rule: packages.hold is allowed only with apt, and a repository's exclude only with yum.
 func ruleHoldAndExcludeMatchPackageManager(p *Profile, problems *problem.List) {
 	switch hold := p.Packages.Hold; p.Packages.Manager.V {
 	case "yum":
