@@ -104,7 +104,7 @@ func (l *Layers) readLayer(path string) ([]byte, error) {
 	if target, noLink := os.Readlink(path); noLink == nil && errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: it is a symlink to %s", err, target)
 	}
-	// cache a TooLargeError, because a second read would return the rest of the input.
+	// A TooLargeError is cached too, because a second read would return the rest of the input.
 	if err != nil && !errors.As(err, new(decode.TooLargeError)) {
 		return nil, err
 	}

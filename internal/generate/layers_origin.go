@@ -41,7 +41,7 @@ func (l *Layers) LocateProblems(problems *problem.List) []problem.Problem {
 	if l.merged == nil {
 		return found
 	}
-	// The format used in snippet collision messages.
+	// This pattern matches the "PATH (FILE:LINE)" positions in messages about snippet collisions.
 	otherPlace := regexp.MustCompile(`(spec\S*) \(` + regexp.QuoteMeta(l.lastPath()) + `:(\d+)\)`)
 	for i, p := range found {
 		if parts := otherPlace.FindStringSubmatch(p.Message); parts != nil {

@@ -24,8 +24,8 @@ func (g *generator) refuseTooManyNodes() bool {
 		"the spec has %d nodes and pools, and Kubernetes supports %d workers", all, maxNodes)
 }
 
-// totalCopySizeThreshold is the combined size in bytes of a file's copies in all boot configs at which gen prints a
-// notice.
+// totalCopySizeThreshold is a size in bytes. gen prints a notice if the copies of one file in all boot configs add up
+// to this size.
 const totalCopySizeThreshold = 1 << 30
 
 // reportLargeFileCopies adds a notice for each user file whose copies in all boot configs reach

@@ -85,7 +85,7 @@ func (l *Layers) problemsAboutFile(name string, found []problem.Problem, r *Resu
 // itemLabelPattern matches the bracketed name of a list item in a check.accept entry.
 var itemLabelPattern = regexp.MustCompile(`\[("(\\.|[^"\\])*"|[^\]]*)\]`)
 
-// redactAcceptEntry returns a problem's check.accept entry without the names of list items that hide would redact.
+// redactAcceptEntry returns a problem's check.accept entry with the private names of list items removed.
 func redactAcceptEntry(p problem.Problem, hide func(string) string) string {
 	return itemLabelPattern.ReplaceAllStringFunc(p.Accept, func(label string) string {
 		if strings.Contains(p.Path, label) || hide(label) == label {

@@ -110,8 +110,8 @@ func Text(text string) string {
 	return text
 }
 
-// redactYAMLBlocks replaces each YAML value whose first line matches the pattern first, including its indented lines.
-// Group 1 of the pattern is the line up to the value, and group 2 is the indentation.
+// redactYAMLBlocks redacts multi-line YAML values. The given pattern matches the first line of such a value: group 1
+// is the line up to the value, and group 2 is the indentation.
 func redactYAMLBlocks(text string, first *regexp.Regexp) string {
 	var out strings.Builder
 	depth := -1 // indentation of the key whose value is being skipped, or -1
@@ -137,7 +137,7 @@ func parseManifestObjects(text string) (objects []map[string]any) {
 		return nil
 	}
 	next := yaml.NewDecoder(strings.NewReader(text)).Decode
-	// A stream of concatenated JSON objects.
+	// Use the JSON decoder for concatenated JSON objects, which are not valid YAML.
 	if strings.HasPrefix(strings.TrimLeft(text, "{ \t\r\n"), `"`) && !strings.Contains(text, "\n---") {
 		next = json.NewDecoder(strings.NewReader(text)).Decode
 	}

@@ -47,7 +47,7 @@ func (s *snippet) readCloudConfig() {
 			return
 		}
 	}
-	// A comma-separated string of names, which is also valid as a list item.
+	// users may be a comma-separated string of names. Convert the string to a list with one item.
 	if users := decode.LookupNode(s.root, "users"); users.Tag == "!!str" {
 		names := *users
 		*users = yaml.Node{Kind: yaml.SequenceNode, Content: []*yaml.Node{&names}}

@@ -56,8 +56,8 @@ func plannedResources(m plan.Machine) map[string]spec.At {
 	return parts
 }
 
-// checkCollisions reports conflicts between the snippet and the rest of a machine's plan. own is the result of
-// plannedResources(m).
+// checkCollisions reports conflicts between the snippet and the rest of a machine's plan. The last argument must be
+// the result of plannedResources.
 func (s *snippet) checkCollisions(c *spec.Cluster, m plan.Machine, own map[string]spec.At) {
 	for _, p := range s.resources {
 		if strings.HasPrefix(p.name, "/") {

@@ -25,8 +25,8 @@ func parseControlPlane(m Member) (p parsedControlPlane, err error) {
 	return p, err
 }
 
-// CheckControlPlane returns an error if the member's control plane files cannot be parsed, which BreakingChanges
-// requires.
+// CheckControlPlane returns an error if the member's control plane files cannot be parsed. BreakingChanges cannot
+// compare such a member.
 func (m Member) CheckControlPlane() error {
 	_, err := parseControlPlane(m)
 	return err

@@ -15,10 +15,9 @@ func BreakingChangesSinceRender(dir string, written outdir.Manifest, machines []
 	return newComparison(dir, nil, machines, written, hints).change.breakingChanges()
 }
 
-// BreakingChanges returns a warning for each change that could break a cluster created from the boot configs in
-// before, if machines boot with those in now. The members in now must be in the order of the spec. The list begins
-// with the changes that gen apply refuses, which package plan defines. gen, gen diff and gen golden all print these
-// warnings.
+// BreakingChanges returns a warning for each change that could break an existing cluster if machines boot with the new
+// boot configs. The new members must be in the order of the spec. The list begins with the changes that gen apply
+// refuses, which package plan defines. gen, gen diff and gen golden all print these warnings.
 func BreakingChanges(before, now []Member, hints hint.Formatter) []string {
 	return clusterChange{newClusterSnapshot(before), newClusterSnapshot(now), hints}.breakingChanges()
 }

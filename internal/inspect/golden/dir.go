@@ -78,8 +78,8 @@ func (f Files) CompareInMemory(where string, stored map[string][]byte) ([]Change
 	return f.changesFrom(old), nil
 }
 
-// RebaseChanges takes the changes from some old golden files to other, and returns the changes from the same old files
-// to f.
+// RebaseChanges recomputes a list of changes for a different target. The given changes turn the old golden files into
+// other. The returned changes turn the same old files into f.
 func (f Files) RebaseChanges(other Files, changes []Change) []Change {
 	old := maps.Clone(other.Texts)
 	for _, c := range changes {
@@ -208,7 +208,7 @@ func (c ClusterID) matches(other ClusterID) bool {
 // Diff returns the change as a unified diff. Like git, it adds the title of the enclosing section to each hunk header.
 func (c Change) Diff(dir string) string {
 	name := filepath.ToSlash(filepath.Join(dir, c.Name))
-	// drop the first line, which only repeats the file names.
+	// Drop the first line of the diff, which only repeats the file names.
 	_, hunks, _ := strings.Cut(string(diff.Diff(name, []byte(c.Old), name, []byte(c.New))), "\n")
 	old := slices.Collect(strings.Lines(c.Old))
 	var out strings.Builder

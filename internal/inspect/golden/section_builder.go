@@ -89,8 +89,8 @@ func (o *sectionBuilder) buildAll(r *generate.Result) (machines []machineSection
 	return machines, served, nil
 }
 
-// buildMachineSections converts a machine's output files into sections. The boot config must precede the network boot
-// files in files, because they contain copies of it.
+// buildMachineSections converts a machine's output files into sections. The boot config must be listed before the
+// network boot files, because they contain copies of it.
 func (o *sectionBuilder) buildMachineSections(m plan.Machine, files []outdir.File) (sectionMap, error) {
 	s := sectionMap{}
 	var shown []render.File

@@ -250,7 +250,7 @@ func (m *machineCheck) readIndexedPackageList(ctx context.Context, dirURL, list 
 			if failure == nil || isNoAnswer(failure) {
 				return packages, failure
 			}
-			// prefer other errors, because Release files often list formats that the server lacks.
+			// "Not found" is the least useful error, because Release files often list formats that the server lacks.
 			if err == nil || errors.Is(err, errNotFound) {
 				err = failure
 			}

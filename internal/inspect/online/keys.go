@@ -18,7 +18,7 @@ import (
 	"muster/internal/base/urltext"
 )
 
-// keyExpiryWarningPeriod is how long before a key expires gen starts to warn about it.
+// keyExpiryWarningPeriod is the remaining lifetime of a key below which gen prints a warning.
 const keyExpiryWarningPeriod = 30 * 24 * time.Hour
 
 // keyFile is an OpenPGP key file on the machine, together with the result of downloading it.

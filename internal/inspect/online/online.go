@@ -107,7 +107,7 @@ type checkRun struct {
 	// planes.
 	allNodeImages, controlPlaneImages []mirror.Image
 
-	// isPinning is true if downloads are trusted in order to learn their digests, instead of being verified.
+	// isPinning is true during gen pin, which trusts downloads in order to compute their digests.
 	isPinning bool
 
 	// resultCache holds the results of memoize.
