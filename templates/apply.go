@@ -36,9 +36,9 @@ func ApplyCalls() []byte {
 		compactTemplateLines("scripts/calls.sh")))
 }
 
-// RenderChartScript returns the shell function render_chart, which depends on ApplyCalls. It is sent to a machine only
+// ChartRenderingScript returns the shell function render_chart, which depends on ApplyCalls. It is sent to a machine only
 // when needed.
-func RenderChartScript() []byte {
+func ChartRenderingScript() []byte {
 	return textOf(slices.Concat(compactTemplateLines("scripts/fetch.sh"), compactTemplateLines("scripts/addons.sh"),
 		compactTemplateLines("scripts/crds.sh"),
 		compactTemplateLines("scripts/render-chart.sh")))

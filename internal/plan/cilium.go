@@ -71,7 +71,7 @@ func (v *chartValues) setNativeRoutingCIDR(subnet, family string) {
 	key := strings.ToLower(family) + "NativeRoutingCIDR"
 	usesPodSubnet := slices.Contains([]string{"kubernetes", "cluster-pool"}, v.getString("ipam", "mode"))
 	if usesPodSubnet && v.getString("enable"+family+"Masquerade") != "false" && !v.isTrue("ipMasqAgent", "enabled") {
-		v.setRequired(subnet, key)
+		v.setOverridingEmpty(subnet, key)
 		return
 	}
 	v.set(subnet, key)

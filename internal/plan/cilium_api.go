@@ -25,9 +25,9 @@ func (v chartValues) getString(keys ...string) string {
 	return ""
 }
 
-// setRequired sets a Helm value that Cilium needs to start. Unlike set, it also overrides an empty user value, as
+// setOverridingEmpty sets a Helm value that Cilium needs to start. Unlike set, it also overrides an empty user value, as
 // found in a copy of the chart's default values.
-func (v *chartValues) setRequired(value any, key string) {
+func (v *chartValues) setOverridingEmpty(value any, key string) {
 	if v.isSetByUser(key) && v.getString(key) == "" {
 		v.user.V = decode.Patch(v.user.V, object{key: nil})
 	}
@@ -42,14 +42,14 @@ func (s *shared) deriveCiliumAPIEndpoint() {
 		v.getString("kubeConfigPath") != "" || strings.Contains(v.getString("extraEnv"), "KUBERNETES_SERVICE_HOST")
 	switch {
 	case s.isKubeProxyDisabled() && !hasOtherWay:
-		v.setRequired(s.names.endpointHost, ciliumAPIHostKey)
+		v.setOverridingEmpty(s.names.endpointHost, ciliumAPIHostKey)
 		v.set(s.names.endpointPort, ciliumAPIPortKey)
 	case !v.isSetByUser("k8sServiceHostRef"): // the chart rejects k8sServiceHostRef together with k8sServiceHost
 		v.set(s.names.endpointHost, ciliumAPIHostKey)
 		v.set(s.names.endpointPort, ciliumAPIPortKey)
 	}
 	if host := v.getString(ciliumAPIHostKey); host != "" && host != "auto" { // with auto, the chart reads the ConfigMap cluster-info
-		v.setRequired(s.names.endpointPort, ciliumAPIPortKey)
+		v.setOverridingEmpty(s.names.endpointPort, ciliumAPIPortKey)
 		s.checkCiliumAPIEndpoint(strings.ToLower(strings.Trim(host, "[]")), v.getString(ciliumAPIPortKey))
 	}
 }

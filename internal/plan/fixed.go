@@ -298,7 +298,7 @@ var keyMismatchEffects = map[string]string{
 
 // KeyMismatchEffect describes what happens if two control planes have different files at this path. It returns "" if
 // the file holds no shared keys.
-func (n RequiredPath) KeyMismatchEffect() string { return keyMismatchEffects[n.Flag] }
+func (n RequiredHostPath) KeyMismatchEffect() string { return keyMismatchEffects[n.Flag] }
 
 // ImmutableRecordParts returns the names of the parts of a machine's record that contain immutable settings.
 func ImmutableRecordParts() (parts []string) {

@@ -21,7 +21,7 @@ type ImmutableConfig struct {
 	Version kube.Version
 	// RequiredPaths are the files and directories that the control plane components read. A joining control plane
 	// takes these paths from the cluster, and their contents from its boot config.
-	RequiredPaths []RequiredPath
+	RequiredPaths []RequiredHostPath
 	// CNI identifies the CNI plugin by the names of the DaemonSets and Deployments in its manifests, or by its chart's
 	// name. It is empty if the spec installs no plugin.
 	CNI []string
@@ -38,8 +38,8 @@ type ImmutableConfig struct {
 	ValuesFile string
 }
 
-// RequiredPath is a file or directory that ClusterConfiguration refers to, and that must exist on each control plane.
-type RequiredPath struct {
+// RequiredHostPath is a file or directory that ClusterConfiguration refers to, and that must exist on each control plane.
+type RequiredHostPath struct {
 	// Component is the ClusterConfiguration section that refers to the path, such as apiServer.
 	Component string
 	// Flag is the flag that refers to the path. It is empty for a volume.
@@ -128,7 +128,7 @@ func (l *ImmutableConfig) addClusterConfiguration(c decode.Free) {
 	l.PodSubnet = c.Text("networking", "podSubnet")
 	for _, key := range []string{"caFile", "certFile", "keyFile"} {
 		if file := c.Text("etcd", "external", key); file != "" {
-			l.RequiredPaths = append(l.RequiredPaths, RequiredPath{"etcd.external", key, file})
+			l.RequiredPaths = append(l.RequiredPaths, RequiredHostPath{"etcd.external", key, file})
 		}
 	}
 	for _, component := range []string{"apiServer", "controllerManager", "scheduler"} {
@@ -144,13 +144,14 @@ func (l *ImmutableConfig) addComponentPaths(component string, block decode.Free)
 		files, _, _ := strings.Cut(flag.value, ":") // some flags have the form CERTIFICATE,KEY:NAMES
 		for file := range strings.SplitSeq(files, ",") {
 			if path.IsAbs(file) {
-				l.RequiredPaths = append(l.RequiredPaths, RequiredPath{component, flag.name, resolveHostPath(path.Clean(file), volumes)})
+				l.RequiredPaths = append(l.RequiredPaths,
+					RequiredHostPath{component, flag.name, resolveHostPath(path.Clean(file), volumes)})
 			}
 		}
 	}
 	for _, volume := range volumes {
 		if kind := volume.Text("pathType"); kind == "File" || kind == "Directory" {
-			l.RequiredPaths = append(l.RequiredPaths, RequiredPath{component, "", path.Clean(volume.Text("hostPath"))})
+			l.RequiredPaths = append(l.RequiredPaths, RequiredHostPath{component, "", path.Clean(volume.Text("hostPath"))})
 		}
 	}
 }

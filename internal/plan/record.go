@@ -185,7 +185,7 @@ func digestOfSetFields(block any) string {
 }
 
 // ListRequiredPaths returns the paths on control planes that a ClusterConfiguration refers to.
-func ListRequiredPaths(configuration map[string]any) []RequiredPath {
+func ListRequiredPaths(configuration map[string]any) []RequiredHostPath {
 	var l ImmutableConfig
 	l.addClusterConfiguration(decode.Free{V: configuration})
 	return l.RequiredPaths

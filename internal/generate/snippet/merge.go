@@ -32,7 +32,7 @@ func mergeCloudConfig(all []*snippet) []node.Snippet {
 	contents, err := cloudinit.MarshalSnippet(merged)
 	var read yaml.Node
 	t := lineOriginTracer{all, map[int]node.Origin{}}
-	if err != nil || yaml.Unmarshal(contents, &read) != nil || !t.verifyAndTrace(merged, read.Content[0]) {
+	if err != nil || yaml.Unmarshal(contents, &read) != nil || !t.checkRoundTripAndRecordLines(merged, read.Content[0]) {
 		last.errorf(last.root, "put its unusual values in double quotes", "the merged snippets cannot be written without a change")
 		return nil
 	}
@@ -111,9 +111,9 @@ type lineOriginTracer struct {
 	lines    map[int]node.Origin
 }
 
-// verifyAndTrace reports whether a YAML tree is unchanged after encoding and decoding, and records the origin of each
+// checkRoundTripAndRecordLines reports whether a YAML tree is unchanged after encoding and decoding, and records the origin of each
 // line.
-func (t lineOriginTracer) verifyAndTrace(meant, read *yaml.Node) bool {
+func (t lineOriginTracer) checkRoundTripAndRecordLines(meant, read *yaml.Node) bool {
 	if meant.Kind != read.Kind || len(meant.Content) != len(read.Content) || (meant.Value != read.Value && meant.Tag != "!!null") {
 		return false
 	}
@@ -121,11 +121,11 @@ func (t lineOriginTracer) verifyAndTrace(meant, read *yaml.Node) bool {
 		t.recordLineOrigins(meant, read)
 	}
 	for key, value := range decode.MappingEntries(meant) {
-		if !t.verifyAndTrace(value, decode.LookupNode(read, key.Value)) {
+		if !t.checkRoundTripAndRecordLines(value, decode.LookupNode(read, key.Value)) {
 			return false
 		}
 	}
-	return slices.EqualFunc(listItems(meant), listItems(read), t.verifyAndTrace)
+	return slices.EqualFunc(listItems(meant), listItems(read), t.checkRoundTripAndRecordLines)
 }
 
 func (t lineOriginTracer) recordLineOrigins(meant, read *yaml.Node) {

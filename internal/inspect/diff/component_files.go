@@ -25,7 +25,7 @@ func (c clusterChange) componentFileWarnings() (all []string) {
 		if slices.ContainsFunc(reported, func(file string) bool { return isAtOrBelow(file, need.Path) }) {
 			continue
 		}
-		stillNeeded := slices.ContainsFunc(is.RequiredPaths, func(n plan.RequiredPath) bool { return n.Path == need.Path })
+		stillNeeded := slices.ContainsFunc(is.RequiredPaths, func(n plan.RequiredHostPath) bool { return n.Path == need.Path })
 		if need.Flag == "encryption-provider-config" && !stillNeeded { // unsupportedChangeWarnings reports this case
 			reported = append(reported, need.Path)
 			continue
@@ -44,7 +44,7 @@ func (c clusterChange) componentFileWarnings() (all []string) {
 
 // removedFileWarning returns a warning if a required file is no longer in the boot configs. applies is true if gen
 // apply removes the setting that needs the file from the cluster.
-func (c clusterChange) removedFileWarning(before, now []parsedControlPlane, need plan.RequiredPath, applies bool) string {
+func (c clusterChange) removedFileWarning(before, now []parsedControlPlane, need plan.RequiredHostPath, applies bool) string {
 	lacks := func(m parsedControlPlane) bool { return !m.providesPath(need.Path) }
 	if slices.ContainsFunc(before, lacks) { // kubeadm, the image or a command provides the file
 		return ""
@@ -66,7 +66,7 @@ func (c clusterChange) removedFileWarning(before, now []parsedControlPlane, need
 		"plane that joins does not come up; %s", need.Path, now[i].Name, use, need.Component, advice)
 }
 
-func changedKeyWarning(before, now []parsedControlPlane, need plan.RequiredPath) string {
+func changedKeyWarning(before, now []parsedControlPlane, need plan.RequiredHostPath) string {
 	harm := need.KeyMismatchEffect()
 	if harm == "" {
 		return ""

@@ -41,7 +41,7 @@ func parameterizeMachines(machines []machineSections) {
 		general := sectionMap{}
 		for title, text := range m.sections {
 			if copies[section{title, text}] == 1 {
-				text = parameterizeUniqueLines(text, variables, func(line string) bool {
+				text = parameterizeMachineLines(text, variables, func(line string) bool {
 					// Skip a worker's line that contains a control plane's IP address. Such a line lists all nodes, as
 					// NO_PROXY does.
 					return users[section{title, line}] == 1 &&
@@ -57,7 +57,7 @@ func parameterizeMachines(machines []machineSections) {
 	}
 }
 
-func parameterizeUniqueLines(text string, variables []machineVariable, isOwn func(line string) bool) string {
+func parameterizeMachineLines(text string, variables []machineVariable, isOwn func(line string) bool) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {
 		if isOwn(line) {

@@ -106,7 +106,7 @@ func (m *machineCheck) checkPackages(ctx context.Context) {
 	forEachParallel(wanted, func(written string) { c.checkPackage(ctx, written) })
 
 	elsewhere := slices.DeleteFunc(wanted, func(written string) bool {
-		return len(c.findCandidates(written)) > 0 || c.isExpectedInKnownSources(written)
+		return len(c.findCandidates(written)) > 0 || c.shouldBeInFetchedSources(written)
 	})
 	for _, name := range decode.Strings(m.Target.Packages.Extra) {
 		if strings.HasPrefix(name, "@") {
@@ -214,8 +214,8 @@ func (c packageCheck) isOnlyInConfiguredSources(written string) bool {
 	return len(c.settings["SOURCES_OFF"]) > 0 || (len(c.all) > 0 && slices.Contains(c.settings["PACKAGES_KUBERNETES"], written))
 }
 
-// isExpectedInKnownSources reports whether a package should be available from the sources that gen has read.
-func (c packageCheck) isExpectedInKnownSources(written string) bool {
+// shouldBeInFetchedSources reports whether a package should be available from the sources that gen has read.
+func (c packageCheck) shouldBeInFetchedSources(written string) bool {
 	name, _ := c.Profile.Packages.ParseName(written)
 	return c.isOnlyInConfiguredSources(written) || len(c.findCandidates(name)) > 0
 }
@@ -264,7 +264,7 @@ func (c packageCheck) reportMissingPackage(written string, g finding) {
 	name, _ := c.Profile.Packages.ParseName(written)
 	others := c.findCandidates(name)
 	isSilent := func(s *packageSource) bool { return len(s.packages) == 0 && (s.incomplete || s.refusal != nil) }
-	if !c.isExpectedInKnownSources(written) || (len(others) == 0 && slices.ContainsFunc(c.all, isSilent)) {
+	if !c.shouldBeInFetchedSources(written) || (len(others) == 0 && slices.ContainsFunc(c.all, isSilent)) {
 		return // a notice or the source's error already covers this package
 	}
 	g.subject = fmt.Sprintf("no package source that gen has read has %s for %s", written, c.Target.Architecture.V)

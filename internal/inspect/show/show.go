@@ -108,15 +108,15 @@ func (b BootConfig) splitIntoParts(name string, data []byte) ([]Part, error) {
 	for _, f := range files {
 		all = append(all, b.expandNestedBootConfig(f)...)
 		if f.Path == plan.FetchList {
-			all = append(all, b.fetchedFileParts(f.Contents)...)
+			all = append(all, b.partsForFetchedFiles(f.Contents)...)
 		}
 	}
 	return all, nil
 }
 
-// fetchedFileParts returns a part for each file listed in a plan.FetchList. Like the machine, it uses a local copy
+// partsForFetchedFiles returns a part for each file listed in a plan.FetchList. Like the machine, it uses a local copy
 // only if its digest matches the list.
-func (b BootConfig) fetchedFileParts(list []byte) (all []Part) {
+func (b BootConfig) partsForFetchedFiles(list []byte) (all []Part) {
 	for line := range strings.Lines(string(list)) {
 		digest, rest, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		octal, name, _ := strings.Cut(rest, " ")

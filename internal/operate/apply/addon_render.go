@@ -34,7 +34,7 @@ func (in *addonInspector) renderChart(ctx context.Context, a addon) renderedChar
 	limit := in.ScaleTimeout(2 * time.Minute)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	call := fmt.Sprintf("%s\nrender_chart %s %d", templates.RenderChartScript(), a.item, len(files))
+	call := fmt.Sprintf("%s\nrender_chart %s %d", templates.ChartRenderingScript(), a.item, len(files))
 	seen, err := in.Call(ctx, in.founder().Node, limit, call, files)
 	if err != nil {
 		return renderedChart{err: err}

@@ -26,9 +26,9 @@ type downloadQuery struct {
 
 var sourceFilePattern = regexp.MustCompile(`^/etc/(apt/(sources\.list|preferences)\.d|dnf/vars|yum\.repos\.d|containerd/certs\.d)/`)
 
-// sourceVariables returns the script variables from which a machine builds a temporary copy of the spec's package
+// packageSourceVariables returns the script variables from which a machine builds a temporary copy of the spec's package
 // sources and mirrors.
-func (b *jobBuilder) sourceVariables(m *comparedMachine) map[string][]string {
+func (b *jobBuilder) packageSourceVariables(m *comparedMachine) map[string][]string {
 	j := b.newJob(m)
 	j.addDownloadSources()
 	arrays := map[string][]string{"manager": {m.packageManager()}}
@@ -42,7 +42,7 @@ func (b *jobBuilder) sourceVariables(m *comparedMachine) map[string][]string {
 func (b *jobBuilder) newDownloadQuery(m *comparedMachine) *downloadQuery {
 	needs := b.downloadJob(m).Variables
 	q := &downloadQuery{titles: map[string][]string{}}
-	arrays := b.sourceVariables(m)
+	arrays := b.packageSourceVariables(m)
 	ask := func(array, item, title string) {
 		arrays[array] = append(arrays[array], item)
 		q.titles[array] = append(q.titles[array], title)

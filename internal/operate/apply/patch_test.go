@@ -155,5 +155,5 @@ func TestPatchWarnsOfALockedRelease(t *testing.T) {
 	c.Machines["w1"].Answers["updates"] = "releasever\n" + kernelUpdate
 	says(t, c.to(Config{Common: dryRun, Patch: true}, amazon), "cp1, cp2 +warning: its system gets no updates.*/etc/dnf/vars/releasever")
 	jobs, m := c.workerFor(amazon, latest)
-	says(t, strings.Join(jobs.sourceVariables(m)["source_paths"], " "), "^/etc/dnf/vars/releasever$")
+	says(t, strings.Join(jobs.packageSourceVariables(m)["source_paths"], " "), "^/etc/dnf/vars/releasever$")
 }

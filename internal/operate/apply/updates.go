@@ -84,7 +84,7 @@ func (r *clusterReader) readOSUpdates(ctx context.Context, all []*nodeState, job
 		limited, cancel := context.WithTimeout(ctx, packageListTimeout)
 		defer cancel()
 		seen, err := r.Call(limited, m.Node, 0,
-			session.FormatBashArrays(jobs.sourceVariables(m))+keys.script+m.diskFloorAssignment()+"updates", nil)
+			session.FormatBashArrays(jobs.packageSourceVariables(m))+keys.script+m.diskFloorAssignment()+"updates", nil)
 		m.updates = parseOSUpdates(seen["updates"])
 		if err != nil && !errors.Is(err, session.ErrNodeGone) {
 			m.updates.failures = []string{err.Error()}

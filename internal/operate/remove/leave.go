@@ -51,9 +51,9 @@ func (r *removalRun) checkBeforeDrain(ctx context.Context) error {
 	return r.guard.CheckEarlierRuns(ctx, r.leaving)
 }
 
-// checkAtEnd runs the Guard after the removal. It skips the Guard if the machine was off, because that removal stops
+// runGuardAfterRemoval runs the Guard after the removal. It skips the Guard if the machine was off, because that removal stops
 // no running pods.
-func (r *removalRun) checkAtEnd(ctx context.Context) error {
+func (r *removalRun) runGuardAfterRemoval(ctx context.Context) error {
 	if r.nodeConf == "" {
 		return nil
 	}

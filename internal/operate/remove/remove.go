@@ -127,7 +127,7 @@ func Run(ctx context.Context, config Config, request Request) (shown *session.Pl
 		p := &removalPlanner{r, session.NewPlan(config.Spec.Cluster.Metadata.Name.V, config.version())}
 		err = p.buildPlan(ctx)
 		outcome = Outcome{r.nameState, r.lostClaims}
-		return session.Work{Plan: p.plan, Phases: r.phases, Check: r.checkAtEnd}, err
+		return session.Work{Plan: p.plan, Phases: r.phases, Check: r.runGuardAfterRemoval}, err
 	}
 	shown, err = session.Run(ctx, config.Common, config.Spec.Cluster, look)
 	return shown, outcome, err

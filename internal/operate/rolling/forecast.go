@@ -43,7 +43,7 @@ func (f *Forecast) PredictDrain(ctx context.Context, n *session.Node) error {
 	var movable []kubeapi.Pod
 	pinned := map[string][]kubeapi.Pod{}
 	for _, pod := range pick.Where(pods, isLongRunning) {
-		_, cause, err := f.findOtherNodes(ctx, pod, n)
+		_, cause, err := f.findNodesThatFitPod(ctx, pod, n)
 		if err != nil {
 			return err
 		}
@@ -95,7 +95,7 @@ func (f *Forecast) WarnOfStrandedPods(ctx context.Context, n *session.Node, pods
 	}
 	byCause := map[string][]kubeapi.Pod{}
 	for _, pod := range pods {
-		allowed, cause, err := f.findOtherNodes(ctx, pod, n)
+		allowed, cause, err := f.findNodesThatFitPod(ctx, pod, n)
 		if err != nil {
 			return nil, err
 		}
@@ -115,9 +115,9 @@ func (f *Forecast) WarnOfStrandedPods(ctx context.Context, n *session.Node, pods
 	return movable, nil
 }
 
-// findOtherNodes returns the nodes that can take a pod from its current node. If there are none, it returns the
+// findNodesThatFitPod returns the nodes that can take a pod from its current node. If there are none, it returns the
 // reason.
-func (f *Forecast) findOtherNodes(ctx context.Context, pod kubeapi.Pod, own *session.Node) (session.Nodes, string, error) {
+func (f *Forecast) findNodesThatFitPod(ctx context.Context, pod kubeapi.Pod, own *session.Node) (session.Nodes, string, error) {
 	suitable, err := f.drainer.filterNodesForPod(ctx, pod, pick.Without(f.Nodes(), session.Nodes{own}))
 	if err != nil || len(suitable) == 0 {
 		return nil, "a volume, a selector or a taint allows no other node", err

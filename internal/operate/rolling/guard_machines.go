@@ -60,7 +60,7 @@ func (g *Guard) checkNodesReady(ctx context.Context, overview *health.Overview, 
 	outside := pick.Without(slices.Collect(maps.Keys(g.wasReady)), g.currentBatch)
 	mustBeReady := func(n *session.Node) bool { return isChanged[n] || (g.wasReady[n] && n.IsInSpec()) }
 	lacksProof := func(n *session.Node) bool { return mustBeReady(n) && !g.listedReady[n.Object.Metadata.UID] }
-	if overview != nil && overview.Nodes == health.NodeDigest(g.listedReady) && !slices.ContainsFunc(outside, lacksProof) {
+	if overview != nil && overview.Nodes == health.NodeReadinessDigest(g.listedReady) && !slices.ContainsFunc(outside, lacksProof) {
 		return nil
 	}
 	list, err := kubeapi.List[kubeapi.Node](ctx, g.API, "/api/v1/nodes")

@@ -122,11 +122,11 @@ func TestOverview(t *testing.T) {
 		return Check(t.Context(), planeWith(t, "cp1", "name: w1, annotations => name: w1, uid: w1, annotations | "+edits),
 			CheckOptions{OnlyOverview: true}).Overview
 	}
-	if got := overview(""); got.Nodes != NodeDigest(map[string]bool{"": true, "w1": true}) || got.Incomplete != nil {
+	if got := overview(""); got.Nodes != NodeReadinessDigest(map[string]bool{"": true, "w1": true}) || got.Incomplete != nil {
 		t.Errorf("a healthy cluster has %v", got)
 	}
 	got := overview(`"True", lastTransitionTime: 902s => "Unknown" | readyReplicas: 3 => readyReplicas: 2`)
-	if got.Nodes != NodeDigest(map[string]bool{"": true, "w1": false}) || fmt.Sprint(got.Incomplete) != "[{web StatefulSet db}]" {
+	if got.Nodes != NodeReadinessDigest(map[string]bool{"": true, "w1": false}) || fmt.Sprint(got.Incomplete) != "[{web StatefulSet db}]" {
 		t.Errorf("a cluster with a dead node has %v", got)
 	}
 	for _, edits := range []string{ownDown, "v1/statefulsets: { => v1/statefulsets: {code: 500, "} {

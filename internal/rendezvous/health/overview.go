@@ -11,7 +11,7 @@ import (
 // Overview is a compact summary of the cluster's Nodes and workloads. A rolling update fetches it at each step,
 // instead of listing all Nodes and controllers. Its size depends only on the number of incomplete workloads.
 type Overview struct {
-	// Nodes is the NodeDigest of all Nodes.
+	// Nodes is the NodeReadinessDigest of all Nodes.
 	Nodes string `json:"nodes"`
 	// Incomplete lists the ReplicaSets and StatefulSets that have fewer Ready pods than spec.replicas.
 	Incomplete []Workload `json:"incomplete,omitempty"`
@@ -24,8 +24,8 @@ type Workload struct {
 	Name      string `json:"name"`
 }
 
-// NodeDigest returns a hash of all Nodes' readiness. ready maps each Node's UID to its Ready condition.
-func NodeDigest(ready map[string]bool) string {
+// NodeReadinessDigest returns a hash of all Nodes' readiness. ready maps each Node's UID to its Ready condition.
+func NodeReadinessDigest(ready map[string]bool) string {
 	digest := sha256.New()
 	for _, uid := range slices.Sorted(maps.Keys(ready)) {
 		fmt.Fprintln(digest, uid, ready[uid])
@@ -44,7 +44,7 @@ func readOverview(ctx context.Context, a apiClient) *Overview {
 	for _, n := range nodes.Items {
 		ready[n.Metadata.UID] = n.Status.Conditions.isTrue("Ready")
 	}
-	overview := &Overview{Nodes: NodeDigest(ready)}
+	overview := &Overview{Nodes: NodeReadinessDigest(ready)}
 	for _, kind := range []string{"ReplicaSet", "StatefulSet"} {
 		all, err := listWorkloads(ctx, a, kind)
 		if err != nil {

@@ -110,7 +110,7 @@ func (c *Cluster) Overview(context.Context) *health.Overview {
 	for _, m := range c.Machines {
 		ready[m.Node.Metadata.UID] = m.Node.IsReady()
 	}
-	overview := &health.Overview{Nodes: health.NodeDigest(ready)}
+	overview := &health.Overview{Nodes: health.NodeReadinessDigest(ready)}
 	if c.workload != nil && len(c.Serving()) < c.workload.replicas {
 		overview.Incomplete = append(overview.Incomplete, health.Workload{Namespace: "default", Kind: "ReplicaSet", Name: "web"})
 	}

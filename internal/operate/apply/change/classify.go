@@ -134,7 +134,7 @@ func (m *MachineDiff) isClusterKeyFile(file string) bool {
 	name := strings.TrimPrefix(strings.TrimSuffix(file, path.Ext(file)), m.CertificatesDir()+"/")
 	return slices.Contains([]string{"ca", "sa", "front-proxy-ca", "etcd/ca"}, name) ||
 		slices.ContainsFunc(m.Immutable.RequiredPaths,
-			func(n plan.RequiredPath) bool { return n.Path == file && n.KeyMismatchEffect() != "" })
+			func(n plan.RequiredHostPath) bool { return n.Path == file && n.KeyMismatchEffect() != "" })
 }
 
 // CertificatesDir returns kubeadm's certificate directory.

@@ -12,9 +12,9 @@ import (
 // PostponeRequiredFiles drops the differences that would delete a file, or change an encryption configuration, that
 // kubeadm-config still needs after the run. That ConfigMap may differ from the spec: users edit it, and a run without
 // all control planes does not update it.
-func (m *MachineDiff) PostponeRequiredFiles(needs []plan.RequiredPath) (notApplied []string) {
+func (m *MachineDiff) PostponeRequiredFiles(needs []plan.RequiredHostPath) (notApplied []string) {
 	m.Differences = slices.DeleteFunc(m.Differences, func(d Difference) bool {
-		held := slices.ContainsFunc(needs, func(n plan.RequiredPath) bool {
+		held := slices.ContainsFunc(needs, func(n plan.RequiredHostPath) bool {
 			return (n.Path == d.Key && (d.New == "" || n.Flag == "encryption-provider-config")) ||
 				(d.New == "" && strings.HasPrefix(d.Key, n.Path+"/") && !slices.Contains(m.Immutable.RequiredPaths, n))
 		})

@@ -99,9 +99,9 @@ func (j Job) findMountOnDisk(d Disk, all []Disk) string {
 	return ""
 }
 
-// mayHideFileSystems reports whether the disk may contain file systems that the installer cannot see, for example
+// mayHaveNestedFileSystems reports whether the disk may contain file systems that the installer cannot see, for example
 // inside LVM.
-func (d Disk) mayHideFileSystems() bool {
+func (d Disk) mayHaveNestedFileSystems() bool {
 	return !d.isFree() && (d.content == "unreadable" || d.signature == "several signatures" ||
 		slices.ContainsFunc(d.contentTags, containerSignaturePattern.MatchString))
 }
@@ -113,7 +113,8 @@ func (j Job) checkMounts(d Disk, all []Disk) *Refusal {
 		return newRefusal("give the system and the mount a disk each, both by their names below /dev/disk/by-id",
 			"%s is never written, because the spec mounts it as %s", d, sanitizeLine(mount, 200))
 	}
-	if !d.mayHideFileSystems() || (persistentNamePattern.MatchString(j.Disk) && len(filterDisks(all, Disk.mayHideFileSystems)) > 1) {
+	if !d.mayHaveNestedFileSystems() || (persistentNamePattern.MatchString(j.Disk) &&
+		len(filterDisks(all, Disk.mayHaveNestedFileSystems)) > 1) {
 		return nil
 	}
 	for _, mount := range j.Mounts {
