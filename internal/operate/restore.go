@@ -171,8 +171,8 @@ func (r *restoreRun) warnBeforeBoot(result *generate.Result) {
 	}
 }
 
-// checkEncryption rejects boot configs whose API server could not decrypt the backup's Secrets. The control planes
-// take the encryption configuration file itself from the backup.
+// checkEncryption rejects boot configs whose API server flags would leave the backup's Secrets unreadable. The boot
+// configs need not contain the encryption configuration file, because the control planes take it from the backup.
 func (r *restoreRun) checkEncryption(result *generate.Result) error {
 	e := r.Backup.Encryption
 	// tar -k does not overwrite an existing encryption.yaml, which may be the user's only copy of another key.

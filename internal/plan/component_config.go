@@ -42,7 +42,7 @@ func (m *machine) recordComponentConfig(program, path string, value any, parts .
 }
 
 // patchRuntimeConfig applies the spec's patch to the container runtime's configuration and returns the result. It
-// saves both versions for package advice.
+// saves the configuration from before and after the patch, for the rules in plan/advice.
 func (m *machine) patchRuntimeConfig(program string, own map[string]any, patch spec.Free) any {
 	value := any(own)
 	if patch.Set {

@@ -193,8 +193,8 @@ func majorityLines(texts []string) string {
 	return out.String()
 }
 
-// formatDelta returns the lines that a machine's text adds to or removes from the base text. Each change is anchored
-// by quoting a line of the base, because line numbers would change for all machines whenever the base grows.
+// formatDelta returns the lines that a machine's text adds to or removes from the base text. Each change quotes a line
+// of the base text as its anchor, because line numbers would change for all machines whenever the base text grows.
 func formatDelta(base, own string) string {
 	lines := slices.Collect(strings.Lines(base))
 	var out strings.Builder

@@ -29,8 +29,8 @@ import (
 type Part struct {
 	// Name is the absolute path of a file, or a label such as cloud-config, boothook, ignition or meta-data.
 	Name string `json:"name"`
-	// In is set if the part belongs to a boot config that is nested in an installer's boot config. It is the path of
-	// the nested boot config.
+	// In is the path of the nested boot config that contains the part. Only an installer's boot config has nested
+	// ones.
 	In string `json:"in,omitempty"`
 	// Mode and Owner are set only for a file.
 	Mode  string `json:"mode,omitempty"`

@@ -79,8 +79,8 @@ func (c *planChecker) checkDiskSpace(m *comparedMachine) {
 	}
 }
 
-// diskEvictionThreshold returns the kubelet's highest disk eviction threshold, in MiB, that is below the free space. A
-// higher threshold applies to another disk, or has already been crossed.
+// diskEvictionThreshold returns the free space, in MiB, at which the kubelet would start to evict pods. It ignores
+// thresholds above the current free space, because they apply to another disk or have already been crossed.
 func (m *comparedMachine) diskEvictionThreshold(free int) (floor int) {
 	has := decode.Free{V: change.FindYAMLDocument([]byte(m.Observed[change.KubeletConfigFile]), "KubeletConfiguration")}
 	thresholds := m.kubeletMapSetting(has, "evictionHard", "eviction-hard")

@@ -29,9 +29,9 @@ type valueChange struct {
 	// subject identifies the changed item, and is stable across runs. was and is are the old and new values, and may
 	// be secrets.
 	subject, was, is string
-	// hostsSubject is set if the change deletes a removed node from a list of nodes. The list may then equal its value
-	// from before that node was added, which must not be reported as a revert. hostsSubject identifies the machine's
-	// /etc/hosts in the history, which shows the runs that have added or removed nodes.
+	// hostsSubject is the history's key for the machine's /etc/hosts, whose entries show which runs added or removed
+	// nodes. It is set if the change drops a node from a list of nodes. The list may then equal its value from before
+	// that node was added, which must not be reported as a revert.
 	hostsSubject string
 }
 

@@ -138,8 +138,8 @@ func (g *Guard) HasEarlierRegression(ctx context.Context) bool {
 	return g.workloads.checkEarlierRecords(ctx, 0, nil) != nil
 }
 
-// TrackWorkloads records the workloads on machines whose pods will stop without a drain. Check covers these workloads
-// after MarkAllUncordoned.
+// TrackWorkloads records the workloads on machines whose pods will stop without a drain. The Guard checks these
+// workloads only after the caller has called MarkAllUncordoned.
 func (g *Guard) TrackWorkloads(ctx context.Context, machines ...*session.Node) error {
 	for _, n := range machines {
 		pods, err := ListPodsToEvict(ctx, g.Session, n)

@@ -205,7 +205,7 @@ func (s *clusterState) recordAddresses(w *Request, machines []*Machine, others [
 	}
 }
 
-// addInternalAddress adds an IP address to Inside, and reports whether the address was new.
+// addInternalAddress records an IP address as internal to the virtual network, and reports whether it was new.
 func (s *clusterState) addInternalAddress(address netip.Addr) bool {
 	alone := netip.PrefixFrom(address, address.BitLen())
 	if slices.Contains(s.Inside, alone) {

@@ -52,8 +52,8 @@ type revokedNode struct {
 	removalError string    // why the last removal failed
 }
 
-// LoadRevocationTracker loads the state that the previous run saved. If file is missing, the status file is ignored
-// too, so a user can clear all refusals by deleting file.
+// LoadRevocationTracker loads the list of refused nodes from the given file, and the saved credential status from a
+// second file. If the list is missing, the status is ignored too, so a user can reset both by deleting the list.
 func LoadRevocationTracker(file string, log *slog.Logger) (*RevocationTracker, error) {
 	r := &RevocationTracker{file: file, log: log}
 	err := durable.ReadJSON(file, &r.refused)

@@ -165,8 +165,8 @@ func (m *MachineDiff) isNetworkFileOnlyRerendered(file string) bool {
 	return isRendered && !m.isUserFile(file) && m.LastApplied["network"] == m.Desired["network"]
 }
 
-// whyNotApplicable explains why a difference cannot be applied to this machine, although its effect normally can be.
-// It returns "" if there is no such reason.
+// whyNotApplicable explains why this machine cannot take a difference of a kind that gen apply normally applies. It
+// returns "" if there is no such reason.
 func (m *MachineDiff) whyNotApplicable(d Difference) string {
 	removed := func(key string) bool { return m.LastApplied[key] != "" && m.Desired[key] == "" }
 	switch {

@@ -17,8 +17,8 @@ import (
 // lacks the entries that can be derived from the machine's files.
 const recordFormatVersion = "1"
 
-// loadLastApplied sets LastApplied from the machine's record. It completes a missing record, or the record of a first
-// boot, from the machine's files.
+// loadLastApplied sets LastApplied from the machine's record. If there is no record, or only the partial one that the
+// first boot writes, it derives the remaining entries from the machine's files.
 func (m *MachineDiff) loadLastApplied() error {
 	record, damaged := parseRecord(m.Observed[RecordFile])
 	if format := record["format"]; format != recordFormatVersion && format != "" {

@@ -38,8 +38,8 @@ type Job struct {
 	InstallStarted bool
 	// KnownDisk is the disk of the last decision that had Plan, Finished or SuggestsErase set. It may be zero.
 	KnownDisk DiskIdentity
-	// ReinstallID, if set, allows erasing a disk. It is a random string that stays the same until a decision is
-	// Finished, so that a reinstall request never erases its own result.
+	// ReinstallID, if set, allows erasing a disk. It is a random string that identifies one reinstall request until
+	// that installation has finished, so that the request never erases the OS that it has just installed.
 	ReinstallID string
 }
 
