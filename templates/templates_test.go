@@ -109,7 +109,7 @@ func canonical(t *testing.T, text string) string {
 	return string(out)
 }
 
-// Origins returns the right template and line for each line of a script.
+// LineOrigins returns the right template and line for each line of a script.
 func TestOrigins(t *testing.T) {
 	t.Parallel()
 	for _, steps := range [][]Step{Steps, Steps[len(Steps)/2:], Steps[:1]} {

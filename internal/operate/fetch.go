@@ -144,8 +144,8 @@ func (c *Cluster) assessOverwrite(path string, fresh Backup) overwriteRisk {
 	old, err := c.verifyBackupFile(path)
 	switch {
 	case errors.Is(err, backup.ErrWrongKey):
-		return overwriteRisk{reason: "the key of this cluster does not open it, so it is another cluster's backup or some other file of age, " +
-			"or from before a rotation"}
+		return overwriteRisk{reason: "the key of this cluster does not open it, so it is another cluster's backup or " +
+			"some other file of age, or from before a rotation"}
 	case err != nil && !errors.Is(err, backup.ErrDatabaseDamaged):
 		return overwriteRisk{reason: fmt.Sprintf("it cannot be read, so what it has is not known (%v)", err)}
 	case !old.isSameCluster(fresh):

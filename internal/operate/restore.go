@@ -225,7 +225,8 @@ func (r *restoreRun) isOutsideRestore(a healthResponse) bool {
 	return (a.err == nil && !r.belongsToRestore(a)) || rendezvous.IsUnknownCall(a.err)
 }
 
-const secondClusterAdvice = "A restore is for a cluster whose control planes are all lost, and a second cluster would conflict with the first. " +
+const secondClusterAdvice = "A restore is for a cluster whose control planes are all lost, " +
+	"and a second cluster would conflict with the first. " +
 	"To roll back to the backup, power off all control planes first. If only some are lost, see " +
 	`docs/lost-quorum.md`
 

@@ -124,6 +124,7 @@ func resolveNodeOrPool(argument string, cluster *spec.Cluster, report rendezvous
 	if near := problem.Nearest(argument, names); near != "" {
 		meant = fmt.Sprintf(", did you mean %s?", near)
 	}
-	return NodeOrPool{}, fmt.Errorf("neither the spec nor the rendezvous knows a node or pool %s%s (if it was removed from the spec before a "+
-		"machine booted with it, use %s or %s)", argument, meant, layout.MachineDir(false, argument), layout.MachineDir(true, argument))
+	return NodeOrPool{}, fmt.Errorf("neither the spec nor the rendezvous knows a node or pool %s%s "+
+		"(if it was removed from the spec before a machine booted with it, use %s or %s)",
+		argument, meant, layout.MachineDir(false, argument), layout.MachineDir(true, argument))
 }

@@ -29,7 +29,8 @@ firewall-cmd --quiet --reload`
 
 // disableIPv6RPFilterScript disables firewalld's IPv6 reverse path filter. With br_netfilter, that filter drops
 // packets between pods on the same bridge. Source: issue 1235 of firewalld.
-const disableIPv6RPFilterScript = `sed -i --follow-symlinks -e '$a IPv6_rpfilter=no' -e '/^IPv6_rpfilter=/d' /etc/firewalld/firewalld.conf &&
+const disableIPv6RPFilterScript = `sed -i --follow-symlinks -e '$a IPv6_rpfilter=no' -e '/^IPv6_rpfilter=/d' ` +
+	`/etc/firewalld/firewalld.conf &&
   firewall-cmd --quiet --reload`
 
 // planFirewall plans how the first-boot scripts configure the firewall (S3 in test/golden/procedure.md).

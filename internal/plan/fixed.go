@@ -45,7 +45,8 @@ const (
 const (
 	restoreValueAdvice = "restore the previous value, or create a new cluster"
 	// MoveControlPlanesAdvice tells the user how to change the IP addresses of control planes.
-	MoveControlPlanesAdvice = `restore the previous value, or replace one machine at a time (see "Replace a control plane" in docs/nodes.md). ` +
+	MoveControlPlanesAdvice = `restore the previous value, or replace one machine at a time ` +
+		`(see "Replace a control plane" in docs/nodes.md). ` +
 		`If all of them move, take a backup and restore it on blank machines (see "Restore" in docs/backup.md)`
 	// RotateKeysAdvice tells the user how to replace files that hold the cluster's keys.
 	RotateKeysAdvice = "rotate them manually, as the Kubernetes documentation describes"
@@ -138,7 +139,8 @@ var immutableSettings = []immutableSetting{
 		isSafeChange: func(was, is ControlPlaneSettings, key string) bool { return was[key] != "" || is[key] == "" }},
 	{keys: keyList(apiServerFlagPrefix + "encryption-provider-config"), manualEntry: "`encryptSecrets`", derivedFrom: keyList(hardeningKey),
 		reason: "its Secrets stay as they are stored, and its API servers have to agree on the keys",
-		advice: constantAdvice("restore encryptSecrets and that flag, or first change the cluster manually, as the Kubernetes docs describe")},
+		advice: constantAdvice("restore encryptSecrets and that flag, " +
+			"or first change the cluster manually, as the Kubernetes docs describe")},
 
 	{keys: keyList(etcdEndpointsKey), name: "etcd.external.endpoints",
 		manualEntry: "etcd's data directory, external endpoints or key prefix",

@@ -61,7 +61,7 @@ func FromSecrets(path string, line []byte) bool {
 const notBefore = "NOT_BEFORE"
 
 // planRendezvous gives the machine its credential (S18, S20). A control plane serves the rendezvous, and has a
-// certificate. A worker asks the rendezvous, and has a grant. With dryRunKey there is nothing to join.
+// certificate. A worker asks the rendezvous, and has a grant. With dryRun there is nothing to join.
 func (m *machine) planRendezvous() {
 	m.conf.set(notBefore, strconv.FormatInt(m.Rendezvous.Secrets.Created().Unix(), 10))
 	if m.Cluster.Spec.Kubernetes.DryRun.V {

@@ -58,9 +58,9 @@ type Service struct {
 	enrolled  map[string]time.Time  // when each node last asked for a token; older times than EnrolEvery are dropped
 	committed bool                  // see KnowCommitted
 	trouble   string                // see Trouble
-	serving   *ServingApprovalState // see Serving
+	serving   *ServingApprovalState // see ServingApprovalState
 	refusals  map[string]refusedEnrolment
-	nodeList  cachedNodeList // see Gone
+	nodeList  cachedNodeList // see FindDeletedNodes
 }
 
 // sighting says since when this process has seen the present version of a record.

@@ -11,7 +11,7 @@ import (
 	"muster/internal/base/durable"
 )
 
-// maxFileSize is in bytes; a bundle's file has about 400, and that of a Reader about 2,000.
+// maxFileSize is in bytes; a bundle's file has about 400, and that of a ReaderCredential about 2,000.
 const maxFileSize = 4096
 
 // Load reads the bundle of a file or a pipe. It refuses a file that others may read or write, that belongs to somebody

@@ -177,8 +177,9 @@ func differences(inSpec, inSnippet []problem.Problem) (lines []string) {
 }
 
 // ofSpecFormat are the rules about how the spec itself is written.
-var ofSpecFormat = strings.Fields("decode ruleForm ruleOnce ruleOneLine ruleText ruleNotEmpty ruleTrimmed ruleChoice ruleUnitEntry " +
-	"ruleFileModeSpecial ruleSecretReference")
+var ofSpecFormat = strings.Fields("decode ruleStringMatchesPattern ruleUniqueListItems ruleSingleLineString " +
+	"ruleNoControlCharsInMultilineText ruleStringNotEmpty ruleNoSurroundingWhitespace ruleMutuallyExclusiveKeys " +
+	"ruleUnitEntriesValid ruleFileModeSpecial ruleSecretIsNotPathOrVariable")
 
 func ruleBase(t *testing.T) string {
 	t.Helper()

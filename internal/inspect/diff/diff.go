@@ -49,7 +49,7 @@ type Report struct {
 	// Commands bring new charts and manifests to a running cluster, after gen has written the folder. There are none
 	// if it cannot take one of the changes.
 	Commands []string `json:"commands,omitempty"`
-	// Warnings are those of the functions Warnings and ScriptBundleWarnings, and those about forgotten digests.
+	// Warnings are those of BreakingChangesSinceRender and ScriptBundleWarnings, and those about forgotten digests.
 	Warnings []string `json:"warnings,omitempty"`
 	// NotApplied are the changes that gen apply would only report. The caller of Of uses SetNotApplied.
 	NotApplied []string `json:"notApplied,omitempty"`

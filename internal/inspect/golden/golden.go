@@ -49,7 +49,8 @@ func GenerateOptions(program func(architecture string) ([]byte, error)) generate
 		Secrets: func() (*secrets.Bundle, error) { return secrets.Test(), nil }}
 }
 
-const machinesFileLegend = `# Each machine is described by the file in its line. There <<name>>, <<address>> and the like are the values of that line,
+const machinesFileLegend = "" +
+	`# Each machine is described by the file in its line. There <<name>>, <<address>> and the like are the values of that line,
 # and a section "on NAMES" has what some machines add (+) or lack (-). REDACTED is in the place of a secret.
 `
 

@@ -179,7 +179,8 @@ func TestRunMendsTheProxyThatAnUpgradeHasStopped(t *testing.T) {
 		c.Machines[name].RunPods("v1.36.7")
 	}
 	c.editMap(newClusterWideState().kubeadm, object{"kubernetesVersion": "v1.36.7"})
-	c.Machines["cp1"].Node.Metadata.Annotations = map[string]string{rolling.BaselineAnnotation: `{"daemonSets": ["kube-system/kube-proxy"]}`}
+	c.Machines["cp1"].Node.Metadata.Annotations = map[string]string{
+		rolling.BaselineAnnotation: `{"daemonSets": ["kube-system/kube-proxy"]}`}
 	c.runProxy(func() bool { return !strings.Contains(c.mapText("kube-proxy", "config.conf"), "TopologyAwareHints") })
 	says(t, c.to(Config{}, atVersion("v1.36.7")), succeeds)
 }

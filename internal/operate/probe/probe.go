@@ -40,7 +40,8 @@ type testNode struct {
 }
 
 // FirewallMissingMessage is the message for a machine whose firewall table has disappeared.
-const FirewallMissingMessage = "its firewall rules were removed, for example by nft flush ruleset; run systemctl reload muster-firewall on it"
+const FirewallMissingMessage = "its firewall rules were removed, for example by nft flush ruleset; " +
+	"run systemctl reload muster-firewall on it"
 
 type networkTest struct {
 	*session.Session

@@ -128,7 +128,8 @@ func (v ClusterView) wasRemoved(h rendezvous.Health) bool {
 	return h.InCluster && record.Reopened > 0 && record.Machine == "" && !record.Closed
 }
 
-const removedControlPlaneMessage = "it was removed from the cluster, and has started with its old disk; wipe it, and boot it with a new boot config"
+const removedControlPlaneMessage = "it was removed from the cluster, and has started with its old disk; " +
+	"wipe it, and boot it with a new boot config"
 
 // certificateWarnings returns a warning if a certificate expires soon. With automatic renewal, it warns only after
 // half of the renewal window has passed. renew-certificates.sh renews in the last 30 days, or in the last third of a

@@ -205,8 +205,8 @@ func (i *imageBuilder) selectFiles() {
 		}
 	}
 	if len(left) > 0 {
-		i.addNotef("your files may be secret, and are left out. If the script needs %s, set MUSTER_FILES to a folder that has them below it",
-			strings.Join(left, ", "))
+		i.addNotef("your files may be secret, and are left out. If the script needs %s, "+
+			"set MUSTER_FILES to a folder that has them below it", strings.Join(left, ", "))
 	}
 }
 

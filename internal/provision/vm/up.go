@@ -257,8 +257,9 @@ func (s *upOperation) compareWithSpec() error {
 		}
 	}
 	if len(changed) > 0 {
-		s.Print(fmt.Sprintf("the boot config of %s has changed, but a machine reads it only at its first boot; %s updates it, and after %s "+
-			"it is recreated", problem.Names(changed), s.Command("apply"), s.Command("down", "-delete", "NODE")))
+		s.Print(fmt.Sprintf("the boot config of %s has changed, but a machine reads it only at its first boot; "+
+			"%s updates it, and after %s it is recreated",
+			problem.Names(changed), s.Command("apply"), s.Command("down", "-delete", "NODE")))
 	}
 	for _, n := range s.request.nodes {
 		i := slices.IndexFunc(s.machines, func(m *Machine) bool { return m.Name == n.Name })

@@ -122,7 +122,7 @@ func TestIdleTrafficDoesNotGrow(t *testing.T) {
 		must(t, err)
 		_, err = service.NotedMembers(t.Context())
 		must(t, err)
-		report, err := service.Status(t.Context()) // its lists include those of TendPools
+		report, err := service.Status(t.Context()) // its lists include those of MaintainPools
 		must(t, err)
 		service.FindDeletedNodes(t.Context(), report.Nodes)
 		return bytes.Load() - before
