@@ -77,12 +77,30 @@ E2E_CASE_TARGETS := $(E2E_CASES:%=e2e-%)
 $(E2E_CASE_TARGETS): e2e-%:
 	@$(if $(e2e_subject_$*),mk/still-proven.sh $* $(e2e_subject_$*) ||) $(MAKE) --no-print-directory e2e CASES=$*
 
-# These cases take most of an hour each. make test-long runs them only if one of these files has changed since their result.
+# These cases are long, and shorter cases cover everything but their subject. make test-long runs them only if one of the
+# subject's files has changed since their result.
 e2e_subject_Plain_Conformance := $(CONFORMANCE_MODULE) test/tools/containerd test/e2e/conformance_test.go test/e2e/specs/conformance.yaml \
 	test/e2e/machines/conformance internal/plan/containerd.go internal/plan/hardening.go internal/spec/hardening.go \
 	templates/scripts/harden.sh templates/scripts/bootstrap/hardening.sh templates/scripts/prepare/runtime-containerd.sh
 e2e_subject_CentOS7VM_IPVS := profiles/centos7-docker.yaml test/e2e/specs/centos7-machine.yaml templates/units/muster-modules.service \
 	templates/scripts/ipvs.modules templates/scripts/prepare/modules.sh templates/scripts/prepare/kernel-modules.sh
+e2e_subject_PrebuiltVM_NextKernel := test/e2e/next_kernel_test.go test/e2e/machines/prebuilt/next-kernel.sh \
+	internal/operate/apply/updates.go internal/operate/apply/reboot.go internal/operate/rolling/reboot.go \
+	$(addprefix templates/scripts/,updates.sh list-updates.sh install-updates.sh newest-kernel.sh old-kernels.sh reboot.sh \
+		apply/updates.sh apply/old-kernels.sh)
+e2e_subject_Debian12_Upgrade := test/e2e/upgrade_test.go test/e2e/specs/upgrade.yaml test/e2e/programs/kubernetes docs/by-hand.md \
+	internal/plan/kubeadm.go internal/plan/renewal.go templates/scripts/renew-certificates.sh
+e2e_subject_Cloud_Serve := test/e2e/serve_test.go test/e2e/machines/cloud cmd/gen/serve.go internal/provision/serve \
+	internal/generate/netboot internal/download/debian internal/download/osimage
+e2e_subject_Apply_RotationThree := test/e2e/apply_rotation_test.go internal/secrets internal/rendezvous/formation \
+	$(addprefix internal/operate/apply/,rotate.go rotate_access.go rotate_plan.go secrets_record.go) \
+	$(addprefix templates/scripts/apply/,credentials.sh rendezvous.sh retire.sh)
+e2e_subject_Debian12VM_KubeRouter := test/e2e/vm_test.go test/e2e/specs/machine.yaml test/e2e/machines/debian12/kube-router.yaml \
+	test/e2e/programs/kuberouter $(addprefix internal/plan/,cni.go mounts.go network.go) \
+	$(addprefix templates/scripts/,disks.sh prepare/mounts.sh bootstrap/cni.sh)
+e2e_subject_Debian12VM_IPVS := test/e2e/vm_test.go test/e2e/specs/machine.yaml internal/render/iso \
+	$(addprefix internal/plan/,kernel.go kernel_arguments.go nftables.go offload.go network.go) \
+	$(addprefix templates/scripts/,arguments.sh ipvs.modules prepare/modules.sh prepare/kernel-arguments.sh prepare/offload.sh)
 
 ##@ Test, as CI does
 

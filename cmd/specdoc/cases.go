@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"muster/cmd/specdoc/casedigest"
 )
@@ -19,7 +20,7 @@ const (
 	casesDir   = "test/e2e"
 )
 
-const casesIntro = `<!-- Made by make docs from the comments in test/e2e and the results in this folder. -->
+const casesIntro = `<!-- Made by make docs from the comments in test/e2e and the results in this directory. -->
 
 # End-to-end cases
 
@@ -29,6 +30,7 @@ Each case has last passed with the commit in its row.
 "Ready after" is the time from the first start of the last machine until all nodes are Ready.
 All times are from two cores without KVM.
 They are no benchmarks: most were measured next to other work.
+Together, the cases took %.1f hours.
 
 | Case | What happens | Profiles | Ready after | Whole case | Commit | Date |
 |---|---|---|---|---|---|---|
@@ -116,7 +118,11 @@ func renderCasesPage(project fs.FS) ([]byte, error) {
 		return nil, fmt.Errorf("%s/%s.json is the result of no case: remove it", resultsDir, name)
 	}
 	slices.Sort(rows)
-	return []byte(casesIntro + strings.Join(rows, "")), nil
+	var total time.Duration
+	for _, r := range results {
+		total += time.Duration(r.Took) * time.Second
+	}
+	return []byte(fmt.Sprintf(casesIntro, total.Hours()) + strings.Join(rows, "")), nil
 }
 
 // String formats the result as cells of a Markdown table row.

@@ -33,3 +33,14 @@ func check(step string) { fmt.Println(step, "helper") }
 		}
 	}
 }
+
+func TestCasesPageAddsUpTheTimes(t *testing.T) {
+	page, err := renderCasesPage(fstest.MapFS{
+		casesDir + "/a_test.go":  {Data: []byte("package e2e\n// One.\nfunc TestA_B() {}\n// Two.\nfunc TestA_C() {}\n")},
+		resultsDir + "/A_B.json": {Data: []byte(`{"took": 3600}`)},
+		resultsDir + "/A_C.json": {Data: []byte(`{"took": 1800}`)},
+	})
+	if err != nil || !strings.Contains(string(page), " 1.5 hours") {
+		t.Errorf("%v:\n%s", err, page)
+	}
+}

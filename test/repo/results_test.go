@@ -125,3 +125,12 @@ func TestCaseIsLeftOutUntilItsSubjectChanges(t *testing.T) {
 		t.Errorf("with a path that does not exist: %s", out)
 	}
 }
+
+// If a path of a subject has moved, its case can never be skipped again.
+func TestSubjectsOfCasesExist(t *testing.T) {
+	const rule = `subjects: ; @ls -d $(foreach name,$(filter e2e_subject_%,$(.VARIABLES)),$($(name)))`
+	out, err := exec.Command("make", "-C", "../..", "--eval", rule, "subjects").CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "internal/provision/serve\n") {
+		t.Errorf("%v:\n%s", err, out)
+	}
+}
