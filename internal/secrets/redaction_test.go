@@ -28,22 +28,22 @@ func subjects(t *testing.T) map[string]any {
 	a := mustAuthority(t, b, "k8s")
 	pair := mustControlPlane(t, a, "k8s-master")
 	return map[string]any{
-		"secrets.Bundle":           b,
-		"secrets.Authority":        a,
-		"secrets.file":             file{APIVersion: fileAPIVersion, Kind: fileKind, Seed: seedText{b.seed}},
-		"secrets.seedText":         seedText{b.seed},
-		"secrets.ReaderCredential": &ReaderCredential{Pair: pair},
-		"secrets.ReadOnlyError":    ReadOnlyError{&ReaderCredential{Pair: pair}},
-		"secrets.readerFile":       readerCredentialFile{Key: seedText{pair.Key}},
-		"secrets.encrypted":        nil, // constant texts
-		"credential.Secret":        b.seed,
-		"credential.KeyPair":       pair,
-		"credential.Identity":      credential.Identity{Cluster: "k8s", Role: credential.Worker, Name: "n", Serial: "1"},
-		"credential.Pool":          credential.Pool{MaxNodes: 1},
-		"credential.Role":          credential.Worker,
-		"credential.grantText":     nil, // what a grant says is public, the signature is not in it
-		"credential.grantPool":     nil,
-		"credential.labelsText":    nil, // labels are public too
+		"secrets.Bundle":               b,
+		"secrets.Authority":            a,
+		"secrets.file":                 file{APIVersion: fileAPIVersion, Kind: fileKind, Seed: seedText{b.seed}},
+		"secrets.seedText":             seedText{b.seed},
+		"secrets.ReaderCredential":     &ReaderCredential{Pair: pair},
+		"secrets.ReadOnlyError":        ReadOnlyError{&ReaderCredential{Pair: pair}},
+		"secrets.readerCredentialFile": readerCredentialFile{Key: seedText{pair.Key}},
+		"secrets.encryptedFileError":   nil, // constant texts
+		"credential.Secret":            b.seed,
+		"credential.KeyPair":           pair,
+		"credential.Identity":          credential.Identity{Cluster: "k8s", Role: credential.Worker, Name: "n", Serial: "1"},
+		"credential.Pool":              credential.Pool{MaxNodes: 1},
+		"credential.Role":              credential.Worker,
+		"credential.grantText":         nil, // what a grant says is public, the signature is not in it
+		"credential.grantPool":         nil,
+		"credential.labelsPayload":     nil, // labels are public too
 	}
 }
 
