@@ -115,4 +115,5 @@ spec:
 			m.cut(t)
 		})
 	}
+	keepPassed(t)
 }
