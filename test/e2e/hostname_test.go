@@ -8,7 +8,7 @@ import (
 )
 
 // A control plane and two machines of a pool keep their names when their hostnames change and they reboot. One machine is
-// from a release that did not pin names, and gen apply mends it. kubeadm's upgrade and certificate phases find their nodes too.
+// from a release that did not pin names, and gen apply fixes it. kubeadm's upgrade and certificate phases find their nodes too.
 func TestPrebuilt_Hostnames(t *testing.T) {
 	const (
 		plane   = "k8s-master"
