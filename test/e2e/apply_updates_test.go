@@ -17,13 +17,15 @@ import (
 
 // updateSource is a package source of the site, in which packages appear while a case runs.
 type updateSource struct {
-	a      *managed
+	c      *cluster
 	folder string
 	index  string
 	sign   func()
 	// header is the start of the Release file, and indexPath is the path of the index in that file.
 	header, indexPath string
 	fingerprint       string
+	// age is the time since the index was signed. If validity is not 0, the index expires at that age.
+	age, validity time.Duration
 }
 
 // microcode is a package whose update needs a reboot.
@@ -43,25 +45,34 @@ func (a *managed) newUpdateSource() *updateSource {
 
 // servePackages serves an empty apt repository with a new key, below a path of the site.
 func (a *managed) servePackages(path, header, indexPath string) *updateSource {
-	s := &updateSource{a: a, folder: a.t.TempDir(), header: header, indexPath: indexPath}
-	a.site.lose(path, func(w http.ResponseWriter, r *http.Request) {
-		http.ServeFile(w, r, filepath.Join(s.folder, filepath.Base(r.URL.Path)))
-	})
-	home := a.t.TempDir()
+	s := a.newPackageSource(header, indexPath)
+	a.site.lose(path, s.ServeHTTP)
+	return s
+}
+
+// newPackageSource creates an empty apt repository with a new key.
+func (c *cluster) newPackageSource(header, indexPath string) *updateSource {
+	s := &updateSource{c: c, folder: c.t.TempDir(), header: header, indexPath: indexPath}
+	home := c.t.TempDir()
 	gpg := func(args ...string) {
-		run(a.t, "gpg", append([]string{"--homedir", home, "--batch", "--quiet", "--yes"}, args...)...)
+		run(c.t, "gpg", append([]string{"--homedir", home, "--batch", "--quiet", "--yes"}, args...)...)
 	}
-	a.t.Cleanup(func() { run(a.t, "gpgconf", "--homedir", home, "--kill", "all") })
+	c.t.Cleanup(func() { run(c.t, "gpgconf", "--homedir", home, "--kill", "all") })
 	gpg("--passphrase", "", "--quick-generate-key", "Muster's tests: updates", "ed25519", "sign", "never")
 	gpg("--armor", "--output", s.folder+"/Release.key", "--export")
 	s.sign = func() { gpg("--clearsign", "--output", s.folder+"/InRelease", s.folder+"/Release") }
-	s.fingerprint = fingerprintIn(a.t, home)
+	s.fingerprint = fingerprintIn(c.t, home)
 	return s
+}
+
+// ServeHTTP serves the source's files in any directory.
+func (s *updateSource) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	http.ServeFile(w, r, filepath.Join(s.folder, filepath.Base(r.URL.Path)))
 }
 
 // publish builds a package from files, and adds it to the source. A text that begins with @ is the path of a binary.
 func (s *updateSource) publish(name, version, fields string, files map[string]string) {
-	t := s.a.t
+	t := s.c.t
 	t.Helper()
 	tree := t.TempDir()
 	control := fmt.Sprintf("Package: %s\nVersion: %s\nArchitecture: amd64\nMaintainer: Muster <muster@example.org>\n%s"+
@@ -84,12 +95,26 @@ func (s *updateSource) publish(name, version, fields string, files map[string]st
 	must(t, os.Chmod(tree, 0o755))
 	file := fmt.Sprintf("%s_%s.deb", name, version)
 	run(t, "dpkg-deb", "--root-owner-group", "-Znone", "--build", tree, filepath.Join(s.folder, file))
-	built := read(t, filepath.Join(s.folder, file))
+	s.addToIndex(control, file)
+	s.release()
+}
+
+// addToIndex lists a package that is in the source's folder.
+func (s *updateSource) addToIndex(control, file string) {
+	built := read(s.c.t, filepath.Join(s.folder, file))
 	s.index += fmt.Sprintf("%sFilename: ./%s\nSize: %d\nSHA256: %x\n\n", control, file, len(built), sha256.Sum256([]byte(built)))
-	release := fmt.Sprintf("%sDate: %s\nSHA256:\n %x %d %s\n", s.header, time.Now().UTC().Format(time.RFC1123),
-		sha256.Sum256([]byte(s.index)), len(s.index), s.indexPath)
-	must(t, os.WriteFile(s.folder+"/Packages", []byte(s.index), 0o644))
-	must(t, os.WriteFile(s.folder+"/Release", []byte(release), 0o644))
+}
+
+// release writes and signs the index.
+func (s *updateSource) release() {
+	date := time.Now().UTC().Add(-s.age)
+	text := s.header + "Date: " + date.Format(time.RFC1123) + "\n"
+	if s.validity != 0 {
+		text += "Valid-Until: " + date.Add(s.validity).Format(time.RFC1123) + "\n"
+	}
+	text += fmt.Sprintf("SHA256:\n %x %d %s\n", sha256.Sum256([]byte(s.index)), len(s.index), s.indexPath)
+	must(s.c.t, os.WriteFile(s.folder+"/Packages", []byte(s.index), 0o644))
+	must(s.c.t, os.WriteFile(s.folder+"/Release", []byte(text), 0o644))
 	s.sign()
 }
 
