@@ -4,7 +4,6 @@
 package debian
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -13,7 +12,6 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"regexp"
 	"time"
 
 	"github.com/ProtonMail/go-crypto/openpgp"
@@ -24,6 +22,7 @@ import (
 	"muster/internal/base/urltext"
 	"muster/internal/decode"
 	"muster/internal/download"
+	"muster/internal/download/repository"
 )
 
 const (
@@ -55,7 +54,7 @@ type Archive struct {
 
 	// activeMirror is the mirror from which releaseIndex was fetched. It is empty if releaseIndex came from the cache.
 	activeMirror string
-	releaseIndex []byte
+	releaseIndex *repository.Release
 }
 
 func (a *Archive) loadKeyring() (openpgp.EntityList, error) {
@@ -81,8 +80,8 @@ func readKeyring(file string) (_ openpgp.EntityList, err error) {
 	return openpgp.ReadKeyRing(bytes.NewReader(data))
 }
 
-// fetchInRelease downloads and verifies a mirror's InRelease, and returns the signed text.
-func (a *Archive) fetchInRelease(ctx context.Context, mirror string) ([]byte, error) {
+// fetchInRelease downloads and verifies a mirror's InRelease.
+func (a *Archive) fetchInRelease(ctx context.Context, mirror string) (*repository.Release, error) {
 	ring, err := a.loadKeyring()
 	if err != nil {
 		return nil, err
@@ -102,9 +101,8 @@ func (a *Archive) fetchInRelease(ctx context.Context, mirror string) ([]byte, er
 	return a.verifyInRelease(ring, data, urltext.Hide(address))
 }
 
-// verifyInRelease checks the signature and codename of an InRelease file, and returns the signed text. name is used in
-// errors.
-func (a *Archive) verifyInRelease(ring openpgp.EntityList, data []byte, name string) ([]byte, error) {
+// verifyInRelease checks the signature and codename of an InRelease file. name is used in errors.
+func (a *Archive) verifyInRelease(ring openpgp.EntityList, data []byte, name string) (*repository.Release, error) {
 	err := errors.New("it has no signature")
 	var signer *openpgp.Entity
 	block, _ := clearsign.Decode(data)
@@ -121,16 +119,11 @@ func (a *Archive) verifyInRelease(ring openpgp.EntityList, data []byte, name str
 		return nil, fmt.Errorf("%s is not signed by %s: %w; check this computer's clock, or name another mirror with -mirror, "+
 			"or its own keys with -keyring", name, cmp.Or(a.Keyring, "Debian's archive"), err)
 	}
-	if !bytes.Contains(append([]byte("\n"), block.Plaintext...), []byte("\nCodename: "+suite+"\n")) {
+	release := repository.ParseRelease(block.Plaintext)
+	if release.Codename != suite {
 		return nil, fmt.Errorf("%s is the index of another release than %s: name another mirror with -mirror", name, suite)
 	}
-	return block.Plaintext, nil
-}
-
-// packageListPattern matches the InRelease lines with the digests of package lists. architectures is a regular
-// expression.
-func packageListPattern(architectures string) *regexp.Regexp {
-	return regexp.MustCompile(`(?m)^ ([0-9a-f]{64}) +[0-9]+ main/binary-` + architectures + `/Packages\.xz$`)
+	return &release, nil
 }
 
 func packageListPath(architecture string) string {
@@ -150,7 +143,7 @@ func DescribeRequiredFiles(architecture string, packages []string) []string {
 // fetchPackageList downloads a package list by its digest, a URL that stays valid while the mirror is being updated.
 // Like apt, it falls back to the list's name, because a partial mirror has no by-hash directory.
 func (a *Archive) fetchPackageList(ctx context.Context, name, digest string) (string, error) {
-	if bytes.Contains(a.releaseIndex, []byte("\nAcquire-By-Hash: yes\n")) {
+	if a.releaseIndex.ByHash {
 		file, err := a.fetchFile(ctx, path.Dir(name)+"/by-hash/SHA256/"+digest, digest)
 		if err == nil {
 			return file, nil
@@ -168,11 +161,11 @@ func (a *Archive) findPackage(ctx context.Context, architecture, name string) (a
 		}
 	}
 	list := packageListPath(architecture)
-	listed := packageListPattern(regexp.QuoteMeta(architecture)).FindSubmatch(a.releaseIndex)
-	if listed == nil {
+	listDigest := a.releaseIndex.Lists[list].SHA256
+	if listDigest == "" {
 		return "", "", fmt.Errorf("%s has no %s: name a mirror with packages for %s with -mirror", a.displayName(), list, architecture)
 	}
-	path, err := a.fetchPackageList(ctx, "dists/"+suite+"/"+list, string(listed[1]))
+	path, err := a.fetchPackageList(ctx, "dists/"+suite+"/"+list, listDigest)
 	if err != nil {
 		return "", "", err
 	}
@@ -185,23 +178,13 @@ func (a *Archive) findPackage(ctx context.Context, architecture, name string) (a
 		return "", "", err
 	}
 	defer func() { _ = file.Close() }()
-	lines, inside := bufio.NewScanner(file), false
-	lines.Buffer(nil, 4<<20)
-	for lines.Scan() {
-		key, value, _ := bytes.Cut(lines.Bytes(), []byte(": "))
-		switch {
-		case string(key) == "Package":
-			inside = string(value) == name
-			address, digest = "", ""
-		case inside && string(key) == "Filename":
-			address = string(value)
-		case inside && string(key) == "SHA256":
-			digest = string(value)
+	for deb, err := range repository.Debs(file) {
+		if err != nil {
+			return "", "", err
 		}
-		if address != "" && digest != "" {
-			return address, digest, nil
+		if deb.Name == name && deb.Path != "" && deb.SHA256 != "" {
+			return deb.Path, deb.SHA256, nil
 		}
 	}
-	return "", "", cmp.Or(lines.Err(),
-		fmt.Errorf("%s has no package %s for %s: name a complete mirror with -mirror", a.displayName(), name, architecture))
+	return "", "", fmt.Errorf("%s has no package %s for %s: name a complete mirror with -mirror", a.displayName(), name, architecture)
 }

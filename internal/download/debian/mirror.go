@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"time"
 
 	"muster/internal/base/urltext"
+	"muster/internal/download/repository"
 )
 
 // ArchiveName is the directory that mirrors usually have the archive in.
@@ -112,9 +114,9 @@ func (a *Archive) loadReleaseIndex(ctx context.Context) error {
 	return nil
 }
 
-// findCachedRelease returns the signed text of the newest cached InRelease for which a package list is also cached, or
-// nil. The InRelease may be from any mirror.
-func (a *Archive) findCachedRelease() (signed []byte, date time.Time, err error) {
+// findCachedRelease returns the newest cached InRelease for which a package list is also cached, or nil. The InRelease
+// may be from any mirror.
+func (a *Archive) findCachedRelease() (signed *repository.Release, date time.Time, err error) {
 	ring, err := a.loadKeyring()
 	if err != nil {
 		return nil, date, err
@@ -132,8 +134,9 @@ func (a *Archive) findCachedRelease() (signed []byte, date time.Time, err error)
 		if err != nil {
 			continue // not every cached index is an InRelease: some are image checksums
 		}
-		for _, listed := range packageListPattern(`[^/]+`).FindAllSubmatch(signed, -1) {
-			if a.Cache.Has(string(listed[1])) {
+		for name, list := range signed.Lists {
+			isPackageList, _ := path.Match(packageListPath("*"), name) // the pattern is valid
+			if isPackageList && list.SHA256 != "" && a.Cache.Has(list.SHA256) {
 				return signed, index.ModTime(), nil
 			}
 		}

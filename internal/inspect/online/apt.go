@@ -1,53 +1,29 @@
 package online
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/ProtonMail/go-crypto/openpgp/clearsign"
 
+	"muster/internal/download/repository"
 	"muster/internal/node"
 )
 
-// aptSourceLinePattern matches a sources.list line: deb [OPTIONS] URL SUITE COMPONENT...
-var aptSourceLinePattern = regexp.MustCompile(`^\s*deb\s+(?:\[([^]]*)]\s*)?(\S+)\s+(\S+)([^#]*)`)
-
 func (m *machineCheck) aptSources() (all []*packageSource) {
+	architecture := strings.NewReplacer("$(ARCH)", m.Target.Architecture.V)
 	for _, f := range m.filesWithPrefix("/etc/apt/sources.list") {
-		if path.Ext(f.Path) != ".list" {
-			continue
-		}
-		for line := range strings.Lines(string(f.Contents)) {
-			found := aptSourceLinePattern.FindStringSubmatch(line)
-			if found == nil {
-				continue
-			}
-			architecture := strings.NewReplacer("$(ARCH)", m.Target.Architecture.V)
-			options := strings.Fields(found[1])
-			s := &packageSource{at: m.positionInSpec(found[2]), rawURL: found[2], url: architecture.Replace(found[2]),
-				suite: architecture.Replace(found[3]), components: strings.Fields(found[4]),
-				signed: !slices.Contains(options, "trusted=yes")}
-			s.url = m.withAptLogin(s.url)
-			if slices.Contains(m.userFilePaths(f.Path), f.Path) {
-				s.at = f.At
-			}
-			for _, option := range options {
-				if files, is := strings.CutPrefix(option, "signed-by="); is {
-					s.keys = strings.Split(files, ",")
-				}
-			}
-			all = append(all, s)
+		for _, written := range repository.ParseAptSources(f.Path, string(f.Contents)) {
+			all = append(all, &packageSource{at: m.sourcePosition(f, written.URL), rawURL: written.URL,
+				url:   m.withAptLogin(architecture.Replace(written.URL)),
+				suite: architecture.Replace(written.Suite), components: written.Components,
+				signed: written.Trusted != "yes", keys: strings.Fields(strings.ReplaceAll(written.SignedBy, ",", " "))})
 		}
 	}
 	return all
@@ -93,16 +69,8 @@ func authEntryMatchesURL(machine, address string) bool {
 
 // aptReleaseIndex is the parsed Release or InRelease file of an apt source.
 type aptReleaseIndex struct {
+	repository.Release
 	text, signature []byte
-	// lists holds the digest and size of each package list, by its path relative to the Release file.
-	lists      map[string]aptIndexEntry
-	byHash     bool
-	validUntil time.Time
-}
-
-type aptIndexEntry struct {
-	digest, algorithm string
-	size              int64
 }
 
 // aptListPaths returns the URL of the directory with a source's Release file, and the paths of the package lists in it.
@@ -126,7 +94,7 @@ func (m *machineCheck) readAptSource(ctx context.Context, s *packageSource, keys
 		return err
 	}
 	m.verifyAptRelease(s, index, keys)
-	if len(index.lists) == 0 {
+	if len(index.Lists) == 0 {
 		return m.readListsWithoutRelease(ctx, s, dirURL, lists)
 	}
 	for _, list := range lists {
@@ -178,47 +146,16 @@ func (m *machineCheck) fetchAptRelease(ctx context.Context, dirURL string, signe
 }
 
 func parseAptRelease(text []byte) aptReleaseIndex {
-	index := aptReleaseIndex{text: text, lists: map[string]aptIndexEntry{}}
-	var field string
-	skipsAll := false
-	for line := range strings.Lines(string(text)) {
-		if line[0] == ' ' {
-			words := strings.Fields(line)
-			if len(words) == 3 && (field == "SHA256" || field == "SHA512") && index.lists[words[2]].algorithm != "SHA512" {
-				size, _ := strconv.ParseInt(words[1], 10, 64) // a bad size is harmless, because the download has a size limit too
-				index.lists[words[2]] = aptIndexEntry{digest: words[0], algorithm: field, size: size}
-			}
-			continue
-		}
-		var value string
-		field, value, _ = strings.Cut(strings.TrimSpace(line), ":")
-		value = strings.TrimSpace(value)
-		switch field {
-		case "No-Support-for-Architecture-all":
-			skipsAll = skipsAll || strings.Contains(value, "Packages")
-		case "Architectures":
-			skipsAll = skipsAll || !slices.Contains(strings.Fields(value), "all")
-		case "Acquire-By-Hash":
-			index.byHash = value == "yes"
-		case "Valid-Until":
-			// apt accepts only UTC, in several spellings. If the date cannot be parsed, the Release file never
-			// expires.
-			index.validUntil, _ = time.Parse("Mon, _2 Jan 2006 15:04:05", strings.TrimRight(strings.TrimSuffix(value, "+0000"), " UTCGMZ"))
-		}
-	}
-	if skipsAll { // as apt does, because each architecture's list has these packages too
-		maps.DeleteFunc(index.lists, func(name string, _ aptIndexEntry) bool { return strings.Contains(name, "/binary-all/") })
-	}
-	return index
+	return aptReleaseIndex{Release: repository.ParseRelease(text), text: text}
 }
 
 // verifyAptRelease sets s.refusal if apt would reject the source's Release file because it has expired or has a bad
 // signature.
 func (m *machineCheck) verifyAptRelease(s *packageSource, index aptReleaseIndex, keys map[string]*keyFile) {
 	// Air-gapped machines accept an expired index.
-	if !m.result.Cluster.Spec.AirGapped.Known() && !index.validUntil.IsZero() && m.Now.After(index.validUntil) {
+	if !m.result.Cluster.Spec.AirGapped.Known() && !index.ValidUntil.IsZero() && m.Now.After(index.ValidUntil) {
 		s.refusal = inconclusiveErrorf("its index was valid until %s, so apt refuses it if the machine's clock is set",
-			formatDate(index.validUntil))
+			formatDate(index.ValidUntil))
 		s.advice = "update the mirror"
 	}
 	if !s.signed {
@@ -245,20 +182,20 @@ func (m *machineCheck) readIndexedPackageList(ctx context.Context, dirURL, list 
 	err error) {
 	for _, suffix := range compressionSuffixes {
 		name := list + suffix
-		file, isListed := index.lists[name]
+		file, isListed := index.Lists[name]
 		if !isListed {
 			continue
 		}
-		if file.size > m.MaxListSize {
+		if file.Size > m.MaxListSize {
 			err = errTooLarge
 			continue
 		}
 		paths := []string{name}
-		if index.byHash {
-			paths = []string{path.Join(path.Dir(name), "by-hash", file.algorithm, file.digest), name}
+		if index.ByHash {
+			paths = []string{path.Join(path.Dir(name), "by-hash", file.Algorithm(), file.Digest()), name}
 		}
 		for _, at := range paths {
-			packages, failure := m.fetchPackageList(ctx, joinURL(dirURL, at), name, file.digest, parseAptPackages)
+			packages, failure := m.fetchPackageList(ctx, joinURL(dirURL, at), name, file.Digest(), parseAptPackages)
 			if failure == nil || isNoAnswer(failure) {
 				return packages, failure
 			}
@@ -294,43 +231,15 @@ func (m *machineCheck) readListsWithoutRelease(ctx context.Context, s *packageSo
 }
 
 func parseAptPackages(from io.Reader) (all []packageEntry, err error) {
-	lines := bufio.NewScanner(from)
-	lines.Buffer(nil, maxMetadataSize)
-	var p packageEntry
-	for more := true; more; {
-		more = lines.Scan()
-		field, value, _ := strings.Cut(lines.Text(), ":")
-		value = strings.TrimSpace(value)
-		switch field {
-		case "":
-			if p.name != "" {
-				all = append(all, p)
-			}
-			p = packageEntry{}
-		case "Package":
-			p.name = value
-		case "Version":
-			p.version = value
-		case "Architecture":
-			p.architecture = value
-		case "Filename":
-			p.path = value
-		case "SHA256", "SHA512":
-			p.digest = value
-		case "Size":
-			p.size, _ = strconv.ParseInt(value, 10, 64) // only the progress bar uses it
-		case "Depends", "Pre-Depends", "Recommends":
-			p.relations = append(p.relations, value)
-		case "Priority":
-			p.isBase = value == "required" || value == "important"
-		case "Provides":
-			for provided := range strings.SplitSeq(value, ",") {
-				name, _, _ := strings.Cut(strings.TrimSpace(provided), " ")
-				p.provides = append(p.provides, name)
-			}
+	for deb, err := range repository.Debs(from) {
+		if err != nil {
+			return nil, err
 		}
+		all = append(all, packageEntry{name: deb.Name, version: deb.Version, architecture: deb.Architecture, provides: deb.Provides,
+			path: deb.Path, digest: deb.Digest(), size: deb.Size, relations: deb.Relations,
+			isBase: deb.Priority == "required" || deb.Priority == "important"})
 	}
-	return all, lines.Err()
+	return all, nil
 }
 
 // matchesDeb reports whether a package matches a request of the form NAME, NAME:ARCHITECTURE, NAME=VERSION or

@@ -171,9 +171,9 @@ func (m machineInventory) requireAptSource(ctx context.Context, s *packageSource
 		return err
 	}
 	for _, list := range lists {
-		isListed := func(suffix string) bool { return index.lists[list+suffix].digest != "" }
+		isListed := func(suffix string) bool { return index.Lists[list+suffix].Digest() != "" }
 		suffixes := slices.Clone(aptCompressionOrder)
-		if len(index.lists) > 0 || strings.Contains(list, "/binary-all/") {
+		if len(index.Lists) > 0 || strings.Contains(list, "/binary-all/") {
 			suffixes = slices.DeleteFunc(suffixes, func(suffix string) bool { return !isListed(suffix) })
 		}
 		var packages []packageEntry
@@ -217,16 +217,16 @@ func (m machineInventory) requireAptRelease(ctx context.Context, dirURL string, 
 
 // requireAptList requires a package list under its name and, if the source supports that, under its digest.
 func (m machineInventory) requireAptList(ctx context.Context, dirURL, name string, index aptReleaseIndex) ([]packageEntry, error) {
-	listed := index.lists[name]
-	item := m.fileItem(joinURL(dirURL, name), listed.digest)
-	item.Size = listed.size
+	listed := index.Lists[name]
+	item := m.fileItem(joinURL(dirURL, name), listed.Digest())
+	item.Size = listed.Size
 	item.Optional = true
-	if !index.byHash {
+	if !index.ByHash {
 		return m.readPackageList(ctx, item, name, parseAptPackages)
 	}
-	byHash := m.fileItem(joinURL(dirURL, path.Join(path.Dir(name), "by-hash", listed.algorithm, listed.digest)), listed.digest)
+	byHash := m.fileItem(joinURL(dirURL, path.Join(path.Dir(name), "by-hash", listed.Algorithm(), listed.Digest())), listed.Digest())
 	byHash.Name = item.Name
-	byHash.Size = listed.size
+	byHash.Size = listed.Size
 	byHash.Optional = true
 	if err := m.require(ctx, byHash); err != nil && !errors.Is(err, ErrAbsent) { // a partial mirror has no by-hash
 		return nil, err

@@ -19,6 +19,7 @@ import (
 	"muster/internal/base/problem"
 	"muster/internal/base/urltext"
 	"muster/internal/decode"
+	"muster/internal/node"
 )
 
 // packageSource is an apt or yum repository that a machine uses, together with the result of reading it.
@@ -44,6 +45,14 @@ type packageSource struct {
 
 func (s *packageSource) description() string {
 	return "the package source " + strings.TrimSpace(urltext.Hide(s.url)+" "+strings.Trim(s.suite, "./"))
+}
+
+// sourcePosition returns the position in the spec of a package source that one of the machine's files defines.
+func (m *machineCheck) sourcePosition(f node.File, address string) problem.At {
+	if slices.Contains(m.userFilePaths(f.Path), f.Path) {
+		return f.At
+	}
+	return m.positionInSpec(address)
 }
 
 // packageEntry is one entry in a repository's package list.

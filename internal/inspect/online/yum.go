@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/download/repository"
 	"muster/internal/plan/mirror"
 )
 
@@ -19,22 +20,15 @@ func (m *machineCheck) yumSources() (all []*packageSource) {
 	architecture := mirror.RPMArchitectures[m.Target.Architecture.V]
 	variables := strings.NewReplacer("$basearch", architecture, "${basearch}", architecture, "$arch", architecture, "${arch}", architecture)
 	for _, f := range m.filesWithPrefix("/etc/yum.repos.d/") {
-		for section := range strings.SplitSeq(string(f.Contents), "\n[") {
-			values := map[string]string{}
-			for line := range strings.Lines(section) {
-				name, value, _ := strings.Cut(line, "=")
-				values[strings.TrimSpace(name)] = strings.TrimSpace(value)
-			}
-			written, _, _ := strings.Cut(values["baseurl"], " ")
-			if written == "" || values["enabled"] == "0" {
+		for _, written := range repository.ParseYumSources(string(f.Contents)) {
+			address := itemOrEmpty(written.URLs("baseurl"), 0)
+			if address == "" {
 				continue
 			}
-			s := &packageSource{at: m.positionInSpec(written), rawURL: written, url: variables.Replace(written),
-				signed: values["gpgcheck"] == "1",
-				keys:   strings.Fields(strings.ReplaceAll(values["gpgkey"], "file://", ""))}
-			s.url = addLoginToURL(s.url, values["username"], values["password"])
-			if slices.Contains(m.userFilePaths(f.Path), f.Path) {
-				s.at = f.At
+			s := &packageSource{at: m.sourcePosition(f, address), rawURL: address, signed: written.Options["gpgcheck"] == "1",
+				url: addLoginToURL(variables.Replace(address), written.Options["username"], written.Options["password"])}
+			for _, key := range written.URLs("gpgkey") {
+				s.keys = append(s.keys, strings.TrimPrefix(key, "file://"))
 			}
 			all = append(all, s)
 		}

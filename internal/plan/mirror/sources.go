@@ -2,9 +2,9 @@ package mirror
 
 import (
 	"path"
-	"regexp"
 	"strings"
 
+	"muster/internal/download/repository"
 	"muster/internal/node"
 	"muster/internal/plan"
 	"muster/internal/spec"
@@ -37,13 +37,11 @@ func PackageSources(m plan.Machine) (all []PackageSource) {
 
 // ParsePackageSources returns the apt or yum sources that a file defines.
 func ParsePackageSources(f node.File) []PackageSource {
-	switch isApt := strings.HasPrefix(f.Path, "/etc/apt/sources.list"); {
-	case isApt && path.Ext(f.Path) == ".list":
-		return parseAptLines(f)
-	case isApt && path.Ext(f.Path) == ".sources":
-		return parseAptStanzas(f)
+	switch {
+	case strings.HasPrefix(f.Path, "/etc/apt/sources.list"):
+		return aptSources(f)
 	case strings.HasPrefix(f.Path, "/etc/yum.repos.d/"):
-		return parseYumSections(f)
+		return yumSources(f)
 	}
 	return nil
 }
@@ -74,68 +72,22 @@ func UsesOSImageSources(m plan.Machine) bool {
 	return m.Profile.Packages.Manager.Set && !m.Target.Packages.Preinstalled.V && !m.DisablesOtherPackageSources()
 }
 
-// aptLinePattern matches: deb [OPTIONS] URL SUITE COMPONENT...
-var aptLinePattern = regexp.MustCompile(`^\s*deb\s+(?:\[([^]]*)]\s*)?(\S+)([^#]*)`)
-
-func parseAptLines(f node.File) (all []PackageSource) {
-	name := strings.TrimSuffix(path.Base(f.Path), ".list")
-	for line := range strings.Lines(string(f.Contents)) {
-		if found := aptLinePattern.FindStringSubmatch(line); found != nil {
-			options := parseKeyValueLines(strings.Join(strings.Fields(found[1]), "\n"), "=")
-			all = append(all, PackageSource{Name: name, URL: found[2], Suite: strings.Join(strings.Fields(found[3]), " "), File: f.Path,
-				signedBy: options["signed-by"], trusted: options["trusted"]})
-		}
+func aptSources(f node.File) (all []PackageSource) {
+	name := strings.TrimSuffix(path.Base(f.Path), path.Ext(f.Path))
+	for _, s := range repository.ParseAptSources(f.Path, string(f.Contents)) {
+		suite := strings.Join(append([]string{s.Suite}, s.Components...), " ")
+		all = append(all, PackageSource{Name: name, URL: s.URL, Suite: suite, File: f.Path, signedBy: s.SignedBy, trusted: s.Trusted})
 	}
 	return all
 }
 
-// parseAptStanzas parses the deb822 format of sources.list(5).
-func parseAptStanzas(f node.File) (all []PackageSource) {
-	name := strings.TrimSuffix(path.Base(f.Path), ".sources")
-	for stanza := range strings.SplitSeq(string(f.Contents), "\n\n") {
-		fields := parseKeyValueLines(stanza, ":")
-		if fields["enabled"] == "no" {
-			continue
-		}
-		for url := range strings.FieldsSeq(fields["uris"]) {
-			for suite := range strings.FieldsSeq(fields["suites"]) {
-				all = append(all, PackageSource{Name: name, URL: url, Suite: strings.TrimSpace(suite + " " + fields["components"]),
-					File:     f.Path,
-					signedBy: fields["signed-by"], trusted: fields["trusted"]})
+func yumSources(f node.File) (all []PackageSource) {
+	for _, s := range repository.ParseYumSources(string(f.Contents)) {
+		for _, option := range []string{"baseurl", "mirrorlist", "metalink", "gpgkey"} {
+			for _, url := range s.URLs(option) {
+				all = append(all, PackageSource{Name: s.Name, URL: url, IsIndirect: option != "baseurl", File: f.Path})
 			}
 		}
 	}
 	return all
-}
-
-func parseYumSections(f node.File) (all []PackageSource) {
-	for section := range strings.SplitSeq("\n"+string(f.Contents), "\n[") {
-		name, _, _ := strings.Cut(section, "]")
-		fields := parseKeyValueLines(section, "=")
-		if fields["enabled"] == "0" {
-			continue
-		}
-		for _, key := range []string{"baseurl", "mirrorlist", "metalink", "gpgkey"} {
-			for url := range strings.FieldsSeq(strings.ReplaceAll(fields[key], ",", " ")) {
-				all = append(all, PackageSource{Name: name, URL: url, IsIndirect: key != "baseurl", File: f.Path})
-			}
-		}
-	}
-	return all
-}
-
-// parseKeyValueLines parses lines like KEY=VALUE into a map with lowercase keys. An indented line continues the
-// previous value.
-func parseKeyValueLines(text, separator string) map[string]string {
-	fields := map[string]string{}
-	key := ""
-	for line := range strings.Lines(text) {
-		value := line
-		if !strings.ContainsAny(line[:1], " \t") {
-			key, value, _ = strings.Cut(line, separator)
-			key = strings.ToLower(strings.TrimSpace(key))
-		}
-		fields[key] = strings.TrimSpace(fields[key] + " " + strings.TrimSpace(value))
-	}
-	return fields
 }
