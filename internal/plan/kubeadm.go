@@ -165,6 +165,9 @@ func (m *machine) nodeRegistration() object {
 	if labels := m.labels(); labels != "" {
 		args["node-labels"] = labels
 	}
+	if m.hasPodResolvConf { // as a flag, which also replaces the one that kubeadm sets up to 1.18
+		args["resolv-conf"] = PodResolvConfFile
+	}
 	kubelet := m.Kubernetes.Kubelet
 	if kubelet.MaxPods.Set { // as a flag, since all machines share one KubeletConfiguration
 		args["max-pods"] = strconv.Itoa(kubelet.MaxPods.V)

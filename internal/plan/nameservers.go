@@ -1,10 +1,12 @@
 package plan
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
 
+	"muster/internal/decode"
 	"muster/internal/node"
 )
 
@@ -15,22 +17,48 @@ func (m *machine) ignoreNameserversFromDHCP(network *node.Network, own *node.Lin
 	for _, l := range network.Links() {
 		switch {
 		case !l.DHCP4, len(nameservers.Items) == 0 && (l == own || !own.DHCP4):
-		case m.canIgnoreNameserversFromDHCP():
+		case m.canIgnoreNameserversFromDHCP(network):
 			l.DHCPWithoutDNS = true
 		case len(nameservers.Items) == 0:
 			m.problems.Noticef(l.At, "machines may also ask the nameservers that DHCP gives to %s", l.Name)
-		case !m.Cluster.KubeletSetting(m.Target, "resolvConf").Known():
-			m.problems.Warnf(nameservers.At, "use a static IP address, or set kubelet.config.resolvConf to a file with your nameservers",
-				"with the profile %s, pods also ask the nameservers that DHCP gives to %s", m.profile.Name.V, l.Name)
+		default:
+			m.planPodResolvConf()
+			return
 		}
 	}
 }
 
+// PodResolvConfFile has the nameservers for pods on a machine whose own resolv.conf may also have those from DHCP.
+const PodResolvConfFile = "/etc/muster/resolv.conf"
+
+// planPodResolvConf gives the kubelet a resolv.conf with only the spec's nameservers and search domains, unless the
+// spec or the profile names another file.
+func (m *machine) planPodResolvConf() {
+	_, isInProfile := m.profile.KubeletArgs.Get("resolv-conf")
+	if isInProfile || m.Cluster.KubeletSetting(m.Target, "resolvConf").Known() {
+		return
+	}
+	var text strings.Builder
+	for _, server := range Nameservers(m.Network) {
+		fmt.Fprintln(&text, "nameserver", server)
+	}
+	if domains := decode.Strings(m.Network.Search); len(domains) > 0 {
+		fmt.Fprintln(&text, "search", strings.Join(domains, " "))
+	}
+	m.addText(PodResolvConfFile, text.String(), m.Network.Nameservers.At)
+	m.hasPodResolvConf = true
+}
+
 // canIgnoreNameserversFromDHCP reports whether the boot config, planNetworkd or planNetworkManager can express
 // DHCPWithoutDNS. Images of CentOS 7 may not run NetworkManager.
-func (m *machine) canIgnoreNameserversFromDHCP() bool {
-	return m.profile.Format.V != "cloud-init" || m.config.Netplan || m.profile.NetworkRenderer.V == "networkd" ||
-		(m.profile.NetworkManager() && !m.profile.OldKernel())
+func (m *machine) canIgnoreNameserversFromDHCP(network *node.Network) bool {
+	switch {
+	case m.profile.Format.V != "cloud-init", m.config.Netplan:
+		return true
+	case m.profile.NetworkRenderer.V == "networkd":
+		return len(network.Bonds)+len(network.VLANs) == 0
+	}
+	return m.profile.NetworkManager() && !m.profile.OldKernel()
 }
 
 // assignNameserversToLink moves the nameservers from the node's primary link to the link that routes to them, because

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"muster/internal/node"
+	"muster/profiles"
 )
 
 // nameserverPlaces returns the links that have nameservers or search domains, and the global settings.
@@ -99,10 +100,48 @@ func TestDHCPAddsNoNameserverToTheSpecs(t *testing.T) {
 	}
 }
 
-func TestWarnsIfDHCPAddsNameservers(t *testing.T) {
-	text := strings.Replace(small, "debian12-containerd", "centos7-docker", 1)
-	_, problems := planned(t, text+"      network: {interface: eth0, nameservers: [10.0.2.53]}\n")
-	if !strings.Contains(fmt.Sprint(problems), "pods also ask the nameservers that DHCP gives to eth0") {
-		t.Errorf("the problems are %v", problems)
+// podResolvConf returns the resolv.conf that Muster writes for pods, and checks that the kubelet gets its path.
+func podResolvConf(t *testing.T, m Machine) (text string) {
+	t.Helper()
+	isNamed := false
+	for _, f := range m.Config.Files {
+		switch f.Path {
+		case PodResolvConfFile:
+			text = string(f.Contents)
+		case InitFile:
+			isNamed = strings.Contains(string(f.Contents), PodResolvConfFile)
+		}
+	}
+	if isNamed != (text != "") {
+		t.Errorf("the kubelet's flag is set: %t, and the file has %q", isNamed, text)
+	}
+	return text
+}
+
+func TestPodsGetOnlyTheSpecsNameserversWithAnyRenderer(t *testing.T) {
+	const (
+		dhcp = "network: {interface: eth0, nameservers: [10.0.2.53, 10.0.2.54], search: [a.test, b.test]"
+		file = "nameserver 10.0.2.53\nnameserver 10.0.2.54\nsearch a.test b.test\n"
+		own  = dhcp + "}\n      kubernetes: {kubelet: "
+	)
+	for _, c := range []struct{ name, profile, renderer, node, want string }{
+		{"CentOS 7", "centos7-docker", "", dhcp + "}", file},
+		{"eni", "debian12-containerd", "eni", dhcp + "}", file},
+		{"an unknown renderer", "debian12-containerd", "", dhcp + "}", file},
+		{"no search domains", "centos7-docker", "", "network: {interface: eth0, nameservers: [10.0.2.53]}", "nameserver 10.0.2.53\n"},
+		{"networkd with a VLAN", "al2023-containerd", "", dhcp + ", vlans: {vlan9: {id: 9, link: eth0}}}", file},
+		{"netplan, which ignores DHCP's", "debian12-containerd", "netplan", dhcp + "}", ""},
+		{"a static IP address", "centos7-docker", "", dhcp + ", prefixLength: 24}", ""},
+		{"no nameservers", "centos7-docker", "", "network: {interface: eth0}", ""},
+		{"the spec's own setting", "centos7-docker", "", own + "{config: {resolvConf: /etc/pods}}}", ""},
+		{"the spec's own flag", "centos7-docker", "", own + "{extraArgs: {resolv-conf: /etc/pods}}}", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			text := strings.Replace(small, "debian12-containerd", c.profile, 1) + "      " + c.node + "\n"
+			machines, problems := planned(t, text, func(p *profiles.Profile) { p.NetworkRenderer.V = c.renderer })
+			if got := podResolvConf(t, machines[0]); got != c.want || strings.Contains(fmt.Sprint(problems), "nameservers") {
+				t.Errorf("got %q and %v, want %q", got, problems, c.want)
+			}
+		})
 	}
 }

@@ -21,9 +21,6 @@ func (m *machine) planNetworkd(network *node.Network) {
 		n := m.Network
 		m.problems.Warnf(n.Bonds.At.Or(n.VLANs.At), "use a profile of another OS, or set them up in the image",
 			"cloud-init cannot create bonds and VLANs on %s", m.profile.Name.V)
-		for _, l := range network.Links() {
-			l.DHCPWithoutDNS = false
-		}
 		return
 	}
 	written := false

@@ -172,6 +172,8 @@ type machine struct {
 	commandsBefore, commandsAfter []string
 	// nicNames and networkSettings are the work of the steps nic-names and network-manager.
 	nicNames, networkSettings []string
+	// hasPodResolvConf is true if the machine gets PodResolvConfFile.
+	hasPodResolvConf bool
 	// mirrorsSystem is true if the spec's package sources take the place of the image's.
 	mirrorsSystem bool
 	// modules are the kernel modules that the machine loads at every boot.

@@ -86,7 +86,36 @@ func TestPrebuilt_NameserversWithDHCP(t *testing.T) {
 	c.boot(m.name)
 	c.ready(m.name)
 	c.says(m.inside(t, "grep", "^nameserver", "/run/systemd/resolve/resolv.conf"), "^nameserver "+farNameserver+"\n$")
+	c.podResolvesSiteNames()
+}
 
+// A profile that names no network renderer cannot keep DHCP's nameserver from the host. Pods still ask only the spec's.
+func TestPrebuilt_NameserversWithAnyRenderer(t *testing.T) {
+	c := newPrebuilt(t)
+	serveDHCP(t, "10.77.0.130")
+	besideSpec(t, "any-renderer.yaml", "extends: debian12-containerd\nname: any-renderer\nnetworkRenderer: null\n")
+	c.edit("profile: debian12-containerd", "profile: ./any-renderer.yaml")
+	c.edit("prefixLength: 24, gateway: 10.77.0.1, nameservers: [10.77.0.1]",
+		"nameservers: ["+farNameserver+"], search: [example.com], ethernets: {uplink: {addresses: [10.78.0.2/24]}}")
+	c.edit("  controlPlane:\n", "  controlPlane:\n    taints: []\n")
+	c.edit("    - {name: k8s-node1, role: worker, address: 10.77.0.128}\n", "")
+	m := c.machine("k8s-master")
+	m.addUplink(t)
+	c.boot(m.name)
+	c.ready(m.name)
+	c.says(m.inside(t, "cat", "/run/systemd/resolve/resolv.conf"), "\nnameserver "+gateway+"\n")
+	c.podResolvesSiteNames()
+
+	c.mustKubectl("run", "upstream", "--image=nginx:1.28-alpine",
+		`--overrides={"spec": {"dnsPolicy": "Default", "tolerations": [{"operator": "Exists"}]}}`)
+	c.mustKubectl("wait", "--for=condition=Ready", "--timeout=3m", "pod/upstream")
+	c.says(c.mustKubectl("exec", "upstream", "--", "busybox", "sort", "/etc/resolv.conf"),
+		"^nameserver "+farNameserver+"\nsearch example.com\n?$")
+}
+
+// podResolvesSiteNames checks that CoreDNS answers every lookup of names that only the spec's nameserver knows.
+func (c *cluster) podResolvesSiteNames() {
+	c.t.Helper()
 	c.mustKubectl("run", "client", "--image=nginx:1.28-alpine", `--overrides={"spec": {"tolerations": [{"operator": "Exists"}]}}`)
 	c.wait(soon, "a pod resolves a Service", func() string {
 		const service = "kubernetes.default.svc.cluster.local."
@@ -99,7 +128,7 @@ func TestPrebuilt_NameserversWithDHCP(t *testing.T) {
 	script := `for i in $(busybox seq "$0"); do busybox nslookup -type=a "host$i.site.test."; done; :`
 	out := c.mustKubectl("exec", "client", "--", "busybox", "sh", "-c", script, strconv.Itoa(lookups))
 	if answers := strings.Count(out, "Address: "+gateway+"\n"); answers != lookups {
-		t.Errorf("%d of %d lookups have succeeded:\n%s", answers, lookups, out)
+		c.t.Errorf("%d of %d lookups have succeeded:\n%s", answers, lookups, out)
 	}
 }
 

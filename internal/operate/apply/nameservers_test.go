@@ -2,6 +2,8 @@ package apply
 
 import (
 	"bytes"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -90,5 +92,31 @@ func TestNetworkSettingsOfEarlierReleases(t *testing.T) {
 			patches[0] = strings.Replace(c.network, "10.0.0.53", "10.0.0.54", 1)
 			says(t, cluster.to(Config{}, patches...), "not applied: network")
 		})
+	}
+}
+
+// On a running machine, the resolv.conf for pods comes, changes and goes together with the kubelet's flag.
+func TestResolvConfForPods(t *testing.T) {
+	t.Parallel()
+	profile := filepath.Join(t.TempDir(), "eni.yaml")
+	must(t, os.WriteFile(profile, []byte("extends: debian12-containerd\nname: eni\nnetworkRenderer: eni\n"), 0o644))
+	network := func(settings string) string {
+		return "{profile: " + profile + ", network: {interface: eth0" + settings + "}}"
+	}
+	c := newFake(t, specWith(t, network("")))
+	for _, step := range []struct{ settings, want string }{
+		{", nameservers: [10.0.0.53]", "nameserver 10.0.0.53\n"},
+		{", nameservers: [10.0.0.54]", "nameserver 10.0.0.54\n"},
+		{"", ""},
+	} {
+		says(t, c.to(keep("network"), network(step.settings)), "the kubelet restarts", "!not applied", succeeds)
+		c.agrees(network(step.settings))
+		for name, m := range c.Machines {
+			flags := m.Files["/var/lib/kubelet/kubeadm-flags.env"].Text
+			hasFlag := strings.Contains(flags, "--resolv-conf="+plan.PodResolvConfFile)
+			if got := m.Files[plan.PodResolvConfFile].Text; got != step.want || hasFlag != (step.want != "") {
+				t.Errorf("%s has %q and %s, want %q", name, got, flags, step.want)
+			}
+		}
 	}
 }

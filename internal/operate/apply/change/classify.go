@@ -70,7 +70,7 @@ func (m *MachineDiff) classifyConfiguredPath(key string) *Effect {
 		return effectMusterFiles
 	case key == m.rendezvousBinary:
 		return effectRendezvousBinary
-	case key == m.Plan.Profile.Paths.KubeletEnvironment.V:
+	case key == m.Plan.Profile.Paths.KubeletEnvironment.V, key == plan.PodResolvConfFile:
 		return EffectKubelet
 	case key == m.Conf.Text("TIME_CONFIG") || key == m.LiveConf.Text("TIME_CONFIG"),
 		slices.Contains(decode.Strings(m.Plan.Profile.Time.Rivals), strings.TrimPrefix(key, "unit:")):
