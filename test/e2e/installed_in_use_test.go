@@ -77,7 +77,8 @@ func probePorts(t *testing.T, open, closed string) *portProbe {
 
 // A server in use becomes a cluster. It has an active ufw and nftables.service, Docker's apt source, sshd on port 2222, swap,
 // and users with passwords. A wrong package name, a power cut and a failed kubeadm come first. From outside, SSH answers and
-// the database's port is closed throughout, also during gen apply and a reboot. After kubeadm reset, the script refuses.
+// the database's port is closed throughout, also during gen apply and a reboot. A user who leaves the spec keeps
+// what they had before. After kubeadm reset, the script refuses.
 func TestInstalled_InUse(t *testing.T) {
 	s := newInstalled(t, takesPods+firewallForOwner)
 	site := http.NewServeMux()
@@ -90,7 +91,8 @@ commands: {before: ['P=2200; echo "Port $P" >/etc/ssh/sshd_config.d/command.conf
 		trimmed(t, applyBuild+"/mirror/debian/FINGERPRINT")), "kubernetes.patches.KubeletConfiguration.failSwapOn")
 	s.add("cp1", inUse)
 	at := func(port string) string { return net.JoinHostPort(nodeAddress("cp1"), port) }
-	s.root("cp1", `chmod 755 /usr/local/sbin/swapoff; useradd -m ops; echo ops:`+ownerPassword+` | chpasswd
+	s.root("cp1", `chmod 755 /usr/local/sbin/swapoff; useradd -m -G sudo ops; echo ops:`+ownerPassword+` | chpasswd
+runuser -u ops -- sh -ec 'umask 077; cd /home/ops; mkdir .ssh; echo "$0" >.ssh/authorized_keys' '`+ownerKey+`'
 systemctl enable --now database owner-swap nftables; apt-get update --error-on=any`)
 	s.wait(soon, "the database answers", func() string { return unless(connects(at("5432"), time.Second), "it does not") })
 	s.root("cp1", "ufw logging off; ufw allow 2222/tcp; ufw --force enable")
@@ -102,7 +104,7 @@ systemctl enable --now database owner-swap nftables; apt-get update --error-on=a
 		s.awaitSSH("cp1")
 		probe.off.Store(false)
 	}
-	ownersState := s.unchanged(listOwnersState + "\ngetent shadow ops")
+	ownersState := s.unchanged(listOwnersState + "\ngetent shadow ops; id ops; cat /home/ops/.ssh/authorized_keys")
 	const flags = confirmed + " --in-use"
 
 	s.part("Typo", func() {
@@ -111,7 +113,7 @@ systemctl enable --now database owner-swap nftables; apt-get update --error-on=a
 		s.gen()
 		s.says(s.install(0, "cp1", flags), "(?s)comment out https://mirror.example.com/docker.*SSH on port 2222 from any address.*"+
 			"disable ufw.service, once.*disable swap.*block port 5432")
-		s.wait(patience, "the package is not found", func() string { return s.machine("cp1").hasSaid("no-such-package") })
+		s.wait(patience, "the package is not found", func() string { return s.machine("cp1").hasSaid("correct its name or version") })
 		s.root("cp1", "ufw status | grep 'Status: active'; apt-get indextargets | grep example.com/docker")
 		restart((*machine).cut)
 	})
@@ -130,7 +132,8 @@ systemctl daemon-reload; systemctl stop ufw`)
 	withoutOps := s.saveSpec()
 	const second = "files: [{path: /etc/kubernetes/manifests/.second, contents: text}]"
 	s.part("Correction", func() {
-		s.change(second + "\nusers: [{name: ops}]")
+		s.change(second + fmt.Sprintf("\nusers: [{name: ops, groups: [sudo, adm], sshAuthorizedKeys: [%q, %q]}]",
+			ownerKey, trimmed(t, s.dir+"/bob.pub")))
 		s.gen()
 		s.says(s.install(0, "cp1", flags), "undo the unfinished kubeadm")
 		s.isCluster("cp1")

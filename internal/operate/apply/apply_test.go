@@ -275,7 +275,7 @@ func TestRemovedUserIsNamedWhileTheyCanLogIn(t *testing.T) {
 	c := start(t, "users: [{name: ops, sudo: ALL=(ALL) ALL, sshAuthorizedKeys: ["+bob+"]}]")
 	c.Machines["cp1"].Answers[fake.KeysOf("ops")] += carol + "\n"
 	delete(c.Machines["w1"].Files, change.RecordFile)
-	says(t, c.to(overwrite("/etc/sudoers.d/muster-ops")), "w1 .*remove user ops", succeeds)
+	says(t, c.to(overwrite("/etc/sudoers.d/muster-ops")), `w1 .*stop managing user ops \(the account stays\)`, succeeds)
 	says(t, c.Machines["w1"].Look()["files"], "!muster-ops")
 	says(t, c.to(Config{}), "cp1 +not applied: .*carol", "w1 +not applied: .*bob")
 }

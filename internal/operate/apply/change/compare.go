@@ -92,6 +92,7 @@ func Compare(w *DesiredState, observed ObservedState, architecture string, choic
 		m.Desired["architecture"] = w.Plan.Target.Architecture.V
 	}
 	m.acceptExtendedProfile()
+	m.keepOwnersAccess()
 	m.recordRemovedUsersSSHKeys()
 	var left []Difference
 	for _, d := range m.findDifferences() {

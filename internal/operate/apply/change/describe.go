@@ -85,6 +85,8 @@ func (m *MachineDiff) summarizeGroup(group []Difference) string {
 		case d.Effect == effectFirewalld, d.Effect == EffectCRIOPackage, d.Effect == EffectContainerdPackage,
 			d.Key == "var:KERNEL_ARGUMENTS", d.Key == "var:OFFLOAD", d.Key == "var:PACKAGES_PINNED":
 			titles = append(titles, describeItemChanges(d)...)
+		case d.New == "" && strings.HasPrefix(d.Key, "user:"):
+			titles = append(titles, "stop managing "+title+" (the account stays)")
 		case d.New == "" && m.HasSavedOriginal(d.Key):
 			titles = append(titles, "restore the original "+title)
 		case d.New == "":

@@ -110,7 +110,7 @@ func (w *DesiredState) InspectionVariables() map[string][]string {
 	texts := []string{RecordFile, initDoneFile, firstBootDoneFile, templates.SetUp, kubeletFlagsFile, KubeletConfigFile, plan.ConfFile,
 		plan.InitFile, joinConfigFile,
 		w.Plan.Runtime.Config, APIServerManifest, TimeServersFile, revokedFile, plan.SnippetsFile, crypttabFile, addonsFailedFile,
-		plan.NftablesFile}
+		plan.NftablesFile, InstallLedgerFile}
 	paths := append(slices.Sorted(maps.Values(w.TimeServiceConfigs())), plan.ConfFile, templates.NodeNameDropIn, plan.SnippetsFile)
 	paths = append(paths, plan.FirewallFiles()...)
 	texts = append(texts, w.renewedCertificates()...)
