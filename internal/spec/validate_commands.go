@@ -19,20 +19,20 @@ func ruleCommandsShareNoShellState(v *validator, t Target) {
 	lists := [][]Value[string]{t.Commands.BeforeMounts.Items, t.Commands.Before.Items, t.Commands.After.Items}
 	for n, list := range lists {
 		for i := range list {
-			v.checkShellState(list[i:], slices.Concat(lists[n+1:]...))
+			v.checkShellState(list, i, slices.Concat(lists[n+1:]...))
 		}
 	}
 }
 
-// checkShellState checks the first of entries against the others, and against the entries of the later lists.
-func (v *validator) checkShellState(entries, laterLists []Value[string]) {
+// checkShellState checks one entry of a list against the later ones, and against the entries of the later lists.
+func (v *validator) checkShellState(list []Value[string], index int, laterLists []Value[string]) {
 	const lost = "%s does not apply to %s, because each entry runs in a new shell, in /"
-	entry, rest := entries[0], entries[1:]
+	entry, rest := list[index], list[index+1:]
 	for _, change := range shell.FindStateChanges(entry.V) {
 		isNamed := func(later Value[string]) bool { return change.IsNamedIn(later.V) }
 		isAffected := func(later Value[string]) bool { return change.Unused || isNamed(later) || change.MayAffect(later.V) }
 		if slices.ContainsFunc(rest, isAffected) {
-			fix := "join the entries in one | block, as in " + outlineScript(entries)
+			fix := "join the entries in one | block, as in " + outlineScript(list)
 			if !change.Unused {
 				fix += ", or put this entry in ( ) if the others do not need it"
 			}
@@ -46,12 +46,15 @@ func (v *validator) checkShellState(entries, laterLists []Value[string]) {
 	}
 }
 
-// outlineScript shows entries as one script that stops at its first failure, as the list does. It has only the name
-// of each entry's first program, because the rest may contain a password.
-func outlineScript(entries []Value[string]) string {
+// outlineScript shows a list as one script that stops at its first failure, as the list does. It starts at the first
+// entry that changes the shell's state. It has only the names of programs, because the rest may contain a password.
+func outlineScript(list []Value[string]) string {
+	first := slices.IndexFunc(list, func(entry Value[string]) bool { return len(shell.FindStateChanges(entry.V)) > 0 })
 	lines := []string{"set -e"}
-	for _, entry := range entries {
-		lines = append(lines, strings.TrimSpace(shell.FirstProgram(entry.V)+" ..."))
+	for _, entry := range list[first:] {
+		for _, name := range shell.Outline(entry.V) {
+			lines = append(lines, strings.TrimSpace(name+" ..."))
+		}
 	}
 	return `"` + strings.Join(lines, "; ") + `"`
 }

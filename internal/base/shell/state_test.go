@@ -85,11 +85,12 @@ func TestStateChanges(t *testing.T) {
 	}
 }
 
-func TestFirstProgram(t *testing.T) {
+func TestOutline(t *testing.T) {
 	for script, want := range map[string]string{
 		"/bin/rm -rf a": "rm", "export A=secret": "export", "A=secret curl b >c": "curl", "A=secret": "", "(a)": "", "$A": "", "(": "",
+		"mkdir a && cd a && make": "mkdir cd", "set -e\ncd a\n. ./env": "set cd source", "A=secret; cd a": " cd", "make; (cd a)": "make",
 	} {
-		if got := FirstProgram(script); got != want {
+		if got := strings.Join(Outline(script), " "); got != want {
 			t.Errorf("%q: got %q, want %q", script, got, want)
 		}
 	}

@@ -203,16 +203,24 @@ func anyStep(steps []step, matches, ends func(step) bool) bool {
 
 func never(step) bool { return false }
 
-// FirstProgram returns the name of the first command in a script, or "" if the script does not start with a plain
-// command. Unlike the rest of a script, the name is not a secret.
-func FirstProgram(text string) string {
-	for _, s := range parseSteps(text) {
-		if s.program != "" && plainName.MatchString(s.program) {
-			return s.program
+// Outline returns the names of a script's first command, and of the later commands that change the shell's state. The
+// first name is "" if the script does not start with a plain command. Unlike the rest of a script, the names are not
+// secrets.
+func Outline(text string) []string {
+	steps := slices.DeleteFunc(parseSteps(text), func(s step) bool { return s.program == "" && len(s.subshells) == 0 })
+	names := []string{""}
+	for i, s := range steps {
+		name := s.program
+		if name == "." {
+			name = "source"
 		}
-		if s.program != "" || len(s.subshells) > 0 {
-			break
+		switch {
+		case !plainName.MatchString(name):
+		case i == 0:
+			names[0] = name
+		case len(changesOf(s, steps[:i])) > 0:
+			names = append(names, name)
 		}
 	}
-	return ""
+	return names
 }
