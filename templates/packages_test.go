@@ -326,7 +326,20 @@ func TestAptNamesADeadSource(t *testing.T) {
 	setup(m)
 	m.write("etc/apt/sources.list.d/kubernetes.list", "deb http://127.0.0.1/gone /\n", 0o644)
 	m.start(nil, "/bin/bash", runner, "prepare").waitFor(t, "FAILED at try 1",
-		"| E: The repository 'http://127.0.0.1/gone  Release' does not have a Release file")
+		"| E: The repository 'http://127.0.0.1/gone  Release' does not have a Release file", "must be reachable")
+}
+
+// If all sources could be read, the advice for a missing package is about the spec, and not about the network.
+func TestAptNamesAMissingPackage(t *testing.T) {
+	t.Parallel()
+	for name, said := range map[string]string{"htpo": "| E: Unable to locate package htpo", "kubelet=0.1": "| E: Version '0.1'"} {
+		t.Run(name, func(t *testing.T) {
+			conf, setup := aptMachine(t)
+			m := newMachine(t, []string{"prepare/packages-apt"}, conf+"PACKAGES_EXTRA=("+name+")\n")
+			setup(m)
+			m.start(nil, "/bin/bash", runner, "prepare").waitFor(t, "FAILED at try 1", said, "correct its name or version")
+		})
+	}
 }
 
 // If a download has several keys, only the one with the right fingerprint is accepted.

@@ -304,7 +304,18 @@ func TestYumNamesAMissingPackage(t *testing.T) {
 	conf, setup := yumMachine(t)
 	m := newMachine(t, []string{"prepare/packages-yum"}, conf+"PACKAGES_EXTRA=(vim kubectl-1.17.4-0)\n")
 	setup(m)
-	m.start(nil, "/bin/bash", runner, "prepare").waitFor(t, "| Error: Unable to find a match: kubectl-1.17.4-0", "FAILED at try 1")
+	m.start(nil, "/bin/bash", runner, "prepare").waitFor(t, "| Error: Unable to find a match: kubectl-1.17.4-0", "FAILED at try 1",
+		"correct its name or version")
+}
+
+// A source that yum has skipped may have the missing package.
+func TestYumNamesASkippedSource(t *testing.T) {
+	t.Parallel()
+	conf, setup := yumMachine(t)
+	m := newMachine(t, []string{"prepare/packages-yum"}, conf+"PACKAGES_EXTRA=(agent)\n")
+	setup(m)
+	m.write("etc/yum.repos.d/gone.repo", "[gone]\nname=gone\nbaseurl=http://127.0.0.1/gone\nskip_if_unavailable=1\n", 0o644)
+	m.start(nil, "/bin/bash", runner, "prepare").waitFor(t, "| Ignoring repositories: gone", "FAILED at try 1", "must be reachable")
 }
 
 // A key with another fingerprint is refused, and a package without a signature too.

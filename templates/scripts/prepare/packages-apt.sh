@@ -1,12 +1,14 @@
 # shellcheck shell=bash
 step "installing packages with apt" \
-  "the package sources must be reachable (system.proxy) and hold the versions that the spec asks for; see apt-get update, apt-cache policy"
+  "the package sources must be reachable (system.proxy) and have the spec's packages and versions; see apt-get update, apt-cache policy"
 shows '^(Get:[0-9]+|(Unpacking|Setting up) [^ ]+)' "$RUN/packages.out"
 advises 'no valid copy was found' "a package key needs another copy: see Package keys in docs/air-gapped.md"
 advises ' (Conflicts|Breaks):|Held packages were changed' \
   "two packages cannot be installed together: take one out of packages.extra, or if the image holds one, run apt-mark unhold"
 advises 'Unmet dependencies[.] Try' "a package on the machine lacks a dependency: see apt-get check, and repair or remove that package"
 advises 'Conflicting values set for option' "take the URL above out of the machine's own apt sources: the spec has it with another key"
+advises 'no source has this package' \
+  "correct its name or version in the spec, as in packages.extra, or add its source to packages.repositories"
 advises 'dpkg has not finished' "finish or remove the packages that dpkg --audit lists"
 
 export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
@@ -76,6 +78,15 @@ install_all() {
   install_missing "${names[@]}" "${PACKAGES_KUBERNETES[@]}" "${PACKAGES_EXTRA[@]}"
 }
 
+# explain_by_sources: a package that apt has not found may be in a source that it could not read.
+explain_by_sources() {
+  cat "$RUN/sources.out"
+  if grep -Eq '^E:|Failed to fetch' "$RUN/sources.out"; then return; fi
+  if grep -Eq 'Unable to locate package|has no installation candidate|^E: Version .* was not found' "$RUN/packages.out"; then
+    echo "apt has read all package sources, and no source has this package"
+  fi
+}
+
 # install_missing NAME...: installs only the packages that are missing, because apt would upgrade the others.
 install_missing() {
   local names flags=()
@@ -83,7 +94,7 @@ install_missing() {
   if [[ ${names[*]} == *=* ]]; then flags=(--allow-downgrades --allow-change-held-packages); fi
   if ((${#names[@]} == 0)); then return; fi
   if apt_install "${flags[@]}" "${names[@]}"; then return; fi
-  if [[ ! $(known_cause "$RUN/packages.out") ]]; then cat "$RUN/sources.out"; fi # a source may be the reason
+  if [[ ! $(known_cause "$RUN/packages.out") ]]; then explain_by_sources; fi
   name_refused_keys "$RUN/sources.out" || :
   return 1
 }

@@ -1,9 +1,12 @@
 # shellcheck shell=bash
 step "installing packages with yum" \
-  "the package sources must be reachable (system.proxy) and hold the versions that the spec asks for; see yum list --showduplicates"
+  "the package sources must be reachable (system.proxy) and have the spec's packages and versions; see yum list --showduplicates"
 shows "$YUM_PROGRESS" "$RUN/packages.out"
 advises 'no valid copy was found' "a package key needs another copy: see Package keys in docs/air-gapped.md"
 advises ' conflicts with ' "two packages cannot be installed together: take the one that yum names out of packages.extra"
+advises 'Ignoring repositories|, skipping$' "$ADVICE" # a source with skip_if_unavailable may be the one that has the package
+advises 'No match for argument|No package .* available' \
+  "correct its name or version in the spec, as in packages.extra, or add its source to packages.repositories"
 
 WANTED=("${PACKAGES_BASE[@]}" "${PACKAGES_RUNTIME[@]}" "${PACKAGES_KUBERNETES[@]}" "${PACKAGES_EXTRA[@]}")
 
