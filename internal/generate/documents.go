@@ -157,6 +157,9 @@ func (g *generator) filesOf(m plan.Machine, doc render.Document) ([]outdir.File,
 		}
 		add(layout.InstallScript, script)
 	}
+	if text := describeOSDisk(m); text != nil {
+		add(layout.OSDisk, text)
+	}
 	for _, f := range m.Config.Files {
 		add(layout.Embedded(f.Path), f.Contents)
 	}

@@ -60,7 +60,7 @@ func checkListedFiles(t *testing.T, m outdir.Machine, folder string, tree []outd
 	t.Helper()
 	var want []string
 	for _, f := range tree {
-		if path.Dir(f.Path) == folder {
+		if path.Dir(f.Path) == folder && path.Base(f.Path) != layout.OSDisk {
 			want = append(want, f.Path)
 		}
 		if f.Path == m.BootConfig && (bytes.HasPrefix(f.Bytes(), []byte("\x1f\x8b")) != (m.Encoding == "gzip") ||

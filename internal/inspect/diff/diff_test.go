@@ -682,6 +682,26 @@ func TestSiteFilesAreHidden(t *testing.T) {
 	}
 }
 
+func TestAnotherOSDiskShows(t *testing.T) {
+	with := func(settings string) *generate.Result {
+		const node1 = "address: 192.168.31.128"
+		return generated(t, node1, node1+`, mac: "52:54:00:12:34:56", `+settings)
+	}
+	dir := filepath.Join(t.TempDir(), "out")
+	if _, err := outdir.Write(dir, with("disk: /dev/sda").Tree, outdir.Options{}); err != nil {
+		t.Fatal(err)
+	}
+	for settings, want := range map[string]string{
+		"disk: /dev/sdb":                  "-disk: /dev/sda\n+disk: /dev/sdb\n",
+		"diskSelector: {transport: nvme}": "-disk: /dev/sda\n+diskSelector.transport: nvme\n",
+	} {
+		r := compared(t, dir, with(settings))
+		if text := fileOf(t, r, "nodes/k8s-node1/os-disk.txt").Text; len(r.Files) != 1 || !strings.Contains(text, want) {
+			t.Errorf("%s changes %d files: %s", settings, len(r.Files), text)
+		}
+	}
+}
+
 // TestInstaller: the documents of an installing system belong to what a machine boots with, and have no readable
 // copies.
 func TestInstaller(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"muster/internal/decode"
 	"muster/internal/outdir/layout"
 	"muster/internal/plan"
 	"muster/internal/render"
@@ -20,6 +21,10 @@ func (e *explainer) document(name string, data []byte) error {
 		return fmt.Errorf("%s is an image and has no lines: explain the files in it, or omit the line number", e.out.File)
 	case name == layout.InstallScript && line > 0:
 		return fmt.Errorf("%s repackages the boot config: explain a file in %s/, or omit the line number", e.out.File, layout.FilesDir)
+	case name == layout.OSDisk:
+		e.text(data, line)
+		e.explainOSDisk()
+		return nil
 	case name == render.MetaData || name == render.NetworkConfig:
 		e.text(data, line)
 	case e.explainSnippetLine(data):
@@ -33,6 +38,21 @@ func (e *explainer) document(name string, data []byte) error {
 		return nil
 	}
 	return e.trace(data, line, func(m plan.Machine) ([]byte, bool, error) { return encoded(m, name) })
+}
+
+func (e *explainer) explainOSDisk() {
+	e.out.Notes = append(e.out.Notes, "the settings that select the disk for the OS; the file is only for review")
+	if disk := e.machine.Target.Node.Disk; disk.Set {
+		e.out.Values = append(e.out.Values, Value{Kind: FromSpec, Where: e.place(disk.At), Value: disk.V})
+		return
+	}
+	decode.Walk(&e.machine.Target.DiskSelector, func(part decode.Part) bool {
+		value, isSet := part.Scalar()
+		if isSet {
+			e.out.Values = append(e.out.Values, Value{Kind: FromSpec, Where: e.place(part.At), Value: fmt.Sprint(value)})
+		}
+		return true
+	})
 }
 
 // encoded is a document of a machine.
@@ -57,6 +77,9 @@ func (e *explainer) carries(name string) {
 		machine, rest := layout.SplitMachineDir(f.Path)
 		path, embedded := layout.PathOnMachine(f.Path)
 		if machine != e.out.Machine.Folder || (name == layout.SeedISO) == embedded || rest == name || layout.IsSeedOrInstallScript(f.Path) {
+			continue
+		}
+		if rest == layout.OSDisk {
 			continue
 		}
 		if file, _ := fileOf(e.machine.Config, path); file.Fetched {

@@ -310,6 +310,18 @@ func TestServed(t *testing.T) {
 	}
 }
 
+func TestOSDisk(t *testing.T) {
+	in := golden(t, "pxe")
+	e, err := explain.Of(in, "nodes/cp1/os-disk.txt", 1)
+	if err != nil || len(e.Values) != 1 || e.Values[0].Value != "/dev/disk/by-id/ata-SSD_0001" {
+		t.Errorf("%v: %+v", err, e)
+	}
+	e, err = explain.Of(in, "nodes/cp1/seed.iso", 0)
+	if err != nil || strings.Contains(fmt.Sprint(e.Carries), "os-disk.txt") {
+		t.Errorf("the seed ISO does not have this file: %v, %+v", err, e)
+	}
+}
+
 // TestEveryFile explains every file of a machine: none may fail or come from nowhere. That holds the search to the plan's
 // real output, whatever that will be.
 func TestEveryFile(t *testing.T) {

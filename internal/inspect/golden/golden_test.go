@@ -256,6 +256,9 @@ func TestEveryChangeShows(t *testing.T) {
 		{`"0640"`, `"0640", owner: "root:adm"`, "/etc/inline (0640, root:adm)"},
 		{`port: 80\n`, `port: 80\r\n`, "port: 80<<U+000D>>"},
 		{`port: 80\n`, `port: 80 \n`, "port: 80 <<end>>"},
+		{"disk: /dev/sda}", "disk: /dev/sdb}", "/dev/sdb"},
+		{"disk: /dev/sda}", "diskSelector: {model: 'Samsung SSD*'}}", "diskSelector.model: Samsung SSD*"},
+		{"disk: /dev/sda}", "diskSelector: {rotational: false}}", "diskSelector.rotational: false"},
 		{"disk: /dev/sda,", "disk: /dev/sdc,", "/dev/sdc"},
 		{"name: cp,", "name: cp, architecture: arm64,", "arm64"},
 	} {

@@ -17,6 +17,8 @@ const (
 	SeedISO = "seed.iso"
 	// InstallScript is the script in the directory of a node whose OS is already installed.
 	InstallScript = "install.sh"
+	// OSDisk lists the settings that select a node's OS disk. It is only for review, and no machine reads it.
+	OSDisk = "os-disk.txt"
 	// FilesDir is the subdirectory of a machine's directory that holds copies of the files in its boot config.
 	FilesDir = "files"
 )
