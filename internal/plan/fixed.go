@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/netip"
 	"path"
 	"slices"
 	"strings"
@@ -89,7 +90,7 @@ var immutableSettings = []immutableSetting{
 	{keys: keyList(endpointKey, clusterConfigPrefix+"controlPlaneEndpoint"), name: "the endpoint", manualEntry: "`controlPlaneEndpoint`",
 		reason: "it sends new machines to the old one, where they may not find it", isSafeChange: isEitherDryRun,
 		advice: func(was string) string {
-			return "set " + specFieldsForEndpoint(was) + " in spec.kubernetes, or change the cluster first (kubeadm-config, the API " +
+			return restoreEndpointAdvice(was) + " in spec.kubernetes, or change the cluster first (kubeadm-config, the API " +
 				"servers' certificates, admin.conf, kube-proxy, the CNI plugin)"
 		}},
 	{keys: keyList("virtualIP"), manualEntry: "`virtualIP`", derivedFrom: keyList(endpointKey), isSafeChange: isEitherDryRun,
@@ -195,15 +196,18 @@ func rendezvousPortAdvice(was string) string {
 		was, config.Path)
 }
 
-// specFieldsForEndpoint returns, for use in a message, the spec fields that produce the given control plane endpoint.
+// restoreEndpointAdvice returns the edit of the spec that produces the given control plane endpoint.
 // Muster's generated host name is added to /etc/hosts only if it is derived from clusterName.
-func specFieldsForEndpoint(endpoint string) string {
+func restoreEndpointAdvice(endpoint string) string {
 	host, port, _ := strings.Cut(endpoint, ":")
+	if _, err := netip.ParseAddr(host); err == nil { // it may be a VIP, which controlPlaneEndpoint cannot replace
+		return "restore the previous virtualIP, controlPlaneEndpoint or apiServer.bindPort"
+	}
 	name := strings.TrimSuffix(strings.TrimPrefix(host, "api."), ".muster")
 	if host == spec.OwnEndpointHost(name) {
-		return fmt.Sprintf("clusterName: %s and apiServer: {bindPort: %s}, and neither controlPlaneEndpoint nor virtualIP,", name, port)
+		return fmt.Sprintf("set clusterName: %s and apiServer: {bindPort: %s}, and neither controlPlaneEndpoint nor virtualIP,", name, port)
 	}
-	return fmt.Sprintf("controlPlaneEndpoint: %q", endpoint)
+	return fmt.Sprintf("set controlPlaneEndpoint: %q", endpoint)
 }
 
 // ImmutableSettingRefusals returns each changed immutable setting.
