@@ -116,8 +116,9 @@ func newRoot(s *services) *cobra.Command {
 		Long: `gen is Muster's command-line tool. It creates and manages a kubeadm cluster from one spec. To get started:
 
   gen init cluster.yaml    # create a spec
+  gen render               # generate each machine's boot config
+  gen golden               # write golden files, to review changes in git
   gen up                   # try it in virtual machines on this computer
-  gen render               # generate the boot configs for real machines
 
 With flags but no command, gen runs gen render.
 The manual is in docs/ in the source tree, and in /usr/share/doc/muster or PREFIX/share/doc/muster after installation.
