@@ -19,28 +19,42 @@ var (
 	ciGen   = flag.String("ci-gen", "", "a complete gen")
 )
 
-// ciRepository makes a user's repository, and the files on their server. Its password is only for this test.
+// ciRepository makes a user's repository after their first render, and the files on their server.
 const ciRepository = `mkdir -p ~/tools/muster/bin ~/k8s && cd ~/k8s
 cp "$(command -v gen)" ~/tools/muster/bin && cp "$(command -v sops)" ~/tools && tar -C ~/tools -cf - muster | gzip -1 >~/tools/muster.tar.gz
 git init -q -b main && git config --global user.name Test && git config --global user.email test@example.com
-echo only-for-this-test >puller.txt
 echo '/golden export-ignore' >.gitattributes
 printf '#!/bin/sh\nrm -rf ~/delivered && cp -r "$1" ~/delivered\n' >deliver.sh && chmod +x deliver.sh
-fingerprint=$(gen secrets -secrets cluster.secrets)
 cat >cluster.yaml <<END
 apiVersion: muster/v1
 kind: Cluster
 metadata: {name: k8s}
 spec:
   profile: debian12-containerd
-$fingerprint
-  registries: {harbor.example.com: {username: puller, password: {source: ./puller.txt}}}
   users: [{name: ops, sshAuthorizedKeys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+ you]}]
   nodes:
     - {name: cp1, role: control-plane, address: 10.0.0.11}
     - {name: w1, role: worker, address: 10.0.0.21}
 END
+gen render && gen golden && git add . && git commit -qm 'Describe the cluster'
 `
+
+// addIgnoredFile adds a registry password, which is only for this test, and encrypts it like the secrets.
+const addIgnoredFile = `echo only-for-this-test >puller.txt && echo /puller.txt >>.gitignore
+sed -i '/^  profile:/a\  registries: {harbor.example.com: {username: puller, password: {source: ./puller.txt}}}' cluster.yaml
+sops -e --age "$(age-keygen -y ~/ci.key)" puller.txt >puller.txt.sops
+gen golden && git add . && git commit -qm 'Add a registry' && git branch --force delivered
+`
+
+// withIgnoredFile edits the workflow as the page says for such a file.
+func withIgnoredFile(t *testing.T, workflow string) string {
+	t.Helper()
+	const trap, decrypt = "trap 'rm -rf out' EXIT", "sops -d puller.txt.sops >puller.txt"
+	if !strings.Contains(workflow, trap) || !strings.Contains(read(t, "docs/ci.md"), decrypt) {
+		t.Fatalf("docs/ci.md lacks %q or %q", trap, decrypt)
+	}
+	return strings.Replace(workflow, trap, "trap 'rm -rf out puller.txt' EXIT\n          "+decrypt, 1)
+}
 
 // releasedSteps are what users have copied from the manual of 5a62eba5, in place of the step with -against.
 const releasedSteps = `      - run: gen golden -strict -check
@@ -139,6 +153,8 @@ func runCIJob(t *testing.T, workflow string, r runner) {
 	user := userShell(t, home)
 	user(ciRepository)
 	user(commandsOf(t, page, title)[0])
+	user(addIgnoredFile)
+	workflow = withIgnoredFile(t, workflow)
 	user(`if git grep -e only-for-this-test -e "$(jq -r .seed cluster.secrets)" -e 'PRIVATE KEY'; then exit 1; fi`)
 
 	user("actionlint - <<'END'\n" + workflow + "END")

@@ -40,6 +40,8 @@ func TestGitLabJob(t *testing.T) {
 	user(ciRepository)
 	user(commandsOf(t, "ci.md", "A CI job with SOPS")[0])
 
+	seed := strings.TrimSpace(user("jq -r .seed cluster.secrets"))
+
 	// run returns the job's artifacts.
 	run := func(job gitLabJob, key string, wantCode int, wantText string) (artifacts string) {
 		t.Helper()
@@ -58,10 +60,10 @@ func TestGitLabJob(t *testing.T) {
 			text, _ := os.ReadFile(clone + "/" + file) // a job that fails early writes none
 			artifacts += string(text)
 		}
-		if code != wantCode || !strings.Contains(said, wantText) || strings.Contains(said+artifacts, "only-for-this-test") {
+		if code != wantCode || !strings.Contains(said, wantText) || strings.Contains(said+artifacts, seed) {
 			t.Fatalf("exit code %d, want %d and %q:\n%s", code, wantCode, wantText, said)
 		}
-		user("cd " + clone + " && test ! -e puller.txt && test ! -e out")
+		user("cd " + clone + " && test ! -e out")
 		return artifacts
 	}
 
