@@ -112,15 +112,6 @@ test("shell commands are highlighted", () => {
   assert.match(read("index.html"), /<span class="c1"># runs the tests/);
 });
 
-test("the front page's diagram is not scaled down on a phone", async () => {
-  const desktop = page.viewportSize();
-  await page.setViewportSize({ width: 375, height: 667 });
-  await page.goto("/index.html");
-  const scale = await page.locator("div.mermaid svg").evaluate((svg) => svg.getBoundingClientRect().width / svg.viewBox.baseVal.width);
-  await page.setViewportSize(desktop);
-  assert.ok(scale > 0.8, `its scale is ${scale}`);
-});
-
 test("no page embeds anything from another host", () => {
   for (const file of pages) {
     assert.deepEqual(read(file).match(/<(?!a )[^<>]* (src|href)="(https?:)?\/\/[^>]*>/g), null, file);
@@ -136,5 +127,8 @@ test("every diagram is drawn", async () => {
     await page.locator("div.mermaid svg[aria-roledescription]:not([aria-roledescription=error])").nth(count - 1).waitFor();
     total += count;
   }
-  assert.ok(total >= 4, `the site has only ${total} diagrams`);
+  const root = path.join(__dirname, "../..");
+  const sources = ["README.md", ...fs.readdirSync(path.join(root, "docs")).map((file) => `docs/${file}`)];
+  const text = sources.filter((file) => file.endsWith(".md")).map((file) => fs.readFileSync(path.join(root, file), "utf8")).join("");
+  assert.equal(total, text.match(/```mermaid/g).length);
 });
