@@ -41,6 +41,8 @@ type Item struct {
 	// Digest is empty for a file that upstream may replace. Size is 0 if it is unknown.
 	Digest string
 	Size   int64
+	// IsPinned is true if Digest is from the spec or the profile, where it may belong to an earlier URL.
+	IsPinned bool
 	// Optional is true if upstream need not have the file.
 	Optional bool
 	// Locate returns the request that downloads the file from upstream.
@@ -151,6 +153,13 @@ func (m machineInventory) fileItem(address, digest string) Item {
 		}}
 }
 
+// pinnedItem returns the item for a URL on the mirror whose digest is from the spec or the profile.
+func (m machineInventory) pinnedItem(address, digest string) Item {
+	item := m.fileItem(address, digest)
+	item.IsPinned = digest != ""
+	return item
+}
+
 // requiredItemKey is the memoize key of Store.Require.
 type requiredItemKey struct{ key, digest string }
 
@@ -191,7 +200,7 @@ func (m machineInventory) requireFiles(ctx context.Context) {
 	for _, f := range m.remoteFiles() {
 		isAddon := slices.ContainsFunc(m.Addons, func(a plan.Addon) bool { return a.URL == f.url })
 		if _, mirrored := m.mirrorPath(f.url); mirrored && !isAddon {
-			items = append(items, m.fileItem(f.url, f.digest))
+			items = append(items, m.pinnedItem(f.url, f.digest))
 		}
 	}
 	m.requireAll(ctx, items)
@@ -225,7 +234,7 @@ func (m machineInventory) requireAddons(ctx context.Context) (images []string) {
 		case a.Namespace != "":
 			manifest = m.requireChart(ctx, a)
 		case mirrored:
-			manifest, _ = m.read(ctx, m.fileItem(a.URL, a.SHA256)) // read records the error
+			manifest, _ = m.read(ctx, m.pinnedItem(a.URL, a.SHA256)) // read records the error
 		case a.URL != "":
 			m.noticef("the manifest %s is inside the site, so add its container images with -also", download.URLBaseName(a.URL))
 		}
@@ -242,7 +251,7 @@ func (m machineInventory) requireChart(ctx context.Context, a plan.Addon) []byte
 	var err error
 	switch _, mirrored := m.mirrorPath(a.URL); {
 	case mirrored:
-		item = m.fileItem(a.URL, a.SHA256)
+		item = m.pinnedItem(a.URL, a.SHA256)
 		if a.Chart.Known() {
 			item.Locate = func(ctx context.Context) (download.Request, error) { return m.locateChart(ctx, a) }
 		}

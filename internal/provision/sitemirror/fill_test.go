@@ -125,6 +125,23 @@ func TestAllUnavailableItemsAtOnce(t *testing.T) {
 	}
 }
 
+func TestNewURLIsComparedWithItsOldDigest(t *testing.T) {
+	t.Parallel()
+	s := filledSite(t)
+	fill := func(name, contents string) error {
+		s.Put("files.example.com/"+name, []byte(contents))
+		s.plan(debian13, "v1.37.3", `  files: [{path: /opt/tool, source: "https://files.example.com/`+name+`", sha256: `+
+			sum([]byte("first"))+"}]")
+		_, err := s.filler.Fill(t.Context(), s.result)
+		return err
+	}
+	must(t, fill("v1", "first"))
+	must(t, fill("renamed", "first"))
+	if unavailable, _ := errors.AsType[UnavailableError](fill("v2", "second")); unavailable["files.example.com/v2"] == nil {
+		t.Error("the mirror serves the first version under the second one's URL")
+	}
+}
+
 func TestUpdateAddsAndDeletesNothing(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

@@ -101,6 +101,9 @@ func (s *store) Require(ctx context.Context, item online.Item) error {
 		s.announced += item.Size
 	}
 	s.mutex.Unlock()
+	if isStored && item.IsPinned && s.before[digest] && previous != digest {
+		return s.requireAtNewURL(ctx, item)
+	}
 	if isStored {
 		return s.record(item, digest)
 	}
@@ -121,6 +124,21 @@ func (s *store) Require(ctx context.Context, item online.Item) error {
 	}
 	if err != nil {
 		return err
+	}
+	return s.record(item, digest)
+}
+
+// requireAtNewURL downloads a file whose digest is stored under another URL. The mirror would otherwise serve the old
+// version of a file whose URL alone has changed in the spec.
+func (s *store) requireAtNewURL(ctx context.Context, item online.Item) error {
+	current := item
+	current.Digest = ""
+	digest, err := s.download(ctx, current)
+	if err != nil {
+		return err
+	}
+	if digest != item.Digest {
+		return fmt.Errorf("its SHA-256 is %s, and the spec has that of another file: correct the digest", digest)
 	}
 	return s.record(item, digest)
 }
