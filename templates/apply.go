@@ -7,7 +7,8 @@ import "slices"
 func ApplyScript(manager string) ([]byte, error) {
 	called := []string{"prepare/packages-" + manager, "prepare/binaries", "prepare/images", "prepare/runtime-containerd",
 		"prepare/runtime-docker", "prepare/runtime-crio", "prepare/offload", "prepare/kernel-arguments", "prepare/raspberry-pi",
-		"prepare/volumes", "prepare/mounts", "prepare/holds-" + manager, "bootstrap/kubeconfig", "bootstrap/addons"}
+		"prepare/volumes", "prepare/mounts", "prepare/holds-" + manager, "prepare/image-sources", "bootstrap/kubeconfig",
+		"bootstrap/addons"}
 	steps := slices.DeleteFunc(slices.Clone(Steps), func(s Step) bool { return !slices.Contains(called, s.ID()) })
 	for _, s := range ApplySteps {
 		steps = append(steps, s.Step)

@@ -26,6 +26,7 @@ var (
 	StepUnitsOff = registerJobStep(ImpactRestart, "apply", "units-off", "units that are removed, disabled or masked")
 	StepFiles    = registerJobStep(ImpactNoRestart, "apply", "files", "every job")
 	StepTrust    = registerJobStep(ImpactRestart, "apply", "trust", "trustedCAs")
+	StepMirror   = registerJobStep(ImpactNoRestart, "apply", "mirror", "a mirror of the OS that is added, changed or removed")
 	StepDownload = registerJobStep(ImpactRestart, "apply", "download", "packages, binaries, files and images that later jobs need")
 	// StepKernelArguments must run before a package can call update-grub.
 	StepKernelArguments = registerJobStep(ImpactRestart, "apply", "kernel-arguments", "system.kernelArguments with cloud-init")

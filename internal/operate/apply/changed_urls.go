@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"muster/internal/base/code"
+	"muster/internal/operate/apply/change"
 	"muster/internal/operate/session"
 	"muster/internal/plan"
 )
@@ -20,13 +21,21 @@ func (in *preflight) checkChangedURLs(ctx context.Context) error {
 			in.plan.Refusals.Add(code.DigestMismatch, m.Name, why)
 		}
 		for _, file := range plan.MovedFiles(m.LiveConf.List, m.Conf.List) {
-			if !slices.Contains(asked, file) {
+			if !slices.Contains(asked, file) && !in.isOnUntrustedMirror(m, file) {
 				asked = append(asked, file)
 				in.checkDigestAtNewURL(ctx, m, file)
 			}
 		}
 	}
 	return context.Cause(ctx)
+}
+
+// isOnUntrustedMirror reports whether a file is on the server of spec.mirror, whose CA the machine may get only in this
+// run. gen mirror has compared the file with its digest.
+func (in *preflight) isOnUntrustedMirror(m *comparedMachine, file plan.MovedFile) bool {
+	server := in.Spec.Cluster.Spec.Mirror
+	return server.Known() && strings.HasPrefix(file.Source, server.URL()+"/") &&
+		slices.ContainsFunc(m.Differences, change.Difference.ChangesTrustStore)
 }
 
 func (in *preflight) checkDigestAtNewURL(ctx context.Context, m *comparedMachine, file plan.MovedFile) {

@@ -75,6 +75,9 @@ func (j *applyJob) addDownloadSources() {
 			j.record[d.Key] = d.New
 		}
 	}
+	if j.HasEffect(change.EffectMirror) {
+		j.Steps = append(j.Steps, templates.StepMirror)
+	}
 	j.removeStalePackageKeys()
 }
 

@@ -48,8 +48,10 @@ func (b *jobBuilder) newDownloadQuery(m *comparedMachine) *downloadQuery {
 		arrays[array] = append(arrays[array], item)
 		q.titles[array] = append(q.titles[array], title)
 	}
-	for _, name := range needs["packages"] {
-		ask("packages", name, "the package "+name)
+	if !m.AddsOrRemovesOSMirror() { // the query would use the machine's present sources
+		for _, name := range needs["packages"] {
+			ask("packages", name, "the package "+name)
+		}
 	}
 	urls := slices.Concat(needs["BINARY_URLS"], needs["urls"])
 	archives := m.AddedItems("IMAGE_SHA256")
@@ -103,8 +105,8 @@ func (in *preflight) checkMissingDownloads(ctx context.Context) error {
 	})(ctx, askers)
 	for _, m := range askers {
 		if lacks := inquiries[m].listItemsWithVerdict("lacks"); lacks != "" {
-			in.plan.Refusals.Addf(code.DownloadMissing, m.Name,
-				"its mirrors and sources lack %s: copy what gen list prints there, or correct the spec", lacks)
+			in.plan.Refusals.Addf(code.DownloadMissing, m.Name, "its mirrors and sources lack %s: %s, or correct the spec", lacks,
+				in.fillAdvice())
 		}
 		if unknown := inquiries[m].listItemsWithVerdict("unknown"); unknown != "" {
 			in.plan.Warnings.Addf(code.DownloadUnverified, m.Name,
@@ -112,6 +114,14 @@ func (in *preflight) checkMissingDownloads(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+func (in *preflight) fillAdvice() string {
+	if in.Spec.Cluster.Spec.Mirror.Known() {
+		return "run " + in.Hints.Command("mirror", "-update") +
+			", with -also image:NAME for an image that stays missing, and copy the directory"
+	}
+	return "copy what gen list prints there"
 }
 
 // listItemsWithVerdict returns the titles of the items with the given verdict, separated by commas. If the query has

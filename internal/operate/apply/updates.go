@@ -76,7 +76,7 @@ func (r *clusterReader) readOSUpdates(ctx context.Context, all []*nodeState, job
 		return nil
 	}
 	named := comparedMachines(pick.Where(all, func(m *nodeState) bool { return m.err == nil && r.isSelected(m) }))
-	asked := pick.Where(named, func(m *comparedMachine) bool { return m.packageManager() != "" })
+	asked := pick.Where(named, func(m *comparedMachine) bool { return m.packageManager() != "" && !m.AddsOrRemovesOSMirror() })
 	return session.InParallelWithProgress(r.Poller, func(ctx context.Context, m *comparedMachine) error {
 		r.PrintStep(m.Node, "asking for updates")
 		keys, err := newPackageKeyQuery(m)
@@ -115,6 +115,10 @@ func (p *machinePlanner) planOSUpdates(m *comparedMachine) {
 		p.plan.NotApplied.Add(code.UpdatesUnavailable, m.Name,
 			"its updates, because its OS has no package manager: stage them on the machine (Fedora CoreOS: sudo rpm-ostree upgrade), "+
 				"and run "+p.Common.Hints.Command("apply", "-no-spec", "-reboot"))
+		return
+	case m.AddsOrRemovesOSMirror():
+		p.plan.NotApplied.Add(code.UpdatesUnavailable, m.Name,
+			"its updates, because this run adds or removes the mirror that they come from: run the same command again")
 		return
 	case len(u.failedScriptlets) > 0:
 		p.plan.Refusals.Add(code.UpdatesUnsafe, m.Name,

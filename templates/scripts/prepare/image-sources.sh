@@ -3,7 +3,7 @@ step "switching off the package sources of the image" "their files must be writa
 
 # The spec has a mirror of the system. SOURCES_OFF are the patterns of files with package sources, and SOURCES_KEPT
 # those of the boot config. Each other file is copied to $STATE, and replaced by a comment: an upgrade of its package
-# would bring back a missing one.
+# would bring back a missing one. The file keeps its mode, with which gen apply restores it.
 
 done_already() { recorded image-sources.off; }
 
@@ -17,7 +17,8 @@ run_step() {
         install -D -m 600 "$file" "$copy.new" # atomic_write would take a read that fails for the end of the file
         rename_synced "$copy.new" "$copy"
       fi
-      atomic_write "$file" <<<"# Muster has switched these sources off, because the spec has a mirror. They are kept in $copy."
+      atomic_write "$file" "$(stat -Lc %a "$file")" \
+        <<<"# Muster has switched these sources off, because the spec has a mirror. They are kept in $copy."
     done
   done
   commit image-sources.off

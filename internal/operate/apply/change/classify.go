@@ -46,6 +46,8 @@ func (m *MachineDiff) classify(key string) *Effect {
 	switch {
 	case listed == EffectPackageSources && m.isUserFile(key), path.Dir(key) == "/etc/dnf/vars", path.Dir(key) == "/etc/apt/preferences.d":
 		return &Effect{Name: EffectPackageSources.Name, NeededForDownload: true}
+	case listed == EffectPackageSources && m.isSourceOfOSMirror(key):
+		return EffectMirror
 	case listed != effectUnknown:
 		return listed
 	case strings.HasPrefix(key, "unit:") || strings.HasPrefix(key, unitDir):

@@ -199,7 +199,7 @@ func (m *MachineDiff) whyNotApplicable(d Difference) string {
 		return "another time service is set up only at a first boot: " + replaceAdvice
 	case m.Plan.Target.Packages.Preinstalled.V &&
 		(d.Key == "var:PACKAGES_EXTRA" ||
-			slices.Contains([]*Effect{EffectPackageSources, EffectCRIOPackage, EffectContainerdPackage}, d.Effect)):
+			slices.Contains([]*Effect{EffectPackageSources, EffectMirror, EffectCRIOPackage, EffectContainerdPackage}, d.Effect)):
 		return "with packages.preinstalled they come with the image: " + replaceAdvice
 	}
 	return ""

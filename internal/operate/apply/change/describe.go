@@ -71,6 +71,10 @@ func (m *MachineDiff) summarizeGroup(group []Difference) string {
 			titles = append(titles, path.Base(d.Key))
 		case strings.HasPrefix(d.Key, "var:KEY_"):
 			titles = append(titles, "their keys")
+		case d.Key == otherSourcesKey && d.New != "":
+			titles = append(titles, "disable all package sources that the spec does not have")
+		case d.Key == otherSourcesKey:
+			titles = append(titles, "restore the package sources that it has disabled")
 		case d.Key == "var:IMAGE_SHA256":
 			titles = append(titles, "the archives of images.preload")
 		case d.Key == "var:IPVS" && m.GainsIPVS():

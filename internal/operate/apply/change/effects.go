@@ -98,7 +98,7 @@ var (
 	EffectPackageSources = &Effect{Name: "package sources", Fields: "`packages.repositories`", Does: "written, and their keys fetched",
 		ManagedByMuster:   true,
 		NeededForDownload: true, Steps: jobSteps{templates.StepPackages},
-		patterns: "/etc/apt/sources.list.d/* /etc/yum.repos.d/* var:KEY_* " + plan.AptAirGapFile}
+		patterns: "/etc/apt/sources.list.d/* /etc/yum.repos.d/* var:KEY_*"}
 	EffectContainerd = &Effect{Name: "containerd", Fields: "`containerd`; logins of `registries` with containerd",
 		Does: "containerd restarts, and containers keep running", Steps: jobSteps{templates.StepRuntime, stepConfirm}}
 	effectCRIO = &Effect{Name: "crio", Fields: "`crio`; mirrors of `registries` with CRI-O",
@@ -187,8 +187,7 @@ var Effects = []*Effect{
 		patterns: "commands packageGroups"},
 	{Name: "kernelArguments", Class: NotApplied, Fields: "`system.kernelArguments` with Ignition", Does: replaceAdvice,
 		patterns: "kernelArguments"},
-	{Name: "image", Class: NotApplied, Fields: "adding or removing a mirror of the OS; other binaries of a profile", Does: replaceAdvice,
-		patterns: "var:SOURCES_OFF binaries"},
+	{Name: "image", Class: NotApplied, Fields: "other binaries of a profile", Does: replaceAdvice, patterns: "binaries"},
 	{Name: "registration", Class: NotApplied,
 		Fields: "kubelet flags for its identity, cloud provider, directories, and CPU and memory managers",
 		Does:   replaceAdvice,
@@ -207,7 +206,8 @@ var Effects = []*Effect{
 	{Name: "virtualIP", Fields: "the peers of `virtualIP`", Does: "keepalived restarts",
 		Steps:       jobSteps{templates.StepVirtualIP, stepConfirm},
 		featureFile: "/etc/keepalived/keepalived.conf", patterns: "/etc/keepalived/keepalived.conf " + unitDir + "keepalived.service*"},
-	EffectPackageSources,
+	EffectPackageSources, EffectMirror,
+	{Name: EffectPackageSources.Name, ManagedByMuster: true, NeededForDownload: true, patterns: plan.AptAirGapFile},
 	{Name: "packages", Fields: "`packages.extra`", Does: "added ones are installed; none is removed",
 		Steps:    jobSteps{templates.StepPackages, stepConfirm},
 		patterns: "var:PACKAGES_EXTRA"},

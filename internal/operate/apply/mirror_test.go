@@ -1,0 +1,50 @@
+package apply
+
+import (
+	"strings"
+	"testing"
+)
+
+const (
+	firstMirror  = "mirror: {address: 192.168.31.5, ca: ./ca1.crt}"
+	secondMirror = "mirror: {address: 192.168.31.6, ca: ./ca2.crt}"
+	siteClock    = "system: {ntp: {servers: [192.168.31.1]}}"
+)
+
+func TestMirrorIsAddedMovedAndRemoved(t *testing.T) {
+	manifest := `manifests: [{url: "https://example.com/web.yaml", sha256: ` + strings.Repeat("a", 64) + "}]"
+	c := start(t, siteClock, manifest)
+	for _, step := range []struct{ mirror, plan string }{
+		{firstMirror, "mirror: add /etc/apt/sources.list.d/debian-security.list, .*disable all package sources"},
+		{secondMirror, "mirror: /etc/apt/sources.list.d/debian-security.list, /etc/apt/sources.list.d/debian.list\n"},
+		{"{}", "mirror: restore the package sources"},
+	} {
+		download, changes := c.jobsFor(siteClock, manifest, step.mirror)
+		says(t, download, "steps: .*apply/mirror")
+		says(t, changes, "steps: .*apply/mirror")
+		says(t, c.to(Config{}, siteClock, manifest, step.mirror), step.plan, "!not applied", "!old digest", "!install the add-on", succeeds)
+		c.agrees(siteClock, manifest, step.mirror)
+		if step.mirror == secondMirror { // upstream has the file
+			c.Machines["cp1"].Answers["digest_at_url"] = strings.Repeat("a", 64)
+		}
+	}
+}
+
+// The machine would list the updates and packages of the sources that the run replaces.
+func TestPlanDoesNotAskTheSourcesThatAMirrorReplaces(t *testing.T) {
+	const tree = "packages: {extra: [tree]}"
+	c := start(t, siteClock, firstMirror)
+	for _, m := range c.Machines {
+		m.Answers["updates"] = "listed\n"
+		m.Answers["missing_downloads"] = "lacks packages 0\n"
+	}
+	says(t, c.to(Config{}, siteClock, firstMirror, tree), "refused: .* lack the package tree: run gen mirror -update")
+	says(t, c.to(Config{Patch: true}, siteClock, tree), "not applied: its updates, because this run adds or removes the mirror", "!refused")
+	says(t, c.to(Config{Patch: true}, siteClock, tree), "nothing to change", succeeds)
+}
+
+func TestMachinesWithPreinstalledPackagesGetAMirror(t *testing.T) {
+	const preinstalled = "packages: {preinstalled: true}"
+	c := start(t, siteClock, preinstalled)
+	says(t, c.to(Config{}, siteClock, preinstalled, firstMirror), "registries: add", "!not applied", succeeds)
+}
