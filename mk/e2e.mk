@@ -124,10 +124,15 @@ BENCH_RELEASED := build/bench/$(last_release)/gen
 $(BENCH_RELEASED): $(lastword $(RENDEZVOUS_RELEASED)) test/e2e/machines/apply/released.sh | go
 	OPTIMIZE=yes test/e2e/machines/apply/released.sh $(last_release) $< $@
 
-# ROUNDS=1 boots once in each way. SCENARIO is 100Mbit, Unlimited, Cilium or ThreeControlPlanes; by default all of them run.
+$(eval $(call e2e_result,large-index,$(E2E)/large-index,test/e2e/machines/prebuilt/large-index.sh,,\
+	test/e2e/machines/prebuilt/large-index.sh $(E2E)/large-index))
+
+# ROUNDS=1 boots once in each way. SCENARIO is 100Mbit, Unlimited, Cilium, ThreeControlPlanes, SharedUplink or ReplayCheck; by
+# default all of them run.
 # BOOT=WithoutRouter times the wait for an IPv6 router instead.
 ROUNDS ?= 3
-bench_boot_machines := machine-Prebuilt $(if $(filter Cilium,$(or $(SCENARIO),Cilium)),machine-Production) $(BENCH_RELEASED)
+bench_boot_machines := machine-Prebuilt $(if $(filter Cilium,$(or $(SCENARIO),Cilium)),machine-Production) $(BENCH_RELEASED) \
+	$(call e2e_stamps,large-index)
 .PHONY: bench-boot
 bench-boot: e2e-harness $(if $(BOOT),machine-Debian12,$(bench_boot_machines)) ## time a first boot at 100 Mbit/s, next to a good script, the last release and a baked image
 	$(e2e_run) -test.v=false -test.run '^$$' -test.bench '^BenchmarkBoot$(BOOT)$$/$(SCENARIO)' -test.benchtime 1x \

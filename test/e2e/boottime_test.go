@@ -30,11 +30,18 @@ type bootScenario struct {
 	rounds int
 	nodes  []string
 	cilium bool
+	// replays is the number of imitated workers. If there are any, all machines share the link.
+	replays int
+	// site is set by compare if the machines share the link.
+	site *sharedSite
 }
 
 // BenchmarkBoot times a cluster from power-on until a pod on the worker resolves a name. The machines boot from a script with
 // kubeadm's commands, from Muster's user-data, from that of the last release, or from an image of gen image. The ways take
 // turns, so that a slow minute of the host does not hit only one of them. The baking is not counted.
+//
+// Behind a shared uplink, Muster also boots from a filled mirror, and the script from filled caches. ReplayCheck has one more
+// real machine than SharedUplink, and one replay less, so the script should take as long in both.
 func BenchmarkBoot(b *testing.B) {
 	must(b, preferThisRun())
 	serveNames(b, gateway)
@@ -44,6 +51,8 @@ func BenchmarkBoot(b *testing.B) {
 		{name: "Unlimited", ways: "script muster", rounds: *bootRounds, nodes: two},
 		{name: "Cilium", mbit: 100, ways: "release muster", rounds: 1, nodes: two, cilium: true},
 		{name: "ThreeControlPlanes", mbit: 100, ways: "release muster", rounds: 1, nodes: threePlanes},
+		{name: "SharedUplink", mbit: 100, ways: "script caches muster mirror baked", rounds: *bootRounds, nodes: two, replays: 3},
+		{name: "ReplayCheck", mbit: 100, ways: "script", rounds: 1, nodes: three, replays: 2},
 	} {
 		b.Run(scenario.name, scenario.compare)
 	}
@@ -55,17 +64,30 @@ func (s bootScenario) compare(b *testing.B) {
 		delay = 50 * time.Millisecond
 	}
 	downloads := useLink(b, s.mbit, delay)
-	image := s.serve(b)
+	var layers []string
+	if s.replays > 0 {
+		s.site = newSharedSite(b, downloads, s.replays)
+		layers = []string{s.site.trust, s.site.stockImage, plainRoot}
+	} else {
+		layers = []string{s.serve(b), prebuilt + "/mirror/image", plainRoot}
+	}
 	blank := func(b *testing.B) *cluster {
 		c := clusterOf(b, s.spec(b))
-		c.system.layers = []string{image, prebuilt + "/mirror/image", plainRoot}
+		c.system.layers = layers
 		c.system.kubectl = prebuilt + "/bin/kubectl"
 		return c
 	}
 	ways := strings.Fields(cmp.Or(*bootWays, s.ways))
+	if s.site == nil && (slices.Contains(ways, "mirror") || slices.Contains(ways, "caches")) {
+		b.Fatal("the ways mirror and caches need a shared uplink: choose the scenario SharedUplink")
+	}
+	preparation := blank(b)
 	var builder *machine
 	if slices.Contains(ways, "baked") {
-		builder, _ = blank(b).bake("builder", "k8s-master")
+		builder, _ = preparation.bake("builder", "k8s-master")
+	}
+	if slices.Contains(ways, "mirror") {
+		s.site.startMirror(preparation)
 	}
 	timelines := map[string][]timeline{}
 	order := slices.Clone(ways)
@@ -75,17 +97,28 @@ func (s bootScenario) compare(b *testing.B) {
 				c := blank(b)
 				switch way {
 				case "script":
-					c.writeScripts()
+					c.writeScripts(s.nodes)
+				case "caches":
+					c.writeScripts(s.nodes)
+					s.site.useCaches(b)
+				case "mirror":
+					s.site.useMirror(c)
 				case "baked":
 					c.useImage(builder, s.nodes...)
 				case "release":
 					c.useLastRelease()
 				case "muster":
 				default:
-					b.Fatalf("there is no way %s: write script, muster, release or baked", way)
+					b.Fatalf("there is no way %s: write script, caches, muster, mirror, release or baked", way)
 				}
+				begin := time.Now()
 				times := c.timeBoot(s.nodes, s.milestones())
-				c.countDownloads(downloads, times)
+				if s.site == nil {
+					c.countDownloads(downloads, times)
+				} else {
+					times[mbUplink] = s.site.uplink.megabytesSince(begin)
+					times[mbSite] = s.site.lan.megabytesSince(begin)
+				}
 				timelines[way] = append(timelines[way], times)
 				b.ReportMetric(times[s.goal()], "s")
 				b.ReportMetric(0, "ns/op")
@@ -99,10 +132,12 @@ func (s bootScenario) compare(b *testing.B) {
 	s.print(ways, timelines)
 }
 
+var prebuiltImages = []string{prebuilt + "/layer/opt/images/node.tar", prebuilt + "/layer/opt/images/control-plane.tar"}
+
 // serve serves the packages and images of Prebuilt, and those of Cilium. It returns a layer that trusts the server.
 func (s bootScenario) serve(b *testing.B) string {
 	files := map[string]string{"debian": prebuilt + "/mirror/debian", "kubernetes": prebuilt + "/mirror/kubernetes"}
-	archives := []string{prebuilt + "/layer/opt/images/node.tar", prebuilt + "/layer/opt/images/control-plane.tar"}
+	archives := slices.Clone(prebuiltImages)
 	if s.cilium {
 		files["helm.tar.gz"] = applyBuild + "/mirror/helm.tar.gz"
 		files["cilium.tgz"] = ciliumChart(b)
@@ -137,7 +172,11 @@ nodes:
 // spec returns prebuilt.yaml, adapted to the scenario.
 func (s bootScenario) spec(b *testing.B) string {
 	fingerprint := trimmed(b, prebuilt+"/mirror/kubernetes/FINGERPRINT")
-	whole := parse(b, strings.Replace(readSpec(b, "prebuilt.yaml"), strings.Repeat("0", 40), fingerprint, 1))
+	text := strings.Replace(readSpec(b, "prebuilt.yaml"), strings.Repeat("0", 40), fingerprint, 1)
+	if slices.Contains(s.nodes, "k8s-node2") {
+		text += "    - {name: k8s-node2, role: worker, address: 10.77.0.129}\n"
+	}
+	whole := parse(b, text)
 	spec := whole["spec"]
 	remove(b, spec, "manifests")
 	remove(b, spec, "check")
@@ -162,7 +201,7 @@ func (s bootScenario) spec(b *testing.B) string {
 
 func (s bootScenario) onlyControlPlanes() bool { return !slices.Contains(s.nodes, "k8s-node1") }
 
-// timeline has the seconds from power-on to each milestone, and the megabytes that countDownloads adds.
+// timeline has the seconds from power-on to each milestone, and the megabytes of the downloads.
 type timeline map[string]float64
 
 const (
@@ -171,6 +210,8 @@ const (
 	nameResolved = "a pod resolves a name"
 	mbBefore     = "MB of the founder before kubeadm"
 	mbAfter      = "MB of all machines after kubeadm"
+	mbUplink     = "MB through the uplink"
+	mbSite       = "MB from the mirror or the caches"
 )
 
 // milestone is observed from outside, which takes none of the machines' CPU time.
@@ -209,11 +250,17 @@ func (s bootScenario) milestones() []milestone {
 			milestone{"the CNI plugin runs on all three", onAtLeast(3, agentStarts)})
 	}
 	resolved := func(m *machine) bool { return strings.Contains(m.podLog("default", "lookup"), "Address: 10.96.0.1\n") }
-	return append(list,
+	list = append(list,
 		milestone{workerJoined, on("k8s-node1", wrote("etc/kubernetes/kubelet.conf"))},
 		milestone{"the CNI plugin runs on the worker", on("k8s-node1", agentStarts)},
 		milestone{"the pod starts", on("k8s-node1", wrote("var/log/pods/default_lookup_*/lookup/0.log"))},
 		milestone{nameResolved, on("k8s-node1", resolved)})
+	if s.site == nil {
+		return list
+	}
+	return append(list, milestone{"all machines are ready", func(c *cluster) bool {
+		return on("k8s-node1", resolved)(c) && onAtLeast(len(s.nodes), agentStarts)(c) && !s.site.isReplaying()
+	}})
 }
 
 func (s bootScenario) goal() string {
@@ -237,6 +284,8 @@ func finishedStep(name string) func(*machine) bool {
 // lookups does not wait for an answer before it asks again, because a lost packet would cost five seconds.
 const lookups = "while :; do busybox nslookup -type=a kubernetes.default.svc.cluster.local & busybox usleep 250000; done"
 
+const onFirstWorker = `--overrides={"spec": {"nodeSelector": {"kubernetes.io/hostname": "k8s-node1"}}}`
+
 // timeBoot boots the machines with one core's time each. It creates CoreDNS's ConfigMap after the init, and the pod while the
 // worker joins.
 func (c *cluster) timeBoot(nodes []string, milestones []milestone) timeline {
@@ -251,7 +300,7 @@ func (c *cluster) timeBoot(nodes []string, milestones []milestone) timeline {
 	times := timeline{}
 	pending := map[string][]string{ // kubectl's arguments, by the milestone after which it runs
 		initEnded:    {"create", "--filename=" + filepath.Join(c.dir, "corefile.yaml")},
-		workerJoined: {"run", "lookup", "--image=" + c.system.nginx, "--command", "--", "sh", "-c", lookups},
+		workerJoined: {"run", "lookup", "--image=" + c.system.nginx, onFirstWorker, "--command", "--", "sh", "-c", lookups},
 	}
 	var refusal error
 	for ; len(times) < len(milestones); time.Sleep(100 * time.Millisecond) {
@@ -325,8 +374,11 @@ func (s bootScenario) print(ways []string, timelines map[string][]timeline) {
 	})
 	first := medianOf(timelines[ways[0]], s.goal())
 	row("times as long as "+ways[0], "%14.2f", func(way string) any { return medianOf(timelines[way], s.goal()) / first })
-	medians(mbBefore)
-	medians(mbAfter)
+	for _, name := range []string{mbBefore, mbAfter, mbUplink, mbSite} {
+		if _, isCounted := timelines[ways[0]][0][name]; isCounted {
+			medians(name)
+		}
+	}
 }
 
 // useLastRelease renders again with gen of the last release, which may not read what a later gen has written.
@@ -343,10 +395,10 @@ func (c *cluster) useLastRelease() {
 
 // writeScripts replaces the machines' user-data by the script. It gets gen's configuration files, so that it makes the same
 // cluster. The seed still sets each machine's name and network.
-func (c *cluster) writeScripts() {
+func (c *cluster) writeScripts(nodes []string) {
 	c.t.Helper()
 	version := strings.TrimPrefix(anyVersion.FindString(read(c.t, c.spec())), "version: v")
-	for _, name := range two {
+	for _, name := range nodes {
 		files := []string{"etc/hosts", "etc/containerd/config.toml", "etc/apt/sources.list.d/kubernetes.list",
 			"etc/systemd/network/05-muster-pods.network", "etc/systemd/network/50-muster-flannel.link"}
 		if name == "k8s-master" {
