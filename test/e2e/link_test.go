@@ -109,10 +109,10 @@ func (l *link) serve(next http.Handler, w http.ResponseWriter, r *http.Request) 
 }
 
 // replay repeats a request of the worker for each imitated machine, after that machine's earlier requests on the same
-// connection. It skips the images that do not run on every node.
+// connection. It skips the image of the one pod that the benchmark starts.
 func (l *link) replay(next http.Handler, r *http.Request) {
 	client, port, _ := net.SplitHostPort(r.RemoteAddr) // the server has set it
-	if client != workerAddress || slices.Contains([]string{"coredns", "nginx"}, requestedImage(r)) {
+	if client != workerAddress || requestedImage(r) == "nginx" {
 		return
 	}
 	for i := range l.replays {
