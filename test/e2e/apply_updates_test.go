@@ -102,7 +102,7 @@ func (s *updateSource) publish(name, version, fields string, files map[string]st
 // addToIndex lists a package that is in the source's folder.
 func (s *updateSource) addToIndex(control, file string) {
 	built := read(s.c.t, filepath.Join(s.folder, file))
-	s.index += fmt.Sprintf("%sFilename: ./%s\nSize: %d\nSHA256: %x\n\n", control, file, len(built), sha256.Sum256([]byte(built)))
+	s.index += fmt.Sprintf("%sFilename: %s\nSize: %d\nSHA256: %x\n\n", control, file, len(built), sha256.Sum256([]byte(built)))
 }
 
 // release writes and signs the index.
