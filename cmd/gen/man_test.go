@@ -58,6 +58,8 @@ var roffEscapes = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\
 // roff escapes one line. The zero-width character keeps a leading dot from starting a request.
 func roff(line string) string { return `\&` + roffEscapes.Replace(line) }
 
+// manPage converts a command's help into a man page. cobra's generator would print flags with two dashes, and raw
+// defaults.
 func manPage(c *cobra.Command, date time.Time) string {
 	var page strings.Builder
 	fmt.Fprintf(&page, ".TH %s 1 %s Muster Muster\n.nh\n.ad l\n", strings.ToUpper(manName(c)), date.Format(time.DateOnly))

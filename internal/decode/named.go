@@ -8,7 +8,8 @@ import (
 )
 
 // NamedItem is implemented by the items of a list that a later file replaces entirely. The later file can keep an
-// earlier item by listing an item that has only the key "name".
+// earlier item by listing an item that has only the key "name". packages.repositories is such a list, because an
+// air-gapped environment must be able to remove the sources of its base file.
 type NamedItem interface{ ItemName() string }
 
 // isNamedList reports whether the value is a list whose items implement NamedItem.

@@ -1,5 +1,8 @@
 // Package generate owns the way from a spec to the tree of out/. It reads the files that the spec names, runs
 // the stages in order, and packages the documents. It writes nothing and prints nothing.
+//
+// All boot configs are kept in memory until the last one is encoded, because only an encoder finds some problems, and
+// a spec with an error must not change out/.
 package generate
 
 import (

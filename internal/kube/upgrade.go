@@ -57,4 +57,7 @@ const MaxKubeletSkew = 3
 
 // EtcdUpgradePrerequisites maps a minor version of etcd to the release that all members must run before the upgrade to
 // that version starts. kubeadm does not check this. Source: etcd's upgrade guides.
+//
+// etcd 3.5 has two member lists, and 3.6 reads the one that 3.5 did not use. They can differ after a member was added
+// or removed, after --force-new-cluster, or after a restore with etcdctl 3.4. 3.5.26 and later repair the list.
 var EtcdUpgradePrerequisites = map[string]string{"v3.6": "v3.5.32", "v3.7": "v3.6.11"}

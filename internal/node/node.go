@@ -37,7 +37,8 @@ type Config struct {
 	Snippets []Snippet
 
 	// Originals are the paths at which cloud-init saves what the image has into OriginalsFolder, before it writes files.
-	// The systems that boot with Ignition keep their own /etc anyway.
+	// The systems that boot with Ignition keep their own /etc anyway. Package lists cannot replace the copies, because
+	// they miss generated files, such as those of PAM.
 	Originals []string
 
 	// KernelArguments are further arguments of the kernel. Only Ignition sets them; with cloud-init a script does.

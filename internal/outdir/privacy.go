@@ -15,7 +15,8 @@ type Inputs struct {
 func (i Inputs) HasPrivate() bool { return i.PrivateSpec || i.PrivateFiles }
 
 // Privacy records which parts of the output came from private inputs, so they stay hidden after those inputs are gone.
-// Earlier releases left it empty if all inputs were public.
+// Earlier releases left it empty if all inputs were public. A digest of the private inputs would be smaller, but would
+// help to guess them, and would hide every old line after any private change.
 type Privacy struct {
 	Inputs
 	// Files holds the files that contain private text, keyed by path in the output directory. Boot configs are not

@@ -48,7 +48,9 @@ func (m *machine) mirroredOSRepositories(ofSpec []spec.Repository) (all []reposi
 const AptAirGapFile = "/etc/apt/apt.conf.d/50muster-air-gapped"
 
 // acceptExpiredIndexes lets apt use an air-gapped site's mirror, however old it is. Debian's security index expires
-// after a week, and apt would then install the unpatched packages of the main suite.
+// after a week, and apt would then install the unpatched packages of the main suite. The setting is global, because an
+// option on each source would miss the image's and the user's own sources. As a result, an outdated mirror goes
+// unnoticed.
 func (m *machine) acceptExpiredIndexes() {
 	if site := m.Cluster.Spec.AirGapped; site.Known() && m.profile.Packages.Manager.V == "apt" {
 		m.addText(AptAirGapFile, "Acquire::Check-Valid-Until \"false\";\n", site.At)

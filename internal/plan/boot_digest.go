@@ -39,7 +39,8 @@ func isInBootDigest(key string) bool {
 }
 
 // BootDigest returns the digest that the first boot computes from the machine's record and stores on its Node. Nodes
-// keep the digest, so later releases must compute the same value.
+// keep the digest, so later releases must compute the same value. A value in node.conf would instead change with every
+// private string. The digest omits what may differ without a cause, because a false alarm is worse than a missed one.
 func (m Machine) BootDigest(cluster *spec.Cluster) string {
 	parts := m.Facts(cluster)
 	files := slices.Clone(m.Config.Files)

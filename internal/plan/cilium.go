@@ -162,7 +162,8 @@ var ciliumServiceMonitors = []struct {
 
 // checkCiliumCRDs reports CRDs that Cilium's chart needs and that no manifest defines. Helm does not install the chart
 // without them, and add-ons are installed only after the CNI plugin. CRDs in spec.manifests are the exception: they
-// are applied before the CNI plugin.
+// are applied before the CNI plugin. Cilium's operator also depends on that order, because it looks for the Gateway
+// API only once.
 func (s *shared) checkCiliumCRDs() {
 	v := s.chart
 	const instead = "add a manifest that defines it to spec.manifests, or remove it"

@@ -51,7 +51,9 @@ func (m *machine) planContainerd() {
 }
 
 // containerdLogins returns the part of config.toml with the registry credentials. containerd looks them up by host,
-// and uses them unless the kubelet sends a pod's credentials.
+// and uses them unless the kubelet sends a pod's credentials. kubeadm's images and the pause image are pulled without
+// such credentials. The key configs is deprecated; containerd 2.1 still reads it, and then uses its older way of
+// pulling.
 func (m *machine) containerdLogins(registries []registry) map[string]any {
 	configs := map[string]any{}
 	for _, r := range registries {

@@ -19,7 +19,8 @@ var emulationKubeadmTimeouts = object{"controlPlaneComponentHealthCheck": "30m",
 	"kubeletHealthCheck": "30m", "kubernetesAPICall": "30m", "tlsBootstrap": "30m"}
 
 // emulationLeaderElectionFlags keep a leader from losing its lease while the API server is busy. The durations cannot
-// be much longer, because a restarted component waits for its old lease to expire.
+// be much longer, because a restarted component waits for its old lease to expire. The election stays enabled, because
+// a control plane that is added later would otherwise run a second controller manager.
 var emulationLeaderElectionFlags = map[string]string{"leader-elect-lease-duration": "3m", "leader-elect-renew-deadline": "150s",
 	"leader-elect-retry-period": "15s"}
 

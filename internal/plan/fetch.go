@@ -51,7 +51,7 @@ func (m Machine) CanFetchBundle(c *spec.Cluster) bool {
 
 // WithFetchFromFilesURL returns a copy of the machine that downloads Muster's scripts and flannel's manifest from the
 // cluster's file server. These files contain no secrets and nothing from the user's files. more lists the paths of
-// additional files to download.
+// additional files to download. The files are not in an archive, because some images lack tar.
 func (m Machine) WithFetchFromFilesURL(c *spec.Cluster, more ...string) Machine {
 	m = m.withFetchedFiles(func(f node.File) bool {
 		return f.Template != "" || f.Path == manifests+"/flannel.yaml" || slices.Contains(more, f.Path)

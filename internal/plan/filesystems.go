@@ -15,6 +15,9 @@ import (
 // planFileSystems plans the /etc/fstab lines for system.mounts. With nofail, a machine still boots if a disk is
 // missing, so that users can log in. If the missing disk holds data of the container runtime or the kubelet, that
 // service stays stopped rather than starting afresh in the empty mount point.
+//
+// Unlike a mount unit, fstab follows symbolic links, such as /srv on Fedora CoreOS. The kubelet requires no other
+// mounts, because one failed disk would then stop all pods of the node.
 func (m *machine) planFileSystems() {
 	mounts := sortInMountOrder(m.System.Mounts.Items)
 	if len(mounts) == 0 {

@@ -11,7 +11,8 @@ import (
 )
 
 // MaxHosts is the largest number of nodes that /etc/hosts lists. In a larger cluster a machine lists only the control
-// planes and itself.
+// planes and itself. The entries let machines find each other without DNS, but each adds 8 compressed bytes to every
+// boot config.
 const MaxHosts = 100
 
 // names has the names and addresses of the cluster, which are the same for every machine.

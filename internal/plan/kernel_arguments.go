@@ -12,7 +12,8 @@ import (
 const grubDropInFile = "/etc/default/grub.d/zz-muster.cfg"
 
 // planKernelArguments plans system.kernelArguments. Ignition passes the arguments to the boot loader and reboots
-// before anything else runs. With cloud-init, a first-boot step does this.
+// before anything else runs. With cloud-init, a first-boot step does this. The step fails if the arguments are still
+// missing after its reboot, so a boot loader that ignores them cannot cause a reboot loop.
 func (m *machine) planKernelArguments() {
 	arguments := m.System.KernelArguments
 	switch {

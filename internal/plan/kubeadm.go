@@ -160,6 +160,7 @@ func (m *machine) nodeRegistration() object {
 	}
 	args := argsOf(m.profile.KubeletArgs)
 	if m.Node != nil && m.Node.Address.Set {
+		// Without the flag the kubelet would guess its InternalIP, by which flannel chooses its interface.
 		args["node-ip"] = m.Node.Address.V.CommaSeparated()
 	}
 	if labels := m.labels(); labels != "" {

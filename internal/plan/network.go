@@ -145,7 +145,8 @@ func mergeLinks(own, machine node.Link) node.Link {
 
 // furtherMetric is the metric of default routes that a further card gets from DHCP. The default route of
 // network.interface has a lower metric and comes first: 0 for a gateway, and for DHCP 100 with netplan and 1024 with
-// systemd-networkd alone.
+// systemd-networkd alone. Unlike netplan's use-routes: false, a metric leaves a default route for a machine whose main
+// NIC has no gateway, as under Vagrant.
 const furtherMetric = 2000
 
 // ethernets returns the further cards.

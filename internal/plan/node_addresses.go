@@ -9,7 +9,8 @@ import (
 )
 
 // planNodeAddresses makes a dual-stack machine wait for its IPv6 address before kubeadm runs, and report if it gets
-// none. If the spec does not set the IPv6 address, the machine detects it before each start of the kubelet.
+// none. If the spec does not set the IPv6 address, the machine detects it before each start of the kubelet. If the
+// address changes, the kubelet uses the new one only after a restart, and gets no serving certificate for it.
 func (m *machine) planNodeAddresses() {
 	var given []string
 	if m.Node != nil && m.Node.Address.Set {

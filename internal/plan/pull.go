@@ -25,6 +25,8 @@ func (m *machine) prePullsImages() bool {
 //
 // Every worker pulls CoreDNS, because any of them may run it, and a kubelet pulls one image at a time. The pulls start
 // after the packages are installed, because each would need the other's repairs after a power cut.
+//
+// Without crictl, the scripts call the CRI with curl, because ctr would show passwords in its arguments.
 func (m *machine) planImagePrePulls() {
 	if !m.prePullsImages() {
 		return

@@ -21,6 +21,8 @@ const waitForFirstBootLine = "ExecStartPre=/bin/sh -c 'until [ -e " + templates.
 // soon after each boot, so that a renewal resumes after a power cut. The very first run waits for the first boot to
 // finish, and then learns which key the users' copies of admin.conf have. The kubelet starts even if the command in
 // its drop-in fails.
+//
+// Control planes take turns through a Lease, because fixed times would coincide after all machines had been off.
 func (m *machine) planCertificateRenewal() {
 	k := m.Cluster.Spec.Kubernetes
 	if !k.RenewCertificates.V || !m.IsControlPlane() || k.DryRun.V {

@@ -74,6 +74,8 @@ func (m *machine) countOldKeepalivedNodes() (count int) {
 //   - nopreempt keeps the VIP on a machine until that machine fails.
 //   - The check script limits its own run time. A short keepalived timeout would treat busy machines as failed, and
 //     leave the VIP unassigned.
+//
+// Leaving the election (state FAULT) moves the VIP two seconds faster than weighted priorities do.
 func (m *machine) planVirtualIP() {
 	if !m.hasVirtualIP() {
 		return

@@ -121,7 +121,8 @@ func selectsRepository(variable string) bool {
 }
 
 // runGit runs git in dir, and returns its NUL-separated output. Exit code 1 without an error message counts as empty
-// output.
+// output. gen asks git itself which files are ignored, because the rules are complex, and a library for them would be
+// gen's largest module.
 func runGit(ctx context.Context, dir, input string, args ...string) ([]string, error) {
 	command := exec.CommandContext(ctx, "git", append([]string{"-C", dir}, args...)...)
 	command.Env = slices.DeleteFunc(os.Environ(), selectsRepository)

@@ -13,7 +13,8 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-// IgnoreEdit describes the lines that were added to a .gitignore file, or that could not be added because of Err.
+// IgnoreEdit describes the lines that were added to a .gitignore file, or that could not be added because of Err. gen
+// edits the file only when it creates a credential, so that users can still decide to commit one.
 type IgnoreEdit struct {
 	File  string
 	Lines []string

@@ -40,6 +40,8 @@ type privacyClassifier struct {
 //   - The file is in the project.
 //   - Git does not exclude the file.
 //   - Git tracks the file, or no input record of an earlier run excludes it.
+//
+// An untracked file can be public, so that "git init", gen golden and "git add ." work in this order.
 func (pr *privacyClassifier) privacyReason(file string) (string, error) {
 	if isPiped(file) {
 		return "it is piped in", nil

@@ -20,7 +20,8 @@ import (
 const inputRecordFile = ".muster-inputs.json"
 
 // inputRecord lists the inputs that were public when golden files or an output directory were written. It never
-// contains the name of a private file.
+// contains the name of a private file. Such a name can be private too, and a renamed or newly decrypted file has no
+// known name.
 type inputRecord struct {
 	Cluster string `json:"cluster"`
 	// Git is true if the golden files were ever written in a git repository.

@@ -26,7 +26,8 @@ type AccessRequest struct {
 // AccessResponse is the response to an AccessRequest.
 type AccessResponse struct {
 	// Group is the subject of the user's ClusterRoleBinding. Each new binding gets a random group, so certificates
-	// from before a revocation stay useless if the user gets access again.
+	// from before a revocation stay useless if the user gets access again. As a result, kubectl --as muster:NAME has
+	// no rights.
 	Group string `json:"group,omitempty"`
 	// CA is the cluster's CA certificate, and Certificate is the user's client certificate. Both are in PEM.
 	CA          string `json:"ca,omitempty"`

@@ -3,7 +3,8 @@ package rendezvous
 import "strings"
 
 // CheckQuorum returns an error if the store would lose its quorum without a running member. leaving names that member.
-// living is the number of other members that respond, and silent lists the members that do not.
+// living is the number of other members that respond, and silent lists the members that do not. The rendezvous never
+// removes silent members automatically, because they may only be restarting.
 func CheckQuorum(leaving string, living int, silent []string) error {
 	if len(silent) == 0 || living > len(silent) {
 		return nil

@@ -10,7 +10,8 @@ const (
 	// RunAnnotation is set on the Lease OperationLeaseName, and has the Run that holds the Lease.
 	RunAnnotation = "muster-run"
 	// LastRunName is the ConfigMap in kube-system that tells how the last runs have ended. LastRunKey has the last Run
-	// that was not refused, and RefusedRunKey has a refused Run that came after it.
+	// that was not refused, and RefusedRunKey has a refused Run that came after it. The rendezvous reports both, so
+	// that a read-only credential sees them too.
 	LastRunName   = "muster-last-run"
 	LastRunKey    = "run"
 	RefusedRunKey = "refused"

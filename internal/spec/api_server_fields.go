@@ -15,7 +15,8 @@ import (
 // expands them, so the rules, the mounts and gen explain need no special cases for these fields.
 
 // EncryptionConfigFile is the file in certificatesDir that holds the key for encryptSecrets. It is created by the
-// control plane that runs kubeadm init.
+// control plane that runs kubeadm init. A key derived from cluster.secrets would have to be in user-data, and one
+// derived from sa.key would differ on control planes that join after sa.key was rotated.
 const EncryptionConfigFile = "muster-encryption.yaml"
 
 // Paths of the audit and admission files on control planes.

@@ -9,7 +9,8 @@ import (
 
 // SnippetContent holds the contents of a machine's cloud-config or Butane snippets, converted to the spec's types.
 // Rules and derived values read it through AllFiles, AllUnits and AllCommands. cloud-init or Ignition creates these
-// items, so a plan must not create them again.
+// items, so a plan must not create them again. The shared types mean that no rule is written twice, and that a mistake
+// has the same severity in a snippet as in the spec.
 //
 // Each value has a path such as spec.cloudConfig[0].runcmd[2], and the line number of the snippet's entry in the spec.
 // Package snippet maps problems at such paths to the line in the snippet itself.

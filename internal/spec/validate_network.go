@@ -39,6 +39,7 @@ func ruleNetworkOfCloud(v *validator, t Target) {
 // Rule: A VLAN has an id and a link, and a bond has interfaces and a mode. Each of them can be written for the
 // cluster, the role or the node.
 func ruleLinkWhole(v *validator, t Target) {
+	// A bond's mode has no default, because netplan's, balance-rr, works only with a switch that is configured for it.
 	if t.Node != nil {
 		checkWhole(v, t, func(n Network) Map[VLAN] { return n.VLANs })
 		checkWhole(v, t, func(n Network) Map[Bond] { return n.Bonds })

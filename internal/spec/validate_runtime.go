@@ -51,6 +51,7 @@ func ruleInsecureDockerHub(v *validator, t Target) {
 
 // Rule: images.preload is only for containerd and Docker. CRI-O has no program that loads an archive.
 func rulePreloadOfRuntime(v *validator, t Target) {
+	// podman could load an archive for CRI-O, but Debian's package installs a CNI configuration of its own.
 	if preload := t.Images.Preload; len(preload.Items) > 0 && v.profile(t).Runtime.Name.V == "crio" {
 		v.errorf(preload.At, "serve the images from a registry that is set in kubernetes.imageRepository or as a mirror in registries, "+
 			"or use a profile with containerd", "CRI-O of %s cannot load archives", t.Name.V)

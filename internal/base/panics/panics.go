@@ -20,7 +20,8 @@ var (
 func SetHandler(end func(what string)) { handler = end }
 
 // Catch recovers a panic and passes its description to the handler. Defer Catch first in main and in every goroutine,
-// because recover works only in the goroutine that panicked.
+// because recover works only in the goroutine that panicked. It cannot catch a fatal error of Go's runtime, such as
+// running out of memory, which still prints a traceback and exits with 2.
 func Catch() {
 	if handler == nil {
 		return

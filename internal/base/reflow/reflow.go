@@ -23,6 +23,7 @@ func visibleLength(text string) int {
 
 // FitToWidth wraps text at word boundaries, and narrows its tables. It never breaks a command, because half of a
 // pasted command could act on the wrong cluster. A line with a long command or word can therefore exceed width.
+// Word-wrap libraries do break commands.
 func FitToWidth(text string, width int) string {
 	var fitted []string
 	for lines := strings.Split(text, "\n"); len(lines) > 0; {

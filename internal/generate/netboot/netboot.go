@@ -39,7 +39,8 @@ type Plan struct {
 	tree     pxe.Tree
 	// booting are the machines of tree, with the assets of each.
 	booting []booting
-	// guarded says that gen serve chooses the disks.
+	// guarded says that gen serve chooses the disks. It does so even for a system with its own installer, because a
+	// second copy of the rule could miss safety checks.
 	guarded bool
 }
 

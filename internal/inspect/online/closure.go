@@ -11,6 +11,9 @@ import (
 
 // debClosure selects every package that apt may download for a machine. It is no solver: it ignores conflicts, and
 // takes the newest fitting version of each source, because pins, backports and phased updates decide between sources.
+//
+// The selection also starts from the cloud image's packages, because installing one package can upgrade others that
+// nothing in the spec depends on.
 type debClosure struct {
 	byName    map[string][]packageCandidate
 	providers map[string][]string

@@ -5,7 +5,9 @@
 // A response that proves that something is missing is an error. A server that does not respond is a warning. Anything
 // that cannot be checked from this computer is a notice.
 //
-// The same readers of indexes and registries list every file that gen mirror must download.
+// The same readers of indexes and registries list every file that gen mirror must download. The registry client is
+// our own, so that every request follows one rule for proxies, redirects and logins, and a mirror's URL can have any
+// path.
 //
 // Start reading at Checker.CheckSpec, or at Checker.TakeInventory.
 package online
@@ -91,6 +93,8 @@ type BootingMachine struct {
 
 // CheckBeforeBoot checks the downloads of the given machines, except for the cloud image and the generated files that
 // the user uploads. It reports an error only if a machine certainly cannot become Ready, and reports no notices.
+// Another image, or the spec's own units and commands, may provide what a server lacks. check.accept does not silence
+// these problems, because every offline command would report such an entry as unused.
 func (c Checker) CheckBeforeBoot(ctx context.Context, result *generate.Result, machines []BootingMachine, problems *problem.List) {
 	newCheckRun(c, result, problems, true).checkMachines(ctx, machines)
 }

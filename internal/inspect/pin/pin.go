@@ -1,5 +1,7 @@
 // Package pin implements gen pin. It finds the downloads in a spec that have no digest, and fetches them to compute
 // their digests. Start reading at FindMissingDigests and Fetcher.FetchDigests.
+//
+// A chart needs only a registry's manifest or a repository's index, so the package does without Helm's library.
 package pin
 
 import (

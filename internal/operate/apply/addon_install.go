@@ -135,7 +135,8 @@ func (c *addonExecutor) addonJob() *applyJob {
 		j.Add(a.variable, a.item)
 		found := c.inspections[a.digest]
 		// Helm's client-side patch of a custom resource ignores the live object, so an upgrade without force would not
-		// reset it.
+		// reset it. Other upgrades are not forced, because that would remove what a user has added, such as an IP pool
+		// of Calico.
 		if a.isChart && (c.isOverwriteRequested(a) || found.hasOtherFailedRevision()) {
 			j.Add("forced_addons", a.item)
 		}

@@ -13,7 +13,8 @@ import (
 )
 
 // unfinishedFirstBoot describes a control plane whose first boot is still installing the add-ons. gen apply pauses the
-// first boot, installs the add-ons itself, and then resumes the first boot.
+// first boot, installs the add-ons itself, and then resumes the first boot. Finishing the first boot without the
+// add-ons would run commands.after too early.
 type unfinishedFirstBoot struct {
 	hasCNIManifests bool
 	// installed lists the indexes of the add-ons that the first boot has already installed, apart from the CNI

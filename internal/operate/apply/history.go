@@ -31,7 +31,8 @@ type valueChange struct {
 	subject, was, is string
 	// hostsSubject is the history's key for the machine's /etc/hosts, whose entries show which runs added or removed
 	// nodes. It is set if the change drops a node from a list of nodes. The list may then equal its value from before
-	// that node was added, which must not be reported as a revert.
+	// that node was added, which must not be reported as a revert. Above plan.MaxHosts nodes the file lists no other
+	// workers, so a worker's removal may get a needless warning.
 	hostsSubject string
 	// isApproved is true if -overwrite names the access that the change grants, so that a revert needs no warning.
 	isApproved bool

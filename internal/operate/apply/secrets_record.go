@@ -35,7 +35,8 @@ type secretsRecord struct {
 	RotatingTo []byte `json:"rotatingTo"`
 	RotatedTo  []byte `json:"rotatedTo"`
 	// RotatingFrom lists the secrets that an unfinished rotation replaces. Retired lists the secrets that finished
-	// rotations have replaced.
+	// rotations have replaced. Only a run with a kubeconfig can recognize retired secrets, because the TLS handshake
+	// with the rendezvous fails for them as for unknown ones.
 	RotatingFrom caDigests `json:"rotatingFrom"`
 	Retired      caDigests `json:"retired"`
 }

@@ -14,7 +14,8 @@ import (
 )
 
 // betweenHook is the shell command of the flag -between, which runs on this computer. The run waits for the command to
-// succeed before each disruptive batch.
+// succeed before each disruptive batch. That includes the first batch, because an earlier run may have been stopped
+// while it waited.
 type betweenHook struct {
 	*session.Poller
 	command string

@@ -81,7 +81,8 @@ type Work struct {
 	Check func(context.Context) error
 }
 
-// Phase is a titled part of a run. Only needed phases are run and printed.
+// Phase is a titled part of a run. Only needed phases are run and printed. Phases are a list of functions and not a
+// type each, because a reader looks for their order.
 type Phase struct {
 	title  string
 	needed bool

@@ -33,7 +33,9 @@ import (
 //     too. After the note the files belong to the machine, because commands may have changed them. Every cloud-init from 19.4 on
 //     names the marks alike: config_ and the module, in instance/sem.
 //
-// The script always exits with 0, because cloud-init would only report a failure.
+// The script always exits with 0, because cloud-init would only report a failure. Its bytes must not change, because
+// gen show and gen diff recognize the user-data of earlier releases by them. It does not write the network's files
+// itself, because that would need a copy of cloud-init's renderers.
 const repairScript = `done=$1 start=$2 digest=$3 addresses=$4 own=$5
 [ ! -e "$done" ] || exit 0
 sync

@@ -1,6 +1,9 @@
 // Package coredns spreads the CoreDNS pods over at least two nodes. All pods are scheduled on the first node that
 // becomes Ready, and Kubernetes never rebalances them. kubeadm's Deployment prefers different nodes, so evicting one
 // pod is enough. Start reading at InspectPlacement and Spreader.
+//
+// A required anti-affinity would leave a pod Pending on a single node and in drains, and kubeadm upgrade would remove
+// it. A first-boot step cannot evict the pod, because a pool's machine has no right to.
 package coredns
 
 import (

@@ -41,7 +41,8 @@ func (s *Spreader) NotifyJoin() {
 	}
 }
 
-// Run handles join notifications until ctx is canceled.
+// Run handles join notifications until ctx is canceled. It does not check the placement when it starts, because gen
+// apply may then be about to drain the other node.
 func (s *Spreader) Run(ctx context.Context) {
 	var joined time.Time
 	var again <-chan time.Time

@@ -9,7 +9,8 @@ import (
 )
 
 // Overview is a compact summary of the cluster's Nodes and workloads. A rolling update fetches it at each step,
-// instead of listing all Nodes and controllers. Its size depends only on the number of incomplete workloads.
+// instead of listing all Nodes and controllers. Its size depends only on the number of incomplete workloads. A watch
+// would not help, because the API server's cache keeps changes for less time than a reboot takes.
 type Overview struct {
 	// Nodes is the NodeReadinessDigest of all Nodes.
 	Nodes string `json:"nodes"`

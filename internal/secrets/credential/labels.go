@@ -11,7 +11,8 @@ import (
 
 // LabelsHeader is the HTTP header in which a worker sends the labels from the spec that a kubelet is not allowed to
 // set. The labels are signed like a grant, so a worker cannot choose them. They are separate from the grant, because
-// released versions of the rendezvous reject unknown fields in a grant, but ignore this header.
+// released versions of the rendezvous reject unknown fields in a grant, but ignore this header. The worker has to send
+// them, because running control planes know nothing about a worker that is added to the spec later.
 const LabelsHeader = "Muster-Labels"
 
 const labelsSigningContext = "muster labels v1\n"

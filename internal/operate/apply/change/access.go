@@ -14,7 +14,8 @@ type Access struct {
 	// Name is the argument of -overwrite that allows a run to give the access back. It contains no secret.
 	Name string
 	// Variant tells apart the passwords, the sudo rules or the SSH key options that have the same Name. It is derived
-	// from a secret for a password. In a removal, it is empty if the access ends in all its variants.
+	// from a secret for a password. In a removal, it is empty if the access ends in all its variants. A changed sudo
+	// rule counts as removed, because gen cannot tell which of two rules grants more.
 	Variant string
 	// Title is the display name.
 	Title string

@@ -22,7 +22,8 @@ import (
 
 // Forecast is what gen apply would do with the changes between two sets of boot configs.
 type Forecast struct {
-	// Breaking lists the changes that are not applied, and that leave data behind or block a reinstall.
+	// Breaking lists the changes that are not applied, and that leave data behind or block a reinstall. gen apply does
+	// not refuse them, because they harm nothing until a reinstall, and must not block other changes.
 	Breaking []plan.BreakingChange
 	// NotApplied has a message for each other change that is not applied.
 	NotApplied []string

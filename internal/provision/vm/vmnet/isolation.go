@@ -8,7 +8,9 @@ import (
 )
 
 // linuxDefaultTTL is the TTL of the packets that a guest sends itself. A guest decrements the TTL of a pod's packets when
-// it routes them, also with an eBPF dataplane. EC2's hop limit for its metadata service relies on the same fact.
+// it routes them, also with an eBPF dataplane. EC2's hop limit for its metadata service relies on the same fact. A
+// firewall rule on the guests would miss such a dataplane, and could change only with gen apply. The cost is that
+// hostNetwork pods look like the guest.
 const linuxDefaultTTL = 64
 
 // isBlockedPodPacket reports whether Config.IsolatePods blocks a packet: a pod's TCP SYN or UDP datagram that the
