@@ -18,7 +18,6 @@ case $* in
 *"get deployment/coredns"*) cat /standin/managers ;;
 *"get daemonset/kube-proxy"*) echo -n kubeadm kube-controller-manager ;;
 *"patch configmap"*) cp "${!#}" /standin/patch ;;
-*"get clusterrolebindings"*) cat /standin/bindings 2>/dev/null || : ;;
 *"get daemonset kube-flannel-ds"*) cat /standin/flannel 2>/dev/null || : ;;
 *"get nodes -l"*) printf 'w1 10.244.1.128/25\nnew \n' ;;
 *"kube-flannel create"*) cp "${!#}" /standin/jobs ;;
@@ -51,29 +50,12 @@ func TestRestoreEnablesKubeadmsAddonsAgain(t *testing.T) {
 		}
 		calls := m.readOutside("calls") + out
 		for text, wanted := range map[string]bool{"name=muster-apply": true, "delete lease": true,
-			"delete clusterrolebindings -l app.kubernetes.io/managed-by=muster": true,
 			"spec.nodeName!=cp1": true, "refuses to restart flannel": true, "create": false} {
 			if strings.Contains(calls, text) != wanted {
 				t.Errorf("%q in:\n%s", text, calls)
 			}
 		}
 	}
-}
-
-func TestRestoreWaitsUntilKubeconfigsAreRevoked(t *testing.T) {
-	t.Parallel()
-	m := newMachine(t, []string{"bootstrap/restored"}, initConf+"NODE_NAME=cp1\n")
-	m.write("var/lib/muster/init.done", "done\n", 0o644)
-	m.outside("bin/kubectl", restoredKubectl)
-	m.outside("bindings", "clusterrolebinding.rbac.authorization.k8s.io/muster:bob\n")
-	p := m.start([]string{"MUSTER_RETRY=1"}, "/bin/bash", runner, "bootstrap")
-	p.waitFor(t, "kubeconfigs are not revoked yet", "remove the finalizer or webhook")
-	if m.exists("var/lib/muster/restored.done") {
-		t.Error("the step is done although a binding is left")
-	}
-	m.outside("bindings", "")
-	_, err := p.wait()
-	must(t, err)
 }
 
 // The Job's command runs in namespaces of its own, with a real bridge.

@@ -116,7 +116,7 @@ func TestRestoreWithOldSecrets(t *testing.T) {
 		return
 	}
 	d.join() // its API server is not at the spec's port
-	d.gen(3, "(?s)is restored.*kubeconfigs and join tokens may still work", "restore", "file", "-old-secrets", "old")
+	d.gen(3, "(?s)is restored.*join tokens may still work", "restore", "file", "-old-secrets", "old")
 }
 
 func TestRestoreDoesNotReturnToRetiredSecrets(t *testing.T) {

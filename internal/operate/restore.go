@@ -102,10 +102,9 @@ func (r *restoreRun) revokeOldAccess(ctx context.Context) error {
 		r.options.Hints.Command("apply", "-old-secrets", r.originalBackup().owner.options.Secrets)
 	// The error is ignored, because spec validation has checked the version's syntax.
 	if version, _ := kube.Parse(r.Spec.Kubernetes.Version.V); !version.SupportsGenApply() {
-		fix = "run this on a control plane, and see kubeadm token list:\n  kubectl --kubeconfig /etc/kubernetes/admin.conf " +
-			"delete clusterrolebindings -l app.kubernetes.io/managed-by=muster"
+		fix = "run kubeadm token list and kubeadm token delete on a control plane"
 	}
-	return fmt.Errorf("the backup's kubeconfigs and join tokens may still work: %w\nTo revoke them, %s", err, fix)
+	return fmt.Errorf("the backup's join tokens may still work: %w\nTo revoke them, %s", err, fix)
 }
 
 // newRestoreRun checks the spec against the backup, and creates or reuses the restore marker.

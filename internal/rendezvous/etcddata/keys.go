@@ -6,21 +6,20 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"regexp"
 
 	"go.etcd.io/bbolt"
 )
 
-// DeleteKeys removes all revisions of the matching keys. dir must have been created by Restore, and not yet opened by
-// etcd.
-func DeleteKeys(dir string, keys *regexp.Regexp) error {
+// DeleteKeys removes all revisions of each key that has a matching revision. A record is the encoded key and value. dir
+// must have been created by Restore, and not yet opened by etcd.
+func DeleteKeys(dir string, matches func(key, record []byte) bool) error {
 	db, err := bbolt.Open(filepath.Join(dir, "member", "snap", "db"), 0o600, &bbolt.Options{NoFreelistSync: true})
 	if err != nil {
 		return fmt.Errorf("etcd's snapshot: %w", err)
 	}
 	err = db.Update(func(tx *bbolt.Tx) error {
 		records := tx.Bucket([]byte("key"))
-		for _, revision := range matchingRevisions(records, keys) {
+		for _, revision := range matchingRevisions(records, matches) {
 			if err := records.Delete(revision); err != nil {
 				return err
 			}
@@ -30,10 +29,16 @@ func DeleteKeys(dir string, keys *regexp.Regexp) error {
 	return errors.Join(err, db.Close())
 }
 
-func matchingRevisions(records *bbolt.Bucket, keys *regexp.Regexp) (revisions [][]byte) {
+func matchingRevisions(records *bbolt.Bucket, matches func(key, record []byte) bool) (revisions [][]byte) {
+	keys := map[string]bool{}
 	cursor := records.Cursor()
 	for revision, record := cursor.First(); revision != nil; revision, record = cursor.Next() {
-		if keys.Match(recordKey(record)) {
+		if key := recordKey(record); matches(key, record) {
+			keys[string(key)] = true
+		}
+	}
+	for revision, record := cursor.First(); revision != nil; revision, record = cursor.Next() {
+		if keys[string(recordKey(record))] {
 			revisions = append(revisions, bytes.Clone(revision))
 		}
 	}

@@ -117,7 +117,8 @@ func testEtcd(t *testing.T, minor string) {
 	}
 }
 
-// Only a cluster with new CAs loses objects, and only those that Kubernetes makes again.
+// Every restore deletes the bindings of kubeconfigs. Only a cluster with new CAs loses other objects, and only those
+// that Kubernetes creates again.
 func TestRealEtcdWithNewCAs(t *testing.T) {
 	for _, minor := range []string{"3.4", "3.7"} {
 		t.Run(minor, func(t *testing.T) {
@@ -148,6 +149,21 @@ func testNewCAs(t *testing.T, minor string) {
 		lost.until("kv/put", keyValue(key, "earlier"), `"revision"`)
 		lost.until("kv/put", keyValue(key, recreated), `"revision"`) // a value that looks like a stale key
 	}
+	const bindings = "/registry/clusterrolebindings/"
+	access := []struct {
+		key, value string
+		revoked    bool
+	}{
+		{bindings + "muster:bob", "Group muster:bob:abcdefghij", true},
+		{bindings + "muster:carol", "k8s:enc:secretbox:v1:key:unreadable", true},
+		{bindings + "muster:viewers", "Group viewers", false},
+		{bindings + "own", "Group own:team", false},
+		{"/registry/rolebindings/default/muster:bob", "Group muster:bob:abcdefghij", false},
+	}
+	for _, binding := range access {
+		lost.until("kv/put", keyValue(binding.key, "earlier"), `"revision"`)
+		lost.until("kv/put", keyValue(binding.key, binding.value), `"revision"`)
+	}
 	old.Cluster.Etcd = lost.client
 	original, _, _ := fetch(t, old, identity)
 	var snapshot bytes.Buffer
@@ -172,6 +188,12 @@ func testNewCAs(t *testing.T, minor string) {
 			gone := !strings.Contains(restored.until("kv/range", keyValue(key, ""), `"revision"`), `"kvs"`)
 			if gone != (stale && newCAs) {
 				t.Errorf("with new CAs %v, %s is gone: %v", newCAs, key, gone)
+			}
+		}
+		for _, binding := range access {
+			gone := !strings.Contains(restored.until("kv/range", keyValue(binding.key, ""), `"revision"`), `"kvs"`)
+			if gone != binding.revoked {
+				t.Errorf("with new CAs %v, %s is gone: %v", newCAs, binding.key, gone)
 			}
 		}
 		restored.until("kv/put", keyValue(recreated, "new"), `"revision"`)

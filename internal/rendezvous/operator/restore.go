@@ -143,7 +143,20 @@ var staleAfterNewCAsPattern = regexp.MustCompile(
 	`/(configmaps/[^/]+/kube-root-ca\.crt|configmaps/kube-system/extension-apiserver-authentication|` +
 		`leases/kube-system/kube-(controller-manager|scheduler))$`)
 
+var userBindingPattern = regexp.MustCompile(`/clusterrolebindings/(` + rendezvous.UserNamePrefix + `[^/]+)$`)
+
+// isKubeconfigBinding reports whether a record of etcd is a ClusterRoleBinding from grantAccess, whose group begins
+// with the binding's name. If the record is encrypted at rest, the name alone decides.
+func isKubeconfigBinding(key, record []byte) bool {
+	found := userBindingPattern.FindSubmatch(key)
+	if found == nil {
+		return false
+	}
+	return bytes.Contains(record, fmt.Appendf(nil, "%s:", found[1])) || bytes.Contains(record, []byte("k8s:enc:"))
+}
+
 // RestoreBeforeInit installs the backup's shared certificates and etcd data at the paths where kubeadm init uses them.
+// It revokes every kubeconfig before an API server starts, because the backup cannot know which ones were revoked later.
 func (p *ControlPlane) RestoreBeforeInit(marker backup.RestoreMarker, etcdDir string) error {
 	var c backup.Contents
 	if err := etcddata.Restore(etcdDir, p.Config.Node, marker.PeerURL, marker.Time(), func(w io.Writer) (err error) {
@@ -152,10 +165,11 @@ func (p *ControlPlane) RestoreBeforeInit(marker backup.RestoreMarker, etcdDir st
 	}); err != nil {
 		return err
 	}
-	if c.NewCAs {
-		if err := etcddata.DeleteKeys(etcdDir, staleAfterNewCAsPattern); err != nil {
-			return err
-		}
+	isStale := func(key, record []byte) bool {
+		return isKubeconfigBinding(key, record) || (c.NewCAs && staleAfterNewCAsPattern.Match(key))
+	}
+	if err := etcddata.DeleteKeys(etcdDir, isStale); err != nil {
+		return err
 	}
 	for _, name := range kubernetes.Shared {
 		data := c.PKI[name].Reveal()

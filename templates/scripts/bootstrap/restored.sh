@@ -1,8 +1,5 @@
 # shellcheck shell=bash
-KUBECONFIGS=app.kubernetes.io/managed-by=muster
 step "tidying the restored cluster" "see kubectl --kubeconfig $ADMIN -n kube-system get pods,configmaps"
-advises 'kubeconfigs are not revoked' \
-  "see kubectl --kubeconfig $ADMIN get clusterrolebindings -l $KUBECONFIGS: remove the finalizer or webhook that keeps them"
 
 done_already() { ! recorded init.done || recorded restored.done; }
 
@@ -27,14 +24,6 @@ enable_addons() {
   in_system patch configmap kubeadm-config --field-manager=muster-first-boot --type=merge --patch-file "$RUN/kubeadm-config.patch"
 }
 
-# revoke_kubeconfigs: the backup cannot know which kubeconfigs were revoked after it, so all are. That includes the
-# rights of a gen apply that took the backup. A binding with a finalizer survives its deletion, and still grants access.
-revoke_kubeconfigs() {
-  local left
-  kubectl_admin delete clusterrolebindings -l "$KUBECONFIGS" --wait=false || return
-  left=$(kubectl_admin get clusterrolebindings -l "$KUBECONFIGS" -o name) && [[ ! $left ]]
-}
-
 # end_gen_apply: gen apply takes its backup while it has privileged pods and the Lease.
 end_gen_apply() {
   in_system delete pods -l app.kubernetes.io/name=muster-apply --grace-period=0 --force --wait=false || return
@@ -45,10 +34,9 @@ end_gen_apply() {
 # old one of a worker that was replaced since.
 restart_flannel() { kubectl_admin -n kube-flannel delete pods -l app=flannel --field-selector "spec.nodeName!=$NODE_NAME" --wait=false; }
 
-# run_step: a webhook whose pods are not back yet must not hold up the restore, unless it keeps old kubeconfigs valid.
+# run_step: a webhook whose pods are not back yet must not hold up the restore.
 run_step() {
-  local task revoked=yes
-  revoke_kubeconfigs || revoked=
+  local task
   for task in enable_addons end_gen_apply restart_flannel renew_bridges; do
     if "$task"; then continue; fi
     readiness >/dev/null # if the API server does not answer, the step fails and is tried again
@@ -61,6 +49,5 @@ run_step() {
       say "$LABEL: the cluster refuses a change, which the next gen apply makes"
     fi
   done
-  [[ $revoked ]] || revoke_kubeconfigs || { echo "the backup's kubeconfigs are not revoked yet" && return 1; }
   commit restored.done
 }
