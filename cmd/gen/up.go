@@ -45,9 +45,6 @@ func (f *upFlags) parse() (err error) {
 	if f.Signer != "" && f.Backup == "" {
 		return wrongUsage("-signer is for -restore")
 	}
-	if f.RealHostNetwork && f.Backup == "" {
-		return wrongUsage("-real-host-network is for -restore")
-	}
 	return nil
 }
 
@@ -99,8 +96,8 @@ Exit codes: 0 success, 1 the spec is invalid or cannot run here, 2 invalid usage
 	c.Flags().BoolVar(&cmd.flags.RealStorage, "real-storage", false, "let new machines run backup.command and mount the spec's servers")
 	c.Flags().BoolVar(&cmd.flags.Start.RealNetwork, "real-network", false,
 		"let pods reach real servers, although they have a backup's Secrets or private add-on values")
-	c.Flags().BoolVar(&cmd.flags.RealHostNetwork, "real-host-network", false,
-		"restore a backup whose hostNetwork pods can reach real servers")
+	c.Flags().BoolVar(&cmd.flags.Start.RealHostNetwork, "real-host-network", false,
+		"let only hostNetwork pods reach real servers, although they have such credentials")
 	c.Flags().StringVar(&cmd.flags.Backup, "restore", "", "create the cluster from this backup, with new CAs")
 	c.Flags().BoolVar(&cmd.flags.NoHostProxy, "no-host-proxy", false, "do not pass HTTP_PROXY, HTTPS_PROXY and NO_PROXY on to new machines")
 	c.Flags().BoolVar(&cmd.noOnlineCheck, "no-online-check", false, "create machines without checking their downloads first")

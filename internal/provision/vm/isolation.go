@@ -12,6 +12,12 @@ func (c *Cluster) IsReadyForCredentials() bool {
 	return s.isolatesPods() || s.RealNetwork
 }
 
+// AllowsHostNetwork reports whether the user has chosen that the machines' hostNetwork pods may reach real servers.
+func (c *Cluster) AllowsHostNetwork() bool {
+	s, _ := c.readSavedState() // an unreadable state allows nothing
+	return s.RealNetwork || s.RealHostNetwork
+}
+
 func (s *upOperation) reportPodIsolation() {
 	if !s.state.isolatesPods() {
 		return

@@ -108,6 +108,8 @@ type clusterState struct {
 	// RealStorage is true if the machines were ever started with -real-storage. They may still have real volumes
 	// mounted.
 	RealStorage bool `json:",omitempty"`
+	// RealHostNetwork is true if the machines were ever started with -real-host-network.
+	RealHostNetwork bool `json:",omitempty"`
 	// PrivateAddons is true if the machines ever got add-ons from a private file, and RealNetwork if they were ever
 	// started with -real-network.
 	PrivateAddons, RealNetwork bool `json:",omitempty"`

@@ -52,6 +52,8 @@ type UpOptions struct {
 	// PrivateAddons is true if the spec has add-ons from a private file. Pods are then isolated, as after a restore.
 	// RealNetwork permanently ends that isolation.
 	PrivateAddons, RealNetwork bool
+	// RealHostNetwork permanently allows hostNetwork pods, which cannot be isolated.
+	RealHostNetwork bool
 	// Proxy is the proxy that AddProxyToSpec has put into the boot configs of new machines.
 	Proxy Proxy
 	// RealAddresses are the IP addresses of real machines, including ones that the spec does not list.
@@ -188,6 +190,7 @@ func (s *upOperation) preflight(ctx context.Context) (config vmnet.Config, err e
 	s.state.RealStorage = s.state.RealStorage || s.RealStorage
 	s.state.PrivateAddons = s.state.PrivateAddons || s.PrivateAddons
 	s.state.RealNetwork = s.state.RealNetwork || s.RealNetwork
+	s.state.RealHostNetwork = s.state.RealHostNetwork || s.RealHostNetwork
 	s.state.Restore = cmp.Or(s.Restoring, s.state.Restore)
 	if s.state.Ports == nil {
 		s.state.Ports = map[string]uint16{}

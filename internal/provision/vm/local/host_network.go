@@ -6,8 +6,14 @@ import (
 	"slices"
 
 	"muster/internal/base/problem"
+	"muster/internal/base/yamltext"
+	"muster/internal/generate"
+	"muster/internal/node"
 	"muster/internal/operate"
 	"muster/internal/operate/session"
+	"muster/internal/plan"
+	"muster/internal/project"
+	"muster/internal/provision/vm"
 )
 
 // systemPodPattern matches NAMESPACE/NAME of the hostNetwork pods of kubeadm, of the built-in CNI plugins and of gen.
@@ -15,10 +21,12 @@ import (
 var systemPodPattern = regexp.MustCompile(`^(kube-flannel|calico-system|tigera-operator)/|` +
 	`^kube-system/(etcd|kube-(apiserver|controller-manager|scheduler|proxy|flannel)|cilium|` + session.PodNamePrefix + `)-`)
 
+func (r *upRun) allowsHostNetwork() bool { return r.Start.RealNetwork || r.Start.RealHostNetwork }
+
 // checkHostNetworkPods refuses a backup with the user's own hostNetwork pods, unless a flag allows them. The gateway
 // cannot tell their traffic from the machine's downloads.
 func (r *upRun) checkHostNetworkPods(owner *operate.Cluster, b operate.Backup) error {
-	if r.Start.RealNetwork || r.RealHostNetwork {
+	if r.allowsHostNetwork() {
 		return nil
 	}
 	pods, err := owner.HostNetworkPods(b)
@@ -31,4 +39,45 @@ func (r *upRun) checkHostNetworkPods(owner *operate.Cluster, b operate.Backup) e
 	}
 	return fmt.Errorf("the backup has pods with hostNetwork, which gen up cannot keep from real servers: %s. If they are harmless, "+
 		"add -real-host-network; all other pods stay isolated", problem.Names(pods))
+}
+
+// hostNetworkKeyPattern matches a line of YAML or JSON that enables hostNetwork. AWS's chart calls it hostNetworking.
+var hostNetworkKeyPattern = regexp.MustCompile(`(?m)^[^#\n]*\bhostNetwork(ing)?"?: *true\b`)
+
+// checkHostNetworkAddons refuses add-ons that enable hostNetwork, if any add-on is private and the machines do not
+// allow that yet. A public add-on counts too, because it can use the Secret of a private one.
+func checkHostNetworkAddons(p *project.Project, result *generate.Result, machines *vm.Cluster) error {
+	private := p.PrivateAddonSource(result)
+	if private == "" || machines.AllowsHostNetwork() {
+		return nil
+	}
+	names, err := hostNetworkAddons(result)
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	return fmt.Errorf("%s is private, and these add-ons have pods with hostNetwork, which gen up cannot keep from real servers: %s. "+
+		"If they are harmless, run %s; all other pods stay isolated", private, problem.Names(names),
+		machines.Command("up", "-real-host-network"))
+}
+
+// hostNetworkAddons returns the spec's manifest files and charts whose text or values enable hostNetwork.
+func hostNetworkAddons(result *generate.Result) (names []string, err error) {
+	isControlPlane := func(m plan.Machine) bool { return m.Target.IsControlPlane() }
+	files := result.Machines[slices.IndexFunc(result.Machines, isControlPlane)].Config.Files
+	for _, manifest := range result.Cluster.Spec.Manifests.Items {
+		enables := func(f node.File) bool { return f.Source == manifest.File.V && hostNetworkKeyPattern.Match(f.Contents) }
+		if manifest.File.Set && slices.ContainsFunc(files, enables) {
+			names = append(names, manifest.File.V)
+		}
+	}
+	for _, chart := range result.Cluster.Spec.AddonReleases() {
+		values, err := yamltext.MarshalQuoted(chart.Values.V)
+		if err != nil {
+			return nil, err
+		}
+		if hostNetworkKeyPattern.Match(values) {
+			names = append(names, chart.Name)
+		}
+	}
+	return names, nil
 }

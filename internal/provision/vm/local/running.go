@@ -47,7 +47,7 @@ func (r RunningCluster) Render(ctx context.Context, problems *problem.List) (*ge
 		return result, fmt.Errorf("%s is private, and the pods of the virtual machines can still reach real servers: run %s first, "+
 			"which isolates them", file, r.Machines.Command("up"))
 	}
-	return result, nil
+	return result, checkHostNetworkAddons(r.Project, result, r.Machines)
 }
 
 // BootDigests returns the digests of the spec's boot configs, by node or pool name. It prints nothing.

@@ -25,8 +25,6 @@ type UpConfig struct {
 	// RealStorage keeps backup.command and network mounts in the boot configs of new machines, and lets all machines
 	// reach storage servers.
 	RealStorage bool
-	// RealHostNetwork allows a backup with hostNetwork pods, which reach the host's network.
-	RealHostNetwork bool
 	// NoHostProxy prevents new machines from using the proxy in the host's environment.
 	NoHostProxy bool
 	// Backup is the path of a backup to create the cluster from, or empty. Signer is passed to
@@ -95,6 +93,11 @@ func Up(ctx context.Context, config UpConfig) (UpResult, error) {
 		return UpResult{}, err
 	}
 	WarnIfSecretsShared(r.machines)
+	if !r.allowsHostNetwork() {
+		if err := checkHostNetworkAddons(r.Project, ordinary.result, r.machines); err != nil {
+			return UpResult{}, err
+		}
+	}
 	if err := r.checkNewMachines(ctx, ordinary); err != nil {
 		return UpResult{}, err
 	}
