@@ -11,7 +11,7 @@ import (
 )
 
 // Both boot configs are too large for their platform, and the URL is signed. The control plane takes its scripts from the
-// rendezvous binary, and the worker from the rendezvous.
+// rendezvous binary, and the worker from the rendezvous. The units that the scripts write run, also after a power cut.
 func TestPrebuilt_ScriptsFromRendezvous(t *testing.T) {
 	image := serveSites(t, prebuilt+"/mirror", prebuilt+"/layer", plainRoot)
 	besideSpec(t, "corefile.yaml", read(t, "machines/prebuilt/corefile.yaml"))
@@ -49,4 +49,19 @@ func TestPrebuilt_ScriptsFromRendezvous(t *testing.T) {
 		http.ServeFile(w, r, filepath.Join(c.dir, "out/rendezvous/rendezvous-amd64"))
 	})
 	c.ready(two...)
+
+	unitsRun := func() {
+		t.Helper()
+		for name, units := range map[string]string{
+			"k8s-master": "muster-firewall muster-rendezvous muster-backup.timer muster-renew-certificates.timer",
+			"k8s-node1":  "muster-firewall",
+		} {
+			check := "test -s /var/lib/muster/units.written; nft list table inet muster; for u in " + units +
+				"; do systemctl is-active $u; done"
+			c.machine(name).inside(t, "bash", "-ec", check)
+		}
+	}
+	unitsRun()
+	c.restart((*machine).cut, two...)
+	unitsRun()
 }
