@@ -58,7 +58,7 @@ func (m *machine) planNftables() {
 	m.addUnits(firewallUnits(at))
 }
 
-// firewallUnits returns the unit that loads the table, and the kubelet's drop-in for it.
+// firewallUnits returns the unit that loads the table, and the drop-ins of the kubelet and nftables.service for it.
 func firewallUnits(at problem.At) []node.Unit {
 	// The unit starts before the network, but after nftables.service, whose default configuration flushes all tables.
 	loader := node.Unit{Name: "muster-firewall.service", At: at, Contents: `[Unit]
@@ -86,7 +86,11 @@ After=muster-firewall.service
 [Service]
 ExecStartPre=/bin/sh -c 'if systemctl is-failed --quiet muster-firewall; then echo muster-firewall.service has failed; exit 1; fi'
 `}}}
-	return []node.Unit{loader, kubelet}
+	// nftables.service flushes all tables when it starts, reloads or stops. systemd 219 knows only this name of the verb.
+	const reload = "=-/bin/systemctl --no-block reload-or-try-restart muster-firewall.service\n"
+	flusher := node.Unit{Name: "nftables.service", At: at, DropIns: []node.DropIn{{Name: "20-muster-firewall.conf",
+		Contents: "[Service]\nExecStartPost" + reload + "ExecReload" + reload + "ExecStopPost" + reload}}}
+	return []node.Unit{loader, kubelet, flusher}
 }
 
 // inputPriority returns the priority of the chains on the input hook. In IPVS mode Service IPs are local addresses, and

@@ -46,6 +46,27 @@ func TestKubeletNeedsTheTable(t *testing.T) {
 	}
 }
 
+// nftables.service deletes every table, unless the user has masked it.
+func TestTableReturnsAfterNftablesService(t *testing.T) {
+	const dropIn = "/etc/systemd/system/nftables.service.d/20-muster-firewall.conf"
+	for settings, want := range map[string]int{
+		"": 3,
+		"  units: [{name: nftables.service, mask: true}]\n": 0,
+		"  system: {firewall: disabled}\n":                  0,
+	} {
+		machines, _ := planned(t, small+settings)
+		reloads := 0
+		for _, f := range machines[0].AllFiles() {
+			if f.Path == dropIn {
+				reloads = strings.Count(string(f.Contents), "reload-or-try-restart muster-firewall.service")
+			}
+		}
+		if reloads != want {
+			t.Errorf("%q: the table is reloaded at %d moments, want %d", settings, reloads, want)
+		}
+	}
+}
+
 // The table opens the pod subnet and Envoy's mark only where the CNI plugin needs them.
 func TestTableFollowsTheCNIPlugin(t *testing.T) {
 	const firewall = "  system: {firewall: ports, firewallTrusted: [10.0.0.0/24], firewallFrom: [203.0.113.0/24]}\n"

@@ -15,7 +15,8 @@ import (
 
 // Release 7636bc60 has made a cluster from a spec without safety settings, with a worker on a cloud's platform. gen apply refuses
 // while a public client is connected to a kubelet. Then it installs nft, closes the cluster's ports to public addresses, keeps pods from
-// a stand-in for the metadata service, and starts the renewal timer. No request fails. firewall: disabled opens the ports again.
+// a stand-in for the metadata service, and starts the renewal timer. No request fails. The rules survive nftables.service and a power
+// cut. firewall: disabled opens the ports again.
 func TestApply_Defaults(t *testing.T) {
 	a := newManaged(t, takesPods+"worker: {platform: openstack}", "w1")
 	must(t, os.Remove(a.dir+"/cluster.secrets"))
@@ -46,6 +47,20 @@ func TestApply_Defaults(t *testing.T) {
 		a.hasRenewalTimer()
 		a.says(a.verdict("-pods"), "^(note: .*\n)*$")
 		a.agrees()
+	})
+	a.part("Kept", func() {
+		for _, verb := range []string{"start", "reload", "restart", "stop"} {
+			a.root("w1", "systemctl "+verb+" nftables")
+			a.wait(soon, "the table is back after a "+verb, func() string {
+				tables := o.workerNft("list tables")
+				return unless(strings.Contains(tables, "inet muster"), tables)
+			})
+		}
+		a.restart((*machine).cut, "w1")
+		a.query("delete", "pod", "probe", "--now")
+		o.startPod()
+		o.checkClusterPorts(false)
+		o.checkMetadataService(false)
 	})
 	a.part("Disabled", func() {
 		a.change("system: {firewall: disabled, podMetadataAccess: allowed}")
