@@ -2,6 +2,7 @@ package project
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 
@@ -14,7 +15,7 @@ import (
 //
 // Only the default secrets file sets secretsFingerprint, because one spec may serve several disposable clusters.
 // New secrets in another location replace the placeholder with a comment. That comment stops a later run without
-// -secrets from filling in a different fingerprint.
+// -secrets from creating other secrets, or filling in a different fingerprint.
 //
 // The result is true if this run or a parallel run may have made either edit since the spec was read.
 func (p *Project) writeFingerprintToSpec(cluster *spec.Cluster, k *SecretsInfo) (edited bool) {
@@ -22,11 +23,8 @@ func (p *Project) writeFingerprintToSpec(cluster *spec.Cluster, k *SecretsInfo) 
 	if cluster.Spec.SecretsFingerprint.Set || (!usual && !k.New) {
 		return false
 	}
-	if info, err := os.Stat(p.Spec); err != nil || !info.Mode().IsRegular() || isPiped(p.Spec) {
-		return false
-	}
-	text, err := os.ReadFile(p.Spec)
-	if err != nil { // the spec has disappeared since it was read, so there is nothing to fill in
+	text := p.rereadSpec()
+	if text == nil {
 		return false
 	}
 	fingerprint := p.loaded.bundle.Fingerprint()
@@ -52,4 +50,27 @@ func (p *Project) writeFingerprintToSpec(cluster *spec.Cluster, k *SecretsInfo) 
 	k.FilledIn = changed && usual
 	k.FillInError = err
 	return err == nil
+}
+
+// checkNoSecretsElsewhere returns an error if a comment in the spec shows that it has secrets in another location. The
+// check is skipped if the user has chosen the secrets file explicitly.
+func (p *Project) checkNoSecretsElsewhere() error {
+	earlier := starter.ReadFingerprintComment(p.rereadSpec())
+	if earlier == "" || p.secretsSource() != "" {
+		return nil
+	}
+	return fmt.Errorf("%s is missing, and a comment in %s shows that secrets with the fingerprint %s were created for this spec: "+
+		"pass them with -secrets or %s; remove that comment only for a new cluster", p.SecretsFile(), p.Spec, earlier, SecretsEnvVar)
+}
+
+// rereadSpec returns the current text of the last spec file, or nil if it is not a regular file.
+func (p *Project) rereadSpec() []byte {
+	if info, err := os.Stat(p.Spec); err != nil || !info.Mode().IsRegular() || isPiped(p.Spec) {
+		return nil
+	}
+	text, err := os.ReadFile(p.Spec)
+	if err != nil { // the spec has disappeared since it was read
+		return nil
+	}
+	return text
 }

@@ -120,6 +120,9 @@ func (p *Project) storeNewSecrets(ctx context.Context, bundle *secrets.Bundle, c
 	if err := p.checkNoEarlierSecrets(cluster); err != nil {
 		return SecretsInfo{}, err
 	}
+	if err := p.checkNoSecretsElsewhere(); err != nil {
+		return SecretsInfo{}, err
+	}
 	similar := p.findSimilarSecretsFiles()
 	err := bundle.Create(p.SecretsFile())
 	if errors.Is(err, fs.ErrExist) {
