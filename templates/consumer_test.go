@@ -13,7 +13,7 @@ func TestShellcheck(t *testing.T) {
 	t.Parallel()
 	scripts := sourceFiles(t)
 	ofApply := slices.DeleteFunc(slices.Clone(ApplySteps), func(s JobStep) bool { return s.Phase != "apply" })
-	if steps := len(Steps) + len(ofApply); len(scripts) != steps+78 {
+	if steps := len(Steps) + len(ofApply); len(scripts) != steps+79 {
 		t.Errorf("%d scripts for %d steps, and 78 libraries, main parts, steps of images and scripts that run by themselves",
 			len(scripts), steps)
 	}

@@ -39,6 +39,9 @@ const (
 	sameScript = `echo "$CHECKSUM" >"$INSTALL/checksum"; `
 )
 
+// noFirewallField has the settings of a spec without system.firewall.
+const noFirewallField = "FIREWALL_MANAGER= UNEXPECTED_FIREWALLS=(ufw.service firewalld.service); "
+
 var (
 	dualStackFiles = map[string]string{"/usr/local/lib/muster/node-addresses.sh": ""}
 	sudoFiles      = map[string]string{"/etc/sudoers.d/muster-admin": "admin ALL=(ALL) ALL"}
@@ -91,6 +94,14 @@ var installRefusals = map[string]installGuard{
 	"sudo is lost": {files: sudoFiles, state: `hash='!'; runuser() { [[ ! $staged ]]; }`,
 		says: "admin would have no password, and could no longer use sudo"},
 
+	"ufw":                  {state: noFirewallField + "ufw() { echo Status: active; }", says: "own firewall, ufw,"},
+	"firewalld":            {state: noFirewallField + "active=firewalld.service", says: "own firewall, firewalld,"},
+	"a policy of iptables": {state: noFirewallField + "filter_rules=':INPUT DROP [0:0]'", says: "own firewall, iptables,"},
+	"a rule of iptables": {state: noFirewallField + `filter_rules=$'-A INPUT -j mine\n-A mine -j REJECT'`,
+		says: "own firewall, iptables,"},
+	"a firewall that a correction would restore": {state: noFirewallField + delivered + `add_to_ledger "disabled ufw"`,
+		says: "own firewall, ufw,"},
+
 	"no list of ports":       {state: `ss() { [[ $1 != -ltnp* ]]; }`, says: "ports of the SSH server.*cannot be listed"},
 	"no list of connections": {state: `connection=; ss() { [[ $1 != -tn ]]; }`, says: "cannot list the SSH connections"},
 	"no list behind a VPN": {state: `link=POINTOPOINT; ss() { [[ ${FUNCNAME[*]} != *check_way_in* ]]; }`,
@@ -123,6 +134,9 @@ var installAcceptances = map[string]installGuard{
 		says: "disable ufw.service, once the new firewall is active"},
 	"no firewall any more": {state: "FIREWALL_MANAGER= FIREWALL_SERVICES=(nftables.service) active=nftables.service",
 		says: "disable nftables.service, which opens SSH"},
+	"an inactive ufw, Docker and fail2ban": {says: "as it is\n  - install", state: noFirewallField + `active=ufw.service
+filter_rules=$':INPUT ACCEPT [0:0]\n:FORWARD DROP [0:0]\n-A INPUT -j f2b\n-A f2b -s 203.0.113.9/32 -j REJECT'`},
+	"firewall: keep":            {state: "FIREWALL_MANAGER= filter_rules=':INPUT DROP [0:0]'; ufw() { echo Status: active; }"},
 	"dual-stack":                {files: dualStackFiles, state: "ipv6_routes() { echo default via fe80::1 dev eth0 metric 9; }"},
 	"sudo with a password":      {files: sudoFiles, state: `runuser() { false; }`, says: "the password stays as it is"},
 	"an allowed network":        {state: "ALLOWED_NETWORKS=(198.51.100.0/24)", says: "firewallPorts\n  - install"},

@@ -103,3 +103,27 @@ func TestInstallScriptReadsOnlyKnownVariables(t *testing.T) {
 		}
 	}
 }
+
+func TestInstalledMachinesKeepTheirFirewallByDefault(t *testing.T) {
+	text := regexp.MustCompile(`  system: .*\n`).ReplaceAllString(mixedSpec, "")
+	var problems problem.List
+	r, err := From(Source{Name: "c.yaml", Text: []byte(text)}, ForTests(), &problems)
+	if err != nil || problems.Failed() || problems.Count(problem.Warning) > 0 {
+		t.Fatal(err, problems.Sorted())
+	}
+	for _, m := range r.Machines {
+		if m.PortFilter == nil {
+			t.Errorf("%s leaves the cluster's ports open", m.Config.Name)
+		}
+		if keeps := len(m.StoppedFirewalls) == 0; keeps != m.Target.IsInstalled() {
+			t.Errorf("%s disables %q", m.Config.Name, m.StoppedFirewalls)
+		}
+	}
+	got := r.Machines[0].Installation
+	if got.RemovesRules || got.FirewallManager != "" || !slices.Contains(got.UnexpectedFirewalls, "ufw.service") {
+		t.Errorf("the script checks %+v", got)
+	}
+	if got := renderMixed(t).Machines[0].Installation.UnexpectedFirewalls; got != nil {
+		t.Errorf("with firewall: ports, the script refuses %q", got)
+	}
+}

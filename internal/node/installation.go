@@ -18,6 +18,9 @@ type Installation struct {
 	OpenUDPPorts           []string
 	// TrustedNetworks may connect to every port. If AllowedNetworks is not empty, SSH is closed to all other networks.
 	TrustedNetworks, AllowedNetworks []string
+	// UnexpectedFirewalls are the OS's firewall services, if the spec does not say what happens to them. install.sh then
+	// refuses a machine with an active firewall, which would block the cluster.
+	UnexpectedFirewalls []string
 
 	// RemovesRules is true if the first boot removes the iptables rules that reject all traffic.
 	RemovesRules bool

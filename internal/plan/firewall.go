@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"net/netip"
@@ -12,10 +13,22 @@ import (
 	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/spec"
+	"muster/profiles"
 )
 
 // firewallMode returns the effective value of system.firewall: disabled, ports or keep.
-func (m *machine) firewallMode() string { return or(m.System.Firewall, m.profile.Defaults.Firewall).V }
+func (m *machine) firewallMode() string {
+	return cmp.Or(m.System.Firewall.V, DefaultFirewallMode(m.Target, m.profile))
+}
+
+// DefaultFirewallMode returns the mode of a machine without system.firewall. The firewall of an installed machine is
+// its owner's, so only the spec may disable it.
+func DefaultFirewallMode(t spec.Target, profile *profiles.Profile) string {
+	if t.IsInstalled() && profile.Defaults.Firewall.V == "disabled" {
+		return "keep"
+	}
+	return profile.Defaults.Firewall.V
+}
 
 // allowTrafficToPodsScript adds a firewalld policy that accepts traffic to pod IP addresses. With kube-proxy,
 // firewalld recognizes and accepts packets that were sent to a Service port. It cannot recognize them if the CNI

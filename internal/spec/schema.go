@@ -787,6 +787,7 @@ type System struct {
 	SELinux Value[string] `yaml:"selinux" enum:"disabled,permissive,enforcing" example:"disabled"`
 	// Firewall configures the host firewall. By default, the ports of etcd, raft, the kubelet and the CNI plugin accept
 	// only the cluster's own and private IP addresses, and the profile decides whether the image's firewall stays.
+	// An installed machine keeps its own.
 	// "ports" also closes every port but SSH and the cluster's. "disabled" disables the image's firewall, and "keep"
 	// leaves it unchanged; with these two values Muster closes no port.
 	Firewall Value[string] `yaml:"firewall" enum:"disabled,ports,keep" example:"disabled"`

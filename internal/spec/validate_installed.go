@@ -7,8 +7,7 @@ const PlatformInstalled = "installed"
 func (t Target) IsInstalled() bool { return t.Platform.V == PlatformInstalled && t.Node != nil }
 
 var installedTargetRules = []func(*validator, Target){ruleNoPoolsOnInstalledPlatform, ruleProfileSupportsInstalledPlatform,
-	ruleInstalledPlatformNeedsIPAddress,
-	ruleInstalledPlatformNeedsFirewallSetting, ruleNoUnsupportedFieldsOnInstalledPlatform}
+	ruleInstalledPlatformNeedsIPAddress, ruleNoUnsupportedFieldsOnInstalledPlatform}
 
 // Rule: A pool must not use the platform "installed", because install.sh identifies a machine by its IP address.
 func ruleNoPoolsOnInstalledPlatform(v *validator, t Target) {
@@ -38,15 +37,6 @@ func ruleInstalledPlatformNeedsIPAddress(v *validator, t Target) {
 	if t.IsInstalled() && !t.Node.Address.Known() {
 		v.errorf(below(t.Node.At, "address"), "set it to an IP address that ip address shows on the machine",
 			"is missing, and install.sh needs it to recognize the machine")
-	}
-}
-
-// Rule: A node on the platform "installed" must set system.firewall explicitly, because the machine may have a public
-// IP address, or a firewall that its owner relies on.
-func ruleInstalledPlatformNeedsFirewallSetting(v *validator, t Target) {
-	if t.IsInstalled() && !t.System.Firewall.Known() {
-		v.errorf(t.Platform.At, "set system.firewall to ports (allow only SSH and the cluster), keep or disabled",
-			"an installed machine may have a public IP address or its own firewall, so system.firewall has no default")
 	}
 }
 

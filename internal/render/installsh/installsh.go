@@ -110,6 +110,7 @@ func (s *scriptSettings) variables() []shellVariable {
 		{name: "PUBLIC_PORTS", list: &s.PublicPorts},
 		{name: "TRUSTED_NETWORKS", list: &s.TrustedNetworks},
 		{name: "ALLOWED_NETWORKS", list: &s.AllowedNetworks},
+		{name: "UNEXPECTED_FIREWALLS", list: &s.UnexpectedFirewalls},
 		{name: "REMOVES_RULES", text: &s.removesRules},
 		{name: "DISABLES_SWAP", text: &s.disablesSwap},
 		{name: "SAVED_PATHS", list: &s.savedPaths},

@@ -9,15 +9,13 @@ var (
 )
 
 // adaptForInstalledMachines adapts a starter spec to machines whose OS is already installed. Such machines keep their
-// network configuration, cannot be in a pool, and need an explicit firewall setting.
+// network configuration, and cannot be in a pool.
 func adaptForInstalledMachines(text string) string {
-	const firewall = "  system:\n" +
-		"    firewall: ports                 # allow only SSH and the cluster's ports; or keep, or disabled\n"
 	const users = "  # users:                          # an existing user keeps their password and SSH keys\n"
 	for _, unused := range []*regexp.Regexp{networkBlockPattern, poolBlockPattern} {
 		text = unused.ReplaceAllLiteralString(text, "")
 	}
 	text = qemuCommentPattern.ReplaceAllLiteralString(text,
 		"    # Set the machine's IP address. The empty taints let pods run on this node.\n")
-	return usersLinePattern.ReplaceAllLiteralString(text, firewall+users)
+	return usersLinePattern.ReplaceAllLiteralString(text, users)
 }

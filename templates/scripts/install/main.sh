@@ -132,6 +132,7 @@ check_machine() {
   check_cloud_init
   check_ipv6
   check_files
+  check_firewall
   check_sshd
   check_ssh
   check_sudo

@@ -27,10 +27,10 @@ func (m *MachineDiff) classifyFirewallChange(key string) *Effect {
 	return effectFirewallTable
 }
 
-// keepsFirewallMode reports whether the spec only adds or removes a system.firewall value that equals the profile's
+// keepsFirewallMode reports whether the spec only adds or removes a system.firewall value that equals the machine's
 // default. That changes nothing but Muster's table.
 func (m *MachineDiff) keepsFirewallMode() bool {
-	usual := m.Plan.Profile.Defaults.Firewall.V
+	usual := plan.DefaultFirewallMode(m.Plan.Target, m.Plan.Profile)
 	return cmp.Or(m.LastApplied[firewallModeKey], usual) == cmp.Or(m.Desired[firewallModeKey], usual)
 }
 
