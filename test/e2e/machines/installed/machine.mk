@@ -23,5 +23,5 @@ $(INSTALLED)/rpms/KEY: $(APPLY)/.mirror test/e2e/machines/apply/rpms.sh
 	test/e2e/machines/apply/rpms.sh $(APPLY)/mirror/debian $(@D) $(APPLY)/older/layer
 
 machine-Installed: machine-Apply $(call e2e_stamps,installed-ifupdown)
-case-Installed_InUse: $(call e2e_stamps,installed-ufw)
+case-Installed_InUse case-Installed_Defaults: $(call e2e_stamps,installed-ufw)
 case-Installed_Dnf: $(INSTALLED)/rpms/KEY $(call e2e_stamps,installed-rocky)
