@@ -14,7 +14,7 @@ func TestShellcheck(t *testing.T) {
 	scripts := sourceFiles(t)
 	ofApply := slices.DeleteFunc(slices.Clone(ApplySteps), func(s JobStep) bool { return s.Phase != "apply" })
 	if steps := len(Steps) + len(ofApply); len(scripts) != steps+79 {
-		t.Errorf("%d scripts for %d steps, and 78 libraries, main parts, steps of images and scripts that run by themselves",
+		t.Errorf("%d scripts for %d steps, and 79 libraries, main parts, steps of images and scripts that run by themselves",
 			len(scripts), steps)
 	}
 	scripts["muster.sh"] = script(t, stepNames())
