@@ -287,19 +287,21 @@ func TestUpRefusesHostNetworkNextToPrivateAddons(t *testing.T) {
 		return
 	}
 	d, gen := withMachines(t)
-	outside := filepath.Join(t.TempDir(), "values.yaml")
-	d.must(os.WriteFile(outside, []byte("hostNetwork: false\n"), 0o600))
-	d.must(os.Symlink(outside, "values.yaml"))
+	outside := filepath.Join(t.TempDir(), "agent.yaml")
 	const pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: agent}\nspec:\n  containers: [{name: agent, image: agent:1}]\n"
-	d.must(os.WriteFile("agent.yaml", []byte(pod+"  # hostNetwork: true\n"), 0o644))
-	d.addToSpec("  manifests: [./agent.yaml]\n  charts:\n    - {name: cloud, chart: 'https://files.example.com/cloud.tgz', " +
-		"sha256: " + strings.Repeat("a", 64) + ", valuesFiles: [./values.yaml]}\n")
+	d.must(os.WriteFile(outside, []byte(pod+"  # hostNetwork: true\n"), 0o600))
+	d.must(os.Symlink(outside, "agent.yaml"))
+	before := d.read("cluster.yaml")
+	d.addToSpec("  manifests: [./agent.yaml]\n")
 	gen(3, `has private add-on values.*started w1`, startOnly...)
 	d.runKubernetes()
 
-	d.must(os.WriteFile(outside, []byte("hostNetworking: true\n"), 0o600))
-	d.must(os.WriteFile("agent.yaml", []byte(pod+"  hostNetwork: true\n"), 0o644))
-	const refusal = `values.yaml is private.*: ./agent.yaml and cloud\. .* up -real-host-network`
+	d.must(os.WriteFile(outside, []byte(pod+"  hostNetwork: true\n"), 0o600))
+	d.must(os.WriteFile("cluster.yaml", []byte(before), 0o644))
+	digest := "sha256: " + strings.Repeat("a", 64)
+	d.addToSpec("  manifests: [./agent.yaml, {url: 'https://files.example.com/csi.yaml', " + digest + "}]\n" +
+		"  charts: [{name: cloud, chart: 'https://files.example.com/cloud.tgz', " + digest + "}]\n")
+	const refusal = `agent.yaml is private.*: ./agent.yaml, csi.yaml and cloud\. .* up -real-host-network`
 	gen(3, refusal, "apply", "-local", "-dry-run")
 	gen(3, refusal, "up", "-timeout", "1ms")
 	gen(3, `has private add-on values`, "up", "-timeout", "1ms", "-real-host-network")

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"muster/internal/base/problem"
-	"muster/internal/base/yamltext"
+	"muster/internal/download"
 	"muster/internal/generate"
 	"muster/internal/node"
 	"muster/internal/operate"
@@ -41,43 +41,41 @@ func (r *upRun) checkHostNetworkPods(owner *operate.Cluster, b operate.Backup) e
 		"add -real-host-network; all other pods stay isolated", problem.Names(pods))
 }
 
-// hostNetworkKeyPattern matches a line of YAML or JSON that enables hostNetwork. AWS's chart calls it hostNetworking.
-var hostNetworkKeyPattern = regexp.MustCompile(`(?m)^[^#\n]*\bhostNetwork(ing)?"?: *true\b`)
+// hostNetworkKeyPattern matches a line of YAML or JSON that enables hostNetwork.
+var hostNetworkKeyPattern = regexp.MustCompile(`(?m)^[^#\n]*\bhostNetwork"?: *true\b`)
 
-// checkHostNetworkAddons refuses add-ons that enable hostNetwork, if any add-on is private and the machines do not
-// allow that yet. A public add-on counts too, because it can use the Secret of a private one.
+// checkHostNetworkAddons refuses add-ons that may have hostNetwork pods, if any add-on is private and the machines do
+// not allow such pods yet. A public add-on counts too, because it can use the Secret of a private one.
 func checkHostNetworkAddons(p *project.Project, result *generate.Result, machines *vm.Cluster) error {
 	private := p.PrivateAddonSource(result)
 	if private == "" || machines.AllowsHostNetwork() {
 		return nil
 	}
-	names, err := hostNetworkAddons(result)
-	if err != nil || len(names) == 0 {
-		return err
+	names := possibleHostNetworkAddons(result)
+	if len(names) == 0 {
+		return nil
 	}
-	return fmt.Errorf("%s is private, and these add-ons have pods with hostNetwork, which gen up cannot keep from real servers: %s. "+
-		"If they are harmless, run %s; all other pods stay isolated", private, problem.Names(names),
+	return fmt.Errorf("%s is private, and gen up cannot keep pods with hostNetwork from real servers. These add-ons may have such "+
+		"pods: %s. If they have none, or only harmless ones, run %s; all other pods stay isolated", private, problem.Names(names),
 		machines.Command("up", "-real-host-network"))
 }
 
-// hostNetworkAddons returns the spec's manifest files and charts whose text or values enable hostNetwork.
-func hostNetworkAddons(result *generate.Result) (names []string, err error) {
+// possibleHostNetworkAddons returns the spec's manifest files that enable hostNetwork, and its charts and manifest URLs,
+// whose objects only a control plane sees. Cloud controllers often get hostNetwork from a chart's templates.
+func possibleHostNetworkAddons(result *generate.Result) (names []string) {
 	isControlPlane := func(m plan.Machine) bool { return m.Target.IsControlPlane() }
 	files := result.Machines[slices.IndexFunc(result.Machines, isControlPlane)].Config.Files
 	for _, manifest := range result.Cluster.Spec.Manifests.Items {
 		enables := func(f node.File) bool { return f.Source == manifest.File.V && hostNetworkKeyPattern.Match(f.Contents) }
-		if manifest.File.Set && slices.ContainsFunc(files, enables) {
+		switch {
+		case !manifest.File.Set:
+			names = append(names, download.URLBaseName(manifest.URL.V))
+		case slices.ContainsFunc(files, enables):
 			names = append(names, manifest.File.V)
 		}
 	}
-	for _, chart := range result.Cluster.Spec.AddonReleases() {
-		values, err := yamltext.MarshalQuoted(chart.Values.V)
-		if err != nil {
-			return nil, err
-		}
-		if hostNetworkKeyPattern.Match(values) {
-			names = append(names, chart.Name)
-		}
+	for _, chart := range result.Cluster.Spec.Charts.Items {
+		names = append(names, chart.Name.V)
 	}
-	return names, nil
+	return names
 }
