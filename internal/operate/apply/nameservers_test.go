@@ -95,7 +95,8 @@ func TestNetworkSettingsOfEarlierReleases(t *testing.T) {
 	}
 }
 
-// On a running machine, the resolv.conf for pods comes, changes and goes together with the kubelet's flag.
+// On a running machine, the resolv.conf for pods comes, changes and goes together with the kubelet's flag. Running pods
+// keep their copy, so the plan asks for a restart of CoreDNS.
 func TestResolvConfForPods(t *testing.T) {
 	t.Parallel()
 	profile := filepath.Join(t.TempDir(), "eni.yaml")
@@ -103,13 +104,14 @@ func TestResolvConfForPods(t *testing.T) {
 	network := func(settings string) string {
 		return "{profile: " + profile + ", network: {interface: eth0" + settings + "}}"
 	}
+	const restartsDNS = "warning: .*rollout restart deployment coredns"
 	c := newFake(t, specWith(t, network("")))
 	for _, step := range []struct{ settings, want string }{
 		{", nameservers: [10.0.0.53]", "nameserver 10.0.0.53\n"},
 		{", nameservers: [10.0.0.54]", "nameserver 10.0.0.54\n"},
 		{"", ""},
 	} {
-		says(t, c.to(keep("network"), network(step.settings)), "the kubelet restarts", "!not applied", succeeds)
+		says(t, c.to(keep("network"), network(step.settings)), "the kubelet restarts", restartsDNS, "!not applied", succeeds)
 		c.agrees(network(step.settings))
 		for name, m := range c.Machines {
 			flags := m.Files["/var/lib/kubelet/kubeadm-flags.env"].Text

@@ -169,6 +169,9 @@ func (m *MachineDiff) addWarnings() {
 				warn(code.RevocationDropped,
 					"%s has left the list revoked, so a restore could admit it: unless you reopened it, the spec is outdated", gone)
 			}
+		case d.Key == plan.PodResolvConfFile:
+			warn(code.AddonRestartRequired, "running pods keep their old nameservers: after this run, restart CoreDNS with "+
+				"kubectl -n kube-system rollout restart deployment coredns")
 		case d.Effect == EffectFiles && isGRUBSourceFile(d.Key):
 			warn(code.GRUBNotRegenerated, "%s takes effect only after you regenerate GRUB's configuration and reboot", d.Key)
 		case d.Key == "var:KERNEL_ARGUMENTS" && (m.Plan.Profile.BootLoader.V == "grubby" || m.Plan.Target.Architecture.V == "arm64"):
