@@ -55,3 +55,41 @@ func TestRemovedKeyIsRevokedOnAnInstalledMachine(t *testing.T) {
 	says(t, c.to(Config{}, "users: [{name: admin, sshAuthorizedKeys: ["+alice+"]}]"), succeeds)
 	says(t, c.Machines["w1"].Answers[fake.KeysOf("admin")], "alice", "!bob")
 }
+
+// The owner has restricted a key before the spec lists it. Only -overwrite lifts the restriction.
+func TestOwnersKeyKeepsItsOptions(t *testing.T) {
+	t.Parallel()
+	users := func(keys string) string { return "users: [{name: admin, sshAuthorizedKeys: [" + alice + keys + "]}]" }
+	const restricted = "no-port-forwarding " + bob
+	file := strings.TrimPrefix(fake.KeysOf("admin"), "keys:admin:")
+	for name, test := range map[string]struct {
+		config          Config
+		key, says, want string
+	}{
+		"refused":          {Config{}, bob, "w1 +refused: .*bob of admin has options on the machine", restricted},
+		"kept":             {keep(file), bob, succeeds, restricted},
+		"overwritten":      {overwrite(file), bob, succeeds, bob},
+		"the same options": {Config{}, restricted + "@laptop", succeeds, restricted + "@laptop"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := start(t, users(""))
+			w1 := c.Machines["w1"]
+			w1.Put(change.InstallLedgerFile, "file /etc/hosts\n")
+			w1.Answers[fake.KeysOf("admin")] = alice + "\n" + restricted + "\n"
+			says(t, c.to(test.config, users(", "+test.key)), test.says)
+			if got, want := w1.Answers[fake.KeysOf("admin")], alice+"\n"+test.want+"\n"; got != want {
+				t.Errorf("the keys are %q, want %q", got, want)
+			}
+		})
+	}
+}
+
+// The spec changes its own options, and restricts a key that the owner has left unrestricted.
+func TestSpecSetsKeyOptions(t *testing.T) {
+	c := start(t, "users: [{name: admin, sshAuthorizedKeys: [no-pty "+alice+"]}]")
+	w1 := c.Machines["w1"]
+	w1.Put(change.InstallLedgerFile, "file /etc/hosts\n")
+	w1.Answers[fake.KeysOf("admin")] += bob + "\n"
+	says(t, c.to(Config{}, "users: [{name: admin, sshAuthorizedKeys: [restrict "+alice+", restrict "+bob+"]}]"), succeeds)
+	says(t, w1.Answers[fake.KeysOf("admin")], "restrict .*alice", "restrict .*bob", "!no-pty")
+}

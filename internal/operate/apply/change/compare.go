@@ -256,6 +256,9 @@ var fileByKeyKind = map[string]string{"var": plan.ConfFile, "flag": kubeletFlags
 // -keep. why is empty if there is no conflict.
 func (m *MachineDiff) findConflict(d Difference) (place, why string) {
 	const edited = "was edited on the machine, and the spec changes it too"
+	if file := m.fileWithOwnersKeyOptions(d); file != "" {
+		return file, "has options on the machine, which the spec's line would replace"
+	}
 	if !path.IsAbs(d.Key) {
 		kind, _, _ := strings.Cut(d.Key, ":")
 		place = fileByKeyKind[kind]

@@ -63,3 +63,19 @@ func (m *MachineDiff) keepOwnersAccess() {
 		}
 	}
 }
+
+// fileWithOwnersKeyOptions returns the authorized_keys file in which a difference would replace options that the owner
+// has given an SSH key, such as from= or command=. It returns "" if there is none.
+func (m *MachineDiff) fileWithOwnersKeyOptions(d Difference) string {
+	if !m.isInstalled() || !strings.HasPrefix(d.Key, "key:") || d.New == "" {
+		return ""
+	}
+	planned := sshKeyOptions(m.PlannedSSHKey(d.Key).Line)
+	for _, k := range m.SSHKeysFor(d.Key) {
+		options := sshKeyOptions(k.Line)
+		if options != unrestricted && options != planned && plan.ShortDigest(k.Line) != d.Old {
+			return k.File
+		}
+	}
+	return ""
+}
