@@ -150,6 +150,9 @@ func testNewCAs(t *testing.T, minor string) {
 		lost.until("kv/put", keyValue(key, recreated), `"revision"`) // a value that looks like a stale key
 	}
 	const bindings = "/registry/clusterrolebindings/"
+	// As the API server of Kubernetes 1.33 stores them. A length and a name follow.
+	const subject = "\n\x05Group\x12\x19rbac.authorization.k8s.io\x1a"
+	const role = "\n\x19rbac.authorization.k8s.io\x12\x0bClusterRole\x1a"
 	access := []struct {
 		key, value string
 		revoked    bool
@@ -157,6 +160,9 @@ func testNewCAs(t *testing.T, minor string) {
 		{bindings + "muster:bob", "Group muster:bob:abcdefghij", true},
 		{bindings + "muster:carol", "k8s:enc:secretbox:v1:key:unreadable", true},
 		{bindings + "muster:viewers", "Group viewers", false},
+		{bindings + "muster:ops", subject + "\x03ops" + role + "\x11muster:ops:reader", false},
+		{bindings + "muster:applied", `"roleRef":{"kind":"ClusterRole","name":"muster:applied:reader"}`, false},
+		{bindings + "muster:dave", subject + "\x16muster:dave:abcdefghij" + role + "\x12muster:dave:reader", true},
 		{bindings + "own", "Group own:team", false},
 		{"/registry/rolebindings/default/muster:bob", "Group muster:bob:abcdefghij", false},
 	}

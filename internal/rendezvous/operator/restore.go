@@ -145,6 +145,10 @@ var staleAfterNewCAsPattern = regexp.MustCompile(
 
 var userBindingPattern = regexp.MustCompile(`/clusterrolebindings/(` + rendezvous.UserNamePrefix + `[^/]+)$`)
 
+// roleRefPattern matches the start of the role's name in a binding: in protobuf, and in JSON such as the annotation of
+// kubectl apply.
+var roleRefPattern = regexp.MustCompile(`(?s)ClusterRole(\x1a..?|","name":")` + rendezvous.UserNamePrefix)
+
 // isKubeconfigBinding reports whether a record of etcd is a ClusterRoleBinding from grantAccess, whose group begins
 // with the binding's name. If the record is encrypted at rest, the name alone decides.
 func isKubeconfigBinding(key, record []byte) bool {
@@ -152,6 +156,7 @@ func isKubeconfigBinding(key, record []byte) bool {
 	if found == nil {
 		return false
 	}
+	record = roleRefPattern.ReplaceAll(record, nil) // the role's name may begin with the binding's name too
 	return bytes.Contains(record, fmt.Appendf(nil, "%s:", found[1])) || bytes.Contains(record, []byte("k8s:enc:"))
 }
 
