@@ -99,6 +99,9 @@ var installRefusals = map[string]installGuard{
 	"a policy of iptables": {state: noFirewallField + "filter_rules=':INPUT DROP [0:0]'", says: "own firewall, iptables,"},
 	"a rule of iptables": {state: noFirewallField + `filter_rules=$'-A INPUT -j mine\n-A mine -j REJECT'`,
 		says: "own firewall, iptables,"},
+	"a rule for all NICs": {state: noFirewallField + "filter_rules='-A INPUT ! -i lo -j DROP'", says: "own firewall, iptables,"},
+	"nftables without its unit": {state: noFirewallField + "nft_chain='hook input priority filter; policy drop'",
+		says: "own firewall, nftables,"},
 	"a firewall that a correction would restore": {state: noFirewallField + delivered + `add_to_ledger "disabled ufw"`,
 		says: "own firewall, ufw,"},
 
@@ -136,6 +139,9 @@ var installAcceptances = map[string]installGuard{
 		says: "disable nftables.service, which opens SSH"},
 	"an inactive ufw, Docker and fail2ban": {says: "as it is\n  - install", state: noFirewallField + `active=ufw.service
 filter_rules=$':INPUT ACCEPT [0:0]\n:FORWARD DROP [0:0]\n-A INPUT -j f2b\n-A f2b -s 203.0.113.9/32 -j REJECT'`},
+	"Docker's policy in nftables": {state: noFirewallField + "nft_chain='hook forward priority filter; policy drop'"},
+	"the table of an earlier script": {
+		state: noFirewallField + delivered + "nft_table='inet muster' nft_chain='hook input priority filter; policy drop'"},
 	"firewall: keep":            {state: "FIREWALL_MANAGER= filter_rules=':INPUT DROP [0:0]'; ufw() { echo Status: active; }"},
 	"dual-stack":                {files: dualStackFiles, state: "ipv6_routes() { echo default via fe80::1 dev eth0 metric 9; }"},
 	"sudo with a password":      {files: sudoFiles, state: `runuser() { false; }`, says: "the password stays as it is"},

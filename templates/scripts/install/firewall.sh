@@ -15,9 +15,15 @@ iptables_refuses_input() {
   local program rules
   for program in ip{,6}tables{,-legacy,-nft}; do
     rules=$("$program-save" 2>/dev/null | sed -n '/^\*filter/,/^COMMIT/{/^\(:\|-A \)FORWARD /!p}') || continue
+    rules=${rules// ! -i lo / } # all NICs
     if grep -Eq "^$(refusing "$rules")" <<<"$rules"; then return 0; fi
   done
   return 1
+}
+
+# nftables_refuses_input: the owner may load a table without nftables.service. Muster's table is from an earlier script.
+nftables_refuses_input() {
+  [[ $(nft list chains 2>/dev/null | sed '/^table inet muster {/,/^}/d' | grep 'hook input') == *"policy drop"* ]]
 }
 
 # owners_firewall: prints the name of an active firewall, if there is one.
@@ -26,7 +32,8 @@ owners_firewall() {
   for unit in "${UNEXPECTED_FIREWALLS[@]}"; do
     if firewall_will_run "$unit"; then echo "${unit%.service}" && return; fi
   done
-  if iptables_refuses_input; then echo iptables; fi
+  if iptables_refuses_input; then echo iptables && return; fi
+  if nftables_refuses_input; then echo nftables; fi
 }
 
 check_firewall() {
@@ -34,5 +41,6 @@ check_firewall() {
   if ((${#UNEXPECTED_FIREWALLS[@]} == 0)); then return; fi
   name=$(owners_firewall)
   [[ ! $name ]] || refuse "this machine has its own firewall, $name, which may block the cluster." \
-    "Set system.firewall to ports, to allow only SSH and the cluster's ports; or to keep, if you open the cluster's ports yourself"
+    "Set system.firewall to ports, to allow only SSH and the cluster's ports; or to keep, if you open the cluster's ports yourself." \
+    "With ports, rules that you load manually or with a script stay active, so remove them after the installation"
 }
