@@ -94,7 +94,11 @@ func (w *ProgressDisplay) printReminder(now time.Time, machines []MachineProgres
 	}
 	w.reminded = now
 	m := machines[first]
-	fmt.Fprintln(w.Out, terminal.Masked(fmt.Sprintf("%s %s; %s: %s", now.Format(time.TimeOnly), waiting, m.Name, m.Step)))
+	line := fmt.Sprintf("%s %s; %s: %s", now.Format(time.TimeOnly), waiting, m.Name, m.Step)
+	if m.Step == stepPreparing { // such a machine cannot report a failing step
+		line += "; see its console, or journalctl -u muster-prepare there"
+	}
+	fmt.Fprintln(w.Out, terminal.Masked(line))
 }
 
 // describeError formats the machine's last error and the suggested fix.

@@ -203,3 +203,14 @@ func TestMachineThatIsOnIsNotCalledOff(t *testing.T) {
 		t.Errorf("while it is off:\n%s", text)
 	}
 }
+
+func TestReminderPointsToTheJournalOfAPreparingMachine(t *testing.T) {
+	var log strings.Builder
+	display := &ProgressDisplay{Out: &log}
+	machines := []MachineProgress{{Name: "cp1", Step: stepPreparing}}
+	display.Show(now, blank(), machines)
+	display.Show(now.Add(reminderInterval), blank(), machines)
+	if !strings.Contains(log.String(), "journalctl -u muster-prepare") {
+		t.Errorf("the log has no advice:\n%s", &log)
+	}
+}
