@@ -175,7 +175,7 @@ func (m *machineCheck) imagesOfFetchedManifests(ctx context.Context) (images []m
 // checkCloudImage checks that the profile's cloud image can be downloaded. Like gen up and gen serve, it does not use
 // the machines' proxy.
 func (m *machineCheck) checkCloudImage(ctx context.Context) {
-	if m.beforeBoot {
+	if m.beforeBoot || m.Target.IsInstalled() {
 		return
 	}
 	if site := m.result.Cluster.Spec.AirGapped; site.Known() {
