@@ -4,6 +4,8 @@ package templates
 
 import (
 	"os"
+	"path"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -41,6 +43,11 @@ func TestJobAddsAndRemovesAMirror(t *testing.T) {
 			setup(m)
 			m.outside("bin/kubectl", "#!/bin/sh\necho True")
 			m.write(c.stockFile, c.stock, 0o600)
+			link := path.Dir(c.mirrorFile) + "/linked" + path.Ext(c.mirrorFile)
+			m.write("etc/linked", "# the owner's\n", 0o644)
+			target, err := filepath.Rel(path.Dir(link), "etc/linked")
+			must(t, err)
+			must(t, os.Symlink(target, m.path(link)))
 			without := baseConf + conf
 			if c.manager == "apt" { // the machine has no gpg, which its first boot would have installed
 				without += "KEY_URLS=() KEY_FILES=() KEY_FINGERPRINTS=()\n"
@@ -54,6 +61,9 @@ func TestJobAddsAndRemovesAMirror(t *testing.T) {
 			}
 			hasStockSources := func() {
 				t.Helper()
+				if got, err := os.Readlink(m.path(link)); got != target || m.read(link) != "# the owner's\n" {
+					t.Fatalf("the symlink leads to %q: %v", got, err)
+				}
 				info, err := os.Stat(m.path(c.stockFile))
 				must(t, err)
 				copies, _ := os.ReadDir(m.path(imageSourceDir)) // it need not exist
@@ -79,6 +89,10 @@ func TestJobAddsAndRemovesAMirror(t *testing.T) {
 			edited := disabled + "# mine\n"
 			m.write(c.stockFile, edited, 0o600)
 			runs(with, mirrorJob, "done") // as for another address of the mirror
+			if states := m.calls("source_states"); !strings.Contains(states, "edited /"+c.stockFile+"\n") ||
+				!strings.Contains(states, "disabled /"+link+"\n") || !strings.Contains(states, "enabled /"+c.mirrorFile+"\n") {
+				t.Errorf("the plan sees these sources:\n%s", states)
+			}
 			runs(without, mirrorJob, "undone mirror")
 			if m.read(c.stockFile) != edited {
 				t.Error("the edit is lost")

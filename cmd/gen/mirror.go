@@ -185,6 +185,7 @@ func (cmd *mirrorCommand) printSummary(summary sitemirror.Summary, result *gener
 	}
 	cmd.ui.successf("%s has everything for %s:%s", cmd.dir, summarizeNodesAndPools(result), table)
 	cmd.ui.infof("added %s (%s), and removed nothing", pluralize(summary.Added.Items, "item"), vm.FormatBytes(summary.Added.Bytes))
+	cmd.ui.infof("your workloads' images are in the mirror only if the spec installs them, or you add them with -also image:NAME")
 	cmd.ui.infof("copy %s and gen to %s, and run there: gen mirror -serve", cmd.dir, result.Cluster.Spec.Mirror.Address.V.Parsed)
 	return cmd.ui.printResult(report)
 }

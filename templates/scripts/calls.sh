@@ -34,6 +34,7 @@ read_machine() {
   answer readers readers_of "${paths[@]}"
   answer packaged packaged "${paths[@]}"
   answer originals originals "${paths[@]}"
+  answer sources source_states
   answer volume-keys volume_keys "${paths[@]}"
   answer cryptsetup-users cryptsetup_users "${paths[@]}"
   read_mounts

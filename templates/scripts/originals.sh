@@ -43,3 +43,20 @@ originals() {
     if [[ $original == absent ]]; then echo "absent $file"; elif [[ $original ]]; then echo "kept $file"; fi
   done
 }
+
+# source_states: prints "STATE FILE" for each file with package sources. The state is disabled if the step image-sources
+# has replaced the file, edited if the file has changed since, and enabled otherwise.
+source_states() {
+  local file copy
+  for file in /etc/apt/sources.list{,.d/*.list,.d/*.sources} /etc/yum.repos.d/*.repo; do
+    copy=$STATE/image-sources/${file##*/}
+    if [[ ! -f $file ]]; then continue; fi
+    if ! is_file_or_link "$copy"; then
+      if [[ -s $file ]]; then echo "enabled $file"; fi
+    elif [[ $(<"$file") == "# Muster has switched "*" $copy." ]]; then
+      echo "disabled $file"
+    else
+      echo "edited $file"
+    fi
+  done
+}

@@ -198,7 +198,7 @@ func (m *airGapped) removes() {
 	m.server.kill()
 	m.setOnline(true)
 	m.change("{}", "mirror")
-	m.says(m.apply(0, "-yes"), "mirror: restore the package sources")
+	m.says(m.apply(0, "-yes"), "mirror: restore "+stockSources)
 	for _, name := range m.on() {
 		if got, want := m.root(name, "cat "+stockSources), trimmed(m.t, m.archive.image+stockSources); got != want {
 			m.t.Errorf("%s has these sources:\n%s", name, got)
@@ -215,14 +215,19 @@ func (m *airGapped) adds() {
 		m.removes()
 	}
 	m.change("mirror: {address: " + firstMirror + "}\npackages: {extra: [keepalived]}")
-	m.fill()
+	var also []string
+	for image := range strings.FieldsSeq(m.query("get", "pods", "-A", "-o", "jsonpath={.items[*].spec..image}")) { // as in the manual
+		also = append(also, "-also", "image:"+image)
+	}
+	m.says(strings.Join(also, " "), "image:nginx:1.28-alpine")
+	m.fill(also...)
 	untouched := m.unchanged(listSources)
 	m.says(m.apply(3, "-yes"), "the step mirror failed")
 	untouched()
 
 	m.serve()
 	stop := m.watchService()
-	m.says(m.apply(0, "-yes"), "mirror: .*disable all package sources")
+	m.says(m.apply(0, "-yes"), "mirror: .*disable "+stockSources)
 	stop()
 	m.everywhere("dpkg-query --show --showformat '${Status}' keepalived; cat "+stockSources, "^install ok installed# Muster has switched")
 	m.downloadsWork()

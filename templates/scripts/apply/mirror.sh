@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # job.conf has the variables
-step "changing the mirror of the OS" "this machine must reach all package sources of the spec: run gen check -online"
+step "changing the mirror of the OS" \
+  "this machine must reach all package sources of the spec: check that gen mirror -serve or your own mirror runs, with gen check -online"
 advises 'was edited after' "merge the copy into the file, and delete the copy"
 # shellcheck disable=SC2034 # the runner reads it
 tries=3
@@ -34,19 +35,16 @@ check_sources() (
 
 # restore_other_sources: a file that is gone stays so, because its package may have been removed.
 restore_other_sources() {
-  local copy file
-  for copy in "$COPIES"/*; do
-    if [[ ! -e $copy ]]; then continue; fi
-    for file in /etc/{apt,apt/sources.list.d,yum.repos.d}/"${copy##*/}"; do
-      if [[ ! -e $file ]]; then continue; fi
-      [[ $(<"$file") == "# Muster has switched "*" $copy." ]] || fail "$file was edited after Muster had copied it to $copy"
-      back_up "$file"
-      install_file "$copy" "$file" "$(stat -c %a "$file")" root:root
-    done
-    back_up "$copy"
-    rm "$copy"
-  done
-  rm -f "$STATE/image-sources.off"
+  local kind file copy
+  while read -r kind file; do
+    copy=$COPIES/${file##*/}
+    if [[ $kind == enabled ]]; then continue; fi
+    [[ $kind == disabled ]] || fail "$file was edited after Muster had copied it to $copy"
+    back_up "$file"
+    if [[ -L $copy ]]; then install_file "$copy" "$file"; else install_file "$copy" "$file" "$(stat -c %a "$file")" root:root; fi
+  done < <(source_states)
+  back_up "$COPIES"/*
+  rm -f "$COPIES"/* "$STATE/image-sources.off"
 }
 
 run_step() {

@@ -102,7 +102,7 @@ preview_system() {
   if [[ $SELINUX && -f /etc/selinux/config ]] && ! grep -qx "SELINUX=$SELINUX" /etc/selinux/config; then
     echo "set SELinux to $SELINUX"
   fi
-  if ((${#SOURCES_OFF[@]})); then echo "disable the OS's package sources, in favour of the spec's mirror"; fi
+  if ((${#SOURCES_OFF[@]})); then echo "disable all package sources that the spec does not have, in favour of its mirror"; fi
   if has_unfinished_kubeadm; then echo "undo the unfinished kubeadm of the earlier install.sh"; fi
   echo "install Kubernetes $KUBERNETES_VERSION and $RUNTIME"
   if [[ $UPDATES_WITH ]]; then echo "upgrade all packages, and reboot if they need it"; fi

@@ -13,7 +13,11 @@ run_step() {
     for file in $pattern; do
       if [[ ! -s $file || " ${SOURCES_KEPT[*]} " == *" $file "* ]]; then continue; fi
       copy=$STATE/image-sources/${file##*/}
-      if [[ ! -e $copy ]]; then
+      if [[ -L $file ]]; then
+        mkdir -p "${copy%/*}"
+        ln -sfT "$(readlink "$file")" "$copy"
+        sync "${copy%/*}"
+      elif [[ ! -e $copy && ! -L $copy ]]; then
         install -D -m 600 "$file" "$copy.new" # atomic_write would take a read that fails for the end of the file
         rename_synced "$copy.new" "$copy"
       fi

@@ -71,10 +71,8 @@ func (m *MachineDiff) summarizeGroup(group []Difference) string {
 			titles = append(titles, path.Base(d.Key))
 		case strings.HasPrefix(d.Key, "var:KEY_"):
 			titles = append(titles, "their keys")
-		case d.Key == otherSourcesKey && d.New != "":
-			titles = append(titles, "disable all package sources that the spec does not have")
 		case d.Key == otherSourcesKey:
-			titles = append(titles, "restore the package sources that it has disabled")
+			titles = append(titles, m.describeOtherSources(d)...)
 		case d.Key == "var:IMAGE_SHA256":
 			titles = append(titles, "the archives of images.preload")
 		case d.Key == "var:IPVS" && m.GainsIPVS():
@@ -97,6 +95,8 @@ func (m *MachineDiff) summarizeGroup(group []Difference) string {
 			titles = append(titles, "remove "+title)
 		case d.Old == "":
 			titles = append(titles, "add "+title)
+		case d.Effect == EffectPackageSources && len(group) > 1:
+			titles = append(titles, "change "+title)
 		default:
 			titles = append(titles, m.titlesWithValues(d, title)...)
 		}
@@ -159,6 +159,8 @@ func (m *MachineDiff) addWarnings() {
 			warn(code.FileDamaged,
 				"%s cannot be parsed: check yourself that the spec has the root, state and storage driver with which the runtime runs",
 				d.Key)
+		case d.Key == otherSourcesKey && d.New == "":
+			m.refuseEditedSources()
 		case d.Key == revokedFile:
 			dropped, err := m.droppedRevocations()
 			if err != nil {
