@@ -96,7 +96,7 @@ func (s *airGapChecker) downloadAccess(m plan.Machine, url, what string) hostAcc
 	switch {
 	case !u.at.Known():
 		u.at = s.fieldPosition(s.Mirror.At, "spec.airGapped.mirror")
-		u.instead = "use gen mirror, or set mirror: URL under airGapped for your own mirror; see docs/air-gapped.md"
+		u.instead = "add mirror: {address: IP} under spec, or mirror: URL under airGapped for your own mirror; see docs/air-gapped.md"
 	case s.Mirror.Set && !strings.ContainsAny(url, "?@"): // do not print a URL whose query or user info may hold a secret
 		u.instead = "use " + s.MirrorURL(url, m.Target.System.Hosts.Items)
 	}
