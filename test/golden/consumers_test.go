@@ -166,7 +166,8 @@ func systemd(t *testing.T, m plan.Machine, files map[string][]byte) {
 		}
 	}
 	var packaged []string
-	for _, name := range []string{"kubelet.service", "locksmithd.service", "keepalived.service", plan.RuntimeOf(m.Profile).Service} {
+	for _, name := range []string{"kubelet.service", "locksmithd.service", "keepalived.service", "nftables.service",
+		plan.RuntimeOf(m.Profile).Service} {
 		if units[name] == nil {
 			packaged = append(packaged, name)
 		}
