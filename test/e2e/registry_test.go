@@ -68,7 +68,8 @@ func makeAuthority(t testing.TB) (tls.Certificate, []byte) {
 	must(t, err)
 	served, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
 		SerialNumber: big.NewInt(2), NotBefore: begin, NotAfter: authority.NotAfter,
-		DNSNames:    []string{mirror, "*.k8s.io", "*.docker.io", "ghcr.io", "*.debian.org", "*.ubuntu.com", "download.docker.com"},
+		DNSNames: []string{mirror, debianHost, "*.k8s.io", "*.docker.io", "ghcr.io", "*.debian.org", "*.ubuntu.com",
+			"download.docker.com"},
 		IPAddresses: []net.IP{net.ParseIP(gateway)},
 		KeyUsage:    x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}, authority, key.Public(), key)

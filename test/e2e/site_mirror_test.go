@@ -16,7 +16,10 @@ import (
 
 const day = 24 * time.Hour
 
-// debianArchive imitates deb.debian.org for bookworm, and the list of packages that cloud.debian.org has for its image.
+// debianHost serves a debianArchive.
+const debianHost = "debian.example.com"
+
+// debianArchive imitates a mirror of Debian 12, and the list of packages that Debian publishes for its cloud image.
 type debianArchive struct {
 	main, updates, security *updateSource
 	// image is a layer with the apt sources and keys of a stock image.
@@ -47,7 +50,7 @@ func (c *cluster) newDebianArchive(packages string) *debianArchive {
 	d.updates = newSuite("bookworm-updates")
 	d.security = newSuite("bookworm-security")
 	d.security.validity = 7 * day
-	const stanza = "Types: deb\nURIs: https://deb.debian.org/%s\nSuites: %s\nComponents: main\n\n"
+	const stanza = "Types: deb\nURIs: https://" + debianHost + "/%s\nSuites: %s\nComponents: main\n\n"
 	write(stockSources, fmt.Sprintf(stanza+stanza, "debian", "bookworm bookworm-updates", "debian-security", "bookworm-security"))
 	write("/etc/apt/sources.list", "")
 
@@ -75,9 +78,9 @@ func (c *cluster) output(program string, args ...string) string {
 
 // addTo makes a site answer for Debian's hosts.
 func (d *debianArchive) addTo(site *http.ServeMux) {
-	site.Handle("deb.debian.org/debian/", d.main)
-	site.Handle("deb.debian.org/debian/dists/bookworm-updates/", d.updates)
-	site.Handle("deb.debian.org/debian-security/", d.security)
+	site.Handle(debianHost+"/debian/", d.main)
+	site.Handle(debianHost+"/debian/dists/bookworm-updates/", d.updates)
+	site.Handle(debianHost+"/debian-security/", d.security)
 	site.HandleFunc("cloud.debian.org/", d.serveImagePackages)
 }
 
@@ -98,7 +101,7 @@ func (d *debianArchive) serveImagePackages(w http.ResponseWriter, r *http.Reques
 // trust.
 func (c *cluster) fillMirror(trust string, flags ...string) string {
 	c.t.Helper()
-	gen := exec.Command(absolute(build+"/gen"), "mirror", "-upstream", "debian=https://deb.debian.org/debian")
+	gen := exec.Command(absolute(build+"/gen"), "mirror", "-upstream", "debian=https://"+debianHost+"/debian")
 	gen.Args = append(gen.Args, flags...)
 	gen.Dir = c.dir
 	gen.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + absolute(c.dir), "HTTPS_PROXY=http://" + proxyAddress,
