@@ -6,14 +6,14 @@
 #   mk/go.sh --where   print the folder of the fetched Go, or nothing when the machine's own will do
 set -euo pipefail
 
-release=go1.26.8 # the toolchain of go.mod
+release=go1.27.5 # the toolchain of go.mod
 home=build/go/$release
 
 # Go 1.21 and later fetch the version that go.mod asks for, and then answer with that. Ubuntu 24.04's 1.22.2 fails to.
 usable() {
   local minor
   minor=$(go env GOVERSION 2>/dev/null | sed -n 's/^go1\.\([0-9]*\).*/\1/p')
-  [ -n "$minor" ] && [ "$minor" -ge 26 ]
+  [ -n "$minor" ] && [ "$minor" -ge 27 ]
 }
 
 if [ "${1:-}" = --where ]; then
@@ -25,9 +25,9 @@ if usable; then exit 0; fi
 mk/system.sh
 arch=$(dpkg --print-architecture)
 case $arch in
-  amd64) sum=h1:ZOmGe1OnfREDMIdb1Qi4G9JSuDPBLGExZMQ4nis1RXM= ;;
-  arm64) sum=h1:sYL/O6MqS68ML0kjsQ36WoYIpJqkw60TxizWUYUKQMc= ;;
-  *) echo "go: install Go 1.26 or later by hand, there is no pinned release for $arch" >&2; exit 1 ;;
+  amd64) sum=h1:sPYjVmg/vHAi/rEghTfQ5CSKqd8QbAv6L5gH4KGPkms= ;;
+  arm64) sum=h1:xqtd9UKflCdYzddKKf91/hK230lMTqlPHPimV/aLMlw= ;;
+  *) echo "go: install Go 1.27 or later by hand, there is no pinned release for $arch" >&2; exit 1 ;;
 esac
 test/tools/install-missing.sh golang-go ca-certificates
 if usable; then exit 0; fi # Debian 13 and later

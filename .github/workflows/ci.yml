@@ -17,7 +17,7 @@ jobs:
     # The tests install packages of Debian 12. As root they make namespaces, loop devices and control groups, and they
     # mount overlays in /tmp, which therefore must be no overlay itself.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --cgroupns=host
       volumes: [/tmp, "/dev:/dev", "/lib/modules:/lib/modules:ro"]
     steps:

@@ -114,8 +114,13 @@ func New(subnet netip.Prefix, gateway netip.Addr) (n *Network, err error) {
 		n.interceptNTP(forwarder.UDP(n.stack, nil, new(sync.Mutex), false).HandlePacket))
 	n.gatewayPort = n.ethernet.addPort(n.receiveFrame)
 
-	n.pool = tap.NewIPPool(&net.IPNet{IP: subnet.Addr().AsSlice(), Mask: net.CIDRMask(subnet.Bits(), 32)})
-	n.pool.Reserve(gateway.AsSlice(), ownMAC)
+	n.pool, err = tap.NewIPPool(subnet.String())
+	if err != nil {
+		return nil, err
+	}
+	if err := n.pool.Reserve(gateway.String(), ownMAC); err != nil {
+		return nil, err
+	}
 	leases, err := dhcp.New(&types.Configuration{Subnet: subnet.String(), GatewayIP: gateway.String(), MTU: mtu}, n.stack, n.pool)
 	if err != nil {
 		return nil, err
@@ -143,7 +148,7 @@ func (n *Network) Apply(c Config) error {
 		n.config = c
 		for hardware, address := range c.Leases {
 			n.pool.Release(hardware)
-			n.pool.Reserve(address.AsSlice(), hardware)
+			err = errors.Join(err, n.pool.Reserve(address.String(), hardware))
 		}
 	}
 	for at, l := range n.listeners {

@@ -34,11 +34,11 @@ func (n *Network) interceptNTP(next udpHandler) udpHandler {
 }
 
 // serveNTPRequest answers one NTP request with the host's time.
-func (n *Network) serveNTPRequest(request *udp.ForwarderRequest) {
+func (n *Network) serveNTPRequest(request *udp.ForwarderRequest) (handled bool) {
 	var queue waiter.Queue
 	endpoint, failure := request.CreateEndpoint(&queue)
-	if failure != nil { // the client will retry
-		return
+	if failure != nil { // the client will retry, unless it gets an ICMP error
+		return true
 	}
 	serveInBackground(func() error {
 		client := gonet.NewUDPConn(&queue, endpoint)
@@ -53,6 +53,7 @@ func (n *Network) serveNTPRequest(request *udp.ForwarderRequest) {
 		_, err := client.Write(buildNTPResponse(packet, time.Now()))
 		return err
 	})
+	return true
 }
 
 // buildNTPResponse returns the response of an NTP server that uses its local clock as the reference (RFC 5905).
