@@ -116,12 +116,20 @@ func TestGolden(t *testing.T) {
 			for _, c := range changes {
 				t.Errorf("a golden file differs; if it is meant, run make golden and read the diff:\n%s", c.Diff(folder))
 			}
+			for file, text := range got {
+				if strings.Contains(text, gzipInBase64) {
+					t.Errorf("out/%s pins compressed bytes: decompress them in withoutCompression", file)
+				}
+			}
 			if diff := cmp.Diff(readTree(t, filepath.Join(name, "out")), got); diff != "" {
 				t.Errorf("out/ differs; if it is meant, run make golden and read the diff (-want +got):\n%s", diff)
 			}
 		})
 	}
 }
+
+// gzipInBase64 begins every gzip stream in base64.
+const gzipInBase64 = "H4sI"
 
 // goldenFiles returns what gen golden writes for a case, without the parts of muster.sh, which are in the folder templates.
 func goldenFiles(t *testing.T, name string) golden.Files {
@@ -139,8 +147,8 @@ func goldenFiles(t *testing.T, name string) golden.Files {
 	return files
 }
 
-// withManifest are the cases that keep their manifest, and with it the digests of boot configs and seed ISOs: one for
-// each format, and the network boot. Every change of a script changes these digests.
+// withManifest are the cases that keep their manifest, and with it the digests of what boot configs and seed ISOs contain:
+// one for each format, and the network boot. Every change of a script changes these digests.
 var withManifest = []string{"tutorial-debian12-containerd", "tutorial-flatcar-containerd", "pxe"}
 
 // samples matches the files that tests of other packages read, after the name of their case.
@@ -171,17 +179,17 @@ func pinned(t *testing.T, name string, result *generate.Result) map[string]strin
 	}
 	all, kept := readTree(t, dir), map[string]string{}
 	for file, text := range all {
-		bootConfig := strings.HasSuffix(file, "/user-data") || strings.HasSuffix(file, ".ign")
 		isPacked := slices.ContainsFunc(packed, func(start string) bool { return strings.HasPrefix(text, start) })
-		if bootConfig && !isPacked && !isLargeAndPlain(result, file, text) {
+		if isBootConfig(file) && !isPacked && !isLargeAndPlain(result, file, text) {
 			for _, next := range []string{path.Base(file), "meta-data", "network-config"} {
-				if text, there := all[path.Join(path.Dir(file), next)]; there {
-					kept[path.Join(path.Dir(file), next)] = text
+				sibling := path.Join(path.Dir(file), next)
+				if _, there := all[sibling]; there {
+					kept[sibling] = withoutCompression(t, sibling, all)
 				}
 			}
 		}
 		if samples.MatchString(name+"/"+file) || (file == outdir.ManifestName && slices.Contains(withManifest, name)) {
-			kept[file] = text
+			kept[file] = withoutCompression(t, file, all)
 		}
 	}
 	for _, m := range result.Machines {
@@ -203,12 +211,12 @@ func pinned(t *testing.T, name string, result *generate.Result) map[string]strin
 	return kept
 }
 
-// readTree reads a tree into memory. Images are left out, because the tree has their parts.
+// readTree reads a tree into memory.
 func readTree(t *testing.T, root string) map[string]string {
 	t.Helper()
 	out := map[string]string{}
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || strings.HasSuffix(path, ".iso") {
+		if err != nil || d.IsDir() {
 			return err
 		}
 		data, err := os.ReadFile(path)
