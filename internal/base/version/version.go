@@ -14,6 +14,7 @@ package version
 import (
 	_ "embed"
 	"regexp"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"time"
@@ -32,7 +33,7 @@ var gitArchiveLine string
 // because Go records no commit in a git worktree, and refuses to read a clone that another user owns.
 var stamped string
 
-// Release identifies a version of Muster's source.
+// Release identifies a version of Muster's source, and the Go that built it.
 type Release struct {
 	// Version is the tag, or a Go pseudo-version for an untagged commit. It ends in +dirty if there were uncommitted
 	// changes.
@@ -40,10 +41,18 @@ type Release struct {
 	Commit  string `json:"commit,omitempty"`
 	// Date is the commit date, in UTC.
 	Date string `json:"date,omitempty"`
+	// Go is the version of Go that built the binary. Another one builds another rendezvous, and may compress differently.
+	Go string `json:"go,omitempty"`
 }
 
 // Current returns the release that the running binary was built from.
 func Current() Release {
+	r := currentSource()
+	r.Go = runtime.Version()
+	return r
+}
+
+func currentSource() Release {
 	for _, line := range []string{stamped, gitArchiveLine} {
 		if r, ok := parseVersionLine(line); ok {
 			return r

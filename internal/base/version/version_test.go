@@ -20,7 +20,7 @@ func TestParse(t *testing.T) {
 		{" +dirty", "v0.0.0-20261221010203-0123456789ab+dirty"},
 	} {
 		r, ok := parseVersionLine(commit + " 2026-12-21T03:02:03+02:00" + c.rest)
-		if want := (Release{c.want, commit, "2026-12-21T01:02:03Z"}); !ok || r != want {
+		if want := (Release{Version: c.want, Commit: commit, Date: "2026-12-21T01:02:03Z"}); !ok || r != want {
 			t.Errorf("%q: %v, want %v", c.rest, r, want)
 		}
 	}
@@ -62,7 +62,7 @@ func TestArchivedByGit(t *testing.T) {
 func TestOfBuild(t *testing.T) {
 	info := &debug.BuildInfo{Main: debug.Module{Version: "v1.2.3"}, Settings: []debug.BuildSetting{
 		{Key: "vcs.revision", Value: commit}, {Key: "vcs.time", Value: "2026-12-21T01:02:03Z"}}}
-	if r := releaseFromBuildInfo(info); r != (Release{"v1.2.3", commit, "2026-12-21T01:02:03Z"}) {
+	if r := releaseFromBuildInfo(info); r != (Release{Version: "v1.2.3", Commit: commit, Date: "2026-12-21T01:02:03Z"}) {
 		t.Errorf("%v", r)
 	}
 	if r := releaseFromBuildInfo(&debug.BuildInfo{Main: debug.Module{Version: "(devel)"}}); r != (Release{Version: unknownVersion}) {

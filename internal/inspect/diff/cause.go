@@ -2,6 +2,7 @@ package diff
 
 import (
 	"fmt"
+	"slices"
 
 	"muster/internal/base/hint"
 	"muster/internal/outdir"
@@ -11,7 +12,7 @@ import (
 type Cause struct {
 	// Spec is true if the spec or a file that it references has changed.
 	Spec bool `json:"spec"`
-	// Gen is true if a different release of gen wrote the output directory. Was is the version of that release, or
+	// Gen is true if a different release or build of gen wrote the output directory. Was is the version of that release, or
 	// empty if it was not recorded.
 	Gen bool   `json:"gen"`
 	Was string `json:"was,omitempty"`
@@ -21,7 +22,8 @@ type Cause struct {
 }
 
 // determineCause compares the spec digest and gen version recorded in the output directory with the current ones.
-func determineCause(before *outdir.Origin, now outdir.Origin, hints hint.Formatter) *Cause {
+// rendersSame is true if this gen renders the files that the manifest lists.
+func determineCause(before *outdir.Origin, now outdir.Origin, rendersSame bool, hints hint.Formatter) *Cause {
 	c := &Cause{Is: now.Gen.Version}
 	if before == nil {
 		c.Gen = true
@@ -29,12 +31,10 @@ func determineCause(before *outdir.Origin, now outdir.Origin, hints hint.Formatt
 		return c
 	}
 	c.Was = before.Gen.Version
-	c.Gen = before.Gen != now.Gen
 	c.Spec = before.SpecSHA256 != now.SpecSHA256
-	update := fmt.Sprintf("gen (%s, now %s)", before.Gen.Version, now.Gen.Version)
-	if before.Gen.Version == now.Gen.Version {
-		update = "gen (another build of " + now.Gen.Version + ")"
-	}
+	// Builds can also differ in what the manifest does not record, such as the C libraries of the rendezvous.
+	c.Gen = before.Gen != now.Gen || (!c.Spec && !rendersSame)
+	update := describeUpdate(*before, now)
 	switch {
 	case c.Spec && c.Gen:
 		c.Meaning = "the spec and " + update + " changed: to see only gen's changes, run " + hints.Command("diff") + " with the previous " +
@@ -51,6 +51,26 @@ func determineCause(before *outdir.Origin, now outdir.Origin, hints hint.Formatt
 		c.Meaning += "; this gen is the older one: use the newer"
 	}
 	return c
+}
+
+func describeUpdate(before, now outdir.Origin) string {
+	switch {
+	case before.Gen.Version != now.Gen.Version:
+		return fmt.Sprintf("gen (%s, now %s)", before.Gen.Version, now.Gen.Version)
+	case before.Gen.Go != now.Gen.Go && before.Gen.Go != "":
+		return fmt.Sprintf("gen (built with %s, now with %s)", before.Gen.Go, now.Gen.Go)
+	}
+	return "gen (another build of " + now.Gen.Version + ")"
+}
+
+// rendersSameFiles reports whether the new tree is the one that gen wrote last, whatever happened to the directory since.
+func (c *comparison) rendersSameFiles(result outdir.Comparison) bool {
+	for _, path := range slices.Concat(result.Added, result.Changed) {
+		if result.New[path].SHA256 != c.written[path] {
+			return false
+		}
+	}
+	return len(result.Removed) == 0
 }
 
 // isOnlyGenUpdate reports whether gen has changed while the spec has not.

@@ -138,7 +138,7 @@ func Of(dir string, tree []outdir.File, machines []plan.Machine, now outdir.Orig
 	c.manifest()
 	c.compareMachineListings(written.Listing, listing)
 	if errRead == nil && c.report.Differs() {
-		c.report.Cause = determineCause(written.Origin, now, hints)
+		c.report.Cause = determineCause(written.Origin, now, c.rendersSameFiles(result), hints)
 	}
 	c.report.isRefused = len(c.change.unsupportedChanges()) > 0
 	c.machinesMean()

@@ -655,6 +655,40 @@ func TestUpdate(t *testing.T) {
 	}
 }
 
+func TestCauseOfAnotherBuild(t *testing.T) {
+	was := outdir.Origin{Gen: version.Release{Version: "v1.2.0", Go: "go1.26.8"}, SpecSHA256: "the same"}
+	same := generated(t)
+	// A changed flag of the API server plays other bytes from the same spec.
+	other := generated(t, "kubernetes: {", "kubernetes: {apiServer: {extraArgs: {audit-log-path: /var/log/audit.log}}, ")
+	for _, c := range []struct {
+		goVersion string
+		rendered  *generate.Result
+		isGen     bool
+		says      string
+	}{
+		{"go1.27.5", other, true, "built with go1.26.8, now with go1.27.5"},
+		{"go1.26.8", other, true, "another build of v1.2.0"},
+		{"go1.26.8", same, false, "the output directory was modified"},
+	} {
+		dir := filepath.Join(t.TempDir(), "out")
+		if _, err := outdir.Write(dir, same.Tree, outdir.Options{Origin: &was}); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Remove(filepath.Join(dir, "nodes/k8s-node1/seed.iso")); err != nil {
+			t.Fatal(err)
+		}
+		now := was
+		now.Gen.Go = c.goVersion
+		r, err := diff.Of(dir, c.rendered.Tree, c.rendered.Machines, now, outdir.Listing{}, nothingPrivate, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r.Cause.Gen != c.isGen || r.Cause.Spec || !strings.Contains(r.Cause.Meaning, c.says) {
+			t.Errorf("the cause is %+v, want %q", r.Cause, c.says)
+		}
+	}
+}
+
 // TestMissingImages: if a git repository leaves out boot media, nothing changes for machines.
 func TestMissingImages(t *testing.T) {
 	dir := written(t)
