@@ -3,7 +3,6 @@ package vm
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -15,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"time"
+	"uuid"
 
 	"muster/internal/base/durable"
 	"muster/internal/base/problem"
@@ -376,9 +376,7 @@ const maxFwCfgSize = 64 << 10
 
 // createMachine creates a machine's directory, disks and boot config atomically.
 func (s *upOperation) createMachine(ctx context.Context, m *Machine) error {
-	id := make([]byte, 16)
-	_, _ = rand.Read(id) // rand.Read never fails
-	m.UUID = fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
+	m.UUID = uuid.New().String()
 	in := func(name string) string { return s.machinePath(stagingDir, name) }
 	image, err := filepath.Abs(m.Image.Path)
 	if err := errors.Join(err, os.RemoveAll(in("")), durable.WriteJSON(in(machineFile), m)); err != nil {

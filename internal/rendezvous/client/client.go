@@ -210,8 +210,8 @@ func read(server string, response *http.Response) ([]byte, error) {
 func unreached(server string, err error) error {
 	// The error begins with the method and the URL. They are cut off, because the message names the server.
 	text := strings.TrimSpace(err.Error())
-	if i := strings.LastIndex(text, "\": "); i >= 0 {
-		text = text[i+3:]
+	if _, cause, found := strings.CutLast(text, `": `); found {
+		text = cause
 	}
 	// One cause has one text, so that gen status -wait does not print each try. The port at this end is another one each time.
 	var network *net.OpError

@@ -4,17 +4,15 @@ package config
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"muster/internal/base/version"
@@ -151,17 +149,12 @@ func Load(path string) (Config, error) {
 		return Config{}, fmt.Errorf("the rendezvous' configuration: %w", err)
 	}
 	var c Config
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&c); err != nil {
-		if strings.Contains(err.Error(), "unknown field") {
+	if err := json.Unmarshal(data, &c, json.RejectUnknownMembers(true)); err != nil {
+		if errors.Is(err, json.ErrUnknownName) {
 			err = fmt.Errorf("%w: this program is of Muster %s, and another release wrote the file; use both from one run of gen", err,
 				version.Current().Version)
 		}
 		return c, fmt.Errorf("%s: %w", path, err)
-	}
-	if _, err := d.Token(); err != io.EOF {
-		return c, fmt.Errorf("%s: there is more text after the JSON object", path)
 	}
 	c.Default()
 	if err := c.Check(); err != nil {

@@ -43,7 +43,7 @@ func TestLoadRefuses(t *testing.T) {
 	const planes = `"controlPlanes":[{"name":"a","address":"192.0.2.1"}]`
 	for _, c := range []struct{ text, says string }{
 		{`{`, "unexpected"},
-		{`{"cluster":"k8s","node":"a",` + planes + `} x`, "more text"},
+		{`{"cluster":"k8s","node":"a",` + planes + `} x`, "after top-level value"},
 		{`{"cluster":"k8s","node":"a","nonsense":1,` + planes + `}`, "another release wrote the file"},
 		{`{"cluster":"K8S","node":"a",` + planes + `}`, "cluster:"},
 		{`{"cluster":"k8s","node":"b",` + planes + `}`, "b itself is missing"},

@@ -1,16 +1,14 @@
 package credential
 
 import (
-	"bytes"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/base64"
-	"encoding/json"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 )
@@ -168,15 +166,10 @@ func verify(ca *x509.Certificate, context, text string, longest int) ([]byte, er
 }
 
 func decodeGrant(payload []byte) (Identity, error) {
-	decoder := json.NewDecoder(bytes.NewReader(payload))
-	// A field that this release does not know may be a bound: refusing is the safe side.
-	decoder.DisallowUnknownFields()
 	var text grantText
-	if err := decoder.Decode(&text); err != nil {
+	// A field that this release does not know may be a bound: refusing is the safe side.
+	if err := json.Unmarshal(payload, &text, json.RejectUnknownMembers(true)); err != nil {
 		return Identity{}, err
-	}
-	if _, err := decoder.Token(); err != io.EOF {
-		return Identity{}, errors.New("text after the grant")
 	}
 	return text.identity()
 }

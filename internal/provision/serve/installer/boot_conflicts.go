@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"uuid"
 
 	"muster/internal/base/pick"
 )
@@ -94,8 +95,7 @@ func readFileSystemTags(partition io.ReaderAt) (names []string) {
 		if !bytes.HasPrefix(start[s.magicAt:], []byte(s.magic)) {
 			continue
 		}
-		id := start[s.uuidAt:]
-		names = append(names, fmt.Sprintf("UUID=%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:16]))
+		names = append(names, "UUID="+uuid.UUID(start[s.uuidAt:]).String())
 		label, _, _ := bytes.Cut(start[s.labelAt:][:s.labelSize], []byte{0})
 		if len(label) > 0 {
 			names = append(names, "LABEL="+string(label))
