@@ -60,7 +60,7 @@ test-renovate: build $(ci_job_stamp) $(RENOVATE)/node_modules/.package-lock.json
 		-exec "unshare --map-root-user --net sh -ec 'ip link set lo up; exec \"\$$@\"' sh" ./test/docs -run '^TestRenovate$$' -args \
 		-ci-tools $(CURDIR)/$(CI_JOB)/bin -ci-gen $(CURDIR)/bin/gen -renovate $(CURDIR)/$(RENOVATE)/node_modules/.bin
 
-# Renovate needs a newer Node.js than Debian has.
+# Renovate 44 requires Node.js 24, and does not support 26.
 $(RENOVATE)/node_modules/.package-lock.json: test/tools/renovate/package.json test/tools/renovate/package-lock.json
 	rm -rf $(RENOVATE)
 	micromamba create --quiet --yes --prefix $(CURDIR)/$(RENOVATE)/node --override-channels --channel conda-forge nodejs=24.16.0

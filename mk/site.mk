@@ -16,7 +16,7 @@ site: $(MKDOCS) $(SITE_GEN) $(site_modules) ## build the manual into build/site;
 	@printf 'To read it at http://127.0.0.1:8000, run:\n  python3 -m http.server --bind 127.0.0.1 --directory build/site\n'
 
 .PHONY: test-site
-test-site: site ## test the site's search and diagrams in Chromium (needs Node.js 20)
+test-site: site ## test the site's search and diagrams in Chromium (needs Node.js 26)
 	@command -v chromium >/dev/null || test/tools/install-missing.sh chromium
 	CHROMIUM=$$(command -v chromium) NODE_PATH=$(SITE_TOOLS)/node_modules node --test test/docs/site.test.js
 

@@ -161,8 +161,7 @@ func readLaterTypes(t *testing.T, found map[string]string, release string) {
 		if folders[name] == "" {
 			download := exec.Command("go", "mod", "download", "-json", name+"@"+release)
 			download.Dir = t.TempDir()
-			// An older Go refuses to download the modules of 1.38.
-			download.Env = append(download.Environ(), "GOFLAGS=", "GOWORK=off", "GOTOOLCHAIN=go1.27.3+auto")
+			download.Env = append(download.Environ(), "GOFLAGS=", "GOWORK=off")
 			out, err := download.Output()
 			var module struct{ Dir string }
 			if err = errors.Join(err, json.Unmarshal(out, &module)); err != nil {

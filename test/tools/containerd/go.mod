@@ -1,7 +1,7 @@
 // containerd 2, which reads version 3 of config.toml.
 module muster/test/tools/containerd
 
-go 1.26
+go 1.27.0
 
 tool github.com/containerd/containerd/v2/cmd/containerd
 

@@ -1,7 +1,7 @@
 // Written by ../kubeadm-module.sh, which says why: change that.
 module muster/test/tools/kubeadm-v1.22.17
 
-go 1.26
+go 1.27.0
 
 tool k8s.io/kubernetes/cmd/kubeadm
 

@@ -1,14 +1,14 @@
 // A registry and the clients that machines pull images with: containerd's CRI API, and the library that CRI-O uses.
 module muster/test/tools/registry
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/BurntSushi/toml v1.6.0
 	github.com/google/go-containerregistry v0.22.1
 	go.podman.io/image/v5 v5.42.1
-	google.golang.org/grpc v1.85.0
-	k8s.io/cri-api v0.37.2
+	google.golang.org/grpc v1.86.0
+	k8s.io/cri-api v0.38.0
 )
 
 require (
@@ -32,10 +32,10 @@ require (
 	github.com/sirupsen/logrus v1.10.2 // indirect
 	go.podman.io/storage v1.65.1 // indirect
 	go.yaml.in/yaml/v3 v3.0.5 // indirect
-	golang.org/x/net v0.60.0 // indirect
-	golang.org/x/sync v0.24.0 // indirect
-	golang.org/x/sys v0.49.0 // indirect
-	golang.org/x/text v0.43.0 // indirect
-	google.golang.org/genproto/googleapis/rpc v0.0.0-20260825221802-da73d73af1c5 // indirect
+	golang.org/x/net v0.63.0 // indirect
+	golang.org/x/sync v0.25.0 // indirect
+	golang.org/x/sys v0.50.0 // indirect
+	golang.org/x/text v0.44.0 // indirect
+	google.golang.org/genproto/googleapis/rpc v0.0.0-20261202194610-22e8acf14972 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 )

@@ -1,7 +1,7 @@
 // Calico's operator, in the version that the chart of gen's default installs.
 module muster/test/e2e/charts/calico-operator
 
-go 1.26.3
+go 1.27.0
 
 require (
 	github.com/tigera/operator v1.42.3

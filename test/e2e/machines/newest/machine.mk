@@ -7,18 +7,16 @@
 #   containerd2  to be laid over both: containerd in the place of Debian's own
 
 NEWEST := $(E2E)/newest
-# Kubernetes 1.38 needs Go 1.27. The go command fetches it as a module.
-newest_build = GOTOOLCHAIN=go1.27.3 $(call debian13_build,test/e2e/programs/$(1))
 
 NEWEST_KUBERNETES := $(shell sed -n 's|^require k8s.io/kubernetes ||p' test/e2e/programs/kubernetes-v1.38/go.mod)
 $(eval $(call e2e_result,kubernetes-v1.38,$(NEWEST)/bin/kubeadm,$(wildcard test/e2e/programs/kubernetes-v1.38/*),$(DEBIAN13_PROGRAMS),\
-	$(call newest_build,kubernetes-v1.38) -ldflags '$(call kubeadm_ldflags,$(NEWEST_KUBERNETES))' \
+	$(call debian13_build,test/e2e/programs/kubernetes-v1.38) -ldflags '$(call kubeadm_ldflags,$(NEWEST_KUBERNETES))' \
 		-o '$(CURDIR)/$(NEWEST)/bin/' $(DEBIAN13_PROGRAMS)))
 
 NEWEST_CONTAINERD := $(shell sed -n 's|^require $(CONTAINERD2) v||p' test/e2e/programs/containerd/go.mod)
 $(eval $(call e2e_result,containerd-newest,$(NEWEST)/containerd2/usr/bin/containerd,$(wildcard test/e2e/programs/containerd/*),\
 	$(CONTAINERD2_PROGRAMS),\
-	$(call newest_build,containerd) -tags no_btrfs$$(comma)no_devmapper$$(comma)no_zfs \
+	$(call debian13_build,test/e2e/programs/containerd) -tags no_btrfs$$(comma)no_devmapper$$(comma)no_zfs \
 		-ldflags '-s -w -X $(CONTAINERD2)/version.Version=$(NEWEST_CONTAINERD)' \
 		-o '$(CURDIR)/$(NEWEST)/containerd2/usr/bin/' $(CONTAINERD2_PROGRAMS)))
 

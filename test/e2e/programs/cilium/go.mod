@@ -1,7 +1,7 @@
 // Cilium: the agent, its CNI plugin and the operator.
 module muster/test/e2e/programs/cilium
 
-go 1.26.0
+go 1.27.0
 
 require github.com/cilium/cilium v1.20.2
 

@@ -1,7 +1,7 @@
 // CoreDNS with the plugins that kubeadm's Corefile names.
 module muster/test/e2e/programs/coredns
 
-go 1.26.0
+go 1.27.0
 
 require github.com/coredns/coredns v1.12.1
 

@@ -1,7 +1,7 @@
 // CoreDNS as kubeadm 1.37 names it.
 module muster/test/e2e/programs/coredns
 
-go 1.26
+go 1.27.0
 
 require github.com/coredns/coredns v1.14.6
 

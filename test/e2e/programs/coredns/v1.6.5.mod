@@ -1,7 +1,7 @@
 // CoreDNS as kubeadm 1.17.4 names it, with the plugins of its Corefile.
 module muster/test/e2e/programs/coredns
 
-go 1.26.0
+go 1.27.0
 
 require github.com/coredns/coredns v1.6.5
 

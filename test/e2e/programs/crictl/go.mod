@@ -1,7 +1,7 @@
 // crictl, which the profile of Flatcar fetches.
 module muster/test/e2e/programs/crictl
 
-go 1.26
+go 1.27.0
 
 require sigs.k8s.io/cri-tools v1.34.0
 

@@ -1,7 +1,7 @@
 // flannel at the version that gen init writes.
 module muster/test/e2e/programs/flannel
 
-go 1.26.8
+go 1.27.0
 
 require (
 	github.com/flannel-io/flannel v0.28.11

@@ -1,7 +1,7 @@
 // Helm, which control planes fetch for charts.
 module muster/test/e2e/programs/helm
 
-go 1.26.0
+go 1.27.0
 
 require helm.sh/helm/v4 v4.3.1
 

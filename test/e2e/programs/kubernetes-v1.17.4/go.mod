@@ -2,7 +2,7 @@
 // build.sh makes the folder in which this builds: the copy of k8s.io/kubernetes has the file that the module lacks.
 module muster/test/e2e/programs/kubernetes-v1.17.4
 
-go 1.26
+go 1.27.0
 
 require k8s.io/kubernetes v1.17.4
 

@@ -1,7 +1,7 @@
 // Kubernetes for the Debian 13 cluster. test/tools/kubeadm-module.sh says how to take another release.
 module muster/test/e2e/programs/kubernetes-v1.37
 
-go 1.26.0
+go 1.27.0
 
 require k8s.io/kubernetes v1.37.3
 

@@ -1,7 +1,7 @@
 // What one release of Kubernetes runs on machines. To take another: test/tools/kubeadm-module.sh vX.Y.Z, and copy what it writes, without the line "tool".
 module muster/test/e2e/programs/kubernetes
 
-go 1.26
+go 1.27.0
 
 require k8s.io/kubernetes v1.35.12
 

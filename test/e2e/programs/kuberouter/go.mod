@@ -1,7 +1,7 @@
 // kube-router, a pod network that carries services as well.
 module muster/test/e2e/programs/kuberouter
 
-go 1.26
+go 1.27.0
 
 require github.com/cloudnativelabs/kube-router/v2 v2.1.0
 
