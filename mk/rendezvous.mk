@@ -58,7 +58,7 @@ rendezvous-test-deps:
 	@test/tools/install-missing.sh curl iproute2 openssl util-linux
 
 # The programs of earlier releases, which the tests run together with today's.
-RENDEZVOUS_RELEASED := $(patsubst %,$(RENDEZVOUS_DIR)/released/%/rendezvous,adb4383 9495d7a0 a96065f8 a035e59e 5a62eba5 87d275a7 db74ed67 c24c573b 7636bc60)
+RENDEZVOUS_RELEASED := $(patsubst %,$(RENDEZVOUS_DIR)/released/%/rendezvous,adb4383 9495d7a0 a96065f8 a035e59e 5a62eba5 87d275a7 db74ed67 c24c573b 7636bc60 d46729b0)
 $(RENDEZVOUS_RELEASED): $(RENDEZVOUS_DIR)/released/%/rendezvous: mk/rendezvous-released.sh | $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp go
 	@mk/rendezvous-released.sh $* $(@D)/source
 	@$(call rendezvous_env,$(rendezvous_host)) go build -C $(@D)/source -trimpath -buildvcs=false -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)' \

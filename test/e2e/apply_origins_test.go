@@ -122,11 +122,17 @@ func (a *managed) adopt(flags ...string) {
 		a.mustSSH("carol", name, "true")
 		a.says(a.kubeletConfig(name), `"maxPods":88,`)
 	}
+	a.hasCurrentRendezvous()
+	a.agrees()
+}
+
+// hasCurrentRendezvous demands that cp1 runs the binary that gen carries.
+func (a *managed) hasCurrentRendezvous() {
+	a.t.Helper()
 	rendezvous, err := a.genCommand("rendezvous", "amd64").Output()
 	must(a.t, err)
 	a.says(a.root("cp1", "sha256sum /proc/$(systemctl show --value -p MainPID muster-rendezvous)/exe"),
 		fmt.Sprintf("^%x ", sha256.Sum256(rendezvous)))
-	a.agrees()
 }
 
 // gen apply upgrades a machine in Flatcar's shape, which has no packages and a read-only /usr, and takes an SSH key away

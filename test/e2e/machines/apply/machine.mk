@@ -35,6 +35,7 @@ case-Apply_NextSystem: $(APPLY)/.debian13
 case-Apply_Patch: $(call e2e_stamps,containerd2)
 case-Apply_Releases case-Apply_UpgradedByHand: $(APPLY_RELEASED)
 case-Apply_Addons case-Apply_Rotation: $(APPLY)/released/db74ed67/gen
+case-Apply_Update: $(lastword $(APPLY_RELEASED))
 case-Apply_Defaults: $(APPLY)/released/7636bc60/gen
 case-Prebuilt_Hostnames: $(APPLY)/released/87d275a7/gen
 

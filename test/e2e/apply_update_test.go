@@ -1,0 +1,29 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"os"
+	"testing"
+)
+
+// The last release has made a control plane and a worker, and the spec stays as it is. gen apply updates the rendezvous, and
+// restarts no runtime, kubelet or pod. No request fails.
+func TestApply_Update(t *testing.T) {
+	releases := releasedCommits(t)
+	last := releases[len(releases)-1]
+	a := newManaged(t, takesPods, "w1")
+	must(t, os.Remove(a.dir+"/cluster.secrets"))
+	a.renderWith(last, "cp1")
+	a.renderWith(last, "w1")
+	a.up("cp1", "w1")
+	a.part("Apply", func() {
+		processes := a.unchanged("pgrep -lx 'containerd|kubelet|web|etcd|kube-apiserver|kube-proxy|flanneld|coredns'")
+		a.watchGaps([]string{webURL})
+		a.apply(0, "-yes")
+		processes()
+		a.hasCurrentRendezvous()
+		a.says(a.verdict("-pods"), "^(note: .*\n)*$")
+		a.agrees()
+	})
+}
