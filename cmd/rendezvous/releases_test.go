@@ -17,7 +17,8 @@ import (
 // make builds its program.
 func eachRelease(t *testing.T, test func(t *testing.T, folder string)) {
 	t.Parallel()
-	commits := []string{"adb4383", "9495d7a0", "a96065f8", "a035e59e", "5a62eba5", "87d275a7", "db74ed67", "c24c573b", "7636bc60"}
+	commits := []string{"adb4383", "9495d7a0", "a96065f8", "a035e59e", "5a62eba5", "87d275a7", "db74ed67", "c24c573b", "7636bc60",
+		"d46729b0"}
 	if testing.Short() {
 		commits = []string{commits[0], commits[len(commits)-1]}
 	}

@@ -16,6 +16,8 @@
 //	store/          the dqlite directory of a single control plane, and its records
 //	installed/      a machine after install.sh, with its ledger, and a corrected spec
 //	privacy/NAME/   like CASE/, from a git repository with private/, in which each text has the word "unpublished"
+//	air-gapped/     like CASE/, with mirror/ as gen mirror filled it, and answers.txt: what its server answered
+//	consent/NAME/   a spec whose check.accept has entries for breaking changes, and the baseline of these changes
 //
 // Seed ISOs and the boot configs of control planes are left out of out/, because they hold the rendezvous' binary.
 package released

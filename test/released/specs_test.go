@@ -12,10 +12,16 @@ import (
 	"muster/test/support/sample"
 )
 
-// refusedNow has the specs that releases accepted and today's gen refuses, by their path in an archive, each with the reason. The only
+const needsMetadataAccess = "a cloud controller needs system.podMetadataAccess"
+
+// refusedNow has the specs that releases accepted and today's gen refuses, by release and path, each with the reason. The only
 // good reasons are that the machines of such a spec did not come up, and that it needs a choice which the release notes explain.
 var refusedNow = map[string]string{
-	"specs/test/golden/cloud-controller/cluster.yaml": "a cloud controller needs system.podMetadataAccess",
+	"5a62eba5/specs/test/golden/cloud-controller/cluster.yaml": needsMetadataAccess,
+	"7636bc60/specs/test/golden/cloud-controller/cluster.yaml": needsMetadataAccess,
+	"87d275a7/specs/test/golden/cloud-controller/cluster.yaml": needsMetadataAccess,
+	"c24c573b/specs/test/golden/cloud-controller/cluster.yaml": needsMetadataAccess,
+	"db74ed67/specs/test/golden/cloud-controller/cluster.yaml": needsMetadataAccess,
 }
 
 // TestSpecsStayAccepted: examples whose profile only the end-to-end tests write are not in the archives.
@@ -36,7 +42,7 @@ func TestSpecsStayAccepted(t *testing.T) {
 			inputs = sample.OneIn(3, slices.Concat(inputs[i%3:], inputs[:i%3])) // releases share most specs
 			for _, file := range append(inputs, glob(t, release, "*.yaml")...) {
 				name := strings.TrimPrefix(file, all+"/")
-				switch refusals, reason := refusalsOf(t, file), refusedNow[strings.TrimPrefix(file, release+"/")]; {
+				switch refusals, reason := refusalsOf(t, file), refusedNow[name]; {
 				case len(refusals) > 0 && reason == "":
 					t.Errorf("%s is refused now:\n%s", name, strings.Join(refusals, "\n"))
 				case len(refusals) == 0 && reason != "":

@@ -17,7 +17,7 @@ import (
 func TestRecordsOfRelease(t *testing.T) {
 	t.Parallel()
 	all := released.Unpack(t)
-	for _, commit := range []string{"5a62eba5", "87d275a7", "db74ed67", "c24c573b", "7636bc60"} {
+	for _, commit := range []string{"5a62eba5", "87d275a7", "db74ed67", "c24c573b", "7636bc60", "d46729b0"} {
 		t.Run(commit, func(t *testing.T) { testRecords(t, filepath.Join(all, commit, "apply")) })
 	}
 }
