@@ -137,7 +137,8 @@ func (s *shared) checkMachinesWithoutAddress() {
 		at := s.targets[unknown].At
 		at.Path = "spec.system.firewallTrusted"
 		s.problems.ProgramErrorf(at,
-			"list the machines' networks in system.firewallTrusted; or set system.firewall to disabled, and use an external firewall",
+			"connect the machines through a private network, and set the nodes' address to their IP addresses in it; "+
+				"or, if a public network is all yours, list it in system.firewallTrusted",
 			"%s has a public IP address and the address of %s is unknown, so the firewall would block the traffic between them",
 			s.targets[public].Name.V, s.targets[unknown].Name.V)
 		return

@@ -107,6 +107,7 @@ func Build(in Input, problems *problem.List) []Machine {
 	all.planCNIChartValues()
 	all.planSharedKubeletConfig()
 	all.checkMachinesWithoutAddress()
+	all.checkTrustedNetworks()
 	checkCNIBin(in, targets, problems)
 	if in.Only != nil {
 		targets = targets[*in.Only : *in.Only+1]
