@@ -42,8 +42,8 @@ func determineCause(before *outdir.Origin, now outdir.Origin, rendersSame bool, 
 	case c.Spec:
 		c.Meaning = "the spec changed, gen did not"
 	case c.Gen:
-		c.Meaning = update + " changed, the spec did not: run " + hints.Command("apply") +
-			" on the running cluster before you change the spec"
+		c.Meaning = update + " changed, the spec did not: before you update a running cluster, read the plan of " +
+			hints.Command("apply", "-dry-run")
 	default:
 		c.Meaning = "neither the spec nor gen changed, but the output directory was modified"
 	}
