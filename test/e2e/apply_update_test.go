@@ -8,7 +8,7 @@ import (
 )
 
 // The last release has made a control plane and a worker, and the spec stays as it is. gen apply updates the rendezvous, and
-// restarts no runtime, kubelet or pod. No request fails.
+// restarts no runtime, kubelet or pod.
 func TestApply_Update(t *testing.T) {
 	releases := releasedCommits(t)
 	last := releases[len(releases)-1]
