@@ -35,5 +35,7 @@ func TestLargestSpecsStayAcceptedWhenScriptsGrow(t *testing.T) {
 	if len(after) < len(before)+50<<10 {
 		t.Fatalf("the script has grown only from %d to %d bytes", len(before), len(after))
 	}
-	acceptsLargest(t)
+	// A machine that fetches the bundle has the offsets of its scripts, which get more digits.
+	const longerOffsets = 32
+	acceptsLargest(t, longerOffsets)
 }

@@ -104,10 +104,11 @@ func TestLargestSpecsStayAccepted(t *testing.T) {
 	if *newRelease != "" {
 		addRelease(t, *newRelease)
 	}
-	acceptsLargest(t)
+	acceptsLargest(t, 0)
 }
 
-func acceptsLargest(t *testing.T) {
+// acceptsLargest tries the specs of largest.txt, with their noise shortened by margin bytes.
+func acceptsLargest(t *testing.T, margin int) {
 	table, err := os.ReadFile("largest.txt")
 	must(t, err)
 	tried := map[limitSpec]int{} // the largest size of each kind of spec
@@ -124,6 +125,7 @@ func acceptsLargest(t *testing.T) {
 			continue
 		}
 		tried[kind] = s.size
+		s.size -= margin
 		if refusals := s.refusals(t); len(refusals) > 0 {
 			t.Errorf("%s accepted %v. Move fixed text from boot configs into a script:\n%s", release, s, strings.Join(refusals, "\n"))
 		}
