@@ -103,6 +103,7 @@ func TestBackupThatIsNeededIsNotReplaced(t *testing.T) {
 		{"newer data, up to etcd's revision 100", func() { d.setRevision(99) }},
 		{"cannot be read.*cut short", func() { d.must(os.Truncate(d.path("file"), 1000)) }},
 		{"key of this cluster does not open it", func() {
+			//lint:ignore SA1019 the secrets file derives an X25519 key for backups
 			other, err := age.GenerateX25519Identity()
 			d.must(err)
 			var file bytes.Buffer

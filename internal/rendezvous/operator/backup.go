@@ -19,6 +19,7 @@ import (
 
 // Backup streams a new backup to the operator. It writes nothing to w until etcd has started to send its snapshot.
 func (p *ControlPlane) Backup(ctx context.Context, asked rendezvous.BackupRequest, w io.Writer) error {
+	//lint:ignore SA1019 the secrets file derives an X25519 key for backups
 	recipient, err := age.ParseX25519Recipient(asked.Recipient)
 	if err != nil {
 		return rendezvous.Errorf(rendezvous.CodeInvalid, "recipient: a public key of age is expected, which begins with age1")

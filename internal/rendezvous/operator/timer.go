@@ -84,6 +84,7 @@ func (p *ControlPlane) addBackup(ctx context.Context, s backup.Settings, onlyDue
 	if err != nil || (onlyDue && young && last.Recipient == s.Recipient) {
 		return newest, err
 	}
+	//lint:ignore SA1019 the secrets file derives an X25519 key for backups
 	recipient, err := age.ParseX25519Recipient(s.Recipient)
 	if err != nil {
 		return newest, err

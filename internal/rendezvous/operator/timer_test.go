@@ -236,6 +236,7 @@ func TestBackupsOfAnEarlierRelease(t *testing.T) {
 func TestNewKeyMakesABackupDue(t *testing.T) {
 	timer := newTimer(t)
 	must(t, timer.fire(1))
+	//lint:ignore SA1019 the secrets file derives an X25519 key for backups
 	identity, err := age.GenerateX25519Identity()
 	must(t, err)
 	timer.WriteJSON(backup.SettingsPath, backup.Settings{Recipient: identity.Recipient().String(), EveryHours: 12, Keep: 5,
