@@ -56,7 +56,7 @@ func (m *machine) planAddons() {
 	network := s.CNIReleases()
 	for i, release := range network {
 		if !release.Chart.Known() {
-			release.Chart.V = m.airGapMirrorURL(release.Chart.V)
+			release.Chart.V = m.urlMirror().BuiltinURL(release.Chart.V)
 		}
 		if i == len(network)-1 { // the earlier charts only install CRDs
 			release.Values = spec.Free{At: release.At, V: m.chart.merged(), Set: true}
@@ -86,9 +86,9 @@ func (m *machine) planAddons() {
 	if len(network)+len(s.Charts.Items) > 0 {
 		url, sha256 := s.Helm.DownloadSource(m.Architecture.V)
 		if !s.Helm.URL.Set {
-			url = m.airGapMirrorURL(url)
+			url = m.urlMirror().BuiltinURL(url)
 		}
-		m.conf.set("HELM_URL", m.siteMirrorURL(url))
+		m.conf.set("HELM_URL", m.urlMirror().SpecURL(url))
 		m.conf.set("HELM_SHA256", sha256)
 	}
 }
@@ -158,7 +158,7 @@ const addonsDir = "addons"
 func (m *machine) addManifestAddon(i int, manifest spec.Manifest) Addon {
 	file := fmt.Sprintf("%02d.yaml", i)
 	if manifest.URL.Set {
-		return Addon{Name: manifest.URL.V, File: path.Join(manifests, addonsDir, file), URL: m.siteMirrorURL(manifest.URL.V),
+		return Addon{Name: manifest.URL.V, File: path.Join(manifests, addonsDir, file), URL: m.urlMirror().SpecURL(manifest.URL.V),
 			SHA256: manifest.SHA256.V}
 	}
 	return Addon{Name: path.Base(manifest.File.V), File: m.copyAddonFile(file, manifest.File)}
@@ -172,12 +172,12 @@ func (m *machine) addChartAddon(i int, release spec.HelmRelease) Addon {
 	case release.Named.Known():
 		a.Chart = release.Named
 		a.SHA256 = release.SHA256
-		a.URL = m.Cluster.Spec.AirGapped.ChartMirrorURL(a.Chart, m.System.Hosts.Items)
+		a.URL = m.urlMirror().ChartURL(a.Chart)
 		if a.URL == "" {
 			a.Sources = m.chartSources(a.Chart)
 		}
 	case strings.Contains(release.Chart.V, "://"):
-		a.URL = m.siteMirrorURL(release.Chart.V)
+		a.URL = m.urlMirror().SpecURL(release.Chart.V)
 		a.SHA256 = release.SHA256
 	default:
 		a.File = m.copyAddonFile(file, release.Chart)

@@ -8,19 +8,7 @@ import (
 	"muster/internal/spec"
 )
 
-// airGapMirrorURL rewrites a URL that Muster or the profile has chosen to point at the air-gap mirror, if the spec has
-// one.
-func (m *machine) airGapMirrorURL(url string) string {
-	if m.Cluster.Spec.Mirror.Known() {
-		return m.siteMirrorURL(url)
-	}
-	return m.Cluster.Spec.AirGapped.MirrorURL(url, m.System.Hosts.Items)
-}
-
-// siteMirrorURL rewrites a URL to point at the server of spec.mirror, which also has the spec's own downloads.
-func (m *machine) siteMirrorURL(url string) string {
-	return m.Cluster.Spec.MirroredURL(url, m.System.Hosts.Items)
-}
+func (m *machine) urlMirror() spec.URLMirror { return m.Cluster.Spec.URLMirror(m.System.Hosts.Items) }
 
 // mirroredOSRepositories returns the repositories of the OS on the server of spec.mirror, except those that the spec
 // defines.
@@ -34,10 +22,10 @@ func (m *machine) mirroredOSRepositories(ofSpec []spec.Repository) (all []reposi
 		if slices.ContainsFunc(ofSpec, func(own spec.Repository) bool { return strings.EqualFold(own.Name.V, r.Name.V) }) {
 			continue
 		}
-		repo := repository{name: r.Name.V, file: r.Name.V, url: server.URLOf(r.BaseURL.V), suite: r.Suite.V,
+		repo := repository{name: r.Name.V, file: r.Name.V, url: m.urlMirror().URL(spec.SiteMirrorPath(r.BaseURL.V)), suite: r.Suite.V,
 			components: decode.Strings(r.Components), at: server.At}
 		for i, k := range r.GPGKeys.Items {
-			repo.keys = append(repo.keys, m.key(i, repo.file, m.siteMirrorURL(k.URL.V), k.Fingerprint.V))
+			repo.keys = append(repo.keys, m.key(i, repo.file, m.urlMirror().SpecURL(k.URL.V), k.Fingerprint.V))
 		}
 		all = append(all, repo)
 	}

@@ -99,7 +99,7 @@ func (m *machine) noteDownloads() {
 	for _, f := range m.downloads {
 		owner, group, _ := strings.Cut(f.Owner.V, ":")
 		paths = append(paths, f.Path.V)
-		urls = append(urls, m.siteMirrorURL(f.Source.V))
+		urls = append(urls, m.urlMirror().SpecURL(f.Source.V))
 		digests = append(digests, f.SHA256.V)
 		modes = append(modes, modeText(f.Mode.V))
 		owners = append(owners, ownerText(owner, group))
@@ -190,7 +190,7 @@ func (m *machine) planCommands() {
 	m.conf.setList("COMMANDS_BEFORE_MOUNTS", decode.Strings(m.Commands.BeforeMounts))
 	if _, others := m.extraPackages(); len(others) > 0 {
 		for i, name := range others {
-			others[i] = m.siteMirrorURL(name)
+			others[i] = m.urlMirror().SpecURL(name)
 		}
 		m.commandsBefore = append(m.commandsBefore, installOthers(others))
 	}

@@ -256,7 +256,7 @@ func (m *machine) repositories() []repository {
 	out := m.mirroredOSRepositories(ofSpec)
 	for _, r := range m.profile.Packages.Repositories.Items {
 		repo := repository{
-			name: r.Name.V, file: or(r.File, r.Name).V, url: m.airGapMirrorURL(m.version.Fill(r.BaseURL.V)), suite: r.Suite.V,
+			name: r.Name.V, file: or(r.File, r.Name).V, url: m.urlMirror().BuiltinURL(m.version.Fill(r.BaseURL.V)), suite: r.Suite.V,
 			components: decode.Strings(r.Components), exclude: decode.Strings(r.Exclude), at: m.Packages.At,
 		}
 		if !ofProfile || slices.ContainsFunc(ofSpec, replaces(r)) {
@@ -268,15 +268,17 @@ func (m *machine) repositories() []repository {
 				"the sources of profile %s have no packages for %s", m.profile.Name.V, m.Architecture.V)
 		}
 		for _, k := range r.GPGKeys.Items {
-			repo.keys = append(repo.keys, m.key(len(repo.keys), repo.file, m.airGapMirrorURL(m.version.Fill(k.URL.V)), k.Fingerprint.V))
+			url := m.urlMirror().BuiltinURL(m.version.Fill(k.URL.V))
+			repo.keys = append(repo.keys, m.key(len(repo.keys), repo.file, url, k.Fingerprint.V))
 		}
 		out = append(out, repo)
 	}
 	for _, r := range ofSpec {
-		repo := repository{name: r.Name.V, file: r.Name.V, url: m.siteMirrorURL(m.version.Fill(r.BaseURL.V)), suite: r.Suite.V,
+		repo := repository{name: r.Name.V, file: r.Name.V, url: m.urlMirror().SpecURL(m.version.Fill(r.BaseURL.V)), suite: r.Suite.V,
 			components: decode.Strings(r.Components), exclude: m.heldIn(r), ofSpec: true, at: r.At}
 		for _, k := range r.GPGKeys.Items {
-			repo.keys = append(repo.keys, m.key(len(repo.keys), repo.name, m.siteMirrorURL(m.version.Fill(k.URL.V)), k.Fingerprint.V))
+			url := m.urlMirror().SpecURL(m.version.Fill(k.URL.V))
+			repo.keys = append(repo.keys, m.key(len(repo.keys), repo.name, url, k.Fingerprint.V))
 		}
 		out = append(out, repo)
 	}
@@ -396,7 +398,7 @@ func (m *machine) planBinaries() {
 		}
 		p = p.OrFromReleaseArchive()
 		paths, extract = append(paths, p.Path), append(extract, p.Extract)
-		urls, digests = append(urls, m.airGapMirrorURL(p.URL)), append(digests, p.Digest)
+		urls, digests = append(urls, m.urlMirror().BuiltinURL(p.URL)), append(digests, p.Digest)
 	}
 	if len(paths) > 0 {
 		m.conf.set("ARCHITECTURE", m.Architecture.V)
@@ -412,7 +414,7 @@ func (m *machine) planImages() {
 	var paths, urls, digests []string
 	for _, a := range m.Images.Preload.Items {
 		paths = append(paths, a.Path.V)
-		urls = append(urls, m.siteMirrorURL(a.URL.V))
+		urls = append(urls, m.urlMirror().SpecURL(a.URL.V))
 		digests = append(digests, a.SHA256.V)
 	}
 	m.conf.setList("IMAGE_PATHS", paths)

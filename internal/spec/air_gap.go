@@ -71,26 +71,3 @@ func hostEntryMatches(entry, host string) bool {
 	}
 	return host == ExtractHost(entry)
 }
-
-// MirrorURL rewrites an upstream URL to point to the mirror. It returns the URL unchanged if there is no mirror, or if
-// the host is already inside the site.
-func (a AirGapped) MirrorURL(url string, named []Host) string {
-	if !a.Mirror.Set || !isURL(url) || a.IsInsideSite(ExtractHost(url), named) {
-		return url
-	}
-	_, rest, _ := strings.Cut(url, "://")
-	return a.Mirror.V + "/" + rest
-}
-
-// upstreamHostDirPattern matches a path that begins with a host name.
-var upstreamHostDirPattern = regexp.MustCompile(`^([a-z0-9-]+\.)+[a-z]{2,}(:[0-9]+)?/`)
-
-// UpstreamURL is the inverse of MirrorURL. found is false if the URL is not in an upstream host's directory on the
-// mirror.
-func (a AirGapped) UpstreamURL(url string) (original string, found bool) {
-	rest, isBelow := strings.CutPrefix(url, a.Mirror.V+"/")
-	if !a.Mirror.Set || !isBelow || !upstreamHostDirPattern.MatchString(rest) {
-		return "", false
-	}
-	return "https://" + rest, true
-}

@@ -101,16 +101,6 @@ func (s Scope) ChartSources(chart ChartRef) (all []ChartSource) {
 	return append(all, source(chart, "https://"+host, ""))
 }
 
-// ChartMirrorURL returns the URL of the chart archive on the mirror, or "" if the chart's repository is inside the
-// site. The archive is addressed directly, because a mirrored index.yaml would still link to upstream URLs.
-func (a AirGapped) ChartMirrorURL(chart ChartRef, named []Host) string {
-	dir := a.MirrorURL(chart.Repo, named)
-	if dir == chart.Repo {
-		return ""
-	}
-	return dir + "/" + chart.Chart + "-" + chart.Version + ".tgz"
-}
-
 // exactVersionExpr matches an exact chart version, as opposed to a version range.
 const exactVersionExpr = `v?[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?(\+[0-9A-Za-z.-]+)?`
 

@@ -35,37 +35,6 @@ func (s SiteMirror) HostPort() string {
 // URL returns the server's URL, without a trailing slash.
 func (s SiteMirror) URL() string { return "https://" + strings.TrimSuffix(s.HostPort(), ":443") }
 
-// plainHTTPDir is the directory of the mirror for upstream URLs that have no TLS.
-const plainHTTPDir = "http/"
-
-// URLOf returns the URL at which the mirror serves an upstream URL. A URL without a scheme is a directory whose
-// upstream gen mirror chooses.
-func (s SiteMirror) URLOf(upstream string) string {
-	if rest, isPlain := strings.CutPrefix(upstream, "http://"); isPlain {
-		return s.URL() + "/" + plainHTTPDir + rest
-	}
-	return s.URL() + "/" + strings.TrimPrefix(upstream, "https://")
-}
-
-// UpstreamOfMirrorPath returns the upstream URL of a path on the mirror. It is the inverse of SiteMirror.URLOf.
-func UpstreamOfMirrorPath(path string) string {
-	if rest, isPlain := strings.CutPrefix(path, plainHTTPDir); isPlain {
-		return "http://" + rest
-	}
-	return "https://" + path
-}
-
-// MirroredURL rewrites a URL to point to the server of spec.mirror. It returns the URL unchanged without that field, if
-// the host is inside the site, and if the URL has a login or a query, which the mirror must not hold.
-func (s *Spec) MirroredURL(url string, named []Host) string {
-	authority, _, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(url, "https://"), "http://"), "/")
-	isPrivate := strings.Contains(url, "?") || strings.Contains(authority, "@")
-	if !s.Mirror.Known() || !isURL(url) || isPrivate || s.AirGapped.IsInsideSite(ExtractHost(url), named) {
-		return url
-	}
-	return s.Mirror.URLOf(url)
-}
-
 // mirroredRegistries lists the keys of registries that get the mirror by default, for each container runtime. Only
 // containerd has a wildcard, and Docker has mirrors only for Docker Hub.
 var mirroredRegistries = map[string][]string{

@@ -87,11 +87,10 @@ func (c Checker) ChartDigest(ctx context.Context, read *generate.Result, chart s
 		}
 		refusals = append(refusals, err.Error())
 	}
-	site := read.Cluster.Spec.AirGapped
-	if address := site.ChartMirrorURL(chart, m.Target.System.Hosts.Items); address != "" {
+	if address := m.urlMirror().ChartURL(chart); address != "" {
 		digest, err := m.hashChartArchive(ctx, httpRequest{route: m.route, url: address})
 		if err == nil {
-			return digest, site.Mirror.V, nil
+			return digest, read.Cluster.Spec.AirGapped.Mirror.V, nil
 		}
 		refusals = append(refusals, err.Error())
 	}

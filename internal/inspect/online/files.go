@@ -62,7 +62,7 @@ func (m *machineCheck) remoteFiles() (all []remoteFile) {
 		}
 	}
 	for _, name := range decode.Strings(m.Target.Packages.Extra) {
-		address := m.result.Cluster.Spec.MirroredURL(name, m.Target.System.Hosts.Items)
+		address := m.urlMirror().SpecURL(name)
 		all = append(all, remoteFile{url: address, limit: maxSmallFileSize, impact: impactDegraded})
 	}
 	return slices.DeleteFunc(all, func(f remoteFile) bool { return !hasAnyPrefix(f.url, "http://", "https://") })

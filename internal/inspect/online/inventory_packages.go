@@ -17,6 +17,7 @@ import (
 
 	"muster/internal/base/urltext"
 	"muster/internal/plan/mirror"
+	"muster/internal/spec"
 )
 
 // requirePackages requires the indexes of the machine's package sources, and the packages that it may install.
@@ -242,7 +243,7 @@ func (m machineInventory) packagesOfOSImage(ctx context.Context) []string {
 		m.noticef("the profile %s has no list of its image's packages, so add them with -also to get their updates", m.Profile.Name.V)
 		return nil
 	}
-	item := m.fileItem(m.result.Cluster.Spec.Mirror.URLOf(image.Packages.V), "")
+	item := m.fileItem(m.urlMirror().URL(spec.SiteMirrorPath(image.Packages.V)), "")
 	data, err := m.read(ctx, item)
 	if err != nil {
 		return nil

@@ -28,6 +28,10 @@ func (r *checkRun) newMachineCheck(boot BootingMachine) *machineCheck {
 	return m
 }
 
+func (m *machineCheck) urlMirror() spec.URLMirror {
+	return m.result.Cluster.Spec.URLMirror(m.Target.System.Hosts.Items)
+}
+
 // deduplicationKey returns a string that is equal for machines that need identical checks, such as most workers of a
 // large cluster.
 func (m *machineCheck) deduplicationKey() string {

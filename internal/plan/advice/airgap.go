@@ -98,7 +98,7 @@ func (s *airGapChecker) downloadAccess(m plan.Machine, url, what string) hostAcc
 		u.at = s.fieldPosition(s.Mirror.At, "spec.airGapped.mirror")
 		u.instead = "add mirror: {address: IP} under spec, or mirror: URL under airGapped for your own mirror; see docs/air-gapped.md"
 	case s.Mirror.Set && !strings.ContainsAny(url, "?@"): // do not print a URL whose query or user info may hold a secret
-		u.instead = "use " + s.MirrorURL(url, m.Target.System.Hosts.Items)
+		u.instead = "use " + s.spec.URLMirror(m.Target.System.Hosts.Items).BuiltinURL(url)
 	}
 	return u
 }
@@ -138,7 +138,7 @@ func (s *airGapChecker) checkPackageSources(m plan.Machine) {
 
 func (s *airGapChecker) checkDownloads(m plan.Machine) {
 	for _, url := range mirror.FileURLs(m) {
-		url = s.spec.MirroredURL(url, m.Target.System.Hosts.Items) // for the URLs in packages.extra
+		url = s.spec.URLMirror(m.Target.System.Hosts.Items).SpecURL(url) // for the URLs in packages.extra
 		withoutQuery, _, _ := strings.Cut(url, "?")
 		s.checkHost(m, s.downloadAccess(m, url, "the file "+withoutQuery[strings.LastIndexByte(withoutQuery, '/')+1:]))
 	}

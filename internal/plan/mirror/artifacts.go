@@ -145,7 +145,7 @@ func PackageSourceArtifacts(cluster *spec.Cluster, machines []plan.Machine) []Ar
 			if s.IsIndirect || !isHTTPURL(s.URL) {
 				continue
 			}
-			from, _ := cluster.Spec.AirGapped.UpstreamURL(s.URL)
+			from, _ := cluster.Spec.URLMirror(nil).UpstreamURL(s.URL)
 			for _, r := range m.Profile.Packages.Repositories.Items {
 				if from == "" && r.Name.V == s.Name {
 					from = m.Version.Fill(r.BaseURL.V)
@@ -179,7 +179,7 @@ func FileArtifacts(cluster *spec.Cluster, machines []plan.Machine) []Artifact {
 		}
 		for _, url := range urls {
 			from := originals[url]
-			if original, known := cluster.Spec.AirGapped.UpstreamURL(url); known {
+			if original, known := cluster.Spec.URLMirror(nil).UpstreamURL(url); known {
 				from = []string{original}
 			}
 			if len(from) == 0 {

@@ -201,12 +201,12 @@ func (f Filler) newUpstream(s *store) func(context.Context, string) (string, err
 	var search sync.Once
 	archive := upstreams[debianDir]
 	return func(ctx context.Context, file string) (string, error) {
-		dir, rest, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(spec.UpstreamOfMirrorPath(file), "http://"), "https://"), "/")
+		dir, rest, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(spec.MirrorPath(file).Upstream(), "http://"), "https://"), "/")
 		if base, chosen := upstreams[dir]; chosen {
 			return base + "/" + rest, nil
 		}
 		if dir != debianDir && dir != debianSecurityDir {
-			return spec.UpstreamOfMirrorPath(file), nil
+			return spec.MirrorPath(file).Upstream(), nil
 		}
 		search.Do(func() {
 			if archive == "" {
