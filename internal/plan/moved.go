@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"muster/internal/base/hint"
+	"muster/internal/spec"
 )
 
 // DigestVariableByURLVariable maps each node.conf variable that holds URLs to the variable that holds their digests.
@@ -33,6 +34,25 @@ func MovedFiles(before, now func(name string) []string) (all []MovedFile) {
 		}
 	}
 	return all
+}
+
+// HasOnlyNewMirror reports whether the file has the same upstream as before, because a mirror was added, moved or
+// removed. A chart from a repository has a URL only on a mirror.
+func (m MovedFile) HasOnlyNewMirror(before, now func(name string) []string) bool {
+	oldCharts := pairSourcesWithDigests(before("ADDON_CHARTS"), before("ADDON_SHA256"))
+	for _, chart := range pairSourcesWithDigests(now("ADDON_CHARTS"), now("ADDON_SHA256")) {
+		if chart.Digest == m.Digest && slices.Contains(oldCharts, chart) {
+			return true
+		}
+	}
+	for urls, digests := range DigestVariableByURLVariable {
+		for _, old := range pairSourcesWithDigests(before(urls), before(digests)) {
+			if old.Digest == m.Digest && spec.HaveSameUpstream(old.Source, m.Source) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // StaleChartDigests returns a message for each chart whose version has changed while its digest has not, as after a

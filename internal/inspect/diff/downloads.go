@@ -41,6 +41,9 @@ func findMachineMistakes(before, now Member, hints hint.Formatter) []string {
 	messages := append(plan.StaleChartDigests(was.List, is.List, hints),
 		renamedReleaseWarnings(parseHelmReleases(was.List), parseHelmReleases(is.List))...)
 	for _, file := range plan.MovedFiles(was.List, is.List) {
+		if file.HasOnlyNewMirror(was.List, is.List) {
+			continue
+		}
 		messages = append(messages, file.Source+" is a new URL with an old digest: unless it serves the same file, remove the digest "+
 			"and run "+hints.Command("pin", "-write"))
 	}
