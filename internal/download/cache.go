@@ -126,7 +126,7 @@ func (c *Cache) FetchRequest(ctx context.Context, r Request, digest string) (str
 			if err != nil {
 				return err
 			}
-			if err = c.verifyDigest(ctx, part, URLBaseName(address), digest); !errors.Is(err, errDigestMismatch) {
+			if err = c.verifyDigest(ctx, part, URLBaseName(address), digest); !errors.Is(err, ErrDigestMismatch) {
 				return err
 			}
 			// The resumed part may belong to an older file at this URL, or may have been corrupted by a power cut, so
@@ -234,14 +234,15 @@ func (c *Cache) openURL(ctx context.Context, r Request) (body io.ReadCloser, fro
 	return file, 0, size, err
 }
 
-var errDigestMismatch = errors.New("its digest is wrong")
+// ErrDigestMismatch matches the error for a file with other contents than expected.
+var ErrDigestMismatch = errors.New("its digest is wrong")
 
 func (c *Cache) verifyDigest(ctx context.Context, file *os.File, name, digest string) error {
 	sum := newHashForDigest(digest)
 	got, err := c.computeDigest(ctx, file, name, sum)
 	if err == nil && got != digest {
 		err = fmt.Errorf("%w: it is %s, and should be %s; a mirror may lag behind a new release, so try again later",
-			errDigestMismatch, got, digest)
+			ErrDigestMismatch, got, digest)
 	}
 	return err
 }

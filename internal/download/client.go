@@ -62,10 +62,9 @@ type Body struct {
 }
 
 var (
-	errRedirect  = errors.New("the server redirects")
-	errForbidden = errors.New("the server answers 403 Forbidden")
-	errStalled   = errors.New("the download stalled")
-	// errNoAnswer means that the server is unreachable, or responds with a 5xx status.
+	errRedirect = errors.New("the server redirects")
+	errStalled  = errors.New("the download stalled")
+	// errNoAnswer means that the server is unreachable, or busy.
 	errNoAnswer = errors.New("no answer")
 )
 
@@ -94,6 +93,7 @@ func (c Client) Open(outer context.Context, r Request) (*Body, error) {
 		cancel(nil)
 	}
 	kind, _, _ := mime.ParseMediaType(response.Header.Get("Content-Type"))
+	busy := NewBusyError(response.StatusCode, response.Header)
 	var last int64
 	switch status := response.StatusCode; {
 	case r.Offset > 0 && status == http.StatusPartialContent:
@@ -106,8 +106,10 @@ func (c Client) Open(outer context.Context, r Request) (*Body, error) {
 		b.release()
 		r.Offset = 0
 		return c.Open(outer, r)
-	case status >= http.StatusInternalServerError:
-		err = serverUnavailableError(response.Status)
+	case busy != nil:
+		err = busy
+	case status == http.StatusUnauthorized:
+		err = errUnauthorized
 	case status == http.StatusNotFound || status == http.StatusGone:
 		err = notFoundError(response.Status)
 	case status == http.StatusForbidden:
@@ -122,12 +124,6 @@ func (c Client) Open(outer context.Context, r Request) (*Body, error) {
 	b.release()
 	return nil, err
 }
-
-// serverUnavailableError is the 5xx HTTP status of a server or proxy. It matches errNoAnswer.
-type serverUnavailableError string
-
-func (s serverUnavailableError) Error() string      { return "the server answers " + string(s) }
-func (serverUnavailableError) Is(target error) bool { return target == errNoAnswer }
 
 // ErrNotFound matches the error for a file that the server does not have (HTTP 404 or 410).
 var ErrNotFound = errors.New("the server does not have the file")

@@ -38,7 +38,7 @@ func (c *Cache) ImportFile(ctx context.Context, name string) (string, error) {
 			return truncateOnError(part, err)
 		}
 		err := c.verifyDigest(ctx, part, short, digest)
-		if errors.Is(err, errDigestMismatch) {
+		if errors.Is(err, ErrDigestMismatch) {
 			err = fmt.Errorf("%s has changed while it was read: stop what writes to it", name)
 		}
 		return truncateOnError(part, err)

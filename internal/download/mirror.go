@@ -26,6 +26,11 @@ func (c *Cache) RefuseMirror() error {
 // Path returns the path that the file with a digest has in the cache.
 func (c *Cache) Path(digest string) string { return filepath.Join(c.Dir, "files", digest) }
 
+// Delete removes the cached file with a digest, and its notes.
+func (c *Cache) Delete(digest string) error {
+	return errors.Join(os.RemoveAll(c.Path(digest)), os.RemoveAll(metadataDir(c.Path(digest))))
+}
+
 // Verify reads the cached file with a digest, and returns an error if it is missing or has other contents.
 func (c *Cache) Verify(ctx context.Context, digest string) error {
 	file, _, err := openRegularFile(c.Path(digest))
@@ -35,7 +40,7 @@ func (c *Cache) Verify(ctx context.Context, digest string) error {
 	defer func() { _ = file.Close() }()
 	got, err := c.computeDigest(ctx, file, digest, newHashForDigest(digest))
 	if err == nil && got != digest {
-		return errDigestMismatch
+		return ErrDigestMismatch
 	}
 	return err
 }

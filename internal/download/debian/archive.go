@@ -11,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path"
 	"time"
 
 	"github.com/ProtonMail/go-crypto/openpgp"
@@ -127,7 +126,7 @@ func (a *Archive) verifyInRelease(ring openpgp.EntityList, data []byte, name str
 }
 
 func packageListPath(architecture string) string {
-	return "main/binary-" + architecture + "/Packages.xz"
+	return repository.ListPath("main", architecture) + ".xz"
 }
 
 // DescribeRequiredFiles lists, for use in messages, the archive files that ExtractFiles needs for the given packages.
@@ -140,16 +139,21 @@ func DescribeRequiredFiles(architecture string, packages []string) []string {
 	return all
 }
 
-// fetchPackageList downloads a package list by its digest, a URL that stays valid while the mirror is being updated.
-// Like apt, it falls back to the list's name, because a partial mirror has no by-hash directory.
-func (a *Archive) fetchPackageList(ctx context.Context, name, digest string) (string, error) {
-	if a.releaseIndex.ByHash {
-		file, err := a.fetchFile(ctx, path.Dir(name)+"/by-hash/SHA256/"+digest, digest)
-		if err == nil {
-			return file, nil
-		}
+// fetchPackageList returns the path of a package list in the cache. It accepts only the format and the digest by which
+// findCachedRelease looks for it.
+func (a *Archive) fetchPackageList(ctx context.Context, architecture, digest string) (file string, err error) {
+	release := *a.releaseIndex
+	release.Lists = map[string]repository.File{packageListPath(architecture): {SHA256: digest}}
+	walker := repository.Walker{
+		IsAbsent: download.IsAbsent,
+		IsFinal:  func(error) bool { return ctx.Err() != nil },
+		ReadList: func(list repository.ListCopy) (err error) {
+			file, err = a.fetchFile(ctx, "dists/"+suite+"/"+list.Path, digest)
+			return err
+		},
 	}
-	return a.fetchFile(ctx, name, digest)
+	err = walker.Lists(release, repository.ListPath("main", architecture))
+	return file, err
 }
 
 // findPackage returns a package's path in the archive, and its digest.
@@ -165,7 +169,7 @@ func (a *Archive) findPackage(ctx context.Context, architecture, name string) (a
 	if listDigest == "" {
 		return "", "", fmt.Errorf("%s has no %s: name a mirror with packages for %s with -mirror", a.displayName(), list, architecture)
 	}
-	path, err := a.fetchPackageList(ctx, "dists/"+suite+"/"+list, listDigest)
+	path, err := a.fetchPackageList(ctx, architecture, listDigest)
 	if err != nil {
 		return "", "", err
 	}

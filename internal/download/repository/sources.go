@@ -1,5 +1,5 @@
-// Package repository parses the files in which apt and yum define their sources, and the indexes of apt repositories.
-// It opens no file and no connection.
+// Package repository parses the files in which apt and yum define their sources, and the indexes of apt repositories,
+// which Walker visits. It opens no file and no connection.
 package repository
 
 import (

@@ -4,9 +4,11 @@ package snapshot
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"time"
 
 	"muster/internal/base/durable"
@@ -21,11 +23,16 @@ type Lock struct {
 	Format int `json:"format"`
 	// Address is the IP address and port at which machines expect the mirror.
 	Address string `json:"address"`
-	// Updated is when the indexes were downloaded. It is zero until the first run has completed.
+	// Updated is when the indexes were downloaded. It is zero until the first run has ended.
 	Updated time.Time `json:"updated"`
-	// Images are the images of -also. Published and Upstreams are the values of -publish and -upstream.
+	// Clusters are those for which the directory was filled. A lock of an earlier release has none.
+	Clusters []Cluster `json:"clusters,omitempty"`
+	// Images and Packages are the values of -also. Published, Skipped and Upstreams are those of -publish, -skip and
+	// -upstream.
 	Images    []string          `json:"images,omitempty"`
+	Packages  []string          `json:"packages,omitempty"`
 	Published []string          `json:"published,omitempty"`
+	Skipped   []string          `json:"skipped,omitempty"`
 	Upstreams map[string]string `json:"upstreams,omitempty"`
 	// SiteHosts are the entries of airGapped.hosts. Machines get the images of these hosts without the mirror.
 	SiteHosts []string `json:"siteHosts,omitempty"`
@@ -35,6 +42,27 @@ type Lock struct {
 	Absent map[string]bool `json:"absent,omitempty"`
 	// BootFiles are the downloads of gen serve, by digest. The mirror does not serve them.
 	BootFiles map[string]File `json:"bootFiles,omitempty"`
+}
+
+// Cluster describes the last fill for one cluster.
+type Cluster struct {
+	Name string `json:"name"`
+	// ControlPlanes are IP addresses, which tell clusters with the same name apart.
+	ControlPlanes []string `json:"controlPlanes,omitempty"`
+	// Address is as in Lock. Architectures is sorted.
+	Address       string   `json:"address"`
+	Architectures []string `json:"architectures"`
+	// Unavailable are the names of the items that the fill could not store.
+	Unavailable []string `json:"unavailable,omitempty"`
+}
+
+// IsSame reports whether two records are about one cluster, whose control planes may have changed in between.
+func (c Cluster) IsSame(other Cluster) bool {
+	if c.Name != other.Name {
+		return false
+	}
+	isShared := func(address string) bool { return slices.Contains(other.ControlPlanes, address) }
+	return len(c.ControlPlanes) == 0 || len(other.ControlPlanes) == 0 || slices.ContainsFunc(c.ControlPlanes, isShared)
 }
 
 // File is one file in the cache.
@@ -85,6 +113,15 @@ func Read(dir string) (*Lock, error) {
 		return nil, err
 	}
 	return Parse(data)
+}
+
+// Clone returns a copy whose files can be changed independently.
+func (l *Lock) Clone() *Lock {
+	clone := *l
+	clone.Files = maps.Clone(l.Files)
+	clone.Absent = maps.Clone(l.Absent)
+	clone.BootFiles = maps.Clone(l.BootFiles)
+	return &clone
 }
 
 // Write atomically replaces the lock of a directory.
