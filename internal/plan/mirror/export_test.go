@@ -3,5 +3,5 @@ package mirror
 // The tests that render specs are in another package, because package generate imports this one.
 var (
 	IsServed = generatedFileURLVariables
-	Contents = fileContents
+	Contents = FileContents
 )

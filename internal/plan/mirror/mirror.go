@@ -87,7 +87,7 @@ func ListDownloads(version kube.Version, machines, all []plan.Machine) DownloadL
 			images.add(of.ControlPlane...)
 		}
 		for _, a := range m.Addons {
-			switch text := fileContents(m, a.File); {
+			switch text := FileContents(m, a.File); {
 			case a.Namespace != "":
 				charts[a.Name] = a
 			case text == nil:
@@ -150,8 +150,8 @@ func profilePackages(m plan.Machine, settings map[string][]string) []string {
 	return all
 }
 
-// fileContents returns the contents of a planned file, or nil.
-func fileContents(m plan.Machine, path string) []byte {
+// FileContents returns the contents of a planned file, or nil.
+func FileContents(m plan.Machine, path string) []byte {
 	i := slices.IndexFunc(m.Config.Files, func(f node.File) bool { return f.Path == path })
 	if i < 0 {
 		return nil
@@ -161,13 +161,16 @@ func fileContents(m plan.Machine, path string) []byte {
 
 // clusterConfiguration returns the ClusterConfiguration that a control plane would pass to kubeadm init.
 func clusterConfiguration(m plan.Machine) map[string]any {
-	for _, object := range decode.Objects(fileContents(m, plan.InitFile)) {
+	for _, object := range decode.Objects(FileContents(m, plan.InitFile)) {
 		if object["kind"] == "ClusterConfiguration" {
 			return object
 		}
 	}
 	return nil
 }
+
+// injectedImage is the placeholder that Istio's webhook replaces.
+const injectedImage = "auto"
 
 // containerImageNames returns the images of all containers and init containers in a manifest.
 func containerImageNames(manifest []byte) (all []string) {
@@ -185,7 +188,9 @@ func containerImageNames(manifest []byte) (all []string) {
 					for _, c := range containers {
 						container, _ := c.(map[string]any)
 						image, _ := container["image"].(string)
-						all = append(all, image)
+						if image != injectedImage {
+							all = append(all, image)
+						}
 					}
 				}
 				walk(below)
