@@ -176,7 +176,8 @@ var flagValuePlaceholders = map[string]string{
 	"backup": "DIR", "kubeconfig": "FILE", "overwrite": "ITEM", "keep": "ITEM", "between": "COMMAND", "max-unavailable": "NUMBER",
 	"format-disk": "PATH", "old-secrets": "FILE", "next": "FILE", "reader": "FILE", "against": "REF",
 	"evict": "NAMESPACE/NAME", "accept-unknown": "CHECK",
-	"dir": "DIR", "listen": "HOST:PORT", "also": "KIND:NAME", "publish": "IMAGE", "upstream": "NAME=URL",
+	"dir": "DIR", "listen": "HOST:PORT", "also": "KIND:NAME", "upstream": "NAME=URL",
+	"publish": "NAME", "skip": "NAME", "withdraw": "NAME",
 	"string": "NAME", "stringSlice": "NAMES", "duration": "TIME", "int": "NUMBER", "uint16": "NUMBER",
 }
 
