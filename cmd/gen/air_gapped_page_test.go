@@ -89,6 +89,9 @@ func (s *mirrorSite) run(want int, line string) string {
 const (
 	fillCommand   = "gen mirror -upstream debian=" + publishertest.DebianMirror
 	withoutMirror = "sed /mirror:/,+1d cluster.yaml | "
+	// withPrivateLayer pipes in a part of the spec, which makes that part private.
+	withPrivateLayer = `echo '{spec: {files: [{path: /opt/a, source: "https://files.example.com/only-for-tests", sha256: ` +
+		`"aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"}]}}' | gen mirror -spec cluster.yaml -spec -`
 )
 
 func TestAirGappedPage(t *testing.T) {
@@ -104,9 +107,12 @@ func TestAirGappedPage(t *testing.T) {
 		{2, "gen mirror -upstream debian=https://me:only-for-tests@example.com/", "no login"},
 		{3, "gen mirror -serve", "has no mirror.lock"},
 		{3, fillCommand + " -also package:a -also package:b", "(?s)created mirror.crt.*\n  a: .*\n  b: "},
-		{3, "gen mirror -serve", "has not finished"},
 		{0, fillCommand + " -also image:redis:8", `images +11 `},
 		{0, "gen mirror -update -json", `"added":\s*{\s*"items":\s*0`},
+		{3, withPrivateLayer, `spec.files\[0\].source is in a private spec file(?s:.*)-publish\s+url:`},
+		{0, withPrivateLayer + " -skip https://files.example.com/only-for-tests", "except what you have skipped"},
+		{3, "gen mirror -withdraw image:redis:9", "nothing with this name"},
+		{0, "gen mirror -also image:redis:9 && gen mirror -withdraw image:redis:9", "removed 1 item"},
 		{0, "gen check && test ! -e cluster.secrets && gen render", ""},
 		{3, "MUSTER_CACHE=mirror gen prune -delete", "directory of gen mirror"},
 		{0, "mkdir site && cp -r mirror site/ && chmod -R a-w site", ""},

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
+	"github.com/distribution/reference"
 	"github.com/spf13/cobra"
 
 	"muster/internal/base/problem"
@@ -25,6 +27,7 @@ type mirrorCommand struct {
 	dir, listen              string
 	serve, update            bool
 	also, publish, upstreams []string
+	skip, withdraw           []string
 }
 
 func newMirrorCommand(s *services) *cobra.Command {
@@ -34,17 +37,19 @@ func newMirrorCommand(s *services) *cobra.Command {
 		Short: "Download everything that machines need, and serve it offline",
 		Long: `mirror fills a directory with everything that the machines of a spec with mirror: {address: IP} download: packages and
 their dependencies, keys, container images, charts, binaries, and the files of gen serve. It resumes after an
-interruption, and deletes nothing.
+interruption, verifies the directory, and deletes no intact file unless you pass -withdraw.
 
   gen mirror                          # on a computer with internet access
   gen mirror -update                  # adds security updates
   gen mirror -also image:redis:8      # adds an image, now and in later runs
+  gen mirror -skip NAME               # leaves out an unavailable item, now and in later runs
+  gen mirror -withdraw image:redis:8  # deletes an item, and forgets its -also, -publish or -skip
 
 Copy the directory and gen to that address, and serve it there. That needs no root, spec, secrets or internet access.
 
   gen mirror -serve
 
-Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 unavailable downloads, an incomplete copy, or any other failure.`,
+Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 some downloads are unavailable, or any other failure.`,
 		Args:              rejectArguments,
 		PersistentPreRunE: cmd.checkFlags,
 		RunE:              cmd.run,
@@ -54,7 +59,9 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 unavailable downloads,
 	f.StringVar(&cmd.dir, "dir", "mirror", "the mirror's directory")
 	f.BoolVar(&cmd.update, "update", false, "also download the current indexes, keys and image tags")
 	f.StringArrayVar(&cmd.also, "also", nil, "add image:NAME or package:NAME; repeat it for several")
-	f.StringArrayVar(&cmd.publish, "publish", nil, "download this private image with its login, and serve it without one")
+	f.StringArrayVar(&cmd.publish, "publish", nil, "serve this private image or URL to the whole network")
+	f.StringArrayVar(&cmd.skip, "skip", nil, "leave out this unavailable item; repeat it for several")
+	f.StringArrayVar(&cmd.withdraw, "withdraw", nil, "delete image:NAME, package:NAME or a URL; repeat it for several")
 	f.StringArrayVar(&cmd.upstreams, "upstream", nil, "download debian, debian-security or a host's files from URL")
 	f.BoolVar(&cmd.serve, "serve", false, "verify the directory, and serve it until you stop gen")
 	f.StringVar(&cmd.listen, "listen", "", "with -serve, listen on this HOST:PORT (default: the spec's mirror.address)")
@@ -68,7 +75,7 @@ func (cmd *mirrorCommand) checkFlags(c *cobra.Command, _ []string) error {
 	if !cmd.serve {
 		return cmd.files.findSpec(c)
 	}
-	for _, name := range []string{"update", "also", "publish", "upstream", "spec", "secrets", "strict", "json"} {
+	for _, name := range []string{"update", "also", "publish", "skip", "withdraw", "upstream", "spec", "secrets", "strict", "json"} {
 		if c.Flags().Changed(name) {
 			return wrongUsage("-%s is for filling the mirror, so run it without -serve", name)
 		}
@@ -115,8 +122,12 @@ func (cmd *mirrorCommand) fill(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	filler.IsPrivate = cmd.files.project().PrivateValuePredicate()
 	summary, err := filler.Fill(ctx, result)
 	cmd.ui.bar.clear()
+	for _, notice := range summary.Notices {
+		cmd.log(notice)
+	}
 	if err != nil {
 		return err
 	}
@@ -128,18 +139,24 @@ func (cmd *mirrorCommand) newFiller() (sitemirror.Filler, error) {
 	checker.Proxy = http.ProxyFromEnvironment
 	checker.Progress = nil
 	f := sitemirror.Filler{Dir: cmd.proc.path(cmd.dir), Checker: checker, Update: cmd.update, Also: cmd.also,
-		Upstreams: map[string]string{},
-		Archive:   debian.Archive{AptDir: debian.AptConfigDir, TemplatePath: debian.AptTemplatePath},
-		Progress:  cmd.ui.bar.bytes, Notice: cmd.log}
+		Skip: cmd.skip, Withdraw: cmd.withdraw, Upstreams: map[string]string{},
+		Archive:  debian.Archive{AptDir: debian.AptConfigDir, TemplatePath: debian.AptTemplatePath},
+		Progress: cmd.ui.bar.bytes, Notice: cmd.log}
 	for _, written := range cmd.also {
 		if kind, name, _ := strings.Cut(written, ":"); name == "" || (kind != "image" && kind != "package") {
 			return f, wrongUsage("-also: use image:NAME or package:NAME, not %q", written)
 		}
+		if image, isImage := strings.CutPrefix(written, "image:"); isImage && !isImageName(image) {
+			return f, wrongUsage("-also: %q is not the name of an image", image)
+		}
 	}
-	for _, image := range cmd.publish {
-		name, err := sitemirror.RepositoryName(image)
+	if slices.Contains(cmd.skip, "") || slices.Contains(cmd.withdraw, "") {
+		return f, wrongUsage("-skip and -withdraw need a name")
+	}
+	for _, written := range cmd.publish {
+		name, err := sitemirror.PublishedName(written)
 		if err != nil {
-			return f, wrongUsage("-publish: %q is not the name of an image", image)
+			return f, wrongUsage("-publish: %q is neither the name of an image nor a URL", written)
 		}
 		f.Publish = append(f.Publish, name)
 	}
@@ -152,6 +169,11 @@ func (cmd *mirrorCommand) newFiller() (sitemirror.Filler, error) {
 		f.Upstreams[name] = strings.TrimRight(address, "/")
 	}
 	return f, nil
+}
+
+func isImageName(text string) bool {
+	_, err := reference.ParseDockerRef(text)
+	return err == nil
 }
 
 // prepareDirectory creates the directory and the CA certificate, without which the spec is invalid.
@@ -173,19 +195,29 @@ func (cmd *mirrorCommand) prepareDirectory(dir string) error {
 }
 
 func (cmd *mirrorCommand) printSummary(summary sitemirror.Summary, result *generate.Result) error {
-	for _, notice := range summary.Notices {
-		cmd.log(notice)
-	}
-	report := jsonObject{"directory": cmd.dir, "added": summary.Added, "notices": emptyIfNil(summary.Notices)}
+	report := jsonObject{"directory": cmd.dir, "added": summary.Added, "removed": summary.Removed,
+		"skipped": emptyIfNil(summary.Skipped), "notices": emptyIfNil(summary.Notices)}
 	var table string
 	for _, kind := range []online.ItemKind{online.KindPackage, online.KindImage, online.KindFile} {
 		count := summary.Kinds[kind]
 		report[string(kind)] = count
 		table += fmt.Sprintf("\n  %-8s %5d  %9s", kind, count.Items, vm.FormatBytes(count.Bytes))
 	}
-	cmd.ui.successf("%s has everything for %s:%s", cmd.dir, summarizeNodesAndPools(result), table)
-	cmd.ui.infof("added %s (%s), and removed nothing", pluralize(summary.Added.Items, "item"), vm.FormatBytes(summary.Added.Bytes))
+	var except string
+	if len(summary.Skipped) > 0 {
+		except = ", except what you have skipped (" + strings.Join(summary.Skipped, ", ") + ")"
+	}
+	cmd.ui.successf("%s has everything for %s%s:%s", cmd.dir, summarizeNodesAndPools(result), except, table)
+	removed := "nothing"
+	if summary.Removed.Items > 0 {
+		removed = describeCount(summary.Removed)
+	}
+	cmd.ui.infof("added %s, and removed %s", describeCount(summary.Added), removed)
 	cmd.ui.infof("your workloads' images are in the mirror only if the spec installs them, or you add them with -also image:NAME")
 	cmd.ui.infof("copy %s and gen to %s, and run there: gen mirror -serve", cmd.dir, result.Cluster.Spec.Mirror.Address.V.Parsed)
 	return cmd.ui.printResult(report)
+}
+
+func describeCount(count sitemirror.Count) string {
+	return pluralize(count.Items, "item") + " (" + vm.FormatBytes(count.Bytes) + ")"
 }

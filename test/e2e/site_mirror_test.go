@@ -98,10 +98,11 @@ func (d *debianArchive) serveImagePackages(w http.ResponseWriter, r *http.Reques
 }
 
 // fillMirror runs gen mirror next to the spec. It reaches the site through serveSiteProxy, and trusts the CA in the layer
-// trust.
+// trust. The spec is in a directory that git ignores, so its URLs are private.
 func (c *cluster) fillMirror(trust string, flags ...string) string {
 	c.t.Helper()
-	gen := exec.Command(absolute(build+"/gen"), "mirror", "-upstream", "debian=https://"+debianHost+"/debian")
+	gen := exec.Command(absolute(build+"/gen"), "mirror", "-upstream", "debian=https://"+debianHost+"/debian",
+		"-publish", "https://pkgs.k8s.io", "-publish", "https://mirror.example.com")
 	gen.Args = append(gen.Args, flags...)
 	gen.Dir = c.dir
 	gen.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + absolute(c.dir), "HTTPS_PROXY=http://" + proxyAddress,

@@ -20,17 +20,17 @@ type debClosure struct {
 	// names is the set of the selected packages' names.
 	names    map[string]bool
 	selected []packageCandidate
-	files    map[debFile]bool
+	files    map[packageFile]bool
 }
 
-type debFile struct {
+type packageFile struct {
 	from *packageSource
 	path string
 }
 
 func newDebClosure(sources []*packageSource) *debClosure {
 	c := &debClosure{byName: map[string][]packageCandidate{}, providers: map[string][]string{}, names: map[string]bool{},
-		files: map[debFile]bool{}}
+		files: map[packageFile]bool{}}
 	for _, s := range sources {
 		for _, p := range s.packages {
 			c.byName[p.name] = append(c.byName[p.name], packageCandidate{p, s})
@@ -90,7 +90,7 @@ func (c *debClosure) add(name string, fits func(packageEntry) bool) bool {
 		}
 	}
 	for _, p := range newest {
-		if file := (debFile{p.from, p.path}); !c.files[file] {
+		if file := (packageFile{p.from, p.path}); !c.files[file] {
 			c.files[file] = true
 			c.names[name] = true
 			c.selected = append(c.selected, p)

@@ -15,9 +15,9 @@ import (
 
 	"muster/internal/base/problem"
 	"muster/internal/download"
+	"muster/internal/download/snapshot"
 	"muster/internal/generate"
 	"muster/internal/plan"
-	"muster/internal/plan/mirror"
 	"muster/internal/spec"
 )
 
@@ -45,6 +45,10 @@ type Item struct {
 	IsPinned bool
 	// Optional is true if upstream need not have the file.
 	Optional bool
+	// Set names the items that machines can use only together: an image, or a package source.
+	Set string
+	// CheckKey is set for a package key. It returns an error if a file must not replace the stored copy.
+	CheckKey func(data []byte) error
 	// Locate returns the request that downloads the file from upstream.
 	Locate func(context.Context) (download.Request, error)
 }
@@ -57,7 +61,8 @@ var ErrAbsent = errors.New("upstream does not have it")
 type Store interface {
 	// Require returns an error unless the store has the item when the call returns.
 	Require(context.Context, Item) error
-	// Open returns the contents of an item that Require has accepted.
+	// Open returns the contents of an item that Require has accepted. A store that fills also takes any other key,
+	// and returns ErrAbsent if it does not have it.
 	Open(ctx context.Context, key string) (io.ReadCloser, error)
 }
 
@@ -66,22 +71,37 @@ type Inventory struct {
 	Store Store
 	// Images and Packages are the user's additions.
 	Images, Packages []string
-	// KnownImages and KnownPackages are additions and Debian packages that earlier runs have stored. They are updated
-	// if upstream still has them.
-	KnownImages, KnownPackages []string
+	// KnownImages and KnownPackages are the additions of earlier runs, and StoredDebs the names of the packages that
+	// these have stored. They are updated if upstream still has them.
+	KnownImages, KnownPackages, StoredDebs []string
 	// Published are the image repositories that may be downloaded with the spec's login.
 	Published []string
+	// Skipped selects the items that are left out, as snapshot.Selects defines.
+	Skipped []string
+	// Fill is nil if the store cannot download.
+	Fill Fill
+}
+
+// Fill provides what only gen mirror can do. With it, the inventory also has the images of charts and operators, and
+// verifies keys and signatures.
+type Fill interface {
 	// Upstream returns the upstream URL of a path on the mirror.
-	Upstream func(ctx context.Context, path string) (string, error)
-	// RenderChart returns the manifest of a chart. key is empty if the chart is a file of the machine. If RenderChart
-	// is nil, the images of charts are skipped.
-	RenderChart func(ctx context.Context, m plan.Machine, a plan.Addon, key string) ([]byte, error)
+	Upstream(context.Context, spec.MirrorPath) (string, error)
+	// RenderChart returns the manifest of a chart, including its CRDs. key is empty if the chart is a file of the
+	// machine. apiVersions are the APIs of earlier add-ons.
+	RenderChart(ctx context.Context, m plan.Machine, a plan.Addon, key string, apiVersions []string) ([]byte, error)
+	// CheckConsent returns an error for a private file that the user has not published, and a name that hides its key.
+	CheckConsent(key string) (name string, err error)
 }
 
 // InventoryReport is the result of Checker.TakeInventory.
 type InventoryReport struct {
 	// Missing has an error for each package, image or file that the store does not have, by name.
 	Missing map[string]error
+	// IncompleteSets has each Item.Set with a missing item.
+	IncompleteSets map[string]bool
+	// Skipped has the entries of Inventory.Skipped that select an item.
+	Skipped map[string]bool
 	// Notices describe what the machines may download and the mirror does not cover.
 	Notices []string
 }
@@ -90,7 +110,7 @@ type InventoryReport struct {
 type inventoryRun struct {
 	Inventory
 	mutex   sync.Mutex
-	missing map[string]error
+	report  InventoryReport
 	notices map[string]bool
 }
 
@@ -104,13 +124,17 @@ type machineInventory struct {
 // the dependencies of packages and the layers of images.
 func (c Checker) TakeInventory(ctx context.Context, result *generate.Result, inventory Inventory) InventoryReport {
 	r := newCheckRun(c, result, &problem.List{}, false)
-	run := &inventoryRun{Inventory: inventory, missing: map[string]error{}, notices: map[string]bool{}}
+	run := &inventoryRun{Inventory: inventory, notices: map[string]bool{},
+		report: InventoryReport{Missing: map[string]error{}, IncompleteSets: map[string]bool{}, Skipped: map[string]bool{}}}
+	if inventory.Fill != nil {
+		r.answerForMirror = machineInventory{r.controlPlane, run}.answerFromStore
+	}
 	machines := map[string]machineInventory{}
 	for _, m := range result.Machines {
 		check := r.newMachineCheck(BootingMachine{Machine: m})
 		machines[check.deduplicationKey()] = machineInventory{check, run}
 	}
-	addonImages := sync.OnceValue(func() []string { return machineInventory{r.controlPlane, run}.requireAddons(ctx) })
+	addonImages := sync.OnceValue(func() wantedImages { return machineInventory{r.controlPlane, run}.requireAddons(ctx) })
 	forEachParallel(slices.Collect(maps.Values(machines)), func(m machineInventory) {
 		runInParallel(
 			func() { m.requirePackages(ctx) },
@@ -118,13 +142,41 @@ func (c Checker) TakeInventory(ctx context.Context, result *generate.Result, inv
 			func() { m.requireImages(ctx, addonImages()) },
 		)
 	})
-	return InventoryReport{Missing: run.missing, Notices: slices.Sorted(maps.Keys(run.notices))}
+	run.report.Notices = slices.Sorted(maps.Keys(run.notices))
+	return run.report
 }
 
-func (r *inventoryRun) recordMissing(name string, err error) {
+// errLeftOut is returned for an item that the user has skipped or not published.
+var errLeftOut = errors.New("it is left out")
+
+func (r *inventoryRun) isSkipped(item Item) bool {
+	i := slices.IndexFunc(r.Skipped, func(value string) bool { return snapshot.Selects(value, item.Name, item.Key) })
+	if i < 0 {
+		return false
+	}
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	r.missing[name] = cmp.Or(r.missing[name], err)
+	r.report.Skipped[r.Skipped[i]] = true
+	return true
+}
+
+// recordMissing records the first error of an item, which needs only its name.
+func (r *inventoryRun) recordMissing(item Item, err error) {
+	if errors.Is(err, errLeftOut) || r.isSkipped(item) {
+		return
+	}
+	r.recordIncomplete(item.Set)
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.report.Missing[item.Name] = cmp.Or(r.report.Missing[item.Name], err)
+}
+
+func (r *inventoryRun) recordIncomplete(set string) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if set != "" {
+		r.report.IncompleteSets[set] = true
+	}
 }
 
 func (m machineInventory) noticef(format string, args ...any) {
@@ -133,22 +185,27 @@ func (m machineInventory) noticef(format string, args ...any) {
 	m.inventoryRun.notices[fmt.Sprintf(format, args...)] = true
 }
 
-// mirrorPath returns the path of a URL on the mirror, and false for a URL of another server.
-func (m machineInventory) mirrorPath(address string) (string, bool) {
-	return strings.CutPrefix(address, m.result.Cluster.Spec.Mirror.URL()+"/")
+func (m machineInventory) isOnMirror(address string) bool {
+	_, mirrored := m.urlMirror().Path(address)
+	return mirrored
+}
+
+// FileKey returns the key of a path in the mirror's lock.
+func FileKey(escaped spec.MirrorPath) string {
+	key, err := url.PathUnescape(string(escaped))
+	if err != nil {
+		key = string(escaped)
+	}
+	return path.Clean(key)
 }
 
 // fileItem returns the item for a URL on the mirror.
 func (m machineInventory) fileItem(address, digest string) Item {
-	escaped, _ := m.mirrorPath(address)
-	key, err := url.PathUnescape(escaped)
-	if err != nil {
-		key = escaped
-	}
-	key = path.Clean(key)
+	escaped, _ := m.urlMirror().Path(address)
+	key := FileKey(escaped)
 	return Item{Key: key, Kind: KindFile, Name: key, Digest: strings.ToLower(digest),
 		Locate: func(ctx context.Context) (download.Request, error) {
-			upstream, err := m.Upstream(ctx, escaped)
+			upstream, err := m.Fill.Upstream(ctx, escaped)
 			return download.Request{URL: upstream}, err
 		}}
 }
@@ -161,15 +218,38 @@ func (m machineInventory) pinnedItem(address, digest string) Item {
 }
 
 // requiredItemKey is the memoize key of Store.Require.
-type requiredItemKey struct{ key, digest string }
+type requiredItemKey struct {
+	key, digest string
+	optional    bool
+}
 
 // require asks the store for an item, once for all machines, and records a failure.
 func (m machineInventory) require(ctx context.Context, item Item) error {
-	_, err := memoize(m.checkRun, requiredItemKey{item.Key, item.Digest}, func() (any, error) { return nil, m.Store.Require(ctx, item) })
+	if m.isLeftOut(item) {
+		return errLeftOut
+	}
+	_, err := memoize(m.checkRun, requiredItemKey{item.Key, item.Digest, item.Optional}, func() (any, error) {
+		return nil, m.Store.Require(ctx, item)
+	})
 	if err != nil && (!item.Optional || !errors.Is(err, ErrAbsent)) {
-		m.recordMissing(item.Name, err)
+		m.recordMissing(item, err)
 	}
 	return err
+}
+
+// isLeftOut records a private item without consent as missing.
+func (m machineInventory) isLeftOut(item Item) bool {
+	if m.isSkipped(item) {
+		return true
+	}
+	if m.Fill == nil {
+		return false
+	}
+	name, err := m.Fill.CheckConsent(item.Key)
+	if err != nil {
+		m.recordMissing(Item{Name: name}, err)
+	}
+	return err != nil
 }
 
 // read requires a small item and returns its contents. It records a failure.
@@ -179,13 +259,13 @@ func (m machineInventory) read(ctx context.Context, item Item) ([]byte, error) {
 	}
 	body, err := m.Store.Open(ctx, item.Key)
 	if err != nil {
-		m.recordMissing(item.Name, err)
+		m.recordMissing(item, err)
 		return nil, err
 	}
 	defer func() { _ = body.Close() }() // closing a reader cannot lose data
 	data, err := io.ReadAll(io.LimitReader(body, m.MaxListSize))
 	if err != nil {
-		m.recordMissing(item.Name, err)
+		m.recordMissing(item, err)
 	}
 	return data, err
 }
@@ -194,93 +274,23 @@ func (m machineInventory) requireAll(ctx context.Context, items []Item) {
 	forEachParallel(items, func(item Item) { _ = m.require(ctx, item) }) // require records the error
 }
 
-// requireFiles requires the machine's keys, binaries and other files.
+// requireFiles requires the machine's binaries and other files.
 func (m machineInventory) requireFiles(ctx context.Context) {
 	var items []Item
 	for _, f := range m.remoteFiles() {
 		isAddon := slices.ContainsFunc(m.Addons, func(a plan.Addon) bool { return a.URL == f.url })
-		if _, mirrored := m.mirrorPath(f.url); mirrored && !isAddon {
+		if m.isOnMirror(f.url) && !isAddon {
 			items = append(items, m.pinnedItem(f.url, f.digest))
 		}
 	}
 	m.requireAll(ctx, items)
-	forEachParallel(m.settings["KEY_URLS"], func(address string) { m.requireKey(ctx, address) })
 }
 
-// requireKey requires all copies of a package key, of which upstream must have at least one.
-func (m machineInventory) requireKey(ctx context.Context, address string) {
-	if _, mirrored := m.mirrorPath(address); !mirrored {
-		return
-	}
-	isAbsent := true
-	for _, location := range append(mirror.KeyCopyURLs(address, m.Version), address) {
-		item := m.fileItem(location, "")
-		item.Optional = true
-		if !errors.Is(m.require(ctx, item), ErrAbsent) {
-			isAbsent = false
-		}
-	}
-	if isAbsent {
-		m.recordMissing(m.fileItem(address, "").Name, ErrAbsent)
-	}
-}
-
-// requireAddons requires a control plane's manifests and charts, and returns the container images in them.
-func (m machineInventory) requireAddons(ctx context.Context) (images []string) {
-	for _, a := range m.Addons {
-		var manifest []byte
-		_, mirrored := m.mirrorPath(a.URL)
-		switch {
-		case a.Namespace != "":
-			manifest = m.requireChart(ctx, a)
-		case mirrored:
-			manifest, _ = m.read(ctx, m.pinnedItem(a.URL, a.SHA256)) // read records the error
-		case a.URL != "":
-			m.noticef("the manifest %s is inside the site, so add its container images with -also", download.URLBaseName(a.URL))
-		}
-		for _, image := range mirror.AddonManifestImages(manifest, problem.At{}) {
-			images = append(images, image.Name)
-		}
-	}
-	return images
-}
-
-// requireChart requires a chart's archive, and returns its rendered manifest, or nil.
-func (m machineInventory) requireChart(ctx context.Context, a plan.Addon) []byte {
-	var item Item
-	var err error
-	switch _, mirrored := m.mirrorPath(a.URL); {
-	case mirrored:
-		item = m.pinnedItem(a.URL, a.SHA256)
-		if a.Chart.Known() {
-			item.Locate = func(ctx context.Context) (download.Request, error) { return m.locateChart(ctx, a) }
-		}
-		err = m.require(ctx, item)
-	case slices.ContainsFunc(a.Sources, func(s spec.ChartSource) bool { return s.Mirror == m.result.Cluster.Spec.Mirror.URL() }):
-		item, err = m.requireOCIChart(ctx, a)
-	case a.URL != "" || len(a.Sources) > 0:
-		m.noticef("the chart %s is inside the site, so add its container images with -also", a.Name)
-		return nil
-	}
-	if err != nil || m.RenderChart == nil {
-		return nil
-	}
-	manifest, err := m.RenderChart(ctx, m.Machine, a, item.Key)
-	if err != nil {
-		m.recordMissing("the container images of the chart "+a.Name, err)
-	}
-	m.noticef("an operator in a chart may start container images that the chart does not list: add those with -also")
-	return manifest
-}
-
-// locateChart looks up a chart in the index of its Helm repository.
-func (m machineInventory) locateChart(ctx context.Context, a plan.Addon) (download.Request, error) {
-	q, inRegistry, err := m.findChartInRepository(ctx, registryEndpoint{url: a.Chart.Repo, route: m.upstreamRoute()}, a.Chart)
-	if err != nil || !inRegistry.Known() {
-		return download.Request{URL: q.url}, err
-	}
-	host, repository, _ := inRegistry.OCIReference()
-	return m.registryItem(imageRepository{host, repository}, a.Name, "blobs", "sha256:"+a.SHA256).Locate(ctx)
+// newUpstreamRun returns a run that has cached no token or failure, and that leaves retries to the store.
+func (m machineInventory) newUpstreamRun() *checkRun {
+	r := &checkRun{Checker: m.Checker}
+	r.RetryInterval = 0
+	return r
 }
 
 // upstreamRoute returns the settings with which this computer reaches upstream, as opposed to those of the site.

@@ -24,32 +24,37 @@ import (
 // imageRepository is a repository of a container registry.
 type imageRepository struct{ registry, path string }
 
-// calicoComponents are the images that Calico's operator starts after the pod network works. Not every release has all
-// of them.
-var calicoComponents = []string{"apiserver", "csi", "goldmane", "kube-controllers", "node-driver-registrar", "pod2daemon-flexvol",
-	"whisker", "whisker-backend"}
+// wantedImages are the images of add-ons. Upstream need not have the optional ones.
+type wantedImages struct{ required, optional []string }
 
 // requireImages requires the container images that a machine may pull through the mirror.
-func (m machineInventory) requireImages(ctx context.Context, ofAddons []string) {
-	names := slices.Concat(ofAddons, m.controlPlane.settings["OPERATOR_IMAGES"], m.Images)
+func (m machineInventory) requireImages(ctx context.Context, ofAddons wantedImages) {
+	names := slices.Concat(ofAddons.required, m.controlPlane.settings["OPERATOR_IMAGES"], m.Images)
 	for _, image := range m.images() {
-		names = append(names, image.Name)
+		if !image.IsAddon || m.isImageName(image.Name) {
+			names = append(names, image.Name)
+		}
 	}
-	optional := slices.Clone(m.KnownImages)
+	optional := slices.Concat(m.KnownImages, ofAddons.optional)
 	for _, name := range names {
-		optional = append(optional, companionImages(name)...)
+		optional = append(optional, etcdUpgradeImages(name)...)
 	}
 	forEachParallel(slices.Concat(names, optional), func(name string) { m.requireImage(ctx, name, !slices.Contains(names, name)) })
 }
 
-// companionImages returns the images that a cluster may pull because of another one: the rest of Calico, and the etcd
-// release that gen apply installs before it upgrades to a new minor version of etcd.
-func companionImages(name string) (all []string) {
-	if strings.Contains(name, "/calico/node:") {
-		for _, component := range calicoComponents {
-			all = append(all, strings.Replace(name, "/node:", "/"+component+":", 1))
-		}
+// isImageName reports whether the image of an add-on's container can be pulled. Otherwise it records a notice, because
+// a webhook may replace the text.
+func (m machineInventory) isImageName(written string) bool {
+	_, err := reference.ParseDockerRef(written)
+	if err != nil {
+		m.noticef("an add-on has the placeholder %q for an image: add the real image with -also", written)
 	}
+	return err == nil
+}
+
+// etcdUpgradeImages returns the etcd release that gen apply installs before it upgrades to the minor version of an
+// etcd image.
+func etcdUpgradeImages(name string) (all []string) {
 	for minor, release := range kube.EtcdUpgradePrerequisites {
 		if registry, _, found := strings.Cut(name, "/etcd:"+minor[1:]+"."); found {
 			all = append(all, registry+"/etcd:"+release[1:]+"-0")
@@ -61,7 +66,7 @@ func companionImages(name string) (all []string) {
 func (m machineInventory) requireImage(ctx context.Context, written string, optional bool) {
 	name, err := reference.ParseDockerRef(written)
 	if err != nil {
-		m.recordMissing(written, errors.New("this is not the name of an image"))
+		m.recordMissing(Item{Name: written}, errors.New("this is not the name of an image"))
 		return
 	}
 	s := &m.result.Cluster.Spec
@@ -76,21 +81,26 @@ func (m machineInventory) requireImage(ctx context.Context, written string, opti
 	version := strings.TrimLeft(strings.TrimPrefix(name.String(), name.Name()), ":@")
 	top := m.registryItem(repository, name.String(), "manifests", version)
 	top.Optional = optional
-	m.requireManifest(ctx, repository, top, &imagePlatform{"linux", m.Target.Architecture.V})
+	_, err = m.requireManifest(ctx, repository, top, &imagePlatform{"linux", m.Target.Architecture.V})
+	if optional && errors.Is(err, ErrAbsent) {
+		m.noticef("upstream does not have %s, or denies access to it", name)
+	}
 }
 
 // requireManifest requires a manifest and everything that it refers to, and returns the digests of the charts among its
-// layers. Of an index, it takes the manifests for one platform, or all if wanted is nil.
+// layers. Of an index, it takes the manifests for one platform, or all if wanted is nil. It records all failures, and
+// returns that of the first manifest.
 func (m machineInventory) requireManifest(ctx context.Context, repository imageRepository, item Item,
-	wanted *imagePlatform) (charts []string) {
+	wanted *imagePlatform) (charts []string, err error) {
 	data, err := m.read(ctx, item)
 	if err != nil {
-		return nil
+		return nil, err
 	}
 	var manifest ociMetadata
 	if json.Unmarshal(data, &manifest) != nil || (manifest.Config.Digest == "" && len(manifest.Manifests) == 0) {
-		m.recordMissing(item.Name, errors.New("gen cannot read its manifest"))
-		return nil
+		err := errors.New("gen cannot read its manifest")
+		m.recordMissing(item, err)
+		return nil, err
 	}
 	if item.Digest == "" { // runtimes resolve a tag, and then request its digest
 		byDigest := m.registryItem(repository, item.Name, "manifests", sha256Reference(data))
@@ -104,20 +114,21 @@ func (m machineInventory) requireManifest(ctx context.Context, repository imageR
 			blobs = append(blobs, blob)
 		}
 		m.requireAll(ctx, blobs)
-		return manifest.chartDigests()
+		return manifest.chartDigests(), nil
 	}
 	found := false
 	for _, listed := range manifest.Manifests {
 		if wanted == nil || listed.Platform == nil || *listed.Platform == *wanted {
 			found = true
 			child := m.registryItem(repository, item.Name, "manifests", listed.Digest)
-			charts = append(charts, m.requireManifest(ctx, repository, child, wanted)...)
+			ofChild, _ := m.requireManifest(ctx, repository, child, wanted) // the error is recorded
+			charts = append(charts, ofChild...)
 		}
 	}
 	if !found {
 		m.noticef("upstream has no build of %s for %s", item.Name, wanted.Architecture)
 	}
-	return charts
+	return charts, nil
 }
 
 // requireOCIChart requires a chart of a registry, and returns the item of its archive.
@@ -125,9 +136,14 @@ func (m machineInventory) requireOCIChart(ctx context.Context, a plan.Addon) (It
 	host, path, tag := a.Chart.OCIReference()
 	repository := imageRepository{spec.NormalizeRegistryName(host), path}
 	name := a.Chart.DigestKey()
-	if !slices.Contains(m.requireManifest(ctx, repository, m.registryItem(repository, name, "manifests", tag), nil), a.SHA256) {
+	top := m.registryItem(repository, name, "manifests", tag)
+	digests, err := m.requireManifest(ctx, repository, top, nil)
+	if err != nil {
+		return Item{}, err
+	}
+	if !slices.Contains(digests, a.SHA256) {
 		err := fmt.Errorf("it does not have the digest %s: correct the digest in the spec, or pass -update", a.SHA256)
-		m.recordMissing(name, err) // an earlier error takes precedence
+		m.recordMissing(top, err) // an earlier error takes precedence
 		return Item{}, err
 	}
 	archive := m.registryItem(repository, name, "blobs", "sha256:"+a.SHA256)
@@ -138,7 +154,7 @@ func (m machineInventory) requireOCIChart(ctx context.Context, a plan.Addon) (It
 func (m machineInventory) registryItem(repository imageRepository, name, kind, version string) Item {
 	_, digest, _ := strings.Cut(version, ":")
 	return Item{Key: strings.Join([]string{"v2", repository.registry, repository.path, kind, version}, "/"), Kind: KindImage, Name: name,
-		Digest: digest,
+		Set: name, Digest: digest,
 		Locate: func(ctx context.Context) (download.Request, error) {
 			return m.authorize(ctx, repository, kind+"/"+version)
 		}}
@@ -160,8 +176,12 @@ func (m machineInventory) authorize(ctx context.Context, repository imageReposit
 		}
 		e.login = own.login
 	}
-	uncached := &checkRun{Checker: m.Checker} // a token expires after a few minutes
-	a, err := uncached.sendRegistryRequest(ctx, e, http.MethodHead, repository.path, path)
+	// Docker Hub counts each GET of a manifest as a pull. ECR Public answers 401 to HEAD of a blob even with a token.
+	probe := httpRequest{method: http.MethodHead}
+	if strings.HasPrefix(path, "blobs/") {
+		probe = httpRequest{limit: 1, prefixOnly: true}
+	}
+	a, err := m.newUpstreamRun().sendWithAuthentication(ctx, e, probe, repository.path, path)
 	if err != nil {
 		return download.Request{}, err
 	}
@@ -176,11 +196,15 @@ func (m machineInventory) authorize(ctx context.Context, repository imageReposit
 	return download.Request{URL: a.request.url, Accept: manifestMediaTypes, Authorization: a.request.authorization}, nil
 }
 
-// deniedError matches download.ErrNotFound, because some registries deny access to a repository that does not exist.
+// deniedError also matches download.ErrNotFound, because some registries deny access to a repository that does not
+// exist.
 type deniedError string
 
-func (d deniedError) Error() string      { return string(d) }
-func (deniedError) Is(target error) bool { return target == download.ErrNotFound }
+func (d deniedError) Error() string { return string(d) }
+
+func (deniedError) Is(target error) bool {
+	return target == download.ErrNotFound || target == download.ErrDenied
+}
 
 // ManifestMediaType returns the media type of an image manifest or index. The field mediaType is optional in the OCI
 // formats.

@@ -11,6 +11,7 @@ import (
 	"muster/internal/base/problem"
 	"muster/internal/download"
 	"muster/internal/download/snapshot"
+	"muster/internal/generate"
 )
 
 // maxLockSize limits the lock and the package lists that the check reads from the server of spec.mirror.
@@ -40,6 +41,20 @@ func (s servedLock) Open(ctx context.Context, key string) (io.ReadCloser, error)
 	return io.NopCloser(bytes.NewReader(data)), err
 }
 
+// DescribeCluster returns the record of a cluster in a mirror's lock.
+func DescribeCluster(result *generate.Result) snapshot.Cluster {
+	c := snapshot.Cluster{Name: result.Cluster.Metadata.Name.V, Address: result.Cluster.Spec.Mirror.HostPort()}
+	for _, m := range result.Machines {
+		c.Architectures = append(c.Architectures, m.Target.Architecture.V)
+		if node := m.Target.Node; m.Target.IsControlPlane() && node != nil && node.Address.Set {
+			c.ControlPlanes = append(c.ControlPlanes, node.Address.V.Parsed.String())
+		}
+	}
+	slices.Sort(c.Architectures)
+	c.Architectures = slices.Compact(c.Architectures)
+	return c
+}
+
 // checkMirrorLock compares the lock of spec.mirror's server with the spec, including dependencies and layers. It
 // reports whether the mirror lacks something, which the other checks would only repeat.
 func (r *checkRun) checkMirrorLock(ctx context.Context) (lacks bool) {
@@ -56,10 +71,15 @@ func (r *checkRun) checkMirrorLock(ctx context.Context) (lacks bool) {
 		m.reportFailure(g, err)
 		return false
 	}
-	missing := r.TakeInventory(ctx, r.result, Inventory{Store: servedLock{m, lock}}).Missing
+	missing := r.TakeInventory(ctx, r.result, Inventory{Store: servedLock{m, lock}, Skipped: lock.Skipped}).Missing
+	if i := slices.IndexFunc(lock.Clusters, DescribeCluster(r.result).IsSame); i >= 0 {
+		for _, name := range lock.Clusters[i].Unavailable { // only the fill knows the images of charts
+			missing[name] = errNotInLock
+		}
+	}
 	for _, upload := range r.result.Uploads() {
-		if key, mirrored := (machineInventory{machineCheck: m}).mirrorPath(upload.URL); mirrored && lock.Files[key].Digest == "" {
-			missing[key] = errNotInLock
+		if key, mirrored := m.urlMirror().Path(upload.URL); mirrored && lock.Files[string(key)].Digest == "" {
+			missing[string(key)] = errNotInLock
 		}
 	}
 	var names []string

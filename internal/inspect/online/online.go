@@ -116,6 +116,9 @@ type checkRun struct {
 	// isPinning is true during gen pin, which trusts downloads in order to compute their digests.
 	isPinning bool
 
+	// answerForMirror, if set, answers the requests of machines in place of the network.
+	answerForMirror func(context.Context, httpRequest) (httpResponse, *noAnswerError)
+
 	// resultCache holds the results of memoize.
 	resultCache   sync.Map
 	progressMutex sync.Mutex

@@ -68,7 +68,8 @@ type packageEntry struct {
 	// digest and size describe the package file. digest is empty if the list has no strong one.
 	digest string
 	size   int64
-	// relations are a deb package's Depends, Pre-Depends and Recommends. isBase is true if every Debian system has it.
+	// relations are a deb package's Depends, Pre-Depends and Recommends, or the capabilities that an rpm package
+	// requires or recommends. isBase is true if every Debian system has the package.
 	relations []string
 	isBase    bool
 }
@@ -111,10 +112,7 @@ func (m *machineCheck) checkPackages(ctx context.Context) {
 	}
 	c := packageCheck{machineCheck: m, packageManager: manager, keys: m.fetchKeyFiles(ctx), all: manager.sources(m)}
 	forEachParallel(c.all, func(s *packageSource) { c.readSource(ctx, s) })
-	var wanted []string
-	for _, list := range []string{"PACKAGES_BASE", "PACKAGES_RUNTIME", "PACKAGES_KUBERNETES", "PACKAGES_EXTRA"} {
-		wanted = append(wanted, m.settings[list]...)
-	}
+	wanted := m.wantedPackages()
 	for _, s := range c.all {
 		c.reportSource(s, wanted)
 	}
@@ -133,6 +131,12 @@ func (m *machineCheck) checkPackages(ctx context.Context) {
 		m.reportNotChecked(m.profilePosition(), "%s, because gen does not know the package sources of the machine's image",
 			strings.Join(slices.Compact(elsewhere), ", "))
 	}
+}
+
+// wantedPackages returns the packages of the first boot, as they are written.
+func (m *machineCheck) wantedPackages() []string {
+	return slices.Concat(m.settings["PACKAGES_BASE"], m.settings["PACKAGES_RUNTIME"], m.settings["PACKAGES_KUBERNETES"],
+		m.settings["PACKAGES_EXTRA"])
 }
 
 func (c packageCheck) readSource(ctx context.Context, s *packageSource) {

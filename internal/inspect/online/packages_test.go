@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"muster/internal/download/repository"
 	"muster/test/support/publishertest"
 )
 
@@ -245,7 +246,7 @@ func FuzzAnswers(f *testing.F) {
 		f.Add(data[:len(data)/2])
 	}
 	f.Fuzz(func(_ *testing.T, data []byte) {
-		parseAptRelease(data)
+		repository.ParseRelease(data)
 		_, _ = parseAptPackages(bytes.NewReader(data))
 		_, _ = parsePrimaryXML(bytes.NewReader(data))
 		_, _, _ = extractRPMHeaderAndSignature(data)

@@ -121,8 +121,15 @@ func (r *checkRun) checkManifestExists(ctx context.Context, e registryEndpoint, 
 
 // sendRegistryRequest sends a request to a registry, and authenticates if the registry requires it.
 func (r *checkRun) sendRegistryRequest(ctx context.Context, e registryEndpoint, method, repository, path string) (httpResponse, error) {
-	q := httpRequest{route: e.route, method: method, url: e.url + "/" + repository + "/" + path, accept: manifestMediaTypes,
-		limit: maxMetadataSize}
+	return r.sendWithAuthentication(ctx, e, httpRequest{method: method, limit: maxMetadataSize}, repository, path)
+}
+
+// sendWithAuthentication is like sendRegistryRequest, for a request that has its method and limit.
+func (r *checkRun) sendWithAuthentication(ctx context.Context, e registryEndpoint, q httpRequest,
+	repository, path string) (httpResponse, error) {
+	q.route = e.route
+	q.url = e.url + "/" + repository + "/" + path
+	q.accept = manifestMediaTypes
 	if e.namespace != "" {
 		q.url += "?ns=" + url.QueryEscape(e.namespace)
 	}

@@ -22,6 +22,7 @@ import (
 	"golang.org/x/net/http/httpproxy"
 
 	"muster/internal/decode"
+	"muster/internal/download"
 )
 
 // networkSettings describes how a machine connects to servers. The struct must stay comparable, because it is part of
@@ -106,7 +107,11 @@ type noAnswerError struct {
 	isClusterHost bool
 	// transient is true if a retry may succeed.
 	transient bool
+	// cause may be nil.
+	cause error
 }
+
+func (s *noAnswerError) Unwrap() error { return s.cause }
 
 func (s *noAnswerError) Error() string { return "no answer from " + s.host + " (" + s.reason + ")" }
 
@@ -145,6 +150,9 @@ type hostQueueKey struct {
 }
 
 func (r *checkRun) sendQueued(ctx context.Context, q httpRequest) (httpResponse, *noAnswerError) {
+	if r.answerForMirror != nil && !q.route.isGenRequest {
+		return r.answerForMirror(ctx, q)
+	}
 	u, err := url.Parse(q.url)
 	if err != nil || u.Host == "" {
 		return httpResponse{}, &noAnswerError{host: "a server", reason: "its URL cannot be read"}
@@ -163,6 +171,7 @@ func (r *checkRun) sendQueued(ctx context.Context, q httpRequest) (httpResponse,
 		return httpResponse{}, r.newNoAnswerError(u.Host, context.Cause(s.ctx))
 	}
 	a, err := r.send(ctx, q, u)
+	busy := download.NewBusyError(a.status, a.header)
 	switch {
 	case err != nil:
 		if errors.Is(err, errStalled) && a.status == 0 && !a.redirectedAway {
@@ -171,8 +180,8 @@ func (r *checkRun) sendQueued(ctx context.Context, q httpRequest) (httpResponse,
 		return httpResponse{}, r.newNoAnswerError(a.host, err)
 	case a.status == http.StatusProxyAuthRequired:
 		return httpResponse{}, &noAnswerError{host: a.host, reason: "the proxy wants another login"}
-	case a.status == http.StatusTooManyRequests, a.status == http.StatusRequestTimeout, a.status >= http.StatusInternalServerError:
-		return httpResponse{}, &noAnswerError{host: a.host, reason: "it says " + a.statusText(), transient: true}
+	case busy != nil:
+		return httpResponse{}, &noAnswerError{host: a.host, reason: "it says " + a.statusText(), transient: true, cause: busy}
 	}
 	return a, nil
 }
@@ -341,7 +350,7 @@ func (r *checkRun) newNoAnswerError(host string, err error) *noAnswerError {
 	if outer := new(url.Error); errors.As(err, &outer) {
 		err = outer.Err
 	}
-	noAnswer := &noAnswerError{host: host, reason: err.Error()}
+	noAnswer := &noAnswerError{host: host, reason: err.Error(), cause: err}
 	var name *net.DNSError
 	var certificate *tls.CertificateVerificationError
 	var connection *net.OpError

@@ -123,10 +123,14 @@ type primaryXMLPackage struct {
 	Headers  struct {
 		End int64 `xml:"end,attr"`
 	} `xml:"format>header-range"`
-	Provides []struct {
-		Name string `xml:"name,attr"`
-	} `xml:"format>provides>entry"`
-	Files []string `xml:"format>file"`
+	Provides   []rpmCapability `xml:"format>provides>entry"`
+	Requires   []rpmCapability `xml:"format>requires>entry"`
+	Recommends []rpmCapability `xml:"format>recommends>entry"`
+	Files      []string        `xml:"format>file"`
+}
+
+type rpmCapability struct {
+	Name string `xml:"name,attr"`
 }
 
 func parsePrimaryXML(from io.Reader) (all []packageEntry, err error) {
@@ -152,6 +156,9 @@ func parsePrimaryXML(from io.Reader) (all []packageEntry, err error) {
 			digest: strongDigest(listed.Checksum), size: listed.Size.Package}
 		for _, provided := range listed.Provides {
 			p.provides = append(p.provides, provided.Name)
+		}
+		for _, needed := range slices.Concat(listed.Requires, listed.Recommends) {
+			p.relations = append(p.relations, needed.Name)
 		}
 		all = append(all, p)
 	}

@@ -47,7 +47,7 @@ func EnsureCertificate(dir, caFile string, address netip.Addr) (created bool, er
 		if err != nil {
 			return false, err
 		}
-		if err := durable.Create(keyFile, text); err != nil {
+		if err := createFile(keyFile, text); err != nil {
 			return false, err
 		}
 	}

@@ -70,9 +70,10 @@ func (s *site) fillIndexes(onImage []string) *sync.Map {
 	s.Put(list, []byte(strings.Join(onImage, " 1\n")+" 1\n"))
 	lock := s.lock()
 	delete(lock.Files, list)
-	s.filler.recordSettings(lock, &s.result.Cluster.Spec)
+	lock.Address = s.result.Cluster.Spec.Mirror.HostPort()
+	lock.Upstreams = s.filler.Upstreams
 	w := withoutPackages{s.filler.newStore(lock), &sync.Map{}}
-	inventory := online.Inventory{Store: w, Upstream: s.filler.newUpstream(w.store)}
+	inventory := online.Inventory{Store: w, Fill: fillServices{upstreamChooser: s.filler.newUpstreamChooser(w.store)}}
 	report := s.filler.Checker.TakeInventory(context.Background(), s.result, inventory)
 	if len(report.Missing) > 0 {
 		s.t.Fatal(UnavailableError(report.Missing))

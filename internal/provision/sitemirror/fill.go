@@ -17,12 +17,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
+	"syscall"
 
-	"github.com/distribution/reference"
 	"github.com/gofrs/flock"
 
 	"muster/internal/base/durable"
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/download"
 	"muster/internal/download/debian"
@@ -30,7 +30,6 @@ import (
 	"muster/internal/generate"
 	"muster/internal/inspect/online"
 	"muster/internal/provision/serve"
-	"muster/internal/spec"
 )
 
 // Filler downloads what a mirror's directory lacks.
@@ -42,19 +41,25 @@ type Filler struct {
 	Archive debian.Archive
 	// Update also downloads indexes, keys and image tags again.
 	Update bool
-	// Also, Publish and Upstreams are added to those that the lock has recorded.
-	Also, Publish []string
-	Upstreams     map[string]string
+	// Also, Publish, Skip and Upstreams are added to those that the lock has recorded.
+	Also, Publish, Skip []string
+	Upstreams           map[string]string
+	// Withdraw selects the files and recorded settings to remove before the fill.
+	Withdraw []string
+	// IsPrivate reports whether a value comes from a private spec file. It may be nil.
+	IsPrivate func(decode.Part) bool
 	// Progress receives the bytes that this run has downloaded, and those that it knows it will. It may be nil.
 	Progress func(name string, done, all int64)
 	Notice   func(text string)
 }
 
-// Summary describes a complete mirror.
+// Summary describes a mirror after a fill.
 type Summary struct {
-	// Kinds counts what the spec needs, and Added what this run has added to the directory.
-	Kinds map[online.ItemKind]Count
-	Added Count
+	// Kinds counts what the spec needs. Added and Removed count this run's changes of the directory.
+	Kinds          map[online.ItemKind]Count
+	Added, Removed Count
+	// Skipped are the values of -skip that leave out something that the spec needs.
+	Skipped []string
 	// Notices describe what the mirror does not cover.
 	Notices []string
 }
@@ -65,7 +70,7 @@ type Count struct {
 	Bytes int64 `json:"bytes"`
 }
 
-// UnavailableError has the reason for each package, image or file that could not be downloaded, by name.
+// UnavailableError has the reason for each package, image or file that the mirror lacks, by name.
 type UnavailableError map[string]error
 
 func (e UnavailableError) Error() string {
@@ -78,7 +83,7 @@ func (e UnavailableError) Error() string {
 	if isOutdated {
 		text += "\nUpstream removes outdated packages, so renew the indexes with -update."
 	}
-	return text + "\nThe mirror still serves what it served before, and the next run keeps the finished downloads"
+	return text + "\nThe mirror has everything else. Run the command again, or leave an item out with -skip NAME"
 }
 
 // Prepare creates the directory of a mirror. It refuses a directory with other contents.
@@ -96,15 +101,25 @@ func Prepare(dir string) error {
 	if err := snapshot.New().Write(dir); err != nil {
 		return err
 	}
-	err = durable.Create(filepath.Join(dir, ".gitignore"), []byte("*\n"))
+	err = createFile(filepath.Join(dir, ".gitignore"), []byte("*\n"))
 	if errors.Is(err, fs.ErrExist) {
 		return nil
 	}
 	return err
 }
 
-// Fill downloads everything that the machines need into a directory that Prepare has created. It replaces the lock
-// only if nothing is unavailable, so a failed or killed run leaves the previous snapshot usable.
+// createFile is durable.Create, with advice for a file system that has no hard links.
+func createFile(path string, data []byte) error {
+	err := durable.Create(path, data)
+	if errors.Is(err, syscall.EPERM) || errors.Is(err, errors.ErrUnsupported) {
+		return fmt.Errorf("%w; FAT and exFAT have no hard links, so fill a directory on a local disk, and copy it", err)
+	}
+	return err
+}
+
+// Fill downloads everything that the machines need into a directory that Prepare has created. If some items are
+// unavailable, it stores all others, and returns an UnavailableError with the summary. After any other error, the
+// directory still has its previous lock.
 func (f Filler) Fill(ctx context.Context, result *generate.Result) (Summary, error) {
 	exclusive := flock.New(filepath.Join(f.Dir, "fill.lock"))
 	defer func() { _ = exclusive.Close() }() // the file has no data to lose
@@ -119,58 +134,148 @@ func (f Filler) Fill(ctx context.Context, result *generate.Result) (Summary, err
 	if err != nil {
 		return Summary{}, err
 	}
-	f.recordSettings(lock, &result.Cluster.Spec)
-	s := f.newStore(lock)
-	defer s.cache.Close()
-	helm := &helmRenderer{store: s, spec: result.Cluster.Spec.Helm}
-	defer helm.close()
-	inventory := online.Inventory{Store: s, Published: lock.Published, KnownImages: lock.Images, KnownPackages: storedDebNames(lock),
-		Upstream: f.newUpstream(s), RenderChart: helm.render}
-	for _, written := range f.Also {
-		if name, isImage := strings.CutPrefix(written, "image:"); isImage {
-			inventory.Images = append(inventory.Images, name)
-		} else {
-			inventory.Packages = append(inventory.Packages, strings.TrimPrefix(written, "package:"))
+	cache := &download.Cache{Dir: f.Dir}
+	var withdrawn []snapshot.File
+	for _, name := range itemNames(f.Withdraw) {
+		files, err := withdraw(cache, lock, name)
+		if err != nil {
+			return Summary{}, err
 		}
+		withdrawn = append(withdrawn, files...)
 	}
-	lock.Images = union(lock.Images, inventory.Images)
-	report := f.Checker.TakeInventory(ctx, result, inventory)
-	if err := s.addUploads(ctx, result); err != nil {
+	cluster := online.DescribeCluster(result)
+	if err := checkSharing(lock, cluster); err != nil {
 		return Summary{}, err
 	}
-	maps.Copy(report.Missing, f.downloadBootFiles(ctx, result, s, inventory))
+	summary, missing, err := f.downloadAndVerify(ctx, result, lock)
 	if ctx.Err() != nil {
 		return Summary{}, errors.New("interrupted; run the same command to resume")
 	}
-	if len(report.Missing) > 0 {
-		return Summary{}, UnavailableError(report.Missing)
+	if errors.Is(err, syscall.ENOSPC) {
+		return Summary{}, fmt.Errorf("cannot write to %s: %w; free some space, or move the directory and name it with -dir", f.Dir,
+			syscall.ENOSPC)
 	}
-	summary := s.summary()
-	summary.Notices = append(report.Notices, s.dropLostFiles()...)
-	if f.Update || lock.Updated.IsZero() {
+	if err != nil {
+		return Summary{}, err
+	}
+	cluster.Unavailable = slices.Sorted(maps.Keys(missing))
+	recordCluster(lock, cluster)
+	if (f.Update && len(missing) == 0) || lock.Updated.IsZero() {
 		lock.Updated = f.Checker.Now.UTC()
 	}
-	return summary, lock.Write(f.Dir)
+	if err := lock.Write(f.Dir); err != nil {
+		return Summary{}, err
+	}
+	summary.Notices = append(summary.Notices, stillNeeded(lock, itemNames(f.Withdraw))...)
+	summary.Removed, err = deleteWithdrawn(cache, lock, withdrawn)
+	if err == nil && len(missing) > 0 {
+		return summary, missing
+	}
+	return summary, err
+}
+
+// downloadAndVerify adds the spec's items to a lock. Afterwards, all files of the lock have been read and are intact.
+func (f Filler) downloadAndVerify(ctx context.Context, result *generate.Result, lock *snapshot.Lock) (Summary, UnavailableError, error) {
+	v := newVerifier(f.Dir, f.Progress)
+	lost, err := v.deleteDamaged(ctx, lock) // the store downloads them again
+	if err != nil {
+		return Summary{}, nil, err
+	}
+	s := f.newStore(lock)
+	defer s.cache.Close()
+	report, err := f.download(ctx, result, s)
+	if err != nil {
+		return Summary{}, nil, err
+	}
+	s.restore(report.IncompleteSets)
+	bad, err := v.deleteDamaged(ctx, lock)
+	if err != nil {
+		return Summary{}, nil, err
+	}
+	bad.removeFrom(lock)
+	var unused []string
+	for digest, file := range bad {
+		if lost[digest].err != nil && !s.isNeeded(digest) {
+			unused = append(unused, file.Name)
+			continue
+		}
+		report.Missing[file.Name] = fmt.Errorf("its file in the directory was damaged: %w", file.err)
+	}
+	summary := s.summary()
+	summary.Skipped = slices.Sorted(maps.Keys(report.Skipped))
+	summary.Notices = slices.Concat(report.Notices, union(s.notices, nil), f.recordAdditions(lock, report))
+	if len(unused) > 0 {
+		summary.Notices = append(summary.Notices, "the mirror no longer serves "+problem.Names(union(unused, nil))+
+			", whose files are missing or damaged")
+	}
+	return summary, report.Missing, nil
+}
+
+// fillServices implements online.Fill.
+type fillServices struct {
+	*upstreamChooser
+	*helmRenderer
+	unpublishedURLs
+}
+
+// download requires everything from a store. It stops when the disk is full.
+func (f Filler) download(ctx context.Context, result *generate.Result, s *store) (online.InventoryReport, error) {
+	ctx, s.abort = context.WithCancelCause(ctx)
+	defer s.abort(nil)
+	lock := s.lock
+	lock.Published = union(lock.Published, f.Publish)
+	lock.SiteHosts = decode.Strings(result.Cluster.Spec.AirGapped.Hosts)
+	maps.Copy(lock.Upstreams, f.Upstreams)
+	services := fillServices{f.newUpstreamChooser(s), &helmRenderer{store: s, spec: result.Cluster.Spec.Helm},
+		findUnpublishedURLs(result, f.IsPrivate, lock.Published)}
+	defer services.close()
+	inventory := online.Inventory{Store: s, Fill: services, Images: f.additions("image:"), Packages: f.additions("package:"),
+		KnownImages: lock.Images, KnownPackages: lock.Packages, StoredDebs: storedDebNames(lock), Published: lock.Published,
+		Skipped: union(lock.Skipped, itemNames(f.Skip))}
+	report := f.Checker.TakeInventory(ctx, result, inventory)
+	maps.Copy(report.Missing, services.servedBy(lock))
+	if err := s.addUploads(ctx, result); err != nil {
+		return report, err
+	}
+	for name, err := range f.downloadBootFiles(ctx, result, s, services.upstreamChooser) {
+		s.abortIfDiskIsFull(err)
+		if slices.Contains(inventory.Skipped, name) {
+			report.Skipped[name] = true
+			continue
+		}
+		report.Missing[name] = err
+	}
+	return report, context.Cause(ctx)
+}
+
+// additions returns the values of -also with a prefix.
+func (f Filler) additions(prefix string) (names []string) {
+	for _, written := range f.Also {
+		if name, found := strings.CutPrefix(written, prefix); found {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// recordAdditions keeps -also and -skip for later runs, except for names that are probably misspelled.
+func (f Filler) recordAdditions(lock *snapshot.Lock, report online.InventoryReport) (notices []string) {
+	isUnknown := func(name string) bool { return errors.Is(report.Missing[name], download.ErrNotFound) }
+	isUnknownImage := func(name string) bool { return isUnknown(fullImageName(name)) }
+	lock.Images = union(lock.Images, slices.DeleteFunc(f.additions("image:"), isUnknownImage))
+	lock.Packages = union(lock.Packages, slices.DeleteFunc(f.additions("package:"), isUnknown))
+	for _, name := range itemNames(f.Skip) {
+		if !report.Skipped[name] && !slices.Contains(lock.Skipped, name) {
+			notices = append(notices, "-skip "+name+" is ignored, because the spec needs nothing with this name")
+			continue
+		}
+		lock.Skipped = union(lock.Skipped, []string{name})
+	}
+	return notices
 }
 
 func union(a, b []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
-}
-
-func (f Filler) recordSettings(lock *snapshot.Lock, s *spec.Spec) {
-	lock.Address = s.Mirror.HostPort()
-	lock.Published = union(lock.Published, f.Publish)
-	lock.SiteHosts = decode.Strings(s.AirGapped.Hosts)
-	maps.Copy(lock.Upstreams, f.Upstreams)
-}
-
-// RepositoryName returns the value of Filler.Publish for an image's name.
-func RepositoryName(image string) (string, error) {
-	name, err := reference.ParseNormalizedNamed(image)
-	if err != nil {
-		return "", err
-	}
-	return name.Name(), nil
 }
 
 func storedDebNames(lock *snapshot.Lock) (names []string) {
@@ -189,53 +294,25 @@ func debNameOf(file string) (string, bool) {
 	return name, path.Ext(file) == ".deb"
 }
 
-// The directories of the mirror whose upstream is one of Debian's many mirrors.
-const (
-	debianDir         = debian.ArchiveName
-	debianSecurityDir = debian.ArchiveName + "-security"
-)
-
-// newUpstream returns the function for online.Inventory.Upstream.
-func (f Filler) newUpstream(s *store) func(context.Context, string) (string, error) {
-	upstreams := maps.Clone(s.lock.Upstreams)
-	var search sync.Once
-	archive := upstreams[debianDir]
-	return func(ctx context.Context, file string) (string, error) {
-		dir, rest, _ := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(spec.MirrorPath(file).Upstream(), "http://"), "https://"), "/")
-		if base, chosen := upstreams[dir]; chosen {
-			return base + "/" + rest, nil
-		}
-		if dir != debianDir && dir != debianSecurityDir {
-			return spec.MirrorPath(file).Upstream(), nil
-		}
-		search.Do(func() {
-			if archive == "" {
-				f.Archive.Cache = s.cache
-				archive = f.Archive.FindMirror(ctx)
-			}
-		})
-		if archive == "" {
-			return "", errors.New("this computer's apt sources have no mirror of Debian: add -upstream debian=URL with one from " +
-				"https://www.debian.org/mirror/list")
-		}
-		return archive + strings.TrimPrefix(dir, debianDir) + "/" + rest, nil
-	}
-}
-
 // downloadBootFiles downloads what gen serve needs, and returns the failures by name.
-func (f Filler) downloadBootFiles(ctx context.Context, result *generate.Result, s *store, inventory online.Inventory) map[string]error {
+func (f Filler) downloadBootFiles(ctx context.Context, result *generate.Result, s *store, chooser *upstreamChooser) map[string]error {
 	if !serve.HasNodeWithMAC(result) {
 		return nil
 	}
 	archive := f.Archive
 	var err error
-	archive.Mirror, err = inventory.Upstream(ctx, debianDir+"/")
+	archive.Mirror, err = chooser.Upstream(ctx, debianDir+"/")
 	if err != nil {
 		return map[string]error{"the installer of gen serve": err}
 	}
 	archive.Cache = &download.Cache{Dir: f.Dir, Client: s.cache.Client, Progress: f.Progress, Notice: f.Notice, OnFetched: s.addBootFile}
 	defer archive.Cache.Close()
-	return serve.Download(ctx, result, &archive)
+	var failures map[string]error
+	_ = s.retrier.do(ctx, "a server of gen serve's files", func() error { // failures has the errors
+		failures = serve.Download(ctx, result, &archive)
+		return errors.Join(slices.Collect(maps.Values(failures))...)
+	})
+	return failures
 }
 
 // addUploads stores the files of rendezvous/ that machines download from the mirror. They hold no secrets.

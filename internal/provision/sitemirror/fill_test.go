@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"net/http"
 	"net/netip"
 	"os"
@@ -93,7 +92,7 @@ func TestEachMissingItemIsNamed(t *testing.T) {
 		delete(lock.Files, key)
 		text, err := json.Marshal(lock)
 		must(t, err)
-		server.current.Store(&servedSnapshot{Lock: lock, text: text})
+		server.current.Store(&servedSnapshot{lockState: lockState{Lock: lock}, text: text})
 		found := s.check()
 		if len(found) != 1 || !strings.Contains(found[0], file.Name) || !strings.Contains(found[0], "gen mirror -update") {
 			t.Errorf("without %s, the check finds %q", key, found)
@@ -101,28 +100,33 @@ func TestEachMissingItemIsNamed(t *testing.T) {
 	}
 }
 
-func TestAllUnavailableItemsAtOnce(t *testing.T) {
+func TestUnavailableItemsBlockNoOthers(t *testing.T) {
 	t.Parallel()
 	s := filledSite(t)
-	before, err := os.ReadFile(snapshot.Path(s.filler.Dir))
-	must(t, err)
 	s.Put("files.example.com/changed", []byte("new"))
 	s.plan(debian13, "v1.37.4", `  files: [{path: /opt/changed, source: "https://files.example.com/changed", sha256: `+sum(nil)+`}]
   packages: {extra: [misspelled]}`)
 	s.Put(publishertest.KubernetesCDN+"37/deb/amd64/kubelet_1.37.4-1.1_amd64.deb", []byte("tampered"))
 	s.Remove(publishertest.KubernetesCDN + "37/deb/amd64/kubectl_1.37.4-")
 	s.Registry("quay.io", publishertest.Registry{Architectures: func(string) []string { return nil }, Contents: s.images})
-	s.filler.Also = []string{"image:quay.io/gone/app:1"}
-	_, err = s.filler.Fill(t.Context(), s.result)
-	unavailable, _ := errors.AsType[UnavailableError](err)
-	want := []string{"files.example.com/changed", "kubectl_1.37.4-1.1_amd64.deb", "kubelet_1.37.4-1.1_amd64.deb", "misspelled",
-		"quay.io/gone/app:1"}
-	if !slices.Equal(slices.Sorted(maps.Keys(unavailable)), want) {
-		t.Errorf("got %v, want %q", err, want)
+	s.filler.Also = []string{"image:quay.io/gone/app:1", "image:redis:8"}
+	want := []string{"files.example.com/changed", "kubectl_1.37.4-1.1_amd64.deb", "kubelet_1.37.4-1.1_amd64.deb", "misspelled"}
+	s.fillLacks(append(want, "quay.io/gone/app:1")...)
+	s.serve()
+	s.canPull("docker.io", "library/redis", "8", "amd64")
+	if !s.has("kubeadm_1.37.4") || !strings.Contains(s.logged(), "could not download files.example.com/changed") {
+		t.Errorf("want kubeadm, and the lacking items in the log: %s", s.logged())
 	}
-	if after, _ := os.ReadFile(snapshot.Path(s.filler.Dir)); !bytes.Equal(before, after) {
-		t.Error("a failed run has changed the lock")
+
+	s.filler.Also = nil
+	s.filler.Skip = append(want, "no-such-item")
+	s.fill()
+	s.filler.Skip = nil
+	if skipped := s.fill().Skipped; !slices.Equal(skipped, want) || !slices.Equal(s.lock().Skipped, want) {
+		t.Errorf("a later run skips %q, and the lock has %q", skipped, s.lock().Skipped)
 	}
+	s.filler.Withdraw = []string{"misspelled"}
+	s.fillLacks("misspelled")
 }
 
 func TestNewURLIsComparedWithItsOldDigest(t *testing.T) {

@@ -42,13 +42,13 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		registry := spec.NormalizeRegistryName(r.URL.Query().Get("ns"))
 		if file, found := current.findInRegistries(registry, image); found {
 			w.Header().Set("Docker-Content-Digest", "sha256:"+file.Digest)
-			s.serveFile(w, r, file)
+			s.serveFile(w, r, current, file)
 			return
 		}
 		s.refuse(w, r, current.describeMissingImage(registry, image))
 	default:
 		if file, found := current.Files[key]; found {
-			s.serveFile(w, r, file)
+			s.serveFile(w, r, current, file)
 			return
 		}
 		s.refuse(w, r, current.describeMissingFile(key))
@@ -61,7 +61,11 @@ func serveJSON(w http.ResponseWriter, r *http.Request, text []byte) {
 }
 
 // serveFile sends no modification time, because copies of a directory need not keep their order.
-func (s *Server) serveFile(w http.ResponseWriter, r *http.Request, file snapshot.File) {
+func (s *Server) serveFile(w http.ResponseWriter, r *http.Request, current *servedSnapshot, file snapshot.File) {
+	if bad, isBad := current.bad[file.Digest]; isBad {
+		s.refuse(w, r, fmt.Sprintf("%s, whose file is not served: %v; copy the directory again, with rsync -c", file.Name, bad.err))
+		return
+	}
 	contents, err := os.Open((&download.Cache{Dir: s.Dir}).Path(file.Digest))
 	if err != nil {
 		s.refuse(w, r, fmt.Sprintf("%s, whose file cannot be read: %v; copy the directory again", file.Name, err))
@@ -150,7 +154,7 @@ func (c *servedSnapshot) describeMissingFile(key string) string {
 		}
 		return "the package " + strings.Trim(name, "'") + missingAdvice + " -also package:" + name
 	}
-	if c.Absent[key] || probedPathPattern.MatchString(key) {
+	if (c.Absent[key] && path.Ext(key) != ".rpm") || probedPathPattern.MatchString(key) {
 		return ""
 	}
 	return fmt.Sprintf("the file %.200q%s", key, missingAdvice)

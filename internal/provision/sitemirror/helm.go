@@ -15,6 +15,7 @@ import (
 	"runtime"
 
 	"muster/internal/plan"
+	"muster/internal/plan/mirror"
 	"muster/internal/spec"
 )
 
@@ -32,12 +33,17 @@ func (h *helmRenderer) close() {
 	}
 }
 
-// render implements online.Inventory.RenderChart.
-func (h *helmRenderer) render(ctx context.Context, m plan.Machine, a plan.Addon, key string) ([]byte, error) {
+// monitoringAPIs are those of the Prometheus Operator, which a cluster may get from outside the spec. Many charts fail
+// without them if their ServiceMonitor is enabled.
+var monitoringAPIs = []string{"monitoring.coreos.com/v1", "monitoring.coreos.com/v1/PodMonitor", "monitoring.coreos.com/v1/PrometheusRule",
+	"monitoring.coreos.com/v1/ServiceMonitor"}
+
+// RenderChart implements online.Fill.
+func (h *helmRenderer) RenderChart(ctx context.Context, m plan.Machine, a plan.Addon, key string, apiVersions []string) ([]byte, error) {
 	if err := h.install(ctx, m.Target.Architecture.V); err != nil {
 		return nil, err
 	}
-	archive := plannedContents(m, a.File)
+	archive := mirror.FileContents(m, a.File)
 	if key != "" {
 		stored, err := h.store.Open(ctx, key)
 		if err != nil {
@@ -54,24 +60,18 @@ func (h *helmRenderer) render(ctx context.Context, m plan.Machine, a plan.Addon,
 		return nil, err
 	}
 	helm := exec.CommandContext(ctx, h.binary, "template", a.Name, chart, "--namespace", a.Namespace, "--skip-tests",
-		"--kube-version", m.Version.String(), "--values", "-")
+		"--include-crds", "--kube-version", m.Version.String(), "--values", "-")
+	for _, api := range union(monitoringAPIs, apiVersions) {
+		helm.Args = append(helm.Args, "--api-versions="+api)
+	}
 	helm.Dir = h.dir
 	helm.Env = []string{"HOME=" + h.dir}
-	helm.Stdin = bytes.NewReader(plannedContents(m, a.Values)) // values may be secret, so they get no file
+	helm.Stdin = bytes.NewReader(mirror.FileContents(m, a.Values)) // values may be secret, so they get no file
 	manifest, err := helm.Output()
 	if err != nil { // Helm's message may quote a value
 		return nil, fmt.Errorf("helm template fails with the spec's values (%w); gen list images prints the command that shows why", err)
 	}
 	return manifest, nil
-}
-
-func plannedContents(m plan.Machine, file string) []byte {
-	for _, f := range m.Config.Files {
-		if f.Path == file {
-			return f.Contents
-		}
-	}
-	return nil
 }
 
 // install unpacks the Helm that the machines use. gen knows only its builds for Linux.
@@ -98,12 +98,15 @@ func (h *helmRenderer) install(ctx context.Context, machineArchitecture string) 
 		return nil
 	}
 	defer h.store.lockDigest(digest)()
-	archive, err := h.store.cache.FetchByDigest(ctx, address, digest)
+	err = h.store.retrier.do(ctx, spec.ExtractHost(address), func() error {
+		_, err := h.store.cache.FetchByDigest(ctx, address, digest)
+		return err
+	})
 	if err != nil {
 		return err
 	}
 	binary := filepath.Join(h.dir, "helm")
-	if err := extractHelm(archive, binary); err != nil {
+	if err := extractHelm(h.store.cache.Path(digest), binary); err != nil {
 		return fmt.Errorf("cannot unpack Helm: %w", err)
 	}
 	h.binary = binary

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -21,6 +22,7 @@ import (
 	"time"
 
 	"muster/internal/base/panics"
+	"muster/internal/base/problem"
 	"muster/internal/download"
 	"muster/internal/download/snapshot"
 )
@@ -41,33 +43,33 @@ type Server struct {
 	OnListening func(net.Addr)
 
 	current atomic.Pointer[servedSnapshot]
-	// verified is the set of digests whose files have been read.
-	verified map[string]bool
+	// newest is the lock in the directory. It differs from current while its new files are arriving.
+	newest   lockState
+	verifier *verifier
 
 	mutex    sync.Mutex
 	reported map[string]bool
 }
 
-// servedSnapshot is a lock whose files are all verified.
-type servedSnapshot struct {
+// lockState is a lock with the result of verifying its files.
+type lockState struct {
 	*snapshot.Lock
+	bad badFiles
+}
+
+// servedSnapshot is a lock whose files are served unless they are bad.
+type servedSnapshot struct {
+	lockState
+	// text is the lock without the bad files, so that gen check -online reports them.
 	text []byte
 	// registries are the registries that the lock has images of.
 	registries []string
 }
 
-// IncompleteError has the problem of each missing or damaged file of a directory, with the file's name, sorted.
-type IncompleteError []string
-
-func (e IncompleteError) Error() string {
-	return "the copy of the mirror is incomplete:\n  " + strings.Join(e, "\n  ") +
-		"\nCopy the directory again. If the original has the same problem, delete its damaged files, and run gen mirror there"
-}
-
-// Run verifies the directory, and serves it until ctx is canceled. It switches to a new lock as soon as all files of
-// that lock have arrived.
+// Run verifies the directory, and serves its intact files until ctx is canceled. It switches to a new lock as soon as
+// the new files of that lock have arrived.
 func (s *Server) Run(ctx context.Context) error {
-	s.verified = map[string]bool{}
+	s.verifier = newVerifier(s.Dir, s.Progress)
 	s.reported = map[string]bool{}
 	loaded, err := os.Stat(snapshot.Path(s.Dir))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -75,6 +77,9 @@ func (s *Server) Run(ctx context.Context) error {
 			download.MirrorLockName)
 	}
 	if err := s.load(ctx); err != nil {
+		return err
+	}
+	if err := s.serve(s.newest); err != nil {
 		return err
 	}
 	listener, err := s.listen()
@@ -122,13 +127,17 @@ func (s *Server) listen() (net.Listener, error) {
 	return listener, nil
 }
 
-// reload loads the lock if its file differs from the loaded one, and returns the file that is loaded afterwards.
+// reload looks for a new lock, or else for the files that were bad. It returns the lock file that it has last read.
 func (s *Server) reload(ctx context.Context, loaded fs.FileInfo) fs.FileInfo {
 	info, err := os.Stat(snapshot.Path(s.Dir))
-	if err != nil || (os.SameFile(info, loaded) && info.ModTime().Equal(loaded.ModTime()) && info.Size() == loaded.Size()) {
+	if err != nil {
 		return loaded
 	}
-	err = s.load(ctx)
+	if isUnchanged(loaded, info) {
+		err = s.recheck(ctx)
+	} else {
+		err = s.replace(ctx)
+	}
 	if err == nil {
 		return info
 	}
@@ -138,72 +147,124 @@ func (s *Server) reload(ctx context.Context, loaded fs.FileInfo) fs.FileInfo {
 	return loaded
 }
 
-// load reads the lock, and serves it if all its files are intact.
+// load reads and verifies the lock in the directory.
 func (s *Server) load(ctx context.Context) error {
-	text, err := os.ReadFile(snapshot.Path(s.Dir))
-	if err != nil {
-		return err
-	}
-	lock, err := snapshot.Parse(text)
+	lock, err := snapshot.Read(s.Dir)
 	if err != nil {
 		return err
 	}
 	if lock.Updated.IsZero() {
 		return fmt.Errorf("gen mirror has not finished filling %s: run it again on a computer with internet access", s.Dir)
 	}
-	if err := s.verify(ctx, lock); err != nil {
+	bad, err := s.verifier.verify(ctx, allFiles(lock))
+	if err != nil {
 		return err
 	}
-	registries := map[string]bool{}
-	for key := range lock.Files {
-		if rest, isImage := strings.CutPrefix(key, "v2/"); isImage {
-			registry, _, _ := strings.Cut(rest, "/")
-			registries[registry] = true
-		}
-	}
-	s.current.Store(&servedSnapshot{lock, text, slices.Sorted(maps.Keys(registries))})
-	s.Log(fmt.Sprintf("verified %d files; their indexes are from %s, %d days ago", len(lock.Files)+len(lock.BootFiles),
-		lock.Updated.Format(time.DateOnly), max(0, int(s.Now().Sub(lock.Updated).Hours()/24))))
+	s.newest = lockState{lock, bad}
 	return nil
 }
 
-func (s *Server) verify(ctx context.Context, lock *snapshot.Lock) error {
-	cache := &download.Cache{Dir: s.Dir}
-	files := allFiles(lock)
-	var done, all int64
-	for _, file := range files {
-		all += file.Size
+// replace loads a new lock. Until its files have arrived, the previous lock is served without what has been withdrawn.
+func (s *Server) replace(ctx context.Context) error {
+	if err := s.load(ctx); err != nil {
+		return err
 	}
-	var problems IncompleteError
-	for _, file := range files {
-		info, err := os.Stat(cache.Path(file.Digest))
-		switch {
-		case err != nil:
-		case info.Size() != file.Size:
-			err = fmt.Errorf("it has %d of %d bytes", info.Size(), file.Size)
-		case !s.verified[file.Digest]:
-			err = cache.Verify(ctx, file.Digest)
-		}
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if errors.Is(err, fs.ErrNotExist) {
-			err = errors.New("it is missing")
-		}
-		s.verified[file.Digest] = err == nil
-		if err != nil {
-			problems = append(problems, fmt.Sprintf("%s (files/%s): %v", file.Name, file.Digest, err))
-		}
-		done += file.Size
-		if s.Progress != nil {
-			s.Progress("verifying", done, all)
+	if s.canSwitch() {
+		return s.serve(s.newest)
+	}
+	current := s.current.Load()
+	remaining := s.newest.Clone()
+	remaining.BootFiles = current.BootFiles
+	remaining.Files = maps.Clone(current.Files)
+	maps.DeleteFunc(remaining.Files, func(key string, _ snapshot.File) bool { return s.newest.Files[key].Digest == "" })
+	if err := s.publish(lockState{remaining, current.bad}); err != nil {
+		return err
+	}
+	s.Log("still serving the previous snapshot, because " + describeBadFiles(s.newest.bad) +
+		"\nTo serve the rest of the new snapshot now, restart the server")
+	return nil
+}
+
+// recheck serves the files that have arrived, or have been repaired, since the last call.
+func (s *Server) recheck(ctx context.Context) error {
+	bad, err := s.verifier.verify(ctx, s.newest.bad.files())
+	if err != nil || len(bad) == len(s.newest.bad) {
+		return err
+	}
+	s.newest.bad = bad
+	switch {
+	case !s.canSwitch():
+		return nil
+	case s.current.Load().Lock == s.newest.Lock && len(bad) > 0: // a running copy would fill the log
+		return s.publish(s.newest)
+	}
+	return s.serve(s.newest)
+}
+
+// canSwitch reports whether the newest lock has no bad files, except ones that the served lock has too.
+func (s *Server) canSwitch() bool {
+	served := map[string]bool{}
+	for _, file := range allFiles(s.current.Load().Lock) {
+		served[file.Digest] = true
+	}
+	for digest := range s.newest.bad {
+		if !served[digest] {
+			return false
 		}
 	}
-	if len(problems) > 0 {
-		slices.Sort(problems)
-		return slices.Compact(problems)
+	return true
+}
+
+// serve publishes a lock, and logs its state.
+func (s *Server) serve(state lockState) error {
+	if err := s.publish(state); err != nil {
+		return err
+	}
+	intact := slices.DeleteFunc(allFiles(state.Lock), func(f snapshot.File) bool { return state.bad[f.Digest].err != nil })
+	s.Log(fmt.Sprintf("verified %d files; their indexes are from %s, %d days ago", len(intact), state.Updated.Format(time.DateOnly),
+		max(0, int(s.Now().Sub(state.Updated).Hours()/24))))
+	if len(state.bad) > 0 {
+		s.Log("serving only these, because " + describeBadFiles(state.bad))
+	}
+	for _, cluster := range state.Clusters {
+		if len(cluster.Unavailable) > 0 {
+			s.Log("gen mirror could not download " + problem.Names(cluster.Unavailable) + " for the cluster " + cluster.Name)
+		}
 	}
 	return nil
+}
+
+func (s *Server) publish(state lockState) error {
+	intact := state.Clone()
+	state.bad.removeFrom(intact)
+	text, err := json.Marshal(intact)
+	if err != nil {
+		return err
+	}
+	registries := map[string]bool{}
+	for key := range state.Files {
+		if strings.HasPrefix(key, "v2/") {
+			registries[serverOf(key)] = true
+		}
+	}
+	s.current.Store(&servedSnapshot{state, text, slices.Sorted(maps.Keys(registries))})
+	return nil
+}
+
+// maxListedFiles limits the log of a copy that has only just begun.
+const maxListedFiles = 50
+
+func describeBadFiles(bad badFiles) string {
+	var lines []string
+	for _, file := range bad {
+		lines = append(lines, file.String())
+	}
+	slices.Sort(lines)
+	if more := len(lines) - maxListedFiles; more > 0 {
+		lines = append(lines[:maxListedFiles], fmt.Sprintf("and %d more", more))
+	}
+	return "the copy of the mirror is incomplete:\n  " + strings.Join(lines, "\n  ") +
+		"\nCopy the directory again, with rsync -c. If the original has the same problem, run gen mirror there first"
 }
 
 // maxReports bounds the memory for messages that are logged only once.

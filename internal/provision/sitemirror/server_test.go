@@ -1,7 +1,6 @@
 package sitemirror
 
 import (
-	"errors"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -96,39 +95,17 @@ func TestMissingItemIsReportedWithItsCommand(t *testing.T) {
 
 func (s *site) await(path string) {
 	s.t.Helper()
+	s.awaitStatus(path, http.StatusOK)
+}
+
+func (s *site) awaitStatus(path string, status int) {
+	s.t.Helper()
 	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		if response, _ := s.request("GET", path); response.StatusCode == http.StatusOK {
+		if response, _ := s.request("GET", path); response.StatusCode == status {
 			return
 		}
 	}
-	s.t.Fatalf("%s is not served: %s", path, s.logged())
-}
-
-func TestIncompleteCopyIsFoundFirst(t *testing.T) {
-	t.Parallel()
-	s := filledSite(t)
-	cache := &download.Cache{Dir: s.filler.Dir}
-	damaged := map[string]func(file string, data []byte){
-		"curl":    func(string, []byte) {},
-		"libcurl": func(file string, data []byte) { must(t, os.WriteFile(file, data[:4], 0o400)) },
-		"udev":    func(file string, data []byte) { must(t, os.WriteFile(file, make([]byte, len(data)), 0o400)) },
-	}
-	for name, damage := range damaged {
-		file := cache.Path(s.lock().Files["debian/pool/main/amd64/"+name+"_1.0-1_amd64.deb"].Digest)
-		data, err := os.ReadFile(file)
-		must(t, errors.Join(err, os.Remove(file)))
-		damage(file, data)
-	}
-	_, err := s.start()
-	incomplete, _ := errors.AsType[IncompleteError](err)
-	if len(incomplete) != len(damaged) {
-		t.Fatalf("got %v", err)
-	}
-	for i, name := range []string{"curl_", "libcurl_", "udev_"} {
-		if !strings.HasPrefix(incomplete[i], name) {
-			t.Errorf("%q does not name %s", incomplete[i], name)
-		}
-	}
+	s.t.Fatalf("%s does not get the status %d: %s", path, status, s.logged())
 }
 
 func TestNewLockWaitsForItsFiles(t *testing.T) {

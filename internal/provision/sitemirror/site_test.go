@@ -6,13 +6,16 @@ import (
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -28,9 +31,10 @@ import (
 )
 
 const (
-	debian13      = "debian13-containerd"
-	serverAddress = "192.168.31.5"
-	serverURL     = "https://" + serverAddress + ":7481"
+	debian13          = "debian13-containerd"
+	serverAddress     = "192.168.31.5"
+	serverURL         = "https://" + serverAddress + ":7481"
+	firstControlPlane = "10.0.0.11"
 	// binary stands for every binary whose digest a profile pins.
 	binary = "a binary, only for tests"
 )
@@ -55,7 +59,8 @@ type site struct {
 	// address is the spec's mirror.address, and listening the server's real one.
 	address, listening string
 	// mac is more fields of the worker.
-	mac string
+	mac          string
+	controlPlane string
 
 	mutex sync.Mutex
 	log   []string
@@ -63,7 +68,7 @@ type site struct {
 
 func newSite(t testing.TB) *site {
 	s := &site{Publishers: publishertest.NewPublishers(t, 35, 36, 37), t: t, folder: t.TempDir(), images: &publishertest.Images{},
-		address: serverAddress}
+		address: serverAddress, controlPlane: firstControlPlane}
 	s.ImagesWithLayers(s.images)
 	for _, host := range []string{"cdn.dl.k8s.io", "release-assets.githubusercontent.com"} {
 		s.Handle(host, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, binary) })
@@ -96,7 +101,7 @@ spec:
   mirror: {address: `+s.address+`}
 `+more+`
   nodes:
-    - {name: cp1, role: control-plane, address: 10.0.0.11}
+    - {name: cp1, role: control-plane, address: `+s.controlPlane+`}
     - {name: w1, role: worker, address: 10.0.0.21`+s.mac+`}
 `)
 	var problems problem.List
@@ -117,7 +122,10 @@ spec:
 }
 
 // publishOS serves the OS of the planned spec, with the packages that its machines install, and more.
-func (s *site) publishOS(more ...string) {
+func (s *site) publishOS(more ...string) { s.publishOSWith(nil, more...) }
+
+// publishOSWith also takes the requirement of each RPM that has one.
+func (s *site) publishOSWith(requires map[string]string, more ...string) {
 	m := s.result.Machines[0]
 	architecture := m.Target.Architecture.V
 	image, _ := m.Profile.Image.Sources.Get(architecture)
@@ -132,7 +140,7 @@ func (s *site) publishOS(more ...string) {
 		}
 	}
 	s.OS(image, architecture, publishertest.Repository{Packages: packages, Fields: "Acquire-By-Hash: yes\n",
-		Control: map[string]string{"curl": "Depends: libcurl (>= 1.0)\n"}}, "curl", "udev")
+		Requires: requires, Control: map[string]string{"curl": "Depends: libcurl (>= 1.0)\n"}}, "curl", "udev")
 }
 
 func (s *site) fill() Summary {
@@ -142,10 +150,25 @@ func (s *site) fill() Summary {
 	return summary
 }
 
-func filledSite(t testing.TB) *site {
+// fillLacks expects a fill to name exactly these items.
+func (s *site) fillLacks(sorted ...string) {
+	s.t.Helper()
+	_, err := s.filler.Fill(context.Background(), s.result)
+	unavailable, _ := errors.AsType[UnavailableError](err)
+	if !slices.Equal(slices.Sorted(maps.Keys(unavailable)), sorted) {
+		s.t.Fatalf("got %v, want %q", err, sorted)
+	}
+}
+
+func plannedSite(t testing.TB, profile, more string) *site {
 	s := newSite(t)
-	s.plan(debian13, "v1.37.3", "")
+	s.plan(profile, "v1.37.3", more)
 	s.publishOS()
+	return s
+}
+
+func filledSite(t testing.TB) *site {
+	s := plannedSite(t, debian13, "")
 	s.fill()
 	return s
 }
@@ -224,6 +247,30 @@ func (s *site) check() (found []string) {
 		}
 	}
 	return found
+}
+
+func (s *site) checkPasses() {
+	s.t.Helper()
+	if found := s.check(); found != nil {
+		s.t.Errorf("the check finds %q", found)
+	}
+}
+
+// canPull requests all parts of an image from the server.
+func (s *site) canPull(registry, repository, tag, architecture string) {
+	s.t.Helper()
+	get := func(part string) string {
+		response, body := s.request(http.MethodGet, "/v2/"+repository+"/"+part+"?ns="+registry)
+		if response.StatusCode != http.StatusOK {
+			s.t.Fatalf("%s of %s: %s", part, repository, response.Status)
+		}
+		return body
+	}
+	listed := regexp.MustCompile(`(sha256:\w+)","size":\d+,"platform":{"os":"linux","architecture":"` + architecture)
+	manifest := get("manifests/" + listed.FindStringSubmatch(get("manifests/" + tag))[1])
+	for _, digest := range digestReferencePattern.FindAllString(manifest, -1) {
+		get("blobs/" + digest)
+	}
 }
 
 func (s *site) client() *http.Client {

@@ -2,6 +2,7 @@ package sitemirror
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -11,8 +12,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 
-	"muster/internal/base/problem"
 	"muster/internal/download"
 	"muster/internal/download/snapshot"
 	"muster/internal/inspect/online"
@@ -28,9 +29,17 @@ type store struct {
 	slots         chan struct{}
 	progress      func(name string, done, all int64)
 	digestMutexes sync.Map
+	retrier       *retrier
+	// abort ends the whole fill.
+	abort context.CancelCauseFunc
+	// previous is the lock before this run.
+	previous *snapshot.Lock
 
 	mutex sync.Mutex
 	lock  *snapshot.Lock
+	// sets has the keys of each online.Item.Set.
+	sets    map[string][]string
+	notices []string
 	// needed has the files that the spec needs, by name and digest. before is the set of digests in the previous lock.
 	needed map[string]neededFile
 	before map[string]bool
@@ -46,6 +55,7 @@ type neededFile struct {
 
 func (f Filler) newStore(lock *snapshot.Lock) *store {
 	s := &store{update: f.Update, slots: make(chan struct{}, maxDownloads), progress: f.Progress, lock: lock,
+		retrier: &retrier{firstPause: f.Checker.RetryInterval, notice: f.Notice}, previous: lock.Clone(), sets: map[string][]string{},
 		needed: map[string]neededFile{}, before: map[string]bool{}, received: map[string]int64{}}
 	for _, file := range allFiles(lock) {
 		s.before[file.Digest] = true
@@ -90,12 +100,13 @@ func (s *store) lockDigest(digest string) (unlock func()) {
 func (s *store) Require(ctx context.Context, item online.Item) error {
 	defer s.lockDigest(item.Digest)()
 	s.mutex.Lock()
+	s.sets[item.Set] = append(s.sets[item.Set], item.Key)
 	digest := item.Digest
 	previous := s.lock.Files[item.Key].Digest
 	if digest == "" && !s.update {
 		digest = previous
 	}
-	isStored := digest != "" && s.cache.Has(digest)
+	isStored := s.has(digest)
 	isAbsent := item.Optional && !s.update && s.lock.Absent[item.Key]
 	if !isStored && !isAbsent {
 		s.announced += item.Size
@@ -111,11 +122,16 @@ func (s *store) Require(ctx context.Context, item online.Item) error {
 		return online.ErrAbsent
 	}
 	digest, err := s.download(ctx, item)
-	if item.Optional && download.IsAbsent(err) && item.Kind == online.KindImage && previous != "" {
-		s.cache.Notice(fmt.Sprintf("keeping the stored %s: %v", item.Name, err))
+	if err == nil && item.CheckKey != nil {
+		err = s.checkNewKey(item, digest, previous)
+	}
+	isGone := item.Optional && (download.IsAbsent(err) || errors.Is(err, errOtherKey) ||
+		(item.Kind == online.KindPackage && errors.Is(err, download.ErrDigestMismatch)))
+	if isGone && (item.Kind == online.KindImage || item.CheckKey != nil) && s.has(previous) {
+		s.noticef("keeping the stored %s: %v", item.Name, err)
 		return s.record(item, previous)
 	}
-	if item.Optional && download.IsAbsent(err) {
+	if isGone {
 		s.mutex.Lock()
 		defer s.mutex.Unlock()
 		s.lock.Absent[item.Key] = true
@@ -126,6 +142,52 @@ func (s *store) Require(ctx context.Context, item online.Item) error {
 		return err
 	}
 	return s.record(item, digest)
+}
+
+func (s *store) has(digest string) bool { return digest != "" && s.cache.Has(digest) }
+
+func (s *store) noticef(format string, args ...any) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	s.notices = append(s.notices, fmt.Sprintf(format, args...))
+}
+
+var errOtherKey = errors.New("upstream has replaced it")
+
+// checkNewKey returns an error if a downloaded key must not replace the stored one.
+func (s *store) checkNewKey(item online.Item, digest, previous string) error {
+	if digest == previous || !s.has(previous) {
+		return nil
+	}
+	data, err := os.ReadFile(s.cache.Path(digest))
+	if err != nil {
+		return err
+	}
+	if err := item.CheckKey(data); err != nil {
+		return fmt.Errorf("%w: %w", errOtherKey, err)
+	}
+	return nil
+}
+
+// restore puts back the previous indexes and tags of incomplete sets, so that a failed update breaks nothing that has
+// worked. It also forgets what was absent, so that the next run asks again.
+func (s *store) restore(sets map[string]bool) {
+	for set := range sets {
+		for _, key := range s.sets[set] {
+			file := s.previous.Files[key]
+			switch {
+			case s.has(file.Digest) && file.Digest != s.lock.Files[key].Digest:
+				s.lock.Files[key] = file
+				delete(s.lock.Absent, key)
+				s.noticef("keeping the previous version of %s, because the current one is incomplete", set)
+			case s.previous.Absent[key] && path.Base(key) == "InRelease": // apt would prefer it to the previous Release
+				delete(s.lock.Files, key)
+				s.lock.Absent[key] = true
+			case !s.previous.Absent[key]:
+				delete(s.lock.Absent, key)
+			}
+		}
+	}
 }
 
 // requireAtNewURL downloads a file whose digest is stored under another URL. The mirror would otherwise serve the old
@@ -149,6 +211,16 @@ func (s *store) download(ctx context.Context, item online.Item) (digest string, 
 	if err := ctx.Err(); err != nil {
 		return "", err
 	}
+	err = s.retrier.do(ctx, serverOf(item.Key), func() (err error) {
+		digest, err = s.fetch(ctx, item)
+		return err
+	})
+	s.abortIfDiskIsFull(err)
+	return digest, err
+}
+
+// fetch locates an item again for each attempt, which renews its token.
+func (s *store) fetch(ctx context.Context, item online.Item) (digest string, err error) {
 	request, err := item.Locate(ctx)
 	if err != nil {
 		return "", err
@@ -158,6 +230,12 @@ func (s *store) download(ctx context.Context, item online.Item) (digest string, 
 	}
 	_, err = s.cache.FetchRequest(ctx, request, item.Digest)
 	return item.Digest, err
+}
+
+func (s *store) abortIfDiskIsFull(err error) {
+	if errors.Is(err, syscall.ENOSPC) {
+		s.abort(err)
+	}
 }
 
 // record adds an item to the lock. Its file is in the cache.
@@ -195,7 +273,20 @@ func (s *store) addBootFile(name, digest string) {
 func (s *store) Open(_ context.Context, key string) (io.ReadCloser, error) {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
-	return os.Open(s.cache.Path(s.lock.Files[key].Digest))
+	digest := s.lock.Files[key].Digest
+	if !s.has(digest) {
+		return nil, online.ErrAbsent
+	}
+	return os.Open(s.cache.Path(digest))
+}
+
+func (s *store) isNeeded(digest string) bool {
+	for _, file := range s.needed {
+		if file.Digest == digest {
+			return true
+		}
+	}
+	return false
 }
 
 // summary counts each name once, and the size of each file once.
@@ -226,23 +317,4 @@ func (s *store) summary() Summary {
 		}
 	}
 	return summary
-}
-
-// dropLostFiles removes from the lock the files of earlier specs that somebody has deleted, because the server would
-// never accept the directory. It returns a notice about them.
-func (s *store) dropLostFiles() (notices []string) {
-	var names []string
-	for _, files := range []map[string]snapshot.File{s.lock.Files, s.lock.BootFiles} {
-		for key, file := range files {
-			if !s.cache.Has(file.Digest) {
-				names = append(names, file.Name)
-				delete(files, key)
-			}
-		}
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	slices.Sort(names)
-	return []string{fmt.Sprintf("the directory has lost files of %s, which the spec no longer needs", problem.Names(slices.Compact(names)))}
 }

@@ -39,6 +39,8 @@ type Internet struct {
 	private  map[string]bool
 	requests []Request
 	sent     int64
+	// intercept may be nil.
+	intercept func(http.ResponseWriter, *http.Request) bool
 }
 
 // Request is what a server has got. URL has no scheme.
@@ -103,6 +105,13 @@ func (i *Internet) Handle(host string, handler http.HandlerFunc) {
 	i.access.Lock()
 	defer i.access.Unlock()
 	i.hosts[host] = handler
+}
+
+// Intercept makes servers misbehave. The function gets each request first, and reports whether it has answered.
+func (i *Internet) Intercept(intercept func(http.ResponseWriter, *http.Request) bool) {
+	i.access.Lock()
+	defer i.access.Unlock()
+	i.intercept = intercept
 }
 
 // MakePrivate gives a host a certificate of PrivateCA.
@@ -185,7 +194,11 @@ func (i *Internet) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	i.access.Lock()
 	i.requests = append(i.requests, Request{r.Method, r.Host + r.URL.RequestURI(), r.Header.Get("Authorization"), r.Referer()})
 	handler := i.hosts[hostOf(r)]
+	intercept := i.intercept
 	i.access.Unlock()
+	if intercept != nil && intercept(w, r) {
+		return
+	}
 	if handler == nil {
 		http.Error(w, "no such host", http.StatusBadGateway)
 		return

@@ -8,6 +8,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"time"
 )
@@ -28,6 +29,8 @@ type Repository struct {
 	Packages []string
 	// Control has more lines for the entries of deb packages, such as Depends, by the package's name.
 	Control map[string]string
+	// Requires has one requirement of an rpm package, by the package's name.
+	Requires map[string]string
 }
 
 func gzipped(data []byte) []byte {
@@ -52,9 +55,10 @@ func (i *Internet) Apt(r Repository) {
 			file = "pool/" + component + "/" + file
 		}
 		deb := []byte("!<arch>\n" + p)
+		architecture := strings.TrimSuffix(words[2], "v3") // only the list and the file have the variant in their names
 		lists[list] = fmt.Appendf(lists[list],
 			"Package: %s\nVersion: %s\nArchitecture: %s\nFilename: %s\nSize: %d\nSHA256: %x\n%sDescription: a test\n Package: no\n\n",
-			words[0], words[1], words[2], file, len(deb), sha256.Sum256(deb), r.Control[words[0]])
+			words[0], words[1], architecture, file, len(deb), sha256.Sum256(deb), r.Control[words[0]])
 		i.Put(r.Folder+"/"+file, deb)
 	}
 	folder := r.Folder
@@ -81,18 +85,20 @@ func (i *Internet) Apt(r Repository) {
 	}
 }
 
-// Yum serves a source for yum. Its packages have only their signed headers.
+// Yum serves a source for yum. Its packages have only their signed headers, and their names.
 func (i *Internet) Yum(r Repository) {
-	file := rpmFile(r.Key, r.Signed)
+	headers := rpmFile(r.Key, r.Signed)
 	list := []byte(`<?xml version="1.0" encoding="UTF-8"?>
 <metadata xmlns="http://linux.duke.edu/metadata/common" xmlns:rpm="http://linux.duke.edu/metadata/rpm">`)
 	for _, p := range r.Packages {
 		words := strings.Fields(p)
 		version, release, _ := strings.Cut(words[1], "-")
 		name := fmt.Sprintf("%[3]s/%[1]s-%[2]s.%[3]s.rpm", words[0], words[1], words[2])
+		file := append(slices.Clip(headers), p...)
 		list = fmt.Appendf(list, `<package type="rpm"><name>%s</name><arch>%s</arch><version epoch="0" ver="%s" rel="%s"/>
-<location href="%s"/><format><rpm:header-range start="96" end="%d"/><rpm:provides><rpm:entry name="%[1]s"/></rpm:provides></format>
-<checksum type="sha256">%[7]x</checksum></package>`, words[0], words[2], version, release, name, len(file), sha256.Sum256(file))
+<location href="%s"/><format><rpm:header-range start="96" end="%d"/><rpm:provides><rpm:entry name="%[1]s"/></rpm:provides>
+<rpm:requires><rpm:entry name="%[8]s"/></rpm:requires></format><checksum type="sha256">%[7]x</checksum></package>`,
+			words[0], words[2], version, release, name, len(headers), sha256.Sum256(file), cmp.Or(r.Requires[words[0]], "/bin/sh"))
 		i.Put(r.Folder+"/"+name, file)
 	}
 	packed := gzipped(append(list, "</metadata>"...))

@@ -22,6 +22,8 @@ type Registry struct {
 	Hides bool
 	// Blobs is the host to which it redirects for blobs, or empty.
 	Blobs string
+	// RefusesHeadOfBlobs makes it answer 401 even with a valid token, as ECR Public does.
+	RefusesHeadOfBlobs bool
 	// Contents makes it serve images with layers and real digests.
 	Contents *Images
 }
@@ -70,6 +72,8 @@ func (r Registry) serve(w http.ResponseWriter, q *http.Request) {
 	case !isBelow:
 		http.NotFound(w, q)
 	case q.Host != r.Blobs && !r.admits(w, q, name):
+	case r.RefusesHeadOfBlobs && !isManifest && q.Method == http.MethodHead:
+		deny(w, http.StatusUnauthorized, "UNAUTHORIZED")
 	case isManifest && r.Contents != nil:
 		r.serveContents(w, q, name, version)
 	case isManifest:
