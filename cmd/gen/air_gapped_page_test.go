@@ -48,6 +48,11 @@ spec:
   profile: debian13-containerd
   kubernetes: {version: v1.37.3}
   nodes: [{name: cp1, role: control-plane, address: 192.168.31.130}]
+  packages:
+    repositories:
+      - name: kubernetes
+        baseURL: "https://pkgs.k8s.io/core:/stable:/v1.37/deb/"
+        gpgKeys: [{url: "https://pkgs.k8s.io/core:/stable:/v1.37/deb/Release.key", fingerprint: "` + s.Kubernetes.Fingerprint() + `"}]
 ` + string(setting)} {
 		if err := os.WriteFile(filepath.Join(s.dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)

@@ -42,8 +42,8 @@ interruption, verifies the directory, and deletes no intact file unless you pass
   gen mirror                          # on a computer with internet access
   gen mirror -update                  # adds security updates
   gen mirror -also image:redis:8      # adds an image, now and in later runs
-  gen mirror -skip NAME               # leaves out an unavailable item, now and in later runs
-  gen mirror -withdraw image:redis:8  # deletes an item, and forgets its -also, -publish or -skip
+  gen mirror -skip NAME               # leaves out an unavailable item
+  gen mirror -withdraw image:redis:8  # deletes an item, and forgets its flags
 
 Copy the directory and gen to that address, and serve it there. That needs no root, spec, secrets or internet access.
 
