@@ -118,6 +118,11 @@ func TestAirGappedPage(t *testing.T) {
 		{0, withPrivateLayer + " -skip https://files.example.com/only-for-tests", "except what you have skipped"},
 		{3, "gen mirror -withdraw image:redis:9", "nothing with this name"},
 		{0, "gen mirror -also image:redis:9 && gen mirror -withdraw image:redis:9", "removed 1 item"},
+		{0, "mkdir other same && sed 's/rack/other/; s/31.5$/32.5/' cluster.yaml >other/cluster.yaml && " +
+			"sed s/rack/same/ cluster.yaml >same/cluster.yaml", ""},
+		{3, "cd other && gen mirror -dir ../mirror", "also serves the cluster rack"},
+		{0, "cd other && " + fillCommand, "created mirror.crt"},
+		{0, "cd same && gen mirror -dir ../mirror", "added 0 items"},
 		{0, "gen check && test ! -e cluster.secrets && gen render", ""},
 		{3, "MUSTER_CACHE=mirror gen prune -delete", "directory of gen mirror"},
 		{0, "mkdir site && cp -r mirror site/ && chmod -R a-w site", ""},

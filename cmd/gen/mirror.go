@@ -108,7 +108,7 @@ func (cmd *mirrorCommand) fill(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := cmd.prepareDirectory(filler.Dir); err != nil {
+	if err := cmd.prepareDirectory(filler); err != nil {
 		return err
 	}
 	result, err := cmd.files.readSpecAndReportProblems(func(problems *problem.List) (*generate.Result, error) {
@@ -177,17 +177,20 @@ func isImageName(text string) bool {
 }
 
 // prepareDirectory creates the directory and the CA certificate, without which the spec is invalid.
-func (cmd *mirrorCommand) prepareDirectory(dir string) error {
+func (cmd *mirrorCommand) prepareDirectory(filler sitemirror.Filler) error {
 	read, err := cmd.files.project().Read(&problem.List{})
 	if err != nil || !read.Cluster.Spec.Mirror.Known() {
 		return nil // the caller reports the spec's problems
 	}
-	if err := sitemirror.Prepare(dir); err != nil {
+	if err := sitemirror.Prepare(filler.Dir); err != nil {
+		return err
+	}
+	if err := filler.CheckSharing(read.Cluster); err != nil {
 		return err
 	}
 	server := read.Cluster.Spec.Mirror
 	caFile := spec.Beside(cmd.files.spec, server.CA.V)
-	created, err := sitemirror.EnsureCertificate(dir, caFile, server.Address.V.Parsed)
+	created, err := sitemirror.EnsureCertificate(filler.Dir, caFile, server.Address.V.Parsed)
 	if created {
 		cmd.ui.infof("created %s; commit it with the spec", caFile)
 	}

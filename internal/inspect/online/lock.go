@@ -11,7 +11,7 @@ import (
 	"muster/internal/base/problem"
 	"muster/internal/download"
 	"muster/internal/download/snapshot"
-	"muster/internal/generate"
+	"muster/internal/spec"
 )
 
 // maxLockSize limits the lock and the package lists that the check reads from the server of spec.mirror.
@@ -42,12 +42,12 @@ func (s servedLock) Open(ctx context.Context, key string) (io.ReadCloser, error)
 }
 
 // DescribeCluster returns the record of a cluster in a mirror's lock.
-func DescribeCluster(result *generate.Result) snapshot.Cluster {
-	c := snapshot.Cluster{Name: result.Cluster.Metadata.Name.V, Address: result.Cluster.Spec.Mirror.HostPort()}
-	for _, m := range result.Machines {
-		c.Architectures = append(c.Architectures, m.Target.Architecture.V)
-		if node := m.Target.Node; m.Target.IsControlPlane() && node != nil && node.Address.Set {
-			c.ControlPlanes = append(c.ControlPlanes, node.Address.V.Parsed.String())
+func DescribeCluster(cluster *spec.Cluster) snapshot.Cluster {
+	c := snapshot.Cluster{Name: cluster.Metadata.Name.V, Address: cluster.Spec.Mirror.HostPort()}
+	for _, t := range cluster.Targets() {
+		c.Architectures = append(c.Architectures, t.Architecture.V)
+		if t.IsControlPlane() && t.Node != nil && t.Node.Address.Set {
+			c.ControlPlanes = append(c.ControlPlanes, t.Node.Address.V.Parsed.String())
 		}
 	}
 	slices.Sort(c.Architectures)
@@ -72,7 +72,7 @@ func (r *checkRun) checkMirrorLock(ctx context.Context) (lacks bool) {
 		return false
 	}
 	missing := r.TakeInventory(ctx, r.result, Inventory{Store: servedLock{m, lock}, Skipped: lock.Skipped}).Missing
-	if i := slices.IndexFunc(lock.Clusters, DescribeCluster(r.result).IsSame); i >= 0 {
+	if i := slices.IndexFunc(lock.Clusters, DescribeCluster(r.result.Cluster).IsSame); i >= 0 {
 		for _, name := range lock.Clusters[i].Unavailable { // only the fill knows the images of charts
 			missing[name] = errNotInLock
 		}

@@ -143,7 +143,7 @@ func (f Filler) Fill(ctx context.Context, result *generate.Result) (Summary, err
 		}
 		withdrawn = append(withdrawn, files...)
 	}
-	cluster := online.DescribeCluster(result)
+	cluster := online.DescribeCluster(result.Cluster)
 	if err := checkSharing(lock, cluster); err != nil {
 		return Summary{}, err
 	}

@@ -7,10 +7,24 @@ import (
 	"strings"
 
 	"muster/internal/download/snapshot"
+	"muster/internal/inspect/online"
+	"muster/internal/spec"
 )
 
 // ErrOtherCluster is returned for a fill that would break another cluster of the same directory.
 var ErrOtherCluster = errors.New("the directory also serves the cluster")
+
+// CheckSharing returns the ErrOtherCluster that Fill would return. Call it before EnsureCertificate, which ties the
+// cluster to the directory.
+func (f Filler) CheckSharing(cluster *spec.Cluster) error {
+	lock, err := snapshot.Read(f.Dir)
+	if err != nil {
+		return err
+	}
+	isWithdrawn := func(c snapshot.Cluster) bool { return slices.Contains(f.Withdraw, clusterPrefix+c.Name) }
+	lock.Clusters = slices.DeleteFunc(lock.Clusters, isWithdrawn)
+	return checkSharing(lock, online.DescribeCluster(cluster))
+}
 
 // checkSharing demands one address, because the server has one certificate, and the same architectures, because an
 // update renews an index or a tag for all architectures, and its parts only for those of the spec.
