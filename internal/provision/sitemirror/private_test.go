@@ -44,7 +44,8 @@ func TestPrivateURLNeedsConsent(t *testing.T) {
 		"a private spec file": {fileFromShareLink("0644"), true},
 		"a manifest":          {`  manifests: [{url: "http://` + shareLink + `", sha256: ` + sum([]byte(appKey)) + "}]", true},
 		"a repository": {`  packages: {extra: [shop], repositories: [{name: shop, baseURL: "https://` + folder + `/v{minor}/",` +
-			` gpgKeys: [{url: "https://` + folder + `/v1.37/Release.key", fingerprint: DE15B14486CD377B9E876E1A234654DA9A296436}]}]}`, true},
+			` gpgKeys: [{url: "https://` + folder + `/v1.37/Release.key",` +
+			` fingerprint: DE15B14486CD377B9E876E1A234654DA9A296436}]}]}`, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
