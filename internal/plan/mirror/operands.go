@@ -12,7 +12,13 @@ import (
 // OperandImages returns the images that a manifest passes to an operator, which starts them later. They are in the
 // arguments and variables of containers, in custom resources, and in pod templates inside ConfigMaps.
 func OperandImages(manifest []byte) []string {
-	found := stringSet{}
+	found := operandSearch{stringSet{}, stringSet{}}
+	found.registries.add(publicRegistries...)
+	for _, image := range containerImageNames(manifest) {
+		if name, err := reference.ParseNormalizedNamed(image); err == nil {
+			found.registries.add(reference.Domain(name))
+		}
+	}
 	for _, object := range decode.Objects(manifest) {
 		switch object["kind"] {
 		case "CustomResourceDefinition", "Secret":
@@ -25,7 +31,16 @@ func OperandImages(manifest []byte) []string {
 	return found.sorted()
 }
 
-func (s stringSet) addEmbeddedImages(data any) {
+// publicRegistries have the operands of an operator whose own image was moved to another registry.
+var publicRegistries = []string{"docker.io", "gcr.io", "ghcr.io", "nvcr.io", "public.ecr.aws", "quay.io", "registry.k8s.io"}
+
+// operandSearch collects images. registries are the hosts that are known to be registries.
+type operandSearch struct {
+	stringSet
+	registries stringSet
+}
+
+func (s operandSearch) addEmbeddedImages(data any) {
 	files, _ := data.(map[string]any)
 	for key, value := range files {
 		text, _ := value.(string)
@@ -42,7 +57,7 @@ func (s stringSet) addEmbeddedImages(data any) {
 }
 
 // addOperands searches the value of a field.
-func (s stringSet) addOperands(field string, value any) {
+func (s operandSearch) addOperands(field string, value any) {
 	switch value := value.(type) {
 	case string:
 		if imageSettingPattern.MatchString(field) {
@@ -79,13 +94,15 @@ var (
 	qualifiedImagePattern = regexp.MustCompile(`^[a-z0-9-]+(\.[a-z0-9-]+)*\.[a-z]+/[^:]+:.*[0-9]`)
 )
 
-// addIfImage adds the value of a setting if it is an image with a version.
-func (s stringSet) addIfImage(setting, value string) {
+// addIfImage adds the value of a setting if it is an image with a version. A label or a taint has the same form, so the
+// setting's name or the host must confirm it.
+func (s operandSearch) addIfImage(setting, value string) {
 	name, err := reference.ParseNormalizedNamed(value)
 	if err != nil || reference.IsNameOnly(name) {
 		return
 	}
-	if imageSettingPattern.MatchString(setting) || qualifiedImagePattern.MatchString(value) {
+	isLikely := s.registries[reference.Domain(name)] || strings.Contains(strings.ToLower(setting), "image")
+	if imageSettingPattern.MatchString(setting) || (isLikely && qualifiedImagePattern.MatchString(value)) {
 		s.add(value)
 	}
 }
