@@ -174,7 +174,8 @@ func (f Filler) Fill(ctx context.Context, result *generate.Result) (Summary, err
 	return summary, err
 }
 
-// downloadAndVerify adds the spec's items to a lock. Afterwards, all files of the lock have been read and are intact.
+// downloadAndVerify adds the spec's items to a lock. A lost file stays in the lock, because the site may have an
+// intact copy, which its server would otherwise stop serving.
 func (f Filler) downloadAndVerify(ctx context.Context, result *generate.Result, lock *snapshot.Lock) (Summary, UnavailableError, error) {
 	v := newVerifier(f.Dir, f.Progress)
 	lost, err := v.deleteDamaged(ctx, lock) // the store downloads them again
@@ -192,9 +193,12 @@ func (f Filler) downloadAndVerify(ctx context.Context, result *generate.Result, 
 	if err != nil {
 		return Summary{}, nil, err
 	}
-	bad.removeFrom(lock)
 	var unused []string
 	for digest, file := range bad {
+		delete(lock.BootFiles, digest) // gen serve does not read the lock
+		if report.Missing[file.Name] != nil {
+			continue
+		}
 		if lost[digest].err != nil && !s.isNeeded(digest) {
 			unused = append(unused, file.Name)
 			continue
@@ -205,8 +209,8 @@ func (f Filler) downloadAndVerify(ctx context.Context, result *generate.Result, 
 	summary.Skipped = slices.Sorted(maps.Keys(report.Skipped))
 	summary.Notices = slices.Concat(report.Notices, union(s.notices, nil), f.recordAdditions(lock, report))
 	if len(unused) > 0 {
-		summary.Notices = append(summary.Notices, "the mirror no longer serves "+problem.Names(union(unused, nil))+
-			", whose files are missing or damaged")
+		summary.Notices = append(summary.Notices, "the files of "+problem.Names(union(unused, nil))+" are missing or damaged, and "+
+			"gen has not downloaded them again: copy files/ back from the site, or add -withdraw NAME")
 	}
 	return summary, report.Missing, nil
 }

@@ -127,7 +127,10 @@ func (s *store) Require(ctx context.Context, item online.Item) error {
 	}
 	isGone := item.Optional && (download.IsAbsent(err) || errors.Is(err, errOtherKey) ||
 		(item.Kind == online.KindPackage && errors.Is(err, download.ErrDigestMismatch)))
-	if isGone && (item.Kind == online.KindImage || item.CheckKey != nil) && s.has(previous) {
+	if isGone && (item.Kind == online.KindImage || item.CheckKey != nil) && previous != "" {
+		if !s.has(previous) { // the site may still have it
+			return online.ErrAbsent
+		}
 		s.noticef("keeping the stored %s: %v", item.Name, err)
 		return s.record(item, previous)
 	}
@@ -156,7 +159,7 @@ var errOtherKey = errors.New("upstream has replaced it")
 
 // checkNewKey returns an error if a downloaded key must not replace the stored one.
 func (s *store) checkNewKey(item online.Item, digest, previous string) error {
-	if digest == previous || !s.has(previous) {
+	if digest == previous || previous == "" {
 		return nil
 	}
 	data, err := os.ReadFile(s.cache.Path(digest))

@@ -121,7 +121,7 @@ func (v *verifier) deleteDamaged(ctx context.Context, lock *snapshot.Lock) (badF
 	}
 	for _, digest := range slices.Sorted(maps.Keys(bad)) {
 		if !bad[digest].isLost() {
-			return nil, fmt.Errorf("cannot verify %s", bad[digest])
+			return nil, fmt.Errorf("cannot verify %s; make the file readable, or delete it to download it again", bad[digest])
 		}
 		delete(v.results, digest)
 		if err := v.cache.Delete(digest); err != nil {

@@ -2,6 +2,7 @@ package sitemirror
 
 import (
 	"errors"
+	"maps"
 	"net/http"
 	"os"
 	"strings"
@@ -100,14 +101,54 @@ func TestFillRepairsDamagedFiles(t *testing.T) {
 	}
 	s.damage("files.example.com/old", zeroed)
 	s.plan(debian13, "v1.37.3", "")
-	if notices := s.fill().Notices; len(notices) != 1 || !strings.Contains(notices[0], "files.example.com/old") || s.has("files.") {
+	if notices := s.fill().Notices; len(notices) != 1 || !strings.Contains(notices[0], "files.example.com/old") {
 		t.Errorf("notices: %q", notices)
+	}
+	s.filler.Withdraw = []string{"files.example.com/old"}
+	if notices := s.fill().Notices; len(notices) > 0 || s.has("files.") {
+		t.Errorf("notices after -withdraw: %q", notices)
 	}
 	s.serve()
 	s.checkPasses()
 	if strings.Contains(s.logged(), "incomplete") {
 		t.Error(s.logged())
 	}
+}
+
+// The site has intact copies of these files, and gets the lock.
+func TestLostFilesStayInTheLock(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.plan(debian13, "v1.36.1", `  files: [{path: /opt/old, source: "https://files.example.com/old", sha256: `+sum([]byte("old"))+"}]")
+	s.publishOS()
+	s.Put("files.example.com/old", []byte("old"))
+	s.PublishKubernetes(37, s.Kubernetes.Copy(publishertest.Created.Add(time.Minute), time.Time{}), publishertest.Created)
+	s.fill()
+	before := s.lock()
+	for _, key := range []string{"files.example.com/old", debKey("curl"), laterKey} {
+		s.damage(key, zeroed)
+	}
+	s.plan(debian13, "v1.36.1", "")
+	s.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		http.NotFound(w, r)
+		return true
+	})
+	s.fillLacks("curl_1.0-1_amd64.deb")
+	if after := s.lock(); !maps.Equal(after.Files, before.Files) {
+		t.Errorf("the lock has %d of %d files", len(after.Files), len(before.Files))
+	}
+}
+
+func TestUnreadableFileIsNotDeleted(t *testing.T) {
+	t.Parallel()
+	s := filledSite(t)
+	file := (&download.Cache{Dir: s.filler.Dir}).Path(s.lock().Files[debKey("curl")].Digest)
+	must(t, errors.Join(os.Remove(file), os.Symlink(file, file))) // root cannot read this either
+	if _, err := s.filler.Fill(t.Context(), s.result); err == nil || !s.has("curl_") {
+		t.Errorf("the fill returns %v", err)
+	}
+	_, err := os.Readlink(file)
+	must(t, err)
 }
 
 func TestFillVerifiesKeysAndSignatures(t *testing.T) {
