@@ -147,6 +147,7 @@ func (f Filler) Fill(ctx context.Context, result *generate.Result) (Summary, err
 	if err := checkSharing(lock, cluster); err != nil {
 		return Summary{}, err
 	}
+	f.Skip = hidePrivateNames(f.Skip, findPrivateURLs(result, f.IsPrivate))
 	summary, missing, err := f.downloadAndVerify(ctx, result, lock)
 	if ctx.Err() != nil {
 		return Summary{}, errors.New("interrupted; run the same command to resume")

@@ -1,6 +1,7 @@
 package sitemirror
 
 import (
+	"regexp"
 	"strings"
 
 	"github.com/distribution/reference"
@@ -8,10 +9,19 @@ import (
 	"muster/internal/download/snapshot"
 )
 
+// belowSuffix marks a value of Filler.Publish that also covers the private URLs below its own. A name that gen has
+// printed lacks it, because the user cannot see which directory the name stands for.
+const belowSuffix = "/"
+
 // PublishedName returns the value of Filler.Publish for an image or a URL.
 func PublishedName(written string) (string, error) {
-	if urlPattern.MatchString(written) || snapshot.IsURLName(written) {
-		return itemName(written), nil
+	switch {
+	case snapshot.IsURLName(written):
+		return written, nil
+	case urlPattern.MatchString(written) && variablePattern.MatchString(written):
+		return snapshot.URLName(urlKey(written)), nil
+	case urlPattern.MatchString(written):
+		return snapshot.URLName(urlKey(written)) + belowSuffix, nil
 	}
 	name, err := reference.ParseNormalizedNamed(strings.TrimPrefix(written, "image:"))
 	if err != nil {
@@ -20,8 +30,14 @@ func PublishedName(written string) (string, error) {
 	return name.Name(), nil
 }
 
+// chartVersionPattern matches the name of one version of a chart in a registry.
+var chartVersionPattern = regexp.MustCompile(`^oci://[^/]+/.*[:@][^/]+$`)
+
 // itemName converts a value of -skip or -withdraw to the form that snapshot.Selects takes.
 func itemName(written string) string {
+	if chartVersionPattern.MatchString(written) {
+		return written
+	}
 	if urlPattern.MatchString(written) {
 		return snapshot.URLName(urlKey(written))
 	}

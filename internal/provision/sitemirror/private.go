@@ -83,12 +83,30 @@ func findPrivateURLs(result *generate.Result, isPrivate func(decode.Part) bool) 
 	return all
 }
 
+// hidePrivateNames replaces the values of -skip that spell out a private URL, because the server publishes the lock.
+func hidePrivateNames(written []string, private []privateURL) (names []string) {
+	for _, name := range itemNames(written) {
+		key := name
+		if urlPattern.MatchString(name) {
+			key = urlKey(name)
+		}
+		if slices.ContainsFunc(private, func(u privateURL) bool { return u.covers(key) }) {
+			name = snapshot.URLName(key)
+		}
+		names = append(names, name)
+	}
+	return names
+}
+
 // unpublishedURLs are the private URLs without consent.
 type unpublishedURLs []privateURL
 
 func findUnpublishedURLs(result *generate.Result, isPrivate func(decode.Part) bool, published []string) unpublishedURLs {
 	return slices.DeleteFunc(findPrivateURLs(result, isPrivate), func(u privateURL) bool {
-		return slices.ContainsFunc(published, func(value string) bool { return snapshot.Selects(value, "", u.key) })
+		return slices.ContainsFunc(published, func(value string) bool {
+			name, coversBelow := strings.CutSuffix(value, belowSuffix)
+			return name == snapshot.URLName(u.key) || (coversBelow && snapshot.Selects(name, "", u.key))
+		})
 	})
 }
 

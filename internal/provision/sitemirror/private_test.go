@@ -84,6 +84,34 @@ func TestPrivateURLNeedsConsent(t *testing.T) {
 	}
 }
 
+func TestConsentCoversOnlyWhatTheUserHasSeen(t *testing.T) {
+	t.Parallel()
+	s := plannedSite(t, debian13, fileFromShareLink("0600"))
+	s.Put(shareLink, []byte(appKey))
+	publish := func(written string) {
+		name, err := PublishedName(written)
+		must(t, err)
+		s.filler.Publish = []string{name}
+	}
+	// gen prints the first name for a private chart repository at the root of the host.
+	for _, written := range []string{snapshot.URLName("files.example.com"), "https://files.example.com/v{minor}/deb/"} {
+		publish(written)
+		s.fillLacks(snapshot.URLName(shareLink))
+	}
+	s.filler.Skip = []string{shareLink}
+	s.fill()
+	if s.lockMentions(secretPath) {
+		t.Error("the lock lists the skipped URL")
+	}
+	s.filler.Skip = nil
+	s.filler.Withdraw = []string{"https://" + shareLink}
+	publish("https://files.example.com/s/")
+	s.fill()
+	if !s.has(shareLink) {
+		t.Error("the URL of a directory does not cover its files")
+	}
+}
+
 func TestServedFileThatBecomesPrivate(t *testing.T) {
 	t.Parallel()
 	s := plannedSite(t, debian13, fileFromShareLink("0644"))

@@ -33,7 +33,7 @@ func withdraw(cache *download.Cache, lock *snapshot.Lock, name string) ([]snapsh
 	lock.Packages = slices.DeleteFunc(lock.Packages, func(written string) bool {
 		return note(written == name || strings.HasPrefix(written, name+"="))
 	})
-	lock.Published = slices.DeleteFunc(lock.Published, func(value string) bool { return note(value == name) })
+	lock.Published = slices.DeleteFunc(lock.Published, func(value string) bool { return note(strings.TrimSuffix(value, belowSuffix) == name) })
 	lock.Skipped = slices.DeleteFunc(lock.Skipped, func(value string) bool { return note(value == name) })
 	maps.DeleteFunc(lock.Absent, func(key string, _ bool) bool {
 		image := strings.Replace(strings.TrimPrefix(key, "v2/"), "/manifests/", ":", 1)
