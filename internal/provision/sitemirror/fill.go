@@ -135,20 +135,16 @@ func (f Filler) Fill(ctx context.Context, result *generate.Result) (Summary, err
 		return Summary{}, err
 	}
 	cache := &download.Cache{Dir: f.Dir}
-	var withdrawn []snapshot.File
-	for _, name := range itemNames(f.Withdraw) {
-		files, err := withdraw(cache, lock, name)
-		if err != nil {
-			return Summary{}, err
-		}
-		withdrawn = append(withdrawn, files...)
+	withdrawn, err := withdraw(cache, lock, f.Withdraw)
+	if err != nil {
+		return Summary{}, err
 	}
 	cluster := online.DescribeCluster(result.Cluster)
 	if err := checkSharing(lock, cluster); err != nil {
 		return Summary{}, err
 	}
 	f.Skip = hidePrivateNames(f.Skip, findPrivateURLs(result, f.IsPrivate))
-	summary, missing, err := f.downloadAndVerify(ctx, result, lock)
+	summary, missing, err := f.downloadAndVerify(ctx, result, lock, withdrawn)
 	if ctx.Err() != nil {
 		return Summary{}, errors.New("interrupted; run the same command to resume")
 	}
@@ -168,7 +164,7 @@ func (f Filler) Fill(ctx context.Context, result *generate.Result) (Summary, err
 		return Summary{}, err
 	}
 	summary.Notices = append(summary.Notices, stillNeeded(lock, itemNames(f.Withdraw))...)
-	summary.Removed, err = deleteWithdrawn(cache, lock, withdrawn)
+	summary.Removed, err = deleteWithdrawn(cache, lock, withdrawn.files)
 	if err == nil && len(missing) > 0 {
 		return summary, missing
 	}
@@ -177,7 +173,8 @@ func (f Filler) Fill(ctx context.Context, result *generate.Result) (Summary, err
 
 // downloadAndVerify adds the spec's items to a lock. A lost file stays in the lock, because the site may have an
 // intact copy, which its server would otherwise stop serving.
-func (f Filler) downloadAndVerify(ctx context.Context, result *generate.Result, lock *snapshot.Lock) (Summary, UnavailableError, error) {
+func (f Filler) downloadAndVerify(ctx context.Context, result *generate.Result, lock *snapshot.Lock,
+	withdrawn withdrawal) (Summary, UnavailableError, error) {
 	v := newVerifier(f.Dir, f.Progress)
 	lost, err := v.deleteDamaged(ctx, lock) // the store downloads them again
 	if err != nil {
@@ -185,6 +182,9 @@ func (f Filler) downloadAndVerify(ctx context.Context, result *generate.Result, 
 	}
 	s := f.newStore(lock)
 	defer s.cache.Close()
+	if err := f.takeBackNeeded(ctx, result, s, withdrawn); err != nil {
+		return Summary{}, nil, err
+	}
 	report, err := f.download(ctx, result, s)
 	if err != nil {
 		return Summary{}, nil, err
@@ -214,6 +214,24 @@ func (f Filler) downloadAndVerify(ctx context.Context, result *generate.Result, 
 			"gen has not downloaded them again: copy files/ back from the site, or add -withdraw NAME")
 	}
 	return summary, report.Missing, nil
+}
+
+// takeBackNeeded lets a store use the withdrawn files that the spec still needs. Before an update, it returns them to
+// the lock, because an update that fails falls back to them.
+func (f Filler) takeBackNeeded(ctx context.Context, result *generate.Result, s *store, withdrawn withdrawal) error {
+	s.withdrawn = withdrawn
+	for _, file := range withdrawn.files {
+		s.before[file.Digest] = true
+	}
+	if !f.Update || len(withdrawn.files) == 0 {
+		return nil
+	}
+	s.update = false
+	_, err := f.download(ctx, result, s) // the update reports what is missing
+	s.update = true
+	s.previous = s.lock.Clone()
+	clear(s.needed)
+	return err
 }
 
 // fillServices implements online.Fill.

@@ -1,6 +1,7 @@
 package sitemirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,7 +34,8 @@ type store struct {
 	// abort ends the whole fill.
 	abort context.CancelCauseFunc
 	// previous is the lock before this run.
-	previous *snapshot.Lock
+	previous  *snapshot.Lock
+	withdrawn withdrawal
 
 	mutex sync.Mutex
 	lock  *snapshot.Lock
@@ -103,11 +105,18 @@ func (s *store) Require(ctx context.Context, item online.Item) error {
 	s.sets[item.Set] = append(s.sets[item.Set], item.Key)
 	digest := item.Digest
 	previous := s.lock.Files[item.Key].Digest
+	isUnpublished := s.withdrawn.isUnpublished(item.Key)
+	if !isUnpublished {
+		previous = cmp.Or(previous, s.withdrawn.files[item.Key].Digest)
+	}
 	if digest == "" && !s.update {
 		digest = previous
 	}
-	isStored := s.has(digest)
-	isAbsent := item.Optional && !s.update && s.lock.Absent[item.Key]
+	isStored := s.has(digest) && !isUnpublished
+	isAbsent := item.Optional && !s.update && (s.lock.Absent[item.Key] || s.withdrawn.absent[item.Key])
+	if isAbsent {
+		s.lock.Absent[item.Key] = true
+	}
 	if !isStored && !isAbsent {
 		s.announced += item.Size
 	}

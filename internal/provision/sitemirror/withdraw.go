@@ -21,41 +21,90 @@ const clusterPrefix = "cluster:"
 // ErrNothingToWithdraw is returned for a name that selects nothing, because the user may believe that a secret is gone.
 var ErrNothingToWithdraw = errors.New("the mirror has nothing with this name")
 
-// withdraw removes from a lock the files and settings that a name selects, and returns the files.
-func withdraw(cache *download.Cache, lock *snapshot.Lock, name string) ([]snapshot.File, error) {
-	found := false
-	note := func(isSelected bool) bool {
-		found = found || isSelected
+// ErrVariableInURL is returned for a URL that could select more than the user has named.
+var ErrVariableInURL = errors.New("the URL has a variable")
+
+// withdrawal is what -withdraw has removed from a lock. The store takes from it what the spec still needs, because
+// upstream may be unreachable, or have another version.
+type withdrawal struct {
+	files  map[string]snapshot.File
+	absent map[string]bool
+	// unpublished has the values of -publish. Their images return only if upstream gives them away without a login.
+	unpublished map[string]bool
+}
+
+func (w withdrawal) isUnpublished(key string) bool {
+	repository, isImage := strings.CutPrefix(path.Dir(path.Dir(key)), "v2/")
+	return isImage && w.unpublished[repository]
+}
+
+// withdraw removes from a lock the files and settings that the values of -withdraw select.
+func withdraw(cache *download.Cache, lock *snapshot.Lock, written []string) (withdrawal, error) {
+	w := withdrawal{map[string]snapshot.File{}, map[string]bool{}, map[string]bool{}}
+	names := itemNames(written)
+	found := w.takeFrom(lock, names)
+	for i, label := range written {
+		if urlPattern.MatchString(label) { // a URL may be a secret
+			label = fmt.Sprintf("number %d", i+1)
+		}
+		if urlPattern.MatchString(written[i]) && variablePattern.MatchString(written[i]) {
+			return withdrawal{}, fmt.Errorf("-withdraw %s: %w: write its value, or name a directory", label, ErrVariableInURL)
+		}
+		if !found[names[i]] {
+			return withdrawal{}, fmt.Errorf("-withdraw %s: %w, so gen has changed nothing: use image:NAME, package:NAME, a URL or a "+
+				"name in %s, or remove the flag if an earlier run has withdrawn the item", label, ErrNothingToWithdraw, download.MirrorLockName)
+		}
+	}
+	if len(w.files) == 0 {
+		return w, nil
+	}
+	for key, file := range maps.Clone(lock.Files) {
+		if err := keepSharedParts(cache, lock, w.files, key, file); err != nil {
+			return withdrawal{}, err
+		}
+	}
+	return w, nil
+}
+
+// takeFrom moves what the names select out of a lock, and returns the names that select something.
+func (w withdrawal) takeFrom(lock *snapshot.Lock, names []string) (found map[string]bool) {
+	found = map[string]bool{}
+	isNamed := func(selects func(name string) bool) (isSelected bool) {
+		for _, name := range names {
+			if selects(name) {
+				found[name] = true
+				isSelected = true
+			}
+		}
 		return isSelected
 	}
-	lock.Clusters = slices.DeleteFunc(lock.Clusters, func(c snapshot.Cluster) bool { return note(clusterPrefix+c.Name == name) })
-	lock.Images = slices.DeleteFunc(lock.Images, func(image string) bool { return note(snapshot.Selects(name, fullImageName(image), "")) })
+	isEqual := func(value string) bool { return isNamed(func(name string) bool { return name == value }) }
+	isItem := func(item, key string) bool {
+		return isNamed(func(name string) bool { return snapshot.Selects(name, item, key) })
+	}
+	lock.Clusters = slices.DeleteFunc(lock.Clusters, func(c snapshot.Cluster) bool { return isEqual(clusterPrefix + c.Name) })
+	lock.Images = slices.DeleteFunc(lock.Images, func(image string) bool { return isItem(fullImageName(image), "") })
 	lock.Packages = slices.DeleteFunc(lock.Packages, func(written string) bool {
-		return note(written == name || strings.HasPrefix(written, name+"="))
+		return isNamed(func(name string) bool { return written == name || strings.HasPrefix(written, name+"=") })
 	})
-	lock.Published = slices.DeleteFunc(lock.Published, func(value string) bool { return note(strings.TrimSuffix(value, belowSuffix) == name) })
-	lock.Skipped = slices.DeleteFunc(lock.Skipped, func(value string) bool { return note(value == name) })
-	maps.DeleteFunc(lock.Absent, func(key string, _ bool) bool {
-		image := strings.Replace(strings.TrimPrefix(key, "v2/"), "/manifests/", ":", 1)
-		return note(snapshot.Selects(name, image, key))
+	lock.Skipped = slices.DeleteFunc(lock.Skipped, isEqual)
+	lock.Published = slices.DeleteFunc(lock.Published, func(value string) bool {
+		w.unpublished[value] = isEqual(strings.TrimSuffix(value, belowSuffix))
+		return w.unpublished[value]
 	})
-	removed := map[string]snapshot.File{}
+	for key := range lock.Absent {
+		if image := strings.Replace(strings.TrimPrefix(key, "v2/"), "/manifests/", ":", 1); isItem(image, key) {
+			w.absent[key] = true
+			delete(lock.Absent, key)
+		}
+	}
 	for key, file := range lock.Files {
-		if note(snapshot.Selects(name, file.Name, key)) {
-			removed[key] = file
+		if isItem(file.Name, key) || w.isUnpublished(key) { // a chart does not have its repository's name
+			w.files[key] = file
 			delete(lock.Files, key)
 		}
 	}
-	if !found {
-		return nil, fmt.Errorf("-withdraw: %w: use image:NAME, package:NAME, a URL, or a name in %s", ErrNothingToWithdraw,
-			download.MirrorLockName)
-	}
-	for key, file := range maps.Clone(lock.Files) {
-		if err := keepSharedParts(cache, lock, removed, key, file); err != nil {
-			return nil, err
-		}
-	}
-	return slices.Collect(maps.Values(removed)), nil
+	return found
 }
 
 var digestReferencePattern = regexp.MustCompile(`sha(256|512):[0-9a-f]+`)
@@ -88,7 +137,7 @@ func keepSharedParts(cache *download.Cache, lock *snapshot.Lock, removed map[str
 }
 
 // deleteWithdrawn deletes the withdrawn files that no other entry of the written lock has.
-func deleteWithdrawn(cache *download.Cache, lock *snapshot.Lock, withdrawn []snapshot.File) (deleted Count, err error) {
+func deleteWithdrawn(cache *download.Cache, lock *snapshot.Lock, withdrawn map[string]snapshot.File) (deleted Count, err error) {
 	isKept := map[string]bool{}
 	for _, file := range allFiles(lock) {
 		isKept[file.Digest] = true
