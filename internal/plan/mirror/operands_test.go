@@ -40,7 +40,7 @@ data:
   helper.yaml: "{kind: Pod, spec: {containers: [{image: of/embedded}, {image: '{{ .Image }}'}]}}"
 `))
 	want := []string{"example.com/of/related:1", "of/embedded", "of/flag:1", "of/next-argument:1", "of/resource:1",
-		"own.example.com/of/unnamed-flag:v1", "quay.io/of/public:v1", "variable:1"}
+		"own.example.com/of/unnamed-flag:v1", "own.example.com/operator:1", "quay.io/of/public:v1", "variable:1"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
