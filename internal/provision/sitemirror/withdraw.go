@@ -1,9 +1,9 @@
 package sitemirror
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"path"
@@ -23,6 +23,9 @@ var ErrNothingToWithdraw = errors.New("the mirror has nothing with this name")
 
 // ErrVariableInURL is returned for a URL that could select more than the user has named.
 var ErrVariableInURL = errors.New("the URL has a variable")
+
+// ErrUnreadableManifest is returned if a remaining image may share layers with a withdrawn one.
+var ErrUnreadableManifest = errors.New("cannot read the manifest")
 
 // withdrawal is what -withdraw has removed from a lock. The store takes from it what the spec still needs, because
 // upstream may be unreachable, or have another version.
@@ -55,10 +58,14 @@ func withdraw(cache *download.Cache, lock *snapshot.Lock, written []string) (wit
 				"name in %s, or remove the flag if an earlier run has withdrawn the item", label, ErrNothingToWithdraw, download.MirrorLockName)
 		}
 	}
-	if len(w.files) == 0 {
-		return w, nil
+	repositories := map[string]bool{}
+	for key := range w.files {
+		repositories[path.Dir(path.Dir(key))] = true
 	}
 	for key, file := range maps.Clone(lock.Files) {
+		if !repositories[path.Dir(path.Dir(key))] {
+			continue
+		}
 		if err := keepSharedParts(cache, lock, w.files, key, file); err != nil {
 			return withdrawal{}, err
 		}
@@ -115,8 +122,9 @@ func keepSharedParts(cache *download.Cache, lock *snapshot.Lock, removed map[str
 		return nil
 	}
 	manifest, err := os.ReadFile(cache.Path(file.Digest))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+	if err != nil || !json.Valid(manifest) {
+		return fmt.Errorf("-withdraw: %w of %s (files/%s), so its layers are unknown: run gen mirror without -withdraw first, or "+
+			"withdraw that image too", ErrUnreadableManifest, file.Name, file.Digest)
 	}
 	repository := path.Dir(path.Dir(key))
 	for _, digest := range append(digestReferencePattern.FindAllString(string(manifest), -1), "sha256:"+file.Digest) {

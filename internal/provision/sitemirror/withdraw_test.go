@@ -61,6 +61,21 @@ func TestWithdrawnConsentRemovesAnImageWithADigest(t *testing.T) {
 	}
 }
 
+func TestWithdrawNeedsTheManifestsOfOtherTags(t *testing.T) {
+	t.Parallel()
+	s := plannedSite(t, debian13, "")
+	s.filler.Also = []string{"image:quay.io/shop/app:1", "image:quay.io/shop/app:2"}
+	s.fill()
+	s.damage("v2/quay.io/shop/app/manifests/1", zeroed)
+	s.filler.Also = nil
+	s.filler.Withdraw = []string{"image:quay.io/shop/app:2"}
+	if _, err := s.filler.Fill(t.Context(), s.result); !errors.Is(err, ErrUnreadableManifest) || !s.has("quay.io/shop/app:2") {
+		t.Fatal(err)
+	}
+	s.filler.Withdraw = append(s.filler.Withdraw, "image:quay.io/shop/app:1")
+	s.fill()
+}
+
 func TestWithdrawSelectsWhatIsNamed(t *testing.T) {
 	t.Parallel()
 	const chart = "oci://ghcr.io/own/db"
