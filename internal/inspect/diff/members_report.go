@@ -2,7 +2,6 @@ package diff
 
 import (
 	"bytes"
-	"slices"
 
 	"muster/internal/base/hint"
 	"muster/internal/generate/redact"
@@ -39,9 +38,13 @@ func OfMembers(changes MemberChanges, private redact.PrivateValues, hints hint.F
 	if changes.ChangesPXE {
 		r.Machines = append(r.Machines, Machine{Folder: layout.PXEDir, Effect: ServeAgain, Meaning: meanings[ServeAgain]})
 	}
+	now := map[string]Member{}
+	for _, m := range changes.Now {
+		now[m.Folder()] = m
+	}
 	for _, m := range r.Machines {
 		if m.Effect != Nothing {
-			r.changedItems[m.Folder] = slices.Clone(changes.Items[m.Folder])
+			r.changedItems[m.Folder] = nameAddons(old[m.Folder], now[m.Folder], changes.Items[m.Folder])
 			r.maskMessages(r.changedItems[m.Folder])
 		}
 	}
