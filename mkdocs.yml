@@ -54,6 +54,7 @@ nav:
   - Generate and review:
       - Rendered files: output.md
       - Golden files and review: review.md
+      - Work as a team: team.md
       - Multiple environments: environments.md
       - Keep secrets out of git: secrets-in-git.md
       - Render in CI: ci.md

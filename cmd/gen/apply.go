@@ -83,14 +83,13 @@ func (cmd *applyCommand) run(c *cobra.Command, args []string) error {
 	if c.Flags().Changed("between") && strings.TrimSpace(cmd.Between) == "" {
 		return wrongUsage("-between needs a command")
 	}
-	if err := cmd.validateFlags(args); err != nil {
+	if err := cmd.validateFlags(c, args); err != nil {
 		return err
 	}
 	if err := cmd.validateMaintenanceFlags(); err != nil {
 		return err
 	}
 	cmd.Common.Command = describeRun(c, cmd.Names, "no-spec", "patch", "reboot")
-	cmd.backupFlagSet = c.Flags().Changed("backup")
 	ctx, stop := cancelOnSignal(c.Context())
 	defer stop()
 	if c.Flags().Changed("old-secrets") {

@@ -23,6 +23,7 @@ import (
 	"muster/internal/operate/apply"
 	"muster/internal/operate/kubeapi"
 	"muster/internal/operate/session"
+	"muster/internal/provision/vm"
 	"muster/internal/provision/vm/local"
 	"muster/internal/spec"
 )
@@ -47,7 +48,7 @@ func (a *applyFlags) addSharedFlags(flags *pflag.FlagSet, timeout string) {
 	flags.StringArrayVar(&a.Evict, "evict", nil, "let a drain evict this pod without a controller, as NAMESPACE/NAME; can be repeated")
 	flags.StringArrayVar(&a.acceptUnknown, "accept-unknown", nil,
 		"continue if this check has no result: "+knownCheckNames()+"; can be repeated")
-	flags.StringVar(&a.backupFlag, "backup", ".", "the directory for the backup; gen up's clusters use a separate one")
+	flags.StringVar(&a.backupFlag, "backup", "", "the directory for the backup; required in CI (default: in ~/.local/state/muster)")
 	flags.BoolVar(&a.noBackup, "no-backup", false, "skip the backup, because you already have one")
 	flags.DurationVar(&a.Common.Timeout, "timeout", session.DefaultTimeout, timeout)
 	flags.StringVar(&a.server, "server", "", "reach the API here (default: the endpoint and the control planes)")
@@ -61,7 +62,8 @@ func knownCheckNames() string {
 	return strings.Join(names, ", ")
 }
 
-func (a *applyFlags) validateFlags(args []string) (err error) {
+func (a *applyFlags) validateFlags(c *cobra.Command, args []string) (err error) {
+	a.backupFlagSet = c.Flags().Changed("backup")
 	a.Assigned = map[string]string{}
 	for _, arg := range args {
 		if node, pool, assigns := strings.Cut(arg, "="); assigns {
@@ -90,7 +92,7 @@ func (a *applyFlags) validateFlags(args []string) (err error) {
 		}
 	}
 	switch {
-	case a.backupFlag == "":
+	case a.backupFlagSet && a.backupFlag == "":
 		return wrongUsage("-backup needs a directory")
 	case a.Common.Timeout < 30*time.Second:
 		return wrongUsage("-timeout must be at least 30s, or machines would roll back working changes")
@@ -168,13 +170,23 @@ func (a *applyFlags) renderForApply(ctx context.Context, r *operate.Cluster) (er
 	return err
 }
 
-// backupDir returns the directory for the automatic backup. A gen up cluster has a separate default directory, so its
-// backup is not mistaken for the newest backup of the real cluster.
-func (a *applyFlags) backupDir() string {
-	if a.running.Machines != nil && !a.backupFlagSet {
-		return a.running.Machines.BackupsDir()
+// backupDir returns the directory for the automatic backup. The default is in the state directory, away from the
+// secrets file that decrypts the backup.
+func (a *applyFlags) backupDir(cluster string) (string, error) {
+	switch {
+	case a.backupFlagSet:
+		return a.proc.path(a.backupFlag), nil
+	case a.running.Machines != nil:
+		return a.running.Machines.BackupsDir(), nil
+	case a.proc.hasTemporaryHome():
+		return "", wrongUsage("the backup would be lost with this CI job or container: add -backup with a directory that outlives " +
+			"it, or -no-backup if you already have a backup")
 	}
-	return a.proc.path(a.backupFlag)
+	dir, err := vm.RealBackupsDir(cluster)
+	if err != nil {
+		return "", wrongUsage("the backup has no default directory (%v): add -backup DIRECTORY", err)
+	}
+	return dir, nil
 }
 
 func (a *applyFlags) buildApplyConfig(r *operate.Cluster) (apply.Config, error) {
@@ -208,30 +220,33 @@ func (a *applyFlags) buildApplyConfig(r *operate.Cluster) (apply.Config, error) 
 	if a.yes {
 		a.Common.Confirm = context.Cause
 	}
-	if !a.noBackup {
-		a.Backup = func(ctx context.Context) error {
-			b, err := r.FetchBackup(ctx, a.backupDir()+string(os.PathSeparator), false)
-			if err != nil {
-				return fmt.Errorf("%w\nIf you already have a backup, add -no-backup", err)
-			}
-			a.reportBackup(ctx, r, &b)
-			a.backupWarnings = b.Warnings
-			return nil
+	if a.noBackup {
+		return a.Config, nil
+	}
+	dir, err := a.backupDir(r.Metadata.Name.V)
+	if err != nil && !a.Common.DryRun {
+		return a.Config, err
+	}
+	a.Backup = func(ctx context.Context) error {
+		b, err := r.FetchBackup(ctx, dir+string(os.PathSeparator), false)
+		if err != nil {
+			return fmt.Errorf("%w\nIf you already have a backup, add -no-backup", err)
 		}
+		a.reportBackup(ctx, r, &b)
+		a.backupWarnings = b.Warnings
+		return nil
 	}
 	return a.Config, nil
 }
 
-// reportBackup prints a summary of the automatic backup. It does not warn that the default directory also holds the
-// secrets file, because gen chose that directory. The default is the working directory, because in a container or a CI
-// job no other directory outlives the run.
+// reportBackup prints a summary of the automatic backup. The default directory gets no warning, although it is below the
+// secrets file's directory if that is the home directory.
 func (a *applyFlags) reportBackup(ctx context.Context, r *operate.Cluster, b *operate.Backup) {
 	if a.backupFlagSet || r.IsLocal() {
 		a.cluster.reportFetchedBackup(ctx, r, b)
 		return
 	}
 	a.ui.printBackupSummary("wrote "+b.Path, *b)
-	a.files.project().IgnoreNewFile(ctx, b.Path)
 	a.ui.info("when the cluster works as expected, delete this backup or move it off this computer")
 }
 

@@ -131,7 +131,7 @@ func (cn *clusterConnector) reportFetchedBackup(ctx context.Context, r *operate.
 		b.Warnings = append(b.Warnings, cn.files.project().BackupWarnings(b.Path)...)
 	}
 	cn.ui.printBackupSummary("wrote "+b.Path, *b)
-	cn.files.project().IgnoreNewFile(ctx, b.Path)
+	cn.files.project().IgnoreBackup(ctx, b.Path)
 }
 
 func backupToJSON(b operate.Backup) jsonObject {

@@ -25,6 +25,7 @@ func newCheckCommand(s *services) *cobra.Command {
 		Use:   "check [FILE | -spec cluster.yaml | -profile mine.yaml]",
 		Short: "Validate a spec or a profile",
 		Long: `check reports all problems in a spec, or in a custom profile. It writes no files, and needs no network.
+It also fails if git tracks a secrets file or boot configs.
 
   gen check cluster.yaml
   gen check -spec base.yaml -spec staging.yaml
@@ -71,8 +72,12 @@ func (cmd *checkCommand) run(c *cobra.Command, _ []string) error {
 	}
 	warned, unchecked := false, false
 	found := ""
+	var unignored map[string][]string
 	result, err := cmd.files.readSpecAndReportProblems(func(problems *problem.List) (*generate.Result, error) {
 		r, err := cmd.files.project().Check(c.Context(), problems)
+		if err == nil || (errors.Is(err, errProblems) && !problems.Failed()) {
+			unignored = cmd.files.project().CheckRepository(c.Context(), r.Result, problems)
+		}
 		if cmd.online && (err == nil || errors.Is(err, errProblems)) && !problems.Failed() {
 			found = formatOnlineSummary(cmd.checkOnline(c.Context(), r.Result, problems))
 		}
@@ -82,7 +87,7 @@ func (cmd *checkCommand) run(c *cobra.Command, _ []string) error {
 	if err != nil {
 		return err
 	}
-	cmd.ui.warnExposedCredentials(cmd.files.project().FindExposedCredentials(c.Context(), result))
+	cmd.ui.warnUnignoredCredentials(unignored)
 	if unchecked && result.Cluster.Spec.SecretsFingerprint.Set && !cmd.ui.resultAsJSON {
 		cmd.ui.infof("%s is not available, so secretsFingerprint was not verified", cmd.files.secretsDisplayName())
 	}

@@ -30,26 +30,22 @@ func (ws *workspace) findSpec(c *cobra.Command) error {
 		return err
 	}
 	out := c.Flags().Lookup("out")
-	ws.outIsDefault = out != nil && out.DefValue == defaultOutDir && !out.Changed
-	ws.outIsReadOnly = slices.Contains([]string{"diff", "explain", "up"}, c.Name())
+	ws.hasOutFlag = out != nil && out.DefValue == defaultOutDir
+	ws.outFlagSet = ws.hasOutFlag && out.Changed
 	return nil
 }
 
 // chooseDefaultOutDir sets the output directory of a run without -out. It warns if two directories hold boot configs
-// of this cluster.
+// of this cluster. A command that has no such flag uses only the spec's name, because the choice reads the secrets.
 func (ws *workspace) chooseDefaultOutDir(p *project.Project) {
-	p.Out, p.OtherOut = p.ChooseOutDir()
-	switch {
-	case p.OtherOut == "":
-	case p.LatestOutDir() == p.Out:
+	p.Out = p.DirNamedAfterSpec(defaultOutDir)
+	unused := ""
+	if ws.hasOutFlag {
+		p.Out, unused = p.ChooseOutDir()
+	}
+	if unused != "" {
 		ws.ui.warnf("both %s and %s contain boot configs of this cluster, and this run uses %[1]s: delete the outdated "+
-			"directory", p.Out, p.OtherOut)
-	case ws.outIsReadOnly:
-		p.Out = p.OtherOut
-		p.OtherOut = ""
-	default:
-		ws.ui.warnf("this run uses %s, and leaves this cluster's boot configs in %s as they are: add -out %[2]s to "+
-			"update those", p.Out, p.OtherOut)
+			"directory", p.Out, unused)
 	}
 	ws.out = p.Out
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -11,6 +12,7 @@ import (
 	"muster/internal/base/shell"
 	"muster/internal/base/terminal"
 	"muster/internal/inspect/diff"
+	"muster/internal/project"
 )
 
 // errDiffers ends a run of gen diff that has shown differences.
@@ -42,10 +44,18 @@ Exit codes: 0 no changes, 1 changes or an invalid spec, 2 wrong usage, 3 any oth
 		RunE:              func(c *cobra.Command, args []string) error { return cmd.showDiff(c.Context(), cmd.full, args) },
 	}
 	cmd.files.addSpecCommandFlags(c)
-	c.Flags().StringVar(&cmd.files.out, "out", "out", "directory to compare with")
+	c.Flags().StringVar(&cmd.files.out, "out", "out", "directory to compare with"+outDefaultUsage)
 	c.Flags().BoolVar(&cmd.full, "full", false, "print every changed file, with its changed lines")
 	c.Flags().BoolVar(&cmd.files.reveal, "reveal", false, "print lines from private files")
 	return c
+}
+
+// suggestGoldenFiles extends the error for missing secrets with the comparison that needs none.
+func (cmd *diffCommand) suggestGoldenFiles(err error) error {
+	if !errors.Is(err, project.ErrSecretsMissing) {
+		return err
+	}
+	return fmt.Errorf("%w\nTo review a change without the secrets, run %s", err, cmd.hints.command("golden", "-check"))
 }
 
 // showDiff shows the differences of all machines, or of the one that is named.
@@ -53,12 +63,12 @@ func (cmd *diffCommand) showDiff(ctx context.Context, full bool, machine []strin
 	cmd.ui.deferWarnings()
 	result, err := cmd.files.renderPreview()
 	if err != nil {
-		return err
+		return cmd.suggestGoldenFiles(err)
 	}
 	report, err := cmd.files.project().Compare(ctx, result)
 	cmd.ui.bar.clear()
 	if err != nil {
-		return err
+		return cmd.suggestGoldenFiles(err)
 	}
 	if len(machine) > 0 && !report.FilterByMachine(machine[0]) {
 		if hasYAMLExtension(machine[0]) {

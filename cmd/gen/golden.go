@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -60,7 +61,7 @@ Exit codes: 0 success, 1 an invalid spec, 2 wrong usage, 3 any other error, 4 -c
 	}
 	cmd.files.addSpecFlag(c)
 	cmd.ui.addJSONFlag(c)
-	c.Flags().StringVar(&cmd.flags.dir, "out", project.DefaultGoldenDir, "directory of the golden files")
+	c.Flags().StringVar(&cmd.flags.dir, "out", "", "directory of the golden files (default: golden, or golden-NAME for NAME.yaml)")
 	c.Flags().BoolVar(&cmd.flags.check, "check", false, "compare, and write nothing")
 	c.Flags().StringVar(&cmd.flags.against, "against", "", "git commit whose golden files describe the running cluster")
 	c.Flags().BoolVar(&cmd.flags.markdown, "markdown", false, "print the summary of -against as Markdown")
@@ -79,13 +80,16 @@ func (cmd *goldenCommand) run(c *cobra.Command, _ []string) error {
 	if cmd.flags.markdown && cmd.ui.resultAsJSON {
 		return wrongUsage("use -markdown or -json, not both")
 	}
+	if c.Flags().Changed("out") && cmd.flags.dir == "" {
+		return wrongUsage("-out is empty: specify a directory")
+	}
 	return cmd.writeGolden(c.Context(), cmd.flags)
 }
 
 func (cmd *goldenCommand) writeGolden(ctx context.Context, flags goldenFlags) error {
 	dir := cmd.proc.path(flags.dir)
 	if dir == "" {
-		return wrongUsage("-out is empty: specify a directory")
+		dir = cmd.files.project().ChooseGoldenDir()
 	}
 	cmd.ui.deferWarnings()
 	var g project.GoldenComparison
@@ -114,7 +118,7 @@ func (cmd *goldenCommand) writeGolden(ctx context.Context, flags goldenFlags) er
 // updateOrCheck writes the golden files, or with -check prints their differences.
 func (cmd *goldenCommand) updateOrCheck(g project.GoldenComparison, dir string, flags goldenFlags) error {
 	result := g.Result
-	cmd.ui.warnExposedCredentials(g.Exposure)
+	cmd.ui.warnUnignoredCredentials(g.Unignored)
 	if len(g.Changes) == 0 && !flags.check {
 		if err := g.WriteRecord(dir); err != nil {
 			return err
@@ -148,7 +152,7 @@ func (cmd *goldenCommand) updateOrCheck(g project.GoldenComparison, dir string, 
 // updateCommandLine returns the command line that updates the golden files in dir.
 func (cmd *goldenCommand) updateCommandLine(dir string) string {
 	words := []string{"golden"}
-	if dir != cmd.proc.path(project.DefaultGoldenDir) {
+	if cmd.flags.dir != "" && filepath.Clean(dir) != cmd.files.project().ChooseGoldenDir() {
 		words = append(words, "-out", dir)
 	}
 	if cmd.files.publicSpec {
@@ -168,6 +172,7 @@ func (cmd *goldenCommand) printGoldenResult(g project.GoldenComparison, dir stri
 	result := jsonObject{"cluster": g.Files.Name, "out": dir, "written": written, "changes": files}
 	if g.Summary != nil {
 		result["summary"] = emptyIfNil(g.Summary.SummaryLines())
+		result["note"] = redactedTextNote
 	}
 	return cmd.ui.printJSON(result)
 }

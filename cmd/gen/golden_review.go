@@ -12,7 +12,8 @@ import (
 
 const (
 	verdictWithoutCheck = "**The check could not be made: see the job's log.**"
-	privateInputsNote   = "changes in private inputs are not compared; gen diff reports them"
+	// redactedTextNote ends every summary, because all golden files have redacted text.
+	redactedTextNote = "redacted text was not compared, such as passwords and private files; gen diff compares it"
 )
 
 // printReview prints the summary of gen golden -against. outcome is the command's error, because a reviewer needs the
@@ -24,8 +25,8 @@ func (cmd *goldenCommand) printReview(g project.GoldenComparison, problems *prob
 		for _, p := range printable {
 			review.Messages = append(review.Messages, p.String())
 		}
-		if g.Summary != nil && g.HasPrivateInput() {
-			review.Messages = append(review.Messages, privateInputsNote)
+		if g.Summary != nil {
+			review.Messages = append(review.Messages, redactedTextNote)
 		}
 		return diff.PrintMarkdown(cmd.ui.stdout, review)
 	}
@@ -36,13 +37,14 @@ func (cmd *goldenCommand) printReview(g project.GoldenComparison, problems *prob
 	if !g.Summary.Differs() {
 		title += " no machine changes"
 	}
-	if g.HasPrivateInput() {
-		cmd.ui.info(privateInputsNote)
-	}
 	if _, err := fmt.Fprintln(cmd.ui.listing, title); err != nil {
 		return err
 	}
-	return diff.PrintSummary(cmd.ui.listing, g.Summary, terminal.Colors(cmd.ui.stdout))
+	if err := diff.PrintSummary(cmd.ui.listing, g.Summary, terminal.Colors(cmd.ui.stdout)); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintln(cmd.ui.listing, redactedTextNote)
+	return err
 }
 
 func reviewVerdict(g project.GoldenComparison, outcome error) string {

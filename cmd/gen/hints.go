@@ -103,13 +103,19 @@ func (h *hintFormatter) formatArguments(words []string) string {
 		add("secrets", formatInputArgument(h.secrets))
 	}
 	out := flags.Lookup("out") // the -out of gen golden and gen image is a different directory
-	if out != nil && out.DefValue == defaultOutDir && h.out != "" && filepath.Clean(h.out) != h.proc.path(defaultOutDir) {
+	if out != nil && out.DefValue == defaultOutDir && h.hasOtherOutDir() {
 		add("out", shell.QuoteIfNeeded(h.out))
 	}
 	if len(h.via) > 0 {
 		add("via", shell.QuoteIfNeeded(strings.Join(h.via, ",")))
 	}
 	return line.String()
+}
+
+// hasOtherOutDir reports whether -out names another directory than the one that is named after the spec.
+func (h *hintFormatter) hasOtherOutDir() bool {
+	named := (&project.Project{Dir: h.proc.dir, Spec: h.spec}).DirNamedAfterSpec(defaultOutDir)
+	return h.outFlagSet && h.out != "" && filepath.Clean(h.out) != named
 }
 
 // formatInputArgument quotes the name of an input file for a suggested command. A pipe becomes the placeholder

@@ -107,7 +107,7 @@ func hintIn(n ast.Node) (words []string) {
 func TestHintsCanBePasted(t *testing.T) {
 	t.Parallel()
 	from := servicesFor(clusterSelection{bases: []string{"my base.yaml"}, spec: "prod (new).yaml", specFlagSet: true, secrets: "$a,b",
-		out: "out;2",
+		out: "out;2", outFlagSet: true,
 		via: []string{"[::1]:7443", "127.0.0.1"}}, io.Discard).hints
 	found := 0
 	inspectSources(t, func(place token.Position, n ast.Node) {

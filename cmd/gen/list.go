@@ -12,6 +12,7 @@ import (
 	"muster/internal/kube"
 	"muster/internal/plan"
 	"muster/internal/plan/mirror"
+	"muster/internal/project"
 )
 
 // listKindCompletions are the shell completions for the first argument of gen list.
@@ -181,4 +182,6 @@ func (cmd *listCommand) reportUnlistedDownloads(what string, found mirror.Downlo
 }
 
 // defaultOutDir is the default value of -out.
-const defaultOutDir = "out"
+const defaultOutDir = project.DefaultOutDir
+
+const outDefaultUsage = "; out-NAME for NAME.yaml"

@@ -201,6 +201,7 @@ func TestPrivateInputsAreNotInReviews(t *testing.T) {
 		return
 	}
 	r := newPrivateRepository(t)
+	r.gen(0, "secrets")
 	commitGolden := func() {
 		r.gen(0, "golden")
 		for _, args := range []string{"add golden", "-c user.name=t -c user.email=t@example.com commit -qm golden"} {

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -47,6 +48,8 @@ type life struct {
 	hasGolden, hasOut bool
 	// step numbers the committed text and the names of files. rendered is the step that out/ has.
 	step, rendered int
+	// fingerprint is the line for the spec.
+	fingerprint string
 }
 
 type privateInput struct {
@@ -128,6 +131,7 @@ func newLife(t *testing.T, seed int) *life {
 	l.enter()
 	l.git(".", "init", "-q")
 	l.write(".gitignore", "/out/\n")
+	l.fingerprint = regexp.MustCompile(`secretsFingerprint: \S+`).FindString(l.gen(0, "secrets -secrets ../k8s.secrets"))
 	for _, in := range l.inputs {
 		l.ignore(in)
 	}
@@ -235,7 +239,8 @@ spec:
   commands: {before: [echo committed %d]}
   files: [{path: /etc/motd, source: ./motd}, {path: /etc/licence, %s}]
   nodes: [{name: cp1, role: control-plane, address: 10.0.0.10}]
-`, l.step, licence))
+  %s
+`, l.step, licence, l.fingerprint))
 	l.git(".", "add", ".gitignore", "cluster.yaml", "motd")
 	l.git(".", "commit", "-qm", "change")
 }

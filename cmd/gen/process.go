@@ -6,6 +6,8 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"muster/internal/base/version"
@@ -34,6 +36,15 @@ type processEnv struct {
 func currentProcessEnv() *processEnv {
 	return &processEnv{getenv: os.Getenv, stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr, release: version.Current(), now: time.Now,
 		rendezvousBinary: project.BuiltinRendezvousBinary, host: vm.CurrentHost(), dial: new(net.Dialer).DialContext}
+}
+
+// hasTemporaryHome reports whether the home directory disappears after this run, as in a CI job or in gen's container
+// image. Jenkins and Azure Pipelines do not always set CI.
+func (p *processEnv) hasTemporaryHome() bool {
+	isSet := func(name string) bool {
+		return !slices.Contains([]string{"", "0", "false"}, strings.ToLower(p.getenv(name)))
+	}
+	return slices.ContainsFunc([]string{"CI", "JENKINS_URL", "TF_BUILD"}, isSet) || p.getenv("HOME") == "/tmp"
 }
 
 // path resolves a file name from the command line or the environment against dir. It keeps a trailing separator, which

@@ -53,10 +53,9 @@ func (cmd *removeCommand) run(c *cobra.Command, args []string) error {
 	if len(args) != 1 {
 		return wrongUsage("name one node")
 	}
-	if err := cmd.validateFlags(nil); err != nil {
+	if err := cmd.validateFlags(c, nil); err != nil {
 		return err
 	}
-	cmd.backupFlagSet = c.Flags().Changed("backup")
 	ctx, stop := cancelOnSignal(c.Context())
 	defer stop()
 	cmd.request.Node = trimNodePrefix(args[0])

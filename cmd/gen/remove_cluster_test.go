@@ -136,7 +136,11 @@ func TestRemoveControlPlanes(t *testing.T) {
 	d.plane.SetReady("cp3", false)
 	d.remove(3, "refused: .*without cp2 the store would lose its quorum", "-dry-run", "cp2")
 	d.cluster.Machines["cp3"].SwitchOff()
-	fake.Says(t, d.remove(0, `wrote \S+.tar.gz.age.*cp3 is removed`, "-off", "cp3"), "reopen cp3\n$")
+	d.env["CI"] = "true"
+	d.remove(2, "the backup would be lost", "-off", "cp3")
+	d.remove(0, "backup", "-dry-run", "-off", "cp3")
+	delete(d.env, "CI")
+	fake.Says(t, d.remove(0, `wrote \S+/state/k8s/real-backups/\S+.tar.gz.age.*cp3 is removed`, "-off", "cp3"), "reopen cp3\n$")
 	fake.Says(t, d.read("cluster.yaml"), "!revoked")
 	d.remove(0, "cp2 +.*it leaves etcd", "-dry-run", "-no-backup", "cp2")
 }

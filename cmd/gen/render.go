@@ -22,13 +22,14 @@ func newRenderCommand(s *services) *cobra.Command {
 		Long: `render generates the boot config of each node and pool: cloud-init user-data, or an Ignition config. It needs no network.
 If it fails, the existing files stay unchanged. gen -spec cluster.yaml -out out/ is the same command.
 
-Repeat -spec to merge files in order. The last file sets the cluster name, and the secrets file is next to it. Give
-each cluster its own -out. See docs/environments.md, "Staging and production":
+Repeat -spec to merge files in order. The last file sets the cluster name, and names the secrets file and the output
+directory. This command uses staging.secrets and out-staging/ (docs/environments.md):
 
-  gen render -spec base.yaml -spec staging.yaml -out out-staging/
+  gen render -spec base.yaml -spec staging.yaml
 
 For all commands, -spec defaults to $MUSTER_SPEC or cluster.yaml, and -secrets to $MUSTER_SECRETS or the file next to
-the spec. If the secrets file is missing, render creates one for a new cluster. To prevent that, see gen secrets -help.
+the spec. If the secrets file is missing, render creates one for a new cluster, and writes its fingerprint into the spec.
+It makes git ignore the secrets file and the output directory, and stops if git would still stage them.
 
 Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 any other failure.`,
 		Args: rejectArguments,
@@ -40,7 +41,7 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 any other failure.`,
 
 func (cmd *renderCommand) addRenderFlags(c *cobra.Command) {
 	cmd.files.addSpecCommandFlags(c)
-	c.Flags().StringVar(&cmd.files.out, "out", defaultOutDir, "output directory")
+	c.Flags().StringVar(&cmd.files.out, "out", defaultOutDir, "output directory"+outDefaultUsage)
 }
 
 // run renders the spec into the output directory. An interrupt leaves the directory unchanged, and leaves no temporary

@@ -48,7 +48,7 @@ or any other failure.`,
 	addSignerFlag(c, &cmd.signer)
 	addOldSecretsFlag(c, &cmd.oldSecrets)
 	c.Flags().BoolVar(&cmd.newCAs, "new-cas", false, "issue new Kubernetes CAs and a new key for service accounts")
-	c.Flags().StringVar(&cmd.files.out, "out", defaultOutDir, "output directory")
+	c.Flags().StringVar(&cmd.files.out, "out", defaultOutDir, "output directory"+outDefaultUsage)
 	return c
 }
 
@@ -131,7 +131,7 @@ func (cmd *restoreCommand) connectForRestore(file, signer string) (*operate.Clus
 	result, machines, err := cmd.cluster.chooseCluster()
 	if errors.Is(err, errClusterNotChosen) || machines != nil {
 		words := []string{file}
-		if cmd.files.out != cmd.proc.path(defaultOutDir) {
+		if cmd.hints.hasOtherOutDir() {
 			words = append(words, "-out", cmd.files.out)
 		}
 		if signer != "" {

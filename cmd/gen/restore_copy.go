@@ -31,7 +31,7 @@ func (cmd *restoreCommand) restoreReencryptedCopy(ctx context.Context, r, owner 
 	if err != nil {
 		return err
 	}
-	cmd.files.project().IgnoreNewFile(ctx, copied.Path)
+	cmd.files.project().IgnoreBackup(ctx, copied.Path)
 	failure := errors.Join(cmd.restoreFrom(ctx, r, owner, copied, b), copied.Close())
 	if mark, err := cmd.files.project().ReadRestoreMarker(); err != nil || mark.SHA256 == copied.Digest() {
 		cmd.ui.info("keep " + copied.Path + " until the restore has finished")

@@ -26,13 +26,13 @@ func newSecretsCommand(s *services) *cobra.Command {
 		Use:   "secrets -spec cluster.yaml",
 		Short: "Create the secrets of a new cluster, and print their fingerprint",
 		Long: `secrets creates the file from which every credential of a cluster is derived, without rendering. It never replaces a
-file. For both new and existing secrets, it prints a line to add under spec:
+file. It writes this line into the spec when it creates the secrets, and prints it for both new and existing ones:
 
   secretsFingerprint: 3f9a:12bc:77d0:e1f4:08c5
 
 The fingerprint is public, so commit it. gen then accepts only these secrets and creates no new ones, so a fresh clone or a
-mistyped file name cannot start a second cluster. gen adds the line to the spec when it creates the secrets file
-next to it. With -secrets or MUSTER_SECRETS, this command needs no spec.
+mistyped file name cannot start a second cluster.
+With -secrets or MUSTER_SECRETS, this command needs no spec.
 
 -reader writes a read-only credential for a monitor. gen status accepts it as -secrets, and no other command does.
 -next writes new secrets for an existing cluster. gen apply -old-secrets then rotates the cluster to them.
@@ -79,7 +79,7 @@ func (cmd *secretsCommand) run(c *cobra.Command, _ []string) error {
 		return err
 	}
 	switch {
-	case k.New || k.FilledIn || k.FillInError != nil || k.EarlierFingerprint != "":
+	case k.New || k.FilledIn || k.FillInError != nil:
 		lead, _ := cmd.files.reportSecretsChanges(k)
 		cmd.ui.info(lead)
 	case k.InSpec:

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"muster/internal/base/problem"
-	"muster/internal/base/shell"
 	"muster/internal/base/terminal"
 	"muster/internal/project"
 )
@@ -43,13 +42,6 @@ func (ws *workspace) reportSecretsChanges(k project.SecretsInfo) (lead string, i
 	if k.FillInError != nil {
 		ws.ui.warnf("the fingerprint of %s cannot be filled in: %v", ws.secretsDisplayName(), k.FillInError)
 	}
-	if k.EarlierFingerprint != "" {
-		return fmt.Sprintf("other secrets were created for %s before, with the fingerprint %s. If the cluster uses those, pass them "+
-			"with "+
-			"-secrets, and uncomment secretsFingerprint in the spec. Only if it uses %s, add this line under spec:", ws.spec,
-			k.EarlierFingerprint,
-			ws.secretsDisplayName()), false
-	}
 	if k.FilledIn {
 		return fmt.Sprintf("wrote the fingerprint of %s into %s. Commit this public line, so that nobody creates a second cluster by "+
 			"accident:", ws.secretsDisplayName(), ws.spec), true
@@ -68,23 +60,13 @@ func (ws *workspace) reportNewSecrets(k project.SecretsInfo) {
 // reportIgnoreEdit only warns about a failure, because the command has done its work.
 func (ui *printer) reportIgnoreEdit(e project.IgnoreEdit) {
 	switch {
+	case e.Err != nil && len(e.Lines) == 0:
+		ui.warnf("%v", e.Err)
 	case e.Err != nil:
 		ui.warnf("%v. To keep the cluster's credentials out of git, add these lines to %s:\n  %s", e.Err, e.File,
 			strings.Join(e.Lines, "\n  "))
 	case len(e.Lines) > 0:
 		ui.successf("added %s to %s, to keep the cluster's credentials out of git", problem.Names(e.Lines), e.File)
-	}
-}
-
-func (ui *printer) warnExposedCredentials(e project.ExposedCredentials) {
-	ui.warnUnignoredCredentials(e.Unignored)
-	var words []string
-	for _, path := range e.Staged {
-		words = append(words, shell.QuoteIfNeeded(path))
-	}
-	if len(words) > 0 {
-		ui.warnf("the cluster's credentials are staged for the next commit. If anyone else can read the repository, "+
-			"unstage them, and list them in .gitignore:\n  git rm -r -q -f --cached %s", strings.Join(words, " "))
 	}
 }
 

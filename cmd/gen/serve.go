@@ -48,7 +48,7 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 stopped before the clu
 	}
 	cmd.cluster.addClusterFlags(c)
 	f := c.Flags()
-	f.StringVar(&cmd.files.out, "out", defaultOutDir, "output directory")
+	f.StringVar(&cmd.files.out, "out", defaultOutDir, "output directory"+outDefaultUsage)
 	f.StringVar(&cmd.server.Interface, "interface", "", "answer on this interface (default: the one in the network of the nodes)")
 	f.Uint16Var(&cmd.server.Port, "port", serve.DefaultPort, "TCP port for the machines, and of the page on 127.0.0.1")
 	f.StringSliceVar(&cmd.server.Reinstall, "reinstall", nil,

@@ -15,6 +15,7 @@ import (
 	"muster/internal/base/problem"
 	"muster/internal/generate"
 	"muster/internal/project"
+	"muster/internal/provision/vm"
 	"muster/internal/secrets"
 	"muster/test/support/fake"
 )
@@ -94,6 +95,10 @@ func TestRunningClusterOnTerminal(t *testing.T) {
 	}
 	d := newRemovalDesk(t)
 	d.enter()
+	state, err := os.MkdirTemp("", "") // the backup's path must fit on a line
+	d.must(err)
+	defer os.RemoveAll(state)
+	t.Setenv(vm.StateDirEnvVar, state)
 	options := generate.ForTests()
 	options.Program = program
 	options.Secrets = func() (*secrets.Bundle, error) { return d.load("cluster.secrets"), nil }
@@ -118,7 +123,8 @@ func TestRunningClusterOnTerminal(t *testing.T) {
 	d.must(err)
 	d.plane.SetReady("cp3", false)
 	d.cluster.Machines["cp3"].SwitchOff()
-	fake.Says(t, change(exitGood, "remove", "-yes", "-off", "cp3"), `✓ wrote \S+\.tar\.gz\.age`, "!stored with|gitignore")
+	fake.Says(t, change(exitGood, "remove", "-yes", "-off", "cp3"), `✓ wrote\s+\S+/real-backups/\S+\.tar\.gz\.age`,
+		"!stored with|gitignore")
 }
 
 func TestRenderAbbreviatesLongLists(t *testing.T) {

@@ -65,6 +65,7 @@ not need root. The machines use the spec's IP addresses in a private network, an
 They form a separate cluster, with secrets derived from the real ones, and out/ does not change. backup.command and
 network mounts are omitted unless you pass -real-storage. -restore creates the machines from a backup of the real cluster.
 After a restore, or with add-on values from a private file, pods reach nothing outside the cluster until you pass -real-network.
+Machines with commands, units or snippets from a private file need that flag too.
 
 Run up again after gen down, or after adding a node. It never replaces a disk, so each machine keeps its original boot
 config. -memory, -cpus and -forward are remembered. Sizes can apply to a role or a node:
@@ -95,7 +96,7 @@ Exit codes: 0 success, 1 the spec is invalid or cannot run here, 2 invalid usage
 		"PORT:ADDRESS:PORT or none")
 	c.Flags().BoolVar(&cmd.flags.RealStorage, "real-storage", false, "let new machines run backup.command and mount the spec's servers")
 	c.Flags().BoolVar(&cmd.flags.Start.RealNetwork, "real-network", false,
-		"let pods reach real servers, although they have a backup's Secrets or private add-on values")
+		"let pods and commands reach real servers, although they have a backup's Secrets or private values")
 	c.Flags().BoolVar(&cmd.flags.Start.RealHostNetwork, "real-host-network", false,
 		"let only hostNetwork pods reach real servers, although they have such credentials")
 	c.Flags().StringVar(&cmd.flags.Backup, "restore", "", "create the cluster from this backup, with new CAs")

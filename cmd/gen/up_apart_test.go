@@ -5,6 +5,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io/fs"
 	"net"
 	"os"
@@ -282,6 +283,43 @@ func TestUpIsolatesPodsWithPrivateAddons(t *testing.T) {
 	}
 }
 
+func TestUpNeedsConsentForPrivateCommands(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
+	d, gen := withMachines(t)
+	private := filepath.Join(t.TempDir(), "private.yaml")
+	d.must(os.WriteFile("token", []byte("only-for-tests"), 0o600))
+	public := d.read("cluster.yaml")
+	const tokenFile = "  files: [{path: /etc/token, mode: '0600', source: ./token}]\n"
+	withPrivate := append(slices.Clone(startOnly), "-spec", private, "-spec", "cluster.yaml")
+	for _, text := range []string{
+		"spec: {commands: {after: [echo only-for-tests]}}",
+		"spec: {worker: {units: [{name: vpn.service, contents: \"[Service]\\nExecStart=/bin/echo only-for-tests\\n\"}]}}",
+		"spec: {cloudConfig: [{text: 'runcmd: [echo only-for-tests]'}]}",
+	} {
+		d.must(os.WriteFile(private, []byte(text), 0o600))
+		said := gen(3, `private.yaml is private.* add -real-network`, append(withPrivate, "-real-host-network")...)
+		if strings.Contains(said, "only-for-tests") {
+			t.Errorf("gen quotes the private file:\n%s", said)
+		}
+	}
+	d.addToSpec(tokenFile + "  commands: {after: [cat /etc/token]}\n")
+	gen(3, `token is private.* add -real-network`, startOnly...)
+	if local.HasMachines("k8s") {
+		t.Fatal("a refused run has created machines")
+	}
+
+	// A public command that does not name the private file needs no flag, and neither do machines that exist.
+	d.must(os.WriteFile("cluster.yaml", []byte(public+tokenFile+"  commands: {after: [echo public]}\n"), 0o644))
+	gen(3, `started w1`, startOnly...)
+	if said := gen(3, ``, withPrivate...); strings.Contains(said, "add -real-network") {
+		t.Errorf("existing machines need the flag:\n%s", said)
+	}
+	gen(0, ``, "down", "-delete")
+	gen(3, `started w1`, append(withPrivate, "-real-network")...)
+}
+
 func TestUpRefusesHostNetworkNextToPrivateAddons(t *testing.T) {
 	if !inOwnProcess(t) {
 		return
@@ -388,17 +426,28 @@ func TestUpKeepsOtherContextsOfItsKubeconfig(t *testing.T) {
 	d.must(os.RemoveAll(stateFile("")))
 }
 
-func TestRehearsalKeepsItsBackupsApart(t *testing.T) {
+func TestBackupDir(t *testing.T) {
 	t.Parallel()
-	machines := &vm.Cluster{Dir: "/state/k8s"}
-	for want, a := range map[string]applyFlags{
-		".":                  {backupFlag: "."},
-		"/state/k8s/backups": {backupFlag: ".", running: local.RunningCluster{Machines: machines}},
-		"mine":               {backupFlag: "mine", backupFlagSet: true, running: local.RunningCluster{Machines: machines}},
+	rehearsal := local.RunningCluster{Machines: &vm.Cluster{Dir: "/state/k8s"}}
+	inCI := environment{"CI": "true"}
+	for _, c := range []struct {
+		flags applyFlags
+		env   environment
+		want  string // empty if gen must ask for -backup
+	}{
+		{applyFlags{}, environment{"CI": "false", "HOME": "/tmp/home"}, stateFile("real-backups")},
+		{applyFlags{}, inCI, ""},
+		{applyFlags{}, environment{"JENKINS_URL": "https://ci.example.com/"}, ""},
+		{applyFlags{}, environment{"HOME": "/tmp"}, ""},
+		{applyFlags{backupFlag: "mine", backupFlagSet: true}, inCI, "mine"},
+		{applyFlags{running: rehearsal}, inCI, "/state/k8s/backups"},
+		{applyFlags{backupFlag: "mine", backupFlagSet: true, running: rehearsal}, nil, "mine"},
 	} {
-		a.services = newServices(released(""))
-		if got := a.backupDir(); got != want {
-			t.Errorf("the backup goes to %s, want %s", got, want)
+		c.flags.services = newServices(released(""))
+		c.flags.proc.getenv = c.env.get
+		got, err := c.flags.backupDir("k8s")
+		if got != c.want || errors.As(err, new(usageError)) != (c.want == "") {
+			t.Errorf("with %v, the backup goes to %q (%v), want %q", c.env, got, err, c.want)
 		}
 	}
 }

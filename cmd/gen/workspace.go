@@ -20,6 +20,7 @@ type clusterSelection struct {
 	spec, out, secrets string
 	bases              []string // the earlier -spec files, which spec overrides
 	specFlagSet        bool     // true if -spec was given
+	outFlagSet         bool     // true if -out was given for the boot configs
 	via                []string
 	target             clusterTarget
 }
@@ -34,8 +35,7 @@ type workspace struct {
 	specFlagValues     []string
 	strict             bool
 	reveal, publicSpec bool
-	outIsDefault       bool // the command has an -out flag, and it was not given
-	outIsReadOnly      bool // the command only reads the output directory
+	hasOutFlag         bool // the command has an -out flag for the boot configs
 	warningsReported   bool // suppresses repeated warnings about the spec
 	problemsAsJSON     bool // the list of problems is the result of the command
 	cachedProject      *project.Project
@@ -51,7 +51,7 @@ func (ws *workspace) project() *project.Project {
 			SecretsFromEnv: ws.proc.path(ws.proc.getenv(project.SecretsEnvVar)), Reveal: ws.reveal, PublicSpec: ws.publicSpec,
 			Dir: ws.proc.dir, Stdin: ws.proc.stdin, Hints: ws.hints.format, OnSpecRendered: ws.recordClusterName,
 			OnIgnored: ws.ui.reportIgnoreEdit}
-		if ws.outIsDefault {
+		if !ws.outFlagSet && ws.out != "" {
 			ws.chooseDefaultOutDir(ws.cachedProject)
 		}
 	}

@@ -41,7 +41,6 @@ func (wr *outputWriter) write(ctx context.Context) (result *generate.Result, w p
 		wr.ui.infof("the credentials in %s come from %s, which %s names", wr.files.out, wr.files.secretsDisplayName(),
 			project.SecretsEnvVar)
 	}
-	wr.reportChosenOutDir(w)
 	wr.reportOutputDirWarnings(w)
 	written := w.Files
 	if len(written.Added)+len(written.Changed)+len(written.Removed)+len(written.Modes) == 0 {
@@ -60,23 +59,6 @@ func (wr *outputWriter) write(ctx context.Context) (result *generate.Result, w p
 	}
 	wr.reportUploads(result, wr.files.out)
 	return result, w, nil
-}
-
-// reportChosenOutDir explains the directory of a run without -out, if it depends on the order in which clusters are
-// rendered.
-func (wr *outputWriter) reportChosenOutDir(w project.WriteResult) {
-	own := wr.files.project().ClusterSpecificOutDir()
-	usual := wr.files.proc.path(defaultOutDir)
-	name := w.Cluster.Metadata.Name.V
-	switch {
-	case !wr.files.outIsDefault || !w.IsFirstWrite || own == defaultOutDir:
-	case wr.files.out == usual:
-		wr.ui.infof("%s now belongs to cluster %s, the first that is rendered here. If you have several clusters, pass each its own "+
-			"directory, such as -out %s", usual, name, own)
-	default:
-		wr.ui.infof("%s belongs to another cluster, so cluster %s gets %s. In a fresh clone it would get %[1]s: pass -out %[3]s in "+
-			"scripts", usual, name, wr.files.out)
-	}
 }
 
 // reportUploads lists the files that the user must upload to the server from which machines download them. Every run

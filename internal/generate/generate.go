@@ -51,6 +51,8 @@ type Result struct {
 	Unredacted []problem.At
 	// AcceptedChanges are the entries of check.accept for breaking changes. Unlike Cluster, they are never redacted.
 	AcceptedChanges []spec.Value[string]
+	// AcceptedTracked are the entries of check.accept for credentials that git may track. They are never redacted either.
+	AcceptedTracked []spec.Value[string]
 
 	// secretFiles are the clean names of the files that are secret by their field or mode.
 	secretFiles map[string]bool
@@ -181,6 +183,7 @@ func read(source Source, options Options, beside bool, problems *problem.List) *
 	decode.Into(g.Cluster, data, problems)
 	g.accepted = g.Cluster.ApplyAcceptList(problems)
 	g.AcceptedChanges = g.accepted.BreakingChanges
+	g.AcceptedTracked = g.accepted.TrackedFiles
 	if beside && g.refuseTooManyNodes() { // commands for a running cluster work at any size
 		return g
 	}

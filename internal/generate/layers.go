@@ -200,6 +200,18 @@ func (l *Layers) ClusterName() string {
 	return ""
 }
 
+// SecretsFingerprint is like ClusterName for spec.secretsFingerprint. The result may be that of an earlier file for
+// another cluster.
+func (l *Layers) SecretsFingerprint() string {
+	for _, path := range slices.Backward(l.Paths) {
+		text, _ := l.readLayer(path) // Render reports a file that cannot be read
+		if fingerprint := decodePartialSpec(text).Spec.SecretsFingerprint; fingerprint.Set {
+			return fingerprint.V
+		}
+	}
+	return ""
+}
+
 // ClusterSpecificFiles returns the files that are not a shared base: the file that sets the cluster's name, and all
 // later files. The result refers to the most recently read spec.
 func (l *Layers) ClusterSpecificFiles() []string {

@@ -37,6 +37,9 @@ type Options struct {
 	// returns an error, the operation fails with that. Tests inject failures and kills with it. Files are then
 	// written one after the other, so that the order of calls is always the same.
 	Op func(op, path string) error
+	// BeforeWrite may be nil. It is called when the folder exists, is locked and is acceptable, also if no file will
+	// change. If it returns an error, Write ends with that error and the old tree stays.
+	BeforeWrite func() error
 	// Origin may be nil. It says what the files were made from, and the manifest keeps it.
 	Origin *Origin
 	// Listing may be empty. The manifest keeps it.
@@ -87,6 +90,11 @@ func Write(dir string, files []File, options Options) (Result, error) {
 	found, err := f.inspect(want)
 	if err != nil {
 		return Result{}, err
+	}
+	if options.BeforeWrite != nil {
+		if err := options.BeforeWrite(); err != nil {
+			return Result{}, err
+		}
 	}
 	result := compare(found, want)
 	if !result.Written {

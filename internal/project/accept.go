@@ -10,6 +10,7 @@ import (
 	"muster/internal/generate"
 	"muster/internal/generate/redact"
 	"muster/internal/plan"
+	"muster/internal/secrets"
 	"muster/internal/spec"
 )
 
@@ -22,24 +23,44 @@ type judgedChange struct {
 	isAccepted bool
 }
 
-// changeIdentity returns the text that an entry of check.accept is a digest of. It has no wording of a message and no
-// commit, so an entry survives a new gen and a squash. Later releases must compute the same text.
-func changeIdentity(cluster *spec.Cluster, c plan.BreakingChange) string {
-	return fmt.Sprintf("%q %q %q %q %q", cluster.Metadata.Name.V, cluster.Spec.SecretsFingerprint.V, c.Setting, c.Was, c.Is)
+// consent identifies what one entry of check.accept accepts. It has no wording of a message and no commit, so an entry
+// survives a new gen and a squash.
+type consent struct {
+	cluster *spec.Cluster
+	change  plan.BreakingChange
+	// oldFiles and newFiles are digests of golden files. They narrow the consent if the change's values do not
+	// identify it.
+	oldFiles, newFiles string
+}
+
+// encode returns the text that an entry is a digest of. Specs store entries, so later releases must compute the same
+// text.
+func (c consent) encode() string {
+	setting := c.change.Setting
+	if c.change.Machines != "" {
+		setting += " of " + c.change.Machines
+	}
+	return fmt.Sprintf("%q %q %q %q %q", c.cluster.Metadata.Name.V, c.cluster.Spec.SecretsFingerprint.V, setting,
+		c.change.Was+c.oldFiles, c.change.Is+c.newFiles)
+}
+
+// publicEntry returns an entry against which anybody can test a guess of the change's values.
+func (c consent) publicEntry() string {
+	digest := sha256.Sum256([]byte(c.encode()))
+	return formatEntry(digest[:])
+}
+
+// privateEntry returns an entry that is keyed with the cluster's secrets.
+func (c consent) privateEntry(bundle *secrets.Bundle) string {
+	return formatEntry(bundle.PrivateChangeDigest(c.cluster.Metadata.Name.V, c.encode()))
 }
 
 func formatEntry(digest []byte) string {
 	return fmt.Sprintf("%s%.4x", spec.BreakingEntryPrefix, digest)
 }
 
-// publicEntry returns the entry for a change. Anybody can test a guess of the change's values against it.
-func publicEntry(cluster *spec.Cluster, c plan.BreakingChange) string {
-	digest := sha256.Sum256([]byte(changeIdentity(cluster, c)))
-	return formatEntry(digest[:])
-}
-
-func acceptsEntry(r *generate.Result, entry string) bool {
-	return slices.ContainsFunc(r.AcceptedChanges, func(listed spec.Value[string]) bool { return listed.V == entry })
+func acceptsEntry(accepted []spec.Value[string], entry string) bool {
+	return slices.ContainsFunc(accepted, func(listed spec.Value[string]) bool { return listed.V == entry })
 }
 
 // judgeChange looks up the entry of a change in the spec.
@@ -48,7 +69,7 @@ func (p *Project) judgeChange(r *generate.Result, c plan.BreakingChange, entry s
 	switch {
 	case entry == "":
 		return judgedChange{message: c.Message}
-	case acceptsEntry(r, entry):
+	case acceptsEntry(r.AcceptedChanges, entry):
 		return judgedChange{message: c.Message + "; check.accept has " + entry, entry: entry, isAccepted: true}
 	case list.Known(): // name the file, because the list in a later spec file replaces an earlier one
 		file := p.SpecLayers().Origin(list.At).File
@@ -66,15 +87,16 @@ func (p *Project) judgeOutputChanges(r *generate.Result, changes []plan.Breaking
 	}
 	arePublic := !old.mayHavePrivateText() && !p.classifyInputs(r).HasPrivate()
 	for _, c := range changes {
-		entry := publicEntry(r.Cluster, c)
+		given := consent{cluster: r.Cluster, change: c}
+		entry := given.publicEntry()
 		switch {
 		case c.Setting == "":
 			entry = ""
-		case acceptsEntry(r, entry), arePublic && !mayHoldSecret(c):
+		case acceptsEntry(r.AcceptedChanges, entry), arePublic && !mayHoldSecret(c):
 		case p.lacksSecrets():
 			entry = ""
 		default:
-			entry = formatEntry(r.Input.Rendezvous.Secrets.PrivateChangeDigest(r.Cluster.Metadata.Name.V, changeIdentity(r.Cluster, c)))
+			entry = given.privateEntry(r.Input.Rendezvous.Secrets)
 		}
 		all = append(all, p.judgeChange(r, c, entry))
 	}

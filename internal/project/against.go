@@ -3,6 +3,7 @@ package project
 import (
 	"context"
 	"fmt"
+	"path"
 	"path/filepath"
 	"strings"
 
@@ -10,6 +11,9 @@ import (
 	"muster/internal/inspect/golden"
 	"muster/internal/plan"
 )
+
+// settingNoGoldenFiles identifies the breaking change of a baseline that has no golden files.
+const settingNoGoldenFiles = "golden"
 
 // goldenBaseline is the set of golden files that is assumed to describe the running cluster.
 type goldenBaseline struct {
@@ -42,27 +46,57 @@ func loadCommittedBaseline(ctx context.Context, files golden.Files, dir, ref str
 			"CI often clones only the last commit of one branch", ref)
 	}
 	baseline := goldenBaseline{name: dir + " at " + ref}
-	stored, err := readCommittedGoldenFiles(ctx, top, commit, filepath.ToSlash(below))
+	below = filepath.ToSlash(below)
+	moved, err := findMovedGoldenDir(ctx, top, commit, below, files.ClusterID)
+	if err != nil {
+		return goldenBaseline{}, fmt.Errorf("git cannot read %s: %w", baseline.name, err)
+	}
+	if moved != "" {
+		below = moved
+		baseline.name = moved + " at " + ref
+	}
+	stored, err := readCommittedGoldenFiles(ctx, top, commit, below)
 	if err != nil {
 		return goldenBaseline{}, fmt.Errorf("git cannot read %s: %w", baseline.name, err)
 	}
 	var owner golden.ClusterID
 	baseline.changes, owner = files.CompareInMemory(stored)
 	switch {
-	case owner.Name == "": // the entry has the directory, so that a leftover one does not accept moved golden files
-		baseline.mismatch = &plan.BreakingChange{Setting: "golden", Is: filepath.ToSlash(below),
-			Message: "that commit has no golden files in this directory, so no change of a running cluster can be detected; check " +
-				"-against and -out"}
+	case owner.Name == "":
+		baseline.mismatch = &plan.BreakingChange{Setting: settingNoGoldenFiles, Is: below,
+			Message: "that commit has no golden files of this cluster, so no change of a running cluster can be detected; unless " +
+				"the cluster is new, check -against and -out"}
 	case !files.Matches(owner):
 		baseline.mismatch = &plan.BreakingChange{Setting: "cluster", Was: owner.String(), Is: files.ClusterID.String(),
 			Message: fmt.Sprintf("that commit has the golden files of the cluster %s, and this is %s; check -against, -out, and the "+
 				"spec's name and fingerprint", owner, files.ClusterID)}
+	case owner.Fingerprint != files.Fingerprint && files.Fingerprint != "":
+		problems.Noticef(problem.At{}, "%s has no secretsFingerprint: check that the running cluster has the secrets %s",
+			baseline.name, files.Fingerprint)
 	}
 	if files.Fingerprint == "" {
-		problems.Warnf(problem.At{}, "add the line that "+problems.Hints.Command("secrets")+" prints",
+		problems.Errorf(problem.At{}, "add the line that "+problems.Hints.Command("secrets")+" prints for the cluster's secrets",
 			"the spec has no secretsFingerprint, so nothing shows that it is still the cluster of %s", baseline.name)
 	}
 	return baseline, nil
+}
+
+// findMovedGoldenDir returns the directory that has the cluster's golden files at a commit. It returns "" if that is
+// dir, or if there is not exactly one.
+func findMovedGoldenDir(ctx context.Context, top, commit, dir string, cluster golden.ClusterID) (string, error) {
+	if cluster.Fingerprint == "" { // other clusters may have the same name
+		return "", nil
+	}
+	found, err := listGitPaths(ctx, top, "grep", "--no-recurse-submodules", "--no-color", "-z", "-l", "-F",
+		"-e", strings.TrimSpace(cluster.Header()), commit, "--", "*"+golden.MachinesFile)
+	if err != nil || len(found) != 1 {
+		return "", err
+	}
+	old := path.Dir(strings.TrimPrefix(found[0], commit+":"))
+	if old == dir {
+		return "", nil
+	}
+	return old, nil
 }
 
 // readCommittedGoldenFiles returns the golden files in dir at a commit, keyed by name. It applies git's filters, as a
@@ -73,12 +107,12 @@ func readCommittedGoldenFiles(ctx context.Context, top, commit, dir string) (map
 		return nil, err
 	}
 	files := map[string][]byte{}
-	for _, path := range paths {
-		name := filepath.Base(path)
+	for _, file := range paths {
+		name := path.Base(file)
 		if !golden.IsValidFileName(name) {
 			continue
 		}
-		fields, err := runGit(ctx, top, "", "cat-file", "--filters", commit+":"+path)
+		fields, err := runGit(ctx, top, "", "cat-file", "--filters", commit+":"+file)
 		if err != nil {
 			return nil, err
 		}

@@ -1,122 +1,102 @@
 package project
 
 import (
+	"bytes"
+	"cmp"
 	"context"
-	"io/fs"
+	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 
-	"muster/internal/base/encryption"
-	"muster/internal/decode"
+	"muster/internal/base/problem"
 	"muster/internal/generate"
 	"muster/internal/outdir"
-	"muster/internal/render"
+	"muster/internal/secrets"
 )
 
-// ExposedCredentials lists the credentials that the next git commit could include by accident. Credentials that are
-// already committed are assumed to be intentional.
-type ExposedCredentials struct {
-	// Unignored maps each .gitignore file to the missing lines that would keep credentials out of git.
-	Unignored map[string][]string
-	// Staged lists the secrets files and output directories that are staged in git, but not committed yet.
-	Staged []string
-}
+// These texts are in every secrets file and in every manifest, also in one with a merge conflict.
+const (
+	secretsMarker  = `"SecretsBundle"`
+	manifestMarker = `"generator": "muster"`
+)
 
-// FindExposedCredentials checks the secrets file and the output directory at their default locations, and the secret
-// files that the spec refers to. Commands that write no boot configs use it. It reports nothing if git fails.
-func (p *Project) FindExposedCredentials(ctx context.Context, r *generate.Result) (e ExposedCredentials) {
-	var all []credentialPath
-	for _, credentials := range slices.Concat(p.findUnencryptedSecretsFiles(), p.findDefaultOutputDirs()) {
-		if isStoredEncrypted(ctx, filepath.Join(credentials.path, credentials.sampleFile)) {
-			continue
-		}
-		all = append(all, credentials)
-		if isStaged(ctx, credentials) {
-			e.Staged = append(e.Staged, credentials.path)
-		}
-	}
-	e.Unignored = missingIgnoreLines(ctx, false, append(all, p.findSecretInputFiles(ctx, r)...)...)
-	return e
-}
+// maxSecretsFileSize is far more than a secrets file has, in bytes. Larger files are not read.
+const maxSecretsFileSize = 4096
 
-// findUnencryptedSecretsFiles returns the project's secrets files that are stored in plaintext. It skips pipes, which
-// can be read only once.
-func (p *Project) findUnencryptedSecretsFiles() (all []credentialPath) {
-	names := []string{p.SecretsFile()}
-	for _, file := range p.SpecFiles() {
-		names = append(names, secretsFileForSpec(file))
+// CheckRepository finds the secrets files and output directories in the spec's repository by their contents. It adds
+// an error for each one that git tracks. It returns the missing lines, by .gitignore file, for the others and for the
+// secret files that the spec refers to.
+func (p *Project) CheckRepository(ctx context.Context, r *generate.Result, problems *problem.List) map[string][]string {
+	top := findRepositoryRoot(realPath(p.defaultSecretsFile()))
+	if isPiped(p.Spec) {
+		top = findRepositoryRoot(realPath(filepath.Join(p.Dir, DefaultSpec)))
 	}
-	for _, file := range resolveUniquePaths(names) {
-		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
-			continue
-		}
-		text, _ := decode.ReadFile(file, decode.MaxSize) // an unreadable file counts as plaintext
-		if _, encrypted := encryption.Detect(text); !encrypted {
-			all = append(all, credentialPath{path: file})
-		}
-	}
-	return all
-}
-
-// findDefaultOutputDirs returns the default output directories that contain a boot config. It searches the working
-// directory and the spec's directory.
-func (p *Project) findDefaultOutputDirs() (all []credentialPath) {
-	for _, dir := range resolveUniquePaths([]string{DefaultOutDir, p.ClusterSpecificOutDir(),
-		filepath.Join(filepath.Dir(p.Spec), DefaultOutDir)}) {
-		if _, err := os.Stat(filepath.Join(dir, outdir.ManifestName)); err != nil {
-			continue
-		}
-		for _, name := range []string{render.UserData, render.IgnitionConfig} {
-			configs, _ := fs.Glob(os.DirFS(dir), "nodes/*/"+name) // cannot fail: the pattern is valid
-			if len(configs) > 0 {
-				all = append(all, credentialPath{dir, configs[0]})
-				break
-			}
-		}
-	}
-	return all
-}
-
-// resolveUniquePaths resolves symlinks and removes duplicate paths. Only the targets matter, because git stores a
-// symlink without the contents of its target.
-func resolveUniquePaths(names []string) (paths []string) {
-	for _, name := range names {
-		chain := symlinkChain(name)
-		if target := chain[len(chain)-1]; !slices.Contains(paths, target) {
-			paths = append(paths, target)
-		}
-	}
-	return paths
-}
-
-// isStoredEncrypted reports whether git passes a file through a filter such as git-crypt.
-func isStoredEncrypted(ctx context.Context, file string) bool {
-	top := findRepositoryRoot(file)
-	name, err := filepath.Rel(top, file)
-	if top == "" || err != nil {
-		return false
-	}
-	q := &gitFileQuery{name: filepath.ToSlash(name)}
-	err = gitRepository{ctx: ctx, top: top}.checkFilters([]*gitFileQuery{q})
-	return err == nil && q.excludeReason != ""
-}
-
-// isStaged reports whether the credentials are in git's index, but not in the last commit.
-func isStaged(ctx context.Context, credentials credentialPath) bool {
-	top := enclosingRepository(credentials.path)
+	exposed := p.findSecretInputFiles(ctx, r)
 	if top == "" {
-		return false
+		return missingIgnoreLines(ctx, false, exposed...)
 	}
-	listed := func(args ...string) bool {
-		// ls-tree fails before the first commit.
-		names, _ := runGit(ctx, top, "", append([]string{"--literal-pathspecs"}, args...)...)
-		return strings.Join(names, "") != ""
+	tracked, errTracked := findTrackedCredentials(ctx, top)
+	untracked, errUntracked := findUntrackedCredentials(ctx, top)
+	if err := cmp.Or(errTracked, errUntracked); err != nil && !errors.Is(err, exec.ErrNotFound) {
+		problems.Warnf(problem.At{}, "", "git cannot tell whether it tracks credentials in %s: %v", top, err)
 	}
-	committed := credentials.path
-	if credentials.sampleFile != "" { // check the manifest, because the directory may contain a committed .gitignore
-		committed = filepath.Join(credentials.path, outdir.ManifestName)
+	for _, c := range tracked {
+		if !acceptsEntry(r.AcceptedTracked, c.acceptEntry(top)) {
+			problems.Errorf(problem.At{}, "", "%v", c.trackedError(top))
+		}
 	}
-	return listed("ls-files", "--", filepath.Join(credentials.path, credentials.sampleFile)) && !listed("ls-tree", "HEAD", "--", committed)
+	for _, c := range untracked {
+		if !acceptsEntry(r.AcceptedTracked, c.acceptEntry(top)) && !isStoredEncrypted(ctx, c.file()) {
+			exposed = append(exposed, c)
+		}
+	}
+	return missingIgnoreLines(ctx, false, exposed...)
+}
+
+// findTrackedCredentials searches git's index, where a file that git stores encrypted does not match.
+func findTrackedCredentials(ctx context.Context, top string) (all []credentialPath, err error) {
+	names, err := listGitPaths(ctx, top, "grep", "--cached", "--no-recurse-submodules", "--no-color", "-z", "-l", "-F",
+		"-e", secretsMarker, "-e", manifestMarker)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		fields, err := runGit(ctx, top, "", "cat-file", "blob", ":0:"+name)
+		if err != nil {
+			return nil, err
+		}
+		if c, found := recognizeCredential(filepath.Join(top, name), []byte(strings.Join(fields, "\x00"))); found {
+			all = append(all, c)
+		}
+	}
+	return all, nil
+}
+
+func findUntrackedCredentials(ctx context.Context, top string) (all []credentialPath, err error) {
+	names, err := listGitPaths(ctx, top, "ls-files", "-z", "--others", "--exclude-standard")
+	for _, name := range names {
+		file := filepath.Join(top, name)
+		info, err := os.Lstat(file)
+		if err != nil || !info.Mode().IsRegular() || (info.Size() > maxSecretsFileSize && info.Name() != outdir.ManifestName) {
+			continue
+		}
+		text, _ := os.ReadFile(file) // git cannot add an unreadable file either
+		if c, found := recognizeCredential(file, text); found {
+			all = append(all, c)
+		}
+	}
+	return all, err
+}
+
+// recognizeCredential reports whether a file has secrets, or is the manifest of a project's boot configs. A manifest
+// without an origin, as tests and the first release wrote it, does not count.
+func recognizeCredential(file string, text []byte) (credentialPath, bool) {
+	if filepath.Base(file) != outdir.ManifestName {
+		_, err := secrets.Read(bytes.NewReader(text))
+		return credentialPath{path: file}, err == nil
+	}
+	isFromProject := bytes.Contains(text, []byte(manifestMarker)) && bytes.Contains(text, []byte(`"origin": {`))
+	return credentialPath{filepath.Dir(file), outdir.ManifestName}, isFromProject
 }

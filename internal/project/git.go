@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"muster/internal/generate"
@@ -14,36 +15,39 @@ import (
 // one such file.
 type credentialPath struct{ path, sampleFile string }
 
+// file returns the credential's file, or the sample file of a directory.
+func (c credentialPath) file() string { return filepath.Join(c.path, c.sampleFile) }
+
+// ignoreLine returns the line for the .gitignore in top.
+func (c credentialPath) ignoreLine(top string) string {
+	line := "/" + gitignoreEscaper.Replace(pathInRepository(top, c.path))
+	if c.sampleFile != "" {
+		return line + "/"
+	}
+	return line
+}
+
+// pathInRepository returns the name by which git knows a file. Both arguments are absolute paths without symlinks.
+func pathInRepository(top, file string) string {
+	name, _ := filepath.Rel(top, file) // cannot fail for two absolute paths
+	return filepath.ToSlash(name)
+}
+
 // missingIgnoreLines returns the lines that would keep the given credentials out of git, keyed by .gitignore file. It
 // skips paths that git already ignores or tracks. If git fails, it returns the lines only if first is true.
 func missingIgnoreLines(ctx context.Context, first bool, all ...credentialPath) map[string][]string {
 	lines := map[string][]string{}
-	for _, secret := range all {
-		if info, err := os.Stat(secret.path); err != nil || info.Mode()&fs.ModeNamedPipe != 0 { // git never adds a named pipe
+	for _, c := range all {
+		if info, err := os.Stat(c.path); err != nil || info.Mode()&fs.ModeNamedPipe != 0 { // git never adds a named pipe
 			continue
 		}
-		full, err := filepath.Abs(secret.path)
-		if err != nil {
-			continue
+		top := findRepositoryRoot(c.file())
+		if top != "" && isUntrackedAndUnignored(ctx, top, c.file(), first) {
+			file := filepath.Join(top, ".gitignore")
+			lines[file] = append(lines[file], c.ignoreLine(top))
 		}
-		top := enclosingRepository(full)
-		below, err := filepath.Rel(top, full)
-		if top == "" || err != nil || !isUntrackedAndUnignored(ctx, top, below, secret.sampleFile, first) {
-			continue
-		}
-		file := filepath.Join(top, ".gitignore")
-		lines[file] = append(lines[file], ignoreLine(below, secret))
 	}
 	return lines
-}
-
-// ignoreLine returns the line for a credential, given its path relative to the .gitignore file.
-func ignoreLine(below string, secret credentialPath) string {
-	line := "/" + gitignoreEscaper.Replace(filepath.ToSlash(below))
-	if secret.sampleFile != "" {
-		return line + "/"
-	}
-	return line
 }
 
 // findSecretInputFiles returns the secret files that the spec refers to, and the spec files that contain secrets and
@@ -58,23 +62,13 @@ func (p *Project) findSecretInputFiles(ctx context.Context, r *generate.Result) 
 		}
 	}
 	for _, file := range files {
-		chain := symlinkChain(file)
-		all = append(all, credentialPath{path: chain[len(chain)-1]})
+		all = append(all, credentialPath{path: realPath(file)})
 	}
 	return all
 }
 
 // gitignoreEscaper escapes the characters that are special in a .gitignore pattern.
 var gitignoreEscaper = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, " ", `\ `)
-
-// enclosingRepository returns the root of the git repository that contains path, or "" if there is none. It also
-// returns "" if path is itself the root of a repository, because the user has created that repository on purpose.
-func enclosingRepository(path string) string {
-	if isRepositoryRoot(path) {
-		return ""
-	}
-	return findRepositoryRoot(path)
-}
 
 func isRepositoryRoot(dir string) bool {
 	_, err := os.Lstat(filepath.Join(dir, ".git"))
@@ -93,14 +87,33 @@ func findRepositoryRoot(path string) string {
 	}
 }
 
-// isUntrackedAndUnignored reports whether git neither tracks nor ignores path. If path is a directory, the parameter
-// "inside" names a file in it. If git fails, for example because it is not installed, the function returns fallback.
-func isUntrackedAndUnignored(ctx context.Context, top, path, inside string, fallback bool) bool {
-	question := "./" + filepath.ToSlash(filepath.Join(path, inside)) + "\x00"
-	ignored, err := runGit(ctx, top, question, "check-ignore", "-z", "--stdin")
+// isIgnored reports whether git, run in dir, ignores a file. The file need not exist. A tracked file is never ignored.
+func isIgnored(ctx context.Context, dir, file string) (bool, error) {
+	ignored, err := runGit(ctx, dir, "./"+pathInRepository(dir, file)+"\x00", "check-ignore", "-z", "--stdin")
+	return len(ignored) > 0, err
+}
+
+// isUntrackedAndUnignored reports whether git, run in dir, neither tracks nor ignores a file. If git fails, for example
+// because it is not installed, the function returns fallback.
+func isUntrackedAndUnignored(ctx context.Context, dir, file string, fallback bool) bool {
+	ignored, err := isIgnored(ctx, dir, file)
 	if err != nil {
 		return fallback
 	}
-	tracked, _ := runGit(ctx, top, "", "--literal-pathspecs", "ls-files", "-z", "--", path)
-	return len(ignored) == 0 && strings.Join(tracked, "") == ""
+	tracked, _ := listGitPaths(ctx, dir, "--literal-pathspecs", "ls-files", "-z", "--", file)
+	return !ignored && len(tracked) == 0
+}
+
+// isStoredEncrypted reports whether git passes a file through a filter such as git-crypt.
+func isStoredEncrypted(ctx context.Context, file string) bool {
+	top := findRepositoryRoot(file)
+	q := &gitFileQuery{name: pathInRepository(top, file)}
+	err := gitRepository{ctx: ctx, top: top}.checkFilters([]*gitFileQuery{q})
+	return err == nil && q.excludeReason != ""
+}
+
+// listGitPaths runs a git command that prints NUL-terminated paths.
+func listGitPaths(ctx context.Context, dir string, args ...string) ([]string, error) {
+	paths, err := runGit(ctx, dir, "", args...)
+	return slices.DeleteFunc(paths, func(path string) bool { return path == "" }), err
 }

@@ -3,6 +3,7 @@ package project
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -13,63 +14,56 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-// IgnoreEdit describes the lines that were added to a .gitignore file, or that could not be added because of Err. gen
-// edits the file only when it creates a credential, so that users can still decide to commit one.
+// secretsIgnorePattern covers every default secrets file, also after a rename.
+const secretsIgnorePattern = "*" + secretsSuffix
+
+// IgnoreEdit describes the lines that were added to a .gitignore file, or that could not be added because of Err.
 type IgnoreEdit struct {
 	File  string
 	Lines []string
 	Err   error
 }
 
-// IgnoreCredentials adds the secrets file, the output directory and the backups of a new spec to the .gitignore next
-// to the spec.
+// IgnoreCredentials adds the secrets files and the backups to the .gitignore next to a new spec.
 func IgnoreCredentials(specFile string) IgnoreEdit {
-	name := filepath.Base(secretsFileForSpec(specFile))
-	lines := []string{"/" + gitignoreEscaper.Replace(name), "/" + DefaultOutDir + "/"}
-	// gen uses this directory if DefaultOutDir belongs to another cluster
-	if own := (&Project{Spec: filepath.Base(specFile)}).ClusterSpecificOutDir(); own != DefaultOutDir {
-		lines = append(lines, "/"+gitignoreEscaper.Replace(own)+"/")
-	}
-	return appendIgnoreLines(filepath.Join(filepath.Dir(specFile), ".gitignore"), append(lines, backupIgnorePattern))
+	return appendIgnoreLines(filepath.Join(filepath.Dir(specFile), ".gitignore"), 0o644, secretsIgnorePattern, backupIgnorePattern)
 }
 
-// IgnoreNewFile makes git ignore a backup or a credential that this run has created.
-func (p *Project) IgnoreNewFile(ctx context.Context, path string) {
-	p.ignoreNew(ctx, credentialPath{path: path})
+// IgnoreBackup makes git ignore a backup that this run has created. A backup is encrypted, so a failure is no error.
+func (p *Project) IgnoreBackup(ctx context.Context, path string) {
+	p.notifyIgnored(p.ignoreFile(context.WithoutCancel(ctx), realPath(path))) // an interrupted run has created the file too
 }
 
-// ignoreNew makes git ignore a file or directory with credentials that this run has created. Outside of a repository,
-// it covers only the spec's directory, which may become one. It leaves alone what git tracks or stores encrypted.
-func (p *Project) ignoreNew(ctx context.Context, created credentialPath) {
-	ctx = context.WithoutCancel(ctx) // an interrupted run has created the file too
-	path := realPath(created.path)
-	top := enclosingRepository(path)
+// ignoreFile adds patterns to the .gitignore of a file's repository, and a line for the file if it needs one. Outside of
+// a repository, it covers only the spec's directory, which may become one.
+func (p *Project) ignoreFile(ctx context.Context, file string, patterns ...string) IgnoreEdit {
+	top := findRepositoryRoot(file)
 	inRepository := top != ""
 	if !inRepository && p.Spec != "" && !isPiped(p.Spec) {
 		top = realPath(filepath.Dir(p.Spec))
 	}
-	below, err := filepath.Rel(top, path)
-	if err != nil || !isInsideDir(path, top) || isRepositoryRoot(path) {
-		return
+	switch {
+	case !isInsideDir(file, top):
+		return IgnoreEdit{}
+	case slices.ContainsFunc(patterns, func(pattern string) bool { return matchesSuffixPattern(pattern, file) }):
+	case inRepository && !isUntrackedAndUnignored(ctx, top, file, true):
+	case backup.IsFileName(filepath.Base(file)): // each of these names has a different timestamp
+		patterns = append(patterns, backupIgnorePattern)
+	default:
+		patterns = append(patterns, credentialPath{path: file}.ignoreLine(top))
 	}
-	if inRepository && !isUntrackedAndUnignored(ctx, top, below, created.sampleFile, true) {
-		return
-	}
-	if isStoredEncrypted(ctx, filepath.Join(path, created.sampleFile)) {
-		return
-	}
-	line := ignoreLine(below, created)
-	if backup.IsFileName(filepath.Base(path)) { // each of these names has a different timestamp
-		line = backupIgnorePattern
-	}
-	edit := appendIgnoreLines(filepath.Join(top, ".gitignore"), []string{line})
-	if p.OnIgnored != nil {
-		p.OnIgnored(edit)
-	}
+	return appendIgnoreLines(filepath.Join(top, ".gitignore"), 0o644, patterns...)
+}
+
+func matchesSuffixPattern(pattern, file string) bool {
+	return strings.HasSuffix(file, strings.TrimPrefix(pattern, "*"))
 }
 
 // appendIgnoreLines adds lines to a .gitignore file. It skips names that the file already mentions, also after a "!".
-func appendIgnoreLines(file string, lines []string) IgnoreEdit {
+func appendIgnoreLines(file string, mode fs.FileMode, lines ...string) IgnoreEdit {
+	if _, err := os.Readlink(file); err == nil && len(lines) > 0 {
+		return IgnoreEdit{file, lines, fmt.Errorf("%s is a symlink, which git does not follow", file)}
+	}
 	old, err := os.ReadFile(file)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return IgnoreEdit{file, lines, err}
@@ -85,7 +79,7 @@ func appendIgnoreLines(file string, lines []string) IgnoreEdit {
 	if len(old) > 0 && old[len(old)-1] != '\n' {
 		text = "\n" + text
 	}
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_APPEND, mode)
 	if err != nil {
 		return IgnoreEdit{file, lines, err}
 	}
@@ -111,7 +105,7 @@ func ignoresOnlyCredentials(top, file string) bool {
 		}
 		for line := range strings.Lines(string(text)) {
 			line = strings.TrimSpace(line)
-			if line == backupIgnorePattern && !strings.HasSuffix(file, backupIgnorePattern[1:]) {
+			if (line == backupIgnorePattern || line == secretsIgnorePattern) && !matchesSuffixPattern(line, file) {
 				continue
 			}
 			listed := filepath.Join(dir, escapePattern.ReplaceAllString(line, "$1"))

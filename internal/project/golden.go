@@ -22,8 +22,9 @@ type GoldenComparison struct {
 	// HasBreakingChange is true if the spec does not accept a breaking change. The problem list has the details.
 	HasBreakingChange bool
 	// Summary has the changes since Project.Against. It is nil without that commit, or if nothing could be compared.
-	Summary  *diff.Report
-	Exposure ExposedCredentials
+	Summary *diff.Report
+	// Unignored maps each .gitignore file to the missing lines that would keep credentials out of git.
+	Unignored map[string][]string
 
 	record *inputRecord
 	// hidesOldText is true if an input of the stored golden files is no longer public.
@@ -37,9 +38,6 @@ func (g GoldenComparison) Diff(c golden.Change, dir string) string {
 	}
 	return c.Diff(dir)
 }
-
-// HasPrivateInput reports whether the golden files have placeholders for a private file, whose changes they miss.
-func (g GoldenComparison) HasPrivateInput() bool { return g.record == nil || g.record.HasPrivate() }
 
 // CompareGolden compares the spec's golden files with those in dir, and warns about breaking changes. It writes
 // nothing. It does not read the secrets, the boot configs, or private files that the spec refers to.
@@ -84,7 +82,7 @@ func (p *Project) CompareGolden(ctx context.Context, dir string, problems *probl
 	}
 	g.Changes = changes
 	if stored, found := readGoldenRecord(dir); found && len(changes) > 0 {
-		g.hidesOldText = !privacy.areStillPublic(stored.PublicInputs, g.HasPrivateInput())
+		g.hidesOldText = !privacy.areStillPublic(stored.PublicInputs, g.record == nil || g.record.HasPrivate())
 	}
 	privacy.reportLocallyIgnored(problems)
 	baseline := goldenBaseline{name: dir, changes: changes}
@@ -95,7 +93,7 @@ func (p *Project) CompareGolden(ctx context.Context, dir string, problems *probl
 		}
 	}
 	p.reviewGolden(&g, baseline, options, problems)
-	g.Exposure = p.FindExposedCredentials(ctx, g.Result)
+	g.Unignored = p.CheckRepository(ctx, g.Result, problems)
 	return g, p.failOnProblems(problems, nil)
 }
 
@@ -142,14 +140,15 @@ func (p *Project) reviewGolden(g *GoldenComparison, baseline goldenBaseline, opt
 // entryFor returns the entry for check.accept. It reveals nothing, because it has only text from golden files. If that
 // text does not identify the change, the entry is valid only for this baseline.
 func (g GoldenComparison) entryFor(c plan.BreakingChange, baseline goldenBaseline) string {
+	given := consent{cluster: g.Cluster, change: c}
 	switch {
-	case c.Setting == "": // nothing was compared, so any further edit could be a breaking change
-		c.Was = g.Files.OldDigest(baseline.changes)
-		c.Is = g.Files.OldDigest(nil)
-	case strings.Contains(c.Setting+c.Was+c.Is, redact.Mark): // the same placeholder stands for other values in a later baseline
-		c.Was += g.Files.OldDigest(baseline.changes)
+	case c.Setting == "", c.Setting == settingNoGoldenFiles: // nothing was compared, so any further edit could be a breaking change
+		given.oldFiles = g.Files.OldDigest(baseline.changes)
+		given.newFiles = g.Files.OldDigest(nil)
+	case strings.Contains(c.Setting+c.Machines+c.Was+c.Is, redact.Mark): // the placeholder stands for other values in a later baseline
+		given.oldFiles = g.Files.OldDigest(baseline.changes)
 	}
-	return publicEntry(g.Cluster, c)
+	return given.publicEntry()
 }
 
 // isHarmlessWithoutRedaction reports whether the breaking changes disappear when the spec is rendered without

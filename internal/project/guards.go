@@ -18,6 +18,7 @@ import (
 	"muster/internal/outdir/layout"
 	"muster/internal/plan"
 	"muster/internal/rendezvous/backup"
+	"muster/internal/secrets"
 )
 
 // warnOfBreakingChanges warns if the new boot configs would harm a cluster that was created from the boot configs in
@@ -31,23 +32,19 @@ func (p *Project) warnOfBreakingChanges(ctx context.Context, result *generate.Re
 			"%s held the boot configs of an unfinished "+
 				"restore: blank control planes that boot the new ones create an empty cluster", p.Out)
 	}
-	dir := p.LatestOutDir()
-	if dir != p.Out {
-		manifest, _ = outdir.Read(dir) // ChooseOutDir has already read this manifest
-	}
 	if made := manifest.Origin; made != nil && p.Release.IsOlderThan(made.Gen) {
 		problems.Warnf(problem.At{}, "use the newer one", "%s was written by gen %s, and this is the older gen %s: it reverts what later "+
-			"releases changed in boot configs", dir, made.Gen.Version, p.Release.Version)
+			"releases changed in boot configs", p.Out, made.Gen.Version, p.Release.Version)
 	}
 	if len(manifest.Files) == 0 {
 		return
 	}
 	old := p.proveOldPrivacy(result, manifest)
-	p.oldPrivateWords = p.hideOldPrivateValues(ctx, result, dir, manifest, old)
-	was, is := diff.MembersFromDir(dir, manifest), diff.MembersFromPlans(result.Machines)
+	p.oldPrivateWords = p.hideOldPrivateValues(ctx, result, p.Out, manifest, old)
+	was, is := diff.MembersFromDir(p.Out, manifest), diff.MembersFromPlans(result.Machines)
 	forecast := p.predict(diff.MemberChanges{Before: was, Now: is}, result)
 	for _, c := range p.judgeOutputChanges(result, append(diff.BreakingChanges(was, is, p.Hints), forecast.Breaking...), old) {
-		c.report(dir, problem.Warning, problems)
+		c.report(p.Out, problem.Warning, problems)
 	}
 	p.addFollowUpNotices(was, is, forecast, problems)
 }
@@ -69,11 +66,7 @@ func (p *Project) checkSameCluster(result *generate.Result) (outdir.Manifest, er
 			"belongs to that cluster: restore metadata: {name: %s}; for a new cluster choose another -out, or move %s elsewhere",
 			p.Out, was, is, was, p.Out)
 	}
-	authority, err := result.Input.Rendezvous.Secrets.Authority(is)
-	if err != nil {
-		return manifest, err
-	}
-	if ca := findCADigest(manifest); ca != "" && ca != fmt.Sprintf("%x", sha256.Sum256(authority.Certificate())) {
+	if findCADigest(manifest) != "" && !wasRenderedWith(result.Input.Rendezvous.Secrets, is, manifest) {
 		return manifest, fmt.Errorf("%s holds the boot configs of another cluster, rendered with other secrets than %s: choose this "+
 			"cluster's own -out; if it is this one, pass its secrets file with -secrets. After a rotation, check that your secrets "+
 			"file is not the retired one, and move %[1]s elsewhere",
@@ -100,6 +93,12 @@ func readClusterName(dir string, manifest outdir.Manifest) string {
 	return ""
 }
 
+// wasRenderedWith reports whether the manifest's boot configs have the CA that the secrets give a cluster.
+func wasRenderedWith(bundle *secrets.Bundle, cluster string, manifest outdir.Manifest) bool {
+	authority, err := bundle.Authority(cluster)
+	return err == nil && findCADigest(manifest) == fmt.Sprintf("%x", sha256.Sum256(authority.Certificate()))
+}
+
 // findCADigest returns the SHA-256 of the CA certificate in the manifest's boot configs, or "" if there is none.
 func findCADigest(manifest outdir.Manifest) string {
 	for _, entry := range manifest.Files {
@@ -114,12 +113,9 @@ func (p *Project) specInOutputError() error {
 	return fmt.Errorf("-out %s contains the spec itself: choose a separate directory", p.Out)
 }
 
-// ReadRestoreMarker returns the marker of an unfinished restore from Out or OtherOut. It returns the zero value if no
-// restore is in progress.
+// ReadRestoreMarker returns the marker of an unfinished restore from Out. It returns the zero value if no restore is in
+// progress.
 func (p *Project) ReadRestoreMarker() (backup.RestoreMarker, error) {
-	if p.OtherOut != "" && !hasRestoreMarker(p.Out) {
-		return readRestoreMarkerIn(p.OtherOut)
-	}
 	return readRestoreMarkerIn(p.Out)
 }
 

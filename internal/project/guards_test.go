@@ -4,6 +4,7 @@ package project_test
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -46,6 +47,39 @@ func TestWriteLeavesTheFolderOfAClusterAlone(t *testing.T) {
 			w, err := p.Write(t.Context(), &problem.List{})
 			if err == nil || !strings.Contains(err.Error(), want) || w.Files.Written {
 				t.Errorf("got the error %v", err)
+			}
+		})
+	}
+}
+
+func TestWriteStopsIfGitWouldStageCredentials(t *testing.T) {
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip(err)
+	}
+	for name, script := range map[string]string{
+		"a symlinked .gitignore":   "touch rules && ln -s rules .gitignore",
+		"an exempted secrets file": `printf '*.secrets\n!cluster.secrets\n' >.gitignore`,
+		"exempted boot configs":    `mkdir out && printf '*\n!manifest.json\n' >out/.gitignore`,
+		"a tracked secrets file":   "touch cluster.secrets && git add cluster.secrets && rm cluster.secrets",
+		"a tracked manifest":       "mkdir out && touch out/manifest.json && git add out && rm -r out",
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := fresh(t)
+			dir := filepath.Dir(p.Spec)
+			p.Out = filepath.Join(dir, "out")
+			inRepository := func(script string) string {
+				shell := exec.Command("sh", "-ec", script)
+				shell.Dir = dir
+				out, err := shell.Output()
+				must(t, err)
+				return string(out)
+			}
+			inRepository("git init -q && " + script)
+			if w, err := p.Write(t.Context(), &problem.List{}); err == nil || w.Files.Written {
+				t.Errorf("got the error %v", err)
+			}
+			if staged := inRepository("git add -A && git ls-files"); regexp.MustCompile(`secrets|manifest|nodes`).MatchString(staged) {
+				t.Errorf("git stages\n%s", staged)
 			}
 		})
 	}

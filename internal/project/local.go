@@ -60,7 +60,7 @@ func (p *Project) RenderLocal(ctx context.Context, local LocalOptions, problems 
 	}
 	var info SecretsInfo
 	if fresh != nil {
-		info, err = p.storeNewSecrets(ctx, fresh, result.Cluster)
+		info, err = p.storeNewSecrets(ctx, fresh, result)
 		if err != nil {
 			return result, SecretsInfo{}, err
 		}

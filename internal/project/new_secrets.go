@@ -16,6 +16,7 @@ import (
 	"muster/internal/outdir"
 	"muster/internal/secrets"
 	"muster/internal/spec"
+	"muster/internal/spec/starter"
 )
 
 // SecretsInfo describes a project's secrets for messages. It contains nothing secret.
@@ -26,9 +27,6 @@ type SecretsInfo struct {
 	// FilledIn is true if this run wrote the fingerprint into the spec. FillInError is set if that write failed.
 	FilledIn    bool
 	FillInError error
-	// EarlierFingerprint is set if different secrets were previously created for this spec. In that case the spec is
-	// not edited.
-	EarlierFingerprint string
 	// New is true if this run created and stored the secrets, which means a new cluster.
 	New bool
 	// SimilarFiles are existing secrets files that the user may have meant to use instead of creating new secrets.
@@ -50,13 +48,13 @@ func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k 
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return k, nil, err
 	}
-	cluster := &spec.Cluster{}
+	read = &generate.Result{Cluster: &spec.Cluster{}}
 	if p.Spec != "" || len(p.Bases) > 0 {
 		if read, err = p.SpecLayers().ReadSpec(problems); err != nil {
 			return k, nil, err
 		}
-		cluster = read.Cluster
 	}
+	cluster := read.Cluster
 	if generate.HasFileLevelError(problems) {
 		return k, read, ErrProblems
 	}
@@ -76,11 +74,11 @@ func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k 
 	if bundle, err = p.newSecrets(); err != nil {
 		return k, read, err
 	}
-	if k, err = p.storeNewSecrets(ctx, bundle, cluster); err != nil {
+	if k, err = p.storeNewSecrets(ctx, bundle, read); err != nil {
 		return k, read, err
 	}
 	p.writeFingerprintToSpec(cluster, &k)
-	if read != nil {
+	if p.Spec != "" {
 		k.Unignored = missingIgnoreLines(ctx, true, p.findSecretInputFiles(ctx, read)...)
 	}
 	return k, read, nil
@@ -113,14 +111,18 @@ func (p *Project) newSecrets() (*secrets.Bundle, error) {
 
 // storeNewSecrets writes new secrets to the secrets file, unless the spec has the fingerprint of other secrets. It
 // never replaces a file, because running machines would reject boot configs with new credentials.
-func (p *Project) storeNewSecrets(ctx context.Context, bundle *secrets.Bundle, cluster *spec.Cluster) (SecretsInfo, error) {
-	if err := p.requireSecrets(cluster); err != nil {
+func (p *Project) storeNewSecrets(ctx context.Context, bundle *secrets.Bundle, r *generate.Result) (SecretsInfo, error) {
+	if err := p.requireSecrets(r.Cluster); err != nil {
 		return SecretsInfo{}, err
 	}
-	if err := p.checkNoEarlierSecrets(cluster); err != nil {
+	if err := p.checkNoEarlierSecrets(r.Cluster); err != nil {
 		return SecretsInfo{}, err
 	}
-	if err := p.checkNoSecretsElsewhere(); err != nil {
+	if earlier := starter.CommentedFingerprint(p.rereadSpec()); earlier != "" {
+		return SecretsInfo{}, fmt.Errorf("%s %w, and %s has the secretsFingerprint %s in a comment: uncomment it, and pass those secrets "+
+			"with -secrets; remove that line only for a new cluster", p.SecretsFile(), ErrSecretsMissing, p.Spec, earlier)
+	}
+	if err := p.keepSecretsOutOfGit(ctx, p.SecretsFile(), r.AcceptedTracked); err != nil {
 		return SecretsInfo{}, err
 	}
 	similar := p.findSimilarSecretsFiles()
@@ -131,7 +133,6 @@ func (p *Project) storeNewSecrets(ctx context.Context, bundle *secrets.Bundle, c
 	if err != nil {
 		return SecretsInfo{}, err
 	}
-	p.IgnoreNewFile(ctx, p.SecretsFile())
 	p.loaded = &loadedSecrets{bundle: bundle}
 	return SecretsInfo{Fingerprint: bundle.Fingerprint(), New: true, SimilarFiles: similar}, nil
 }

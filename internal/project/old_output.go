@@ -155,7 +155,7 @@ func (p *Project) ClassifyOldBootConfig(file string, now *generate.Result) (old 
 	if !found {
 		return old, false
 	}
-	if now == nil || p.findOutputOwner(dir) != ownerThisCluster { // assume that its spec is next to the directory
+	if now == nil || p.ownerOfOutput(dir) != ownedByCluster { // assume that its spec is next to the directory
 		p = &Project{Spec: filepath.Join(dir, "..", DefaultSpec), Out: dir}
 		now = nil
 	}

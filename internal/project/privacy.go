@@ -73,16 +73,14 @@ func (pr *privacyClassifier) untrackedPrivacyReason(file string, inside bool) (s
 		return "", nil // treat a missing file as public, so a misspelled name is still an error
 	}
 	name := pr.pathForRecord(file)
-	listed := false
+	lists := func(r inputRecord) bool { return slices.Contains(r.PublicInputs, name) }
+	if !inside && !slices.ContainsFunc(records, lists) {
+		return generate.ReasonOutsideProject, nil
+	}
 	for _, r := range records {
-		if slices.Contains(r.PublicInputs, name) {
-			listed = true
-		} else if r.HasPrivate() || (r.Git && !pr.project.hasGit) {
+		if !lists(r) && (r.HasPrivate() || (r.Git && !pr.project.hasGit)) {
 			return fmt.Sprintf("git does not track it, and %s does not list it as public (git add it if it has no secret)", r.file), nil
 		}
-	}
-	if !inside && !listed {
-		return generate.ReasonOutsideProject, nil
 	}
 	i := slices.IndexFunc(records, func(r inputRecord) bool { return r.missing })
 	if i >= 0 && !pr.project.hasGit && !pr.placeholdersKept {
@@ -153,7 +151,7 @@ func (p *Project) newPrivacyClassifier(ctx context.Context, goldenDir string) *p
 	if len(withNodes) == 0 {
 		withNodes = specFiles
 	}
-	dirs := sync.OnceValue(func() []string { return inputRecordDirs(withNodes, goldenDir, p.Out, p.OtherOut) })
+	dirs := sync.OnceValue(func() []string { return inputRecordDirs(withNodes, goldenDir, p.Out) })
 	cluster := p.SpecLayers().ClusterName()
 	goldenRecords := sync.OnceValue(func() []inputRecord { return readInputRecords(dirs(), cluster, readGoldenRecord) })
 

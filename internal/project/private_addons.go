@@ -2,6 +2,7 @@ package project
 
 import (
 	"slices"
+	"strings"
 
 	"muster/internal/decode"
 	"muster/internal/generate"
@@ -30,6 +31,22 @@ func (p *Project) PrivateAddonSource(r *generate.Result) string {
 		if p.isPrivateSpec(file) {
 			return file
 		}
+	}
+	return ""
+}
+
+// PrivateSource returns the private file that a part of the spec comes from, or "". That is the spec file that has the
+// position, or else the local file that the part refers to in source, which may be empty.
+func (p *Project) PrivateSource(r *generate.Result, at decode.At, source string) string {
+	if file := p.SpecLayers().Origin(at).File; p.isPrivateSpec(file) {
+		return file
+	}
+	if source == "" || strings.Contains(source, "://") {
+		return ""
+	}
+	file := spec.Beside(p.Spec, source)
+	if slices.Contains(r.SecretFiles(p.Spec), file) || p.privacyClassifier().reasonIfMaybePrivate(file) != "" {
+		return file
 	}
 	return ""
 }

@@ -108,7 +108,7 @@ func (p *Project) reportUntrackedSpecFiles(ctx context.Context, r *generate.Resu
 		}
 		file := realPath(f.Name)
 		// before git init, report only the files that define no nodes
-		if !isUntrackedAndUnignored(ctx, filepath.Dir(file), filepath.Base(file), "", !f.HasNodes) {
+		if !isUntrackedAndUnignored(ctx, filepath.Dir(file), file, !f.HasNodes) {
 			continue
 		}
 		if f.HasNodes {

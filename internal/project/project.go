@@ -52,8 +52,6 @@ type Project struct {
 	Secrets, SecretsFromEnv string
 	// Out is the output directory.
 	Out string
-	// OtherOut is a second directory with boot configs of this cluster, or "". It is never written.
-	OtherOut string
 	// Strict makes warnings count as errors.
 	Strict bool
 	// PublicSpec allows golden files to show the text of private spec files.
@@ -73,7 +71,7 @@ type Project struct {
 	// OnSpecRendered is called with the rendered spec before the comparison with earlier output, so Hints can learn
 	// the cluster's name. It may be nil.
 	OnSpecRendered func(*generate.Result)
-	// OnIgnored is called after an attempt to make git ignore new credentials. It may be nil.
+	// OnIgnored is called after an attempt to make git ignore credentials. It may be nil.
 	OnIgnored func(IgnoreEdit)
 	// Progress receives the name of a stage, and the numbers of finished and total items. It is called concurrently,
 	// and may be nil.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
+	"os"
 
 	"muster/internal/secrets"
 	"muster/internal/spec"
@@ -54,13 +54,14 @@ func (p *Project) createCredential(ctx context.Context, path, fingerprint string
 	if path == "" || path == StandardInput {
 		return SecretsInfo{}, UsageError("gen does not print credentials: pass the name of a new file")
 	}
-	err := create(path)
-	if errors.Is(err, fs.ErrExist) {
+	if _, err := os.Lstat(path); err == nil {
 		return SecretsInfo{}, fmt.Errorf("%s already exists, and gen secrets never replaces a file: choose another name", path)
 	}
-	if err != nil {
+	if err := p.keepSecretsOutOfGit(ctx, path, nil); err != nil {
 		return SecretsInfo{}, err
 	}
-	p.IgnoreNewFile(ctx, path)
+	if err := create(path); err != nil {
+		return SecretsInfo{}, err
+	}
 	return SecretsInfo{Fingerprint: fingerprint, New: true}, nil
 }

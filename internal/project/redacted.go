@@ -14,9 +14,6 @@ import (
 	"muster/profiles"
 )
 
-// DefaultGoldenDir is the default directory of the golden files.
-const DefaultGoldenDir = "golden"
-
 // RenderRedacted renders the given machines of a Preview again, with the same redactions as golden files. It also
 // returns notes that explain how private files were handled.
 func (p *Project) RenderRedacted(ctx context.Context, preview *generate.Result, machines ...plan.Machine) (*generate.Result, []string,

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"muster/internal/base/panics"
+	"muster/internal/base/shell"
 	"muster/internal/base/terminal"
 	"muster/internal/outdir"
 	"muster/internal/secrets"
@@ -20,6 +21,12 @@ import (
 
 // SecretsEnvVar is the environment variable with the path of the secrets file.
 const SecretsEnvVar = "MUSTER_SECRETS"
+
+const secretsSuffix = ".secrets"
+
+// ErrSecretsMissing means that a cluster has secrets, and that this run did not find them. Its text follows the name of
+// the file.
+var ErrSecretsMissing = errors.New("is missing")
 
 // SecretsFile returns the source of the secrets: the path of a file or pipe, or StandardInput.
 func (p *Project) SecretsFile() string {
@@ -41,10 +48,10 @@ func secretsFileForSpec(file string) string {
 	}
 	for _, suffix := range []string{".yaml", ".yml"} {
 		if name, found := strings.CutSuffix(file, suffix); found {
-			return name + ".secrets"
+			return name + secretsSuffix
 		}
 	}
-	return file + ".secrets"
+	return file + secretsSuffix
 }
 
 // SecretsDisplayName returns the name of the secrets file for use in messages.
@@ -166,6 +173,11 @@ func readSecretsFromStdin(stdin *os.File) (*secrets.Bundle, error) {
 // match the spec's fingerprint.
 func (p *Project) LoadClusterSecrets(cluster *spec.Cluster) (*secrets.Bundle, error) {
 	bundle, err := p.loadExistingSecrets(context.Background())
+	if errors.Is(err, fs.ErrNotExist) {
+		if advice := p.adviseOnSecretsNearby(cluster.Spec.SecretsFingerprint.V); advice != "" {
+			return nil, fmt.Errorf("%w; %s", err, advice)
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -216,8 +228,37 @@ func (p *Project) requireSecrets(cluster *spec.Cluster) error {
 	if !errors.Is(p.loaded.err, fs.ErrNotExist) {
 		return p.loaded.err
 	}
-	return fmt.Errorf("%s is missing, and %s shows that this cluster has secrets: restore them, or pass them with -secrets or %s; remove "+
-		"that line only for a new cluster", p.SecretsDisplayName(), p.fingerprintPosition(cluster), SecretsEnvVar)
+	advice := cmp.Or(p.adviseOnSecretsNearby(cluster.Spec.SecretsFingerprint.V),
+		"restore them, or pass them with -secrets or "+SecretsEnvVar+"; remove that line only for a new cluster")
+	return fmt.Errorf("%s %w, and %s shows that this cluster has secrets: %s", p.SecretsDisplayName(), ErrSecretsMissing,
+		p.fingerprintPosition(cluster), advice)
+}
+
+// adviseOnSecretsNearby returns the fix for a spec that was renamed or copied, or "" if no secrets file in its directory
+// or in the working directory has its fingerprint.
+func (p *Project) adviseOnSecretsNearby(fingerprint string) string {
+	var files []string
+	for _, dir := range []string{filepath.Dir(p.Spec), p.Dir} {
+		found, _ := filepath.Glob(filepath.Join(globEscaper.Replace(dir), secretsIgnorePattern)) // cannot fail: the pattern is valid
+		files = append(files, found...)
+	}
+	i := slices.IndexFunc(files, func(file string) bool { return readFingerprint(file) == fingerprint })
+	if i < 0 || fingerprint == "" {
+		return ""
+	}
+	file := shell.QuoteIfNeeded(files[i])
+	if p.secretsSource() != "" || isPiped(p.Spec) {
+		return "the spec's secrets are in " + file + ", so pass -secrets " + file
+	}
+	for _, suffix := range []string{".yaml", ".yml"} {
+		owner := strings.TrimSuffix(files[i], secretsSuffix) + suffix
+		if _, err := os.Stat(owner); err == nil {
+			return fmt.Sprintf("the fingerprint is that of %s. If %s is a copy for a new cluster, remove its secretsFingerprint, and "+
+				"give it its own metadata.name. For the same cluster, add -secrets %s", owner, p.Spec, file)
+		}
+	}
+	return fmt.Sprintf("the spec's secrets are in %s. If you have renamed the spec, rename them too:\n  mv %[1]s %s", file,
+		shell.QuoteIfNeeded(p.SecretsFile()))
 }
 
 func (p *Project) fingerprintPosition(cluster *spec.Cluster) string {
@@ -265,6 +306,8 @@ func (p *Project) lacksSecrets() bool { return p.loaded != nil && p.loaded.bundl
 // missingSecretsError returns the error for an output directory that has boot configs, while their secrets file is
 // missing.
 func (p *Project) missingSecretsError() error {
-	return fmt.Errorf("%s is missing, and the boot configs in %s were rendered with a secrets file: restore it, or pass it with -secrets; "+
-		"for a new cluster choose another -out, or move %s elsewhere", p.SecretsDisplayName(), p.Out, p.Out)
+	advice := cmp.Or(p.adviseOnSecretsNearby(p.SpecLayers().SecretsFingerprint()),
+		"restore it, or pass it with -secrets; for a new cluster choose another -out, or move "+p.Out+" elsewhere")
+	return fmt.Errorf("%s %w, and the boot configs in %s were rendered with a secrets file: %s", p.SecretsDisplayName(), ErrSecretsMissing,
+		p.Out, advice)
 }

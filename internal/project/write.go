@@ -23,7 +23,7 @@ type WriteResult struct {
 	RenderResult
 	Files outdir.Result
 	// Secrets is set if the secrets are new, or if the spec has a placeholder for their fingerprint. Secrets.Unignored
-	// is always set, and also covers the output directory.
+	// is always set.
 	Secrets SecretsInfo
 	// IsFirstWrite is true if the output directory had no boot configs before.
 	IsFirstWrite bool
@@ -58,9 +58,12 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (WriteResul
 		return w, err
 	}
 	if fresh != nil {
-		if w.Secrets, err = p.storeNewSecrets(ctx, fresh, w.Cluster); err != nil {
-			return w, err
-		}
+		w.Secrets, err = p.storeNewSecrets(ctx, fresh, w.Result)
+	} else {
+		err = p.keepSecretsOutOfGit(ctx, p.SecretsFile(), w.AcceptedTracked)
+	}
+	if err != nil {
+		return w, err
 	}
 	edited := p.writeFingerprintToSpec(w.Cluster, &w.Secrets)
 	// Render again, because the manifest records digests of the spec, which Terraform and gen diff compare with the
@@ -79,10 +82,7 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (WriteResul
 	if err := p.writeOutput(ctx, &w); err != nil {
 		return w, err
 	}
-	if len(w.Tree) > 0 {
-		all := []credentialPath{{path: p.SecretsFile()}, {p.Out, w.Tree[0].Path}}
-		w.Secrets.Unignored = missingIgnoreLines(ctx, false, append(all, p.findSecretInputFiles(ctx, w.Result)...)...)
-	}
+	w.Secrets.Unignored = missingIgnoreLines(ctx, false, p.findSecretInputFiles(ctx, w.Result)...)
 	return w, nil
 }
 
@@ -132,14 +132,12 @@ func (p *Project) prepareWrite(ctx context.Context, bundle func(context.Context)
 func (p *Project) writeOutput(ctx context.Context, w *WriteResult) (err error) {
 	options := outdir.Options{Context: ctx, Origin: p.manifestOrigin(w.Result), Listing: w.Listing(), Progress: p.progressFunc("files")}
 	options.Origin.Privacy = p.privacyForManifest(ctx, w.Result)
+	options.BeforeWrite = func() error { return p.keepOutputOutOfGit(ctx, w.Result) }
 	w.Files, err = outdir.Write(p.Out, w.Tree, options)
 	if err != nil {
 		return err
 	}
 	w.IsFirstWrite = len(w.Files.Added) == len(w.Tree)
-	if w.IsFirstWrite && len(w.Tree) > 0 {
-		p.ignoreNew(ctx, credentialPath{p.Out, w.Tree[0].Path})
-	}
 	w.UnknownMachineDirs = p.findUnknownMachineDirs(w.Result)
 	return nil
 }

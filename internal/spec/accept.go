@@ -46,6 +46,8 @@ type AcceptList struct {
 	// BreakingChanges are the entries that each accept one breaking change. Only a comparison with an earlier state can
 	// use them, so ReportUnused ignores them.
 	BreakingChanges []Value[string]
+	// TrackedFiles are the entries that each let git track one file with credentials. ReportUnused ignores them too.
+	TrackedFiles []Value[string]
 
 	entries []*acceptEntry
 	// labels returns the label of every list item in the spec, by path.
@@ -54,6 +56,10 @@ type AcceptList struct {
 
 // BreakingEntryPrefix begins an entry of check.accept that accepts one breaking change. Eight hex digits follow it.
 const BreakingEntryPrefix = "breaking/"
+
+// TrackedEntryPrefix begins an entry of check.accept that lets git track a secrets file, or the output directory of a
+// manifest. The file's path in the repository follows it.
+const TrackedEntryPrefix = "tracked/"
 
 var breakingEntryPattern = regexp.MustCompile(`^` + BreakingEntryPrefix + `[0-9a-f]{8}$`)
 
@@ -88,6 +94,8 @@ func (c *Cluster) ApplyAcceptList(problems *problem.List) *AcceptList {
 	for _, entry := range c.Spec.Check.Accept.Items {
 		if breakingEntryPattern.MatchString(entry.V) {
 			a.BreakingChanges = append(a.BreakingChanges, entry)
+		} else if strings.HasPrefix(entry.V, TrackedEntryPrefix) {
+			a.TrackedFiles = append(a.TrackedFiles, entry)
 		} else if entry.Set {
 			a.entries = append(a.entries, &acceptEntry{Value: entry, keys: splitPath(entry.V)})
 		}

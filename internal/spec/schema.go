@@ -52,8 +52,9 @@ type Spec struct {
 	At
 	// Machine has the settings that can also be written for a role, a node or a pool.
 	Machine `yaml:",inline"`
-	// SecretsFingerprint identifies the cluster's secrets file. It is not secret, and gen secrets prints it. If it is
-	// set, gen neither creates new secrets nor accepts different ones, so nobody starts a second cluster by accident.
+	// SecretsFingerprint identifies the cluster's secrets file. It is not secret, and gen writes it when it creates
+	// the secrets. If it is set, gen neither creates new secrets nor accepts different ones, so nobody starts a second
+	// cluster by accident.
 	SecretsFingerprint Value[string] `yaml:"secretsFingerprint" pattern:"secretsFingerprint" example:"3f9a:12bc:77d0:e1f4:08c5"`
 	// Kubernetes configures Kubernetes.
 	Kubernetes Kubernetes `yaml:"kubernetes" example:"{version: v1.34.4}"`
@@ -590,7 +591,8 @@ type Check struct {
 	// Accept has paths in the spec for which gen silences its messages about other programs, even with -strict. After
 	// its messages, gen prints the entries that would do so. A path covers everything below it, and [] stands for every
 	// item of a list, as in "spec.nodes[].network.interface". Errors in the spec's own format cannot be silenced.
-	// An entry such as "breaking/3fa9c1d2" accepts the one breaking change whose warning prints it.
+	// An entry such as "breaking/3fa9c1d2" accepts the one breaking change whose warning prints it. An entry such
+	// as "tracked/out/manifest.json" lets git track that output directory or secrets file.
 	Accept List[Value[string]] `yaml:"accept" example:"[\"spec.users[admin].name\"]"`
 }
 

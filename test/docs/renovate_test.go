@@ -23,6 +23,7 @@ var renovateBin = flag.String("renovate", "", "directory with Renovate's command
 // renovateRepository has specs in both YAML styles, versions that occur twice, and an object of another program.
 const renovateRepository = `mkdir k8s && cd k8s
 git init -q -b main && git config --global user.name Test && git config --global user.email test@example.com
+fingerprint=$(gen secrets -secrets ~/cluster.secrets)
 cat >cluster.yaml <<END
 # Created with v1.35.11 and the charts 1.0.0.
 apiVersion: muster/v1
@@ -30,7 +31,7 @@ kind: Cluster
 metadata: {name: k8s}
 spec:
   profile: debian13-containerd
-$(gen secrets -secrets ~/cluster.secrets)
+$fingerprint
   kubernetes:
     version: v1.35.11
   cni:

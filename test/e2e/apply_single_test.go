@@ -70,10 +70,10 @@ func (a *managed) takesSettings() {
 
 func (a *managed) hasBackup() {
 	a.t.Helper()
-	backups, err := filepath.Glob(a.computer + "/*.tar.gz.age")
+	backups, err := filepath.Glob(a.computer + "/.local/state/muster/*/real-backups/*.tar.gz.age")
 	must(a.t, err)
 	if len(backups) == 0 {
-		a.t.Fatal("there is no backup next to the spec")
+		a.t.Fatal("there is no backup in the state directory")
 	}
 	a.operator(0, "backup", "-check", backups[0])
 }

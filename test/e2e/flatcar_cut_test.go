@@ -17,8 +17,9 @@ import (
 // all files have to be on the disk. Without /etc/fstab the files are lost, which proves that the test cuts the power at the right moment.
 func TestFlatcarVM_CutAfterIgnition(t *testing.T) {
 	folder := absolute(filepath.Join(runs, t.Name()))
-	run(t, build+"/gen", "-spec", "../golden/tutorial-flatcar-containerd/cluster.yaml", "-out", folder+"/out",
-		"-secrets", t.TempDir()+"/cluster.secrets")
+	spec := t.TempDir() + "/cluster.yaml" // a copy, because gen writes the fingerprint into it
+	run(t, "cp", "../golden/tutorial-flatcar-containerd/cluster.yaml", spec)
+	run(t, build+"/gen", "-spec", spec, "-out", folder+"/out")
 	node := folder + "/out/nodes/k8s-node1"
 	if lost := lostFiles(t, node+"/files", cutAfterIgnition(t, folder+"/whole", node+"/config.ign", "")); len(lost) > 0 {
 		t.Errorf("the machine is never set up: its flag is gone, and these files are empty or missing: %v", lost)

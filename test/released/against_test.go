@@ -28,13 +28,16 @@ func TestGoldenFilesAreABaseline(t *testing.T) {
 			t.Parallel()
 			work := t.TempDir()
 			must(t, os.CopyFS(work, os.DirFS(filepath.Dir(old))))
-			for _, args := range []string{"init -q", "add .", "-c user.name=t -c user.email=t@example.com commit -qm released"} {
+			const add = "add -- . :!*.secrets :!*manifest.json" // tracked credentials fail the check
+			for _, args := range []string{"init -q", add, "-c user.name=t -c user.email=t@example.com commit -qm released"} {
 				must(t, exec.Command("git", append([]string{"-C", work}, strings.Fields(args)...)...).Run())
 			}
 			p := project.Project{Spec: filepath.Join(work, "cluster.yaml"), Now: time.Now, Against: "HEAD"}
 			var problems problem.List
 			g, err := p.CompareGolden(t.Context(), filepath.Join(work, "golden"), &problems)
-			must(t, err)
+			if err != nil {
+				t.Fatal(err, problems.Sorted())
+			}
 			if g.HasBreakingChange || g.Summary == nil {
 				t.Fatalf("the same spec gets no summary, or a breaking change: %v", problems.Sorted())
 			}

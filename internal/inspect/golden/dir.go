@@ -19,8 +19,8 @@ import (
 	"muster/internal/generate/redact"
 )
 
-// header returns the first line of a golden file.
-func (c ClusterID) header() string {
+// Header returns the first line of a golden file.
+func (c ClusterID) Header() string {
 	return "# gen golden wrote this for the cluster " + c.String() + "\n"
 }
 

@@ -67,8 +67,8 @@ func FromResult(r *generate.Result) (Files, error) {
 	}
 	parameterizeMachines(machines)
 
-	header := ClusterID{Name: cluster.Name}.header()
-	texts := map[string]string{MachinesFile: cluster.header() + machinesFileLegend + formatMachineList(machines),
+	header := ClusterID{Name: cluster.Name}.Header()
+	texts := map[string]string{MachinesFile: cluster.Header() + machinesFileLegend + formatMachineList(machines),
 		ScriptsFile: header + o.scripts.String()}
 	if len(served) > 0 {
 		texts[ServedFile] = header + served.String()

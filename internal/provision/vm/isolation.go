@@ -12,6 +12,12 @@ func (c *Cluster) IsReadyForCredentials() bool {
 	return s.isolatesPods() || s.RealNetwork
 }
 
+// AllowsRealNetwork reports whether the user has chosen that production's credentials may reach real servers.
+func (c *Cluster) AllowsRealNetwork() bool {
+	s, _ := c.readSavedState() // an unreadable state allows nothing
+	return s.RealNetwork
+}
+
 // AllowsHostNetwork reports whether the user has chosen that the machines' hostNetwork pods may reach real servers.
 func (c *Cluster) AllowsHostNetwork() bool {
 	s, _ := c.readSavedState() // an unreadable state allows nothing

@@ -46,6 +46,7 @@ const (
 	machinesDir    = "machines"
 	bootConfigsDir = "boot-configs"
 	backupsDir     = "backups"
+	realBackupsDir = "real-backups"
 	restoreFile    = "restoring.age"
 
 	machineFile   = "machine.json"
@@ -184,6 +185,15 @@ func (c *Cluster) BootConfigsDir() string { return c.path(bootConfigsDir) }
 // BackupsDir returns the directory for the backups of gen apply. It is separate, because the real cluster's backups
 // have the same file names.
 func (c *Cluster) BackupsDir() string { return c.path(backupsDir) }
+
+// RealBackupsDir returns the default directory for the backups that gen apply takes of a real cluster.
+func RealBackupsDir(cluster string) (string, error) {
+	c, err := FindCluster(cluster)
+	if err != nil {
+		return "", err
+	}
+	return c.path(realBackupsDir), nil
+}
 
 // RestoreFilePath returns the path of the backup that is sent to the control planes. The file exists until EndRestore
 // is called.

@@ -19,28 +19,14 @@ import (
 var commentedFingerprintPattern = regexp.MustCompile(
 	`(?m)^( *)#( *)secretsFingerprint:[ \t]*(""|''|[0-9a-f:]{24}|)(?:[ \t]+#[^\r\n]*|[ \t]*)\r?$`)
 
-// fingerprintCommentFormat replaces the empty, commented-out key when the secrets file is not created next to the
-// spec. Users' specs contain this text, so it must not change.
-const fingerprintCommentFormat = "# secretsFingerprint: %s  # of the first secrets made for this spec: uncomment it if the cluster has them"
-
-var fingerprintCommentPattern = regexp.MustCompile(fmt.Sprintf(fingerprintCommentFormat, `([0-9a-f:]{24})`))
-
-// ReadFingerprintComment returns the fingerprint that WriteFingerprintComment wrote into a spec, or "".
-func ReadFingerprintComment(text []byte) string {
-	if found := fingerprintCommentPattern.FindSubmatch(text); found != nil {
-		return string(found[1])
+// CommentedFingerprint returns the value of a commented-out secretsFingerprint key, or "".
+func CommentedFingerprint(text []byte) string {
+	for _, found := range commentedFingerprintPattern.FindAllSubmatch(text, -1) {
+		if value := bytes.Trim(found[3], `"'`); len(value) > 0 {
+			return string(value)
+		}
 	}
 	return ""
-}
-
-// WriteFingerprintComment is like SetFingerprint, but leaves the line commented out. The spec then still accepts any
-// secrets, but SetFingerprint no longer writes a different fingerprint.
-func WriteFingerprintComment(text []byte, fingerprint string) []byte {
-	place, found := findInsertionPoint(text, fingerprint)
-	if !found {
-		return text
-	}
-	return place.insertLine(fmt.Sprintf(fingerprintCommentFormat, fingerprint))
 }
 
 // SetFingerprint returns the spec with secretsFingerprint set. It replaces a commented-out key that is empty or has
@@ -108,7 +94,7 @@ func (p insertionPoint) insertLine(line string) []byte {
 func findInsertionPoint(text []byte, fingerprint string) (insertionPoint, bool) {
 	for _, at := range commentedFingerprintPattern.FindAllSubmatchIndex(text, -1) {
 		line := bytes.TrimSuffix(text[at[0]:at[1]], []byte("\r"))
-		if value := bytes.Trim(text[at[6]:at[7]], `"'`); len(value) > 0 && ReadFingerprintComment(line) != fingerprint {
+		if value := bytes.Trim(text[at[6]:at[7]], `"'`); len(value) > 0 && string(value) != fingerprint {
 			continue
 		}
 		outer, inner := at[3]-at[2], at[5]-at[4]

@@ -36,14 +36,8 @@ func TestFillIn(t *testing.T) {
 			want = strings.Replace(c.text, blank, "secretsFingerprint: "+fingerprint+
 				"  # public; commit it to prevent an accidental second cluster", 1)
 		}
-		noted := starter.WriteFingerprintComment([]byte(c.text), fingerprint)
-		if (starter.ReadFingerprintComment(noted) == fingerprint) != c.fills {
-			t.Errorf("%s: with a note it is\n%s", name, noted)
-		}
-		for _, from := range [][]byte{[]byte(c.text), noted} {
-			if got := starter.SetFingerprint(from, fingerprint); string(got) != want {
-				t.Errorf("%s: filled in it is\n%s", name, got)
-			}
+		if got := starter.SetFingerprint([]byte(c.text), fingerprint); string(got) != want {
+			t.Errorf("%s: filled in it is\n%s", name, got)
 		}
 	}
 }
@@ -58,17 +52,14 @@ func TestAnyCommentedEmptyKeyIsFilledIn(t *testing.T) {
 		"#   secretsFingerprint:":                                  true,
 		"#  secretsFingerprint:":                                   true,
 		"  # secretsFingerprint: 0000:12bc:77d0:e1f4:08c5":         false,
-		"  # secretsFingerprint: " + fingerprint:                   false,
+		"  # secretsFingerprint: " + fingerprint:                   true,
 		"  # secretsFingerprint: ask Alice":                        false,
 		"  # we use no secretsFingerprint:":                        false,
 	} {
 		text := "# secretsFingerprint:\nspec:\n" + line + "\n  platform: metal\n"
-		noted := starter.WriteFingerprintComment([]byte(text), fingerprint)
-		for _, from := range [][]byte{[]byte(text), noted} {
-			got := string(starter.SetFingerprint(from, fingerprint))
-			if strings.Contains(got, "spec:\n  secretsFingerprint: "+fingerprint) != fills || (got != text) != fills {
-				t.Errorf("%q becomes\n%s", line, got)
-			}
+		got := string(starter.SetFingerprint([]byte(text), fingerprint))
+		if strings.Contains(got, "spec:\n  secretsFingerprint: "+fingerprint) != fills || (got != text) != fills {
+			t.Errorf("%q becomes\n%s", line, got)
 		}
 	}
 }

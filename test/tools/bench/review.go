@@ -75,6 +75,7 @@ func commitPullRequest(gen, project string, nodes int, withSources bool) error {
 			return err
 		}
 	}
+	text += "  secretsFingerprint: 3f9a:12bc:77d0:e1f4:08c5\n"
 	git := func(args ...string) error {
 		options := []string{"-C", project, "-c", "user.name=bench", "-c", "user.email=bench@example.com"}
 		_, _, err := timed(exec.Command("git", append(options, args...)...))

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"muster/internal/base/problem"
+	"muster/internal/decode"
 	"muster/internal/download"
 	"muster/internal/generate"
 	"muster/internal/node"
@@ -22,6 +23,27 @@ var systemPodPattern = regexp.MustCompile(`^(kube-flannel|calico-system|tigera-o
 	`^kube-system/(etcd|kube-(apiserver|controller-manager|scheduler|proxy|flannel)|cilium|` + session.PodNamePrefix + `)-`)
 
 func (r *upRun) allowsHostNetwork() bool { return r.Start.RealNetwork || r.Start.RealHostNetwork }
+
+// checkPrivateCommands refuses to create a machine that runs commands with production's credentials, unless the user has
+// allowed that. The gateway cannot tell their traffic from the machine's downloads.
+func (r *upRun) checkPrivateCommands(result *generate.Result) error {
+	if r.Start.RealNetwork || r.machines.AllowsRealNetwork() {
+		return nil
+	}
+	made := r.existingMachines()
+	privateSource := func(at decode.At, source string) string { return r.Project.PrivateSource(result, at, source) }
+	for _, m := range result.Machines {
+		name := m.Target.Name.V
+		if m.Target.Node == nil || slices.ContainsFunc(made, func(other vm.Machine) bool { return other.Name == name }) {
+			continue
+		}
+		if file := vm.FindPrivateCommands(m.Target, privateSource); file != "" {
+			return fmt.Errorf("%s is private, and %s would use it in a command, unit or snippet that can reach real servers, such as "+
+				"a VPN. Use a spec without it, or add -real-network, which also ends the isolation of pods", file, name)
+		}
+	}
+	return nil
+}
 
 // checkHostNetworkPods refuses a backup with the user's own hostNetwork pods, unless a flag allows them. The gateway
 // cannot tell their traffic from the machine's downloads.

@@ -98,6 +98,9 @@ func Up(ctx context.Context, config UpConfig) (UpResult, error) {
 			return UpResult{}, err
 		}
 	}
+	if err := r.checkPrivateCommands(ordinary.result); err != nil {
+		return UpResult{}, err
+	}
 	if err := r.checkNewMachines(ctx, ordinary); err != nil {
 		return UpResult{}, err
 	}

@@ -1,0 +1,98 @@
+package project
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"slices"
+
+	"muster/internal/base/shell"
+	"muster/internal/generate"
+	"muster/internal/outdir"
+	"muster/internal/spec"
+)
+
+// keepSecretsOutOfGit makes git ignore a secrets file or another credential, which need not exist yet. It fails if git
+// would still stage the file. accepted has the spec's entries for tracked files.
+func (p *Project) keepSecretsOutOfGit(ctx context.Context, file string, accepted []spec.Value[string]) error {
+	if isPiped(file) {
+		return nil
+	}
+	c := credentialPath{path: realPath(file)}
+	ignore := func() IgnoreEdit {
+		edit := p.ignoreFile(ctx, c.path, secretsIgnorePattern)
+		if edit.Err == nil {
+			p.notifyIgnored(edit)
+		}
+		return edit
+	}
+	return p.keepOutOfGit(ctx, c, accepted, func(string) bool { return true }, ignore)
+}
+
+// keepOutputOutOfGit is like keepSecretsOutOfGit for the output directory, which must exist. The directory gets its own
+// .gitignore, so that it stays ignored when it is renamed or copied.
+func (p *Project) keepOutputOutOfGit(ctx context.Context, r *generate.Result) error {
+	c := credentialPath{realPath(p.Out), outdir.ManifestName}
+	isGenerated := func(file string) bool {
+		return file == c.file() || slices.ContainsFunc(r.Tree, func(f outdir.File) bool { return filepath.Join(c.path, f.Path) == file })
+	}
+	ignore := func() IgnoreEdit { return appendIgnoreLines(filepath.Join(c.path, ".gitignore"), 0o600, "*") }
+	return p.keepOutOfGit(ctx, c, r.AcceptedTracked, isGenerated, ignore)
+}
+
+// keepOutOfGit calls ignore, and then asks git whether that has worked. isCredential tells which tracked files count.
+// If git gives no answer, the run continues, because a container or a CI job often has a checkout that git rejects.
+func (p *Project) keepOutOfGit(ctx context.Context, c credentialPath, accepted []spec.Value[string], isCredential func(file string) bool,
+	ignore func() IgnoreEdit) error {
+	top := findRepositoryRoot(c.file())
+	if top == "" {
+		ignore() // for a later git init; a failure exposes nothing yet
+		return nil
+	}
+	if acceptsEntry(accepted, c.acceptEntry(top)) {
+		return nil
+	}
+	tracked, _ := listGitPaths(ctx, top, "--literal-pathspecs", "ls-files", "-z", "--", c.path) // isIgnored fails in the same way
+	if i := slices.IndexFunc(tracked, func(name string) bool { return isCredential(filepath.Join(top, name)) }); i >= 0 {
+		if isStoredEncrypted(ctx, filepath.Join(top, tracked[i])) {
+			return nil
+		}
+		return c.trackedError(top)
+	}
+	edit := ignore()
+	ignored, err := isIgnored(ctx, top, c.file())
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case ignored, errors.Is(err, exec.ErrNotFound) && edit.Err == nil:
+		return nil
+	case edit.Err != nil:
+		return fmt.Errorf("git would stage %s, and gen cannot edit .gitignore (%w): make %s a writable file, or add %s to "+
+			".git/info/exclude", c.path, edit.Err, edit.File, c.ignoreLine(top))
+	case err != nil:
+		p.notifyIgnored(IgnoreEdit{Err: fmt.Errorf("git cannot confirm that it ignores %s: %w", c.path, err)})
+		return nil
+	}
+	return fmt.Errorf("git would stage %s, because a rule with ! exempts it: remove that rule, which git check-ignore -v %s prints. "+
+		"To commit credentials on purpose, add %s to check.accept", c.path, shell.QuoteIfNeeded(c.file()), c.acceptEntry(top))
+}
+
+// acceptEntry returns the entry of check.accept that lets git track the credential.
+func (c credentialPath) acceptEntry(top string) string {
+	return spec.TrackedEntryPrefix + pathInRepository(top, c.file())
+}
+
+func (c credentialPath) trackedError(top string) error {
+	name := pathInRepository(top, c.path)
+	return fmt.Errorf("git tracks %s, which has a cluster's credentials. If they were pushed, rotate them (docs/rotate-secrets.md). "+
+		"To commit them on purpose, add %s to check.accept. Otherwise run:\n  git -C %s rm -r -q -f --cached -- %s", name,
+		c.acceptEntry(top), shell.QuoteIfNeeded(top), shell.QuoteIfNeeded(name))
+}
+
+func (p *Project) notifyIgnored(edit IgnoreEdit) {
+	if p.OnIgnored != nil {
+		p.OnIgnored(edit)
+	}
+}
