@@ -67,7 +67,7 @@ func Predict(changes diff.MemberChanges, machines []plan.Machine, in plan.Input,
 	for _, change := range breaking.changes {
 		names := breaking.names[change]
 		change.Message = fmt.Sprintf(format, problem.Names(names), change.Message)
-		change.Setting += " of " + identifyMachines(names, existing)
+		change.Machines = identifyMachines(names, existing)
 		forecast.Breaking = append(forecast.Breaking, change)
 	}
 	for _, text := range notApplied.changes {
