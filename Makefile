@@ -26,7 +26,9 @@ build-in-container: ## build bin/gen on a system that is neither Debian nor Ubun
 	@mk/container.sh
 
 .PHONY: example
+# The secrets are created from a piped spec, so that gen does not write their fingerprint into the example.
 example: build ## render the README's cluster into out/
+	@said=$$(bin/gen secrets -spec - -secrets examples/first/example.secrets <examples/first/cluster.yaml 2>&1) || { echo "$$said"; exit 1; }
 	bin/gen -spec examples/first/cluster.yaml -secrets examples/first/example.secrets -out out/
 
 .PHONY: clean
