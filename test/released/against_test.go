@@ -12,6 +12,7 @@ import (
 	"muster/internal/base/problem"
 	"muster/internal/inspect/diff"
 	"muster/internal/project"
+	"muster/internal/spec/starter"
 	"muster/test/released"
 )
 
@@ -33,6 +34,10 @@ func TestGoldenFilesAreABaseline(t *testing.T) {
 				must(t, exec.Command("git", append([]string{"-C", work}, strings.Fields(args)...)...).Run())
 			}
 			p := project.Project{Spec: filepath.Join(work, "cluster.yaml"), Now: time.Now, Against: "HEAD"}
+			text, err := os.ReadFile(p.Spec)
+			must(t, err)
+			// -against requires a fingerprint. A spec that has one stays as it is.
+			must(t, os.WriteFile(p.Spec, starter.AddFingerprint(text, "3f9a:12bc:77d0:e1f4:08c5"), 0o644))
 			var problems problem.List
 			g, err := p.CompareGolden(t.Context(), filepath.Join(work, "golden"), &problems)
 			if err != nil {
