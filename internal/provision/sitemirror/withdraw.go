@@ -55,7 +55,8 @@ func withdraw(cache *download.Cache, lock *snapshot.Lock, written []string) (wit
 		}
 		if !found[names[i]] {
 			return withdrawal{}, fmt.Errorf("-withdraw %s: %w, so gen has changed nothing: use image:NAME, package:NAME, a URL or a "+
-				"name in %s, or remove the flag if an earlier run has withdrawn the item", label, ErrNothingToWithdraw, download.MirrorLockName)
+				"name in %s, or remove the flag if an earlier run has withdrawn the item", label, ErrNothingToWithdraw,
+				download.MirrorLockName)
 		}
 	}
 	repositories := map[string]bool{}
