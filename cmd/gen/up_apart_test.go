@@ -320,6 +320,25 @@ func TestUpNeedsConsentForPrivateCommands(t *testing.T) {
 	gen(3, `started w1`, append(withPrivate, "-real-network")...)
 }
 
+func TestApplyLocalNeedsConsentForPrivateUnits(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
+	d, gen := withMachines(t)
+	gen(3, `started w1`, startOnly...)
+	d.runKubernetes()
+	private := filepath.Join(t.TempDir(), "private.yaml")
+	withPrivate := func(args ...string) []string { return append(args, "-spec", private, "-spec", "cluster.yaml") }
+	d.must(os.WriteFile(private, []byte("spec: {commands: {after: [echo only-for-tests]}}"), 0o600))
+	gen(3, `looking in`, withPrivate("apply", "-local", "-dry-run")...)
+
+	const unit = `spec: {worker: {units: [{name: vpn.service, contents: "[Service]\nExecStart=/bin/echo only-for-tests\n"}]}}`
+	d.must(os.WriteFile(private, []byte(unit), 0o600))
+	gen(3, `private.yaml is private, and w1 .* up .*-real-network`, withPrivate("apply", "-local", "-dry-run")...)
+	gen(3, ``, withPrivate("up", "-timeout", "1ms", "-real-network")...)
+	gen(3, `looking in`, withPrivate("apply", "-local", "-dry-run")...)
+}
+
 func TestUpRefusesHostNetworkNextToPrivateAddons(t *testing.T) {
 	if !inOwnProcess(t) {
 		return

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"muster/internal/base/problem"
+	"muster/internal/decode"
 	"muster/internal/generate"
 	"muster/internal/operate/apply"
 	"muster/internal/operate/session"
@@ -47,7 +48,29 @@ func (r RunningCluster) Render(ctx context.Context, problems *problem.List) (*ge
 		return result, fmt.Errorf("%s is private, and the pods of the virtual machines can still reach real servers: run %s first, "+
 			"which isolates them", file, r.Machines.Command("up"))
 	}
+	if err := r.checkPrivateUnits(result); err != nil {
+		return result, err
+	}
 	return result, checkHostNetworkAddons(r.Project, result, r.Machines)
+}
+
+// checkPrivateUnits is like checkPrivateCommands for existing machines, which run no new commands or snippets.
+func (r RunningCluster) checkPrivateUnits(result *generate.Result) error {
+	if r.Machines.AllowsRealNetwork() {
+		return nil
+	}
+	privateSource := func(at decode.At, source string) string { return r.Project.PrivateSource(result, at, source) }
+	for _, m := range result.Machines {
+		var units spec.Target
+		units.Units = m.Target.Units
+		units.Files = m.Target.Files
+		if file := vm.FindPrivateCommands(units, privateSource); file != "" && m.Target.Node != nil {
+			return fmt.Errorf("%s is private, and %s would use it in a unit that can reach real servers, such as a VPN. Use a spec "+
+				"without it, or run %s first, which also ends the isolation of pods", file, m.Target.Name.V,
+				r.Machines.Command("up", "-real-network"))
+		}
+	}
+	return nil
 }
 
 // BootDigests returns the digests of the spec's boot configs, by node or pool name. It prints nothing.
