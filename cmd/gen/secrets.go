@@ -86,7 +86,7 @@ func (cmd *secretsCommand) run(c *cobra.Command, _ []string) error {
 		cmd.ui.successf("%s has the secrets that the spec names:", cmd.files.secretsDisplayName())
 	default:
 		cmd.ui.successf("%s has secrets already, and nothing was written. %s", cmd.files.secretsDisplayName(),
-			cmd.files.fingerprintCommitAdvice())
+			cmd.files.fingerprintCommitAdvice(k))
 	}
 	lineTo := cmd.ui.stdout
 	if cmd.ui.resultAsJSON || ((k.InSpec || k.FilledIn) && cmd.printsIntoSpec()) {

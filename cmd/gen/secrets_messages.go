@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,10 +12,10 @@ import (
 	"muster/internal/project"
 )
 
-func (ws *workspace) fingerprintCommitAdvice() string {
+func (ws *workspace) fingerprintCommitAdvice(k project.SecretsInfo) string {
 	where := "under spec"
 	if len(ws.bases) > 0 {
-		where += " in " + ws.spec
+		where += " in " + cmp.Or(k.SpecFile, ws.spec)
 	}
 	return "Add this public line " + where + " and commit it, so that nobody creates a second cluster by accident:"
 }
@@ -44,9 +45,9 @@ func (ws *workspace) reportSecretsChanges(k project.SecretsInfo) (lead string, i
 	}
 	if k.FilledIn {
 		return fmt.Sprintf("wrote the fingerprint of %s into %s. Commit this public line, so that nobody creates a second cluster by "+
-			"accident:", ws.secretsDisplayName(), ws.spec), true
+			"accident:", ws.secretsDisplayName(), k.SpecFile), true
 	}
-	return ws.fingerprintCommitAdvice(), false
+	return ws.fingerprintCommitAdvice(k), false
 }
 
 func (ws *workspace) reportNewSecrets(k project.SecretsInfo) {
@@ -60,8 +61,6 @@ func (ws *workspace) reportNewSecrets(k project.SecretsInfo) {
 // reportIgnoreEdit only warns about a failure, because the command has done its work.
 func (ui *printer) reportIgnoreEdit(e project.IgnoreEdit) {
 	switch {
-	case e.Err != nil && len(e.Lines) == 0:
-		ui.warnf("%v", e.Err)
 	case e.Err != nil:
 		ui.warnf("%v. To keep the cluster's credentials out of git, add these lines to %s:\n  %s", e.Err, e.File,
 			strings.Join(e.Lines, "\n  "))

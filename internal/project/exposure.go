@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 
@@ -35,11 +33,11 @@ func (p *Project) CheckRepository(ctx context.Context, r *generate.Result, probl
 	}
 	exposed := p.findSecretInputFiles(ctx, r)
 	if top == "" {
-		return missingIgnoreLines(ctx, false, exposed...)
+		return missingIgnoreLines(ctx, exposed)
 	}
 	tracked, errTracked := findTrackedCredentials(ctx, top)
 	untracked, errUntracked := findUntrackedCredentials(ctx, top)
-	if err := cmp.Or(errTracked, errUntracked); err != nil && !errors.Is(err, exec.ErrNotFound) {
+	if err := cmp.Or(errTracked, errUntracked); err != nil {
 		problems.Warnf(problem.At{}, "", "git cannot tell whether it tracks credentials in %s: %v", top, err)
 	}
 	for _, c := range tracked {
@@ -52,7 +50,7 @@ func (p *Project) CheckRepository(ctx context.Context, r *generate.Result, probl
 			exposed = append(exposed, c)
 		}
 	}
-	return missingIgnoreLines(ctx, false, exposed...)
+	return missingIgnoreLines(ctx, exposed)
 }
 
 // findTrackedCredentials searches git's index, where a file that git stores encrypted does not match.

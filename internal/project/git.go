@@ -34,15 +34,15 @@ func pathInRepository(top, file string) string {
 }
 
 // missingIgnoreLines returns the lines that would keep the given credentials out of git, keyed by .gitignore file. It
-// skips paths that git already ignores or tracks. If git fails, it returns the lines only if first is true.
-func missingIgnoreLines(ctx context.Context, first bool, all ...credentialPath) map[string][]string {
+// skips paths that git already ignores or tracks.
+func missingIgnoreLines(ctx context.Context, all []credentialPath) map[string][]string {
 	lines := map[string][]string{}
 	for _, c := range all {
 		if info, err := os.Stat(c.path); err != nil || info.Mode()&fs.ModeNamedPipe != 0 { // git never adds a named pipe
 			continue
 		}
 		top := findRepositoryRoot(c.file())
-		if top != "" && isUntrackedAndUnignored(ctx, top, c.file(), first) {
+		if top != "" && isUntrackedAndUnignored(ctx, top, c.file(), false) {
 			file := filepath.Join(top, ".gitignore")
 			lines[file] = append(lines[file], c.ignoreLine(top))
 		}
@@ -87,21 +87,30 @@ func findRepositoryRoot(path string) string {
 	}
 }
 
-// isIgnored reports whether git, run in dir, ignores a file. The file need not exist. A tracked file is never ignored.
-func isIgnored(ctx context.Context, dir, file string) (bool, error) {
-	ignored, err := runGit(ctx, dir, "./"+pathInRepository(dir, file)+"\x00", "check-ignore", "-z", "--stdin")
-	return len(ignored) > 0, err
+// findUnignored returns the first file that no ignore rule of git, run in dir, covers, or "". The files need not exist.
+func findUnignored(ctx context.Context, dir string, files ...string) (string, error) {
+	var names []string
+	for _, file := range files {
+		names = append(names, "./"+pathInRepository(dir, file))
+	}
+	ignored, err := runGit(ctx, dir, strings.Join(names, "\x00")+"\x00", "check-ignore", "--no-index", "-z", "--stdin")
+	for i, name := range names {
+		if i >= len(ignored) || ignored[i] != name { // git keeps the order
+			return files[i], err
+		}
+	}
+	return "", err
 }
 
 // isUntrackedAndUnignored reports whether git, run in dir, neither tracks nor ignores a file. If git fails, for example
 // because it is not installed, the function returns fallback.
 func isUntrackedAndUnignored(ctx context.Context, dir, file string, fallback bool) bool {
-	ignored, err := isIgnored(ctx, dir, file)
+	unignored, err := findUnignored(ctx, dir, file)
 	if err != nil {
 		return fallback
 	}
 	tracked, _ := listGitPaths(ctx, dir, "--literal-pathspecs", "ls-files", "-z", "--", file)
-	return !ignored && len(tracked) == 0
+	return unignored != "" && len(tracked) == 0
 }
 
 // isStoredEncrypted reports whether git passes a file through a filter such as git-crypt.

@@ -1,10 +1,9 @@
 package project
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"slices"
 
@@ -28,23 +27,23 @@ func (p *Project) keepSecretsOutOfGit(ctx context.Context, file string, accepted
 		}
 		return edit
 	}
-	return p.keepOutOfGit(ctx, c, accepted, func(string) bool { return true }, ignore)
+	return p.keepOutOfGit(ctx, c, []string{c.path}, accepted, ignore)
 }
 
 // keepOutputOutOfGit is like keepSecretsOutOfGit for the output directory, which must exist. The directory gets its own
 // .gitignore, so that it stays ignored when it is renamed or copied.
 func (p *Project) keepOutputOutOfGit(ctx context.Context, r *generate.Result) error {
 	c := credentialPath{realPath(p.Out), outdir.ManifestName}
-	isGenerated := func(file string) bool {
-		return file == c.file() || slices.ContainsFunc(r.Tree, func(f outdir.File) bool { return filepath.Join(c.path, f.Path) == file })
+	files := []string{c.file()}
+	for _, f := range r.Tree {
+		files = append(files, filepath.Join(c.path, f.Path))
 	}
 	ignore := func() IgnoreEdit { return appendIgnoreLines(filepath.Join(c.path, ".gitignore"), 0o600, "*") }
-	return p.keepOutOfGit(ctx, c, r.AcceptedTracked, isGenerated, ignore)
+	return p.keepOutOfGit(ctx, c, files, r.AcceptedTracked, ignore)
 }
 
-// keepOutOfGit calls ignore, and then asks git whether that has worked. isCredential tells which tracked files count.
-// If git gives no answer, the run continues, because a container or a CI job often has a checkout that git rejects.
-func (p *Project) keepOutOfGit(ctx context.Context, c credentialPath, accepted []spec.Value[string], isCredential func(file string) bool,
+// keepOutOfGit calls ignore, and then asks git whether that has worked for each of the credential's files.
+func (p *Project) keepOutOfGit(ctx context.Context, c credentialPath, files []string, accepted []spec.Value[string],
 	ignore func() IgnoreEdit) error {
 	top := findRepositoryRoot(c.file())
 	if top == "" {
@@ -54,29 +53,28 @@ func (p *Project) keepOutOfGit(ctx context.Context, c credentialPath, accepted [
 	if acceptsEntry(accepted, c.acceptEntry(top)) {
 		return nil
 	}
-	tracked, _ := listGitPaths(ctx, top, "--literal-pathspecs", "ls-files", "-z", "--", c.path) // isIgnored fails in the same way
-	if i := slices.IndexFunc(tracked, func(name string) bool { return isCredential(filepath.Join(top, name)) }); i >= 0 {
+	tracked, err := listGitPaths(ctx, top, "--literal-pathspecs", "ls-files", "-z", "--", c.path)
+	if err != nil {
+		return cmp.Or(ctx.Err(), fmt.Errorf("git cannot tell whether it would stage %s: %w\nMake git work in %s, or choose a path "+
+			"outside of it", c.path, err, top))
+	}
+	if i := slices.IndexFunc(tracked, func(name string) bool { return slices.Contains(files, filepath.Join(top, name)) }); i >= 0 {
 		if isStoredEncrypted(ctx, filepath.Join(top, tracked[i])) {
 			return nil
 		}
 		return c.trackedError(top)
 	}
 	edit := ignore()
-	ignored, err := isIgnored(ctx, top, c.file())
+	exposed, err := findUnignored(ctx, top, files...)
 	switch {
-	case ctx.Err() != nil:
-		return ctx.Err()
-	case ignored, errors.Is(err, exec.ErrNotFound) && edit.Err == nil:
-		return nil
+	case err != nil || exposed == "":
+		return cmp.Or(ctx.Err(), err)
 	case edit.Err != nil:
 		return fmt.Errorf("git would stage %s, and gen cannot edit .gitignore (%w): make %s a writable file, or add %s to "+
 			".git/info/exclude", c.path, edit.Err, edit.File, c.ignoreLine(top))
-	case err != nil:
-		p.notifyIgnored(IgnoreEdit{Err: fmt.Errorf("git cannot confirm that it ignores %s: %w", c.path, err)})
-		return nil
 	}
 	return fmt.Errorf("git would stage %s, because a rule with ! exempts it: remove that rule, which git check-ignore -v %s prints. "+
-		"To commit credentials on purpose, add %s to check.accept", c.path, shell.QuoteIfNeeded(c.file()), c.acceptEntry(top))
+		"To commit credentials on purpose, add %s to check.accept", c.path, shell.QuoteIfNeeded(exposed), c.acceptEntry(top))
 }
 
 // acceptEntry returns the entry of check.accept that lets git track the credential.
@@ -87,7 +85,7 @@ func (c credentialPath) acceptEntry(top string) string {
 func (c credentialPath) trackedError(top string) error {
 	name := pathInRepository(top, c.path)
 	return fmt.Errorf("git tracks %s, which has a cluster's credentials. If they were pushed, rotate them (docs/rotate-secrets.md). "+
-		"To commit them on purpose, add %s to check.accept. Otherwise run:\n  git -C %s rm -r -q -f --cached -- %s", name,
+		"To commit them on purpose, add %s to check.accept. Otherwise run: git -C %s rm -r -q -f --cached -- %s", name,
 		c.acceptEntry(top), shell.QuoteIfNeeded(top), shell.QuoteIfNeeded(name))
 }
 

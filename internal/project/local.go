@@ -64,7 +64,7 @@ func (p *Project) RenderLocal(ctx context.Context, local LocalOptions, problems 
 		if err != nil {
 			return result, SecretsInfo{}, err
 		}
-		info.Unignored = missingIgnoreLines(ctx, true, p.findSecretInputFiles(ctx, result)...)
+		info.Unignored = missingIgnoreLines(ctx, p.findSecretInputFiles(ctx, result))
 	}
 	p.writeFingerprintToSpec(result.Cluster, &info)
 	return result, info, nil

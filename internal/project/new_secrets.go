@@ -22,6 +22,8 @@ import (
 // SecretsInfo describes a project's secrets for messages. It contains nothing secret.
 type SecretsInfo struct {
 	Fingerprint string
+	// SpecFile is the file of the spec that should have the fingerprint.
+	SpecFile string
 	// InSpec is true if the spec already contains the fingerprint.
 	InSpec bool
 	// FilledIn is true if this run wrote the fingerprint into the spec. FillInError is set if that write failed.
@@ -79,7 +81,7 @@ func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k 
 	}
 	p.writeFingerprintToSpec(cluster, &k)
 	if p.Spec != "" {
-		k.Unignored = missingIgnoreLines(ctx, true, p.findSecretInputFiles(ctx, read)...)
+		k.Unignored = missingIgnoreLines(ctx, p.findSecretInputFiles(ctx, read))
 	}
 	return k, read, nil
 }
@@ -118,9 +120,11 @@ func (p *Project) storeNewSecrets(ctx context.Context, bundle *secrets.Bundle, r
 	if err := p.checkNoEarlierSecrets(r.Cluster); err != nil {
 		return SecretsInfo{}, err
 	}
-	if earlier := starter.CommentedFingerprint(p.rereadSpec()); earlier != "" {
-		return SecretsInfo{}, fmt.Errorf("%s %w, and %s has the secretsFingerprint %s in a comment: uncomment it, and pass those secrets "+
-			"with -secrets; remove that line only for a new cluster", p.SecretsFile(), ErrSecretsMissing, p.Spec, earlier)
+	for _, file := range p.SpecLayers().ClusterSpecificFiles() {
+		if earlier := starter.CommentedFingerprint(rereadSpec(file)); earlier != "" {
+			return SecretsInfo{}, fmt.Errorf("%s %w, and %s has the secretsFingerprint %s in a comment: uncomment it, and pass those "+
+				"secrets with -secrets; remove that line only for a new cluster", p.SecretsFile(), ErrSecretsMissing, file, earlier)
+		}
 	}
 	if err := p.keepSecretsOutOfGit(ctx, p.SecretsFile(), r.AcceptedTracked); err != nil {
 		return SecretsInfo{}, err

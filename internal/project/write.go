@@ -82,7 +82,7 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (WriteResul
 	if err := p.writeOutput(ctx, &w); err != nil {
 		return w, err
 	}
-	w.Secrets.Unignored = missingIgnoreLines(ctx, false, p.findSecretInputFiles(ctx, w.Result)...)
+	w.Secrets.Unignored = missingIgnoreLines(ctx, p.findSecretInputFiles(ctx, w.Result))
 	return w, nil
 }
 

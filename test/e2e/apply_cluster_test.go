@@ -226,6 +226,9 @@ func (a *managed) mustSSH(person, name, commands string) {
 	}
 }
 
+// trustClone lets git answer gen when the cases run with sudo, in the build directory of a user's clone.
+var trustClone = []string{"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=safe.directory", "GIT_CONFIG_VALUE_0=*"}
+
 // genCommand returns gen on the administrator's computer.
 func (a *managed) genCommand(args ...string) *exec.Cmd {
 	return a.program(absolute(build+"/gen"), args...)
@@ -238,6 +241,7 @@ func (a *managed) program(path string, args ...string) *exec.Cmd {
 	program := exec.CommandContext(ctx, path, args...)
 	program.Dir = a.computer
 	program.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + absolute(a.computer)}, a.environment...)
+	program.Env = append(program.Env, trustClone...)
 	return program
 }
 

@@ -56,6 +56,7 @@ func newLaptop(t *testing.T, text, port string) *laptop {
 	proxy := onlyByProxy(t)
 	l.env = []string{"PATH=" + bin + ":" + path, "HOME=" + home, "QEMUTEST=" + os.Getenv("QEMUTEST"), "http_proxy=" + proxy,
 		"https_proxy=" + proxy, "SSL_CERT_FILE=" + absolute(l.site.trust+"/etc/ssl/certs/ca-certificates.crt")}
+	l.env = append(l.env, trustClone...)
 
 	for _, entry := range spec["spec"].(map[string]any)["nodes"].([]any) {
 		node := entry.(map[string]any)

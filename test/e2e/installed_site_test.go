@@ -184,6 +184,7 @@ func (s *installed) startOnComputer(ctx context.Context, commands, hostname stri
 	terminal := exec.CommandContext(ctx, "script", "--quiet", "--return", "--command", commands, "/dev/null")
 	terminal.Dir = s.computer
 	terminal.Env = []string{"PATH=" + absolute(s.dir+"/bin") + ":" + os.Getenv("PATH"), "HOME=" + absolute(s.computer), "SHELL=/bin/bash"}
+	terminal.Env = append(terminal.Env, trustClone...)
 	terminal.Stdin = keys
 	terminal.Stdout = user
 	terminal.Stderr = user
