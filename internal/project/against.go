@@ -75,7 +75,9 @@ func loadCommittedBaseline(ctx context.Context, files golden.Files, dir, ref str
 			baseline.name, files.Fingerprint)
 	}
 	if files.Fingerprint == "" {
-		problems.Errorf(problem.At{}, "add the line that "+problems.Hints.Command("secrets")+" prints for the cluster's secrets",
+		// Without -secrets, the command would create a second cluster in a clone.
+		fix := "add the line that " + problems.Hints.Command("secrets", "-secrets", "FILE") + " prints for the existing secrets file"
+		problems.Errorf(problem.At{}, fix,
 			"the spec has no secretsFingerprint, so nothing shows that it is still the cluster of %s", baseline.name)
 	}
 	return baseline, nil
