@@ -67,11 +67,13 @@ func (p *Project) keepOutOfGit(ctx context.Context, c credentialPath, files []st
 	edit := ignore()
 	exposed, err := findUnignored(ctx, top, files...)
 	switch {
-	case err != nil || exposed == "":
-		return cmp.Or(ctx.Err(), err)
+	case ctx.Err() != nil, exposed == "":
+		return ctx.Err()
 	case edit.Err != nil:
 		return fmt.Errorf("git would stage %s, and gen cannot edit .gitignore (%w): make %s a writable file, or add %s to "+
 			".git/info/exclude", c.path, edit.Err, edit.File, c.ignoreLine(top))
+	case err != nil:
+		return fmt.Errorf("git cannot confirm that it ignores %s: %w", c.path, err)
 	}
 	return fmt.Errorf("git would stage %s, because a rule with ! exempts it: remove that rule, which git check-ignore -v %s prints. "+
 		"To commit credentials on purpose, add %s to check.accept", c.path, shell.QuoteIfNeeded(exposed), c.acceptEntry(top))
