@@ -69,6 +69,8 @@ func (s *Session) cleanUpMachines(ctx context.Context) bool {
 
 // deleteOtherRunsBindings deletes the ClusterRoleBindings of other runs. A run that is still alive logs in again.
 func (s *Session) deleteOtherRunsBindings(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 20*time.Second) // a failure must leave time for the run's own clean-up
+	defer cancel()
 	others, err := kubeapi.List[struct{ Metadata kubeapi.Metadata }](ctx, s.API, clusterRoleBindingsPath)
 	for _, b := range others {
 		id, ours := strings.CutPrefix(b.Metadata.Name, rendezvous.UserNamePrefix+runUserPrefix)
