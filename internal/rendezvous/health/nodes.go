@@ -133,8 +133,7 @@ func (c *clusterChecker) checkUnfinishedChange(n node) {
 		c.add(code.ChangeUnfinished, SeverityRisk, name, AboutChange, "gen apply did not finish changing it; run the same command again")
 	case n.Metadata.Annotations[rendezvous.EvictedAnnotation] != "":
 		c.add(code.ChangeUnfinished, SeverityRisk, name, AboutChange,
-			"a run has stopped before its workloads and machines had recovered; to check them again, "+
-				"run `gen apply`")
+			"a run has stopped before its workloads and machines had recovered; run the same command again")
 	}
 }
 
