@@ -38,7 +38,7 @@ func (v ClusterView) FormatHealthTable() string {
 	var text strings.Builder
 	if len(rows) > 0 {
 		t := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-		fmt.Fprintf(t, "CONTROL PLANE\tLAST BACKUP\tCERTIFICATES EXPIRE\tETCD\tFREE DISK\n%s\n", strings.Join(rows, "\n"))
+		fmt.Fprintf(t, "CONTROL PLANE\tSCHEDULED BACKUP\tCERTIFICATES EXPIRE\tETCD\tFREE DISK\n%s\n", strings.Join(rows, "\n"))
 		_ = t.Flush() // a strings.Builder never fails
 	}
 	for _, note := range notes {

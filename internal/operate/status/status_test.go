@@ -151,7 +151,7 @@ func TestHealth(t *testing.T) {
 		v.ControlPlanes[i].InCluster, v.ControlPlanes[i].Now = true, now
 	}
 	v.ControlPlanes[0].Etcd.DiskFree, v.ControlPlanes[0].Etcd.DiskSize = 5<<30, 20<<30
-	const want = `CONTROL PLANE  LAST BACKUP                   CERTIFICATES EXPIRE  ETCD                          FREE DISK
+	const want = `CONTROL PLANE  SCHEDULED BACKUP              CERTIFICATES EXPIRE  ETCD                          FREE DISK
 a              3h0m ago, copied              2027-10-29, in 300d  5.0 MiB of 2.0 GiB, no alarm  5.0 GiB of 20.0 GiB
 b              3d ago, only on this machine  2027-01-05, in 3d    2.0 GiB, alarm NOSPACE        unknown
 c              none yet                      2027-01-01, expired  no answer                     unknown
