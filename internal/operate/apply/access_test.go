@@ -198,3 +198,11 @@ func TestRemovalInTheHistoryOfAnEarlierRelease(t *testing.T) {
 	says(t, c.to(overwrite(keyName("admin", bob)), withBob), succeeds)
 	c.agrees(withBob)
 }
+
+func TestRemovedKeyOfAUserWithAKubeconfigIsWarnedOf(t *testing.T) {
+	t.Parallel()
+	for settings, want := range map[string]string{"kubeconfig: true": "cp1, cp2 +warning: .*When a colleague leaves", "": "!warning"} {
+		c := newFake(t, specWith(t, adminWith(bob, settings)))
+		says(t, c.to(Config{}, adminWith("", settings)), want, succeeds)
+	}
+}

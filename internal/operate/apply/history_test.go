@@ -133,3 +133,10 @@ func TestPlanSaysWhyUnchangedAddonsAreInstalled(t *testing.T) {
 	says(t, c.Events, "!addons")
 	says(t, c.to(Config{}), "nothing to change", "!add-on")
 }
+
+func TestPlanNamesTheFieldsOfAWholeKubeletPatch(t *testing.T) {
+	c := start(t)
+	const limit = "kubernetes: {kubelet: {config: {podPidsLimit: 4096}}}"
+	says(t, c.to(Config{}, limit), `kubelet.config: add \S+, podPidsLimit \(not set -> 4096\)`, succeeds)
+	says(t, c.to(Config{}), `kubelet.config: remove \S+, podPidsLimit \(4096 -> not set\)`, succeeds)
+}

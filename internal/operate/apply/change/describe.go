@@ -89,6 +89,8 @@ func (m *MachineDiff) summarizeGroup(group []Difference) string {
 			titles = append(titles, describeItemChanges(d)...)
 		case d.New == "" && strings.HasPrefix(d.Key, "user:"):
 			titles = append(titles, "stop managing "+title+" (the account stays)")
+		case d.Effect == EffectKubeletConfig && path.IsAbs(d.Key) && (d.Old == "" || d.New == ""):
+			titles = append(titles, m.describeWholeKubeletPatch(d)...)
 		case d.New == "" && m.HasSavedOriginal(d.Key):
 			titles = append(titles, "restore the original "+title)
 		case d.New == "":
@@ -191,6 +193,10 @@ func (m *MachineDiff) addWarnings() {
 				warn(code.Leftover, "%s keeps a password that the spec has not set: passwd --lock %[1]s disables it", name)
 			}
 		case d.New == "" && kind == "key":
+			if user, _, _ := strings.Cut(name, ":"); slices.Contains(m.LiveConf.List("KUBECONFIG_USERS"), user) {
+				warn(code.CredentialsNotRevoked, "whoever had the removed key of %s may have copied ~/.kube/config, which stays "+
+					"cluster-admin for up to a year: see docs/security.md, \"When a colleague leaves\"", user)
+			}
 			for _, k := range m.SSHKeys() {
 				if m.LastApplied[k.RecordKey] == "" && m.Desired[k.RecordKey] == "" &&
 					strings.HasSuffix(name, ":"+plan.ShortDigest(plan.ExtractPublicKey(k.Line))) {

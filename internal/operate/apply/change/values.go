@@ -89,6 +89,19 @@ func (m *MachineDiff) titlesWithValues(d Difference, title string) []string {
 	return []string{title}
 }
 
+// describeWholeKubeletPatch describes a kubelet patch that is added or removed, with its settings.
+func (m *MachineDiff) describeWholeKubeletPatch(d Difference) []string {
+	title := "add " + d.Key
+	if d.New == "" {
+		title = "remove " + d.Key
+	}
+	if m.hideValues {
+		return []string{title}
+	}
+	had, gets := parsePatchSettings(m.Observed[d.Key]), parsePatchSettings(string(m.Files[d.Key].Contents))
+	return append([]string{title}, describeValueChanges(had, gets)...)
+}
+
 func describeValueChanges(was, is map[string]string) (texts []string) {
 	for _, key := range sortedKeys(was, is) {
 		if was[key] != is[key] {
