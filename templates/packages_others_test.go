@@ -121,7 +121,9 @@ func TestAptStopsAtAnUnfinishedAgent(t *testing.T) {
 				m.listsUpdates("apt", "interrupted\n(?s:.*)listed\n")
 				m.runsJob("apt", "packages=(extra) steps=(apply_download)", "undone download")
 				m.logs(named)
-				m.runsJob("apt", "patches=true steps=(apply_download apply_updates)", "undone updates")
+				m.runsJob("apt", "patches=true steps=(apply_download)", "undone download")
+				m.logs(named)
+				m.runsJob("apt", "patches=true steps=(apply_updates)", "undone updates")
 				m.wantDebs(map[string]string{"tool": "1", "extra": ""})
 				m.wantState("agent", state)
 

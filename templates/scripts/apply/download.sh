@@ -46,9 +46,10 @@ download_with_yum() {
 }
 
 # download_updates: a source that fails holds up no other one, and the plan has named it. What an interrupted package
-# manager has left is repaired after the drain.
+# manager has left is repaired after the drain. Another program's unfinished package stops the run now, before any drain.
 download_updates() (
   borrow_step "prepare_packages-$manager"
+  if [[ $manager == apt && $(foreign_unfinished) ]]; then configure_unfinished; fi
   if [[ -e $MARK ]]; then exit 0; fi
   if [[ $(expiring_keys) ]] || ! keys_in_place; then
     back_up "${KEY_FILES[@]}"
