@@ -33,6 +33,8 @@ func TestDrainAndRemovalAgreeOnLocalData(t *testing.T) {
 		"CSI volume":      {func(c *fakeCluster) object { return c.claimOf(object{"csi": object{}}) }, false},
 		"own hostPath":    {func(*fakeCluster) object { return withHostPath("/srv/wiki", false) }, true},
 		"read-only":       {func(*fakeCluster) object { return withHostPath("/etc/localtime", true) }, false},
+		"time zone":       {func(*fakeCluster) object { return withHostPath("/etc/localtime", false) }, false},
+		"CSI plugin":      {func(*fakeCluster) object { return withHostPath("/var/lib/kubelet/plugins/driver.longhorn.io", false) }, false},
 		"socket":          {func(*fakeCluster) object { return withHostPath("/run/agent", false) }, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -44,7 +46,7 @@ func TestDrainAndRemovalAgreeOnLocalData(t *testing.T) {
 				says(t, c.removeWorker(remove.Request{Node: "w002"}), succeeds)
 				return
 			}
-			says(t, c.rebootWorkers(Config{})+fmt.Sprint(wiki.Nodes()), "w001 +warning: these pods stay.*: default/wiki-1\n",
+			says(t, c.rebootWorkers(Config{})+fmt.Sprint(wiki.Nodes()), "w001 +warning: these pods stay.*: ReplicaSet default/wiki\n",
 				succeeds+`\[w001]`)
 			says(t, c.Events, "evict web", "!evict wiki")
 			says(t, c.removeWorker(remove.Request{Node: "w001"}), "refused: .*-lose-volumes")

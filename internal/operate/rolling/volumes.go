@@ -3,6 +3,7 @@ package rolling
 import (
 	"context"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 
@@ -62,8 +63,17 @@ func (d *Drainer) getClaimedVolume(ctx context.Context, namespace, name string) 
 	return volume, err
 }
 
-// volatileDirectories are empty after each boot.
-var volatileDirectories = []string{"/dev", "/proc", "/sys", "/run", "/var/run"}
+// systemDirectories hold no application's data: they are empty after each boot, or belong to the OS. Pods mount
+// them for the time zone, certificates or kernel modules.
+var systemDirectories = []string{"/dev", "/proc", "/sys", "/run", "/var/run", "/etc", "/usr", "/lib", "/lib64"}
+
+// isSystemPath also matches the kubelet's directory, in which CSI plugins keep their sockets. It goes by the name,
+// because --root-dir can move that directory.
+func isSystemPath(hostPath string) bool {
+	hostPath = path.Clean(hostPath) + "/"
+	isBelow := func(top string) bool { return strings.HasPrefix(hostPath, top+"/") }
+	return slices.ContainsFunc(systemDirectories, isBelow) || strings.Contains(hostPath, "/kubelet/")
+}
 
 // WritableHostPaths returns the hostPath volumes in which a pod can store persistent data.
 func WritableHostPaths(pod kubeapi.Pod) (paths []string) {
@@ -75,8 +85,7 @@ func WritableHostPaths(pod kubeapi.Pod) (paths []string) {
 	}
 	for _, volume := range pod.Spec.Volumes {
 		host := volume.HostPath
-		isVolatile := slices.ContainsFunc(volatileDirectories, func(top string) bool { return strings.HasPrefix(host.Path+"/", top+"/") })
-		holdsData := host.Type == "BlockDevice" || (!isVolatile && host.Type != "Socket" && host.Type != "CharDevice")
+		holdsData := host.Type == "BlockDevice" || (!isSystemPath(host.Path) && host.Type != "Socket" && host.Type != "CharDevice")
 		if host.Path != "" && writes[volume.Name] && holdsData {
 			paths = append(paths, host.Path)
 		}
