@@ -104,7 +104,7 @@ var (
 var (
 	// The API is unavailable for a moment.
 	APIDowntime = Code{"api-downtime"}
-	// A workload is down until the node is uncordoned, or until a new pod is Ready.
+	// A workload or Service is down, or lacks pods, until the machine is back or a new pod is Ready.
 	WorkloadDowntime = Code{"workload-downtime"}
 	// No other node can take the pods of a machine.
 	DrainImpossible = Code{"drain-impossible"}
@@ -202,6 +202,6 @@ var (
 	RotationUnverifiable = Code{"rotation-unverifiable"}
 	// Existing boot configs and read-only credentials stop working.
 	BootConfigsInvalidated = Code{"boot-configs-invalidated"}
-	// The rotation does not revoke some credentials.
+	// A rotation, or the removal of an SSH key, does not revoke some credentials.
 	CredentialsNotRevoked = Code{"credentials-not-revoked"}
 )

@@ -53,6 +53,8 @@ type Config struct {
 	Admit      func(ctx context.Context, name string) error
 	// Evict lists the pods without a controller that a drain may evict, as NAMESPACE/NAME.
 	Evict []string
+	// AcceptDowntime lists the workloads and Services that may be down, as NAMESPACE/NAME.
+	AcceptDowntime []string
 	// Salt is a secret key for the digests in the cluster's record. It prevents readers of the record from guessing a
 	// chart's values. The first run stores the salt in the cluster, and later runs use the stored salt.
 	Salt []byte
@@ -88,7 +90,7 @@ func Run(ctx context.Context, config Config) (*session.Plan, error) {
 // creating helper pods.
 func buildRunPlan(ctx context.Context, s *session.Session, asked *runRequest) (*phaseSchedule, error) {
 	controlPlane := rolling.NewControlPlane(s)
-	drainer := rolling.NewDrainer(controlPlane, rolling.DrainConsent{Evict: asked.Evict})
+	drainer := rolling.NewDrainer(controlPlane, rolling.DrainConsent{Evict: asked.Evict, Downtime: asked.AcceptDowntime})
 	found, err := (&clusterReader{s, asked}).read(ctx)
 	if err != nil {
 		return nil, err
@@ -103,12 +105,12 @@ func buildRunPlan(ctx context.Context, s *session.Session, asked *runRequest) (*
 	guard := rolling.NewGuard(drainer, gate)
 	found.isOtherRunActive = s.IsOtherRunActive()
 	d := newPlanDraft(found)
-	if err := (&preflight{s, d, controlPlane, drainer, guard}).check(ctx); err != nil {
+	batcher := rolling.NewBatcher(guard, asked.MaxUnavailable, asked.Between, willBeDrained)
+	batcher.IrreversibleChanges = (*comparedMachine).irreversibleChanges
+	if err := (&preflight{s, d, controlPlane, drainer, guard, batcher}).check(ctx); err != nil {
 		return nil, err
 	}
 	d.plan.InSync = len(d.plan.Changes)+len(d.plan.NotApplied)+len(d.plan.Refusals) == 0
-	batcher := rolling.NewBatcher(guard, asked.MaxUnavailable, asked.Between, willBeDrained)
-	batcher.IrreversibleChanges = (*comparedMachine).irreversibleChanges
 	shared := &planExecutor{Session: s, clusterState: d.clusterState, configMaps: &configMapStore{Session: s, clusterState: d.clusterState},
 		controlPlane: controlPlane,
 		gate:         gate}

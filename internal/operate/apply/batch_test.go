@@ -179,8 +179,6 @@ func removeKey(b *testing.B, workers int) (spent cost) {
 		}
 	}
 	config := Config{Common: patient, Spec: specWith(b, nodes, onlyAlice)}
-	var progress strings.Builder
-	config.Common.Progress = &progress
 	begin := time.Now()
 	said := c.apply(b.Context(), config)
 	spent.took = time.Since(begin)
@@ -191,7 +189,6 @@ func removeKey(b *testing.B, workers int) (spent cost) {
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(spent.took.Seconds(), "s")
 	b.ReportMetric(spent.requests, "requests")
-	b.ReportMetric(float64(strings.Count(progress.String(), "stay Ready")), "probations")
 	b.ReportMetric(spent.heap/mebibyte, "MiB")
 	return spent
 }

@@ -81,8 +81,9 @@ func (c *fakeCluster) serve(ctx context.Context, config Config, command func(con
 	config.Common.User = session.NewUserName()
 	config.Common.Login = c.Login
 	config.Backup = c.Backup
-	config.Common.Timeout = cmp.Or(config.Common.Timeout, 30*fake.Second)
-	config.Common.PollInterval = cmp.Or(config.Common.PollInterval, fake.Second)
+	config.Common.Second = cmp.Or(config.Common.Second, fake.Second)
+	config.Common.Timeout = cmp.Or(config.Common.Timeout, 30*config.Common.Second)
+	config.Common.PollInterval = cmp.Or(config.Common.PollInterval, config.Common.Second)
 	config.Common.Progress = cmp.Or(config.Common.Progress, io.Discard)
 	if c.Transcript != nil {
 		config.Common.Progress = io.MultiWriter(config.Common.Progress, c.Transcript)
@@ -96,7 +97,7 @@ func (c *fakeCluster) serve(ctx context.Context, config Config, command func(con
 		config.Common.Confirm = context.Cause
 	}
 	c.Begin(fake.Run{User: config.Common.User, DryRun: config.Common.DryRun, MaxUnavailable: config.MaxUnavailable.WorkerCount(c.Workers()),
-		EndsPods: config.NoDrain, NamesMachines: config.Names != nil})
+		EndsPods: config.NoDrain, NamesMachines: config.Names != nil, Second: config.Common.Second})
 	defer c.End()
 	shown, err := command(ctx, config)
 	if err == nil {

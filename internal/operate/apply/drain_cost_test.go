@@ -38,7 +38,7 @@ func (c *fakeCluster) drainBytes(spec *generate.Result) float64 {
 func TestDrainsReadNoPodsOfOtherNodes(t *testing.T) {
 	t.Parallel()
 	var plans, drains []float64
-	for _, workers := range []int{6, 12} {
+	for _, workers := range []int{12, 24} {
 		c, spec := crowded(t, workers), specWith(t, fake.WithWorkers(workers))
 		plans = append(plans, c.planBytes(spec))
 		drains = append(drains, c.drainBytes(spec))
@@ -63,7 +63,7 @@ func (c *fakeCluster) visitBytes(spec *generate.Result) (early, late float64) {
 
 func TestChecksDoNotGrowWithTheFinishedWork(t *testing.T) {
 	t.Parallel()
-	const workers = 10
+	const workers = 12
 	if early, late := crowded(t, workers).visitBytes(specWith(t, fake.WithWorkers(workers))); late > 1.05*early {
 		t.Errorf("an early visit reads %v bytes, and a late one %v", early, late)
 	}
@@ -117,7 +117,7 @@ func timeDrain(b *testing.B, hasProbes bool) {
 			rebooted = time.Now()
 		}
 	}
-	config := Config{Common: session.Config{Timeout: time.Minute, PollInterval: time.Second}, Reboot: true, Names: []string{"w001"}}
+	config := Config{Common: session.Config{Timeout: time.Minute, Second: time.Second}, Reboot: true, Names: []string{"w001"}}
 	says(b, c.to(config, fake.WithWorkers(workers)), succeeds)
 	b.ReportMetric(0, "ns/op")
 	b.ReportMetric(rebooted.Sub(cordoned).Seconds(), "s-drain")

@@ -17,6 +17,7 @@ import (
 
 func (c *fakeCluster) inVirtualTime(config Config, command func(context.Context, Config) (*session.Plan, error)) string {
 	c.T.Helper()
+	config.Common.Second = time.Second
 	return c.serve(c.T.Context(), config, func(_ context.Context, config Config) (plan *session.Plan, err error) {
 		synctest.Test(c.T.(*testing.T), func(t *testing.T) { plan, err = command(t.Context(), config) })
 		return plan, err
@@ -38,10 +39,17 @@ func (c *fakeCluster) rebootWorkers(config Config) string {
 
 func (c *fakeCluster) removeWorker(asked remove.Request) string {
 	c.T.Helper()
+	return c.removeWorkerWith(Config{}, asked)
+}
+
+func (c *fakeCluster) removeWorkerWith(config Config, asked remove.Request) string {
+	c.T.Helper()
 	asked.Rendezvous = fakeRendezvous{c.Cluster, asked.Node}
-	config := Config{Spec: specWith(c.T, fake.WithWorkers(c.Workers())), Names: []string{asked.Node}}
+	config.Spec = specWith(c.T, fake.WithWorkers(c.Workers()))
+	config.Names = []string{asked.Node}
 	return c.inVirtualTime(config, func(ctx context.Context, config Config) (*session.Plan, error) {
-		plan, _, err := remove.Run(ctx, remove.Config{Common: config.Common, Spec: config.Spec}, asked)
+		run := remove.Config{Common: config.Common, Spec: config.Spec, AcceptDowntime: config.AcceptDowntime}
+		plan, _, err := remove.Run(ctx, run, asked)
 		return plan, err
 	})
 }
@@ -81,7 +89,7 @@ func TestLastOldPodStaysWhileItsReplacementExits(t *testing.T) {
 			orders := c.startOnW001(test.workload)
 			orders.ExitsAfter = test.exitsAfter
 			for range 2 {
-				says(t, c.rebootWorkers(Config{}), isWorse, "default/orders", "kubectl annotate nodes --all muster-apply-evicted-")
+				says(t, c.rebootWorkers(Config{}), isWorse, "default/orders", "add -accept-downtime default/orders")
 				says(t, fmt.Sprint(len(c.ServingOf(orders)), " ", c.Events), "^1 ", "!reboot")
 			}
 		})
@@ -151,7 +159,7 @@ func TestStatefulSetLosesOnePodAtATime(t *testing.T) {
 	c := newFake(t, specWith(t, fake.WithWorkers(4)))
 	c.OnePodPerNode = true
 	c.Start(fake.Workload{Name: "db", Kind: "StatefulSet", Replicas: 4, HasProbe: true})
-	says(t, c.rebootWorkers(Config{MaxUnavailable: limitOf(t, "2")}), "has replaced its previous pod\n.*lower -max-unavailable")
+	says(t, c.rebootWorkers(Config{MaxUnavailable: limitOf(t, "2")}), "default/db has 3 of 4 pods Ready\n.*lower -max-unavailable")
 	says(t, c.rebootWorkers(Config{}), succeeds)
 }
 

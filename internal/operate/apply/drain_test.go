@@ -88,6 +88,7 @@ func TestReplicasWithoutAnotherPlaceEndOneByOne(t *testing.T) {
 	c := start(t)
 	for i := range 4 {
 		c.AddPod(fmt.Sprint("web", i), "w1", "ReplicaSet")
+		c.PatchPod(fmt.Sprint("web", i), object{"spec": object{"nodeSelector": object{"disk": "of w1"}}})
 	}
 	ending, looks := "", 0
 	c.OnEviction = func(pod string, dryRun bool) (int, object) {
@@ -146,8 +147,8 @@ func TestPlanNamesOutages(t *testing.T) {
 	c.PatchPod("pinned", object{"spec": object{"nodeSelector": object{"host": "w1"}}})
 	c.AddPod("web1", "w1", "ReplicaSet")
 	c.AddPod("web2", "cp1", "ReplicaSet")
-	says(t, c.to(Config{Common: dryRun}, newer), "down until the machine is uncordoned.*: default/local, default/pinned\n",
-		"down until a new pod is Ready.*: default/zonal\n", "!web", succeeds)
+	says(t, c.to(Config{Common: dryRun}, newer), "down until the machine is uncordoned.*: local default/web, pinned default/web\n",
+		"down until a new pod is Ready.*: zonal default/web\n", "!ReplicaSet", succeeds)
 }
 
 // A kubelet that starts admits its pods anew, and ends those that no longer fit.
@@ -179,6 +180,7 @@ func TestNodeThatBecomesTooSmallIsDrained(t *testing.T) {
 			if kubelet != "maxPods: 20" {
 				return
 			}
+			c.AddPod("other", "cp1", "ReplicaSet")
 			says(t, c.to(Config{}, spec), "w1 +drain, because .*"+want, succeeds)
 			says(t, c.Events, "^w1 cordoned true\n"+strings.Repeat("evict .*\n", 40)+"w1 .*kubelet")
 		})

@@ -13,8 +13,11 @@ import (
 
 // This file connects the batches of gen apply to rolling.Guard, which stops the run if the cluster degrades.
 
-func (m *comparedMachine) stopsPods() bool {
-	return m.needsDrain || m.getsOSUpdates || m.needsReboot || m.stopsContainers()
+func (m *comparedMachine) stopsPods() bool { return m.needsDrain || m.stopsRemainingPods() }
+
+// stopsRemainingPods reports whether a machine's change may stop the pods that no drain has evicted.
+func (m *comparedMachine) stopsRemainingPods() bool {
+	return m.getsOSUpdates || m.needsReboot || m.stopsContainers()
 }
 
 // onlyChangesUsers reports whether updating a machine changes nothing but user accounts and SSH keys.
@@ -66,6 +69,11 @@ func (c *machineExecutor) drainAndCheckBatch(ctx context.Context, batch []*compa
 			return err
 		}
 	}
-	stopping := pick.Where(session.StillInCluster(batch), (*comparedMachine).stopsPods) // pods with local data stay in a drain too
-	return c.guard.TrackWorkloads(ctx, session.NodesOf(stopping)...)
+	batch = session.StillInCluster(batch)
+	c.stopping = session.NodesOf(pick.Where(batch, (*comparedMachine).stopsRemainingPods))
+	if err := c.guard.CheckBeforeStop(ctx, c.stopping, c.stopping); err != nil {
+		return fmt.Errorf("%s: the change has not begun: %w", session.JoinNames(c.stopping), err)
+	}
+	// Pods with local data stay in a drain too.
+	return c.guard.TrackWorkloads(ctx, session.NodesOf(pick.Where(batch, (*comparedMachine).stopsPods))...)
 }

@@ -226,7 +226,8 @@ func TestPodsMayWaitForTheUncordon(t *testing.T) {
 	c.OnePodPerNode = true
 	c.Deploy(4, 0)
 	c.AnswerAll("reboot", dueKernel)
-	says(t, c.to(Config{Reboot: true, MaxUnavailable: limitOf(t, "2")}, all), "assumes: other nodes have room", succeeds)
+	says(t, c.to(Config{Reboot: true, MaxUnavailable: limitOf(t, "2")}, all), "web has 3 of 4 pods Ready\n.*lower -max-unavailable")
+	says(t, c.to(Config{Reboot: true}, all), "assumes: other nodes have room", succeeds)
 	c.agrees(all)
 }
 
@@ -242,7 +243,7 @@ func TestDrainKeepsTheLastReplicaWhileTheOthersHaveNoNode(t *testing.T) {
 			t.Error("no pod serves after " + line)
 		}
 	}
-	says(t, c.to(Config{Reboot: true}, planeAndTwoWorkers), "is the last Ready one", "-no-drain")
+	says(t, c.to(Config{Reboot: true}, planeAndTwoWorkers), "default/web has 2 of 3 pods Ready", "add -accept-downtime default/web")
 	says(t, c.Events, "!reboot")
 	c.agrees(planeAndTwoWorkers)
 }
@@ -268,7 +269,7 @@ func TestWhatExplainsALossOfPods(t *testing.T) {
 	}{
 		"nothing":                  {"StatefulSet", object{}, isWorse},
 		"a scale-down":             {"StatefulSet", object{"spec": object{"replicas": 1}}, succeeds},
-		"a rollout":                {"StatefulSet", object{"status": object{"updateRevision": "next"}}, succeeds},
+		"a stuck rollout":          {"StatefulSet", object{"metadata": object{"generation": 2}}, isWorse},
 		"a deletion":               {"StatefulSet", nil, succeeds},
 		"an idle operator":         {"Cluster", object{}, isWorse},
 		"an edit of its resource":  {"Cluster", object{"metadata": object{"generation": 2}}, succeeds},
@@ -284,8 +285,7 @@ func TestWhatExplainsALossOfPods(t *testing.T) {
 				resource := object{"name": "clusters", "kind": "Cluster", "namespaced": true}
 				c.Objects["/apis/example.com/v1"] = object{"resources": []object{resource}}
 			}
-			c.Objects[place] = object{"metadata": object{"generation": 1}, "spec": object{"replicas": 2},
-				"status": object{"updateRevision": "first"}}
+			c.Objects[place] = object{"metadata": object{"generation": 1}, "spec": object{"replicas": 2}}
 			for pod, node := range map[string]string{"web-0": "cp1", "web-1": "w1"} {
 				c.AddPod(pod, node, "")
 				owner := object{"apiVersion": version, "kind": test.kind, "name": "web", "controller": true}

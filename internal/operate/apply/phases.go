@@ -46,9 +46,7 @@ func (s *phaseSchedule) phases() []session.Phase {
 		batched("control planes", func(m *comparedMachine) bool { return m.runsKubeadm }, everyMachine,
 			forControlPlanes.changeControlPlane),
 	}
-	// A worker gets the OS updates first, because losing a worker harms the cluster less than losing a control plane.
-	visits := s.batcher.SplitIntoBatches(pick.Where(s.machines, (*comparedMachine).needsNodeUpdate), s.jobs.isDisruptive, s.Patch &&
-		!upgrades)
+	visits := s.splitVisits(s.batcher)
 	visitor := s.batcher
 	visitor.IsUrgent = s.jobs.onlyChangesUsers
 	machines := []session.Phase{
@@ -99,6 +97,13 @@ func (s *phaseSchedule) phases() []session.Phase {
 		session.NewPhase("removed pools", len(s.poolsToRevoke()) > 0, forControlPlanes.revokePools),
 		packageKeys,
 	})
+}
+
+// splitVisits returns the batches of the phase "machines". A worker gets the OS updates first, because losing a worker
+// harms the cluster less than losing a control plane.
+func (s *clusterState) splitVisits(batcher rolling.Batcher[*comparedMachine]) []rolling.Batch[*comparedMachine] {
+	workersFirst := s.Patch && !s.upgradesKubernetes()
+	return batcher.SplitIntoBatches(pick.Where(s.machines, (*comparedMachine).needsNodeUpdate), s.jobs.isDisruptive, workersFirst)
 }
 
 // runFinalChecks verifies at the end of the run that the cluster has not degraded. It also checks the workloads that

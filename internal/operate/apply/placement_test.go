@@ -27,7 +27,7 @@ func TestTolerationsDecideADrain(t *testing.T) {
 		{object{"key": kubeapi.ControlPlaneLabel, "operator": "Exists"}, stays},
 		{object{"key": "spot", "operator": "Gt", "value": "5"}, moves},
 		{object{"operator": "Exists"}, moves},
-		{object{"key": "spot", "value": "7"}, "a taint allows no other node: default/db\n"},
+		{object{"key": "spot", "value": "7"}, "a taint allows no other node: StatefulSet default/web\n"},
 	} {
 		c.PatchPod("web", object{"spec": object{"tolerations": []object{test.toleration}}})
 		says(t, fmt.Sprintln(test.toleration)+c.apply(t.Context(), config), test.want, succeeds)

@@ -8,7 +8,6 @@ import (
 	"strconv"
 
 	"muster/internal/base/code"
-	"muster/internal/base/pick"
 	"muster/internal/operate/rolling"
 	"muster/internal/operate/session"
 )
@@ -20,6 +19,7 @@ type preflight struct {
 	controlPlane *rolling.ControlPlane
 	drainer      *rolling.Drainer
 	guard        *rolling.Guard
+	batcher      rolling.Batcher[*comparedMachine]
 }
 
 // check runs all checks, and adds their refusals and warnings to the plan.
@@ -70,18 +70,18 @@ func (in *preflight) planBackupAndDowntime() {
 	}
 }
 
-// checkDrains adds to the plan how the drains will affect workloads, and what may block the drains.
+// checkDrains adds to the plan how drains, patches and reboots will affect workloads, and what may block the drains.
 func (in *preflight) checkDrains(ctx context.Context) error {
 	if in.hasUnverifiedWorkloads() && !in.isOtherRunActive {
 		in.plan.Changes.Add("", "check that the pods which an earlier run stopped have Ready replacements")
 	}
-	forecast := in.drainer.NewForecast(in.plan, session.NodesOf(in.machines))
-	for _, m := range pick.Where(in.machines, willBeDrained) {
-		if err := forecast.PredictDrain(ctx, m.Node); err != nil {
-			return err
+	var visits []rolling.Visit
+	for _, batch := range in.splitVisits(in.batcher) {
+		for _, m := range batch.Machines {
+			visits = append(visits, rolling.Visit{Node: m.Node, IsDrained: m.needsDrain, StopsPods: m.stopsRemainingPods()})
 		}
 	}
-	return nil
+	return in.drainer.NewForecast(in.plan, session.NodesOf(in.machines)).PredictVisits(ctx, visits)
 }
 
 var deprecatedAPIMetricPattern = regexp.MustCompile(

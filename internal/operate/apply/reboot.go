@@ -11,6 +11,7 @@ import (
 	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/rolling"
+	"muster/internal/operate/session"
 )
 
 // pendingRebootReasons returns the reasons why the machine's OS needs a reboot, as templates/scripts/reboot.sh reports
@@ -86,9 +87,16 @@ func (c *machineExecutor) rebootIfDue(ctx context.Context, m *comparedMachine) e
 	return nil
 }
 
+func (c *machineExecutor) checkBeforeReboot(ctx context.Context, m *comparedMachine) error {
+	if err := c.guard.Check(ctx); err != nil {
+		return err
+	}
+	return c.guard.CheckBeforeStop(ctx, session.Nodes{m.Node}, c.stopping)
+}
+
 func (c *machineExecutor) reboot(ctx context.Context, m *comparedMachine) error {
 	if m.hasJob() { // check again, because the job may have taken minutes
-		if err := c.guard.Check(ctx); err != nil {
+		if err := c.checkBeforeReboot(ctx, m); err != nil {
 			return errors.Join(fmt.Errorf("it is not rebooted: %w", err), c.gate.UpdateFor(m).UncordonIfHealthy(ctx, true))
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"muster/internal/base/pick"
 	"muster/internal/operate/kubeapi"
@@ -128,7 +129,7 @@ func play(t *testing.T, command string, at int, happen func(*sweep)) (s *sweep, 
 		}
 	}
 	config.Backup = s.Backup
-	config.Common = session.Config{User: session.NewUserName(), Timeout: 30 * fake.Second, PollInterval: fake.Second, Progress: &s.said,
+	config.Common = session.Config{User: session.NewUserName(), Timeout: 30 * time.Second, PollInterval: time.Second, Progress: &s.said,
 		Confirm: context.Cause, Show: func(plan *session.Plan) { s.Show(plan.String()) }, Findings: s.findings, Overview: s.overview}
 	config.Common.Login = func(ctx context.Context) (kubeapi.ClientConfig, error) {
 		access, err := s.Login(ctx)
@@ -145,7 +146,7 @@ func play(t *testing.T, command string, at int, happen func(*sweep)) (s *sweep, 
 	case "upgrade":
 		config.Spec = specWith(t, append(patches, newer)...)
 	}
-	s.Begin(fake.Run{User: config.Common.User, NamesMachines: len(names) > 0})
+	s.Begin(fake.Run{User: config.Common.User, NamesMachines: len(names) > 0, Second: time.Second})
 	defer s.End()
 	synctest.Test(t, func(t *testing.T) {
 		if verb != "remove" {
@@ -273,7 +274,7 @@ func TestSweepOfAccidents(t *testing.T) {
 func TestSweepOfInnocentEvents(t *testing.T) {
 	atEachEvent(t, func(t *testing.T, command string, clean *sweep, at int) {
 		for name, happen := range map[string]func(*sweep){
-			"a scale-down": func(s *sweep) { s.SetReplicas(s.random.IntN(3)) },
+			"a scale-down": func(s *sweep) { s.SetReplicas(2 * s.random.IntN(2)) }, // the plan has not named a single replica
 			"a scale-in": func(s *sweep) {
 				s.ScaleIn(s.choose(s.machines(func(name string) bool { return name[0] == 'p' })))
 			},

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"net"
 	"net/http"
 	"net/url"
@@ -129,6 +130,34 @@ func List[T any](ctx context.Context, c *Client, path string) ([]T, error) {
 	var list struct{ Items []T }
 	err := c.Get(ctx, path, &list)
 	return list.Items, err
+}
+
+// firstPageSize is the number of items that Scan requests first. Each further page is four times as large.
+const firstPageSize = 10
+
+// Scan yields the items at a path that has a query. It reads them in pages, so a caller that stops early reads few.
+func Scan[T any](ctx context.Context, c *Client, path string) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		for size, next := firstPageSize, ""; ; size *= 4 {
+			var page struct {
+				Metadata struct{ Continue string }
+				Items    []T
+			}
+			if err := c.Get(ctx, fmt.Sprintf("%s&limit=%d&continue=%s", path, size, url.QueryEscape(next)), &page); err != nil {
+				yield(*new(T), err)
+				return
+			}
+			for _, item := range page.Items {
+				if !yield(item, nil) {
+					return
+				}
+			}
+			next = page.Metadata.Continue
+			if next == "" {
+				return
+			}
+		}
+	}
 }
 
 // Do sends a request, and retries it after connection errors and transient errors. The request may therefore take

@@ -37,12 +37,31 @@ type OwnerReference struct {
 }
 
 // Conditions are the status conditions of a Node or a Pod.
-type Conditions []struct{ Type, Status string }
+type Conditions []Condition
+
+// Condition is one status condition.
+type Condition struct {
+	Type, Status       string
+	LastTransitionTime time.Time `json:",omitzero"`
+}
+
+// Has reports whether the named condition has a status.
+func (c Conditions) Has(name, status string) bool {
+	return slices.ContainsFunc(c, func(one Condition) bool { return one.Type == name && one.Status == status })
+}
+
+// LastTransition returns when the named condition last changed, or the zero time.
+func (c Conditions) LastTransition(name string) time.Time {
+	for _, one := range c {
+		if one.Type == name {
+			return one.LastTransitionTime
+		}
+	}
+	return time.Time{}
+}
 
 // IsTrue reports whether the named condition has the status True.
-func (c Conditions) IsTrue(name string) bool {
-	return slices.Contains(c, struct{ Type, Status string }{name, "True"})
-}
+func (c Conditions) IsTrue(name string) bool { return c.Has(name, "True") }
 
 // Taint keeps pods off a Node.
 type Taint struct {
@@ -129,12 +148,25 @@ type Container struct {
 	Name, Image, RestartPolicy   string
 	Env                          []struct{ Value string }
 	Resources                    struct{ Requests map[string]string }
-	Ports                        []struct{ HostPort int }
+	Ports                        []ContainerPort
 	ReadinessProbe, StartupProbe *struct{}
 	VolumeMounts                 []struct {
 		Name     string
 		ReadOnly bool
 	}
+}
+
+// ContainerPort is a port that a container declares.
+type ContainerPort struct {
+	Name     string
+	HostPort int
+}
+
+// HasPort reports whether a container or sidecar of the pod has a port with this name.
+func (p Pod) HasPort(name string) bool {
+	return slices.ContainsFunc(slices.Concat(p.Spec.Containers, p.Spec.InitContainers), func(c Container) bool {
+		return slices.ContainsFunc(c.Ports, func(port ContainerPort) bool { return port.Name == name })
+	})
 }
 
 // IsReady reports whether the pod is Ready, and is not being deleted.
@@ -147,15 +179,18 @@ func (p Pod) IsTerminating() bool { return p.Metadata.DeletionTimestamp != "" }
 
 // IsUnschedulable reports whether the scheduler has tried to schedule the pod, and has found no node.
 func (p Pod) IsUnschedulable() bool {
-	return p.Spec.NodeName == "" && slices.Contains(p.Status.Conditions, struct{ Type, Status string }{"PodScheduled", "False"})
+	return p.Spec.NodeName == "" && p.Status.Conditions.Has("PodScheduled", "False")
 }
 
 // IsFinished reports whether the pod's phase is Succeeded or Failed.
 func (p Pod) IsFinished() bool { return p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed" }
 
 // Controller returns the owner that would recreate the pod, or the zero value if the pod has no controller.
-func (p Pod) Controller() OwnerReference {
-	for _, owner := range p.Metadata.OwnerReferences {
+func (p Pod) Controller() OwnerReference { return p.Metadata.Controller() }
+
+// Controller returns the owner that manages the object, or the zero value.
+func (m Metadata) Controller() OwnerReference {
+	for _, owner := range m.OwnerReferences {
 		if owner.Controller {
 			return owner
 		}

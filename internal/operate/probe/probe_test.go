@@ -33,6 +33,7 @@ func TestTrialNamesTheNode(t *testing.T) {
 		cluster := fake.New(t, spec)
 		c.cause(cluster)
 		config := session.Config{User: session.NewUserName(), Login: cluster.Login, Timeout: time.Second, PollInterval: fake.Second,
+			Second:   fake.Second,
 			Progress: io.Discard}
 		cluster.Begin(fake.Run{User: config.User})
 		found, err := Run(t.Context(), config, spec.Cluster)

@@ -112,6 +112,7 @@ func (c *testCluster) remove(asked Request) string {
 	c.T.Helper()
 	var progress strings.Builder
 	common := session.Config{User: session.NewUserName(), DryRun: c.dryRun, Timeout: 30 * fake.Second, PollInterval: fake.Second,
+		Second:   fake.Second,
 		Progress: &progress}
 	common.Login = func(ctx context.Context) (kubeapi.ClientConfig, error) {
 		access, err := c.Login(ctx)

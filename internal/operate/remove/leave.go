@@ -102,6 +102,10 @@ func (r *removalRun) checkBeforeLeaving(ctx context.Context) error {
 	if err := r.guard.Check(ctx); err != nil {
 		return fmt.Errorf("%s stays: %w", r.Node, err)
 	}
+	leaving := session.Nodes{r.leaving}
+	if err := r.guard.CheckBeforeStop(ctx, leaving, leaving); err != nil {
+		return fmt.Errorf("%s stays: %w", r.Node, err)
+	}
 	return nil
 }
 

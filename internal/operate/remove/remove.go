@@ -22,6 +22,8 @@ type Config struct {
 	Spec   *generate.Result
 	// Evict lists the pods without a controller that the drain may evict, as NAMESPACE/NAME.
 	Evict []string
+	// AcceptDowntime lists the workloads and Services that may be down, as NAMESPACE/NAME.
+	AcceptDowntime []string
 	// Backup fetches a backup before a control plane is removed. If Backup is nil, no backup is taken.
 	Backup func(context.Context) error
 }
@@ -117,7 +119,8 @@ func Run(ctx context.Context, config Config, request Request) (shown *session.Pl
 			return session.Work{}, err
 		}
 		controlPlane := rolling.NewControlPlane(s)
-		drainer := rolling.NewDrainer(controlPlane, rolling.DrainConsent{Evict: config.Evict, Force: request.Force})
+		consent := rolling.DrainConsent{Evict: config.Evict, Downtime: config.AcceptDowntime, Force: request.Force}
+		drainer := rolling.NewDrainer(controlPlane, consent)
 		r := &removalRun{Session: s, Config: config, Request: request, controlPlane: controlPlane, drainer: drainer, leaving: leaving}
 		r.guard = rolling.NewGuard(drainer, nil)
 		r.guard.BeginBatch(leaving)

@@ -17,6 +17,8 @@ import (
 type DrainConsent struct {
 	// Evict lists the pods without a controller that may be evicted, as NAMESPACE/NAME.
 	Evict []string
+	// Downtime lists the workloads and Services that may be down, as NAMESPACE/NAME.
+	Downtime []string
 	// Force accepts the loss of pods that have no controller, or that cannot be evicted.
 	Force bool
 }
@@ -27,17 +29,18 @@ type Drainer struct {
 	controlPlane *ControlPlane
 	consent      DrainConsent
 	workloads    *workloadTracker
-	// announced is the set of workloads whose downtime or failure the plan has announced to the user.
-	announced map[workload]bool
+	// announced is the set of owners and Jobs that lose pods according to the plan.
+	announced map[group]bool
 }
 
 // NewDrainer returns a Drainer. It needs the ControlPlane, because no pod may be evicted just after a control plane
 // has restarted.
 func NewDrainer(controlPlane *ControlPlane, consent DrainConsent) *Drainer {
 	return &Drainer{Session: controlPlane.Session, controlPlane: controlPlane, consent: consent,
-		workloads: newWorkloadTracker(controlPlane.Session),
-		announced: map[workload]bool{}}
+		workloads: newWorkloadTracker(controlPlane.Session, consent.Downtime), announced: map[group]bool{}}
 }
+
+func (d *Drainer) ownerOf(pod kubeapi.Pod) group { return d.workloads.reader.ownerOf(pod) }
 
 // isProtectedBarePod reports whether a pod has no controller to recreate it, and the user has not consented to its
 // eviction.
@@ -78,7 +81,7 @@ func evictionError(pod kubeapi.Pod, err error) error {
 }
 
 // Drain drains machines that will be uncordoned later. It cordons them first, because operators such as Longhorn and
-// CloudNativePG allow evictions only from a cordoned node. It evicts one pod of each controller at a time, and returns
+// CloudNativePG allow evictions only from a cordoned node. It evicts one pod of each owner at a time, and returns
 // ErrClusterDegraded if a pod is not replaced. A pod that an eviction would separate from its data stays.
 func (d *Drainer) Drain(ctx context.Context, machines ...*session.Node) error {
 	if len(machines) > 0 {
@@ -140,7 +143,8 @@ func (d *Drainer) evictAll(ctx context.Context, machines session.Nodes, pods []k
 	if err != nil {
 		return err
 	}
-	limit := func() time.Duration { return d.Timeout + state.maxGracePeriod + d.workloads.longestProbation() }
+	probation := d.workloads.longestProbation(d.workloads.before)
+	limit := func() time.Duration { return d.Timeout + state.maxGracePeriod + probation }
 	err = d.AwaitProgress(ctx, limit, func() (int, error) { return state.runEvictionRound(ctx) })
 	var first replicaComparison
 	if !errors.As(err, &first) || ctx.Err() != nil {
@@ -161,12 +165,8 @@ func (d *Drainer) CleanUpFailedDrain(ctx context.Context, failure error) error {
 	}
 	l := d.workloads
 	l.endChange()
-	limit := min(d.Timeout, 30*d.PollInterval)
-	if _, unproven := l.awaitProbations(ctx, limit); unproven != nil {
-		return nil
-	}
-	open := l.workloadsToCheck(d.Overview(ctx))
-	unproven := d.Await(ctx, limit, func() error {
+	open := l.ownersToCheck(d.Overview(ctx))
+	unproven := d.Await(ctx, min(d.Timeout, 30*d.PollInterval)+l.longestProbation(open), func() error {
 		degraded, err := l.findDegraded(ctx, open)
 		return errors.Join(firstRegression(nil, degraded), err)
 	})

@@ -19,7 +19,7 @@ import (
 // Without the record, the next run would assume that a failing replacement was already failing before, and would evict
 // the remaining replicas.
 type evictionRecordItem struct {
-	workload
+	group
 	podCounts
 	Source podSource `json:"source"`
 }
@@ -38,8 +38,8 @@ const (
 	vanishedNodeAdvice  = "later runs stop too. If the change did not cause this, run:\n    " + clearRecordsCommand
 )
 
-func (l *workloadTracker) parseEvictionRecord(n *session.Node) (workloadCounts, error) {
-	before := workloadCounts{}
+func (l *workloadTracker) parseEvictionRecord(n *session.Node) (ownerCounts, error) {
+	before := ownerCounts{}
 	if !HasEvictionRecord(n) {
 		return before, nil
 	}
@@ -49,19 +49,24 @@ func (l *workloadTracker) parseEvictionRecord(n *session.Node) (workloadCounts, 
 			n.Name, err, clearRecordsCommand)
 	}
 	for _, item := range items {
-		before[item.workload] = item.podCounts
-		if _, isWatched := l.before[item.workload]; !isWatched {
-			// Count the pods directly, because the controller's status may predate the earlier run's evictions.
-			item.Source.Controller = ""
-			l.counter.sources[item.workload] = item.Source
+		before[item.group] = item.podCounts
+		if _, isTracked := l.before[item.group]; !isTracked {
+			l.lags[item.group] = statusLag{isUnknown: true}
 		}
+		if _, isKnown := l.reader.sources[item.group]; isKnown {
+			continue
+		}
+		if item.Source.Resource == "" && (item.Kind == "ReplicaSet" || item.Kind == "StatefulSet") { // a record may omit this path
+			item.Source.Resource = builtinPath(item.group)
+		}
+		l.reader.sources[item.group] = item.Source
 	}
 	return before, nil
 }
 
 // addToEvictionRecord adds workloads to a Node's eviction record. For a workload that is already listed, it keeps the
 // entry with more Ready pods.
-func (l *workloadTracker) addToEvictionRecord(ctx context.Context, n *session.Node, added workloadCounts) error {
+func (l *workloadTracker) addToEvictionRecord(ctx context.Context, n *session.Node, added ownerCounts) error {
 	all, err := l.parseEvictionRecord(n)
 	if err != nil || len(added) == 0 {
 		return err
@@ -72,8 +77,8 @@ func (l *workloadTracker) addToEvictionRecord(ctx context.Context, n *session.No
 		}
 	}
 	var items []evictionRecordItem
-	for _, w := range all.sortedWorkloads() {
-		items = append(items, evictionRecordItem{w, all[w], l.counter.sources[w]})
+	for _, w := range sortedGroups(all) {
+		items = append(items, evictionRecordItem{w, all[w], l.reader.sources[w]})
 	}
 	text, err := json.Marshal(items)
 	if err != nil {
@@ -102,16 +107,16 @@ func (l *workloadTracker) removeEvictionRecords(ctx context.Context, nodes sessi
 // recordDegraded stores degraded workloads in eviction records, so that later runs stop too. If a workload's node has
 // left the cluster, the record is stored on the first control plane.
 func (l *workloadTracker) recordDegraded(ctx context.Context, degraded []replicaComparison) error {
-	byHome := map[*session.Node]workloadCounts{}
+	byHome := map[*session.Node]ownerCounts{}
 	for _, s := range degraded {
-		home := l.lastNode[s.workload]
+		home := l.lastNode[s.owner]
 		if !slices.Contains(l.Nodes(), home) {
 			home = l.Nodes()[0]
 		}
 		if byHome[home] == nil {
-			byHome[home] = workloadCounts{}
+			byHome[home] = ownerCounts{}
 		}
-		byHome[home][s.workload] = s.before
+		byHome[home][s.owner] = s.before
 	}
 	var failures []error
 	for home, lost := range byHome {
@@ -121,18 +126,22 @@ func (l *workloadTracker) recordDegraded(ctx context.Context, degraded []replica
 }
 
 func (l *workloadTracker) recordVanishedNode(ctx context.Context, n *session.Node) error {
-	return l.recordDegraded(ctx, []replicaComparison{{workload: workload{Kind: vanishedNodeKind, Name: n.Name}}})
+	return l.recordDegraded(ctx, []replicaComparison{{owner: group{Kind: vanishedNodeKind, Name: n.Name}}})
 }
 
 // checkEarlierRecords waits until the workloads in the eviction records of earlier runs have recovered, and then
-// removes these records. See Guard.CheckEarlierRuns for the parameter repaired.
+// removes these records. A plan passes a limit of zero. See Guard.CheckEarlierRuns for the parameter repaired.
 func (l *workloadTracker) checkEarlierRecords(ctx context.Context, limit time.Duration, repaired session.Nodes) error {
 	recorded := pick.Where(pick.Without(l.Nodes(), l.annotatedNodes), HasEvictionRecord)
-	if limit > 0 {
-		if err := l.startRecordedProbations(recorded); err != nil {
+	isPlanning := limit == 0
+	for _, n := range recorded {
+		owners, err := l.parseEvictionRecord(n)
+		if err != nil {
 			return err
 		}
-		limit += l.longestProbation()
+		if !isPlanning {
+			limit = max(limit, l.Timeout+l.longestProbation(owners))
+		}
 	}
 	var degraded []replicaComparison
 	var recovered session.Nodes
@@ -140,7 +149,7 @@ func (l *workloadTracker) checkEarlierRecords(ctx context.Context, limit time.Du
 		degraded = nil
 		recovered = nil
 		for _, n := range recorded {
-			own, isExempt, err := l.checkNodeRecord(ctx, n, repaired)
+			own, isExempt, err := l.checkNodeRecord(ctx, n, repaired, !isPlanning)
 			if err != nil {
 				return err
 			}
@@ -148,7 +157,7 @@ func (l *workloadTracker) checkEarlierRecords(ctx context.Context, limit time.Du
 				recovered = append(recovered, n)
 			}
 			for _, s := range own {
-				if !slices.ContainsFunc(degraded, func(other replicaComparison) bool { return other.workload == s.workload }) {
+				if !slices.ContainsFunc(degraded, func(other replicaComparison) bool { return other.owner == s.owner }) {
 					degraded = append(degraded, s)
 				}
 			}
@@ -156,7 +165,7 @@ func (l *workloadTracker) checkEarlierRecords(ctx context.Context, limit time.Du
 		return firstRegression(nil, degraded)
 	})
 	switch {
-	case limit == 0: // a limit of zero is used while planning, which must not change the cluster
+	case isPlanning: // planning must not change the cluster
 		return err
 	case err == nil:
 		return l.removeEvictionRecords(ctx, recovered)
@@ -166,23 +175,10 @@ func (l *workloadTracker) checkEarlierRecords(ctx context.Context, limit time.Du
 	return err
 }
 
-func (l *workloadTracker) startRecordedProbations(nodes session.Nodes) error {
-	for _, n := range nodes {
-		recorded, err := l.parseEvictionRecord(n)
-		if err != nil {
-			return err
-		}
-		for w := range recorded {
-			l.startProbation(w)
-		}
-	}
-	return nil
-}
-
 // checkNodeRecord returns the degraded workloads in one Node's record that block the run. isExempt is true if another
 // workload is degraded too, but may recover when a machine in repaired is changed.
-func (l *workloadTracker) checkNodeRecord(ctx context.Context, n *session.Node, repaired session.Nodes) (degraded []replicaComparison,
-	isExempt bool, err error) {
+func (l *workloadTracker) checkNodeRecord(ctx context.Context, n *session.Node, repaired session.Nodes, needsProbation bool) (
+	degraded []replicaComparison, isExempt bool, err error) {
 	before, err := l.parseEvictionRecord(n)
 	if err != nil {
 		return nil, false, session.Permanent(err)
@@ -193,14 +189,13 @@ func (l *workloadTracker) checkNodeRecord(ctx context.Context, n *session.Node, 
 				vanishedNodeAdvice))
 		}
 	}
-	compared, err := l.counter.compareCounts(ctx, before)
-	if err != nil {
-		return nil, false, err
-	}
-	for _, s := range compared {
-		l.observeProbation(s, s.missingReady() == 0)
-		if s.missingReady() == 0 && l.isOnProbation(s.workload) {
-			degraded = append(degraded, l.unproven(s))
+	for _, owner := range slices.DeleteFunc(sortedGroups(before), l.isWaived) {
+		s, err := l.compare(ctx, owner, before[owner])
+		if err != nil {
+			return nil, false, err
+		}
+		if s.missingReady() == 0 && needsProbation && s.now.working < s.expected() {
+			degraded = append(degraded, s)
 		}
 		if s.missingReady() == 0 || (IsCordonedByGen(n) && s.isWaitingForNode()) {
 			continue
@@ -224,7 +219,7 @@ func (l *workloadTracker) mayRecoverWithRepair(ctx context.Context, s replicaCom
 	if len(nodes) == 0 {
 		return false, nil
 	}
-	pods, err := l.counter.listPods(ctx, s.workload)
+	pods, err := l.reader.listPods(ctx, s.owner, "")
 	failsThere := slices.ContainsFunc(pods, func(p kubeapi.Pod) bool { return isUnready(p) && nodes.Has(p.Spec.NodeName) })
 	servesThere := slices.ContainsFunc(pods, func(p kubeapi.Pod) bool { return isServing(p) && nodes.Has(p.Spec.NodeName) })
 	return failsThere || (s.isWaitingForNode() && nodes.Has(home.Name) && !servesThere), err

@@ -16,19 +16,21 @@ import (
 // explainDegraded returns an error that lists each degraded workload, with the cause and the next step.
 func (l *workloadTracker) explainDegraded(ctx context.Context, degraded []replicaComparison) error {
 	var failures []error
+	var owners []group
 	for _, s := range degraded {
-		failures = append(failures, fmt.Errorf("%w: %s", s, l.counter.explainMissingPods(ctx, s)))
+		failures = append(failures, fmt.Errorf("%w: %s", s, l.reader.explainMissingPods(ctx, s)))
+		owners = append(owners, s.owner)
 	}
 	return fmt.Errorf(`%w
   later runs stop until these pods are Ready. If they only start slowly, raise -timeout
-  for other fixes, see docs/patching.md, "A workload has lost pods". To continue without these pods, run:
-    %s`, errors.Join(failures...), clearRecordsCommand)
+  for other fixes, see docs/patching.md, "A workload has lost pods". To continue without these pods, add %s`,
+		errors.Join(failures...), acceptFlags(owners...))
 }
 
 // explainMissingPods describes why a workload has too few Ready pods, and suggests a kubectl command for details.
-func (c *podCounter) explainMissingPods(ctx context.Context, s replicaComparison) string {
-	w := s.workload
-	pods, err := c.listPods(ctx, w)
+func (r *groupReader) explainMissingPods(ctx context.Context, s replicaComparison) string {
+	w := s.owner
+	pods, err := r.listPods(ctx, w, "")
 	if err != nil {
 		return "its pods cannot be read: " + err.Error()
 	}
@@ -40,17 +42,31 @@ func (c *podCounter) explainMissingPods(ctx context.Context, s replicaComparison
 		return "they are Ready only at times" + describe(w.Kind, w.Name)
 	}
 	if len(pods) == 0 {
-		return "it has created no new pod" + formatInParentheses(c.api.LastWarning(ctx, w.Namespace, w.Name)) + describe(w.Kind, w.Name)
+		return "it has created no new pod" + formatInParentheses(r.lastControllerWarning(ctx, w)) + describe(w.Kind, w.Name)
 	}
 	pod := slices.MaxFunc(pods, func(a, b kubeapi.Pod) int {
 		return cmp.Compare(a.Metadata.CreationTimestamp, b.Metadata.CreationTimestamp)
 	})
 	name := pod.Metadata.Name
 	if pod.Spec.NodeName == "" {
-		return "the pod " + name + " has no node" + formatInParentheses(c.api.LastWarning(ctx, w.Namespace, name)) + describe("pod", name)
+		return "the pod " + name + " has no node" + formatInParentheses(r.api.LastWarning(ctx, w.Namespace, name)) + describe("pod", name)
 	}
-	why := cmp.Or(waitingReason(pod), c.api.LastWarning(ctx, w.Namespace, name))
+	why := cmp.Or(waitingReason(pod), r.api.LastWarning(ctx, w.Namespace, name))
 	return "the pod " + name + " is on " + pod.Spec.NodeName + ", and is not Ready" + formatInParentheses(why) + describe("pod", name)
+}
+
+// lastControllerWarning returns a warning of the controllers that create an owner's pods. A Deployment gets no event
+// when a quota or a policy refuses the pods of its ReplicaSet.
+func (r *groupReader) lastControllerWarning(ctx context.Context, owner group) string {
+	for _, controller := range sortedGroups(r.owners) {
+		if r.owners[controller] != owner || controller == owner {
+			continue
+		}
+		if warning := r.api.LastWarning(ctx, owner.Namespace, controller.Name); warning != "" {
+			return warning
+		}
+	}
+	return r.api.LastWarning(ctx, owner.Namespace, owner.Name)
 }
 
 // formatInParentheses formats a message from Kubernetes as one truncated line in parentheses. It returns "" for an

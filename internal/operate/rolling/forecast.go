@@ -22,52 +22,118 @@ type Forecast struct {
 	drainer *Drainer
 	plan    *session.Plan
 	visited session.Nodes
-	// lists and counted are caches, so that each pod list and each workload is read only once per plan.
-	lists   podListCache
-	counted workloadCounts
+	tracker *workloadTracker
+	// services is a cache, so that each namespace's Services are read only once per plan.
+	services  serviceLists
+	exposures map[group]*exposure
+	// notices holds the lines that list groups, by their text.
+	notices map[string]*notice
 }
 
 // NewForecast returns the Forecast for all drains of a plan. visited lists the machines that the run will check and
 // uncordon; see CanAcceptPods.
 func (d *Drainer) NewForecast(plan *session.Plan, visited session.Nodes) *Forecast {
-	return &Forecast{Session: d.Session, drainer: d, plan: plan, visited: visited, lists: podListCache{}, counted: workloadCounts{}}
+	return &Forecast{Session: d.Session, drainer: d, plan: plan, visited: visited, tracker: d.workloads, services: serviceLists{},
+		exposures: map[group]*exposure{}, notices: map[string]*notice{}}
 }
 
 func (f *Forecast) canAcceptPods(n *session.Node) bool { return CanAcceptPods(n, f.visited) }
 
-// PredictDrain adds the effects of Drainer.Drain on one machine to the plan.
-func (f *Forecast) PredictDrain(ctx context.Context, n *session.Node) error {
+// Visit is what a run does to the pods of one machine.
+type Visit struct {
+	Node *session.Node
+	// StopsPods is true if the pods that are left after any drain may stop, as in a reboot.
+	IsDrained, StopsPods bool
+}
+
+// PredictVisits adds the effects of a run's drains, patches and reboots to the plan. visits are in the order of the run.
+func (f *Forecast) PredictVisits(ctx context.Context, visits []Visit) error {
+	var undrained session.Nodes
+	for _, v := range visits {
+		if v.StopsPods && !v.IsDrained {
+			undrained = append(undrained, v.Node)
+		}
+	}
+	for _, v := range visits {
+		var evicted []kubeapi.Pod
+		var err error
+		if v.IsDrained {
+			evicted, err = f.predictDrain(ctx, v.Node, undrained)
+			if err != nil {
+				return err
+			}
+		} else if v.StopsPods {
+			undrained = undrained[1:]
+		}
+		if v.StopsPods {
+			if err := f.exposeRemainingPods(ctx, v.Node, evicted, downWithMachine); err != nil {
+				return err
+			}
+		}
+	}
+	return f.nameDowntime(ctx)
+}
+
+// exposeRemainingPods records that the pods which are not evicted stop with their machine.
+func (f *Forecast) exposeRemainingPods(ctx context.Context, n *session.Node, evicted []kubeapi.Pod, consequence string) error {
+	pods, err := f.ListPodsOnNode(ctx, n)
+	for _, pod := range pods {
+		isEvicted := slices.ContainsFunc(evicted, func(p kubeapi.Pod) bool { return p.Metadata.UID == pod.Metadata.UID })
+		if isEvicted || pod.IsTerminating() || pod.IsFinished() || session.IsGenPod(pod) {
+			continue
+		}
+		if err := f.expose(ctx, pod, n, consequence, n); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// lacksPods begins the line for owners that keep some of their pods.
+const lacksPods = "these lack pods until the machine is uncordoned, because "
+
+// predictDrain adds the effects of Drainer.Drain on one machine to the plan, and returns the pods that it evicts.
+// undrained lists the machines that stop their pods later, without a drain.
+func (f *Forecast) predictDrain(ctx context.Context, n *session.Node, undrained session.Nodes) ([]kubeapi.Pod, error) {
 	all, err := f.predictEvictions(ctx, n)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	staying, pods, err := f.drainer.partitionStaying(ctx, all)
 	if err != nil {
+		return nil, err
+	}
+	for _, pod := range staying {
+		f.drainer.announced[f.drainer.ownerOf(pod)] = true
+		f.addNotice(code.PodsStay, "these pods stay, because their data is on the machine, and are down if it reboots",
+			f.drainer.ownerOf(pod), n)
+	}
+	f.warnOfEmptyDirs(n, pods)
+	for _, pod := range pods {
+		if err := f.predictMove(ctx, pod, n, undrained); err != nil {
+			return nil, err
+		}
+	}
+	return pods, f.warnOfOrderingBlocks(ctx, n, pods)
+}
+
+func (f *Forecast) predictMove(ctx context.Context, pod kubeapi.Pod, n *session.Node, undrained session.Nodes) error {
+	if !hasOwner(pod) {
+		return f.expose(ctx, pod, n, notReplaced, n)
+	}
+	allowed, cause, err := f.findNodesThatFitPod(ctx, pod, n)
+	if err != nil {
 		return err
 	}
-	f.announceLoss(code.PodsStay, n, staying, "these pods stay, because their data is on this machine, and are down if it reboots")
-	f.warnOfEmptyDirs(n, pods)
-	var movable []kubeapi.Pod
-	pinned := map[string][]kubeapi.Pod{}
-	for _, pod := range pick.Where(pods, isLongRunning) {
-		_, cause, err := f.findNodesThatFitPod(ctx, pod, n)
-		if err != nil {
-			return err
-		}
-		if cause != "" {
-			pinned[cause] = append(pinned[cause], pod)
-		} else {
-			movable = append(movable, pod)
-		}
+	if cause != "" {
+		f.drainer.announced[f.drainer.ownerOf(pod)] = true
+		f.addNotice(code.WorkloadDowntime, lacksPods+cause, f.drainer.ownerOf(pod), n)
+		return f.expose(ctx, pod, n, "down until the machine is uncordoned, because "+cause, n)
 	}
-	for _, cause := range slices.Sorted(maps.Keys(pinned)) {
-		f.announceLoss(code.WorkloadDowntime, n, pinned[cause], "down until the machine is uncordoned, because "+cause)
-	}
-	if len(movable) > 0 {
-		f.plan.Assumptions.Add(code.RoomAssumed, "",
-			"other nodes have room for the drained pods; a pod that does not fit waits for the uncordon")
-	}
-	return f.warnOfReplicaRisks(ctx, n, movable)
+	f.plan.Assumptions.Add(code.RoomAssumed, "",
+		"other nodes have room for the drained pods; a pod that does not fit waits for the uncordon")
+	targets := pick.Where(undrained, func(other *session.Node) bool { return slices.Contains(allowed, other) })
+	return f.expose(ctx, pod, n, downAfterMove, targets...)
 }
 
 // PredictDrainForRemoval adds the effects of Drainer.DrainForRemoval to the plan.
@@ -87,7 +153,18 @@ func (f *Forecast) PredictDrainForRemoval(ctx context.Context, n *session.Node) 
 	if f.drainer.consent.Force && len(movable) > 0 {
 		f.plan.Warnings.Addf(code.PodsEvicted, n.Name, "-force ends these pods even if they are not replaced: %s", joinPodNames(movable))
 	}
-	return f.warnOfReplicaRisks(ctx, n, movable)
+	for _, pod := range movable {
+		if err := f.expose(ctx, pod, n, ""); err != nil {
+			return err
+		}
+	}
+	if err := f.exposeRemainingPods(ctx, n, movable, "down after the removal, because no pod can move"); err != nil {
+		return err
+	}
+	if err := f.warnOfOrderingBlocks(ctx, n, movable); err != nil {
+		return err
+	}
+	return f.nameDowntime(ctx)
 }
 
 // WarnOfStrandedPods warns of the long-running pods on a leaving machine that cannot run on any other node. It returns
@@ -115,7 +192,7 @@ func (f *Forecast) WarnOfStrandedPods(ctx context.Context, n *session.Node, pods
 			continue
 		}
 		byCause[cause] = append(byCause[cause], pod)
-		f.drainer.workloads.stranded[pod.Metadata.UID] = true
+		f.tracker.stranded[pod.Metadata.UID] = true
 	}
 	for _, cause := range slices.Sorted(maps.Keys(byCause)) {
 		f.announceLoss(code.DrainImpossible, n, byCause[cause], "these pods cannot run anywhere afterwards, because "+cause)
@@ -148,8 +225,8 @@ func (f *Forecast) predictEvictions(ctx context.Context, n *session.Node) ([]kub
 	if err := f.dryRunEvictions(ctx, n, pods); err != nil {
 		return nil, err
 	}
-	for _, pod := range pick.Where(pods, isCrashing) {
-		f.drainer.workloads.crashingAtStart[workloadOf(pod)]++
+	if err := f.tracker.reader.resolveOwners(ctx, pods...); err != nil {
+		return nil, err
 	}
 	return pods, f.warnOfRunToCompletionPods(ctx, n, pods)
 }
@@ -158,7 +235,7 @@ func (f *Forecast) predictEvictions(ctx context.Context, n *session.Node) ([]kub
 // pods.
 func (f *Forecast) announceLoss(cause code.Code, n *session.Node, pods []kubeapi.Pod, text string) {
 	for _, pod := range pods {
-		f.drainer.announced[workloadOf(pod)] = true
+		f.drainer.announced[f.drainer.ownerOf(pod)] = true
 	}
 	if len(pods) > 0 {
 		f.plan.Warnings.Addf(cause, n.Name, "%s: %s", text, joinPodNames(pods))
@@ -185,7 +262,7 @@ func (f *Forecast) warnOfRunToCompletionPods(ctx context.Context, n *session.Nod
 	for _, pod := range pods {
 		switch {
 		case isLongRunning(pod), pod.Controller().Kind == "":
-		case failingJobs[workloadOf(pod)]:
+		case failingJobs[controllerOf(pod)]:
 			failing = append(failing, pod)
 		case isActiveJobPod(pod):
 			retried = append(retried, pod)
@@ -252,29 +329,10 @@ func (f *Forecast) dryRunEvictions(ctx context.Context, n *session.Node, pods []
 	return nil
 }
 
-// warnOfReplicaRisks warns of Ready pods that have no other Ready replica, and of pods that their StatefulSet will not
-// recreate.
-func (f *Forecast) warnOfReplicaRisks(ctx context.Context, n *session.Node, pods []kubeapi.Pod) error {
-	counter := f.drainer.workloads.counter
-	pods = pick.Where(pods, kubeapi.Pod.IsReady)
-	unread := pick.Where(pods, func(p kubeapi.Pod) bool { return f.counted[workloadOf(p)] == podCounts{} })
-	if err := counter.resolveSources(ctx, unread); err != nil {
-		return err
-	}
-	for w := range countPodsByWorkload(unread) {
-		now, err := counter.countWorkload(ctx, w, f.lists)
-		if err != nil {
-			return err
-		}
-		f.counted[w] = now
-	}
-	alone := pick.Where(pods, func(p kubeapi.Pod) bool { return f.counted[workloadOf(p)].Ready == 1 })
-	if len(alone) > 0 {
-		f.plan.Warnings.Addf(code.WorkloadDowntime, n.Name, "down until a new pod is Ready, because there is no other replica: %s",
-			joinPodNames(alone))
-	}
+// warnOfOrderingBlocks warns of pods that their StatefulSet will not recreate.
+func (f *Forecast) warnOfOrderingBlocks(ctx context.Context, n *session.Node, pods []kubeapi.Pod) error {
 	for _, pod := range pods {
-		why, err := counter.explainOrderingBlock(ctx, pod, f.counted[workloadOf(pod)], nil)
+		why, err := f.tracker.reader.explainOrderingBlock(ctx, pod, nil)
 		if err != nil {
 			return err
 		}

@@ -56,7 +56,10 @@ func NewGuard(drainer *Drainer, gate *Gate) *Guard {
 }
 
 // BeginBatch exempts the machines of a batch from Check until EndBatch. Their NodeUpdates check them in the meantime.
-func (g *Guard) BeginBatch(batch ...*session.Node) { g.currentBatch = batch }
+func (g *Guard) BeginBatch(batch ...*session.Node) {
+	g.currentBatch = batch
+	g.workloads.batchSize = len(batch)
+}
 
 // EndBatch marks the machines of the current batch as changed, so that Check covers them again.
 func (g *Guard) EndBatch() {
@@ -79,15 +82,8 @@ func (g *Guard) MarkAllUncordoned() { g.workloads.endChange() }
 func (g *Guard) Check(ctx context.Context) error {
 	g.callMutex.Lock()
 	defer g.callMutex.Unlock()
-	unproven, unprovenErr := g.workloads.awaitProbations(ctx, g.Timeout)
 	overview := g.Overview(ctx)
-	open := g.workloads.workloadsToCheck(overview)
-	if unprovenErr != nil { // the workloads have had their time, but a machine may be the cause
-		clear(open)
-	}
-	machines, degraded, err := g.awaitRecovery(ctx, overview, open)
-	degraded = append(degraded, unproven...)
-	err = cmp.Or(err, unprovenErr)
+	machines, degraded, err := g.awaitRecovery(ctx, overview, g.workloads.ownersToCheck(overview))
 	switch {
 	case err == nil:
 		return errors.Join(g.workloads.markVerified(ctx), g.workloads.checkPlacements(ctx))
@@ -108,10 +104,10 @@ func (g *Guard) Check(ctx context.Context) error {
 
 // awaitRecovery waits up to the timeout for the machines and the workloads in open, and returns those that are still
 // degraded. They need not all be healthy at the same moment, which in a large cluster they may never be.
-func (g *Guard) awaitRecovery(ctx context.Context, overview *health.Overview, open workloadCounts) (machines []degradedMachine,
+func (g *Guard) awaitRecovery(ctx context.Context, overview *health.Overview, open ownerCounts) (machines []degradedMachine,
 	degraded []replicaComparison, err error) {
 	seenHealthy := map[*session.Node]bool{}
-	err = g.Await(ctx, g.Timeout, func() error {
+	err = g.Await(ctx, g.Timeout+g.workloads.longestProbation(open), func() error {
 		var machinesUnknown, workloadsUnknown error
 		hasWaited := len(degraded) > 0
 		degraded, workloadsUnknown = g.workloads.findDegraded(ctx, open)
@@ -160,11 +156,11 @@ func (g *Guard) TrackWorkloads(ctx context.Context, machines ...*session.Node) e
 		if err != nil {
 			return err
 		}
-		if _, _, err := g.workloads.trackWorkloads(ctx, session.Nodes{n}, pods); err != nil {
+		if err := g.workloads.trackOwners(ctx, session.Nodes{n}, pods); err != nil {
 			return err
 		}
-		for w := range countPodsByWorkload(pick.Where(pods, isServing)) {
-			g.workloads.down[w] = true
+		for _, pod := range pick.Where(pods, func(p kubeapi.Pod) bool { return hasOwner(p) && isServing(p) }) {
+			g.workloads.down[g.workloads.reader.ownerOf(pod)] = true
 		}
 	}
 	return nil
@@ -194,14 +190,18 @@ func (g *Guard) AcceptPodLoss(ctx context.Context, n *session.Node) error {
 	}
 	g.callMutex.Lock()
 	defer g.callMutex.Unlock()
+	if err := g.workloads.reader.resolveOwners(ctx, pods...); err != nil {
+		return err
+	}
 	for _, pod := range pods {
-		g.workloads.untrack(workloadOf(pod))
+		g.workloads.untrack(g.workloads.reader.ownerOf(pod))
 	}
 	return nil
 }
 
-// AcceptAllPodLosses stops tracking all workloads.
+// AcceptAllPodLosses ends all checks of workloads.
 func (g *Guard) AcceptAllPodLosses() {
+	g.workloads.waivesAll = true
 	for w := range g.workloads.before {
 		g.workloads.untrack(w)
 	}

@@ -56,12 +56,12 @@ func isActiveJobPod(p kubeapi.Pod) bool {
 }
 
 // findJobsFailedByEviction returns the Jobs that fail permanently if these pods are evicted.
-func (d *Drainer) findJobsFailedByEviction(ctx context.Context, pods []kubeapi.Pod) (map[workload]bool, error) {
-	evictions := map[workload]int{}
+func (d *Drainer) findJobsFailedByEviction(ctx context.Context, pods []kubeapi.Pod) (map[group]bool, error) {
+	evictions := map[group]int{}
 	for _, pod := range pick.Where(pods, isActiveJobPod) {
-		evictions[workloadOf(pod)]++
+		evictions[controllerOf(pod)]++
 	}
-	failing := map[workload]bool{}
+	failing := map[group]bool{}
 	for w, count := range evictions {
 		var found kubernetesJob
 		err := d.API.Get(ctx, "/apis/batch/v1/namespaces/"+w.Namespace+"/jobs/"+w.Name, &found)

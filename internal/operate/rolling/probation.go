@@ -1,106 +1,57 @@
 package rolling
 
 import (
-	"cmp"
-	"context"
-	"maps"
+	"fmt"
 	"slices"
 	"time"
 
-	"muster/internal/base/problem"
 	"muster/internal/operate/kubeapi"
 )
 
-// A workload is on probation from the moment that the run stops one of its pods, until the new pods have stayed Ready
-// for some time. gen measures that time with its own clock, because the clocks of the nodes may differ.
+// A pod is on probation until it has stayed Ready for some time. Only then does it count as a working pod.
 
-// probationSecondsWithoutProbe is the probation of a container that is Ready as soon as it starts.
-const probationSecondsWithoutProbe = 30
+// probationWithoutProbe is the probation of a container that is Ready as soon as it starts.
+const probationWithoutProbe = 30 * time.Second
 
-// probationSecondsFor returns how long the replacement of a pod must stay Ready, apart from minReadySeconds. Each
-// container needs a probe of its own, because an injected sidecar's probe says nothing about the application.
-func probationSecondsFor(pod kubeapi.Pod) int {
+// maxClockSkew is how far a node's clock may be behind gen's. gen times the probation of newer pods with its own clock.
+const maxClockSkew = 5 * time.Minute
+
+// probationOf returns how long a pod must stay Ready. Each container needs a probe of its own, because an injected
+// sidecar's probe says nothing about the application.
+func probationOf(pod kubeapi.Pod, minReady time.Duration) time.Duration {
 	lacksProbe := func(c kubeapi.Container) bool { return c.ReadinessProbe == nil && c.StartupProbe == nil }
 	if slices.ContainsFunc(pod.Spec.Containers, lacksProbe) {
-		return probationSecondsWithoutProbe
+		return max(minReady, probationWithoutProbe)
 	}
-	return 0
+	return minReady
 }
 
-func (l *workloadTracker) probationSeconds(w workload) int {
-	return l.counter.sources[w].ProbationSeconds
-}
-
-// startProbation starts or restarts a workload's probation, if it needs one.
-func (l *workloadTracker) startProbation(w workload) {
-	if l.probationSeconds(w) > 0 {
-		l.probations[w] = time.Time{}
-	}
-}
-
-func (l *workloadTracker) isOnProbation(w workload) bool {
-	_, is := l.probations[w]
-	return is
-}
-
-// observeProbation records whether a workload's new pods are Ready now, and ends its probation if they have been for
-// long enough.
-func (l *workloadTracker) observeProbation(s replicaComparison, isReady bool) {
-	since, isOnProbation := l.probations[s.workload]
-	switch {
-	case !isOnProbation:
-	case s.expectedReady() <= 0:
-		delete(l.probations, s.workload)
-	case !isReady:
-		l.probations[s.workload] = time.Time{}
-	case since.IsZero():
-		l.probations[s.workload] = time.Now()
-	case time.Since(since) >= time.Duration(l.probationSeconds(s.workload))*l.PollInterval:
-		delete(l.probations, s.workload)
-	}
-}
-
-// unproven returns a comparison as the error for a workload that is still on probation.
-func (l *workloadTracker) unproven(s replicaComparison) replicaComparison {
-	s.probationSeconds = l.probationSeconds(s.workload)
-	return s
-}
-
-// longestProbation returns the time by which probations extend a wait for Ready pods.
-func (l *workloadTracker) longestProbation() time.Duration {
-	longest := 0
-	for w := range l.probations {
-		longest = max(longest, l.probationSeconds(w))
-	}
-	return time.Duration(longest) * l.PollInterval
-}
-
-// awaitProbations waits for the probations of all tracked workloads together, and returns those that have not passed.
-// limit is the time for the pods to become Ready. During a machine's change it does not wait, so that the probations
-// overlap with the change.
-func (l *workloadTracker) awaitProbations(ctx context.Context, limit time.Duration) (failed []replicaComparison, err error) {
-	open := maps.Clone(l.before)
-	hasPassed := func(w workload, _ podCounts) bool { return !l.isOnProbation(w) }
-	maps.DeleteFunc(open, hasPassed)
-	if len(open) == 0 || l.isMidChange() {
-		return nil, nil
-	}
-	var names []string
-	for _, w := range open.sortedWorkloads() {
-		names = append(names, w.Namespace+"/"+w.Name)
-	}
-	l.Progressf("  checking that the new pods of %s stay Ready", problem.Names(names))
-	err = l.Await(ctx, limit+l.longestProbation(), func() error {
-		failed = nil
-		compared, err := l.counter.compareCounts(ctx, open)
-		for _, s := range compared {
-			l.observeProbation(s, s.missingReady() == 0)
-			if l.isOnProbation(s.workload) {
-				failed = append(failed, l.unproven(s))
-			}
+// works reports whether a pod is serving, and has passed its probation.
+func (r *groupReader) works(pod kubeapi.Pod) bool {
+	readySince := pod.Status.Conditions.LastTransition("Ready")
+	state := fmt.Sprint(isServing(pod), readySince.UnixNano())
+	for _, c := range pod.Status.ContainerStatuses { // after a quick reboot, only the containers may show the restart
+		state += fmt.Sprint(" ", c.RestartCount)
+		if c.State.Running.StartedAt.After(readySince) {
+			readySince = c.State.Running.StartedAt
 		}
-		maps.DeleteFunc(open, hasPassed)
-		return cmp.Or(firstRegression(nil, failed), err)
-	})
-	return failed, err
+	}
+	readyFor := max(r.stopwatch.observe(pod.Metadata.UID, state), time.Since(readySince)-maxClockSkew)
+	return isServing(pod) && readyFor >= probationOf(pod, r.sources[r.ownerOf(pod)].minReady)
+}
+
+// stopwatch holds the last observed state of each key.
+type stopwatch map[string]observation
+
+type observation struct {
+	state string
+	since time.Time
+}
+
+// observe records the state of a key, and returns for how long gen has seen that state.
+func (s stopwatch) observe(key, state string) time.Duration {
+	if s[key].state != state {
+		s[key] = observation{state, time.Now()}
+	}
+	return time.Since(s[key].since)
 }

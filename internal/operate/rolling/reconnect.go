@@ -65,5 +65,5 @@ func (c *ControlPlane) SleepForReconnects(ctx context.Context, secondsAgo int, c
 		return context.Cause(ctx)
 	}
 	c.Progressf("  waiting %d s for the nodes to reconnect to the API, because %s", left, cause)
-	return kubeapi.Sleep(ctx, time.Duration(left)*c.PollInterval)
+	return kubeapi.Sleep(ctx, time.Duration(left)*c.Second)
 }

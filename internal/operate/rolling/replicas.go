@@ -2,134 +2,153 @@ package rolling
 
 import (
 	"cmp"
+	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
+	"muster/internal/base/pick"
 	"muster/internal/operate/kubeapi"
 )
 
-// workload identifies the controller of a group of pods. Kind is empty for pods without a controller.
-type workload struct {
-	Namespace string `json:"namespace"`
-	Kind      string `json:"kind"`
-	Name      string `json:"name"`
+// podCounts is a snapshot of an owner's pods. The exported fields are stored in eviction records.
+type podCounts struct {
+	// Ready counts the serving pods. Unplaced counts the unschedulable pods.
+	Ready    int `json:"ready"`
+	Unplaced int `json:"unplaced,omitempty"`
+	// Revision is the owner's metadata.generation. It is empty if the owner is deleted.
+	Revision string `json:"revision,omitempty"`
+	// working counts the serving pods that have passed their probation. existing counts all that have not ended.
+	working, existing, crashing int
+	// wanted is spec.replicas if hasReplicas is true, and otherwise the same as existing.
+	wanted      int
+	hasReplicas bool
 }
 
-func workloadOf(p kubeapi.Pod) workload {
-	return workload{p.Metadata.Namespace, p.Controller().Kind, p.Controller().Name}
+// replicaComparison compares an owner's current pod counts with the counts from before the run stopped its pods. It
+// also serves as the error for a degraded owner.
+type replicaComparison struct {
+	owner       group
+	before, now podCounts
+	probation   time.Duration
 }
 
-func (w workload) String() string { return "the " + w.Kind + " " + w.Namespace + "/" + w.Name }
+// expected returns how many working pods the owner must have. Only a scale-down, or an edit or deletion of an owner
+// that has no spec.replicas, explains fewer pods than before.
+func (s replicaComparison) expected() int {
+	if !s.now.hasReplicas && s.now.Revision != "" && s.now.Revision == s.before.Revision {
+		return s.before.Ready
+	}
+	return min(s.before.Ready, s.now.wanted)
+}
+
+func (s replicaComparison) missingReady() int { return max(0, s.expected()-s.now.Ready) }
+
+// isWaitingForNode reports whether the missing pods exist, but are unschedulable.
+func (s replicaComparison) isWaitingForNode() bool {
+	return s.now.Unplaced-s.before.Unplaced >= s.missingReady()
+}
+
+func (s replicaComparison) Error() string {
+	if s.missingReady() == 0 {
+		return fmt.Sprintf("the new pods of %s have not stayed Ready for %.0f s", s.owner, s.probation.Seconds())
+	}
+	return fmt.Sprintf("%s has %d of %d pods Ready", s.owner, s.now.Ready, s.expected())
+}
+
+// maxListedReplicas is the size above which gen reads the status of a Deployment or ReplicaSet instead of its pods,
+// whose list would grow with the cluster. The status of other kinds is not trusted: a StatefulSet's counts terminating
+// pods as Ready. Source: computeReplicaStatus in pkg/controller/statefulset of Kubernetes 1.37.
+const maxListedReplicas = 10
+
+// statusLag tells whether an owner's status shows the last eviction. The status lags behind, and is not updated while
+// the controller manager is down.
+type statusLag struct {
+	// version is the owner's resourceVersion from the last read, and outdated the one from before the last eviction.
+	version, outdated string
+	// isUnknown is true if an earlier run has evicted pods.
+	isUnknown bool
+}
+
+func (l *workloadTracker) recordEviction(owner group) {
+	lag := l.lags[owner]
+	lag.outdated = lag.version
+	l.lags[owner] = lag
+}
+
+// compare counts an owner's pods, and pairs the result with earlier counts.
+func (l *workloadTracker) compare(ctx context.Context, owner group, before podCounts) (replicaComparison, error) {
+	source := l.reader.sources[owner]
+	s := replicaComparison{owner: owner, before: before, probation: source.probation()}
+	found, err := l.reader.readOwner(ctx, source.Resource)
+	if err != nil {
+		return s, err
+	}
+	if found != nil {
+		s.now.Revision = fmt.Sprint(found.Metadata.Generation)
+		replicas, isNumber := found.Spec.Replicas.(float64)
+		s.now.wanted = int(replicas)
+		s.now.hasReplicas = isNumber && (source.isBuiltin() || found.hasSelector()) // otherwise it may be a number per shard
+	}
+	hasTrustedStatus := source.isBuiltin() && owner.Kind != "StatefulSet" && !l.lags[owner].isUnknown
+	if hasTrustedStatus && s.now.wanted > maxListedReplicas {
+		return l.countByStatus(ctx, s, found)
+	}
+	pods, err := l.reader.listPods(ctx, owner, "")
+	for _, pod := range pods {
+		s.now.add(pod, l.reader.works(pod))
+	}
+	if !s.now.hasReplicas {
+		s.now.wanted = s.now.existing
+	}
+	return s, err
+}
+
+func (c *podCounts) add(pod kubeapi.Pod, works bool) {
+	if pod.IsTerminating() || pod.IsFinished() {
+		return
+	}
+	c.existing++
+	if works {
+		c.working++
+	}
+	switch {
+	case isServing(pod):
+		c.Ready++
+	case isCrashing(pod):
+		c.crashing++
+	case pod.IsUnschedulable():
+		c.Unplaced++
+	}
+}
+
+// countByStatus completes the counts of a large owner. After an eviction, its pods pass their probation together.
+func (l *workloadTracker) countByStatus(ctx context.Context, s replicaComparison, found *ownerObject) (replicaComparison, error) {
+	lag := l.lags[s.owner]
+	lag.version = found.Metadata.ResourceVersion
+	l.lags[s.owner] = lag
+	s.now.existing = found.Status.Replicas
+	s.now.Ready = found.Status.ReadyReplicas
+	if lag.outdated != "" && lag.outdated == lag.version {
+		s.now.Ready--
+	}
+	s.now.working = s.now.Ready
+	if lag.outdated != "" && l.reader.stopwatch.observe(s.owner.String(), fmt.Sprint(lag.outdated, s.missingReady())) < s.probation {
+		s.now.working = min(s.now.Ready, s.expected()-1)
+	}
+	if found.Status.ReadyReplicas >= found.Status.Replicas {
+		return s, nil
+	}
+	pending, err := l.reader.listPods(ctx, s.owner, "&"+unscheduledPodsQuery)
+	s.now.Unplaced = len(pick.Where(pending, kubeapi.Pod.IsUnschedulable))
+	return s, err
+}
 
 // isLongRunning reports whether a pod needs a Ready replacement after its eviction. It is false for a pod that runs to
 // completion, or has no controller.
 func isLongRunning(p kubeapi.Pod) bool {
 	kind := p.Controller().Kind
 	return kind != "" && kind != "Job" && cmp.Or(p.Spec.RestartPolicy, "Always") == "Always"
-}
-
-// podCounts is a snapshot of a workload's pod counts and revision.
-type podCounts struct {
-	Ready int `json:"ready"`
-	// Unready counts the scheduled pods that are not Ready. Unplaced counts the unschedulable pods.
-	Unready  int `json:"unready,omitempty"`
-	Unplaced int `json:"unplaced,omitempty"`
-	// Wanted is spec.replicas. For a custom resource or a deleted controller, Wanted is the number of existing pods.
-	Wanted int `json:"wanted,omitempty"`
-	// Revision identifies the pod template of a StatefulSet, or the spec of a custom resource.
-	Revision string `json:"revision,omitempty"`
-}
-
-// replicaComparison compares a workload's current pod counts with the counts from before the run stopped its pods. It
-// also serves as the error for a degraded workload.
-type replicaComparison struct {
-	workload    workload
-	before, now podCounts
-	// probationSeconds is set if the workload is still on probation.
-	probationSeconds int
-}
-
-// expectedReady returns how many pods must be Ready. The cases in this function are the only accepted reasons for
-// having fewer Ready pods than before.
-func (s replicaComparison) expectedReady() int {
-	isEdited := s.before.Revision != s.now.Revision
-	switch s.workload.Kind {
-	case "ReplicaSet": // a ReplicaSet scales down its unready pods first, and a rollout lowers its spec.replicas too
-		return min(s.before.Ready, s.now.Wanted)
-	case "StatefulSet": // a StatefulSet scales down its last pods even if they are Ready, and a rollout replaces one pod at a time
-		deleted := max(0, s.before.Wanted-s.now.Wanted)
-		if isEdited && s.before.Revision != "" {
-			deleted++
-		}
-		return min(s.before.Ready-deleted, s.now.Wanted)
-	}
-	if isEdited || s.now.Revision == "" { // the custom resource was edited or deleted
-		return min(s.before.Ready, s.now.Wanted)
-	}
-	return s.before.Ready
-}
-
-func (s replicaComparison) missingReady() int { return max(0, s.expectedReady()-s.now.Ready) }
-
-// isWaitingForNode reports whether the missing pods exist, but are unschedulable. For controllers other than
-// ReplicaSets, one unschedulable pod is enough, because they may create the next pod only after the previous pod is
-// Ready.
-func (s replicaComparison) isWaitingForNode() bool {
-	waiting := s.now.Unplaced - s.before.Unplaced
-	if s.workload.Kind == "ReplicaSet" {
-		return waiting >= s.missingReady()
-	}
-	return waiting > 0 && s.now.Unready <= s.before.Unready
-}
-
-// hasAllPods reports whether the missing pods exist, and are only not Ready or not scheduled.
-func (s replicaComparison) hasAllPods() bool {
-	return s.now.Unready+s.now.Unplaced-s.before.Unready-s.before.Unplaced >= s.missingReady()
-}
-
-func (s replicaComparison) Error() string {
-	if s.missingReady() == 0 {
-		return fmt.Sprintf("the new pods of %s have not stayed Ready for %d s", s.workload, s.probationSeconds)
-	}
-	return fmt.Sprintf("%s has %d of %d pods Ready", s.workload, s.now.Ready, s.expectedReady())
-}
-
-type workloadCounts map[workload]podCounts
-
-// countPodsByWorkload counts the long-running pods of each controller.
-func countPodsByWorkload(pods []kubeapi.Pod) workloadCounts {
-	all := workloadCounts{}
-	for _, pod := range pods {
-		if !isLongRunning(pod) {
-			continue
-		}
-		count := all[workloadOf(pod)]
-		if !pod.IsTerminating() && !pod.IsFinished() {
-			count.Wanted++
-		}
-		switch {
-		case isServing(pod):
-			count.Ready++
-		case isUnready(pod) && pod.IsUnschedulable():
-			count.Unplaced++
-		case isUnready(pod) && pod.Spec.NodeName != "":
-			count.Unready++
-		}
-		all[workloadOf(pod)] = count
-	}
-	return all
-}
-
-func (r workloadCounts) sortedWorkloads() []workload {
-	return slices.SortedFunc(maps.Keys(r), func(a, b workload) int { return cmp.Compare(a.String(), b.String()) })
-}
-
-func (r workloadCounts) decrementReady(w workload) {
-	count := r[w]
-	count.Ready--
-	r[w] = count
 }
 
 func isServing(p kubeapi.Pod) bool {

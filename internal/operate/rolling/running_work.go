@@ -33,9 +33,9 @@ func (d *Drainer) findRunningWork(ctx context.Context, pods []kubeapi.Pod) (work
 			if err != nil {
 				return nil, err
 			}
-			isWork = hasLocalData || failingJobs[workloadOf(pod)]
+			isWork = hasLocalData || failingJobs[controllerOf(pod)]
 		default:
-			isWork = !d.announced[workloadOf(pod)]
+			isWork = !d.announced[controllerOf(pod)]
 		}
 		if isWork {
 			work = append(work, pod)
@@ -84,9 +84,9 @@ func (d *Drainer) checkLossAccepted(pod kubeapi.Pod) error {
 	case d.isProtectedBarePod(pod):
 		return fmt.Errorf("the pod %s has no controller, and has not finished within %s\n"+
 			"  run the same command again later, or raise -timeout. To delete the pod, add -evict %[1]s", pod, d.Timeout)
-	case pod.Controller().Kind == "", d.consent.Force, d.announced[workloadOf(pod)]:
+	case pod.Controller().Kind == "", d.consent.Force, d.announced[controllerOf(pod)]:
 		return nil
 	}
 	return fmt.Errorf("%s has not finished within %s, and the plan does not name its loss\n"+
-		"  run the same command again, when it has finished or to accept its loss", workloadOf(pod), d.Timeout)
+		"  run the same command again, when it has finished or to accept its loss", controllerOf(pod), d.Timeout)
 }

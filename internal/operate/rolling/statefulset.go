@@ -11,18 +11,18 @@ import (
 )
 
 // explainOrderingBlock returns a message if an OrderedReady StatefulSet would not recreate the pod, because a pod with
-// a lower ordinal is not Ready. Otherwise it returns "". now holds the workload's current counts. drained lists the
-// initial pods of the drain; a pod that was Ready in that list does not block.
-func (c *podCounter) explainOrderingBlock(ctx context.Context, pod kubeapi.Pod, now podCounts, drained []kubeapi.Pod) (string, error) {
-	w := workloadOf(pod)
-	if w.Kind != "StatefulSet" || !c.isBuiltin(w) || now.Ready >= now.Wanted || !isServing(pod) {
+// a lower ordinal is not Ready. Otherwise it returns "". drained lists the initial pods of the drain; a pod that was
+// Ready in that list does not block.
+func (r *groupReader) explainOrderingBlock(ctx context.Context, pod kubeapi.Pod, drained []kubeapi.Pod) (string, error) {
+	w := r.ownerOf(pod)
+	if w.Kind != "StatefulSet" || !r.sources[w].isBuiltin() || !isServing(pod) {
 		return "", nil
 	}
-	owner, err := c.getBuiltinController(ctx, w)
-	if owner == nil || owner.Spec.PodManagementPolicy == "Parallel" {
+	owner, err := r.readOwner(ctx, r.sources[w].Resource)
+	if owner == nil || owner.Spec.PodManagementPolicy == "Parallel" || owner.Spec.Replicas == float64(owner.Status.ReadyReplicas) {
 		return "", err
 	}
-	siblings, err := c.listPods(ctx, w)
+	siblings, err := r.listPods(ctx, w, "")
 	for _, other := range siblings {
 		wasReady := func(p kubeapi.Pod) bool { return p.String() == other.String() && isServing(p) }
 		if isUnready(other) && statefulSetOrdinal(other) < statefulSetOrdinal(pod) && !slices.ContainsFunc(drained, wasReady) {

@@ -91,14 +91,14 @@ func (d *Drainer) checkBudgetsAllowAll(ctx context.Context, pods []kubeapi.Pod) 
 
 // placement counts a workload's pods on the node that has their data, and on all other nodes.
 type placement struct {
-	workload        workload
+	owner           group
 	node            string
 	here, elsewhere int
 }
 
-func (l *workloadTracker) readPlacement(ctx context.Context, w workload, node string) (placement, error) {
-	found := placement{workload: w, node: node}
-	pods, err := l.counter.listPods(ctx, w)
+func (l *workloadTracker) readPlacement(ctx context.Context, owner group, node string) (placement, error) {
+	found := placement{owner: owner, node: node}
+	pods, err := l.reader.listPods(ctx, owner, "")
 	for _, pod := range pods {
 		switch {
 		case pod.IsTerminating(), pod.IsFinished(), pod.Spec.NodeName == "":
@@ -112,11 +112,11 @@ func (l *workloadTracker) readPlacement(ctx context.Context, w workload, node st
 }
 
 func (l *workloadTracker) recordPlacements(ctx context.Context, staying []kubeapi.Pod) error {
-	if err := l.counter.resolveSources(ctx, staying); err != nil {
+	if err := l.reader.resolveOwners(ctx, staying...); err != nil {
 		return err
 	}
 	for _, pod := range pick.Where(staying, isLongRunning) {
-		found, err := l.readPlacement(ctx, workloadOf(pod), pod.Spec.NodeName)
+		found, err := l.readPlacement(ctx, l.reader.ownerOf(pod), pod.Spec.NodeName)
 		if err != nil {
 			return err
 		}
@@ -135,13 +135,13 @@ func (l *workloadTracker) checkPlacements(ctx context.Context) error {
 	}
 	var moved []error
 	for _, before := range l.placements {
-		now, err := l.readPlacement(ctx, before.workload, before.node)
+		now, err := l.readPlacement(ctx, before.owner, before.node)
 		if err != nil {
 			return err
 		}
 		if now.here < before.here && now.elsewhere > before.elsewhere {
 			moved = append(moved, fmt.Errorf("Kubernetes has moved a pod of %s to another node, but its data is still on %s\n"+
-				"  give the workload a nodeSelector for %[2]s, so that the pod returns", before.workload, before.node))
+				"  give the workload a nodeSelector for %[2]s, so that the pod returns", before.owner, before.node))
 		}
 	}
 	l.placements = nil

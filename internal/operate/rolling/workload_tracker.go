@@ -12,186 +12,205 @@ import (
 	"muster/internal/rendezvous/health"
 )
 
-// workloadTracker tracks the workloads whose pods the run has stopped, with their earlier pod counts.
+// ownerCounts holds pod counts by owner.
+type ownerCounts map[group]podCounts
+
+// workloadTracker holds the downtime that the user has accepted, and checks that the owners whose pods the run has
+// stopped get them back.
 type workloadTracker struct {
 	*session.Session
-	counter *podCounter
-	before  workloadCounts
-	// found holds each workload's counts from before the run stopped any of its pods, also if none was Ready.
-	found workloadCounts
-	// crashingAtStart counts each workload's pods that the plan has found in a crash loop.
-	crashingAtStart map[workload]int
-	// probations maps each workload on probation to the time since which its pods have been Ready, or to the zero time.
-	probations map[workload]time.Time
-	// lastNode maps each workload to the node on which the run last stopped one of its pods.
-	lastNode map[workload]*session.Node
-	// unverified is the set of workloads that have not passed a check since their node was uncordoned.
-	unverified map[workload]bool
-	// down is the set of workloads whose announced downtime has begun. It lasts until their machines are uncordoned.
-	down map[workload]bool
-	// placements are those of the workloads whose pods stay on the machines that are being changed.
+	reader *groupReader
+	lags   map[group]statusLag
+	// mayBeDown is the set of groups whose downtime the plan names.
+	mayBeDown map[group]bool
+	// waived lists the values of -accept-downtime. waivesAll is true after a forced removal.
+	waived    []string
+	waivesAll bool
+	// stranded holds the UIDs of the pods whose loss the plan names, because no machine can run them after a removal.
+	stranded map[string]bool
+	// baselines holds the counts that the plan has found. before holds those of the owners whose pods the run has
+	// stopped.
+	baselines, before ownerCounts
+	// lastNode maps each owner to the node on which the run last stopped one of its pods.
+	lastNode map[group]*session.Node
+	// unverified is the set of owners that have not passed a check since their node was uncordoned.
+	unverified map[group]bool
+	// down is the set of owners with pods that can run again only when their machines are uncordoned.
+	down map[group]bool
+	// placements are those of the owners whose pods stay on the machines that are being changed.
 	placements []placement
 	// awaitsUncordon is true while drained nodes wait to be uncordoned. Unschedulable pods are tolerated during that
 	// time.
 	awaitsUncordon bool
-	// stranded holds the UIDs of the pods whose loss the plan has announced, because no machine can run them after a
-	// removal.
-	stranded map[string]bool
-	// annotatedNodes are the Nodes whose eviction records list the unverified workloads.
+	// batchSize is the number of machines that are being changed.
+	batchSize int
+	// annotatedNodes are the Nodes whose eviction records list the unverified owners.
 	annotatedNodes session.Nodes
 }
 
-func newWorkloadTracker(s *session.Session) *workloadTracker {
-	return &workloadTracker{Session: s, counter: newPodCounter(s.API), before: workloadCounts{}, found: workloadCounts{},
-		crashingAtStart: map[workload]int{}, probations: map[workload]time.Time{}, lastNode: map[workload]*session.Node{},
-		unverified: map[workload]bool{}, down: map[workload]bool{}, stranded: map[string]bool{}}
+func newWorkloadTracker(s *session.Session, waived []string) *workloadTracker {
+	return &workloadTracker{Session: s, reader: newGroupReader(s.API), lags: map[group]statusLag{}, mayBeDown: map[group]bool{},
+		waived: waived, stranded: map[string]bool{}, baselines: ownerCounts{}, before: ownerCounts{},
+		lastNode: map[group]*session.Node{}, unverified: map[group]bool{}, down: map[group]bool{}}
 }
 
 // isMidChange reports whether some pods cannot recover yet, because their machines are still being changed.
 func (l *workloadTracker) isMidChange() bool { return l.awaitsUncordon || len(l.down) > 0 }
 
-// endChange ends the exceptions of isMidChange. The pods that have been down start only now.
+// endChange ends the exceptions of isMidChange.
 func (l *workloadTracker) endChange() {
-	for w := range l.down {
-		l.startProbation(w)
-	}
 	clear(l.down)
 	l.awaitsUncordon = false
 }
 
-// requiredReady returns how many of a workload's Ready pods the run must preserve. Only a scale-up raises that number
-// above what the run has found. Any other gain may be an illusion, such as the first seconds of a pod that crashes.
-func (l *workloadTracker) requiredReady(w workload, now podCounts) int {
-	first, isKnown := l.found[w]
-	if !isKnown {
-		first = now
-		if crashing := l.crashingAtStart[w]; crashing > 0 {
-			first.Ready = max(0, min(now.Ready, now.Wanted-crashing))
-		}
-		l.found[w] = first
+// updateBaseline counts an owner's pods, and returns the counts that the run must preserve. An owner that misses pods
+// keeps its earlier counts. Pods that have crashed before do not raise the counts, because their replacements are
+// Ready for a while too.
+func (l *workloadTracker) updateBaseline(ctx context.Context, owner group) (podCounts, error) {
+	earlier, isKnown := l.baselines[owner]
+	s, err := l.compare(ctx, owner, earlier)
+	if err != nil || s.missingReady() > 0 {
+		return earlier, err
 	}
-	return min(now.Ready, first.Ready+max(0, now.Wanted-first.Wanted))
+	counts := s.now
+	if isKnown {
+		counts.crashing = earlier.crashing
+	}
+	counts.Ready = max(s.expected(), min(counts.Ready, counts.wanted-counts.crashing))
+	l.baselines[owner] = counts
+	return counts, nil
 }
 
-// trackWorkloads counts the pods of each affected workload before its pods stop, and stores the counts in the Nodes'
-// eviction records. For a workload that has not recovered from an interrupted run, it keeps the earlier counts. It
-// returns the workloads that have a Ready pod, and by how many pods each of them exceeds requiredReady.
-func (l *workloadTracker) trackWorkloads(ctx context.Context, nodes session.Nodes, pods []kubeapi.Pod) (current workloadCounts,
-	surplus map[workload]int, err error) {
-	if err := l.counter.resolveSources(ctx, pods); err != nil {
-		return nil, nil, err
+// trackOwners notes what the owners of serving pods must get back, before these pods stop. It also stores that in the
+// eviction records of the pods' nodes.
+func (l *workloadTracker) trackOwners(ctx context.Context, nodes session.Nodes, pods []kubeapi.Pod) error {
+	if err := l.reader.resolveOwners(ctx, pods...); err != nil {
+		return err
 	}
-	current = workloadCounts{}
-	surplus = map[workload]int{}
-	kept, lists := workloadCounts{}, podListCache{}
-	for _, w := range countPodsByWorkload(pods).sortedWorkloads() {
-		now, err := l.counter.countWorkload(ctx, w, lists)
-		if err != nil {
-			return nil, nil, err
+	pods = pick.Where(pods, func(p kubeapi.Pod) bool { return hasOwner(p) && isServing(p) && !l.isWaived(l.reader.ownerOf(p)) })
+	kept := ownerCounts{}
+	for _, pod := range pods {
+		owner := l.reader.ownerOf(pod)
+		counts, isRead := kept[owner]
+		if !isRead {
+			var err error
+			counts, err = l.updateBaseline(ctx, owner)
+			if err != nil {
+				return err
+			}
 		}
-		if (replicaComparison{workload: w, before: l.before[w], now: now}).missingReady() > 0 {
-			now = l.before[w]
-		} else {
-			surplus[w] = now.Ready - l.requiredReady(w, now)
-		}
-		if now.Ready > 0 {
-			current[w] = now
-		}
-		now.Ready -= surplus[w]
-		kept[w] = now
-	}
-	for _, pod := range pick.Where(pods, isServing) {
 		if l.stranded[pod.Metadata.UID] {
-			kept.decrementReady(workloadOf(pod))
+			counts.Ready--
 		}
+		kept[owner] = counts
 	}
 	for _, n := range nodes {
-		own := workloadCounts{}
-		for w := range countPodsByWorkload(pick.Where(pods, func(p kubeapi.Pod) bool { return p.Spec.NodeName == n.Name })) {
-			if kept[w].Ready > 0 {
-				own[w] = kept[w]
-				l.track(w, kept[w], n)
+		own := ownerCounts{}
+		for _, pod := range pods {
+			if owner := l.reader.ownerOf(pod); pod.Spec.NodeName == n.Name && kept[owner].Ready > 0 {
+				own[owner] = kept[owner]
+				l.track(owner, kept[owner], n)
 			}
 		}
 		if err := l.addToEvictionRecord(ctx, n, own); err != nil {
-			return nil, nil, err
+			return err
 		}
 	}
-	return current, surplus, nil
+	return nil
 }
 
-// resumeFromRecord tracks the workloads that an earlier run has recorded on a Node, and returns them. That run may not
-// have seen the end of their probations.
-func (l *workloadTracker) resumeFromRecord(n *session.Node) (resumed []workload, err error) {
+// resumeFromRecord tracks the owners that an earlier run has recorded on a Node, and returns them.
+func (l *workloadTracker) resumeFromRecord(n *session.Node) (resumed []group, err error) {
 	earlier, err := l.parseEvictionRecord(n)
-	for w, before := range earlier {
-		if w.Kind != vanishedNodeKind {
-			l.track(w, before, n)
-			l.startProbation(w)
-			resumed = append(resumed, w)
+	for owner, before := range earlier {
+		if owner.Kind == vanishedNodeKind || l.isWaived(owner) {
+			continue
 		}
+		if before.Ready > l.baselines[owner].Ready {
+			l.baselines[owner] = before
+		}
+		l.track(owner, before, n)
+		resumed = append(resumed, owner)
 	}
 	return resumed, err
 }
 
-func (l *workloadTracker) track(w workload, before podCounts, home *session.Node) {
-	l.before[w] = before
-	l.lastNode[w] = home
-	l.unverified[w] = true
+func (l *workloadTracker) track(owner group, before podCounts, home *session.Node) {
+	l.before[owner] = before
+	l.lastNode[owner] = home
+	l.unverified[owner] = true
 	if !slices.Contains(l.annotatedNodes, home) {
 		l.annotatedNodes = append(l.annotatedNodes, home)
 	}
 }
 
-func (l *workloadTracker) untrack(w workload) {
-	delete(l.before, w)
-	delete(l.unverified, w)
+func (l *workloadTracker) untrack(owner group) {
+	delete(l.before, owner)
+	delete(l.baselines, owner)
+	delete(l.unverified, owner)
 }
 
-// maxFullyCheckedWorkloads is the number of verified workloads up to which each check still reads every workload.
-const maxFullyCheckedWorkloads = 20
+// longestProbation returns the time by which the probation of new pods extends a wait for them.
+func (l *workloadTracker) longestProbation(owners ownerCounts) (longest time.Duration) {
+	for owner := range owners {
+		longest = max(longest, l.reader.sources[owner].probation())
+	}
+	return longest
+}
 
-// workloadsToCheck returns the workloads whose pods a check must count. If a long run has many verified workloads, it
-// skips those whose controllers report all pods as Ready in the overview. overview may be nil.
-func (l *workloadTracker) workloadsToCheck(overview *health.Overview) workloadCounts {
+// maxFullyCheckedOwners is the number of verified owners up to which each check still reads every owner.
+const maxFullyCheckedOwners = 20
+
+// ownersToCheck returns the owners whose pods a check must count. If a long run has many verified owners, it skips
+// those whose controllers report all pods as Ready in the overview. overview may be nil.
+func (l *workloadTracker) ownersToCheck(overview *health.Overview) ownerCounts {
 	open := maps.Clone(l.before)
-	if overview == nil || len(open)-len(l.unverified) <= maxFullyCheckedWorkloads {
+	if overview == nil || len(open)-len(l.unverified) <= maxFullyCheckedOwners {
 		return open
 	}
-	incomplete := map[workload]bool{}
-	for _, w := range overview.Incomplete {
-		incomplete[workload(w)] = true
+	incomplete := map[group]bool{}
+	for _, controller := range overview.Incomplete {
+		incomplete[l.reader.owners[group(controller)]] = true
 	}
-	maps.DeleteFunc(open, func(w workload, _ podCounts) bool {
-		return l.counter.isBuiltin(w) && !l.unverified[w] && !incomplete[w]
+	maps.DeleteFunc(open, func(owner group, _ podCounts) bool {
+		return l.reader.sources[owner].isBuiltin() && !l.unverified[owner] && !incomplete[owner]
 	})
 	return open
 }
 
-// findDegraded returns the workloads that have lost Ready pods for no known reason, and deletes the other workloads
-// from the map open. After an error, the result covers only the workloads that could be read.
-func (l *workloadTracker) findDegraded(ctx context.Context, open workloadCounts) (degraded []replicaComparison, err error) {
-	compared, err := l.counter.compareCounts(ctx, open)
-	for _, s := range compared {
-		l.observeProbation(s, s.missingReady() == 0)
-		if s.missingReady() == 0 || l.mayRecoverAfterChange(s) {
-			delete(open, s.workload)
-		} else {
+// findDegraded returns the owners that do not have their pods back, and deletes the other owners from the map open.
+// After an error, the result covers only the owners that could be read.
+func (l *workloadTracker) findDegraded(ctx context.Context, open ownerCounts) (degraded []replicaComparison, err error) {
+	for _, owner := range sortedGroups(open) {
+		s, err := l.compare(ctx, owner, open[owner])
+		if err != nil {
+			return degraded, err
+		}
+		if l.isDegraded(s) {
 			degraded = append(degraded, s)
+		} else {
+			delete(open, owner)
 		}
 	}
-	return degraded, err
+	return degraded, nil
 }
 
-// mayRecoverAfterChange reports whether the verdict on a workload's missing pods has to wait until the machines are
-// uncordoned. That is so if its own downtime was announced, or if its pods wait for a node. It is also so if its pods
-// exist while another workload is down, because they may depend on it, as an application depends on its database.
-func (l *workloadTracker) mayRecoverAfterChange(s replicaComparison) bool {
-	return l.down[s.workload] || (l.awaitsUncordon && s.isWaitingForNode()) || (len(l.down) > 0 && s.hasAllPods())
+// isDegraded reports whether an owner lacks pods that it could have by now.
+func (l *workloadTracker) isDegraded(s replicaComparison) bool {
+	switch {
+	case !l.unverified[s.owner] && s.before.Revision != s.now.Revision: // it had recovered, and somebody has edited it since
+		return false
+	case s.missingReady() == 0: // a probation overlaps with the machine's change
+		return l.unverified[s.owner] && !l.isMidChange() && s.now.working < s.expected()
+	case l.down[s.owner], l.awaitsUncordon && s.isWaitingForNode():
+		return false
+	}
+	// Pods that exist may depend on an owner that is down, as an application depends on its database.
+	return len(l.down) == 0 || s.now.existing < s.expected()
 }
 
-// markVerified is called after a successful check. It marks all workloads as verified, and removes the eviction
-// records from the Nodes. It does nothing while announced downtime or a cordon exempts pods from the check.
+// markVerified is called after a successful check. It marks all owners as verified, and removes the eviction records
+// from the Nodes. It does nothing while announced downtime or a cordon exempts pods from the check.
 func (l *workloadTracker) markVerified(ctx context.Context) error {
 	if l.isMidChange() {
 		return nil

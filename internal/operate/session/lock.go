@@ -51,7 +51,7 @@ func (l lease) describeHolder() string {
 // describeActiveRun describes the run that holds the Lease, or returns "" if no run has renewed the Lease in time.
 func (k *leaseLock) describeActiveRun(ctx context.Context) (string, error) {
 	l, err := k.readLease(ctx)
-	isRenewed := time.Since(l.Spec.RenewTime) < time.Duration(l.Spec.LeaseDurationSeconds)*k.PollInterval
+	isRenewed := time.Since(l.Spec.RenewTime) < time.Duration(l.Spec.LeaseDurationSeconds)*k.Second
 	if err != nil || !isRenewed || !strings.HasPrefix(l.Spec.HolderIdentity, rendezvous.RunUserPrefix) {
 		return "", err
 	}
@@ -141,7 +141,7 @@ func (k *leaseLock) startRenewing(ctx context.Context, lost context.CancelCauseF
 	go func() {
 		defer panics.Catch()
 		defer close(stopped)
-		for kubeapi.Sleep(renewing, leaseSeconds/6*k.PollInterval) == nil {
+		for kubeapi.Sleep(renewing, leaseSeconds/6*k.Second) == nil {
 			switch l, err := k.readHeldLease(renewing); {
 			case errors.Is(err, errLeaseLost):
 				lost(err)

@@ -53,7 +53,7 @@ func (n *Node) PodsPath() string { return "/api/v1/pods?fieldSelector=spec.nodeN
 // IsKubeletUnreachable reports whether the kubelet has stopped reporting, so that the Ready condition is neither True
 // nor False.
 func (n *Node) IsKubeletUnreachable() bool {
-	return !n.Object.IsReady() && !slices.Contains(n.Object.Status.Conditions, struct{ Type, Status string }{"Ready", "False"})
+	return !n.Object.IsReady() && !n.Object.Status.Conditions.Has("Ready", "False")
 }
 
 // PoolLabel returns the pool name in the Node's label, or "".

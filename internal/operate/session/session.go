@@ -4,6 +4,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -47,6 +48,9 @@ type Config struct {
 	Timeout time.Duration
 	// PollInterval is the time between two attempts of a wait. Short timeouts are multiples of this interval.
 	PollInterval time.Duration
+	// Second is the length of a second in the cluster, for the Lease, grace periods and fixed waits. Zero
+	// means time.Second. Only a fake cluster has shorter ones.
+	Second time.Duration
 	// Show displays the plan. Confirm is called afterwards to ask the user, if the plan has changes.
 	Show    func(*Plan)
 	Confirm func(context.Context) error
@@ -183,7 +187,8 @@ func connect(ctx context.Context, config Config) (*Session, error) {
 		}
 		return nil, fmt.Errorf("%w: %w", err, ErrAPIUnreachable)
 	}
-	poller := &Poller{Timeout: config.Timeout, PollInterval: config.PollInterval, Hints: config.Hints, progress: config.Progress}
+	poller := &Poller{Timeout: config.Timeout, PollInterval: config.PollInterval, Second: cmp.Or(config.Second, time.Second),
+		Hints: config.Hints, progress: config.Progress}
 	api.RetryTimeout = poller.UnreachableTimeout()
 	lock := &leaseLock{Poller: poller, api: api, user: config.User,
 		run: rendezvous.Run{Command: config.Command, By: config.By, Started: time.Now()}}

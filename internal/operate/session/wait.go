@@ -15,9 +15,9 @@ import (
 
 // Poller polls for conditions, and prints the progress of the run.
 type Poller struct {
-	// Timeout, PollInterval and Hints are copied from Config.
-	Timeout, PollInterval time.Duration
-	Hints                 hint.Formatter
+	// Timeout, PollInterval, Second and Hints are copied from Config.
+	Timeout, PollInterval, Second time.Duration
+	Hints                         hint.Formatter
 	// printing guards progress and warnings.
 	printing sync.Mutex
 	progress io.Writer

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"golang.org/x/net/websocket"
@@ -68,7 +69,8 @@ func (c *Cluster) publish(text string) {
 }
 
 // collections are the resources that can be listed.
-var collections = []string{"pods", "daemonsets", "persistentvolumes", "volumeattachments", "poddisruptionbudgets", "csidrivers"}
+var collections = []string{"pods", "daemonsets", "persistentvolumes", "volumeattachments", "poddisruptionbudgets", "csidrivers",
+	"services"}
 
 func (c *Cluster) answer(request *http.Request, body object) (int, any) {
 	place, name := request.URL.Path, path.Base(request.URL.Path)
@@ -112,7 +114,7 @@ func (c *Cluster) answer(request *http.Request, body object) (int, any) {
 	case place == "/api/v1/events":
 		return 200, object{"items": c.eventsOf(strings.TrimPrefix(request.URL.Query().Get("fieldSelector"), "involvedObject.uid="))}
 	case slices.Contains(collections, name) || place == bindings:
-		return 200, object{"items": c.collection(request)}
+		return 200, page(request, c.collection(request))
 	case c.Objects[place] == nil:
 		return 404, nil
 	case request.Method == http.MethodDelete && strings.Contains(fmt.Sprint(c.Objects[place]), "kind:DaemonSet"):
@@ -158,13 +160,36 @@ func (c *Cluster) isForAnother(place string, body object) bool {
 	return differs(uid, "preconditions", "uid") || differs(uid, "deleteOptions", "preconditions", "uid")
 }
 
+// page returns the part of a list that a request asks for with limit and continue.
+func page[T any](request *http.Request, items []T) object {
+	limit, _ := strconv.Atoi(request.URL.Query().Get("limit")) // both are optional
+	first, _ := strconv.Atoi(request.URL.Query().Get("continue"))
+	items = items[min(first, len(items)):]
+	if limit == 0 || len(items) <= limit {
+		return object{"items": items}
+	}
+	return object{"items": items[:limit], "metadata": object{"continue": strconv.Itoa(first + limit)}}
+}
+
+func hasLabels(item decode.Free, selector string) bool {
+	for term := range strings.SplitSeq(selector, ",") {
+		if label, value, _ := strings.Cut(term, "="); item.Text("metadata", "labels", label) != value {
+			return false
+		}
+	}
+	return true
+}
+
 func (c *Cluster) collection(request *http.Request) (items []any) {
-	label, value, _ := strings.Cut(request.URL.Query().Get("labelSelector"), "=")
+	selector := request.URL.Query().Get("labelSelector")
 	_, node, byNode := strings.Cut(request.URL.Query().Get("fieldSelector"), "=")
 	var places []string
 	for place, stored := range c.Objects {
 		item := decode.Free{V: stored}
-		if (!byNode || item.Text("spec", "nodeName") == node) && item.Text("metadata", "labels", label) == value &&
+		if strings.Contains(request.URL.Path, "/namespaces/") && path.Dir(place) != request.URL.Path {
+			continue
+		}
+		if (!byNode || item.Text("spec", "nodeName") == node) && hasLabels(item, selector) &&
 			path.Base(path.Dir(place)) == path.Base(request.URL.Path) {
 			places = append(places, place)
 		}

@@ -84,7 +84,7 @@ func (c *Cluster) Exec(ctx context.Context, pod string, command []string, input 
 	script, words, data, _ := splitInput(command, input)
 	c.noteCall(m, words[0], script, data)
 	if words[0] == "job_state" { // the other machines of a batch get their turn
-		wait := max(time.Until(m.busyUntil), Second/10)
+		wait := max(time.Until(m.busyUntil), c.run.Second/10)
 		c.Unlock()
 		time.Sleep(wait)
 		c.Lock()

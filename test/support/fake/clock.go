@@ -2,7 +2,7 @@ package fake
 
 import "time"
 
-// clock counts the cluster's seconds, each of which takes one Second. It runs only during a command, because a command
+// clock counts the cluster's seconds, each of which takes one Run.Second. It runs only during a command, because a command
 // may have a virtual time of its own.
 type clock struct {
 	seconds  int
@@ -27,8 +27,8 @@ func (c *Cluster) catchUp() {
 	if c.clock.lastTick.IsZero() {
 		c.clock.lastTick = time.Now()
 	}
-	for time.Since(c.clock.lastTick) >= Second {
-		c.clock.lastTick = c.clock.lastTick.Add(Second)
+	for time.Since(c.clock.lastTick) >= c.run.Second {
+		c.clock.lastTick = c.clock.lastTick.Add(c.run.Second)
 		c.clock.seconds++
 		for _, happen := range c.clock.timers[c.clock.seconds] {
 			happen()

@@ -85,6 +85,7 @@ type Cluster struct {
 	killed     bool
 	clock      clock
 	workloads  []*Workload
+	services   []*service
 	outset     outset
 	nodeEvents []nodeEvent
 	// planes are the control planes with which the run has begun.
@@ -92,7 +93,8 @@ type Cluster struct {
 }
 
 func New(t testing.TB, spec *generate.Result) *Cluster {
-	c := &Cluster{T: t, Machines: map[string]*Machine{}, Objects: map[string]any{system: object{}, "/metrics": ""}}
+	c := &Cluster{T: t, Machines: map[string]*Machine{}, Objects: map[string]any{system: object{}, "/metrics": ""},
+		run: Run{Second: Second}}
 	for _, p := range spec.Machines {
 		c.Machines[p.Config.Name] = Boot(t, spec, p)
 		if p.Target.IsControlPlane() {
@@ -130,10 +132,14 @@ func (c *Cluster) SetKubeadmConfig(text string) {
 }
 
 func (c *Cluster) AddPod(name, node, controller string) {
+	owner := object{"kind": controller, "name": "web", "controller": true}
+	if controller == "ReplicaSet" || controller == "StatefulSet" {
+		owner["apiVersion"] = "apps/v1"
+	}
 	c.Objects["/api/v1/namespaces/default/pods/"+name] = object{"spec": object{"nodeName": node},
 		"status": object{"conditions": []object{{"type": "Ready", "status": "True"}}},
 		"metadata": object{"name": name, "uid": name, "namespace": "default",
-			"ownerReferences": []object{{"kind": controller, "name": "web", "controller": true}}}}
+			"ownerReferences": []object{owner}}}
 }
 
 var AddonPlaces = map[string]string{

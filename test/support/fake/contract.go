@@ -34,10 +34,10 @@ type workloadOutset struct {
 
 func (w *Workload) noteAnnouncements(plan string) {
 	isNamedAfter := func(words string) bool {
-		return regexp.MustCompile(words + `.*default/` + w.Name + `-`).MatchString(plan)
+		return regexp.MustCompile(words + `.*default/` + w.Name + `\b`).MatchString(plan)
 	}
-	w.outset.mayBeLost = isNamedAfter("(cannot run anywhere|-force ends)")
-	w.outset.mayBeDown = w.outset.mayBeLost || isNamedAfter("down until the machine is uncordoned")
+	w.outset.mayBeLost = isNamedAfter("(cannot run anywhere|-force ends|-accept-downtime)")
+	w.outset.mayBeDown = w.outset.mayBeLost || isNamedAfter("until the machine is uncordoned")
 }
 
 func (c *Cluster) noteOutset() {
@@ -96,7 +96,7 @@ func (c *Cluster) loss(changing *Machine) string {
 	}
 	for _, w := range c.workloads {
 		has, wants := len(c.ServingOf(w)), min(w.outset.serving, w.Replicas)
-		if has < wants && !isCordoned && !w.outset.mayBeLost {
+		if has < wants && !isCordoned && !w.outset.mayBeLost && w.Kind != "DaemonSet" {
 			return fmt.Sprintf("%d of %d pods of %s serve", has, wants, w.Name)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"muster/internal/base/pick"
 )
@@ -27,6 +28,8 @@ type crowdPod struct {
 	name, app, node string
 	// unready is how many more lists show it as not Ready.
 	unready int
+	// movedAt is when it was last evicted.
+	movedAt time.Time
 }
 
 // Crowd gives each worker 30 pods: ten of ReplicaSets with a pod on every worker, and both pods of ten others. The
@@ -58,7 +61,9 @@ func (c *Cluster) answerForCrowd(request *http.Request) object {
 	case place == "/api/v1/pods" && c.crowd.byNode[node] != nil:
 		return object{"items": append(c.collection(request), c.crowd.listed(c.crowd.byNode[node])...)}
 	case place == crowdPods && isSelected:
-		return object{"items": c.crowd.listed(c.crowd.byApp[app])}
+		return page(request, c.crowd.listed(c.crowd.byApp[app]))
+	case place == "/api/v1/namespaces/crowd/services":
+		return object{"items": c.crowd.services()}
 	case place == crowdPods:
 		return object{"items": c.crowd.listed(slices.Collect(maps.Values(c.crowd.byName)))}
 	case path.Dir(place) == "/apis/apps/v1/namespaces/crowd/replicasets":
@@ -72,9 +77,18 @@ func (c *Cluster) answerForCrowd(request *http.Request) object {
 	return nil
 }
 
+// services has a Service for each of the ten large ReplicaSets.
+func (c crowd) services() (items []object) {
+	for i := range 10 {
+		app := fmt.Sprint("wide-", i)
+		items = append(items, object{"metadata": object{"name": app}, "spec": object{"selector": object{"app": app}}})
+	}
+	return items
+}
+
 func (c crowd) replicaSet(app string) object {
 	return object{"metadata": object{"namespace": "crowd", "name": app, "resourceVersion": fmt.Sprint(c.evictions[app])},
-		"status": object{"readyReplicas": len(c.byApp[app])},
+		"status": object{"replicas": len(c.byApp[app]), "readyReplicas": len(c.byApp[app])},
 		"spec":   object{"replicas": len(c.byApp[app]), "selector": object{"matchLabels": object{"app": app}}}}
 }
 
@@ -84,6 +98,7 @@ func (c *Cluster) FailInCrowd(pod string) { c.crowd.byName[pod].unready = math.M
 func (c *Cluster) moveAway(p *crowdPod) {
 	c.crowd.byNode[p.node] = pick.Without(c.crowd.byNode[p.node], []*crowdPod{p})
 	p.node = "elsewhere"
+	p.movedAt = time.Now()
 	if !strings.HasPrefix(p.app, "wide-") {
 		p.unready = 2
 	}
@@ -105,8 +120,11 @@ func (c crowd) listed(pods []*crowdPod) (items []any) {
 		if c.containers != nil {
 			spec["containers"] = c.containers
 		}
-		items = append(items, object{"spec": spec,
-			"status": object{"conditions": []object{{"type": "Ready", "status": ready}}},
+		condition := object{"type": "Ready", "status": ready}
+		if c.containers != nil { // only a pod without a probe has a probation
+			condition["lastTransitionTime"] = p.movedAt
+		}
+		items = append(items, object{"spec": spec, "status": object{"conditions": []object{condition}},
 			"metadata": object{"name": p.name, "uid": p.name, "namespace": "crowd", "labels": object{"app": p.app},
 				"ownerReferences": []object{{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": p.app, "controller": true}}}})
 	}

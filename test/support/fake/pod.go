@@ -1,7 +1,6 @@
 package fake
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -19,6 +18,8 @@ const (
 
 type pod struct {
 	name, node string
+	// slowStart and revision are those of its workload's template.
+	slowStart, revision int
 	podState
 	// startsIn is the time until its container starts. runsFor is the time since then.
 	startsIn, runsFor int
@@ -29,6 +30,8 @@ type pod struct {
 	// cannotPull is true if it was started while its machine's answer "pull" was "fails", until that changes.
 	cannotPull bool
 	published  *podState
+	// changedAt is when its condition Ready last changed. It is zero for a pod from before the first command.
+	changedAt time.Time
 }
 
 // podState is the part of a pod that shows in its status.
@@ -44,7 +47,7 @@ func (p *pod) start(m *Machine) {
 	p.node = m.name()
 	p.isPlaced = true
 	p.isReady = false
-	p.startsIn = startSeconds
+	p.startsIn = startSeconds + p.slowStart
 	p.runsFor = 0
 	p.cannotPull = m.Answers["pull"] == "fails"
 }
@@ -80,7 +83,7 @@ func (p *pod) runSecond(m *Machine) {
 	p.isReady = p.startsIn == 0 && !p.cannotPull && !m.isOff()
 }
 
-// status gives times as a real cluster would, in which a second is not shortened.
+// status gives times in real seconds.
 func (p *pod) status() object {
 	ready := "False"
 	if p.isReady {
@@ -89,7 +92,7 @@ func (p *pod) status() object {
 	if !p.isPlaced {
 		return object{"conditions": []object{{"type": "PodScheduled", "status": "False"}}}
 	}
-	status := object{"conditions": []object{{"type": "Ready", "status": ready}}}
+	status := object{"conditions": []object{{"type": "Ready", "status": ready, "lastTransitionTime": p.changedAt}}}
 	if p.restarts == 0 {
 		return status
 	}
@@ -107,6 +110,9 @@ func (c *Cluster) publishPod(p *pod) {
 	if p.published != nil && *p.published == p.podState && p.restarts == 0 {
 		return
 	}
+	if c.clock.seconds > 0 && (p.published == nil || p.published.isReady != p.isReady) {
+		p.changedAt = time.Now()
+	}
 	state := p.podState
 	p.published = &state
 	patch := object{"spec": object{"nodeName": p.node}, "status": p.status()}
@@ -116,9 +122,9 @@ func (c *Cluster) publishPod(p *pod) {
 	c.PatchPod(p.name, patch)
 }
 
-func (c *Cluster) createPod(w *Workload, name string) {
+func (c *Cluster) createPod(w *Workload, name string, revision int) {
 	w.made++
-	w.pods = append(w.pods, &pod{name: name, exitsAfter: w.ExitsAfter})
+	w.pods = append(w.pods, &pod{name: name, exitsAfter: w.ExitsAfter, slowStart: w.SlowStart, revision: revision})
 	container := object{}
 	if w.HasProbe {
 		container["readinessProbe"] = object{}
@@ -127,9 +133,7 @@ func (c *Cluster) createPod(w *Workload, name string) {
 	if w.PinnedTo != "" {
 		spec["nodeSelector"] = object{w.Name: "here"}
 	}
-	owner := object{"apiVersion": "apps/v1", "kind": w.Kind, "name": w.Name, "controller": true}
-	c.Objects[DefaultPods+name] = object{"spec": spec, "metadata": object{"name": name, "uid": fmt.Sprint(w.Name, "#", w.made),
-		"namespace": "default", "labels": object{"workload": w.Name}, "ownerReferences": []object{owner}}}
+	c.Objects[DefaultPods+name] = object{"spec": spec, "metadata": w.podMetadata(name, revision)}
 	if w.PodSpec != nil {
 		c.PatchPod(name, object{"spec": w.PodSpec})
 	}
@@ -141,9 +145,19 @@ func (c *Cluster) schedule(w *Workload) {
 		if p.isPlaced || c.PlacesNoPods {
 			continue
 		}
+		if m := c.Machines[w.ReturnsTo]; m != nil && m.Node.IsReady() {
+			p.start(m)
+			continue
+		}
 		free := c.namesWhere(func(m *Machine) bool {
+			if w.Kind == "DaemonSet" { // it has a pod on each of the first workers
+				return !m.isPlane() && !slices.Contains(w.Nodes(), m.name())
+			}
 			return m.takesPods() && (w.PinnedTo == "" || w.PinnedTo == m.name()) && (!c.OnePodPerNode || len(w.podsOn(m.name())) == 0)
 		})
+		if w.Kind == "DaemonSet" {
+			free = free[:min(1, len(free))]
+		}
 		if len(free) > 0 {
 			p.start(c.Machines[slices.MinFunc(free, func(a, b string) int { return len(w.podsOn(a)) - len(w.podsOn(b)) })])
 		}
@@ -162,4 +176,5 @@ func (c *Cluster) restartPods(m *Machine) {
 			p.start(m)
 		}
 	}
+	c.sendRequests()
 }

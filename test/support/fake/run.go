@@ -1,6 +1,7 @@
 package fake
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
+// Second is the length of the cluster's seconds in tests that run in real time.
 const Second = 10 * time.Millisecond
 
 // Run is one command, with what its user has allowed.
@@ -31,11 +33,14 @@ type Run struct {
 	EndsPods bool
 	// NamesMachines is true if the command is only for some machines.
 	NamesMachines bool
+	// Second is the length of the cluster's seconds. 0 means the constant Second.
+	Second time.Duration
 }
 
 // Begin starts the API server for a command.
 func (c *Cluster) Begin(run Run) {
 	c.run = run
+	c.run.Second = cmp.Or(run.Second, Second)
 	c.killed = false
 	c.clock.lastTick = time.Time{}
 	c.planes = pick.Where(slices.Collect(maps.Values(c.Machines)), (*Machine).isPlane)
@@ -59,6 +64,9 @@ func (c *Cluster) Show(plan string) {
 	c.noteOutset()
 	for _, w := range c.workloads {
 		w.noteAnnouncements(plan)
+	}
+	for _, s := range c.services {
+		s.noteAnnouncements(plan)
 	}
 	c.run.EndsPods = c.run.EndsPods || strings.Contains(plan, "warning: it is not drained")
 }

@@ -12,7 +12,8 @@ import (
 
 // Workload is a controller in the namespace default that replaces its pods.
 type Workload struct {
-	// Kind is ReplicaSet, which is the default, or StatefulSet.
+	// Kind is ReplicaSet, which is the default, StatefulSet, DaemonSet, Deployment, or a custom resource: a Rollout is
+	// like a Deployment, and a Database creates pods itself, and has neither a selector nor spec.replicas.
 	Name, Kind string
 	// MinAvailable is its disruption budget.
 	Replicas, MinAvailable, MinReadySeconds int
@@ -21,11 +22,17 @@ type Workload struct {
 	ExitsAfter int
 	// PinnedTo is the only node that its selector allows, if any.
 	PinnedTo string
+	// ReturnsTo is a node that its pods prefer even while it is cordoned, if any.
+	ReturnsTo string
+	// SlowStart is added to the seconds that each pod needs to start.
+	SlowStart int
 	// PodSpec is merged into the spec of its pods. It may be nil.
 	PodSpec object
 
 	pods []*pod
 	made int
+	// revision numbers its pod template. oldReplicas is spec.replicas of the ReplicaSet with the previous one.
+	generation, revision, oldReplicas int
 	// status is what its controller has last written. version counts these writes.
 	status  controllerStatus
 	version int
@@ -41,7 +48,7 @@ func (c *Cluster) Start(w Workload) *Workload {
 		c.Machines[w.PinnedTo].Node.Metadata.Labels[w.Name] = "here"
 	}
 	c.workloads = append(c.workloads, &w)
-	for range (1 + startSeconds) * (1 + w.Replicas) {
+	for range (1 + startSeconds + w.SlowStart) * (1 + w.Replicas) {
 		c.runPods(&w)
 		c.control(&w)
 	}
@@ -79,6 +86,7 @@ func (c *Cluster) playSecond() {
 		c.runPods(w)
 		c.control(w)
 	}
+	c.sendRequests()
 }
 
 func (c *Cluster) runPods(w *Workload) {
@@ -107,7 +115,7 @@ func (c *Cluster) control(w *Workload) {
 	if w.Kind == "StatefulSet" {
 		c.controlStatefulSet(w)
 	} else {
-		c.controlReplicaSet(w)
+		c.controlReplicaSets(w)
 		counted = w.activePods()
 	}
 	c.schedule(w)
@@ -119,16 +127,38 @@ func (c *Cluster) control(w *Workload) {
 	}
 }
 
+// controlReplicaSets rolls out with maxSurge 1 and maxUnavailable 0.
+func (c *Cluster) controlReplicaSets(w *Workload) {
+	updated := pick.Where(w.activePodsOf(w.revision), func(p *pod) bool { return p.isReady })
+	w.oldReplicas = max(0, min(w.oldReplicas, w.Replicas-len(updated)))
+	c.controlReplicaSet(w, w.revision-1)
+	c.controlReplicaSet(w, w.revision)
+}
+
+func (w *Workload) replicasOf(revision int) int {
+	switch revision {
+	case w.revision:
+		return min(w.Replicas, w.Replicas+1-w.oldReplicas)
+	case w.revision - 1:
+		return w.oldReplicas
+	}
+	return 0
+}
+
+func (w *Workload) activePodsOf(revision int) []*pod {
+	return pick.Where(w.activePods(), func(p *pod) bool { return p.revision == revision })
+}
+
 // controlReplicaSet replaces a pod as soon as it terminates, and deletes unready and new pods first. The status leaves
 // out terminating pods. Source: manageReplicas and calculateStatus in pkg/controller/replicaset of Kubernetes 1.37.
-func (c *Cluster) controlReplicaSet(w *Workload) {
-	active := w.activePods()
+func (c *Cluster) controlReplicaSet(w *Workload, revision int) {
+	active, replicas := w.activePodsOf(revision), w.replicasOf(revision)
 	ready := pick.Where(active, func(p *pod) bool { return p.isReady })
-	for _, p := range slices.Concat(ready, pick.Without(active, ready))[min(len(active), w.Replicas):] {
+	for _, p := range slices.Concat(ready, pick.Without(active, ready))[min(len(active), replicas):] {
 		p.terminate()
 	}
-	for len(w.activePods()) < w.Replicas && !c.CreatesNoPods {
-		c.createPod(w, fmt.Sprint(w.Name, "-", w.made+1))
+	for len(w.activePodsOf(revision)) < replicas && !c.CreatesNoPods {
+		c.createPod(w, fmt.Sprint(w.Name, "-", w.made+1), revision)
 	}
 }
 
@@ -136,11 +166,16 @@ func (c *Cluster) controlReplicaSet(w *Workload) {
 // pods, except in currentReplicas. Source: processReplica and computeReplicaStatus in pkg/controller/statefulset of
 // Kubernetes 1.37.
 func (c *Cluster) controlStatefulSet(w *Workload) {
+	for ordinal := w.Replicas; ordinal < w.made; ordinal++ {
+		if p := w.pod(fmt.Sprint(w.Name, "-", ordinal)); p != nil {
+			p.terminate()
+		}
+	}
 	for ordinal := range w.Replicas {
 		name := fmt.Sprint(w.Name, "-", ordinal)
 		p := w.pod(name)
 		if p == nil && !c.CreatesNoPods {
-			c.createPod(w, name)
+			c.createPod(w, name, 0)
 		}
 		if p == nil || !p.isReady || p.isTerminating {
 			return
@@ -155,16 +190,8 @@ func (c *Cluster) publishWorkloads() {
 				c.publishPod(p)
 			}
 		}
-		c.Objects[controllerPath(w.Kind, w.Name)] = object{
-			"metadata": object{"namespace": "default", "name": w.Name, "resourceVersion": fmt.Sprint(w.version)},
-			"spec": object{"replicas": w.status.wanted, "minReadySeconds": w.MinReadySeconds,
-				"selector": object{"matchLabels": object{"workload": w.Name}}},
-			"status": object{"replicas": w.status.replicas, "readyReplicas": w.status.ready, "currentReplicas": w.status.current}}
+		c.publishOwners(w)
 	}
-}
-
-func controllerPath(kind, name string) string {
-	return "/apis/apps/v1/namespaces/default/" + strings.ToLower(kind) + "s/" + name
 }
 
 // AddController gives the pods of AddPod a controller that wants some replicas. It creates no pods.
@@ -184,6 +211,7 @@ func (c *Cluster) evict(place, name string) {
 	w := c.workloads[i]
 	c.beforeEviction(w, w.pod(name))
 	w.pod(name).terminate()
+	c.sendRequests()
 	c.control(w)
 }
 

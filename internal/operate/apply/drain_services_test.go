@@ -1,0 +1,224 @@
+package apply
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/remove"
+	"muster/internal/operate/session"
+	"muster/test/support/fake"
+)
+
+// The fake's client fails these tests if a Service is down that the plan has not named.
+
+var unhurried = session.Config{Timeout: 5 * time.Minute}
+
+func (c *fakeCluster) startServiceOnW001(w fake.Workload) *fake.Workload {
+	started := c.startOnW001(w)
+	c.AddService(w.Name, "workload", w.Name)
+	return started
+}
+
+func TestDrainWaitsForARolloutOrALostReplica(t *testing.T) {
+	t.Parallel()
+	for _, kind := range []string{"Deployment", "Rollout"} {
+		for _, happen := range []func(*fake.Cluster, *fake.Workload){(*fake.Cluster).RollOut, (*fake.Cluster).LosePod} {
+			c := newFake(t, specWith(t, planeAndTwoWorkers))
+			shop := c.startServiceOnW001(fake.Workload{Name: "shop", Kind: kind, Replicas: 2, HasProbe: true, SlowStart: 60})
+			c.On("cordoned true", func() { happen(c.Cluster, shop) })
+			says(t, c.rebootWorkers(Config{Common: unhurried}), "!warning", succeeds)
+		}
+	}
+}
+
+func TestScaleDownToOneReplicaIsNoConsent(t *testing.T) {
+	c := start(t, planeAndTwoWorkers)
+	shop := c.startServiceOnW001(fake.Workload{Name: "shop", Kind: "Deployment", Replicas: 2, HasProbe: true})
+	c.On("cordoned true", func() { c.Resize(shop, 1) })
+	says(t, c.rebootWorkers(Config{}), "the Deployment default/shop and the Service default/shop would be down")
+	says(t, c.rebootWorkers(Config{}), "no other replica: Deployment default/shop, Service default/shop\n", succeeds)
+}
+
+func TestPodsThatReturnToTheirNodeStopTheRun(t *testing.T) {
+	t.Parallel()
+	for name, run := range map[string]func(*fakeCluster, Config) string{
+		"reboot": (*fakeCluster).rebootWorkers,
+		"removal": func(c *fakeCluster, config Config) string {
+			return c.removeWorkerWith(config, remove.Request{Node: "w001"})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := start(t, planeAndTwoWorkers)
+			c.startServiceOnW001(fake.Workload{Name: "tolerant", Replicas: 2, HasProbe: true, ReturnsTo: "w001"})
+			c.startServiceOnW001(fake.Workload{Name: "web", Replicas: 2, HasProbe: true})
+			says(t, run(c, Config{}), "no pod works outside of w001\n.* add -accept-downtime default/tolerant\\b")
+			says(t, c.Events, "!reboot|retire", "w001 cordoned false\n$")
+			says(t, run(c, Config{AcceptDowntime: []string{"default/web"}}), "!"+succeeds)
+			says(t, run(c, Config{AcceptDowntime: []string{"default/tolerant"}}), "assumes: .*default/tolerant\n", succeeds)
+		})
+	}
+}
+
+func TestOtherPodIsCheckedAgainBeforeTheReboot(t *testing.T) {
+	c := start(t, planeAndTwoWorkers)
+	edge := c.Start(fake.Workload{Name: "edge", Kind: "DaemonSet", Replicas: 2, HasProbe: true})
+	c.AddService("edge", "workload", "edge")
+	c.AnswerAll("updates", kernelUpdate)
+	c.On("w002 .*updates", func() {
+		c.CreatesNoPods = true
+		c.LosePod(edge)
+	})
+	says(t, c.rebootWorkers(Config{Patch: true, Names: []string{"w002"}}), "it is not rebooted: .*Service default/edge would be down")
+	says(t, c.Events, "!reboot")
+}
+
+func TestPlanNamesServicesWhoseOnlyPodStops(t *testing.T) {
+	c := start(t, planeAndTwoWorkers)
+	c.startServiceOnW001(fake.Workload{Name: "edge", Kind: "DaemonSet", Replicas: 1})
+	c.Start(fake.Workload{Name: "db", Kind: "StatefulSet", Replicas: 2})
+	c.AddService("db", "workload", "db")
+	c.AddService("primary", fake.PodNameLabel, "db-0")
+	c.AddService("standby", fake.PodNameLabel, "db-1")
+	says(t, c.rebootWorkers(onlyW001), "all pods stay on it: DaemonSet default/edge, Service default/edge\n",
+		"no other replica: Service default/primary\n", "!default/(db|standby)", succeeds)
+}
+
+func TestPodsThatGetNoRequestsDoNotCount(t *testing.T) {
+	t.Parallel()
+	for name, other := range map[string]object{
+		"a Job's pod":      {"metadata": object{"ownerReferences": []object{{"kind": "Job", "name": "hook", "controller": true}}}},
+		"without the port": {"spec": object{"containers": []object{}}},
+	} {
+		c := newFake(t, specWith(t, planeAndTwoWorkers))
+		for pod, node := range map[string]string{"server": "w001", "other": "w002"} {
+			c.AddPod(pod, node, "ReplicaSet")
+			c.PatchPod(pod, object{"metadata": object{"labels": object{"app": "shop"}},
+				"spec": object{"containers": []object{{"ports": []object{{"name": "http"}}}}}})
+		}
+		c.Objects["/api/v1/namespaces/default/services/shop"] = object{"metadata": object{"name": "shop"},
+			"spec": object{"selector": object{"app": "shop"}, "ports": []object{{"targetPort": "http"}}}}
+		planned := Config{Common: dryRun, Names: onlyW001.Names}
+		says(t, c.rebootWorkers(planned), "!Service default/shop")
+		c.PatchPod("other", other)
+		says(t, name+": "+c.rebootWorkers(planned), "Service default/shop")
+	}
+}
+
+// An operator such as CloudNativePG promotes the standby when the primary's node is cordoned.
+func TestDatabaseWhosePrimaryMoves(t *testing.T) {
+	c := start(t, planeAndTwoWorkers)
+	c.Start(fake.Workload{Name: "db", Kind: "Database", Replicas: 2, HasProbe: true})
+	setRoles := func(primary, standby string) {
+		c.PatchPod(primary, object{"metadata": object{"labels": object{"role": "primary"}}})
+		c.PatchPod(standby, object{"metadata": object{"labels": object{"role": "standby"}}})
+	}
+	setRoles("db-1", "db-2")
+	c.AddService("db", "workload", "db")
+	c.AddService("db-rw", "role", "primary")
+	c.AddService("db-ro", "role", "standby")
+	c.On("cordoned true", func() { setRoles("db-2", "db-1") })
+	says(t, c.rebootWorkers(onlyW001), "no other replica: Service default/db-ro, Service default/db-rw\n", succeeds)
+}
+
+// An operator such as Rook's creates Deployments for different purposes.
+func TestResourceWithoutASelectorIsNoOwnerOfDeployments(t *testing.T) {
+	c := start(t, planeAndTwoWorkers)
+	for name, node := range map[string]string{"manager": "w001", "gateway": "w002"} {
+		c.AddPod(name, node, "")
+		c.PatchPod(name, object{"metadata": object{"labels": object{"part": name},
+			"ownerReferences": []object{{"apiVersion": "apps/v1", "kind": "Deployment", "name": name, "controller": true}}}})
+		c.Objects["/apis/apps/v1/namespaces/default/deployments/"+name] = object{
+			"spec":     object{"replicas": 1, "selector": object{"matchLabels": object{"part": name}}},
+			"metadata": object{"ownerReferences": []object{{"apiVersion": "ceph/v1", "kind": "Ceph", "name": "ceph", "controller": true}}}}
+	}
+	c.Objects["/apis/ceph/v1"] = object{"resources": []object{{"name": "cephs", "kind": "Ceph", "namespaced": true}}}
+	c.Objects["/apis/ceph/v1/namespaces/default/cephs/ceph"] = object{}
+	says(t, c.rebootWorkers(Config{Common: dryRun, Names: onlyW001.Names}), "no other replica: Deployment default/manager\n")
+}
+
+func TestSingleMachineAndItsStaticPodsAreNamed(t *testing.T) {
+	t.Parallel()
+	for _, nodes := range []string{fake.NodesNamed("cp1"), planeAndTwoWorkers} {
+		c := newFake(t, specWith(t, nodes))
+		c.Start(fake.Workload{Name: "web", Kind: "Deployment", Replicas: 2})
+		c.AddService("web", "workload", "web")
+		c.AddPod("etcd", "cp1", "Node")
+		c.PatchPod("etcd", object{"metadata": object{"labels": object{"component": "etcd"}}})
+		c.Objects["/api/v1/namespaces/default/services/etcd"] = object{"metadata": object{"name": "etcd"},
+			"spec": object{"selector": object{"component": "etcd"}}}
+		c.AnswerAll("reboot", dueKernel)
+		says(t, c.inVirtualTime(Config{Reboot: true, Spec: specWith(t, nodes)}, Run), "all pods stay on it: Service default/etcd", succeeds)
+	}
+}
+
+// The only worker is not drained, and gets CoreDNS from the control plane before its own reboot.
+func TestPodsThatMoveToAnUndrainedMachineAreNamed(t *testing.T) {
+	t.Parallel()
+	for _, patches := range []bool{false, true} {
+		nodes := fake.WithWorkers(1)
+		c := newFake(t, specWith(t, nodes))
+		c.Machines["cp1"].Node.Spec.Taints = nil
+		tolerates := object{"tolerations": []object{{"key": kubeapi.ControlPlaneLabel, "operator": "Exists"}}}
+		c.Start(fake.Workload{Name: "dns", Replicas: 2, HasProbe: true, PodSpec: tolerates})
+		c.AddService("dns", "workload", "dns")
+		c.Machines["cp1"].Node.Spec.Taints = []kubeapi.Taint{{Key: kubeapi.ControlPlaneLabel, Effect: "NoSchedule"}}
+		c.Start(fake.Workload{Name: "app", Replicas: 1, HasProbe: true})
+		c.AnswerAll("reboot", dueKernel)
+		c.AnswerAll("updates", kernelUpdate)
+		want := "Service default/dns"
+		if patches { // the worker goes first
+			want = "!default/dns"
+		}
+		says(t, c.inVirtualTime(Config{Patch: patches, Reboot: true, Spec: specWith(t, nodes)}, Run), want, succeeds)
+	}
+}
+
+// Cilium's operator has a pod on each of two nodes, and its replacement returns to the cordoned one.
+func TestCiliumStopsNoRun(t *testing.T) {
+	c := start(t, planeAndTwoWorkers)
+	c.Start(fake.Workload{Name: "cilium", Kind: "DaemonSet", Replicas: 2, HasProbe: true})
+	c.AddService("hubble-peer", "workload", "cilium")
+	operator := c.Start(fake.Workload{Name: "operator", Kind: "Deployment", Replicas: 2, HasProbe: true})
+	c.OnEvent = func(line string) {
+		if node, isCordon := strings.CutSuffix(line, " cordoned true\n"); isCordon {
+			operator.ReturnsTo = node
+		}
+	}
+	says(t, c.rebootWorkers(Config{}), "!warning", succeeds)
+}
+
+func TestRolloutAfterTheRecoveryStopsNoRun(t *testing.T) {
+	c := start(t, fake.WithWorkers(3))
+	shop := c.Start(fake.Workload{Name: "shop", Kind: "Deployment", Replicas: 2, HasProbe: true, PinnedTo: "w001"})
+	c.On("w002 cordoned true", func() {
+		c.CreatesNoPods = true
+		c.RollOut(shop)
+		c.LosePod(shop)
+	})
+	says(t, c.rebootWorkers(Config{}), succeeds)
+}
+
+func TestAcceptedDowntimeClearsTheRecordOfOneWorkload(t *testing.T) {
+	c := afterUpdateThatBreaksPulls(t)
+	says(t, c.to(Config{AcceptDowntime: []string{"default/other"}}, planeAndTwoWorkers), isWorse, "add -accept-downtime default/web")
+	says(t, c.to(Config{AcceptDowntime: []string{"default/web"}}, planeAndTwoWorkers), succeeds)
+	c.agrees(planeAndTwoWorkers)
+}
+
+func TestPlanListsTheDowntimeOfAllMachinesTogether(t *testing.T) {
+	const workers = 20
+	c := start(t, fake.WithWorkers(workers))
+	for i := range workers {
+		node := fmt.Sprintf("w%03d", i+1)
+		c.Start(fake.Workload{Name: "disk-" + node, Replicas: 1, PinnedTo: node})
+		c.Start(fake.Workload{Name: "app-" + node, Replicas: 1, ReturnsTo: node})
+	}
+	said := c.rebootWorkers(Config{Common: dryRun})
+	says(t, said, "app-w001, .*app-w020\n", "disk-w001, .*disk-w020\n")
+	if strings.Count(said, "warning: ") != 2 {
+		t.Errorf("want two warnings:\n%s", said)
+	}
+}

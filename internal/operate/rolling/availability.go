@@ -1,0 +1,78 @@
+package rolling
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"muster/internal/base/pick"
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/session"
+)
+
+// isWaived reports whether the user has taken a group out of all checks.
+func (l *workloadTracker) isWaived(g group) bool {
+	return l.waivesAll || slices.Contains(l.waived, g.qualifiedName())
+}
+
+// checkGroupsSurvive returns an error unless each group of the stopping pods has a working pod that survives, or its
+// downtime is accepted. where describes the surviving pods.
+func (l *workloadTracker) checkGroupsSurvive(ctx context.Context, stopping []kubeapi.Pod, services serviceLists, where string,
+	survives func(kubeapi.Pod) bool) error {
+	checked := map[group]bool{}
+	var lost []group
+	var names []string
+	for _, pod := range pick.Where(stopping, isServing) {
+		groups, err := l.reader.groupsOf(ctx, pod, services)
+		if err != nil {
+			return err
+		}
+		for _, g := range groups {
+			if checked[g.group] || l.mayBeDown[g.group] || l.isWaived(g.group) {
+				continue
+			}
+			checked[g.group] = true
+			found, err := l.reader.findPod(ctx, g, "", func(p kubeapi.Pod) bool { return survives(p) && l.reader.works(p) })
+			if err != nil {
+				return err
+			}
+			if !found {
+				lost = append(lost, g.group)
+				names = append(names, g.String())
+			}
+		}
+	}
+	if len(lost) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%s would be down, because no pod works %s\n  %s", strings.Join(names, " and "), where,
+		l.advise("run a replica on another node", lost...))
+}
+
+// advise lists the ways to get past a stop, beginning with fix.
+func (l *workloadTracker) advise(fix string, blocking ...group) string {
+	if l.batchSize > 1 {
+		fix += ", or lower -max-unavailable"
+	}
+	return fix + ". To accept the downtime, add " + acceptFlags(blocking...)
+}
+
+// CheckBeforeStop waits until each group with a pod on these machines has a working pod outside the batch, or its
+// downtime is accepted. Call it right before a step that stops the pods that are left on the machines.
+func (g *Guard) CheckBeforeStop(ctx context.Context, machines, batch session.Nodes) error {
+	g.callMutex.Lock()
+	defer g.callMutex.Unlock()
+	isElsewhere := func(p kubeapi.Pod) bool { return !batch.Has(p.Spec.NodeName) }
+	return g.Await(ctx, g.Timeout, func() error {
+		var pods []kubeapi.Pod
+		for _, n := range machines {
+			own, err := g.ListPodsOnNode(ctx, n)
+			if err != nil {
+				return err
+			}
+			pods = append(pods, slices.DeleteFunc(own, session.IsGenPod)...)
+		}
+		return g.workloads.checkGroupsSurvive(ctx, pods, serviceLists{}, "outside of "+session.JoinNames(batch), isElsewhere)
+	})
+}
