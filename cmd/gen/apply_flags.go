@@ -46,6 +46,8 @@ func (a *applyFlags) addSharedFlags(flags *pflag.FlagSet, timeout string) {
 	flags.BoolVar(&a.Common.DryRun, "dry-run", false, "only show the plan")
 	flags.BoolVar(&a.yes, "yes", false, "do not ask")
 	flags.StringArrayVar(&a.Evict, "evict", nil, "let a drain evict this pod without a controller, as NAMESPACE/NAME; can be repeated")
+	flags.StringArrayVar(&a.AcceptDowntime, "accept-downtime", nil,
+		"let this workload or Service be down, as NAMESPACE/NAME; can be repeated")
 	flags.StringArrayVar(&a.acceptUnknown, "accept-unknown", nil,
 		"continue if this check has no result: "+knownCheckNames()+"; can be repeated")
 	flags.StringVar(&a.backupFlag, "backup", "", "the directory for the backup; required in CI (default: in ~/.local/state/muster)")
@@ -75,6 +77,11 @@ func (a *applyFlags) validateFlags(c *cobra.Command, args []string) (err error) 
 	for _, name := range a.Keep {
 		if slices.Contains(a.Overwrite, name) {
 			return wrongUsage("%s is passed to both -keep and -overwrite: remove one of the flags", name)
+		}
+	}
+	for _, value := range a.AcceptDowntime {
+		if parts := strings.Split(value, "/"); len(parts) != 2 || slices.Contains(parts, "") {
+			return wrongUsage("-accept-downtime: %q is not NAMESPACE/NAME, such as default/shop", value)
 		}
 	}
 	for _, name := range a.acceptUnknown {

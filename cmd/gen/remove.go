@@ -89,7 +89,8 @@ func (cmd *removeCommand) removeNode(ctx context.Context, request remove.Request
 	removal.Off = request.Off
 	removal.LoseVolumes = request.LoseVolumes
 	removal.Force = request.Force
-	run := remove.Config{Common: config.Common, Spec: config.Spec, Evict: config.Evict, Backup: config.Backup}
+	run := remove.Config{Common: config.Common, Spec: config.Spec, Evict: config.Evict, AcceptDowntime: config.AcceptDowntime,
+		Backup: config.Backup}
 	plan, outcome, err := remove.Run(ctx, run, removal)
 	if plan == nil {
 		return cmd.revokeAccessIfAPIUnreachable(ctx, r, config, err)
