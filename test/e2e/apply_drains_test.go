@@ -18,11 +18,16 @@ import (
 
 // The node ports of the Services in machines/apply.
 const (
-	webPort     = 30080
-	ordersPort  = 30085
-	storePort   = 30086
-	rollingPort = 30087
-	cartPort    = 30088
+	webPort       = 30080
+	ordersPort    = 30085
+	storePort     = 30086
+	rollingPort   = 30087
+	cartPort      = 30088
+	rolloutPort   = 30091
+	tolerantPort  = 30092
+	localtimePort = 30093
+	edgePort      = 30094
+	primaryPort   = 30095
 )
 
 // scheduleOn runs kubectl while all other nodes are cordoned, and waits until the given number of pods of app are running.
@@ -84,7 +89,7 @@ func (w *withWorkloads) keepsLastWorkingPod() {
 	stop := w.watchPort(ordersPort)
 	w.query("patch", "configmap", "orders", "-p", `{"data": {"mode": "bad"}}`)
 	updated := w.publishNext()
-	w.says(w.apply(3, "-yes", "-patch", "-timeout", "60s", "w1"), "ReplicaSet default/orders-")
+	w.says(w.apply(3, "-yes", "-patch", "-timeout", "60s", "w1"), "Deployment default/orders")
 	w.lacks(w.root("w1", "dpkg-query -W site-base"), updated)
 	w.cordoned("")
 
@@ -101,7 +106,7 @@ func (w *withWorkloads) keepsPodWithItsData() {
 	w.says(w.command(3, "remove", "-dry-run", "w1"), "refused: .*default/wiki.*-lose-volumes")
 	updated := w.publishNext()
 	w.root("w1", "touch /run/reboot-required")
-	w.says(w.apply(0, "-yes", "-patch", "-reboot", "w1"), "(?s)default/wiki-.*w1: drain.*w1: reboot")
+	w.says(w.apply(0, "-yes", "-patch", "-reboot", "w1"), "(?s)these pods stay.*Deployment default/wiki.*w1: drain.*w1: reboot")
 	w.says(w.root("w1", "dpkg-query -W site-base"), updated)
 	w.says(w.query("exec", "deployment/wiki", "--", "busybox", "cat", "/data/page"), "^first page")
 	w.says(w.query("get", "pods", "-l", "app=wiki", "-o", "jsonpath={.items[*].spec.nodeName}"), "^w1$")
@@ -217,7 +222,7 @@ func (a *managed) keepsWorkerWhenMovedPodFails() {
 	pod := strings.TrimSpace(a.query(append(moved, "name")...))
 	time.Sleep(5 * time.Second) // gen sees that the pod is Ready
 	a.query("exec", pod, "--", "busybox", "touch", "/dev/shm/broken")
-	a.says(gen.end(3), "(?s)w1 (stays|is not removed).*ReplicaSet default/cart-")
+	a.says(gen.end(3), "(?s)w1 (stays|is not removed).*Deployment default/cart")
 	a.nothingLeft()
 	a.cordoned("")
 

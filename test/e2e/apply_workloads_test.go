@@ -14,7 +14,8 @@ import (
 // In an untidy cluster, a CNI change that cuts pods off fails and is rolled back, and a replacement that cannot pull its image
 // stops two runs. So does one that is never created, and a worker that dies after its update. A DaemonSet that waits for a
 // stateful pod stops none. Drains keep a service whose new pods crash, a pod's local data, all but one pod of a StatefulSet,
-// and work that finishes. A broken pod and a busy cluster stop no run.
+// and work that finishes. A Service keeps answering during a rollout, after the loss of a replica, and if its pods tolerate the
+// cordon or mount the time zone. The plan names a Service whose only pod stops. A broken pod and a busy cluster stop no run.
 // gen status finds dropped large packets, a lost firewall and a dead APIService.
 func TestApply_Workloads(t *testing.T) {
 	a := newManaged(t, takesPods+"\npackages: {extra: [site-base]}\nsystem: {firewall: ports, firewallPorts: [8472/udp]}", "w1")
@@ -38,6 +39,10 @@ func TestApply_Workloads(t *testing.T) {
 	a.part("HostPath", w.keepsPodWithItsData)
 	a.part("StatefulSet", w.evictsOneOfStatefulSet)
 	a.part("FinishingWork", w.waitsForFinishingWork)
+	a.part("Rollout", w.keepsServiceDuringRollout)
+	a.part("LostReplica", w.waitsForLostReplica)
+	a.part("Tolerant", w.stopsAtPodsThatReturn)
+	a.part("OnlyEndpoint", w.namesServicesAndMovesTimeZone)
 	a.part("BrokenPod", w.passesBrokenPod)
 	a.part("Busy", w.patchesBusyCluster)
 	a.part("LargePackets", w.findsDroppedPackets)
@@ -91,7 +96,7 @@ func (w *withWorkloads) stopsAtUnreadyReplacement() {
 	w.publish("2", "echo 127.0.0.1 registry-1.docker.io >>/etc/hosts")
 	for _, timeout := range []string{"90s", "45s"} {
 		said := w.apply(3, "-yes", "-patch", "-timeout", timeout)
-		w.says(said, "ReplicaSet default/shop-.* has 1 of 2 pods Ready.* is on w1, .*ImagePull")
+		w.says(said, "Deployment default/shop has 1 of 2 pods Ready.* is on w1, .*ImagePull")
 		w.says(w.query(w.commandAfter(said, "and is not Ready")...), "Failed to pull image")
 		w.says(w.query(shop...), "^1$")
 		w.says(w.root("cp1", "dpkg-query -W site-base"), "1$")
@@ -112,7 +117,7 @@ func (w *withWorkloads) stopsWithoutReplacement() {
 	w.query("label", "namespace", "billing", "pod-security.kubernetes.io/enforce=restricted")
 	w.publish("4", "")
 	for range 2 {
-		w.says(w.apply(3, "-yes", "-patch", "-timeout", "45s"), "ReplicaSet billing/invoices-.* has 1 of 2 pods Ready.*PodSecurity")
+		w.says(w.apply(3, "-yes", "-patch", "-timeout", "45s"), "Deployment billing/invoices has 1 of 2 pods Ready.*PodSecurity")
 		w.says(w.query(invoices...), "^1$")
 		w.everywhere("dpkg-query -W site-base", "[^4]$")
 	}
