@@ -124,7 +124,7 @@ func keepSharedParts(cache *download.Cache, lock *snapshot.Lock, removed map[str
 	}
 	manifest, err := os.ReadFile(cache.Path(file.Digest))
 	if err != nil || !json.Valid(manifest) {
-		return fmt.Errorf("-withdraw: %w of %s (files/%s), so its layers are unknown: run gen mirror without -withdraw first, or "+
+		return fmt.Errorf("-withdraw: %w of %s (files/%s), so its layers are unknown: run the command without -withdraw first, or "+
 			"withdraw that image too", ErrUnreadableManifest, file.Name, file.Digest)
 	}
 	repository := path.Dir(path.Dir(key))
