@@ -50,7 +50,7 @@ func (a *applyFlags) addSharedFlags(flags *pflag.FlagSet, timeout string) {
 		"let this workload or Service be down, as NAMESPACE/NAME; can be repeated")
 	flags.StringArrayVar(&a.acceptUnknown, "accept-unknown", nil,
 		"continue if this check has no result: "+knownCheckNames()+"; can be repeated")
-	flags.StringVar(&a.backupFlag, "backup", "", "the directory for the backup; required in CI (default: in ~/.local/state/muster)")
+	flags.StringVar(&a.backupFlag, "backup", "", "the directory for the backup; required in CI if the run takes one (default: in ~/.local/state/muster)")
 	flags.BoolVar(&a.noBackup, "no-backup", false, "skip the backup, because you already have one")
 	flags.DurationVar(&a.Common.Timeout, "timeout", session.DefaultTimeout, timeout)
 	flags.StringVar(&a.server, "server", "", "reach the API here (default: the endpoint and the control planes)")
@@ -231,9 +231,7 @@ func (a *applyFlags) buildApplyConfig(r *operate.Cluster) (apply.Config, error) 
 		return a.Config, nil
 	}
 	dir, err := a.backupDir(r.Metadata.Name.V)
-	if err != nil && !a.Common.DryRun {
-		return a.Config, err
-	}
+	a.Common.BackupRefusal = err
 	a.Backup = func(ctx context.Context) error {
 		b, err := r.FetchBackup(ctx, dir+string(os.PathSeparator), false)
 		if err != nil {

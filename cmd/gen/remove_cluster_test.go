@@ -137,7 +137,8 @@ func TestRemoveControlPlanes(t *testing.T) {
 	d.remove(3, "refused: .*without cp2 the store would lose its quorum", "-dry-run", "cp2")
 	d.cluster.Machines["cp3"].SwitchOff()
 	d.env["CI"] = "true"
-	d.remove(2, "the backup would be lost", "-off", "cp3")
+	fake.Says(t, d.remove(2, "the backup would be lost", "-off", "cp3"), "^$")
+	d.remove(0, "w1 is removed", "w1") // a worker's removal takes no backup
 	d.remove(0, "backup", "-dry-run", "-off", "cp3")
 	delete(d.env, "CI")
 	fake.Says(t, d.remove(0, `wrote \S+/state/k8s/real-backups/\S+.tar.gz.age.*cp3 is removed`, "-off", "cp3"), "reopen cp3\n$")

@@ -126,11 +126,10 @@ func (s *Session) isNewFinding(f health.Finding) bool {
 	return !isOld && (f.Machine == "" || slices.ContainsFunc(s.Nodes(), counts))
 }
 
-// executeWork runs the needed phases, and then the final check.
-func (s *Session) executeWork(ctx context.Context, work Work) error {
-	phases := pick.Where(work.Phases(), func(p Phase) bool { return p.needed })
+// executeWork runs the phases, and then the final check.
+func (s *Session) executeWork(ctx context.Context, work Work, phases []Phase) error {
 	// The start is recorded after the backup, or else a cluster restored from it would report this run as killed.
-	afterBackup := slices.IndexFunc(phases, func(p Phase) bool { return p.title == "backup" }) + 1
+	afterBackup := slices.IndexFunc(phases, Phase.isBackup) + 1
 	for i, p := range phases {
 		if i == afterBackup {
 			s.recordStart(ctx)

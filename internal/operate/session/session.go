@@ -11,11 +11,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
 	"muster/internal/base/code"
 	"muster/internal/base/hint"
+	"muster/internal/base/pick"
 	"muster/internal/decode"
 	"muster/internal/operate/kubeapi"
 	"muster/internal/rendezvous"
@@ -54,6 +56,8 @@ type Config struct {
 	// Show displays the plan. Confirm is called afterwards to ask the user, if the plan has changes.
 	Show    func(*Plan)
 	Confirm func(context.Context) error
+	// BackupRefusal may be nil. It ends a run that would take a backup, before any change.
+	BackupRefusal error
 	// Hints formats the commands that messages suggest.
 	Hints hint.Formatter
 	// Progress receives a line for each phase and step.
@@ -97,6 +101,8 @@ type Phase struct {
 func NewPhase(title string, needed bool, do func(context.Context) error) Phase {
 	return Phase{title, needed, do}
 }
+
+func (p Phase) isBackup() bool { return p.title == "backup" }
 
 // Session gives one run access to the cluster's API and its machines.
 type Session struct {
@@ -167,7 +173,11 @@ func Run(ctx context.Context, config Config, cluster *spec.Cluster, operation Op
 	if err := config.Confirm(ctx); err != nil {
 		return work.Plan, err
 	}
-	err = s.executeWork(ctx, work)
+	phases := pick.Where(work.Phases(), func(p Phase) bool { return p.needed })
+	if config.BackupRefusal != nil && slices.ContainsFunc(phases, Phase.isBackup) {
+		return work.Plan, config.BackupRefusal
+	}
+	err = s.executeWork(ctx, work, phases)
 	s.recordEnd(ctx, work.Plan, err)
 	return work.Plan, err
 }
