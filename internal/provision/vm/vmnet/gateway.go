@@ -188,6 +188,9 @@ func (n *Network) receiveFrame(frame []byte) {
 		}
 	case !n.isHandledByGateway(netip.AddrFrom4(ip.DestinationAddress().As4())), n.isForClosedPort(ip), n.isBlockedPodPacket(ip):
 		return
+	case isPing(ip):
+		n.answerPing(ethernet)
+		return
 	}
 	packet := stack.NewPacketBuffer(stack.PacketBufferOptions{Payload: buffer.MakeWithData(payload)})
 	defer packet.DecRef()

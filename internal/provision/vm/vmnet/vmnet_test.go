@@ -254,4 +254,8 @@ func TestGatewayStandsInOnlyForOutside(t *testing.T) {
 	if from := header.IPv4(reply[ethernetHeaderSize:]).SourceAddress().String(); from != "198.51.100.7" {
 		t.Errorf("the gateway takes packets for %s", from)
 	}
+	packet := header.IPv4(reply[ethernetHeaderSize:])
+	if !packet.IsChecksumValid() || !bytes.Equal(packet.Payload(), []byte{0, 0, 0xff, 0xff, 0, 0, 0, 0}) {
+		t.Errorf("the answer to the ping is % x", reply)
+	}
 }
