@@ -50,7 +50,7 @@ func (a *applyFlags) addSharedFlags(flags *pflag.FlagSet, timeout string) {
 		"let this workload or Service be down, as NAMESPACE/NAME; can be repeated")
 	flags.StringArrayVar(&a.acceptUnknown, "accept-unknown", nil,
 		"continue if this check has no result: "+knownCheckNames()+"; can be repeated")
-	flags.StringVar(&a.backupFlag, "backup", "", "the directory for the backup; required in CI if the run takes one (default: in ~/.local/state/muster)")
+	flags.StringVar(&a.backupFlag, "backup", "", "the directory for the backup (default: in ~/.local/state/muster; none in CI)")
 	flags.BoolVar(&a.noBackup, "no-backup", false, "skip the backup, because you already have one")
 	flags.DurationVar(&a.Common.Timeout, "timeout", session.DefaultTimeout, timeout)
 	flags.StringVar(&a.server, "server", "", "reach the API here (default: the endpoint and the control planes)")

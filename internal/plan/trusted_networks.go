@@ -22,7 +22,7 @@ func (s *shared) checkTrustedNetworks() {
 		for length, siteBits := range largestSite {
 			public := countAddresses(slices.Concat(trusted, internal), length) - countAddresses(internal, length)
 			if public > math.Ldexp(1, length-siteBits) {
-				s.problems.Warnf(list.At, "list only your own networks, and connect machines with unknown IP addresses through a private one",
+				s.problems.Warnf(list.At, "list only your own networks, and connect pools through a private network",
 					"opens etcd, the kubelet and the pod network to more public IP addresses than a /%d has", siteBits)
 			}
 		}

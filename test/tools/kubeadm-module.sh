@@ -18,7 +18,8 @@ cd "kubeadm-$version"
 # replacements of third parties count only in the main module, which is ours here, so they are repeated.
 go mod edit -json "$upstream" | jq -r --arg version "$version" --arg staging "$staging" '
   "// Written by ../kubeadm-module.sh, which says why: change that.",
-  "module muster/test/tools/kubeadm-\($version)", "go 1.27.0", "tool k8s.io/kubernetes/cmd/kubeadm", "require k8s.io/kubernetes \($version)",
+  "module muster/test/tools/kubeadm-\($version)", "go 1.27.0", "tool k8s.io/kubernetes/cmd/kubeadm",
+  "require k8s.io/kubernetes \($version)",
   ([.Require[] | select(.Version == "v0.0.0") | .Path] | unique[] | "replace \(.) => \(.) \($staging)"),
   (.Replace // [] | .[] | select(.New.Version) | "replace \(.Old.Path) => \(.New.Path) \(.New.Version)")' >go.mod
 
