@@ -431,10 +431,10 @@ func diskFull(t *testing.T, gen string) {
 		mount -t tmpfs -o size=%dk tmpfs "$1"
 		cp "$1"/../copy/*.yaml "$1"/../copy/k8s.secrets "$1"
 		cd "$1"
-		"$gen" -spec small.yaml -secrets k8s.secrets
+		"$gen" -spec small.yaml -secrets k8s.secrets -out out
 		code=0
-		"$gen" -spec large.yaml -secrets k8s.secrets || code=$?
-		"$gen" diff -spec small.yaml -secrets k8s.secrets || exit 10
+		"$gen" -spec large.yaml -secrets k8s.secrets -out out || code=$?
+		"$gen" diff -spec small.yaml -secrets k8s.secrets -out out || exit 10
 		ls -A "$1" | tr '\n' ' '
 		exit $code`, room))
 	p.refused(code, said, "gen: out: cannot write ", ": no space left on device: free some space there or choose another -out",
@@ -554,7 +554,7 @@ func served(t *testing.T, gen string) {
 	}
 	code, said := p.inNamespace(`
 		cd "$1"
-		"$gen" -spec large.yaml -secrets k8s.secrets 2>/dev/null
+		"$gen" -spec large.yaml -secrets k8s.secrets -out out 2>/dev/null
 		mkdir out/pxe/assets served
 		echo mine >out/pxe/assets/image
 		mount --bind out/pxe served
@@ -562,7 +562,7 @@ func served(t *testing.T, gen string) {
 		while [ ! -e done ]; do
 			cat served/boot.ipxe served/nodes/w1/user-data served/assets/image >/dev/null || echo "a file is missing"
 		done &
-		"$gen" -spec small.yaml -secrets k8s.secrets 2>/dev/null
+		"$gen" -spec small.yaml -secrets k8s.secrets -out out 2>/dev/null
 		touch done
 		wait
 		[ "$before" = "$(stat -c %i served)" ] && [ "$before" = "$(stat -c %i out/pxe)" ] || echo "the folder was replaced"
