@@ -42,76 +42,77 @@ markdown_extensions:
           class: mermaid
           format: !!python/name:pymdownx.superfences.fence_code_format
 
+exclude_docs: /README.md  # the index for readers of the files
 not_in_nav: release-archive.md
 
 nav:
   - Start:
       - Overview: index.md
-      - Install: install.md
-      - First render: first-render.md
-      - How it works: how-it-works.md
-      - Support and limits: support.md
+      - Install: start/install.md
+      - First render: start/first-render.md
+      - How it works: start/how-it-works.md
+      - Support and limits: start/support.md
   - Generate and review:
-      - Rendered files: output.md
-      - Golden files and review: review.md
-      - Work as a team: team.md
-      - Multiple environments: environments.md
-      - Keep secrets out of git: secrets-in-git.md
-      - Render in CI: ci.md
-      - Renovate: renovate.md
+      - Rendered files: generate/output.md
+      - Golden files and review: generate/review.md
+      - Work as a team: generate/team.md
+      - Multiple environments: generate/environments.md
+      - Keep secrets out of git: generate/secrets-in-git.md
+      - Render in CI: generate/ci.md
+      - Renovate: generate/renovate.md
   - Boot:
-      - Local cluster: local-cluster.md
-      - Virtual machines: virtual-machines.md
-      - Proxmox: proxmox.md
-      - Bare metal: bare-metal.md
-      - Installed machines: installed.md
-      - Clouds: clouds.md
-      - Terraform: terraform.md
-      - Baked images: images.md
-      - Air-gapped sites: air-gapped.md
-      - Production cluster: production.md
+      - Local cluster: boot/local-cluster.md
+      - Virtual machines: boot/virtual-machines.md
+      - Proxmox: boot/proxmox.md
+      - Bare metal: boot/bare-metal.md
+      - Installed machines: boot/installed.md
+      - Clouds: boot/clouds.md
+      - Terraform: boot/terraform.md
+      - Baked images: boot/images.md
+      - Air-gapped sites: boot/air-gapped.md
+      - Production cluster: boot/production.md
   - Configure:
-      - OS and packages: system.md
-      - Host network: host-network.md
-      - CNI and kube-proxy: networking.md
-      - High availability: high-availability.md
-      - Worker pools: pools.md
-      - Firewall: firewall.md
-      - Registries and proxies: registries.md
-      - Add a data disk: disks.md
-      - When a disk is erased: disk-safety.md
-      - RAID, LVM and encryption: disk-recipes.md
-      - API server, kubelet, CoreDNS: recipes.md
-      - cloud-config and Butane: snippets.md
-      - Charts and manifests: charts.md
-      - Common add-ons: add-ons.md
-      - Flux and Argo CD: flux.md
-      - CIS hardening: cis.md
+      - OS and packages: configure/system.md
+      - Host network: configure/host-network.md
+      - CNI and kube-proxy: configure/networking.md
+      - High availability: configure/high-availability.md
+      - Worker pools: configure/pools.md
+      - Firewall: configure/firewall.md
+      - Registries and proxies: configure/registries.md
+      - Add a data disk: configure/disks.md
+      - When a disk is erased: configure/disk-safety.md
+      - RAID, LVM and encryption: configure/disk-recipes.md
+      - API server, kubelet, CoreDNS: configure/recipes.md
+      - cloud-config and Butane: configure/snippets.md
+      - Charts and manifests: configure/charts.md
+      - Common add-ons: configure/add-ons.md
+      - Flux and Argo CD: configure/flux.md
+      - CIS hardening: configure/cis.md
   - Operate:
-      - Tutorial: lifecycle.md
-      - Status and health: status.md
-      - Change a cluster: apply.md
-      - Add and remove nodes: nodes.md
-      - Upgrade Kubernetes: upgrade.md
-      - Patch and reboot: patching.md
-      - Upgrade an add-on: addon-upgrades.md
-      - Replace a data disk: disk-replace.md
-      - Certificates: certificates.md
-      - Access and security: security.md
-      - Replace the secrets: rotate-secrets.md
-      - Rotate the encryption key: rotate-encryption-key.md
-      - Backup and restore: backup.md
-      - Troubleshooting: troubleshooting.md
+      - Tutorial: operate/lifecycle.md
+      - Status and health: operate/status.md
+      - Change a cluster: operate/apply.md
+      - Add and remove nodes: operate/nodes.md
+      - Upgrade Kubernetes: operate/upgrade.md
+      - Patch and reboot: operate/patching.md
+      - Upgrade an add-on: operate/addon-upgrades.md
+      - Replace a data disk: operate/disk-replace.md
+      - Certificates: operate/certificates.md
+      - Access and security: operate/security.md
+      - Replace the secrets: operate/rotate-secrets.md
+      - Rotate the encryption key: operate/rotate-encryption-key.md
+      - Backup and restore: operate/backup.md
+      - Troubleshooting: operate/troubleshooting.md
   - Reference:
-      - Spec: spec.md
-      - Profiles: profile.md
-      - Supported changes: changes.md
-      - Message codes: codes.md
-      - Redaction: redaction.md
-      - Backup format: backup-format.md
-      - Threat model: threat-model.md
-      - Rendezvous: rendezvous-api.md
-      - Manual operations: by-hand.md
+      - Spec: reference/generated/spec.md
+      - Profiles: reference/generated/profile.md
+      - Supported changes: reference/changes.md
+      - Message codes: reference/generated/codes.md
+      - Redaction: reference/redaction.md
+      - Backup format: reference/backup-format.md
+      - Threat model: reference/threat-model.md
+      - Rendezvous: reference/rendezvous-api.md
+      - Manual operations: reference/by-hand.md
       - Update gen, release notes: release-notes.md
       - Commands:  # mk/site/hooks.py adds a page for each command
-          - Overview: commands.md
+          - Overview: reference/generated/commands.md

@@ -88,7 +88,7 @@ e2e_subject_PrebuiltVM_NextKernel := test/e2e/next_kernel_test.go test/e2e/machi
 	internal/operate/apply/updates.go internal/operate/apply/reboot.go internal/operate/rolling/reboot.go \
 	$(addprefix templates/scripts/,updates.sh list-updates.sh install-updates.sh newest-kernel.sh old-kernels.sh reboot.sh \
 		apply/updates.sh apply/old-kernels.sh)
-e2e_subject_Debian12_Upgrade := test/e2e/upgrade_test.go test/e2e/specs/upgrade.yaml test/e2e/programs/kubernetes docs/by-hand.md \
+e2e_subject_Debian12_Upgrade := test/e2e/upgrade_test.go test/e2e/specs/upgrade.yaml test/e2e/programs/kubernetes docs/reference/by-hand.md \
 	internal/plan/kubeadm.go internal/plan/renewal.go templates/scripts/renew-certificates.sh
 e2e_subject_Cloud_Serve := test/e2e/serve_test.go test/e2e/machines/cloud cmd/gen/serve.go internal/provision/serve \
 	internal/generate/netboot internal/download/debian internal/download/osimage

@@ -17,7 +17,7 @@ bin/gen completion zsh >"$share/zsh/site-functions/_gen"
 bin/gen completion fish >"$share/fish/vendor_completions.d/gen.fish"
 bin/gen licenses >"$share/doc/muster/copyright"
 # Not whole folders: an example that was used has a cluster's secrets, boot configs, SSH keys or Terraform's state.
-shipped=(README.md docs/*.md docs/images/*.png)
+shipped=(README.md docs/*.md docs/*/*.{md,png} docs/reference/generated/*.md)
 examples=(examples/{first,tutorial}/cluster.yaml examples/profiles/*.yaml examples/renovate/muster.json
   examples/packer/{.gitignore,qemu.pkr.hcl}
   examples/production/{.gitignore,cluster.yaml,cilium.yaml,flux.yaml,flux-sync.yaml,site.cfg,private.example/{flux.yaml,rclone.conf}}

@@ -231,7 +231,7 @@ $(charts_stamp): | test-deps
 	test/tools/charts.sh build/charts
 	@touch $@
 
-# The CI job of docs/ci.md, run with the real sops and age, and checked by actionlint.
+# The CI job of docs/generate/ci.md, run with the real sops and age, and checked by actionlint.
 
 CI_JOB := build/ci-job
 CI_JOB_PACKAGES := go-sops=3.13.1 actionlint=1.7.12

@@ -108,5 +108,5 @@ pxe:
     kernel: debian12/vmlinuz
     initrds: [debian12/initrd.img]
     assets: [debian12/filesystem.squashfs]
-    source: A live system with cloud-init that you build; docs/bare-metal.md has the command.
+    source: A live system with cloud-init that you build; docs/boot/bare-metal.md has the command.
     args: [boot=live, "fetch={assets}/debian12/filesystem.squashfs", ip=dhcp, "ds=nocloud-net;i={instance};h={hostname};s={documents}/"]

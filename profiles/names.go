@@ -38,7 +38,7 @@ func UnknownNameAdvice(name string, names []string) string {
 		return "did you mean " + near + "?"
 	}
 	const own = "for another OS create mine.yaml, with extends: %s and what differs, and select it with " +
-		"profile: ./mine.yaml; see docs/profile.md"
+		"profile: ./mine.yaml; see docs/reference/generated/profile.md"
 	called := osNamePattern.FindString(strings.ToLower(name))
 	related := slices.DeleteFunc(slices.Clone(names), func(n string) bool { return called == "" || osNamePattern.FindString(n) != called })
 	if len(related) == 0 && near != "" {

@@ -23,7 +23,7 @@ func profilesInTier(word string) []string {
 // Recommended is the profile that the manual and the menu of gen init recommend for new clusters.
 var Recommended = profilesInTier("recommended")[0]
 
-// SupportTier describes how well a built-in profile is tested. test/docs compares the tiers with docs/support.md.
+// SupportTier describes how well a built-in profile is tested. test/docs compares the tiers with docs/start/support.md.
 type SupportTier int
 
 // The tiers of the support matrix.

@@ -185,7 +185,7 @@ func shell(t *testing.T, command, argument string) string {
 // The manual's recipe replaces the file system of a cloud's ephemeral disk, which is mounted, and does so only once.
 func TestRecipeWipesOnce(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../docs/clouds.md")
+	page, err := os.ReadFile("../docs/boot/clouds.md")
 	must(t, err)
 	_, recipe, _ := strings.Cut(string(page), "name: wipe-ephemeral.service")
 	recipe, _, _ = strings.Cut(recipe, "[Install]")

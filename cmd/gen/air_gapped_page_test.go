@@ -24,7 +24,7 @@ import (
 	"muster/test/support/publishertest"
 )
 
-// mirrorSite is a directory with the spec of docs/air-gapped.md, in which gen reaches only the imitated publishers.
+// mirrorSite is a directory with the spec of docs/boot/air-gapped.md, in which gen reaches only the imitated publishers.
 type mirrorSite struct {
 	*publishertest.Publishers
 	t        *testing.T
@@ -34,7 +34,7 @@ type mirrorSite struct {
 }
 
 func newMirrorSite(t *testing.T) *mirrorSite {
-	page, err := os.ReadFile("../../docs/air-gapped.md")
+	page, err := os.ReadFile("../../docs/boot/air-gapped.md")
 	if err != nil {
 		t.Fatal(err)
 	}

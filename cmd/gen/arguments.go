@@ -53,13 +53,13 @@ var commandSynonyms = map[string]string{
 const (
 	adviceFirstBoot = "machines read their user-data at their first boot. Boot each machine with its own boot config, which " +
 		"gen -spec cluster.yaml -out out/ renders"
-	adviceApply           = "edit the spec, and run gen apply to update the running cluster; to update gen, see docs/install.md"
+	adviceApply           = "edit the spec, and run gen apply to update the running cluster; to update gen, see docs/start/install.md"
 	adviceKubeconfig      = "gen kubeconfig writes the configuration for kubectl"
 	adviceAddMachine      = "add the machine to the spec, run gen render, and boot it with its user-data: it joins automatically"
 	adviceRemove          = "gen remove removes a machine from the cluster. gen down -delete deletes the virtual machines of gen up"
 	advicePatch           = "gen apply -patch -reboot installs OS updates, and reboots the machines that need it"
-	adviceCertificates    = "gen status shows when the certificates expire; to renew them, see docs/certificates.md"
-	adviceTroubleshooting = "gen status shows what a machine is waiting for; for fixes, see docs/troubleshooting.md"
+	adviceCertificates    = "gen status shows when the certificates expire; to renew them, see docs/operate/certificates.md"
+	adviceTroubleshooting = "gen status shows what a machine is waiting for; for fixes, see docs/operate/troubleshooting.md"
 )
 
 // unknownCommandAdvice maps the name of a nonexistent command, such as "upgrade", to advice on how to do that task.

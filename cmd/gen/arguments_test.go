@@ -13,7 +13,7 @@ func TestNotOfGen(t *testing.T) {
 	for _, c := range newRoot(newServices(released(""))).Commands() {
 		commands[c.Name()] = true
 	}
-	page, named := regexp.MustCompile(`docs/([a-z-]+\.md)`), 0
+	page, named := regexp.MustCompile(`docs/([a-z/-]+\.md)`), 0
 	for word, way := range unknownCommandAdvice {
 		if commands[word] || commandSynonyms[word] != "" {
 			t.Errorf("%s has two meanings", word)

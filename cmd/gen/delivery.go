@@ -23,7 +23,7 @@ type bootFileDelivery struct {
 	method string
 }
 
-const deliveryAsScript = "as a script to run as root, as docs/installed.md shows"
+const deliveryAsScript = "as a script to run as root, as docs/boot/installed.md shows"
 
 func chooseDelivery(r *generate.Result, m plan.Machine, out string) bootFileDelivery {
 	file, how := layout.SeedISO, "as an extra disk or CD"
@@ -38,7 +38,7 @@ func chooseDelivery(r *generate.Result, m plan.Machine, out string) bootFileDeli
 	case r.Cluster.Spec.Rendezvous.Delivery.V == "media": // only the seed ISO contains the rendezvous binary
 	case spec.Platforms[m.Target.Platform.V].NetworkInMetaData:
 		how += "; an image with open-vm-tools can instead take " + render.UserData + " as guestinfo.userdata, and " +
-			render.MetaData + " as guestinfo.metadata, as docs/virtual-machines.md shows"
+			render.MetaData + " as guestinfo.metadata, as docs/boot/virtual-machines.md shows"
 	case m.Target.Platform.V == "gce":
 		file, how = render.UserData, "as user-data; the image needs cloud-init, which some of Google's images do not include"
 	default:
@@ -55,9 +55,9 @@ func chooseDelivery(r *generate.Result, m plan.Machine, out string) bootFileDeli
 func ignitionDeliveryMethod(platform string) string {
 	switch platform {
 	case "vsphere":
-		return "as guestinfo.ignition.config.data, with the image for VMware, as docs/virtual-machines.md shows"
+		return "as guestinfo.ignition.config.data, with the image for VMware, as docs/boot/virtual-machines.md shows"
 	case "proxmox":
-		return "as a snippet of the cloud-init drive, with the image for Proxmox, as docs/virtual-machines.md shows"
+		return "as a snippet of the cloud-init drive, with the image for Proxmox, as docs/boot/virtual-machines.md shows"
 	}
 	return "as the Ignition config"
 }

@@ -36,7 +36,7 @@ nothing, and does not contact the cluster. To compare the spec with a running cl
   gen diff k8s-node1    the same for one node or pool
 
 Text from private files, and values that look like secrets, are REDACTED unless you add -reveal.
-Password hashes and files that are not world-readable are never printed. See docs/redaction.md.
+Password hashes and files that are not world-readable are never printed. See docs/reference/redaction.md.
 
 Exit codes: 0 no changes, 1 changes or an invalid spec, 2 wrong usage, 3 any other error.`,
 		Args:              requireArgumentCount(0, 1, "one node or pool"),
@@ -102,7 +102,7 @@ func (cmd *diffCommand) showDiff(ctx context.Context, full bool, machine []strin
 	}
 	if names := report.MachinesWithChangedBootConfig(); len(names) > 0 {
 		cmd.ui.warnf("the boot config of %s changes: do not let Terraform or another tool replace running machines "+
-			"for that; see docs/terraform.md, \"Keep running machines\"", problem.Names(names))
+			"for that; see docs/boot/terraform.md, \"Keep running machines\"", problem.Names(names))
 	}
 	if report.Cause == nil && report.Differs() {
 		cmd.ui.warnf("%s has no boot configs, so every machine is listed as new, and breaking changes are not "+

@@ -52,8 +52,8 @@ gen apply would restart, drain or reboot. With -markdown, standard output has on
 A breaking change is one that would harm a running cluster. Its warning has an entry for check.accept, which accepts
 only that change.
 
-Credentials, passwords, files that are not world-readable, and private inputs (docs/redaction.md) are REDACTED.
-Other secrets are recognised only by their name or format, so read the files before you first commit them. See docs/review.md.
+Credentials, passwords, files that are not world-readable, and private inputs (docs/reference/redaction.md) are REDACTED.
+Other secrets are recognised only by their name or format, so read the files before you first commit them. See docs/generate/review.md.
 
 Exit codes: 0 success, 1 an invalid spec, 2 wrong usage, 3 any other error, 4 -check found differences.`,
 		Args: rejectArguments,

@@ -76,7 +76,7 @@ func sharedRows(t *testing.T) []string {
 // TestCommandsPage: the page lists today's commands and shared flags. make docs rewrites it with -update.
 func TestCommandsPage(t *testing.T) {
 	t.Parallel()
-	const file = "../../docs/commands.md"
+	const file = "../../docs/reference/generated/commands.md"
 	intro, err := os.ReadFile("commands.md")
 	if err != nil {
 		t.Fatal(err)
@@ -97,7 +97,7 @@ func TestCommandsPage(t *testing.T) {
 		}
 	}
 	if got, err := os.ReadFile(file); err != nil || string(got) != want {
-		t.Errorf("docs/commands.md is not current: run make docs (%v)", err)
+		t.Errorf("docs/reference/generated/commands.md is not current: run make docs (%v)", err)
 	}
 }
 

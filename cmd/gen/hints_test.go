@@ -216,7 +216,7 @@ var noFormatter = []string{
 	"sitemirror/server.go",                     // likewise
 	"internal/render/pxe/",                     // files in out/, which do not depend on the name of the spec
 	"internal/render/installsh/",               // likewise
-	"internal/operate/apply/change/effects.go", // the table in docs/changes.md
+	"internal/operate/apply/change/effects.go", // the table in docs/reference/changes.md
 }
 
 // TestNoCommandAsText: a command that a message spells out would act on the cluster in cluster.yaml.
@@ -276,7 +276,7 @@ func TestRelayedCommands(t *testing.T) {
 	}
 }
 
-// TestEveryCodeIsUsed: docs/codes.md lists no code that gen never reports.
+// TestEveryCodeIsUsed: docs/reference/generated/codes.md lists no code that gen never reports.
 func TestEveryCodeIsUsed(t *testing.T) {
 	t.Parallel()
 	var declared []string

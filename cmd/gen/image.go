@@ -28,7 +28,7 @@ func newImageCommand(s *services) *cobra.Command {
 as root with Packer, virt-customize or in a chroot. It installs the packages that these machines have in common, pulls their container
 images, and prepares the OS for cloning. Machines boot the image with their usual user-data, and skip completed steps.
 
-The scripts contain no secrets, and this command does not need the secrets file. See docs/images.md.`,
+The scripts contain no secrets, and this command does not need the secrets file. See docs/boot/images.md.`,
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: cmd.files.completeMachines,
 		RunE:              cmd.run,
@@ -66,7 +66,7 @@ func (cmd *imageCommand) writeImageScripts(dir string, result *generate.Result, 
 		return err
 	}
 	ignition := fmt.Errorf("no script for %s: Ignition runs only at the first start of the vendor's image, and that has the "+
-		`container runtime already. Boot it as it is, with a mirror nearby: docs/images.md, "Limits"`, strings.Join(without, ", "))
+		`container runtime already. Boot it as it is, with a mirror nearby: docs/boot/images.md, "Limits"`, strings.Join(without, ", "))
 	if len(scripts) == 0 {
 		return ignition
 	}

@@ -104,7 +104,7 @@ func (cmd *kubeconfigCommand) revokeAccess(ctx context.Context, a kubeconfigFlag
 	cmd.ui.successf("%[1]s has no rights any more through the ClusterRoleBinding muster:%[1]s.\n"+
 		"For 30 days at most their certificates still log in as the user muster:%[1]s, so bind nothing to it.\n"+
 		"This does not revoke accounts and bindings that they created, or a copy of admin.conf.\n"+
-		"If they have the secrets file, they can restore their access: see docs/security.md, \"When a colleague leaves\"", name)
+		"If they have the secrets file, they can restore their access: see docs/operate/security.md, \"When a colleague leaves\"", name)
 	return cmd.cluster.printChange(r, jsonObject{"revoked": name})
 }
 

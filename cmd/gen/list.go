@@ -157,7 +157,7 @@ func (cmd *listCommand) reportUnlistedDownloads(what string, found mirror.Downlo
 		}
 		if len(found.KeyCopies) > 0 {
 			infof("a package key is listed for several minor versions, because only some have its extended copy. " +
-				"Skip the URLs that do not exist: see \"Package keys\" in docs/air-gapped.md")
+				"Skip the URLs that do not exist: see \"Package keys\" in docs/boot/air-gapped.md")
 		}
 	case "images":
 		if known := kube.NewestWithKnownImageTags(version.Minor); version.Compare(known) > 0 {

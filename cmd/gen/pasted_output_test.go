@@ -31,7 +31,7 @@ const firstSpec = "../../examples/first/cluster.yaml"
 var withOwnKey = strings.NewReplacer("AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+",
 	"AAAAC3NzaC1lZDI1NTE5AAAAIB8Ht8Z3j6yDWPBHQtOp/R9rjWvfMYo3MSA/K6q8D86r")
 
-var firstRenderPages = []string{"../../README.md", "../../docs/first-render.md"}
+var firstRenderPages = []string{"../../README.md", "../../docs/start/first-render.md"}
 
 func TestFirstRenderPages(t *testing.T) {
 	t.Parallel()
@@ -46,7 +46,13 @@ func TestFirstRenderPages(t *testing.T) {
 // TestPastedOutput compares the output on all other pages with gen.
 func TestPastedOutput(t *testing.T) {
 	t.Parallel()
-	pages, err := filepath.Glob("../../docs/*.md")
+	var pages []string
+	err := filepath.WalkDir("../../docs/", func(path string, _ fs.DirEntry, err error) error {
+		if filepath.Ext(path) == ".md" {
+			pages = append(pages, path)
+		}
+		return err
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +61,8 @@ func TestPastedOutput(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, scene := range scenes {
-		if !slices.Contains(pages, "../../docs/"+strings.TrimSuffix(filepath.Base(scene), ".txtar")+".md") {
+		name := strings.TrimSuffix(filepath.Base(scene), ".txtar") + ".md"
+		if !slices.ContainsFunc(pages, func(page string) bool { return filepath.Base(page) == name }) {
 			t.Errorf("%s has no page", scene)
 		}
 	}

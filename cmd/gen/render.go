@@ -23,7 +23,7 @@ func newRenderCommand(s *services) *cobra.Command {
 If it fails, the existing files stay unchanged. gen -spec cluster.yaml -out out/ is the same command.
 
 Repeat -spec to merge files in order. The last file sets the cluster name, and names the secrets file and the output
-directory. This command uses staging.secrets and out-staging/ (docs/environments.md):
+directory. This command uses staging.secrets and out-staging/ (docs/generate/environments.md):
 
   gen render -spec base.yaml -spec staging.yaml
 

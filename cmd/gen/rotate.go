@@ -97,7 +97,7 @@ func (cmd *applyCommand) rotate(ctx context.Context, both operate.Rotation) erro
 	if cmd.Common.DryRun {
 		return errProblems
 	}
-	cmd.ui.successf(`every control plane rejects the old secrets. Next steps (docs/rotate-secrets.md):
+	cmd.ui.successf(`every control plane rejects the old secrets. Next steps (docs/operate/rotate-secrets.md):
   - use %s everywhere, and commit the spec; an old file is needed only to restore older backups
   - move the old output directory elsewhere, and render new boot configs: %s
   - issue new kubeconfigs and read-only credentials

@@ -34,7 +34,7 @@ user-data or an Ignition config, plain, packed or in base64, a seed ISO, a machi
   gen show -reveal seed.iso
 
 Without -reveal it hides what gen golden hides: credentials, files that are not world-readable, the texts of private inputs,
-and values that look like a password or token. See docs/redaction.md.
+and values that look like a password or token. See docs/reference/redaction.md.
 Private texts stay visible in a FILE that the spec no longer renders, if that file was copied out of its output directory.
 
 Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the file is not a boot config, or any other failure.`,

@@ -30,12 +30,12 @@ func (r pageReader) mustRun(script string) string {
 	return out
 }
 
-// TestTeamPage runs the blocks of docs/team.md, each in the clone of the person whom it names. It skips gen apply, which
+// TestTeamPage runs the blocks of docs/generate/team.md, each in the clone of the person whom it names. It skips gen apply, which
 // needs a running cluster.
 func TestTeamPage(t *testing.T) {
 	t.Parallel()
 	requirePrograms(t, "git", "age", "age-keygen", "ssh-keygen")
-	const page = "../../docs/team.md"
+	const page = "../../docs/generate/team.md"
 	origin := filepath.Join(t.TempDir(), "origin")
 	newPerson := func() pageReader { return pageReader{t: t, page: page, dir: t.TempDir(), home: t.TempDir()} }
 	alice, bob := newPerson(), newPerson()

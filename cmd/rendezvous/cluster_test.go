@@ -558,7 +558,7 @@ func (s *site) holder() *plane {
 }
 
 // TestClusterIsLostAtBirth: the control plane that made the cluster is lost for good before another one has joined.
-// It may also be revoked. With the steps of docs/troubleshooting.md the others and a blank machine in its place begin anew,
+// It may also be revoked. With the steps of docs/operate/troubleshooting.md the others and a blank machine in its place begin anew,
 // while their first boot goes on.
 func TestClusterIsLostAtBirth(t *testing.T) {
 	for _, c := range []struct {

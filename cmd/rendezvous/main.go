@@ -33,7 +33,7 @@ const usage = `usage: rendezvous COMMAND [--config FILE] ...
   backup [--due]           write a backup into /var/lib/muster/backups and copy it; --due: only if the last one is old
   version                  print the version, its commit and the commit's date
 
-The file is ` + config.Path + ` unless --config names another. docs/rendezvous-api.md describes the service.
+The file is ` + config.Path + ` unless --config names another. docs/reference/rendezvous-api.md describes the service.
 `
 
 // The exit codes. exitJoin is for the bootstrap script.

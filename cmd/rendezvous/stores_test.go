@@ -379,7 +379,7 @@ func TestDamagedFounder(t *testing.T) {
 }
 
 // TestNewSecrets: after the secrets file was stolen, the rendezvous of a running cluster gets new credentials
-// (docs/troubleshooting.md). The old ones then open nothing.
+// (docs/operate/troubleshooting.md). The old ones then open nothing.
 func TestNewSecrets(t *testing.T) {
 	s := newSite(t, 3)
 	for _, p := range s.planes {

@@ -255,7 +255,7 @@ func errorsOf(found []problem.Problem) []problem.Problem {
 	return slices.DeleteFunc(slices.Clone(found), func(p problem.Problem) bool { return p.Severity != problem.Error })
 }
 
-// TestExamplesMeetTheRules: an example that gen refuses teaches a mistake, and a place that docs/spec.md names has to
+// TestExamplesMeetTheRules: an example that gen refuses teaches a mistake, and a place that docs/reference/generated/spec.md names has to
 // be one where gen takes the key.
 func TestExamplesMeetTheRules(t *testing.T) {
 	m := testModel(t)

@@ -1,4 +1,4 @@
-// Command specdoc writes what is made of the spec's and the profiles' own source: docs/spec.md, docs/profile.md and the
+// Command specdoc writes what is made of the spec's and the profiles' own source: the generated reference and the
 // list of rules for people, and the JSON Schemas for editors. Field comments, struct tags, the comments of the rules,
 // and the defaults are the only place where any of it is written down, so no file can tell something else than gen
 // does. The list of end-to-end cases is made of their comments and results. specdoc reads Go source and runs the
@@ -15,10 +15,10 @@ import (
 // The files that are written, from the project's folder.
 const (
 	schemaFile  = "internal/spec/schema.json"
-	docFile     = "docs/spec.md"
+	docFile     = "docs/reference/generated/spec.md"
 	rulesFile   = "internal/spec/RULES.md"
-	profileFile = "docs/profile.md"
-	codesFile   = "docs/codes.md"
+	profileFile = "docs/reference/generated/profile.md"
+	codesFile   = "docs/reference/generated/codes.md"
 
 	profileSchemaFile = "profiles/schema.json"
 	casesFile         = resultsDir + "/README.md"

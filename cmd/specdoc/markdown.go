@@ -191,8 +191,8 @@ func where(said []scope) string {
 func rulesPage(ofSpec, ofProfiles *model) []byte {
 	var out strings.Builder
 	out.WriteString("<!-- Made by make docs from the comments of the rules. Change them there, not in this file. -->\n\n# Rules\n\n" +
-		"`gen check` tests a spec against the types of [the spec](../../docs/spec.md) and these rules of `internal/spec` and\n" +
-		"`internal/plan/advice`. It reports each mistake once, with its line.\n")
+		"`gen check` tests a spec against the types of [the spec](../../docs/reference/generated/spec.md) " +
+		"and these rules of `internal/spec` and\n`internal/plan/advice`. It reports each mistake once, with its line.\n")
 	list := func(rules []string) {
 		for _, rule := range rules {
 			fmt.Fprintf(&out, "- %s\n", escape(rule))

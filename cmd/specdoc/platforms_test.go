@@ -15,7 +15,7 @@ var (
 	word     = regexp.MustCompile(`[a-z0-9]+`)
 )
 
-// TestPlatformLimits: docs/clouds.md gives the limits of user-data that rules and plans use.
+// TestPlatformLimits: docs/boot/clouds.md gives the limits of user-data that rules and plans use.
 func TestPlatformLimits(t *testing.T) {
 	limits := map[string]string{}
 	for name, platform := range spec.Platforms {
@@ -26,7 +26,7 @@ func TestPlatformLimits(t *testing.T) {
 			limits[name] = fmt.Sprintf("%d KiB", kib)
 		}
 	}
-	text, err := os.ReadFile("../../docs/clouds.md")
+	text, err := os.ReadFile("../../docs/boot/clouds.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,5 +1,5 @@
 # Bakes a qcow2 image for amd64 with QEMU: boots a cloud image, runs the script of gen image in it, and switches it off.
-# docs/images.md has the commands.
+# docs/boot/images.md has the commands.
 
 packer {
   required_plugins {

@@ -1,4 +1,4 @@
-# A highly available cluster. docs/production.md says what to change, and how to create it.
+# A highly available cluster. docs/boot/production.md says what to change, and how to create it.
 apiVersion: muster/v1
 kind: Cluster
 metadata: {name: production}

@@ -4,7 +4,7 @@ kind: Cluster
 metadata: {name: k8s}
 spec:
   profile: centos7-docker
-  platform: libvirt # any hypervisor with seed.iso. For machines that are already installed, as in the tutorial, see docs/installed.md
+  platform: libvirt # any hypervisor with seed.iso. For machines that are already installed, as in the tutorial, see docs/boot/installed.md
   kubernetes:
     version: v1.17.4
     imageRepository: registry.aliyuncs.com/google_containers

@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// Size limits for input files, in bytes. They are documented in docs/support.md.
+// Size limits for input files, in bytes. They are documented in docs/start/support.md.
 const (
 	// MaxSize applies to specs, profiles, and any input from a pipe or device. A spec with a thousand nodes needs less
 	// than a tenth of this size.

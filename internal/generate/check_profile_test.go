@@ -57,7 +57,7 @@ func TestRulesOfProfiles(t *testing.T) {
 	}
 }
 
-// examples are the profiles that docs/profile.md links to.
+// examples are the profiles that docs/reference/generated/profile.md links to.
 func examples(t *testing.T) []string {
 	t.Helper()
 	files, err := filepath.Glob("../../examples/profiles/*.yaml")

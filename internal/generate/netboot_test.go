@@ -152,16 +152,16 @@ func TestServeURLNextToStaticFiles(t *testing.T) {
 	}
 }
 
-// TestNetBootOfBothArchitectures: one file name cannot have the builds of both. The profiles that docs/bare-metal.md makes
+// TestNetBootOfBothArchitectures: one file name cannot have the builds of both. The profiles that docs/boot/bare-metal.md makes
 // have names of their own.
 func TestNetBootOfBothArchitectures(t *testing.T) {
-	page, err := os.ReadFile("../../docs/bare-metal.md")
+	page, err := os.ReadFile("../../docs/boot/bare-metal.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	commands := regexp.MustCompile(`(?m)^gen profiles (\S+) \| (sed .*) >(\S+-arm64\.yaml)$`).FindAllStringSubmatch(string(page), -1)
 	if len(commands) != 2 {
-		t.Fatalf("docs/bare-metal.md has %d commands that make a profile for arm64, not 2", len(commands))
+		t.Fatalf("docs/boot/bare-metal.md has %d commands that make a profile for arm64, not 2", len(commands))
 	}
 	spec := strings.NewReplacer(`34:57"`, `34:57", architecture: arm64`, `34:58"`,
 		`34:58", architecture: arm64`).Replace(fmt.Sprintf(metal, "http://192.0.2.1:8080"))

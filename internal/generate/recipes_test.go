@@ -29,9 +29,10 @@ spec:
 // TestRecipes: gen reports no problem in the first part of a spec that each section of these pages shows.
 func TestRecipes(t *testing.T) {
 	var sections []string
-	for _, name := range []string{"recipes.md", "networking.md", "air-gapped.md", "clouds.md", "disks.md", "charts.md", "add-ons.md",
-		"firewall.md", "flux.md", "high-availability.md", "host-network.md", "registries.md", "system.md", "bare-metal.md",
-		"disk-recipes.md", "pools.md"} {
+	for _, name := range []string{"boot/air-gapped.md", "boot/bare-metal.md", "boot/clouds.md", "configure/add-ons.md",
+		"configure/charts.md", "configure/disk-recipes.md", "configure/disks.md", "configure/firewall.md", "configure/flux.md",
+		"configure/high-availability.md", "configure/host-network.md", "configure/networking.md", "configure/pools.md",
+		"configure/recipes.md", "configure/registries.md", "configure/system.md"} {
 		page, err := os.ReadFile("../../docs/" + name)
 		if err != nil {
 			t.Fatal(err)

@@ -49,5 +49,5 @@ func (c *Cluster) rendezvousUpdateHint(p controlPlaneClient) string {
     %s rendezvous %s >rendezvous && scp rendezvous %s@%s:
     ssh %[5]s@%[6]s 'sudo install rendezvous $(ls /usr/local/bin/rendezvous /opt/bin/rendezvous 2>/dev/null) && `+
 		`sudo systemctl restart muster-rendezvous'
-  See docs/upgrade.md, "Update the rendezvous"`, p, c.options.Hints.Quoted("apply"), c.options.Self, architecture, login, p.host)
+  See docs/operate/upgrade.md, "Update the rendezvous"`, p, c.options.Hints.Quoted("apply"), c.options.Self, architecture, login, p.host)
 }

@@ -55,7 +55,7 @@ func (r *restoreRun) nextStepsWithNewCAs() []string {
 			r.options.Hints.Command("reopen", "-force", "NAME"),
 		"old kubeconfigs and service account tokens no longer work; to get a new kubeconfig: " + r.options.Hints.Command("kubeconfig"),
 		"delete the bootstrap tokens, role bindings and workloads that you do not recognize, because the backup's objects are all back",
-		`change the encryption key and the passwords in your Secrets: see docs/rotate-secrets.md, "Issue new Kubernetes CAs"`,
+		`change the encryption key and the passwords in your Secrets: see docs/operate/rotate-secrets.md, "Issue new Kubernetes CAs"`,
 	}
 }
 

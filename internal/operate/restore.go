@@ -187,7 +187,8 @@ func (r *restoreRun) checkEncryption(result *generate.Result) error {
 		}
 		if own.Encryption.Path == "" {
 			return fmt.Errorf("the backup's Secrets are encrypted at rest with %s, and the spec does not pass that file to the API "+
-				"server: add it (see \"Secrets encrypted at rest\" in docs/recipes.md). To extract the file from the backup, run:\n  %s",
+				"server: add it (see \"Secrets encrypted at rest\" in docs/configure/recipes.md). "+
+				"To extract the file from the backup, run:\n  %s",
 				terminal.Masked(e.Flag), extract)
 		}
 		if given := machineFileContents(m, own.Encryption.Path); given != nil && !bytes.Equal(given, r.Backup.EncryptionFile.Reveal()) {
@@ -227,7 +228,7 @@ func (r *restoreRun) isOutsideRestore(a healthResponse) bool {
 const secondClusterAdvice = "A restore is for a cluster whose control planes are all lost, " +
 	"and a second cluster would conflict with the first. " +
 	"To roll back to the backup, power off all control planes first. If only some are lost, see " +
-	`docs/backup.md, "Recover from lost etcd quorum"`
+	`docs/operate/backup.md, "Recover from lost etcd quorum"`
 
 // checkOldClusterIsDown returns an error if this computer can reach a running control plane outside this restore, or
 // the old cluster's API. The check is skipped once a machine has received the backup.

@@ -1,6 +1,6 @@
 package outdir
 
-// Listing describes the cluster for other tools. Its keys are a public interface (docs/terraform.md), so keys may be
+// Listing describes the cluster for other tools. Its keys are a public interface (docs/boot/terraform.md), so keys may be
 // added but never removed.
 //
 // Every key is always written, as null if it has no value, because Terraform fails on a missing attribute. No key may

@@ -47,8 +47,8 @@ const (
 	restoreValueAdvice = "restore the previous value, or create a new cluster"
 	// MoveControlPlanesAdvice tells the user how to change the IP addresses of control planes.
 	MoveControlPlanesAdvice = `restore the previous value, or replace one machine at a time ` +
-		`(see "Replace a control plane" in docs/nodes.md). ` +
-		`If all of them move, take a backup and restore it on blank machines (see "Restore" in docs/backup.md)`
+		`(see "Replace a control plane" in docs/operate/nodes.md). ` +
+		`If all of them move, take a backup and restore it on blank machines (see "Restore" in docs/operate/backup.md)`
 	// RotateKeysAdvice tells the user how to replace files that hold the cluster's keys.
 	RotateKeysAdvice = "rotate them manually, as the Kubernetes documentation describes"
 
@@ -294,10 +294,10 @@ func VersionChangeRefusals(oldest, newest, next kube.Version) []BreakingChange {
 	switch {
 	case newest.Compare(next) > 0:
 		change.Message = fmt.Sprintf("kubernetes.version: a running cluster does not support a downgrade from %s to %s; set version: %s "+
-			"again, or restore a backup (docs/backup.md)", newest, next, newest)
+			"again, or restore a backup (docs/operate/backup.md)", newest, next, newest)
 	case next.Minor > oldest.Minor+1:
 		change.Message = formatRefusal("Kubernetes", oldest.String(), next.String(), "kubeadm skips no minor version",
-			fmt.Sprintf("upgrade to %d.%d first: see docs/upgrade.md", oldest.Major, oldest.Minor+1))
+			fmt.Sprintf("upgrade to %d.%d first: see docs/operate/upgrade.md", oldest.Major, oldest.Minor+1))
 	default:
 		return nil
 	}
@@ -339,5 +339,6 @@ func ImmutableSettingsManualEntries() []string {
 		}
 	}
 	return append(entries, "another CNI plugin or backend",
-		"the [IPAM mode and existing pools](addon-upgrades.md#ipam-mode-and-pools) of Cilium and Calico", "an older or skipped version")
+		"the [IPAM mode and existing pools](../operate/addon-upgrades.md#ipam-mode-and-pools) of Cilium and Calico",
+		"an older or skipped version")
 }

@@ -56,7 +56,7 @@ func (m *machine) checkMetadataAccess() {
 	}
 	if reason := m.whyMetadataAccessNeedsAChoice(); reason != "" && !access.Set {
 		m.problems.Errorf(at, "set system.podMetadataAccess to blocked if only hostNetwork pods need the service, or else to allowed; "+
-			`see "The metadata service" in docs/clouds.md`,
+			`see "The metadata service" in docs/boot/clouds.md`,
 			"pods are blocked from the metadata service because it has their machine's credentials, but %s", reason)
 	}
 }

@@ -37,7 +37,7 @@ func (m ProxyModeChange) Refusals() []BreakingChange {
 		return nil
 	case slices.ContainsFunc(m.Workloads, isCalicoWorkload):
 		return refuse("Calico's dataplane has to change with it, which gen apply does not do",
-			`, or follow docs/networking.md, "Move Calico to nftables"`)
+			`, or follow docs/configure/networking.md, "Move Calico to nftables"`)
 	case m.Upgrades:
 		return refuse("an upgrade restarts kube-proxy without any check (the default changes with 1.35)",
 			", or apply mode: "+m.To+" in a separate run, before or after the upgrade")

@@ -82,9 +82,9 @@ func TestRuntimeReachesRegistriesOnNodes(t *testing.T) {
 	}
 }
 
-// TestPortsOfTheDocs: docs/networking.md lists exactly the ports that firewall: ports opens.
+// TestPortsOfTheDocs: docs/configure/networking.md lists exactly the ports that firewall: ports opens.
 func TestPortsOfTheDocs(t *testing.T) {
-	text, err := os.ReadFile("../../docs/networking.md")
+	text, err := os.ReadFile("../../docs/configure/networking.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,6 +114,6 @@ func TestPortsOfTheDocs(t *testing.T) {
 		}
 	}
 	if diff := cmp.Diff(documented, opened); diff != "" {
-		t.Errorf("docs/networking.md (-) and firewall: ports (+) differ:\n%s", diff)
+		t.Errorf("docs/configure/networking.md (-) and firewall: ports (+) differ:\n%s", diff)
 	}
 }

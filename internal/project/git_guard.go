@@ -86,7 +86,8 @@ func (c credentialPath) acceptEntry(top string) string {
 
 func (c credentialPath) trackedError(top string) error {
 	name := pathInRepository(top, c.path)
-	return fmt.Errorf("git tracks %s, which has a cluster's credentials. If they were pushed, rotate them (docs/rotate-secrets.md). "+
+	return fmt.Errorf("git tracks %s, which has a cluster's credentials. If they were pushed, "+
+		"rotate them (docs/operate/rotate-secrets.md). "+
 		"To commit them on purpose, add %s to check.accept. Otherwise run: git -C %s rm -r -q -f --cached -- %s", name,
 		c.acceptEntry(top), shell.QuoteIfNeeded(top), shell.QuoteIfNeeded(name))
 }

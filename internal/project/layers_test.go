@@ -111,7 +111,7 @@ func TestLayersWarnOfEmptyList(t *testing.T) {
 
 // TestLayersOfManual: the manual's example renders, with the digest that an expression of Terraform can compute.
 func TestLayersOfManual(t *testing.T) {
-	page, err := os.ReadFile("../../docs/environments.md")
+	page, err := os.ReadFile("../../docs/generate/environments.md")
 	files := regexp.MustCompile("# (?:base|staging).yaml\n[^`]+").FindAll(page, -1)
 	if len(files) != 2 {
 		t.Fatal(len(files), err)

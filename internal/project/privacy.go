@@ -35,7 +35,7 @@ type privacyClassifier struct {
 // privacyReason returns the reason why a file is private, or "" for a public file. An error means that gen cannot
 // classify the file.
 //
-// A file is public if all of these hold, as docs/redaction.md describes:
+// A file is public if all of these hold, as docs/reference/redaction.md describes:
 //
 //   - The file is in the project.
 //   - Git does not exclude the file.

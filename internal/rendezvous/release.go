@@ -13,18 +13,23 @@ const (
 	FirstRelease  = "v0.0.0-20261220131123-adb4383727bc"
 )
 
-// APIDocsSuffix ends the error message for an unknown call or request body. It must be the same in every release,
-// because AddVersionSkewHint matches it.
-const APIDocsSuffix = ": see docs/rendezvous-api.md"
+// These parts of an error message must be the same in every release, because clients match them. The page's directory
+// differs between releases.
+const (
+	unknownCall = "there is no such call"
+	apiPage     = "rendezvous-api.md"
+)
 
-// NewUnknownCallError returns the error for an API call that the control plane does not implement. Its text must be
-// the same in every release.
-func NewUnknownCallError() *Error { return Errorf(CodeNotFound, "there is no such call"+APIDocsSuffix) }
+// APIDocsSuffix ends the error message for an unknown call or request body.
+const APIDocsSuffix = ": see docs/reference/" + apiPage
+
+// NewUnknownCallError returns the error for an API call that the control plane does not implement.
+func NewUnknownCallError() *Error { return Errorf(CodeNotFound, unknownCall+APIDocsSuffix) }
 
 // IsUnknownCall reports whether err was created by NewUnknownCallError.
 func IsUnknownCall(err error) bool {
 	var e *Error
-	return errors.As(err, &e) && e.Code == CodeNotFound && strings.HasPrefix(e.Message, NewUnknownCallError().Message)
+	return errors.As(err, &e) && e.Code == CodeNotFound && strings.HasPrefix(e.Message, unknownCall)
 }
 
 // AddVersionSkewHint appends the server's and the client's versions to an error that a version mismatch may have
@@ -33,7 +38,7 @@ func (e *Error) AddVersionSkewHint(server, theirs, ours string) {
 	if theirs == "" {
 		theirs = FirstRelease
 	}
-	if theirs != ours && strings.HasSuffix(e.Message, APIDocsSuffix) {
+	if theirs != ours && strings.HasSuffix(e.Message, apiPage) {
 		e.Message += fmt.Sprintf("; %s runs Muster %s, and this is Muster %s: bring the same program to all control planes", server, theirs,
 			ours)
 	}

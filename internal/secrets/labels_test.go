@@ -6,7 +6,7 @@ import (
 	"muster/internal/secrets/credential"
 )
 
-// docs/threat-model.md says that only a new name takes a label back.
+// docs/reference/threat-model.md says that only a new name takes a label back.
 func TestOldLabelsLastAsLongAsTheName(t *testing.T) {
 	a, err := Test().Authority("k8s")
 	if err != nil {

@@ -202,7 +202,8 @@ func TestTypeThatARuleRefusesToo(t *testing.T) {
 		{"# more", "system: {sysctl: {vm.swappiness: 010}}", `use "010", in quotes`},
 		{"name: k8s-node1,", "name: 1,", "use a name that starts with a letter"},
 		{"profile: debian12-containerd", "profile: 12", "gen profiles lists all names; for another " +
-			"OS create mine.yaml, with extends: NAME and what differs, and select it with profile: ./mine.yaml; see docs/profile.md"},
+			"OS create mine.yaml, with extends: NAME and what differs, and select it with profile: ./mine.yaml; " +
+			"see docs/reference/generated/profile.md"},
 		{"address: 192.168.31.128", "address: 192.168", "use an IPv4 address such as 192.168.31.130"},
 	} {
 		if problems := check(strings.Replace(base, c.old, c.wrong, 1)); len(problems) != 1 || problems[0].Instead != c.advice {

@@ -73,10 +73,10 @@ type Spec struct {
 	// get.helm.sh.
 	Helm Helm `yaml:"helm" example:"{url: \"https://mirror.example.com/helm-v4.3.1-linux-amd64.tar.gz\", sha256: 0403a88ae20913d11b10a2467b50087721fea7581736da6b9d3992f5357fe54b}"`
 	// Mirror is the server that runs gen mirror -serve. Machines download their packages, container images and files
-	// from it, and not from upstream. It implies airGapped. See docs/air-gapped.md.
+	// from it, and not from upstream. It implies airGapped. See docs/boot/air-gapped.md.
 	Mirror SiteMirror `yaml:"mirror" example:"{address: 192.168.31.5}"`
 	// AirGapped says that machines reach nothing outside your site. gen then reports each outside host that they would
-	// need. See docs/air-gapped.md.
+	// need. See docs/boot/air-gapped.md.
 	AirGapped AirGapped `yaml:"airGapped" example:"{mirror: \"https://mirror.example.com\"}"`
 	// PXE configures network boot from your own PXE servers.
 	PXE PXE `yaml:"pxe" example:"{serveURL: http://192.0.2.1:7480}"`
@@ -102,9 +102,9 @@ type Machine struct {
 	// Profile is the operating system and container runtime: the name of a built-in profile, or a path that starts
 	// with ./ or ../ or / and ends in .yaml.
 	Profile Value[string] `yaml:"profile" pattern:"profileOrPath" example:"debian12-containerd"`
-	// Platform is where the machines run. It limits the size of a boot config: see docs/clouds.md, "Size limits".
+	// Platform is where the machines run. It limits the size of a boot config: see docs/boot/clouds.md, "Size limits".
 	// Boot configs are plain text if it has room, as libvirt and metal have, and packed without a platform. gen show
-	// prints both forms. Use installed for a machine that already has its OS: see docs/installed.md.
+	// prints both forms. Use installed for a machine that already has its OS: see docs/boot/installed.md.
 	Platform Value[string] `yaml:"platform" enum:"none,ec2,openstack,gce,azure,hetzner,digitalocean,vsphere,proxmox,libvirt,metal,installed" example:"libvirt"`
 	// Architecture is the machine's processor architecture. It selects the builds of the rendezvous and of other
 	// binaries.
@@ -126,7 +126,7 @@ type Machine struct {
 	// System configures the operating system.
 	System System `yaml:"system" example:"{selinux: disabled}"`
 	// DiskSelector chooses the blank disk on which gen serve installs the OS, unless the node has a disk. It never
-	// allows erasing. See docs/disks.md, "Choose a disk by what it is".
+	// allows erasing. See docs/configure/disks.md, "Choose a disk by what it is".
 	DiskSelector DiskSelector `yaml:"diskSelector" example:"{transport: sata, maxSize: 600G}"`
 	// RootSize is the disk space that gen serve gives to the OS, including its boot partitions. The rest becomes the
 	// partition muster-data, which a reinstall keeps. It needs a profile with cloud-init.
@@ -145,10 +145,10 @@ type Machine struct {
 	// Commands run before and after kubeadm, each once.
 	Commands Commands `yaml:"commands" example:"{before: [\"udevadm settle\"]}"`
 	// CloudConfig has snippets of cloud-config, which gen merges into the user-data of machines with cloud-init. A machine
-	// gets those of the cluster, of its role, and its own. Only the first boot runs them. See docs/snippets.md.
+	// gets those of the cluster, of its role, and its own. Only the first boot runs them. See docs/configure/snippets.md.
 	CloudConfig List[Snippet] `yaml:"cloudConfig" example:"[./site.cfg, {text: \"locale: C.UTF-8\"}]"`
 	// Butane has snippets of Butane, which are merged into the config of machines with Ignition. A machine gets those of
-	// the cluster, of its role, and its own. Only the first boot runs them. See docs/snippets.md.
+	// the cluster, of its role, and its own. Only the first boot runs them. See docs/configure/snippets.md.
 	Butane List[Snippet] `yaml:"butane" example:"[./site.bu]"`
 	// Images are archives of container images, which machines load before kubeadm runs.
 	Images Images `yaml:"images" example:"{preload: [{path: /opt/images/flannel.tar, sha256: \"0000000000000000000000000000000000000000000000000000000000000000\"}]}"`
@@ -236,7 +236,7 @@ type Kubernetes struct {
 	RenewCertificates Value[bool] `yaml:"renewCertificates" example:"false"`
 	// Hardening applies the settings of the CIS Kubernetes Benchmark to all machines if it is cis. These include audit
 	// and encryptSecrets, and your own settings override them. Set it before you create the cluster. See
-	// docs/cis.md for what each setting can break.
+	// docs/configure/cis.md for what each setting can break.
 	Hardening Value[string] `yaml:"hardening" enum:"none,cis" example:"cis"`
 	// EncryptSecrets encrypts Secrets at rest. The cluster generates the key. Backups contain the key, but boot
 	// configs do not.
@@ -848,7 +848,7 @@ type FileSystem struct {
 	// path in /dev/disk/by-id, because /dev/sdb may be another disk after a reboot.
 	Device Value[string] `yaml:"device" pattern:"mountDevice" example:"/dev/disk/by-id/virtio-etcd"`
 	// DiskSelector chooses a blank disk, in place of device. It needs label and format: true, and
-	// never allows erasing. See docs/disks.md, "Choose a disk by what it is".
+	// never allows erasing. See docs/configure/disks.md, "Choose a disk by what it is".
 	DiskSelector DiskSelector `yaml:"diskSelector" example:"{minSize: 900G, rotational: false}"`
 	// Label is the name by which the disk of diskSelector is found again, also after a reinstall. That disk gets the
 	// partition muster-disk-LABEL.
@@ -861,11 +861,11 @@ type FileSystem struct {
 	// Format creates the file system if the device is unused: at the first boot, or with gen apply -format-disk.
 	// A device is not formatted if it has a
 	// signature that wipefs recognizes, or data behind a damaged header.
-	// See docs/disk-safety.md, "Which disks are formatted".
+	// See docs/configure/disk-safety.md, "Which disks are formatted".
 	Format Value[bool] `yaml:"format" example:"true"`
 	// AcceptRandomData lets diskSelector also choose and format a disk that reads as random bytes, as a new encrypted
 	// cloud volume does. A disk that is encrypted without a header looks the same, and would lose its data.
-	// See docs/clouds.md, "Data disks".
+	// See docs/boot/clouds.md, "Data disks".
 	AcceptRandomData Value[bool] `yaml:"acceptRandomData" example:"true"`
 }
 
@@ -950,7 +950,7 @@ type Packages struct {
 	// cluster's repositories.
 	Source Value[string] `yaml:"source" enum:"profile,repositories" example:"repositories"`
 	// Repositories are additional package sources. An entry replaces a source of the profile that has the same name or
-	// file name. A mirror of the operating system also replaces the image's own sources: see docs/air-gapped.md.
+	// file name. A mirror of the operating system also replaces the image's own sources: see docs/boot/air-gapped.md.
 	Repositories List[Repository] `yaml:"repositories" example:"[{name: kubernetes, baseURL: \"https://mirror.example.com/kubernetes/\", gpgKeys: [{url: \"https://mirror.example.com/key.asc\", fingerprint: DE15B14486CD377B9E876E1A234654DA9A296436}]}]"`
 	// GPGCheck is whether the signatures of packages are checked.
 	GPGCheck Value[bool] `yaml:"gpgCheck" example:"true"`
@@ -1054,7 +1054,7 @@ type Commands struct {
 	At
 	// BeforeMounts are commands that run after the packages and kernel modules, and before system.mounts and the
 	// downloads of files. They can set up RAID, LVM or LUKS. They run again after a reinstall, and nothing prevents
-	// them from erasing data: see docs/disk-recipes.md, "Commands before the mounts".
+	// them from erasing data: see docs/configure/disk-recipes.md, "Commands before the mounts".
 	BeforeMounts List[Value[string]] `yaml:"beforeMounts" example:"[vgchange --activate y]" text:"lines"`
 	// Before are commands that run before kubeadm, after the container runtime has started.
 	Before List[Value[string]] `yaml:"before" example:"[udevadm settle]" text:"lines"`

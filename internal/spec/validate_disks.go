@@ -121,7 +121,7 @@ func ruleRootSizeAndDataPartitionValid(v *validator, t Target) {
 func ruleEC2DiskSelectorNeedsModel(v *validator, t Target) {
 	for _, f := range t.System.Mounts.Items {
 		if t.Platform.V == "ec2" && f.DiskSelector.Known() && !f.DiskSelector.Model.Set {
-			v.programErrorf(f.DiskSelector.At, `add model: "Amazon Elastic Block Store", and see docs/clouds.md, "Data disks"`,
+			v.programErrorf(f.DiskSelector.At, `add model: "Amazon Elastic Block Store", and see docs/boot/clouds.md, "Data disks"`,
 				"this selector may match an instance store, which loses its data when the instance stops")
 		}
 	}

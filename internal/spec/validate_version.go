@@ -166,7 +166,7 @@ func ruleKubernetesVersionNotEndOfLife(v *validator) {
 	var instead string
 	switch newest := slices.MinFunc(all, kube.Version.Compare); {
 	case newest.IsSupported(v.facts.Now):
-		instead = "use " + newest.String() + " for a new cluster; to upgrade a running one, see docs/upgrade.md"
+		instead = "use " + newest.String() + " for a new cluster; to upgrade a running one, see docs/operate/upgrade.md"
 	case newest.Minor > kube.NewestMinor-supportedMinors: // The version was supported when this gen was released.
 		instead = "update gen: with this one, the spec's profiles support no version that still gets them"
 	default:

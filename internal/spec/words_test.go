@@ -74,7 +74,7 @@ func TestWords(t *testing.T) {
 }
 
 // namedPage finds a page and its heading in an answer.
-var namedPage = regexp.MustCompile(`docs/([\w-]+\.md), "([^"]+)"`)
+var namedPage = regexp.MustCompile(`docs/([\w/-]+\.md), "([^"]+)"`)
 
 // pathsOfBlocks returns the path of the first block of each type. An inlined type has that of a block around it.
 func pathsOfBlocks() map[string]string {

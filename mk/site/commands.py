@@ -4,17 +4,23 @@ import re
 import subprocess
 import textwrap
 
-# A row of the table of commands in docs/commands.md, which a test of cmd/gen keeps current.
+# A row of the table of commands in docs/reference/generated/commands.md, which a test of cmd/gen keeps current.
 GROUP_ROW = re.compile(r"^\| [^|`]+ \| ((?:`[a-z]+`(?:, )?)+) \|$", re.M)
 NAME = re.compile(r"`([a-z]+)`")
 # A flag in the help: its syntax, and its description with any continuation lines.
 FLAG = re.compile(r"^  (-\S+(?: \S+)?)(?: {2,}|\n {3,})(.*(?:\n {3,}.*)*)", re.M)
 FLAG_IN_TEXT = re.compile(r"(?<![\w-])-[a-z][a-z-]*[a-z]")
-PAGE_IN_TEXT = re.compile(r"docs/([a-z0-9-]+\.md)")
+PAGE_IN_TEXT = re.compile(r"docs/([a-z0-9/-]+\.md)")
+DIRECTORY = "reference/generated"
+INDEX = f"{DIRECTORY}/commands.md"
 
 
 def file_of(name):
     return f"gen-{name}.md"
+
+
+def path_of(name):
+    return f"{DIRECTORY}/{file_of(name)}"
 
 
 def names(index):
@@ -56,4 +62,4 @@ def prose(text):
     text = " ".join(text.split()).replace("&", "&amp;").replace("<", "&lt;")
     text = re.sub(r"[\\`*_\[\]{}#]", r"\\\g<0>", text)
     text = FLAG_IN_TEXT.sub(r"`\g<0>`", text)
-    return PAGE_IN_TEXT.sub(r"[\g<0>](\1)", text)
+    return PAGE_IN_TEXT.sub(r"[\g<0>](../../\1)", text)

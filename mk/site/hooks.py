@@ -21,25 +21,25 @@ EXTRA_FILES = {
     "assets/mermaid-license.txt": f"{MERMAID}/LICENSE",
 }
 
-EXAMPLE_LINK = re.compile(r"\]\((?:\.\./)?(examples/[^)]+)\)")
+EXAMPLE_LINK = re.compile(r"\]\((?:\.\./)*(examples/[^)]+)\)")
 FENCE = re.compile(r"^( *)```(\w*)\n(.*?^\1```)$", re.M | re.S)
 LIST_ITEM = re.compile(r" *(?:-|\d+\.) ")
 # A line of output starts with a space or a label such as "gen:", which no command does.
 OUTPUT = re.compile(r" |\S*:\s")
-COMMANDS = commands.names((ROOT / "docs/commands.md").read_text(encoding="utf-8"))
+COMMANDS = commands.names((ROOT / "docs" / commands.INDEX).read_text(encoding="utf-8"))
 
 
 def on_config(config):
     """Adds the page of each command to the navigation."""
     reference = next(tab["Reference"] for tab in config.nav if "Reference" in tab)
     section = next(entry["Commands"] for entry in reference if "Commands" in entry)
-    section += [{f"gen {name}": commands.file_of(name)} for name in COMMANDS]
+    section += [{f"gen {name}": commands.path_of(name)} for name in COMMANDS]
     return config
 
 
 def on_files(files, config):
     for name in COMMANDS:
-        files.append(File.generated(config, commands.file_of(name), content=commands.page(os.environ["GEN"], name)))
+        files.append(File.generated(config, commands.path_of(name), content=commands.page(os.environ["GEN"], name)))
     for path, source in EXTRA_FILES.items():
         files.append(File.generated(config, path, abs_src_path=str(ROOT / source)))
     # Publish only linked files: the directory of an example that someone has used contains secrets.
@@ -55,12 +55,17 @@ def on_files(files, config):
 def on_page_markdown(markdown, page, config, files):
     if page.file.src_uri == "index.md":
         markdown = markdown.replace("](docs/", "](")
-    if page.file.src_uri == "commands.md":
+    if page.file.src_uri == commands.INDEX:
         markdown = commands.with_links(markdown)
     markdown = FENCE.sub(with_language, markdown)
-    markdown = markdown.replace("](../README.md", "](index.md")
-    markdown = EXAMPLE_LINK.sub(r"](\1.txt)", markdown)
+    top = path_to_top(page)
+    markdown = markdown.replace(f"]({top}../README.md", f"]({top}index.md")
+    markdown = EXAMPLE_LINK.sub(rf"]({top}\1.txt)", markdown)
     return "\n".join(indent_lists(markdown.split("\n")))
+
+
+def path_to_top(page):
+    return "../" * page.file.src_uri.count("/")
 
 
 def with_language(fence):
@@ -98,4 +103,4 @@ def on_post_page(output, page, config):
     # The theme downloads Mermaid from a CDN unless it is already loaded. It is large, so only pages with diagrams get it.
     if 'class="mermaid"' not in output:
         return output
-    return output.replace("</head>", '<script src="assets/mermaid.js"></script></head>', 1)
+    return output.replace("</head>", f'<script src="{path_to_top(page)}assets/mermaid.js"></script></head>', 1)

@@ -39,7 +39,7 @@ usage() {
     "  --erase-this-machine   confirm that this machine is to become an image" \
     "  -h, --help             print this help, and change nothing" "" \
     "Environment: MUSTER_PULL names further container images, MUSTER_SKIP those to leave out, and MUSTER_FILES a folder" \
-    "with files for this run only. Muster's docs/images.md also explains the variables for logins and proxies."
+    "with files for this run only. Muster's docs/boot/images.md also explains the variables for logins and proxies."
 }
 
 # unset_secrets: names the variables for what the spec has, and this script has not. Each of SECRETS is a name and its

@@ -25,7 +25,7 @@ func problemsOf(t *testing.T, spec string) []problem.Problem {
 
 // TestChinaSpecUsesOnlyMirrors uses the check of airGapped, which reports every download from an unlisted host.
 func TestChinaSpecUsesOnlyMirrors(t *testing.T) {
-	_, section, _ := strings.Cut(read(t, "docs/registries.md"), "## Mirrors in mainland China\n")
+	_, section, _ := strings.Cut(read(t, "docs/configure/registries.md"), "## Mirrors in mainland China\n")
 	spec := wholeSpec.FindStringSubmatch(section)[1] +
 		"  airGapped: {hosts: [mirrors.aliyun.com, ntp.aliyun.com, registry.aliyuncs.com, ghcr.m.daocloud.io, docker.m.daocloud.io, " +
 		"k8s.m.daocloud.io]}\n"

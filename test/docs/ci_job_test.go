@@ -50,8 +50,8 @@ gen golden && git add . && git commit -qm 'Add a registry' && git branch --force
 func withIgnoredFile(t *testing.T, workflow string) string {
 	t.Helper()
 	const trap, decrypt = "trap 'rm -rf out' EXIT", "sops -d puller.txt.sops >puller.txt"
-	if !strings.Contains(workflow, trap) || !strings.Contains(read(t, "docs/ci.md"), decrypt) {
-		t.Fatalf("docs/ci.md lacks %q or %q", trap, decrypt)
+	if !strings.Contains(workflow, trap) || !strings.Contains(read(t, "docs/generate/ci.md"), decrypt) {
+		t.Fatalf("docs/generate/ci.md lacks %q or %q", trap, decrypt)
 	}
 	return strings.Replace(workflow, trap, "trap 'rm -rf out puller.txt' EXIT\n          "+decrypt, 1)
 }
@@ -65,11 +65,11 @@ const releasedSteps = `      - run: gen golden -strict -check
           gen golden -strict -out "$RUNNER_TEMP/golden"
 `
 
-// TestCIJob runs the commands and the workflow of docs/ci.md with the real git, age and sops. GitHub's runner is played: each job
+// TestCIJob runs the commands and the workflow of docs/generate/ci.md with the real git, age and sops. GitHub's runner is played: each job
 // gets a fresh clone, and only the system's PATH. The user's server is a folder.
 func TestCIJob(t *testing.T) {
 	const step = "      - run: gen golden -strict -check -against origin/delivered -markdown | tee -a \"$GITHUB_STEP_SUMMARY\"\n"
-	workflow := blockOf(t, "ci.md", "A CI job with SOPS", "yaml")
+	workflow := blockOf(t, "generate/ci.md", "A CI job with SOPS", "yaml")
 	if !strings.Contains(workflow, step) {
 		t.Fatalf("the workflow lacks\n%s", step)
 	}
@@ -148,7 +148,7 @@ func stepsOf(t *testing.T, workflow, job string) []workflowStep {
 }
 
 func runCIJob(t *testing.T, workflow string, r runner) {
-	const page, title = "ci.md", "A CI job with SOPS"
+	const page, title = "generate/ci.md", "A CI job with SOPS"
 	home := t.TempDir()
 	user := userShell(t, home)
 	user(ciRepository)
@@ -210,7 +210,7 @@ func runCIJob(t *testing.T, workflow string, r runner) {
 	user(`echo '    - {name: w2, role: worker, address: 10.0.0.22}' >>cluster.yaml && git commit -qam 'Add a worker'`)
 	job("pull_request", "", 4, "+  10.0.0.22 w2\n")
 	wantInSummary("the golden files are out of date", "\nw2: new: ")
-	command, shown, _ := strings.Cut(commandsOf(t, "review.md", "Golden files")[0], "\n")
+	command, shown, _ := strings.Cut(commandsOf(t, "generate/review.md", "Golden files")[0], "\n")
 	if got := user("exec 2>/dev/null\n" + strings.TrimPrefix(command, "$ ") + " || true"); got != shown {
 		t.Errorf("the page shows\n%s\nand gen prints\n%s", shown, got)
 	}
@@ -255,7 +255,8 @@ func runCIJob(t *testing.T, workflow string, r runner) {
 	// An accepted change goes through, and the next one stops again.
 	entry := regexp.MustCompile(`breaking/[0-9a-f]{8}`)
 	printed := entry.FindString(user("sed -i s/cp1/cp9/ cluster.yaml && gen golden"))
-	accept := entry.ReplaceAllString(strings.TrimPrefix(blockOf(t, "review.md", "Accept a breaking change", "yaml"), "spec:\n"), printed)
+	accept := blockOf(t, "generate/review.md", "Accept a breaking change", "yaml")
+	accept = entry.ReplaceAllString(strings.TrimPrefix(accept, "spec:\n"), printed)
 	user("cat >>cluster.yaml <<END\n" + accept + "END\ngit commit -qam 'Rename the control plane'")
 	job("pull_request", "", 0, "golden is up to date")
 	wantInSummary("The check passes.", "accepted breaking change", printed)
@@ -267,7 +268,7 @@ func runCIJob(t *testing.T, workflow string, r runner) {
 	job("push", key, 1, "a second cluster")
 
 	// The command for a review works in a fresh clone, and warns of a change that a running cluster cannot take.
-	review := commandsOf(t, "review.md", "Review a pull request")[1]
+	review := commandsOf(t, "generate/review.md", "Review a pull request")[1]
 	user(`git clone -q . ~/colleague && echo '  kubernetes: {networking: {dnsDomain: other.local}}' >>~/colleague/cluster.yaml`)
 	if said := user("cd ~/colleague && gen golden 2>/dev/null\n! " + review); !strings.Contains(said, "dnsDomain was") {
 		t.Errorf("no warning:\n%s", said)

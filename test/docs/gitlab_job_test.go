@@ -24,7 +24,7 @@ type gitLabJob struct {
 	Artifacts struct{ Paths []string }
 }
 
-// TestGitLabJob runs the pipeline of docs/ci.md with the real git and sops. GitLab's runner is played: each job gets a
+// TestGitLabJob runs the pipeline of docs/generate/ci.md with the real git and sops. GitLab's runner is played: each job gets a
 // detached checkout without other branches, which belongs to another user.
 func TestGitLabJob(t *testing.T) {
 	if os.Geteuid() != 0 {
@@ -32,13 +32,13 @@ func TestGitLabJob(t *testing.T) {
 	}
 	t.Parallel()
 	var pipeline gitLabPipeline
-	if err := yaml.Unmarshal([]byte(blockOf(t, "ci.md", "GitLab", "yaml")), &pipeline); err != nil {
+	if err := yaml.Unmarshal([]byte(blockOf(t, "generate/ci.md", "GitLab", "yaml")), &pipeline); err != nil {
 		t.Fatal(err)
 	}
 	home := t.TempDir()
 	user := userShell(t, home)
 	user(ciRepository)
-	user(commandsOf(t, "ci.md", "A CI job with SOPS")[0])
+	user(commandsOf(t, "generate/ci.md", "A CI job with SOPS")[0])
 
 	seed := strings.TrimSpace(user("jq -r .seed cluster.secrets"))
 

@@ -132,12 +132,12 @@ func TestImageMainJob(t *testing.T) {
 	}
 }
 
-// TestImageCIJob is TestCIJob with the changes for the image that docs/ci.md lists.
+// TestImageCIJob is TestCIJob with the changes for the image that docs/generate/ci.md lists.
 func TestImageCIJob(t *testing.T) {
-	image, step, _ := strings.Cut(blockOf(t, "ci.md", "Use the container image", "yaml"), "steps:\n")
+	image, step, _ := strings.Cut(blockOf(t, "generate/ci.md", "Use the container image", "yaml"), "steps:\n")
 	step = regexp.MustCompile(`(?m)^ `).ReplaceAllString(step, "     ")
 	download := regexp.MustCompile(`(?s)      - run: \|\n +cd "\$RUNNER_TEMP".*?GITHUB_PATH"\n`)
-	workflow := download.ReplaceAllLiteralString(blockOf(t, "ci.md", "A CI job with SOPS", "yaml"), step)
+	workflow := download.ReplaceAllLiteralString(blockOf(t, "generate/ci.md", "A CI job with SOPS", "yaml"), step)
 	workflow = strings.Replace(workflow, "    steps:\n", "    "+image+"    steps:\n", 1)
 	if strings.Contains(workflow, "muster.tar.gz") {
 		t.Fatalf("the workflow still downloads gen:\n%s", workflow)

@@ -35,7 +35,8 @@ for name in k8s-master k8s-node1 k8s-node2; do mkdir -p images out/nodes/$name &
 // with a newer image, changes none.
 func TestLibvirtCommands(t *testing.T) {
 	folder := t.TempDir()
-	commands := strings.ReplaceAll(commandsOf(t, "virtual-machines.md", "3. Boot the machines")[0], "/var/lib/libvirt/images", "images")
+	commands := commandsOf(t, "boot/virtual-machines.md", "3. Boot the machines")[0]
+	commands = strings.ReplaceAll(commands, "/var/lib/libvirt/images", "images")
 	run := func(image, signed string) (machines, addresses int, out []byte) {
 		shell := exec.Command("bash", "-c", libvirtHost+commands)
 		shell.Dir, shell.Env = folder, append(os.Environ(), "IMAGE="+image, "SIGNED="+signed)

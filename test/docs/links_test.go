@@ -20,7 +20,7 @@ const root = "../.."
 type citation struct{ Page, Heading string }
 
 // releasedCitations are printed by scripts and rendezvous binaries on running machines, even if the source no longer
-// has them.
+// has them. They lack the section's directory, so a reader finds the page by its file name, as docs/README.md says.
 var releasedCitations = []citation{
 	{"docs/air-gapped.md", "Package keys"},
 	{"docs/backup.md", ""},
@@ -82,7 +82,7 @@ func TestCitationsAreRecognized(t *testing.T) {
 			t.Errorf("%s:\n%s", source, diff)
 		}
 	}
-	for _, broken := range []citation{{"docs/missing.md", ""}, {"docs/nodes.md", "Missing"}} {
+	for _, broken := range []citation{{"docs/missing.md", ""}, {"docs/operate/nodes.md", "Missing"}} {
 		if broken.problem() == "" {
 			t.Errorf("%v is accepted", broken)
 		}
@@ -91,8 +91,16 @@ func TestCitationsAreRecognized(t *testing.T) {
 
 // TestCitations: messages, comments and the manual's sample output cite pages and headings that exist.
 func TestCitations(t *testing.T) {
+	pages := map[string]string{}
+	for _, page := range manual(t)[1:] {
+		if other, taken := pages[filepath.Base(page)]; taken {
+			t.Errorf("%s and %s have the same file name", page, other)
+		}
+		pages[filepath.Base(page)] = page
+	}
 	for _, c := range releasedCitations {
-		if problem := c.problem(); problem != "" {
+		moved := citation{pages[filepath.Base(c.Page)], c.Heading}
+		if problem := moved.problem(); problem != "" {
 			t.Errorf("a release cites %v: %s", c, problem)
 		}
 	}
@@ -108,6 +116,9 @@ func TestCitations(t *testing.T) {
 				return err
 			}
 			for _, c := range citations(string(text)) {
+				if strings.HasSuffix(path, "_test.go") && slices.Contains(releasedCitations, c) {
+					continue // the test imitates a release
+				}
 				found++
 				if problem := c.problem(); problem != "" {
 					t.Errorf("%s cites %v: %s", path, c, problem)

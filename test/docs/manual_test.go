@@ -13,7 +13,7 @@ func TestNavigationListsEveryPage(t *testing.T) {
 	_, navigation, _ := strings.Cut(read(t, "mkdocs.yml"), "\nnav:\n")
 	for _, page := range manual(t) {
 		name, inDocs := strings.CutPrefix(page, "docs/")
-		if inDocs && name != "release-archive.md" && !strings.Contains(navigation, " "+name+"\n") {
+		if inDocs && name != "README.md" && name != "release-archive.md" && !strings.Contains(navigation, " "+name+"\n") {
 			t.Errorf("add %s to nav in mkdocs.yml", name)
 		}
 	}

@@ -1,6 +1,7 @@
 package docs
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -21,13 +22,15 @@ var (
 // manual returns the README and the pages of docs, by their paths in the repository.
 func manual(t *testing.T) []string {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(root, "docs/*.md"))
-	if err != nil || len(files) < 10 {
-		t.Fatalf("%d pages: %v", len(files), err)
-	}
 	pages := []string{"README.md"}
-	for _, file := range files {
-		pages = append(pages, "docs/"+filepath.Base(file))
+	err := fs.WalkDir(os.DirFS(root), "docs", func(path string, _ fs.DirEntry, err error) error {
+		if filepath.Ext(path) == ".md" {
+			pages = append(pages, path)
+		}
+		return err
+	})
+	if err != nil || len(pages) < 10 {
+		t.Fatalf("%d pages: %v", len(pages), err)
 	}
 	return pages
 }

@@ -50,7 +50,8 @@ func TestInitWritesTheNewestVersionThatHasBooted(t *testing.T) {
 func TestFirstStepsUseOneSystemOfTier1(t *testing.T) {
 	readme := read(t, "README.md")
 	var names []string
-	for _, found := range regexp.MustCompile(`(?:-profile|profile:) (\S+)`).FindAllStringSubmatch(readme+read(t, "docs/lifecycle.md"), -1) {
+	tutorial := read(t, "docs/operate/lifecycle.md")
+	for _, found := range regexp.MustCompile(`(?:-profile|profile:) (\S+)`).FindAllStringSubmatch(readme+tutorial, -1) {
 		names = append(names, found[1])
 	}
 	if len(names) < 3 || len(sortedSet(names)) != 1 {

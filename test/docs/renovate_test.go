@@ -56,9 +56,9 @@ git add . && git commit -qm 'Create the cluster'
 git clone -q --bare . ~/origin.git && git remote add origin ~/origin.git
 `
 
-// TestRenovate runs the real Renovate with the preset, and then the job of docs/renovate.md on each of its branches.
+// TestRenovate runs the real Renovate with the preset, and then the job of docs/generate/renovate.md on each of its branches.
 func TestRenovate(t *testing.T) {
-	const page = "renovate.md"
+	const page = "generate/renovate.md"
 	internet := publishertest.New(t)
 	internet.Put("files.example.com/tools/muster.json", []byte(read(t, "examples/renovate/muster.json")))
 	publishTags(internet, "registry.k8s.io", "v1.35.11", "v1.35.12", "v1.36.4", "v1.36.5-rc.0", "v1.37.3")

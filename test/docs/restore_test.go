@@ -13,7 +13,7 @@ import (
 
 // TestRestoreByHandCopiesEveryKey runs the lines between kubeadm reset and etcdutl on an unpacked backup.
 func TestRestoreByHandCopiesEveryKey(t *testing.T) {
-	page, err := os.ReadFile("../../docs/backup-format.md")
+	page, err := os.ReadFile("../../docs/reference/backup-format.md")
 	found := regexp.MustCompile(`(?s)kubeadm reset --force\n(.*?)\./etcdutl`).FindSubmatch(page)
 	if found == nil {
 		t.Fatal("the page has no such lines", err)

@@ -13,22 +13,22 @@ const contentTypes = { ".html": "text/html", ".js": "text/javascript", ".css": "
 
 // Each query must list a matching page among the first three results.
 const searches = {
-  "rollback": /^apply\.html/,
-  "high availability": /^high-availability\.html/,
-  "rotate": /^(certificates|rotate-.*)\.html/,
-  "drift": /^apply\.html/,
-  "proxmox": /^proxmox\.html/,
-  "private registry": /^registries\.html/,
-  "custom CA certificate": /^system\.html/,
-  "replace node": /^nodes\.html/,
-  "upgrade kubernetes": /^upgrade\.html/,
-  "flux": /^flux\.html/,
-  "ImagePullBackOff": /^troubleshooting\.html/,
-  "-reinstall": /^gen-serve\.html/,
-  "--dry-run": /^gen-apply\.html/,
-  "-max-unavailable": /^gen-apply\.html/,
-  "-off": /^gen-remove\.html/,
-  "gen kubeconfig -merge": /^gen-kubeconfig\.html/,
+  "rollback": /\/apply\.html/,
+  "high availability": /\/high-availability\.html/,
+  "rotate": /\/(certificates|rotate-.*)\.html/,
+  "drift": /\/apply\.html/,
+  "proxmox": /\/proxmox\.html/,
+  "private registry": /\/registries\.html/,
+  "custom CA certificate": /\/system\.html/,
+  "replace node": /\/nodes\.html/,
+  "upgrade kubernetes": /\/upgrade\.html/,
+  "flux": /\/flux\.html/,
+  "ImagePullBackOff": /\/troubleshooting\.html/,
+  "-reinstall": /\/gen-serve\.html/,
+  "--dry-run": /\/gen-apply\.html/,
+  "-max-unavailable": /\/gen-apply\.html/,
+  "-off": /\/gen-remove\.html/,
+  "gen kubeconfig -merge": /\/gen-kubeconfig\.html/,
 };
 
 const problems = [];
@@ -79,7 +79,7 @@ after(async () => {
 
 for (const [query, expected] of Object.entries(searches)) {
   test(`a search for "${query}" opens its guide`, async () => {
-    await page.goto("/install.html");
+    await page.goto("/start/install.html");
     await page.getByText("Type to start searching").waitFor({ state: "attached" });
     const input = page.getByRole("textbox", { name: "Search" });
     await input.fill(query);
@@ -95,16 +95,16 @@ for (const [query, expected] of Object.entries(searches)) {
   });
 }
 
-const pages = fs.readdirSync(site).filter((file) => file.endsWith(".html"));
+const pages = fs.readdirSync(site, { recursive: true }).filter((file) => file.endsWith(".html"));
 const read = (file) => fs.readFileSync(path.join(site, file), "utf8");
 
 test("each command in the overview links to its page", () => {
-  const [table] = read("commands.html").match(/<table>.*?<\/table>/s);
+  const [table] = read("reference/generated/commands.html").match(/<table>.*?<\/table>/s);
   const names = [...table.matchAll(/<code>([a-z]+)<\/code>/g)].map((match) => match[1]);
   assert.ok(names.length > 30, `the overview lists only ${names}`);
   for (const name of names) {
     assert.match(table, new RegExp(`href="gen-${name}.html"`));
-    assert.match(read(`gen-${name}.html`), new RegExp(`<h1[^>]*>gen ${name}<`));
+    assert.match(read(`reference/generated/gen-${name}.html`), new RegExp(`<h1[^>]*>gen ${name}<`));
   }
 });
 
@@ -128,7 +128,7 @@ test("every diagram is drawn", async () => {
     total += count;
   }
   const root = path.join(__dirname, "../..");
-  const sources = ["README.md", ...fs.readdirSync(path.join(root, "docs")).map((file) => `docs/${file}`)];
+  const sources = ["README.md", ...fs.readdirSync(path.join(root, "docs"), { recursive: true }).map((file) => `docs/${file}`)];
   const text = sources.filter((file) => file.endsWith(".md")).map((file) => fs.readFileSync(path.join(root, file), "utf8")).join("");
   assert.equal(total, text.match(/```mermaid/g).length);
 });

@@ -53,7 +53,7 @@ func versionsThatRan(t *testing.T) map[string][]string {
 func sortedSet(words []string) []string { return slices.Compact(slices.Sorted(slices.Values(words))) }
 
 // TestSupportedSystems: test/e2e/README.md has a row for each built-in profile. The row names each version of
-// Kubernetes that an end-to-end case ran with the profile, and no other. docs/support.md lists the profile in the one
+// Kubernetes that an end-to-end case ran with the profile, and no other. docs/start/support.md lists the profile in the one
 // tier that follows from that row.
 func TestSupportedSystems(t *testing.T) {
 	ran := versionsThatRan(t)
@@ -80,7 +80,7 @@ func TestSupportedSystems(t *testing.T) {
 			t.Errorf("profiles.TierOf(%q) is %d, want %d", name, got, tier)
 		}
 		if !listedInTier(t, name, tier) {
-			t.Errorf("docs/support.md must list %s once, in tier %d", name, tier)
+			t.Errorf("docs/start/support.md must list %s once, in tier %d", name, tier)
 		}
 	}
 }
@@ -88,7 +88,7 @@ func TestSupportedSystems(t *testing.T) {
 // listedInTier reports whether the support matrix has exactly one row for a profile, with this tier.
 func listedInTier(t *testing.T, profile string, tier int) bool {
 	t.Helper()
-	page := read(t, "docs/support.md")
+	page := read(t, "docs/start/support.md")
 	cell := "| `" + profile + "` |"
 	return strings.Count(page, cell) == 1 && strings.Contains(page, fmt.Sprintf("%s %d |", cell, tier))
 }
@@ -106,7 +106,7 @@ func tierOf(status string, hasResult bool) int {
 	return 0
 }
 
-// TestSupportedVersions: docs/support.md names each minor version of Kubernetes that a result has, and no other.
+// TestSupportedVersions: docs/start/support.md names each minor version of Kubernetes that a result has, and no other.
 func TestSupportedVersions(t *testing.T) {
 	var want []string
 	for _, versions := range versionsThatRan(t) {
@@ -115,9 +115,9 @@ func TestSupportedVersions(t *testing.T) {
 		}
 	}
 	want = sortedSet(want)
-	_, line, _ := strings.Cut(read(t, "docs/support.md"), "\nTest clusters have been created with Kubernetes ")
+	_, line, _ := strings.Cut(read(t, "docs/start/support.md"), "\nTest clusters have been created with Kubernetes ")
 	line, _, _ = strings.Cut(line, "\n")
 	if got := minorVersion.FindAllString(line, -1); !slices.Equal(got, want) {
-		t.Errorf("docs/support.md says that clusters were created with %v, and test/e2e/results has %v", got, want)
+		t.Errorf("docs/start/support.md says that clusters were created with %v, and test/e2e/results has %v", got, want)
 	}
 }

@@ -9,11 +9,12 @@ import (
 	"testing"
 )
 
-// TestUpgradeWithApt runs the commands of docs/by-hand.md for Debian with the real apt and dpkg, in a root of their own. The packages are
-// empty, and have the names and versions of Kubernetes and CRI-O. sudo runs its arguments; other programs only note that they were called.
+// TestUpgradeWithApt runs the commands of docs/reference/by-hand.md for Debian with the real apt and dpkg, in a root
+// of their own. The packages are empty, and have the names and versions of Kubernetes and CRI-O.
+// sudo runs its arguments; other programs only note that they were called.
 // Muster's files are those of a golden case with a proxy, ignored checks and settings of the kubelet.
 func TestUpgradeWithApt(t *testing.T) {
-	debian := commandsOf(t, "by-hand.md", "Debian and Ubuntu")
+	debian := commandsOf(t, "reference/by-hand.md", "Debian and Ubuntu")
 	if len(debian) != 3 {
 		t.Fatalf("the section has %d blocks of commands, not 3", len(debian))
 	}
@@ -23,7 +24,7 @@ func TestUpgradeWithApt(t *testing.T) {
 		t.Fatal(err)
 	}
 	commands := strings.NewReplacer("/etc/apt/", folder+"/etc/apt/", "/etc/muster/", machine+"/etc/muster/").
-		Replace(commandsOf(t, "by-hand.md", "Upgrade the machine")[0] + strings.Join(debian, ""))
+		Replace(commandsOf(t, "reference/by-hand.md", "Upgrade the machine")[0] + strings.Join(debian, ""))
 	out, err := exec.Command("bash", "-c", aptRoot+commands+aptResult, "bash", folder).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -10,14 +10,14 @@ import (
 	"time"
 )
 
-// The commands of docs/lifecycle.md run as they are written. They make a cluster with gen up, change it, upgrade it,
+// The commands of docs/operate/lifecycle.md run as they are written. They make a cluster with gen up, change it, upgrade it,
 // replace its worker, back it up, and restore it on blank machines. The host reaches the internet only through a proxy
 // on its loopback. Before and after the upgrade gen apply -local changes nothing, and the machines return after gen
 // down and gen up. The real cluster's addresses, backups, out/ and secrets stay untouched. QEMU and the disk image are
 // stand-ins: each guest is a container, which boots from the files of gen's seed ISO and has its only NIC in gen's
 // network. So the spec gets their system, versions and settings.
 func TestApply_Lifecycle(t *testing.T) {
-	sections := strings.Split(trimmed(t, "../../docs/lifecycle.md"), "\n## ")[1:]
+	sections := strings.Split(trimmed(t, "../../docs/operate/lifecycle.md"), "\n## ")[1:]
 	firstSpec := tourBlock.FindStringSubmatch(sections[0])[2]
 	r := &tour{laptop: newLaptop(t, firstSpec, "8080"), sections: sections}
 
@@ -74,7 +74,7 @@ func TestApply_Lifecycle(t *testing.T) {
 	}
 }
 
-// tour is a laptop on which somebody follows docs/lifecycle.md.
+// tour is a laptop on which somebody follows docs/operate/lifecycle.md.
 type tour struct {
 	*laptop
 	sections []string // those that have not run yet
@@ -87,7 +87,7 @@ var tourBlock = regexp.MustCompile("(?ms)^```(yaml)?\n(.*?)^```$")
 func (r *tour) follow(title string) (said string) {
 	r.t.Helper()
 	if len(r.sections) == 0 || !regexp.MustCompile(`^\d\. `+title+`\n`).MatchString(r.sections[0]) {
-		r.t.Fatalf("the next section of docs/lifecycle.md is not %q", title)
+		r.t.Fatalf("the next section of docs/operate/lifecycle.md is not %q", title)
 	}
 	blocks := tourBlock.FindAllStringSubmatch(r.sections[0], -1)
 	r.sections = r.sections[1:]

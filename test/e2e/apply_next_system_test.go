@@ -11,7 +11,7 @@ import (
 
 const nextSystemTitle = "Upgrade the OS"
 
-// The steps of docs/nodes.md take a worker and two control planes from Debian 12 to 13, one after the other. A service fails
+// The steps of docs/operate/nodes.md take a worker and two control planes from Debian 12 to 13, one after the other. A service fails
 // no request meanwhile, and the mixed cluster works after each machine.
 func TestApply_NextSystem(t *testing.T) {
 	a := newManaged(t, takesPods+"kubernetes: {virtualIP: "+virtualIP+"}", "cp2", "w1")
@@ -22,10 +22,10 @@ func TestApply_NextSystem(t *testing.T) {
 	a.gen()
 	a.bootWithService("cp1", "cp2", "w1")
 	a.healthy()
-	p := nodesPage{a, read(t, "../../docs/nodes.md")}
+	p := nodesPage{a, read(t, "../../docs/operate/nodes.md")}
 	setting := regexp.MustCompile("(?s)# " + nextSystemTitle + ".*?`(profile: [^`]+)`").FindStringSubmatch(p.text)
 	if setting == nil {
-		t.Fatal("docs/nodes.md names no profile in " + nextSystemTitle)
+		t.Fatal("docs/operate/nodes.md names no profile in " + nextSystemTitle)
 	}
 	p.step(nextSystemTitle, 1, "")
 	a.part("Worker", func() { p.movesToNextSystem("w1", "cp1", setting[1]) })

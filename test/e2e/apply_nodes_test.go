@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// The commands of docs/nodes.md replace the dead founder among three control planes, remove the holder of the VIP and then
+// The commands of docs/operate/nodes.md replace the dead founder among three control planes, remove the holder of the VIP and then
 // etcd's leader, and add a new one. They replace, add and remove a worker. A service fails no request meanwhile.
 // gen remove is killed once, and machines that it has removed are switched on again.
 // A worker stays if a moved pod fails, although the loss of another pod's volume was accepted.
@@ -24,7 +24,7 @@ func TestApply_Nodes(t *testing.T) {
 	a.machine("w3")
 	a.web = "http://" + nodeAddress("w2") + ":30080/"
 	a.watchService()
-	p := nodesPage{a, read(t, "../../docs/nodes.md")}
+	p := nodesPage{a, read(t, "../../docs/operate/nodes.md")}
 	a.part("MovedPodFails", a.keepsWorkerWhenMovedPodFails)
 	a.part("ReplaceDeadFounder", p.replacesDeadFounder)
 	a.part("RemoveHolderOfVIP", p.removesHolderOfVIP)
@@ -37,7 +37,7 @@ func TestApply_Nodes(t *testing.T) {
 	a.hasProblems()
 }
 
-// The commands of docs/nodes.md add a control plane to one that has a VIP and firewalld. The two hear each other, so only one holds
+// The commands of docs/operate/nodes.md add a control plane to one that has a VIP and firewalld. The two hear each other, so only one holds
 // the VIP, and the other takes it when that one's keepalived stops.
 func TestApply_Firewalld(t *testing.T) {
 	besideSpec(t, firewalldProfile, "extends: debian12-containerd\nname: debian12-firewalld\nfirewall: {manager: firewalld}\n")
@@ -48,7 +48,7 @@ func TestApply_Firewalld(t *testing.T) {
 	rules := "firewall-cmd --list-rich-rules; firewall-cmd --permanent --list-rich-rules"
 	a.lacks(a.root("cp1", rules), nodeAddress("cp2"))
 
-	nodesPage{a, read(t, "../../docs/nodes.md")}.adds("Add a control plane", "cp2")
+	nodesPage{a, read(t, "../../docs/operate/nodes.md")}.adds("Add a control plane", "cp2")
 	a.says(a.root("cp1", rules), `(?s)(`+nodeAddress("cp2")+`" protocol value="112" accept.*){2}`)
 	holder := a.settled(a.planes())
 	a.root(holder.name, "systemctl stop keepalived")
@@ -61,7 +61,7 @@ func TestApply_Firewalld(t *testing.T) {
 	a.nightly(true)
 }
 
-// nodesPage runs the commands of docs/nodes.md on the operator's computer.
+// nodesPage runs the commands of docs/operate/nodes.md on the operator's computer.
 type nodesPage struct {
 	*managed
 	text string
@@ -81,7 +81,7 @@ func (p nodesPage) commands(title string, number int, node string) (all [][]stri
 		all = append(all, args)
 	}
 	if len(all) == 0 {
-		p.t.Fatalf("docs/nodes.md has no command in step %d of %q", number, title)
+		p.t.Fatalf("docs/operate/nodes.md has no command in step %d of %q", number, title)
 	}
 	return all
 }

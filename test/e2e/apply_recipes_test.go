@@ -80,7 +80,7 @@ func (a *managed) logsInWithOIDC() {
 echo '{"apiVersion": "client.authentication.k8s.io/v1beta1", "kind": "ExecCredential", "status": {"token": "%s"}}'
 `, issuer, token)
 	must(a.t, os.WriteFile(a.machine("cp1").path("usr/local/bin/kubectl-oidc_login"), []byte(plugin), 0o700))
-	blocks := runbookBlocks(a.t, "security.md", 2)
+	blocks := runbookBlocks(a.t, "operate/security.md", 2)
 	a.root("cp1", "cd /root\n"+ours.Replace(blocks[0])+"if grep -e client-key -e client-certificate oidc.kubeconfig; then exit 1; fi")
 	// The API server fetches the provider's keys in the background.
 	a.wait(soon, "the API server accepts the token", func() string {

@@ -56,7 +56,7 @@ func TestApply_RotationThree(t *testing.T) {
 
 var rotationFlags = []string{"-yes", "-secrets", "new.secrets", "-old-secrets", "cluster.secrets"}
 
-// rotateSecrets follows docs/rotate-secrets.md, and returns the output of the rotation. Nothing may restart, and no request
+// rotateSecrets follows docs/operate/rotate-secrets.md, and returns the output of the rotation. Nothing may restart, and no request
 // may fail. Afterwards cluster.secrets and out/ are new, and the former secrets are in old.secrets.
 func (a *managed) rotateSecrets() string {
 	a.t.Helper()
@@ -175,7 +175,7 @@ func (a *managed) refusesRetiredSecrets() {
 	a.says(a.root("cp1", "bash /root/old-seed.sh"), "has other secrets: after a rotation")
 }
 
-// endsOpenWatch runs the command of docs/rotate-secrets.md.
+// endsOpenWatch runs the command of docs/operate/rotate-secrets.md.
 func (a *managed) endsOpenWatch() {
 	a.root("cp1", "systemd-run --unit watch kubectl --kubeconfig /etc/kubernetes/admin.conf get --raw '/api/v1/nodes?watch=true'")
 	a.wait(soon, "the watch is open", func() string {

@@ -21,7 +21,7 @@ func runbookBlocks(t testing.TB, page string, count int) (blocks []string) {
 }
 
 func (a *managed) rotatesEncryptionKey() {
-	blocks := runbookBlocks(a.t, "rotate-encryption-key.md", 6)
+	blocks := runbookBlocks(a.t, "operate/rotate-encryption-key.md", 6)
 	create, add, restart, promote, rewrite, drop := blocks[0], blocks[1], blocks[2], blocks[3], blocks[4], blocks[5]
 	onPlanes := func(edit string) {
 		for _, name := range a.planes() {
@@ -48,7 +48,7 @@ func (a *managed) rotatesEncryptionKey() {
 // changesDNSAndGateway tells the DNS servers apart by their answers: each one answers with its own IP address.
 func (a *managed) changesDNSAndGateway() {
 	const server, router = "10.77.0.53", "10.77.0.254"
-	blocks := runbookBlocks(a.t, "host-network.md", 3)
+	blocks := runbookBlocks(a.t, "configure/host-network.md", 3)
 	ours := strings.NewReplacer("192.168.31.2'", gateway+"'", "192.168.31.53", server, "192.168.31.254", router)
 	for _, address := range []string{server, router} {
 		run(a.t, "ip", "address", "replace", address+"/24", "dev", bridge)

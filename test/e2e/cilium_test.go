@@ -16,7 +16,7 @@ import (
 
 // One control plane and two workers have Cilium, no kube-proxy, and firewalld with only the cluster's ports open. Pods reach
 // each other on all machines, also by the address and the name of a service, before and after all machines were switched
-// off and on. Clients with a trusted, an administrator's and an unlisted address reach only what docs/firewall.md promises.
+// off and on. Clients with a trusted, an administrator's and an unlisted address reach only what docs/configure/firewall.md promises.
 func TestCilium_Firewall(t *testing.T) {
 	besideSpec(t, firewalldProfile, `extends: debian12-containerd
 name: debian12-firewalld

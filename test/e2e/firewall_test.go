@@ -17,7 +17,7 @@ import (
 )
 
 // A control plane and a worker have kube-proxy and Muster's nftables table. Clients with a trusted, an administrator's and an
-// unlisted address reach what the table in docs/firewall.md promises, and nothing else, without and with firewallFrom.
+// unlisted address reach what the table in docs/configure/firewall.md promises, and nothing else, without and with firewallFrom.
 func TestApply_Firewall(t *testing.T) {
 	a := newManaged(t, probedFirewall, "w1")
 	a.gen()
@@ -44,7 +44,7 @@ const (
 	unlistedClient      = "10.77.0.210"
 )
 
-// These groups of clients are the rows of the table in docs/firewall.md.
+// These groups of clients are the rows of the table in docs/configure/firewall.md.
 var (
 	trustedClients = []string{trustedClient, podSubnetClient, serviceSubnetClient}
 	listedClients  = slices.Concat(trustedClients, []string{administratorClient})
@@ -59,7 +59,7 @@ const (
 	balancerHostNetwork = "198.51.100.4"
 )
 
-// firewallSetup has the properties of a cluster on which the table in docs/firewall.md depends.
+// firewallSetup has the properties of a cluster on which the table in docs/configure/firewall.md depends.
 type firewallSetup struct {
 	withoutKubeProxy bool
 	hasFirewallFrom  bool
@@ -164,7 +164,7 @@ func (p *firewallProbe) deletePods() {
 	p.mustKubectl("delete", "namespace", "firewall", "--timeout=5m")
 }
 
-// targets returns the table in docs/firewall.md, with the exceptions below it.
+// targets returns the table in docs/configure/firewall.md, with the exceptions below it.
 func (p *firewallProbe) targets(setup firewallSetup) []firewallTarget {
 	people := allClients
 	if setup.hasFirewallFrom {
@@ -211,7 +211,7 @@ func (p *firewallProbe) targets(setup firewallSetup) []firewallTarget {
 // connection fails the test at any time.
 func (p *firewallProbe) check(setup firewallSetup) {
 	p.t.Helper()
-	p.wait(soon, "the clients reach what docs/firewall.md promises", func() string {
+	p.wait(soon, "the clients reach what docs/configure/firewall.md promises", func() string {
 		var mu sync.Mutex
 		var missing []string
 		var probes sync.WaitGroup

@@ -51,7 +51,7 @@ func TestPrebuilt_Hardened(t *testing.T) {
 	c.judge()
 }
 
-// hardened checks that exactly the checks remain which docs/cis.md lists, and that the admission plugins work.
+// hardened checks that exactly the checks remain which docs/configure/cis.md lists, and that the admission plugins work.
 func (c *cluster) hardened(plane, worker string) {
 	c.t.Helper()
 	ofNodes := []string{"4.1.3", "4.1.4", "4.2.7", "4.2.9"}

@@ -20,7 +20,7 @@ func TestCloud_Packer(t *testing.T) {
 	run(t, "ln", "-s", absolute(cloud+"/packer/packer"), u.file("bin"))
 	u.env = append(u.env, "SSL_CERT_FILE="+site.authority, "PACKER_PLUGIN_PATH="+absolute(cloud+"/packer/plugins"),
 		"CHECKPOINT_DISABLE=1", "PACKER_NO_COLOR=1", "PKR_VAR_accelerator=tcg")
-	u.run("set -e\n" + pageBlock(t, "images.md", "Packer", ""))
+	u.run("set -e\n" + pageBlock(t, "boot/images.md", "Packer", ""))
 	u.hasBaked("baked/" + cloudProfile + "-amd64.qcow2")
 }
 
@@ -28,7 +28,7 @@ func TestCloud_Packer(t *testing.T) {
 func TestCloud_VirtCustomize(t *testing.T) {
 	u, site := imageBuilder(t)
 	run(t, "install", "-m", "644", site.image, u.file("node.qcow2"))
-	commands := pageBlock(t, "images.md", "virt-customize or a chroot", "")
+	commands := pageBlock(t, "boot/images.md", "virt-customize or a chroot", "")
 	must(t, os.WriteFile(u.file("commands"), []byte(commands), 0o644))
 	u.env = append(u.env, "LAYERS="+absolute(cloud+"/guestfs")+":"+absolute(cloud+"/root"))
 	u.run(`mkdir upper work root && unshare --mount bash -ec '

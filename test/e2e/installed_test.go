@@ -14,7 +14,7 @@ import (
 
 const firewallForOwner = "system: {firewall: ports}\n"
 
-// The commands of docs/installed.md make a cluster of two installed machines over SSH: one with a provider's cloud-init
+// The commands of docs/boot/installed.md make a cluster of two installed machines over SSH: one with a provider's cloud-init
 // and netplan, and one with ifupdown and sshd on port 2222. Each refusal leaves the worker unchanged, and a wrong package
 // name is corrected. The owner's network, host keys and passwords survive a reboot. The cluster then has no drift, and
 // takes an upgrade and the removal of the worker.
@@ -25,7 +25,7 @@ func TestInstalled_Cluster(t *testing.T) {
 	// gen apply would report a key that only the machine has.
 	s.writeSpec(strings.Replace(trimmed(t, s.spec()), trimmed(t, s.dir+"/bob.pub"), ownerKey, 1))
 	ownersState := s.unchanged(listOwnersState)
-	page := runbookBlocks(t, "installed.md", 2)
+	page := runbookBlocks(t, "boot/installed.md", 2)
 	loop := strings.ReplaceAll(page[0], "192.168.31.", "10.77.0.")
 	if s.hold("boot") == "end" {
 		t.Fatal("ended while it was held")

@@ -20,7 +20,7 @@ import (
 // gets its address and installs its packages. A second run changes no disk. Without its ISO the machine starts with the
 // same address and NIC name. The workers stay off, because their processors would be emulated too.
 func TestCloud_Libvirt(t *testing.T) {
-	const page = "virtual-machines.md"
+	const page = "boot/virtual-machines.md"
 	site := serveCloudWith(t, cmp.Or(*otherCloudImage, plainImage))
 	h := newLibvirtHost(t, site)
 	h.run("ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519")

@@ -31,7 +31,7 @@ func (p *production) simulateFluxSync() {
 
 var fluxManifestInDocs = regexp.MustCompile("(?s)```yaml\n# flux-sync.yaml\n(.*?)```")
 
-// validateFluxObjects sends the manifests of the example and of docs/flux.md to an API server that has Flux's real CRDs.
+// validateFluxObjects sends the manifests of the example and of docs/configure/flux.md to an API server that has Flux's real CRDs.
 func (p *production) validateFluxObjects() {
 	p.t.Helper()
 	file := p.t.TempDir() + "/flux-sync.yaml"
@@ -42,7 +42,7 @@ func (p *production) validateFluxObjects() {
 	}
 	example := read(p.t, "../../examples/production/flux-sync.yaml")
 	must(p.t, validate(example))
-	must(p.t, validate(fluxManifestInDocs.FindStringSubmatch(read(p.t, "../../docs/flux.md"))[1]))
+	must(p.t, validate(fluxManifestInDocs.FindStringSubmatch(read(p.t, "../../docs/configure/flux.md"))[1]))
 	if validate(strings.Replace(example, "secretRef", "secretReference", 1)) == nil {
 		p.t.Error("the CRDs accept an unknown field")
 	}

@@ -53,7 +53,7 @@ func newProduction(t *testing.T, controlPlanes, workers []string) *production {
 	return p
 }
 
-// bootExample follows docs/production.md until the nodes are Ready. The arguments are those of change.
+// bootExample follows docs/boot/production.md until the nodes are Ready. The arguments are those of change.
 func (p *production) bootExample(settings string, removed ...string) {
 	p.t.Helper()
 	p.shell(strings.Join(p.guide("Copy the example"), "\n"))
@@ -75,7 +75,7 @@ func (p *production) bootExample(settings string, removed ...string) {
 	p.ready(p.on()...)
 }
 
-// create follows docs/production.md.
+// create follows docs/boot/production.md.
 func (p *production) create() {
 	p.t.Helper()
 	p.bootExample("")
@@ -122,10 +122,10 @@ func (p *production) editFiles() {
 
 var guideBlock = regexp.MustCompile("(?ms)^```(text)?\n(.*?)^```$")
 
-// guide returns the commands in a section of docs/production.md. In a block with output they follow a dollar sign.
+// guide returns the commands in a section of docs/boot/production.md. In a block with output they follow a dollar sign.
 func (p *production) guide(title string) (commands []string) {
 	p.t.Helper()
-	_, section, _ := strings.Cut(read(p.t, "../../docs/production.md"), ". "+title+"\n")
+	_, section, _ := strings.Cut(read(p.t, "../../docs/boot/production.md"), ". "+title+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	ours := strings.NewReplacer("MUSTER", absolute("../.."), "/mnt/backups", p.backups)
 	for _, block := range guideBlock.FindAllStringSubmatch(section, -1) {
@@ -137,7 +137,7 @@ func (p *production) guide(title string) (commands []string) {
 		}
 	}
 	if len(commands) == 0 {
-		p.t.Fatalf("docs/production.md has no command in %q", title)
+		p.t.Fatalf("docs/boot/production.md has no command in %q", title)
 	}
 	return commands
 }

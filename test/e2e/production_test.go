@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// The commands of docs/production.md create examples/production, with one control plane, two workers and Cilium. A client writes
+// The commands of docs/boot/production.md create examples/production, with one control plane, two workers and Cilium. A client writes
 // to PostgreSQL while the firewall is probed from outside, a Cilium value changes, someone upgrades a chart, the machines are
 // patched and rebooted, and Kubernetes is upgraded.
 func TestProduction_Updates(t *testing.T) {
@@ -128,11 +128,11 @@ func (p *production) upgradesKubernetes() {
 	p.cordoned("")
 }
 
-// replacesControlPlane follows docs/nodes.md for the machine that has the VIP.
+// replacesControlPlane follows docs/operate/nodes.md for the machine that has the VIP.
 func (p *production) replacesControlPlane() {
 	const title = "Replace a control plane"
 	name := p.settled(p.controlPlanes).name
-	page := nodesPage{p.managed, read(p.t, "../../docs/nodes.md")}
+	page := nodesPage{p.managed, read(p.t, "../../docs/operate/nodes.md")}
 	page.step(title, 1, name)
 	p.lose(name)
 	page.step(title, 2, name)

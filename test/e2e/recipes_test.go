@@ -274,7 +274,8 @@ func (c *cluster) kubeletSettings() {
 func recipe(t testing.TB, title string) []string {
 	t.Helper()
 	var pages []byte
-	for _, name := range []string{"recipes.md", "networking.md", "air-gapped.md", "registries.md", "disks.md"} {
+	for _, name := range []string{"configure/recipes.md", "configure/networking.md", "boot/air-gapped.md", "configure/registries.md",
+		"configure/disks.md"} {
 		page, err := os.ReadFile("../../docs/" + name)
 		must(t, err)
 		pages = append(append(pages, page...), "\n## \n"...)

@@ -26,7 +26,7 @@ import (
 	"time"
 )
 
-// mirror is the name that the test's own mirror has in docs/air-gapped.md.
+// mirror is the name that the test's own mirror has in docs/boot/air-gapped.md.
 const mirror = "mirror.example.com"
 
 // serveMirror serves files by https at an address of the machines' network and, as a registry does, the images of archives. Only the file

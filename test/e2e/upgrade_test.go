@@ -28,8 +28,9 @@ var agingNodes = map[string]struct {
 	logs    int
 }{"cp1": {"10.77.0.11", 11}, "cp2": {"10.77.0.12", 12}, "cp3": {"10.77.0.13", 5}, "w1": {"10.77.0.21", 21}}
 
-// Three control planes and a worker with settings of their own go from Kubernetes 1.34 to 1.35, with the commands of docs/by-hand.md
-// and packages from apt. Then their certificates are near their end, and they renew them in turn. One loses its power meanwhile.
+// Three control planes and a worker with settings of their own go from Kubernetes 1.34 to 1.35, with the commands of
+// docs/reference/by-hand.md and packages from apt. Then their certificates are near their end, and they renew them in turn.
+// One loses its power meanwhile.
 func TestDebian12_Upgrade(t *testing.T) {
 	page := readUpgradePage(t)
 	out, err := exec.Command(build+"/bin/kubeadm", "version", "-o", "short").Output()
@@ -124,12 +125,12 @@ func (a aging) shell(name, commands string) string {
 	return string(out)
 }
 
-// upgradePage has the commands of docs/by-hand.md for a machine with Debian and containerd.
+// upgradePage has the commands of docs/reference/by-hand.md for a machine with Debian and containerd.
 type upgradePage struct{ drain, upgrade, uncordon string }
 
 func readUpgradePage(t testing.TB) upgradePage {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/by-hand.md")
+	page, err := os.ReadFile("../../docs/reference/by-hand.md")
 	must(t, err)
 	blocks := func(title string, want int) (commands []string) {
 		_, section, _ := strings.Cut(string(page), "## "+title+"\n")
@@ -140,7 +141,7 @@ func readUpgradePage(t testing.TB) upgradePage {
 			}
 		}
 		if len(commands) != want {
-			t.Fatalf("%q in docs/by-hand.md has %d blocks of commands, not %d", title, len(commands), want)
+			t.Fatalf("%q in docs/reference/by-hand.md has %d blocks of commands, not %d", title, len(commands), want)
 		}
 		return commands
 	}

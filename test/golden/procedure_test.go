@@ -57,9 +57,9 @@ var kubeadmParameters = []string{
 
 var fieldName = regexp.MustCompile("`([^`]+)`")
 
-// TestParameters: each flag of S16 has its row in docs/spec.md, and the fields named there are fields of the spec.
+// TestParameters: each flag of S16 has its row in docs/reference/generated/spec.md, and the fields named there are fields of the spec.
 func TestParameters(t *testing.T) {
-	text, err := os.ReadFile("../../docs/spec.md")
+	text, err := os.ReadFile("../../docs/reference/generated/spec.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,21 +69,21 @@ func TestParameters(t *testing.T) {
 	for line := range strings.Lines(table) {
 		cells := strings.Split(line, "|")
 		if len(cells) != 4 {
-			t.Fatalf("docs/spec.md: no row of two cells: %s", line)
+			t.Fatalf("docs/reference/generated/spec.md: no row of two cells: %s", line)
 		}
 		flags = append(flags, strings.TrimSpace(cells[1]))
 		fields := fieldName.FindAllStringSubmatch(cells[2], -1)
 		if len(fields) == 0 && !strings.HasPrefix(cells[2], " none: ") {
-			t.Errorf("docs/spec.md: %s leads to no field", cells[1])
+			t.Errorf("docs/reference/generated/spec.md: %s leads to no field", cells[1])
 		}
 		for _, f := range fields {
 			if !isField(t, f[1]) {
-				t.Errorf("docs/spec.md: %s leads to %s, which the spec does not have", cells[1], f[1])
+				t.Errorf("docs/reference/generated/spec.md: %s leads to %s, which the spec does not have", cells[1], f[1])
 			}
 		}
 	}
 	if diff := cmp.Diff(kubeadmParameters, flags); diff != "" {
-		t.Errorf("docs/spec.md has other flags than S16:\n%s", diff)
+		t.Errorf("docs/reference/generated/spec.md has other flags than S16:\n%s", diff)
 	}
 }
 

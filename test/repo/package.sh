@@ -27,7 +27,7 @@ user 'gen init cluster.yaml && gen check && gen -out deep/out && gen diff -out d
 user 'test -s deep/out/nodes/k8s-master/seed.iso && test -s cluster.secrets' || fail "there are no documents"
 user 'gen licenses | grep -q "GNU LESSER GENERAL PUBLIC LICENSE"' || fail "the licences are incomplete"
 for file in man/man1/gen.1.gz man/man1/gen-diff.1.gz bash-completion/completions/gen zsh/vendor-completions/_gen \
-  fish/vendor_completions.d/gen.fish doc/muster/copyright doc/muster/docs/spec.md; do
+  fish/vendor_completions.d/gen.fish doc/muster/copyright doc/muster/docs/reference/generated/spec.md; do
   [ -s "$root/usr/share/$file" ] || fail "/usr/share/$file is missing"
 done
 

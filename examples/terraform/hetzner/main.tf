@@ -2,7 +2,7 @@
 #
 #   gen render && tofu init && tofu apply
 #
-# docs/terraform.md explains the rest.
+# docs/boot/terraform.md explains the rest.
 
 terraform {
   required_version = ">= 1.5"
@@ -117,7 +117,7 @@ resource "terraform_data" "control_plane" {
 check "sizes" {
   assert {
     condition     = alltrue([for name, m in local.manifest.machines : hcloud_server.node[name].server_type == var.server_types[m.architecture]])
-    error_message = "Only new machines get the server type that you have set, because a change would switch off all machines at once. Resize or replace them one at a time: see docs/terraform.md."
+    error_message = "Only new machines get the server type that you have set, because a change would switch off all machines at once. Resize or replace them one at a time: see docs/boot/terraform.md."
   }
 }
 

@@ -2,7 +2,7 @@
 #
 #   gen render && tofu init && tofu apply
 #
-# docs/terraform.md explains the rest.
+# docs/boot/terraform.md explains the rest.
 
 terraform {
   required_version = ">= 1.5"

@@ -1,7 +1,7 @@
 // Package code defines stable identifiers for status problems and plan lines. Alerts and tests match these codes
 // instead of message text. A released code keeps its name and its meaning. Start reading at Code.
 //
-// cmd/specdoc generates docs/codes.md from the comments in status.go and plan.go.
+// cmd/specdoc generates docs/reference/generated/codes.md from the comments in status.go and plan.go.
 package code
 
 import "fmt"

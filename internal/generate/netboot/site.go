@@ -51,7 +51,7 @@ func (p *Plan) adviseGenServe(m plan.Machine) {
 	}
 	p.find(m, problem.Problem{Severity: problem.Warning, At: p.settings.BaseURL.At,
 		Message: "the static files cannot install " + theirs + ", because only gen serve installs cloud-init systems",
-		Instead: "add serveURL: http://" + host + ":7480 to pxe, and see docs/bare-metal.md, \"Use your own PXE servers\""})
+		Instead: "add serveURL: http://" + host + ":7480 to pxe, and see docs/boot/bare-metal.md, \"Use your own PXE servers\""})
 }
 
 func isIPv4(host string) bool {

@@ -33,7 +33,7 @@ func (c clusterChange) scriptBundleWarnings() []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("new machines of %s fetch this gen's scripts from the rendezvous, and wait while all control planes run "+
-		"another version; update one first with %s (see \"Update the rendezvous\" in docs/upgrade.md), or set "+
+		"another version; update one first with %s (see \"Update the rendezvous\" in docs/operate/upgrade.md), or set "+
 		"rendezvous.filesURL", problem.Names(names), c.hints.Command("apply"))}
 }
 

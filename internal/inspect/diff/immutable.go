@@ -12,7 +12,7 @@ import (
 )
 
 // upgradeDocPath is the page of the manual that explains how to upgrade a running cluster.
-const upgradeDocPath = "docs/upgrade.md"
+const upgradeDocPath = "docs/operate/upgrade.md"
 
 // immutableSettings returns the settings that cannot change after a cluster is created, from the old and the new boot
 // configs. ok is false if either side has no readable control plane.

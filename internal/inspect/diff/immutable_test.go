@@ -54,7 +54,7 @@ func TestWhatARunningClusterCanTake(t *testing.T) {
 		{was: "cni: {cilium: {}}", is: "cni: {cilium: {values: {debug: {enabled: true}}}}", printed: "helm upgrade cilium"},
 		{was: "cni: {manifests: [./router.yaml]}", is: `cni: {manifests: ["./it's new.yaml"]}`, printed: "kubectl apply .*new.yaml"},
 		{is: version("v1.35.1, proxy: {mode: ipvs}"),
-			printed: "(?s)Kubernetes was v1.34.4 and is v1.35.1 now.*docs/upgrade.md.*kubectl apply"},
+			printed: "(?s)Kubernetes was v1.34.4 and is v1.35.1 now.*docs/operate/upgrade.md.*kubectl apply"},
 		{is: version("v1.34.5"), printed: "Kubernetes was v1.34.4 and is v1.34.5 now"},
 		{was: fmt.Sprintf(pool, ""), is: fmt.Sprintf(pool, label+"a"), printed: "pool p"},
 

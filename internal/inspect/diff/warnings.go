@@ -33,7 +33,7 @@ func (c clusterChange) breakingChanges() []plan.BreakingChange {
 		all = append(all, plan.BreakingChange{Setting: "virtualIP.peers", Was: joinSortedNames(c.before.controlPlanes),
 			Is: joinSortedNames(c.now.controlPlanes),
 			Message: fmt.Sprintf("the running control planes do not know %s, so two machines would have the virtual IP at once; run "+
-				"%s to update keepalived.conf before %s boots (see \"Add a control plane\" in docs/nodes.md)",
+				"%s to update keepalived.conf before %s boots (see \"Add a control plane\" in docs/operate/nodes.md)",
 				problem.Names(names), c.hints.Command("apply"), names[0])})
 	}
 	return all
@@ -57,10 +57,11 @@ func (c clusterChange) membershipWarning() string {
 		return "the new control planes would start " + other
 	case len(gone) > 1 && 2*len(gone) >= len(c.before.controlPlanes):
 		return fmt.Sprintf("the spec no longer has %s, which are at least half of the control planes: the cluster loses "+
-			"quorum if they stop together; remove one at a time (see \"Remove a control plane\" in docs/nodes.md)", problem.Names(gone))
+			"quorum if they stop together; remove one at a time (see \"Remove a control plane\" in docs/operate/nodes.md)",
+			problem.Names(gone))
 	case len(gone) == 1 && len(c.before.controlPlanes) == 2:
 		return fmt.Sprintf("the spec no longer has %s, which is one of two control planes: the other one loses quorum if that "+
-			"machine stops before it has left etcd; remove it first (see \"Remove a control plane\" in docs/nodes.md)", gone[0])
+			"machine stops before it has left etcd; remove it first (see \"Remove a control plane\" in docs/operate/nodes.md)", gone[0])
 	}
 	return ""
 }

@@ -181,7 +181,7 @@ func (p *clusterPlanner) warnAboutRemovedAddons(wanted []addon) {
 		switch {
 		case slices.ContainsFunc(p.addons, func(a addon) bool { return a.isChart && path.Base(a.name) == path.Base(name) }):
 			advice = "Helm cannot move a release, so the new one fails if both have the same cluster-scoped objects; " +
-				`see docs/addon-upgrades.md, "Move a chart to another namespace"`
+				`see docs/operate/addon-upgrades.md, "Move a chart to another namespace"`
 		case len(p.addons) > 0: // a new namespace or file name makes gen treat an add-on as a different one
 			advice = "if a new add-on replaces it, do not delete it as a whole, because they may share objects such as CRDs"
 		}

@@ -39,7 +39,7 @@ func (c *planChecker) checkVersions() {
 	c.plan.ClusterVersion = oldest.String()
 	switch refusals := plan.VersionChangeRefusals(oldest, newest, c.version); {
 	case !oldest.SupportsGenApply():
-		c.plan.Refusals.Add(code.VersionUnsupported, "", `gen apply needs API servers of 1.31 or later: see docs/by-hand.md`)
+		c.plan.Refusals.Add(code.VersionUnsupported, "", `gen apply needs API servers of 1.31 or later: see docs/reference/by-hand.md`)
 	case len(refusals) > 0:
 		c.plan.Refusals.Add(code.VersionUnsupported, "", plan.BreakingMessages(refusals)...)
 	case slices.ContainsFunc(c.comparedControlPlanes(), c.isOutdatedControlPlane) && !c.hasAllControlPlanes():
@@ -111,7 +111,7 @@ func (c *planChecker) checkKubeletConfig(m *comparedMachine) {
 	if runtime := m.Object.Status.NodeInfo.ContainerRuntimeVersion; !c.version.SupportsContainerd1() &&
 		strings.HasPrefix(runtime, "containerd://1.") && m.containerdPackages == nil {
 		c.plan.Warnings.Addf(code.RuntimeVersionUnsupported, m.Name,
-			`Kubernetes %s no longer supports %s: see docs/upgrade.md, "Upgrade to containerd 2"`,
+			`Kubernetes %s no longer supports %s: see docs/operate/upgrade.md, "Upgrade to containerd 2"`,
 			c.version.MinorNumber(), runtime)
 	}
 }

@@ -70,7 +70,7 @@ func (d *planDraft) selectMachines() {
 			(m.lacksBinaryVersion("kubelet", d.version) || m.lacksBinaryVersion("kubeadm", d.version)):
 			advice := "replace the machine, or install kubeadm and the kubelet manually"
 			if m.IsControlPlane { // on a replacement machine, kubeadm join would start a kubelet that is newer than its API server
-				advice = `upgrade it manually (docs/by-hand.md), because a new control plane keeps the cluster's version`
+				advice = `upgrade it manually (docs/reference/by-hand.md), because a new control plane keeps the cluster's version`
 			}
 			d.plan.NotApplied.Addf(code.ImagePreinstalled, m.Name,
 				"the whole spec, because with packages.preinstalled %s comes with an image: %s", d.version,

@@ -216,11 +216,11 @@ func isUpToDate(t *testing.T, file, part, want string) {
 }
 
 func TestTableInManual(t *testing.T) {
-	isUpToDate(t, "../../../docs/changes.md", `\| A change of .*\n(\|.*\n)*`, change.MarkdownTable())
+	isUpToDate(t, "../../../docs/reference/changes.md", `\| A change of .*\n(\|.*\n)*`, change.MarkdownTable())
 }
 
 func TestImmutableSettingsInManual(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/changes.md")
+	page, err := os.ReadFile("../../../docs/reference/changes.md")
 	must(t, err)
 	_, table, _ := strings.Cut(string(page), "| Setting | Why it cannot change |\n")
 	var listed []string
@@ -228,6 +228,6 @@ func TestImmutableSettingsInManual(t *testing.T) {
 		listed = append(listed, row[1])
 	}
 	if diff := cmp.Diff(listed, plan.ImmutableSettingsManualEntries()); diff != "" {
-		t.Errorf("docs/changes.md needs a row with a reason for each immutable setting:\n%s", diff)
+		t.Errorf("docs/reference/changes.md needs a row with a reason for each immutable setting:\n%s", diff)
 	}
 }

@@ -237,7 +237,7 @@ func (p *machinePlanner) warnAboutMounts(m *comparedMachine) {
 			p.plan.Warnings.Addf(code.MountFailed, m.Name, "%s is not mounted, and %s", path, describeImmovableData(owner, path, true))
 		default:
 			p.plan.Warnings.Addf(code.MountFailed, m.Name,
-				"%s is not mounted; reconnect or replace its disk (docs/disk-replace.md), then run:\n"+
+				"%s is not mounted; reconnect or replace its disk (docs/operate/disk-replace.md), then run:\n"+
 					"  %s", path, p.Common.Hints.Command("apply", m.Name, "-format-disk", path))
 		}
 	}

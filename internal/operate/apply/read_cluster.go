@@ -169,7 +169,7 @@ func (r *clusterReader) checkReady(m *nodeState) error {
 			m.Name))
 	}
 	return fmt.Errorf("it is not Ready, and its kubelet is silent: power it on, remove it with %s, or see "+
-		`docs/apply.md, "A machine that is not Ready"`, r.Hints.Command("remove", "-off", m.Name))
+		`docs/operate/apply.md, "A machine that is not Ready"`, r.Hints.Command("remove", "-off", m.Name))
 }
 
 // inspectionScript returns the shell code that reads the state of a machine. It covers the files and units of all

@@ -36,7 +36,7 @@ func newRunRequest(config Config) (*runRequest, error) {
 		r.version = planned.Version
 	}
 	if !r.version.SupportsGenApply() {
-		return nil, fmt.Errorf("gen apply needs Kubernetes 1.31 or later, and the spec has %s: see docs/by-hand.md",
+		return nil, fmt.Errorf("gen apply needs Kubernetes 1.31 or later, and the spec has %s: see docs/reference/by-hand.md",
 			r.version)
 	}
 	r.jobMaker = session.NewJobFactory(r.Common, r.Spec.Cluster, r.version)

@@ -54,7 +54,7 @@ func (r credentialRevoker) shouldRevoke(b roleBinding) bool {
 
 // openConnectionsWarning is needed because Kubernetes authorizes a request only when the request begins.
 const openConnectionsWarning = "not ended: open watches, and exec and port-forward sessions\n" +
-	`to end them, restart the API servers afterwards: see docs/rotate-secrets.md, "End open connections"`
+	`to end them, restart the API servers afterwards: see docs/operate/rotate-secrets.md, "End open connections"`
 
 func (r *secretsRotator) planRevocation(ctx context.Context) error {
 	global, err := kubeapi.List[roleBinding](ctx, r.API, clusterRoleBindingsPath)

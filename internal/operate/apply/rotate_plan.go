@@ -108,7 +108,7 @@ func (r *secretsRotator) classifyControlPlane(n *nodeState) {
 			"its IP address, role or OS differs from the spec: rotate with a spec that describes this machine")
 	case m.OnDisk[rendezvousUnitFile] == "":
 		r.plan.Refusals.Add(code.RotationUnverifiable, n.Name,
-			"its rendezvous was removed: reinstall it as docs/rendezvous-api.md describes")
+			"its rendezvous was removed: reinstall it as docs/reference/rendezvous-api.md describes")
 	default:
 		r.controlPlanes = append(r.controlPlanes, m)
 	}

@@ -101,6 +101,6 @@ func TestShortTimeoutDoesNotHurryKubeadm(t *testing.T) {
 
 func TestPreinstalledControlPlaneIsNotReplacedToUpgrade(t *testing.T) {
 	const preinstalled = "packages: {preinstalled: true}"
-	says(t, start(t, preinstalled).to(Config{Common: dryRun}, preinstalled, newer), `cp1, cp2 +not applied: .*docs/by-hand.md`,
+	says(t, start(t, preinstalled).to(Config{Common: dryRun}, preinstalled, newer), `cp1, cp2 +not applied: .*docs/reference/by-hand.md`,
 		"w1 +not applied: .*replace the machine")
 }

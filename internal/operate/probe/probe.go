@@ -133,7 +133,7 @@ func (t *networkTest) startPod(ctx context.Context, m *testNode) error {
 	}
 	for directory := range strings.FieldsSeq(facts["missing-mounts"]) {
 		m.addFinding(code.MountFailed, health.SeverityBroken, "mounts",
-			"%s is not mounted; reconnect or replace its disk: see docs/disk-replace.md",
+			"%s is not mounted; reconnect or replace its disk: see docs/operate/disk-replace.md",
 			directory)
 	}
 	m.mtu, err = strconv.Atoi(facts.Trimmed("mtu"))

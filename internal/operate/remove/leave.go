@@ -228,7 +228,7 @@ func (r *removalRun) awaitRemainingControlPlanes(ctx context.Context) error {
 			return err
 		}
 		if slices.Contains(members, r.Node) {
-			return fmt.Errorf("etcd still has the member %s: see docs/upgrade.md, \"etcd\"", r.Node)
+			return fmt.Errorf("etcd still has the member %s: see docs/operate/upgrade.md, \"etcd\"", r.Node)
 		}
 		if unhealthy := pick.Where(before, func(n *session.Node) bool { return !slices.Contains(r.staying, n) }); len(unhealthy) > 0 {
 			return fmt.Errorf("%s is removed, but %s is not healthy since the removal: see %s", r.Node, session.JoinNames(unhealthy),

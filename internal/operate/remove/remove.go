@@ -111,7 +111,8 @@ type removalRun struct {
 // Run plans and performs the removal of a node. It returns the plan if the plan was shown, even if a later step fails.
 func Run(ctx context.Context, config Config, request Request) (shown *session.Plan, outcome Outcome, err error) {
 	if version := config.version(); !version.SupportsGenApply() {
-		return nil, outcome, fmt.Errorf("gen remove needs Kubernetes 1.31 or later, and the spec has %s: see docs/by-hand.md", version)
+		return nil, outcome, fmt.Errorf("gen remove needs Kubernetes 1.31 or later, and the spec has %s: see docs/reference/by-hand.md",
+			version)
 	}
 	look := func(ctx context.Context, s *session.Session) (session.Work, error) {
 		leaving, err := findLeavingNode(s.Nodes(), config, request)

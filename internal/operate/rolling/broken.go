@@ -31,7 +31,7 @@ func (v *NodeUpdate) MarkBroken(ctx context.Context, cause error) error {
 		return cause
 	}
 	v.baseline.Broken = session.WithoutAdvice(cause)
-	cause = fmt.Errorf("%w\n  later runs stop at %s until it works: see docs/patching.md, \"A broken machine\"", cause, v.node.Name)
+	cause = fmt.Errorf("%w\n  later runs stop at %s until it works: see docs/operate/patching.md, \"A broken machine\"", cause, v.node.Name)
 	if err := v.CheckLease(ctx); err != nil {
 		return errors.Join(cause, err)
 	}

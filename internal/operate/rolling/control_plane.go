@@ -162,7 +162,8 @@ func (c *ControlPlane) etcdProblems(h ControlPlaneHealth) (found []string) {
 	slices.Sort(controlPlanes)
 	if !slices.Equal(members, controlPlanes) {
 		found = append(found,
-			fmt.Sprintf("etcd has the members %q, and the control planes are %q: see docs/upgrade.md, \"etcd\"", members, controlPlanes))
+			fmt.Sprintf("etcd has the members %q, and the control planes are %q: see docs/operate/upgrade.md, \"etcd\"",
+				members, controlPlanes))
 	}
 	return found
 }

@@ -24,7 +24,7 @@ func (v *NodeUpdate) checkMounts(ctx context.Context) error {
 	}
 	missing := strings.Fields(seen["missing-mounts"])
 	if lost := pick.Where(v.baseline.Mounts, func(path string) bool { return slices.Contains(missing, path) }); len(lost) > 0 {
-		return v.regressionError("nothing is mounted at " + strings.Join(lost, ", ") + " any more: see docs/disk-replace.md")
+		return v.regressionError("nothing is mounted at " + strings.Join(lost, ", ") + " any more: see docs/operate/disk-replace.md")
 	}
 	return nil
 }

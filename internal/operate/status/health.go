@@ -136,7 +136,7 @@ const removedControlPlaneMessage = "it was removed from the cluster, and has sta
 // half of the renewal window has passed. renew-certificates.sh renews in the last 30 days, or in the last third of a
 // shorter lifetime.
 func (v ClusterView) certificateWarnings(c rendezvous.CertificateHealth, now time.Time) []code.Message {
-	limit, advice := expiryWarningPeriod, `see docs/certificates.md`
+	limit, advice := expiryWarningPeriod, `see docs/operate/certificates.md`
 	if v.RenewsCertificates {
 		limit = min(expiryWarningPeriod, c.NotAfter.Sub(c.NotBefore)/3) / 2
 		advice = "its renewal is overdue, see journalctl -u muster-renew-certificates there"
@@ -207,7 +207,7 @@ func etcdWarnings(e rendezvous.EtcdHealth) (notes []code.Message) {
 	}
 	if len(e.Alarms) > 0 {
 		notes = append(notes,
-			code.EtcdAlarm.Message("etcd refuses writes until its alarm is cleared: docs/troubleshooting.md has the steps"))
+			code.EtcdAlarm.Message("etcd refuses writes until its alarm is cleared: docs/operate/troubleshooting.md has the steps"))
 	} else if e.Quota > 0 && e.Size*100 > e.Quota*maxQuotaUsedPercent {
 		note := "etcd uses " + FormatSize(e.Size) + " of " + FormatSize(e.Quota)
 		if e.InUse > 0 {

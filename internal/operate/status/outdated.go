@@ -31,6 +31,6 @@ func (v ClusterView) outdatedRendezvous() []Problem {
 	}
 	slices.Sort(names)
 	text := "the rendezvous of " + problem.Names(names) + " is outdated, so this report is incomplete; run " + v.Hints.Quoted("apply") +
-		`, or see docs/upgrade.md, "Update the rendezvous"`
+		`, or see docs/operate/upgrade.md, "Update the rendezvous"`
 	return []Problem{{"", code.RendezvousOutdated, text}}
 }

@@ -139,7 +139,7 @@ func (c *problemCollector) checkControlPlanes() {
 			c.checkControlPlaneHealth(h, noQuorum)
 		}
 	}
-	const seeStore = `see docs/troubleshooting.md, "Reset the store"`
+	const seeStore = `see docs/operate/troubleshooting.md, "Reset the store"`
 	if c.Failure != nil && !noQuorum && c.HasResponse() {
 		c.add(code.StoreUnavailable, "",
 			"the store of the rendezvous does not answer, so no machine can join; power on more than half of the control "+
@@ -171,7 +171,7 @@ func (c *problemCollector) describeUnreachable(name string) string {
 // is a restore instead of a removal.
 func (c *problemCollector) lostMachineAdvice(name string) string {
 	if slices.Equal(c.Expected.ControlPlanes, []string{name}) {
-		return `restore a backup (docs/backup.md, "Restore")`
+		return `restore a backup (docs/operate/backup.md, "Restore")`
 	}
 	return "run " + c.Hints.Quoted("remove", "-off", name)
 }
@@ -368,7 +368,7 @@ func (c *problemCollector) checkVersionSupport() {
 	for _, text := range versions {
 		version, _ := kube.Parse(text) // A version that is newer than gen counts as supported.
 		if !version.IsSupported(c.Expected.Now) && !c.Expected.AllowsUnsupportedVersion {
-			c.add(code.KubernetesUnsupported, "", "Kubernetes %s has had no security fixes since %s; see docs/upgrade.md",
+			c.add(code.KubernetesUnsupported, "", "Kubernetes %s has had no security fixes since %s; see docs/operate/upgrade.md",
 				version.MinorNumber(),
 				version.EndOfLifeDate())
 			return

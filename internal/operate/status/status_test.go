@@ -156,12 +156,12 @@ a              3h0m ago, copied              2027-10-29, in 300d  5.0 MiB of 2.0
 b              3d ago, only on this machine  2027-01-05, in 3d    2.0 GiB, alarm NOSPACE        unknown
 c              none yet                      2027-01-01, expired  no answer                     unknown
 b: a backup is overdue: see systemctl status muster-backup.timer muster-backup.service there
-b: the cluster stops when apiserver.crt expires on 2027-01-05: see docs/certificates.md
+b: the cluster stops when apiserver.crt expires on 2027-01-05: see docs/operate/certificates.md
 b: etcd has no quorum: power on more than half of the control planes
-b: etcd refuses writes until its alarm is cleared: docs/troubleshooting.md has the steps
+b: etcd refuses writes until its alarm is cleared: docs/operate/troubleshooting.md has the steps
 c: no etcd
 c: the last run for backups failed: no space
-c: the cluster stops when apiserver.crt expires on 2027-01-01: see docs/certificates.md
+c: the cluster stops when apiserver.crt expires on 2027-01-01: see docs/operate/certificates.md
 cp2: no answer
 `
 	if diff := cmp.Diff(want, v.FormatHealthTable()); diff != "" {

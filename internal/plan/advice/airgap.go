@@ -96,7 +96,7 @@ func (s *airGapChecker) downloadAccess(m plan.Machine, url, what string) hostAcc
 	switch {
 	case !u.at.Known():
 		u.at = s.fieldPosition(s.Mirror.At, "spec.airGapped.mirror")
-		u.instead = "add mirror: {address: IP} under spec, or mirror: URL under airGapped for your own mirror; see docs/air-gapped.md"
+		u.instead = "add mirror: {address: IP} under spec, or mirror: URL under airGapped for your own mirror; see docs/boot/air-gapped.md"
 	case s.Mirror.Set && !strings.ContainsAny(url, "?@"): // do not print a URL whose query or user info may hold a secret
 		u.instead = "use " + s.spec.URLMirror(m.Target.System.Hosts.Items).BuiltinURL(url)
 	}
@@ -121,7 +121,7 @@ func (s *airGapChecker) checkPackageSources(m plan.Machine) {
 	lacking := slices.DeleteFunc(decode.Strings(m.Profile.Packages.ImageSources), func(name string) bool {
 		return slices.ContainsFunc(own, func(r spec.Repository) bool { return strings.EqualFold(r.Name.V, name) })
 	})
-	instead := "add " + problem.Names(lacking) + " to packages.repositories: see docs/air-gapped.md"
+	instead := "add " + problem.Names(lacking) + " to packages.repositories: see docs/boot/air-gapped.md"
 	if len(lacking) == 0 {
 		instead = "list their names under packages.imageSources in the profile, and add those to packages.repositories"
 	}

@@ -20,7 +20,7 @@ func ruleNoMountsOnOSDisk(c *checker, m plan.Machine) {
 	if n == nil || !n.Disk.Set {
 		return
 	}
-	const instead = `mount another disk, or see docs/bare-metal.md, "Keep a data partition on the OS disk"`
+	const instead = `mount another disk, or see docs/boot/bare-metal.md, "Keep a data partition on the OS disk"`
 	for _, f := range m.Target.System.Mounts.Items {
 		switch {
 		case f.Device.V == n.Disk.V:

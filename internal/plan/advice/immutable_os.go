@@ -26,7 +26,7 @@ func ruleInitramfsDownloadsNeedNetwork(c *checker, m plan.Machine) {
 	}
 	const (
 		problem  = "%s downloads %s before its static network starts, and does not boot without DHCP"
-		argument = "add the kernel argument ip=, as in docs/snippets.md"
+		argument = "add the kernel argument ip=, as in docs/configure/snippets.md"
 	)
 	for _, source := range m.Target.FromSnippets.Downloads {
 		c.notice(source, "list the file with its URL under the spec's files, which Muster downloads later, or "+argument, problem,

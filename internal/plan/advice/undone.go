@@ -84,7 +84,7 @@ func findFirewallSetup(m plan.Machine, texts []userText, service string) spec.At
 // Rule: A snippet should not enable or configure a firewall that Muster later disables (a warning). Only installing
 // such a firewall gets a notice.
 func ruleSnippetFirewallNotReverted(c *checker, m plan.Machine) {
-	fix := "set system.firewall to keep, and allow the ports that docs/networking.md lists"
+	fix := "set system.firewall to keep, and allow the ports that docs/configure/networking.md lists"
 	switch {
 	case m.Target.System.Firewall.V == "ports":
 		fix = "Muster's own firewall replaces it, so list your ports in system.firewallPorts and accept this message; or " + fix

@@ -50,7 +50,7 @@ func (i *imageBuilder) renderScript() ([]byte, error) {
 	steps, err := templates.ImageScript(i.requiredSteps())
 	// %q escapes newlines, so the profile's name cannot break out of the shell comment.
 	return fmt.Appendf(nil, `%sIt has no secret.
-# Run it as root in a blank machine or chroot, which becomes an image for %q: see docs/images.md.
+# Run it as root in a blank machine or chroot, which becomes an image for %q: see docs/boot/images.md.
 # It ERASES that system's SSH keys, identity, network settings and logs, so never run it on a server. --help says more.
 [ -n "${BASH_VERSION:-}" ] || { echo "muster: nothing was changed: run this script with bash" >&2; exit 1; }
 set +o posix

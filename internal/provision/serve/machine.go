@@ -173,7 +173,7 @@ func (s *Server) initFromCluster(ctx context.Context) error {
 	}
 	if changed != nil {
 		s.noticef("the spec or gen has changed since these nodes were installed, and gen serve changes no node that has joined: %s; "+
-			"see docs/nodes.md", strings.Join(changed, ", "))
+			"see docs/operate/nodes.md", strings.Join(changed, ", "))
 	}
 	return nil
 }

@@ -157,7 +157,8 @@ func (s *Server) checkDiskOfOtherControlPlane(m *trackedMachine, d installer.Dec
 		return &installer.Refusal{
 			Cause: fmt.Sprintf("%s is not erased, because it has the system of the control plane %s, which may still be a member of etcd",
 				d.Disk, name),
-			Fix: fmt.Sprintf("check the mac of %s. If this machine is to stop being %s, remove that node first, as docs/nodes.md says "+
+			Fix: fmt.Sprintf("check the mac of %s. If this machine is to stop being %s, remove that node first, "+
+				"as docs/operate/nodes.md says "+
 				`under "Remove a control plane"; if %[2]s runs on another machine now, fill this disk with zeros from a live system`,
 				m.name, name),
 		}
@@ -177,7 +178,7 @@ func (s *Server) warnAboutControlPlaneReinstall() {
 	for _, m := range requested {
 		if mount := m.etcdMountPoint(); mount != "" {
 			s.noticef("-reinstall does not erase the mount %s of %s, and kubeadm refuses the old etcd data on it: "+
-				`see docs/bare-metal.md, "Reinstall a node that has data disks"`, mount, m.name)
+				`see docs/boot/bare-metal.md, "Reinstall a node that has data disks"`, mount, m.name)
 		}
 	}
 	switch {

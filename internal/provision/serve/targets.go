@@ -200,7 +200,7 @@ func (s *Server) Fetch(ctx context.Context, archive *debian.Archive) error {
 	}
 	if s.Image != "" && len(kinds) != 1 {
 		return usageErrorf("-image is for nodes with a mac that all have one architecture and one profile with cloud-init; " +
-			`otherwise set the files in their profiles (docs/profile.md, "image"), and pass their directory with -from`)
+			`otherwise set the files in their profiles (docs/reference/generated/profile.md, "image"), and pass their directory with -from`)
 	}
 	for _, t := range s.targets {
 		var err error

@@ -1430,7 +1430,7 @@ func (w *world) inStore(first int) error {
 	return nil
 }
 
-// A control plane of the documents is broken for good, and revoked, as docs/troubleshooting.md says. If the others then lose
+// A control plane of the documents is broken for good, and revoked, as docs/operate/troubleshooting.md says. If the others then lose
 // their stores, nobody waits for the revoked one.
 func TestRevokedOfTheDocument(t *testing.T) {
 	for _, c := range []struct {

@@ -97,7 +97,7 @@ type Report struct {
 var OptionalChecks = []string{"APIServices", "runs", "taints", "workloads"}
 
 // ErrOutdatedRendezvous means that a rendezvous is too old to produce a Report.
-var ErrOutdatedRendezvous = errors.New(`the rendezvous is of an earlier release; see docs/upgrade.md, "Update the rendezvous"`)
+var ErrOutdatedRendezvous = errors.New(`the rendezvous is of an earlier release; see docs/operate/upgrade.md, "Update the rendezvous"`)
 
 // ReportResponse is the HTTP response body that carries a Report. Earlier releases respond with a StatusReport
 // instead, so Health stays nil.

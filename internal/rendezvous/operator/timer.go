@@ -37,7 +37,7 @@ func (p *ControlPlane) RunLocalBackup(ctx context.Context, onlyDue bool, run Com
 		return err
 	}
 	if s.Recipient == "" {
-		return fmt.Errorf("%s is missing: docs/backup.md says how a cluster that runs gets it", p.Config.Beside(backup.SettingsPath))
+		return fmt.Errorf("%s is missing: docs/operate/backup.md says how a running cluster gets it", p.Config.Beside(backup.SettingsPath))
 	}
 	unlock, err := p.backupDir().Lock()
 	if err != nil {

@@ -137,7 +137,7 @@ func testReleasedRecords(t *testing.T, lines []string) {
 
 // If a control plane of another release does not know a call, the message names both releases.
 func TestRefusalNamesReleases(t *testing.T) {
-	const noCall = "there is no such call" + rendezvous.APIDocsSuffix
+	const noCall = "there is no such call: see docs/rendezvous-api.md" // as earlier releases answer
 	for _, c := range []struct{ theirs, ours, message, want string }{
 		{"", "v1.2.0", noCall, "cp0:7443 runs Muster " + rendezvous.FirstRelease + ", and this is Muster v1.2.0"},
 		{"v1.3.0", "v1.2.0", "the body is wrong" + rendezvous.APIDocsSuffix, "cp0:7443 runs Muster v1.3.0, and this is Muster v1.2.0"},

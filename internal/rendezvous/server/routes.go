@@ -31,7 +31,7 @@ type request struct {
 // handler returns the answer. A []byte is sent as it is, nil as {}, and everything else as JSON.
 type handler func(r request) (any, error)
 
-// handlers returns the whole API, by route. docs/rendezvous-api.md has a curl line for each call.
+// handlers returns the whole API, by route. docs/reference/rendezvous-api.md has a curl line for each call.
 func (s *Server) handlers() map[string]http.Handler {
 	all := map[string]http.Handler{}
 	handle := func(pattern string, h handler) { all[pattern] = s.endpoint(h, false) }

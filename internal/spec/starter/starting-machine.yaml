@@ -11,7 +11,7 @@ spec:
   kubernetes:
     version: v1.37.3
     # encryptSecrets: true          # encrypt Secrets at rest; cannot be enabled later
-    # hardening: cis                # CIS hardening (docs/cis.md); cannot be enabled later
+    # hardening: cis                # CIS hardening (docs/configure/cis.md); cannot be enabled later
     # virtualIP: 10.0.2.100         # a virtual IP for the API, if you will add control planes
     networking:
       podSubnet: 10.244.0.0/16

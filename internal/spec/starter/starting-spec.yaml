@@ -11,7 +11,7 @@ spec:
   kubernetes:
     version: v1.37.3
     # encryptSecrets: true          # encrypt Secrets at rest; cannot be enabled later
-    # hardening: cis                # CIS hardening (docs/cis.md); cannot be enabled later
+    # hardening: cis                # CIS hardening (docs/configure/cis.md); cannot be enabled later
     # virtualIP: 192.0.2.100        # a virtual IP for the API: an unused address in the nodes' subnet
     # controlPlaneEndpoint: k8s.example.com:6443   # or an external load balancer for the API
     networking:

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # job.conf has the variables
 step "downloading" "this machine must reach its package sources and registries, and they must have what gen list names"
-advises 'no valid copy was found' "a package key needs another copy: see Package keys in docs/air-gapped.md"
+advises 'no valid copy was found' "a package key needs another copy: see Package keys in docs/boot/air-gapped.md"
 advises 'would evict pods' "make room in /var, or make the disk larger"
 # shellcheck disable=SC2034 # the runner reads it
 tries=3

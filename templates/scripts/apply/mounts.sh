@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # job.conf has the variables
-step "adding mounts" "run gen apply -dry-run for a new plan, and see docs/disks.md"
+step "adding mounts" "run gen apply -dry-run for a new plan, and see docs/configure/disks.md"
 
 # MOUNTS has only the mounts of this job, and mount_plan has the lines of decide_mounts that the user has confirmed.
 

@@ -2,7 +2,7 @@
 step "installing packages with yum" \
   "the package sources must be reachable (system.proxy) and have the spec's packages and versions; see yum list --showduplicates"
 shows "$YUM_PROGRESS" "$RUN/packages.out"
-advises 'no valid copy was found' "a package key needs another copy: see Package keys in docs/air-gapped.md"
+advises 'no valid copy was found' "a package key needs another copy: see Package keys in docs/boot/air-gapped.md"
 advises ' conflicts with ' "two packages cannot be installed together: take the one that yum names out of packages.extra"
 advises 'Ignoring repositories|, skipping$' "$ADVICE" # a source with skip_if_unavailable may be the one that has the package
 advises 'No match for argument|No package .* available' \

@@ -1,5 +1,6 @@
 # shellcheck shell=bash
-step "finding the disks of mounts" 'connect the right disks, or correct the spec: see docs/disks.md, "Choose a disk by what it is"'
+step "finding the disks of mounts" \
+  'connect the right disks, or correct the spec: see docs/configure/disks.md, "Choose a disk by what it is"'
 
 # Each of MOUNTS_SELECTED has the name of a partition, the type of its file system, and a selector: the smallest and the
 # largest size, and a pattern for disk_kind. MOUNTS_NAMED are the devices that the spec names in other places.

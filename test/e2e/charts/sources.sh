@@ -115,7 +115,7 @@ spec 'airGapped: {mirror: "http://10.0.0.1:8000"}' 'packages: {preinstalled: tru
   "- {name: a, repo: 'http://198.51.100.1:8000', chart: web, version: 1.2.3}" \
   "- {name: b, chart: 'oci://198.51.100.1:5000/charts/web', $version}"
 must gen pin -write
-sed -n '/^gen list charts -mirror/,/^done/p' "$ROOT/docs/air-gapped.md" |
+sed -n '/^gen list charts -mirror/,/^done/p' "$ROOT/docs/boot/air-gapped.md" |
   sed 's|https://mirror.example.com|http://10.0.0.1:8000|; s/helm pu../& --plain-http/' >copy.sh
 TMPDIR=$HOME must bash -e copy.sh
 ip address del 198.51.100.1/32 dev lo

@@ -141,7 +141,7 @@ until [[ -e /run/started ]]; do sleep 1; done; umount /srv/a`)
 // The manual's steps rotate the key of an encrypted disk, also if each command runs twice. Before that, gen apply keeps
 // the old key.
 func TestKeyRotation(t *testing.T) {
-	manual := page("disk-recipes.md")
+	manual := page("configure/disk-recipes.md")
 	createKey := codeBlocks(manual, "An encrypted data disk", "")[0]
 	steps := codeBlocks(manual, "Rotate the key", "sh")
 	spec := recipe(manual, "An encrypted data disk")

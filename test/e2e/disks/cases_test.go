@@ -96,7 +96,7 @@ func recipe(manual, title string) string {
 
 // giveRecipes takes the specs from the manual.
 func (g *guest) giveRecipes() {
-	manual := page("disk-recipes.md") + page("bare-metal.md") + page("host-network.md")
+	manual := page("configure/disk-recipes.md") + page("boot/bare-metal.md") + page("configure/host-network.md")
 	for name, title := range map[string]string{"raid": "RAID", "lvm": "LVM", "luks": "An encrypted data disk", "bridge": "A bridge",
 		"rule": "A routing rule", "room": "Keep a data partition on the OS disk"} {
 		g.give(name, recipe(manual, title))

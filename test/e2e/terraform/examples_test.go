@@ -32,7 +32,7 @@ type example struct {
 	noPools string
 	// seed is true if machines get the seed ISO, and public if they are open to the internet.
 	seed, public bool
-	// stateHasSecrets is what docs/terraform.md says.
+	// stateHasSecrets is what docs/boot/terraform.md says.
 	stateHasSecrets bool
 }
 

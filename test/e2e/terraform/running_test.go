@@ -123,7 +123,7 @@ func TestRunningMachines(t *testing.T) {
 	}
 }
 
-// checkOnPurpose follows docs/terraform.md to replace and remove one machine, and to destroy all.
+// checkOnPurpose follows docs/boot/terraform.md to replace and remove one machine, and to destroy all.
 func (change changes) checkOnPurpose(c *checkout, removed edits) {
 	wantOnly := func(action, node string, args ...string) {
 		c.t.Helper()

@@ -1,6 +1,6 @@
 # Flags and keys from a cluster that runs, with the values that muster or kubeadm writes anyway.
 # kubeadm takes the socket without unix://, and ignores names of checks that it does not know.
-# gen: notice: spec.kubernetes.proxy.mode: ipvs is deprecated: Kubernetes plans to disable it by default in 1.40, and to remove it in 1.43; set mode: nftables; for a running cluster see docs/networking.md, "Change the mode"
+# gen: notice: spec.kubernetes.proxy.mode: ipvs is deprecated: Kubernetes plans to disable it by default in 1.40, and to remove it in 1.43; set mode: nftables; for a running cluster see docs/configure/networking.md, "Change the mode"
 apiVersion: muster/v1
 kind: Cluster
 metadata: {name: k8s}

@@ -195,7 +195,7 @@ func (m *MachineDiff) addWarnings() {
 		case d.New == "" && kind == "key":
 			if user, _, _ := strings.Cut(name, ":"); slices.Contains(m.LiveConf.List("KUBECONFIG_USERS"), user) {
 				warn(code.CredentialsNotRevoked, "whoever had the removed key of %s may have copied ~/.kube/config, which stays "+
-					"cluster-admin for up to a year: see docs/security.md, \"When a colleague leaves\"", user)
+					"cluster-admin for up to a year: see docs/operate/security.md, \"When a colleague leaves\"", user)
 			}
 			for _, k := range m.SSHKeys() {
 				if m.LastApplied[k.RecordKey] == "" && m.Desired[k.RecordKey] == "" &&

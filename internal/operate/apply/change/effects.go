@@ -83,7 +83,8 @@ var (
 		Steps:    jobSteps{templates.StepAccounts, templates.StepLogins},
 		patterns: "user:* key:* stranger:* password:* group:* var:KUBECONFIG_USERS /etc/sudoers.d/muster-*"}
 	EffectFiles = &Effect{Name: "files", Fields: "`files`, `system.hosts`, the names of nodes",
-		Does:  "written or removed; the [services that read them](system.md#files-and-links) restart, or they wait for `-reboot`",
+		Does: "written or removed; the [services that read them](../configure/system.md#files-and-links) restart, " +
+			"or they wait for `-reboot`",
 		Steps: jobSteps{stepConfirm}, patterns: "/etc/hosts /etc/crictl.yaml"}
 	EffectUnits = &Effect{Name: "units", Fields: "`units`",
 		Does:  "new ones start, and removed ones stop; a changed one waits for `-reboot`",
@@ -108,7 +109,7 @@ var (
 		Does: "installed after a drain, and all containers may restart", canBeKept: true}
 	EffectContainerdPackage = &Effect{Name: "runtime", Fields: "the packages of containerd", canBeKept: true,
 		Steps: jobSteps{templates.StepHolds},
-		Does:  "only with `-reboot`: [installed after a drain](upgrade.md#upgrade-to-containerd-2), and all containers restart"}
+		Does:  "only with `-reboot`: [installed after a drain](../operate/upgrade.md#upgrade-to-containerd-2), and all containers restart"}
 	EffectDocker = &Effect{Name: "docker", Fields: "`docker`; mirrors of `registries` and `system.proxy` with Docker",
 		Does: "after a drain, Docker restarts with all containers", Steps: EffectContainerd.Steps}
 	effectDockerLogins = &Effect{Name: "logins", Fields: "logins of `registries` with Docker", Does: "the kubelet restarts",
@@ -231,9 +232,9 @@ var Effects = []*Effect{
 	EffectContainerd, EffectContainerdPackage, effectCRIO, EffectCRIOPackage, EffectDocker, effectDockerLogins, EffectHTTPProxy,
 	EffectKubelet, EffectKubeletConfig, EffectControlPlane,
 	{Fields: "`proxy.config`, `proxy.scheduler`", Does: "kube-proxy restarts on one node at a time"},
-	{Fields: "`proxy.mode`", Does: "[to nftables and back](networking.md#change-the-mode), on one node at a time"},
+	{Fields: "`proxy.mode`", Does: "[to nftables and back](../configure/networking.md#change-the-mode), on one node at a time"},
 	{Fields: "`manifests`, `charts`, the CNI plugin's version and values", Does: "new and changed ones are installed; none is deleted"},
-	{Fields: "`kubernetes.version`", Does: "an [upgrade](upgrade.md), with drains for a minor version"},
+	{Fields: "`kubernetes.version`", Does: "an [upgrade](../operate/upgrade.md), with drains for a minor version"},
 }
 
 // matches reports whether a record key matches one of the effect's patterns.

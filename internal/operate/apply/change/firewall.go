@@ -11,7 +11,8 @@ import (
 const firewallModeKey = "firewall"
 
 var effectFirewallTable = &Effect{Name: "firewall", ManagedByMuster: true,
-	Fields:   "`firewallPorts`, `firewallTrusted`, `firewallFrom` with nftables; the [default rules](firewall.md), `podMetadataAccess`",
+	Fields: "`firewallPorts`, `firewallTrusted`, `firewallFrom` with nftables; " +
+		"the [default rules](../configure/firewall.md), `podMetadataAccess`",
 	Does:     "the table is loaded again, or removed; a missing `nft` is installed",
 	Steps:    jobSteps{templates.StepFirewallTable, stepConfirm},
 	patterns: strings.Join(plan.FirewallFiles(), " ")}

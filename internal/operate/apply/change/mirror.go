@@ -16,8 +16,9 @@ const otherSourcesKey = "var:SOURCES_OFF"
 const sourceCopiesDir = "/var/lib/muster/image-sources"
 
 // EffectMirror adds, changes or removes a mirror of the OS.
-var EffectMirror = &Effect{Name: "mirror", Fields: "`mirror`; [your own mirror of the OS](air-gapped.md#mirror-the-os-repositories)",
-	Does:            "[other package sources are disabled or restored](air-gapped.md#add-move-or-remove-the-mirror)",
+var EffectMirror = &Effect{Name: "mirror",
+	Fields:          "`mirror`; [your own mirror of the OS](../boot/air-gapped.md#mirror-the-os-repositories)",
+	Does:            "[other package sources are disabled or restored](../boot/air-gapped.md#add-move-or-remove-the-mirror)",
 	ManagedByMuster: true, NeededForDownload: true, Steps: jobSteps{templates.StepMirror}, patterns: otherSourcesKey}
 
 // isSourceOfOSMirror reports whether a package source file points to the spec's mirror of the OS.

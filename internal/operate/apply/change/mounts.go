@@ -20,7 +20,7 @@ const (
 // EffectMounts is the effect of new entries in system.mounts. It has no steps, because package apply adds the mount
 // step after examining the disks.
 var EffectMounts = &Effect{Name: "disks", Fields: "new entries of `system.mounts`", canBeKept: true,
-	Does: "mounted without a drain; a blank disk is formatted [only with `-format-disk`](disks.md)"}
+	Does: "mounted without a drain; a blank disk is formatted [only with `-format-disk`](../configure/disks.md)"}
 
 var effectRootSize = &Effect{Name: "rootSize", Class: NotApplied, Fields: "`rootSize`", patterns: "rootSize", breaking: true,
 	Does: "the next reinstall would be refused, because it would move the partition muster-data: set the old size for installed nodes"}
@@ -116,7 +116,7 @@ func (m *MachineDiff) classifyMountChange(key string) *Effect {
 		return EffectMounts
 	}
 	return &Effect{Name: EffectMounts.Name, Class: NotApplied, breaking: breaking,
-		Does: strings.Join(reasons, "; ") + `: see docs/disk-replace.md, "Change or remove a mount"`}
+		Does: strings.Join(reasons, "; ") + `: see docs/operate/disk-replace.md, "Change or remove a mount"`}
 }
 
 // describeMountChange explains what the spec's change of an existing mount means for its data. why is empty if the

@@ -13,7 +13,7 @@ import (
 
 // ReplaceNodeAdvice is the advice for changing a mount that holds the data of etcd, the kubelet or the container
 // runtime.
-const ReplaceNodeAdvice = "replace the node, as docs/nodes.md describes"
+const ReplaceNodeAdvice = "replace the node, as docs/operate/nodes.md describes"
 
 // ImmovableDataReason explains why a mount with a service's data cannot get a different disk. owner is a result of
 // ServiceWithDataOn.

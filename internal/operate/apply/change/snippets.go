@@ -6,7 +6,7 @@ import (
 	"muster/internal/plan"
 )
 
-var effectSnippets = &Effect{Name: "snippets", Class: NotApplied, Fields: "[`cloudConfig`, `butane`](snippets.md)",
+var effectSnippets = &Effect{Name: "snippets", Class: NotApplied, Fields: "[`cloudConfig`, `butane`](../configure/snippets.md)",
 	Does: "only a first boot runs them: make the change manually, or " + replaceAdvice, patterns: plan.SnippetsFile}
 
 // hasMovedToSnippet reports whether a file, unit or user has moved from the spec's regular fields into a cloud-config or

@@ -16,10 +16,10 @@ const (
 )
 
 var effectVolumeKeys = &Effect{Name: "disk-keys", Class: NotApplied, Fields: "`files` with the key of an encrypted disk",
-	Does: `the disk would stay locked at the next boot: restore the old key, or see docs/disk-recipes.md, "Rotate the key"`}
+	Does: `the disk would stay locked at the next boot: restore the old key, or see docs/configure/disk-recipes.md, "Rotate the key"`}
 
 const volumeKeyMismatchWarning = "differs from the spec's disk key, so a reinstall would erase the only copy that may unlock the disk: " +
-	`copy the machine's key into the spec, or finish docs/disk-recipes.md, "Rotate the key"`
+	`copy the machine's key into the spec, or finish docs/configure/disk-recipes.md, "Rotate the key"`
 
 // destroysVolumeKey reports whether the plan would replace or delete the machine's key file for an encrypted volume.
 // It is false for a new key, for a change of the file mode, and for a key that was already rotated on the machine.

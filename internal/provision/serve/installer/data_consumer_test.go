@@ -37,7 +37,7 @@ func TestReinstallKeepsData(t *testing.T) {
 		for n := range p.pieces {
 			apply(t, p, n, target)
 		}
-		if !isZero(part(t, target, rootSize, 16*mib)) { // the recipes of docs/disk-recipes.md ask for that much
+		if !isZero(part(t, target, rootSize, 16*mib)) { // the recipes of docs/configure/disk-recipes.md ask for that much
 			t.Error("a new data partition has old contents")
 		}
 		data, _ := look(t, target).Disks[0].findPartition("muster-data")

@@ -48,7 +48,7 @@ lacking_firmware() {
 
 # connect: gets an address for the NIC that has booted. udhcpc stays, and renews the lease.
 connect() {
-  local path error way_out='boot from another NIC, or see docs/bare-metal.md, "Hardware and networks"'
+  local path error way_out='boot from another NIC, or see docs/boot/bare-metal.md, "Hardware and networks"'
   until path=$(grep -lx "$mac" /sys/class/net/*/address | head -n 1) && [ "$path" ]; do
     news "the installer has no working driver for the NIC $mac$(lacking_firmware): $way_out"
     sleep 5

@@ -22,7 +22,7 @@ const (
 	// tailWipeSize is the number of bytes that are zeroed at the end of a disk, to remove old signatures.
 	tailWipeSize = 8 * mib
 	// dataPartitionWipeSize is the number of bytes that are zeroed at the start of a new data partition.
-	// docs/disk-recipes.md relies on this value.
+	// docs/configure/disk-recipes.md relies on this value.
 	dataPartitionWipeSize = 16 * mib
 )
 
