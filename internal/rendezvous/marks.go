@@ -17,6 +17,9 @@ const (
 	BaselineAnnotation = "muster-apply-baseline"
 	// EvictedAnnotation is set on a Node before a drain, and removed when the evicted pods have been replaced.
 	EvictedAnnotation = "muster-apply-evicted"
+	// MaintenanceAnnotation says since when gen drain has taken a machine out of service, and who has run it. It applies
+	// only while the Node is cordoned and has no CordonAnnotation, because kubectl uncordon does not remove it.
+	MaintenanceAnnotation = "muster-maintenance"
 	// OperationLeaseName is the Lease in kube-system that gen apply and gen remove hold while they run. The
 	// certificate renewal timers of all releases respect this Lease.
 	OperationLeaseName = "muster-renew-certificates"
@@ -27,6 +30,8 @@ type NodeMarks struct {
 	Pool       string `json:"pool,omitempty"`
 	BootConfig string `json:"bootConfig,omitempty"`
 	Cordoned   bool   `json:"cordoned,omitempty"`
+	// Maintenance is the value of MaintenanceAnnotation, if that applies.
+	Maintenance string `json:"maintenance,omitempty"`
 }
 
 // MarksResponse is the HTTP response body that carries the NodeMarks of all Nodes. Earlier releases respond with a

@@ -186,7 +186,7 @@ var (
 	VolumesAttached = Code{"volumes-attached"}
 	// The rendezvous no longer knows whether the machine belonged to a pool.
 	PoolUnknown = Code{"pool-unknown"}
-	// The machine's disk keeps the cluster's keys and Secrets.
+	// The machine's disk, or its boot config, keeps the cluster's keys or Secrets.
 	WipeRequired = Code{"wipe-required"}
 	// Two control planes remain, so the cluster stops if either one fails.
 	TwoControlPlanes = Code{"two-control-planes"}

@@ -88,7 +88,9 @@ var (
 	BootConfigOutdated = Code{"boot-config-outdated"}
 	// A Node does not record its boot config, which may be outdated.
 	BootConfigUnknown = Code{"boot-config-unknown"}
-	// `gen apply` or `gen remove` has stopped before it finished.
+	// `gen drain` has taken the machine out of service, so it may be off.
+	UnderMaintenance = Code{"under-maintenance"}
+	// `gen apply`, `gen drain` or `gen remove` has stopped before it finished.
 	ChangeUnfinished = Code{"change-unfinished"}
 	// A machine has been unhealthy since `gen apply` changed it.
 	ChangeBrokeNode = Code{"change-broke-node"}

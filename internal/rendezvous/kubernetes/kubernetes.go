@@ -403,12 +403,30 @@ func (c *Cluster) Marks(ctx context.Context) (map[string]rendezvous.NodeMarks, e
 	}
 	marks := map[string]rendezvous.NodeMarks{}
 	for _, n := range nodes {
+		maintenance, err := c.readMaintenance(ctx, n)
+		if err != nil {
+			return nil, err
+		}
 		marks[n.Metadata.Name] = rendezvous.NodeMarks{
 			Pool: n.Metadata.Labels[rendezvous.PoolLabel], BootConfig: n.Metadata.Annotations[rendezvous.BootConfigAnnotation],
-			Cordoned: n.Metadata.Annotations[rendezvous.CordonAnnotation] != "",
+			Cordoned: n.Metadata.Annotations[rendezvous.CordonAnnotation] != "", Maintenance: maintenance,
 		}
 	}
 	return marks, nil
+}
+
+// readMaintenance returns a Node's rendezvous.MaintenanceAnnotation, if that applies. n has only metadata.
+func (c *Cluster) readMaintenance(ctx context.Context, n node) (string, error) {
+	note := n.Metadata.Annotations[rendezvous.MaintenanceAnnotation]
+	if note == "" || n.Metadata.Annotations[rendezvous.CordonAnnotation] != "" {
+		return "", nil
+	}
+	var whole struct{ Spec struct{ Unschedulable bool } }
+	err := c.api(ctx, http.MethodGet, "/api/v1/nodes/"+url.PathEscape(n.Metadata.Name), plainJSON, nil, &whole)
+	if err != nil || !whole.Spec.Unschedulable {
+		return "", err
+	}
+	return note, nil
 }
 
 // Nodes implements rendezvous.Cluster.

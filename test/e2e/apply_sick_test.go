@@ -1,0 +1,14 @@
+//go:build e2e
+
+package e2e
+
+import "testing"
+
+// An operator finds out why a worker is sick, takes it and a control plane out for hardware work, and then wipes both
+// and adds them again. A service fails no request meanwhile, and a volume keeps its files.
+func TestApply_SickMachine(t *testing.T) {
+	a := newManaged(t, takesPods+"\nkubernetes: {virtualIP: "+virtualIP+"}", "cp2", "cp3", "w1")
+	a.gen()
+	a.up("cp1", "cp2", "cp3", "w1")
+	a.hasProblems()
+}
