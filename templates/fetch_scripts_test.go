@@ -50,7 +50,7 @@ func TestFetchScriptsWaitsForTheUpload(t *testing.T) {
 	m.outside("www/files/"+digest("manifest"), "another manifest")
 	missing := "FAILED: /opt/new folder/a.sh from http://127.0.0.1/files/" + digest("script") + ": curl: (22) "
 	wrong := "FAILED: /etc/muster/b.yaml from http://127.0.0.1/files/" + digest("manifest") +
-		": the file has another digest"
+		": wrong digest"
 	p := m.start([]string{"MUSTER_RETRY=1"}, "/bin/bash", runner)
 	p.waitFor(t, missing, wrong, "what to do: serve out/rendezvous/")
 	if m.exists("etc/muster/b.yaml") || m.exists(FetchDoneFile) {
@@ -142,7 +142,7 @@ exec /usr/bin/curl -fsS -o "${*: -2:1}" "http://127.0.0.1/${url:8:8}/${url##*/}"
 	p.waitFor(t, "waiting for the rendezvous at 10.0.0.1:7443 10.0.0.2:7443")
 	m.outside("www/10.0.0.2/"+digest(testBundle), "fest; script; mani")
 	m.outside("on", "")
-	p.waitFor(t, "10.0.0.1:7443: curl: (22)", "10.0.0.2:7443: the file has another digest", "update the rendezvous")
+	p.waitFor(t, "10.0.0.1:7443: curl: (22)", "10.0.0.2:7443: wrong digest", "update the rendezvous")
 	m.outside("www/10.0.0.2/"+digest(testBundle), testBundle)
 	_, err := p.wait()
 	must(t, err)

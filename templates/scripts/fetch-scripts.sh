@@ -30,7 +30,7 @@ advice="serve out/rendezvous/ at that URL"
 # fetch: a file gets its name when it is whole and on the disk.
 fetch() {
   mkdir -p "${file%/*}/" && get || return
-  whole "$new" || { echo "the file has another digest" && return 1; }
+  whole "$new" || { echo "wrong digest" && return 1; }
   chmod "$mode" "$new" && sync && mv -fT "$new" "$file"
 }
 
@@ -44,7 +44,7 @@ while :; do
     if { noted && [[ -f $file ]]; } || whole "$file" || why=$(fetch 2>&1); then continue; fi
     rm -f "$new"
     say "FAILED: $file from $origin${FILES_URL:+/$digest}: $(tr -cd ' -~' <<<"$why")"
-    failed=yes
+    failed=1
   done <<<"$list"
   [[ $failed ]] || break
   hash curl || advice="use an image with curl"

@@ -46,7 +46,7 @@ func TestFlatcar_FetchedScripts(t *testing.T) {
 	c.boot(names...)
 	says("curl: (22)")
 	c.web.lose("/uploaded/", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<html>Please log in</html>") })
-	says("the file has another digest")
+	says("wrong digest")
 	for _, name := range names {
 		c.machine(name).cut(t)
 	}
