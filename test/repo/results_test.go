@@ -1,6 +1,7 @@
 package repo_test
 
 import (
+	"encoding/json"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -132,5 +133,29 @@ func TestSubjectsOfCasesExist(t *testing.T) {
 	out, err := exec.Command("make", "-C", "../..", "--eval", rule, "subjects").CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "internal/provision/serve\n") {
 		t.Errorf("%v:\n%s", err, out)
+	}
+}
+
+// TestResultsNameKnownCommits: the result of an end-to-end case proves something only if its commit can be checked out.
+func TestResultsNameKnownCommits(t *testing.T) {
+	// A clone lacks the commits of other branches, and those that a rebase has replaced.
+	history := run(t, "../..", true, "", "git", "-c", "safe.directory=*", "log", "--format=%h", "--abbrev=12")
+	files, err := filepath.Glob("../e2e/results/*.json")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("found no results: %v", err)
+	}
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var result struct{ Commit string }
+		if err := json.Unmarshal(text, &result); err != nil {
+			t.Fatalf("%s: %v", file, err)
+		}
+		if !strings.Contains("\n"+history, "\n"+result.Commit+"\n") {
+			t.Errorf("%s names the commit %q, which is not in the history: run the case again, or remove its result; "+
+				"in a shallow clone, run git fetch --unshallow", file, result.Commit)
+		}
 	}
 }
