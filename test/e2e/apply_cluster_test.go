@@ -25,7 +25,6 @@ type managed struct {
 	upgrade  minorUpgrade
 	computer string // the folder with the spec and the secrets that gen apply runs in
 	web      string // the URL of the service web
-	debugged bool   // a failure has been held
 
 	base        string   // a spec that gen merges cluster.yaml into, or ""
 	environment []string // more variables for gen
@@ -108,29 +107,20 @@ func (a *managed) up(names ...string) {
 	a.t.Helper()
 	a.bootWithService(names...)
 	a.runs(a.upgrade.from)
-	if a.hold("boot") == "end" {
-		a.debugged = true
-		a.t.Fatal("ended while it was held")
-	}
 }
 
 // bootWithService boots machines until they are Ready, and creates the service web.
 func (a *managed) bootWithService(names ...string) {
 	a.t.Helper()
 	a.boot(names...)
-	t := a.t
-	t.Cleanup(func() {
-		if t.Failed() && !a.debugged {
-			a.debugged = true
-			a.hold("failure")
-		}
-	})
+	a.t.Cleanup(a.holdIfFailed) // before servers stop that have started after the machines were made
 	a.wait(patience, "a control plane founds the cluster", func() string { return unless(len(a.initialised()) > 0, "none has") })
 	// The first release has no field manifests.
 	a.query("apply", "-f", "machines/prebuilt/corefile.yaml")
 	a.query("-n", "kube-system", "delete", "pods", "-l", "k8s-app=kube-dns", "--wait=false")
-	a.ready(names...)
+	a.awaitReady(names...)
 	a.query("apply", "-f", "machines/apply/web.yaml")
+	a.holdAfterBoot()
 }
 
 // part runs a subtest on the cluster. A part works without those before it, so that -run can choose it. A failure ends
@@ -146,7 +136,7 @@ func (a *managed) part(name string, test func()) {
 	if passed {
 		return
 	}
-	a.debugged = true
+	a.heldFailure = true
 	switch a.hold("failure") {
 	case "next":
 	case "retry":

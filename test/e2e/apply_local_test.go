@@ -69,8 +69,7 @@ func newLaptop(t *testing.T, text, port string) *laptop {
 		if !t.Failed() {
 			return
 		}
-		l.hold("failure")
-		l.debugged = true
+		l.holdIfFailed()
 		must(t, l.bash("gen down -delete -cluster "+name).Run())
 	})
 	return l

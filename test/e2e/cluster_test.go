@@ -37,6 +37,8 @@ type cluster struct {
 	machines []*machine
 	result   result
 	otherGen string // runs in place of the gen under test
+
+	heldBoot, heldFailure bool // the moments of -hold that have passed
 }
 
 // newCluster takes a spec of test/e2e/specs and runs gen on it.
@@ -143,6 +145,7 @@ func (c *cluster) machine(name string) *machine {
 	m := newMachine(c.t, c.systemOf(name), name, filepath.Join(c.dir, "out/nodes", name), filepath.Join(c.dir, name),
 		filepath.Join(c.kept, name))
 	c.machines = append(c.machines, m)
+	c.t.Cleanup(c.holdIfFailed) // it runs before the cleanup of newMachine, which cuts the power
 	return m
 }
 
@@ -249,6 +252,13 @@ func (c *cluster) mustKubectl(args ...string) string {
 
 // ready waits until exactly these nodes are Ready in Kubernetes, and each of the machines says that it is done.
 func (c *cluster) ready(names ...string) {
+	c.t.Helper()
+	c.awaitReady(names...)
+	c.holdAfterBoot()
+}
+
+// awaitReady is ready for a case that prepares more before it calls holdAfterBoot.
+func (c *cluster) awaitReady(names ...string) {
 	c.t.Helper()
 	begin := time.Now()
 	c.wait(patience, "all nodes are Ready", func() string { return c.missing(names) })

@@ -38,14 +38,13 @@ func TestPlain_Conformance(t *testing.T) {
 	c.system.layers = []string{trust, mirrored + "/image", plainRoot}
 	c.system.kubectl = withContainerd1.kubectl
 	c.boot(three...)
-	c.ready(three...)
+	c.awaitReady(three...)
 	c.writeSuiteScript()
-	if c.hold("boot") == "end" {
-		t.Fatal("ended while it was held")
-	}
+	c.holdAfterBoot()
 
 	passed := c.runSuite("images", "--procs=8", "--focus="+imageTests)
 	if t.Failed() && c.hold("failure") != "next" {
+		c.heldFailure = true
 		return
 	}
 	// Ginkgo runs the serial tests last, in one process.
@@ -53,9 +52,6 @@ func TestPlain_Conformance(t *testing.T) {
 	t.Logf("%d of %d conformance tests have passed", passed, len(listed))
 	if passed != len(listed) {
 		t.Error("the tests that passed are not those of conformance.yaml")
-	}
-	if t.Failed() {
-		c.hold("failure")
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 var holdAt []string
 
 func init() {
-	const usage = "keep a case of Apply, Installed, Prebuilt_Hostnames or Plain_Conformance running after: boot, failure, or boot,failure"
+	const usage = "keep the containers of a case running after: boot, failure, or boot,failure"
 	flag.Func("hold", usage, func(value string) error {
 		holdAt = strings.Split(value, ",")
 		for _, moment := range holdAt {
@@ -60,6 +60,28 @@ const heldHelp = `the cluster is held after its %[1]s. Its spec is %[3]s. As roo
   %[2]s retry                      runs a part that has failed again, with the gen that is now %[4]s
   %[2]s next                       goes on with the next part
   %[2]s end                        ends the case`
+
+// holdAfterBoot holds the cluster at the first call.
+func (c *cluster) holdAfterBoot() {
+	c.t.Helper()
+	if c.heldBoot {
+		return
+	}
+	c.heldBoot = true
+	if c.hold("boot") == "end" {
+		c.heldFailure = true
+		c.t.Fatal("ended while it was held")
+	}
+}
+
+// holdIfFailed holds the cluster of a test that has failed, unless it was already held for a failure.
+func (c *cluster) holdIfFailed() {
+	if !c.t.Failed() || c.heldFailure {
+		return
+	}
+	c.heldFailure = true
+	c.hold("failure")
+}
 
 // hold waits for a person if -hold names the moment. It returns their answer, or "" if it has not waited.
 func (c *cluster) hold(moment string) string {

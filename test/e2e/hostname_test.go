@@ -27,14 +27,6 @@ func TestPrebuilt_Hostnames(t *testing.T) {
 	serveDHCP(t, "10.77.0.200", "10.77.0.210")
 	c.boot(all...)
 	c.ready(all...)
-	if c.hold("boot") == "end" {
-		t.Skip("ended by hand")
-	}
-	defer func() {
-		if t.Failed() {
-			c.hold("failure")
-		}
-	}()
 
 	a.everywhere("hostnamectl hostname other-$HOSTNAME.example.com", "^$")
 	sameKubelets := a.unchanged("systemctl show -p MainPID kubelet")

@@ -27,9 +27,7 @@ func TestInstalled_Cluster(t *testing.T) {
 	ownersState := s.unchanged(listOwnersState)
 	page := runbookBlocks(t, "boot/installed.md", 2)
 	loop := strings.ReplaceAll(page[0], "192.168.31.", "10.77.0.")
-	if s.hold("boot") == "end" {
-		t.Fatal("ended while it was held")
-	}
+	s.holdAfterBoot()
 
 	s.part("Refusals", s.refusesWrongMachines)
 	s.part("Typo", func() {

@@ -65,11 +65,6 @@ func (p *production) bootExample(settings string, removed ...string) {
 
 	p.boot(p.controlPlanes...)
 	p.boot(p.workers...)
-	p.t.Cleanup(func() {
-		if p.t.Failed() && !p.debugged {
-			p.hold("failure")
-		}
-	})
 	p.wait(patience, "a control plane founds the cluster", func() string { return unless(len(p.initialised()) > 0, "none has") })
 	p.query("apply", "-f", "machines/prebuilt/corefile.yaml")
 	p.ready(p.on()...)

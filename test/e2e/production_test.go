@@ -39,7 +39,6 @@ func (p *production) start() {
 	p.startWorkload()
 	p.scaleController()
 	p.query("label", "node", "w1", "example.com/rack=b")
-	p.hold("boot")
 	p.step("Idle", func() {})
 }
 
