@@ -37,6 +37,6 @@ func TestPlatformLimits(t *testing.T) {
 		}
 	}
 	if !maps.Equal(told, limits) {
-		t.Errorf("clouds.md says %v, want %v", told, limits)
+		t.Errorf("docs/boot/clouds.md says %v, want %v", told, limits)
 	}
 }

@@ -378,7 +378,8 @@ func TestRevokeItself(t *testing.T) {
 	}
 }
 
-// If the operator has deleted a Node object, as troubleshooting.md says, and then revokes the node, the node's member of etcd
+// If the operator has deleted a Node object, as docs/operate/troubleshooting.md says, and then revokes the node,
+// the node's member of etcd
 // and its place in a pool are removed too. A dead member of etcd could block new control planes.
 func TestRevokedAndDeleted(t *testing.T) {
 	s, ctx := committed(t), t.Context()

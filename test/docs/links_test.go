@@ -31,9 +31,11 @@ var releasedCitations = []citation{
 }
 
 var (
-	// cited matches a page, with a quoted heading before or after it.
-	cited = regexp.MustCompile(`(?:"([A-Z][^"\n]+)" in )?\b((?:docs|contributing)/[a-z0-9/-]+\.md)` +
+	// cited matches a page, with a heading before or after it.
+	cited = regexp.MustCompile(`(?:(?:"([A-Z][^"\n]+)"|see ([A-Z][a-z ]+)) in )?\b((?:docs|contributing)/[a-z0-9/-]+\.md)` +
 		`(?:(?:,| says under) "([^"\n]+)")?`)
+	// bareName matches the name of a Markdown file in running text, without a directory.
+	bareName = regexp.MustCompile("(?: |[^]\"]\\()`?([a-z0-9-]+\\.md)\\b")
 	// lineBreak matches the gap in a Go string or a comment that continues on the next line.
 	lineBreak = regexp.MustCompile("[\"`] ?\\+\\s*[\"`]|\n\\s*(?://|#)")
 	// signpost matches a section of one sentence with a link.
@@ -44,7 +46,7 @@ var (
 func citations(source string) (all []citation) {
 	text := strings.ReplaceAll(lineBreak.ReplaceAllString(source, ""), `\"`, `"`)
 	for _, match := range cited.FindAllStringSubmatch(text, -1) {
-		all = append(all, citation{Page: match[2], Heading: match[1] + match[3]})
+		all = append(all, citation{Page: match[3], Heading: match[1] + match[2] + match[4]})
 	}
 	return all
 }
@@ -74,6 +76,7 @@ func TestCitationsAreRecognized(t *testing.T) {
 		`"see docs/etcd-3.md"`:                              {"docs/etcd-3.md", ""},
 		`"see docs/a.md, \"One two\""`:                      {"docs/a.md", "One two"},
 		`(see "One two" in docs/a.md)`:                      {"docs/a.md", "One two"},
+		`see One two in docs/a.md`:                          {"docs/a.md", "One two"},
 		`as docs/a.md says under "One two"`:                 {"docs/a.md", "One two"},
 		"`see docs/a.md, `+\n\t`\"One two\"`":               {"docs/a.md", "One two"},
 		"// See docs/a.md,\n\t// \"One two\", for details.": {"docs/a.md", "One two"},
@@ -105,15 +108,22 @@ func TestCitations(t *testing.T) {
 		}
 	}
 	found := 0
-	extensions := []string{".go", ".mk", ".sh", ".yaml", ".txt", ".tf", ".hcl", ".md", ".json"}
-	for _, directory := range []string{"cmd", "docs", "internal", "mk", "profiles", "templates", "examples", "test/e2e"} {
-		err := filepath.WalkDir(filepath.Join(root, directory), func(path string, entry fs.DirEntry, err error) error {
+	extensions := []string{".go", ".mk", ".sh", ".yaml", ".txt", ".tf", ".hcl", ".md", ".json", ".txtar"}
+	sources := []string{"README.md", "cmd", "contributing", "docs", "examples", "internal", "mk", "profiles", "templates", "test/e2e"}
+	for _, source := range sources {
+		err := filepath.WalkDir(filepath.Join(root, source), func(path string, entry fs.DirEntry, err error) error {
 			if err != nil || entry.IsDir() || !slices.Contains(extensions, filepath.Ext(path)) {
 				return err
 			}
 			text, err := os.ReadFile(path)
 			if err != nil {
 				return err
+			}
+			for _, match := range bareName.FindAllStringSubmatch(string(text), -1) {
+				_, err := os.Stat(filepath.Join(filepath.Dir(path), match[1]))
+				if page, isPage := pages[match[1]]; isPage && err != nil {
+					t.Errorf("%s cites %s: write %s", path, match[1], page)
+				}
 			}
 			for _, c := range citations(string(text)) {
 				if strings.HasSuffix(path, "_test.go") && slices.Contains(releasedCitations, c) {

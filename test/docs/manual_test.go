@@ -19,6 +19,23 @@ func TestNavigationListsEveryPage(t *testing.T) {
 	}
 }
 
+func TestEachSectionHasOneDirectory(t *testing.T) {
+	_, navigation, _ := strings.Cut(read(t, "mkdocs.yml"), "\nnav:")
+	sections := strings.Split(navigation, "\n  - ")[1:]
+	if len(sections) == 0 {
+		t.Fatal("mkdocs.yml has no sections")
+	}
+	for _, section := range sections {
+		title, entries, _ := strings.Cut(section, ":")
+		directory := strings.ToLower(strings.Fields(title)[0]) + "/"
+		for word := range strings.FieldsSeq(entries) {
+			if strings.HasSuffix(word, ".md") && !strings.HasPrefix(word, directory) && word != "index.md" && word != "release-notes.md" {
+				t.Errorf("move %s to docs/%s", word, directory)
+			}
+		}
+	}
+}
+
 var yamlBlock = regexp.MustCompile("(?ms)^ *```yaml\n(.*?)^ *```$")
 
 func TestYAMLExamplesUseBlockStyle(t *testing.T) {

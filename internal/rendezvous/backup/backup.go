@@ -3,7 +3,7 @@
 //
 // A backup is a tar.gz archive encrypted with age, so that users can open it without gen. It is written and read as a
 // stream, so no unencrypted data has to touch a disk. age does not authenticate the author, so the control plane signs
-// the digests of all entries. docs/operate/backup.md lists the entries.
+// the digests of all entries. docs/reference/backup-format.md lists the entries.
 package backup
 
 import (
