@@ -160,6 +160,15 @@ func (v Version) PatchesKubelet() bool { return v.atLeast(25) }
 // HasSeccompDefault reports whether the kubelet takes seccompDefault without a feature gate (1.25).
 func (v Version) HasSeccompDefault() bool { return v.atLeast(25) }
 
+// HasLogQuery reports whether the kubelet's log query is beta or stable (1.30). It is alpha from 1.27 on, so every
+// kubelet that may join such a cluster knows its settings.
+func (v Version) HasLogQuery() bool { return v.atLeast(30) }
+
+// NeedsLogQueryGate reports whether the cluster's kubelets need the feature gate NodeLogQuery for the log query. The
+// gate is locked on from 1.36, but a kubelet may be three minor versions older than its cluster. 1.39 removes the gate.
+// Source: pkg/features/kube_features.go of Kubernetes 1.37.
+func (v Version) NeedsLogQueryGate() bool { return v.HasLogQuery() && !v.atLeast(39) }
+
 // SkipsPhasesInConfig reports whether kubeadm's configuration names phases to skip; a flag does before 1.22.
 func (v Version) SkipsPhasesInConfig() bool { return v.atLeast(22) }
 

@@ -22,7 +22,7 @@ func (c *Cluster) healthRequirements() health.CheckOptions {
 	init, _ := k.Patches.Get("InitConfiguration")
 	skipped, _ := init.Below("skipPhases").V.([]any)
 	addons := plan.EnabledKubeadmAddons(cluster.V, skipped)
-	w := health.CheckOptions{DNS: slices.Contains(addons, "dns")}
+	w := health.CheckOptions{DNS: slices.Contains(addons, "dns"), LogQuery: c.ServesJournals()}
 	switch {
 	case cni.UsesFlannel():
 		w.Daemons = []string{"kube-flannel-ds"}

@@ -12,18 +12,15 @@ import (
 	"muster/internal/operate/probe"
 	"muster/internal/operate/rolling"
 	"muster/internal/operate/session"
+	"muster/internal/rendezvous/health"
 )
 
 // planCNIRepair plans a run that installs only the CNI plugin. It returns nil unless the spec changes the plugin while
 // a control plane is NotReady for lack of a working plugin. In that state, any other job would be rolled back, because
 // its machine is unhealthy.
 func planCNIRepair(ctx context.Context, s *session.Session, asked *runRequest) (*session.Work, error) {
-	if asked.NoSpec {
+	if asked.NoSpec || !slices.ContainsFunc(s.Nodes().ControlPlanes(), lacksCNI) {
 		return nil, nil
-	}
-	lacks, err := isControlPlaneMissingCNI(ctx, s)
-	if err != nil || !lacks {
-		return nil, err
 	}
 	forControlPlanes := *asked
 	forControlPlanes.Patch = false
@@ -53,25 +50,7 @@ func planCNIRepair(ctx context.Context, s *session.Session, asked *runRequest) (
 	return &session.Work{Plan: d.plan, Phases: c.cniRepairPhases}, nil
 }
 
-func isControlPlaneMissingCNI(ctx context.Context, s *session.Session) (bool, error) {
-	type condition struct{ Message string }
-	isOfCNI := func(c condition) bool { return strings.Contains(c.Message, "NetworkReady=false") }
-	for _, n := range s.Nodes().ControlPlanes() {
-		if n.Object.IsReady() || n.IsKubeletUnreachable() {
-			continue
-		}
-		var node struct {
-			Status struct{ Conditions []condition }
-		}
-		if err := s.API.Get(ctx, n.Path(), &node); err != nil {
-			return false, err
-		}
-		if slices.ContainsFunc(node.Status.Conditions, isOfCNI) {
-			return true, nil
-		}
-	}
-	return false, nil
-}
+func lacksCNI(n *session.Node) bool { return n.ReadyCondition().Fault() == health.FaultCNI }
 
 func newCNIRepairDraft(found *clusterState) *planDraft {
 	d := &planDraft{found, session.NewPlan(found.Spec.Cluster.Metadata.Name.V, found.version)}

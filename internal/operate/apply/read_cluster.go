@@ -156,17 +156,18 @@ func (r *clusterReader) compareMachine(ctx context.Context, m *nodeState) error 
 	return r.examineDisks(ctx, m.machine)
 }
 
-// checkReady returns an error for a Node that is not Ready, unless its kubelet runs and the user has named the Node. A
-// job can still fix such a machine. If it were included by default, every run with a spec that does not fix the
+// checkReady returns an error for a Node that is not Ready, unless it can run gen's pod and the user has named the
+// Node. A job can still fix such a machine. If it were included by default, every run with a spec that does not fix the
 // machine would fail.
 func (r *clusterReader) checkReady(m *nodeState) error {
 	kubeletRuns := !m.IsKubeletUnreachable()
 	switch {
+	case m.IsRuntimeDown():
+		return r.NotReadyError(m.Node)
 	case m.Object.IsReady(), kubeletRuns && slices.Contains(r.Names, m.Name):
 		return nil
 	case kubeletRuns:
-		return fmt.Errorf("it is not Ready: see kubectl describe node %s; if this spec fixes it, run %s", m.Name, r.Hints.Command("apply",
-			m.Name))
+		return fmt.Errorf("%w; if this spec fixes it, run %s", r.NotReadyError(m.Node), r.Hints.Command("apply", m.Name))
 	}
 	return fmt.Errorf("it is not Ready, and its kubelet is silent: power it on, remove it with %s, or see "+
 		`docs/operate/apply.md, "A machine that is not Ready"`, r.Hints.Command("remove", "-off", m.Name))

@@ -42,6 +42,7 @@ type Conditions []Condition
 // Condition is one status condition.
 type Condition struct {
 	Type, Status       string
+	Reason, Message    string    `json:",omitempty"`
 	LastTransitionTime time.Time `json:",omitzero"`
 }
 
@@ -50,15 +51,18 @@ func (c Conditions) Has(name, status string) bool {
 	return slices.ContainsFunc(c, func(one Condition) bool { return one.Type == name && one.Status == status })
 }
 
-// LastTransition returns when the named condition last changed, or the zero time.
-func (c Conditions) LastTransition(name string) time.Time {
+// Find returns the named condition, or the zero value.
+func (c Conditions) Find(name string) Condition {
 	for _, one := range c {
 		if one.Type == name {
-			return one.LastTransitionTime
+			return one
 		}
 	}
-	return time.Time{}
+	return Condition{}
 }
+
+// LastTransition returns when the named condition last changed, or the zero time.
+func (c Conditions) LastTransition(name string) time.Time { return c.Find(name).LastTransitionTime }
 
 // IsTrue reports whether the named condition has the status True.
 func (c Conditions) IsTrue(name string) bool { return c.Has(name, "True") }
@@ -83,7 +87,7 @@ type Node struct {
 	}
 	Status struct {
 		Conditions Conditions
-		NodeInfo   struct{ KubeletVersion, ContainerRuntimeVersion, KernelVersion, Architecture, BootID, MachineID string }
+		NodeInfo   struct{ KubeletVersion, ContainerRuntimeVersion, KernelVersion, OSImage, Architecture, BootID, MachineID string }
 		Images     []struct{ Names []string }
 		Addresses  []struct{ Type, Address string }
 		// Capacity and Allocatable map resource names to quantities, such as 8Gi.

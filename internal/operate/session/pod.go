@@ -119,6 +119,11 @@ func (n *Node) pressureConditions() []string {
 
 // StartPod creates gen's privileged pod on a machine, waits until the pod runs, and returns its API path.
 func (s *Session) StartPod(ctx context.Context, n *Node, podNetwork bool) (string, error) {
+	// Once gen has had a pod on the machine, its own job or reboot may be restarting the runtime.
+	isFirstPod := !podNetwork && !n.hadPod
+	if isFirstPod && n.IsRuntimeDown() {
+		return "", s.NotReadyError(n)
+	}
 	name := PodNamePrefix + "-" + randomName()
 	path := kubeapi.KubeSystemPath + "/pods/" + name
 	critical := !podNetwork && s.needsCriticalPriority(ctx, n)
@@ -138,6 +143,9 @@ func (s *Session) StartPod(ctx context.Context, n *Node, podNetwork bool) (strin
 		}
 		if podNetwork && pod.Status.Reason == "OutOfpods" {
 			return ErrNodeFull
+		}
+		if isFirstPod && s.RefreshNode(ctx, n) == nil && n.IsRuntimeDown() { // the kubelet needs 30 seconds to notice
+			return s.NotReadyError(n)
 		}
 		why := cmp.Or(pod.Status.Message, pod.Status.Phase)
 		for _, c := range pod.Status.ContainerStatuses {

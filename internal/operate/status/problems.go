@@ -72,7 +72,9 @@ func (v ClusterView) ProblemsNotInTables(e ExpectedCluster) []Problem {
 	c.problems = nil
 	c.checkBrokenChanges()
 	c.addHealthFindings()
-	return slices.Concat(c.problems, v.findOutdatedBootConfigs(e), v.runNotes(), v.outdatedRendezvous())
+	// gen apply, which is the fix for an outdated boot config, skips a NotReady machine.
+	outdated := slices.DeleteFunc(v.findOutdatedBootConfigs(e), func(p Problem) bool { return c.hasNode(p.Machine) && !c.ready[p.Machine] })
+	return slices.Concat(c.problems, outdated, v.runNotes(), v.outdatedRendezvous())
 }
 
 // problemCollector compares a ClusterView with the spec, and collects the problems.
@@ -252,8 +254,25 @@ func (c *problemCollector) mayBeUnreachable(name string) bool {
 }
 
 func (c *problemCollector) reportNotReady(name string) {
-	c.addRootCause(code.NodeNotReady, name, "NotReady; see kubectl describe node %s, or %s if it is permanently lost", name,
-		c.lostMachineAdvice(name))
+	switch f := c.notReadyFinding(name); f.Fault {
+	case "":
+		c.addRootCause(code.NodeNotReady, name, "NotReady; see kubectl describe node %s, or %s if it is permanently lost", name,
+			c.lostMachineAdvice(name))
+	case health.FaultSilent:
+		c.addRootCause(code.NodeNotReady, name, "%s; %s if it is permanently lost", f.Text, c.lostMachineAdvice(name))
+	default:
+		c.addRootCause(code.NodeNotReady, name, "%s", f.Text)
+	}
+}
+
+// notReadyFinding returns the finding that says why a machine is NotReady, or the zero value if no rendezvous says it.
+func (c *problemCollector) notReadyFinding(name string) health.Finding {
+	for _, f := range c.Checks.findings() {
+		if f.Machine == name && f.Fault != "" {
+			return f
+		}
+	}
+	return health.Finding{}
 }
 
 func (c *problemCollector) reportRevoked(name string) {
@@ -262,8 +281,11 @@ func (c *problemCollector) reportRevoked(name string) {
 }
 
 func (c *problemCollector) removeCommandHint(name string) string {
-	if c.ready[name] {
+	switch fault := c.notReadyFinding(name).Fault; {
+	case c.ready[name], fault == health.FaultCNI, fault == health.FaultOther:
 		return c.Hints.Quoted("remove", name)
+	case fault == health.FaultRuntime:
+		return c.Hints.Quoted("remove", "-off", name) + " after you have powered it off"
 	}
 	return c.Hints.Quoted("remove", "-off", name)
 }

@@ -9,7 +9,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"muster/internal/base/code"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/health"
 	"muster/internal/secrets/credential"
 )
 
@@ -56,6 +58,37 @@ func (s *site) kill(name string) {
 	s.ControlPlanes = slices.DeleteFunc(s.ControlPlanes, func(h rendezvous.Health) bool { return h.Node == name })
 	s.Silent[name] = "timeout"
 	s.ready[name] = false
+}
+
+// fail makes a worker NotReady, with the finding that a rendezvous reports for it.
+func (s *site) fail(name string, fault health.NodeFault) {
+	s.ready[name] = false
+	s.Checks.Reports = []health.Report{{Node: "cp1", Read: true, Checks: health.OptionalChecks, Cluster: []health.Finding{{
+		Code: code.NodeNotReady, Level: health.SeverityBroken, Machine: name, About: health.AboutNode, Text: "NotReady: why",
+		Fault: fault}}}}
+}
+
+func TestNotReadyMachineGetsOnlyCommandsThatWork(t *testing.T) {
+	for fault, want := range map[health.NodeFault]struct{ inSpec, notInSpec string }{
+		health.FaultSilent:  {"; run `gen remove -off w1` if it is permanently lost", "`gen remove -off w1`"},
+		health.FaultRuntime: {"", "`gen remove -off w1` after you have powered it off"},
+		health.FaultCNI:     {"", "`gen remove w1`"},
+		health.FaultOther:   {"", "`gen remove w1`"},
+	} {
+		s := soundSite()
+		s.fail("w1", fault)
+		s.expected.BootDigests["w1"] = "newer"
+		if got := FormatProblems(s.Problems(s.expected)); !slices.Equal(got, []string{"w1: NotReady: why" + want.inSpec}) {
+			t.Errorf("%s: -check prints %q", fault, got)
+		}
+		if got := FormatProblems(s.ProblemsNotInTables(s.expected)); !slices.Equal(got, []string{"w1: NotReady: why"}) {
+			t.Errorf("%s: the tables are followed by %q", fault, got)
+		}
+		s.expected.Nodes = s.expected.ControlPlanes
+		if got := s.Problems(s.expected); len(got) != 1 || !strings.HasSuffix(got[0].Text, want.notInSpec) {
+			t.Errorf("%s: outside of the spec: %v", fault, got)
+		}
+	}
 }
 
 func TestOneLineForEachCause(t *testing.T) {

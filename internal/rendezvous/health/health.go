@@ -25,6 +25,8 @@ type CheckOptions struct {
 	VirtualIP string       `json:"virtualIP,omitempty"`
 	// Workloads enables the check of user workloads. gen apply tracks these workloads itself.
 	Workloads bool `json:"workloads,omitempty"`
+	// LogQuery is true if the kubelets serve their journals, so that findings may suggest gen logs.
+	LogQuery bool `json:"logQuery,omitempty"`
 	// OnlyOverview skips all checks, and requests an Overview instead.
 	OnlyOverview bool `json:"onlyOverview,omitempty"`
 }
@@ -65,6 +67,8 @@ type Finding struct {
 	Text string `json:"text"`
 	// Movable is true if the finding is about a Deployment's pod, whose problem follows the pod to another node.
 	Movable bool `json:"movable,omitempty"`
+	// Fault is set if the finding is about a NotReady node. It is empty in reports from releases up to d46729b0.
+	Fault NodeFault `json:"fault,omitempty"`
 }
 
 func (f Finding) String() string { return cmp.Or(f.Machine, "cluster") + ": " + f.Text }

@@ -66,7 +66,7 @@ func (c *clusterChecker) checkNodes() {
 		case c.isJoining(n):
 			c.add(code.NodeStarting, SeverityStarting, name, AboutNode, "the node has just joined, and is not Ready yet")
 		case !n.Status.Conditions.isTrue("Ready"):
-			c.add(code.NodeNotReady, SeverityBroken, name, AboutNode, "NotReady; see kubectl describe node %s", name)
+			c.reportNotReady(n, silent[name])
 		case silent[name]:
 			c.add(code.NodeNotReady, SeverityBroken, name, AboutNode,
 				"its kubelet is silent, although its Node is Ready; switch it on, or see "+
@@ -83,6 +83,26 @@ func (c *clusterChecker) checkNodes() {
 		}
 	}
 	c.checkCordons()
+}
+
+// reportNotReady reports why a Node is NotReady. If its Lease has expired, its conditions are outdated.
+func (c *clusterChecker) reportNotReady(n node, hasLeaseExpired bool) {
+	name, found := n.Metadata.Name, n.Status.Conditions.find("Ready")
+	ready := ReadyCondition{Status: found.Status, Message: found.Message}
+	if hasLeaseExpired {
+		ready.Status = "Unknown"
+	}
+	logsCommand := ""
+	if c.options.LogQuery {
+		logsCommand = "`gen logs " + name + "`"
+	}
+	text := "NotReady: " + ready.Cause() + "; " + ready.Advice(name, logsCommand)
+	for _, bad := range unhealthyNodeConditions {
+		if ready.Fault() != FaultSilent && n.Status.Conditions.isTrue(bad.name) {
+			text += "; also " + bad.name + ", so " + bad.advice
+		}
+	}
+	c.addFinding(Finding{Code: code.NodeNotReady, Level: SeverityBroken, Machine: name, About: AboutNode, Text: text, Fault: ready.Fault()})
 }
 
 // nodeStartupGracePeriod is how long a new node may take to become Ready. The same period applies again to removing

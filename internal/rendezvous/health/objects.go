@@ -23,8 +23,8 @@ type metadata struct {
 }
 
 type condition struct {
-	Type, Status, Reason string
-	LastTransitionTime   time.Time
+	Type, Status, Reason, Message string
+	LastTransitionTime            time.Time
 }
 
 type conditions []condition

@@ -94,7 +94,8 @@ func (c *clusterChecker) checkSystemPods() {
 	for _, p := range c.systemPods {
 		name := p.componentName()
 		add := func(cause code.Code, level Severity, text string) {
-			c.addFinding(Finding{cause, level, p.Spec.NodeName, name, name + " " + text, p.ownerName("ReplicaSet") != ""})
+			c.addFinding(Finding{Code: cause, Level: level, Machine: p.Spec.NodeName, About: name, Text: name + " " + text,
+				Movable: p.ownerName("ReplicaSet") != ""})
 		}
 		switch {
 		case !c.alive[p.Spec.NodeName], p.isTerminated(), !p.isSystemPod():
