@@ -33,15 +33,21 @@ var (
 	// substitutions.
 	nonSecretValuePattern = regexp.MustCompile(`^["']?(?:(?i:true|false|yes|no|null)?|\$\{?[A-Z_][A-Z0-9_]*\}?)["']?$|^"?\$\(`)
 
-	// secretSettingPatterns match secrets in text. In each pattern, group 1 is the name and its separator, and group 2
-	// is the secret value.
-	secretSettingPatterns = []*regexp.Regexp{
+	// secretNameStems has a part of each alternative of secretNameSuffixes.
+	secretNameStems = []string{"pass", "secret", "token", "credential", "auth", "key", "pwd", "psk", "sig"}
+
+	// namedSecretPatterns match a value with a secret name within one line. In each pattern, group 1 is the name and
+	// its separator, and group 2 is the secret value.
+	namedSecretPatterns = []*regexp.Regexp{
 		// NAME = VALUE or NAME: VALUE on a separate line. An unquoted value may contain spaces.
 		regexp.MustCompile(`(?m)^[ \t#-]*(["']?[\w.-]*` + secretNameSuffixes + `["']?(?:[ \t]+=[ \t]*|:[ \t]+))(` +
 			quotedValueExpr + `|[^\s{\[|>][^\r\n]*)`),
 		regexp.MustCompile(`([\w.-]*` + secretNameSuffixes + `(?:["']?[ \t]*=[ \t]*|["']:[ \t]*|:[ \t]+)` +
 			`(?:(?:Bearer|Basic|token) )?)(` + valueExpr + `)`),
 		regexp.MustCompile(`(?:^|\s)(--[\w-]*` + secretNameSuffixes + `[ \t]+)(` + quotedValueExpr + `|[^\s"'|&;<>-][^\s"']*)`),
+	}
+	// otherSecretPatterns have the same groups, and match the secrets of known commands and formats.
+	otherSecretPatterns = []*regexp.Regexp{
 		regexp.MustCompile(`\bcurl\b.*\s((?:-u|--user)[ =]?)(` + valueExpr + `)`),
 		regexp.MustCompile(`\b(?:docker|podman|nerdctl|buildah|skopeo|crane|oras|registry|az) login\b[^|;&\n]*?\s(-p[ =]?)(` + valueExpr +
 			`)`),
@@ -95,7 +101,29 @@ func Text(text string) string {
 		text = redactYAMLBlocks(text, secretDataPattern)
 	}
 	text = redactYAMLBlocks(text, secretBlockScalarPattern)
-	for _, setting := range secretSettingPatterns {
+	return redactMatches(redactNamedSecrets(text), otherSecretPatterns)
+}
+
+// redactNamedSecrets applies namedSecretPatterns only to lines that can match, because these patterns are slow.
+func redactNamedSecrets(text string) string {
+	var out strings.Builder
+	for line := range strings.Lines(text) {
+		if hasSecretNameStem(line) {
+			line = redactMatches(line, namedSecretPatterns)
+		}
+		out.WriteString(line)
+	}
+	return out.String()
+}
+
+func hasSecretNameStem(line string) bool {
+	lower := strings.ToLower(line)
+	return slices.ContainsFunc(secretNameStems, func(stem string) bool { return strings.Contains(lower, stem) })
+}
+
+// redactMatches replaces group 2 of each match, unless the name or the value shows that it is no secret.
+func redactMatches(text string, patterns []*regexp.Regexp) string {
+	for _, setting := range patterns {
 		var out strings.Builder
 		done := 0
 		for _, at := range setting.FindAllStringSubmatchIndex(text, -1) {

@@ -2,6 +2,7 @@ package redact
 
 import (
 	"fmt"
+	"regexp/syntax"
 	"strings"
 	"testing"
 )
@@ -90,4 +91,57 @@ spec:
 	if got := Text(strings.ReplaceAll(plain, "\n", "\r\n")); got != plain {
 		t.Errorf("a manifest with Windows' line ends gives %q", got)
 	}
+}
+
+// A name without a stem would never be redacted, because its line is skipped.
+func TestEachSecretNameHasAStem(t *testing.T) {
+	expression, err := syntax.Parse(secretNameSuffixes, syntax.Perl)
+	if err != nil {
+		t.Fatal(err)
+	}
+	names := matchedStrings(t, expression)
+	if len(names) < 50 {
+		t.Fatalf("found only %q", names)
+	}
+	for _, name := range names {
+		if !hasSecretNameStem(name) {
+			t.Errorf("secretNameStems has no part of %q", name)
+		}
+	}
+}
+
+// matchedStrings lists all that an expression without repetitions matches, ignoring case.
+func matchedStrings(t *testing.T, e *syntax.Regexp) (all []string) {
+	switch e.Op {
+	case syntax.OpEmptyMatch, syntax.OpWordBoundary:
+		return []string{""}
+	case syntax.OpLiteral:
+		return []string{string(e.Rune)}
+	case syntax.OpCharClass:
+		for i := 0; i < len(e.Rune); i += 2 {
+			for r := e.Rune[i]; r <= e.Rune[i+1]; r++ {
+				all = append(all, string(r))
+			}
+		}
+	case syntax.OpQuest:
+		return append(matchedStrings(t, e.Sub[0]), "")
+	case syntax.OpAlternate:
+		for _, sub := range e.Sub {
+			all = append(all, matchedStrings(t, sub)...)
+		}
+	case syntax.OpConcat:
+		all = []string{""}
+		for _, sub := range e.Sub {
+			var longer []string
+			for _, end := range matchedStrings(t, sub) {
+				for _, start := range all {
+					longer = append(longer, start+end)
+				}
+			}
+			all = longer
+		}
+	default:
+		t.Fatalf("cannot list the matches of %s", e)
+	}
+	return all
 }
