@@ -139,7 +139,9 @@ func TestAptConfiguresAnUnpackedAgent(t *testing.T) {
 	withEachApt(t, nil, "", func(t *testing.T, m *machine) {
 		m.hasInstalled(debs{{"tool", "1", "", nil}, {"agent", "1", "", nil}})
 		m.mustShell("dpkg --unpack /standin/www/old/agent_1_all.deb")
-		m.offers(debs{{"tool", "2", "", nil}})
+		m.offers(debs{{"tool", "2", "", nil}, {"extra", "1", "", nil}})
+		m.runsJob("apt", "patches=true packages=(extra) steps=(apply_download)", "done")
+		m.wantState("agent", "unpacked") // its script may restart a service, so it waits for the drain
 		m.runsJob("apt", "patches=true steps=(apply_download apply_updates)", "done")
 		m.wantDebs(map[string]string{"tool": "2", "agent": "1"})
 	})

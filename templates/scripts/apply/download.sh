@@ -16,6 +16,14 @@ finish_dpkg() {
   wait $! || [[ $(dpkg --audit) ]]
 }
 
+# refuse_broken_packages: fails if another program has left a package that dpkg has failed at, or cannot configure. It runs
+# no package's script, which may restart the runtime of a machine that is not drained. apt-get waits for a running installer.
+refuse_broken_packages() {
+  if [[ ! $(foreign_unfinished) ]]; then return; fi
+  if unlocked apt-get -q check && [[ $(dpkg-query -W -f '${db:Status-Status}\n') != *half-* ]]; then return; fi
+  fail_unfinished "$(foreign_unfinished)"
+}
+
 download_packages() (
   borrow_step "prepare_packages-$manager"
   back_up "${KEY_FILES[@]}"
@@ -25,8 +33,8 @@ download_packages() (
 # download_with_apt PACKAGE...: if apt has earlier lists, it only warns of a key that it refuses.
 download_with_apt() {
   accept_keys
+  refuse_broken_packages
   if [[ -e $MARK ]]; then finish_dpkg; fi
-  if [[ $(foreign_unfinished) ]]; then configure_unfinished; fi
   forget_other_minor /var/lib/apt/lists "$@"
   apt_update || name_refused_keys "$RUN/sources.out"
   removes_only_the_runtime "$@"
@@ -46,10 +54,10 @@ download_with_yum() {
 }
 
 # download_updates: a source that fails holds up no other one, and the plan has named it. What an interrupted package
-# manager has left is repaired after the drain. Another program's unfinished package stops the run now, before any drain.
+# manager has left is repaired after the drain.
 download_updates() (
   borrow_step "prepare_packages-$manager"
-  if [[ $manager == apt && $(foreign_unfinished) ]]; then configure_unfinished; fi
+  if [[ $manager == apt ]]; then refuse_broken_packages; fi
   if [[ -e $MARK ]]; then exit 0; fi
   if [[ $(expiring_keys) ]] || ! keys_in_place; then
     back_up "${KEY_FILES[@]}"
