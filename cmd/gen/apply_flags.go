@@ -46,8 +46,8 @@ func (a *applyFlags) addSharedFlags(flags *pflag.FlagSet, timeout string) {
 	flags.BoolVar(&a.Common.DryRun, "dry-run", false, "only show the plan")
 	flags.BoolVar(&a.yes, "yes", false, "do not ask")
 	flags.StringArrayVar(&a.Evict, "evict", nil, "let a drain evict this pod without a controller, as NAMESPACE/NAME; can be repeated")
-	flags.StringArrayVar(&a.AcceptDowntime, "accept-downtime", nil,
-		"let this workload or Service be down, as NAMESPACE/NAME; can be repeated")
+	flags.StringSliceVar(&a.AcceptDowntime, "accept-downtime", nil,
+		"let these workloads or Services be down, each as KIND/NAMESPACE/NAME")
 	flags.StringArrayVar(&a.acceptUnknown, "accept-unknown", nil,
 		"continue if this check has no result: "+knownCheckNames()+"; can be repeated")
 	flags.StringVar(&a.backupFlag, "backup", "", "the directory for the backup (default: in ~/.local/state/muster; none in CI)")
@@ -80,8 +80,8 @@ func (a *applyFlags) validateFlags(c *cobra.Command, args []string) (err error) 
 		}
 	}
 	for _, value := range a.AcceptDowntime {
-		if parts := strings.Split(value, "/"); len(parts) != 2 || slices.Contains(parts, "") {
-			return wrongUsage("-accept-downtime: %q is not NAMESPACE/NAME, such as default/shop", value)
+		if parts := strings.Split(value, "/"); len(parts) != 3 || slices.Contains(parts, "") {
+			return wrongUsage("-accept-downtime: %q is not KIND/NAMESPACE/NAME, such as deployment/default/shop", value)
 		}
 	}
 	for _, name := range a.acceptUnknown {

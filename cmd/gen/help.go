@@ -175,7 +175,7 @@ var flagValuePlaceholders = map[string]string{
 	"memory": "SIZE", "disk": "SIZE", "cpus": "NUMBER", "forward": "PORTS",
 	"backup": "DIR", "kubeconfig": "FILE", "overwrite": "ITEM", "keep": "ITEM", "between": "COMMAND", "max-unavailable": "NUMBER",
 	"format-disk": "PATH", "old-secrets": "FILE", "next": "FILE", "reader": "FILE", "against": "REF",
-	"evict": "NAMESPACE/NAME", "accept-downtime": "NAMESPACE/NAME", "accept-unknown": "CHECK",
+	"evict": "NAMESPACE/NAME", "accept-downtime": "GROUPS", "accept-unknown": "CHECK",
 	"dir": "DIR", "listen": "HOST:PORT", "also": "KIND:NAME", "upstream": "NAME=URL",
 	"publish": "NAME", "skip": "NAME", "withdraw": "NAME",
 	"string": "NAME", "stringSlice": "NAMES", "duration": "TIME", "int": "NUMBER", "uint16": "NUMBER",

@@ -67,12 +67,13 @@ func (w *withWorkloads) stopsAtPodsThatReturn() {
 	stop := w.watchPort(tolerantPort)
 	said := w.apply(3, "-yes", "-no-spec", "-reboot=now", "-timeout", "60s", "w1")
 	stop()
-	w.says(said, "(?s)the Service default/tolerant would be down.*add -accept-downtime default/tolerant")
+	const groups = "deployment/default/tolerant,service/default/tolerant"
+	w.says(said, "(?s)the Service default/tolerant would be down.*add -accept-downtime "+groups)
 	w.lacks(said, "w1: reboot")
 	w.cordoned("")
 
 	updated := w.publishNext()
-	w.says(w.apply(0, "-yes", "-patch", "-accept-downtime", "default/tolerant", "w1"), "assumes: .*default/tolerant")
+	w.says(w.apply(0, "-yes", "-patch", "-accept-downtime", groups, "w1"), "assumes: .*default/tolerant")
 	w.says(w.root("w1", "dpkg-query -W site-base"), updated)
 	w.query("delete", "-f", "machines/apply/tolerant.yaml")
 }

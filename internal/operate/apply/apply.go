@@ -53,7 +53,7 @@ type Config struct {
 	Admit      func(ctx context.Context, name string) error
 	// Evict lists the pods without a controller that a drain may evict, as NAMESPACE/NAME.
 	Evict []string
-	// AcceptDowntime lists the workloads and Services that may be down, as NAMESPACE/NAME.
+	// AcceptDowntime lists the workloads and Services that may be down, as KIND/NAMESPACE/NAME.
 	AcceptDowntime []string
 	// Salt is a secret key for the digests in the cluster's record. It prevents readers of the record from guessing a
 	// chart's values. The first run stores the salt in the cluster, and later runs use the stored salt.

@@ -147,3 +147,14 @@ func TestOperatorsPodThatStartsAfterThePlanIsNotLost(t *testing.T) {
 	says(t, c.Events, "!evict")
 	says(t, c.rebootWorkers(onlyW001), "the drain ends these pods", succeeds)
 }
+
+func TestKubeletDirectoryIsThatOfTheSpec(t *testing.T) {
+	t.Parallel()
+	for root, want := range map[string]string{"/data/kubelet": "!pods stay", "/var/lib/kubelet": "pods stay"} {
+		spec := specWith(t, planeAndTwoWorkers, "kubernetes: {kubelet: {extraArgs: {root-dir: "+root+"}}}")
+		c := newFake(t, spec)
+		c.startOnW001(fake.Workload{Name: "csi", Replicas: 1, PodSpec: withHostPath("/data/kubelet/plugins/csi", false)})
+		c.AnswerAll("reboot", dueKernel)
+		says(t, c.apply(t.Context(), Config{Common: dryRun, Spec: spec, Reboot: true}), want, succeeds)
+	}
+}

@@ -88,7 +88,7 @@ func (c *drawnCluster) drawChange(mayBeAccident bool) {
 	fmt.Fprintf(&c.story, "after %d s, %s: %s\n", 1+second, w.Name, name)
 }
 
-var acceptFlag = regexp.MustCompile(`-accept-downtime (default/[\w-]+)`)
+var acceptedGroup = regexp.MustCompile(`\w+/(default/[\w-]+)`)
 
 // The fake's client judges each run. A run may stop only after an accident, or for pods that return to their node, and
 // then the flags in its message let it finish.
@@ -124,9 +124,9 @@ func TestServicesAnswerUnlessThePlanNamesThem(t *testing.T) {
 					return
 				}
 				known := len(accepted)
-				for _, flag := range acceptFlag.FindAllStringSubmatch(said[strings.Index(said, "\nerror: "):], -1) {
-					if !slices.Contains(accepted, flag[1]) && (c.hasAccident || slices.Contains(c.returning, flag[1])) {
-						accepted = append(accepted, flag[1])
+				for _, flag := range acceptedGroup.FindAllStringSubmatch(said[strings.Index(said, "\nerror: "):], -1) {
+					if !slices.Contains(accepted, flag[0]) && (c.hasAccident || slices.Contains(c.returning, flag[1])) {
+						accepted = append(accepted, flag[0])
 					}
 				}
 				if len(accepted) == known {

@@ -89,7 +89,7 @@ func TestLastOldPodStaysWhileItsReplacementExits(t *testing.T) {
 			orders := c.startOnW001(test.workload)
 			orders.ExitsAfter = test.exitsAfter
 			for range 2 {
-				says(t, c.rebootWorkers(Config{}), isWorse, "default/orders", "add -accept-downtime default/orders")
+				says(t, c.rebootWorkers(Config{}), isWorse, "default/orders", `add -accept-downtime \w+/default/orders`)
 				says(t, fmt.Sprint(len(c.ServingOf(orders)), " ", c.Events), "^1 ", "!reboot")
 			}
 		})

@@ -16,6 +16,8 @@ import (
 
 var unhurried = session.Config{Timeout: 5 * time.Minute}
 
+func withDowntime(groups ...string) Config { return Config{AcceptDowntime: groups} }
+
 func (c *fakeCluster) startServiceOnW001(w fake.Workload) *fake.Workload {
 	started := c.startOnW001(w)
 	c.AddService(w.Name, "workload", w.Name)
@@ -54,10 +56,12 @@ func TestPodsThatReturnToTheirNodeStopTheRun(t *testing.T) {
 			c := start(t, planeAndTwoWorkers)
 			c.startServiceOnW001(fake.Workload{Name: "tolerant", Replicas: 2, HasProbe: true, ReturnsTo: "w001"})
 			c.startServiceOnW001(fake.Workload{Name: "web", Replicas: 2, HasProbe: true})
-			says(t, run(c, Config{}), "no pod works outside of w001\n.* add -accept-downtime default/tolerant\\b")
+			const owner, service = "replicaset/default/tolerant", "service/default/tolerant"
+			says(t, run(c, Config{}), "no pod works outside of w001\n.* add -accept-downtime "+owner+","+service)
 			says(t, c.Events, "!reboot|retire", "w001 cordoned false\n$")
-			says(t, run(c, Config{AcceptDowntime: []string{"default/web"}}), "!"+succeeds)
-			says(t, run(c, Config{AcceptDowntime: []string{"default/tolerant"}}), "assumes: .*default/tolerant\n", succeeds)
+			says(t, run(c, withDowntime(owner, "service/other/tolerant", "service/default/web")), "add -accept-downtime "+service+"$")
+			says(t, run(c, withDowntime(service, "deployment/default/tolerant")), "add -accept-downtime "+owner+"$")
+			says(t, run(c, withDowntime(owner, service)), "assumes: .*default/tolerant\n", succeeds)
 		})
 	}
 }
@@ -203,22 +207,110 @@ func TestRolloutAfterTheRecoveryStopsNoRun(t *testing.T) {
 
 func TestAcceptedDowntimeClearsTheRecordOfOneWorkload(t *testing.T) {
 	c := afterUpdateThatBreaksPulls(t)
-	says(t, c.to(Config{AcceptDowntime: []string{"default/other"}}, planeAndTwoWorkers), isWorse, "add -accept-downtime default/web")
-	says(t, c.to(Config{AcceptDowntime: []string{"default/web"}}, planeAndTwoWorkers), succeeds)
+	says(t, c.to(withDowntime("service/default/web"), planeAndTwoWorkers), isWorse, "add -accept-downtime replicaset/default/web")
+	says(t, c.to(withDowntime("replicaset/default/web"), planeAndTwoWorkers), succeeds)
 	c.agrees(planeAndTwoWorkers)
 }
 
-func TestPlanListsTheDowntimeOfAllMachinesTogether(t *testing.T) {
-	const workers = 20
-	c := start(t, fake.WithWorkers(workers))
+// Each replica may have to copy its data from the others.
+func TestAcceptedWorkloadStillMovesOnePodAtATime(t *testing.T) {
+	c := start(t, planeAndTwoWorkers)
+	db := c.startOnW001(fake.Workload{Name: "db", Kind: "StatefulSet", Replicas: 3, HasProbe: true})
+	fewest := 3
+	c.OnRequest = func(string) { fewest = min(fewest, len(c.ServingOf(db))) }
+	says(t, c.rebootWorkers(withDowntime("statefulset/default/db"))+fmt.Sprint(fewest), "!continuing", succeeds+"2$")
+}
+
+func TestAcceptedWorkloadThatDoesNotReturnIsReported(t *testing.T) {
+	t.Parallel()
+	for name, event := range map[string]string{"in the drain": "cordoned true", "after the reboot": "w001 reboot"} {
+		t.Run(name, func(t *testing.T) {
+			c := start(t, planeAndTwoWorkers)
+			shop := fake.Workload{Name: "shop", Replicas: 2, HasProbe: true}
+			if event == "w001 reboot" {
+				shop.PinnedTo = "w001"
+			}
+			c.startOnW001(shop)
+			c.On(event, func() {
+				c.Machines["w001"].Answers["pull"] = "fails"
+				c.Machines["w002"].Answers["pull"] = "fails"
+			})
+			var progress strings.Builder
+			config := withDowntime("replicaset/default/shop")
+			config.Common.Progress = &progress
+			says(t, c.rebootWorkers(config), succeeds)
+			says(t, progress.String(), "continuing because of -accept-downtime: the ReplicaSet default/shop has [01] of 2")
+		})
+	}
+}
+
+func TestAcceptedWorkloadKeepsThePodOfItsService(t *testing.T) {
+	c := start(t, planeAndTwoWorkers)
+	shop := c.startServiceOnW001(fake.Workload{Name: "shop", Replicas: 3, HasProbe: true})
+	c.CreatesNoPods = true
+	says(t, c.rebootWorkers(withDowntime("replicaset/default/shop")), "add -accept-downtime service/default/shop$")
+	says(t, fmt.Sprint(len(c.ServingOf(shop))), "^1$")
+}
+
+// The pods are Ready when the drain of their node begins, but not in the plan.
+func TestWorkloadThatIsStillStartingIsProtected(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		workload fake.Workload
+		age      time.Duration
+		want     []string
+	}{
+		"two replicas":    {fake.Workload{Replicas: 2}, 0, []string{"!default/shop", succeeds}},
+		"they return":     {fake.Workload{Replicas: 2, ReturnsTo: "w002"}, 0, []string{"Service default/shop would be down"}},
+		"one replica":     {fake.Workload{Replicas: 1}, 0, []string{"warning: .*no other replica: .*Service default/shop", succeeds}},
+		"pinned":          {fake.Workload{Replicas: 2, PinnedTo: "w002"}, 0, []string{"down until .*Service default/shop", succeeds}},
+		"it was broken":   {fake.Workload{Replicas: 1}, time.Hour, []string{"!warning", "Service default/shop would be down"}},
+		"it stays broken": {fake.Workload{Replicas: 1, SlowStart: 9999}, time.Hour, []string{"!default/shop", succeeds}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := start(t, planeAndTwoWorkers)
+			c.startOnW001(fake.Workload{Name: "slow", Replicas: 2}) // its probation gives the new pods time to start
+			test.workload.Name = "shop"
+			test.workload.HasProbe = true
+			test.workload.SlowStart += 10
+			c.AddService("shop", "workload", "shop")
+			c.Machines["w001"].Node.Spec.Unschedulable = true
+			c.Create(test.workload, test.age)
+			c.Machines["w001"].Node.Spec.Unschedulable = false
+			says(t, c.rebootWorkers(Config{}), test.want...)
+		})
+	}
+}
+
+// Each worker has a pod of each kind that the plan warns of.
+func TestPlanOfFiveHundredWorkersHasFewLines(t *testing.T) {
+	t.Parallel()
+	const workers = 500
+	c := newFake(t, specWith(t, fake.WithWorkers(workers)))
+	c.Forgets = true
+	c.Budget = true
+	c.Objects["/apis/batch/v1/namespaces/default/jobs/report"] = object{"spec": object{"backoffLimit": 6}}
 	for i := range workers {
 		node := fmt.Sprintf("w%03d", i+1)
-		c.Start(fake.Workload{Name: "disk-" + node, Replicas: 1, PinnedTo: node})
-		c.Start(fake.Workload{Name: "app-" + node, Replicas: 1, ReturnsTo: node})
+		for name, spec := range map[string]object{
+			"app":    {"volumes": []object{{"emptyDir": object{}}}},
+			"wiki":   withHostPath("/srv/wiki", false),
+			"disk":   {"nodeSelector": object{"disk": node}},
+			"report": {"restartPolicy": "Never"},
+		} {
+			pod := name + "-" + node
+			owner := object{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": pod, "controller": true}
+			if name == "report" {
+				owner = object{"apiVersion": "batch/v1", "kind": "Job", "name": name, "controller": true}
+			}
+			c.AddPod(pod, node, "")
+			c.PatchPod(pod, object{"spec": spec, "metadata": object{"labels": object{"app": pod}, "ownerReferences": []object{owner}}})
+		}
 	}
 	said := c.rebootWorkers(Config{Common: dryRun})
-	says(t, said, "app-w001, .*app-w020\n", "disk-w001, .*disk-w020\n")
-	if strings.Count(said, "warning: ") != 2 {
-		t.Errorf("want two warnings:\n%s", said)
+	says(t, said, "no other replica: .*app-w001, .*app-w500\n", "down until .*disk-w001, .*disk-w500\n", "emptyDir .*app-w500\n",
+		"these pods stay.*wiki-w500\n", "start again: .*report-w500\n", "1997 more pods cannot be evicted now")
+	if lines := strings.Count(said, "\n"); lines > 25 {
+		t.Errorf("the plan has %d lines", lines)
 	}
 }

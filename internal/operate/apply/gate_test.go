@@ -205,7 +205,7 @@ func TestWhatADrainLeaves(t *testing.T) {
 		}
 		return 0, nil
 	}
-	says(t, c.to(Config{Common: patient, Reboot: true}), "emptyDir volumes of default/db", succeeds)
+	says(t, c.to(Config{Common: patient, Reboot: true}), "emptyDir volumes of: StatefulSet default/web", succeeds)
 	says(t, c.Events, "!evict")
 }
 

@@ -243,7 +243,8 @@ func TestDrainKeepsTheLastReplicaWhileTheOthersHaveNoNode(t *testing.T) {
 			t.Error("no pod serves after " + line)
 		}
 	}
-	says(t, c.to(Config{Reboot: true}, planeAndTwoWorkers), "default/web has 2 of 3 pods Ready", "add -accept-downtime default/web")
+	says(t, c.to(Config{Reboot: true}, planeAndTwoWorkers), "default/web has 2 of 3 pods Ready",
+		"add -accept-downtime replicaset/default/web")
 	says(t, c.Events, "!reboot")
 	c.agrees(planeAndTwoWorkers)
 }

@@ -22,7 +22,7 @@ type Config struct {
 	Spec   *generate.Result
 	// Evict lists the pods without a controller that the drain may evict, as NAMESPACE/NAME.
 	Evict []string
-	// AcceptDowntime lists the workloads and Services that may be down, as NAMESPACE/NAME.
+	// AcceptDowntime lists the workloads and Services that may be down, as KIND/NAMESPACE/NAME.
 	AcceptDowntime []string
 	// Backup fetches a backup before a control plane is removed. If Backup is nil, no backup is taken.
 	Backup func(context.Context) error

@@ -43,7 +43,8 @@ func (p *removalPlanner) findLocalData(ctx context.Context) (found localData, er
 	}
 	_, pods, err := rolling.PartitionPods(ctx, p.Session, p.leaving)
 	for _, pod := range pods {
-		if paths := rolling.WritableHostPaths(pod); len(paths) > 0 && pod.Controller().Kind != "Node" && !session.IsGenPod(pod) {
+		paths := rolling.WritableHostPaths(pod, p.KubeletRoots)
+		if len(paths) > 0 && pod.Controller().Kind != "Node" && !session.IsGenPod(pod) {
 			found.others = append(found.others, fmt.Sprintf("the hostPath %s of the pod %s", strings.Join(paths, " and "), pod))
 		}
 	}

@@ -6,14 +6,30 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/operate/kubeapi"
 	"muster/internal/operate/session"
 )
 
-// isWaived reports whether the user has taken a group out of all checks.
-func (l *workloadTracker) isWaived(g group) bool {
-	return l.waivesAll || slices.Contains(l.waived, g.qualifiedName())
+// isAccepted reports whether -accept-downtime names the group.
+func (l *workloadTracker) isAccepted(g group) bool {
+	return slices.ContainsFunc(l.accepted, func(value string) bool { return strings.EqualFold(value, g.flagValue()) })
+}
+
+// giveUpAccepted is called when a wait has timed out. It ends the checks of the degraded owners that -accept-downtime
+// names, and reports whether there were any. Until then their pods move one at a time like all others, because a
+// replica may have to copy its data from the others.
+func (l *workloadTracker) giveUpAccepted(degraded []replicaComparison) (found bool) {
+	for _, s := range degraded {
+		if l.isAccepted(s.owner) && !l.givenUp[s.owner] {
+			l.Warnf(code.WorkloadDowntime, "", "continuing because of -accept-downtime: %v", s)
+			l.givenUp[s.owner] = true
+			l.untrack(s.owner)
+			found = true
+		}
+	}
+	return found
 }
 
 // checkGroupsSurvive returns an error unless each group of the stopping pods has a working pod that survives, or its
@@ -29,7 +45,7 @@ func (l *workloadTracker) checkGroupsSurvive(ctx context.Context, stopping []kub
 			return err
 		}
 		for _, g := range groups {
-			if checked[g.group] || l.mayBeDown[g.group] || l.isWaived(g.group) {
+			if checked[g.group] || l.mayBeDown[g.group] || l.isAccepted(g.group) || l.acceptsAll {
 				continue
 			}
 			checked[g.group] = true
@@ -55,7 +71,7 @@ func (l *workloadTracker) advise(fix string, blocking ...group) string {
 	if l.batchSize > 1 {
 		fix += ", or lower -max-unavailable"
 	}
-	return fix + ". To accept the downtime, add " + acceptFlags(blocking...)
+	return fix + ". To accept the downtime, add " + acceptFlag(blocking...)
 }
 
 // CheckBeforeStop waits until each group with a pod on these machines has a working pod outside the batch, or its

@@ -11,7 +11,7 @@
 //     (Guard.CheckBeforeStop).
 //  3. Afterwards, each owner has its working pods back (Guard.Check).
 //
-// Only the plan makes exceptions, for the groups that it names (nameDowntime).
+// Only the plan makes exceptions, for the groups that it names (nameDowntime), which include those of -accept-downtime.
 package rolling
 
 import "muster/internal/operate/kubeapi"

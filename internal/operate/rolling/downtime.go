@@ -5,8 +5,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"muster/internal/base/code"
+	"muster/internal/base/problem"
 	"muster/internal/operate/kubeapi"
 	"muster/internal/operate/session"
 )
@@ -16,12 +18,33 @@ import (
 // exposure is what a run does to the pods of one group.
 type exposure struct {
 	podGroup
-	// machines have the group's pods that the run stops. serving is one of these pods, if any is serving.
+	// machines have the group's pods that the run stops.
 	machines session.Nodes
-	serving  *kubeapi.Pod
-	// stuck counts the serving pods that may be down together, by machine. consequence is their line in the plan.
+	// serving and starting describe those of the pods that are in these states.
+	serving, starting stoppedPods
+}
+
+type stoppedPods struct {
+	// example is nil if there are no such pods.
+	example *kubeapi.Pod
+	// stuck counts the pods that may be down together, by machine. consequence is their line in the plan.
 	stuck       map[*session.Node]int
 	consequence string
+}
+
+func (s *stoppedPods) add(pod kubeapi.Pod, consequence string, downWith session.Nodes) {
+	if s.example == nil {
+		s.stuck = map[*session.Node]int{}
+	}
+	s.example = &pod
+	for _, machine := range downWith {
+		s.stuck[machine]++
+		s.consequence = consequence
+	}
+}
+
+func (s *stoppedPods) mostStuck() int {
+	return slices.Max(append(slices.Collect(maps.Values(s.stuck)), 0))
 }
 
 // expose records that the run stops a pod on n. If consequence is not empty, the pod may be down during the change of
@@ -31,22 +54,27 @@ func (f *Forecast) expose(ctx context.Context, pod kubeapi.Pod, n *session.Node,
 	for _, g := range groups {
 		e := f.exposures[g.group]
 		if e == nil {
-			e = &exposure{podGroup: g, stuck: map[*session.Node]int{}}
+			e = &exposure{podGroup: g}
 			f.exposures[g.group] = e
 		}
 		if !slices.Contains(e.machines, n) {
 			e.machines = append(e.machines, n)
 		}
-		if !isServing(pod) {
-			continue
-		}
-		e.serving = &pod
-		for _, machine := range downWith {
-			e.stuck[machine]++
-			e.consequence = consequence
+		if isServing(pod) {
+			e.serving.add(pod, consequence, downWith)
+		} else if isStarting(pod) {
+			e.starting.add(pod, consequence, downWith)
 		}
 	}
 	return err
+}
+
+// maxStartTime is the age up to which a plan expects a pod to become Ready.
+const maxStartTime = 5 * time.Minute
+
+func isStarting(pod kubeapi.Pod) bool {
+	created, err := time.Parse(time.RFC3339, pod.Metadata.CreationTimestamp)
+	return err == nil && time.Since(created) < maxStartTime && isUnready(pod) && !pod.IsUnschedulable()
 }
 
 const (
@@ -54,24 +82,13 @@ const (
 	downWithMachine     = "down while a machine is changed, because all pods stay on it"
 	downAfterMove       = "may be down, because all pods can move to a machine that is not drained"
 	notReplaced         = "may be down, because no controller keeps the pods running"
-	downAsUnhealthy     = "these have no Ready pod now, and may be down during the run"
 )
 
 // nameDowntime adds the groups that will be down to the plan, and counts the pods of all owners.
 func (f *Forecast) nameDowntime(ctx context.Context) error {
 	for _, g := range sortedGroups(f.exposures) {
-		e := f.exposures[g]
-		stuck := slices.Max(append(slices.Collect(maps.Values(e.stuck)), 0))
-		count, err := f.countServing(ctx, e, max(2, stuck+1))
-		switch {
-		case err != nil:
+		if err := f.nameIfDown(ctx, f.exposures[g]); err != nil {
 			return err
-		case count == 0:
-			f.acceptDowntime(downAsUnhealthy, g, e.machines)
-		case stuck >= count:
-			f.acceptDowntime(e.consequence, g, e.machines)
-		case count == 1 && e.serving != nil:
-			f.acceptDowntime(downAsSingleReplica, g, e.machines)
 		}
 	}
 	if err := f.nameRoleServices(ctx); err != nil {
@@ -81,19 +98,43 @@ func (f *Forecast) nameDowntime(ctx context.Context) error {
 	return nil
 }
 
-// countServing counts a group's serving pods, but may stop at limit. It ignores the extra pod that a single replica has
-// during a rollout.
-func (f *Forecast) countServing(ctx context.Context, e *exposure, limit int) (count int, err error) {
-	if e.service == nil && e.Kind != "DaemonSet" {
-		counts, err := f.tracker.updateBaseline(ctx, e.group)
+// nameIfDown judges a group by its serving pods, or else by those that are starting. It never names a broken group,
+// which needs no exception while it stays broken, and is protected once it works.
+func (f *Forecast) nameIfDown(ctx context.Context, e *exposure) error {
+	stopped := e.serving
+	count, err := f.countServing(ctx, e.podGroup, max(2, stopped.mostStuck()+1))
+	if err == nil && count == 0 && e.starting.example != nil {
+		stopped = e.starting
+		count, err = f.countPods(ctx, e.podGroup, isStarting, max(2, stopped.mostStuck()+1))
+	}
+	switch {
+	case err != nil, count == 0, stopped.example == nil:
+	case stopped.mostStuck() >= count:
+		f.acceptDowntime(stopped.consequence, e.group, e.machines)
+	case count == 1:
+		f.acceptDowntime(downAsSingleReplica, e.group, e.machines)
+	}
+	return err
+}
+
+// countServing counts a group's serving pods, but may stop at limit. For an owner, it also takes the baseline.
+func (f *Forecast) countServing(ctx context.Context, g podGroup, limit int) (int, error) {
+	if g.service == nil && g.Kind != "DaemonSet" {
+		counts, err := f.tracker.updateBaseline(ctx, g.group)
 		return counts.Ready, err
 	}
+	return f.countPods(ctx, g, isServing, limit)
+}
+
+// countPods counts a group's matching pods up to limit. It ignores the extra pod that a single replica has during a
+// rollout.
+func (f *Forecast) countPods(ctx context.Context, g podGroup, matches func(kubeapi.Pod) bool, limit int) (count int, err error) {
 	seen := map[group]bool{}
-	_, err = f.tracker.reader.findPod(ctx, e.podGroup, "", func(pod kubeapi.Pod) bool {
+	_, err = f.tracker.reader.findPod(ctx, g, "", func(pod kubeapi.Pod) bool {
 		f.tracker.reader.works(pod) // starts the probation of a new pod
 		owner := f.tracker.reader.ownerOf(pod)
 		isSurge := seen[owner] && f.tracker.reader.sources[owner].isSingle
-		if isServing(pod) && !isSurge {
+		if matches(pod) && !isSurge {
 			seen[owner] = true
 			count++
 		}
@@ -108,10 +149,11 @@ func (f *Forecast) nameRoleServices(ctx context.Context) error {
 	reader := f.tracker.reader
 	for _, g := range sortedGroups(f.exposures) {
 		e := f.exposures[g]
-		if e.service == nil || e.serving == nil || !f.tracker.mayBeDown[g] || e.service.selectsByName(*e.serving) {
+		stopped := e.serving.example
+		if e.service == nil || stopped == nil || !f.tracker.mayBeDown[g] || e.service.selectsByName(*stopped) {
 			continue
 		}
-		owner := reader.ownerOf(*e.serving)
+		owner := reader.ownerOf(*stopped)
 		if f.tracker.baselines[owner].Ready < 2 || f.tracker.mayBeDown[owner] {
 			continue
 		}
@@ -135,7 +177,7 @@ func (f *Forecast) nameOwnServices(ctx context.Context, pod kubeapi.Pod, machine
 		if g.service == nil || f.tracker.mayBeDown[g.group] || g.service.selectsByName(pod) {
 			continue
 		}
-		count, err := f.countServing(ctx, &exposure{podGroup: g}, 2)
+		count, err := f.countServing(ctx, g, 2)
 		if err != nil {
 			return err
 		}
@@ -171,6 +213,11 @@ func (f *Forecast) addNotice(cause code.Code, text string, g group, machines ...
 	f.notices[text].groups[g] = append(f.notices[text].groups[g], machines...)
 }
 
+// addPodNotice is addNotice for a line that lists pods.
+func (f *Forecast) addPodNotice(cause code.Code, text string, pod kubeapi.Pod, n *session.Node) {
+	f.addNotice(cause, text, group{Namespace: pod.Metadata.Namespace, Name: pod.Metadata.Name}, n)
+}
+
 // writeNotices lists all groups without truncating the lines, because the user consents to the downtime of each.
 func (f *Forecast) writeNotices() {
 	for _, text := range slices.Sorted(maps.Keys(f.notices)) {
@@ -180,7 +227,7 @@ func (f *Forecast) writeNotices() {
 			if strings.HasPrefix(text, lacksPods) && f.tracker.mayBeDown[g] {
 				continue
 			}
-			names = append(names, g.Kind+" "+g.qualifiedName())
+			names = append(names, strings.TrimSpace(g.Kind+" "+g.qualifiedName()))
 			for _, n := range line.groups[g] {
 				machines = append(machines, n.Name)
 			}
@@ -192,14 +239,14 @@ func (f *Forecast) writeNotices() {
 		if len(slices.Compact(machines)) == 1 {
 			machine = machines[0]
 		}
-		lines := &f.plan.Warnings
-		if text == downAsUnhealthy { // the run does not cause this, so -strict must not refuse it
-			lines = &f.plan.Assumptions
-		}
-		lines.Addf(line.code, machine, "%s: %s", text, strings.Join(names, ", "))
+		f.plan.Warnings.Addf(line.code, machine, "%s: %s", text, strings.Join(names, ", "))
 	}
-	if len(f.tracker.waived) > 0 {
-		f.plan.Assumptions.Addf(code.WorkloadDowntime, "", "these may be down, and are not checked, because of -accept-downtime: %s",
-			strings.Join(f.tracker.waived, ", "))
+	if len(f.blocked) > maxExplainedBlocks {
+		rest := f.blocked[maxExplainedBlocks:]
+		f.plan.Warnings.Addf(code.DrainBlocked, "", "%d more pods cannot be evicted now: %s", len(rest), problem.Names(rest))
+	}
+	if len(f.tracker.accepted) > 0 {
+		f.plan.Assumptions.Addf(code.WorkloadDowntime, "", "these may be down, because of -accept-downtime: %s",
+			strings.Join(f.tracker.accepted, ", "))
 	}
 }

@@ -17,7 +17,7 @@ import (
 type DrainConsent struct {
 	// Evict lists the pods without a controller that may be evicted, as NAMESPACE/NAME.
 	Evict []string
-	// Downtime lists the workloads and Services that may be down, as NAMESPACE/NAME.
+	// Downtime lists the workloads and Services that may be down, as KIND/NAMESPACE/NAME.
 	Downtime []string
 	// Force accepts the loss of pods that have no controller, or that cannot be evicted.
 	Force bool
@@ -145,16 +145,20 @@ func (d *Drainer) evictAll(ctx context.Context, machines session.Nodes, pods []k
 	}
 	probation := d.workloads.longestProbation(d.workloads.before)
 	limit := func() time.Duration { return d.Timeout + state.maxGracePeriod + probation }
-	err = d.AwaitProgress(ctx, limit, func() (int, error) { return state.runEvictionRound(ctx) })
-	var first replicaComparison
-	if !errors.As(err, &first) || ctx.Err() != nil {
-		return err
+	for {
+		err := d.AwaitProgress(ctx, limit, func() (int, error) { return state.runEvictionRound(ctx) })
+		first, isDegraded := errors.AsType[replicaComparison](err)
+		if !isDegraded || ctx.Err() != nil {
+			return err
+		}
+		degraded := state.degraded
+		if len(degraded) == 0 {
+			degraded = []replicaComparison{first}
+		}
+		if !d.workloads.giveUpAccepted(degraded) {
+			return errors.Join(ErrClusterDegraded, d.workloads.explainDegraded(ctx, degraded))
+		}
 	}
-	degraded := state.degraded
-	if len(degraded) == 0 {
-		degraded = []replicaComparison{first}
-	}
-	return errors.Join(ErrClusterDegraded, d.workloads.explainDegraded(ctx, degraded))
 }
 
 // CleanUpFailedDrain is called after a failed drain and the uncordon. It removes the eviction records from the Nodes

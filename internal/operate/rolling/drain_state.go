@@ -248,7 +248,7 @@ func (r evictionRound) checkEviction(ctx context.Context, pod kubeapi.Pod, endin
 // probation, the next ones need only be Ready, so that a drain does not take one probation for each pod.
 func (d *drainState) checkOwnerComplete(pod kubeapi.Pod, ending []kubeapi.Pod) error {
 	owner := d.ownerOf(pod)
-	if !hasOwner(pod) || d.workloads.isWaived(owner) {
+	if !hasOwner(pod) {
 		return nil
 	}
 	move := d.moving[owner]
@@ -263,6 +263,8 @@ func (d *drainState) checkOwnerComplete(pod kubeapi.Pod, ending []kubeapi.Pod) e
 		return nil
 	case s.missingReady() == 0:
 		return s
+	case d.workloads.isAccepted(owner) && s.isWaitingForNode():
+		return nil
 	case d.mayBeParked(pod) && d.workloads.down[owner] && s.isWaitingForNode(): // an interrupted run has parked the others
 		return nil
 	}

@@ -189,7 +189,7 @@ func (l *workloadTracker) checkNodeRecord(ctx context.Context, n *session.Node, 
 				vanishedNodeAdvice))
 		}
 	}
-	for _, owner := range slices.DeleteFunc(sortedGroups(before), l.isWaived) {
+	for _, owner := range slices.DeleteFunc(sortedGroups(before), l.isAccepted) {
 		s, err := l.compare(ctx, owner, before[owner])
 		if err != nil {
 			return nil, false, err

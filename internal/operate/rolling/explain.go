@@ -24,7 +24,7 @@ func (l *workloadTracker) explainDegraded(ctx context.Context, degraded []replic
 	return fmt.Errorf(`%w
   later runs stop until these pods are Ready. If they only start slowly, raise -timeout
   for other fixes, see docs/operate/patching.md, "A workload has lost pods". To continue without these pods, add %s`,
-		errors.Join(failures...), acceptFlags(owners...))
+		errors.Join(failures...), acceptFlag(owners...))
 }
 
 // explainMissingPods describes why a workload has too few Ready pods, and suggests a kubectl command for details.

@@ -10,7 +10,6 @@ import (
 
 	"muster/internal/base/code"
 	"muster/internal/base/pick"
-	"muster/internal/base/problem"
 	"muster/internal/operate/kubeapi"
 	"muster/internal/operate/session"
 )
@@ -28,6 +27,8 @@ type Forecast struct {
 	exposures map[group]*exposure
 	// notices holds the lines that list groups, by their text.
 	notices map[string]*notice
+	// blocked lists the pods whose eviction is denied now.
+	blocked []string
 }
 
 // NewForecast returns the Forecast for all drains of a plan. visited lists the machines that the run will check and
@@ -193,9 +194,11 @@ func (f *Forecast) WarnOfStrandedPods(ctx context.Context, n *session.Node, pods
 		}
 		byCause[cause] = append(byCause[cause], pod)
 		f.tracker.stranded[pod.Metadata.UID] = true
+		f.drainer.announced[f.drainer.ownerOf(pod)] = true
 	}
 	for _, cause := range slices.Sorted(maps.Keys(byCause)) {
-		f.announceLoss(code.DrainImpossible, n, byCause[cause], "these pods cannot run anywhere afterwards, because "+cause)
+		f.plan.Warnings.Addf(code.DrainImpossible, n.Name, "these pods cannot run anywhere afterwards, because %s: %s", cause,
+			joinPodNames(byCause[cause]))
 	}
 	return movable, nil
 }
@@ -231,17 +234,6 @@ func (f *Forecast) predictEvictions(ctx context.Context, n *session.Node) ([]kub
 	return pods, f.warnOfRunToCompletionPods(ctx, n, pods)
 }
 
-// announceLoss lists pods in a warning of the plan. By confirming the plan, the user consents to the loss of these
-// pods.
-func (f *Forecast) announceLoss(cause code.Code, n *session.Node, pods []kubeapi.Pod, text string) {
-	for _, pod := range pods {
-		f.drainer.announced[f.drainer.ownerOf(pod)] = true
-	}
-	if len(pods) > 0 {
-		f.plan.Warnings.Addf(cause, n.Name, "%s: %s", text, joinPodNames(pods))
-	}
-}
-
 // joinPodNames lists the pods without truncating the list, because the user consents to the loss of each pod.
 func joinPodNames(pods []kubeapi.Pod) string {
 	var names []string
@@ -258,43 +250,41 @@ func (f *Forecast) warnOfRunToCompletionPods(ctx context.Context, n *session.Nod
 	if err != nil {
 		return err
 	}
-	var failing, retried, others []kubeapi.Pod
 	for _, pod := range pods {
 		switch {
 		case isLongRunning(pod), pod.Controller().Kind == "":
 		case failingJobs[controllerOf(pod)]:
-			failing = append(failing, pod)
+			f.drainer.announced[controllerOf(pod)] = true
+			text := fmt.Sprintf("the drain waits up to %s for these pods, and then fails their Jobs, which will not be retried", f.Timeout)
+			f.addPodNotice(code.JobsFailed, text, pod, n)
 		case isActiveJobPod(pod):
-			retried = append(retried, pod)
+			f.addPodNotice(code.JobsInterrupted, "the drain interrupts the Jobs of these pods, which start again", pod, n)
 		default:
-			others = append(others, pod)
+			f.drainer.announced[controllerOf(pod)] = true
+			const text = "the drain ends these pods, which never restart, and are lost unless their operators replace them"
+			f.addPodNotice(code.PodsLost, text, pod, n)
 		}
 	}
-	f.announceLoss(code.JobsFailed, n, failing,
-		fmt.Sprintf("the drain waits up to %s for these pods, and then fails their Jobs, which will not be retried", f.Timeout))
-	if len(retried) > 0 {
-		f.plan.Warnings.Addf(code.JobsInterrupted, n.Name, "the drain interrupts the Jobs of these pods, which start again: %s",
-			joinPodNames(retried))
-	}
-	f.announceLoss(code.PodsLost, n, others,
-		"the drain ends these pods, which never restart, and are lost unless their operators replace them")
 	return nil
 }
 
 func (f *Forecast) warnOfEmptyDirs(n *session.Node, pods []kubeapi.Pod) {
-	var scratch []string
+	const text = "the drain deletes the emptyDir volumes of"
 	for _, pod := range pods {
 		for _, volume := range pod.Spec.Volumes {
-			if volume.EmptyDir != nil {
-				scratch = append(scratch, pod.String())
+			switch {
+			case volume.EmptyDir == nil:
+			case pod.Controller().Kind == "":
+				f.addPodNotice(code.EmptyDirDeleted, text, pod, n)
+			default:
+				f.addNotice(code.EmptyDirDeleted, text, f.drainer.ownerOf(pod), n)
 			}
 		}
 	}
-	if len(scratch) > 0 {
-		f.plan.Warnings.Addf(code.EmptyDirDeleted, n.Name, "the drain deletes the emptyDir volumes of %s",
-			problem.Names(slices.Compact(scratch)))
-	}
 }
+
+// maxExplainedBlocks limits the denied evictions that a plan explains, because a storage engine has one on each node.
+const maxExplainedBlocks = 3
 
 // dryRunEvictions tests the eviction of each pod. A denied eviction is only a warning, because it may be allowed once
 // the node is cordoned.
@@ -313,20 +303,26 @@ func (f *Forecast) dryRunEvictions(ctx context.Context, n *session.Node, pods []
 			f.plan.Changes.Addf(n.Name, "the drain permanently deletes the pod %s", pod)
 		}
 		err := f.drainer.evict(ctx, pod, true)
-		var refusal *kubeapi.StatusError
-		if errors.As(err, &refusal) {
-			outcome := "the run stops at this drain"
-			if f.drainer.consent.Force {
-				outcome = "-force deletes it"
-			}
-			f.plan.Warnings.Addf(code.DrainBlocked, n.Name,
-				"the pod %s cannot be evicted now: %v\nunless that changes after the cordon, %s after %s", pod,
-				refusal, outcome, f.Timeout)
+		if refusal, isRefused := errors.AsType[*kubeapi.StatusError](err); isRefused {
+			f.warnOfBlockedEviction(n, pod, refusal)
 		} else if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (f *Forecast) warnOfBlockedEviction(n *session.Node, pod kubeapi.Pod, refusal error) {
+	f.blocked = append(f.blocked, pod.String())
+	if len(f.blocked) > maxExplainedBlocks {
+		return
+	}
+	outcome := "the run stops at this drain"
+	if f.drainer.consent.Force {
+		outcome = "-force deletes it"
+	}
+	f.plan.Warnings.Addf(code.DrainBlocked, n.Name,
+		"the pod %s cannot be evicted now: %v\nunless that changes after the cordon, %s after %s", pod, refusal, outcome, f.Timeout)
 }
 
 // warnOfOrderingBlocks warns of pods that their StatefulSet will not recreate.

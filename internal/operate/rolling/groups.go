@@ -20,6 +20,9 @@ type group struct {
 
 func (g group) qualifiedName() string { return g.Namespace + "/" + g.Name }
 
+// flagValue returns the group's name for -accept-downtime.
+func (g group) flagValue() string { return strings.ToLower(g.Kind) + "/" + g.qualifiedName() }
+
 func (g group) String() string { return "the " + g.Kind + " " + g.qualifiedName() }
 
 func sortedGroups[V any](set map[group]V) []group {
@@ -136,12 +139,12 @@ func podsPath(namespace string, selector kubeapi.LabelSelector) string {
 	return "/api/v1/namespaces/" + namespace + "/pods?labelSelector=" + selector.Query()
 }
 
-// acceptFlags returns the flags with which the user accepts the downtime of groups.
-func acceptFlags(groups ...group) string {
-	var flags []string
+// acceptFlag returns the flag with which the user accepts the downtime of groups.
+func acceptFlag(groups ...group) string {
+	var values []string
 	for _, g := range groups {
-		flags = append(flags, "-accept-downtime "+g.qualifiedName())
+		values = append(values, g.flagValue())
 	}
-	slices.Sort(flags)
-	return strings.Join(slices.Compact(flags), " ")
+	slices.Sort(values)
+	return "-accept-downtime " + strings.Join(slices.Compact(values), ",")
 }

@@ -84,6 +84,9 @@ func (g *Guard) Check(ctx context.Context) error {
 	defer g.callMutex.Unlock()
 	overview := g.Overview(ctx)
 	machines, degraded, err := g.awaitRecovery(ctx, overview, g.workloads.ownersToCheck(overview))
+	for ctx.Err() == nil && len(machines) == 0 && g.workloads.giveUpAccepted(degraded) {
+		machines, degraded, err = g.awaitRecovery(ctx, nil, g.workloads.ownersToCheck(nil))
+	}
 	switch {
 	case err == nil:
 		return errors.Join(g.workloads.markVerified(ctx), g.workloads.checkPlacements(ctx))
@@ -201,7 +204,7 @@ func (g *Guard) AcceptPodLoss(ctx context.Context, n *session.Node) error {
 
 // AcceptAllPodLosses ends all checks of workloads.
 func (g *Guard) AcceptAllPodLosses() {
-	g.workloads.waivesAll = true
+	g.workloads.acceptsAll = true
 	for w := range g.workloads.before {
 		g.workloads.untrack(w)
 	}

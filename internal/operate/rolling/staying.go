@@ -39,7 +39,7 @@ func (d *Drainer) mustStay(ctx context.Context, pod kubeapi.Pod) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	if len(WritableHostPaths(pod)) == 0 && !slices.ContainsFunc(volumes, PersistentVolume.IsDirectory) {
+	if len(WritableHostPaths(pod, d.KubeletRoots)) == 0 && !slices.ContainsFunc(volumes, PersistentVolume.IsDirectory) {
 		return false, nil
 	}
 	isAlternative := func(n *session.Node) bool { return n.Name != pod.Spec.NodeName && canRunOn(pod, volumes, n) }

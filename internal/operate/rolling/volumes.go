@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -63,20 +64,38 @@ func (d *Drainer) getClaimedVolume(ctx context.Context, namespace, name string) 
 	return volume, err
 }
 
-// systemDirectories hold no application's data: they are empty after each boot, or belong to the OS. Pods mount
-// them for the time zone, certificates or kernel modules.
-var systemDirectories = []string{"/dev", "/proc", "/sys", "/run", "/var/run", "/etc", "/usr", "/lib", "/lib64"}
+// systemPaths match the paths that are empty after each boot, or belong to the OS. Pods mount them for the time zone,
+// certificates, sockets or kernel modules. Most of /usr is not listed, because people keep data in /usr/local, or in a
+// directory of the same name as in their image, such as /usr/share/nginx/html.
+var systemPaths = regexp.MustCompile(`^/(dev|proc|sys|(var/)?run|etc|(usr/(local/)?)?(s?bin|lib|lib64|libexec|include)|` +
+	`usr/src/(linux|kernels)[^/]*|usr/(local/)?share/(zoneinfo|ca-certificates|fonts))(/|$)`)
 
-// isSystemPath also matches the kubelet's directory, in which CSI plugins keep their sockets. It goes by the name,
-// because --root-dir can move that directory.
-func isSystemPath(hostPath string) bool {
-	hostPath = path.Clean(hostPath) + "/"
-	isBelow := func(top string) bool { return strings.HasPrefix(hostPath, top+"/") }
-	return slices.ContainsFunc(systemDirectories, isBelow) || strings.Contains(hostPath, "/kubelet/")
+// diskPaths match the disks among systemPaths, and the places at which disks are mounted.
+var diskPaths = regexp.MustCompile(`^/(dev/(sd|vd|xvd|nvme|md|dm-|mmcblk|disk/|mapper/)|(var/)?run/(media|mnt|mounts?)(/|$))`)
+
+// kubeletPaths match the kubelet's own files below its root directory, in which CSI plugins keep their sockets.
+var kubeletPaths = regexp.MustCompile(`^(/(pods|plugins|plugins_registry|device-plugins|pod-resources)(/|$)|$)`)
+
+// holdsData errs towards data: a pod that stays needlessly is named in the plan, and one that leaves its data is not.
+func holdsData(hostPath, kind string, kubeletRoots []string) bool {
+	hostPath = path.Clean(hostPath)
+	isKubelets := func(root string) bool {
+		rest, isBelow := strings.CutPrefix(hostPath, path.Clean(root))
+		return isBelow && kubeletPaths.MatchString(rest)
+	}
+	switch {
+	case kind == "Socket", kind == "CharDevice":
+		return false
+	case kind == "BlockDevice", diskPaths.MatchString(hostPath):
+		return true
+	case kind == "DirectoryOrCreate" && strings.HasPrefix(hostPath, "/etc/"): // the pod's own directory, such as /etc/pihole
+		return true
+	}
+	return !systemPaths.MatchString(hostPath) && !slices.ContainsFunc(kubeletRoots, isKubelets)
 }
 
 // WritableHostPaths returns the hostPath volumes in which a pod can store persistent data.
-func WritableHostPaths(pod kubeapi.Pod) (paths []string) {
+func WritableHostPaths(pod kubeapi.Pod, kubeletRoots []string) (paths []string) {
 	writes := map[string]bool{}
 	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
 		for _, mount := range c.VolumeMounts {
@@ -85,8 +104,7 @@ func WritableHostPaths(pod kubeapi.Pod) (paths []string) {
 	}
 	for _, volume := range pod.Spec.Volumes {
 		host := volume.HostPath
-		holdsData := host.Type == "BlockDevice" || (!isSystemPath(host.Path) && host.Type != "Socket" && host.Type != "CharDevice")
-		if host.Path != "" && writes[volume.Name] && holdsData {
+		if host.Path != "" && writes[volume.Name] && holdsData(host.Path, host.Type, kubeletRoots) {
 			paths = append(paths, host.Path)
 		}
 	}

@@ -23,9 +23,11 @@ type workloadTracker struct {
 	lags   map[group]statusLag
 	// mayBeDown is the set of groups whose downtime the plan names.
 	mayBeDown map[group]bool
-	// waived lists the values of -accept-downtime. waivesAll is true after a forced removal.
-	waived    []string
-	waivesAll bool
+	// accepted lists the values of -accept-downtime. acceptsAll is true after a forced removal.
+	accepted   []string
+	acceptsAll bool
+	// givenUp is the set of accepted owners whose pods the run no longer waits for.
+	givenUp map[group]bool
 	// stranded holds the UIDs of the pods whose loss the plan names, because no machine can run them after a removal.
 	stranded map[string]bool
 	// baselines holds the counts that the plan has found. before holds those of the owners whose pods the run has
@@ -48,9 +50,9 @@ type workloadTracker struct {
 	annotatedNodes session.Nodes
 }
 
-func newWorkloadTracker(s *session.Session, waived []string) *workloadTracker {
+func newWorkloadTracker(s *session.Session, accepted []string) *workloadTracker {
 	return &workloadTracker{Session: s, reader: newGroupReader(s.API), lags: map[group]statusLag{}, mayBeDown: map[group]bool{},
-		waived: waived, stranded: map[string]bool{}, baselines: ownerCounts{}, before: ownerCounts{},
+		accepted: accepted, givenUp: map[group]bool{}, stranded: map[string]bool{}, baselines: ownerCounts{}, before: ownerCounts{},
 		lastNode: map[group]*session.Node{}, unverified: map[group]bool{}, down: map[group]bool{}}
 }
 
@@ -87,7 +89,7 @@ func (l *workloadTracker) trackOwners(ctx context.Context, nodes session.Nodes, 
 	if err := l.reader.resolveOwners(ctx, pods...); err != nil {
 		return err
 	}
-	pods = pick.Where(pods, func(p kubeapi.Pod) bool { return hasOwner(p) && isServing(p) && !l.isWaived(l.reader.ownerOf(p)) })
+	pods = pick.Where(pods, func(p kubeapi.Pod) bool { return hasOwner(p) && isServing(p) && !l.givenUp[l.reader.ownerOf(p)] })
 	kept := ownerCounts{}
 	for _, pod := range pods {
 		owner := l.reader.ownerOf(pod)
@@ -123,7 +125,7 @@ func (l *workloadTracker) trackOwners(ctx context.Context, nodes session.Nodes, 
 func (l *workloadTracker) resumeFromRecord(n *session.Node) (resumed []group, err error) {
 	earlier, err := l.parseEvictionRecord(n)
 	for owner, before := range earlier {
-		if owner.Kind == vanishedNodeKind || l.isWaived(owner) {
+		if owner.Kind == vanishedNodeKind || l.isAccepted(owner) {
 			continue
 		}
 		if before.Ready > l.baselines[owner].Ready {

@@ -110,12 +110,14 @@ type Session struct {
 	API    *kubeapi.Client
 	DryRun bool
 	// Kubeadm is the cluster's ClusterConfiguration at the start of the run.
-	Kubeadm  decode.Free
-	user     string
-	lock     *leaseLock
-	nodes    Nodes
-	health   healthTracker
-	overview func(context.Context) *health.Overview
+	Kubeadm decode.Free
+	// KubeletRoots lists the default root directory of the kubelet, and those that the spec sets.
+	KubeletRoots []string
+	user         string
+	lock         *leaseLock
+	nodes        Nodes
+	health       healthTracker
+	overview     func(context.Context) *health.Overview
 	// acceptUnknown is Config.AcceptUnknown. warnedUnknown holds the checks about which ReportInconclusive has already
 	// warned.
 	acceptUnknown []CheckName
@@ -215,6 +217,12 @@ func (s *Session) readCluster(ctx context.Context, cluster *spec.Cluster) (err e
 	}
 	if s.nodes, err = readNodes(ctx, s.API, cluster); err != nil {
 		return err
+	}
+	s.KubeletRoots = []string{"/var/lib/kubelet"}
+	for _, target := range cluster.Targets() {
+		if root, isSet := target.Kubernetes.Kubelet.ExtraArgs.Get("root-dir"); isSet && !slices.Contains(s.KubeletRoots, root.V) {
+			s.KubeletRoots = append(s.KubeletRoots, root.V)
+		}
 	}
 	s.Kubeadm.V, _, err = s.API.ReadComponentConfig(ctx, "kubeadm-config", "ClusterConfiguration", "ClusterConfiguration")
 	s.verified = err == nil

@@ -36,7 +36,8 @@ func (w *Workload) noteAnnouncements(plan string) {
 	isNamedAfter := func(words string) bool {
 		return regexp.MustCompile(words + `.*default/` + w.Name + `\b`).MatchString(plan)
 	}
-	w.outset.mayBeLost = isNamedAfter("(cannot run anywhere|-force ends|-accept-downtime)")
+	isAccepted := regexp.MustCompile(`-accept-downtime:.* ` + strings.ToLower(w.Kind) + `/default/` + w.Name + `\b`).MatchString(plan)
+	w.outset.mayBeLost = isAccepted || isNamedAfter("(cannot run anywhere|-force ends)")
 	w.outset.mayBeDown = w.outset.mayBeLost || isNamedAfter("until the machine is uncordoned")
 }
 

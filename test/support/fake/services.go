@@ -27,7 +27,7 @@ func (c *Cluster) AddService(name, label, value string) {
 }
 
 func (s *service) noteAnnouncements(plan string) {
-	s.isNamed = regexp.MustCompile(`(down.*Service|-accept-downtime:.*) default/` + s.name + `(,|\n)`).MatchString(plan)
+	s.isNamed = regexp.MustCompile(`(down.*Service |-accept-downtime:.* service/)default/` + s.name + `(,|\n)`).MatchString(plan)
 }
 
 func (c *Cluster) answers(s *service) bool {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"muster/internal/base/pick"
 	"muster/internal/decode"
@@ -44,9 +45,7 @@ type controllerStatus struct{ wanted, replicas, ready, current int }
 // Start adds a workload, and lets its pods start. If they exit, they have been in a crash loop for some time.
 func (c *Cluster) Start(w Workload) *Workload {
 	w.Kind = cmp.Or(w.Kind, "ReplicaSet")
-	if w.PinnedTo != "" {
-		c.Machines[w.PinnedTo].Node.Metadata.Labels[w.Name] = "here"
-	}
+	c.pin(w)
 	c.workloads = append(c.workloads, &w)
 	for range (1 + startSeconds + w.SlowStart) * (1 + w.Replicas) {
 		c.runPods(&w)
@@ -61,6 +60,27 @@ func (c *Cluster) Start(w Workload) *Workload {
 	c.control(&w)
 	c.publishWorkloads()
 	return &w
+}
+
+// Create adds a workload whose pods were created age ago, and have not started yet.
+func (c *Cluster) Create(w Workload, age time.Duration) {
+	w.Kind = cmp.Or(w.Kind, "ReplicaSet")
+	c.pin(w)
+	c.workloads = append(c.workloads, &w)
+	c.excuse(&w)
+	c.publishWorkloads()
+	for _, p := range w.pods {
+		c.PatchPod(p.name, object{"metadata": object{"creationTimestamp": virtualEpoch.Add(-age).Format(time.RFC3339)}})
+	}
+}
+
+// virtualEpoch is the time at which a command in testing/synctest begins.
+var virtualEpoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
+
+func (c *Cluster) pin(w Workload) {
+	if w.PinnedTo != "" {
+		c.Machines[w.PinnedTo].Node.Metadata.Labels[w.Name] = "here"
+	}
 }
 
 // Deploy starts the ReplicaSet web, whose pods have a readiness probe.
