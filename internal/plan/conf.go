@@ -79,6 +79,8 @@ func (c *conf) setList(name string, values []string) {
 	c.lines = append(c.lines, name+"=("+strings.Join(quoted, " ")+")")
 }
 
+const confHeader = "# Written by muster; read by bash.\n"
+
 func (c *conf) bytes() []byte {
-	return []byte("# Written by muster; read by bash.\n" + strings.Join(c.lines, "\n") + "\n")
+	return []byte(confHeader + strings.Join(c.lines, "\n") + "\n")
 }

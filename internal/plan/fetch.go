@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -98,7 +99,7 @@ func (m Machine) WithSameFetchAs(other Machine, c *spec.Cluster) Machine {
 }
 
 // withFetchedFiles returns a copy of the machine that downloads the selected files. It also strips the comments from
-// Muster's units to save space, and moves those that are needed only later into a script.
+// Muster's units and from ConfFile to save space, and moves the units that are needed only later into a script.
 //
 // muster-prepare.service does the download, rather than a separate unit. Anything that the spec or the image orders
 // before that unit, such as a VPN, is therefore ready for the download. muster-modules.service does not wait for the
@@ -116,6 +117,9 @@ func (m Machine) withFetchedFiles(fetched func(node.File) bool) Machine {
 	m, unitWriter := m.withFetchedUnits()
 	files, list := slices.Clone(m.Config.Files), ""
 	for i, f := range files {
+		if f.Path == ConfFile {
+			files[i].Contents = bytes.TrimPrefix(f.Contents, []byte(confHeader))
+		}
 		if fetched(f) && f.Template != templates.MissingNICsTemplate {
 			files[i].Fetched = true
 			list += fmt.Sprintf("%s %04o %s\n", FileDigest(f), f.Mode.Perm(), f.Path)

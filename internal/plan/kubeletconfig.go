@@ -25,15 +25,21 @@ func (s *shared) planSharedKubeletConfig() {
 	patch, _ := s.Cluster.Spec.Kubernetes.Patches.Get("KubeletConfiguration")
 	maps.Copy(s.kubelet, s.missingEvictionThresholds(patch.V, s.targets...))
 	maps.Copy(s.kubelet, s.Cluster.HardenedKubeletConfig())
+	maps.Copy(s.kubelet, s.Cluster.LogQueryKubeletConfig())
 }
 
 // kubeletConfigOverrides returns the machine-specific fields of KubeletConfiguration: kubelet.config, plus the default
-// eviction thresholds that kubelet.config would drop.
+// eviction thresholds that kubelet.config would drop. It disables the log query if the machine's settings exclude it.
 func (m *machine) kubeletConfigOverrides() object {
 	shared, _ := m.patched(m.kubelet)
 	own := m.Kubernetes.Kubelet.ConfigFields()
 	missing := m.missingEvictionThresholds(decode.Patch(shared, own), m.Target)
-	return decode.Patch(own, missing).(object)
+	overrides := decode.Patch(own, missing).(object)
+	// A new machine may join while the cluster's ConfigMap still enables the log query.
+	if m.Cluster.ConflictsWithLogQuery(m.Target) {
+		overrides[spec.LogQueryKey] = false
+	}
+	return overrides
 }
 
 // planKubeletConfig writes kubelet.config as a patch of the cluster-wide KubeletConfiguration. If this kubeadm version

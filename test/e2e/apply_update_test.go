@@ -8,7 +8,7 @@ import (
 )
 
 // The last release has made a control plane and a worker, and the spec stays as it is. gen apply updates the rendezvous, and
-// restarts no runtime, kubelet or pod.
+// restarts the kubelets for their log query. It drains no machine, and restarts no runtime or pod.
 func TestApply_Update(t *testing.T) {
 	releases := releasedCommits(t)
 	last := releases[len(releases)-1]
@@ -18,9 +18,13 @@ func TestApply_Update(t *testing.T) {
 	a.renderWith(last, "w1")
 	a.up("cp1", "w1")
 	a.part("Apply", func() {
-		processes := a.unchanged("pgrep -lx 'containerd|kubelet|web|etcd|kube-apiserver|kube-proxy|flanneld|coredns'")
+		processes := a.unchanged("pgrep -lx 'containerd|web|etcd|kube-apiserver|kube-proxy|flanneld|coredns'")
 		a.watchGaps([]string{webURL})
-		a.apply(0, "-yes")
+		a.says(a.command(3, "logs", "w1"), "log query disabled; .*gen apply.* enables it")
+		said := a.apply(0, "-yes")
+		a.says(said, "ConfigMap kubelet-config: enableSystemLogQuery(?s:.*)cp1, w1 .*the kubelet restarts")
+		a.lacks(said, `\bdrain\b`)
+		a.says(a.command(0, "logs", "w1", "kubelet"), `kubelet\[\d+\]: `)
 		processes()
 		a.hasCurrentRendezvous()
 		a.says(a.verdict("-pods"), "^(note: .*\n)*$")
