@@ -47,6 +47,7 @@ var commandSynonyms = map[string]string{
 	"validate": "check", "verify": "check", "lint": "check", "new": "init", "example": "init", "plan": "diff",
 	"images": "list", "packages": "list", "urls": "list", "man": "help", "snapshot": "backup", "recover": "restore",
 	"run": "up", "start": "up", "boot": "up", "stop": "down", "halt": "down", "shell": "ssh", "login": "ssh",
+	"journal": "logs", "journalctl": "logs", "support": "report",
 }
 
 // Advice for commands that other tools have and gen does not.
@@ -72,7 +73,7 @@ var unknownCommandAdvice = map[string]string{
 	"delete": adviceRemove, "destroy": adviceRemove, "reset": adviceRemove, "drain": adviceRemove,
 	"patch": advicePatch, "reboot": advicePatch,
 	"certs": adviceCertificates, "certificates": adviceCertificates, "renew": adviceCertificates,
-	"logs": adviceTroubleshooting, "debug": adviceTroubleshooting, "repair": adviceTroubleshooting,
+	"debug": adviceTroubleshooting, "repair": adviceTroubleshooting,
 }
 
 func hasYAMLExtension(name string) bool {

@@ -43,7 +43,8 @@ type clusterConnector struct {
 }
 
 // commandsWithTargetFlags lists the commands that accept -local and -real.
-var commandsWithTargetFlags = []string{"status", "kubeconfig", "backup", "restore", "reopen", "revoke", "apply", "remove"}
+var commandsWithTargetFlags = []string{"status", "kubeconfig", "backup", "restore", "reopen", "revoke", "apply", "remove",
+	"logs", "report"}
 
 // addClusterFlags adds the flags of every command that connects to a running cluster.
 func (cn *clusterConnector) addClusterFlags(c *cobra.Command) {

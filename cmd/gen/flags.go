@@ -50,7 +50,7 @@ func normalise(root *cobra.Command, args []string) ([]string, *cobra.Command, er
 var otherFlags = map[string]string{
 	"o": "out", "output": "out", "outdir": "out",
 	"f": "spec", "file": "spec", "filename": "spec", "c": "spec", "config": "spec", "s": "spec",
-	"v": "version", "architecture": "arch",
+	"v": "version", "architecture": "arch", "lines": "n", "tail": "n",
 }
 
 // wrongFlag says in gen's own words what is wrong with a flag, because cobra writes flags with two dashes.

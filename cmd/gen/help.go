@@ -36,7 +36,7 @@ func addCommands(s *services, root *cobra.Command) {
 
 	group("Provision machines", newServeCommand(s), newImageCommand(s), newMirrorCommand(s), newListCommand(s))
 
-	group("Use the cluster", newStatusCommand(s), newKubeconfigCommand(s))
+	group("Use the cluster", newStatusCommand(s), newKubeconfigCommand(s), newLogsCommand(s), newReportCommand(s))
 
 	group("Change the cluster", newApplyCommand(s), newRemoveCommand(s), newReopenCommand(s), newRevokeCommand(s))
 

@@ -11,4 +11,7 @@ func TestApply_SickMachine(t *testing.T) {
 	a.gen()
 	a.up("cp1", "cp2", "cp3", "w1")
 	a.hasProblems()
+	a.part("StoppedRuntime", a.findsStoppedRuntime)
+	a.part("Report", a.reportsWithoutSecrets)
+	a.part("ReadOnlyCredential", a.readerGetsNoJournal)
 }
