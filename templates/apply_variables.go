@@ -14,7 +14,7 @@ var JobVariables = []string{
 	"mount_plan[]", "replaced_mounts[]", "replaced_sources[]", "attached_volumes[]",
 	"units_on[]", "units_off[]", "units_masked[]", "units_unmasked[]",
 	"packages[]", "urls[]", "url_digests[]", "images[]", "key_ends[]", "disk_floor",
-	"arguments_added[]", "arguments_dropped[]", "rules_opened[]", "rules_closed[]", "rules_overlapped[]",
+	"arguments_added[]", "arguments_dropped[]", "rules_opened[]", "rules_closed[]", "rules_overlapped[]", "table_was_lost",
 	"readers[]", "cri_dockerd", "crio_packages[]", "containerd_packages[]", "old_runtime[]", "patches", "old_kernels[]",
 	"planned_updates[]",
 	"etcd_image", "kubeadm_packages[]", "upgrade[]", "folders[]", "restarts[]",

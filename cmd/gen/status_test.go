@@ -63,7 +63,7 @@ func TestStatusCheck(t *testing.T) {
 	d.plane.SetReady("w1", true)
 	problems()
 
-	d.gen(1, `\nnote: cluster: not tested: the pod network and cluster DNS \(add -pods\), image pulls`, "status", "-check")
+	d.gen(1, `\nnote: cluster: not tested: the pod network, cluster DNS and firewall rules \(add -pods\), image pulls`, "status", "-check")
 	d.plane.WithoutDNS.Store(true)
 	problems("cluster: no pod of CoreDNS serves")
 	d.gen(0, `\ncluster: no pod of CoreDNS serves`, "status")

@@ -19,11 +19,6 @@ var privateNetworks = parseNetworks([]string{
 	"10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "169.254.0.0/16", "192.0.2.0/24", "fc00::/7", "fe80::/10",
 })
 
-const clusterPortsChain = "cluster_ports"
-
-// HasPortFilter reports whether the text of a table has the rules of a PortFilter.
-func HasPortFilter(table string) bool { return strings.Contains(table, "chain "+clusterPortsChain) }
-
 // PortFilter restricts the ports of etcd, raft, the kubelet and the CNI plugin to the cluster's own IP addresses and
 // to private networks. It does not affect other ports.
 type PortFilter struct {

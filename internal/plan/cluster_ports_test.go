@@ -26,7 +26,8 @@ func TestWhoFiltersTheClusterPorts(t *testing.T) {
 	} {
 		machines, problems := planned(t, strings.Replace(small, "debian12-containerd", c.profile, 1)+"  system: "+c.system+"\n")
 		for _, m := range machines {
-			if HasPortFilter(fileOf(m, NftablesFile)) != c.filters || strings.Contains(fmt.Sprint(problems), "firewall") {
+			isReported := strings.Contains(fmt.Sprint(problems), "firewall")
+			if m.Firewall.FiltersClusterPorts != c.filters || isReported != strings.Contains(c.system, "keep") {
 				t.Errorf("%s with %s: %v\n%s", c.profile, c.system, problems, fileOf(m, NftablesFile))
 			}
 			installs := slices.Contains(m.Variables().List("PACKAGES_BASE"), "nftables")

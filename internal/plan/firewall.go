@@ -58,6 +58,7 @@ func (m *machine) planFirewall() {
 				m.firewallMode())
 		}
 	}
+	m.noteMissingPortFilter()
 	if m.disablesImageFirewalls() {
 		m.conf.setList("FIREWALL_SERVICES", decode.Strings(m.profile.Firewall.Services))
 	}
@@ -68,6 +69,19 @@ func (m *machine) planFirewall() {
 	if m.needsNftablesTable() {
 		m.planNftables()
 	}
+}
+
+// noteMissingPortFilter reports that firewall: keep also drops the default rules, which its name does not suggest.
+func (m *machine) noteMissingPortFilter() {
+	if m.System.Firewall.V != "keep" {
+		return
+	}
+	fix := "close them to public IP addresses in your own firewall"
+	if DefaultFirewallMode(m.Target, m.profile) == "keep" {
+		fix = "remove this field: the machine then keeps its own firewall, and also gets these rules"
+	}
+	m.problems.Add(problem.Problem{Severity: problem.Notice, At: m.System.Firewall.At, Instead: fix,
+		Message: "with keep, Muster omits its default rules, which close the ports of etcd, raft, the kubelet and the CNI plugin"})
 }
 
 // needsNftablesTable reports whether the machine gets Muster's nftables table.

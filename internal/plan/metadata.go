@@ -3,16 +3,10 @@ package plan
 import (
 	"fmt"
 	"regexp"
-	"strings"
 
 	"muster/internal/decode"
 	"muster/internal/spec"
 )
-
-const metadataChain = "metadata"
-
-// BlocksMetadataService reports whether the text of a table keeps pods from the metadata service.
-func BlocksMetadataService(table string) bool { return strings.Contains(table, "chain "+metadataChain) }
 
 // cloudCSIPattern matches the driver names and chart names of the clouds' own CSI drivers, whose pods ask the metadata
 // service about their machine.

@@ -16,7 +16,7 @@ func TestEveryCloudBlocksTheMetadataService(t *testing.T) {
 			"{firewall: keep, podMetadataAccess: blocked}": true,
 		} {
 			machines, _ := planned(t, small+"  platform: "+name+"\n  system: "+system+"\n")
-			if table := fileOf(machines[0], NftablesFile); BlocksMetadataService(table) != want {
+			if table := fileOf(machines[0], NftablesFile); machines[0].Firewall.BlocksMetadataService != want {
 				t.Errorf("%s with %s has the table:\n%s", name, system, table)
 			}
 		}

@@ -24,9 +24,6 @@ func FirewallFiles() []string {
 	return paths
 }
 
-// DropsUnlistedPorts reports whether the text of a table is that of firewall: ports.
-func DropsUnlistedPorts(table string) bool { return strings.Contains(table, "policy drop;") }
-
 // envoyMarkMatch matches the packets that Cilium redirects to Envoy for Ingress, the Gateway API and layer 7 policies.
 // These packets keep their destination and bypass conntrack. Source: MARK_MAGIC_TO_PROXY in bpf/lib/common.h of Cilium
 // 1.20.
@@ -47,10 +44,10 @@ func (m *machine) planNftables() {
 		chain("input", m.inputChainRules())
 	}
 	if filter := m.portFilter(); filter != nil {
-		chain(clusterPortsChain, m.clusterPortsChainRules(filter))
+		chain("cluster_ports", m.clusterPortsChainRules(filter))
 	}
 	if m.blocksMetadataService() {
-		chain(metadataChain, m.metadataChainRules())
+		chain("metadata", m.metadataChainRules())
 	}
 	b.WriteString("}\n")
 	at := m.System.Firewall.At

@@ -68,6 +68,8 @@ type Machine struct {
 	SSHPorts []int
 	// StoppedFirewalls are the services that the first boot stops and disables.
 	StoppedFirewalls []string
+	// Firewall describes Muster's nftables table.
+	Firewall FirewallFacts
 	// PortFilter is nil if the machine has none.
 	PortFilter *PortFilter
 	// Installation is nil unless the machine is already installed, and gets install.sh.
@@ -124,6 +126,7 @@ func Build(in Input, problems *problem.List) []Machine {
 			out[i] = Machine{Config: config, Target: target, Profile: m.profile, Addons: m.addons, Documents: m.documents,
 				Runtime: m.runtime, Version: version, NeededModules: m.neededModules(), SSHPorts: m.nonDefaultSSHPorts(),
 				StoppedFirewalls: m.disabledFirewallServices(), mirrorsSystem: m.mirrorsSystem, trusts: len(m.trustFiles) > 0}
+			out[i].Firewall = m.firewallFacts()
 			out[i].PortFilter = m.portFilter()
 			out[i].Installation = m.installScriptSettings()
 			return nil

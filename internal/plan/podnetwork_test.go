@@ -137,7 +137,7 @@ func TestNetworkMTU(t *testing.T) {
 func TestRefusedNetworkValues(t *testing.T) {
 	const calico = "calico: {values: {installation: {calicoNetwork: {linuxDataplane: Iptables}}}}"
 	const place = "spec.cni.calico.values.installation.calicoNetwork.linuxDataplane: "
-	const extra = "worker: {system: {firewall: keep, firewallPorts: [9100/tcp]}}"
+	const extra = "worker: {system: {firewall: disabled, firewallPorts: [9100/tcp]}}"
 	const noProxy = "there is no kube-proxy, so that nothing could reach a service: this has to be "
 	for more, want := range map[string]string{
 		"kubernetes: {proxy: {mode: none}}\n  cni: {cilium: {values: {kubeProxyReplacement: false}}}": "cluster.yaml:12:27: " +
@@ -152,8 +152,8 @@ func TestRefusedNetworkValues(t *testing.T) {
 			"spec.cni.calico.chart: this release of Calico does not work with kube-proxy's mode nftables; " +
 			"use Calico 3.29 or later; or, only for a new cluster, set kubernetes: {proxy: {mode: iptables}}",
 		"cni: {cilium: {values: {k8sServiceHost: 10.0.0.1, kubeProxyReplacement: true}}}": "",
-		extra: "cluster.yaml:11:52: warning: " +
-			"spec.worker.system.firewallPorts: Muster opens no ports with firewall: keep; set firewall: ports as well, " +
+		extra: "cluster.yaml:11:56: warning: " +
+			"spec.worker.system.firewallPorts: Muster opens no ports with firewall: disabled; set firewall: ports as well, " +
 			"or remove firewallPorts",
 	} {
 		_, _, problems := valuesOf(t, threeMachines+"  "+more+"\n")

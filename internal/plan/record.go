@@ -39,7 +39,7 @@ func (m *machine) planRecord() {
 			paths = append(paths, f.Path)
 		}
 	}
-	facts := Machine{Config: m.config, Target: m.Target, Profile: m.profile}.Facts(m.Cluster)
+	facts := Machine{Config: m.config, Target: m.Target, Profile: m.profile, Firewall: m.firewallFacts()}.Facts(m.Cluster)
 	for _, key := range slices.Sorted(maps.Keys(facts)) {
 		lines = append(lines, facts[key]+" "+key)
 	}
@@ -79,8 +79,8 @@ func (m Machine) WithoutRecord() (_ Machine, had bool) {
 	return m, had
 }
 
-// Facts returns the machine's settings that are not visible in any of its files. Values contain no spaces. Machines
-// store their facts, so later releases must compute the same values.
+// Facts returns the machine's settings that are not visible in any of its files, and its FirewallFacts. Values
+// contain no spaces. Machines store their facts, so later releases must compute the same values.
 func (m Machine) Facts(c *spec.Cluster) map[string]string {
 	t := m.Target
 	facts := map[string]string{
@@ -89,6 +89,7 @@ func (m Machine) Facts(c *spec.Cluster) map[string]string {
 		"commands":        digestOfSetFields(&t.Commands),
 		"swap":            t.System.Swap.V,
 		"firewall":        t.System.Firewall.V,
+		FirewallFactsKey:  m.Firewall.RecordValue(),
 		"kernelArguments": ShortDigest(strings.Join(m.Config.KernelArguments, " ")),
 	}
 	if vip := c.Spec.Kubernetes.VirtualIP; vip.Set && t.IsControlPlane() {

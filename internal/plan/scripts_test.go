@@ -103,7 +103,7 @@ func TestConditionsOfSteps(t *testing.T) {
 			text += "  profile: debian12-containerd\n"
 		}
 		machines, problems := planned(t, text, row.change)
-		if len(problems) > 0 {
+		if len(problems) > strings.Count(row.more, "firewall: keep") { // keep has a notice
 			t.Fatalf("%s: problems are %v", row.more, problems)
 		}
 		for i, want := range [][]string{stepsWith(always, both, plane, row.both, row.plane),

@@ -222,12 +222,12 @@ pod_facts() {
 # pod_mtu: Cilium sets it on the route, and other CNI plugins on the interface.
 pod_mtu() { { ip route show default && ip link show eth0; } | grep -oE 'mtu [0-9]+' | sed -n '1s/mtu //p'; }
 
-# lost_firewall: prints "lost" if something has removed Muster's table, as nft flush ruleset does.
+# lost_firewall: prints "lost" if something has removed Muster's table, as nft flush ruleset does, or emptied one of its chains.
 lost_firewall() {
-  local tables
+  local tables empty_chain=';[[:space:]]*[}]'
   systemctl is-active --quiet muster-firewall.service 2>/dev/null || return 0
   tables=$(nsenter -t 1 -n nft list tables 2>/dev/null) || return 0
-  if [[ $tables != *"inet muster"* ]]; then echo lost; fi
+  if [[ $tables != *"inet muster"* || $(nsenter -t 1 -n nft list table inet muster) =~ $empty_chain ]]; then echo lost; fi
 }
 
 # packet_sizes MTU ADDRESS: sends a full and a small packet to another pod.

@@ -18,11 +18,34 @@ import (
 
 // A control plane and a worker have kube-proxy and Muster's nftables table. Clients with a trusted, an administrator's and an
 // unlisted address reach what the table in docs/configure/firewall.md promises, and nothing else, without and with firewallFrom.
+// After a flush of the worker's rules, gen status -check -pods reports the loss, and gen apply closes the ports again.
 func TestApply_Firewall(t *testing.T) {
 	a := newManaged(t, probedFirewall, "w1")
 	a.gen()
 	a.bootWithService("cp1", "w1")
 	a.probeFirewallInBothModes(firewallSetup{})
+	a.part("Flushed", func() {
+		kubelet := nodeAddress("w1") + ":10250"
+		a.root("w1", "nft flush ruleset")
+		must(a.t, connectFrom(unlistedClient, kubelet))
+		a.says(a.verdict(), "not tested: .*firewall rules")
+		a.says(a.verdict("-pods"), "w1: its firewall rules were removed")
+		a.says(a.apply(0, "-yes"), "w1 +firewall: load /etc/muster/firewall.nft again")
+		if connectFrom(unlistedClient, kubelet) == nil {
+			a.t.Errorf("%s still reaches %s", unlistedClient, kubelet)
+		}
+		must(a.t, connectFrom(trustedClient, kubelet))
+		a.agrees()
+	})
+	a.part("ChainFlushed", func() {
+		ssh := nodeAddress("w1") + ":22"
+		a.root("w1", "nft flush chain inet muster prerouting")
+		must(a.t, connectFrom(unlistedClient, ssh))
+		a.apply(0, "-yes")
+		if connectFrom(unlistedClient, ssh) == nil {
+			a.t.Errorf("%s still reaches %s", unlistedClient, ssh)
+		}
+	})
 }
 
 // The probes expect these settings. The trusted networks include the machines of all test clusters.

@@ -184,7 +184,7 @@ func (p *clusterPlanner) checkTunnelPorts(cni []addon) {
 		return
 	}
 	for _, m := range p.machines {
-		if closed := m.ClosedTunnelPorts(); len(closed) > 0 {
+		if closed := m.Firewall().ClosedTunnelPorts(); len(closed) > 0 {
 			p.plan.Refusals.Addf(code.FirewallBlocksTraffic, m.Name,
 				"the firewall would close %s before the CNI plugin changes: keep that in firewallPorts for this "+
 					"run, or change the plugin manually and pass its add-on to -keep", strings.Join(closed, ", "))

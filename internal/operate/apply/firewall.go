@@ -18,13 +18,13 @@ import (
 
 const blockedSourceAdvice = "add the network to system.firewallTrusted, or pass -overwrite firewall to block it"
 
-// checkPortFilters refuses a new firewall table that would block a Node, or a client that is connected now, such as a
-// monitoring server or a BGP peer.
+// checkPortFilters refuses a new or restored firewall table that would block a Node, or a client that is connected now,
+// such as a monitoring server or a BGP peer.
 func (in *preflight) checkPortFilters(ctx context.Context) error {
 	if slices.Contains(in.Overwrite, "firewall") {
 		return nil
 	}
-	getsFilter := func(m *comparedMachine) bool { return m.Plan.PortFilter != nil && m.ChangesKey(plan.NftablesFile) }
+	getsFilter := func(m *comparedMachine) bool { return m.Plan.PortFilter != nil && m.Firewall().ActivatesRules() }
 	changing := pick.Where(in.machines, getsFilter)
 	for _, n := range in.allNodes {
 		in.checkNodeIsAccepted(n, changing)

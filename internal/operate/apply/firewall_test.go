@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
@@ -26,7 +27,8 @@ func TestDefaultTableComesAndGoes(t *testing.T) {
 				"!kubelet", "!cordoned")
 			c.agrees(profile)
 
-			says(t, c.to(Config{}, profile, withoutTable), "firewall: remove "+plan.NftablesFile, "!not applied", succeeds)
+			says(t, c.to(Config{}, profile, withoutTable), "firewall: remove "+plan.NftablesFile+", stop closing",
+				"!not applied", succeeds)
 			if c.hasTable("w1") {
 				t.Error("the table is still there")
 			}
@@ -124,4 +126,78 @@ func TestMetadataBlockArrives(t *testing.T) {
 	says(t, c.to(Config{}, cloud, blocked), "!warning", succeeds)
 	says(t, c.Events, "w1 files firewall-table health confirm")
 	c.agrees(cloud)
+}
+
+func TestLostTableIsLoadedAgain(t *testing.T) {
+	c := start(t)
+	w1 := c.Machines["w1"]
+	w1.Answers["firewall"] = "lost\n"
+	w1.Answers["connections"] = "0 0 10.0.0.21:10250 203.0.113.9:40000\n"
+	says(t, c.to(Config{}), "w1 +refused: .*203.0.113.9 to port 10250")
+	says(t, c.Events, "^$")
+
+	says(t, c.to(overwrite("firewall")), "w1 +firewall: load "+plan.NftablesFile+" again", "!warning", succeeds)
+	says(t, c.Events, "w1 files firewall-table health confirm", "!cp1 files", "!cordoned")
+	if w1.Job.Text("table_was_lost") == "" {
+		t.Error("a rollback of this job would keep the table")
+	}
+	says(t, w1.Files[change.RecordFile].Text, "!lost")
+	c.agrees()
+}
+
+// The step would remove the firewall of a machine that lacks the file.
+func TestLostTableWithoutItsFileNeedsOverwrite(t *testing.T) {
+	c := start(t)
+	c.Machines["w1"].Answers["firewall"] = "lost\n"
+	delete(c.Machines["w1"].Files, plan.NftablesFile)
+	says(t, c.to(Config{}), "w1 +warning: .*does not restore them", "add -overwrite "+plan.NftablesFile)
+	says(t, c.Events, "^$")
+	says(t, c.to(overwrite(plan.NftablesFile)), "!warning", succeeds)
+	c.agrees()
+}
+
+var firewallFactsLine = regexp.MustCompile(`(?m)^.* ` + plan.FirewallFactsKey + `\n`)
+
+// Released versions have stored no firewall facts.
+func TestRecordWithoutFirewallFactsGivesTheSamePlan(t *testing.T) {
+	const ports = "system: {firewall: ports}"
+	for name, c := range map[string]struct {
+		from, to []string
+		says     string
+	}{
+		"the filter stays":  {nil, []string{"system: {firewallTrusted: [203.0.113.0/24]}"}, "!close 10250"},
+		"the filter leaves": {nil, []string{withoutTable}, "stop closing"},
+		"to ports":          {nil, []string{ports}, "not applied: firewall"},
+		"another port":      {[]string{ports}, []string{ports, "system: {firewallPorts: [80/tcp]}"}, "!not applied"},
+		"the block stays":   {[]string{"platform: gce"}, []string{"platform: gce", withoutTable}, "!metadata service"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cluster := start(t, c.from...)
+			want := cluster.to(Config{Common: dryRun}, c.to...)
+			says(t, want, c.says)
+			for _, m := range cluster.Machines {
+				record := m.Files[change.RecordFile].Text
+				says(t, record, firewallFactsLine.String())
+				m.Put(change.RecordFile, firewallFactsLine.ReplaceAllString(record, ""))
+			}
+			cluster.agrees(c.from...)
+			if got := cluster.to(Config{Common: dryRun}, c.to...); got != want {
+				t.Errorf("the plan is\n%s\nand with the facts\n%s", got, want)
+			}
+		})
+	}
+}
+
+func TestRecordFollowsTheTable(t *testing.T) {
+	c := start(t)
+	facts := func() string {
+		return change.ParseRecord(c.Machines["w1"].Files[change.RecordFile].Text)[plan.FirewallFactsKey]
+	}
+	says(t, facts(), "^port-filter$")
+	says(t, c.to(Config{}, "system: {firewall: ports}", newSysctl), "not applied: firewall", succeeds)
+	says(t, facts(), "^port-filter$")
+	says(t, c.to(Config{}, "system: {podMetadataAccess: blocked}"), succeeds)
+	says(t, facts(), "^port-filter,metadata-block$")
+	says(t, c.to(Config{}, withoutTable), succeeds)
+	says(t, facts(), "^$")
 }

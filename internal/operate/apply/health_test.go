@@ -140,9 +140,3 @@ func TestOldProblemThatADrainMovesIsNotNew(t *testing.T) {
 		says(t, c.to(config), want)
 	}
 }
-
-func TestPlanWarnsOfALostFirewall(t *testing.T) {
-	c := start(t)
-	c.Machines["w1"].Answers["firewall"] = "lost\n"
-	says(t, c.to(Config{Common: dryRun}), "w1 +warning: .*systemctl reload muster-firewall")
-}

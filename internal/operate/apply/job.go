@@ -44,13 +44,14 @@ func (j *applyJob) addDifferences(differences []change.Difference) {
 		if path.IsAbs(d.Key) {
 			j.addPlannedFile(d)
 		}
-		if d.Name == "firewall" && j.InstallsNft() {
+		if d.Name == "firewall" && j.Firewall().InstallsNft() {
 			j.Steps = append(j.Steps, templates.StepPackages)
 		}
 		if j.IsReadByKubelet(d.Key) {
 			j.Steps = append(j.Steps, templates.StepKubelet, templates.StepConfirm)
 		}
 	}
+	j.record.UpdateFirewallFacts(j.Desired)
 }
 
 func (j *applyJob) addPlannedFile(d change.Difference) {

@@ -110,8 +110,8 @@ func (p *machinePlanner) planMachine(m *comparedMachine) {
 	m.installsKubelet = m.Kubelet != p.version || m.lacksBinaryVersion("kubelet", p.version)
 	m.writesKubeletConfig = m.installsKubelet || m.HasEffect(change.EffectKubeletConfig) || p.hasPendingWork(p.kubelet.kind, m)
 	m.installsKubeadm = (m.runsKubeadm || m.writesKubeletConfig) && m.lacksBinaryVersion("kubeadm", p.version)
-	if m.Observed.TrimmedValue("firewall") == "lost" {
-		p.plan.Warnings.Add(code.FirewallRulesMissing, m.Name, probe.FirewallMissingMessage)
+	if firewall := m.Firewall(); firewall.IsLost() && !firewall.LoadsTable() {
+		p.plan.Warnings.Add(code.FirewallRulesMissing, m.Name, probe.FirewallMissingMessage+", and this run does not restore them")
 	}
 	p.planOSUpdates(m)
 	rebootsFor := p.planReboot(m)

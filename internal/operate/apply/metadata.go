@@ -15,7 +15,7 @@ import (
 // Programs ask that service when they start, so no health check of this run would notice the loss.
 func (in *preflight) checkMetadataBlock(ctx context.Context) error {
 	byDefault := func(m *comparedMachine) bool {
-		return m.GainsMetadataBlock() && !m.Plan.Target.System.PodMetadataAccess.Set
+		return m.Firewall().GainsMetadataBlock() && !m.Plan.Target.System.PodMetadataAccess.Set
 	}
 	if !slices.ContainsFunc(in.machines, byDefault) {
 		return nil

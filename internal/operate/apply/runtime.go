@@ -26,7 +26,7 @@ func (m *comparedMachine) stopsContainers() bool {
 // which are never installed without a drain.
 func (m *comparedMachine) addedPackages() []string {
 	added := pick.Without(m.AddedItems("PACKAGES_EXTRA"), m.Conf.List("PACKAGES_RUNTIME"))
-	if m.InstallsNft() {
+	if m.Firewall().InstallsNft() {
 		return append(added, "nftables")
 	}
 	return added

@@ -40,8 +40,7 @@ type testNode struct {
 }
 
 // FirewallMissingMessage is the message for a machine whose firewall table has disappeared.
-const FirewallMissingMessage = "its firewall rules were removed, for example by nft flush ruleset; " +
-	"run systemctl reload muster-firewall on it"
+const FirewallMissingMessage = "its firewall rules were removed, for example by nft flush ruleset"
 
 type networkTest struct {
 	*session.Session
@@ -129,7 +128,8 @@ func (t *networkTest) startPod(ctx context.Context, m *testNode) error {
 		return err
 	}
 	if facts.Trimmed("firewall") == "lost" {
-		m.addFinding(code.FirewallRulesMissing, health.SeverityRisk, "firewall", FirewallMissingMessage)
+		m.addFinding(code.FirewallRulesMissing, health.SeverityRisk, "firewall", "%s; run %s to restore them",
+			FirewallMissingMessage, t.Hints.Quoted("apply"))
 	}
 	for directory := range strings.FieldsSeq(facts["missing-mounts"]) {
 		m.addFinding(code.MountFailed, health.SeverityBroken, "mounts",

@@ -140,7 +140,7 @@ func (c CheckResults) describeUntested() string {
 	case c.ProbeRan:
 		return "IPv6, " + never
 	case !c.CanRunProbePods():
-		return "the pod network and cluster DNS (fix the problems first), " + never
+		return "the pod network, cluster DNS and firewall rules (fix the problems first), " + never
 	}
-	return "the pod network and cluster DNS (add -pods), " + never
+	return "the pod network, cluster DNS and firewall rules (add -pods), " + never
 }

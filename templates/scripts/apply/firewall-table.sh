@@ -16,4 +16,8 @@ load_or_remove_table() {
 
 run_step() { load_or_remove_table; }
 
-undo_step() { load_or_remove_table; }
+# undo_step: a machine that had lost its table goes back to that state, because the table may be what has cut it off.
+undo_step() {
+  load_or_remove_table
+  if [[ $table_was_lost && -e /etc/muster/firewall.nft ]]; then nft delete table inet muster; fi
+}

@@ -301,6 +301,9 @@ func (m *Machine) run(t testing.TB, files map[string]string, conf change.NodeCon
 	if record, has := files["record"]; has {
 		m.Put(change.RecordFile, record)
 	}
+	if has("firewall-table") {
+		delete(m.Answers, "firewall")
+	}
 	if has("node-name") {
 		m.Put(templates.NodeNameDropIn, "pinned")
 	}

@@ -30,8 +30,10 @@ func (m *MachineDiff) classify(key string) *Effect {
 	if key == hostnameOverrideKey && m.keepsNodeName() {
 		return EffectKubelet
 	}
-	if e := m.classifyFirewallChange(key); e != nil {
-		return e
+	if isFirewallKey(key) {
+		if e := m.Firewall().classify(key); e != nil {
+			return e
+		}
 	}
 	listed := effectUnknown
 	if i := slices.IndexFunc(Effects, func(e *Effect) bool { return e.matches(key) }); i >= 0 {

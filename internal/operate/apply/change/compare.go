@@ -108,6 +108,8 @@ func Compare(w *DesiredState, observed ObservedState, architecture string, choic
 	}
 	m.reportUnreadableSSHKeys()
 	m.resolveManualEdits()
+	m.LastApplied.UpdateFirewallFacts(m.Desired)
+	m.Firewall().restoreLostTable()
 	m.reportUnapplied(left)
 	m.addWarnings()
 	return m, nil
@@ -127,7 +129,7 @@ func (m *MachineDiff) acceptExtendedProfile() {
 // that do not matter to a running machine.
 func (m *MachineDiff) findDifferences() (all []Difference) {
 	for _, key := range pick.Without(sortedKeys(m.LastApplied, m.Desired),
-		[]string{"format", "reboot", nodeCopyKey, formerLabelsAndTaintsKey}) {
+		[]string{"format", "reboot", nodeCopyKey, formerLabelsAndTaintsKey, plan.FirewallFactsKey}) {
 		d := Difference{Key: key, Old: m.LastApplied[key], New: m.Desired[key]}
 		if d.Old == d.New {
 			continue
@@ -151,8 +153,8 @@ func (m *MachineDiff) findDifferences() (all []Difference) {
 		if m.isNetworkOnlyRerendered(key) {
 			continue
 		}
-		if why := m.whyNotApplicable(d); why != "" {
-			d.Effect = &Effect{Name: d.Name, Class: NotApplied, Does: why}
+		if obstacle := m.findObstacle(d); obstacle != nil {
+			d.Effect = obstacle
 		}
 		all = append(all, d)
 	}
@@ -170,39 +172,39 @@ func (m *MachineDiff) isNetworkOnlyRerendered(key string) bool {
 	return isRendered && !m.isUserFile(key) && m.LastApplied["network"] == m.Desired["network"]
 }
 
-// whyNotApplicable explains why this machine cannot take a difference of a kind that gen apply normally applies. It
-// returns "" if there is no such reason.
-func (m *MachineDiff) whyNotApplicable(d Difference) string {
+// findObstacle returns the effect that explains why this machine cannot take a difference of a kind that gen apply
+// normally applies. It returns nil if there is no such reason.
+func (m *MachineDiff) findObstacle(d Difference) *Effect {
 	removed := func(key string) bool { return m.LastApplied[key] != "" && m.Desired[key] == "" }
 	switch {
 	case d.featureFile != "" && (m.OnDisk[d.featureFile] == "" || m.Desired[d.featureFile] == ""),
 		d.Effect == effectFirewalld && (m.LastApplied["var:FIREWALL_PORTS"] == "" || m.Desired["var:FIREWALL_PORTS"] == ""):
-		return "only a first boot can enable or disable it: " + replaceAdvice
+		return d.needingNewMachine("only a first boot can enable or disable it")
 	case restartsRuntime(d) && m.changesRuntimeStorage(d.Key):
-		return "it has another root, state or storage driver than the machine: copy the machine's values into " + m.Plan.Runtime.Field +
-			", or " + replaceAdvice
+		return d.notApplied("it has another root, state or storage driver than the machine: copy the machine's values into " +
+			m.Plan.Runtime.Field + ", or " + replaceAdvice)
 	case d.Effect == effectCRIO && matchesGlob("/etc/crio/*", d.Key) && m.OnDisk[d.Key] != "" && m.Observed[d.Key] == "":
-		return "the machine's file may set where CRI-O stores containers: " + effectRuntimeReplacement.Does
+		return d.notApplied("the machine's file may set where CRI-O stores containers: " + effectRuntimeReplacement.Does)
 	case m.OnDisk[d.Key] == observedDirValue:
-		return "a directory is in the place of the link: move it manually, or " + replaceAdvice
+		return d.notApplied("a directory is in the place of the link: move it manually, or " + replaceAdvice)
 	case d.New != "" && m.removedParentSymlink(d.Key) != "":
-		return "this run removes the link " + m.removedParentSymlink(d.Key) + " first: run the same command again"
+		return d.notApplied("this run removes the link " + m.removedParentSymlink(d.Key) + " first: run the same command again")
 	case d.Effect == EffectKernelArguments && m.hasRiskyKernelArgumentChange():
-		return "with these the machine may boot without its NICs or its disk: " + replaceAdvice
+		return d.needingNewMachine("with these the machine may boot without its NICs or its disk")
 	case d.Key == "var:PACKAGES_EXTRA" && m.addsRuntimePackage(d):
-		return "one of them replaces the runtime: " + effectRuntimeReplacement.Does
+		return d.notApplied("one of them replaces the runtime: " + effectRuntimeReplacement.Does)
 	case d.Effect == EffectContainerdPackage && d.Old == "":
-		return "the machine's containerd has come with its image: " + effectRuntimeReplacement.Does
+		return d.notApplied("the machine's containerd has come with its image: " + effectRuntimeReplacement.Does)
 	case d.Effect == EffectTime && (removed("var:TIMEZONE") || removed("var:TIME_CONFIG")):
-		return "the OS's original settings cannot be restored: set the ones that you want, or " + replaceAdvice
+		return d.notApplied("the OS's original settings cannot be restored: set the ones that you want, or " + replaceAdvice)
 	case d.Effect == EffectTime && m.LastApplied["var:TIME_SERVICE"] != m.Desired["var:TIME_SERVICE"]:
-		return "another time service is set up only at a first boot: " + replaceAdvice
+		return d.needingNewMachine("another time service is set up only at a first boot")
 	case m.Plan.Target.Packages.Preinstalled.V &&
 		(d.Key == "var:PACKAGES_EXTRA" ||
 			slices.Contains([]*Effect{EffectPackageSources, EffectMirror, EffectCRIOPackage, EffectContainerdPackage}, d.Effect)):
-		return "with packages.preinstalled they come with the image: " + replaceAdvice
+		return d.needingNewMachine("with packages.preinstalled they come with the image")
 	}
-	return ""
+	return nil
 }
 
 func (m *MachineDiff) markAsKept(d Difference) {

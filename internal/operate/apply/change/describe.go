@@ -60,7 +60,7 @@ func (m *MachineDiff) summarizeGroup(group []Difference) string {
 		case title == d.Name, d.Key == "var:BOOT_LOADER", d.Key == "flag:node-labels", d.Key == "var:TRUST_FILES":
 		case d.Key == plan.SnippetsFile:
 		case d.Effect == effectFirewallTable:
-			titles = append(titles, m.describeTableChange(d)...)
+			titles = append(titles, m.Firewall().titles(d)...)
 		case m.classifyMountChange(d.Key) != nil:
 			titles = append(titles, "system.mounts")
 		case d.Effect == effectSnippets:

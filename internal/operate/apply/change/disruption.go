@@ -60,7 +60,7 @@ func (m *MachineDiff) predictDisruption(left []Difference) disruption {
 	for _, d := range left {
 		switch {
 		case m.NeedsReplacement && d.Class != NeedsNewMachine:
-		case d.Does == replaceAdvice, strings.HasSuffix(d.Does, ": "+replaceAdvice), strings.Contains(d.Does, ReplaceNodeAdvice):
+		case d.needsNewMachine:
 			all.replaceFor = append(all.replaceFor, d.Name)
 		default:
 			all.manualFor = append(all.manualFor, d.Name)

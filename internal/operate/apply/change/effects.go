@@ -56,6 +56,8 @@ type Effect struct {
 	NeededForDownload bool
 	// breaking is true if the change leaves data behind on the old disk, or makes the next reinstall fail.
 	breaking bool
+	// needsNewMachine is true if only a new machine can get the change, and false if the user can make it manually.
+	needsNewMachine bool
 	// canBeKept is true if the user can skip the change with -keep NAME, although gen can apply it.
 	canBeKept bool
 	// patterns has the space-separated patterns of the record keys that have this effect. A * matches any text.
@@ -158,7 +160,8 @@ var (
 		patterns: "var:PACKAGES_RUNTIME"}
 	effectClusterKeys = &Effect{Name: "keys", Class: NotApplied, Does: plan.RotateKeysAdvice,
 		Fields: "`files` with the cluster's CAs, or with keys of service accounts or of encryption at rest"}
-	effectUnknown = &Effect{Name: "unknown", Class: NotApplied, Does: "gen apply does not know what this needs: " + replaceAdvice}
+	effectUnknown = &Effect{Name: "unknown", Class: NotApplied, needsNewMachine: true,
+		Does: "gen apply does not know what this needs: " + replaceAdvice}
 )
 
 // Effects lists the effects in order of precedence. A record key gets the first effect that has a matching pattern.
@@ -173,11 +176,11 @@ var Effects = []*Effect{
 	{Name: "cluster", Class: Refused, patterns: strings.Join(plan.ImmutableRecordParts(), " "),
 		Fields: "[immutable settings](changes.md#immutable-settings)",
 		Does:   "restore the old value, or create a new cluster. `gen diff`, `render` and `golden` warn about it"},
-	{Name: "system", Class: NeedsNewMachine, Does: replaceAdvice,
+	{Name: "system", Class: NeedsNewMachine, needsNewMachine: true, Does: replaceAdvice,
 		Fields: "`profile`, unless it extends the machine's; `role`, `address`, `architecture`, `selinux`, `criSocket`",
 		patterns: "profile architecture var:ROLE var:RUNTIME var:BIN_DIR var:CRI_SOCKET var:SELINUX flag:node-ip " +
 			"*-muster-selinux+merge.yaml"},
-	{Name: "network", Class: NotApplied, Fields: "`network`, `files` that configure NICs", Does: replaceAdvice,
+	{Name: "network", Class: NotApplied, needsNewMachine: true, Fields: "`network`, `files` that configure NICs", Does: replaceAdvice,
 		patterns: "network var:NIC_NAMES var:NETWORK_SETTINGS /etc/systemd/network* /etc/NetworkManager/* /etc/netplan/* " +
 			"/etc/network/* /etc/sysconfig/network-scripts/* */10-muster-network.conf " + node.ResolvedFile},
 	{Name: "disks", Class: NotApplied, Fields: "existing entries of `system.mounts`; `system.swap`, mount units",
@@ -186,10 +189,11 @@ var Effects = []*Effect{
 	{Name: "commands", Class: NotApplied, Fields: "`commands`, groups and URLs in `packages.extra`",
 		Does:     "run them manually, or " + replaceAdvice,
 		patterns: "commands packageGroups"},
-	{Name: "kernelArguments", Class: NotApplied, Fields: "`system.kernelArguments` with Ignition", Does: replaceAdvice,
-		patterns: "kernelArguments"},
-	{Name: "image", Class: NotApplied, Fields: "other binaries of a profile", Does: replaceAdvice, patterns: "binaries"},
-	{Name: "registration", Class: NotApplied,
+	{Name: "kernelArguments", Class: NotApplied, needsNewMachine: true, Fields: "`system.kernelArguments` with Ignition",
+		Does: replaceAdvice, patterns: "kernelArguments"},
+	{Name: "image", Class: NotApplied, needsNewMachine: true, Fields: "other binaries of a profile", Does: replaceAdvice,
+		patterns: "binaries"},
+	{Name: "registration", Class: NotApplied, needsNewMachine: true,
 		Fields: "kubelet flags for its identity, cloud provider, directories, and CPU and memory managers",
 		Does:   replaceAdvice,
 		patterns: "flag:root-dir flag:cert-dir flag:hostname-override flag:provider-id flag:cloud-provider flag:cpu-manager-policy " +
@@ -235,6 +239,16 @@ var Effects = []*Effect{
 	{Fields: "`proxy.mode`", Does: "[to nftables and back](../configure/networking.md#change-the-mode), on one node at a time"},
 	{Fields: "`manifests`, `charts`, the CNI plugin's version and values", Does: "new and changed ones are installed; none is deleted"},
 	{Fields: "`kubernetes.version`", Does: "an [upgrade](../operate/upgrade.md), with drains for a minor version"},
+}
+
+// notApplied returns the variant of the effect for a machine that cannot take it. advice gives the cause and the fix.
+func (e *Effect) notApplied(advice string) *Effect {
+	return &Effect{Name: e.Name, Class: NotApplied, Does: advice}
+}
+
+// needingNewMachine returns the variant of the effect for a change that only a new machine can get.
+func (e *Effect) needingNewMachine(cause string) *Effect {
+	return &Effect{Name: e.Name, Class: NotApplied, needsNewMachine: true, Does: cause + ": " + replaceAdvice}
 }
 
 // matches reports whether a record key matches one of the effect's patterns.

@@ -69,6 +69,7 @@ func (m *MachineDiff) inferLastApplied() {
 			if state := m.Observed.TrimmedValue(key); slices.Contains([]string{"", "not-found", "enabled", "disabled", "masked"}, state) {
 				m.LastApplied[key] = strings.TrimPrefix(state, "not-found")
 			}
+		case key == plan.FirewallFactsKey: // the machine's table may differ from the planned one
 		case kind == "user" && m.HasUser(name), name == "":
 			m.LastApplied[key] = wanted
 		case kind == "group":
@@ -95,7 +96,7 @@ func (m *MachineDiff) inferLastApplied() {
 	if len(pick.Without(m.Plan.Target.Commands.Texts(), ran)) > 0 {
 		m.LastApplied["commands"] = "other"
 	}
-	if m.hasAllowList() {
+	if m.Firewall().hasAllowList() {
 		m.LastApplied[firewallModeKey] = "ports"
 	}
 	for _, file := range plan.FirewallFiles() {

@@ -61,7 +61,7 @@ func (m *MachineDiff) findManualEdits() (all []manualEdit) {
 		e.New = m.Desired[key]
 		e.Effect = m.classify(key)
 		switch {
-		case e.Class == Applied && m.whyNotApplicable(e.Difference) == "":
+		case e.Class == Applied && m.findObstacle(e.Difference) == nil:
 			all = append(all, e)
 		case e.Effect == effectVolumeKeys:
 			m.warnAboutDrift(key + " " + volumeKeyMismatchWarning)

@@ -100,7 +100,7 @@ func (m *MachineDiff) classifyMountChange(key string) *Effect {
 		return nil
 	}
 	var reasons []string
-	breaking := false
+	var breaking, holdsNodeData bool
 	for _, old := range parseMounts(m.LastApplied) {
 		why, breaks := m.describeMountChange(old)
 		if why == "" {
@@ -108,6 +108,7 @@ func (m *MachineDiff) classifyMountChange(key string) *Effect {
 		}
 		breaking = breaking || breaks
 		if owner := m.ServiceWithDataOn(old.Path); owner != "" {
+			holdsNodeData = true
 			why += " (do not unmount it, because it holds the data of " + owner + ": " + ReplaceNodeAdvice + ")"
 		}
 		reasons = append(reasons, why)
@@ -115,7 +116,7 @@ func (m *MachineDiff) classifyMountChange(key string) *Effect {
 	if len(reasons) == 0 {
 		return EffectMounts
 	}
-	return &Effect{Name: EffectMounts.Name, Class: NotApplied, breaking: breaking,
+	return &Effect{Name: EffectMounts.Name, Class: NotApplied, breaking: breaking, needsNewMachine: holdsNodeData,
 		Does: strings.Join(reasons, "; ") + `: see docs/operate/disk-replace.md, "Change or remove a mount"`}
 }
 

@@ -29,7 +29,6 @@ func (m *MachineDiff) PostponeRequiredFiles(needs []plan.RequiredHostPath) (notA
 var (
 	nicArgumentPattern      = regexp.MustCompile(`^(net\.ifnames|biosdevname|net\.naming.scheme|ifname|ip)(=|$)`)
 	rootDiskArgumentPattern = regexp.MustCompile(`^(root|rd\.(lvm|luks|md|multipath|iscsi))`)
-	tunnelRulePattern       = regexp.MustCompile(`(udp dport|l4proto) (\{[^}]*|\S+).* accept`)
 )
 
 // hasRiskyKernelArgumentChange reports whether the new kernel arguments could change the NICs' names or settings, or
@@ -39,29 +38,6 @@ func (m *MachineDiff) hasRiskyKernelArgumentChange() bool {
 	dropped := pick.Without(was, is)
 	return slices.ContainsFunc(dropped, rootDiskArgumentPattern.MatchString) ||
 		slices.ContainsFunc(append(pick.Without(is, was), dropped...), nicArgumentPattern.MatchString)
-}
-
-// ClosedTunnelPorts returns the UDP ports and the IP protocols that the firewall will no longer allow. A CNI plugin
-// may need them for its tunnels.
-func (m *MachineDiff) ClosedTunnelPorts() []string {
-	closed := slices.DeleteFunc(m.RemovedItems("FIREWALL_PORTS"), func(port string) bool { return !strings.HasSuffix(port, "/udp") })
-	if table := plan.NftablesFile; m.ChangesKey(table) {
-		closed = append(closed, pick.Without(parseTunnelPorts(m.Observed[table]), parseTunnelPorts(string(m.Files[table].Contents)))...)
-	}
-	return append(closed, m.RemovedItems("FIREWALL_PROTOCOLS")...)
-}
-
-func parseTunnelPorts(table string) (open []string) {
-	for _, rule := range tunnelRulePattern.FindAllStringSubmatch(table, -1) {
-		for item := range strings.SplitSeq(rule[2], ",") {
-			item = strings.Trim(item, "{ ")
-			if rule[1] != "l4proto" {
-				item += "/udp"
-			}
-			open = append(open, item)
-		}
-	}
-	return open
 }
 
 // PostponeNewUnits drops the differences of the units that this run would enable and start, so that a later run

@@ -189,6 +189,7 @@ func predictForMachine(before, now diff.Member, changedItems []string, p plan.Ma
 	for _, key := range changed {
 		base[key] = m.LastApplied[key]
 	}
+	base[plan.FirewallFactsKey] = m.LastApplied[plan.FirewallFactsKey] // a boot config without a record lacks these facts
 	m.LastApplied = base
 	m.OnDisk = base
 	m.acceptExtendedProfile()
