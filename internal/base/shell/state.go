@@ -18,6 +18,22 @@ type StateChange struct {
 	// isNamedBy matches a step that refers to the changed variable or function. mayAffect matches a step whose result
 	// the change may alter. isRedoneBy matches a step that makes such a change again.
 	isNamedBy, mayAffect, isRedoneBy func(step) bool
+	// isEvidentIn matches a step that visibly depends on the change. It is nil if few programs are independent of it.
+	isEvidentIn func(step) bool
+}
+
+// stopsAtFailure reports whether a step is set -e. A script that starts with it was written as a whole, and is not a
+// line of a longer one. Its directory and its variables are therefore meant for its own steps.
+func stopsAtFailure(s step) bool {
+	return s.program == "set" && slices.ContainsFunc(s.args, errexitOption.MatchString)
+}
+
+// evidentEffects narrows mayAffect to the steps that visibly depend on the change, or that run a program again that
+// the script itself has run with the change.
+func (c StateChange) evidentEffects(own []step) func(step) bool {
+	return func(later step) bool {
+		return c.mayAffect(later) && (c.isEvidentIn(later) || anyStep(own, runs(later.program), never))
+	}
 }
 
 // IsNamedIn reports whether a later script uses the changed variable or function without setting it first.
@@ -40,6 +56,9 @@ func FindStateChanges(script string) (changes []StateChange) {
 				continue
 			}
 			c.Unused = c.Unused && !anyStep(rest, c.isNamedBy, never) && !anyStep(rest, c.mayAffect, never)
+			if c.isEvidentIn != nil && stopsAtFailure(steps[0]) {
+				c.mayAffect = c.evidentEffects(rest)
+			}
 			changes = append(changes, c)
 		}
 	}
@@ -55,7 +74,8 @@ func changesOf(s step, earlier []step) (changes []StateChange) {
 		if returnsToStart(s, earlier) {
 			return nil
 		}
-		return []StateChange{{Name: s.program, Unused: true, isNamedBy: never, mayAffect: usesDirectory, isRedoneBy: setsDirectory}}
+		return []StateChange{{Name: s.program, Unused: true, isNamedBy: never, mayAffect: usesDirectory, isRedoneBy: setsDirectory,
+			isEvidentIn: namesLocalFile}}
 	case "umask":
 		if len(s.args) == 0 || strings.TrimLeft(s.args[0], "0") == "22" || (isRepeated && len(s.reads) > 0) {
 			return nil
@@ -85,6 +105,9 @@ func changesOf(s step, earlier []step) (changes []StateChange) {
 func changedVariable(program, name string) StateChange {
 	c := StateChange{Name: program + " " + name, Unused: true, mayAffect: readsEnvironment, isRedoneBy: defines(name),
 		isNamedBy: func(s step) bool { return slices.Contains(s.reads, name) }}
+	if variableName.MatchString(name) && !inheritedVariable.MatchString(name) {
+		c.isEvidentIn = never
+	}
 	if program != assignsVariable {
 		return c
 	}
@@ -104,8 +127,11 @@ func sourcedFile(s step) StateChange {
 }
 
 var (
-	plainName    = regexp.MustCompile(`^[a-z][a-z0-9.-]{0,30}$`)
-	variableName = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	plainName     = regexp.MustCompile(`^[a-z][a-z0-9.-]{0,30}$`)
+	variableName  = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	errexitOption = regexp.MustCompile(`^(-[a-z]*e[a-z]*|errexit)$`)
+	// localFile matches arguments that look like a path in the current directory.
+	localFile = regexp.MustCompile(`^([.][.]?(/|$)|[*]|[\w.-]+(/[\w.-]+)*[.](sh|py|ya?ml|json|toml|conf|txt|tar|tgz|gz|xz|zip|deb|rpm)$)`)
 	// inheritedVariable matches the variables that a script may find in its environment. They stay exported when it
 	// assigns them.
 	inheritedVariable = regexp.MustCompile(`^(PATH|HOME|LANG|LC_ALL|KUBECONFIG|MUSTER_.*|(?i:(https?|no)_proxy))$`)
@@ -127,6 +153,8 @@ var (
 	packageCommands = strings.Fields("apt apt-get apt-mark update-ca-certificates update-ca-trust")
 	// fileCommands use only the paths in their arguments.
 	fileCommands = strings.Fields("cat chmod chown cp install ln mkdir mv rm rmdir tee touch test [ cd pushd popd")
+	// projectCommands work on the current directory without naming it.
+	projectCommands = strings.Fields("make ninja git npm cargo docker-compose")
 )
 
 func runs(programs ...string) func(step) bool {
@@ -162,8 +190,16 @@ func returnsToStart(s step, earlier []step) bool {
 
 func setsDirectory(s step) bool { return runs("cd", "pushd", "popd")(s) }
 
+func isRelative(file string) bool { return !path.IsAbs(file) }
+
+// namesLocalFile reports whether a step for which usesDirectory is true also shows that in its text.
+func namesLocalFile(s step) bool {
+	return s.isRelative || slices.ContainsFunc(s.files, isRelative) || slices.Contains(s.reads, "PWD") ||
+		slices.ContainsFunc(s.args, localFile.MatchString) || runs(fileCommands...)(s) ||
+		(runs(projectCommands...)(s) && !slices.Contains(s.args, "-C"))
+}
+
 func usesDirectory(s step) bool {
-	isRelative := func(file string) bool { return !path.IsAbs(file) }
 	switch {
 	case slices.ContainsFunc(s.files, isRelative), slices.Contains(s.reads, "PWD"):
 		return true

@@ -67,6 +67,18 @@ func TestStateChanges(t *testing.T) {
 		{"umask 077; echo a >/a; umask 022", "echo b >/b", ""},
 		{"retry() { retry; }; retry", "retry", "the function retry named"},
 		{"cd (", "make", ""},
+		{installBlock, "/usr/local/bin/tool register", ""},
+		{installBlock, "kubectl apply -f https://example.com/a.yaml; curl -o /opt/a example.com; apt-get install -y a", ""},
+		{installBlock, "make -C /opt/other", ""},
+		{installBlock, "make install", "cd affects"},
+		{installBlock, "bin/tool register", "cd affects"},
+		{installBlock, "rm -rf build", "cd affects"},
+		{installBlock, "tar xf tool.tgz", "cd affects"},
+		{installBlock, "/usr/local/bin/tool register >log", "cd affects"},
+		{installBlock, "$PREFIX/bin/tool register", "export PREFIX named"},
+		{installBlock, "/opt/tool/install.sh --again", "cd affects, export PREFIX affects"},
+		{"set -e\nexport KUBECONFIG=/a\nkubectl get nodes", "helm list", "export KUBECONFIG affects"},
+		{"cd /opt/tool && ./install.sh", "/usr/local/bin/tool register", "cd affects"},
 	} {
 		var got []string
 		for _, change := range FindStateChanges(c.script) {
@@ -95,3 +107,6 @@ func TestOutline(t *testing.T) {
 		}
 	}
 }
+
+// installBlock is the manual's example of commands that share a directory and a variable.
+const installBlock = "set -e\ncd /opt/tool\nexport PREFIX=/usr/local\n./install.sh\n"

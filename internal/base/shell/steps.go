@@ -12,6 +12,8 @@ import (
 type step struct {
 	// program is the command's name. For other steps, it is one of the constants below, or empty.
 	program string
+	// isRelative is true if the command is a path that starts at the current directory, such as ./install.sh.
+	isRelative bool
 	// args are the command's arguments, or the names that the step defines. Expansions are omitted.
 	args []string
 	// files are the targets of redirections.
@@ -134,6 +136,7 @@ func (f functions) callSteps(call *syntax.CallExpr) []step {
 		words = words[1:]
 	}
 	s.program = path.Base(unquoteWord(words[0]))
+	s.isRelative = strings.Contains(words[0].Lit(), "/") && !path.IsAbs(words[0].Lit())
 	if s.program == "." && words[0].Lit() != "." { // the name comes from an expansion
 		s.program = "$"
 	}
