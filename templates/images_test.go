@@ -65,6 +65,39 @@ func TestImages(t *testing.T) {
 	}
 }
 
+// exportAsOCI writes /media/oci.tar with two images, and forgets them. The name of b is the one that a pull by tag and
+// digest leaves. /media/digest is the digest of their manifest.
+const exportAsOCI = `set -e
+images() { ctr -n other images "$@"; }
+images import /media/a.tar
+images ls | awk 'NR == 2 { print $3 }' >/media/digest
+images tag example.org:5000/a:1 "example.org/b:2@$(</media/digest)"
+images export /media/oci.tar example.org:5000/a:1 "example.org/b:2@$(</media/digest)"
+images rm --sync $(images ls -q)
+echo "IMAGE_PATHS=(/media/oci.tar) IMAGE_URLS=('') IMAGE_SHA256=($(sha256sum </media/oci.tar | cut -c-64))" >>/etc/muster/node.conf`
+
+// askForImages prints which names the CRI knows. It learns of new names a moment after ctr has returned.
+const askForImages = `source /media/cri.sh
+RUN=/tmp CRI_SOCKET=/run/containerd/containerd.sock own=$(</media/digest) other=sha256:$(sha256sum <<<other | cut -c-64)
+for _ in $(seq 100); do cri ImageStatus "example.org/b@$own" && break; sleep 0.1; done
+for name in example.org:5000/a{:1,":1@$own","@$own",":1@$other"} "example.org/b:2@$own"; do
+  if cri ImageStatus "$name"; then echo -n "found "; else echo -n "missing "; fi
+done`
+
+// The kubelet finds a preloaded image by the digest of its manifest, and by no other.
+func TestImagesAreFoundByDigest(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, []string{"prepare/runtime-containerd", "prepare/images"}, "IMAGE_SHA256=()\n")
+	m.serve(containerd)
+	m.write(containerd.config, "version = 2\n", 0o644)
+	m.write("media/a.tar", imageArchive(t, "example.org:5000/a:1", layer{{"one", "1"}}), 0o644)
+	m.write("media/cri.sh", string(embedded("scripts/cri.sh")), 0o644)
+	script := "/bin/bash $0 prepare >&2 && (" + exportAsOCI + ") >&2 && /bin/bash $0 prepare >&2 || exit\n" + askForImages
+	if out, err := m.run(nil, "/bin/bash", "-c", script, runner); err != nil || !strings.HasSuffix(out, "found found found missing found ") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
 // cutWhileDockerLoads cuts the power while Docker unpacks the last layer of the second image.
 const cutWhileDockerLoads = `
 /bin/bash $1 prepare &

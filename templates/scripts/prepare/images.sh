@@ -6,8 +6,24 @@ done_already() {
   for sum in "${IMAGE_SHA256[@]}"; do recorded "images/$sum" || return; done
 }
 
+ctr_images() { ctr --address "${CRI_SOCKET#unix://}" -n k8s.io images "$@"; }
+
 list_images() {
-  if [[ $RUNTIME == docker ]]; then docker images -q --no-trunc; else ctr --address "${CRI_SOCKET#unix://}" -n k8s.io images ls -q; fi
+  if [[ $RUNTIME == docker ]]; then docker images -q --no-trunc; else ctr_images ls -q; fi
+}
+
+# add_digest_names: containerd looks up NAME:TAG@DIGEST as NAME@DIGEST, a name that only a pull adds. An image gets the
+# digest of its own manifest, or the one in its name in the archive.
+add_digest_names() {
+  local list name digest repository
+  list=$(ctr_images ls)
+  while read -r name _ digest _; do
+    if [[ $name != */* ]]; then continue; fi # the heading, or an image ID
+    if [[ $name == *@* ]]; then digest=${name#*@}; fi
+    repository=${name%@*}
+    if [[ ${repository##*/} == *:* ]]; then repository=${repository%:*}; fi
+    if [[ $list != *$'\n'"$repository@$digest "* ]]; then ctr_images tag --force "$name" "$repository@$digest"; fi
+  done <<<"$list"
 }
 
 # baked SUM: checks that the machine's disk image was baked with the archive, and that the runtime has what it had then.
@@ -28,7 +44,10 @@ run_step() {
     fi
     case $RUNTIME in
     # ctr 1 does not decompress. gzip passes other archives through.
-    containerd) ctr --address "${CRI_SOCKET#unix://}" -n k8s.io images import - < <(gzip -dcf <"$archive") ;;
+    containerd)
+      ctr_images import - < <(gzip -dcf <"$archive")
+      add_digest_names
+      ;;
     docker) docker load -i "$archive" ;;
     *) echo "images of $RUNTIME cannot be loaded" && return 1 ;;
     esac
