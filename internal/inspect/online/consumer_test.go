@@ -161,6 +161,40 @@ func TestVerdictsOfRealVerifiers(t *testing.T) {
 	x.compare("version 3 of other lists", "extended")
 }
 
+// Debian 13 refuses old keys, even if they sign with SHA-256.
+func TestVerdictsOnWeakKeys(t *testing.T) {
+	const create = "--quick-gen-key weak "
+	const sha1 = "--cert-digest-algo SHA1 "
+	const own = `"$(at 0 -K --with-colons weak | awk -F: '/^fpr/ { print $10; exit }')"`
+	x := newTools(t)
+	for _, c := range []struct {
+		name, script, copies string
+		sqvAccepts           bool
+	}{
+		{"SHA-1", "at 9 " + sha1 + create + "rsa2048 sign,cert never", "new", false},
+		{"SHA-1, renewed", "at 9 " + sha1 + create + "rsa2048 sign,cert never; at 9 --export weak >old.asc; " +
+			"at 5 --cert-digest-algo SHA256 --quick-set-expire " + own + " 900d", "old new", true},
+		{"extended with SHA-1", "at 9 " + create + "rsa2048 sign,cert never; at 9 --export weak >old.asc; " +
+			"at 5 " + sha1 + "--quick-set-expire " + own + " 900d", "old new", true},
+		{"a subkey with SHA-1", "at 9 " + create + "ed25519 cert never; at 8 " + sha1 + "--quick-add-key " + own + " rsa2048 sign",
+			"new", false},
+		{"a subkey of a key with SHA-1", "at 9 " + sha1 + create + "rsa2048 cert never; at 8 --quick-add-key " + own + " ed25519 sign",
+			"new", false},
+		{"a subkey", "at 9 " + create + "ed25519 cert never; at 8 --quick-add-key " + own + " ed25519 sign", "new", true},
+		{"RSA 1024", "at 9 " + create + "rsa1024 sign,cert never", "new", false},
+		{"DSA", "at 9 " + create + "dsa2048 sign,cert never", "new", false},
+	} {
+		x.run(c.script + `
+at 0 --export weak >new.asc
+echo lists >Release
+at 0 -u weak --digest-algo SHA256 --armor --detach-sign -o Release.gpg Release
+at 0 --delete-secret-and-public-keys ` + own)
+		if verdicts := x.compare(c.name, c.copies); !verdicts[0] || verdicts[1] != c.sqvAccepts {
+			t.Errorf("%s: gpgv and sqv accept: %v", c.name, verdicts)
+		}
+	}
+}
+
 const realSource = `  packages:
     extra: [%q]
     repositories:

@@ -42,8 +42,12 @@ func parsePublicKeys(data []byte) (all []*openpgp.Entity, err error) {
 
 func formatFingerprint(e *openpgp.Entity) string { return fmt.Sprintf("%X", e.PrimaryKey.Fingerprint) }
 
-// selfSignature holds the dates of a key's self-signature. expires is zero if the key never expires.
-type selfSignature struct{ created, expires time.Time }
+// selfSignature describes a key's self-signature. expires is zero if the key never expires.
+type selfSignature struct {
+	created, expires time.Time
+	// usesSHA1 is also true if a subkey's signature over the primary key does.
+	usesSHA1 bool
+}
 
 func (b selfSignature) isExpiredAt(t time.Time) bool {
 	return !b.expires.IsZero() && t.After(b.expires)
@@ -55,6 +59,7 @@ type selfSignatures []selfSignature
 func newSelfSignatures(public *packet.PublicKey, signatures []*packet.Signature) (all selfSignatures) {
 	for _, s := range signatures {
 		b := selfSignature{created: s.CreationTime}
+		b.usesSHA1 = s.Hash == crypto.SHA1 || (s.EmbeddedSignature != nil && s.EmbeddedSignature.Hash == crypto.SHA1)
 		if s.KeyLifetimeSecs != nil && *s.KeyLifetimeSecs > 0 {
 			b.expires = public.CreationTime.Add(time.Duration(*s.KeyLifetimeSecs) * time.Second)
 		}
@@ -65,6 +70,11 @@ func newSelfSignatures(public *packet.PublicKey, signatures []*packet.Signature)
 }
 
 func (all selfSignatures) newest() selfSignature { return all[len(all)-1] }
+
+// withoutSHA1 returns the self-signatures that Sequoia considers. The result may be empty.
+func (all selfSignatures) withoutSHA1() selfSignatures {
+	return slices.DeleteFunc(slices.Clone(all), func(b selfSignature) bool { return b.usesSHA1 })
+}
 
 // newestAt returns the self-signature that was the newest at time t.
 func (all selfSignatures) newestAt(t time.Time) (selfSignature, bool) {
@@ -277,6 +287,9 @@ func checkVerifierPolicy(v profiles.SignatureVerifier, fingerprint string, by si
 	if by.revoked {
 		return inconclusiveErrorf("the key %s is revoked, so %s may refuse it", fingerprint, v)
 	}
+	if err := checkKeyStrength(v, fingerprint, by); err != nil {
+		return err
+	}
 	for _, all := range by.chain {
 		b := all.newest()
 		when := s.made
@@ -285,6 +298,7 @@ func checkVerifierPolicy(v profiles.SignatureVerifier, fingerprint string, by si
 			when = now
 		case profiles.SQV:
 			var bound bool
+			all = all.withoutSHA1()
 			b, bound = all.newestAt(s.made)
 			if !bound {
 				return fmt.Errorf("it was signed on %s, and the oldest copy of the key %s is from %s, so %s refuses it",
@@ -300,6 +314,28 @@ func checkVerifierPolicy(v profiles.SignatureVerifier, fingerprint string, by si
 		return inconclusiveErrorf("its signature %s, which %s refuses under Debian's policy", s.outdatedReason, v)
 	}
 	return nil
+}
+
+// checkKeyStrength returns an error for a key that Sequoia's policy rejects. Debian's exception for SHA-1 has ended on
+// 2026-02-01 (default-sequoia.config of apt 3.0). The policy of rpm depends on the machine's crypto-policies.
+func checkKeyStrength(v profiles.SignatureVerifier, fingerprint string, by signingKey) error {
+	weakness := ""
+	if slices.ContainsFunc(by.chain, func(all selfSignatures) bool { return len(all.withoutSHA1()) == 0 }) {
+		weakness = "has only self-signatures with SHA-1"
+	}
+	if key, isRSA := by.public.PublicKey.(*rsa.PublicKey); isRSA && key.N.BitLen() < 2048 {
+		weakness = fmt.Sprintf("has only %d bits", key.N.BitLen())
+	}
+	if by.public.PubKeyAlgo == packet.PubKeyAlgoDSA {
+		weakness = "uses DSA"
+	}
+	switch {
+	case weakness == "", v == profiles.GPGV:
+		return nil
+	case v == profiles.SQV:
+		return fmt.Errorf("the key %s %s, so %s refuses it until its publisher renews it", fingerprint, weakness, v)
+	}
+	return inconclusiveErrorf("the key %s %s, so %s may refuse it", fingerprint, weakness, v)
 }
 
 func formatDate(t time.Time) string { return t.UTC().Format(time.DateOnly) }

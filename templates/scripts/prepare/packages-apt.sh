@@ -3,6 +3,7 @@ step "installing packages with apt" \
   "the package sources must be reachable (system.proxy) and have the spec's packages and versions; see apt-get update, apt-cache policy"
 shows '^(Get:[0-9]+|(Unpacking|Setting up) [^ ]+)' "$RUN/packages.out"
 advises 'no valid copy was found' "a package key needs another copy: see Package keys in docs/boot/air-gapped.md"
+advises ' is not bound' "apt refuses a source's key that is certified with SHA-1: its publisher has to renew the key's self-signatures"
 advises ' (Conflicts|Breaks):|Held packages were changed' \
   "two packages cannot be installed together: take one out of packages.extra, or if the image holds one, run apt-mark unhold"
 advises 'Unmet dependencies[.] Try' "a package on the machine lacks a dependency: see apt-get check, and repair or remove that package"
