@@ -41,13 +41,13 @@ func (g *generator) documents() error {
 			}
 			continue
 		}
-		large.check(m, encoded[i].size, encoded[i].lacksFolder)
+		large.check(g.Cluster, m, encoded[i].size, encoded[i].lacksFolder)
 		g.Tree = append(g.Tree, encoded[i].files...)
 		if err := boot.Add(m, doc); err != nil {
 			return fmt.Errorf("the network boot of %s: %w", m.Config.Name, err)
 		}
 	}
-	large.report(g.Cluster.Spec.Rendezvous, g.problems)
+	large.report(g.Cluster, g.problems)
 	g.addFetchedFiles()
 	g.reportWorkersFetchingScripts()
 	if err := g.addServedPrograms(); err != nil {

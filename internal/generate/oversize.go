@@ -18,15 +18,22 @@ func fits(m plan.Machine, size int) bool {
 	return m.Config.UserDataLimit == 0 || size <= m.Config.UserDataLimit
 }
 
-// bootsFromSeed reports whether a machine may as well boot from seed.iso, which has no limit. Its boot config stays
+// bootsFromSeed reports whether a machine boots from seed.iso, which has no limit, or may as well. Its boot config stays
 // complete, so that it needs no server.
-func bootsFromSeed(m plan.Machine) bool { return m.Target.Platform.V == "proxmox" }
+func bootsFromSeed(c *spec.Cluster, m plan.Machine) bool {
+	return isOnProxmox(m) || (c.Spec.Rendezvous.Delivery.V == "media" && c.CanBootFromSeedISO(m.Target, m.Profile))
+}
+
+// isOnProxmox reports whether a machine's limit applies only to a snippet of the cloud-init drive.
+func isOnProxmox(m plan.Machine) bool { return m.Target.Platform.V == "proxmox" }
 
 // oversize are the documents that a platform refuses, by the place in the spec that names the platform.
 type oversize struct {
 	spec.At
 	platform string
 	limit    int
+	// hasSeed is true if the machines can boot from seed.iso instead.
+	hasSeed  bool
 	machines []plan.Machine
 	// largest is in bytes.
 	largest int
@@ -37,35 +44,46 @@ type oversize struct {
 type oversizes []*oversize
 
 // check adds a machine whose document is too large.
-func (o *oversizes) check(m plan.Machine, size int, lacksFolder bool) {
-	if fits(m, size) {
+func (o *oversizes) check(c *spec.Cluster, m plan.Machine, size int, lacksFolder bool) {
+	if fits(m, size) || hasOnlySeed(c, m) {
 		return
 	}
 	at := m.Target.Platform.At.Or(m.Config.At)
-	i := slices.IndexFunc(*o, func(known *oversize) bool { return known.At == at })
+	hasSeed := bootsFromSeed(c, m)
+	i := slices.IndexFunc(*o, func(known *oversize) bool { return known.At == at && known.hasSeed == hasSeed })
 	if i < 0 {
 		i = len(*o)
-		*o = append(*o, &oversize{At: at, platform: m.Target.Platform.V, limit: m.Config.UserDataLimit})
+		*o = append(*o, &oversize{At: at, platform: m.Target.Platform.V, limit: m.Config.UserDataLimit, hasSeed: hasSeed})
 	}
 	found := (*o)[i]
 	found.machines, found.largest = append(found.machines, m), max(found.largest, size)
 	found.lacksFolder = found.lacksFolder || lacksFolder
 }
 
+// hasOnlySeed reports whether a control plane gets the rendezvous binary from its seed.iso, and the spec shows no other
+// intention. The size of its boot config then does not matter.
+func hasOnlySeed(c *spec.Cluster, m plan.Machine) bool {
+	r := c.Spec.Rendezvous
+	isOnSeed := r.Delivery.V == "media" || (r.Delivery.V == "embed" && !r.FilesURL.Set)
+	return m.Target.IsControlPlane() && isOnSeed && bootsFromSeed(c, m) && c.CanBootFromSeedISO(m.Target, m.Profile)
+}
+
 // report adds a problem for each platform.
-func (o oversizes) report(r spec.Rendezvous, problems *problem.List) {
+func (o oversizes) report(c *spec.Cluster, problems *problem.List) {
 	for _, large := range o {
-		if first := large.machines[0]; bootsFromSeed(first) {
-			instead := "attach seed.iso as a CD"
-			if first.Profile.Format.V == render.Ignition { // it has no seed.iso
-				instead = large.smaller(r)
-			} else if len(first.Config.Programs) > 0 {
-				instead += ", and set rendezvous: {delivery: media}"
-			}
-			problems.Noticef(large.At, "%s, too many for a Proxmox snippet: %s", large, instead)
-			continue
+		first := large.machines[0]
+		switch {
+		case !large.hasSeed:
+			problems.Errorf(large.At, large.smaller(c), "%s, and the limit of %s is %d", large, large.platform, large.limit)
+		case !isOnProxmox(first):
+			problems.Noticef(large.At, "%s, too many for user-data on %s: attach seed.iso as a CD", large, large.platform)
+		case first.Profile.Format.V == render.Ignition: // it has no seed.iso
+			problems.Noticef(large.At, "%s, too many for a Proxmox snippet: %s", large, large.smaller(c))
+		case len(first.Config.Programs) > 0:
+			problems.Noticef(large.At, "%s, too many for a Proxmox snippet: attach seed.iso as a CD, or %s", large, large.smaller(c))
+		default:
+			problems.Noticef(large.At, "%s, too many for a Proxmox snippet: attach seed.iso as a CD", large)
 		}
-		problems.Errorf(large.At, large.smaller(r), "%s, and the limit of %s is %d", large, large.platform, large.limit)
 	}
 }
 
@@ -82,10 +100,23 @@ func (o *oversize) String() string {
 }
 
 // smaller says how the documents come to fit.
-func (o *oversize) smaller(r spec.Rendezvous) string {
+func (o *oversize) smaller(c *spec.Cluster) string {
+	lacksSeed := func(m plan.Machine) bool { return !c.CanBootFromSeedISO(m.Target, m.Profile) }
+	if o.hasSeed || slices.ContainsFunc(o.machines, lacksSeed) {
+		return o.shrink(c.Spec.Rendezvous)
+	}
+	return o.shrink(c.Spec.Rendezvous) + "; or boot the nodes from their seed.iso, with rendezvous: {delivery: media}"
+}
+
+// shrink says what to take out of the boot configs.
+func (o *oversize) shrink(r spec.Rendezvous) string {
 	if slices.ContainsFunc(o.machines, func(m plan.Machine) bool { return len(m.Config.Programs) > 0 }) {
-		return `let control planes fetch the rendezvous (rendezvous: {delivery: url, filesURL: "https://files.example.com/muster"}, ` +
-			"where you serve " + layout.ServedDir + "/ of the output directory)"
+		fields := `filesURL: "https://files.example.com/muster"`
+		if r.Delivery.Known() || o.hasSeed {
+			fields = "delivery: url, " + fields
+		}
+		return "let control planes fetch the rendezvous (rendezvous: {" + fields + "}, where you serve " + layout.ServedDir +
+			"/ of the output directory)"
 	}
 	var ways []string
 	if o.lacksFolder {
@@ -99,7 +130,7 @@ func (o *oversize) smaller(r spec.Rendezvous) string {
 			"/ of the output directory there")
 	}
 	// A machine that would fit if it had a folder to fetch from is still the complete one.
-	if i := slices.IndexFunc(o.machines, func(m plan.Machine) bool { return len(m.FetchedFiles()) > 0 || bootsFromSeed(m) }); i >= 0 {
+	if i := slices.IndexFunc(o.machines, func(m plan.Machine) bool { return len(m.FetchedFiles()) > 0 || o.hasSeed }); i >= 0 {
 		ways = append(ways, "move large files and manifests to a URL (source with sha256), or remove something: the largest parts "+
 			"are "+largestParts(o.machines[i]))
 	}

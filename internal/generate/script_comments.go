@@ -26,7 +26,7 @@ func tryEncodeWithComments(m plan.Machine) (_ encoded, hasRoom bool) {
 	plain.Config.UserDataLimit = 0
 	e := tryEncode(plain)
 	e.machine = m
-	return e, e.err == nil && m.Config.HasRoom(e.size) && (!e.isTooLarge() || bootsFromSeed(m))
+	return e, e.err == nil && m.Config.HasRoom(e.size) && (!e.isTooLarge() || isOnProxmox(m))
 }
 
 // withCommentsIfTheyFit returns the machine with commented scripts if its boot config has room for the comments, and

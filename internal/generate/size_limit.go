@@ -14,7 +14,7 @@ func (g *generator) encodeWithinSizeLimit(m plan.Machine) encoded {
 		}
 	}
 	e := g.encodeWithFetchFallback(m)
-	if !e.isTooLarge() || bootsFromSeed(m) {
+	if !e.isTooLarge() || bootsFromSeed(g.Cluster, m) {
 		return e
 	}
 	if lean, had := m.WithoutRecord(); had {
@@ -28,7 +28,7 @@ func (g *generator) encodeWithinSizeLimit(m plan.Machine) encoded {
 // binary as their source, because it works with control planes of any version.
 func (g *generator) encodeWithFetchFallback(m plan.Machine) encoded {
 	complete := tryEncode(m)
-	if !complete.isTooLarge() || bootsFromSeed(m) {
+	if !complete.isTooLarge() || bootsFromSeed(g.Cluster, m) {
 		return complete
 	}
 	lacksFilesURL := g.Cluster.Spec.Rendezvous.Folder() == ""

@@ -74,6 +74,10 @@ const OriginalsFolder = "/var/lib/muster/originals"
 // ResolvedFile has the nameservers that belong to no link. With cloud-init it takes effect before a snippet's commands run.
 const ResolvedFile = "/etc/systemd/resolved.conf.d/50-muster-nameservers.conf"
 
+// LocalDomainScript lets systemd-resolved resolve names in .local. With cloud-init it runs before a snippet's packages
+// are installed.
+const LocalDomainScript = "/etc/muster/local-domain.sh"
+
 // Carried returns the part of the configuration that is in the boot config: all but the fetched files and units.
 func (c Config) Carried() Config {
 	c.Files = slices.DeleteFunc(slices.Clone(c.Files), func(f File) bool { return f.Fetched })
@@ -237,16 +241,28 @@ type Link struct {
 	// netplan and for networkd's own files.
 	WithoutCarrier bool
 	Addresses      []netip.Prefix
-	// Gateway is the router for IPv4, and Gateway6 that for IPv6. An interface with Gateway6 ignores what routers
-	// announce, and all others follow it.
-	Gateway     netip.Addr
-	Gateway6    netip.Addr
+	// Gateway is the router for IPv4, and Gateway6 that for IPv6.
+	Gateway  netip.Addr
+	Gateway6 netip.Addr
+	// WithoutRA is true if the interface ignores router advertisements. Gateway6 implies that, and excludes this field.
+	WithoutRA   bool
 	Routes      []Route
 	Nameservers []netip.Addr
 	Search      []string
 	// MTU is in bytes; 0 for the kernel's own.
 	MTU int
 	At  problem.At
+}
+
+// AcceptsRA reports whether the interface follows IPv6 router advertisements.
+func (l *Link) AcceptsRA() bool { return !l.WithoutRA && !l.Gateway6.IsValid() }
+
+// IPv6MethodWithoutRA returns the ipv6.method with which NetworkManager ignores router advertisements on the interface.
+func (l *Link) IPv6MethodWithoutRA() string {
+	if slices.ContainsFunc(l.Addresses, func(a netip.Prefix) bool { return a.Addr().Is6() }) {
+		return "manual"
+	}
+	return "link-local"
 }
 
 // TakeDefaultRoute removes the first route that says no more than a gateway, and returns that gateway, if there is

@@ -102,7 +102,7 @@ func candidateLinksTo(address netip.Addr, links []*node.Link) []*node.Link {
 	inSubnet := func(l *node.Link) bool { return longest >= 0 && longestPrefix(l.Addresses, address) == longest }
 	isLocal := slices.ContainsFunc(links, inSubnet)
 	return slices.DeleteFunc(slices.Clone(links), func(l *node.Link) bool {
-		learnsRoutes := (address.Is4() && l.DHCP4) || (address.Is6() && !l.Gateway6.IsValid())
+		learnsRoutes := (address.Is4() && l.DHCP4) || (address.Is6() && l.AcceptsRA())
 		hasBestRoute := longest >= 0 && longestRoutePrefix(l, address) == longest
 		return !hasBestRoute && (isLocal || !learnsRoutes)
 	})

@@ -29,12 +29,18 @@ func (m *machine) planNetwork() {
 	link.Nameservers = Nameservers(n)
 	link.Search = decode.Strings(n.Search)
 	link.Routes = m.routes(n.Routes)
+	if link.Gateway.IsValid() && link.Addresses[0].IsSingleIP() {
+		onLink := node.Route{To: netip.PrefixFrom(netip.IPv4Unspecified(), 0), Via: link.Gateway, OnLink: true, At: n.Gateway.At}
+		link.Routes = slices.Insert(link.Routes, 0, onLink)
+		link.Gateway = netip.Addr{}
+	}
 	network := &node.Network{Ethernets: m.ethernets(n), Bonds: m.bonds(n), VLANs: m.vlans(n)}
 	m.placeLink(network, link)
 	if own := m.IPv6Address(); own.IsValid() && n.Static() { // last, as NetworkManager's files have it
 		placed := ownLink(network, link.Name)
 		placed.Addresses = append(placed.Addresses, own)
 	}
+	m.ignoreRouterAdvertisements(network)
 	m.assignNameserversToLink(network, ownLink(network, link.Name))
 	m.ignoreNameserversFromDHCP(network, ownLink(network, link.Name))
 	m.routeServiceSubnet(network, ownLink(network, link.Name))

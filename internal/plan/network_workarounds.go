@@ -62,7 +62,7 @@ func (m Machine) WithDHCPByMAC() node.Config {
 
 // planNetworkManager plans the settings that the step network-manager applies with nmcli, because cloud-init cannot:
 //
-//   - Both renderers drop use-dns.
+//   - Both renderers drop use-dns, and NetworkManager gets no accept-ra from either.
 //   - cloud-init's network-manager renderer drops the DHCP route metric before 26.2. It drops two bond options, even
 //     in 26.2.
 //   - No notation for an IPv6 gateway works with all releases of the sysconfig renderer. gateway6 is deprecated since
@@ -78,6 +78,14 @@ func (m *machine) planNetworkManager(network *node.Network) {
 		if l.DHCPWithoutDNS && m.profile.NetworkManager() {
 			set(*l, "ipv4.ignore-auto-dns", "yes")
 			l.DHCPWithoutDNS = false
+		}
+		if l.WithoutRA && m.profile.NetworkManager() {
+			set(*l, "ipv6.method", l.IPv6MethodWithoutRA())
+		}
+		if m.profile.NetworkManager() && !m.profile.OldKernel() {
+			for i := range l.Routes { // cloud-init drops the flag, and NetworkManager adds a link route to such a gateway itself
+				l.Routes[i].OnLink = false
+			}
 		}
 	}
 	switch m.profile.NetworkRenderer.V {

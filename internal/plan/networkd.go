@@ -3,16 +3,18 @@ package plan
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"muster/internal/node"
 )
 
-// planNetworkd writes systemd-networkd files for NICs with several IP addresses or routes, or that ignore nameservers
-// from DHCP, which cloud-init renders incorrectly. cloud-init puts all addresses into one section up to 22.3, and all
-// routes up to 22.4. networkd then uses only the last of each, and no default route. cloud-init therefore configures
-// only the machine's primary IP address and default route. Muster's files have the full configuration, sort before
-// cloud-init's, and take effect when muster-modules.service starts.
+// planNetworkd writes systemd-networkd files for NICs that cloud-init renders incorrectly: those with several IP
+// addresses or routes, with an on-link route, or that ignore router advertisements or nameservers from DHCP.
+// cloud-init puts all addresses into one section up to 22.3, and all routes up to 22.4. networkd then uses only the
+// last of each, and no default route. cloud-init therefore configures only the machine's primary IP address and
+// default route. Muster's files have the full configuration, sort before cloud-init's, and take effect when
+// muster-modules.service starts.
 func (m *machine) planNetworkd(network *node.Network) {
 	if m.profile.Format.V != "cloud-init" || m.profile.NetworkRenderer.V != "networkd" {
 		return
@@ -30,7 +32,7 @@ func (m *machine) planNetworkd(network *node.Network) {
 		if nic.Gateway.IsValid() {
 			routes++
 		}
-		if len(nic.Addresses) < 2 && routes < 2 && !nic.DHCPWithoutDNS {
+		if len(nic.Addresses) < 2 && routes < 2 && !nic.DHCPWithoutDNS && !nic.WithoutRA && !slices.ContainsFunc(nic.Routes, isOnLink) {
 			// The drop-in takes effect only from the second boot on, because cloud-init writes it after the network is
 			// online.
 			if nic.WithoutCarrier {
@@ -42,6 +44,10 @@ func (m *machine) planNetworkd(network *node.Network) {
 		m.addText("/etc/systemd/network/05-muster-"+nic.Name+".network", networkdFile(*nic), nic.At)
 		nic.Addresses = nic.Addresses[:min(1, len(nic.Addresses))]
 		nic.Routes = defaultRoute(nic.Link)
+		if slices.ContainsFunc(nic.Routes, isOnLink) { // without the flag, networkd would wait for a route to the gateway
+			m.warnIfSnippetsLackGateway(nic.Routes[0])
+			nic.Routes = nil
+		}
 		nic.DHCPWithoutDNS = false
 		written = true
 		nic.Gateway6 = netip.Addr{} // the IPv6 address was removed above
@@ -49,6 +55,15 @@ func (m *machine) planNetworkd(network *node.Network) {
 	if written {
 		m.addUnit(node.Unit{Name: "muster-modules.service", DropIns: []node.DropIn{{Name: "10-muster-network.conf",
 			Contents: "[Service]\nExecStartPre=-/usr/bin/networkctl reload\n"}}})
+	}
+}
+
+func isOnLink(r node.Route) bool { return r.OnLink }
+
+func (m *machine) warnIfSnippetsLackGateway(route node.Route) {
+	if len(m.CloudConfig.Items) > 0 {
+		m.problems.Warnf(route.At, "move what needs the gateway to packages.extra and commands",
+			"on %s, a gateway outside the subnet works only after the cloudConfig snippets have run", m.profile.Name.V)
 	}
 }
 
@@ -83,7 +98,10 @@ func networkdFile(nic node.Ethernet) string {
 		fmt.Fprintf(&b, "Gateway=%s\n", nic.Gateway)
 	}
 	if nic.Gateway6.IsValid() {
-		fmt.Fprintf(&b, "Gateway=%s\nIPv6AcceptRA=no\n", nic.Gateway6)
+		fmt.Fprintf(&b, "Gateway=%s\n", nic.Gateway6)
+	}
+	if !nic.AcceptsRA() {
+		b.WriteString("IPv6AcceptRA=no\n")
 	}
 	if nic.WithoutCarrier {
 		b.WriteString(configureWithoutCarrierLine)

@@ -4,7 +4,39 @@ import (
 	"slices"
 
 	"muster/internal/node"
+	"muster/profiles"
 )
+
+// ignoreRouterAdvertisements applies network.accept-ra: false to all interfaces.
+func (m *machine) ignoreRouterAdvertisements(network *node.Network) {
+	accept := m.Network.AcceptRA
+	if !accept.Set || accept.V {
+		return
+	}
+	if !HasNetworkDaemon(m.profile) {
+		m.problems.Errorf(accept.At, `set net.ipv6.conf.`+m.Network.Card()+`.accept_ra: "0" in system.sysctl`,
+			"the cloud-init of %s drops this setting", m.profile.Name.V)
+		return
+	}
+	for _, l := range linksWithIPv6(network) {
+		l.WithoutRA = l.AcceptsRA()
+	}
+}
+
+// HasNetworkDaemon reports whether systemd-networkd or NetworkManager is known to configure a profile's interfaces.
+// Both process router advertisements themselves, and do not follow the kernel's accept_ra settings. Images of
+// CentOS 7 may not run NetworkManager.
+func HasNetworkDaemon(p *profiles.Profile) bool {
+	renderer := p.NetworkRenderer.V
+	return p.Format.V != "cloud-init" || renderer == "netplan" || renderer == "networkd" || (p.NetworkManager() && !p.OldKernel())
+}
+
+// linksWithIPv6 returns all interfaces except the members of bonds, which have no IPv6 address.
+func linksWithIPv6(network *node.Network) []*node.Link {
+	return slices.DeleteFunc(network.Links(), func(l *node.Link) bool {
+		return slices.ContainsFunc(network.Bonds, func(b node.Bond) bool { return slices.Contains(b.Interfaces, l.Name) })
+	})
+}
 
 // skipRouterAdvertisementWait lets NICs without DHCP come up without waiting for an IPv6 router advertisement. Up to
 // systemd 253, networkd considers such a NIC configured only after an advertisement, or after 12 seconds. With
@@ -15,13 +47,11 @@ import (
 // With this setting, a NIC keeps its routes when it loses carrier. It is therefore not set on a NIC whose default
 // route should fail over to another NIC.
 func skipRouterAdvertisementWait(network *node.Network) {
-	links := slices.DeleteFunc(network.Links(), func(l *node.Link) bool { // a bond member has no IPv6 address
-		return slices.ContainsFunc(network.Bonds, func(b node.Bond) bool { return slices.Contains(b.Interfaces, l.Name) })
-	})
+	links := linksWithIPv6(network)
 	for _, l := range links {
 		replaced := mayHaveDefaultRoute(l) &&
 			slices.ContainsFunc(links, func(other *node.Link) bool { return other != l && mayHaveDefaultRoute(other) })
-		l.WithoutCarrier = !l.DHCP4 && !l.Gateway6.IsValid() && !l.Optional && !replaced
+		l.WithoutCarrier = !l.DHCP4 && l.AcceptsRA() && !l.Optional && !replaced
 	}
 }
 

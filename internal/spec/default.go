@@ -37,12 +37,12 @@ func (c *Cluster) Default(facts Facts) {
 	c.patchProxy()
 	c.defaultProxyMode()
 	c.defaultCNI()
+	c.defaultDelivery(facts)
 	c.defaultMirror(facts)
 	c.expandHardening()
 	c.expandAPIServerFields()
 	c.defaultDockerExecGate(facts)
 	s := &c.Spec
-	set(&s.Rendezvous.Delivery, "spec.rendezvous.delivery", "embed")
 	set(&s.Rendezvous.Port, "spec.rendezvous.port", DefaultRendezvousPort)
 	set(&s.Rendezvous.RaftPort, "spec.rendezvous.raftPort", DefaultRaftPort)
 	set(&s.Backup.EveryHours, "spec.backup.everyHours", DefaultBackupHours)

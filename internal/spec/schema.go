@@ -406,7 +406,8 @@ type BootstrapToken struct {
 type Rendezvous struct {
 	At
 	// Delivery is how control planes get the rendezvous binary: in their boot config (embed), as a file on the seed
-	// ISO (media), or by download (url).
+	// ISO (media), or by download (url). The field url implies url. On a cloud or vSphere, where the binary does not
+	// fit into a boot config, so does filesURL. Without either, vSphere implies media, and a cloud with mirror url.
 	Delivery Value[string] `yaml:"delivery" enum:"embed,media,url" example:"embed"`
 	// URL is a fixed URL from which control planes fetch the binary, such as a signed one. Without it they fetch the
 	// binary from filesURL, under a name that has its digest. Prefer that: at a fixed URL, the binary of a newer gen
@@ -681,13 +682,17 @@ type Network struct {
 	// assign a /32, so that the node reaches all other machines through a router.
 	PrefixLength Value[int] `yaml:"prefixLength" min:"1" max:"32" usual:"24" outside:"no network is a /%d" example:"24"`
 	// Gateway is the IP address of the default gateway. If the node has an IPv6 address, an IPv6 gateway may follow
-	// after a comma: "192.168.31.2,fe80::1". The machine then ignores router advertisements.
+	// after a comma: "192.168.31.2,fe80::1". The machine then ignores router advertisements. With a /32, the gateway
+	// is reached directly on the interface.
 	Gateway Value[Address] `yaml:"gateway" pattern:"gateways" example:"192.168.31.2"`
 	// Nameservers are the IP addresses of DNS servers. A dual-stack cluster may also list IPv6 servers, which are
 	// tried after the IPv4 servers. They replace those from DHCP, and are required if no NIC uses DHCP.
 	Nameservers List[Value[string]] `yaml:"nameservers" pattern:"anyAddress" example:"[192.168.31.2]"`
 	// Search are DNS search domains.
-	Search       List[Value[string]] `yaml:"search" pattern:"searchName" example:"[example.com]"`
+	Search List[Value[string]] `yaml:"search" pattern:"searchName" example:"[example.com]"`
+	// AcceptRA is whether the interfaces of this block take IPv6 addresses, routes and nameservers from router
+	// advertisements. By default they do.
+	AcceptRA     Value[bool] `yaml:"accept-ra" example:"false"`
 	LinkSettings `yaml:",inline"`
 	// Ethernets are the machine's extra NICs, by name.
 	Ethernets Map[Ethernet] `yaml:"ethernets" keys:"linkName" example:"{ens34: {addresses: [10.20.0.5/24]}}"`
@@ -741,8 +746,8 @@ type Route struct {
 	// Metric is the priority of the route. The lowest one wins. It needs Ignition, or a profile with networkRenderer:
 	// netplan, such as debian12-containerd. With other renderers cloud-init drops the metric, so it is refused.
 	Metric Value[int] `yaml:"metric" max:"4294967295" outside:"a route has no metric %d" example:"100"`
-	// OnLink is whether the next hop is directly reachable although it is outside the interface's subnets. You need it
-	// if your hosting provider assigns a /32. This key needs Ignition or netplan.
+	// OnLink is whether the next hop is directly reachable although it is outside the interface's subnets.
+	// CentOS 7 and profiles whose networkRenderer is eni or not set do not support it.
 	OnLink Value[bool] `yaml:"on-link" example:"true"`
 }
 
@@ -1067,11 +1072,12 @@ type Commands struct {
 // Images are archives of container images, which machines load before kubeadm runs.
 type Images struct {
 	At
-	// Preload are archives of images, in Docker's format. They may be compressed with gzip.
+	// Preload are archives of images, in OCI or Docker format. They may be compressed with gzip. Only OCI archives
+	// keep the registry's digests.
 	Preload List[Archive] `yaml:"preload" example:"[{path: /opt/images/flannel.tar, sha256: \"0000000000000000000000000000000000000000000000000000000000000000\"}]"`
 }
 
-// Archive is an archive of images, in Docker's format.
+// Archive is an archive of images.
 type Archive struct {
 	At `oneOf:"path,url"`
 	// Path is the archive's path on the machine.

@@ -2,7 +2,6 @@ package spec
 
 import (
 	"cmp"
-	"fmt"
 	"net/netip"
 	"slices"
 
@@ -11,7 +10,7 @@ import (
 
 var (
 	addressTargetRules = []func(*validator, Target){ruleNetworkWhole, ruleDefaultRouteTwice, ruleAdvertiseOnControlPlane,
-		ruleIPv6GatewayReachable}
+		ruleIPv6GatewayReachable, ruleRouterAdvertisementsNeeded}
 	addressClusterRules = []func(*validator){ruleAddressInNetwork, ruleAddressOfHost, ruleSameNetwork, ruleRouteReachable}
 )
 
@@ -73,11 +72,12 @@ func ruleAdvertiseOnControlPlane(v *validator, t Target) {
 }
 
 // Rule: A node's address is in the network of its gateway. Of the nodes with one gateway, all may be outside because of the gateway,
-// several because of the mask, and one because of its address.
+// several because of the mask, and one because of its address. A /32 reaches any gateway on its link.
 func ruleAddressInNetwork(v *validator) {
 	outside, fits := map[At][]Target{}, map[At]bool{}
 	for _, t := range v.targets {
 		switch gateway := t.Network.Gateway; {
+		case networkOf(t).IsSingleIP():
 		case networkOf(t).Contains(gateway.V.Parsed):
 			fits[gateway.At] = true
 		case networkOf(t).IsValid() && gateway.V.Parsed.IsValid():
@@ -92,9 +92,6 @@ func ruleAddressInNetwork(v *validator) {
 		}
 		at, instead := gateway.At, "use a gateway in "+own.String()+", or a wider mask"
 		switch {
-		case own.IsSingleIP():
-			instead = fmt.Sprintf("replace gateway with routes: [{to: default, via: %s, on-link: true}], if the profile supports routes, "+
-				"or use a prefix length whose network includes the gateway", gateway.V)
 		case fits[at] && len(nodes) > 1:
 			at, instead = first.Network.mask(), "use a wider mask, or give the nodes outside it their own network block"
 		case fits[at]:

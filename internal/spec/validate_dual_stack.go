@@ -116,3 +116,16 @@ func ruleIPv6GatewayReachable(v *validator, t Target) {
 			"%s is outside the node network %s of %s", gateway, own.Masked(), t.Name.V)
 	}
 }
+
+// Rule: accept-ra: true contradicts an IPv6 gateway. With accept-ra: false, a dual-stack node needs a static IPv6 address.
+func ruleRouterAdvertisementsNeeded(v *validator, t Target) {
+	switch n := t.Network; {
+	case t.Node == nil || !n.AcceptRA.Set:
+	case n.AcceptRA.V && n.Gateway.V.IPv6.IsValid():
+		v.errorf(n.AcceptRA.At, "remove it, or remove the IPv6 address from gateway",
+			"a machine with an IPv6 gateway ignores router advertisements")
+	case !n.AcceptRA.V && v.DualStack() && !(n.Static() && t.IPv6Address().IsValid()):
+		v.errorf(n.AcceptRA.At, "remove it, or set prefixLength, and the nodes' IPv6 addresses after a comma",
+			"podSubnet has IPv6, and %s gets its IPv6 address only from router advertisements", t.Name.V)
+	}
+}

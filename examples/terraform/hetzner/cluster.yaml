@@ -5,7 +5,7 @@ metadata: {name: k8s}
 spec:
   profile: ubuntu2404-containerd        # has to match the image in main.tf
   platform: hetzner
-  rendezvous: {delivery: url, url: "https://files.example.com/rendezvous-amd64"}   # upload what gen names before you apply
+  rendezvous: {url: "https://files.example.com/rendezvous-amd64"}   # upload what gen names before you apply
   # The provider attaches the private NIC while the server boots, and the image does not always set it up then.
   files:
     - {path: /etc/systemd/network/05-private.network, contents: "[Match]\nName=enp7s0\n[Network]\nDHCP=ipv4\n[DHCPv4]\nUseMTU=yes\n"}

@@ -5,7 +5,7 @@ metadata: {name: k8s}
 spec:
   profile: ubuntu2404-containerd        # has to match the image in main.tf
   platform: proxmox
-  rendezvous: {delivery: url, url: "https://files.example.com/rendezvous-amd64"}   # upload what gen names before you apply
+  rendezvous: {url: "https://files.example.com/rendezvous-amd64"}   # upload what gen names before you apply
   users:
     - name: ops
       sudo: "ALL=(ALL) NOPASSWD:ALL"

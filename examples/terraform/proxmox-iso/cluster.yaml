@@ -5,7 +5,6 @@ metadata: {name: k8s}
 spec:
   profile: ubuntu2404-containerd        # has to match the image in main.tf
   platform: proxmox
-  rendezvous: {delivery: media}         # the rendezvous binary is on seed.iso
   network: {prefixLength: 24, gateway: 192.168.1.1, nameservers: [192.168.1.1]}
   users:
     - name: ops

@@ -343,6 +343,9 @@ func describeLink(line printf, name string, l node.Link) {
 	if l.Optional {
 		line("%s optional", name)
 	}
+	if l.WithoutRA {
+		line("%s ignores router advertisements", name)
+	}
 	if l.WithoutCarrier {
 		line("%s waits for no router of IPv6, and keeps its addresses without a cable", name)
 	}

@@ -152,7 +152,7 @@ func refuseLink(l node.Link, refused *problem.List) {
 			refused.Errorf(r.At.Or(l.At), instead, "interface %s: the metric of route %s is lost by this profile's cloud-init",
 				l.Name, r.To)
 		case r.OnLink:
-			refused.Errorf(r.At.Or(l.At), "give the interface an address in the network of "+r.Via.String(),
+			refused.Errorf(r.At.Or(l.At), "give the interface an address in the network of "+r.Via.String()+", or use another profile",
 				"interface %s: that %s is on-link is lost by this profile's cloud-init", l.Name, r.Via)
 		}
 	}

@@ -133,7 +133,7 @@ func linkOf(l node.Link, gatewayAsRoute bool) link {
 	}
 	gateway(l.Gateway, &out.Gateway4, "0.0.0.0/0")
 	gateway(l.Gateway6, &out.Gateway6, "::/0")
-	if l.Gateway6.IsValid() {
+	if !l.AcceptsRA() {
 		out.AcceptRA = new(false)
 	}
 	for _, r := range l.Routes {
@@ -220,8 +220,9 @@ func (l link) read(name text) (node.Link, error) {
 	if !out.Gateway6.IsValid() && ignoresRouters {
 		out.Gateway6 = out.TakeDefaultRoute(netip.IPv6Unspecified())
 	}
-	if ignoresRouters != out.Gateway6.IsValid() {
-		p.keep(errors.New("a gateway for IPv6 and accept-ra: false belong together"))
+	out.WithoutRA = ignoresRouters && !out.Gateway6.IsValid()
+	if !ignoresRouters && out.Gateway6.IsValid() {
+		p.keep(errors.New("a gateway for IPv6 needs accept-ra: false"))
 	}
 	if l.Nameservers != nil {
 		out.Search = textStrings(l.Nameservers.Search)

@@ -19,16 +19,26 @@ elif [ -d /etc/NetworkManager/conf.d ]; then
   systemctl --no-block try-reload-or-restart NetworkManager.service
 fi`, "resolver", node.ResolvedFile)
 
-// resolverCommands returns resolverCommand with the contents of node.ResolvedFile as its argument, or nil if files
-// lacks that file.
-func resolverCommands(files []node.File) []command {
-	i := slices.IndexFunc(files, func(f node.File) bool { return f.Path == node.ResolvedFile })
-	if i < 0 {
-		return nil
+// localDomainCommand runs node.LocalDomainScript between cloud-init's stages, before a snippet's packages and commands.
+// bootcmd cannot run it directly, because the file is not written yet, and D-Bus has not started.
+var localDomainCommand = command{"systemd-run", "--no-block", "--property=Type=oneshot", "--property=After=network-online.target",
+	"--property=Before=cloud-config.service", "sh", node.LocalDomainScript}
+
+// resolverCommands returns the commands that put the machine's settings for systemd-resolved into effect early.
+func resolverCommands(cfg node.Config) (all []command) {
+	for _, f := range cfg.Files {
+		switch {
+		case f.Path == node.ResolvedFile:
+			all = append(all, slices.Concat(resolverCommand, command{text(f.Contents)}))
+		case f.Path == node.LocalDomainScript && len(cfg.Snippets) > 0:
+			all = append(all, localDomainCommand)
+		}
 	}
-	return []command{slices.Concat(resolverCommand, command{text(files[i].Contents)})}
+	return all
 }
 
 func withoutResolverCommand(bootCmd []command) []command {
-	return slices.DeleteFunc(slices.Clone(bootCmd), func(c command) bool { return hasPrefix(c, resolverCommand) })
+	return slices.DeleteFunc(slices.Clone(bootCmd), func(c command) bool {
+		return hasPrefix(c, resolverCommand) || hasPrefix(c, localDomainCommand)
+	})
 }

@@ -144,7 +144,7 @@ func userDataOf(cfg node.Config, in *textStyle) userData {
 		BootCmd:        prependSaveOriginals([]command{repairCommand(cfg, written)}, cfg.Originals),
 		RunCmd:         startCommands(cfg, files, written),
 	}
-	doc.BootCmd = append(doc.BootCmd, resolverCommands(cfg.Files)...)
+	doc.BootCmd = append(doc.BootCmd, resolverCommands(cfg)...)
 	if cfg.PreferFQDN != nil {
 		doc.BootCmd = append(doc.BootCmd, resetHostnameCommand)
 	}

@@ -78,8 +78,8 @@ func ipSections(l node.Link) unitFile {
 	default:
 		ipv4.set("method", "disabled")
 	}
-	if l.Gateway6.IsValid() {
-		ipv6.set("method", "manual")
+	if !l.AcceptsRA() {
+		ipv6.set("method", l.IPv6MethodWithoutRA())
 	}
 	for _, s := range []*section{&ipv4, &ipv6} {
 		ours := func(a netip.Addr) bool { return a.Is4() == (s == &ipv4) }
@@ -131,7 +131,7 @@ func ipSections(l node.Link) unitFile {
 			return unitFile{ipv4}
 		}
 		ipv6.set("method", "disabled")
-	} else if !l.Gateway6.IsValid() { // Use router advertisements in addition to the static IP addresses.
+	} else if l.AcceptsRA() { // Use router advertisements in addition to the static IP addresses.
 		ipv6.settings = slices.Insert(ipv6.settings, 0, setting{"method", "auto"})
 	}
 	return unitFile{ipv4, ipv6}
@@ -226,6 +226,7 @@ func (r *keyfileReader) add(path string, f unitFile, n *node.Network) {
 			l.Routes = append(l.Routes, route)
 		}
 	}
+	l.WithoutRA = values["ipv6.method"] == l.IPv6MethodWithoutRA() && !l.Gateway6.IsValid()
 	switch values["connection.type"] {
 	case "bond":
 		n.Bonds = append(n.Bonds, node.Bond{Link: l, Mode: values["bond.mode"], MIIMonitorMillis: number("bond.miimon"),

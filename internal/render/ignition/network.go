@@ -149,6 +149,8 @@ func network(match section, l node.Link, bonds []string, n node.Network) unitFil
 	}
 	if l.Gateway6.IsValid() {
 		main.set("Gateway", l.Gateway6.String())
+	}
+	if !l.AcceptsRA() {
 		main.set("IPv6AcceptRA", "no")
 	}
 	if l.WithoutCarrier {
@@ -315,8 +317,9 @@ func (r *networkReader) link(name string, isVirtual bool, f unitFile) error {
 			l.Routes = append(l.Routes, route)
 		}
 	}
-	if ignoresRouters != l.Gateway6.IsValid() {
-		p.fail(setting{"IPv6AcceptRA", "no"}, "and a gateway of IPv6 belong together")
+	l.WithoutRA = ignoresRouters && !l.Gateway6.IsValid()
+	if !ignoresRouters && l.Gateway6.IsValid() {
+		p.fail(setting{"IPv6AcceptRA", "no"}, "is missing next to a gateway of IPv6")
 	}
 	r.links = append(r.links, l)
 	r.macs = append(r.macs, mac)

@@ -115,17 +115,18 @@ func quoteYAMLIfNeeded(label string) string {
 	return strconv.Quote(label)
 }
 
-// rendezvousDeliveryLines returns the spec lines that deliver the rendezvous binary outside the boot config. It
-// returns "" if the platform does not limit the size of user-data.
+// rendezvousDeliveryLines returns the spec lines that let control planes download the rendezvous binary. It returns ""
+// if the platform does not limit the size of user-data, or if the machines boot from seed ISOs.
 func (c Options) rendezvousDeliveryLines() string {
-	switch {
-	case spec.Platforms[c.Platform].UserDataLimit == 0:
+	platform := spec.Platforms[c.Platform]
+	if platform.UserDataLimit == 0 || (!platform.IsCloud() && c.Profile.Format.V == "cloud-init") {
 		return ""
-	case (c.Platform == "proxmox" || c.Platform == "vsphere") && c.Profile.Format.V == "cloud-init":
-		return "  rendezvous: {delivery: media}     # control planes read the rendezvous binary from their seed ISO\n"
 	}
-	return "  rendezvous:                       # upload out/rendezvous/ to a web server, and set the URL below\n" +
-		"    delivery: url\n    filesURL: https://files.example.com/muster\n"
+	lines := "  rendezvous:                       # upload out/rendezvous/ to a web server, and set the URL below\n"
+	if c.Platform == "proxmox" { // only its snippets have a limit, so filesURL implies nothing
+		lines += "    delivery: url\n"
+	}
+	return lines + "    filesURL: https://files.example.com/muster\n"
 }
 
 // vipComment returns the commented-out virtualIP line, with a hint if keepalived's digest is also needed. It returns

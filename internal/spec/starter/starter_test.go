@@ -52,7 +52,8 @@ func TestEverySpecRendersWithoutWarning(t *testing.T) {
 				t.Errorf("%s on %s is for %s on %s", c.Architecture, platform, got.Architecture.V, got.Platform.V)
 			}
 			// The rendezvous of tests is tiny. The real one is larger than the limit of every platform.
-			if embeds := r.Cluster.Spec.Rendezvous.Delivery.V == "embed"; embeds != (spec.Platforms[platform].UserDataLimit == 0) {
+			hasRoom := spec.Platforms[platform].UserDataLimit == 0 || (platform == "proxmox" && c.Profile.Format.V == "cloud-init")
+			if embeds := r.Cluster.Spec.Rendezvous.Delivery.V == "embed"; embeds != hasRoom {
 				t.Errorf("%s on %s has delivery %s", name, platform, r.Cluster.Spec.Rendezvous.Delivery.V)
 			}
 		}
@@ -61,14 +62,14 @@ func TestEverySpecRendersWithoutWarning(t *testing.T) {
 
 func TestNICAndDelivery(t *testing.T) {
 	for _, c := range []struct{ profile, platform, has, lacks string }{
-		{"ubuntu2404-containerd", "proxmox", "\n    interface: ens18\n", "delivery: url"},
-		{"ubuntu2404-containerd", "vsphere", "\n    interface: ens192\n", "delivery: url"},
-		{"debian13-containerd", "vsphere", "delivery: media", "delivery: url"},
-		{"flatcar-containerd", "vsphere", "delivery: url", "delivery: media"},
+		{"ubuntu2404-containerd", "proxmox", "\n    interface: ens18\n", "rendezvous:"},
+		{"ubuntu2404-containerd", "vsphere", "\n    interface: ens192\n", "rendezvous:"},
+		{"flatcar-containerd", "proxmox", "delivery: url", "delivery: media"},
+		{"flatcar-containerd", "vsphere", "filesURL:", "delivery:"},
 		{"centos7-docker", "proxmox", "\n    interface: eth0\n", "delivery: url"},
 		{"el10-containerd", "proxmox", "\n    interface: ens18\n", "interface: eth0"},
 		{"centos7-docker", "metal", `address: 192.0.2.13, mac: "00:00:5e:00:53:13"}`, "interface:"},
-		{"flatcar-containerd", "ec2", "delivery: url", "network:"},
+		{"flatcar-containerd", "ec2", "filesURL:", "network:"},
 		{"ubuntu2404-containerd", "ec2", "# pools:", "virtualIP"},
 	} {
 		choices := choose(t, c.profile)
