@@ -8,6 +8,7 @@ package advice
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -21,12 +22,13 @@ import (
 // rules lists all rules in the order in which they run on each machine.
 var rules = slices.Concat(runtimeRules, containerdRules, containerdVersionRules, dockerRules, systemRules, kernelRules,
 	containerdDropInRules, diskRules, mountOrderRules, networkRules, sshAccessRules, immutableOSRules, airGapRules, sourceRules,
-	revertedSnippetRules)
+	revertedSnippetRules, hostNetworkRules, preloadRules)
 
 // Check runs all rules on the planned machines. It reports settings that would prevent a machine from coming up, or
 // that would have no effect.
 func Check(cluster *spec.Cluster, machines []plan.Machine, problems *problem.List) {
-	c := &checker{cluster: cluster, machines: machines, problems: problems, reported: map[string]bool{}, noticed: map[string]bool{}}
+	c := &checker{cluster: cluster, machines: machines, problems: problems, reported: map[string]bool{}, noticed: map[string]bool{},
+		addressOwners: map[netip.Addr]string{}}
 	for _, p := range problems.Sorted() {
 		if p.File == problems.File {
 			c.reported[p.Path] = true
@@ -50,6 +52,8 @@ type checker struct {
 	// noticed holds the spec paths that already have a notice. It is separate from reported, so that a notice does not
 	// suppress a warning.
 	noticed map[string]bool
+	// addressOwners maps each static IP address in the user's network files to the first machine that gets it.
+	addressOwners map[netip.Addr]string
 	// airGap is created on first use, and only for air-gapped clusters.
 	airGap *airGapChecker
 }
