@@ -106,6 +106,7 @@ func Build(in Input, problems *problem.List) []Machine {
 		Input: in, targets: targets, problems: problems, version: version, names: clusterNames(in.Cluster, targets), authority: authority,
 		controllerManagerArgs: controllerManagerArgs(in, targets, problems), publicAddresses: findPublicAddresses(in.Cluster, targets),
 	}
+	all.localNames = findLocalNames(in)
 	all.planCNIChartValues()
 	all.planSharedKubeletConfig()
 	all.checkMachinesWithoutAddress()
@@ -148,6 +149,8 @@ type shared struct {
 	controllerManagerArgs map[string]string
 	// publicAddresses are the machines' IP addresses that are not in a private network.
 	publicAddresses []netip.Addr
+	// localNames are the host names in .local that the spec mentions.
+	localNames []string
 	// kubelet is the KubeletConfiguration that kubeadm gives to every machine, without the spec's patch.
 	kubelet object
 	// chart has the values for the chart of the pod network, if it has one.
@@ -226,6 +229,7 @@ func (m *machine) build() node.Config {
 	m.planKernelArguments()
 	m.planSystem()
 	m.planNetwork()
+	m.planLocalDomain()
 	m.planOffload()
 	m.planCloudProvider()
 	m.planPackages()

@@ -23,12 +23,18 @@ const (
 const routerScript = `until nsenter --target "$0" --net ip link set router netns $$ up 2>/dev/null; do sleep 0.2; done
 ip address add ` + farNameserver + `/24 dev router
 exec dnsmasq --no-daemon --conf-file=/dev/null --no-resolv --no-hosts --no-ping --leasefile-ro --dhcp-range=10.78.0.50,10.78.0.60 \
-  --dhcp-option=option:dns-server,10.78.0.99 --address=/#/` + gateway + ` --local=/#/`
+  --dhcp-option=option:dns-server,"$1" --address=/#/` + gateway + ` --local=/#/`
 
 // addUplink gives a machine a second NIC, which leads to the nameserver. DHCP offers another nameserver, which does not exist.
 func (m *machine) addUplink(t *testing.T) {
 	t.Helper()
-	router := exec.Command("unshare", "--net", "sh", "-ec", routerScript, strconv.Itoa(os.Getpid()))
+	m.addUplinkOffering(t, "10.78.0.99")
+}
+
+// addUplinkOffering is addUplink with the nameserver that DHCP offers.
+func (m *machine) addUplinkOffering(t *testing.T, nameserver string) {
+	t.Helper()
+	router := exec.Command("unshare", "--net", "sh", "-ec", routerScript, strconv.Itoa(os.Getpid()), nameserver)
 	must(t, router.Start())
 	t.Cleanup(func() {
 		must(t, router.Process.Kill())

@@ -201,6 +201,8 @@ var Effects = []*Effect{
 	effectSnippets, effectClusterKeys, effectVolumeKeys, effectRootSize, effectRuntimeReplacement, effectMusterFiles,
 	{Name: "firewall", Class: NotApplied, Fields: "`system.firewall` to or from `ports`, or between `disabled` and `keep`",
 		Does: "change it manually, or " + replaceAdvice, patterns: firewallModeKey},
+	{Name: "names in .local", ManagedByMuster: true, Steps: jobSteps{templates.StepUnitsOff, templates.StepUnits},
+		patterns: node.LocalDomainScript + " *" + plan.LocalDomainUnit},
 	EffectUsers, EffectFiles, EffectUnits, EffectMounts, EffectSysctl,
 	{Name: "modules", Fields: "`system.modules`", Does: "loaded at once; a removed one waits for `-reboot`",
 		Steps: jobSteps{templates.StepModules, stepConfirm}, patterns: "var:MODULES var:IPVS /etc/modules-load.d/kubernetes.conf"},
