@@ -81,10 +81,9 @@ func unknownFlag(arg, name string, command *cobra.Command) error {
 		names = append(names, n)
 	}
 	for other := range otherFlags {
-		if len(other) > 1 { // a single letter is near every other one
-			names = append(names, other)
-		}
+		names = append(names, other)
 	}
+	names = slices.DeleteFunc(names, func(n string) bool { return len(n) == 1 }) // a single letter is near every other one
 	slices.Sort(names)
 	near := problem.Nearest(name, names)
 	if near = cmp.Or(otherFlags[name], otherFlags[near], near); known[near] != nil {
