@@ -89,7 +89,7 @@ func (cmd *reportCommand) run(c *cobra.Command, args []string) error {
 func (cmd *reportCommand) listSecrets(r *operate.Cluster, result *generate.Result) ([]string, error) {
 	secrets, err := redact.SpecSecrets(result.Cluster, result.Input.ReadFile)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("a secret file of the spec is needed, to remove its contents from the report: %w", err)
 	}
 	for _, value := range cmd.files.project().SpecLayers().PrivateValues(result) {
 		secrets = append(secrets, redact.LikelySecrets("", value)...)

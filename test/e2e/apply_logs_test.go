@@ -4,6 +4,8 @@ package e2e
 
 import (
 	"crypto/tls"
+	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"net/http"
 	"os"
@@ -40,7 +42,10 @@ func (a *managed) reportsWithoutSecrets() {
 	a.query("create", "secret", "generic", "planted", "--from-literal=dsn="+value)
 	a.query("annotate", "node", "cp1", "planted="+text)
 	a.create("{apiVersion: v1, kind: Event, metadata: {name: planted}, involvedObject: {kind: Node, name: cp1}, message: '" + text + "'}")
-	a.root("cp1", "echo '"+text+"' | cat - /etc/kubernetes/pki/ca.key >/root/planted\n"+
+	var bundle struct{ Seed []byte }
+	must(a.t, json.Unmarshal([]byte(trimmed(a.t, a.onComputer("cluster.secrets"))), &bundle))
+	seed := hex.EncodeToString(bundle.Seed)
+	a.root("cp1", "echo '"+text+" "+seed+"' | cat - /etc/kubernetes/pki/ca.key >/root/planted\n"+
 		"systemd-run --wait --unit=muster-install bash -c 'cat /root/planted; sleep 1'; rm /root/planted")
 	keyLines := strings.Split(a.root("cp1", "grep -v -e ----- /etc/kubernetes/pki/ca.key"), "\n")
 	a.root("w1", "systemctl stop kubelet")
@@ -57,7 +62,7 @@ func (a *managed) reportsWithoutSecrets() {
 	a.says(a.output("tar", "-xzOf", file, "--wildcards", "*/events.txt"), "marker REDACTED REDACTED https://REDACTED@")
 	a.says(a.output("tar", "-xzOf", file, "--wildcards", "*/journals/cp1.log"), "marker REDACTED REDACTED https://REDACTED@")
 	all := a.output("tar", "-xzOf", file)
-	for i, secret := range append(keyLines, value, token, password) {
+	for i, secret := range append(keyLines, value, token, password, seed) {
 		if strings.Contains(all, secret) {
 			a.t.Errorf("the report has the planted secret %d", i)
 		}

@@ -42,7 +42,7 @@ func NewLogFilter(values []string) *LogFilter {
 // LikelySecrets returns the lines of a named value that must be treated as secret. An ordinary word, such as a user
 // name, counts only if the name says that it is secret.
 func LikelySecrets(name, value string) []string {
-	if isSecretName(name) {
+	if isSecretName(name) && !isNonSecretValue(value) {
 		return []string{value}
 	}
 	return slices.DeleteFunc(append(strings.Split(value, "\n"), value), func(line string) bool {

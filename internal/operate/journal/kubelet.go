@@ -25,7 +25,7 @@ const (
 
 const (
 	// answerTimeout limits the first request, because the API server waits 30 seconds for a machine that is off.
-	answerTimeout = 5 * time.Second
+	answerTimeout = 10 * time.Second
 	// firstTail is the number of lines that a request with Since asks for first.
 	firstTail = 1000
 )
