@@ -25,7 +25,7 @@ func ApplyScript(manager string) ([]byte, error) {
 func ApplyCalls() []byte {
 	return textOf(slices.Concat(declareVariables(slices.Concat(Variables, CallVariables)),
 		compactTemplateLines("scripts/lib.sh"), compactTemplateLines("scripts/record.sh"), compactTemplateLines("scripts/cluster.sh"),
-		compactTemplateLines("scripts/originals.sh"),
+		compactTemplateLines("scripts/originals.sh"), compactTemplateLines("scripts/authorized-keys.sh"),
 		compactTemplateLines("scripts/addon-calls.sh"), compactTemplateLines("scripts/packages.sh"), compactTemplateLines("scripts/apt.sh"),
 		compactTemplateLines("scripts/cri.sh"), compactTemplateLines("scripts/keys.sh"), compactTemplateLines("scripts/yum.sh"),
 		compactTemplateLines("scripts/missing-downloads.sh"),

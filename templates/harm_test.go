@@ -57,12 +57,12 @@ func TestGuardsOfTheFirstBoot(t *testing.T) {
 		{
 			name: "a worker is reset", libraries: "bootstrap/worker.sh", run: "run_step",
 			setUp: `mkdir etc; : >etc/machine-id; commit join.started
-joined() { false; }; ask_until() { :; }; forget() { :; }; undo_kubeadm() { harm; exit; }`,
+joined() { false; }; ask_until() { :; }; forget() { :; }; drop_removed_access() { :; }; undo_kubeadm() { harm; exit; }`,
 			spared: []string{"joined() { true; }"},
 		},
 		{
 			name: "a worker deletes its credential", libraries: "bootstrap/worker.sh", run: "run_step",
-			setUp:  `mkdir etc; : >etc/machine-id; commit join.done; ask() { :; }; forget() { harm; }`,
+			setUp:  `mkdir etc; : >etc/machine-id; commit join.done; ask() { :; }; drop_removed_access() { :; }; forget() { harm; }`,
 			spared: []string{"ask() { code=403; false; }", "ask() { code=503; false; }; waiting() { :; }"},
 		},
 		{

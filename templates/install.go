@@ -25,7 +25,8 @@ var installSharedFunctions = []struct {
 	{"scripts/prepare/firewall-rules.sh", []string{"refusing"}},
 	{"scripts/ssh-ports.sh", []string{"ssh_ports"}},
 	{"scripts/bootstrap/worker.sh", []string{"joined"}},
-	{"scripts/apply/logins.sh", []string{"edit_keys", "join_group"}},
+	{"scripts/authorized-keys.sh", []string{"edit_keys"}},
+	{"scripts/apply/logins.sh", []string{"join_group"}},
 	{"scripts/image/in-use.sh", []string{"signs_of_containers", "signs_in_processes", "callers", "inherited"}},
 }
 

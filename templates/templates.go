@@ -46,6 +46,7 @@ var Steps = []Step{
 	{"prepare", "passwords", "cloud-init, users with a passwordHash"},
 	{"prepare", "nic-names", "networkInInitramfs in the profile, NICs that are found by their MAC address"},
 	{"prepare", "network-manager", "cloud-init with NetworkManager, settings that it loses"},
+	{"prepare", "access", "Kubernetes 1.31 or later, users"},
 	{"prepare", "swap", "system.swap: disabled"},
 	{"prepare", "selinux", "system.selinux, or its default in the profile"},
 	{"prepare", "firewall", "images with a firewall; system.firewall: disabled, or not set"},
@@ -100,6 +101,8 @@ var Steps = []Step{
 	{"prepare", "chart-images", "control planes without images.preload, with cilium or calico"},
 	{"bootstrap", "address", "nodes with an address"},
 	{"bootstrap", "control-plane", "control planes"},
+	{"bootstrap", "access", "control planes from Kubernetes 1.31 on, users"},
+	{"bootstrap", "node-ip", "pools, and workers without an address"},
 	{"bootstrap", "worker", "workers"},
 	{"bootstrap", "dry-run", "the first control plane, with kubernetes.dryRun"},
 	{"bootstrap", "guestinfo", "cloud-init with platform: vsphere"},
@@ -204,6 +207,9 @@ func definitions(steps []Step) (lines []Line, err error) {
 // pullingSteps pull container images in the background.
 var pullingSteps = []string{"prepare/pull-ahead", "prepare/kubeadm-images", "prepare/manifest-images", "prepare/chart-images"}
 
+// accessSteps drop the access that gen apply has removed since the boot config was rendered.
+var accessSteps = []string{"prepare/access", "bootstrap/access", "bootstrap/worker"}
+
 // The steps that use each package manager.
 var (
 	aptSteps = []string{"prepare/packages-apt", "prepare/preinstalled-apt", "prepare/extra-modules", "prepare/commands-before",
@@ -217,6 +223,9 @@ var libraries = []struct {
 	file  string
 	steps []string
 }{
+	{"scripts/authorized-keys.sh", append([]string{"apply/logins"}, accessSteps...)},
+	{"scripts/removed-access.sh", accessSteps},
+	{"scripts/node-ip.sh", []string{"bootstrap/node-ip"}},
 	{"scripts/keys.sh", []string{"prepare/packages-apt", "prepare/packages-yum", "prepare/kernel-modules"}},
 	{"scripts/packages.sh", slices.Concat(aptSteps, yumSteps)},
 	{"scripts/apt.sh", aptSteps},

@@ -708,7 +708,7 @@ mkdir -p /etc/muster; cp -r "$1"/etc/. /etc/muster; mount --bind "$1/var" /var/l
 mkdir -p /var/lib/muster /var/lib/cloud/instances/i-1; echo grant >/var/lib/cloud/instances/i-1/user-data.txt
 . "$2/lib.sh"; POLL=0.3 log=/run/muster/step.log; step() { ADVICE=$2; }; shows() { :; }
 . /etc/muster/node.conf; GRANT=/etc/muster/rendezvous/grant PATH=$1/bin:$PATH; exec 3>&1
-. "$2/bootstrap/worker.sh"
+. "$2/bootstrap/worker.sh"; drop_removed_access() { :; } # it would read the accounts of the host
 until done_already; do (set -eE; run_step) || sleep 0.5; done
 [[ ! -e /etc/muster/rendezvous/grant && ! -e /var/lib/cloud/instances/i-1/user-data.txt && ! -e /run/muster/discovery.conf ]]
 `,

@@ -43,3 +43,11 @@ func (m *machine) planNodeAddresses() {
 			"the rendezvous approves no serving certificate of a kubelet whose IPv6 address is not in the spec")
 	}
 }
+
+// detectsNodeIP reports whether the machine takes the source address of its route to the control planes as its node-ip.
+// A cloud controller drops all other addresses of that type (GetNodeAddressesFromNodeIP in k8s.io/cloud-provider), so a
+// dual-stack machine would lose its IPv6 address.
+func (m *machine) detectsNodeIP() bool {
+	hasAddress := m.Node != nil && m.Node.Address.Set
+	return !hasAddress && !(m.Cluster.DualStack() && m.HasCloudProvider())
+}

@@ -118,6 +118,10 @@ func (m *machine) conditions() map[string]bool {
 		"verify/kubelet":           acts && !plane,
 		"verify/nginx":             acts && plane && m.Cluster.Spec.Check.Nginx.Image.Set,
 	}
+	// gen restore renders its control planes from the current spec, and the backup's record may be older than that.
+	conditions["prepare/access"] = acts && m.version.SupportsGenApply() && len(m.Users.Items) > 0 && m.Restore == nil
+	conditions["bootstrap/access"] = conditions["prepare/access"] && plane
+	conditions["bootstrap/node-ip"] = acts && m.detectsNodeIP()
 	conditions["prepare/firewall-handover"] = disablesServices && replacesFirewall
 	conditions["prepare/kubeadm-images"] = m.prePullsImages() && plane
 	conditions["prepare/manifest-images"] = m.prePullsImages() && conditions["bootstrap/cni"]

@@ -44,10 +44,3 @@ etcd_says() {
   curl -sS -m 10 --noproxy '*' --http1.1 --cacert "$tls/ca.crt" --cert "$tls/healthcheck-client.crt" --key "$tls/healthcheck-client.key" \
     "${@:3}" "$1$2"
 }
-
-# key_files USER: prints the files in which cloud-init and Ignition put SSH keys.
-key_files() {
-  local home
-  home=$(getent passwd "$1" | cut -d: -f6)
-  printf '%s\n' "$home/.ssh/authorized_keys"{,.d/*ignition}
-}

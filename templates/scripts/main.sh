@@ -6,7 +6,7 @@
 #
 # The phase modules runs at every boot, before the kubelet. It also applies the kernel settings, because those of
 # bridges and ipvs exist only when their modules are loaded. The rendezvous runs the phase reset to undo an interrupted
-# kubeadm.
+# kubeadm. On a machine without an address in the spec, the kubelet's unit runs the phase node-ip.
 set -o pipefail
 export LC_ALL=C
 phase=${1:?say which phase: modules, prepare, bootstrap, verify or reset}
@@ -21,6 +21,10 @@ modules)
   rc=$?
   if [[ $SYSCTL_FILE ]]; then set_sysctl || rc=1; fi
   exit $rc
+  ;;
+node-ip)
+  set_node_ip
+  exit
   ;;
 reset)
   if [[ -L $RUN/kubeadm.link ]]; then mv "$RUN"/kubeadm.{link,yaml}; fi # see use_config

@@ -8,7 +8,8 @@ if [[ $mode == kubelet && ! -s $flags ]]; then exit; fi # kubeadm has not run ye
 fail() { echo "$*" && exit 1; }
 addresses() { ip -o address show scope global | awk '{ all = all (all ? ", " : "") $4 " on " $2 } END { print all ? all : "none" }'; }
 
-[[ $four ]] || four=$(ip -4 -o route get "$peer" | sed -n 's/.* src \([^ ]*\).*/\1/p')
+[[ $four ]] || four=$(grep -Eos '^[0-9.]+' /var/lib/muster/node-ip) || # see node-ip.sh
+  four=$(ip -4 -o route get "$peer" | sed -n 's/.* src \([^ ]*\).*/\1/p')
 read -r _ card _ < <(ip -4 -o address show to "$four") || fail "this machine does not have the address $four. It has: $(addresses)"
 
 # cloud-init tells NetworkManager to ignore routers. Linux itself ignores them too, because the machine forwards packets.

@@ -135,6 +135,6 @@ output "via" {
   }
   precondition {
     condition     = alltrue([for m in local.manifest.machines : m.address != null])
-    error_message = "Without an address a machine would use its public one, which the firewall closes: list each under nodes, with an address."
+    error_message = "This example gives each server the private IP address of its node, and creates no pools: list each under nodes, with an address."
   }
 }

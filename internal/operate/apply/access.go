@@ -9,24 +9,16 @@ import (
 	"muster/internal/base/pick"
 	"muster/internal/base/shell"
 	"muster/internal/operate/apply/change"
+	"muster/internal/rendezvous"
 )
 
 // This file keeps a run from giving back access that an earlier run has removed, as a spec from an old checkout would.
 //
-// A removal is stored twice, as salted digests. The cluster's record protects new and replaced machines. The
-// machine's own record survives the restore of an older backup.
-
-// allMachines is the scope of a removal after which the spec grants the access nowhere. The scope of any other removal
-// is a node or a pool.
-const allMachines = "*"
+// A removal is stored twice, as salted digests. The cluster's record protects new and replaced machines, whose
+// first boot asks the rendezvous. The machine's own record survives the restore of an older backup.
 
 func (r *runRequest) accessMark(scope string, a change.Access) string {
-	return r.historyValueID("access "+scope+" "+a.Name, a.Variant)
-}
-
-// marksAgainst returns the marks that show an access as removed in a scope.
-func (r *runRequest) marksAgainst(scope string, a change.Access) []string {
-	return []string{r.accessMark(scope, a), r.accessMark(scope, a.AnyVariant())}
+	return rendezvous.Salt(r.Salt).AccessMark(scope, a.Name, a.Variant)
 }
 
 // removalRecordKey returns the key under which a machine's record has the removal of an access.
@@ -70,11 +62,8 @@ func (h *historyChecker) isApprovedGrant(m *comparedMachine, d change.Difference
 
 // findRemover describes the run that has removed an access from a machine. It returns "" if there is none.
 func (h *historyChecker) findRemover(m *comparedMachine, d change.Difference, a change.Access) string {
-	marks := slices.Concat(h.marksAgainst(allMachines, a), h.marksAgainst(m.Plan.Folder(), a))
-	for _, past := range slices.Backward(h.record.RemovedAccess) {
-		if slices.ContainsFunc(marks, past.HasReplaced) {
-			return past.By + " at " + past.At
-		}
+	if who := h.findRecordedRemover(m.DesiredState, a); who != "" {
+		return who
 	}
 	for _, past := range slices.Backward(h.record.Runs) {
 		if !past.ListsAccess && h.hasUnlistedRemoval(past, m, d) {
@@ -85,6 +74,61 @@ func (h *historyChecker) findRemover(m *comparedMachine, d change.Difference, a 
 		return "an earlier run"
 	}
 	return ""
+}
+
+// findRecordedRemover is findRemover for the removals in the cluster's record, which also apply to new machines.
+func (h *historyChecker) findRecordedRemover(w *change.DesiredState, a change.Access) string {
+	marks := rendezvous.Salt(h.Salt).MarksAgainst(w.Plan.Folder(), a.Name, a.Variant)
+	for _, past := range slices.Backward(h.record.RemovedAccess) {
+		if slices.ContainsFunc(marks, past.HasReplaced) {
+			return past.By + " at " + past.At
+		}
+	}
+	return ""
+}
+
+// checkAccessOfNewMachines finds removed access that the spec grants again, but that no machine gains in this run, as
+// in an empty pool. A first boot drops such access, until -overwrite names it.
+func (h *historyChecker) checkAccessOfNewMachines() {
+	if len(h.record.RemovedAccess) == 0 {
+		return
+	}
+	handled := map[change.Access]bool{}
+	for _, m := range h.machines {
+		for _, d := range m.Differences {
+			for _, a := range m.GrantedAccess(d) {
+				handled[a] = handled[a] || h.findRecordedRemover(m.DesiredState, a) != "" // by refuseRemovedAccess
+			}
+		}
+	}
+	for _, w := range h.desired {
+		for _, a := range w.AllAccess() {
+			who := h.findRecordedRemover(w, a)
+			switch {
+			case who == "" || handled[a]:
+				continue
+			case slices.Contains(h.Overwrite, a.Name):
+				h.plan.Changes.Addf("", "let new machines have %s again", a.Title)
+				h.forgetRemoval(a)
+				h.forgetRemoval(a.AnyVariant())
+			default:
+				h.plan.Warnings.Addf(code.AccessRestored, "", "the first boot of %s drops %s, removed by %s: update the spec, or if "+
+					"this access is intended, add -overwrite %s", w.Plan.Folder(), a.Title, who, shell.QuoteIfNeeded(a.Name))
+			}
+			handled[a] = true
+		}
+	}
+}
+
+// warnAboutReturnedKeys reports removed SSH keys on a machine without a record, which an earlier release's boot config
+// has brought back. They are not removed without consent, because the cloud may have added the same key.
+func (h *historyChecker) warnAboutReturnedKeys(m *comparedMachine) {
+	for _, k := range m.UnknownSSHKeys() {
+		if who := h.findRecordedRemover(m.DesiredState, k.Access()); who != "" {
+			h.plan.Warnings.Addf(code.AccessRestored, m.Name, "the %s is back, although %s removed it: add -overwrite %s, and replace "+
+				"old boot configs and the cloud's copy of the key", k, who, shell.QuoteIfNeeded(k.File))
+		}
+	}
 }
 
 // hasUnlistedRemoval reports whether a run of an earlier release has removed the value that a difference sets. An SSH
@@ -116,7 +160,7 @@ func (h *historyChecker) recordAccess(this change.PastRun) {
 				if _, known := isStillGranted[a]; !known {
 					isStillGranted[a] = slices.ContainsFunc(h.desired, func(w *change.DesiredState) bool { return w.Grants(a) })
 				}
-				scope := allMachines
+				scope := rendezvous.AllMachines
 				if isStillGranted[a] {
 					scope = m.Plan.Folder()
 				}
@@ -141,7 +185,7 @@ func (h *historyChecker) recordAccess(this change.PastRun) {
 // forgetRemoval drops the removal of an access for the nodes and pools to which the spec now gives it. The removal
 // still applies to the others.
 func (h *historyChecker) forgetRemoval(a change.Access) {
-	everywhere := h.accessMark(allMachines, a)
+	everywhere := h.accessMark(rendezvous.AllMachines, a)
 	lifted := []string{everywhere}
 	var remaining []string
 	for _, w := range h.desired {

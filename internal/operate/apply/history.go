@@ -2,9 +2,6 @@ package apply
 
 import (
 	"cmp"
-	"crypto/hmac"
-	"crypto/sha256"
-	"fmt"
 	"os"
 	"os/user"
 	"slices"
@@ -15,6 +12,7 @@ import (
 	"muster/internal/base/pick"
 	"muster/internal/base/problem"
 	"muster/internal/operate/apply/change"
+	"muster/internal/rendezvous"
 )
 
 // These limits on the run history keep the cluster's record small enough for a ConfigMap.
@@ -42,13 +40,11 @@ type valueChange struct {
 type historyChecker struct{ *planDraft }
 
 func (r *runRequest) saltedDigest(kind string, texts ...string) string {
-	mac := hmac.New(sha256.New, r.Salt)
-	fmt.Fprintf(mac, "%s %q", kind, texts)
-	return fmt.Sprintf("%.12x", mac.Sum(nil))
+	return rendezvous.Salt(r.Salt).Digest(kind, texts...)
 }
 
 func (r *runRequest) historyValueID(part, value string) string {
-	return r.saltedDigest("part", part)[:10] + ":" + r.saltedDigest("value", part, value)[:10]
+	return rendezvous.Salt(r.Salt).Mark(part, value)
 }
 
 // machineValueChanges returns a machine's differences as valueChanges. It omits Muster's scripts, units and binary,
@@ -87,9 +83,11 @@ func (h *historyChecker) checkHistory() {
 	for _, m := range h.machines {
 		edits = append(edits, h.machineValueChanges(m)...)
 		h.refuseRemovedAccess(m)
+		h.warnAboutReturnedKeys(m)
 	}
 	h.warnAboutReverts(edits)
 	this := change.PastRun{By: h.Common.By, At: time.Now().UTC().Format("2006-01-02 15:04:05 UTC")}
+	h.checkAccessOfNewMachines()
 	h.recordAccess(this)
 	h.recordRun(this, edits)
 }

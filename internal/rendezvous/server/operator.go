@@ -18,6 +18,8 @@ import (
 type ControlPlane interface {
 	// Access grants or revokes a user's cluster-admin rights.
 	Access(ctx context.Context, asked rendezvous.AccessRequest) (rendezvous.AccessResponse, error)
+	// RemovedAccess reads which access gen apply has removed.
+	RemovedAccess(ctx context.Context) (rendezvous.RemovedAccess, error)
 	// Backup writes a new backup to w.
 	Backup(ctx context.Context, asked rendezvous.BackupRequest, w io.Writer) error
 	// Restore receives the backup that this machine is waiting for, and the backup's key. It reads at most the

@@ -28,6 +28,7 @@ var permissions = []permission{
 	{"GET", "/metrics", "", everyRole + " anonymous"},
 	{"GET", "/v1/scripts/{digest}", "", everyRole},
 	{"POST", "/v1/images", "", everyRole},
+	{"POST", "/v1/removed-access", "", "worker pool plane"},
 	{"GET", "/v1/status?of=nodes", "", "plane operator reader"},
 	{"GET", "/v1/status?of=cluster", "", "operator reader"},
 	{"POST", "/v1/enrol", claim, "worker pool"},

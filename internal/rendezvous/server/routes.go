@@ -42,6 +42,7 @@ func (s *Server) handlers() map[string]http.Handler {
 	handle("GET /v1/status", s.status)
 	handle("GET /v1/scripts/{digest}", s.handleScripts)
 	handle("POST /v1/images", s.handleImages)
+	handle("POST /v1/removed-access", s.handleRemovedAccess)
 	handle("POST /v1/enrol", s.enrol)
 	handle("POST /v1/progress", s.progress)
 	handle("POST /v1/done", s.done)

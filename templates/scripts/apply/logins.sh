@@ -4,17 +4,6 @@ step "changing keys, passwords and groups" "see the output above"
 
 # This step is the last one, and is not undone: a revoked key must not come back.
 
-# edit_keys USER FILE DROPPED ADDED: the user writes the file, because root would follow a link that they have put there.
-# shellcheck disable=SC2016 # the inner shell expands them
-edit_keys() {
-  local text=""
-  if [[ -e $2 ]]; then text=$(runuser -u "$1" -- cat "$2"); fi
-  text=$(grep -vFf <(grep AAAA "$3") <<<"$text" || (($? == 1))) # an empty pattern would match every key
-  printf %s "${text:+$text$'\n'}" | cat - "$4" | runuser -u "$1" -- sh -ec 'umask 077; mkdir -p "${1%/*}"; file=$(readlink -f "$1"); '\
-'cat >"$file.muster-new"; sync "$file.muster-new"; mv -fT "$file.muster-new" "$file"' sh "$2"
-  if command -v restorecon >/dev/null; then restorecon -R "${2%/*}" || :; fi
-}
-
 change_keys() {
   local file
   while read -r file; do

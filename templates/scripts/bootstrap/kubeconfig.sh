@@ -1,7 +1,10 @@
 # shellcheck shell=bash
 step "giving root and the spec's users a kubeconfig" "the users of the spec must exist: see getent passwd ${KUBECONFIG_USERS[*]}"
 
-USERS=(root "${KUBECONFIG_USERS[@]}")
+USERS=(root)
+for user in "${KUBECONFIG_USERS[@]}"; do
+  if [[ ! -e $RUN/no-kubeconfig.$user ]]; then USERS+=("$user"); fi # see drop_access
+done
 
 home_of() { getent passwd "$1" | cut -d: -f6; }
 

@@ -48,6 +48,8 @@ type Plane struct {
 	Restored atomic.Bool
 	// WithoutDNS leaves the Service kube-dns without a pod.
 	WithoutDNS atomic.Bool
+	// Applied has the data of the record of gen apply, under the keys configmaps and secrets.
+	Applied sync.Map
 	// Revoked is what the machine knows to be revoked.
 	Revoked atomic.Pointer[rendezvous.Revocations]
 
@@ -183,6 +185,13 @@ func (p *Plane) handler() http.Handler {
 			return http.StatusOK, object{}
 		}
 		return http.StatusOK, object{"subsets": []object{{"addresses": []object{{"ip": "10.244.0.2"}}}}}
+	})
+	handle("GET /api/v1/namespaces/kube-system/{kind}/"+rendezvous.AppliedRecordName, func(r *http.Request) (int, any) {
+		data, exists := p.Applied.Load(r.PathValue("kind"))
+		if !exists {
+			return http.StatusNotFound, object{}
+		}
+		return http.StatusOK, object{"data": data}
 	})
 	handle("GET /api/v1/namespaces/kube-system", p.authorise)
 	const bindings = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings"

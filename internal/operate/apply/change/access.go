@@ -9,7 +9,8 @@ import (
 	"muster/internal/plan"
 )
 
-// Access is one way to log in to a machine, or to gain privileges on it.
+// Access is one way to log in to a machine, or to gain privileges on it. The script removed-access.sh derives
+// the same Name and Variant at a first boot.
 type Access struct {
 	// Name is the argument of -overwrite that allows a run to give the access back. It contains no secret.
 	Name string
@@ -105,6 +106,25 @@ func (m *MachineDiff) currentAccess(d Difference) []Access {
 // Grants reports whether the spec gives an access to this node or pool.
 func (w *DesiredState) Grants(a Access) bool {
 	return slices.ContainsFunc(w.plannedAccess(a.recordKey), a.covers)
+}
+
+// AllAccess returns all access that the spec gives to this node or pool.
+func (w *DesiredState) AllAccess() (all []Access) {
+	for _, key := range sortedKeys(w.entries) {
+		all = append(all, w.plannedAccess(key)...)
+	}
+	return all
+}
+
+// Access returns the access that an SSH key grants.
+func (k SSHKey) Access() Access { return accessIn(k.RecordKey, "y", k)[0] }
+
+// UnknownSSHKeys returns the SSH keys of unknown origin that stay on the machine, and that -keep has not accepted.
+func (m *MachineDiff) UnknownSSHKeys() []SSHKey {
+	return pick.Where(m.SSHKeys(), func(k SSHKey) bool {
+		stranger := "stranger:" + strings.TrimPrefix(k.RecordKey, "key:")
+		return m.LastApplied[stranger] != "" && !m.ChangesKey(stranger)
+	})
 }
 
 // GrantedAccess returns the access that the machine gains through a difference.

@@ -9,11 +9,12 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"muster/internal/operate/kubeapi"
+	"muster/internal/rendezvous"
 )
 
 // ClusterRecordName is the name of the ConfigMap in kube-system that stores the ClusterRecord. The record is in etcd,
 // so restoring a backup also restores the matching record.
-const ClusterRecordName = "muster-applied"
+const ClusterRecordName = rendezvous.AppliedRecordName
 
 // ClusterRecord has the cluster-wide state that gen has last applied. A control plane's files cannot show this state,
 // because a control plane that joined later has a newer spec than the cluster.
@@ -110,7 +111,7 @@ func NewClusterRecord() ClusterRecord {
 		AddonStates: map[string]AddonState{}}
 }
 
-const removedAccessKey = "removed-access"
+const removedAccessKey = rendezvous.RemovedAccessKey
 
 // ReadClusterRecord reads the record from its ConfigMap. It returns an empty record if the ConfigMap does not exist.
 func ReadClusterRecord(ctx context.Context, api *kubeapi.Client) (ClusterRecord, error) {

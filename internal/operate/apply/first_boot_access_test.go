@@ -1,0 +1,55 @@
+package apply
+
+import (
+	"strings"
+	"testing"
+
+	"muster/internal/operate/apply/change"
+	"muster/internal/rendezvous"
+	"muster/internal/secrets/credential"
+)
+
+const emptyPool = "pools: [{name: burst, role: worker, maxNodes: 2}]\n"
+
+var poolSalt = []byte("only for tests")
+
+// poolDropsBob reports whether the rendezvous would tell a new machine of the pool to drop Bob's key.
+func (c *fakeCluster) poolDropsBob() bool {
+	removed := rendezvous.RemovedAccess{Salt: poolSalt, Text: c.recordData()[rendezvous.RemovedAccessKey].(string)}
+	machine := rendezvous.Identity{Name: "burst", Pool: &credential.Pool{}}
+	return len(removed.Filter(machine, keyName("admin", bob)+" unrestricted")) > 0
+}
+
+func TestNewMachinesGetAccessBackOnlyByName(t *testing.T) {
+	c := start(t, withBob)
+	first := by("ann@laptop")
+	first.Salt = poolSalt
+	says(t, c.to(first, emptyPool+withoutBob), succeeds, "!first boot")
+	if !c.poolDropsBob() {
+		t.Fatal("a new machine keeps the removed key")
+	}
+
+	onlyInPool := strings.Replace(emptyPool, "}", ", "+withBob+"}", 1) + withoutBob
+	says(t, c.to(Config{}, onlyInPool), "the first boot of pools/burst drops the SSH key .* removed by ann@laptop .*-overwrite "+
+		keyName("admin", bob))
+	if !c.poolDropsBob() {
+		t.Fatal("the key is back without -overwrite")
+	}
+	says(t, c.to(overwrite(keyName("admin", bob)), onlyInPool), "let new machines have the SSH key .* again", succeeds)
+	if c.poolDropsBob() {
+		t.Error("a new machine drops the key that was added again")
+	}
+	c.agrees(onlyInPool)
+	c.refusesBob(Config{}, emptyPool+withBob)
+}
+
+func TestRemovedKeyOnMachineWithoutRecord(t *testing.T) {
+	c := start(t, withBob)
+	says(t, c.to(by("ann@laptop"), withoutBob), succeeds)
+	c.replace("w1", withBob)
+	delete(c.Machines["w1"].Files, change.RecordFile)
+	const keys = "/home/admin/.ssh/authorized_keys"
+	says(t, c.to(Config{}, withoutBob), "w1 .*is back, although ann@laptop at .* removed it: add -overwrite "+keys)
+	says(t, c.to(overwrite(keys), withoutBob), "!is back", succeeds)
+	c.agrees(withoutBob)
+}
