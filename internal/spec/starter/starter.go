@@ -34,6 +34,7 @@ var (
 	networkBlockPattern        = regexp.MustCompile(`(?m)^  network:.*\n(    .*\n)+`)
 	nicLinePattern             = regexp.MustCompile(`(?m)^    interface: \S+$`)
 	nicLineWithCommentsPattern = regexp.MustCompile(`(?m)^(    #.*\n)+    interface: \S+\n`)
+	nodesLinePattern           = regexp.MustCompile(`(?m)^  nodes:.*\n`)
 	nodeAddressPattern         = regexp.MustCompile(`address: 192\.0\.2\.(\d\d)\}`)
 	userBlockPattern           = regexp.MustCompile(`(?m)^  # users:.*\n(  #   .*\n)+`)
 	exampleKeysPattern         = regexp.MustCompile(`sshAuthorizedKeys: .*`)
@@ -88,6 +89,7 @@ func RenderSpec(c Options) string {
 	switch nic := spec.DefaultNICName(c.Profile, c.Platform); {
 	case spec.Platforms[c.Platform].IsCloud():
 		text = networkBlockPattern.ReplaceAllLiteralString(text, "") // the cloud configures the network
+		text = nodesLinePattern.ReplaceAllString(text, "${0}    # Use the IP addresses of a private network, which pools then use too.\n")
 	case c.Platform == spec.PlatformInstalled:
 		text = adaptForInstalledMachines(text)
 	case c.Platform == "metal": // On bare metal a NIC's name depends on its slot, so NICs are selected by MAC address.
