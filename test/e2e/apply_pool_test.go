@@ -17,8 +17,9 @@ const (
 	publicRouter  = "203.0.113.1"
 )
 
-// twoNICs is a pool whose machines have no record, and whose private NIC gets no default route from DHCP.
-const twoNICs = `pools: [{name: burst, role: worker, maxNodes: 2, platform: ec2, commands: {before: [networkctl reload]}, files: [
+// The machines of the pool burst have no record, and their private NIC gets no default route from DHCP.
+const twoPools = `pools: [{name: plain, role: worker, maxNodes: 1},
+ {name: burst, role: worker, maxNodes: 2, platform: ec2, commands: {before: [networkctl reload]}, files: [
   {path: /etc/systemd/network/01-private.network, contents: "[Match]\nName=host0\n[Network]\nDHCP=ipv4\n[DHCPv4]\nUseGateway=no\n"},
   {path: /etc/systemd/network/01-public.network,
    contents: "[Match]\nName=uplink\n[Network]\nAddress=` + publicAddress + `/24\nGateway=` + publicRouter + `\n"}]}]`
@@ -26,31 +27,34 @@ const twoNICs = `pools: [{name: burst, role: worker, maxNodes: 2, platform: ec2,
 // A pool for EC2 has its default route on a public NIC, and the default firewall. Its machine joins with its private address, and
 // pods on both machines reach each other, also after a new lease. Its boot config is from before gen apply removed a key and a user:
 // neither logs in, also after a power cut, but the cloud's key does. A key that is added again works on the next machine.
+// On a machine with a record, gen status reports the old boot config, and gen apply sets a changed password and sudo rule.
 func TestApply_Pool(t *testing.T) {
-	a := newManaged(t, takesPods+twoNICs)
+	a := newManaged(t, takesPods+twoPools)
 	alice, bob, carol := trimmed(t, a.dir+"/alice.pub"), trimmed(t, a.dir+"/bob.pub"), trimmed(t, a.dir+"/carol.pub")
+	const (
+		hash    = "$5$onlyfortests$HDwkfvP7F8x1.n5XryIG6UadhWdV1m6nlQNk6mVjsS6"
+		newHash = "$5$otherfortests$HDwkfvP7F8x1.n5XryIG6UadhWdV1m6nlQNk6mVjsS6"
+		oldDave = "{name: dave, sudo: 'ALL=(ALL) ALL', passwordHash: '" + hash + "'}"
+		newDave = "{name: dave, sudo: 'ALL=(ALL) /bin/ls', passwordHash: '" + newHash + "'}"
+	)
 	admin := func(keys string) string {
 		return "{name: admin, sudo: 'ALL=(ALL) NOPASSWD:ALL', sshAuthorizedKeys: [" + keys + "]}"
 	}
-	const hash = "$5$onlyfortests$HDwkfvP7F8x1.n5XryIG6UadhWdV1m6nlQNk6mVjsS6"
 	a.change(fmt.Sprintf("users: [%s, {name: debian, sshAuthorizedKeys: [%s, %s]}, {name: carol, sshAuthorizedKeys: [%[3]s], "+
-		"sudo: 'ALL=(ALL) NOPASSWD:ALL', groups: [adm], passwordHash: '%s'}]", admin(alice+", "+bob), bob, carol, hash), "users")
+		"sudo: 'ALL=(ALL) NOPASSWD:ALL', groups: [adm], passwordHash: '%s'}, %s]", admin(alice+", "+bob), bob, carol, hash, oldDave),
+		"users")
 	a.gen()
-	a.fromPool("burst", "p1")
-	p1 := a.machine("p1")
+	p1, p2 := a.fromLaunchTemplate("burst", "p1"), a.fromLaunchTemplate("plain", "p2")
 	// The cloud gives Bob's key to the image's default user.
 	metaData := read(t, p1.seed+"/meta-data") + "public-keys: [" + bob + "]\n"
 	must(t, os.WriteFile(p1.seed+"/meta-data", []byte(metaData), 0o644))
-	outdated := filepath.Join(a.dir, "outdated") // the next render would delete the seed
-	must(t, os.Rename(p1.seed, outdated))
-	p1.seed = absolute(outdated)
 	p1.otherCable = "public:uplink"
 	serveDHCP(t, "10.77.0.200", "10.77.0.210")
 	a.up("cp1")
 
 	a.part("Removal", func() {
 		a.mustSSH("bob", "cp1", "sudo true")
-		a.change("users: ["+admin(alice)+"]", "users")
+		a.change("users: ["+admin(alice)+", "+newDave+"]", "users")
 		a.apply(0, "-yes")
 	})
 	a.part("OutdatedBootConfig", func() {
@@ -93,13 +97,31 @@ func TestApply_Pool(t *testing.T) {
 	a.part("AddedAgain", func() {
 		a.lose("p1")
 		a.query("delete", "node", "p1")
-		a.change("users: ["+admin(alice+", "+bob)+"]", "users")
+		a.change("users: ["+admin(alice+", "+bob)+", "+newDave+"]", "users")
 		_, name, _ := strings.Cut(a.apply(3, "-yes"), "add -overwrite ")
 		a.apply(0, "-yes", "-overwrite", strings.Fields(name)[0])
-		a.bootWithPublicNIC(p1)
-		a.ready("cp1", "p1")
-		a.logsInTo("p1", map[string]bool{"bob@admin": true, "carol@carol": false})
+		a.boot("p2")
+		a.ready("cp1", "p2")
+		a.logsInTo("p2", map[string]bool{"bob@admin": true, "carol@carol": false, "bob@debian": false})
+		a.says(a.internalIP("p2"), "^"+a.leaseOf("p2")+"$")
+		a.lacks(a.root("p2", "pgrep -ax kubelet"), "--node-ip") // it has one IP address
+
+		a.lacks(read(a.t, p2.path("etc/shadow")), "onlyfortests")
+		a.says(a.verdict(), "p2 .*boot config")
+		a.apply(0, "-yes")
+		a.says(a.root("p2", "cat /etc/sudoers.d/muster-dave; getent shadow dave"), `/bin/ls\ndave:\$5\$otherfortests`)
+		a.lacks(a.verdict(), "boot config")
+		a.agrees()
 	})
+}
+
+// fromLaunchTemplate returns a machine that boots from a copy of its pool's boot config, which no render updates.
+func (a *managed) fromLaunchTemplate(pool, name string) *machine {
+	a.t.Helper()
+	m := a.machine(name)
+	m.seed = absolute(filepath.Join(a.dir, "template-"+name))
+	a.fromPool(pool, name)
+	return m
 }
 
 // bootWithPublicNIC boots a machine, and makes this namespace the router of its public network.
