@@ -258,6 +258,10 @@ func (v Version) NamesComponents() bool { return v.atLeast(31) }
 // ForbidsCriticalPods reports whether only the namespace kube-system may have pods with a system's priority (up to 1.16).
 func (v Version) ForbidsCriticalPods() bool { return !v.atLeast(17) }
 
+// ResetsProbesAtKubeletRestart reports whether a restarted kubelet marks running containers as unready until their next
+// probe (up to 1.34). Source: ChangeContainerStatusOnKubeletRestart in pkg/features of Kubernetes 1.35.
+func (v Version) ResetsProbesAtKubeletRestart() bool { return !v.atLeast(35) }
+
 // IPVSDeprecated reports whether kube-proxy warns of ipvs mode (1.35).
 func (v Version) IPVSDeprecated() bool { return v.atLeast(35) }
 

@@ -106,6 +106,8 @@ var (
 	APIDowntime = Code{"api-downtime"}
 	// A workload or Service is down, or lacks pods, until the machine is back or a new pod is Ready.
 	WorkloadDowntime = Code{"workload-downtime"}
+	// A workload or Service may be down for one probe period, because the kubelet restarts on the node with all its pods.
+	ProbesReset = Code{"probes-reset"}
 	// No other node can take the pods of a machine.
 	DrainImpossible = Code{"drain-impossible"}
 	// A pod cannot be evicted now, or would not be recreated.

@@ -9,6 +9,7 @@ import (
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/rolling"
 	"muster/internal/operate/session"
+	"muster/templates"
 )
 
 // This file connects the batches of gen apply to rolling.Guard, which stops the run if the cluster degrades.
@@ -18,6 +19,14 @@ func (m *comparedMachine) stopsPods() bool { return m.needsDrain || m.stopsRemai
 // stopsRemainingPods reports whether a machine's change may stop the pods that no drain has evicted.
 func (m *comparedMachine) stopsRemainingPods() bool {
 	return m.getsOSUpdates || m.needsReboot || m.stopsContainers()
+}
+
+// resetsProbes reports whether a machine's pods keep running, but are unready for a moment because its kubelet restarts.
+func (b *jobBuilder) resetsProbes(m *comparedMachine) bool {
+	if !b.version.ResetsProbesAtKubeletRestart() || m.stopsRemainingPods() || !m.hasJob() {
+		return false
+	}
+	return m.writesKubeletConfig || slices.Contains(b.machineJob(m).Steps, templates.StepKubelet)
 }
 
 // onlyChangesUsers reports whether updating a machine changes nothing but user accounts and SSH keys.
@@ -73,6 +82,10 @@ func (c *machineExecutor) drainAndCheckBatch(ctx context.Context, batch []*compa
 	c.stopping = session.NodesOf(pick.Where(batch, (*comparedMachine).stopsRemainingPods))
 	if err := c.guard.CheckBeforeStop(ctx, c.stopping, c.stopping); err != nil {
 		return fmt.Errorf("%s: the change has not begun: %w", session.JoinNames(c.stopping), err)
+	}
+	restarting := session.NodesOf(pick.Where(batch, c.jobs.resetsProbes))
+	if err := c.guard.CheckBeforeProbeReset(ctx, restarting, c.stopping); err != nil {
+		return fmt.Errorf("%s: the change has not begun: %w", session.JoinNames(restarting), err)
 	}
 	// Pods with local data stay in a drain too.
 	return c.guard.TrackWorkloads(ctx, session.NodesOf(pick.Where(batch, (*comparedMachine).stopsPods))...)

@@ -78,7 +78,8 @@ func (in *preflight) checkDrains(ctx context.Context) error {
 	var visits []rolling.Visit
 	for _, batch := range in.splitVisits(in.batcher) {
 		for _, m := range batch.Machines {
-			visits = append(visits, rolling.Visit{Node: m.Node, IsDrained: m.needsDrain, StopsPods: m.stopsRemainingPods()})
+			visits = append(visits, rolling.Visit{Node: m.Node, IsDrained: m.needsDrain, StopsPods: m.stopsRemainingPods(),
+				ResetsProbes: in.jobs.resetsProbes(m), BatchSize: len(batch.Machines)})
 		}
 	}
 	return in.drainer.NewForecast(in.plan, session.NodesOf(in.machines)).PredictVisits(ctx, visits)

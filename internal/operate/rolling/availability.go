@@ -74,12 +74,42 @@ func (l *workloadTracker) advise(fix string, blocking ...group) string {
 	return fix + ". To accept the downtime, add " + acceptFlag(blocking...)
 }
 
+// keepApart records that a group is down if all these machines change together.
+func (l *workloadTracker) keepApart(machines session.Nodes) {
+	for _, n := range machines {
+		l.apart[n] = append(l.apart[n], machines)
+	}
+}
+
+// completesGroup reports whether a batch with n has all machines that a group with a pod on n depends on.
+func (l *workloadTracker) completesGroup(n *session.Node, batch session.Nodes) bool {
+	return slices.ContainsFunc(l.apart[n], func(machines session.Nodes) bool { return len(pick.Without(machines, batch)) == 0 })
+}
+
+func everyPod(kubeapi.Pod) bool { return true }
+
+func hasProbe(pod kubeapi.Pod) bool {
+	return slices.ContainsFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers), isProbed)
+}
+
 // CheckBeforeStop waits until each group with a pod on these machines has a working pod outside the batch, or its
 // downtime is accepted. Call it right before a step that stops the pods that are left on the machines.
 func (g *Guard) CheckBeforeStop(ctx context.Context, machines, batch session.Nodes) error {
+	return g.awaitSurvivors(ctx, machines, batch, func(p kubeapi.Pod) bool { return batch.Has(p.Spec.NodeName) })
+}
+
+// CheckBeforeProbeReset is CheckBeforeStop for machines whose kubelet restarts; see Visit.ResetsProbes. stopping lists
+// the other machines of the batch that stop their pods.
+func (g *Guard) CheckBeforeProbeReset(ctx context.Context, machines, stopping session.Nodes) error {
+	return g.awaitSurvivors(ctx, machines, slices.Concat(machines, stopping), func(p kubeapi.Pod) bool {
+		return stopping.Has(p.Spec.NodeName) || (machines.Has(p.Spec.NodeName) && hasProbe(p))
+	})
+}
+
+func (g *Guard) awaitSurvivors(ctx context.Context, machines, batch session.Nodes, stops func(kubeapi.Pod) bool) error {
 	g.callMutex.Lock()
 	defer g.callMutex.Unlock()
-	isElsewhere := func(p kubeapi.Pod) bool { return !batch.Has(p.Spec.NodeName) }
+	survives := func(p kubeapi.Pod) bool { return !stops(p) }
 	return g.Await(ctx, g.Timeout, func() error {
 		var pods []kubeapi.Pod
 		for _, n := range machines {
@@ -87,8 +117,8 @@ func (g *Guard) CheckBeforeStop(ctx context.Context, machines, batch session.Nod
 			if err != nil {
 				return err
 			}
-			pods = append(pods, slices.DeleteFunc(own, session.IsGenPod)...)
+			pods = append(pods, pick.Where(slices.DeleteFunc(own, session.IsGenPod), stops)...)
 		}
-		return g.workloads.checkGroupsSurvive(ctx, pods, serviceLists{}, "outside of "+session.JoinNames(batch), isElsewhere)
+		return g.workloads.checkGroupsSurvive(ctx, pods, serviceLists{}, "outside of "+session.JoinNames(batch), survives)
 	})
 }

@@ -146,13 +146,16 @@ func (b Batch[M]) sortKey(workersFirst bool) int {
 }
 
 // canMergeBatches reports whether two batches may be combined. They must be of the same kind, and must not drain all
-// the nodes that could take their pods.
+// the nodes that could take their pods, or stop all pods of a group.
 func (r Batcher[M]) canMergeBatches(b, single Batch[M]) bool {
 	if b.kind != single.kind || b.isResumed != single.isResumed {
 		return false
 	}
 	joined := slices.Concat(b.Machines, single.Machines)
 	nodes := session.NodesOf(joined)
+	if r.guard.workloads.completesGroup(single.Machines[0].AsNode(), nodes) {
+		return false
+	}
 	return !slices.ContainsFunc(joined, func(n M) bool { return r.drains(n) && !HasOtherSchedulableNode(r.nodes, n.AsNode(), nodes...) })
 }
 

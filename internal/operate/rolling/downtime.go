@@ -47,6 +47,13 @@ func (s *stoppedPods) mostStuck() int {
 	return slices.Max(append(slices.Collect(maps.Values(s.stuck)), 0))
 }
 
+func (s *stoppedPods) allStuck() (sum int) {
+	for _, count := range s.stuck {
+		sum += count
+	}
+	return sum
+}
+
 // expose records that the run stops a pod on n. If consequence is not empty, the pod may be down during the change of
 // each machine in downWith.
 func (f *Forecast) expose(ctx context.Context, pod kubeapi.Pod, n *session.Node, consequence string, downWith ...*session.Node) error {
@@ -80,6 +87,7 @@ func isStarting(pod kubeapi.Pod) bool {
 const (
 	downAsSingleReplica = "down until a new pod is Ready, because there is no other replica"
 	downWithMachine     = "down while a machine is changed, because all pods stay on it"
+	downUntilProbed     = "may be down for one probe period, because a restarted kubelet before 1.35 reports its pods as unready"
 	downAfterMove       = "may be down, because all pods can move to a machine that is not drained"
 	notReplaced         = "may be down, because no controller keeps the pods running"
 )
@@ -102,10 +110,10 @@ func (f *Forecast) nameDowntime(ctx context.Context) error {
 // which needs no exception while it stays broken, and is protected once it works.
 func (f *Forecast) nameIfDown(ctx context.Context, e *exposure) error {
 	stopped := e.serving
-	count, err := f.countServing(ctx, e.podGroup, max(2, stopped.mostStuck()+1))
+	count, err := f.countServing(ctx, e.podGroup, f.countLimit(stopped))
 	if err == nil && count == 0 && e.starting.example != nil {
 		stopped = e.starting
-		count, err = f.countPods(ctx, e.podGroup, isStarting, max(2, stopped.mostStuck()+1))
+		count, err = f.countPods(ctx, e.podGroup, isStarting, f.countLimit(stopped))
 	}
 	switch {
 	case err != nil, count == 0, stopped.example == nil:
@@ -113,8 +121,18 @@ func (f *Forecast) nameIfDown(ctx context.Context, e *exposure) error {
 		f.acceptDowntime(stopped.consequence, e.group, e.machines)
 	case count == 1:
 		f.acceptDowntime(downAsSingleReplica, e.group, e.machines)
+	case len(stopped.stuck) <= f.maxBatchSize && stopped.allStuck() >= count:
+		f.tracker.keepApart(slices.Collect(maps.Keys(stopped.stuck)))
 	}
 	return err
+}
+
+// countLimit returns how many pods a group must have to survive any batch.
+func (f *Forecast) countLimit(stopped stoppedPods) int {
+	if len(stopped.stuck) <= f.maxBatchSize {
+		return max(2, stopped.allStuck()+1)
+	}
+	return max(2, stopped.mostStuck()+1)
 }
 
 // countServing counts a group's serving pods, but may stop at limit. For an owner, it also takes the baseline.
@@ -196,7 +214,11 @@ func (s *service) selectsByName(pod kubeapi.Pod) bool {
 
 func (f *Forecast) acceptDowntime(consequence string, g group, machines session.Nodes) {
 	f.tracker.mayBeDown[g] = true
-	f.addNotice(code.WorkloadDowntime, consequence, g, machines...)
+	cause := code.WorkloadDowntime
+	if consequence == downUntilProbed {
+		cause = code.ProbesReset
+	}
+	f.addNotice(cause, consequence, g, machines...)
 }
 
 // notice is one line of the plan. It covers all machines, so that the plan of a large cluster stays short.

@@ -29,6 +29,8 @@ type Forecast struct {
 	notices map[string]*notice
 	// blocked lists the pods whose eviction is denied now.
 	blocked []string
+	// maxBatchSize is the size of the run's largest batch.
+	maxBatchSize int
 }
 
 // NewForecast returns the Forecast for all drains of a plan. visited lists the machines that the run will check and
@@ -45,13 +47,18 @@ type Visit struct {
 	Node *session.Node
 	// StopsPods is true if the pods that are left after any drain may stop, as in a reboot.
 	IsDrained, StopsPods bool
+	// ResetsProbes is true if the kubelet restarts, and then reports pods as unready until their next probe.
+	ResetsProbes bool
+	// BatchSize is the number of machines that may change together with this one, including itself.
+	BatchSize int
 }
 
 // PredictVisits adds the effects of a run's drains, patches and reboots to the plan. visits are in the order of the run.
 func (f *Forecast) PredictVisits(ctx context.Context, visits []Visit) error {
 	var undrained session.Nodes
 	for _, v := range visits {
-		if v.StopsPods && !v.IsDrained {
+		f.maxBatchSize = max(f.maxBatchSize, v.BatchSize)
+		if (v.StopsPods || v.ResetsProbes) && !v.IsDrained {
 			undrained = append(undrained, v.Node)
 		}
 	}
@@ -63,22 +70,26 @@ func (f *Forecast) PredictVisits(ctx context.Context, visits []Visit) error {
 			if err != nil {
 				return err
 			}
-		} else if v.StopsPods {
+		} else if v.StopsPods || v.ResetsProbes {
 			undrained = undrained[1:]
 		}
 		if v.StopsPods {
-			if err := f.exposeRemainingPods(ctx, v.Node, evicted, downWithMachine); err != nil {
-				return err
-			}
+			err = f.exposeRemainingPods(ctx, v.Node, evicted, everyPod, downWithMachine)
+		} else if v.ResetsProbes {
+			err = f.exposeRemainingPods(ctx, v.Node, evicted, hasProbe, downUntilProbed)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return f.nameDowntime(ctx)
 }
 
-// exposeRemainingPods records that the pods which are not evicted stop with their machine.
-func (f *Forecast) exposeRemainingPods(ctx context.Context, n *session.Node, evicted []kubeapi.Pod, consequence string) error {
+// exposeRemainingPods records that the matching pods which are not evicted stop with their machine.
+func (f *Forecast) exposeRemainingPods(ctx context.Context, n *session.Node, evicted []kubeapi.Pod, matches func(kubeapi.Pod) bool,
+	consequence string) error {
 	pods, err := f.ListPodsOnNode(ctx, n)
-	for _, pod := range pods {
+	for _, pod := range pick.Where(pods, matches) {
 		isEvicted := slices.ContainsFunc(evicted, func(p kubeapi.Pod) bool { return p.Metadata.UID == pod.Metadata.UID })
 		if isEvicted || pod.IsTerminating() || pod.IsFinished() || session.IsGenPod(pod) {
 			continue
@@ -159,7 +170,7 @@ func (f *Forecast) PredictDrainForRemoval(ctx context.Context, n *session.Node) 
 			return err
 		}
 	}
-	if err := f.exposeRemainingPods(ctx, n, movable, "down after the removal, because no pod can move"); err != nil {
+	if err := f.exposeRemainingPods(ctx, n, movable, everyPod, "down after the removal, because no pod can move"); err != nil {
 		return err
 	}
 	if err := f.warnOfOrderingBlocks(ctx, n, movable); err != nil {

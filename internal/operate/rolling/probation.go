@@ -16,10 +16,12 @@ const probationWithoutProbe = 30 * time.Second
 // maxClockSkew is how far a node's clock may be behind gen's. gen times the probation of newer pods with its own clock.
 const maxClockSkew = 5 * time.Minute
 
+func isProbed(c kubeapi.Container) bool { return c.ReadinessProbe != nil || c.StartupProbe != nil }
+
 // probationOf returns how long a pod must stay Ready. Each container needs a probe of its own, because an injected
 // sidecar's probe says nothing about the application.
 func probationOf(pod kubeapi.Pod, minReady time.Duration) time.Duration {
-	lacksProbe := func(c kubeapi.Container) bool { return c.ReadinessProbe == nil && c.StartupProbe == nil }
+	lacksProbe := func(c kubeapi.Container) bool { return !isProbed(c) }
 	if slices.ContainsFunc(pod.Spec.Containers, lacksProbe) {
 		return max(minReady, probationWithoutProbe)
 	}

@@ -30,6 +30,8 @@ type workloadTracker struct {
 	givenUp map[group]bool
 	// stranded holds the UIDs of the pods whose loss the plan names, because no machine can run them after a removal.
 	stranded map[string]bool
+	// apart lists, by machine, the sets of machines that must not all be in one batch, because a group would be down.
+	apart map[*session.Node][]session.Nodes
 	// baselines holds the counts that the plan has found. before holds those of the owners whose pods the run has
 	// stopped.
 	baselines, before ownerCounts
@@ -53,6 +55,7 @@ type workloadTracker struct {
 func newWorkloadTracker(s *session.Session, accepted []string) *workloadTracker {
 	return &workloadTracker{Session: s, reader: newGroupReader(s.API), lags: map[group]statusLag{}, mayBeDown: map[group]bool{},
 		accepted: accepted, givenUp: map[group]bool{}, stranded: map[string]bool{}, baselines: ownerCounts{}, before: ownerCounts{},
+		apart:    map[*session.Node][]session.Nodes{},
 		lastNode: map[group]*session.Node{}, unverified: map[group]bool{}, down: map[group]bool{}}
 }
 

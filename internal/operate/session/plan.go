@@ -155,7 +155,7 @@ func (p *Plan) String() string {
 
 // unavoidableWarnings only describe the operation that the user has asked for, so no fix can remove them from its plan.
 var unavoidableWarnings = []code.Code{code.UpdatesIrreversible, code.APIDowntime, code.WipeRequired, code.BootConfigsInvalidated,
-	code.CredentialsNotRevoked}
+	code.CredentialsNotRevoked, code.ProbesReset}
 
 // refuseWarnings adds a refusal if the plan has a warning that is not one of unavoidableWarnings.
 func (p *Plan) refuseWarnings() {

@@ -178,3 +178,16 @@ func (c *Cluster) restartPods(m *Machine) {
 	}
 	c.sendRequests()
 }
+
+// ResetProbes plays a restarted kubelet before 1.35: the pods with a probe are unready until its next run.
+func (c *Cluster) ResetProbes(node string, seconds int) {
+	for _, w := range c.workloads {
+		for _, p := range w.podsOn(node) {
+			if w.HasProbe {
+				p.isReady = false
+				p.startsIn = seconds
+			}
+		}
+	}
+	c.sendRequests()
+}
