@@ -38,7 +38,7 @@ func rulesMachine(t *testing.T, policy, last string) *machine {
 func (m *machine) bootWithRules(program, script string) string {
 	m.t.Helper()
 	out, err := m.run(nil, "/bin/bash", "-c", rulesPrelude+script, "boot", program, runner)
-	if err != nil || strings.Contains(out, "FAILED") {
+	if err != nil || strings.Contains(out, "FAILED") || strings.Contains(out, "this failed") {
 		m.t.Fatalf("%v\n%s", err, out)
 	}
 	return out

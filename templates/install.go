@@ -7,7 +7,9 @@ import (
 )
 
 // installScriptParts are the templates that make up install.sh, in order. They follow integrity.sh.
-var installScriptParts = []string{"contents", "checks", "firewall", "ssh", "logins", "workloads", "preview", "ledger", "users", "main"}
+var installScriptParts = []string{
+	"contents", "checks", "firewall", "packets", "ssh", "logins", "workloads", "preview", "ledger", "users", "main",
+}
 
 // installSharedFunctions lists the shell functions that install.sh copies from the steps' scripts.
 var installSharedFunctions = []struct {
@@ -22,7 +24,7 @@ var installSharedFunctions = []struct {
 	{"scripts/prepare/packages-apt.sh",
 		[]string{"apt_source_files", "own_apt_entry", "replaced_by", "apt_entry", "comment_out", "has_apt_entry", "edit_file"}},
 	{"scripts/firewall.sh", []string{"ufw_is_active"}},
-	{"scripts/prepare/firewall-rules.sh", []string{"refusing"}},
+	{"scripts/prepare/firewall-rules.sh", []string{"refusing", "saved_rule_files"}},
 	{"scripts/ssh-ports.sh", []string{"ssh_ports"}},
 	{"scripts/bootstrap/worker.sh", []string{"joined"}},
 	{"scripts/authorized-keys.sh", []string{"edit_keys"}},

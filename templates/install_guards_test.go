@@ -40,7 +40,10 @@ const (
 )
 
 // noFirewallField has the settings of a spec without system.firewall.
-const noFirewallField = "FIREWALL_MANAGER= UNEXPECTED_FIREWALLS=(ufw.service firewalld.service); "
+const noFirewallField = "FIREWALL_MANAGER= KNOWN_FIREWALLS=(ufw.service firewalld.service); "
+
+// blocksEtcd stands in for the packets, which TestInstallJudgesTheLoadedRules sends.
+const blocksEtcd = "filter_rules=':INPUT DROP [0:0]'; blocked_traffic() { echo blocked 2379/tcp; }"
 
 var (
 	dualStackFiles = map[string]string{"/usr/local/lib/muster/node-addresses.sh": ""}
@@ -94,16 +97,14 @@ var installRefusals = map[string]installGuard{
 	"sudo is lost": {files: sudoFiles, state: `hash='!'; runuser() { [[ ! $staged ]]; }`,
 		says: "admin would have no password, and could no longer use sudo"},
 
-	"ufw":                  {state: noFirewallField + "ufw() { echo Status: active; }", says: "own firewall, ufw,"},
-	"firewalld":            {state: noFirewallField + "active=firewalld.service", says: "own firewall, firewalld,"},
-	"a policy of iptables": {state: noFirewallField + "filter_rules=':INPUT DROP [0:0]'", says: "own firewall, iptables,"},
-	"a rule of iptables": {state: noFirewallField + `filter_rules=$'-A INPUT -j mine\n-A mine -j REJECT'`,
-		says: "own firewall, iptables,"},
-	"a rule for all NICs": {state: noFirewallField + "filter_rules='-A INPUT ! -i lo -j DROP'", says: "own firewall, iptables,"},
-	"nftables without its unit": {state: noFirewallField + "nft_chain='hook input priority filter; policy drop'",
-		says: "own firewall, nftables,"},
+	"rules that block the node":    {state: noFirewallField + blocksEtcd, says: "(?s)- 2379/tcp.*Set system.firewall to ports"},
+	"rules that ports would leave": {state: blocksEtcd, says: "(?s)- 2379/tcp.*does not remove these rules"},
+	"rules that cannot be copied": {state: "filter_rules=':INPUT DROP [0:0]'; blocked_traffic() { echo No such set; false; echo; }",
+		says: "cannot be tested: No such set\nFix"},
+	"firewalld without nft": {state: noFirewallField + `active=firewalld.service; command() { [[ $2 != nft ]]; }`,
+		says: "needs the program nft"},
 	"a firewall that a correction would restore": {state: noFirewallField + delivered + `add_to_ledger "disabled ufw"`,
-		says: "own firewall, ufw,"},
+		says: "ufw is off, and would start later"},
 
 	"no list of ports":       {state: `ss() { [[ $1 != -ltnp* ]]; }`, says: "ports of the SSH server.*cannot be listed"},
 	"no list of connections": {state: `connection=; ss() { [[ $1 != -tn ]]; }`, says: "cannot list the SSH connections"},
@@ -137,17 +138,13 @@ var installAcceptances = map[string]installGuard{
 		says: "disable ufw.service, once the new firewall is active"},
 	"no firewall any more": {state: "FIREWALL_MANAGER= FIREWALL_SERVICES=(nftables.service) active=nftables.service",
 		says: "disable nftables.service, which opens SSH"},
-	"an inactive ufw, Docker and fail2ban": {says: "as it is\n  - install", state: noFirewallField + `active=ufw.service
-filter_rules=$':INPUT ACCEPT [0:0]\n:FORWARD DROP [0:0]\n-A INPUT -j f2b\n-A f2b -s 203.0.113.9/32 -j REJECT'`},
-	"Docker's policy in nftables": {state: noFirewallField + "nft_chain='hook forward priority filter; policy drop'"},
-	"the table of an earlier script": {
-		state: noFirewallField + delivered + "nft_table='inet muster' nft_chain='hook input priority filter; policy drop'"},
-	"firewall: keep":            {state: "FIREWALL_MANAGER= filter_rules=':INPUT DROP [0:0]'; ufw() { echo Status: active; }"},
-	"dual-stack":                {files: dualStackFiles, state: "ipv6_routes() { echo default via fe80::1 dev eth0 metric 9; }"},
-	"sudo with a password":      {files: sudoFiles, state: `runuser() { false; }`, says: "the password stays as it is"},
-	"an allowed network":        {state: "ALLOWED_NETWORKS=(198.51.100.0/24)", says: "firewallPorts\n  - install"},
-	"a correction":              {state: delivered + "file etc/kubernetes/manifests/mine.yaml"},
-	"a correction of a dry run": {state: delivered + "touch var/lib/muster/bootstrap.done"},
+	"an inactive ufw":                 {state: noFirewallField + "active=ufw.service", says: "as it is\n  - install"},
+	"rules that let the cluster work": {state: noFirewallField + "filter_rules=':INPUT DROP [0:0]'; blocked_traffic() { echo Warning; }"},
+	"dual-stack":                      {files: dualStackFiles, state: "ipv6_routes() { echo default via fe80::1 dev eth0 metric 9; }"},
+	"sudo with a password":            {files: sudoFiles, state: `runuser() { false; }`, says: "the password stays as it is"},
+	"an allowed network":              {state: "ALLOWED_NETWORKS=(198.51.100.0/24)", says: "firewallPorts\n  - install"},
+	"a correction":                    {state: delivered + "file etc/kubernetes/manifests/mine.yaml"},
+	"a correction of a dry run":       {state: delivered + "touch var/lib/muster/bootstrap.done"},
 	"a correction after kubeadm has failed": {says: "undo the unfinished kubeadm",
 		state: unfinished + "file proc/9/comm etcd; file proc/9/status 'NSpid: 9 1'; listens 2380 etcd; listens 7444 rendezvous"},
 	"the owner's source of Docker": {says: "comment out https://docker.example in .*/docker.sources",

@@ -120,10 +120,7 @@ func TestInstalledMachinesKeepTheirFirewallByDefault(t *testing.T) {
 		}
 	}
 	got := r.Machines[0].Installation
-	if got.RemovesRules || got.FirewallManager != "" || !slices.Contains(got.UnexpectedFirewalls, "ufw.service") {
+	if got.RemovesRules || got.FirewallManager != "" || !slices.Contains(got.KnownFirewalls, "ufw.service") {
 		t.Errorf("the script checks %+v", got)
-	}
-	if got := renderMixed(t).Machines[0].Installation.UnexpectedFirewalls; got != nil {
-		t.Errorf("with firewall: ports, the script refuses %q", got)
 	}
 }

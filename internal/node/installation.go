@@ -18,11 +18,23 @@ type Installation struct {
 	OpenUDPPorts           []string
 	// TrustedNetworks may connect to every port. If AllowedNetworks is not empty, SSH is closed to all other networks.
 	TrustedNetworks, AllowedNetworks []string
-	// UnexpectedFirewalls are the OS's firewall services, if the spec does not say what happens to them. install.sh then
-	// refuses a machine with an active firewall, which would block the cluster.
-	UnexpectedFirewalls []string
+	// KnownFirewalls are the OS's firewall services.
+	KnownFirewalls []string
+	Traffic        ClusterTraffic
 
 	// RemovesRules is true if the first boot removes the iptables rules that reject all traffic.
 	RemovesRules bool
 	DisablesSwap bool
+}
+
+// ClusterTraffic describes the packets with which install.sh tests the firewall rules of the machine's owner.
+type ClusterTraffic struct {
+	// Needed has entries of the form "SOURCE DESTINATION PORT/PROTOCOL", which must all pass.
+	Needed []string
+	// PodAddresses are the IP addresses in Needed that belong to a pod on this node, behind PodNIC.
+	PodAddresses []string
+	PodNIC       string
+	// CNIForwardOption is iptables' option --append or --insert. It tells whether the CNI plugin accepts its pods'
+	// packets after or before the owner's rules in the chain FORWARD.
+	CNIForwardOption string
 }

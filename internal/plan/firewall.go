@@ -196,8 +196,10 @@ func (m *machine) firewallPorts() []string {
 }
 
 // kubeletPort returns the port of the kubelet's API as a PORT/PROTOCOL entry.
-func (m *machine) kubeletPort() string {
-	if port := m.Cluster.KubeletSetting(m.Target, "port"); port.V != nil {
+func (m *machine) kubeletPort() string { return m.kubeletPortOf(m.Target) }
+
+func (s *shared) kubeletPortOf(t spec.Target) string {
+	if port := s.Cluster.KubeletSetting(t, "port"); port.V != nil {
 		return fmt.Sprint(port.V, "/tcp")
 	}
 	return "10250/tcp"

@@ -17,27 +17,20 @@ func (m *machine) installScriptSettings() *node.Installation {
 	}
 	open := m.firewallAllowList()
 	return &node.Installation{
-		Addresses:           m.Node.Address.V.Parts(),
-		Architecture:        m.Architecture.V,
-		OSReleases:          decode.Strings(m.profile.OSReleases),
-		FirewallManager:     m.firewallManager(),
-		OpenPorts:           portsForProtocol("tcp", open.ports),
-		OpenUDPPorts:        portsForProtocol("udp", open.ports),
-		PublicPorts:         portsForProtocol("tcp", decode.Strings(m.System.FirewallPorts)),
-		TrustedNetworks:     open.sources,
-		AllowedNetworks:     decode.Strings(m.System.FirewallFrom),
-		UnexpectedFirewalls: m.unexpectedFirewalls(),
-		RemovesRules:        m.removesImageIPTablesRules(),
-		DisablesSwap:        m.System.Swap.V == "disabled",
+		Addresses:       m.Node.Address.V.Parts(),
+		Architecture:    m.Architecture.V,
+		OSReleases:      decode.Strings(m.profile.OSReleases),
+		FirewallManager: m.firewallManager(),
+		OpenPorts:       portsForProtocol("tcp", open.ports),
+		OpenUDPPorts:    portsForProtocol("udp", open.ports),
+		PublicPorts:     portsForProtocol("tcp", decode.Strings(m.System.FirewallPorts)),
+		TrustedNetworks: open.sources,
+		AllowedNetworks: decode.Strings(m.System.FirewallFrom),
+		KnownFirewalls:  decode.Strings(m.profile.Firewall.Services),
+		Traffic:         m.clusterTraffic(),
+		RemovesRules:    m.removesImageIPTablesRules(),
+		DisablesSwap:    m.System.Swap.V == "disabled",
 	}
-}
-
-// unexpectedFirewalls returns the firewall services that the spec neither keeps explicitly, nor disables or configures.
-func (m *machine) unexpectedFirewalls() []string {
-	if m.System.Firewall.Set || m.firewallMode() != "keep" {
-		return nil
-	}
-	return decode.Strings(m.profile.Firewall.Services)
 }
 
 // portsForProtocol returns the ports and port ranges of one protocol from a list of PORT/PROTOCOL entries.

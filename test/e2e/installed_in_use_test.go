@@ -76,9 +76,9 @@ func probePorts(t *testing.T, open, closed string) *portProbe {
 }
 
 // A server in use becomes a cluster. It has an active ufw and nftables.service, Docker's apt source, sshd on port 2222, swap,
-// and users with passwords. A wrong package name, a power cut and a failed kubeadm come first. From outside, SSH answers and
-// the database's port is closed throughout, also during gen apply and a reboot. A user who leaves the spec keeps
-// what they had before. After kubeadm reset, the script refuses.
+// and users with passwords. A rule that would block the API, a wrong package name, a power cut and a failed kubeadm come first.
+// From outside, SSH answers and the database's port is closed throughout, also during gen apply and a reboot. A user who
+// leaves the spec keeps what they had before. After kubeadm reset, the script refuses.
 func TestInstalled_InUse(t *testing.T) {
 	s := newInstalled(t, takesPods+firewallForOwner)
 	site := http.NewServeMux()
@@ -107,6 +107,13 @@ systemctl enable --now database owner-swap nftables; apt-get update --error-on=a
 	ownersState := s.unchanged(listOwnersState + "\ngetent shadow ops; id ops; cat /home/ops/.ssh/authorized_keys")
 	const flags = confirmed + " --in-use"
 
+	s.part("RuleThatStays", func() {
+		const rule = " INPUT -p tcp --dport 6443 -j DROP"
+		s.gen()
+		s.root("cp1", "iptables-legacy -A"+rule)
+		s.says(s.install(1, "cp1", flags), "(?s)- 6443/tcp.*system.firewall does not remove these rules")
+		s.root("cp1", "iptables-legacy -D"+rule)
+	})
 	s.part("Typo", func() {
 		defer s.saveSpec()()
 		s.change("packages: {extra: [no-such-package]}")

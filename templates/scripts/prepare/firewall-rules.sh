@@ -14,6 +14,14 @@ refusing() {
   printf %s "(:(INPUT|FORWARD) DROP|(\[[0-9:]+\] )?-A (INPUT|FORWARD)$all ($targets$chains))(\s|$)"
 }
 
+# saved_rule_files PATTERN: prints the iptables-save files that have such a line. Most machines lack two of the directories.
+saved_rule_files() {
+  local file
+  while read -r file; do
+    if grep -Eq "$1" "$file"; then echo "$file"; fi
+  done < <(grep -rlIs --exclude='*.muster-new' '^\*filter' /etc /var/lib/ip{,6}tables || :)
+}
+
 # remove_rules PROGRAM: the files come first, because the next boot loads them after a power cut.
 remove_rules() {
   local rules pattern file text files=()
@@ -23,11 +31,10 @@ remove_rules() {
   pattern=$(refusing "$rules")
   rules=$(grep -E "^$pattern" <<<"$rules") || return 0
   while read -r file; do
-    grep -Eq "^($RULE_OFF)?$pattern" "$file" || continue
     files+=("$file")
     text=$(sed -E "$FILTER_TABLE{/^$pattern/{s/^/$RULE_OFF/; s/.* (:\w+) DROP.*/&\n\1 ACCEPT [0:0]/}}" "$file")
     atomic_write "$file" "$(stat -c %a "$file")" <<<"$text"
-  done < <(grep -rlIs --exclude='*.muster-new' '^\*filter' /etc /var/lib/ip{,6}tables)
+  done < <(saved_rule_files "^($RULE_OFF)?$pattern")
   if ((${#files[@]})); then
     printf '%s\n' '*filter' "$(sed -E 's/^-A/-D/; s/^:(\w+).*/-P \1 ACCEPT/' <<<"$rules")" COMMIT | "$1-restore" --noflush
     say "$LABEL: removed from $1 and ${files[*]}: ${rules//$'\n'/; }"

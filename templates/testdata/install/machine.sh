@@ -6,7 +6,7 @@
 NODE_NAME=w1 ADDRESSES=(192.0.2.21) NODE_ARCHITECTURE=amd64 OS_RELEASES=(debian-12) FIREWALL_MANAGER=nftables START=muster.target
 USER_NAMES=(admin) USER_PASSWORDS=("")
 root=$PWD user_id=0 connection="198.51.100.7 50000 192.0.2.21 22" hash="\$6\$only-for-tests" active="" queued="" link=BROADCAST staged=""
-sshd_port=22 filter_rules="" nft_table="inet owner" nft_chain="hook input priority filter; policy accept"
+sshd_port=22 filter_rules=""
 
 # file PATH [TEXT]
 file() { mkdir -p "${1%/*}" && echo "${2:-text}" >"$1"; }
@@ -43,11 +43,11 @@ uname() { if [[ $1 == -m ]]; then echo x86_64; else echo web1; fi; }
 useradd() { false; }
 visudo() { :; }
 
-iptables-nft-save() { printf '*filter\n%s\nCOMMIT\n' "$filter_rules"; }
+iptables-nft-save() { if [[ $filter_rules ]]; then printf '*filter\n%s\nCOMMIT\n' "$filter_rules"; fi; }
 iptables-legacy-save() { false; }
 iptables-save() { false; }
 ip6tables-nft-save() { false; }
-nft() { printf 'table %s {\n\tchain mine {\n\t\ttype filter %s;\n\t}\n}\n' "$nft_table" "$nft_chain"; }
+nft() { :; }
 ip6tables-legacy-save() { false; }
 ip6tables-save() { false; }
 
