@@ -92,7 +92,7 @@ nav:
       - Tutorial: operate/lifecycle.md
       - Status and health: operate/status.md
       - Change a cluster: operate/apply.md
-      - Add and remove nodes: operate/nodes.md
+      - Add, service and remove nodes: operate/nodes.md
       - Upgrade Kubernetes: operate/upgrade.md
       - Patch and reboot: operate/patching.md
       - Upgrade an add-on: operate/addon-upgrades.md

@@ -66,6 +66,7 @@ var (
 	StepLogins        = registerJobStep(ImpactNoRestart, "apply", "logins", "keys, passwords and groups")
 	StepRetire        = registerJobStep(ImpactRestart, "apply", "retire", "gen remove")
 	StepLeave         = registerJobStep(ImpactRestart, "apply", "leave", "gen remove")
+	StepWipe          = registerJobStep(ImpactIrreversible, "apply", "wipe", "gen remove -wipe")
 )
 
 // ApplySteps lists all job steps in the order in which they run.

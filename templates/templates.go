@@ -250,6 +250,7 @@ var libraries = []struct {
 	{"scripts/disks.sh", []string{"prepare/volumes"}},
 	{"scripts/disk-users.sh", []string{"apply/mounts"}},
 	{"scripts/add-mounts.sh", []string{"apply/mounts"}},
+	{"scripts/wipe-paths.sh", []string{"apply/wipe"}},
 	{"scripts/layers.sh", []string{"prepare/docker-layers"}},
 	{"scripts/runtime.sh", []string{"prepare/runtime-containerd", "prepare/runtime-docker", "prepare/runtime-crio"}},
 	{"scripts/control-plane.sh", []string{"bootstrap/control-plane", "bootstrap/dry-run", "bootstrap/token-cleanup",

@@ -44,7 +44,7 @@ type clusterConnector struct {
 
 // commandsWithTargetFlags lists the commands that accept -local and -real.
 var commandsWithTargetFlags = []string{"status", "kubeconfig", "backup", "restore", "reopen", "revoke", "apply", "remove",
-	"logs", "report"}
+	"logs", "report", "drain", "uncordon"}
 
 // addClusterFlags adds the flags of every command that connects to a running cluster.
 func (cn *clusterConnector) addClusterFlags(c *cobra.Command) {

@@ -38,7 +38,8 @@ func addCommands(s *services, root *cobra.Command) {
 
 	group("Use the cluster", newStatusCommand(s), newKubeconfigCommand(s), newLogsCommand(s), newReportCommand(s))
 
-	group("Change the cluster", newApplyCommand(s), newRemoveCommand(s), newReopenCommand(s), newRevokeCommand(s))
+	group("Change the cluster", newApplyCommand(s), newDrainCommand(s), newUncordonCommand(s), newRemoveCommand(s), newReopenCommand(s),
+		newRevokeCommand(s))
 
 	group("Back up and restore", newBackupCommand(s), newRestoreCommand(s))
 

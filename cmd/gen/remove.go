@@ -22,16 +22,20 @@ type removeCommand struct {
 func newRemoveCommand(s *services) *cobra.Command {
 	cmd := &removeCommand{applyFlags: applyFlags{services: s}}
 	c := &cobra.Command{
-		Use:   "remove -spec cluster.yaml [-off] NODE",
+		Use:   "remove -spec cluster.yaml [-wipe|-off] NODE",
 		Short: "Remove a running or dead node from the cluster",
 		Long: `remove prints a plan, and asks for confirmation. It then drains the node, permanently stops Kubernetes on the machine,
 and deletes the Node. For a control plane, it takes a backup, and also removes it from etcd and the rendezvous store.
-It does not erase disks or need SSH. After a failure or Ctrl+C, run the same command to resume.
+It needs no SSH. After a failure or Ctrl+C, run the same command to resume.
 
-If the node is still in the spec, a blank machine can then replace it, and remove updates the boot configs in out/.
+With -wipe, the machine then deletes the cluster's keys, its credentials and its Kubernetes state; the plan lists the
+paths. It formats nothing, and keeps the data of volumes. After a reboot, install.sh can add the machine again.
+
+If the node is still in the spec, a blank machine can then replace it; boot that with a freshly rendered boot config.
 A pool machine frees its slot. Any other name is revoked; run gen apply afterwards to update the other machines.
 
   gen remove k8s-node1
+  gen remove -wipe k8s-node1
   gen remove -off k8s-node1      # for a dead machine
 
 You cannot remove the last control plane, or one that is needed for quorum or as the API endpoint.
@@ -44,6 +48,7 @@ drain is blocked, or any other failure.`,
 	cmd.cluster.addClusterFlags(c)
 	cmd.addSharedFlags(c.Flags(), "how long the drain may be blocked, and volumes may take to detach")
 	c.Flags().BoolVar(&cmd.request.Off, "off", false, "the machine is dead or powered off")
+	c.Flags().BoolVar(&cmd.request.Wipe, "wipe", false, "also delete the cluster's keys and state from the machine")
 	c.Flags().BoolVar(&cmd.request.LoseVolumes, "lose-volumes", false, "give up the machine's local volumes; disruption budgets still hold")
 	c.Flags().BoolVar(&cmd.request.Force, "force", false, "end the pods that cannot be evicted, and give up the machine's local volumes")
 	return c
@@ -53,13 +58,16 @@ func (cmd *removeCommand) run(c *cobra.Command, args []string) error {
 	if len(args) != 1 {
 		return wrongUsage("name one node")
 	}
+	if cmd.request.Wipe && cmd.request.Off {
+		return wrongUsage("a machine that is off cannot be wiped: power it on and remove -off, or remove -wipe and erase its disk")
+	}
 	if err := cmd.validateFlags(c, nil); err != nil {
 		return err
 	}
 	ctx, stop := cancelOnSignal(c.Context())
 	defer stop()
 	cmd.request.Node = trimNodePrefix(args[0])
-	cmd.Common.Command = describeRun(c, args, "off", "force")
+	cmd.Common.Command = describeRun(c, args, "off", "wipe", "force")
 	return cmd.removeNode(ctx, cmd.request)
 }
 
@@ -88,6 +96,7 @@ func (cmd *removeCommand) removeNode(ctx context.Context, request remove.Request
 	}
 	removal.Off = request.Off
 	removal.LoseVolumes = request.LoseVolumes
+	removal.Wipe = request.Wipe
 	removal.Force = request.Force
 	run := remove.Config{Common: config.Common, Spec: config.Spec, Evict: config.Evict, AcceptDowntime: config.AcceptDowntime,
 		Backup: config.Backup}
@@ -105,7 +114,7 @@ func (cmd *removeCommand) removeNode(ctx context.Context, request remove.Request
 	if outcome.NameState == remove.NameRevoked {
 		cmd.cluster.listRevoked(r, append(revoked, layout.MachineDir(false, request.Node)), nil)
 	}
-	nextSteps := cmd.prepareNextSteps(ctx, r, outcome.NameState, request.Off)
+	nextSteps := cmd.prepareNextSteps(ctx, r, outcome, request.Off)
 	cmd.ui.successf("%s is removed from %s%s", request.Node, place, nextSteps)
 	for _, claim := range outcome.LostClaims {
 		namespace, name, _ := strings.Cut(claim, "/")
@@ -120,8 +129,16 @@ func (cmd *removeCommand) removeNode(ctx context.Context, request remove.Request
 
 // prepareNextSteps returns the end of the success message, which lists the user's remaining steps. If a machine is to
 // replace the node, it first updates the boot configs.
-func (cmd *removeCommand) prepareNextSteps(ctx context.Context, r *operate.Cluster, fate remove.NameState, isOff bool) string {
-	switch {
+func (cmd *removeCommand) prepareNextSteps(ctx context.Context, r *operate.Cluster, outcome remove.Outcome, isOff bool) string {
+	switch fate := outcome.NameState; {
+	case outcome.IsWiped && fate == remove.NameRevoked:
+		return ", and wiped. " + cmd.hints.command("apply") + " tells the other machines"
+	case outcome.IsWiped && fate == remove.NameReopened && !r.IsLocal():
+		return ", and wiped. To add it again, reboot it and run install.sh, or boot a blank machine with " + cmd.updateBootConfigs(ctx)
+	case outcome.IsWiped && (fate == remove.NameReopened || r.IsLocal()):
+		return ", and wiped"
+	case outcome.IsWiped:
+		return ", and wiped. In a cloud, terminate its instance: until then that costs money, and its scaling group may not replace it"
 	case fate == remove.NameFreed && r.IsLocal():
 		return ""
 	case fate == remove.NameFreed:

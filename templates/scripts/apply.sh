@@ -85,17 +85,27 @@ backward() {
     in_step RUN
     if ((rc)); then result=1; fi
   done
+  if [[ -e $JOB/dropped ]]; then return; fi
   await_health >>"$APPLY/log" && return $result
+}
+
+# finish_wipe: a machine that its cluster has dropped is wiped, whatever has interrupted the job.
+finish_wipe() {
+  if [[ ! -e $JOB/dropped ]]; then return; fi
+  forward apply_wipe
+  if ((rc)); then finish "failed wipe"; else finish "done"; fi
 }
 
 undo() {
   local result=undone
+  finish_wipe
   if [[ ! -e $JOB/failed ]]; then commit apply/job/failed "$(cut -d' ' -f2 "$APPLY/state")"; fi
   commit apply/state "running undo"
   if [[ -e $JOB/kept.done ]]; then
     put_back || exit # systemd tries again, and the copies stay
     env -u HTTP_PROXY -u HTTPS_PROXY -u http_proxy -u https_proxy bash "$0" backward || result=failed
   fi
+  finish_wipe
   finish "$result $(cat "$JOB/failed")"
 }
 

@@ -36,8 +36,10 @@ is_dropped() {
   if [[ $uid ]]; then [[ $uid != "$node_uid" ]]; else has_left_etcd; fi
 }
 
+# stop_for_good: call it only after is_dropped. A wipe needs that proof on the disk, because it deletes the means to ask again.
 stop_for_good() {
   local unit
+  if [[ " ${steps[*]} " == *" apply_wipe "* ]]; then commit apply/job/dropped; fi
   for unit in "${retired_units[@]}"; do systemctl stop "$unit" 2>/dev/null || :; done
   end_containers
 }

@@ -14,4 +14,14 @@ func TestApply_SickMachine(t *testing.T) {
 	a.part("StoppedRuntime", a.findsStoppedRuntime)
 	a.part("Report", a.reportsWithoutSecrets)
 	a.part("ReadOnlyCredential", a.readerGetsNoJournal)
+	a.part("ServiceWorker", a.servicesWorker)
+	a.part("ServiceControlPlane", a.servicesHolderOfVIP)
+	a.part("WipeControlPlane", func() {
+		a.wipesAndAddsAgain("cp3", "pki/ca.key.*muster/rendezvous/node.key.*admin/.kube/config.*/var/lib/cloud/")
+	})
+	a.part("WipeWorker", func() {
+		for range 2 { // the second time, install.sh has set it up
+			a.wipesAndAddsAgain("w1", "kubelet/pki/kubelet-client")
+		}
+	})
 }

@@ -106,7 +106,7 @@ func (a *managed) noticesChangedSpec() {
 
 func (a *managed) noticesCordon() {
 	a.query("annotate", "node", "w1", "muster-apply-cordoned=true")
-	a.hasProblems("w1: gen apply or gen remove has cordoned it")
+	a.hasProblems("w1: gen apply, drain or remove has cordoned it")
 	a.query("annotate", "node", "w1", "muster-apply-cordoned-")
 }
 

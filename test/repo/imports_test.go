@@ -115,12 +115,13 @@ func TestWhatPackagesNeverSee(t *testing.T) {
 // What operations share knows none of them, and no operation can reach the state of another.
 func TestOperationsStayApart(t *testing.T) {
 	for user, forbidden := range map[string]string{
-		"operate/kubeapi": "generate operate/apply/change operate/session",
-		"operate/session": "generate operate/apply/change operate/rolling",
-		"operate/rolling": "generate operate/apply/change",
-		"operate/apply":   "operate/remove",
-		"operate/remove":  "operate/apply",
-		"operate":         "operate/apply",
+		"operate/kubeapi":     "generate operate/apply/change operate/session",
+		"operate/session":     "generate operate/apply/change operate/rolling",
+		"operate/rolling":     "generate operate/apply/change",
+		"operate/apply":       "operate/remove",
+		"operate/remove":      "operate/apply",
+		"operate/maintenance": "operate/apply operate/remove",
+		"operate":             "operate/apply",
 	} {
 		imported := goList(t, "-deps", "./internal/"+user)
 		for path := range strings.FieldsSeq(forbidden) {

@@ -33,7 +33,7 @@ func (f Formatter) Quoted(words ...string) string { return "`" + f.Command(words
 // relayedCommandPattern matches the gen commands that any release of the rendezvous or of the machines' scripts
 // suggests. Group 1 is the text before the command, and group 2 is the command's words.
 var relayedCommandPattern = regexp.MustCompile("(`|\\b(?:run|see) )gen (" +
-	`apply -patch -reboot [\w./-]*\w|(?:reopen|revoke|remove|logs)(?: -off)? \w(?:[\w./-]*\w)?|` +
+	`apply -patch -reboot [\w./-]*\w|(?:reopen|revoke|remove|logs|uncordon)(?: -off)? \w(?:[\w./-]*\w)?|` +
 	`(?:apply -dry-run|apply|pin -write|status -check -pods|status)\b)( -[a-z])?`)
 
 // Relayed adds the current run's flags to the gen commands in a message from the rendezvous or a machine. Those

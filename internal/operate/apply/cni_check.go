@@ -197,7 +197,7 @@ func (c *addonExecutor) probePodNetwork(ctx context.Context) (probe.Result, erro
 	if err := session.InParallel(c.RefreshNode)(ctx, c.Nodes()); err != nil {
 		return probe.Result{}, err
 	}
-	ready := pick.Where(c.Nodes(), func(n *session.Node) bool { return n.Object.IsReady() })
+	ready := pick.Where(c.Nodes(), (*session.Node).IsInService)
 	result, err := probe.TestNodes(ctx, c.Session, ready)
 	for _, n := range pick.Without(c.Nodes(), ready) {
 		result.Findings = append(result.Findings,

@@ -32,6 +32,7 @@ func newPlanDraft(found *clusterState) *planDraft {
 		func(m *comparedMachine) bool { return rolling.HasUnfinishedChange(m.Node) || m.updates.interrupted })
 	d.machines = append(unfinished, pick.Without(d.machines, unfinished)...)
 	if d.NoSpec {
+		d.postponeControlPlanes()
 		for _, m := range d.machines {
 			(&machinePlanner{d}).planMaintenance(m)
 		}
@@ -62,6 +63,8 @@ func (d *planDraft) selectMachines() {
 				"pass the names of the other machines", n.err)
 		case errors.Is(n.err, errNotInSpec):
 			d.plan.NotApplied.Addf(code.NodeNotInSpec, n.Name, "this machine is skipped, because %v", n.err)
+		case n.isSkippedForMaintenance() && d.NoSpec:
+			d.plan.Assumptions.Addf(code.UnderMaintenance, n.Name, "it may be off, and is skipped, because %v", n.err)
 		case n.err != nil && d.NoSpec:
 			d.plan.NotApplied.Addf(code.MachineUnavailable, n.Name, "this machine is skipped, because %v", n.err)
 		case n.err != nil:

@@ -102,6 +102,9 @@ func (r *clusterReader) readMachine(ctx context.Context, m *nodeState) error {
 }
 
 func (r *clusterReader) compareMachine(ctx context.Context, m *nodeState) error {
+	if m.IsUnderMaintenance() && !slices.Contains(r.Names, m.Name) {
+		return fmt.Errorf("%w: %s brings it back", errUnderMaintenance, r.Hints.Command("uncordon", m.Name))
+	}
 	candidates := pick.Where(r.desired, func(w *change.DesiredState) bool { return w.Plan.Config.Pool && !m.IsControlPlane })
 	w := r.desiredStateFor(m.Name, false)
 	if w != nil {

@@ -12,9 +12,10 @@ import (
 	"muster/templates"
 )
 
-// isDeadControlPlane reports whether the Node is a control plane that is not Ready and could not be read.
+// isDeadControlPlane reports whether the Node is a control plane that was not read, and is not Ready or is under
+// maintenance.
 func (n *nodeState) isDeadControlPlane() bool {
-	return n.IsControlPlane && n.err != nil && !n.Object.IsReady()
+	return n.IsControlPlane && n.err != nil && (!n.Object.IsReady() || n.IsUnderMaintenance())
 }
 
 // awaitsRepair reports whether the machine is marked broken, and this run installs OS updates on it or reboots it. Its
@@ -32,11 +33,17 @@ func (m *comparedMachine) skipsHealthCheck() bool { return m.awaitsRepair() || m
 func (in *preflight) checkControlPlaneHealth(ctx context.Context) (unhealthyNodes session.Nodes, err error) {
 	dead := pick.Where(in.nodeStates, (*nodeState).isDeadControlPlane)
 	in.controlPlane.IgnoreHealth(session.NodesOf(dead))
+	if in.NoSpec { // postponeControlPlanes has taken the other control planes out of the run
+		dead = pick.Where(dead, func(n *nodeState) bool { return !n.IsUnderMaintenance() })
+	}
 	if len(dead) > 0 && !in.isNonDisruptiveRun() {
 		for _, n := range dead {
+			state := "not Ready: repair it, or remove it with " + in.Hints.Command("remove", "-off", n.Name)
+			if n.IsUnderMaintenance() {
+				state = "under maintenance: first run " + in.Hints.Command("uncordon", n.Name)
+			}
 			in.plan.Refusals.Add(code.NeedsAllControlPlanes, n.Name,
-				"all control planes have to take part in a change that restarts something, or could cut "+
-					"one off, and it is not Ready: repair it, or remove it with "+in.Hints.Command("remove", "-off", n.Name))
+				"all control planes have to take part in a change that restarts something, or could cut one off, and it is "+state)
 		}
 	}
 	// Exempt a broken control plane from the health check only if no other control plane is unfinished. Only then is

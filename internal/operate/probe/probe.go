@@ -59,7 +59,7 @@ func Run(ctx context.Context, config session.Config, cluster *spec.Cluster) ([]h
 	var result Result
 	_, err := session.Run(ctx, config, cluster, func(ctx context.Context, s *session.Session) (_ session.Work, err error) {
 		s.API.RetryTimeout = 30 * s.PollInterval // no API server restarts during the test, so a short timeout is enough
-		result, err = TestNodes(ctx, s, pick.Where(s.Nodes(), func(n *session.Node) bool { return n.Object.IsReady() }))
+		result, err = TestNodes(ctx, s, pick.Where(s.Nodes(), (*session.Node).IsInService))
 		return session.Work{Plan: &session.Plan{}}, err
 	})
 	return result.Findings, err

@@ -117,6 +117,9 @@ func (r *removalRun) sendLeaveJob(ctx context.Context) error {
 	}
 	j := session.NewJobFactory(r.Common, r.Spec.Cluster, r.version()).New(n, templates.StepRetire, templates.StepLeave)
 	j.Until = templates.StepLeave
+	if r.Wipe {
+		j.Steps = append(j.Steps, templates.StepWipe)
+	}
 	j.Add("node_uid", n.Object.Metadata.UID)
 	j.Add("retired_units", "kubelet.service")
 	if n.IsControlPlane {
@@ -162,6 +165,11 @@ func (r *removalRun) deregisterNode(ctx context.Context) error {
 	}
 	if r.Off { // gen could not disable its kubelet, which would register again
 		if err := r.createBlockPolicy(ctx); err != nil {
+			return err
+		}
+	}
+	if r.hasNode() { // the report is from an earlier machine with this name
+		if err := r.API.Delete(ctx, r.wipeReportPath()); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"muster/internal/base/code"
 	"muster/internal/base/problem"
@@ -38,6 +39,9 @@ func (p *removalPlanner) buildPlan(ctx context.Context) error {
 		return err
 	}
 	p.describeChanges()
+	if p.Wipe {
+		p.planWipe(ctx)
+	}
 	for _, n := range p.Nodes() {
 		rolling.WarnIfBroken(p.plan, n)
 	}
@@ -87,7 +91,16 @@ func findLeavingNode(all session.Nodes, config Config, request Request) (*sessio
 	return nil, fmt.Errorf("the cluster has no node %s: %s lists them", request.Node, hints.Command("status"))
 }
 
-const powerOffAdvice = "power it off permanently, and add -off"
+func (p *removalPlanner) powerOffAdvice() string {
+	if p.Wipe {
+		return "only a working machine can be wiped, so fix it; or power it off permanently, replace -wipe with -off, and erase its disk"
+	}
+	return "power it off permanently, and add -off"
+}
+
+func (p *removalPlanner) callTimeout() time.Duration {
+	return min(p.ScaleTimeout(60*p.PollInterval), p.Timeout)
+}
 
 // checkOffOrReachable refuses the removal unless the machine is declared off, or gen can reach it. If gen deleted the
 // Node of a machine that is only disconnected, a StatefulSet's pod could run twice. A machine without a Node only
@@ -100,10 +113,10 @@ func (p *removalPlanner) checkOffOrReachable(ctx context.Context) error {
 			"it has no Node, so gen cannot reach it: unless gen remove has stopped it, power it off and wipe it")
 	case p.Off, len(p.plan.Refusals) > 0:
 	case n.IsKubeletUnreachable():
-		p.addRefusal(code.MachineNotStoppable, "its kubelet is silent, and the machine may only be cut off: "+powerOffAdvice)
+		p.addRefusal(code.MachineNotStoppable, "its kubelet is silent, and the machine may only be cut off: "+p.powerOffAdvice())
 	default:
 		if err := p.readRunningMachine(ctx); err != nil {
-			p.addRefusal(code.MachineNotStoppable, fmt.Sprintf("gen cannot stop it: %v; %s", err, powerOffAdvice))
+			p.addRefusal(code.MachineNotStoppable, fmt.Sprintf("gen cannot stop it: %v; %s", err, p.powerOffAdvice()))
 		}
 	}
 	return context.Cause(ctx)
@@ -162,7 +175,8 @@ func (p *removalPlanner) describeChanges() {
 		p.plan.Changes.Add("", "backup")
 	}
 	note(p.nodeConf != "", "drain")
-	note(p.nodeConf != "", "Kubernetes stops on it permanently; its disk is not erased")
+	note(p.nodeConf != "" && !p.Wipe, "Kubernetes stops on it permanently; its disk is not erased")
+	note(p.nodeConf != "" && p.Wipe, "Kubernetes stops on it permanently")
 	note(n.IsControlPlane, "it leaves etcd and the rendezvous' store")
 	note(p.hasNode(), "its Node is deleted")
 	p.nameState = NameRevoked
@@ -187,8 +201,12 @@ func (p *removalPlanner) describeChanges() {
 	if p.Off {
 		p.describePoweredOff()
 	}
-	if n.IsControlPlane {
-		p.plan.Warnings.Add(code.WipeRequired, n.Name, "its disk keeps the cluster's keys and Secrets, so wipe it")
+	if n.IsControlPlane && !p.Wipe {
+		advice := "so wipe it"
+		if p.nodeConf != "" {
+			advice += ": add -wipe now, because gen cannot reach it afterwards"
+		}
+		p.plan.Warnings.Add(code.WipeRequired, n.Name, "its disk keeps the cluster's keys and Secrets, "+advice)
 	}
 	if n.IsControlPlane && len(p.staying) == 2 && p.nameState == NameRevoked {
 		p.plan.Warnings.Add(code.TwoControlPlanes, "", "two control planes stay, and the cluster stops if either of them does")

@@ -7,38 +7,15 @@ import (
 	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/base/problem"
-	"muster/internal/operate/rolling"
+	"muster/internal/operate/redundancy"
 	"muster/internal/operate/session"
 )
 
 // readOtherControlPlanes sets r.staying to the other control planes that are healthy, and returns the voting members
 // of etcd.
 func (r *removalRun) readOtherControlPlanes(ctx context.Context) (voters []string, listErr error) {
-	r.staying = nil
-	for _, n := range r.Nodes().ControlPlanes() {
-		if n == r.leaving || r.RefreshNode(ctx, n) != nil || n.IsKubeletUnreachable() {
-			continue
-		}
-		h, err := r.controlPlane.ReadHealth(ctx, n, 10*r.PollInterval)
-		if err != nil || !h.APIIsReady || h.EtcdProblem != "" {
-			continue // the control plane does not count as healthy
-		}
-		r.staying = append(r.staying, n)
-		if len(voters) == 0 {
-			voters = votingMemberNames(h.Members)
-			listErr = h.MemberListErr
-		}
-	}
+	r.staying, voters, listErr = redundancy.ReadOthers(ctx, r.controlPlane, r.leaving)
 	return voters, listErr
-}
-
-func votingMemberNames(members []rolling.EtcdMember) (names []string) {
-	for _, member := range members {
-		if !member.IsLearner {
-			names = append(names, member.Name)
-		}
-	}
-	return names
 }
 
 // checkQuorums returns refusals if the leaving node is the last control plane, or if etcd or the store might lose
@@ -56,6 +33,11 @@ func (r *removalRun) checkQuorums(ctx context.Context) []code.Message {
 		return atRisk("%v, so gen cannot tell whether it keeps its quorum: see %s", err, r.Hints.Command("status", "-check"))
 	}
 	voters = pick.Without(voters, []string{r.Node})
+	others := pick.Without(r.Nodes().ControlPlanes(), session.Nodes{r.leaving})
+	if away := pick.Where(others, (*session.Node).IsUnderMaintenance); len(away) > 0 && 2*len(r.staying) <= len(others) {
+		return atRisk("without it the control planes would lose their quorum, because %s is under maintenance: first run %s",
+			session.JoinNames(away), r.Hints.Command("uncordon", away[0].Name))
+	}
 	if len(r.staying) == 0 {
 		return atRisk("no other control plane is healthy: see %s", r.Hints.Command("status", "-check"))
 	}
@@ -70,6 +52,12 @@ func (r *removalRun) checkQuorums(ctx context.Context) []code.Message {
 		return atRisk("%v", err)
 	}
 	return nil
+}
+
+func (p *removalPlanner) checkEndpoint(ctx context.Context) []string {
+	endpoint := redundancy.Endpoint{Session: p.Session, Common: p.Common, Cluster: p.Spec.Cluster, Plan: p.plan, Leaving: p.leaving,
+		Staying: p.staying, Alternative: "to replace the machine, " + p.backupAndRestoreAdvice()}
+	return endpoint.Check(ctx)
 }
 
 // backupAndRestoreAdvice returns the advice for replacing a control plane that cannot be removed.

@@ -1,4 +1,4 @@
-// Package remove implements gen remove, which removes a node from the cluster. It erases no disk, and changes no other
+// Package remove implements gen remove, which removes a node from the cluster. It formats no disk, and changes no other
 // machine. Start reading at Run. The safety checks begin in removalPlanner.buildPlan.
 package remove
 
@@ -40,6 +40,8 @@ type Request struct {
 	// Off declares that the machine is powered off. LoseVolumes accepts the loss of local volumes. Force also accepts
 	// the loss of pods.
 	Off, LoseVolumes, Force bool
+	// Wipe makes the machine delete the cluster's keys and state, once it is out of the cluster.
+	Wipe bool
 	// HasRecord is true if the rendezvous has a record of the name. IsControlPlane, Revoked and Pool come from that
 	// record.
 	HasRecord, IsControlPlane, Revoked bool
@@ -83,6 +85,8 @@ type Outcome struct {
 	// LostClaims lists the PersistentVolumeClaims that have lost their local volumes but are still Bound, as
 	// NAMESPACE/NAME.
 	LostClaims []string
+	// IsWiped is true if the machine has reported a complete wipe.
+	IsWiped bool
 }
 
 type object = kubeapi.Object
@@ -127,8 +131,16 @@ func Run(ctx context.Context, config Config, request Request) (shown *session.Pl
 		r.guard.BeginBatch(leaving)
 		p := &removalPlanner{r, session.NewPlan(config.Spec.Cluster.Metadata.Name.V, config.version())}
 		err = p.buildPlan(ctx)
-		outcome = Outcome{r.nameState, r.lostClaims}
-		return session.Work{Plan: p.plan, Phases: r.phases, Check: r.runGuardAfterRemoval}, err
+		outcome = Outcome{NameState: r.nameState, LostClaims: r.lostClaims}
+		check := func(ctx context.Context) error {
+			var unwiped error
+			if r.Wipe {
+				unwiped = r.awaitWipe(ctx)
+				outcome.IsWiped = unwiped == nil
+			}
+			return errors.Join(unwiped, r.runGuardAfterRemoval(ctx))
+		}
+		return session.Work{Plan: p.plan, Phases: r.phases, Check: check}, err
 	}
 	shown, err = session.Run(ctx, config.Common, config.Spec.Cluster, look)
 	return shown, outcome, err

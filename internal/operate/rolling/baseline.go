@@ -49,7 +49,7 @@ type nodeBaseline struct {
 // HasUnfinishedChange reports whether an earlier run has stopped at the machine, and has left its baseline or its
 // cordon.
 func HasUnfinishedChange(n *session.Node) bool {
-	return n.Object.Metadata.Annotations[BaselineAnnotation] != "" || IsCordonedByGen(n)
+	return (n.Object.Metadata.Annotations[BaselineAnnotation] != "" || IsCordonedByGen(n)) && !n.IsUnderMaintenance()
 }
 
 func parseBaseline(n *session.Node) (before nodeBaseline, err error) {
@@ -129,8 +129,13 @@ func (v *NodeUpdate) saveBaseline(ctx context.Context) error {
 }
 
 // setBaselineAnnotation sets BaselineAnnotation on the Node, or removes the annotation if value is nil.
+// The mark of a maintenance that kubectl uncordon has ended goes with it, or the next cordon would revive it.
 func (v *NodeUpdate) setBaselineAnnotation(ctx context.Context, value any) error {
-	return v.API.Patch(ctx, v.node.Path(), object{"metadata": object{"annotations": object{BaselineAnnotation: value}}})
+	marks := object{BaselineAnnotation: value}
+	if value == nil && v.node.Object.Metadata.Annotations[rendezvous.MaintenanceAnnotation] != "" && !v.node.IsUnderMaintenance() {
+		marks[rendezvous.MaintenanceAnnotation] = nil
+	}
+	return v.API.Patch(ctx, v.node.Path(), object{"metadata": object{"annotations": marks}})
 }
 
 // requiresDaemonSet reports whether a DaemonSet must have a Ready pod on the machine, because it had one in the

@@ -9,8 +9,12 @@ import (
 	"muster/internal/operate/session"
 )
 
-// BrokenReason returns why an earlier run has marked the machine as broken, or "".
+// BrokenReason returns why an earlier run has marked the machine as broken, or "". The mark stops no run while the
+// machine is under maintenance.
 func BrokenReason(n *session.Node) string {
+	if n.IsUnderMaintenance() {
+		return ""
+	}
 	before, _ := parseBaseline(n) // NewGate reports an annotation that cannot be parsed
 	return before.Broken
 }

@@ -30,7 +30,7 @@ const vanishedNodeKind = "Node"
 
 // HasEvictionRecord reports whether a Node lists workloads that gen has not seen healthy since it stopped their pods.
 func HasEvictionRecord(n *session.Node) bool {
-	return n.Object.Metadata.Annotations[rendezvous.EvictedAnnotation] != ""
+	return n.Object.Metadata.Annotations[rendezvous.EvictedAnnotation] != "" && !n.IsUnderMaintenance()
 }
 
 const (

@@ -82,7 +82,7 @@ func (v *NodeUpdate) Begin(ctx context.Context, batch session.Nodes, mayCutPods 
 			return fmt.Errorf("it is not changed, because the control plane is not healthy: %w", err)
 		}
 	}
-	v.isResumed = HasUnfinishedChange(v.node)
+	v.isResumed = HasUnfinishedChange(v.node) || v.node.IsUnderMaintenance()
 	v.leftCordoned = IsCordonedByGen(v.node)
 	v.cordonsIfBroken = mayCutPods && len(AlternativeNodes(pick.Without(v.Nodes(), batch), v.node, nil)) > 0
 	return v.takeBaseline(ctx, batch, mayCutPods)
@@ -104,6 +104,9 @@ func (v *NodeUpdate) End(ctx context.Context) error {
 	}
 	v.PrintStep(v.node, "done")
 	v.baseline.Broken = ""
+	if v.node.IsUnderMaintenance() { // gen uncordon needs the baseline
+		return v.saveBaseline(ctx)
+	}
 	return v.setBaselineAnnotation(ctx, nil)
 }
 
@@ -135,7 +138,10 @@ func (v *NodeUpdate) checkRecovered(ctx context.Context) error {
 // pod may be waiting for such a pod, as an agent waits for a server that has a local volume. runDeferredChecks repeats
 // the checks later.
 func (v *NodeUpdate) deferIfPodsPending(ctx context.Context, failure error) error {
-	if failure == nil || session.IsInconclusive(failure) || v.RefreshNode(ctx, v.node) != nil || !IsCordonedByGen(v.node) {
+	if failure == nil || session.IsInconclusive(failure) || v.RefreshNode(ctx, v.node) != nil {
+		return failure
+	}
+	if !IsCordonedByGen(v.node) && !v.node.IsUnderMaintenance() {
 		return failure
 	}
 	pending, err := kubeapi.List[kubeapi.Pod](ctx, v.API, "/api/v1/pods?"+unscheduledPodsQuery)

@@ -64,7 +64,9 @@ func (g *Guard) checkNodesReady(ctx context.Context, overview *health.Overview, 
 		isChanged[n] = true
 	}
 	outside := pick.Without(slices.Collect(maps.Keys(g.wasReady)), g.currentBatch)
-	mustBeReady := func(n *session.Node) bool { return isChanged[n] || (g.wasReady[n] && n.IsInSpec()) }
+	mustBeReady := func(n *session.Node) bool {
+		return isChanged[n] || (g.wasReady[n] && n.IsInSpec() && !n.IsUnderMaintenance())
+	}
 	lacksProof := func(n *session.Node) bool { return mustBeReady(n) && !g.listedReady[n.Object.Metadata.UID] }
 	if overview != nil && overview.Nodes == health.NodeReadinessDigest(g.listedReady) && !slices.ContainsFunc(outside, lacksProof) {
 		return nil

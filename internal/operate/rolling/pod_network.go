@@ -18,7 +18,7 @@ import (
 // rotated, so that each machine of a batch starts with a different peer if there are enough.
 func (v *NodeUpdate) peersOutsideBatch(batch session.Nodes) (peers []string) {
 	for _, other := range pick.Without(v.Nodes(), batch) {
-		if other.Object.IsReady() && BrokenReason(other) == "" {
+		if other.Object.IsReady() && BrokenReason(other) == "" && !other.IsUnderMaintenance() {
 			peers = append(peers, other.Name)
 		}
 	}

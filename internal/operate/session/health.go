@@ -79,7 +79,7 @@ func (s *Session) warnOfProblems(ctx context.Context, plan *Plan) {
 	case s.health.readFindings != nil && !s.health.isComplete:
 		plan.Warnings.Addf(code.RendezvousOutdated, "", "cannot check the cluster's health: %v", health.ErrOutdatedRendezvous)
 	}
-	for _, f := range pick.Where(found, isBrokenFinding) {
+	for _, f := range pick.Where(found, s.isProblemInService) {
 		plan.Warnings.Add(f.Code, f.Machine, f.Text)
 	}
 }
@@ -115,13 +115,15 @@ func (s *Session) Overview(ctx context.Context) *health.Overview {
 	return s.overview(ctx)
 }
 
-// isNewFinding reports whether a finding has appeared during the run. It ignores machines that were already down, and
-// pool machines that have started or stopped during the run.
+// isNewFinding reports whether a finding has appeared during the run. It ignores machines that were already down or
+// are under maintenance, and pool machines that have started or stopped during the run.
 func (s *Session) isNewFinding(f health.Finding) bool {
 	explains := func(old health.Finding) bool {
 		return old.HasSameCause(f) || (old.Machine == f.Machine && old.About == health.AboutNode)
 	}
-	counts := func(n *Node) bool { return n.Name == f.Machine && (n.isInSpec || f.About != health.AboutNode) }
+	counts := func(n *Node) bool {
+		return n.Name == f.Machine && !n.IsUnderMaintenance() && (n.isInSpec || f.About != health.AboutNode)
+	}
 	isOld := s.health.hasMovedFromOtherNode(f) || s.health.existedBeforeRun(explains)
 	return !isOld && (f.Machine == "" || slices.ContainsFunc(s.Nodes(), counts))
 }
@@ -155,7 +157,7 @@ func (s *Session) warnOfUnlistedProblems(ctx context.Context) {
 		return
 	}
 	if found, err := s.health.read(ctx); err == nil {
-		for _, f := range pick.Where(found, isBrokenFinding) {
+		for _, f := range pick.Where(found, s.isProblemInService) {
 			s.Warnf(f.Code, f.Machine, "%s", f.Text)
 		}
 	}

@@ -108,7 +108,7 @@ func (c *problemCollector) describeJoinRefusal(name, refusal string) string {
 
 // Notes returns informational messages: findings that are not cluster problems, and the checks that did not run.
 func (v ClusterView) Notes() []Problem {
-	notes := []Problem{}
+	notes := append([]Problem{}, v.maintenanceNotes()...)
 	for _, f := range v.Checks.findings() {
 		if !f.IsProblem() {
 			notes = append(notes, Problem{f.Machine, f.Code, f.Text})

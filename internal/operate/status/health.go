@@ -28,7 +28,7 @@ func (v ClusterView) FormatHealthTable() string {
 			notes = append(notes, h.Node+": "+note.Text)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(v.Silent)) {
+	for _, name := range slices.DeleteFunc(slices.Sorted(maps.Keys(v.Silent)), v.isUnderMaintenance) {
 		if v.refusesConnections(name) {
 			notes = append(notes, name+": "+notListeningMessage)
 		} else if v.Init.Committed != nil { // before kubeadm init is committed, the machine table shows the cause

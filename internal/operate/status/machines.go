@@ -78,6 +78,7 @@ func (v ClusterView) WithoutDepartedMachines(e ExpectedCluster) ClusterView {
 // WriteTable writes a table with one row for each machine and pool, including a READY column.
 func (v ClusterView) WriteTable(w io.Writer) error {
 	ready := v.NodeReadiness()
+	v.Remarks = v.remarksWithMaintenance()
 	return v.WriteTableWithReady(w, func(name string) string {
 		switch {
 		case ready == nil:

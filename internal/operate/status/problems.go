@@ -74,7 +74,8 @@ func (v ClusterView) ProblemsNotInTables(e ExpectedCluster) []Problem {
 	c.addHealthFindings()
 	// gen apply, which is the fix for an outdated boot config, skips a NotReady machine.
 	outdated := slices.DeleteFunc(v.findOutdatedBootConfigs(e), func(p Problem) bool { return c.hasNode(p.Machine) && !c.ready[p.Machine] })
-	return slices.Concat(c.problems, outdated, v.runNotes(), v.outdatedRendezvous())
+	return slices.Concat(v.withoutMaintenance(append(c.problems, outdated...)), v.maintenanceNotes(), v.runNotes(),
+		v.outdatedRendezvous())
 }
 
 // problemCollector compares a ClusterView with the spec, and collects the problems.
@@ -109,7 +110,7 @@ func (v ClusterView) Problems(e ExpectedCluster) []Problem {
 			c.problems = append(c.problems, p)
 		}
 	}
-	return c.problems
+	return v.withoutMaintenance(c.problems)
 }
 
 func (c *problemCollector) add(cause code.Code, machine, format string, args ...any) {
@@ -240,7 +241,7 @@ func (c *problemCollector) checkCordons() {
 	for _, name := range slices.Sorted(maps.Keys(c.Marks)) {
 		if c.Marks[name].Cordoned && !c.hasRootCause[name] && !c.Checks.hasFinding(health.SeverityBroken, name, health.AboutChange) {
 			c.add(code.ChangeUnfinished, name,
-				"gen apply or gen remove has cordoned it and not finished; if the command is no longer running, run it again")
+				"gen apply, drain or remove has cordoned it and not finished; if the command is no longer running, run it again")
 		}
 	}
 }

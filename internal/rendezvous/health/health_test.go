@@ -201,6 +201,7 @@ func TestEachFaultAndItsSoundNeighbour(t *testing.T) {
 		{"unschedulable: false => unschedulable: true | NoSchedule => PreferNoSchedule", ""},
 		{mark + `'{"broken": "why"}'} | 903s => 1s`, "broken w1: it is unhealthy since gen apply changed it: why"},
 		{mark + "'{}'}", "risk w1: gen apply did not finish"},
+		{mark + "'{}', muster-maintenance: today}", "risk w1: .*gen uncordon w1"},
 		{mark + "'{}'} | 903s => 1s", ""},
 		{proxy + "{}", "broken w1: kube-proxy is not Ready; see kubectl -n kube-system describe pod proxy-b"},
 		{proxy + "{phase: Pending, startTime: 99s} | " + sandbox, "starting w1: kube-proxy"},

@@ -149,6 +149,9 @@ func (c *clusterChecker) checkUnfinishedChange(n node) {
 			"it is unhealthy since gen apply changed it: %s; fix it or publish a fixed package, then run "+
 				"`gen apply -patch -reboot %s`", truncateMessage(baseline.Broken), name)
 	case slices.ContainsFunc(c.systemLeases.Items, isAtWork):
+	case mark != "" && n.Metadata.Annotations[rendezvous.MaintenanceAnnotation] != "":
+		c.add(code.ChangeUnfinished, SeverityRisk, name, AboutChange,
+			"it has had no health check since its maintenance; run `gen uncordon %s`", name)
 	case mark != "":
 		c.add(code.ChangeUnfinished, SeverityRisk, name, AboutChange, "gen apply did not finish changing it; run the same command again")
 	case n.Metadata.Annotations[rendezvous.EvictedAnnotation] != "":

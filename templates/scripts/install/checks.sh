@@ -59,6 +59,9 @@ identity() {
 
 was_delivered() { [[ -e $INSTALL/identity ]]; }
 
+# was_wiped: gen remove -wipe has deleted the files of an earlier cluster. The record has the ID of that boot.
+was_wiped() { [[ -e $STATE/wiped ]]; }
+
 # has_joined: checks whether kubeadm has succeeded. The rendezvous' agent and a worker's kubelet know that before the steps.
 has_joined() {
   [[ -e $STATE/init.done || -e $STATE/join.done ]] || joined 2>/dev/null ||
@@ -70,8 +73,11 @@ has_unfinished_kubeadm() { was_delivered && [[ -e $STATE/kept ]]; }
 
 check_owner() {
   local earlier_name earlier_cluster
-  if compgen -G "$(held_off '*')" >/dev/null; then
+  if ! was_wiped && compgen -G "$(held_off '*')" >/dev/null; then
     refuse "gen remove has retired this machine. Reinstall its OS to use it again"
+  fi
+  if recorded wiped "$(</proc/sys/kernel/random/boot_id)"; then
+    refuse "this machine still has the network rules and interfaces of the cluster that has wiped it. Reboot it first"
   fi
   if ! was_delivered; then
     [[ ! -e /etc/muster/node.conf ]] || refuse "this machine has booted from a boot config. Use gen apply, or reinstall its OS"
@@ -102,8 +108,8 @@ is_finished() {
 kubernetes_traces() {
   local path paths=(/etc/kubernetes/{admin,kubelet,bootstrap-kubelet}.conf /var/lib/kubelet/config.yaml /var/lib/etcd
     /{etc,var/lib}/{rancher,k0s} /var/snap/{microk8s,k8s})
-  # After an earlier delivery, these directories may have the spec's own files.
-  if ! was_delivered; then paths+=(/etc/kubernetes /var/lib/kubelet /etc/cni/net.d); fi
+  # After an earlier delivery or a wipe, these directories may have the spec's own files.
+  if ! was_delivered && ! was_wiped; then paths+=(/etc/kubernetes /var/lib/kubelet /etc/cni/net.d); fi
   for path in "${paths[@]}"; do
     if [[ ! -e $path ]]; then continue; fi
     find -H "$path" ! -type d ! -name .kubelet-keep ! -path '/etc/cni/*podman*' ! -path '/etc/cni/*nerdctl*' ! -path '/etc/cni/*crio*' \

@@ -34,6 +34,14 @@ claim_machine() {
   commit install/identity "$(identity)"
 }
 
+# end_retirement: lets the units start again that gen remove has held off.
+end_retirement() {
+  if ! was_wiped; then return; fi
+  { compgen -G "$(held_off '*')" || :; } | xargs -rd '\n' rm -f
+  sync
+  rm "$STATE/wiped"
+}
+
 # disable_cloud_init: at the next boot, a provider's cloud-init would rewrite /etc/hosts and the hostname.
 disable_cloud_init() {
   if [[ -d /etc/cloud && ! -e /etc/cloud/cloud-init.disabled ]]; then
@@ -88,6 +96,7 @@ start_units() { systemctl start --no-block "${UNITS_ON[@]}" "$START"; }
 deliver() {
   local i unit
   if was_delivered; then stop_steps; else claim_machine; fi
+  end_retirement
   disable_cloud_init
   save_edited_files
   drop_obsolete_from_kept

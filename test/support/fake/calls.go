@@ -114,7 +114,7 @@ func (c *Cluster) awaitsOtherJob(m *Machine) bool {
 
 func (c *Cluster) call(m *Machine, function string, data []byte) change.ObservedState {
 	switch function {
-	case "look", "after_change", "read_mounts":
+	case "look", "after_change", "read_mounts", "plan_wipe":
 		return m.Look()
 	case "addon_file", "kept_crds", "first_boot", "pause_first_boot", "resume_first_boot", "report_addon_failure",
 		"clear_addon_failure", "render_chart":

@@ -10,6 +10,7 @@ import (
 
 	"muster/internal/base/pick"
 	"muster/internal/operate/kubeapi"
+	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/health"
 )
 
@@ -50,7 +51,7 @@ func (c *Cluster) noteOutset() {
 		m.isChanged = false
 		m.isRemoved = false
 		m.beganWorse = ""
-		if m.Node.IsReady() {
+		if m.Node.IsReady() && (m.Node.Metadata.Annotations[rendezvous.MaintenanceAnnotation] == "" || !m.Node.Spec.Unschedulable) {
 			c.outset.ready[name] = m
 		}
 	}

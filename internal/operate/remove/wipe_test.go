@@ -1,0 +1,48 @@
+package remove
+
+import (
+	"testing"
+
+	"muster/test/support/fake"
+)
+
+const wipeReport = "/api/v1/namespaces/default/events/muster-wipe-w1"
+
+func TestWipeIsReportedOnlyIfObserved(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		report object
+		want   string
+	}{
+		"wiped":      {object{"reason": "Wiped"}, succeeds},
+		"files left": {object{"reason": "NotWiped", "message": "it has not deleted /etc/kubernetes/pki"}, "not wiped.*/etc/kubernetes/pki"},
+		"silent":     {nil, "w1 has not reported a wipe"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, fake.NodesNamed("cp1 w1"))
+			w1 := c.Machines["w1"]
+			w1.Answers["wiped"] = "/etc/kubernetes/kubelet.conf\n/var/lib/kubelet/pki\n/var/lib/kubelet/pods\n"
+			w1.Answers["spared"] = "/var/lib/kubelet/plugins/disk\n"
+			c.Objects[wipeReport] = object{"reason": "Wiped"} // of an earlier machine
+			if test.report != nil {
+				c.On("reopen w1", func() { c.Objects[wipeReport] = test.report })
+			}
+			says(t, c.remove(Request{Node: "w1", Wipe: true}), test.want, " /etc/kubernetes/kubelet.conf\n",
+				"in /var/lib/kubelet/: pki pods\n", "keeps:\n +/var/lib/kubelet/plugins/disk", "cannot erase a seed ISO")
+			says(t, w1.Job.Text("steps"), "apply_leave apply_wipe$")
+			if test.want == succeeds { // the same command again
+				says(t, c.remove(Request{Node: "w1", Wipe: true, HasRecord: true}), succeeds)
+			}
+		})
+	}
+}
+
+func TestWipeNeedsAMachineThatRunsTheJob(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, fake.NodesNamed("cp1 w1 w2"))
+	c.Machines["w1"].SwitchOff()
+	says(t, c.remove(Request{Node: "w1", Wipe: true}), "refused: .*replace -wipe with -off, and erase its disk")
+	says(t, c.remove(Request{Node: "w3", Wipe: true, HasRecord: true}), "cannot reach a machine without a Node")
+	c.failure = failure{request: "EXEC plan_wipe", lasts: true}
+	says(t, c.remove(Request{Node: "w2", Wipe: true}), "refused: gen cannot list the files to wipe")
+}

@@ -1,0 +1,34 @@
+package status
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"muster/internal/base/code"
+	"muster/internal/rendezvous"
+)
+
+func TestMachinesUnderMaintenanceMayBeOff(t *testing.T) {
+	s := soundSite()
+	s.kill("cp3")
+	for _, name := range []string{"cp3", "w1"} {
+		s.ready[name] = false
+		s.Marks[name] = rendezvous.NodeMarks{Maintenance: "since today"}
+	}
+	s.ready["p1"] = false
+	if problems := s.Problems(s.expected); len(problems) != 1 || problems[0].Machine != "p1" {
+		t.Errorf("the problems are %v, want only that of p1", problems)
+	}
+	if notes := s.Notes(); notes[0].Code != code.UnderMaintenance || notes[1].Machine != "w1" {
+		t.Errorf("the notes are %v", notes)
+	}
+	var shown strings.Builder
+	if err := s.WriteTable(&shown); err != nil {
+		t.Fatal(err)
+	}
+	fmt.Fprint(&shown, s.FormatHealthTable(), s.ProblemsNotInTables(s.expected))
+	if text := shown.String(); strings.Count(text, "under maintenance") != 4 || strings.Contains(text, "timeout") {
+		t.Errorf("gen status shows:\n%s", text)
+	}
+}
