@@ -17,14 +17,14 @@ func TestApplyCallsOnlyWhatExists(t *testing.T) {
 exit find flock getent gpasswd grep groupadd head install journalctl kubeadm kubectl kubelet ln mapfile mkdir mv
 printf read readlink rendezvous restorecon return rm rmdir rpm runuser sed set sleep sort stat sync sysctl systemctl tac tail
 tar timeout touch tr trap useradd usermod visudo wait yum
-dpkg-query ethtool firewall-cmd grubby ip apt-get mktemp umask bash
+dpkg-query ethtool firewall-cmd grubby ip apt-get mktemp umask bash date findmnt mount realpath
 apt-cache awk break df dpkg dpkg-deb du ps sha256sum uname uniq wc xargs declare mountpoint umount nsenter logger nft ss`
 	apt, err := ApplyScript("apt")
 	must(t, err)
 	yum, err := ApplyScript("yum")
 	must(t, err)
 	jobs := []string{"scripts/apply.sh", "scripts/job.sh", "scripts/cluster.sh", "scripts/originals.sh", "scripts/updates.sh",
-		"scripts/removal.sh"}
+		"scripts/removal.sh", "scripts/wipe-paths.sh"}
 	for _, s := range ApplySteps {
 		jobs = append(jobs, "scripts/"+s.ID()+".sh")
 	}

@@ -36,6 +36,7 @@ const (
 	delivered  = "delivered; "
 	unfinished = delivered + "touch var/lib/muster/{kept,join.started}; file var/lib/kubelet/config.yaml; "
 	joinedNode = delivered + "touch var/lib/muster/join.done; file etc/kubernetes/kubelet.conf; "
+	wiped      = `file "$(held_off kubelet.service)"; file var/lib/muster/wiped first; file etc/kubernetes/audit/policy.yaml; `
 	sameScript = `echo "$CHECKSUM" >"$INSTALL/checksum"; `
 )
 
@@ -62,6 +63,7 @@ var installRefusals = map[string]installGuard{
 	"another CPU":       {state: "NODE_ARCHITECTURE=arm64", says: "for arm64, and this machine is amd64"},
 
 	"retired":         {state: `file "$(held_off kubelet.service)"`, says: "gen remove has retired"},
+	"just wiped":      {state: wiped + "file proc/sys/kernel/random/boot_id first", says: "Reboot it first"},
 	"a boot config":   {state: "file etc/muster/node.conf", says: "has booted from a boot config"},
 	"other secrets":   {state: delivered + `echo w1 shop other >"$INSTALL/identity"`, says: "with other secrets"},
 	"another node":    {state: delivered + `echo w2 shop >"$INSTALL/identity"`, says: "is w2 of the cluster shop"},
@@ -143,6 +145,7 @@ var installAcceptances = map[string]installGuard{
 	"dual-stack":                      {files: dualStackFiles, state: "ipv6_routes() { echo default via fe80::1 dev eth0 metric 9; }"},
 	"sudo with a password":            {files: sudoFiles, state: `runuser() { false; }`, says: "the password stays as it is"},
 	"an allowed network":              {state: "ALLOWED_NETWORKS=(198.51.100.0/24)", says: "firewallPorts\n  - install"},
+	"wiped and rebooted":              {state: wiped + "file proc/sys/kernel/random/boot_id second"},
 	"a correction":                    {state: delivered + "file etc/kubernetes/manifests/mine.yaml"},
 	"a correction of a dry run":       {state: delivered + "touch var/lib/muster/bootstrap.done"},
 	"a correction after kubeadm has failed": {says: "undo the unfinished kubeadm",

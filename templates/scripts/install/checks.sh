@@ -76,7 +76,7 @@ check_owner() {
   if ! was_wiped && compgen -G "$(held_off '*')" >/dev/null; then
     refuse "gen remove has retired this machine. Reinstall its OS to use it again"
   fi
-  if recorded wiped "$(</proc/sys/kernel/random/boot_id)"; then
+  if was_wiped && recorded wiped "$(</proc/sys/kernel/random/boot_id)"; then
     refuse "this machine still has the network rules and interfaces of the cluster that has wiped it. Reboot it first"
   fi
   if ! was_delivered; then
