@@ -24,13 +24,13 @@ apt-cache awk break df dpkg dpkg-deb du ps sha256sum uname uniq wc xargs declare
 	yum, err := ApplyScript("yum")
 	must(t, err)
 	jobs := []string{"scripts/apply.sh", "scripts/job.sh", "scripts/cluster.sh", "scripts/originals.sh", "scripts/updates.sh",
-		"scripts/removal.sh", "scripts/wipe-paths.sh"}
+		"scripts/removal.sh"}
 	for _, s := range ApplySteps {
 		jobs = append(jobs, "scripts/"+s.ID()+".sh")
 	}
 	calls := []string{"scripts/calls.sh", "scripts/missing-downloads.sh", "scripts/updates.sh", "scripts/list-updates.sh",
-		"scripts/reboot.sh"}
-	for script, files := range map[string][]string{string(apt) + string(yum): jobs, string(ApplyCalls()): calls} {
+		"scripts/reboot.sh", "scripts/wipe-paths.sh"}
+	for script, files := range map[string][]string{string(apt) + string(yum): jobs, string(ApplyCalls()) + string(PlanWipeScript()): calls} {
 		for _, file := range files {
 			parsed, err := syntax.NewParser().Parse(bytes.NewReader(embedded(file)), file)
 			must(t, err)
