@@ -24,12 +24,11 @@ func (a *managed) findsStoppedRuntime() {
 	a.lacks(a.verdict(), "gen remove|gen apply")
 	a.says(a.command(0, "logs", "w1"), `(?s)containerd\[\d+\]: .*toml.* kubelet\[\d+\]: `)
 	a.lacks(a.command(0, "logs", "w1", "containerd.service", "-since", "10 min ago"), `kubelet\[`)
-	begin := time.Now()
-	a.says(a.command(1, "apply", "-yes", "-no-spec", "-reboot=now", "w1"), "container runtime is down")
-	a.says(a.command(1, "remove", "-yes", "w1"), "refused: gen cannot stop it: .*container runtime is down")
-	if took := time.Since(begin); took > time.Minute {
-		a.t.Errorf("gen apply and gen remove have waited for %s", took)
-	}
+	applied := a.command(1, "apply", "-yes", "-no-spec", "-reboot=now", "w1")
+	a.says(applied, "w1 +not applied: .*container runtime is down")
+	removed := a.command(3, "remove", "-yes", "w1")
+	a.says(removed, "refused: gen cannot stop it: .*container runtime is down")
+	a.lacks(applied+removed, "does not start|waiting:")
 	a.root("w1", "cp /root/config.toml "+config+"; systemctl restart containerd")
 	a.hasProblems()
 	a.nothingLeft()
