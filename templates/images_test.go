@@ -93,7 +93,8 @@ func TestImagesAreFoundByDigest(t *testing.T) {
 	m.write("media/a.tar", imageArchive(t, "example.org:5000/a:1", layer{{"one", "1"}}), 0o644)
 	m.write("media/cri.sh", string(embedded("scripts/cri.sh")), 0o644)
 	script := "/bin/bash $0 prepare >&2 && (" + exportAsOCI + ") >&2 && /bin/bash $0 prepare >&2 || exit\n" + askForImages
-	if out, err := m.run(nil, "/bin/bash", "-c", script, runner); err != nil || !strings.HasSuffix(out, "found found found missing found ") {
+	out, err := m.run(nil, "/bin/bash", "-c", script, runner)
+	if err != nil || !strings.HasSuffix(out, "found found found missing found ") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -164,7 +164,7 @@ func TestVerdictsOfRealVerifiers(t *testing.T) {
 // Debian 13 refuses old keys, even if they sign with SHA-256.
 func TestVerdictsOnWeakKeys(t *testing.T) {
 	const create = "--quick-gen-key weak "
-	const sha1 = "--cert-digest-algo SHA1 "
+	const sha1 = "--allow-weak-key-signatures --cert-digest-algo SHA1 "
 	const own = `"$(at 0 -K --with-colons weak | awk -F: '/^fpr/ { print $10; exit }')"`
 	x := newTools(t)
 	for _, c := range []struct {
@@ -176,7 +176,7 @@ func TestVerdictsOnWeakKeys(t *testing.T) {
 			"at 5 --cert-digest-algo SHA256 --quick-set-expire " + own + " 900d", "old new", true},
 		{"extended with SHA-1", "at 9 " + create + "rsa2048 sign,cert never; at 9 --export weak >old.asc; " +
 			"at 5 " + sha1 + "--quick-set-expire " + own + " 900d", "old new", true},
-		{"a subkey with SHA-1", "at 9 " + create + "ed25519 cert never; at 8 " + sha1 + "--quick-add-key " + own + " rsa2048 sign",
+		{"a subkey with SHA-1", "at 9 " + create + "rsa2048 cert never; at 8 " + sha1 + "--quick-add-key " + own + " rsa2048 sign",
 			"new", false},
 		{"a subkey of a key with SHA-1", "at 9 " + sha1 + create + "rsa2048 cert never; at 8 --quick-add-key " + own + " ed25519 sign",
 			"new", false},
