@@ -15,10 +15,11 @@ import (
 // LocalDomainUnit runs node.LocalDomainScript at each boot.
 const LocalDomainUnit = "muster-local-domain.service"
 
+// The unit starts after muster-modules.service, which may give an interface another .network file.
 const localDomainUnitText = `[Unit]
 Description=Muster: resolve names in .local
 Wants=network-online.target
-After=systemd-resolved.service systemd-networkd-wait-online.service NetworkManager-wait-online.service
+After=systemd-resolved.service systemd-networkd-wait-online.service NetworkManager-wait-online.service muster-modules.service
 Before=network-online.target muster-prepare.service
 
 [Service]

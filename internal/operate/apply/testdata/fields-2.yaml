@@ -20,5 +20,6 @@ spec:
     interface: eth0
     gateway: 10.0.0.1
     nameservers: [10.0.0.1]
+    accept-ra: true # or false
     netmask: 255.255.255.0 # or 255.255.0.0
     routes: [{to: 10.5.0.0/16, via: 10.0.0.2, on-link: true}]
