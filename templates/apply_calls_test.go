@@ -30,7 +30,8 @@ apt-cache awk break df dpkg dpkg-deb du ps sha256sum uname uniq wc xargs declare
 	}
 	calls := []string{"scripts/calls.sh", "scripts/missing-downloads.sh", "scripts/updates.sh", "scripts/list-updates.sh",
 		"scripts/reboot.sh", "scripts/wipe-paths.sh"}
-	for script, files := range map[string][]string{string(apt) + string(yum): jobs, string(ApplyCalls()) + string(PlanWipeScript()): calls} {
+	functions := string(ApplyCalls()) + string(PlanWipeScript())
+	for script, files := range map[string][]string{string(apt) + string(yum): jobs, functions: calls} {
 		for _, file := range files {
 			parsed, err := syntax.NewParser().Parse(bytes.NewReader(embedded(file)), file)
 			must(t, err)
