@@ -152,10 +152,10 @@ drop_access() {
 
 # drop_removed_access [once]: waits for the answer. With once, it gives up silently, because a later step asks again.
 # It runs at each boot until cloud-init is disabled.
+# shellcheck disable=SC2154 # ask sets code and message
 drop_removed_access() (
   exec 7>"$RUN/access.lock"
   flock 7
-  code="" message=""
   until find_removed_access; do
     if [[ $1 == once ]]; then return 0; fi
     case $code in

@@ -96,7 +96,7 @@ func TestApply_Pool(t *testing.T) {
 	})
 	a.part("AddedAgain", func() {
 		a.lose("p1")
-		a.query("delete", "node", "p1")
+		a.query("delete", "node", "p1", "--ignore-not-found")
 		a.change("users: ["+admin(alice+", "+bob)+", "+newDave+"]", "users")
 		_, name, _ := strings.Cut(a.apply(3, "-yes"), "add -overwrite ")
 		a.apply(0, "-yes", "-overwrite", strings.Fields(name)[0])
