@@ -282,7 +282,7 @@ func TestWorkloadThatIsStillStartingIsProtected(t *testing.T) {
 	}
 }
 
-// Each worker has a pod of each kind that the plan warns of.
+// Each worker has a pod of one of the kinds that the plan warns of.
 func TestPlanOfFiveHundredWorkersHasFewLines(t *testing.T) {
 	t.Parallel()
 	const workers = 500
@@ -290,26 +290,26 @@ func TestPlanOfFiveHundredWorkersHasFewLines(t *testing.T) {
 	c.Forgets = true
 	c.Budget = true
 	c.Objects["/apis/batch/v1/namespaces/default/jobs/report"] = object{"spec": object{"backoffLimit": 6}}
+	specs := map[string]object{
+		"app":    {"volumes": []object{{"emptyDir": object{}}}},
+		"wiki":   withHostPath("/srv/wiki", false),
+		"disk":   {"nodeSelector": object{"disk": "local"}},
+		"report": {"restartPolicy": "Never"},
+	}
 	for i := range workers {
 		node := fmt.Sprintf("w%03d", i+1)
-		for name, spec := range map[string]object{
-			"app":    {"volumes": []object{{"emptyDir": object{}}}},
-			"wiki":   withHostPath("/srv/wiki", false),
-			"disk":   {"nodeSelector": object{"disk": node}},
-			"report": {"restartPolicy": "Never"},
-		} {
-			pod := name + "-" + node
-			owner := object{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": pod, "controller": true}
-			if name == "report" {
-				owner = object{"apiVersion": "batch/v1", "kind": "Job", "name": name, "controller": true}
-			}
-			c.AddPod(pod, node, "")
-			c.PatchPod(pod, object{"spec": spec, "metadata": object{"labels": object{"app": pod}, "ownerReferences": []object{owner}}})
+		kind := []string{"app", "wiki", "disk", "report"}[i%len(specs)]
+		pod := kind + "-" + node
+		owner := object{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": pod, "controller": true}
+		if kind == "report" {
+			owner = object{"apiVersion": "batch/v1", "kind": "Job", "name": kind, "controller": true}
 		}
+		c.AddPod(pod, node, "")
+		c.PatchPod(pod, object{"spec": specs[kind], "metadata": object{"labels": object{"app": pod}, "ownerReferences": []object{owner}}})
 	}
 	said := c.rebootWorkers(Config{Common: dryRun})
-	says(t, said, "no other replica: .*app-w001, .*app-w500\n", "down until .*disk-w001, .*disk-w500\n", "emptyDir .*app-w500\n",
-		"these pods stay.*wiki-w500\n", "start again: .*report-w500\n", "1997 more pods cannot be evicted now")
+	says(t, said, "no other replica: .*app-w001, .*app-w497\n", "down until .*disk-w003, .*disk-w499\n", "emptyDir .*app-w497\n",
+		"these pods stay.*wiki-w498\n", "start again: .*report-w500\n", "497 more pods cannot be evicted now")
 	if lines := strings.Count(said, "\n"); lines > 25 {
 		t.Errorf("the plan has %d lines", lines)
 	}

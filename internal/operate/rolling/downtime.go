@@ -139,7 +139,9 @@ func (f *Forecast) countLimit(stopped stoppedPods) int {
 func (f *Forecast) countServing(ctx context.Context, g podGroup, limit int) (int, error) {
 	if g.service == nil && g.Kind != "DaemonSet" {
 		counts, err := f.tracker.updateBaseline(ctx, g.group)
-		return counts.Ready, err
+		if err != nil || counts.crashing == 0 { // the baseline omits crashing pods, even while they serve
+			return counts.Ready, err
+		}
 	}
 	return f.countPods(ctx, g, isServing, limit)
 }

@@ -112,12 +112,13 @@ func (c *podCounts) add(pod kubeapi.Pod, works bool) {
 	if works {
 		c.working++
 	}
-	switch {
-	case isServing(pod):
-		c.Ready++
-	case isCrashing(pod):
+	if isCrashing(pod) {
 		c.crashing++
-	case pod.IsUnschedulable():
+	}
+	if isServing(pod) {
+		c.Ready++
+	}
+	if pod.IsUnschedulable() {
 		c.Unplaced++
 	}
 }
@@ -158,16 +159,25 @@ func isServing(p kubeapi.Pod) bool {
 // isUnready reports whether a pod is not serving, although it is neither terminating nor finished.
 func isUnready(p kubeapi.Pod) bool { return !isServing(p) && !p.IsTerminating() && !p.IsFinished() }
 
-// isCrashing reports whether a pod is not serving, and has restarted before.
+// backOffReset is how long a container must run until the kubelet restarts it without a delay. Source: the
+// CrashLoopBackOff in "Pod Lifecycle" of the Kubernetes documentation.
+const backOffReset = 10 * time.Minute
+
+// isCrashing reports whether a pod is unready after a restart, or is Ready only until its next crash.
 func isCrashing(p kubeapi.Pod) bool {
-	hasRestarted := func(c kubeapi.ContainerStatus) bool { return c.RestartCount > 0 }
-	return isUnready(p) && slices.ContainsFunc(p.Status.ContainerStatuses, hasRestarted)
+	return slices.ContainsFunc(p.Status.ContainerStatuses, func(c kubeapi.ContainerStatus) bool {
+		return (c.RestartCount > 0 && isUnready(p)) || (c.RestartCount > 1 && mayCrashAgain(c, backOffReset))
+	})
 }
 
-// mayBeCrashLooping reports whether a container crashed after a short run, and has not yet run longer than that since
-// its restart. Without a readiness probe, a container in a crash loop is Ready whenever it runs.
-func mayBeCrashLooping(c kubeapi.ContainerStatus) bool {
+// mayBeCrashLooping reports whether a container is too unreliable to count as serving. Without a readiness probe, a
+// container in a crash loop is Ready whenever it runs.
+func mayBeCrashLooping(c kubeapi.ContainerStatus) bool { return mayCrashAgain(c, time.Minute) }
+
+// mayCrashAgain reports whether a container crashed after a run shorter than limit, and has not yet run longer than
+// that since its restart.
+func mayCrashAgain(c kubeapi.ContainerStatus, limit time.Duration) bool {
 	last := c.LastState.Terminated
 	lasted := last.FinishedAt.Sub(last.StartedAt)
-	return last.ExitCode != 0 && lasted < time.Minute && time.Since(c.State.Running.StartedAt) < lasted+5*time.Second
+	return last.ExitCode != 0 && lasted < limit && time.Since(c.State.Running.StartedAt) < lasted+5*time.Second
 }

@@ -21,6 +21,8 @@ type Workload struct {
 	HasProbe                                bool
 	// ExitsAfter makes each pod that is created from now on Ready for that many seconds, and then exit, again and again.
 	ExitsAfter int
+	// IsBetweenCrashes makes such pods Ready when Start returns. Otherwise they wait for their restart.
+	IsBetweenCrashes bool
 	// PinnedTo is the only node that its selector allows, if any.
 	PinnedTo string
 	// ReturnsTo is a node that its pods prefer even while it is cordoned, if any.
@@ -55,7 +57,10 @@ func (c *Cluster) Start(w Workload) *Workload {
 		p.restarts = 5
 		p.startsIn = 20
 		p.runsFor = 0
-		p.isReady = false
+		p.isReady = w.IsBetweenCrashes
+		if p.isReady {
+			p.startsIn = 0
+		}
 	}
 	c.control(&w)
 	c.publishWorkloads()
