@@ -70,7 +70,7 @@ var unknownCommandAdvice = map[string]string{
 	"upgrade": adviceApply, "update": adviceApply, "sync": adviceApply,
 	"kubectl": adviceKubeconfig, "config": adviceKubeconfig,
 	"join": adviceAddMachine, "add": adviceAddMachine, "scale": adviceAddMachine, "token": adviceAddMachine,
-	"delete": adviceRemove, "destroy": adviceRemove, "reset": adviceRemove, "drain": adviceRemove,
+	"delete": adviceRemove, "destroy": adviceRemove, "reset": adviceRemove,
 	"patch": advicePatch, "reboot": advicePatch,
 	"certs": adviceCertificates, "certificates": adviceCertificates, "renew": adviceCertificates,
 	"debug": adviceTroubleshooting, "repair": adviceTroubleshooting,
