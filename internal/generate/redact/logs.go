@@ -109,8 +109,8 @@ var logSecretPatterns = []struct {
 }
 
 // textKeywords has a lower-case part of each secret that Text finds in a line.
-var textKeywords = []string{"pass", "secret", "token", "credential", "auth", "key", "pwd", "psk", "sig", "curl", "login", "attach",
-	"community", "hook", "cloudsmith", "@", "from-literal", "$"}
+var textKeywords = slices.Concat(secretNameStems,
+	[]string{"curl", "login", "attach", "community", "hook", "cloudsmith", "@", "from-literal", "$"})
 
 var (
 	// logPrefixPattern matches journalctl's time, host and program, or the indentation of a message's further lines.
