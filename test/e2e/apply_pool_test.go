@@ -107,7 +107,7 @@ func TestApply_Pool(t *testing.T) {
 		a.lacks(a.root("p2", "pgrep -ax kubelet"), "--node-ip") // it has one IP address
 
 		a.lacks(read(a.t, p2.path("etc/shadow")), "onlyfortests")
-		a.says(a.verdict(), "p2 .*boot config")
+		a.says(a.verdict(), "p2: .*boot config")
 		a.apply(0, "-yes")
 		a.says(a.root("p2", "cat /etc/sudoers.d/muster-dave; getent shadow dave"), `/bin/ls\ndave:\$5\$otherfortests`)
 		a.lacks(a.verdict(), "boot config")

@@ -53,3 +53,16 @@ func TestRemovedKeyOnMachineWithoutRecord(t *testing.T) {
 	says(t, c.to(overwrite(keys), withoutBob), "!is back", succeeds)
 	c.agrees(withoutBob)
 }
+
+// The machine is as removed-access.sh leaves it.
+func TestChangedAccessAfterTheFirstBootHasDroppedIt(t *testing.T) {
+	before := adminWith("", "sudo: 'ALL=(ALL) ALL', passwordHash: '"+firstHash+"'")
+	after := adminWith("", "sudo: 'ALL=(ALL) /bin/ls', passwordHash: '"+secondHash+"'")
+	c := start(t, before)
+	says(t, c.to(Config{}, after), succeeds)
+	c.replace("w1", withoutBob)
+	w1 := c.Machines["w1"]
+	w1.Put(change.RecordFile, w1.Files[change.RecordFile].Text+"y outdated\n")
+	says(t, c.to(Config{}, after), "w1 .*muster-admin", "w1 .*password", "!refused|not applied|outdated", succeeds)
+	c.agrees(after)
+}
