@@ -63,8 +63,8 @@ func acceptsEntry(accepted []spec.Value[string], entry string) bool {
 	return slices.ContainsFunc(accepted, func(listed spec.Value[string]) bool { return listed.V == entry })
 }
 
-// judgeChange looks up the entry of a change in the spec.
-func (p *Project) judgeChange(r *generate.Result, c plan.BreakingChange, entry string) judgedChange {
+// checkAccepted looks for the entry of a breaking change in check.accept, and says how to add a missing one.
+func (p *Project) checkAccepted(r *generate.Result, c plan.BreakingChange, entry string) judgedChange {
 	list := r.Cluster.Spec.Check.Accept
 	switch {
 	case entry == "":
@@ -98,7 +98,7 @@ func (p *Project) judgeOutputChanges(r *generate.Result, changes []plan.Breaking
 		default:
 			entry = given.privateEntry(r.Input.Rendezvous.Secrets)
 		}
-		all = append(all, p.judgeChange(r, c, entry))
+		all = append(all, p.checkAccepted(r, c, entry))
 	}
 	return all
 }

@@ -107,7 +107,7 @@ func (p *Project) reviewGolden(g *GoldenComparison, baseline goldenBaseline, opt
 	}
 	used := map[string]bool{}
 	report := func(c plan.BreakingChange, severity problem.Severity) {
-		judged := p.judgeChange(g.Result, c, g.entryFor(c, baseline))
+		judged := p.checkAccepted(g.Result, c, g.entryFor(c, baseline))
 		judged.report(baseline.name, severity, problems)
 		used[judged.entry] = true
 		g.HasBreakingChange = g.HasBreakingChange || !judged.isAccepted

@@ -120,8 +120,8 @@ type machineInventory struct {
 	*inventoryRun
 }
 
-// TakeInventory requires from a store every file that the machines download from the server of spec.mirror, including
-// the dependencies of packages and the layers of images.
+// TakeInventory lists every file that the machines download from spec.mirror, including the dependencies of packages
+// and the layers of images. It requests each file from inventory.Store, and reports those that are missing.
 func (c Checker) TakeInventory(ctx context.Context, result *generate.Result, inventory Inventory) InventoryReport {
 	r := newCheckRun(c, result, &problem.List{}, false)
 	run := &inventoryRun{Inventory: inventory, notices: map[string]bool{},

@@ -46,8 +46,9 @@ func (d *Drainer) mustStay(ctx context.Context, pod kubeapi.Pod) (bool, error) {
 	return slices.ContainsFunc(d.Nodes(), isAlternative), nil
 }
 
-// keepOnNodes waits until disruption budgets and webhooks would allow the eviction of the staying pods, because the
-// machine's change may stop them. It then tells the tracker where their workloads must remain.
+// keepOnNodes prepares for the downtime of pods that are not evicted, because a reboot may still stop them. It waits
+// until a dry run of their eviction succeeds. It then records their nodes, so that a later check notices a pod that
+// has moved away from its data.
 func (d *Drainer) keepOnNodes(ctx context.Context, staying []kubeapi.Pod) error {
 	err := d.Await(ctx, d.Timeout, func() error {
 		for _, pod := range staying {

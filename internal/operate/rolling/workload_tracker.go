@@ -41,7 +41,7 @@ type workloadTracker struct {
 	unverified map[group]bool
 	// down is the set of owners with pods that can run again only when their machines are uncordoned.
 	down map[group]bool
-	// placements are those of the owners whose pods stay on the machines that are being changed.
+	// placements has the pod counts, before the change, of each owner whose pods stay with their data.
 	placements []placement
 	// awaitsUncordon is true while drained nodes wait to be uncordoned. Unschedulable pods are tolerated during that
 	// time.

@@ -127,7 +127,7 @@ func (v ClusterView) Notes() []Problem {
 // runNotes returns the notes about the runs of gen apply and gen remove.
 func (v ClusterView) runNotes() (notes []Problem) {
 	for _, f := range v.Checks.findings() {
-		if f.IsAboutRun() && !f.IsProblem() {
+		if f.ReportsOperation() && !f.IsProblem() {
 			notes = append(notes, Problem{f.Machine, f.Code, f.Text})
 		}
 	}

@@ -16,8 +16,8 @@ const (
 	aboutRefusedRun = "refused run"
 )
 
-// IsAboutRun reports whether a finding describes a run of gen apply or gen remove.
-func (f Finding) IsAboutRun() bool {
+// ReportsOperation is true if the finding is the state of a current or past run of gen apply or gen remove.
+func (f Finding) ReportsOperation() bool {
 	return slices.Contains([]string{aboutCurrentRun, aboutLastRun, aboutRefusedRun}, f.About)
 }
 
