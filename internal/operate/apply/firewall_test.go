@@ -143,6 +143,9 @@ func TestLostTableIsLoadedAgain(t *testing.T) {
 	}
 	says(t, w1.Files[change.RecordFile].Text, "!lost")
 	c.agrees()
+
+	w1.Answers["firewall"] = "lost\n"
+	says(t, c.to(overwrite("firewall")), "firewall: load", "!this reverts", succeeds)
 }
 
 // The step would remove the firewall of a machine that lacks the file.

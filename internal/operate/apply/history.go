@@ -48,14 +48,14 @@ func (r *runRequest) historyValueID(part, value string) string {
 }
 
 // machineValueChanges returns a machine's differences as valueChanges. It omits Muster's scripts, units and binary,
-// which are derived from the other settings and from gen's version.
+// which are derived from the other settings and from gen's version. It also omits repairs that change no value.
 func (h *historyChecker) machineValueChanges(m *comparedMachine) (edits []valueChange) {
 	losesRemovedNode := slices.ContainsFunc(h.Revoked, func(name string) bool {
 		return change.LookUpInHosts(name, m.Observed[hostsFile]) != nil &&
 			change.LookUpInHosts(name, string(m.Files[hostsFile].Contents)) == nil
 	})
 	for _, d := range m.Differences {
-		if d.Name == "Muster's files" || d.Name == "rendezvous binary" {
+		if d.Name == "Muster's files" || d.Name == "rendezvous binary" || d.Old == d.New {
 			continue
 		}
 		e := valueChange{machine: m.Name, title: m.Title(d), subject: m.historySubject(d.Key), was: d.Old, is: d.New,
