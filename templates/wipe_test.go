@@ -15,6 +15,7 @@ var (
 		"etc/cni/net.d/calico-kubeconfig", "disk/etcd/member/snap/db", "var/lib/kubelet/pki/kubelet.key", "var/lib/muster/rendezvous/db",
 		"var/lib/kubelet/pods/1/volumes/kubernetes.io~empty-dir/cache/file", "var/lib/muster/backups/1.backup", "oem/config.ign",
 		"var/lib/muster/renewal/old/apiserver.key", "var/lib/muster/apply/staged/file", "var/lib/cloud/instances/i/user-data.txt",
+		"var/lib/cloud/instances/i/boothooks/part-002",
 		"var/lib/cloud/instances/i/obj.pkl", "var/lib/cloud/seed/nocloud/user-data", "root/.kube/config", "root/.kube/config.~1~"}
 	ownersFiles = []string{"srv/bound/file", "srv/csi/file", "srv/linked/file", "srv/backups/file", "srv/seed/user-data", "disk/file",
 		"disk/etcd/notes", "var/lib/kubelet/volumes/file", "root/.kube/config.~2~", "etc/cni/net.d/87-podman.conflist",

@@ -67,7 +67,7 @@ cni_paths() {
 muster_paths() {
   local path
   existing /etc/muster/{node.conf,rendezvous,kubeadm-*,manifests,patches,fetch.*,install} \
-    /etc/systemd/system/{muster.target,muster-{modules,prepare,bootstrap,verify,rendezvous}.service} \
+    /etc/systemd/system/{muster.target,muster-{modules,nics,prepare,bootstrap,verify,rendezvous}.service} \
     /etc/systemd/system/{muster-{backup,renew-certificates}.{service,timer},muster-{modules,prepare}.service.d} \
     /etc/systemd/system/kubelet.service.d/[0-9][0-9]-muster-*.conf
   for path in "$STATE"/*; do
@@ -83,7 +83,8 @@ muster_paths() {
 # boot_config_paths: a seed that is mounted is not on the disk.
 boot_config_paths() {
   local seed
-  existing /var/lib/cloud/instances/*/{*.txt*,obj.pkl} /run/cloud-init/{instance-data-sensitive,combined-cloud-config}.json \
+  existing /var/lib/cloud/instances/*/{*.txt*,obj.pkl,boothooks,scripts} \
+    /run/cloud-init/{instance-data-sensitive,combined-cloud-config}.json \
     /{oem,usr/share/oem,boot/ignition}/config.ign /run/ignition.json /var/lib/waagent/{ovf-env.xml,CustomData}
   for seed in /var/lib/cloud/seed/*; do
     if [[ ! -L $seed ]] && ! is_mounted "$(realpath -m "$seed")"; then existing "$seed/user-data"; fi

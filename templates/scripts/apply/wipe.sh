@@ -39,7 +39,7 @@ prevent_first_boot() {
     atomic_write /etc/cloud/cloud-init.disabled <<<"by Muster, since this machine is wiped" || return
   fi
   rm -f /etc/muster/node.conf || return
-  for unit in muster.target muster-{verify,bootstrap,backup,renew-certificates}.service "${retired_units[@]}"; do
+  for unit in muster.target muster-{verify,bootstrap,nics,backup,renew-certificates}.service "${retired_units[@]}"; do
     systemctl stop "$unit" 2>/dev/null || :
     systemctl disable --quiet "$unit" 2>/dev/null || :
   done
