@@ -197,7 +197,7 @@ func TestCrashLoopThatIsReadyInThePlanStopsNothing(t *testing.T) {
 	t.Parallel()
 	for replicas, want := range map[int]string{1: "no other replica: ReplicaSet default/broken", 2: "!default/broken"} {
 		c := newFake(t, specWith(t, fake.WithWorkers(3)))
-		c.Start(fake.Workload{Name: "web", Replicas: 3, SlowStart: 50}) // the other pods crash in the meantime
+		c.Start(fake.Workload{Name: "web", Replicas: 3, SlowStart: 75}) // the other pods crash in the meantime
 		c.Start(fake.Workload{Name: "broken", Replicas: replicas, ExitsAfter: 70, IsBetweenCrashes: true})
 		says(t, c.rebootWorkers(Config{Common: session.Config{Timeout: 90 * time.Second}}), want, succeeds)
 	}
