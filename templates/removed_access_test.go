@@ -72,7 +72,9 @@ func TestRemovedAccessAtEachBoot(t *testing.T) {
 	t.Parallel()
 	m := outdatedMachine(t, "bootstrap/access", "ROLE=control-plane KUBECONFIG_USERS=(ops)\n")
 	for range 2 {
-		m.mustRun("bootstrap")
+		if out := m.mustRun("bootstrap"); strings.Contains(out, "this failed") {
+			t.Errorf("the step reports a failed command:\n%s", out)
+		}
 		if !m.runExists("muster/no-kubeconfig.ops") {
 			t.Error("ops would get admin.conf")
 		}

@@ -25,7 +25,7 @@ list_accounts() {
   local user home hash group members
   while IFS=: read -r user _ _ _ _ home _; do
     if [[ -d $home/.ssh ]]; then list_keys "$user" | cut -d' ' -f2-; fi
-  done < <(grep -hs '^[^#+-]' /etc/passwd /usr/share/baselayout/passwd)
+  done < <(grep -hs '^[^#+-]' /etc/passwd /usr/share/baselayout/passwd || :) # only Flatcar has the second file
   while IFS=: read -r user hash _; do
     if [[ ${hash#!} == \$* ]]; then echo "password:$user $(short_digest "${hash#!}")"; fi
   done </etc/shadow
