@@ -111,6 +111,7 @@ func Build(in Input, problems *problem.List) []Machine {
 	all.planSharedKubeletConfig()
 	all.checkMachinesWithoutAddress()
 	all.checkTrustedNetworks()
+	all.checkOpenClusterPorts()
 	checkCNIBin(in, targets, problems)
 	if in.Only != nil {
 		targets = targets[*in.Only : *in.Only+1]
