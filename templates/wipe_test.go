@@ -4,6 +4,7 @@ package templates
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 )
@@ -47,7 +48,7 @@ func leavingMachine(t *testing.T, node string) *machine {
 	m.write("var/lib/muster/bootstrap.done", "done", 0o644)
 	m.write(etcdPod, "    - --advertise-client-urls=https://10.0.0.1:2379\n    - --data-dir=/var/lib/etcd\n", 0o644)
 	m.outside("bin/kubectl", "#!/bin/sh\ncase $* in *uid*) "+node+" ;;\n"+
-		"*view*) cat $2 ;; *events*) cat >/standin/event ;; *) echo True ;; esac")
+		"*view*) cat $2 || echo clusters: null ;; *events*) cat >/standin/event ;; *) echo True ;; esac")
 	m.outside("bin/curl", "#!/bin/sh\n"+`echo '{"members":[{"name":"cp2"}]}'`)
 	m.outside("bin/systemctl", "#!/bin/sh\necho \"$*\" >>/standin/log; [ $1 != is-active ] || echo active")
 	m.write("usr/local/sbin/ctr", "#!/bin/sh\n", 0o755)
@@ -97,6 +98,22 @@ func TestWipeDeletesKeysAndNoData(t *testing.T) {
 	}
 }
 
+func TestWipeKeepsKubeconfigsWithOtherClusters(t *testing.T) {
+	t.Parallel()
+	const own = "- cluster:\n    certificate-authority-data: THE-CA\n    server: https://10.0.0.1\n    tls-server-name: api\n"
+	m := leavingMachine(t, "")
+	m.write("root/.kube/config", own+"- cluster:\n    server: https://other.example\n", 0o600)
+	m.write("root/.kube/config.~1~", own+own+"CLUSTER-KEY", 0o600)
+	m.write("calls", string(ApplyCalls())+string(PlanWipeScript())+`answer() { echo "== $1"; "${@:2}"; }; plan_wipe`, 0o644)
+	out, _ := m.run(nil, "/bin/bash", "-c", "bash /calls; echo == job; "+startJob)
+	if !strings.Contains(out, "== merged\n/root/.kube/config\n== job") || !m.exists("root/.kube/config") {
+		t.Errorf("the merged kubeconfig is not listed, or is deleted\n%s", out)
+	}
+	if m.exists("root/.kube/config.~1~") {
+		t.Errorf("a kubeconfig with two entries for this cluster is kept\n%s", out)
+	}
+}
+
 func TestWipeReportsWhatIsLeft(t *testing.T) {
 	t.Parallel()
 	m := leavingMachine(t, "")
@@ -139,5 +156,9 @@ fi`, command), 0o600)
 		}
 		second, _ := m.run(nil, "/bin/bash", "-c", bootJob)
 		m.isWiped("cut at " + command + "\n" + first + second)
+		hasCredential := !strings.HasPrefix(command, "erase") && command != "report_wipe"
+		if _, err := os.Stat(m.base + "/standin/event"); (err == nil) != hasCredential {
+			t.Errorf("after a cut at %s, want a report: %v, got %v", command, hasCredential, err)
+		}
 	}
 }

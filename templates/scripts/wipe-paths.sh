@@ -91,17 +91,31 @@ boot_config_paths() {
   done
 }
 
-# home_paths: prints the kubeconfigs that have this cluster's CA, and the copies of install.sh that a refused run has left.
-home_paths() {
-  local ca home file
+list_homes() { grep -hs '^[^#+-]' /etc/passwd /usr/share/baselayout/passwd | cut -d: -f6; }
+
+# home_kubeconfigs own|merged: prints the kubeconfigs that have this cluster's CA. A merged one has other clusters too.
+home_kubeconfigs() {
+  local ca home file kind
   ca=$(sed -n 's/^ *certificate-authority-data: *//p' /etc/kubernetes/kubelet.conf 2>/dev/null) || :
-  while IFS=: read -r _ _ _ _ _ home _; do
+  if [[ ! $ca ]]; then return 0; fi
+  while IFS= read -r home; do
     for file in "$home"/.kube/config{,.muster-new,.~*~}; do
-      if [[ $ca && -f $file ]] && grep -qsF -- "$ca" "$file"; then existing "$file"; fi
+      if [[ ! -f $file ]] || ! grep -qsF -- "$ca" "$file"; then continue; fi
+      kind=own
+      if (($(grep -aoE '(^|[ {,"])server"?:' "$file" | wc -l) > $(grep -aoF -- "$ca" "$file" | wc -l))); then kind=merged; fi
+      if [[ $kind == "$1" ]]; then existing "$file"; fi
     done
+  done < <(list_homes)
+}
+
+# home_paths: prints this cluster's kubeconfigs, and the copies of install.sh that a refused run has left.
+home_paths() {
+  local home file
+  home_kubeconfigs own
+  while IFS= read -r home; do
     file=$home/install.sh
     if [[ -f $file ]] && grep -qs '^# This script makes an installed machine the Kubernetes node' "$file"; then existing "$file"; fi
-  done < <(grep -hs '^[^#+-]' /etc/passwd /usr/share/baselayout/passwd)
+  done < <(list_homes)
 }
 
 # wiped_paths: prints all paths, one on each line. It needs read_mount_points.
@@ -125,4 +139,5 @@ plan_wipe() {
   found=$(wiped_paths)
   answer wiped echo "$found"
   answer spared echo "$(spared_paths <<<"$found")"
+  answer merged echo "$(home_kubeconfigs merged | sort -u)"
 }

@@ -22,13 +22,18 @@ func (p *removalPlanner) planWipe(ctx context.Context) {
 		p.addRefusal(code.MachineNotStoppable, fmt.Sprintf("gen cannot list the files to wipe: %v; fix that, or remove -wipe", err))
 		return
 	}
+	if merged := seen.Trimmed("merged"); merged != "" {
+		p.addRefusal(code.WipeRequired, "these kubeconfigs are for this cluster and for others, so the wipe cannot delete them:\n"+
+			formatPaths(merged)+"\nmove them off the machine, or remove this cluster's entries from them with kubectl config")
+	}
 	p.plan.Changes.Add(p.Node, "wipe: it deletes the containers of its pods, and these paths:\n"+formatPaths(seen.Trimmed("wiped")))
 	if spared := seen.Trimmed("spared"); spared != "" {
 		p.plan.Warnings.Add(code.WipeRequired, p.Node, "the wipe does not follow mounts and links, so it keeps:\n"+formatPaths(spared))
 	}
 	p.plan.Warnings.Add(code.WipeRequired, p.Node,
 		"gen cannot erase a seed ISO, or the user-data that a cloud or hypervisor stores, which have the node's credential.\n"+
-			"The spec's other files stay too, such as registry passwords, and deleted files can be recovered from the disk")
+			"The spec's other files stay too, such as registry passwords.\n"+
+			"Deleted files can be recovered from the disk, and pods' environment variables from containerd's database")
 }
 
 // maxPathLine is the length after which formatPaths begins a new line.

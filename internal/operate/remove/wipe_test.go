@@ -37,6 +37,13 @@ func TestWipeIsReportedOnlyIfObserved(t *testing.T) {
 	}
 }
 
+func TestWipeRefusesMergedKubeconfigs(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, fake.NodesNamed("cp1 w1"))
+	c.Machines["w1"].Answers["merged"] = "/root/.kube/config\n"
+	says(t, c.remove(Request{Node: "w1", Wipe: true}), "refused: these kubeconfigs .*\n +/root/.kube/config\n")
+}
+
 func TestWipeNeedsAMachineThatRunsTheJob(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, fake.NodesNamed("cp1 w1 w2"))

@@ -7,9 +7,11 @@ step "deleting the cluster's keys and state" "erase the disk"
 
 REPORTER=$RUN/reporter.conf
 
-# save_credential: keeps the kubelet's credential in memory, for the report. A power cut loses it.
+# save_credential: keeps the kubelet's credential in memory, for the report. A power cut loses it. If kubelet.conf is
+# already deleted, kubectl prints an empty kubeconfig, with which it would send the report to localhost:8080.
 save_credential() {
   local text
+  if [[ ! -e /etc/kubernetes/kubelet.conf ]]; then return; fi
   if text=$(as_node config view --raw --flatten) && [[ $text ]]; then (umask 077 && echo "$text" >"$REPORTER"); fi
 }
 
