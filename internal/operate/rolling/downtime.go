@@ -22,6 +22,8 @@ type exposure struct {
 	machines session.Nodes
 	// serving and starting describe those of the pods that are in these states.
 	serving, starting stoppedPods
+	// hasCrashLoop is true if one of the other pods keeps crashing.
+	hasCrashLoop bool
 }
 
 type stoppedPods struct {
@@ -67,10 +69,13 @@ func (f *Forecast) expose(ctx context.Context, pod kubeapi.Pod, n *session.Node,
 		if !slices.Contains(e.machines, n) {
 			e.machines = append(e.machines, n)
 		}
-		if isServing(pod) {
+		switch {
+		case isServing(pod):
 			e.serving.add(pod, consequence, downWith)
-		} else if isStarting(pod) {
+		case isStarting(pod):
 			e.starting.add(pod, consequence, downWith)
+		case isCrashing(pod):
+			e.hasCrashLoop = true
 		}
 	}
 	return err
@@ -90,6 +95,7 @@ const (
 	downUntilProbed     = "may be down for one probe period, because a restarted kubelet before 1.35 reports its pods as unready"
 	downAfterMove       = "may be down, because all pods can move to a machine that is not drained"
 	notReplaced         = "may be down, because no controller keeps the pods running"
+	downAsCrashing      = "these have no Ready pod and keep crashing, and may be down during the run"
 )
 
 // nameDowntime adds the groups that will be down to the plan, and counts the pods of all owners.
@@ -106,8 +112,8 @@ func (f *Forecast) nameDowntime(ctx context.Context) error {
 	return nil
 }
 
-// nameIfDown judges a group by its serving pods, or else by those that are starting. It never names a broken group,
-// which needs no exception while it stays broken, and is protected once it works.
+// nameIfDown judges a group by its serving pods, or else by those that are starting. Of the groups with neither,
+// it names only those in a crash loop, because the replacement of such a pod looks healthy until its first crash.
 func (f *Forecast) nameIfDown(ctx context.Context, e *exposure) error {
 	stopped := e.serving
 	count, err := f.countServing(ctx, e.podGroup, f.countLimit(stopped))
@@ -116,7 +122,10 @@ func (f *Forecast) nameIfDown(ctx context.Context, e *exposure) error {
 		count, err = f.countPods(ctx, e.podGroup, isStarting, f.countLimit(stopped))
 	}
 	switch {
-	case err != nil, count == 0, stopped.example == nil:
+	case err != nil:
+	case count == 0 && e.hasCrashLoop:
+		f.acceptDowntime(downAsCrashing, e.group, e.machines)
+	case count == 0, stopped.example == nil:
 	case stopped.mostStuck() >= count:
 		f.acceptDowntime(stopped.consequence, e.group, e.machines)
 	case count == 1:
@@ -263,7 +272,11 @@ func (f *Forecast) writeNotices() {
 		if len(slices.Compact(machines)) == 1 {
 			machine = machines[0]
 		}
-		f.plan.Warnings.Addf(line.code, machine, "%s: %s", text, strings.Join(names, ", "))
+		lines := &f.plan.Warnings
+		if text == downAsCrashing { // the run does not cause this, so -strict must not refuse it
+			lines = &f.plan.Assumptions
+		}
+		lines.Addf(line.code, machine, "%s: %s", text, strings.Join(names, ", "))
 	}
 	if len(f.blocked) > maxExplainedBlocks {
 		rest := f.blocked[maxExplainedBlocks:]
