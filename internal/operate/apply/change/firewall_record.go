@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/pick"
 	"muster/internal/plan"
 )
 
@@ -25,6 +26,9 @@ func (r Record) UpdateFirewallFacts(desired Record) {
 		r[plan.FirewallFactsKey] = desired[plan.FirewallFactsKey]
 	}
 }
+
+// vrrpProtocol is open to all senders in the tables of early releases. It serves the VIP, and carries no tunnel.
+const vrrpProtocol = "112"
 
 var tunnelRulePattern = regexp.MustCompile(`(?m)^\s*(udp dport|meta l4proto) (\{[^}]*\}|\S+) accept$`)
 
@@ -50,6 +54,7 @@ func inferFirewallFacts(table string) plan.FirewallFacts {
 			f.TunnelPorts = append(f.TunnelPorts, item)
 		}
 	}
+	f.TunnelPorts = pick.Without(f.TunnelPorts, []string{vrrpProtocol})
 	slices.Sort(f.TunnelPorts)
 	f.TunnelPorts = slices.Compact(f.TunnelPorts)
 	return f
