@@ -171,6 +171,7 @@ func TestFetchedFilesCompleteTheMachine(t *testing.T) {
 			}
 			for _, f := range result.Replan(result.Cluster, result.Input.Profiles, 0).Config.Files {
 				if f.Path == plan.ConfFile {
+					_, f.Contents, _ = bytes.Cut(f.Contents, []byte("\n")) // the comment
 					f.Contents = append(f.Contents, "FILES_URL=https://files.example.com\n"...)
 				}
 				if got := has[f.Path]; !bytes.Equal(got.Contents, f.Contents) || got.Mode != f.Mode {

@@ -2,6 +2,7 @@ package health
 
 import (
 	"encoding/json"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -94,7 +95,7 @@ func (c *clusterChecker) reportNotReady(n node, hasLeaseExpired bool) {
 	}
 	logsCommand := ""
 	if c.options.LogQuery {
-		logsCommand = "`gen logs " + name + "`"
+		logsCommand = fmt.Sprintf("`gen logs %s`", name)
 	}
 	text := "NotReady: " + ready.Cause() + "; " + ready.Advice(name, logsCommand)
 	for _, bad := range unhealthyNodeConditions {

@@ -221,7 +221,7 @@ func (p *Plane) handler() http.Handler {
 func (p *Plane) nodes(*http.Request) (int, any) {
 	var rows, items []object
 	for name, ready := range p.ready {
-		cell, status := "NotReady", "False"
+		cell, status := "NotReady", "Unknown"
 		if ready {
 			cell, status = "Ready,SchedulingDisabled", "True"
 		}
