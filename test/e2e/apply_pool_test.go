@@ -80,7 +80,7 @@ func TestApply_Pool(t *testing.T) {
 	})
 	a.part("Apply", func() {
 		sameKubelets := a.unchanged("pgrep -ax kubelet")
-		said := a.apply(0, "-yes", "-keep", "/home/debian/.ssh/authorized_keys", "-keep", "/root/.ssh/authorized_keys")
+		said := a.apply(0, "-yes", "-keep", "/home/debian/.ssh/authorized_keys")
 		a.lacks(said, "refused|not applied")
 		sameKubelets()
 		a.agrees()

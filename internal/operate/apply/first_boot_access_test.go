@@ -7,6 +7,7 @@ import (
 	"muster/internal/operate/apply/change"
 	"muster/internal/rendezvous"
 	"muster/internal/secrets/credential"
+	"muster/test/support/fake"
 )
 
 const emptyPool = "pools: [{name: burst, role: worker, maxNodes: 2}]\n"
@@ -52,6 +53,22 @@ func TestRemovedKeyOnMachineWithoutRecord(t *testing.T) {
 	says(t, c.to(Config{}, withoutBob), "w1 .*is back, although ann@laptop at .* removed it: add -overwrite "+keys)
 	says(t, c.to(overwrite(keys), withoutBob), "!is back", succeeds)
 	c.agrees(withoutBob)
+}
+
+func TestDisabledRootKeyIsNoAccess(t *testing.T) {
+	const options = `no-port-forwarding,no-agent-forwarding,no-X11-forwarding,command="echo 'Please login as the user \"debian\" ` +
+		`rather than the user \"root\".';echo;sleep 10;exit 142" `
+	for line, want := range map[string]string{
+		options + bob: "!not applied",
+		strings.Replace(options, "exit 142", "sh", 1) + bob: "not applied: .* bob of root",
+	} {
+		t.Run(want, func(t *testing.T) {
+			c := start(t, withoutBob)
+			delete(c.Machines["w1"].Files, change.RecordFile)
+			c.Machines["w1"].Answers[fake.KeysOf("root")] = line + "\n"
+			says(t, c.to(Config{}, withoutBob), want, succeeds)
+		})
+	}
 }
 
 // The machine is as removed-access.sh leaves it.

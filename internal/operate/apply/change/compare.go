@@ -238,7 +238,7 @@ func (m *MachineDiff) resolveDifference(d Difference) {
 func (m *MachineDiff) resolveUnknownSSHKey(d Difference) {
 	found := m.SSHKeysFor(d.Key)
 	switch {
-	case len(found) == 0 || m.Desired[found[0].RecordKey] != "":
+	case !slices.ContainsFunc(found, SSHKey.allowsLogin) || m.Desired[found[0].RecordKey] != "":
 		delete(m.LastApplied, d.Key)
 	case m.choices.keeps(found[0].File):
 		m.markAsKept(d)

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -152,6 +153,13 @@ func (m *MachineDiff) HasUser(name string) bool {
 
 // SSHKey is one line of an authorized_keys file on a machine.
 type SSHKey struct{ User, File, Line, RecordKey string }
+
+// disabledLoginPattern matches the copy of the cloud's SSH key that cloud-init writes for root. It only prints a hint.
+// Source: DISABLE_USER_OPTS in cloud-init's ssh_util.py.
+var disabledLoginPattern = regexp.MustCompile(`^no-port-forwarding,no-agent-forwarding,no-X11-forwarding,` +
+	`command="echo 'Please login as the user [\w\\". -]+';echo;sleep 10(;exit 142)?" `)
+
+func (k SSHKey) allowsLogin() bool { return !disabledLoginPattern.MatchString(k.Line) }
 
 // SSHKeys returns the authorized SSH keys of all users of the machine.
 func (m *MachineDiff) SSHKeys() (all []SSHKey) {
