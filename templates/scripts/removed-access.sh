@@ -114,7 +114,7 @@ drop_key() {
 drop_password() {
   if is_owners "password $1 $(getent shadow "$1" | cut -d: -f2 | sha256sum | cut -c1-16)"; then return; fi
   drop_from_record "password:$1" "a former password of $1"
-  echo "$1:*" | chpasswd -e
+  usermod -p '*' "$1"
 }
 
 # drop_group USER GROUP
