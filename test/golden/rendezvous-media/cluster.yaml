@@ -8,5 +8,5 @@ spec:
   nodes:
     - {name: cp1, role: control-plane, address: 10.4.0.11}
     - {name: w1, role: worker, platform: ec2}
-    # Without the scripts for packages, the others fit when they are gzipped.
-    - {name: w2, role: worker, platform: ec2, packages: {preinstalled: true}}
+    # With this random text, the user-data fits only as a binary gzip file.
+    - {name: w2, role: worker, platform: ec2, packages: {preinstalled: true}, files: [{path: /opt/filler.txt, source: filler.txt}]}
