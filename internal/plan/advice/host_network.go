@@ -7,9 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"gopkg.in/yaml.v3"
-
 	"muster/internal/base/problem"
+	"muster/internal/decode"
 	"muster/internal/node"
 	"muster/internal/plan"
 	"muster/internal/spec"
@@ -78,7 +77,8 @@ func addressLines(file string) (addresses []string) {
 // netplanAddresses returns nil for a file that is not YAML, which netplan rejects too.
 func netplanAddresses(text string) (addresses []string) {
 	var file map[string]any
-	if yaml.Unmarshal([]byte(text), &file) != nil {
+	root := decode.ParseExternal([]byte(text), decode.Advice{}, &problem.List{})
+	if root == nil || root.Decode(&file) != nil {
 		return nil
 	}
 	for _, kind := range []string{"ethernets", "bonds", "vlans", "bridges"} {
