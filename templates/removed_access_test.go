@@ -30,7 +30,8 @@ func outdatedMachine(t *testing.T, step, conf string) *machine {
 	m := newMachine(t, []string{step}, conf)
 	workerMachine(m)
 	m.write("etc/muster/rendezvous/config.json",
-		"{\n  \"controlPlanes\": [\n    {\n      \"address\": \"10.0.0.1\"\n    }\n  ],\n  \"port\": 7443,\n  \"raftPort\": 7444\n}\n", 0o644)
+		"{\n  \"controlPlanes\": [\n    {\n      \"address\": \"10.0.0.1\"\n    }\n  ],\n  \"port\": 7443,\n  \"raftPort\": 7444\n}\n",
+		0o644)
 	m.write("etc/sudoers.d/muster-ops", formerRule, 0o440)
 	m.write(opsKeys, allKeys, 0o600)
 	m.mustShell("useradd --groups adm,staff --password '" + formerHash + "' ops && chown -R ops: /home/ops")
