@@ -57,7 +57,7 @@ esac`
 
 // changingSteps are all but those of gen remove, after which nothing runs, and the one that is never undone.
 var changingSteps = slices.DeleteFunc(slices.Clone(ApplySteps), func(s JobStep) bool {
-	return s.Name == "retire" || s.Name == "leave" || s.Name == "node-name"
+	return s.Name == "retire" || s.Name == "leave" || s.Name == "wipe" || s.Name == "node-name"
 })
 
 func everyStepMachine(t *testing.T) *machine {

@@ -150,7 +150,7 @@ drop_access() {
   if [[ ${removed[*]} ]]; then sync; fi
 }
 
-# drop_removed_access [once]: waits for the answer. With once, it gives up silently, because a later step asks again.
+# drop_removed_access wait|once: with once, it gives up silently if there is no answer, because a later step asks again.
 # It runs at each boot until cloud-init is disabled.
 # shellcheck disable=SC2154 # ask sets code and message
 drop_removed_access() (

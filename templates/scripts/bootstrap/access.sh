@@ -5,6 +5,6 @@ step "looking for removed access" "see the output above, and journalctl -u muste
 done_already() { [[ -e $RUN/access.done ]]; }
 
 run_step() {
-  drop_removed_access
+  drop_removed_access wait
   : >"$RUN/access.done"
 }

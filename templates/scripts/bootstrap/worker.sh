@@ -81,7 +81,7 @@ run_step() {
       hold_kubelet
     fi
   fi
-  drop_removed_access
+  drop_removed_access wait
   kubeadm_once join --config "$KUBEADM_JOIN" --node-name "$NODE_NAME" "${KUBEADM_FLAGS[@]}"
   ask_until "done" "$claim" "$RUN/done"
   forget
