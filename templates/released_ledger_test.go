@@ -25,7 +25,8 @@ func TestLedgersOfReleases(t *testing.T) {
 	for _, dir := range dirs {
 		t.Run(filepath.Base(filepath.Dir(dir)), func(t *testing.T) {
 			m := templates.NewInstalledMachine(t, filepath.Join(dir, "w1.tar"))
-			m.Shell("ufw --force enable") // the script asks for that, to test ufw's rules; the unit stays disabled
+			// The script asks for this, to test ufw's rules. The unit stays disabled.
+			m.Shell("if command -v ufw; then ufw --force enable; fi")
 			m.Install(correctedScript(t, dir))
 			for command, want := range map[string]string{
 				"find /etc -name added.conf -o -name edited.conf":    "",
