@@ -103,7 +103,10 @@ func localNamesIn(text string) (names []string) {
 			continue
 		}
 		for _, match := range localName.FindAllStringSubmatch(line, -1) {
-			if slashes, name, rest := match[1], match[2], match[3]; slashes != "/" && rest == "" && name != "rc.local" {
+			slashes := match[1]
+			name := match[2]
+			rest := match[3]
+			if slashes != "/" && rest == "" && name != "rc.local" {
 				names = append(names, name)
 			}
 		}
