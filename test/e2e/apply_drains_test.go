@@ -28,6 +28,7 @@ const (
 	localtimePort = 30093
 	edgePort      = 30094
 	primaryPort   = 30095
+	ingressPort   = 30096
 )
 
 // scheduleOn runs kubectl while all other nodes are cordoned, and waits until the given number of pods of app are running.

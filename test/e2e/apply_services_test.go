@@ -3,9 +3,11 @@
 package e2e
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 )
 
 // These parts of Apply_Workloads check that a Service keeps answering, unless the plan names it.
@@ -97,4 +99,21 @@ func (w *withWorkloads) namesServicesAndMovesTimeZone() {
 	w.awaitService(edgePort)
 	w.awaitService(primaryPort)
 	w.query("delete", "-f", "machines/apply/endpoints.yaml")
+}
+
+// failsNoRequestToDaemonSet reboots each machine, while a client calls the other one without a second try.
+func (w *withWorkloads) failsNoRequestToDaemonSet() {
+	w.query("apply", "-f", "machines/apply/ingress.yaml")
+	w.query("rollout", "status", "daemonset/ingress")
+	for _, pair := range []struct{ rebooted, called string }{{"w1", "cp1"}, {"cp1", "w1"}} {
+		url := fmt.Sprintf("http://%s:%d/", nodeAddress(pair.called), ingressPort)
+		w.awaitService(ingressPort)
+		stop := w.watch(100*time.Millisecond, func() string {
+			_, err := fetch(url)
+			return unless(err == nil, fmt.Sprint("a request has failed: ", err))
+		})
+		w.says(w.apply(0, "-yes", "-no-spec", "-reboot=now", pair.rebooted), "out of their Services\n.*: reboot")
+		stop()
+	}
+	w.query("delete", "-f", "machines/apply/ingress.yaml")
 }

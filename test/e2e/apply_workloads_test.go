@@ -15,8 +15,9 @@ import (
 // stops two runs. So does one that is never created, and a worker that dies after its update. A DaemonSet that waits for a
 // stateful pod stops none. Drains keep a service whose new pods crash, a pod's local data, all but one pod of a StatefulSet,
 // and work that finishes. A Service keeps answering during a rollout, after the loss of a replica, and if its pods tolerate the
-// cordon or mount the time zone. The plan names a Service whose only pod stops. A broken pod and a busy cluster stop no run.
-// gen status finds dropped large packets, a lost firewall and a dead APIService.
+// cordon or mount the time zone. The plan names a Service whose only pod stops. A DaemonSet's Service fails no request during
+// reboots. A broken pod and a busy cluster stop no run. gen status finds dropped large packets, a lost firewall and a dead
+// APIService.
 func TestApply_Workloads(t *testing.T) {
 	a := newManaged(t, takesPods+"\npackages: {extra: [site-base]}\nsystem: {firewall: ports, firewallPorts: [8472/udp]}", "w1")
 	w := &withWorkloads{managed: a, source: a.newUpdateSource()}
@@ -43,6 +44,7 @@ func TestApply_Workloads(t *testing.T) {
 	a.part("LostReplica", w.waitsForLostReplica)
 	a.part("Tolerant", w.stopsAtPodsThatReturn)
 	a.part("OnlyEndpoint", w.namesServicesAndMovesTimeZone)
+	a.part("DaemonSet", w.failsNoRequestToDaemonSet)
 	a.part("BrokenPod", w.passesBrokenPod)
 	a.part("Busy", w.patchesBusyCluster)
 	a.part("LargePackets", w.findsDroppedPackets)

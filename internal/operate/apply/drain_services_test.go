@@ -314,3 +314,30 @@ func TestPlanOfFiveHundredWorkersHasFewLines(t *testing.T) {
 		t.Errorf("the plan has %d lines", lines)
 	}
 }
+
+// The kubelet restores the status of its pods every ten seconds, so the run is tried at each second of that period.
+func TestPodsLeaveTheirServicesBeforeTheirMachineStops(t *testing.T) {
+	t.Parallel()
+	for delay := range 10 {
+		c := newFake(t, specWith(t, planeAndTwoWorkers))
+		c.Start(fake.Workload{Name: "ingress", Kind: "DaemonSet", Replicas: 2, HasProbe: true})
+		c.Start(fake.Workload{Name: "slow", Replicas: 2, HasProbe: true, SlowStart: delay})
+		c.AddService("ingress", "workload", "ingress")
+		says(t, c.rebootWorkers(Config{Common: unhurried}), "!warning", succeeds)
+		says(t, c.removeWorkerWith(Config{Common: unhurried}, remove.Request{Node: "w001"}), succeeds)
+		if len(c.StoppedEndpoints) > 0 {
+			t.Errorf("with a delay of %d s, requests went to the stopped pods %v", delay, c.StoppedEndpoints)
+		}
+	}
+}
+
+// An unready mark would only prolong the downtime of a Service's last pod, which may be a webhook that gen itself needs.
+func TestOnlyPodOfAServiceStaysInIt(t *testing.T) {
+	c := start(t, planeAndTwoWorkers)
+	c.Start(fake.Workload{Name: "edge", Kind: "DaemonSet", Replicas: 1, HasProbe: true})
+	c.AddService("edge", "workload", "edge")
+	says(t, c.rebootWorkers(Config{}), "Service default/edge", succeeds)
+	if len(c.StoppedEndpoints) != 1 {
+		t.Errorf("these pods were Ready until the reboot: %v", c.StoppedEndpoints)
+	}
+}

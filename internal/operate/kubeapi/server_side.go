@@ -10,9 +10,15 @@ import (
 // serverSideApplyBody marks a request body as a server-side apply, which has its own content type.
 type serverSideApplyBody Object
 
+// strategicMergeBody marks a request body as a strategic merge patch, which merges the items of lists by their keys.
+type strategicMergeBody Object
+
 func patchContentType(body any) string {
-	if _, is := body.(serverSideApplyBody); is {
+	switch body.(type) {
+	case serverSideApplyBody:
 		return "application/apply-patch+yaml"
+	case strategicMergeBody:
+		return "application/strategic-merge-patch+json"
 	}
 	return "application/merge-patch+json"
 }
@@ -43,4 +49,10 @@ func (c *Client) GetFailFast(ctx context.Context, path string, into any) error {
 // PatchFailFast is like Patch, but does not retry if a webhook or an aggregated API is down.
 func (c *Client) PatchFailFast(ctx context.Context, path string, patch Object) error {
 	return c.sendWithRetries(ctx, http.MethodPatch, path, patch, nil, (*StatusError).isServerBusy)
+}
+
+// SetPodCondition sets one condition in a pod's status, and keeps the others. It does not retry if a webhook is down.
+func (c *Client) SetPodCondition(ctx context.Context, pod Pod, condition Object) error {
+	patch := strategicMergeBody{"status": Object{"conditions": []Object{condition}}}
+	return c.sendWithRetries(ctx, http.MethodPatch, pod.Path()+"/status", patch, nil, (*StatusError).isServerBusy)
 }

@@ -84,6 +84,9 @@ func (r *removalRun) recheckAndDeregister(ctx context.Context) error {
 	if err := r.checkBeforeLeaving(ctx); err != nil {
 		return err
 	}
+	if err := r.drainer.WithdrawEndpoints(ctx, r.leaving); err != nil {
+		return err
+	}
 	return r.deregisterNode(ctx)
 }
 

@@ -17,6 +17,9 @@ func (v *NodeUpdate) Reboot(ctx context.Context, boot string) (session.CallResul
 			return nil, err
 		}
 	}
+	if err := v.drainer.WithdrawEndpoints(ctx, v.node); err != nil {
+		return nil, err
+	}
 	if err := v.CheckLease(ctx); err != nil {
 		return nil, err
 	}

@@ -89,6 +89,7 @@ func (c *Cluster) answer(request *http.Request, body object) (int, any) {
 	case c.isForAnother(place, body):
 		return 409, nil
 	case strings.HasPrefix(place, "/api/v1/nodes") && request.Method == http.MethodDelete && c.Machines[name] != nil:
+		c.noteStoppedEndpoints(name)
 		delete(c.Machines, name)
 		c.Note("delete", name)
 		return 200, nil
@@ -102,6 +103,9 @@ func (c *Cluster) answer(request *http.Request, body object) (int, any) {
 			c.Note("evict", path.Base(path.Dir(place)))
 		}
 		return 201, nil
+	case name == "status" && request.Method == http.MethodPatch && strings.HasPrefix(place, DefaultPods):
+		c.patchPodStatus(path.Base(path.Dir(place)), body)
+		return 200, nil
 	case request.Method == http.MethodPost:
 		place += "/" + decode.Free{V: body}.Text("metadata", "name")
 		if c.Objects[place] != nil {

@@ -60,6 +60,8 @@ type Cluster struct {
 	Requests atomic.Int64
 	// ObjectBytes counts what the API has answered itself, and CallBytes what machines have.
 	ObjectBytes, CallBytes int
+	// StoppedEndpoints lists the pods that could still get requests when their machine was rebooted or removed.
+	StoppedEndpoints []string
 	crowd                  crowd
 	// Forgets is true if Public stays empty.
 	Forgets bool

@@ -32,6 +32,8 @@ type pod struct {
 	published  *podState
 	// changedAt is when its condition Ready last changed. It is zero for a pod from before the first command.
 	changedAt time.Time
+	// patchedAt is when somebody has overwritten its status. It is zero once the kubelet has restored the status.
+	patchedAt time.Time
 }
 
 // podState is the part of a pod that shows in its status.
@@ -122,6 +124,23 @@ func (c *Cluster) publishPod(p *pod) {
 	c.PatchPod(p.name, patch)
 }
 
+func (c *Cluster) patchPodStatus(name string, patch object) {
+	c.PatchPod(name, patch)
+	for _, w := range c.workloads {
+		if p := w.pod(name); p != nil {
+			p.patchedAt = time.Now()
+		}
+	}
+}
+
+// restoreStatus plays the kubelet's status manager, which runs every ten seconds.
+func (c *Cluster) restoreStatus(p *pod) {
+	if !p.patchedAt.IsZero() && c.clock.seconds%10 == 0 && c.Objects[DefaultPods+p.name] != nil {
+		p.patchedAt = time.Time{}
+		c.PatchPod(p.name, object{"status": p.status()})
+	}
+}
+
 func (c *Cluster) createPod(w *Workload, name string, revision int) {
 	w.made++
 	w.pods = append(w.pods, &pod{name: name, exitsAfter: w.ExitsAfter, slowStart: w.SlowStart, revision: revision})
@@ -171,6 +190,7 @@ func (m *Machine) takesPods() bool {
 
 // restartPods follows a reboot.
 func (c *Cluster) restartPods(m *Machine) {
+	c.noteStoppedEndpoints(m.name())
 	for _, w := range c.workloads {
 		for _, p := range w.podsOn(m.name()) {
 			p.start(m)

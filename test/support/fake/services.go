@@ -3,6 +3,7 @@ package fake
 import (
 	"regexp"
 	"slices"
+	"time"
 
 	"muster/internal/base/pick"
 	"muster/internal/decode"
@@ -44,6 +45,17 @@ func (c *Cluster) sendRequests() {
 			c.breaks("the Service %s is down, and the plan has not named it", s.name)
 		}
 		s.isDown = !answers
+	}
+}
+
+// noteStoppedEndpoints follows the stop of a node. The proxies need two seconds to drop a pod that is marked as not Ready.
+func (c *Cluster) noteStoppedEndpoints(node string) {
+	for _, w := range c.workloads {
+		for _, p := range pick.Where(w.podsOn(node), (*pod).works) {
+			if p.patchedAt.IsZero() || time.Since(p.patchedAt) < 2*time.Second {
+				c.StoppedEndpoints = append(c.StoppedEndpoints, p.name)
+			}
+		}
 	}
 }
 

@@ -119,6 +119,7 @@ func (c *Cluster) runPods(w *Workload) {
 		m := c.Machines[p.node]
 		if m != nil {
 			p.runSecond(m)
+			c.restoreStatus(p)
 		}
 		if p.isPlaced && (m == nil || m.isOff()) {
 			w.outset.hasLostNode = true
