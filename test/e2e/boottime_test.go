@@ -212,6 +212,10 @@ const (
 	mbAfter      = "MB of all machines after kubeadm"
 	mbUplink     = "MB through the uplink"
 	mbSite       = "MB from the mirror or the caches"
+
+	// These are followed by the name of a milestone, and describe the first control plane.
+	cpuUntil = "CPU seconds until "
+	mbUntil  = "MB until "
 )
 
 // milestone is observed from outside, which takes none of the machines' CPU time.
@@ -303,13 +307,20 @@ func (c *cluster) timeBoot(nodes []string, milestones []milestone) timeline {
 		workerJoined: {"run", "lookup", "--image=" + c.system.nginx, onFirstWorker, "--command", "--", "sh", "-c", lookups},
 	}
 	var refusal error
-	for ; len(times) < len(milestones); time.Sleep(100 * time.Millisecond) {
+	var samples []usage
+	first := c.machine(nodes[0])
+	for reached := 0; reached < len(milestones); time.Sleep(100 * time.Millisecond) {
+		used := first.usage(c.t)
+		samples = append(samples, used)
 		if time.Since(begin) > patience {
 			c.t.Fatalf("after %v the machines have only come to %v; the last error of kubectl: %v", patience, times, refusal)
 		}
 		for _, m := range milestones {
 			if times[m.name] == 0 && m.reached(c) {
 				times[m.name] = time.Since(begin).Seconds()
+				times[cpuUntil+m.name] = used.cpuSeconds
+				times[mbUntil+m.name] = used.megabytes
+				reached++
 			}
 		}
 		for after, args := range pending {
@@ -321,6 +332,7 @@ func (c *cluster) timeBoot(nodes []string, milestones []milestone) timeline {
 			}
 		}
 	}
+	first.writeProfile(c.t, samples)
 	for _, m := range c.machines {
 		run(c.t, "cp", "-r", m.path("var/log/pods"), m.path("var/log/cloud-init.log"), m.kept)
 	}
@@ -378,6 +390,12 @@ func (s bootScenario) print(ways []string, timelines map[string][]timeline) {
 		if _, isCounted := timelines[ways[0]][0][name]; isCounted {
 			medians(name)
 		}
+	}
+	row("the control plane's CPU s, and MB", "%14s", func(way string) any { return way })
+	for _, m := range s.milestones() {
+		row(m.name, "%14s", func(way string) any {
+			return fmt.Sprintf("%.1f %5.0f", medianOf(timelines[way], cpuUntil+m.name), medianOf(timelines[way], mbUntil+m.name))
+		})
 	}
 }
 
