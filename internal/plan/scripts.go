@@ -25,6 +25,7 @@ func (m *machine) planScripts() {
 	for _, id := range slices.Sorted(maps.Keys(conditions)) {
 		m.problems.Errorf(m.At, "", "the plan has a condition for a step %s that does not exist", id)
 	}
+	m.planEarlyPulls(steps)
 	script, err := templates.Script(steps)
 	if err != nil {
 		m.problems.Errorf(m.At, "", "the script cannot be put together: %v", err)

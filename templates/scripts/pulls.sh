@@ -14,8 +14,11 @@ pull_missing() {
   fi
 }
 
-# pull_one IMAGE: reports the result. Each pull gets its own $RUN, where cri stores the runtime's response.
+# pull_one IMAGE: reports the result. Each pull gets its own $RUN, where cri stores the runtime's response. The lock
+# lets it wait for an earlier pull of the same image.
 pull_one() {
+  exec 6>"$RUN/pull-${1//\//_}.lock"
+  flock 6
   local output RUN=$RUN/pull.$BASHPID
   mkdir -p "$RUN"
   if output=$(pull_missing "$1" 2>&1 || exit); then

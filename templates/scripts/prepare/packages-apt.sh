@@ -71,12 +71,15 @@ provided() {
 }
 
 # install_all: a package of the spec takes the place of those of the profile whose names it provides. Mostly it also
-# conflicts with them.
+# conflicts with them. The last run of apt also names the packages of the head start, so that it reports their conflicts.
 install_all() {
-  local name names=() replaced
+  local name names=() replaced all others
   replaced=$(provided)
   for name in "${BASE[@]}" "${PACKAGES_RUNTIME[@]}"; do grep -qxF "$name" <<<"$replaced" || names+=("$name"); done
-  install_missing "${names[@]}" "${PACKAGES_KUBERNETES[@]}" "${PACKAGES_EXTRA[@]}"
+  mapfile -t all < <(missing "${names[@]}" "${PACKAGES_KUBERNETES[@]}" "${PACKAGES_EXTRA[@]}")
+  mapfile -t others < <(missing "${names[@]}" "${PACKAGES_EXTRA[@]}")
+  if ((${#others[@]} > 0 && ${#others[@]} < ${#all[@]})); then head_start "${others[@]}"; fi
+  install_named "${all[@]}"
 }
 
 # explain_by_sources: a package that apt has not found may be in a source that it could not read.
@@ -90,11 +93,16 @@ explain_by_sources() {
 
 # install_missing NAME...: installs only the packages that are missing, because apt would upgrade the others.
 install_missing() {
-  local names flags=()
+  local names
   mapfile -t names < <(missing "$@")
-  if [[ ${names[*]} == *=* ]]; then flags=(--allow-downgrades --allow-change-held-packages); fi
-  if ((${#names[@]} == 0)); then return; fi
-  if apt_install "${flags[@]}" "${names[@]}"; then return; fi
+  install_named "${names[@]}"
+}
+
+install_named() {
+  local flags=()
+  if [[ $* == *=* ]]; then flags=(--allow-downgrades --allow-change-held-packages); fi
+  if (($# == 0)); then return; fi
+  if apt_install "${flags[@]}" "$@"; then return; fi
   if [[ ! $(known_cause "$RUN/packages.out") ]]; then explain_by_sources; fi
   name_refused_keys "$RUN/sources.out" || :
   return 1

@@ -153,7 +153,7 @@ var (
 			"var:PACKAGES_HOLD var:PACKAGES_KUBERNETES var:PASSWORD_USERS var:PROGRAMS var:RECORD_* var:RENDEZVOUS* var:RUNTIME_* " +
 			"var:SYSCTL_FILE var:UNITS_* var:IPVS_SCRIPT var:KERNEL_MODULES var:FIREWALL_SERVICES var:ARCHITECTURE var:SOURCES_KEPT " +
 			"var:IMAGE_PATHS var:IMAGE_URLS var:NODE_NAME var:EXTRA_MODULES var:TIME_PACKAGE var:TIME_OTHERS var:APT_LISTS " +
-			"var:LATE_FILES var:OS_RELEASES var:NICS var:OPERATOR_IMAGES"}
+			"var:LATE_FILES var:OS_RELEASES var:NICS var:OPERATOR_IMAGES var:EARLY_IMAGES"}
 	effectRuntimeReplacement = &Effect{Name: "runtime", Class: NotApplied,
 		Fields:   "the packages of Docker; where a runtime stores containers",
 		Does:     "drain the machine and change it manually, or replace it",
