@@ -147,7 +147,10 @@ func (p *Project) privacyClassifier() *privacyClassifier {
 // this run writes, or "".
 func (p *Project) newPrivacyClassifier(ctx context.Context, goldenDir string) *privacyClassifier {
 	specFiles := resolveSpecPaths(p.SpecFiles())
-	withNodes := resolveSpecPaths(p.SpecLayers().FilesWithNodes())
+	var withNodes []string
+	if len(specFiles) > 1 { // a large spec takes seconds to decode
+		withNodes = resolveSpecPaths(p.SpecLayers().FilesWithNodes())
+	}
 	if len(withNodes) == 0 {
 		withNodes = specFiles
 	}

@@ -58,7 +58,7 @@ func Colors(w io.Writer) bool { return Is(w) && os.Getenv("NO_COLOR") == "" }
 // obeyed reports whether a terminal may obey a character instead of drawing it: control characters but the tab, what turns
 // the direction of writing or is not seen at all, and separators of lines.
 func obeyed(r rune) bool {
-	return (unicode.IsControl(r) && r != '\t') || unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp)
+	return (unicode.IsControl(r) && r != '\t') || (r > unicode.MaxASCII && unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp))
 }
 
 // Masked replaces each character that a terminal may obey by U+FFFD, which takes one column.

@@ -108,10 +108,6 @@ var logSecretPatterns = []struct {
 	{"envvar{", regexp.MustCompile(`(EnvVar\{Name:[^,]*,Value:).*?(?P<rest>,ValueFrom:|$)`)}, // the kubelet logs a failed container
 }
 
-// textKeywords has a lower-case part of each secret that Text finds in a line.
-var textKeywords = slices.Concat(secretNameStems,
-	[]string{"curl", "login", "attach", "community", "hook", "cloudsmith", "@", "from-literal", "$"})
-
 var (
 	// logPrefixPattern matches journalctl's time, host and program, or the indentation of a message's further lines.
 	logPrefixPattern      = regexp.MustCompile(`^(?:\S+ +\d\d [\d:.]+ \S+ \S+: | +)`)
@@ -144,9 +140,6 @@ func hideInLogMessage(message string) string {
 		if strings.Contains(lower, secret.keyword) {
 			message = secret.pattern.ReplaceAllString(message, "${1}"+Mark+"${rest}")
 		}
-	}
-	if !slices.ContainsFunc(textKeywords, func(keyword string) bool { return strings.Contains(lower, keyword) }) {
-		return message
 	}
 	unescaped := strings.ReplaceAll(message, `\"`, `"`) // structured loggers escape the quotes of a value
 	if hidden := Text(unescaped); hidden != unescaped {

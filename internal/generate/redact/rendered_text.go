@@ -30,7 +30,10 @@ func RenderedText(text string) string {
 			unmask = append(unmask, mask, code)
 		}
 	}
-	redacted := passwordHashPattern.ReplaceAllString(Text(text), "${1}"+Mark)
+	redacted := Text(text)
+	if strings.Contains(redacted, "passw") {
+		redacted = passwordHashPattern.ReplaceAllString(redacted, "${1}"+Mark)
+	}
 	if redacted != strings.ReplaceAll(text, "\r\n", "\n") { // keep the original if Text has only changed a manifest's line endings
 		text = redacted
 	}

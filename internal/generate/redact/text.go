@@ -33,8 +33,9 @@ var (
 	// substitutions.
 	nonSecretValuePattern = regexp.MustCompile(`^["']?(?:(?i:true|false|yes|no|null)?|\$\{?[A-Z_][A-Z0-9_]*\}?)["']?$|^"?\$\(`)
 
-	// secretNameStems has a part of each alternative of secretNameSuffixes.
-	secretNameStems = []string{"pass", "secret", "token", "credential", "auth", "key", "pwd", "psk", "sig"}
+	// secretNameEndings has the end of each alternative of secretNameSuffixes.
+	secretNameEndings = []string{"password", "passwd", "passphrase", "pass", "secret", "token", "credential", "authorization",
+		"key-data", "auth", "key", "pwd", "psk", "signature", "sig"}
 
 	// namedSecretPatterns match a value with a secret name within one line. In each pattern, group 1 is the name and
 	// its separator, and group 2 is the secret value.
@@ -46,28 +47,34 @@ var (
 			`(?:(?:Bearer|Basic|token) )?)(` + valueExpr + `)`),
 		regexp.MustCompile(`(?:^|\s)(--[\w-]*` + secretNameSuffixes + `[ \t]+)(` + quotedValueExpr + `|[^\s"'|&;<>-][^\s"']*)`),
 	}
-	// otherSecretPatterns have the same groups, and match the secrets of known commands and formats.
-	otherSecretPatterns = []*regexp.Regexp{
-		regexp.MustCompile(`\bcurl\b.*\s((?:-u|--user)[ =]?)(` + valueExpr + `)`),
-		regexp.MustCompile(`\b(?:docker|podman|nerdctl|buildah|skopeo|crane|oras|registry|az) login\b[^|;&\n]*?\s(-p[ =]?)(` + valueExpr +
-			`)`),
-		regexp.MustCompile(`\b(sshpass[ \t]+-p[ \t]*)(` + valueExpr + `)`),
-		regexp.MustCompile(`\b((?:pro|ua)[ \t]+attach(?:[ \t]+--[\w-]+)*[ \t]+)(` + quotedValueExpr + `|\w+)`),
+	// otherSecretPatterns have the same groups, and match the secrets of known commands and formats. Each match contains
+	// the keyword, which is much faster to search for.
+	otherSecretPatterns = []struct {
+		keyword string
+		pattern *regexp.Regexp
+	}{
+		{"curl", regexp.MustCompile(`\bcurl\b.*\s((?:-u|--user)[ =]?)(` + valueExpr + `)`)},
+		{" login", regexp.MustCompile(`\b(?:docker|podman|nerdctl|buildah|skopeo|crane|oras|registry|az) login\b[^|;&\n]*?\s(-p[ =]?)(` +
+			valueExpr + `)`)},
+		{"sshpass", regexp.MustCompile(`\b(sshpass[ \t]+-p[ \t]*)(` + valueExpr + `)`)},
+		{"attach", regexp.MustCompile(`\b((?:pro|ua)[ \t]+attach(?:[ \t]+--[\w-]+)*[ \t]+)(` + quotedValueExpr + `|\w+)`)},
 		// Input that is piped or redirected into a command that reads a password.
-		regexp.MustCompile(`\b((?:echo|printf)(?:[ \t]+(?:-[ne]+|["']?%s(?:\\n)?["']?))*[ \t]+)(` + valueExpr + `)[ \t]*\|[^|;&\n]*` +
-			passwordStdinCommandExpr),
-		regexp.MustCompile(passwordStdinCommandExpr + `[^|;&\n]*(<<<[ \t]*)(` + valueExpr + `)`),
+		{"passw", regexp.MustCompile(`\b((?:echo|printf)(?:[ \t]+(?:-[ne]+|["']?%s(?:\\n)?["']?))*[ \t]+)(` + valueExpr +
+			`)[ \t]*\|[^|;&\n]*` + passwordStdinCommandExpr)},
+		{"<<<", regexp.MustCompile(passwordStdinCommandExpr + `[^|;&\n]*(<<<[ \t]*)(` + valueExpr + `)`)},
 		// Passwords in apt's auth.conf and in .netrc, Ceph and Azure keys, and SNMP community strings.
-		regexp.MustCompile(`(?m)(?:^[ \t]*|\b(?:machine|login)[ \t]+\S+[ \t]+)(password[ \t]+)([^\s=:]\S*)(?:[ \t]*\r?$|[ \t]+login\b)`),
-		regexp.MustCompile(`(?m)^[ \t]*(key[ \t]*=[ \t]*)([A-Za-z0-9+/]{30,}=*)[ \t]*\r?$`),
-		regexp.MustCompile(`(?m)^[ \t]*(r[ow]community6?[ \t]+)(\S+)`),
+		{"password", regexp.MustCompile(`(?m)(?:^[ \t]*|\b(?:machine|login)[ \t]+\S+[ \t]+)(password[ \t]+)([^\s=:]\S*)` +
+			`(?:[ \t]*\r?$|[ \t]+login\b)`)},
+		{"key", regexp.MustCompile(`(?m)^[ \t]*(key[ \t]*=[ \t]*)([A-Za-z0-9+/]{30,}=*)[ \t]*\r?$`)},
+		{"community", regexp.MustCompile(`(?m)^[ \t]*(r[ow]community6?[ \t]+)(\S+)`)},
 		// URLs of webhooks and package repositories that have the secret in their path.
-		regexp.MustCompile(`(hooks\.slack\.com/\w+/|discord(?:app)?\.com/api/webhooks/|\.webhook\.office\.com/)([\w/@-]+)`),
-		regexp.MustCompile(`(dl\.cloudsmith\.io/)(\w{12,})/`),
-		regexp.MustCompile(`(://)([^/\s"]+)@`),
-		regexp.MustCompile(`(--from-literal[= ]["']?[\w.-]+=)(` + valueExpr + `)`),
-		regexp.MustCompile(`(?s)(-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----)(.*?)(?:-----END |$)`),
-		regexp.MustCompile(`()(\$(?:1|2[abxy]|5|6|7|g?y|apr1)\$[\w./$=]{20,}|AGE-SECRET-KEY-1\w+)`),
+		{"hook", regexp.MustCompile(`(hooks\.slack\.com/\w+/|discord(?:app)?\.com/api/webhooks/|\.webhook\.office\.com/)([\w/@-]+)`)},
+		{"cloudsmith", regexp.MustCompile(`(dl\.cloudsmith\.io/)(\w{12,})/`)},
+		{"@", regexp.MustCompile(`(://)([^/\s"]+)@`)},
+		{"--from-literal", regexp.MustCompile(`(--from-literal[= ]["']?[\w.-]+=)(` + valueExpr + `)`)},
+		{"PRIVATE KEY", regexp.MustCompile(`(?s)(-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----)(.*?)(?:-----END |$)`)},
+		{"$", regexp.MustCompile(`()(\$(?:1|2[abxy]|5|6|7|g?y|apr1)\$[\w./$=]{20,})`)},
+		{"AGE-SECRET", regexp.MustCompile(`()(AGE-SECRET-KEY-1\w+)`)},
 	}
 	// secretBlockScalarPattern matches the first line of a multi-line YAML value that has a secret name.
 	secretBlockScalarPattern = regexp.MustCompile(`^(([ \t-]*)["']?[\w.-]*` + secretNameSuffixes + `["']?:)[ \t]+[|>]`)
@@ -97,32 +104,52 @@ func Text(text string) string {
 	}
 	if objects := parseManifestObjects(text); objects != nil {
 		text = redactManifest(text, objects)
-	} else if secretKindPattern.MatchString(text) {
+	} else if strings.Contains(text, "Secret") && secretKindPattern.MatchString(text) {
 		text = redactYAMLBlocks(text, secretDataPattern)
 	}
-	text = redactYAMLBlocks(text, secretBlockScalarPattern)
-	return redactMatches(redactNamedSecrets(text), otherSecretPatterns)
+	if mayHaveSecretName(text) {
+		text = redactNamedSecrets(redactYAMLBlocks(text, secretBlockScalarPattern))
+	}
+	for _, other := range otherSecretPatterns {
+		if strings.Contains(text, other.keyword) {
+			text = redactMatches(text, other.pattern)
+		}
+	}
+	return text
 }
 
 // redactNamedSecrets applies namedSecretPatterns only to lines that can match, because these patterns are slow.
 func redactNamedSecrets(text string) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {
-		if hasSecretNameStem(line) {
-			line = redactMatches(line, namedSecretPatterns)
+		if mayHaveSecretName(line) {
+			line = redactMatches(line, namedSecretPatterns...)
 		}
 		out.WriteString(line)
 	}
 	return out.String()
 }
 
-func hasSecretNameStem(line string) bool {
-	lower := strings.ToLower(line)
-	return slices.ContainsFunc(secretNameStems, func(stem string) bool { return strings.Contains(lower, stem) })
+// mayHaveSecretName reports whether a secret name precedes one of the separators that the patterns know.
+func mayHaveSecretName(text string) bool {
+	separators := []string{"=", ": ", ":\t", `":`, "':"}
+	if strings.Contains(text, "--") { // a flag
+		separators = append(separators, " ", "\t")
+	}
+	lower := strings.ToLower(text)
+	for _, separator := range separators {
+		for before := range strings.SplitSeq(lower, separator) {
+			name := strings.TrimRight(before, "\"' \t")
+			if slices.ContainsFunc(secretNameEndings, func(ending string) bool { return strings.HasSuffix(name, ending) }) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // redactMatches replaces group 2 of each match, unless the name or the value shows that it is no secret.
-func redactMatches(text string, patterns []*regexp.Regexp) string {
+func redactMatches(text string, patterns ...*regexp.Regexp) string {
 	for _, setting := range patterns {
 		var out strings.Builder
 		done := 0

@@ -93,8 +93,8 @@ spec:
 	}
 }
 
-// A name without a stem would never be redacted, because its line is skipped.
-func TestEachSecretNameHasAStem(t *testing.T) {
+// A name without an ending would never be redacted, because its line is skipped.
+func TestEachSecretNameHasAnEnding(t *testing.T) {
 	expression, err := syntax.Parse(secretNameSuffixes, syntax.Perl)
 	if err != nil {
 		t.Fatal(err)
@@ -104,10 +104,35 @@ func TestEachSecretNameHasAStem(t *testing.T) {
 		t.Fatalf("found only %q", names)
 	}
 	for _, name := range names {
-		if !hasSecretNameStem(name) {
-			t.Errorf("secretNameStems has no part of %q", name)
+		if !mayHaveSecretName(name + "=x") {
+			t.Errorf("secretNameEndings lacks the end of %q", name)
 		}
 	}
+}
+
+// The searches for keywords and names only save time, so a text that they skip must match no pattern.
+func FuzzSkippedTextHasNoSecret(f *testing.F) {
+	for _, seed := range []string{`"API_KEY" = x`, "tool --token x", `a "pwd":x`, "pass: |", "curl -u a", "az login -p x", "sshpass -p x",
+		"ua attach x", "echo x | chpasswd", "chpasswd <<< x", "password x", "key = " + strings.Repeat("A", 30), "rocommunity x",
+		"hooks.slack.com/a/b", "dl.cloudsmith.io/abcdefghijkl/", "://a@", "--from-literal a=b", "-----BEGIN PRIVATE KEY-----",
+		"$6$" + strings.Repeat("a", 20), "AGE-SECRET-KEY-1A"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		if strings.Contains(text, "ſ") { // (?i) takes it for an s, and no program does
+			return
+		}
+		for _, other := range otherSecretPatterns {
+			if other.pattern.MatchString(text) && !strings.Contains(text, other.keyword) {
+				t.Errorf("%q matches %s without %q", text, other.pattern, other.keyword)
+			}
+		}
+		for _, named := range append(namedSecretPatterns, secretBlockScalarPattern) {
+			if named.MatchString(text) && !mayHaveSecretName(text) {
+				t.Errorf("%q matches %s, and is skipped", text, named)
+			}
+		}
+	})
 }
 
 // matchedStrings lists all that an expression without repetitions matches, ignoring case.
