@@ -115,6 +115,8 @@ run_step() {
       release_api_server
       sync
       commit join.done
+      # The kubelet has asked its own API server since before that ran, and would now pause for up to 26 seconds.
+      systemctl restart --no-block kubelet.service || :
       ;;
     *) return "$rc" ;;
     esac
