@@ -53,6 +53,7 @@ func makeSources() (aptSources, error) {
 		{"ipset", "7.17-1", "Depends: libipset13\n", unpacked("ipset")},
 		{"libipset13", "7.17-1", "Depends: ipset\n", unpacked("libipset13")},
 		{"systemd-timesyncd", "252.39-1", timeDaemon, map[string]string{"usr/lib/systemd/system/systemd-timesyncd.service": "[Service]\n"}},
+		{"other-kubeadm", "1-1", "Conflicts: kubeadm\n", nil},
 		{"nfs-common", "2.6.2-4", "Provides: nfs-client, nfs-tools (= 2)\n", nil}}); err != nil {
 		return s, err
 	}

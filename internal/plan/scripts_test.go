@@ -178,6 +178,35 @@ func TestProgramsAndPulls(t *testing.T) {
 	}
 }
 
+// Images are pulled during the packages' step only if no later step can change where they come from, or where they are stored.
+func TestEarlyPulls(t *testing.T) {
+	const apiServer, proxy = "registry.k8s.io/kube-apiserver:", "registry.k8s.io/kube-proxy:"
+	for settings, early := range map[string]bool{
+		"":                                   true,
+		"packages: {extra: [htop]}":          true,
+		"commands: {after: [date]}":          true,
+		"commands: {before: [date]}":         false,
+		"commands: {beforeMounts: [date]}":   false,
+		"packages: {upgrade: true}":          false,
+		"packages: {preinstalled: true}":     false,
+		"system: {kernelArguments: [quiet]}": false,
+		"system: {mounts: [{path: /var/lib/containerd, device: /dev/disk/by-id/virtio-a, type: ext4}]}": false,
+	} {
+		machines, problems := planned(t, small+"    - {name: w1, role: worker, address: 10.0.0.2}\n  "+settings+"\n",
+			func(*profiles.Profile) {})
+		if len(machines) != 2 {
+			t.Fatalf("{%s}: %v", settings, problems)
+		}
+		for i, image := range []string{apiServer, proxy} {
+			_, list, _ := strings.Cut(contentsOf(t, machines[i], ConfFile), "\nEARLY_IMAGES=(")
+			list, _, _ = strings.Cut(list, ")")
+			if strings.Contains(list, image) != early || (list != "") != early {
+				t.Errorf("with {%s}, %s pulls %q early", settings, machines[i].Config.Name, list)
+			}
+		}
+	}
+}
+
 func TestImagesOfCalicosOperator(t *testing.T) {
 	const chart = `chart: "oci://registry.example.com/tigera-operator:%s"`
 	for settings, want := range map[string]string{

@@ -15,8 +15,12 @@ pull_early_images() { pull_together "${EARLY_IMAGES[@]}"; }
 # locks, because the installation has its files by then. The pulls of EARLY_IMAGES follow the download. The plan lists such
 # images only if no later step can change where images come from, or where they are stored.
 head_start() {
-  local download pulls='' any_version=(--allow-downgrades --allow-change-held-packages)
+  local simulation download pulls='' any_version=(--allow-downgrades --allow-change-held-packages)
+  # Nothing is installed unless all packages fit together. Otherwise a later try could remove one for the sake of another.
+  apt-get -y --simulate "${any_version[@]}" install "$@" "${PACKAGES_KUBERNETES[@]}" &>/dev/null &
+  simulation=$!
   apt_install --download-only "${any_version[@]}" "$@" || return 0
+  wait "$simulation" || return 0
   apt-get -q -y -o Debug::NoLocking=true --download-only "${any_version[@]}" install "${PACKAGES_KUBERNETES[@]}" &
   download=$!
   if install_named "$@" && [[ ${EARLY_IMAGES[*]} ]]; then

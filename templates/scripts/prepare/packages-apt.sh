@@ -71,7 +71,7 @@ provided() {
 }
 
 # install_all: a package of the spec takes the place of those of the profile whose names it provides. Mostly it also
-# conflicts with them. The last run of apt also names the packages of the head start, so that it reports their conflicts.
+# conflicts with them.
 install_all() {
   local name names=() replaced all others
   replaced=$(provided)
