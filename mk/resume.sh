@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Makes each of the named targets, unless it has passed with this commit. A target that fails does not stop the others.
+# At the end it prints a table.
 #
 #   mk/resume.sh build/test-long test-race test-package
 set -euo pipefail
@@ -14,19 +15,24 @@ fi
 
 mkdir -p "$folder"
 failed=()
+rows=()
 for target; do
   stamp=$folder/$target@$commit
   if [ -e "$stamp" ]; then
     echo "resume: $target has passed with $commit, in $(<"$stamp") s"
+    rows+=("$target" "passed earlier" "$(<"$stamp")")
     continue
   fi
   SECONDS=0
   if ! "${MAKE:-make}" --no-print-directory "$target"; then
     failed+=("$target")
-  elif [ -n "$commit" ] && [ "$(mk/main-commit.sh)" = "$commit" ]; then
-    echo "$SECONDS" >"$stamp"
+    rows+=("$target" FAILED "$SECONDS")
+    continue
   fi
+  rows+=("$target" passed "$SECONDS")
+  if [ -n "$commit" ] && [ "$(mk/main-commit.sh)" = "$commit" ]; then echo "$SECONDS" >"$stamp"; fi
 done
+printf '%-32s %-15s %7s\n' TARGET RESULT SECONDS "${rows[@]}"
 if [ ${#failed[@]} -gt 0 ]; then
   echo "resume: these targets failed: ${failed[*]}" >&2
   exit 1

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -105,6 +106,13 @@ func TestLongRunGoesOn(t *testing.T) {
 		if strings.Join(ran, " ") != step.runs || (err != nil) != step.fails {
 			t.Errorf("after %s: %v ran, want %s: %v\n%s", step.before, ran, step.runs, err, out)
 		}
+		second := "passed"
+		if step.fails {
+			second = "FAILED"
+		}
+		if !regexp.MustCompile(`(?m)^first +passed.*\nsecond +` + second + `.*\nthird +passed.* \d+$`).MatchString(out) {
+			t.Errorf("after %s, the table is wrong:\n%s", step.before, out)
+		}
 	}
 }
 
@@ -131,7 +139,7 @@ func TestCaseIsLeftOutUntilItsSubjectChanges(t *testing.T) {
 func TestSubjectsOfCasesExist(t *testing.T) {
 	const rule = `subjects: ; @ls -d $(foreach name,$(filter e2e_subject_%,$(.VARIABLES)),$($(name)))`
 	out, err := exec.Command("make", "-C", "../..", "--eval", rule, "subjects").CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "internal/provision/serve\n") {
+	if err != nil || !strings.Contains(string(out), "internal/render/iso\n") {
 		t.Errorf("%v:\n%s", err, out)
 	}
 }
