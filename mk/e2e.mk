@@ -64,14 +64,22 @@ e2e: e2e-harness $(e2e_chosen:%=case-%) ## build and run end-to-end cases: CASES
 	done; \
 	[ -z "$$failed" ] || { echo "e2e: these cases failed:$$failed" >&2; exit 1; }
 
-# Between them these cases have each package manager, both formats, a restore and gen apply.
-E2E_FIXED_SET := Prebuilt_Cluster Prebuilt_Hardened CentOS7_Tutorial Debian13_Tutorial Ubuntu_2404 Flatcar_BothFormats Debian12_Restore \
-	Apply_System Apply_Dnf
-.PHONY: test-clusters
-test-clusters: ## run the fixed set of cases that follows a change of the product (about 35 minutes; needs micromamba)
-	@$(MAKE) --no-print-directory e2e CASES="$(E2E_FIXED_SET)"
+# The release set proves the README and tier 1 of the support matrix, as TestReleaseSetProvesTierOne checks. Its first tier
+# compiles no Kubernetes, and starts no VM.
+RELEASE_TIER_1 := Prebuilt_Cluster Prebuilt_Hardened Apply_Defaults Apply_Status Apply_Proxy Apply_Mirror Installed_Cluster Installed_Dnf \
+	Debian12_PowerCuts Debian12_VirtualIP Debian12_BakedImage Debian12_Recipes Debian13_Tutorial Ubuntu_2404 Flatcar_DualStack \
+	CentOS7_Tutorial
+RELEASE_TIER_2 := Plain_FirstScreen Apply_SickMachine Apply_Lifecycle Apply_NextSystem Apply_Current Production_Updates \
+	Production_Recovery Cloud_Up Cloud_Serve
+TIER ?= 1
+release_cases = $(or $(RELEASE_TIER_$(TIER)),$(error the release set has no tier $(TIER): write TIER=1 or TIER=2))
 
-# make test-long has a target for each case, so that a second run leaves out those that have passed.
+.PHONY: test-release
+test-release: ## run a tier of the release set, TIER=1 or TIER=2; a second run resumes the first (needs micromamba)
+	@$(MAKE) --no-print-directory --jobs 2 e2e-harness $(release_cases:%=case-%)
+	@MAKE='$(MAKE)' mk/resume.sh build/test-long $(release_cases:%=e2e-%)
+
+# make test-release and make test-long have a target for each case, so that a second run leaves out those that have passed.
 E2E_CASE_TARGETS := $(E2E_CASES:%=e2e-%)
 .PHONY: $(E2E_CASE_TARGETS)
 $(E2E_CASE_TARGETS): e2e-%:
@@ -88,19 +96,13 @@ e2e_subject_PrebuiltVM_NextKernel := test/e2e/next_kernel_test.go test/e2e/machi
 	internal/operate/apply/updates.go internal/operate/apply/reboot.go internal/operate/rolling/reboot.go \
 	$(addprefix templates/scripts/,updates.sh list-updates.sh install-updates.sh newest-kernel.sh old-kernels.sh reboot.sh \
 		apply/updates.sh apply/old-kernels.sh)
-e2e_subject_Debian12_Upgrade := test/e2e/upgrade_test.go test/e2e/specs/upgrade.yaml test/e2e/programs/kubernetes docs/reference/by-hand.md \
-	internal/plan/kubeadm.go internal/plan/renewal.go templates/scripts/renew-certificates.sh
-e2e_subject_Cloud_Serve := test/e2e/serve_test.go test/e2e/machines/cloud cmd/gen/serve.go internal/provision/serve \
-	internal/generate/netboot internal/download/debian internal/download/osimage
 e2e_subject_Apply_RotationThree := test/e2e/apply_rotation_test.go internal/secrets internal/rendezvous/formation \
 	$(addprefix internal/operate/apply/,rotate.go rotate_access.go rotate_plan.go secrets_record.go) \
 	$(addprefix templates/scripts/apply/,credentials.sh rendezvous.sh retire.sh)
-e2e_subject_Debian12VM_KubeRouter := test/e2e/vm_test.go test/e2e/specs/machine.yaml test/e2e/machines/debian12/kube-router.yaml \
-	test/e2e/programs/kuberouter $(addprefix internal/plan/,cni.go mounts.go network.go) \
-	$(addprefix templates/scripts/,disks.sh prepare/mounts.sh bootstrap/cni.sh)
 e2e_subject_Debian12VM_IPVS := test/e2e/vm_test.go test/e2e/specs/machine.yaml internal/render/iso \
-	$(addprefix internal/plan/,kernel.go kernel_arguments.go nftables.go offload.go network.go) \
-	$(addprefix templates/scripts/,arguments.sh ipvs.modules prepare/modules.sh prepare/kernel-arguments.sh prepare/offload.sh)
+	$(addprefix internal/plan/,kernel.go kernel_arguments.go mounts.go nftables.go offload.go network.go) \
+	$(addprefix templates/scripts/,arguments.sh ipvs.modules prepare/modules.sh prepare/kernel-arguments.sh prepare/mounts.sh \
+		prepare/offload.sh)
 
 ##@ Test, as CI does
 

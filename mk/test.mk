@@ -135,7 +135,7 @@ test-every-cut: build tools
 	MUSTER_TEST_EVERY_CUT=yes go test -tags consumers -timeout 4h ./templates
 	go test -tags consumers ./cmd/gen -run '^TestCutAndObstructed$$/^killed$$' -args -kills 200
 
-test-api-server: build tools $(call e2e_stamps,$(E2E_KUBERNETES_PROGRAMS) etcd helm)
+test-api-server: build tools $(call e2e_stamps,programs helm)
 	go test -tags consumers ./templates -run '^TestKubectlStandIn$$' -args -kubernetes $(CURDIR)/build/e2e/bin
 	go test -tags e2e -timeout 2h ./test/e2e/charts -run '^(TestCilium|TestCalicoOperator)$$' \
 		-args -tools $(CURDIR)/build/charts -kubernetes $(CURDIR)/build/e2e/bin

@@ -43,7 +43,7 @@ func TestDebian12_EncryptionAuditPodSecurity(t *testing.T) {
 		c.mustKubectl("create", "secret", "generic", "on-"+name, "--from-literal=word="+word)
 		c.mustKubectl("create", "configmap", "on-"+name, "--from-literal=word=plain-on-"+name)
 		etcd := c.machine("cp1").path("../etcd")
-		c.wait(patience, "etcd's disk has the ConfigMap", func() string {
+		c.wait(soon, "etcd's disk has the ConfigMap", func() string {
 			if fileWith(t, etcd, []byte("plain-on-"+name)) == "" {
 				return "not yet"
 			}

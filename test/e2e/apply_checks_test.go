@@ -36,7 +36,7 @@ func (a *managed) healthy() {
 	a.t.Helper()
 	for _, name := range a.planes() {
 		a.wait(soon, "the API server of "+name+" is ready", func() string {
-			return unless(answering(nodeAddress(name), []string{name}) == name, "it is not")
+			return unless(a.answering(nodeAddress(name), []string{name}) == name, "it is not")
 		})
 	}
 	a.wait(soon, "all nodes are Ready", func() string { return a.notReady(a.on()) })

@@ -17,18 +17,27 @@ var currentUpgrade = minorUpgrade{
 	patchedEtcd: currentBuild + "/patched/etcd", newEtcd: currentBuild + "/newer/bin/etcd",
 }
 
-// gen apply takes three control planes with a VIP and a worker from 1.36 to 1.37, and etcd from 3.6 over its patch to 3.7,
-// while a service fails no request. The apt mirror keeps its URL. Its origin and label change as the publisher's do, and
+// A cluster with a VIP gets its third control plane, and the others learn of it by gen apply. gen apply refuses what the
+// cluster cannot take. Then it takes the three control planes and a worker from 1.36 to 1.37, and etcd from 3.6 over its patch
+// to 3.7, while a service fails no request. The apt mirror keeps its URL. Its origin and label change as the publisher's do, and
 // the new version has the earlier date. Before the mirror has that version, gen refuses.
 func TestApply_Current(t *testing.T) {
-	a := newHighlyAvailable(t, "cp2", "cp3", "w1")
+	a := newHighlyAvailable(t, "cp2", "w1")
 	a.upgrade = currentUpgrade
 	a.system.kubectl = a.upgrade.toFolder + "/kubectl"
 	refill := a.useFixedMirror()
 	a.change(takesPods)
 	a.setVersion(a.upgrade.from)
 	a.gen()
-	a.up("cp1", "cp2", "cp3", "w1")
+	a.up("cp1", "cp2", "w1")
+	third := a.machine("cp3")
+	a.addNode("cp3")
+	a.gen()
+	a.part("AddControlPlane", a.addsControlPlane)
+	if !third.running() { // -run has left it out, and the other parts need it
+		a.addsControlPlane()
+	}
+	a.part("Refusals", a.refusesTogether)
 	a.part("OldMirror", func() {
 		defer a.saveSpec()()
 		a.setVersion(a.upgrade.to)

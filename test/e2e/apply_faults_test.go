@@ -140,7 +140,7 @@ func (a *managed) suffer(f outage, judgeNeeds time.Duration) {
 		flags = []string{"-pods"}
 	}
 	var said, line string
-	a.wait(soon/2, "gen status says "+f.named, func() string {
+	a.wait(3*time.Minute, "gen status says "+f.named, func() string {
 		said = a.verdict(flags...)
 		line = regexp.MustCompile("(?m)^" + f.named + ".*").FindString(said)
 		return unless(line != "", said)

@@ -53,7 +53,7 @@ func (p nodesPage) movesToNextSystem(name, staying, setting string) {
 	p.step(nextSystemTitle, 2, name)
 	p.step(nextSystemTitle, 3, name)
 	p.lose(name)
-	p.machine(name).system.layers = []string{p.site.trust, applyBuild + "/debian13/mirror/image", applyBuild + "/debian13/root"}
+	p.machine(name).system.layers = []string{p.site.trust, applyBuild + "/debian13/mirror/image", plain13Root}
 	p.boot(name)
 	p.step(nextSystemTitle, 4, name)
 	p.ready(p.on()...)

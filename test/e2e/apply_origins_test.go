@@ -72,15 +72,18 @@ func (a *managed) changeWith(release, kubeconfig string, workers []string) {
 	}
 }
 
-// A machine of the last release was upgraded by hand, so its own files name the wrong version. gen apply refuses the old
-// spec as a downgrade, and brings it a setting with the new one.
+// A machine of an earlier release is upgraded with the commands of docs/reference/by-hand.md, and keeps its own settings. Its
+// files then name the wrong version. gen apply refuses the old spec as a downgrade, and brings it a setting with the new one.
 func TestApply_UpgradedByHand(t *testing.T) {
 	a := newManaged(t, takesPods)
+	a.change("controlPlane: {kubernetes: {kubelet: {config: {containerLogMaxFiles: 11}}}}")
 	must(t, os.Remove(a.dir+"/cluster.secrets"))
 	a.renderWith("a035e59e", "cp1")
 	a.up("cp1")
 	a.upgradeByHand()
 	a.runs(newerVersion)
+	a.says(a.kubeletConfig("cp1"), `"containerLogMaxFiles":11,`)
+	a.says(a.root("cp1", "pgrep -ax etcd"), "--heartbeat-interval=300")
 	a.part("OldSpec", func() { a.says(a.apply(3, "-yes"), `refused: .*1\.33`) })
 	a.part("NewSpec", func() {
 		workloads := a.unchanged("pgrep -lx web")

@@ -59,7 +59,7 @@ func TestApply_Pool(t *testing.T) {
 	})
 	a.part("OutdatedBootConfig", func() {
 		a.bootWithPublicNIC(p1)
-		a.wait(patience, "p1 drops the access", func() string { return p1.hasSaid("removing a former sudo rule of carol") })
+		a.wait(soon, "p1 drops the access", func() string { return p1.hasSaid("removing a former sudo rule of carol") })
 		a.lacks(read(a.t, p1.kept+"/console"), "bootstrap 1/") // long before the join
 		p1.cut(a.t)
 		// As if cloud-init's notes had not reached the disk.

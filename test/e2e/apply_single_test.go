@@ -86,7 +86,7 @@ func (a *managed) undoesBadFlag() {
 	a.change("kubernetes: {apiServer: {extraArgs: {" + strings.Replace(badFlag, "=", ": ", 1) + "}}}")
 	gen := a.startApply("-yes", "-timeout", "90s")
 	gen.until("the flag has stopped the API server", func() bool {
-		return a.machine("cp1").fileHas(apiManifest, badFlag) && answering(nodeAddress("cp1"), a.planes()) == ""
+		return a.machine("cp1").fileHas(apiManifest, badFlag) && a.answering(nodeAddress("cp1"), a.planes()) == ""
 	})
 	gen.kill()
 	a.undoesAlone()

@@ -50,7 +50,7 @@ var aboutRuns = regexp.MustCompile(`the last run (has|was) |the latest plan was 
 func (c *cluster) hasProblems(patterns ...string) {
 	c.t.Helper()
 	want := regexp.MustCompile("^" + strings.Join(patterns, ".*\n") + ".*$")
-	c.wait(patience, fmt.Sprintf("gen status -check says %q", patterns), func() string {
+	c.wait(soon, fmt.Sprintf("gen status -check says %q", patterns), func() string {
 		gen := exec.Command(build+"/gen", "status", "-check", "-json", "-spec", c.spec())
 		gen.Env = append(os.Environ(), "HOME="+c.dir)
 		var warnings strings.Builder
@@ -158,7 +158,7 @@ func (a *managed) noticesMachines() {
 	a.machine("p1").cut(a.t)
 	a.fromPool("burst", "p2")
 	a.boot("p2")
-	a.wait(patience, "p2 is refused", func() string { return a.machine("p2").hasSaid("pool burst is full") })
+	a.wait(soon, "p2 is refused", func() string { return a.machine("p2").hasSaid("pool burst is full") })
 	a.says(a.verdict(), "p2: it asks to join, and is refused: pool burst is full")
 	a.command(0, "remove", "-yes", "-off", "p1")
 	a.isRefused("p1")

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"testing"
 	"time"
+
+	"muster/internal/kube"
 )
 
 // newHighlyAvailable returns a cluster with a VIP, and with settings that kubeadm forgets in an upgrade.
@@ -19,22 +21,6 @@ controlPlane: {kubernetes: {kubelet: {config: {containerLogMaxFiles: 11}}}}
 worker: {kubernetes: {kubelet: {config: {containerLogMaxFiles: 21}}}}`, virtualIP, proxyAddress), nodes...)
 	a.gen()
 	return a
-}
-
-// A cluster with a VIP gets its third control plane, and the others learn of it by gen apply. gen apply refuses what the
-// cluster cannot take. Then it takes the three and two workers from 1.33 to 1.34, while a service fails no request.
-func TestApply_Upgrade(t *testing.T) {
-	a := newHighlyAvailable(t, "cp2", "w1", "w2")
-	a.up("cp1", "cp2", "w1", "w2")
-	third := a.machine("cp3")
-	a.addNode("cp3")
-	a.gen()
-	a.part("AddControlPlane", a.addsControlPlane)
-	if !third.running() { // -run has left it out, and the other parts need it
-		a.addsControlPlane()
-	}
-	a.part("Refusals", a.refusesTogether)
-	a.part("Minor", a.upgradesWithoutOutage)
 }
 
 func (a *managed) addsControlPlane() {
@@ -56,12 +42,15 @@ func (a *managed) addsControlPlane() {
 func (a *managed) refusesTogether() {
 	defer a.saveSpec()()
 	untouched := a.unchanged(listFiles + "systemctl show -p InvocationID kubelet containerd")
-	a.setVersion("v1.32.9")
-	a.says(a.apply(3, "-yes"), `refused: .*1\.32`)
+	from, err := kube.Parse(a.upgrade.from)
+	must(a.t, err)
+	minor := func(offset int) string { return fmt.Sprintf(`1\.%d`, from.Minor+offset) }
+	a.setVersion(kube.NewestPatch(from.Minor - 1).String())
+	a.says(a.apply(3, "-yes"), "refused: .*"+minor(-1))
 
-	a.setVersion("v1.35.12")
+	a.setVersion(fmt.Sprintf("v1.%d.0", from.Minor+2))
 	a.change("kubernetes: {networking: {podSubnet: 10.200.0.0/16}}")
-	reasons := []string{`1\.34`, "podSubnet"}
+	reasons := []string{minor(1), "podSubnet"}
 	if !cgroupV2 {
 		a.change("", "kubernetes.patches.KubeletConfiguration.failCgroupV1")
 		reasons = append(reasons, "cgroup")
@@ -80,8 +69,8 @@ func (a *managed) refusesTogether() {
 	}
 	// A kubelet uses its machine's own API server, so the node becomes NotReady without its etcd member.
 	a.says(gen.end(3), down+" +refused: all control planes have to take part .* not Ready")
-	a.runs(olderVersion)
-	a.lacks(a.kubeadmConfig(), `10\.200\.|v1\.35`)
+	a.runs(a.upgrade.from)
+	a.lacks(a.kubeadmConfig(), `10\.200\.|v`+minor(2))
 	a.nothingLeft()
 	untouched()
 }
@@ -179,67 +168,3 @@ func busySeconds(t testing.TB) float64 {
 	must(t, err)
 	return (user + nice + system) / 100
 }
-
-// upgradeByHand does what the manual of earlier releases says.
-func (a *managed) upgradeByHand() {
-	a.t.Helper()
-	a.startCommand(a.genCommand("backup", "by-hand.tar.gz.age"), a.t.Output()).end(0)
-	for _, name := range a.planes() {
-		a.mustSSH("alice", name, `sudo sed -i "/ image: /s#/etcd:.*#/etcd:3.5.32-0#" /etc/kubernetes/manifests/etcd.yaml`)
-		a.await(soon, `3\.5\.32-0 true`, "-n", "kube-system", "get", "pod", "etcd-"+name, "-o",
-			"jsonpath={.status.containerStatuses[0]['image','ready']}")
-	}
-	a.query("wait", "nodes", "--all", "--for=condition=Ready") // kubeadm demands it, and a kubelet has no API without its etcd
-	a.awaitControlPlane()
-	// kubeadm gives a Job 15 seconds, and the controller manager and the scheduler may have lost their Leases with etcd.
-	a.query("create", "job", "probe", "--image="+a.system.nginx, "--", "busybox", "true")
-	a.query("wait", "job/probe", "--for=condition=Complete")
-	a.query("delete", "job/probe")
-	step := "apply --yes " + newerVersion
-	for _, name := range a.on() {
-		a.t.Logf("%s by hand: %s", time.Now().Format(time.TimeOnly), name)
-		if len(a.on()) > 1 {
-			a.query("drain", name, "--ignore-daemonsets", "--delete-emptydir-data")
-		}
-		a.mustSSH("alice", name, fmt.Sprintf("version=%s step='%s'\n%s", newerVersion[1:], step, commandsByHand))
-		restarted := time.Now()
-		a.await(soon, " Ready.* "+newerVersion, "get", "node", name)
-		if isPlane(name) {
-			a.awaitNewAPIServer(name, restarted)
-			a.awaitControlPlane()
-		}
-		a.query("uncordon", name)
-		step = "node"
-	}
-}
-
-// awaitNewAPIServer waits for a container that has started after the new kubelet. That kubelet restarts the static pods,
-// and the API shows the old ones as Ready meanwhile.
-func (a *managed) awaitNewAPIServer(name string, kubeletStart time.Time) {
-	a.t.Helper()
-	a.wait(soon, "the API server of "+name+" restarts", func() string {
-		text := a.query("-n", "kube-system", "get", "pod", "kube-apiserver-"+name, "-o",
-			"jsonpath={.status.containerStatuses[0].state.running.startedAt}")
-		started, err := time.Parse(time.RFC3339, text)
-		return unless(err == nil && started.After(kubeletStart.Add(-10*time.Second)), text) // ssh ends a little after the restart
-	})
-}
-
-func (a *managed) awaitControlPlane() {
-	a.t.Helper()
-	a.await(soon, fmt.Sprintf("^(True ?){%d}$", 4*len(a.planes())), "-n", "kube-system", "get", "pods", "-l", "tier=control-plane", "-o",
-		`jsonpath={.items[*].status.conditions[?(@.type=="Ready")].status}`)
-}
-
-const commandsByHand = `flags=$(sudo awk '/^  directory:/ {print "--patches=" $2} /^ *[a-z]/ {list = /ignorePreflightErrors/}
-  list && $1 == "-" {print "--ignore-preflight-errors=" $2}' /etc/muster/kubeadm-join.yaml | xargs)
-sudo sed -i "s#/v1\.[0-9]*/#/v${version%.*}/#" /etc/apt/sources.list.d/kubernetes.list
-sudo apt-get update
-sudo apt-get install -y --allow-change-held-packages "kubeadm=$version-*"
-sudo apt-mark hold kubeadm
-sudo bash -c ". /etc/muster/node.conf; export HTTP_PROXY HTTPS_PROXY NO_PROXY; kubeadm upgrade $step $flags"
-sudo apt-get install -y --allow-change-held-packages "kubelet=$version-*" "kubectl=$version-*"
-sudo apt-mark hold kubelet kubectl
-sudo systemctl daemon-reload
-sudo systemctl restart kubelet
-sudo rm -rf /etc/kubernetes/tmp`

@@ -163,9 +163,10 @@ func (w *withWorkloads) findsDroppedPackets() {
 	w.root("w1", "nft delete table inet muster; iptables -t raw -I"+drop)
 	said := w.verdict("-pods")
 	w.says(said, `cp1: large packets to pods on w1 are dropped \(pod MTU 1450\)`)
-	const reload = "systemctl reload muster-firewall"
-	w.says(said, "w1: its firewall rules were removed.* run "+reload)
-	w.root("w1", reload+"; iptables -t raw -D"+drop)
+	w.says(said, "w1: its firewall rules were removed.* run .*gen apply")
+	w.root("w1", "iptables -t raw -D"+drop)
+	w.apply(0, "-yes")
+	w.root("w1", "nft list table inet muster")
 	said = w.verdict("-pods")
 	w.says(said, "^(note: .*\n)*note: cluster: not tested: IPv6.*\n$")
 	w.lacks(said, "large packets")

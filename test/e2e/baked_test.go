@@ -83,7 +83,7 @@ func (c *cluster) bake(name, node string) (*machine, map[string]string) {
 
 	m := newMachine(t, c.system, name, seed, filepath.Join(c.dir, name), filepath.Join(c.kept, name))
 	m.boot(t)
-	c.wait(patience, "the blank machine has booted", func() string {
+	c.wait(soon, "the blank machine has booted", func() string {
 		if !m.has("var/lib/cloud/data/result.json") {
 			return "cloud-init has not finished"
 		}

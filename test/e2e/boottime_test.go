@@ -50,7 +50,7 @@ func BenchmarkBoot(b *testing.B) {
 		{name: "100Mbit", mbit: 100, ways: "script muster release baked", rounds: *bootRounds, nodes: two},
 		{name: "Unlimited", ways: "script muster", rounds: *bootRounds, nodes: two},
 		{name: "Cilium", mbit: 100, ways: "release muster", rounds: 1, nodes: two, cilium: true},
-		{name: "ThreeControlPlanes", mbit: 100, ways: "release muster", rounds: 1, nodes: threePlanes},
+		{name: "ThreeControlPlanes", mbit: 100, ways: "release muster", rounds: *bootRounds, nodes: threePlanes},
 		{name: "SharedUplink", mbit: 100, ways: "script caches muster mirror baked", rounds: *bootRounds, nodes: two, replays: 3},
 		{name: "ReplayCheck", mbit: 100, ways: "script", rounds: 1, nodes: three, replays: 2},
 	} {

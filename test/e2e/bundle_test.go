@@ -35,7 +35,7 @@ func TestPrebuilt_ScriptsFromRendezvous(t *testing.T) {
 	t.Cleanup(c.showConsoles)
 	says := func(name, text string) {
 		t.Helper()
-		c.wait(patience, name+" says "+text, func() string { return c.machine(name).hasSaid(text) })
+		c.wait(soon, name+" says "+text, func() string { return c.machine(name).hasSaid(text) })
 	}
 
 	c.boot(two...)

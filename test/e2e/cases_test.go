@@ -13,18 +13,6 @@ import (
 	"time"
 )
 
-// One control plane and two workers become a cluster. Pods on both workers answer on every node's address, also after all
-// machines were switched off and on. Another machine with the user-data of a worker is refused. A worker whose disk was
-// replaced stays out until the operator lets it in again.
-func TestDebian12_Tutorial(t *testing.T) {
-	c := tutorial(t, debian)
-	c.survives((*machine).stop)
-	c.refusesCopyOf("k8s-node1")
-	c.machine("k8s-node2").stop(t)
-	c.ready("k8s-master", "k8s-node1")
-	c.reinstall("k8s-node2", three...)
-}
-
 // debian has the tutorial's shape with a current Kubernetes.
 const debian = "tutorial.yaml"
 
@@ -173,7 +161,7 @@ const refusal = "gen reopen "
 // staysRefused waits until a machine is refused, and gives it time for several more tries.
 func (c *cluster) staysRefused(m *machine) {
 	c.t.Helper()
-	c.wait(patience, m.name+" is refused", func() string { return m.hasSaid(refusal) })
+	c.wait(soon, m.name+" is refused", func() string { return m.hasSaid(refusal) })
 	time.Sleep(2 * time.Minute)
 }
 

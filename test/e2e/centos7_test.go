@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// The cases of the tutorial's own cluster: packages by yum, Docker, and Kubernetes 1.17.4.
+// The cases of the tutorial's own cluster: packages by yum, Docker, and Kubernetes 1.17.
 const centos7 = "centos7.yaml"
 
 // The tutorial's cluster: one control plane, two workers, and nginx on every node's address. nginx answers again after all
@@ -60,8 +60,9 @@ func apiServerListens(*machine) bool {
 	return true
 }
 
-// Three control planes and a worker start at once. The mirror holds back one package until every machine has failed with
-// it: two machines get a 404, and two no answer.
+// Three control planes and a worker start at once, with a kubeadm from before 1.33, which starts a joining API server before
+// its etcd. The mirror holds back one package until every machine has failed with it: two machines get a 404, and two no
+// answer.
 func TestCentOS7_ThreeControlPlanes(t *testing.T) {
 	c := withThreeControlPlanes(t, centos7)
 	found := c.web.lose("/containerd.io-", func(w http.ResponseWriter, r *http.Request) {

@@ -321,7 +321,7 @@ func TestHost_Restart(t *testing.T) {
 	m := newMachine(t, plain, "host", t.TempDir(), filepath.Join(folder, "host"), filepath.Join(last, t.Name()))
 	m.boot(t)
 	var starts []byte
-	for end := time.Now().Add(patience); strings.Count(string(starts), "\n") < 2; time.Sleep(100 * time.Millisecond) {
+	for end := time.Now().Add(soon); strings.Count(string(starts), "\n") < 2; time.Sleep(100 * time.Millisecond) {
 		if !m.running() || time.Now().After(end) {
 			t.Fatalf("the machine has not started twice: %q; see %s", starts, m.kept)
 		}
@@ -347,7 +347,7 @@ func TestHost_CgroupVersions(t *testing.T) {
 	defer func(own bool) { cgroupV2 = own }(cgroupV2)
 	for _, v2 := range []bool{false, true} {
 		cgroupV2 = v2
-		for _, name := range []string{debian, debian13, flatcar, "three-control-planes.yaml", "upgrade.yaml", "virtual-ip.yaml"} {
+		for _, name := range []string{debian, debian13, flatcar, "three-control-planes.yaml", "virtual-ip.yaml"} {
 			allowsV1 := strings.Contains(encode(t, parse(t, readSpec(t, name))), "failCgroupV1: false")
 			if allowsV1 == v2 {
 				t.Errorf("%s with cgroup v2 %t: failCgroupV1 is set: %t", name, v2, allowsV1)

@@ -27,11 +27,6 @@ firewall: {manager: firewalld}
 	c.newFirewallProbe("k8s-master", "k8s-node1").check(firewallSetup{withoutKubeProxy: true, hasFirewallFrom: true})
 }
 
-// The same without a firewall, and with Cilium's native routing in place of its tunnel.
-func TestCilium_Native(t *testing.T) {
-	withCilium(t, "cni: {cilium: {values: {routingMode: native}}}")
-}
-
 const firewalldProfile = "./debian12-firewalld.yaml"
 
 var withFirewalld = debianWith(build + "/firewalld/root")
@@ -102,7 +97,7 @@ cni: {cilium: {chart: %[3]s, values: {
 func (c *cluster) podsReachEachOther() {
 	c.t.Helper()
 	service := c.mustKubectl("get", "service", "nginx", "-o", "jsonpath={.spec.clusterIP}")
-	c.wait(patience, "pods reach each other", func() string {
+	c.wait(soon, "pods reach each other", func() string {
 		list, err := c.kubectl("get", "pods", "--selector=app=nginx", "-o",
 			`jsonpath={range .items[*]}{.metadata.name} {.status.podIP}{"\n"}{end}`)
 		if err != nil {

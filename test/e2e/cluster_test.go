@@ -19,7 +19,10 @@ import (
 	"time"
 )
 
-// patience limits each wait for containers, such as that for a Ready cluster. The default leaves room for a busy host.
+// soon limits each wait for something that needs seconds, such as a pod that starts.
+const soon = 2 * time.Minute
+
+// patience limits each wait for something that needs minutes, such as a Ready cluster. The default leaves room for a busy host.
 var patience time.Duration
 
 func init() {
@@ -37,6 +40,7 @@ type cluster struct {
 	machines []*machine
 	result   result
 	otherGen string // runs in place of the gen under test
+	apiPort  string // "" for the default
 
 	heldBoot, heldFailure bool // the moments of -hold that have passed
 }
@@ -358,7 +362,7 @@ func (c *cluster) nginxAnswers(replicas int) {
 	nodes := strings.Fields(c.mustKubectl("get", "nodes", "-o", `jsonpath={.items[*].status.addresses[?(@.type=="InternalIP")].address}`))
 	for _, node := range nodes {
 		pods := map[string]bool{}
-		c.wait(patience, fmt.Sprintf("nginx answers on %s:%s", node, port), func() string {
+		c.wait(soon, fmt.Sprintf("nginx answers on %s:%s", node, port), func() string {
 			pod, err := fetch("http://" + node + ":" + port + "/")
 			if err != nil {
 				return err.Error()

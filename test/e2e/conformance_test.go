@@ -36,7 +36,7 @@ func TestPlain_Conformance(t *testing.T) {
 	fingerprint := trimmed(t, mirrored+"/kubernetes/FINGERPRINT")
 	c := clusterOf(t, strings.Replace(readSpec(t, "conformance.yaml"), strings.Repeat("0", 40), fingerprint, 1))
 	c.system.layers = []string{trust, mirrored + "/image", plainRoot}
-	c.system.kubectl = withContainerd1.kubectl
+	c.system.kubectl = currentKubectl
 	c.boot(three...)
 	c.awaitReady(three...)
 	c.writeSuiteScript()

@@ -7,12 +7,11 @@ import (
 	"testing"
 )
 
-// This case is about Debian 13 with the newest Kubernetes that is released.
 const debian13 = "debian13.yaml"
 
-// Four machines of Debian 13 become a cluster with Kubernetes 1.37, and nginx answers on every node's address. The control
-// plane and a worker have Debian's containerd. Two workers have containerd 2: one with the built-in profile and version 2 of
-// config.toml, and one with version 3.
+// Four machines of Debian 13 become a cluster, and nginx answers on every node's address. The control plane has Debian's
+// containerd. The workers have containerd 2: with the profile debian13-containerd, with the same and version 3 of config.toml,
+// and with debian13-containerd2.
 func TestDebian13_Tutorial(t *testing.T) {
 	besideSpec(t, containerd2Profile, `extends: debian13-containerd
 name: debian13-config3
@@ -29,24 +28,23 @@ containerd: {configVersion: 3}
 	c.edit("k8s-node2, role: worker", "k8s-node2, role: worker, profile: "+containerd2Profile+
 		", containerd: {config: {plugins: {io.containerd.cri.v1.runtime: {restrict_oom_score_adj: true}}}}")
 	c.machine("k8s-node1").system = withContainerd2
-	c.edit("  nodes:\n", "  nodes:\n    - {name: k8s-node3, role: worker, address: 10.77.0.131, containerd: {"+version2+"}}\n")
+	c.edit("  nodes:\n", "  nodes:\n    - {name: k8s-node3, role: worker, address: 10.77.0.131, profile: debian13-containerd2, "+
+		"containerd: {"+version2+"}}\n")
 	four := append(slices.Clone(three), "k8s-node3")
 	c.boot(four...)
 	c.ready(four...)
 	c.worksWith(3)
 	c.says(c.mustKubectl("get", "nodes", "-o", "jsonpath={.items[*].status.nodeInfo.containerRuntimeVersion}"),
-		`^containerd://1\.\S+ containerd://2\.\S+ containerd://2\.\S+ containerd://1\.\S+$`)
+		`^containerd://1\.\S+ containerd://2\.\S+ containerd://2\.\S+ containerd://2\.\S+$`)
 }
 
 const containerd2Profile = "./debian13-config3.yaml"
 
+// currentKubectl is that of Kubernetes 1.37.
+const currentKubectl = build + "/debian13/bin/kubectl"
+
 var (
-	withContainerd1 = system{
-		layers:  []string{build + "/debian13/layer", build + "/debian13/root"},
-		folders: []string{"containerd", "kubelet", "etcd"},
-		kubectl: build + "/debian13/bin/kubectl",
-		nginx:   "nginx:1.28-alpine",
-	}
+	withContainerd1 = debianWith(build + "/debian13/root")
 	withContainerd2 = func() system {
 		s := withContainerd1
 		s.layers = slices.Concat([]string{build + "/debian13/containerd2"}, s.layers)

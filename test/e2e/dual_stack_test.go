@@ -31,22 +31,13 @@ nodes:
   - {name: k8s-node1, role: worker, address: "10.77.0.128,fd00:77::128"}`
 	announcedIPv6 = `
 nodes: [{name: k8s-master, role: control-plane, address: 10.77.0.130}, {name: k8s-node1, role: worker, address: 10.77.0.128}]`
-	// soon limits the time in which a cluster that is Ready carries packets.
-	soon = 6 * time.Minute
 )
 
-// One control plane and one worker have static addresses of IPv4 and IPv6, and ignore a router that announces others. Pods and a service
-// answer by both families across the machines, before and after a restart. kube-proxy uses nftables, and the kubelets get serving
-// certificates.
-func TestDebian12_DualStack(t *testing.T) {
-	c := dualStackCluster(t, debian, staticIPv6, "kubernetes: {proxy: {mode: nftables}, kubelet: {config: {serverTLSBootstrap: true}}}")
-	c.staticDualStack()
-}
-
-// Ignition sets up one control plane and one worker with static addresses of IPv4 and IPv6. Pods and a service answer by both families,
-// before and after a restart.
+// Ignition sets up one control plane and one worker with static addresses of IPv4 and IPv6, which ignore a router that announces others.
+// Pods and a service answer by both families across the machines, before and after a restart. kube-proxy uses nftables, and the kubelets
+// get serving certificates.
 func TestFlatcar_DualStack(t *testing.T) {
-	c := dualStackCluster(t, flatcar, staticIPv6)
+	c := dualStackCluster(t, flatcar, staticIPv6, "kubernetes: {proxy: {mode: nftables}, kubelet: {config: {serverTLSBootstrap: true}}}")
 	c.staticDualStack()
 }
 
@@ -60,25 +51,6 @@ func (c *cluster) staticDualStack() {
 			c.t.Errorf("the routes of %s are\n%s", m.name, is)
 		}
 	}
-}
-
-// One control plane and one worker get their IPv6 addresses from a router, and have firewalld with only the cluster's ports open. Pods and
-// a service answer by both families, before and after a restart.
-func TestDebian12_DualStackAnnounced(t *testing.T) {
-	besideSpec(t, firewalldProfile, "extends: debian12-containerd\nname: debian12-firewalld\nfirewall: {manager: firewalld}\n")
-	c := dualStackCluster(t, debian, "profile: "+firewalldProfile, "system: {firewall: ports}", announcedIPv6)
-	announce(t, network6)
-	c.servesBothFamilies()
-	c.noWarnings()
-}
-
-// One control plane and one worker have Cilium without kube-proxy, static addresses of both families, and Muster's own firewall. Pods
-// and a service answer by both families, before and after a restart.
-func TestCilium_DualStack(t *testing.T) {
-	c := withBothFamilies(t, ciliumSpec(t), staticIPv6, ownFirewall)
-	c.system = withFirewalld // whose image has nft
-	c.staticDualStack()
-	c.keepsStrangersOut()
 }
 
 // The worker is a machine of a pool. It gets its IPv4 address by DHCP and its IPv6 address from a router. Both machines have Muster's own

@@ -35,7 +35,7 @@ func TestFlatcar_FetchedScripts(t *testing.T) {
 		for name, script := range scripts {
 			url := "http://" + webAddress + "/uploaded/" + digest(t, filepath.Join(c.dir, "out/nodes", name, "files", script))
 			m := c.machine(name)
-			c.wait(patience, name+" names the file", func() string { return m.hasSaid(script + " from " + url + ": " + why) })
+			c.wait(soon, name+" names the file", func() string { return m.hasSaid(script + " from " + url + ": " + why) })
 			if m.has(script) {
 				t.Fatalf("%s has a script although the server does not", name)
 			}

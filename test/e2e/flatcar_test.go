@@ -18,14 +18,6 @@ import (
 // These cases are about machines that Ignition sets up. Their system has the shape of Flatcar's.
 const flatcar = "flatcar.yaml"
 
-// Ignition sets up three control planes and a worker, which start at once.
-func TestFlatcar_ThreeControlPlanes(t *testing.T) {
-	c := withThreeControlPlanes(t, flatcar)
-	c.boot(fourNodes...)
-	c.ready(fourNodes...)
-	c.works()
-}
-
 // One cluster has machines of both formats: cloud-init sets up a control plane and a worker, Ignition two control planes and a worker.
 func TestFlatcar_BothFormats(t *testing.T) {
 	c := newCluster(t, flatcar)

@@ -120,7 +120,7 @@ systemctl enable --now database owner-swap nftables; apt-get update --error-on=a
 		s.gen()
 		s.says(s.install(0, "cp1", flags), "(?s)comment out https://mirror.example.com/docker.*SSH on port 2222 from any address.*"+
 			"disable ufw.service, once.*disable swap.*block port 5432")
-		s.wait(patience, "the package is not found", func() string { return s.machine("cp1").hasSaid("correct its name or version") })
+		s.wait(soon, "the package is not found", func() string { return s.machine("cp1").hasSaid("correct its name or version") })
 		s.root("cp1", "ufw status | grep 'Status: active'; apt-get indextargets | grep example.com/docker")
 		restart((*machine).cut)
 	})

@@ -35,7 +35,7 @@ func TestInstalled_Cluster(t *testing.T) {
 		s.change("worker: {packages: {extra: [no-such-package]}}")
 		s.gen()
 		s.says(s.install(0, "w1", ""), `(?s)hostname to w1.*replace /etc/hosts.*nas\.example\.com.*password stays.*disable swap`)
-		s.wait(patience, "the package is not found", func() string { return s.machine("w1").hasSaid("no-such-package") })
+		s.wait(soon, "the package is not found", func() string { return s.machine("w1").hasSaid("no-such-package") })
 		restore()
 	})
 	s.part("Page", func() {

@@ -20,6 +20,7 @@ func TestNewest_Cluster(t *testing.T) {
 	c := clusterOf(t, versionOfKubernetes.ReplaceAllLiteralString(text, "    version: "+string(version)))
 	c.edit("k8s-node2, role: worker", "k8s-node2, role: worker, profile: debian13-containerd")
 	c.says(c.gen("check"), "warning: .* no longer supports containerd 1.x, .*; set profile: debian13-containerd2")
+	c.system = newestWithContainerd2
 	c.machine("k8s-node2").system = newestWithContainerd1
 	c.boot(three...)
 	c.ready(three...)

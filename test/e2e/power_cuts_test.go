@@ -14,11 +14,14 @@ import (
 )
 
 // Each machine loses its power nine times during its first boot: once before cloud-init, twice in it, three times while
-// it prepares, twice in kubeadm, and once after it. A seed, which is new for each release, chooses the exact moments.
-// When the cluster is finished, all its machines lose their power, then its control plane, and then a worker.
+// it prepares, twice in kubeadm, and once after it. One worker has its packages and images in its image. The other
+// machines download them, and lose their power twice more: while dpkg unpacks containerd, and during the first pulls.
+// A seed, which is new for each release, chooses the exact moments. When the cluster is finished, all its machines lose
+// their power, then its control plane, and then a worker. Another machine with the user-data of a worker is refused.
+// A worker whose disk was replaced stays out until the operator lets it in again.
 func TestDebian12_PowerCuts(t *testing.T) {
 	seed := newSeed(t)
-	c := newCluster(t, debian)
+	c := newPartlyPreinstalled(t)
 	c.boot(three...)
 	var cutters sync.WaitGroup // a cut takes time, in which another machine would pass its moment
 	for i, m := range c.machines {
@@ -39,7 +42,38 @@ func TestDebian12_PowerCuts(t *testing.T) {
 	}
 	c.oneInit()
 	c.noTokens()
-	c.nginx(1)
+	c.nginx(2)
+
+	c.refusesCopyOf("k8s-node1")
+	c.machine("k8s-node2").stop(t)
+	c.ready("k8s-master", "k8s-node1")
+	c.reinstall("k8s-node2", three...)
+}
+
+const preinstalledWorker = "k8s-node2"
+
+// newPartlyPreinstalled returns the tutorial's shape, in which only preinstalledWorker has packages and images before its boot.
+func newPartlyPreinstalled(t *testing.T) *cluster {
+	t.Helper()
+	const mirrored = prebuilt + "/mirror"
+	useLink(t, 400, 0) // so that the pulls last long enough for a cut
+	trust := serveSites(t, mirrored, build+"/layer", plainRoot)
+	whole := parse(t, withRecipes(t, debian, ""))
+	spec := whole["spec"].(map[string]any)
+	worker := spec["nodes"].([]any)[slices.Index(three, preinstalledWorker)].(map[string]any)
+	for _, key := range []string{"packages", "images"} {
+		worker[key] = spec[key]
+		remove(t, spec, key)
+	}
+	remove(t, spec, "controlPlane")
+	c := clusterOf(t, encode(t, merge(whole, withKubernetesKey(t, mirrored, read(t, "specs/"+debian)))))
+	preinstalled := c.system
+	c.system.layers = []string{trust, mirrored + "/image", plainRoot}
+	for _, name := range three {
+		c.machine(name)
+	}
+	c.machine(preinstalledWorker).system = preinstalled
+	return c
 }
 
 // cutter cuts the power of one machine again and again. A founder keeps its machine-id, so it gets its lease back at once.
@@ -75,6 +109,9 @@ func (c *cutter) windows() []cutWindow {
 	}
 	for third := range 3 {
 		share := (float64(third) + c.random.Float64()) / 3
+		if third == 1 && c.name != preinstalledWorker { // the packages' step is in the second third
+			windows = append(windows, c.packageWindows()...)
+		}
 		begun := func() bool { return c.hasPrepared(share) }
 		windows = append(windows, cutWindow{fmt.Sprintf("at %.0f %% of the prepare steps", 100*share), time.Second, begun, kubeadmBegun})
 	}
@@ -82,6 +119,18 @@ func (c *cutter) windows() []cutWindow {
 		cutWindow{"early in kubeadm", kubeadmTakes / 2, func() bool { return c.hasPrepared(1) && kubeadmBegun() }, kubeletStarts},
 		cutWindow{"when kubeadm starts the kubelet", kubeadmTakes, kubeletStarts, c.afterKubeadm},
 		cutWindow{"after kubeadm", kubeadmTakes / 2, c.afterKubeadm, exists("var/lib/muster/bootstrap.done")})
+}
+
+// packageWindows are in the part of the packages' step in which downloads run next to dpkg.
+func (c *cutter) packageWindows() []cutWindow {
+	unpacksRuntime := func() bool { return c.has("usr/bin/containerd.dpkg-new") }
+	hasRuntime := func() bool { return c.has("usr/bin/containerd") }
+	pulls := func() bool { return c.has("../containerd/io.containerd.content.v1.content/blobs") }
+	hasKubernetes := func() bool { return c.has("usr/bin/kubeadm") }
+	return []cutWindow{
+		{"while dpkg unpacks containerd", time.Second, unpacksRuntime, hasRuntime},
+		{"during the first pulls", 2 * time.Second, pulls, hasKubernetes},
+	}
 }
 
 // cutAll cuts once in each window, and leaves the machine on. Only the last cut may be too late for the first boot.

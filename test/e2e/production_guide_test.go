@@ -34,11 +34,11 @@ func newProduction(t *testing.T, controlPlanes, workers []string) *production {
 	must(t, os.RemoveAll(c.kept))
 	t.Cleanup(c.keepResult)
 	c.system = debianWith("")
-	c.system.layers = []string{"machines/production/root", site.trust, applyBuild + "/debian13/mirror/image", applyBuild + "/debian13/root"}
+	c.system.layers = []string{"machines/production/root", site.trust, applyBuild + "/debian13/mirror/image", plain13Root}
 	c.system.kubectl = prebuilt + "/bin/kubectl"
 	a := &managed{cluster: c, site: site, computer: folder, web: shopURL(nodeAddress("w1")), base: "example.yaml"}
 	programs := []string{
-		absolute(build), absolute(prebuilt + "/bin"), absolute(applyBuild + "/helm/bin"), absolute(productionBuild + "/rclone/bin"),
+		absolute(build), absolute(prebuilt + "/bin"), absolute(build + "/helm/bin"), absolute(productionBuild + "/rclone/bin"),
 		os.Getenv("PATH"),
 	}
 	a.environment = []string{

@@ -94,16 +94,9 @@ func chartRegistry(t testing.TB, versions ...string) http.HandlerFunc {
 // serveDockerRepository stands in for the repository of the example's profile. Only the key differs from the profile.
 func (p *production) serveDockerRepository() {
 	p.t.Helper()
-	extracted := p.t.TempDir()
-	run(p.t, "dpkg-deb", "--extract", applyBuild+"/debian13/mirror/debian/containerd.deb", extracted)
-	unit := read(p.t, extracted+"/usr/lib/systemd/system/containerd.service")
-	docker := p.servePackages("/linux/debian/", "Suite: trixie\nComponents: stable\nArchitectures: amd64\n",
-		"stable/binary-amd64/Packages")
-	docker.publishContainerd("2.1.5-1", "@"+containerd2Binaries+"/containerd", "@"+productionBuild+"/runc/bin/runc", unit)
-	p.change(fmt.Sprintf(`packages:
-  repositories:
-    - {name: docker, baseURL: "https://download.docker.com/linux/debian", suite: trixie, components: [stable],
-       gpgKeys: [{url: "https://download.docker.com/linux/debian/Release.key", fingerprint: %q}]}`, docker.fingerprint))
+	docker := p.newDockerRepository(applyBuild + "/debian13/mirror")
+	p.site.lose(dockerPath, docker.ServeHTTP)
+	p.change(docker.asDockerRepository())
 }
 
 // serveBucket starts an S3 server with one bucket, and returns the example's rclone configuration for it.

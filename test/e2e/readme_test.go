@@ -19,34 +19,43 @@ import (
 	"muster/internal/kube"
 )
 
-// plainRoot is Debian 12 without containerd and Kubernetes.
-const plainRoot = build + "/plain/root"
+// These roots have neither containerd nor Kubernetes.
+const (
+	plainRoot   = build + "/plain/root"
+	plain13Root = build + "/plain13/root"
+)
 
-// The README's spec as gen init writes it for Debian, on a container that has only that system. At its first boot it
-// installs Debian's containerd and the newest Kubernetes, and pulls the images. A server of the test answers for all
-// sites, so the key of the packages is the test's.
+// The README's spec boots two containers that have only Debian 13, and get their addresses by DHCP. They install containerd.io
+// and the newest Kubernetes, and pull the images. The spec gets only the keys of the test's servers, and the settings
+// without which no kubelet runs in a container.
 func TestPlain_FirstScreen(t *testing.T) {
-	const mirrored = build + "/plain/mirror"
-	image := serveSites(t, mirrored, build+"/debian13/layer", plainRoot)
-	built, err := exec.Command(build+"/debian13/bin/kubeadm", "version", "-o", "short").Output()
-	must(t, err)
-	version := strings.TrimSpace(string(built))
-	text := anyVersion.ReplaceAllString(initSingle(t, t.TempDir()), "version: "+version)
-	const address = "address: 10.0.2.15"
-	if !strings.Contains(text, address) {
-		t.Fatalf("gen init writes no %s: %s", address, text)
+	const mirrored = build + "/plain13/mirror"
+	const images = build + "/debian13/layer/opt/images"
+	_, text, _ := strings.Cut(read(t, "../../README.md"), "```yaml\n")
+	text, _, _ = strings.Cut(text, "```")
+	docker := (&cluster{t: t}).newDockerRepository(mirrored)
+	site := packageSite(mirrored)
+	site.Handle(dockerPath, docker)
+	trust := serveSite(t, site, plain13Root, images+"/node.tar", images+"/control-plane.tar")
+	serveNames(t, gateway)
+	run(t, "ip", "address", "add", "10.0.2.2/24", "dev", bridge)
+	t.Cleanup(func() { run(t, "ip", "address", "delete", "10.0.2.2/24", "dev", bridge) })
+	serveDHCPWith(t, "--dhcp-range=10.0.2.0,static", "--dhcp-host=k8s-master,10.0.2.15", "--dhcp-host=k8s-node1,10.0.2.16")
+
+	spec := inContainer(t, text, mirrored)
+	remove(t, spec, "spec.network")
+	remove(t, spec, "spec.kubernetes.proxy")
+	merge(spec["spec"], parse(t, docker.asDockerRepository()))
+	c := clusterOf(t, encode(t, spec))
+	c.system.layers = []string{trust, mirrored + "/image", plain13Root}
+	c.system.kubectl = currentKubectl
+	c.boot(two...)
+	c.ready(two...)
+	if "version: "+c.result.Kubernetes != anyVersion.FindString(text) || !strings.HasPrefix(c.result.Runtime, "containerd 2.") {
+		t.Errorf("the machines run Kubernetes %s on %s", c.result.Kubernetes, c.result.Runtime)
 	}
-	c := clusterOf(t, encode(t, inContainer(t, strings.Replace(text, address, "address: 10.77.0.130", 1), mirrored)))
-	c.system.layers = []string{image, mirrored + "/image", plainRoot}
-	c.system.kubectl = withContainerd1.kubectl
-	c.boot("k8s")
-	c.ready("k8s")
-	if c.result.Kubernetes != version || !strings.HasPrefix(c.result.Runtime, "containerd 1.6.") {
-		t.Errorf("the machine runs Kubernetes %s on %s", c.result.Kubernetes, c.result.Runtime)
-	}
-	nodes := c.mustKubectl("get", "nodes")
-	t.Logf("%s", nodes)
 	c.works()
+	c.hasSoundStatus()
 }
 
 // serveSites answers for all sites with the packages of a mirror and the images of a layer. It returns a folder to be laid over
@@ -60,9 +69,22 @@ func serveSites(t testing.TB, mirrored, layer, root string) string {
 // serveDownloads is serveSites with the images of any archives, and without DNS.
 func serveDownloads(t testing.TB, mirrored, root string, archives ...string) string {
 	t.Helper()
+	return serveSite(t, packageSite(mirrored), root, archives...)
+}
+
+// serveSite is serveDownloads with any files.
+func serveSite(t testing.TB, files http.Handler, root string, archives ...string) string {
+	t.Helper()
 	folder := filepath.Join(runs, t.Name(), "image")
 	trusted := filepath.Join(folder, "usr/local/share/ca-certificates/test.crt")
 	must(t, os.MkdirAll(filepath.Dir(trusted), 0o755))
+	serveMirror(t, gateway+":443", trusted, files, archives...)
+	trustIn(t, folder, root, trusted)
+	return folder
+}
+
+// packageSite serves the package sources of a mirror, also under the paths of pkgs.k8s.io.
+func packageSite(mirrored string) *http.ServeMux {
 	files := http.NewServeMux()
 	packages := http.FileServer(http.Dir(mirrored))
 	files.Handle("/", packages)
@@ -79,9 +101,7 @@ func serveDownloads(t testing.TB, mirrored, root string, archives ...string) str
 		r.URL.Path = "/kubernetes/" + file
 		packages.ServeHTTP(w, r)
 	})
-	serveMirror(t, gateway+":443", trusted, files, archives...)
-	trustIn(t, folder, root, trusted)
-	return folder
+	return files
 }
 
 // inContainer adds to the spec of gen init what test/e2e/specs/tutorial.yaml has for containers, and the key of the test's
@@ -95,20 +115,17 @@ func inContainer(t testing.TB, text, mirrored string) map[string]any {
 		"controlPlane", "nodes"} {
 		remove(t, container["spec"], other)
 	}
-	fingerprint, err := os.ReadFile(mirrored + "/kubernetes/FINGERPRINT")
-	must(t, err)
 	spec := merge(parse(t, text), container)
-	minor := anyMinor.FindString(text)
-	return merge(spec, parse(t, fmt.Sprintf("spec: {packages: {source: repositories, repositories: [{name: kubernetes, suite: /, "+
-		"baseURL: \"https://pkgs.k8s.io/core:/stable:/%[1]s/deb/\", "+
-		"gpgKeys: [{url: \"https://pkgs.k8s.io/core:/stable:/%[1]s/deb/Release.key\", fingerprint: %[2]s}]}]}}",
-		minor, strings.TrimSpace(string(fingerprint))))).(map[string]any)
+	return merge(spec, withKubernetesKey(t, mirrored, text)).(map[string]any)
 }
 
-// initSingle returns the spec of the README's command, with the profile of the test's machine.
-func initSingle(t testing.TB, home string) string {
+// withKubernetesKey returns the repository of Kubernetes' packages for a spec's version, with the key of the test's mirror.
+func withKubernetesKey(t testing.TB, mirrored, spec string) map[string]any {
 	t.Helper()
-	return genInit(t, home, append(readmeCommand(t, "gen init")[2:4], "debian12-containerd")...)
+	source := "https://pkgs.k8s.io/core:/stable:/" + anyMinor.FindString(spec) + "/deb/"
+	return parse(t, fmt.Sprintf(`spec: {packages: {source: repositories, repositories: [
+  {name: kubernetes, suite: /, baseURL: %q, gpgKeys: [{url: %q, fingerprint: %q}]}]}}`,
+		source, source+"Release.key", trimmed(t, mirrored+"/kubernetes/FINGERPRINT")))
 }
 
 // genInit returns the spec that gen init writes for a user with a new SSH key in a home folder.

@@ -62,16 +62,8 @@ func withThresholdsInConfig(t testing.TB, text string) string {
 	return encode(t, merge(spec, parse(t, "spec: {kubernetes: {kubelet: {config: {"+onFullDisk+"}}}}")))
 }
 
-// Machines without the internet take packages, keys and images from a mirror, whose certificate comes from an authority of
-// its own. The mirror has what gen lists for the spec, and nothing else.
-func TestDebian12_AirGapped(t *testing.T) {
-	c, _ := clusterWithMirror(t)
-	c.boot(three...)
-	c.ready(three...)
-	c.works()
-}
-
 // clusterWithMirror returns a cluster whose machines have no Kubernetes and no images, and a function that stops their mirror.
+// The mirror has a CA of its own, and nothing but what gen lists for the spec.
 func clusterWithMirror(t *testing.T) (c *cluster, stop func()) {
 	t.Helper()
 	folder := filepath.Join(runs, t.Name()) // of the spec

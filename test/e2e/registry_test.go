@@ -61,7 +61,7 @@ func makeAuthority(t testing.TB) (tls.Certificate, []byte) {
 	begin := time.Now().Add(-time.Hour)
 	authority := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "Muster's tests " + rand.Text()}, NotBefore: begin,
-		NotAfter: begin.AddDate(0, 0, 2).Add(siteAhead),
+		NotAfter: begin.AddDate(0, 0, 2),
 		IsCA:     true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
 	}
 	own, err := x509.CreateCertificate(rand.Reader, authority, authority, key.Public(), key)

@@ -15,7 +15,11 @@ import (
 	"time"
 )
 
-// The part of TestDebian12_Upgrade about kubernetes.renewCertificates.
+// aging is the cluster of TestDebian12_VirtualIP in its part about kubernetes.renewCertificates.
+type aging struct {
+	*cluster
+	planes []string
+}
 
 const (
 	renewalService = "muster-renew-certificates.service"
@@ -26,6 +30,12 @@ const (
   echo $(($(date +%s) - $(ps -o etimes= -p "$(pgrep -ox $name)")))
 done`
 )
+
+// shell runs commands as root on a machine, until the first one fails. It returns their output.
+func (a aging) shell(name, commands string) string {
+	a.t.Helper()
+	return a.machine(name).inside(a.t, "bash", "-ec", commands)
+}
 
 func (a aging) file(name, path string) string {
 	a.t.Helper()
@@ -53,7 +63,7 @@ func (a aging) renewsNothing() {
 			return ""
 		})
 		before := a.file(name, "etc/kubernetes/admin.conf")
-		a.shell(name, "sudo systemctl start "+renewalService)
+		a.shell(name, "systemctl start "+renewalService)
 		if a.file(name, "etc/kubernetes/admin.conf") != before {
 			a.t.Errorf("%s has renewed certificates whose end is far", name)
 		}
@@ -94,7 +104,7 @@ func (a aging) renews() {
 		a.age(name)
 	}
 	for _, name := range a.planes {
-		a.shell(name, "sudo systemctl start --no-block "+renewalService)
+		a.shell(name, "systemctl start --no-block "+renewalService)
 	}
 	cut := false
 	for done := []string{}; len(done) < len(a.planes); time.Sleep(200 * time.Millisecond) {
@@ -125,7 +135,7 @@ func (a aging) renews() {
 		a.t.Error("no machine lost its power")
 	}
 	for _, name := range a.planes {
-		a.t.Logf("%s:\n%s", name, a.shell(name, "sudo systemctl start "+renewalService+"; sudo journalctl -o cat -u "+renewalService))
+		a.t.Logf("%s:\n%s", name, a.shell(name, "systemctl start "+renewalService+"; journalctl -o cat -u "+renewalService))
 		if a.file(name, "etc/kubernetes/admin.conf") == before[name] {
 			a.t.Errorf("%s has its old admin.conf", name)
 		}
@@ -141,10 +151,10 @@ func (a aging) renews() {
 // scheduler show theirs to nobody but the API server, so it checks that all programs are younger than the files.
 func (a aging) usesNew(name string, since time.Time) {
 	a.t.Helper()
-	for port, authority := range map[string]string{"8443": "ca", "2379": "etcd/ca", "2380": "etcd/ca"} {
+	for port, authority := range map[string]string{a.apiPort: "ca", "2379": "etcd/ca", "2380": "etcd/ca"} {
 		trusted := x509.NewCertPool()
 		trusted.AddCert(a.pair(name, authority).Leaf)
-		connection, err := tls.Dial("tcp", net.JoinHostPort(agingNodes[name].address, port), &tls.Config{RootCAs: trusted,
+		connection, err := tls.Dial("tcp", net.JoinHostPort(nodeAddress(name), port), &tls.Config{RootCAs: trusted,
 			Certificates: []tls.Certificate{a.pair(name, "etcd/peer")}, MinVersion: tls.VersionTLS12})
 		must(a.t, err)
 		shown := connection.ConnectionState().PeerCertificates[0]
@@ -154,6 +164,6 @@ func (a aging) usesNew(name string, since time.Time) {
 			a.t.Errorf("port %s of %s shows a certificate with %v that ends on %v", port, name, shown.PublicKeyAlgorithm, shown.NotAfter)
 		}
 	}
-	a.shell(name, "written=$(sudo stat -c %Y /etc/kubernetes/scheduler.conf)\nstarts=$("+startTimes+")\n"+
+	a.shell(name, "written=$(stat -c %Y /etc/kubernetes/scheduler.conf)\nstarts=$("+startTimes+")\n"+
 		`echo "$written: $starts"; for start in $starts; do ((start >= written - 1)); done`)
 }

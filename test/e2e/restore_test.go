@@ -113,7 +113,7 @@ func TestDebian12_RestoreThree(t *testing.T) {
 
 	c.lose("cp1", "cp2")
 	// Without a majority of etcd or of the store there is still a backup to be had.
-	c.wait(patience, "etcd has lost its leader", func() string {
+	c.wait(soon, "etcd has lost its leader", func() string {
 		if said := c.operator(0, "backup", c.dir); !strings.Contains(said, "had no leader") {
 			return said
 		}

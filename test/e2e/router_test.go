@@ -26,9 +26,15 @@ func withIPv6(t testing.TB) {
 // serveDHCP gives the addresses of a range, or a single one, to whoever asks at the bridge, until the case ends.
 func serveDHCP(t testing.TB, addresses ...string) {
 	t.Helper()
+	serveDHCPWith(t, "--dhcp-range="+addresses[0]+","+addresses[len(addresses)-1])
+}
+
+// serveDHCPWith takes the ranges and the reserved addresses as flags of dnsmasq.
+func serveDHCPWith(t testing.TB, flags ...string) {
+	t.Helper()
 	server := exec.Command("dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--port=0", "--interface="+bridge, "--bind-interfaces",
-		"--dhcp-authoritative", "--dhcp-range="+addresses[0]+","+addresses[len(addresses)-1], "--dhcp-option=option:dns-server,"+gateway,
-		"--dhcp-leasefile="+filepath.Join(t.TempDir(), "leases"))
+		"--dhcp-authoritative", "--dhcp-option=option:dns-server,"+gateway, "--dhcp-leasefile="+filepath.Join(t.TempDir(), "leases"))
+	server.Args = append(server.Args, flags...)
 	must(t, server.Start())
 	t.Cleanup(func() {
 		must(t, server.Process.Kill())

@@ -50,7 +50,7 @@ var systems = map[string]system{
 	"centos7-docker": {
 		layers:  []string{build + "/centos7/container", build + "/centos7/layer", build + "/centos7/root"},
 		folders: []string{"docker", "containerd", "kubelet", "etcd"},
-		kubectl: build + "/kubernetes-v1.17.4/bin/kubectl",
+		kubectl: build + "/centos7/kubernetes/kubectl",
 		nginx:   "nginx:1.14-alpine",
 		served:  build + "/centos7/repositories",
 		// Kubernetes 1.17 is older than cgroup v2 in the kubelet.
@@ -61,7 +61,7 @@ var systems = map[string]system{
 			{"grep memory: /proc/$(pgrep -o kube-apiserver)/cgroup",
 				`:/kubepods\.slice/kubepods-burstable\.slice/\S+\.slice/docker-[0-9a-f]{64}\.scope\n$`},
 			{"systemctl is-active docker", `^active\n$`},
-			{"rpm -q kubelet", `^kubelet-1\.17\.4-0\.x86_64\n$`},
+			{"rpm -q kubelet", `^kubelet-1\.17\.5-0\.x86_64\n$`},
 		}},
 	},
 	flatcarProfile:        inFlatcarsShape(build+"/flatcar/root", whole{disk: build + "/flatcar/disk"}),
@@ -72,10 +72,9 @@ var systems = map[string]system{
 	networkManagerProfile: withNetworkManager,
 	coreOSProfile:         likeCoreOS,
 
-	"debian13-containerd2":  newestWithContainerd2,
+	"debian13-containerd2":  withContainerd2,
 	"ubuntu2404-containerd": inUbuntusShape("24.04"),
 	"ubuntu2604-containerd": inUbuntusShape("26.04"),
-	keepalived23Profile:     withKeepalived23,
 }
 
 // checkHost refuses a host on which containers of this system cannot become a cluster.

@@ -21,7 +21,7 @@ const shapes = build + "/shapes" // what machines/ubuntu/machine.mk made
 // themselves.
 func inUbuntusShape(release string) system {
 	s := debianWith("")
-	s.layers = []string{shapes + "/mirror/image", shapes + "/" + release, shapes + "/root"}
+	s.layers = []string{shapes + "/mirror-" + release + "/image", shapes + "/" + release, plain13Root}
 	return s
 }
 
@@ -30,7 +30,7 @@ func inUbuntusShape(release string) system {
 // The user admin logs in by SSH and has sudo, and cloud-init is not degraded. The key of Kubernetes' packages has
 // expired at the spec's URL, and only that of a later version has its extended copy.
 func TestUbuntu_2404(t *testing.T) {
-	u := newUbuntu(t, "ubuntu2404-containerd")
+	u := newUbuntu(t, "24.04", build+"/layer")
 	u.mirror = withExpiredKey(t, u.mirror)
 	u.boot(false)
 	u.shows(look{"sudo apt-get -o APT::Update::Error-Mode=any update", `pkgs\.k8s\.io`})
@@ -42,7 +42,7 @@ func TestUbuntu_2404(t *testing.T) {
 // after a restart too.
 func TestUbuntu_2604(t *testing.T) {
 	serveDHCP(t, "10.77.0.200", "10.77.0.209")
-	u := newUbuntu(t, "ubuntu2604-containerd")
+	u := newUbuntu(t, "26.04", build+"/debian13/layer")
 	u.boot(true)
 	u.shows(
 		look{"dpkg-query --show --showformat '${db:Status-Status}' containerd-stable", `^installed$`},
@@ -63,17 +63,17 @@ var ubuntuNodes = []string{"k8s-master", "k8s-node1"}
 type ubuntu struct {
 	t          *testing.T
 	home, spec string
-	// mirror is the folder with the package sources.
-	mirror string
-	c      *cluster
+	// mirror is the folder with the package sources, and layer that with the Kubernetes in them.
+	mirror, layer string
+	c             *cluster
 }
 
-// newUbuntu runs gen init. The spec gets the addresses of the test's network, and the version of Kubernetes that the
-// test has built.
-func newUbuntu(t *testing.T, profile string) *ubuntu {
+// newUbuntu runs gen init. The spec gets the addresses of the test's network, and the layer's version of Kubernetes.
+func newUbuntu(t *testing.T, release, layer string) *ubuntu {
 	t.Helper()
-	u := &ubuntu{t: t, home: t.TempDir(), mirror: shapes + "/mirror"}
-	version, err := exec.Command(build+"/bin/kubeadm", "version", "-o", "short").Output()
+	u := &ubuntu{t: t, home: t.TempDir(), mirror: shapes + "/mirror-" + release, layer: layer}
+	profile := "ubuntu" + strings.ReplaceAll(release, ".", "") + "-containerd"
+	version, err := exec.Command(layer+"/usr/bin/kubeadm", "version", "-o", "short").Output()
 	must(t, err)
 	u.spec = anyVersion.ReplaceAllString(genInit(t, u.home, "-profile", profile), "version: "+strings.TrimSpace(string(version)))
 	u.spec = strings.ReplaceAll(u.spec, "192.0.2.", "10.77.0.")
@@ -88,7 +88,7 @@ func ubuntuMAC(node int) string     { return fmt.Sprintf("52:54:00:77:00:%d", 11
 func (u *ubuntu) boot(byMAC bool) {
 	t := u.t
 	t.Helper()
-	image := serveSites(t, u.mirror, build+"/layer", shapes+"/root")
+	image := serveSites(t, u.mirror, u.layer, plain13Root)
 	spec := inContainer(t, u.spec, u.mirror)
 	settings := spec["spec"].(map[string]any)
 	settings["network"] = parse(t, u.spec)["spec"].(map[string]any)["network"] // here the NIC has the name of a VM's
@@ -101,6 +101,7 @@ func (u *ubuntu) boot(byMAC bool) {
 	}
 	c := clusterOf(t, withKeyOfProfiles(t, encode(t, spec)))
 	u.c = c
+	c.system.kubectl = u.layer + "/usr/bin/kubectl"
 	c.system.layers = slices.Concat([]string{image}, c.system.layers)
 	for i, name := range ubuntuNodes {
 		m := c.machine(name)

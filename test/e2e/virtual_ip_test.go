@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
 	"net"
@@ -26,19 +27,28 @@ const (
 
 var withKeepalived = debianWith(build + "/virtual-ip/root")
 
-// Three control planes become a cluster through an address that moves between them. Then the machine that has the address loses its
-// power, is paused, and loses its API server. Each time another machine answers soon, and two never have the address for long.
+// Three control planes become a cluster through a virtual IP. The first one takes the VIP, and is too slow to found the cluster, so
+// the VIP has to go to the founder. Then the machine that has the VIP loses its power, is paused, and loses its API server. Each time
+// another machine answers soon, and two never have the VIP for long. At last their certificates are about to expire, and they renew
+// them in turn. One loses its power meanwhile.
 func TestDebian12_VirtualIP(t *testing.T) {
 	besideSpec(t, keepalivedProfile, `extends: debian12-containerd
 name: debian12-keepalived
 description: Debian 12 with keepalived
 `)
 	c := newCluster(t, "virtual-ip.yaml")
+	c.apiPort = "8443"
 	planes := []string{"cp1", "cp2", "cp3"}
-	c.boot(planes...)
+	for _, name := range planes {
+		c.machine(name)
+	}
 	both := c.watchHolders()
+	c.foundsWithoutFirstHolder()
 	c.ready(planes...)
 	c.oneInit()
+	c.noWarnings()
+	a := aging{c, planes}
+	a.renewsNothing()
 	for range 3 {
 		holder := c.settled(planes)
 		c.moves("its power", holder, planes, func() { holder.cut(t) })
@@ -58,6 +68,44 @@ description: Debian 12 with keepalived
 	} else {
 		t.Logf("two machines never had the address for longer than %v", longest)
 	}
+	c.ready(planes...)
+	a.renews()
+	c.settled(planes)
+}
+
+// foundsWithoutFirstHolder boots the control planes. With the highest priority, cp1 gives the VIP up only if its check fails.
+func (c *cluster) foundsWithoutFirstHolder() {
+	c.t.Helper()
+	slow := c.machine("cp1")
+	release := slow.holdBootstrap(c.t)
+	c.boot("cp1")
+	c.wait(soon, "the first machine takes the VIP", func() string { return unless(len(c.holders()) > 0, "it has not") })
+	c.boot("cp2", "cp3")
+	c.wait(patience, "a control plane founds the cluster", func() string { return unless(len(c.initialised()) > 0, "none has") })
+	if founder := c.initialised()[0]; founder == slow.name || slices.Contains(c.holders(), slow.name) {
+		c.t.Fatalf("%s has founded the cluster, and the VIP is with %v", founder, c.holders())
+	}
+	release()
+}
+
+// holdBootstrap lets a blank machine stop between its preparation and kubeadm, until release is called.
+func (m *machine) holdBootstrap(t testing.TB) (release func()) {
+	t.Helper()
+	m.mountDisk(t)
+	dropIn := m.path("etc/systemd/system/muster-bootstrap.service.d/hold.conf")
+	must(t, os.MkdirAll(filepath.Dir(dropIn), 0o755))
+	must(t, os.WriteFile(dropIn, []byte("[Service]\nExecStartPre=sh -c 'until [ -e /etc/released ]; do sleep 1; done'\n"), 0o644))
+	return func() { must(t, os.WriteFile(m.path("etc/released"), nil, 0o644)) }
+}
+
+// holders returns the machines that have the VIP.
+func (c *cluster) holders() (names []string) {
+	for _, m := range c.machines {
+		if hasAddress(m.firstProcess(), virtualIP) {
+			names = append(names, m.name)
+		}
+	}
+	return names
 }
 
 // moves takes something from the machine with the address, and measures how long nobody else answers there.
@@ -70,7 +118,7 @@ func (c *cluster) moves(loses string, holder *machine, planes []string, take fun
 		if time.Since(begin) > time.Minute {
 			c.t.Fatalf("%s lost %s, and nobody else answers at the address", holder.name, loses)
 		}
-		next = answering(virtualIP, planes)
+		next = c.answering(virtualIP, planes)
 	}
 	took := time.Since(begin).Round(10 * time.Millisecond)
 	c.t.Logf("%s lost %s: %s answers after %v", holder.name, loses, next, took)
@@ -120,12 +168,12 @@ func (c *cluster) watchHolders() (longest func() time.Duration) {
 }
 
 // answering returns the name in the certificate of the API server at an address, or "" if none is ready there.
-func answering(address string, names []string) string {
+func (c *cluster) answering(address string, names []string) string {
 	client := http.Client{Timeout: time.Second, Transport: &http.Transport{
 		DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, // which machine answers is all that counts
 		DialContext: (&net.Dialer{Timeout: 200 * time.Millisecond}).DialContext,
 	}}
-	response, err := client.Get("https://" + address + ":6443/readyz")
+	response, err := client.Get("https://" + net.JoinHostPort(address, cmp.Or(c.apiPort, "6443")) + "/readyz")
 	if err != nil {
 		return ""
 	}
@@ -146,26 +194,21 @@ func (c *cluster) settled(planes []string) *machine {
 	c.t.Helper()
 	c.wait(patience, "all API servers are ready", func() string {
 		for i, name := range planes {
-			if answering(fmt.Sprintf("10.77.0.1%d", i+1), planes) != name {
+			if c.answering(fmt.Sprintf("10.77.0.1%d", i+1), planes) != name {
 				return name + " does not answer"
 			}
 		}
-		if answering(virtualIP, planes) == "" {
+		if c.answering(virtualIP, planes) == "" {
 			return "nobody answers at the virtual IP"
 		}
 		return ""
 	})
 	time.Sleep(2 * absence) // keepalived looks once a second
-	var holders []*machine
-	for _, m := range c.machines {
-		if hasAddress(m.firstProcess(), virtualIP) {
-			holders = append(holders, m)
-		}
-	}
+	holders := c.holders()
 	if len(holders) != 1 {
 		c.t.Fatalf("%d machines have the address", len(holders))
 	}
-	return holders[0]
+	return c.machine(holders[0])
 }
 
 // firstProcess returns the process that started all others of a machine, or 0 if the machine is off.

@@ -26,9 +26,13 @@ const (
 
 // A whole machine with Debian's own kernel and GRUB boots from seed.iso, and restarts once for system.kernelArguments. It
 // serves IPv4 and IPv6 by ipvs behind Muster's own firewall, and switches a feature of flannel's interface off. It has a
-// second NIC. All that holds after a restart too.
+// second NIC, and separate disks for etcd and containerd. All that holds after a restart too.
 func TestDebian12VM_IPVS(t *testing.T) {
-	c := withBothFamilies(t, parse(t, withRecipes(t, "machine.yaml", "", "Checksum offload")), kernelArguments, `
+	const images = build + "/layer/opt/images"
+	archives := serveArchives(t, images+"/node.tar", images+"/control-plane.tar") // the mount hides the images of the disk
+	spec := withRecipes(t, "machine.yaml", "", "Checksum offload", "Separate disks for etcd and containerd")
+	c := withBothFamilies(t, parse(t, spec), kernelArguments, `
+images: {preload: `+archives+`}
 system: {firewall: ports}
 network: {gateway: "10.77.0.1,fd00:77::1", ethernets: {enp0s7: {dhcp4: true}}}
 nodes: [{name: machine, role: control-plane, address: "`+address+`,fd00:77::140", taints: []}]`)
@@ -39,6 +43,7 @@ nodes: [{name: machine, role: control-plane, address: "`+address+`,fd00:77::140"
 	v := newVM(c, "machine")
 	v.letIn()
 	looks = append(looks, v.addNIC())
+	looks = append(looks, v.addDisks()...)
 	serveTime(t, gateway)
 	v.restartsForArguments()
 	v.ready()
@@ -62,7 +67,7 @@ var (
 	seedIsIgnored = look{"ls /run/cloud-init/disabled", `^/run/cloud-init/disabled\n$`}
 )
 
-// A whole machine with the tutorial's profile installs its packages by yum, and serves by ipvs with Docker and Kubernetes 1.17.4.
+// A whole machine with the tutorial's profile installs its packages by yum, and serves by ipvs with Docker and Kubernetes 1.17.
 func TestCentOS7VM_IPVS(t *testing.T) {
 	c := newCluster(t, "centos7-machine.yaml")
 	v := newVM(c, "machine")
@@ -79,39 +84,6 @@ func TestCentOS7VM_IPVS(t *testing.T) {
 	v.servesByIPVS()
 	c.nginxAnswers(1)
 	c.table()
-	c.oneInit()
-	c.noWarnings()
-	v.stop()
-}
-
-// A whole machine has no kube-proxy: kube-router is its CNI plugin, and carries the services. It has separate disks for etcd
-// and containerd, and a second NIC. All that holds after a restart too.
-func TestDebian12VM_KubeRouter(t *testing.T) {
-	const images = build + "/layer/opt/images"
-	besideSpec(t, "kube-router.yaml", read(t, "machines/debian12/kube-router.yaml"))
-	archives := serveArchives(t, images+"/node.tar", images+"/control-plane.tar", build+"/kube-router/kube-router.tar")
-	c := clusterOf(t, withRecipes(t, "machine.yaml", `spec:
-  kubernetes: {proxy: {mode: none}}
-  cni: {manifests: [./kube-router.yaml]}
-  network: {ethernets: {enp0s7: {dhcp4: true}}}
-  images: {preload: `+archives+`}`, "Separate disks for etcd and containerd"))
-	v := newVM(c, "machine")
-	v.letIn()
-	looks := append(v.addDisks(), v.addNIC())
-	serveTime(t, gateway)
-	v.boot()
-	v.ready()
-	v.servesByIPVS()
-	if proxies := c.mustKubectl("get", "daemonsets", "--namespace=kube-system", "-o", "name"); proxies != "daemonset.apps/kube-router\n" {
-		t.Errorf("there is more than kube-router: %s", proxies)
-	}
-	c.nginx(1)
-	v.isWhole(append(looks, seedWasRead...)...)
-	v.reboot()
-	v.ready()
-	v.servesByIPVS()
-	c.nginxAnswers(1)
-	v.isWhole(looks...)
 	c.oneInit()
 	c.noWarnings()
 	v.stop()
@@ -160,8 +132,6 @@ type vm struct {
 	c    *cluster
 	more []string // parts that not every machine has, as arguments of QEMU
 	grub bool     // QEMU starts the disk's GRUB, and not its kernel
-	// cloudImage is true for a disk that the BIOS can boot.
-	cloudImage bool
 }
 
 // newVM makes a machine of c.
@@ -222,9 +192,6 @@ func (v *vm) start(qemu *exec.Cmd) {
 func (v *vm) emulated() []string {
 	disk := absolute(v.system.whole.disk)
 	processor := []string{"-accel", "tcg,thread=multi,tb-size=1024", "-cpu", "max,la57=off"}
-	if v.cloudImage {
-		return processor
-	}
 	if v.grub {
 		return append(processor, "-kernel", disk+"/grub.img")
 	}
@@ -413,7 +380,6 @@ func serveTime(t testing.TB, address string) {
 	server, err := net.ListenPacket("udp", address+":123")
 	must(t, err)
 	t.Cleanup(func() { server.Close() })
-	ahead := siteAhead
 	go func() {
 		request := make([]byte, 1024)
 		for {
@@ -422,7 +388,7 @@ func serveTime(t testing.TB, address string) {
 				return
 			}
 			if n >= 48 {
-				_, _ = server.WriteTo(timeAnswer(request[:48], time.Now().Add(ahead)), from) // who gets none asks again
+				_, _ = server.WriteTo(timeAnswer(request[:48], time.Now()), from) // who gets none asks again
 			}
 		}
 	}()

@@ -25,13 +25,9 @@ func pinned(t *testing.T, file, pattern string) string {
 
 // Major versions of Helm differ in how they treat fields that others have written.
 func TestMachinesHaveTheHelmOfUsers(t *testing.T) {
-	for file, pattern := range map[string]string{
-		"../e2e/machines/apply/machine.mk": `kubernetes-helm=(\d+)`,
-		"../e2e/programs/helm/go.mod":      `helm\.sh/helm/v\d+ v(\d+)`,
-	} {
-		if major := pinned(t, file, pattern); !strings.HasPrefix(spec.HelmVersion, "v"+major+".") {
-			t.Errorf("%s has Helm %s, and users get %s", file, major, spec.HelmVersion)
-		}
+	const file = "../e2e/machines/common/machine.mk"
+	if major := pinned(t, file, `kubernetes-helm=(\d+)`); !strings.HasPrefix(spec.HelmVersion, "v"+major+".") {
+		t.Errorf("%s has Helm %s, and users get %s", file, major, spec.HelmVersion)
 	}
 }
 

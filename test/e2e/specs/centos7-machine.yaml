@@ -1,12 +1,12 @@
 # One control plane of the tutorial's profile on a whole machine: CentOS7VM_IPVS boots it under QEMU, with a kernel that has ipvs. It installs its
-# packages with yum, runs Docker, and becomes a cluster of Kubernetes 1.17.4. What is marked "slow" is for an emulated processor; on machines leave it out.
+# packages with yum, runs Docker, and becomes a cluster of Kubernetes 1.17.5. What is marked "slow" is for an emulated processor; on machines leave it out.
 apiVersion: muster/v1
 kind: Cluster
 metadata: {name: k8s}
 spec:
   profile: centos7-docker
   kubernetes:
-    version: v1.17.4
+    version: v1.17.5
     imageRepository: registry.aliyuncs.com/google_containers
     networking: {podSubnet: 10.244.0.0/16, serviceSubnet: 10.96.0.0/12}
     proxy: {mode: ipvs}

@@ -7,7 +7,7 @@ spec:
   profile: centos7-docker
   platform: libvirt
   kubernetes:
-    version: v1.17.4
+    version: v1.17.5
     imageRepository: registry.aliyuncs.com/google_containers
     networking: {podSubnet: 10.244.0.0/16, serviceSubnet: 10.96.0.0/12}
     proxy: {mode: ipvs} # where the kernel has no ipvs, kube-proxy 1.17 takes iptables by itself

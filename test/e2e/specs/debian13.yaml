@@ -1,4 +1,4 @@
-# One control plane and two workers of Debian 13 with Kubernetes 1.37, as systemd-nspawn containers: Debian13_Tutorial boots them. tutorial.yaml beside
+# One control plane and two workers of Debian 13 with Kubernetes 1.34, as systemd-nspawn containers: Debian13_Tutorial boots them. tutorial.yaml beside
 # it says what the settings in patches, containerd.config and ignorePreflightErrors are for.
 apiVersion: muster/v1
 kind: Cluster
@@ -6,7 +6,7 @@ metadata: {name: debian13}
 spec:
   profile: debian13-containerd
   kubernetes:
-    version: v1.37.3
+    version: v1.34.3
     networking: {podSubnet: 10.244.0.0/16, serviceSubnet: 10.96.0.0/12}
     proxy: {mode: iptables} # ipvs is a module that the host would have to load
     # The check runs modprobe for the kernel's configuration, and there is no module tree in a container.

@@ -7,7 +7,7 @@ spec:
   # The built-in profile flatcar-containerd, with programs that a web server of the harness has. The harness writes this file.
   profile: ./flatcar-containerd.yaml
   kubernetes:
-    version: v1.35.12
+    version: v1.34.3
     networking: {podSubnet: 10.244.0.0/16, serviceSubnet: 10.96.0.0/12}
     proxy: {mode: iptables}
     ignorePreflightErrors: [SystemVerification]

@@ -6,7 +6,7 @@ metadata: {name: e2e}
 spec:
   profile: debian12-containerd
   kubernetes:
-    version: v1.35.12
+    version: v1.34.3
     networking: {podSubnet: 10.244.0.0/16, serviceSubnet: 10.96.0.0/12}
     proxy: {mode: ipvs}
     # slow: nobody competes for these leases, and who cannot renew one in ten seconds gives up.

@@ -6,7 +6,7 @@ metadata: {name: e2e}
 spec:
   profile: debian12-containerd
   kubernetes:
-    version: v1.35.12
+    version: v1.34.3
     proxy: {mode: iptables}
     ignorePreflightErrors: [SystemVerification]
     patches:

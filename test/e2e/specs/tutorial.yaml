@@ -1,4 +1,4 @@
-# The tutorial's shape, one control plane and two workers, on machines that are systemd-nspawn containers: Debian12_Tutorial boots it. What a container host
+# The tutorial's shape, one control plane and two workers, on machines that are systemd-nspawn containers. What a container host
 # needs and a machine does not is all in patches, containerd.config and ignorePreflightErrors; on machines leave those out.
 apiVersion: muster/v1
 kind: Cluster
@@ -6,7 +6,7 @@ metadata: {name: e2e}
 spec:
   profile: debian12-containerd
   kubernetes:
-    version: v1.35.12
+    version: v1.34.3
     networking: {podSubnet: 10.244.0.0/16, serviceSubnet: 10.96.0.0/12}
     proxy: {mode: iptables} # ipvs is a module that the host would have to load
     # The check runs modprobe for the kernel's configuration, and there is no module tree in a container.

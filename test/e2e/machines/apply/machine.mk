@@ -7,7 +7,7 @@
 #   newer     etcd 3.6, and an archive with its image. All else of the newer version is in build/e2e/prebuilt
 #   mirror    the package sources of both versions
 #   flatcar   a root in Flatcar's shape, and the archive of CNI plugins that it fetches
-#   debian13  a plain root of Debian 13, and its package source
+#   debian13  the package source for the root of Debian 13 in build/e2e/plain13
 #   released  gen of each earlier release
 #
 # Below build/e2e/dnf is what Apply_Dnf has in their place:
@@ -47,11 +47,10 @@ $(APPLY)/.layer: $(call e2e_stamps,apply-older) $(PREBUILT)/.layer $(call rebuil
 	$(E2E_ROOT) test/e2e/machines/common/layer.sh $(APPLY)/older/bin $(PREBUILT)/base $(APPLY)/older/layer
 	@touch $@
 
-$(APPLY)/.mirror: $(APPLY)/.layer $(call e2e_stamps,root-plain) test/e2e/machines/common/mirror.sh $(call rebuild_if_gone,$(APPLY)/mirror)
+$(APPLY)/.mirror: $(APPLY)/.layer $(call e2e_stamps,root-plain helm) test/e2e/machines/common/mirror.sh $(call rebuild_if_gone,$(APPLY)/mirror)
 	$(E2E_ROOT) env OLDER=$(APPLY)/older/layer test/e2e/machines/common/mirror.sh $(PLAIN)/root $(PREBUILT)/layer $(PREBUILT)/bin/cni \
 		$(APPLY)/mirror containerd runc keepalived tree
-	micromamba create --quiet --yes --prefix $(abspath $(APPLY))/helm --override-channels --channel conda-forge kubernetes-helm=4
-	$(E2E_ROOT) tar -C $(APPLY)/helm -I 'gzip -1' -cf $(APPLY)/mirror/helm.tar.gz bin/helm
+	$(E2E_ROOT) tar -C $(E2E) -I 'gzip -1' -cf $(APPLY)/mirror/helm.tar.gz bin/helm
 	@touch $@
 
 # Debian's etcd cannot play the patch: it is older than the repair of the member list that 3.6 needs.
@@ -74,12 +73,9 @@ $(APPLY)/.flatcar: $(APPLY)/.mirror test/e2e/machines/apply/flatcar.sh test/e2e/
 	$(E2E_ROOT) test/e2e/machines/apply/flatcar.sh $(PLAIN)/root $(APPLY)/mirror/debian $(PREBUILT)/bin/cni $(APPLY)/flatcar
 	@touch $@
 
-$(eval $(call e2e_result,root-plain13,$(APPLY)/debian13/root,$(E2E_ROOT_FILES),,\
-	$(E2E_ROOT) env SUITE=trixie test/e2e/machines/common/root.sh $(APPLY)/debian13/root))
-
 $(APPLY)/.debian13: $(PREBUILT)/.layer $(call e2e_stamps,root-plain13) test/e2e/machines/common/mirror.sh \
 		$(call rebuild_if_gone,$(APPLY)/debian13/mirror)
-	$(E2E_ROOT) env SUITE=trixie test/e2e/machines/common/mirror.sh $(APPLY)/debian13/root $(PREBUILT)/layer $(PREBUILT)/bin/cni \
+	$(E2E_ROOT) env SUITE=trixie test/e2e/machines/common/mirror.sh $(PLAIN13)/root $(PREBUILT)/layer $(PREBUILT)/bin/cni \
 		$(APPLY)/debian13/mirror containerd runc keepalived tzdata tzdata-legacy e2fsprogs rclone tree
 	$(E2E_ROOT) sed -i 's|/debian /|/debian13 /|' $(APPLY)/debian13/mirror/image/etc/apt/sources.list
 	@touch $@

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Makes the package sources of test/e2e/specs/centos7.yaml: RPMs with the names, versions and dependencies that CentOS 7,
 # Docker and Kubernetes gave theirs, in three repositories that are each signed with a key of its own. The programs
-# inside are real: Kubernetes is built by us, Docker, containerd, runc and chrony are Debian 12's. Packages whose
+# inside are real: Kubernetes is conda-forge's. Docker, containerd, runc and chrony are Debian 12's. Packages whose
 # programs are in the machines' root already are empty. rpmbuild and createrepo_c are those of the root. Must run as
 # root.
 #
-#   test/e2e/machines/centos7/rpms.sh build/e2e/centos7/root build/e2e/kubernetes-v1.17.4/bin \
+#   test/e2e/machines/centos7/rpms.sh build/e2e/centos7/root build/e2e/centos7/kubernetes \
 #     build/e2e/bin/cni build/e2e/centos7/repositories
 #
 # Next to its packages each repository has KEY and FINGERPRINT. The repository image has what CentOS's own image comes
@@ -67,15 +67,18 @@ program "$work/debian/usr/sbin/runc" containerd.io usr/bin
 install -D -m 644 "$work/debian/lib/systemd/system/containerd.service" "$work/files/containerd.io/usr/lib/systemd/system/containerd.service"
 package docker-ce containerd.io 1.4.13 3.1.el7 'Requires: container-selinux' "$reload"
 
+version=$("$kubernetes/kubeadm" version -o short)
+version=${version#v}
 program "$kubernetes/kubelet" kubelet usr/bin
 install -D -m 644 "$here/../common/layer/usr/lib/systemd/system/kubelet.service" \
   "$work/files/kubelet/usr/lib/systemd/system/kubelet.service"
 mkdir -p "$work/files/kubelet/etc/kubernetes/manifests"
-package kubernetes kubelet 1.17.4 0 'Requires: conntrack, ebtables, ethtool, iptables, kubernetes-cni >= 0.7.5, socat' "$reload"
+package kubernetes kubelet "$version" 0 'Requires: conntrack, ebtables, ethtool, iptables, kubernetes-cni >= 0.7.5, socat' "$reload"
 program "$kubernetes/kubeadm" kubeadm usr/bin
-package kubernetes kubeadm 1.17.4 0 'Requires: kubelet >= 1.13.0, kubectl >= 1.13.0, kubernetes-cni >= 0.7.5, cri-tools >= 1.13.0' "$reload"
+package kubernetes kubeadm "$version" 0 \
+  'Requires: kubelet >= 1.13.0, kubectl >= 1.13.0, kubernetes-cni >= 0.7.5, cri-tools >= 1.13.0' "$reload"
 program "$kubernetes/kubectl" kubectl usr/bin
-package kubernetes kubectl 1.17.4 0
+package kubernetes kubectl "$version" 0
 for name in bridge loopback host-local portmap; do program "$cni/$name" kubernetes-cni opt/cni/bin; done
 package kubernetes kubernetes-cni 0.8.7 0
 package kubernetes cri-tools 1.26.0 0 # empty: kubeadm 1.17 asks for no crictl where Docker runs

@@ -19,13 +19,12 @@ CLOUD_IMAGE ?=
 e2e_run += -cloud-image '$(CLOUD_IMAGE)'
 
 machine-Cloud: cloud-deps
-case-Cloud_Serve case-Cloud_Libvirt case-Cloud_Packer case-Cloud_VirtCustomize case-Cloud_TwoYearsAhead: $(CLOUD)/.mirror
+case-Cloud_Serve case-Cloud_Libvirt case-Cloud_Packer case-Cloud_VirtCustomize: $(CLOUD)/.mirror
 case-Cloud_Up: $(CLOUD)/quick-start.qcow2
 case-Cloud_Serve: $(CLOUD)/prepared.qcow2
 case-Cloud_Libvirt: $(CLOUD)/plain.qcow2 $(CLOUD)/.libvirt
 case-Cloud_Packer: $(CLOUD)/plain.qcow2 $(CLOUD)/.packer
 case-Cloud_VirtCustomize: $(CLOUD)/plain.qcow2 $(CLOUD)/.guestfs
-case-Cloud_TwoYearsAhead: $(CLOUD)/plain.qcow2
 
 .PHONY: cloud-deps
 cloud-deps:

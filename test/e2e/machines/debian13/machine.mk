@@ -1,11 +1,12 @@
-# Debian 13 with Kubernetes 1.37, on Debian's own containerd 1.7 or on containerd 2.
+# Debian 13 with the layer of common/machine.mk, on Debian's own containerd 1.7 or on containerd 2. This file also compiles
+# Kubernetes 1.37, for the cases of other machines that need it.
 #
 # Below build/e2e/debian13 are
 #
 #   root         the disk of a machine before its first boot, without Kubernetes
-#   bin          Kubernetes, and the programs of its container images
-#   layer        to be laid over root: Kubernetes, the CNI plugins, and the archives of container images
-#   containerd2  to be laid over both: containerd 2 in the place of Debian's own
+#   bin          Kubernetes 1.37, and the programs of its container images
+#   layer        to be laid over a root: that Kubernetes, the CNI plugins, and the archives of container images
+#   containerd2  to be laid over a root: containerd 2 in the place of Debian's own
 
 DEBIAN13 := $(E2E)/debian13
 # With the same flags, all programs and the conformance tests share their compiled libraries.
@@ -39,10 +40,9 @@ $(eval $(call e2e_result,containerd2,$(DEBIAN13)/containerd2/usr/bin/containerd,
 	$(call debian13_build,test/tools/containerd) $(quick_build) -tags no_btrfs$$(comma)no_devmapper$$(comma)no_zfs \
 		-ldflags '-s -w -X $(CONTAINERD2)/version.Version=$(CONTAINERD2_VERSION)' -o '$(CURDIR)/$(DEBIAN13)/containerd2/usr/bin/' $(CONTAINERD2_PROGRAMS)))
 
-machine-Debian13: $(DEBIAN13)/.layer $(call e2e_stamps,root-debian13)
-case-Debian13_Tutorial: $(call e2e_stamps,containerd2)
+machine-Debian13: $(E2E)/.stamps/layer $(call e2e_stamps,root-debian13 containerd2)
 
-$(DEBIAN13)/.layer: $(call e2e_stamps,base kubernetes-v1.37 etcd-v3.7.0 coredns-v1.14.6 flanneld flannel bridge loopback host-local portmap) \
+$(DEBIAN13)/.layer: $(call e2e_stamps,base kubernetes-v1.37 etcd-v3.7.0 coredns-v1.14.6 flanneld flannel programs) \
 	$(E2E_LAYER_FILES) $(call rebuild_if_gone,$(DEBIAN13)/layer)
 	CGO_ENABLED=0 go build -buildvcs=false -ldflags '-s -w' -o $(DEBIAN13)/bin/ ./test/e2e/programs/pause ./test/e2e/programs/web ./test/e2e/programs/images
 	cp -rl --force $(E2E)/bin/cni $(E2E)/bin/flanneld $(DEBIAN13)/bin

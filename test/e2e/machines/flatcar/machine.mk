@@ -30,7 +30,7 @@ $(FLATCAR)/initramfs.img: $(FLATCAR)/.disk $(TOOL_ignition) test/e2e/machines/fl
 	$(E2E_ROOT) test/e2e/machines/flatcar/initramfs.sh $(FLATCAR)/disk $(TOOLS)/ignition $@
 
 # The archives have the same contents as the released ones, as far as the machines use them.
-$(FLATCAR)/.programs: $(call e2e_stamps,kubeadm kubelet kubectl crictl bridge loopback host-local portmap) $(call rebuild_if_gone,$(FLATCAR)/programs)
+$(FLATCAR)/.programs: $(call e2e_stamps,programs crictl) $(call rebuild_if_gone,$(FLATCAR)/programs)
 	@mkdir -p $(FLATCAR)/programs
 	cp -l --force $(E2E)/bin/kubeadm $(E2E)/bin/kubelet $(E2E)/bin/kubectl $(FLATCAR)/programs
 	tar -czf $(FLATCAR)/programs/crictl -C $(E2E)/bin crictl

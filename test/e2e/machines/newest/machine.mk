@@ -23,7 +23,7 @@ $(eval $(call e2e_result,containerd-newest,$(NEWEST)/containerd2/usr/bin/contain
 machine-Newest: $(NEWEST)/.layer $(call e2e_stamps,root-debian13 containerd-newest)
 
 # etcd and CoreDNS are those of Kubernetes 1.37, under the tags that this kubeadm asks for.
-$(NEWEST)/.layer: $(call e2e_stamps,base kubernetes-v1.38 etcd-v3.7.0 coredns-v1.14.6 flanneld flannel bridge loopback host-local portmap) \
+$(NEWEST)/.layer: $(call e2e_stamps,base kubernetes-v1.38 etcd-v3.7.0 coredns-v1.14.6 flanneld flannel programs) \
 	$(E2E_LAYER_FILES) $(call rebuild_if_gone,$(NEWEST)/layer)
 	CGO_ENABLED=0 go build -buildvcs=false -ldflags '-s -w' -o $(NEWEST)/bin/ $(addprefix ./test/e2e/programs/,pause web images)
 	cp -rl --force $(E2E)/bin/cni $(E2E)/bin/flanneld $(DEBIAN13)/bin/etcd $(DEBIAN13)/bin/coredns $(NEWEST)/bin

@@ -13,15 +13,11 @@
 #   disk         the layer over the root of common/machine.mk
 #   next-kernel  a package source with a newer kernel
 
-PREBUILT := $(E2E)/prebuilt
-PREBUILT_KUBERNETES := $(shell sed -n 's|^    version: v||p' test/e2e/specs/prebuilt.yaml)
 PREBUILT_ETCD := $(shell sed -n 's|.*imageTag: \([^}]*\)}.*|\1|p' test/e2e/specs/prebuilt.yaml)
 
 machine-Prebuilt: $(PREBUILT)/.mirror
 machine-PrebuiltVM: $(PREBUILT)/.disk
 
-$(eval $(call e2e_result,prebuilt,$(PREBUILT)/bin,test/e2e/machines/prebuilt/programs.sh test/e2e/programs/conda-kubernetes.sh,$(PREBUILT_KUBERNETES),\
-	test/e2e/machines/prebuilt/programs.sh $(PREBUILT_KUBERNETES) $(PREBUILT)/bin))
 $(eval $(call e2e_result,prebuilt-base,$(PREBUILT)/base,test/e2e/machines/common/base.sh $(addprefix test/e2e/machines/prebuilt/,base.sh nginx.conf),,\
 	$(E2E_ROOT) test/e2e/machines/prebuilt/base.sh $(PREBUILT)/base))
 

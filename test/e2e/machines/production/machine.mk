@@ -4,7 +4,6 @@
 #
 #   postgres   Debian's PostgreSQL, for the image and for the client on the host
 #   rclone     the S3 server for backups, and the operator's client
-#   runc       a current runc, for the package that stands in for Docker's containerd.io
 #   flux-crds  the CRDs for the chart that stands in for Flux
 #   served     the archives of the images, and Cilium's chart
 
@@ -14,8 +13,6 @@ $(eval $(call e2e_result,postgres,$(PRODUCTION)/postgres,test/e2e/machines/produ
 	$(E2E_ROOT) test/e2e/machines/production/postgres.sh $(PRODUCTION)/postgres))
 $(eval $(call e2e_result,rclone,$(PRODUCTION)/rclone,/dev/null,,\
 	micromamba create --quiet --yes --prefix $(abspath $(PRODUCTION))/rclone --override-channels --channel conda-forge rclone))
-$(eval $(call e2e_result,runc,$(PRODUCTION)/runc,/dev/null,,\
-	micromamba create --quiet --yes --prefix $(abspath $(PRODUCTION))/runc --override-channels --channel conda-forge runc))
 $(eval $(call e2e_result,flux-crds,$(PRODUCTION)/flux-crds,test/e2e/machines/production/flux-crds.sh,,\
 	test/e2e/machines/production/flux-crds.sh $(PRODUCTION)/flux-crds))
 
@@ -25,5 +22,5 @@ $(PRODUCTION)/.served: $(call e2e_stamps,cilium cilium-base postgres rclone) $(A
 	@mkdir -p $(PRODUCTION)/served
 	$(PREBUILT)/bin/images -programs $(CILIUM)/bin -base $(CILIUM)/base -out $(PRODUCTION)/served -cilium $(CILIUM_VERSION)
 	$(PREBUILT)/bin/images -base $(PRODUCTION)/postgres -out $(PRODUCTION)/served -postgres docker.io/library/postgres:15
-	$(APPLY)/helm/bin/helm package "$(cilium_sources)/install/kubernetes/cilium" --destination $(PRODUCTION)/served
+	$(E2E)/bin/helm package "$(cilium_sources)/install/kubernetes/cilium" --destination $(PRODUCTION)/served
 	@touch $@

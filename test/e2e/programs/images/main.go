@@ -91,7 +91,6 @@ func main() {
 	flag.StringVar(&other.nginx, "nginx", "docker.io/library/nginx:1.28-alpine", "the image that the test deploys")
 	etcdTag := flag.String("etcd-tag", "", "the tag of etcd's image, if the spec has another than kubeadm")
 	etcd := flag.Bool("etcd", false, "write only the archive etcd.tar")
-	kubeRouter := flag.String("kube-router", "", "write only the archive kube-router.tar, with the image of this name")
 	cilium := flag.String("cilium", "", "write only the archive cilium.tar, with the images of this version")
 	postgres := flag.String("postgres", "", "write only the archive postgres.tar, with the base as the image of this name")
 	flag.Parse()
@@ -99,9 +98,6 @@ func main() {
 	programs := folders(filepath.SplitList(*list))
 	archives := map[string][]image{}
 	switch {
-	case *kubeRouter != "":
-		const program = "/usr/local/bin/kube-router"
-		archives["kube-router"] = []image{{*kubeRouter, true, map[string]string{program: "kube-router"}, program}}
 	case *cilium != "":
 		archives["cilium"] = ciliumImages(*cilium)
 	case *postgres != "":
