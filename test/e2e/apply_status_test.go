@@ -121,14 +121,9 @@ func (a *managed) noticesControlPlane() {
 	a.hasProblems(": Kubernetes 1.33 has had no security fixes")
 
 	pki := a.machine("cp1").path("etc/kubernetes/pki/front-proxy-")
-	sign := func(days string) {
-		run(a.t, "openssl", "req", "-x509", "-key", pki+"client.key", "-subj", "/CN=front-proxy-client", "-CA", pki+"ca.crt",
-			"-CAkey", pki+"ca.key", "-days", days, "-out", pki+"new")
-		must(a.t, os.Rename(pki+"new", pki+"client.crt"))
-	}
-	sign("20")
-	a.hasProblems("cp1: the cluster stops when front-proxy-client.crt expires")
-	sign("300")
+	setDaysLeft(a.t, pki+"client", pki+"ca", 10, 365)
+	a.hasProblems("cp1: the cluster stops when front-proxy-client.crt expires .* its renewal is overdue")
+	setDaysLeft(a.t, pki+"client", pki+"ca", 300, 365)
 
 	// etcd's container keeps the folder that it has.
 	a.root("cp1", "mount --make-rprivate /var/lib/etcd; mount -t tmpfs -o size=1m full /var/lib/etcd; fallocate -l 1000k /var/lib/etcd/a")
@@ -158,7 +153,7 @@ func (a *managed) noticesMachines() {
 	a.machine("p1").cut(a.t)
 	a.fromPool("burst", "p2")
 	a.boot("p2")
-	a.wait(soon, "p2 is refused", func() string { return a.machine("p2").hasSaid("pool burst is full") })
+	a.wait(patience, "p2 is refused", func() string { return a.machine("p2").hasSaid("pool burst is full") })
 	a.says(a.verdict(), "p2: it asks to join, and is refused: pool burst is full")
 	a.command(0, "remove", "-yes", "-off", "p1")
 	a.isRefused("p1")

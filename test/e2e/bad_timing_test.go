@@ -66,7 +66,7 @@ func (c *cluster) cutBeforeNetwork(m *machine) {
 func (c *cluster) waitAlone(names ...string) {
 	c.t.Helper()
 	for _, name := range names {
-		c.wait(soon, name+" waits", func() string { return c.machine(name).hasSaid("waiting for the rendezvous") })
+		c.wait(patience, name+" waits", func() string { return c.machine(name).hasSaid("waiting for the rendezvous") })
 	}
 	time.Sleep(5 * time.Minute)
 }

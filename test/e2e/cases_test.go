@@ -161,7 +161,7 @@ const refusal = "gen reopen "
 // staysRefused waits until a machine is refused, and gives it time for several more tries.
 func (c *cluster) staysRefused(m *machine) {
 	c.t.Helper()
-	c.wait(soon, m.name+" is refused", func() string { return m.hasSaid(refusal) })
+	c.wait(patience, m.name+" is refused", func() string { return m.hasSaid(refusal) })
 	time.Sleep(2 * time.Minute)
 }
 

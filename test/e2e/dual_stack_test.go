@@ -53,6 +53,15 @@ func (c *cluster) staticDualStack() {
 	}
 }
 
+// One control plane and one worker have Cilium without kube-proxy, static addresses of both families, and Muster's own firewall. Pods
+// and a service answer by both families, before and after a restart.
+func TestCilium_DualStack(t *testing.T) {
+	c := withBothFamilies(t, ciliumSpec(t), staticIPv6, ownFirewall)
+	c.system = withFirewalld // whose image has nft
+	c.staticDualStack()
+	c.keepsStrangersOut()
+}
+
 // The worker is a machine of a pool. It gets its IPv4 address by DHCP and its IPv6 address from a router. Both machines have Muster's own
 // firewall. Pods and a service answer by both families, before and after a restart.
 func TestDebian12_DualStackPool(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 )
 
@@ -46,9 +47,13 @@ func (a aging) file(name, path string) string {
 
 func (a aging) pair(name, certificate string) tls.Certificate {
 	a.t.Helper()
-	path := a.machine(name).path(agingPKI + certificate)
+	return loadPair(a.t, a.machine(name).path(agingPKI+certificate))
+}
+
+func loadPair(t testing.TB, path string) tls.Certificate {
+	t.Helper()
 	pair, err := tls.LoadX509KeyPair(path+".crt", path+".key")
-	must(a.t, err)
+	must(t, err)
 	return pair
 }
 
@@ -80,18 +85,17 @@ func (a aging) hasCopies(name string) {
 	}
 }
 
-// age lets one certificate of a control plane end in 25 days. The machines' clock is the host's, and cannot be set.
-func (a aging) age(name string) {
-	a.t.Helper()
-	const certificate = "apiserver-kubelet-client"
-	ca := a.pair(name, "ca")
-	own := a.pair(name, certificate).Leaf
-	own.NotBefore = time.Now().AddDate(0, 0, -175)
-	own.NotAfter = time.Now().AddDate(0, 0, 25)
+// setDaysLeft signs a certificate again, because the machines' clock is the host's, and cannot be set. The paths lack .crt and .key.
+func setDaysLeft(t testing.TB, certificate, authority string, days, lifetime int) {
+	t.Helper()
+	ca := loadPair(t, authority)
+	own := loadPair(t, certificate).Leaf
+	own.NotBefore = time.Now().AddDate(0, 0, days-lifetime)
+	own.NotAfter = time.Now().AddDate(0, 0, days)
 	der, err := x509.CreateCertificate(rand.Reader, own, ca.Leaf, own.PublicKey, ca.PrivateKey)
-	must(a.t, err)
-	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-	must(a.t, os.WriteFile(a.machine(name).path(agingPKI+certificate+".crt"), text, 0o644))
+	must(t, err)
+	must(t, os.WriteFile(certificate+".new", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o644))
+	must(t, os.Rename(certificate+".new", certificate+".crt"))
 }
 
 // renews starts the service on all control planes at once. The first one that restarts its etcd loses its power.
@@ -101,7 +105,8 @@ func (a aging) renews() {
 	before := map[string]string{}
 	for _, name := range a.planes {
 		before[name] = a.file(name, "etc/kubernetes/admin.conf")
-		a.age(name)
+		pki := a.machine(name).path(agingPKI)
+		setDaysLeft(a.t, pki+"/apiserver-kubelet-client", pki+"/ca", 25, 200)
 	}
 	for _, name := range a.planes {
 		a.shell(name, "systemctl start --no-block "+renewalService)

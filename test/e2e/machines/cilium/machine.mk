@@ -11,7 +11,7 @@ CILIUM_MODULE := github.com/cilium/cilium
 CILIUM_VERSION := $(shell sed -n 's|.*$(CILIUM_MODULE) v||p' test/e2e/programs/cilium/go.mod)
 
 machine-Cilium: machine-Debian12 $(CILIUM)/.served
-case-Cilium_Firewall: $(call e2e_stamps,root-firewalld)
+case-Cilium_Firewall case-Cilium_DualStack: $(call e2e_stamps,root-firewalld)
 
 CILIUM_PROGRAMS := $(addprefix $(CILIUM_MODULE)/,daemon operator plugins/cilium-cni cilium-dbg cilium-health cilium-health/responder \
 	tools/mount tools/sysctlfix)
