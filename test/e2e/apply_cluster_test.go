@@ -88,12 +88,6 @@ func (a *managed) change(settings string, removed ...string) {
 	a.writeSpec(encode(a.t, spec))
 }
 
-// saveSpec returns a function that takes later changes of the spec back.
-func (a *managed) saveSpec() (restore func()) {
-	text := trimmed(a.t, a.spec())
-	return func() { a.writeSpec(text + "\n") }
-}
-
 // setVersion writes a version of Kubernetes and its package source into the spec.
 func (a *managed) setVersion(version string) {
 	a.t.Helper()
@@ -121,30 +115,6 @@ func (a *managed) bootWithService(names ...string) {
 	a.awaitReady(names...)
 	a.query("apply", "-f", "machines/apply/web.yaml")
 	a.holdAfterBoot()
-}
-
-// part runs a subtest on the cluster. A part works without those before it, so that -run can choose it. A failure ends
-// the case, because the cluster's state is unknown then.
-func (a *managed) part(name string, test func()) {
-	parent := a.t.(*testing.T)
-	restore := a.saveSpec()
-	passed := parent.Run(name, func(t *testing.T) {
-		a.t = t
-		test()
-	})
-	a.t = parent
-	if passed {
-		return
-	}
-	a.heldFailure = true
-	switch a.hold("failure") {
-	case "next":
-	case "retry":
-		restore()
-		a.part(name, test)
-	default:
-		parent.FailNow()
-	}
 }
 
 // unless is an answer for wait.

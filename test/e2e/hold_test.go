@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"testing"
 	"time"
 )
 
@@ -141,5 +142,35 @@ func (c *cluster) switchMachine(verb, name string, pools []string) {
 		m.boot(c.t)
 	default:
 		m.boot(c.t)
+	}
+}
+
+// saveSpec returns a function that takes later changes of the spec back.
+func (c *cluster) saveSpec() (restore func()) {
+	text := trimmed(c.t, c.spec())
+	return func() { c.writeSpec(text + "\n") }
+}
+
+// part runs a subtest on the cluster. A part works without those before it, so that -run can choose it. A failure ends
+// the case, because the cluster's state is unknown then.
+func (c *cluster) part(name string, test func()) {
+	parent := c.t.(*testing.T)
+	restore := c.saveSpec()
+	passed := parent.Run(name, func(t *testing.T) {
+		c.t = t
+		test()
+	})
+	c.t = parent
+	if passed {
+		return
+	}
+	c.heldFailure = true
+	switch c.hold("failure") {
+	case "next":
+	case "retry":
+		restore()
+		c.part(name, test)
+	default:
+		parent.FailNow()
 	}
 }

@@ -44,10 +44,12 @@ func TestDebian12_PowerCuts(t *testing.T) {
 	c.noTokens()
 	c.nginx(2)
 
-	c.refusesCopyOf("k8s-node1")
-	c.machine("k8s-node2").stop(t)
-	c.ready("k8s-master", "k8s-node1")
-	c.reinstall("k8s-node2", three...)
+	c.part("Refusals", func() {
+		c.refusesCopyOf("k8s-node1")
+		c.machine("k8s-node2").stop(c.t)
+		c.ready("k8s-master", "k8s-node1")
+		c.reinstall("k8s-node2", three...)
+	})
 }
 
 const preinstalledWorker = "k8s-node2"

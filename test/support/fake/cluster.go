@@ -62,7 +62,7 @@ type Cluster struct {
 	ObjectBytes, CallBytes int
 	// StoppedEndpoints lists the pods that could still get requests when their machine was rebooted or removed.
 	StoppedEndpoints []string
-	crowd                  crowd
+	crowd            crowd
 	// Forgets is true if Public stays empty.
 	Forgets bool
 	// Together are machines whose jobs go on until each of them has one.
