@@ -341,3 +341,18 @@ func TestOnlyPodOfAServiceStaysInIt(t *testing.T) {
 		t.Errorf("these pods were Ready until the reboot: %v", c.StoppedEndpoints)
 	}
 }
+
+func TestPlanNamesServicesThatIgnoreReadiness(t *testing.T) {
+	for clusterIP, want := range map[string]string{
+		"10.96.0.9": "warning: some requests fail .*publishNotReadyAddresses.*: Service default/ingress\n",
+		"None":      "!warning",
+	} {
+		c := newFake(t, specWith(t, planeAndTwoWorkers))
+		c.Start(fake.Workload{Name: "ingress", Kind: "DaemonSet", Replicas: 2, HasProbe: true})
+		c.AddService("ingress", "workload", "ingress")
+		spec := c.Objects["/api/v1/namespaces/default/services/ingress"].(object)["spec"].(object)
+		spec["publishNotReadyAddresses"] = true
+		spec["clusterIP"] = clusterIP
+		says(t, c.rebootWorkers(Config{Common: unhurried}), want, succeeds)
+	}
+}

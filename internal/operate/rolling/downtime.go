@@ -96,6 +96,7 @@ const (
 	downAfterMove       = "may be down, because all pods can move to a machine that is not drained"
 	notReplaced         = "may be down, because no controller keeps the pods running"
 	downAsCrashing      = "these have no Ready pod and keep crashing, and may be down during the run"
+	losesRequests       = "some requests fail while a machine is changed, because publishNotReadyAddresses keeps its stopped pods in use"
 )
 
 // nameDowntime adds the groups that will be down to the plan, and counts the pods of all owners.
@@ -132,6 +133,9 @@ func (f *Forecast) nameIfDown(ctx context.Context, e *exposure) error {
 		f.acceptDowntime(downAsSingleReplica, e.group, e.machines)
 	case len(stopped.stuck) <= f.maxBatchSize && stopped.allStuck() >= count:
 		f.tracker.keepApart(slices.Collect(maps.Keys(stopped.stuck)))
+	}
+	if e.service != nil && e.service.ignoresReadiness() && len(stopped.stuck) > 0 && !f.tracker.mayBeDown[e.group] {
+		f.addNotice(code.WorkloadDowntime, losesRequests, e.group, e.machines...)
 	}
 	return err
 }

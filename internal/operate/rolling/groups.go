@@ -35,10 +35,17 @@ func sortedGroups[V any](set map[group]V) []group {
 type service struct {
 	Metadata kubeapi.Metadata
 	Spec     struct {
-		Type     string
-		Selector map[string]string
-		Ports    []struct{ TargetPort any }
+		Type, ClusterIP          string
+		Selector                 map[string]string
+		Ports                    []struct{ TargetPort any }
+		PublishNotReadyAddresses bool
 	}
+}
+
+// ignoresReadiness reports whether the proxies send requests to stopped pods too. The clients of a headless Service
+// choose a pod themselves.
+func (s *service) ignoresReadiness() bool {
+	return s.Spec.PublishNotReadyAddresses && s.Spec.ClusterIP != "None"
 }
 
 func (s *service) selector() kubeapi.LabelSelector {
