@@ -115,7 +115,7 @@ run_step() {
       release_api_server
       sync
       commit join.done
-      # The kubelet has asked its own API server since before that ran, and would now pause for up to 26 seconds.
+      # The kubelet has failed several times to reach its own API server, and its backoff would now last up to 26 seconds.
       systemctl restart --no-block kubelet.service || :
       ;;
     *) return "$rc" ;;
