@@ -3,6 +3,7 @@
 package templates
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -14,10 +15,32 @@ inspect*) grep -qsx "${*: -1}" /standin/pulled ;;
 pull*) sleep 0.5; echo "${*: -1}" >>/standin/pulled ;;
 esac`
 
+// aptMachineWithSlowLink needs over two seconds for the packages that are not Kubernetes'.
+func aptMachineWithSlowLink(t *testing.T) (string, func(*machine)) {
+	t.Helper()
+	conf, setup := aptMachine(t)
+	return conf, func(m *machine) {
+		setup(m)
+		m.write("etc/apt/apt.conf.d/slow", `Acquire::http::Dl-Limit "12";`, 0o644)
+	}
+}
+
+func TestNoHeadStartOnAFastLink(t *testing.T) {
+	t.Parallel()
+	conf, setup := aptMachine(t)
+	m := newMachine(t, []string{"prepare/packages-apt"}, conf)
+	setup(m)
+	m.mustRun("prepare")
+	history := m.read("var/log/apt/history.log")
+	if !regexp.MustCompile(`(?m)^Install: .*(nfs-common.*kubelet|kubelet.*nfs-common)`).MatchString(history) {
+		t.Errorf("the packages were not installed in one run:\n%s", history)
+	}
+}
+
 // The pulls begin before Kubernetes' packages are configured. The later steps neither restart containerd nor pull again.
 func TestHeadStart(t *testing.T) {
 	t.Parallel()
-	conf, setup := aptMachine(t)
+	conf, setup := aptMachineWithSlowLink(t)
 	m := newMachine(t, []string{"prepare/packages-apt", "prepare/runtime-containerd", "prepare/pull-ahead"},
 		conf+"EARLY_IMAGES=(a) NEEDED_IMAGES=(a b)\n")
 	setup(m)
@@ -40,7 +63,7 @@ func TestHeadStart(t *testing.T) {
 // A containerd that does not start is reported by its own step.
 func TestHeadStartLeavesContainerdToItsStep(t *testing.T) {
 	t.Parallel()
-	conf, setup := aptMachine(t)
+	conf, setup := aptMachineWithSlowLink(t)
 	m := newMachine(t, []string{"prepare/packages-apt", "prepare/runtime-containerd", "prepare/pull-ahead"}, conf+"EARLY_IMAGES=(a)\n")
 	setup(m)
 	m.write("usr/local/sbin/crictl", notingPuller, 0o755)
@@ -55,7 +78,7 @@ func TestHeadStartLeavesContainerdToItsStep(t *testing.T) {
 // apt must not make room for Kubernetes by removing a package that the head start has just installed.
 func TestHeadStartHidesNoConflict(t *testing.T) {
 	t.Parallel()
-	conf, setup := aptMachine(t)
+	conf, setup := aptMachineWithSlowLink(t)
 	m := newMachine(t, []string{"prepare/packages-apt"}, conf+"PACKAGES_EXTRA=(other-kubeadm)\n")
 	setup(m)
 	p := m.start(nil, "/bin/bash", runner, "prepare")

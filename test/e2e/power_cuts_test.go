@@ -58,7 +58,7 @@ const preinstalledWorker = "k8s-node2"
 func newPartlyPreinstalled(t *testing.T) *cluster {
 	t.Helper()
 	const mirrored = prebuilt + "/mirror"
-	useLink(t, 400, 0) // so that the pulls last long enough for a cut
+	useLink(t, 100, 0) // a faster link gets no head start
 	trust := serveSites(t, mirrored, build+"/layer", plainRoot)
 	whole := parse(t, withRecipes(t, debian, ""))
 	spec := whole["spec"].(map[string]any)
