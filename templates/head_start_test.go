@@ -15,13 +15,14 @@ inspect*) grep -qsx "${*: -1}" /standin/pulled ;;
 pull*) sleep 0.5; echo "${*: -1}" >>/standin/pulled ;;
 esac`
 
-// aptMachineWithSlowLink needs over two seconds for the packages that are not Kubernetes'.
+// aptMachineWithSlowLink needs three seconds for each package, once it has installed gpg.
 func aptMachineWithSlowLink(t *testing.T) (string, func(*machine)) {
 	t.Helper()
 	conf, setup := aptMachine(t)
 	return conf, func(m *machine) {
 		setup(m)
-		m.write("etc/apt/apt.conf.d/slow", `Acquire::http::Dl-Limit "12";`, 0o644)
+		m.write("etc/apt/slow", `Acquire::http::Dl-Limit "6";`, 0o644)
+		m.write("etc/apt/apt.conf.d/later", `DPkg::Post-Invoke { "cp /etc/apt/slow /etc/apt/apt.conf.d/"; };`, 0o644)
 	}
 }
 
