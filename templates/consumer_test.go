@@ -13,8 +13,8 @@ func TestShellcheck(t *testing.T) {
 	t.Parallel()
 	scripts := sourceFiles(t)
 	ofApply := slices.DeleteFunc(slices.Clone(ApplySteps), func(s JobStep) bool { return s.Phase != "apply" })
-	if steps := len(Steps) + len(ofApply); len(scripts) != steps+85 {
-		t.Errorf("%d scripts for %d steps, and 85 libraries, main parts, steps of images and scripts that run by themselves",
+	if steps := len(Steps) + len(ofApply); len(scripts) != steps+86 {
+		t.Errorf("%d scripts for %d steps, and 86 libraries, main parts, steps of images and scripts that run by themselves",
 			len(scripts), steps)
 	}
 	scripts["muster.sh"] = script(t, stepNames())

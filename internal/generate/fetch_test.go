@@ -202,7 +202,7 @@ func TestUnitsThatStayInTheBootConfig(t *testing.T) {
 
 // A boot config that fits is complete, and so is one that can be on a seed ISO.
 func TestWhatFitsIsComplete(t *testing.T) {
-	for platform, size := range map[string]int{"openstack": 100, "none": 100_000, "proxmox": 1<<20 - 10_000} {
+	for platform, size := range map[string]int{"azure": 100, "none": 100_000, "proxmox": 1<<20 - 10_000} {
 		result, tree := mustRun(t, padded("debian12-containerd", platform, size))
 		for name := range tree {
 			if layout.IsFetchedByDigest(name) || strings.Contains(name, "fetch") || len(result.Machines[0].FetchedFiles()) > 0 {

@@ -73,13 +73,15 @@ provided() {
 # install_all: a package of the spec takes the place of those of the profile whose names it provides. Mostly it also
 # conflicts with them.
 install_all() {
-  local name names=() replaced all others
+  local name names=() replaced to_install without_kubernetes
   replaced=$(provided)
   for name in "${BASE[@]}" "${PACKAGES_RUNTIME[@]}"; do grep -qxF "$name" <<<"$replaced" || names+=("$name"); done
-  mapfile -t all < <(missing "${names[@]}" "${PACKAGES_KUBERNETES[@]}" "${PACKAGES_EXTRA[@]}")
-  mapfile -t others < <(missing "${names[@]}" "${PACKAGES_EXTRA[@]}")
-  if ((${#others[@]} > 0 && ${#others[@]} < ${#all[@]})); then head_start "${others[@]}"; fi
-  install_named "${all[@]}"
+  mapfile -t to_install < <(missing "${names[@]}" "${PACKAGES_KUBERNETES[@]}" "${PACKAGES_EXTRA[@]}")
+  mapfile -t without_kubernetes < <(missing "${names[@]}" "${PACKAGES_EXTRA[@]}")
+  if ((${#without_kubernetes[@]} > 0 && ${#without_kubernetes[@]} < ${#to_install[@]})); then
+    head_start "${without_kubernetes[@]}"
+  fi
+  install_named "${to_install[@]}"
 }
 
 # explain_by_sources: a package that apt has not found may be in a source that it could not read.
