@@ -36,5 +36,6 @@ endef
 $(eval $(call shapes_mirror,24.04,$(E2E)/layer,$(E2E)/.stamps/layer))
 $(eval $(call shapes_mirror,26.04,$(DEBIAN13)/layer,$(DEBIAN13)/.layer))
 
+machine-Ubuntu: $(call e2e_stamps,root-plain13 shape-containerd)
 case-Ubuntu_2404: $(SHAPES)/.mirror-24.04 $(call e2e_stamps,shape-24.04)
 case-Ubuntu_2604: $(SHAPES)/.mirror-26.04 $(call e2e_stamps,shape-26.04)
