@@ -56,8 +56,10 @@ endif
 ##@ Boot clusters
 
 # Each case has a process of its own, so that its result is written before the next one begins. 130 means Ctrl+C.
+# make test-release sets E2E_BUILT, because no build may replace a program that another case is running.
+e2e_needs = $(if $(E2E_BUILT),,e2e-harness $(e2e_chosen:%=case-%))
 .PHONY: e2e
-e2e: e2e-harness $(e2e_chosen:%=case-%) ## build and run end-to-end cases: CASES="CentOS7_Tutorial Flatcar ..." or all; without CASES it lists them
+e2e: $(e2e_needs) ## build and run end-to-end cases: CASES="CentOS7_Tutorial Flatcar ..." or all; without CASES it lists them
 	@failed=; for name in $(e2e_chosen); do \
 		($(e2e_run) -test.run "^Test$$name\$$"); \
 		case $$? in 0) ;; 130) exit 130 ;; *) failed+=" $$name" ;; esac; \
@@ -65,19 +67,20 @@ e2e: e2e-harness $(e2e_chosen:%=case-%) ## build and run end-to-end cases: CASES
 	[ -z "$$failed" ] || { echo "e2e: these cases failed:$$failed" >&2; exit 1; }
 
 # The release set proves the README and tier 1 of the support matrix, as TestReleaseSetProvesTierOne checks. Its first tier
-# compiles no Kubernetes, and starts no VM.
-RELEASE_TIER_1 := Prebuilt_Cluster Prebuilt_Hardened Apply_Defaults Apply_Status Apply_Proxy Apply_Mirror Installed_Cluster Installed_Dnf \
-	Debian12_PowerCuts Debian12_VirtualIP Debian12_BakedImage Debian12_Recipes Debian13_Tutorial Ubuntu_2404 Flatcar_DualStack \
-	CentOS7_Tutorial
+# compiles no Kubernetes, and starts no VM, so two cases run at a time. The long ones come early, so that no core is idle at the end.
+RELEASE_TIER_1 := Debian12_VirtualIP Apply_Status Apply_Defaults Installed_Dnf Ubuntu_2404 Installed_Cluster Apply_Mirror \
+	Debian12_PowerCuts Apply_Proxy CentOS7_Tutorial Prebuilt_Hardened Debian13_Tutorial Flatcar_DualStack Debian12_BakedImage \
+	Debian12_Recipes Prebuilt_Cluster
 RELEASE_TIER_2 := Plain_FirstScreen Apply_SickMachine Apply_Lifecycle Apply_NextSystem Apply_Current Production_Updates \
 	Production_Recovery Cloud_Up Cloud_Serve
 TIER ?= 1
+release_jobs = $(if $(filter 1,$(TIER)),2,1)
 release_cases = $(or $(RELEASE_TIER_$(TIER)),$(error the release set has no tier $(TIER): write TIER=1 or TIER=2))
 
 .PHONY: test-release
 test-release: ## run a tier of the release set, TIER=1 or TIER=2; a second run resumes the first (needs micromamba)
 	@$(MAKE) --no-print-directory --jobs 2 e2e-harness $(release_cases:%=case-%)
-	@MAKE='$(MAKE)' mk/resume.sh build/test-long $(release_cases:%=e2e-%)
+	@E2E_BUILT=yes MAKE='$(MAKE)' mk/resume.sh build/test-long $(release_jobs) $(release_cases:%=e2e-%)
 
 # make test-release and make test-long have a target for each case, so that a second run leaves out those that have passed.
 E2E_CASE_TARGETS := $(E2E_CASES:%=e2e-%)

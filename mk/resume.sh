@@ -1,39 +1,59 @@
 #!/usr/bin/env bash
 # Makes each of the named targets, unless it has passed with this commit. A target that fails does not stop the others.
-# At the end it prints a table.
+# At the end it prints a table. If JOBS is more than 1, so many targets run at a time, and each writes to FOLDER/TARGET.log.
 #
-#   mk/resume.sh build/test-long test-race test-package
+#   mk/resume.sh build/test-long 1 test-race test-package
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-folder=${1:?usage: resume.sh FOLDER TARGET...}
-shift
+usage='usage: resume.sh FOLDER JOBS TARGET...'
+folder=${1:?$usage}
+jobs=${2:?$usage}
+shift 2
 if ! commit=$(mk/main-commit.sh 2>&1); then
   echo "resume: all targets run, and no pass is noted, because $commit" >&2
   commit=
 fi
-
 mkdir -p "$folder"
-failed=()
-rows=()
-for target; do
-  stamp=$folder/$target@$commit
+rows=$(mktemp -d)
+trap 'rm -r "$rows"' EXIT
+
+print_row() { printf '%-32s %-15s %7s\n' "$@"; }
+
+make_target() {
+  if ((jobs == 1)); then
+    "${MAKE:-make}" --no-print-directory "$1"
+    return
+  fi
+  echo "resume: $1 begins, and writes to $folder/$1.log"
+  "${MAKE:-make}" --no-print-directory "$1" &>"$folder/$1.log"
+}
+
+resume_target() {
+  local stamp=$folder/$1@$commit result=FAILED
   if [ -e "$stamp" ]; then
-    echo "resume: $target has passed with $commit, in $(<"$stamp") s"
-    rows+=("$target" "passed earlier" "$(<"$stamp")")
-    continue
+    print_row "$1" "passed earlier" "$(<"$stamp")" >"$rows/$1"
+    echo "resume: $1 has passed with $commit, in $(<"$stamp") s"
+    return
   fi
   SECONDS=0
-  if ! "${MAKE:-make}" --no-print-directory "$target"; then
-    failed+=("$target")
-    rows+=("$target" FAILED "$SECONDS")
-    continue
-  fi
-  rows+=("$target" passed "$SECONDS")
-  if [ -n "$commit" ] && [ "$(mk/main-commit.sh)" = "$commit" ]; then echo "$SECONDS" >"$stamp"; fi
-done
-printf '%-32s %-15s %7s\n' TARGET RESULT SECONDS "${rows[@]}"
-if [ ${#failed[@]} -gt 0 ]; then
-  echo "resume: these targets failed: ${failed[*]}" >&2
+  if make_target "$1"; then result=passed; fi
+  print_row "$1" "$result" "$SECONDS" >"$rows/$1"
+  echo "resume: $1 has $result after $SECONDS s"
+  if [ "$result" = passed ] && [ -n "$commit" ] && [ "$(mk/main-commit.sh)" = "$commit" ]; then echo "$SECONDS" >"$stamp"; fi
+}
+
+# Unlike this shell's background jobs, the commands of xargs get Ctrl+C.
+export folder jobs commit rows
+export -f print_row make_target resume_target
+# shellcheck disable=SC2016
+xargs --arg-file <(printf '%s\n' "$@") --max-args 1 --max-procs "$jobs" bash -euc 'resume_target "$0"'
+
+print_row TARGET RESULT SECONDS
+table=$(cd "$rows" && cat -- "$@")
+echo "$table"
+failed=$(awk '$2 == "FAILED" { printf " %s", $1 }' <<<"$table")
+if [ -n "$failed" ]; then
+  echo "resume: these targets failed:$failed" >&2
   exit 1
 fi

@@ -120,7 +120,7 @@ LONG_TESTS := check vet-e2e test-rendezvous test-race test-race-clusters test-sc
 
 .PHONY: test-long test-pairs test-every-spec test-histories test-every-cut test-api-server
 test-long: test-deps build tools ## all long tests and end-to-end cases (hours), which test/README.md lists; a second run resumes the first
-	@MAKE='$(MAKE)' mk/resume.sh build/test-long $(LONG_TESTS)
+	@MAKE='$(MAKE)' mk/resume.sh build/test-long 1 $(LONG_TESTS)
 
 test-pairs: go
 	go test -timeout 1h ./test/golden -run '^TestPairs$$' -args -partners 1000

@@ -96,7 +96,7 @@ func TestLongRunGoesOn(t *testing.T) {
 		{"git commit -qam x", "first second third", false},
 	} {
 		c.must(step.before)
-		out, err := c.run("mk/resume.sh build/passed first second third")
+		out, err := c.run("mk/resume.sh build/passed 1 first second third")
 		var ran []string
 		for line := range strings.Lines(out) {
 			if target, ok := strings.CutSuffix(line, " runs\n"); ok {
@@ -114,6 +114,19 @@ func TestLongRunGoesOn(t *testing.T) {
 			t.Errorf("after %s, the table is wrong:\n%s", step.before, out)
 		}
 	}
+}
+
+// Each of the first two targets waits for the other, so they pass only if they run at the same time.
+func TestTwoTargetsRunAtATime(t *testing.T) {
+	c := newClone(t)
+	c.must(`printf 'first second:\n\t@touch build/$@; timeout 60 sh -c "until ls build/first build/second; do sleep 0.1; done"\n' >Makefile
+		printf 'third:\n\t@echo the cause; false\n' >>Makefile
+		git commit -qam x`)
+	out, err := c.run("mk/resume.sh build/passed 2 first second third")
+	if err == nil || !regexp.MustCompile(`(?m)^first +passed.*\nsecond +passed.*\nthird +FAILED`).MatchString(out) {
+		t.Errorf("%v:\n%s", err, out)
+	}
+	c.must("grep 'the cause' build/passed/third.log")
 }
 
 func TestCaseIsLeftOutUntilItsSubjectChanges(t *testing.T) {
