@@ -331,6 +331,15 @@ func TestPodsLeaveTheirServicesBeforeTheirMachineStops(t *testing.T) {
 	}
 }
 
+func TestProtectedPodStatusBlocksNoReboot(t *testing.T) {
+	c := start(t, planeAndTwoWorkers)
+	c.Start(fake.Workload{Name: "ingress", Kind: "DaemonSet", Replicas: 2, HasProbe: true})
+	c.AddService("ingress", "workload", "ingress")
+	c.ProtectsPodStatus = true
+	says(t, c.rebootWorkers(Config{Common: unhurried}), "some requests to default/ingress.* may fail .*denied by a policy", succeeds)
+	says(t, c.Events, "w001 reboot", "w002 reboot")
+}
+
 // An unready mark would only prolong the downtime of a Service's last pod, which may be a webhook that gen itself needs.
 func TestOnlyPodOfAServiceStaysInIt(t *testing.T) {
 	c := start(t, planeAndTwoWorkers)

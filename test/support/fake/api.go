@@ -103,6 +103,8 @@ func (c *Cluster) answer(request *http.Request, body object) (int, any) {
 			c.Note("evict", path.Base(path.Dir(place)))
 		}
 		return 201, nil
+	case name == "status" && c.ProtectsPodStatus:
+		return 403, object{"message": "denied by a policy"}
 	case name == "status" && request.Method == http.MethodPatch && strings.HasPrefix(place, DefaultPods):
 		c.patchPodStatus(path.Base(path.Dir(place)), body)
 		return 200, nil

@@ -55,6 +55,8 @@ type Cluster struct {
 	InPodNetwork object
 	// OnEviction may answer in place of the API server, as a webhook does. It may be nil.
 	OnEviction func(pod string, dryRun bool) (code int, refusal object)
+	// ProtectsPodStatus refuses changes of a pod's status, as an admission policy can.
+	ProtectsPodStatus bool
 	// JobTime is how long a job runs. Requests counts all that gen has sent.
 	JobTime  time.Duration
 	Requests atomic.Int64
