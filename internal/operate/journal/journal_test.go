@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"muster/internal/operate/journal"
+	"muster/internal/operate/kubeapi"
 	"muster/test/support/fake"
 )
 
@@ -138,5 +139,29 @@ func TestParseSince(t *testing.T) {
 		if (err == nil) != (want != "") || (err == nil && got.UTC().Format("01-02 15:04:05") != want) {
 			t.Errorf("%q: %v, %v", text, got, err)
 		}
+	}
+}
+
+// BenchmarkScale makes the requests of gen logs, each of which takes 100 ms at the kubelet.
+func BenchmarkScale(b *testing.B) {
+	for _, machines := range []int{3, 500} {
+		b.Run(fmt.Sprint(machines), func(b *testing.B) {
+			api := fake.NewLogAPI(fake.New(b, fake.SpecWith(b, fake.WithWorkers(machines-1))))
+			api.Latency = 100 * time.Millisecond
+			for i := range 1500 {
+				api.Journal = append(api.Journal, line(0, time.Minute, []string{"kubelet", "containerd", "muster-prepare"}[i%3], "text"))
+			}
+			client, err := api.Connect(b.Context())
+			fake.Must(b, err)
+			for b.Loop() {
+				nodes, err := kubeapi.List[kubeapi.Node](b.Context(), client, "/api/v1/nodes?resourceVersion=0")
+				fake.Must(b, err)
+				node, err := journal.FindNode(nodes, nil, "w001")
+				fake.Must(b, err)
+				_, err = journal.Read(b.Context(), client, node, journal.Request{Lines: 100, Now: now})
+				fake.Must(b, err)
+			}
+			api.ReportReads(b)
+		})
 	}
 }

@@ -48,7 +48,7 @@ type failure struct {
 	lasts bool
 }
 
-func newCluster(t *testing.T, patches ...string) *testCluster {
+func newCluster(t testing.TB, patches ...string) *testCluster {
 	spec := fake.SpecWith(t, patches...)
 	return &testCluster{Cluster: fake.New(t, spec), spec: spec}
 }

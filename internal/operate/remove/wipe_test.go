@@ -1,6 +1,7 @@
 package remove
 
 import (
+	"fmt"
 	"testing"
 
 	"muster/test/support/fake"
@@ -52,4 +53,20 @@ func TestWipeNeedsAMachineThatRunsTheJob(t *testing.T) {
 	says(t, c.remove(Request{Node: "w3", Wipe: true, HasRecord: true}), "cannot reach a machine without a Node")
 	c.failure = failure{request: "EXEC plan_wipe", lasts: true}
 	says(t, c.remove(Request{Node: "w2", Wipe: true}), "refused: gen cannot list the files to wipe")
+}
+
+// BenchmarkScale removes and wipes a worker with 30 pods. A second of the fake cluster takes 10 ms. Pass -benchtime 1x.
+func BenchmarkScale(b *testing.B) {
+	for _, machines := range []int{3, 500} {
+		b.Run(fmt.Sprint(machines), func(b *testing.B) {
+			c := newCluster(b, fake.WithWorkers(machines-1))
+			c.Forgets = true
+			c.Crowd()
+			c.On("reopen w001", func() { c.Objects["/api/v1/namespaces/default/events/muster-wipe-w001"] = object{"reason": "Wiped"} })
+			for b.Loop() {
+				says(b, c.remove(Request{Node: "w001", Wipe: true}), succeeds)
+			}
+			c.ReportReads(b)
+		})
+	}
 }

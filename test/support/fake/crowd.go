@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"muster/internal/base/pick"
@@ -129,4 +130,10 @@ func (c crowd) listed(pods []*crowdPod) (items []any) {
 				"ownerReferences": []object{{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": p.app, "controller": true}}}})
 	}
 	return items
+}
+
+// ReportReads adds to a benchmark what gen has asked of the cluster in each of its runs.
+func (c *Cluster) ReportReads(b *testing.B) {
+	b.ReportMetric(float64(c.Requests.Load())/float64(b.N), "requests/op")
+	b.ReportMetric(float64(c.ObjectBytes+c.CallBytes)/1024/float64(b.N), "KiB/op")
 }
