@@ -8,6 +8,7 @@ import (
 	"go/token"
 	"io/fs"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -18,7 +19,11 @@ import (
 const (
 	resultsDir = "test/e2e/results" // `make test-long` stores the result of each case here
 	casesDir   = "test/e2e"
+	notesPage  = "docs/release-notes.md"
 )
+
+// releaseRow matches a row of the table of releases, which begins with the newest.
+var releaseRow = regexp.MustCompile(`(?m)^\| \[(\d+)\]\S+ \| [0-9a-f]+ \| (\d{4}-\d\d-\d\d)`)
 
 const casesIntro = `<!-- Made by make docs from the comments in test/e2e and the results in this directory. -->
 
@@ -26,6 +31,7 @@ const casesIntro = `<!-- Made by make docs from the comments in test/e2e and the
 
 [The tests' README](../../README.md#end-to-end-cases) says what the machines are.
 Each case has last passed with the commit in its row.
+**Older** marks a result from the day of release %s or before, so the case has not been run for the next release.
 **Changed since** marks a case whose test function, or a helper in the same file, has been edited after that run.
 "Ready after" is the time from the first start of the last machine until all nodes are Ready.
 All times are from two cores without KVM.
@@ -68,9 +74,26 @@ func readResults(project fs.FS) (map[string]caseResult, error) {
 	return results, nil
 }
 
+// lastRelease returns the number and the date of the newest release.
+func lastRelease(project fs.FS) (number, date string, err error) {
+	notes, err := fs.ReadFile(project, notesPage)
+	if err != nil {
+		return "", "", err
+	}
+	row := releaseRow.FindStringSubmatch(string(notes))
+	if row == nil {
+		return "", "", fmt.Errorf("%s has no table of releases", notesPage)
+	}
+	return row[1], row[2], nil
+}
+
 // renderCasesPage returns the page that lists each end-to-end test that has a result, with the test's doc comment.
 func renderCasesPage(project fs.FS) ([]byte, error) {
 	results, err := readResults(project)
+	if err != nil {
+		return nil, err
+	}
+	release, releaseDate, err := lastRelease(project)
 	if err != nil {
 		return nil, err
 	}
@@ -107,8 +130,11 @@ func renderCasesPage(project fs.FS) ([]byte, error) {
 				return nil, fmt.Errorf("%s: %w", file, err)
 			}
 			mark := ""
+			if results[name].Date <= releaseDate {
+				mark += ", **older**"
+			}
 			if digest != results[name].Test {
-				mark = ", **changed since**"
+				mark += ", **changed since**"
 			}
 			rows = append(rows, fmt.Sprintf("| %s | %s | %s%s |\n", name, escape(what), results[name], mark))
 			delete(left, name)
@@ -122,7 +148,7 @@ func renderCasesPage(project fs.FS) ([]byte, error) {
 	for _, r := range results {
 		total += time.Duration(r.Took) * time.Second
 	}
-	return []byte(fmt.Sprintf(casesIntro, total.Hours()) + strings.Join(rows, "")), nil
+	return []byte(fmt.Sprintf(casesIntro, release, total.Hours()) + strings.Join(rows, "")), nil
 }
 
 // String formats the result as cells of a Markdown table row.
