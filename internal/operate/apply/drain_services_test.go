@@ -336,7 +336,11 @@ func TestProtectedPodStatusBlocksNoReboot(t *testing.T) {
 	c.Start(fake.Workload{Name: "ingress", Kind: "DaemonSet", Replicas: 2, HasProbe: true})
 	c.AddService("ingress", "workload", "ingress")
 	c.ProtectsPodStatus = true
-	says(t, c.rebootWorkers(Config{Common: unhurried}), "some requests to default/ingress.* may fail .*denied by a policy", succeeds)
+	var progress strings.Builder
+	config := Config{Common: unhurried}
+	config.Common.Progress = &progress
+	says(t, c.rebootWorkers(config), succeeds)
+	says(t, progress.String(), "warning: w001: some requests to default/ingress.* may fail .*denied by a policy")
 	says(t, c.Events, "w001 reboot", "w002 reboot")
 }
 
