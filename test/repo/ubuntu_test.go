@@ -92,6 +92,16 @@ func TestInstallMissingRemovesNothing(t *testing.T) {
 	}
 }
 
+// Like the real one, this apt-get fails while another one runs.
+func TestParallelInstallationsTakeTurns(t *testing.T) {
+	root := system(t, "2.36-9", "")
+	write(t, root+"/bin/sudo", "#!/bin/sh\nexec \"$@\"\n")
+	write(t, root+"/bin/apt-get", "#!/bin/sh -e\nmkdir \"$0.lock\"\nsleep 0.2\nrmdir \"$0.lock\"\n")
+	t.Setenv("PATH", root+"/bin:"+os.Getenv("PATH"))
+	const both = "test/tools/install-missing.sh jq & test/tools/install-missing.sh runc && wait $!"
+	run(t, "../..", true, "installing runc", "sh", "-c", both)
+}
+
 // make takes apt.conf as the proof that the lists are there.
 func TestMirrorWithOtherKeysLeavesNoConfiguration(t *testing.T) {
 	folder := t.TempDir()

@@ -17,6 +17,9 @@ if [ ${#missing[@]} -eq 0 ]; then
   exit 0
 fi
 "$(dirname "$0")"/../../mk/system.sh
+# apt fails while another apt runs, so the jobs of a parallel make take turns. A service that a package starts must not inherit the lock.
+exec 9<"$0"
+flock 9
 echo "test-deps: installing ${missing[*]} with apt-get"
 as_root=()
 [ "$(id -u)" -eq 0 ] || as_root=(sudo)
@@ -28,4 +31,4 @@ if [ "$removed" ]; then
     "or accept that with: sudo apt-get install ${missing[*]}" >&2
   exit 1
 fi
-"${as_root[@]}" env DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get -qq --no-remove "${install[@]}"
+"${as_root[@]}" env DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 apt-get -qq --no-remove "${install[@]}" 9<&-
