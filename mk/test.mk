@@ -21,7 +21,7 @@ test test-full: build
 	@$(MAKE) --no-print-directory --jobs 2 --keep-going SHORT=-short QUICK=$(QUICK) test-rendezvous test-packages
 
 # With QUICK, these tests are left out, and so are the rendezvous' clusters with faults. Each goes through many inputs.
-slow_tests := EverySpec|EverySpecOfReleases|Histories|HistoriesWithOtherWriters|SweepOfAccidents|SweepOfInnocentEvents
+slow_tests := EverySpec|EverySpecOfReleases|Histories|HistoriesWithOtherWriters|SweepOfAccidents|SweepOfInnocentEvents|RepositoryHistories|RepositoryLife
 
 # The longest come first, so that no core is idle at the end. nice leaves the rendezvous' clusters the time that their
 # leases need. Some tests run make, which must not get the jobs and variables of this one.
