@@ -238,6 +238,23 @@ func TestApt(t *testing.T) {
 	}.run(t)
 }
 
+// apt takes a package that was cut off while it was unpacked for installed, and dpkg configures none that needs it.
+func TestAptAfterACutInADependency(t *testing.T) {
+	t.Parallel()
+	hangs := map[string]string{"DEBIAN/preinst": "#!/bin/sh\nmkdir -p /opt/library; touch /opt/library/begun\n" +
+		"while [ -e /standin/hang/library ]; do sleep 0.1; done\n"}
+	for _, relation := range []string{"Depends", "Pre-Depends"} {
+		t.Run(relation, func(t *testing.T) {
+			withEachApt(t, []string{"prepare/packages-apt"}, "PACKAGES_BASE=(tool)\n", func(t *testing.T, m *machine) {
+				m.offers(debs{{"library", "1", "", hangs}, {"tool", "1", relation + ": library\n", nil}})
+				m.cutInPackage("library", runner, "prepare")
+				m.mustShell(runPrepare)
+				m.wantDebs(map[string]string{"library": "1", "tool": "1"})
+			})
+		})
+	}
+}
+
 const timeDaemon = "Provides: time-daemon\nConflicts: time-daemon\nReplaces: time-daemon\n"
 
 // A time service that the spec relies on replaces another one of the image.

@@ -26,7 +26,7 @@ foreign_unfinished() {
 # fail_unfinished NAMES: fails with the names and the fix, unless there are no names.
 fail_unfinished() {
   if [[ ! $1 ]]; then return; fi
-  echo "dpkg has not finished ${1//$'\n'/, }: fix the cause, and run dpkg --configure -a, or dpkg -i for a deb from a file;" \
+  echo "dpkg has not finished ${1//$'\n'/, }: fix the cause, and run dpkg --configure -a, apt-get install --reinstall, or dpkg -i;" \
     "apt-get --fix-broken install adds missing dependencies, but removes a package that cannot get them"
   return 1
 }

@@ -33,16 +33,18 @@ missing() {
 # missing. apt may repair a package by removing it, which must not happen to another program's.
 complete() {
   if [[ ! $(repairable) ]]; then return; fi
+  unpack_again || : # it fails if no source has that version, and then the next line takes another
   if [[ ! -e $PLANNED || $(foreign_unfinished) ]]; then apt_install -f --no-remove; else apt_install -f; fi
 }
 
 # unpack_again: apt-get -f leaves a package that was cut off while it was unpacked, as long as a source has its version.
+# dpkg then configures no package that needs it.
 unpack_again() {
   local name names=()
   for name in $(dpkg-query -W -f '${db:Status-Eflag} ${binary:Package}=${Version}\n' | sed -n 's/^reinstreq //p'); do
     if planned "${name%%[:=]*}"; then names+=("$name"); fi
   done
-  if ((${#names[@]})); then apt_install --reinstall --allow-change-held-packages "${names[@]}"; fi
+  if ((${#names[@]})); then apt_install -f --no-remove --reinstall --allow-change-held-packages "${names[@]}"; fi
 }
 
 # renew_conffiles: installs packages again whose configuration files a power cut has emptied. dpkg does not sync these
