@@ -15,7 +15,8 @@ import (
 
 // Each machine loses its power nine times during its first boot: once before cloud-init, twice in it, three times while
 // it prepares, twice in kubeadm, and once after it. One worker has its packages and images in its image. The other
-// machines download them, and lose their power twice more: while dpkg unpacks containerd, and during the first pulls.
+// machines download them, and lose their power three more times: while dpkg unpacks containerd, during the first pulls,
+// and while dpkg unpacks kubectl, which kubeadm's package needs.
 // A seed, which is new for each release, chooses the exact moments. When the cluster is finished, all its machines lose
 // their power, then its control plane, and then a worker. Another machine with the user-data of a worker is refused.
 // A worker whose disk was replaced stays out until the operator lets it in again.
@@ -128,10 +129,13 @@ func (c *cutter) packageWindows() []cutWindow {
 	unpacksRuntime := func() bool { return c.has("usr/bin/containerd.dpkg-new") }
 	hasRuntime := func() bool { return c.has("usr/bin/containerd") }
 	pulls := func() bool { return c.has("../containerd/io.containerd.content.v1.content/blobs") }
+	unpacksKubectl := func() bool { return c.has("usr/bin/kubectl.dpkg-new") }
+	hasKubectl := func() bool { return c.has("usr/bin/kubectl") }
 	hasKubernetes := func() bool { return c.has("usr/bin/kubeadm") }
 	return []cutWindow{
 		{"while dpkg unpacks containerd", time.Second, unpacksRuntime, hasRuntime},
 		{"during the first pulls", 2 * time.Second, pulls, hasKubernetes},
+		{"while dpkg unpacks kubectl", 100 * time.Millisecond, unpacksKubectl, hasKubectl},
 	}
 }
 
