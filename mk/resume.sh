@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes each of the named targets, unless it has passed with this commit. A target that fails does not stop the others.
-# At the end it prints a table. If JOBS is more than 1, so many targets run at a time, and each writes to FOLDER/TARGET.log.
+# At the end it prints a table. JOBS targets run at a time. If that is more than one, each writes to FOLDER/TARGET.log.
 #
 #   mk/resume.sh build/test-long 1 test-race test-package
 set -euo pipefail
@@ -44,10 +44,8 @@ resume_target() {
 }
 
 # Unlike this shell's background jobs, the commands of xargs get Ctrl+C.
-export folder jobs commit rows
-export -f print_row make_target resume_target
-# shellcheck disable=SC2016
-xargs --arg-file <(printf '%s\n' "$@") --max-args 1 --max-procs "$jobs" bash -euc 'resume_target "$0"'
+definitions=$(declare -p folder jobs commit rows && declare -f print_row make_target resume_target)
+xargs --arg-file <(printf '%s\n' "$@") --max-args 1 --max-procs "$jobs" bash -euc "$definitions; resume_target \"\$0\""
 
 print_row TARGET RESULT SECONDS
 table=$(cd "$rows" && cat -- "$@")
