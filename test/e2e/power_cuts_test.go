@@ -15,8 +15,8 @@ import (
 
 // Each machine loses its power nine times during its first boot: once before cloud-init, twice in it, three times while
 // it prepares, twice in kubeadm, and once after it. One worker has its packages and images in its image. The other
-// machines download them, and lose their power three more times: while dpkg unpacks containerd, during the first pulls,
-// and while dpkg unpacks kubectl, which kubeadm's package needs.
+// machines download them, and lose their power meanwhile: the control plane during the first pulls, and the worker while
+// dpkg unpacks containerd, and kubectl, which kubeadm's package needs.
 // A seed, which is new for each release, chooses the exact moments. When the cluster is finished, all its machines lose
 // their power, then its control plane, and then a worker. Another machine with the user-data of a worker is refused.
 // A worker whose disk was replaced stays out until the operator lets it in again.
@@ -98,10 +98,9 @@ func (c *cutter) windows() []cutWindow {
 	if c.name == "k8s-master" {
 		kubeadmTakes = 8 * time.Second
 	}
-	exists := func(file string) func() bool { return func() bool { return c.has(file) } }
 	isOn := func() bool { return time.Since(c.started) > time.Second }
-	isKnown := exists("var/lib/cloud/data/instance-id")
-	hasFiles := exists("etc/muster/node.conf")
+	isKnown := c.exists("var/lib/cloud/data/instance-id")
+	hasFiles := c.exists("etc/muster/node.conf")
 	kubeadmBegun := func() bool { return c.inKubeadm() || c.afterKubeadm() }
 	kubeletStarts := func() bool { return c.hasWritten("../kubelet/config.yaml") || c.afterKubeadm() }
 
@@ -121,23 +120,23 @@ func (c *cutter) windows() []cutWindow {
 	return append(windows,
 		cutWindow{"early in kubeadm", kubeadmTakes / 2, func() bool { return c.hasPrepared(1) && kubeadmBegun() }, kubeletStarts},
 		cutWindow{"when kubeadm starts the kubelet", kubeadmTakes, kubeletStarts, c.afterKubeadm},
-		cutWindow{"after kubeadm", kubeadmTakes / 2, c.afterKubeadm, exists("var/lib/muster/bootstrap.done")})
+		cutWindow{"after kubeadm", kubeadmTakes / 2, c.afterKubeadm, c.exists("var/lib/muster/bootstrap.done")})
 }
 
-// packageWindows are in the part of the packages' step in which downloads run next to dpkg.
+// packageWindows are in the packages' step. After a cut in dpkg, no images are pulled early, so the machines share the windows.
 func (c *cutter) packageWindows() []cutWindow {
-	unpacksRuntime := func() bool { return c.has("usr/bin/containerd.dpkg-new") }
-	hasRuntime := func() bool { return c.has("usr/bin/containerd") }
-	pulls := func() bool { return c.has("../containerd/io.containerd.content.v1.content/blobs") }
-	unpacksKubectl := func() bool { return c.has("usr/bin/kubectl.dpkg-new") }
-	hasKubectl := func() bool { return c.has("usr/bin/kubectl") }
-	hasKubernetes := func() bool { return c.has("usr/bin/kubeadm") }
+	if c.name == "k8s-master" {
+		pulls := c.exists("../containerd/io.containerd.content.v1.content/blobs")
+		return []cutWindow{{"during the first pulls", 2 * time.Second, pulls, c.exists("usr/bin/kubeadm")}}
+	}
 	return []cutWindow{
-		{"while dpkg unpacks containerd", time.Second, unpacksRuntime, hasRuntime},
-		{"during the first pulls", 2 * time.Second, pulls, hasKubernetes},
-		{"while dpkg unpacks kubectl", 100 * time.Millisecond, unpacksKubectl, hasKubectl},
+		{"while dpkg unpacks containerd", time.Second, c.exists("usr/bin/containerd.dpkg-new"), c.exists("usr/bin/containerd")},
+		{"while dpkg unpacks kubectl", 100 * time.Millisecond, c.exists("usr/bin/kubectl.dpkg-new"), c.exists("usr/bin/kubectl")},
 	}
 }
+
+// exists returns a condition for a window.
+func (c *cutter) exists(file string) func() bool { return func() bool { return c.has(file) } }
 
 // cutAll cuts once in each window, and leaves the machine on. Only the last cut may be too late for the first boot.
 func (c *cutter) cutAll(t *testing.T) {
