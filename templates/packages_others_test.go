@@ -5,6 +5,7 @@ package templates
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 )
 
@@ -179,6 +180,41 @@ func TestAptRemovesNothingAfterAnEarlierRelease(t *testing.T) {
 	m.calls("commit packages.started")
 	wantTexts(t, m.firstFailure(""), "dpkg has not finished agent: ")
 	m.wantState("agent", "unpacked")
+}
+
+// Another program may leave a half-unpacked or broken package after the step has looked for such packages.
+func TestAptUnpacksOnlyItsOwnPackagesAgain(t *testing.T) {
+	t.Parallel()
+	step, err := os.ReadFile("scripts/prepare/packages-apt.sh")
+	must(t, err)
+	unpackAgain := regexp.MustCompile(`(?ms)^unpack_again\(\) \{.*?^\}`).Find(step)
+	if unpackAgain == nil {
+		t.Fatal("the step has no function unpack_again")
+	}
+	start := "WAIT=0; mkdir -p $RUN; mark_packages; apt-get update\n" + string(unpackAgain) + "\n"
+	halfUnpacked := func(t *testing.T) *machine {
+		m := newMachine(t, nil, "")
+		m.hasAgent(unfinishedAgents["half-installed"])
+		m.offers(debs{{"agent", "1", "", nil}})
+		return m
+	}
+	t.Run("Muster's", func(t *testing.T) {
+		m := halfUnpacked(t)
+		m.calls(start + "add_planned agent; unpack_again")
+		m.wantState("agent", "installed")
+	})
+	t.Run("another program's", func(t *testing.T) {
+		m := halfUnpacked(t)
+		m.calls(start + "unpack_again")
+		m.wantState("agent", "half-installed")
+	})
+	t.Run("next to a broken package", func(t *testing.T) {
+		m := halfUnpacked(t)
+		m.hasAgent(debs{{"broken", "1", "Depends: absent\n", nil}})
+		m.mustShell("dpkg --force-depends --configure broken")
+		m.calls(start + "add_planned agent; ! unpack_again")
+		m.wantState("broken", "installed")
+	})
 }
 
 func TestAptNotesItsOwnFailingPackage(t *testing.T) {
