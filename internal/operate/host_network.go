@@ -7,8 +7,8 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"regexp"
 	"slices"
-	"strings"
 
 	"muster/internal/base/panics"
 	"muster/internal/rendezvous/backup"
@@ -63,21 +63,24 @@ func findHostNetworkPods(snapshot io.Reader) ([]string, error) {
 	}
 }
 
+// objectNamePattern matches NAMESPACE/NAME at the end of a key, and the tag of the record's next field. The record of
+// a deletion ends with its key, and must not be read together with the one that follows it in the file.
+var objectNamePattern = regexp.MustCompile(`^([a-z0-9-]+/[a-z0-9.-]+)\x10`)
+
 // usesHostNetwork decodes the rest of an mvccpb.KeyValue, which begins with NAMESPACE/NAME. Its field 5 has a magic
 // number and a runtime.Unknown, whose field 2 is the object.
 func usesHostNetwork(record []byte, fields []uint64) (name string, uses bool) {
-	const createRevisionTag = 2 << 3
-	end := bytes.IndexByte(record, createRevisionTag)
-	if end < 0 {
+	match := objectNamePattern.FindSubmatch(record)
+	if match == nil {
 		return "", false
 	}
-	wrapper, isObject := bytes.CutPrefix(protobufField(record[end:], 5), []byte("k8s\x00"))
+	name = string(match[1])
+	wrapper, isObject := bytes.CutPrefix(protobufField(record[len(name):], 5), []byte("k8s\x00"))
 	value := protobufField(wrapper, 2)
 	for _, number := range fields {
 		value = protobufField(value, number)
 	}
-	name = string(record[:min(end, 512)])
-	return name, isObject && strings.Count(name, "/") == 1 && bytes.Equal(value, []byte{1})
+	return name, isObject && bytes.Equal(value, []byte{1})
 }
 
 // protobufField returns the encoded value of a varint field, or the contents of a length-delimited field. It returns
@@ -86,7 +89,7 @@ func protobufField(message []byte, number uint64) []byte {
 	const varint, lengthDelimited = 0, 2
 	for {
 		tag, tagSize := binary.Uvarint(message)
-		if tagSize <= 0 {
+		if tagSize <= 0 || tag>>3 == 0 { // zeros pad the pages, and are no field
 			return nil
 		}
 		message = message[tagSize:]
