@@ -8,6 +8,7 @@ import (
 	"os"
 	"sync"
 	"testing"
+	"time"
 )
 
 const isolationSpec = `apiVersion: muster/v1
@@ -40,7 +41,9 @@ func TestApply_LocalIsolation(t *testing.T) {
 		l.root("cp1", "curl -fsS --noproxy '*' --max-time 20 "+server.url+"/machine")
 	}
 
+	begin := time.Now()
 	l.lacks(l.genUp(), "-real-network")
+	l.describeSince(begin, l.shell(0, "kubectl get node cp1 -o jsonpath='"+runtimeVersionField+"'"))
 	l.shell(0, "kubectl create deployment web --image=nginx:1.28-alpine && kubectl expose deployment web --port=80")
 	podReaches("/plain", true)
 	l.shell(0, "gen backup -local plain.age")

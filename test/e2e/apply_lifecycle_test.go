@@ -23,10 +23,7 @@ func TestApply_Lifecycle(t *testing.T) {
 
 	begin := time.Now()
 	r.says(r.follow("Make the cluster"), "new machines use the proxy 127.0.0.1:")
-	r.result = result{Profiles: []string{"debian12-containerd"}, Kubernetes: olderVersion, Installed: true,
-		Seconds: []int{int(time.Since(begin).Seconds())}}
-	runtime := r.get("node/k8s-master", "{.status.nodeInfo.containerRuntimeVersion}")
-	r.result.Runtime = strings.Replace(debianSuffix.ReplaceAllString(runtime, ""), "://", " ", 1)
+	r.describeSince(begin, r.get("node/k8s-master", runtimeVersionField))
 	r.hasVersion(olderVersion)
 	r.serves()
 	deployment := r.get("deployment/web", "{.metadata.uid}")

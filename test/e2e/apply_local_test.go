@@ -159,6 +159,15 @@ func (l *laptop) genUp() string {
 	return said
 }
 
+const runtimeVersionField = "{.status.nodeInfo.containerRuntimeVersion}"
+
+// describeSince notes the result of a cluster that has just become Ready. runtime is a node's runtimeVersionField.
+func (l *laptop) describeSince(begin time.Time, runtime string) {
+	l.result = result{Profiles: []string{"debian12-containerd"}, Kubernetes: olderVersion, Installed: true,
+		Runtime: strings.Replace(debianSuffix.ReplaceAllString(runtime, ""), "://", " ", 1),
+		Seconds: []int{int(time.Since(begin).Seconds())}}
+}
+
 // hasVersion asks the kernel which binaries run.
 func (l *laptop) hasVersion(version string) {
 	l.t.Helper()
