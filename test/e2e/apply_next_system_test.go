@@ -11,13 +11,15 @@ import (
 
 const nextSystemTitle = "Upgrade the OS"
 
-// The steps of docs/operate/nodes.md take a worker and two control planes from Debian 12 to 13, one after the other. A service fails
-// no request meanwhile, and the mixed cluster works after each machine.
+// The steps of docs/operate/nodes.md take a worker and two control planes from Debian 12 to 13 and containerd 2, one after the other.
+// A service fails no request meanwhile, and the mixed cluster works after each machine.
 func TestApply_NextSystem(t *testing.T) {
 	a := newManaged(t, takesPods+"kubernetes: {virtualIP: "+virtualIP+"}", "cp2", "w1")
 	a.site.lose("/debian13/", func(w http.ResponseWriter, r *http.Request) {
 		http.ServeFile(w, r, applyBuild+"/debian13/mirror/debian"+strings.TrimPrefix(r.URL.Path, "/debian13"))
 	})
+	docker := a.newDockerRepository(applyBuild + "/debian13/mirror")
+	a.site.lose(dockerPath, docker.ServeHTTP)
 	a.setVersion(newerVersion)
 	a.gen()
 	a.bootWithService("cp1", "cp2", "w1")
@@ -27,27 +29,34 @@ func TestApply_NextSystem(t *testing.T) {
 	if setting == nil {
 		t.Fatal("docs/operate/nodes.md names no profile in " + nextSystemTitle)
 	}
+	settings := setting[1] + "\n" + docker.asDockerRepository()
 	p.step(nextSystemTitle, 1, "")
-	a.part("Worker", func() { p.movesToNextSystem("w1", "cp1", setting[1]) })
-	a.part("FirstControlPlane", func() { p.movesToNextSystem("cp1", "w1", setting[1]) })
-	a.part("LastControlPlane", func() { p.movesToNextSystem("cp2", "w1", setting[1]) })
+	a.part("Worker", func() { p.movesToNextSystem("w1", "cp1", settings) })
+	a.part("FirstControlPlane", func() { p.movesToNextSystem("cp1", "w1", settings) })
+	a.part("LastControlPlane", func() { p.movesToNextSystem("cp2", "w1", settings) })
 	a.part("WholeSpec", func() {
-		a.editNodes(func(node map[string]any) { delete(node, "profile") })
-		a.change(setting[1])
+		a.editNodes(func(node map[string]any) {
+			delete(node, "profile")
+			delete(node, "packages")
+		})
+		a.change(settings)
 		p.step(nextSystemTitle, 6, "")
 		a.nightly(true)
 		a.everywhere("cat /etc/debian_version", `^13\.`)
+		a.says(a.ofAllNodes(runtimeVersionField), `^containerd://2\.\S+$`)
 		a.runs(newerVersion)
 	})
 }
 
 // movesToNextSystem asks for the service at the NodePort of a machine that stays.
-func (p nodesPage) movesToNextSystem(name, staying, setting string) {
+func (p nodesPage) movesToNextSystem(name, staying, settings string) {
 	p.web = "http://" + nodeAddress(staying) + ":30080/"
 	p.watchService()
+	spec := parse(p.t, trimmed(p.t, p.spec()))["spec"].(map[string]any)
 	p.editNodes(func(node map[string]any) {
 		if node["name"] == name {
-			merge(node, parse(p.t, setting))
+			node["packages"] = spec["packages"] // a node's repositories replace the cluster's
+			merge(node, parse(p.t, settings))
 		}
 	})
 	p.step(nextSystemTitle, 2, name)

@@ -31,7 +31,7 @@ APPLY_RELEASED := $(RENDEZVOUS_RELEASED:$(RENDEZVOUS_DIR)/released/%/rendezvous=
 machine-Apply: $(APPLY)/.mirror $(APPLY)/patched/etcd.tar $(APPLY)/newer/etcd.tar
 case-Apply_Flatcar: $(APPLY)/.flatcar $(TOOL_ignition)
 case-Apply_Firewalld: $(call e2e_stamps,root-firewalld)
-case-Apply_NextSystem: $(APPLY)/.debian13
+case-Apply_NextSystem: $(APPLY)/.debian13 $(call e2e_stamps,containerd2 runc)
 case-Apply_Patch: $(call e2e_stamps,containerd2)
 case-Apply_Releases case-Apply_UpgradedByHand: $(APPLY_RELEASED)
 case-Apply_Addons case-Apply_Rotation: $(APPLY)/released/db74ed67/gen
