@@ -81,6 +81,7 @@ func TestApply_UpgradedByHand(t *testing.T) {
 	a.renderWith("a035e59e", "cp1")
 	a.up("cp1")
 	a.upgradeByHand()
+	a.root("cp1", "rm -r /etc/kubernetes/tmp/kubeadm-backup-etcd-*") // the page's last step
 	a.runs(newerVersion)
 	a.says(a.kubeletConfig("cp1"), `"containerLogMaxFiles":11,`)
 	a.says(a.root("cp1", "pgrep -ax etcd"), "--heartbeat-interval=300")
