@@ -64,7 +64,12 @@ func (c *cluster) judge() {
 
 func (c *cluster) judgeWith(kubectl func(...string) (string, error)) {
 	c.t.Helper()
-	c.wait(soon, "the cluster works for a user", c.newTrial(kubectl).complaint)
+	c.judgeWithin(soon, kubectl)
+}
+
+func (c *cluster) judgeWithin(limit time.Duration, kubectl func(...string) (string, error)) {
+	c.t.Helper()
+	c.wait(limit, "the cluster works for a user", c.newTrial(kubectl).complaint)
 	_, err := kubectl("delete", "namespace", "judge", "--timeout=5m")
 	must(c.t, err)
 }

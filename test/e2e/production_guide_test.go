@@ -70,11 +70,18 @@ func (p *production) bootExample(settings string, removed ...string) {
 	p.ready(p.on()...)
 }
 
+// judge waits as long as for a boot. After each start of a machine, its first pod waits until Cilium has compiled its programs,
+// and the machines share the host's cores for that.
+func (p *production) judge() {
+	p.t.Helper()
+	p.judgeWithin(patience, p.kubectl)
+}
+
 // create follows docs/boot/production.md.
 func (p *production) create() {
 	p.t.Helper()
 	p.bootExample("")
-	p.judge() // Cilium compiles a program for a node's first pod, which can take longer here than gen status waits
+	p.judge() // a node's first pod can take longer here than gen status waits
 	p.part("Guide", func() {
 		p.follow("Boot the machines")
 		p.validateFluxObjects()
