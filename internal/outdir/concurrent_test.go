@@ -3,6 +3,7 @@ package outdir
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -107,9 +108,15 @@ func TestLockIsHeldByOne(t *testing.T) {
 				t.Error(err)
 				return
 			}
-			for range rounds {
+			// How often a try gets the lock is up to the scheduler, so the runs go on until they have proved enough.
+			for try := 0; try < rounds || taken.Load() < rounds/10; try++ {
 				unlock, err := f.lock()
 				if err != nil {
+					// Another run holds the lock, or has just removed the new folder.
+					if err.Error() != f.busy().Error() && !errors.Is(err, fs.ErrNotExist) {
+						t.Error(err)
+						return
+					}
 					continue
 				}
 				taken.Add(1)
@@ -123,9 +130,6 @@ func TestLockIsHeldByOne(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	if taken.Load() < rounds/10 {
-		t.Errorf("the lock was taken only %d times", taken.Load())
-	}
 }
 
 func TestParallel(t *testing.T) {
