@@ -101,6 +101,7 @@ func TestLockIsHeldByOne(t *testing.T) {
 	out := filepath.Join(t.TempDir(), "out")
 	var wg sync.WaitGroup
 	var holders, taken atomic.Int32
+	provesEnough := func() bool { return taken.Load() >= rounds/10 }
 	for range runs {
 		wg.Go(func() {
 			f, err := open(out, Options{})
@@ -109,7 +110,7 @@ func TestLockIsHeldByOne(t *testing.T) {
 				return
 			}
 			// How often a try gets the lock is up to the scheduler, so the runs go on until they have proved enough.
-			for try := 0; try < rounds || taken.Load() < rounds/10; try++ {
+			for try := 0; try < rounds || (!provesEnough() && try < 500*rounds); try++ {
 				unlock, err := f.lock()
 				if err != nil {
 					// Another run holds the lock, or has just removed the new folder.
@@ -130,6 +131,9 @@ func TestLockIsHeldByOne(t *testing.T) {
 		})
 	}
 	wg.Wait()
+	if !provesEnough() {
+		t.Errorf("the lock was taken only %d times", taken.Load())
+	}
 }
 
 func TestParallel(t *testing.T) {
