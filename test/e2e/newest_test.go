@@ -17,7 +17,10 @@ func TestNewest_Cluster(t *testing.T) {
 	version, err := exec.Command(build+"/newest/bin/kubeadm", "version", "-o", "short").Output()
 	must(t, err)
 	text := strings.Replace(readSpec(t, debian13), "profile: debian13-containerd", "profile: debian13-containerd2", 1)
-	c := clusterOf(t, versionOfKubernetes.ReplaceAllLiteralString(text, "    version: "+string(version)))
+	text = versionOfKubernetes.ReplaceAllLiteralString(text, "    version: "+string(version))
+	// clusterOf would write the digests of the archives of the profile's usual machines.
+	text = newestWithContainerd2.complete(t, text)
+	c := clusterOf(t, text)
 	c.edit("k8s-node2, role: worker", "k8s-node2, role: worker, profile: debian13-containerd")
 	c.says(c.gen("check"), "warning: .* no longer supports containerd 1.x, .*; set profile: debian13-containerd2")
 	c.system = newestWithContainerd2
