@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -81,7 +82,6 @@ func whyOneLacks(last history.Spec, key, old, fresh string) string {
 
 // allowedLines has the lines in which a file may differ.
 var allowedLines = []struct{ key, line, reason string }{
-	{`file /etc/sub[ug]id$`, `^` + history.FormerUser + `:`, "it is compared as a part of the account"},
 	{`/90-cloud-init-users$`, `^# Created by cloud-init`, "cloud-init writes the time"},
 	{`(\.conf|/\.kube/config)$`, `^preferences: \{\}$`, "kubeadm before 1.34 writes this empty block into a kubeconfig"},
 	{`^cp\d file /etc/kubernetes/kubelet\.conf$`, `^[ -]*(name|cluster|user|namespace|current-context): `,
@@ -97,6 +97,10 @@ func compareClusters(t testing.TB, last history.Spec, old, fresh clusterFacts) {
 		if old[key] == fresh[key] {
 			continue
 		}
+		if ofSubordinates.MatchString(key) && withoutFormerUser(t, old[key]) == withoutFormerUser(t, fresh[key]) {
+			t.Logf("%s may differ: the range of %s is compared as a part of the account", key, history.FormerUser)
+			continue
+		}
 		reason := whyAllowed(key, old[key], fresh[key])
 		if reason == "" && (old[key] == "" || fresh[key] == "") {
 			reason = whyOneLacks(last, key, old[key], fresh[key])
@@ -107,6 +111,29 @@ func compareClusters(t testing.TB, last history.Spec, old, fresh clusterFacts) {
 		}
 		t.Errorf("%s\n  with the history: %s\n  new: %s", key, linesOnlyIn(old[key], fresh[key]), linesOnlyIn(fresh[key], old[key]))
 	}
+}
+
+var ofSubordinates = regexp.MustCompile(`file /etc/sub[ug]id$`)
+
+// withoutFormerUser returns /etc/subuid or /etc/subgid as it would be if the former user had never existed. useradd gives
+// each account the next free range, so the ranges of later accounts move down.
+func withoutFormerUser(t testing.TB, text string) string {
+	t.Helper()
+	var others strings.Builder
+	freed := 0
+	for line := range strings.FieldsSeq(text) {
+		fields := strings.Split(line, ":")
+		start, err := strconv.Atoi(fields[1])
+		must(t, err)
+		count, err := strconv.Atoi(fields[2])
+		must(t, err)
+		if fields[0] == history.FormerUser {
+			freed += count
+			continue
+		}
+		fmt.Fprintf(&others, "%s:%d:%d\n", fields[0], start-freed, count)
+	}
+	return others.String()
 }
 
 func whyAllowed(key, old, fresh string) string {
